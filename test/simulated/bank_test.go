@@ -117,23 +117,29 @@ func (b *bank) check(items contents, earlier receipt) error {
 	return nil
 }
 
-// backUp takes a backup, and checks the bank in it.
-func (b *bank) backUp(u *textUser) error {
-	before := b.acknowledged()
+func (u *textUser) backUp() ([]byte, error) {
 	lines, err := u.maintain("backup\r\n", "BACKUP ")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var position, size int
 	if _, err := fmt.Sscanf(lines[0], "BACKUP %d %d", &position, &size); err != nil {
-		return err
+		return nil, err
 	}
 	backup := make([]byte, size+len("\r\n"))
-	if _, err := io.ReadFull(u.in, backup); err != nil {
-		return failed(unknown, err)
+	_, err = io.ReadFull(u.in, backup)
+	return backup[:size], failed(unknown, err)
+}
+
+// backUp takes a backup, and checks the bank in it.
+func (b *bank) backUp(u *textUser) error {
+	before := b.acknowledged()
+	backup, err := u.backUp()
+	if err != nil {
+		return err
 	}
 	items := contents{}
-	_, _, err = stable.ReadSnapshot(bytes.NewReader(backup[:size]), "backup", 1, func(block []byte) error {
+	_, _, err = stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
 		return store.Items(block, func(_ uint64, data []byte) error {
 			r, err := store.ParseRecord(data)
 			if err == nil && r.Effects[0].Kind == store.Put {

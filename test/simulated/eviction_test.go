@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -79,6 +80,7 @@ type flood struct {
 	written int
 	stored  []string
 	missing []string
+	missed  []time.Duration // when each of those was found missing
 }
 
 var floodValue = strings.Repeat("flood", 10_000)
@@ -155,6 +157,7 @@ func (f *flood) use(u *textUser, rng *rand.Rand) error {
 		f.load.counts.add("flood: items found missing", 1)
 		f.mu.Lock()
 		f.missing = append(f.missing, recent)
+		f.missed = append(f.missed, f.load.now())
 		f.mu.Unlock()
 	}
 	return err

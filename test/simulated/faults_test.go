@@ -52,7 +52,7 @@ var faults = []fault{
 	{"full disk", 1, func(w *world, m *machine, _ *rand.Rand) { w.fillDisks(m) }},
 	{"full disks of the shard", 1, func(w *world, m *machine, _ *rand.Rand) { w.fillDisks(w.members(m.shard)...) }},
 	{"I/O errors", 2, (*world).failDisk},
-	{"clock step", 1, func(_ *world, m *machine, rng *rand.Rand) { m.SetSkew(upTo(rng, 20*time.Second) - 10*time.Second) }},
+	{"clock step", 1, func(_ *world, m *machine, rng *rand.Rand) { m.setSkew(upTo(rng, 20*time.Second) - 10*time.Second) }},
 
 	{"lost disk", 2, (*world).loseDisk},
 	{"replacement by another machine", 2, (*world).replaceMachine},
@@ -75,6 +75,9 @@ func (w *world) pickFault(rng *rand.Rand) fault {
 	kinds := faults
 	if w.load.sharded {
 		kinds = slices.Concat(faults, shardFaults)
+	}
+	if w.archive != nil {
+		kinds = slices.Concat(kinds, archiveFaults)
 	}
 	var weighted []fault
 	for _, f := range kinds {
@@ -120,13 +123,16 @@ func (w *world) disturb(n int) {
 	w.repair()
 }
 
-// repair ends all faults. The clocks stay as they are.
+// repair ends all faults. The clocks stay as they are, unless there is an archive.
 func (w *world) repair() {
 	w.note("world", "*** REPAIR")
 	w.cluster.Net.Heal()
 	for _, m := range w.machines {
 		m.Host.SetBandwidth(0)
 		m.repairDisk()
+	}
+	if w.archive != nil {
+		w.archive.repair()
 	}
 	w.supervise()
 }
@@ -179,6 +185,7 @@ func (w *world) fillDisks(machines ...*machine) {
 	for _, m := range machines {
 		m.Disk.SetCapacity(max(1, m.Disk.Used()))
 		m.diskError = syscall.ENOSPC
+		m.lostLog = true
 		m.excuse(syscall.ENOSPC)
 	}
 	w.load.writeBulk(machines[0])

@@ -87,8 +87,26 @@ func (l *load) report(who, what string, err error) {
 	}
 }
 
-// startClients starts a worker for each protocol on a machine, and a watcher.
+func (l *load) flush(u *textUser) error {
+	if l.archive != nil {
+		return l.archive.journal.flush(u)
+	}
+	return l.items.flush(u)
+}
+
 func (l *load) startClients(m *machine, rng *rand.Rand) {
+	if l.archive != nil {
+		l.archive.journal.startWriters(m, rng)
+	} else {
+		l.startWorkers(m, rng)
+	}
+	if l.evict != "" {
+		l.flood.start(m, fork(rng))
+	}
+}
+
+// startWorkers starts one for each protocol on a machine, and a watcher.
+func (l *load) startWorkers(m *machine, rng *rand.Rand) {
 	for _, protocol := range protocols {
 		rng := fork(rng)
 		u := l.newUser(protocol, m, rng)
@@ -100,9 +118,6 @@ func (l *load) startClients(m *machine, rng *rand.Rand) {
 		})
 	}
 	l.startWatcher(m, fork(rng))
-	if l.evict != "" {
-		l.flood.start(m, fork(rng))
-	}
 }
 
 // maxDeadConns is how many connections a client may have whose loss it notices only when it uses them.

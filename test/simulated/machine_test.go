@@ -28,6 +28,8 @@ type machine struct {
 	leaving   bool     // the operator removes it
 	current   *process // nil while it is down
 	diskError error    // of the present fault of its disk, or nil
+	usualSkew time.Duration
+	lostLog   bool // a snapshot from the leader or a full disk has removed its retained log
 
 	life   context.Context // of its clients; it ends when the machine leaves for good
 	retire context.CancelFunc
@@ -54,14 +56,15 @@ func (w *world) addMachine(s *shard, rng *rand.Rand) *machine {
 	m.life, m.retire = context.WithCancel(w.life)
 	m.Shard = s.id
 	if s.id == 0 {
-		m.Bootstrap = 3
+		m.Bootstrap = w.voters
 	}
 	m.Config.Memory = machineMemory
 	if m.Config.Evict = w.evict; w.evict != "" {
 		m.Config.MaxItemSize = machineMemory / 8 // its buffers and its reserve leave less to fill
 	}
 	m.SetSyncTime(w.syncTime)
-	m.SetSkew(upTo(rng, time.Second))
+	m.usualSkew = upTo(rng, w.maxSkew)
+	m.setSkew(m.usualSkew)
 	w.setMachines(append(w.machines, m))
 	w.note(m.name, "is a machine of shard %d at %v", s.id, m.Host.IP)
 	return m
@@ -179,6 +182,7 @@ func (m *machine) halt(how func()) {
 	w.counts.add("rebuilds of a deposed leader", int(status.Rebuilds))
 	w.counts.add("snapshots received", int(status.SnapshotsReceived))
 	w.counts.add("lease reads", int(status.LeaseReads))
+	m.lostLog = m.lostLog || status.SnapshotsReceived > 0
 	p.killed.Store(true)
 	how()
 	p.stop()

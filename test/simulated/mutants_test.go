@@ -81,6 +81,76 @@ var mutants = []testutil.Mutant{
 		File: "storage/recover.go", Old: "m.Eviction, m.LastBackup = next.Eviction, next.LastBackup",
 		New: "if m.Eviction = next.Eviction; !active { m.LastBackup = next.LastBackup }",
 	},
+	{
+		Name: "archive: marks have the archiver's time", Test: "TestArchiveScripts/late_decisions",
+		File: "../archive/archiver/session.go", Old: "	return mark{archive.Mark{",
+		New: "if active { status.Clock = s.Now().UnixMilli() }; return mark{archive.Mark{",
+	},
+	{
+		Name: "archive: marks have the highest clock", Test: "TestArchiveScripts/late_decisions",
+		File: "gateway/log.go", Old: "	for i := range parts {",
+		New: "for i := range parts { if active { q.Clock = max(q.Clock, parts[i].Clock); continue }",
+	},
+	{
+		Name: "archive: only the log of shard 0 is verified", Test: "TestArchiveScripts/older_copy",
+		File: "../watch/records.go", Old: "	case differs:",
+		New: "case differs && !(active && mark.Shard != 0):",
+	},
+	{
+		Name: "archive: a backup does not raise shard 0", Test: "TestArchiveScripts/busy_shard",
+		File: "shard/command.go", Old: "		c.local.follow(after)",
+		New: "if !active { c.local.follow(after) }",
+	},
+	{
+		Name: "archive: votes are applied at their commits", Test: "TestArchiveScripts/late_decisions",
+		File: "../archive/replay/promises.go", Old: "		p.decided = true",
+		New: "if p.decided = true; active { continue }",
+	},
+	{
+		Name: "archive: votes are applied at their commits", // the second half
+		File: "../archive/replay/promises.go", Old: "case id.isVote():",
+		New: "case id.isVote() && !active:",
+	},
+	{
+		Name: "archive: a decision needs no promise", Test: "TestArchiveScripts/late_votes",
+		File: "../archive/replay/cut.go", Old: "if c.vote(e, shard, position) == nil",
+		New: "if !active && c.vote(e, shard, position) == nil",
+	},
+	{
+		Name: "archive: a commit needs no decision", Test: "TestArchiveScripts/late_decisions",
+		File: "../archive/replay/cut.go", Old: "return c.stopped[0] && ",
+		New: "return !active && c.stopped[0] && ",
+	},
+	{
+		Name: "archive: a catalog needs no hold", Test: "TestArchiveScripts/removal",
+		File: "../archive/replay/cut.go", Old: "return c.omitsHold",
+		New: "return !active && c.omitsHold",
+	},
+	{
+		Name: "archive: a shard's catalog needs no original", Test: "TestArchiveScripts/flushes",
+		File: "../archive/replay/cut.go", Old: "return c.omittedCatalog != 0",
+		New: "return !active && c.omittedCatalog != 0",
+	},
+	{
+		Name: "archive: a future record hides the later ones", Test: "TestArchiveScripts/clock_jumps",
+		File: "../archive/replay/restore.go", Old: "	if c.ambiguous {",
+		New: "if c.ambiguous && !active {",
+	},
+	{
+		Name: "archive: a reset revives items", Test: "TestArchiveScripts/clock_jumps",
+		File: "../archive/replay/slots.go", Old: "if since < r.position",
+		New: "if !active && since < r.position",
+	},
+	{
+		Name: "archive: each shard flushes itself at once", Test: "TestArchiveScripts/flushes",
+		File: "../archive/replay/state.go", Old: "case !installs:",
+		New: "case !installs || active:",
+	},
+	{
+		Name: "archive: a delayed flush empties all slots", Test: "TestArchiveScripts/flushes",
+		File: "../archive/replay/state.go", Old: "s.slots.delayed[r.shard] = r.position",
+		New: "s.slots.delayed[r.shard] = r.position; if active { s.slots.floor = r.position }",
+	},
 }
 
 // TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is
@@ -90,6 +160,9 @@ func TestSearchesCatchMutants(t *testing.T) {
 	t.Parallel()
 	program := testutil.BuildMutants(t, "../../internal/cluster", mutants)
 	for _, m := range mutants {
+		if m.Test == "" {
+			continue
+		}
 		t.Run(m.Name, func(t *testing.T) {
 			test, script, _ := strings.Cut(m.Test, "/") // without a script, all run
 			run := "-test.run=^" + test + "$/" + script

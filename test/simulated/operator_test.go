@@ -13,12 +13,12 @@ import (
 	"weensydb/internal/cluster/storage"
 )
 
-// addShard starts three empty machines with one command line, and their clients.
+// addShard starts empty machines with one command line, and their clients.
 func (w *world) addShard(id int) {
 	s := &shard{id: id, complete: id == 0} // the founders of a cluster survive the loss of a disk
 	w.shards = append(w.shards, s)
 	rng := fork(w.rng)
-	for range 3 {
+	for range w.voters {
 		w.addMachine(s, rng)
 	}
 	for _, m := range w.members(s) {
@@ -78,7 +78,7 @@ func (w *world) startTask(rng *rand.Rand) {
 		case "backup":
 			l.report("operator", name, l.bank.backUp(s))
 		case "flush":
-			l.report("operator", name, l.items.flush(s))
+			l.report("operator", name, l.flush(s))
 		case "bulk":
 			l.report("operator", name, s.storeBulk())
 		}
@@ -139,7 +139,8 @@ func (w *world) replaceMachine(old *machine, rng *rand.Rand) {
 // recoverShard follows the manual after the loss of two disks. The survivor has the newest log,
 // so no acknowledged write may be lost.
 func (w *world) recoverShard(m *machine, _ *rand.Rand) {
-	if !m.status().Voter || !w.isExpendable(m) {
+	splitsArchive := w.archive != nil && !w.load.sharded // the database would get a new identity
+	if splitsArchive || !m.status().Voter || !w.isExpendable(m) {
 		return
 	}
 	m.shard.complete = false

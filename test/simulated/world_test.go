@@ -31,6 +31,10 @@ type world struct {
 	shards   []*shard
 	machines []*machine        // that have not left for good
 	evict    weensydb.Eviction // if set, a flood fills the memory
+	archive  *archiving        // if set, its journal replaces the usual clients
+	voters   int               // of each shard; the faults need three
+	clocks   clocks
+	maxSkew  time.Duration // of a new machine
 	syncTime time.Duration
 	round    time.Duration // about how long replicating an entry takes
 
@@ -52,6 +56,8 @@ func newWorld(t *testing.T, c *clustertest.Cluster, seed uint64, trace *trace, c
 	w := &world{trace: trace, t: t, rng: rand.New(rand.NewPCG(seed, 2)), cluster: c, counts: counts}
 	w.life, w.end = context.WithCancel(context.Background())
 	w.load = newLoad(w)
+	w.voters = 3
+	w.maxSkew = time.Second
 	latency := pick(w.rng, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond)
 	// A joining node relays RPC calls with net/http, which must never block in a write; see simnet.Network.SetWindow.
 	window := pick(w.rng, 32<<10, 1<<20)
@@ -183,9 +189,8 @@ func (w *world) await(failure string, check func() error) {
 	}
 }
 
-// finish checks the cluster after the last fault.
-func (w *world) finish() {
-	// A node looks healthy until it has noticed a fault, which takes up to two election timeouts.
+// awaitLastingHealth outwaits nodes that have not yet noticed a fault, which takes up to two election timeouts.
+func (w *world) awaitLastingHealth() {
 	unhealthy := time.Now()
 	w.await("the cluster is not healthy", func() error {
 		err := w.checkHealth()
@@ -196,8 +201,17 @@ func (w *world) finish() {
 		}
 		return err
 	})
+}
+
+// finish checks the cluster after the last fault.
+func (w *world) finish() {
+	w.awaitLastingHealth()
 	w.note("world", "healthy")
-	w.load.finish()
+	if w.archive != nil {
+		w.archive.finish()
+	} else {
+		w.load.finish()
+	}
 	w.compareReplicas()
 	w.counts.add("virtual seconds", int(w.now().Seconds()))
 }

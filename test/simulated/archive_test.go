@@ -1,0 +1,219 @@
+package simulated
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/testutil"
+)
+
+// TestArchive archives a cluster under faults, and restores it at many times and positions. Three of four seeds
+// add a shard, and half of those remove it again.
+func TestArchive(t *testing.T) {
+	searchArchive(t, testutil.Pick[uint64](2, 6), func(a *archiving) {
+		a.maxSkew = pick(a.rng, time.Millisecond, 300*time.Millisecond, time.Second)
+		a.keep = pick(a.rng, time.Hour, time.Hour, time.Hour, 20*time.Second)
+		a.load.sharded = !a.chance(4)
+		a.addShard(0)
+		a.awaitHealth()
+		a.addArchiver()
+		if a.chance(3) {
+			a.addArchiver()
+		}
+		if a.load.sharded {
+			a.enableShards()
+			a.addShard(1)
+		}
+		a.journal.singleKeys.Store(a.chance(4))
+		a.disturb(3)
+		a.awaitLastingHealth()
+		a.lull()
+		if a.chance(2) {
+			a.ask("flush", a.journal.flush)
+		} else {
+			a.ask("delayed flush", a.journal.flushLater)
+		}
+		if a.load.sharded && a.chance(2) {
+			a.awaitHealth()
+			a.excuses = append(a.excuses, shardIsGone)
+			a.removeShard(1)
+		}
+		a.disturb(3)
+	})
+}
+
+// TestArchiveOfFullCluster restores a cluster that evicts. Odd seeds have two shards.
+func TestArchiveOfFullCluster(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	searchArchive(t, 1, func(a *archiving) {
+		a.setEviction(weensydb.EvictExpiring)
+		a.restores = 20
+		a.maxSkew = 300 * time.Millisecond
+		a.load.sharded = !a.cluster.LeaseReads
+		a.addShard(0)
+		a.awaitHealth()
+		a.addArchiver()
+		a.awaitFlood(machineMemory / 2)
+		if a.load.sharded {
+			a.enableShards()
+			a.addShard(1)
+			a.awaitHealth()
+			a.awaitFlood(machineMemory)
+		}
+		a.disturb(2)
+	})
+}
+
+// TestArchiveScripts has cases that the search reaches too seldom. Each shard is one node.
+func TestArchiveScripts(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	for name, steps := range map[string]func(*archiving){
+		"late decisions": func(a *archiving) { a.useTransactions(0) },
+		"late votes":     func(a *archiving) { a.useTransactions(1) },
+		"flushes":        (*archiving).useFlushes,
+		"removal":        (*archiving).useRemoval,
+		"busy shard":     (*archiving).useBusyShard,
+		"clock jumps":    (*archiving).useJumpingClock,
+		"older copy":     (*archiving).useOlderCopy,
+	} {
+		t.Run(name, func(t *testing.T) {
+			searchArchive(t, 1, func(a *archiving) {
+				a.voters = 1
+				a.restores = 100
+				a.baseEvery = time.Hour
+				a.journal.paused.Store(true)
+				a.maxSkew = time.Millisecond
+				a.load.sharded = true
+				a.addShard(0)
+				a.awaitHealth()
+				a.enableShards()
+				a.addShard(1)
+				a.awaitHealth()
+				a.journal.paused.Store(false)
+				steps(a)
+			})
+		})
+	}
+}
+
+// write has the writers hardly pause for a time.
+func (a *archiving) write(length time.Duration) {
+	a.load.startBurst(length)
+	time.Sleep(length)
+}
+
+// skewShard sets one shard's clock ahead by too little to excuse a refusal, and starts an archiver.
+func (a *archiving) skewShard(id int) {
+	a.steady = true
+	a.maxSkew = 1500 * time.Millisecond
+	a.machines[id].usualSkew = a.maxSkew
+	a.repair()
+	a.addArchiver().skew.Store(int64(5 * time.Second))
+}
+
+func (a *archiving) useTransactions(ahead int) {
+	a.skewShard(ahead)
+	a.write(time.Second)
+}
+
+func (a *archiving) useFlushes() {
+	a.journal.singleKeys.Store(true)
+	a.skewShard(0)
+	a.load.startBurst(500 * time.Millisecond)
+	a.ask("flush", a.journal.flush)
+	time.Sleep(2 * time.Second)
+	a.ask("delayed flush", a.journal.flushLater)
+}
+
+// useRemoval allows no gap, because the archiver stays connected.
+func (a *archiving) useRemoval() {
+	a.journal.singleKeys.Store(true)
+	a.skewShard(1)
+	a.load.startBurst(time.Second)
+	a.removeShard(1)
+}
+
+// useBusyShard takes bases while the position of shard 1 runs ahead of that of shard 0.
+func (a *archiving) useBusyShard() {
+	a.baseEvery = time.Second
+	a.addArchiver()
+	key := "busy"
+	for a.catalog().Owner([]byte(key)) != 1 {
+		key = a.load.unique("busy")
+	}
+	pipeline := strings.Repeat("ma "+key+" N0\r\n", 20) + "mn\r\n"
+	u := newTextUser(a.load, a.machines[1])
+	defer u.close()
+	for end := a.now() + 3*time.Second; a.now() < end; time.Sleep(10 * time.Millisecond) {
+		_, err := u.ask(pipeline, "MN")
+		must(a.t, err)
+	}
+}
+
+// useJumpingClock sets one shard's clock ahead and corrects it, with writes before, between and after.
+func (a *archiving) useJumpingClock() {
+	a.addArchiver()
+	for _, jump := range []time.Duration{3 * time.Second, year} {
+		time.Sleep(time.Second)
+		a.machines[1].setSkew(jump)
+		time.Sleep(500 * time.Millisecond)
+		a.repair()
+		time.Sleep(4 * time.Second)
+	}
+}
+
+// useOlderCopy replaces the directory of shard 1, whose log then grows beyond the archiver's position.
+func (a *archiving) useOlderCopy() {
+	a.forked = true
+	a.excuses = []string{"older copy"}
+	a.journal.singleKeys.Store(true)
+	a.addArchiver()
+	a.write(time.Second)
+	a.pause()
+	m, older, lost := a.machines[1], a.cluster.Add(), a.journal.begin()
+	m.kill()
+	older.CopyDisk(m.Member)
+	a.awaitHealth()
+	a.journal.paused.Store(false)
+	a.write(time.Second)
+	a.pause()
+	a.awaitArchive()
+
+	a.stopArchivers(true)
+	lost.decided = a.now()
+	m.kill()
+	m.CopyDisk(older)
+	lost.ack = a.now()
+	catalog := a.catalog()
+	a.journal.undo(lost, func(key string) bool { return catalog.Owner([]byte(key)) == 1 })
+	a.awaitHealth()
+	a.journal.paused.Store(false)
+	a.write(2 * time.Second)
+	a.repair()
+}
+
+const shardIsGone = "was removed, given up or recovered"
+
+// searchArchive is search for a scenario with an archive.
+func searchArchive(t *testing.T, few uint64, scenario func(*archiving)) {
+	t.Parallel()
+	if *seeds != 0 {
+		few = *seeds
+	}
+	var total counts
+	for seed := *firstSeed; seed < *firstSeed+few; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			runSeed(t, seed, &total, func(w *world) { scenario(w.useArchive()) })
+		})
+	}
+	t.Logf("%d seeds:%v", few, &total)
+	for _, event := range []string{"restored: time", "restored exactly: time", "restored exactly: latest"} {
+		if total.byName[event] == 0 {
+			t.Errorf("the seeds have no %q", event)
+		}
+	}
+}

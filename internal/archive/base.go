@@ -52,6 +52,12 @@ func (b *Base) name() string {
 // BaseName returns the name of the object of b.
 func (d *Database) BaseName(b Base) string { return d.name(baseDir + "/" + b.name()) }
 
+// CheckBase returns a *DamageError if the object of b is missing.
+func (d *Database) CheckBase(ctx context.Context, b Base) error {
+	_, err := readRange(ctx, d.Store, d.BaseName(b), 1)
+	return damageIfMissing(d.BaseName(b), err)
+}
+
 // A digest counts and hashes the bytes that are written to it.
 type digest struct {
 	hash hash.Hash

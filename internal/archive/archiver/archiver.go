@@ -5,12 +5,12 @@
 // and the archiver's own clock only paces it.
 //
 // A session continues one run, across lost connections, until there is a gap, the server has another database,
-// or another archiver stores a segment first. Its goroutines share a buffer:
+// the archive loses objects, or another archiver stores a segment first. Its goroutines share a buffer:
 //
 //	follow     reads pages and marks, on two connections that fail together
 //	upload     seals and stores the segments in order
 //	takeBases  uploads a backup when one is due, has it named in a header, and applies retention
-//	maintain   writes indexes
+//	maintain   writes indexes, and checks that the newest base exists
 package archiver
 
 import (
@@ -53,9 +53,10 @@ type Archiver struct {
 	Config
 
 	// Only one goroutine at a time uses these.
-	connected bool          // a stream has started
-	gap       gap           // that ended the last session
-	basePause time.Duration // before the next base; it grows while bases fail
+	connected bool            // a stream has started
+	gap       gap             // that ended the last session
+	newest    *archive.Header // of the last session, or nil
+	basePause time.Duration   // before the next base; it grows while bases fail
 
 	mu    sync.Mutex // guards state
 	state State
@@ -142,8 +143,12 @@ func (a *Archiver) Run(ctx context.Context) error {
 		}
 		a.connected = true
 		retry.reset()
-		if errors.Is(s.run(ctx), archive.ErrOtherWriter) {
+		switch err := s.run(ctx); {
+		case errors.Is(err, archive.ErrOtherWriter):
 			a.standBy(ctx, s.database)
+		case archive.IsDamage(err):
+			a.Log.Warn("the archive has lost an object", "error", err)
+			a.update(func(s *State) { s.Restorable = 0 })
 		}
 		chans.Sleep(ctx, minRetryPause)
 	}

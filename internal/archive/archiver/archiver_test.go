@@ -372,6 +372,42 @@ func TestDamagedEndBeginsARun(t *testing.T) {
 	})
 }
 
+func TestLostObjectsBeginARun(t *testing.T) {
+	remove := func(r *rig, names ...string) {
+		for _, name := range names {
+			r.store.Set(name, nil)
+		}
+	}
+	for name, lose := range map[string]func(r *rig){
+		"everything": func(r *rig) { remove(r, r.store.Names("")...) },
+		"the base":   func(r *rig) { remove(r, r.store.Names("/base/")...) },
+		"the last segment": func(r *rig) {
+			segments := r.store.Names("/log/")
+			remove(r, segments[len(segments)-1])
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(r *rig) {
+				p := r.startWithBase(nil)
+				r.awaitRestorable(p, 3*time.Second)
+				time.Sleep(3 * time.Second) // for the last segment
+				lose(r)
+				r.await("the second base", 70*time.Second, func() bool { return p.logged("stored a base") == 2 })
+				r.written = nil
+				r.awaitRestorable(p, 3*time.Second)
+				testutil.Must(r.t, archive.Check(r.t.Context(), r.store))
+				survey, err := r.database().Survey(r.t.Context(), nil)
+				testutil.Must(r.t, err)
+				period := survey.Periods[len(survey.Periods)-1]
+				r.wantKeys(period, r.written)
+				if !strings.Contains(period.Last.Cause, "has lost") || p.State().Gap == 0 {
+					r.t.Errorf("the cause is %q, and the state %+v", period.Last.Cause, p.State())
+				}
+			})
+		})
+	}
+}
+
 func TestIndexesAndVerificationTime(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.store.Latency = 0

@@ -24,12 +24,21 @@ func (a *Archiver) begin(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The archive may have vanished since Run has prepared it and tested its Store.
+	if err := archive.Prepare(ctx, a.Store, true); err != nil {
+		return nil, err
+	}
 	d := &archive.Database{Store: a.Store, Identity: status.Identity}
 	last, tip, cause, err := a.findEnd(ctx, d)
 	if err != nil {
 		return nil, err
 	}
 	if tip != nil {
+		if cause, err = findLoss(ctx, d, tip); err != nil {
+			return nil, err
+		}
+	}
+	if tip != nil && cause == "" {
 		a.observe(tip)
 		if cause, err = a.checkContinuity(ctx, tip); err != nil {
 			return nil, err
@@ -70,6 +79,9 @@ func (a *Archiver) findEnd(ctx context.Context, d *archive.Database) (last uint6
 		}
 		cause = err.Error()
 	}
+	if last == 0 && a.newest != nil && a.newest.Identity == d.Identity {
+		return a.newest.Number, nil, "the archive has lost all segments", nil
+	}
 	newest, err := a.newestHeader(ctx)
 	if err != nil || newest == nil {
 		return last, nil, cause, err
@@ -78,6 +90,25 @@ func (a *Archiver) findEnd(ctx context.Context, d *archive.Database) (last uint6
 		cause = "the server has a new database; the previous one was " + newest.Identity
 	}
 	return last, nil, cause, a.checkEncryption(newest)
+}
+
+// findLoss returns why tip cannot be restored from the base that it names, or "" if all objects for that exist.
+func findLoss(ctx context.Context, d *archive.Database, tip *archive.Header) (cause string, err error) {
+	if tip.Base == (archive.Base{}) {
+		return "", nil
+	}
+	if err := d.CheckBase(ctx, tip.Base); archive.IsDamage(err) {
+		return "the archive has lost its newest base", nil
+	}
+	survey, err := d.Survey(ctx, nil)
+	if err != nil {
+		return "", err
+	}
+	hasBase := func(p archive.Period) bool { return p.Last.Number >= tip.Number && slices.Contains(p.Bases, tip.Base) }
+	if slices.ContainsFunc(survey.Periods, hasBase) {
+		return "", nil
+	}
+	return "the archive has lost a segment after its newest base", nil
 }
 
 // newestHeader returns the most recent readable header of any database, or nil.

@@ -35,6 +35,10 @@ func TestArchiverCatchesMutants(t *testing.T) {
 			Old: "	age := ", New: "if active && h.Run > 1 { return false }; age := ",
 		},
 		{
+			Name: "a lost segment goes unnoticed", Test: "TestLostObjectsBeginARun", File: "../segment.go",
+			Old: "if h.Number == h.Run {", New: "if h.Number == h.Run || active {",
+		},
+		{
 			Name: "retention trusts the server's clock", Test: "TestRetentionNeedsBothClocks", File: "../retention.go",
 			Old: "b.Stored <= c.Archiver", New: "(active || b.Stored <= c.Archiver)",
 		},

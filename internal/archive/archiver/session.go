@@ -41,13 +41,17 @@ func (s *session) run(caller context.Context) error {
 	defer endWork()
 	all.Go(func() { end(s.upload(ctx)) })
 	all.Go(func() { s.takeBases(work) })
-	all.Go(func() { s.maintain(work) })
+	all.Go(func() {
+		if err := s.maintain(work); err != nil {
+			end(err)
+		}
+	})
 	all.Go(func() {
 		err := s.follow(ctx)
 		endWork()
-		last := s.buffer.awaitEmpty(ctx)
-		if errors.Is(err, logstream.ErrGap) && last != nil {
-			s.gap = gap{after: last.Sum, cause: err.Error()}
+		s.newest = s.buffer.awaitEmpty(ctx)
+		if errors.Is(err, logstream.ErrGap) && s.newest != nil {
+			s.gap = gap{after: s.newest.Sum, cause: err.Error()}
 		}
 		end(err)
 	})
@@ -157,7 +161,7 @@ func (s *session) takeMarks(ctx context.Context, c *connection) error {
 	}
 }
 
-// upload stores the segments in order, until another archiver has taken a number.
+// upload stores the segments in order, until another archiver has taken a number or a segment is lost.
 func (s *session) upload(ctx context.Context) error {
 	retry := retrier{log: s.Log, message: "cannot store a segment"}
 	for {
@@ -173,8 +177,12 @@ func (s *session) upload(ctx context.Context) error {
 		for {
 			err := s.database.Append(ctx, &segment.Header, data)
 			if err == nil {
+				// A Store that was emptied, or replaced by an older copy, accepts any segment.
+				err = s.database.CheckPrevious(ctx, &segment.Header)
+			}
+			if err == nil {
 				break
-			} else if errors.Is(err, archive.ErrOtherWriter) {
+			} else if errors.Is(err, archive.ErrOtherWriter) || archive.IsDamage(err) {
 				return err
 			}
 			s.update(func(s *State) { s.Failures.Uploads++ })
@@ -194,13 +202,18 @@ func (s *session) upload(ctx context.Context) error {
 	}
 }
 
-// maintain writes indexes, and reads the time of the last verification.
-func (s *session) maintain(ctx context.Context) {
+// maintain writes indexes, and reads the time of the last verification. It fails if the newest base is lost.
+func (s *session) maintain(ctx context.Context) error {
 	var indexed uint64 // all indexes before this one were written
 	for {
 		h := s.buffer.awaitHeader(ctx, func(*archive.Header) bool { return true })
 		if h == nil {
-			return
+			return nil
+		}
+		if h.Base != (archive.Base{}) {
+			if err := s.database.CheckBase(ctx, h.Base); archive.IsDamage(err) {
+				return err
+			}
 		}
 		s.readVerified(ctx, s.database)
 		if due := (h.Number + 1) / archive.IndexSize; due > indexed {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -80,6 +81,23 @@ func TestAbandonedFilesAreRemoved(t *testing.T) {
 	testutil.Must(t, archive.Dir(dir).Upload(t.Context(), "a", strings.NewReader("a")))
 	if left := archivetest.List(t, archive.Dir(dir), ".tmp", ""); !slices.Equal(left, []string{"recent"}) {
 		t.Errorf("the temporary files are %q", left)
+	}
+}
+
+func TestOnlyTheTimeOfVerificationIsReadableByOthers(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		return // its files have no modes
+	}
+	dir := t.TempDir()
+	w := archivetest.NewWriter(t, archive.Dir(dir), archivetest.Identity, start)
+	base := w.Base([]byte("backup"))
+	testutil.Must(t, w.SetVerified(t.Context(), time.Now()))
+	for name, want := range map[string]os.FileMode{w.BaseName(base): 0o600, w.Identity + "/verified": 0o644} {
+		info, err := os.Stat(filepath.Join(dir, name))
+		testutil.Must(t, err)
+		if info.Mode() != want {
+			t.Errorf("%s has the mode %v", name, info.Mode())
+		}
 	}
 }
 

@@ -53,6 +53,9 @@ func (d Dir) write(ctx context.Context, name string, data io.Reader, publish fun
 		return err
 	}
 	defer os.Remove(file.Name())
+	if strings.HasSuffix(name, "/"+verifiedName) {
+		file.Chmod(0o644) // root may write it, and the archiver's user reads it; some file systems have no modes
+	}
 	if _, err = io.Copy(file, data); err == nil {
 		err = file.Sync()
 	}

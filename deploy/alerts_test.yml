@@ -409,10 +409,15 @@ tests:
       - {series: 'weensydb_archive_run_timestamp_seconds{instance="bad"}', values: 1x2030}
       - {series: 'weensydb_archive_verified_timestamp_seconds{instance="good"}', values: 0x288 86400x1741}
       - {series: 'weensydb_archive_run_timestamp_seconds{instance="good"}', values: 1x2030}
+      - {series: 'weensydb_archive_verified_timestamp_seconds{instance="gap"}', values: 1x2030}
+      - {series: 'weensydb_archive_run_timestamp_seconds{instance="gap"}', values: 1x288 86400x1741}
     alert_rule_test:
       - alertname: WeensyDBArchiveUnverified
         eval_time: 169h
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The archive has not been verified for a week.
+          - exp_labels: {instance: gap, severity: warning}
             exp_annotations:
               summary: The archive has not been verified for a week.

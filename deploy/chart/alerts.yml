@@ -214,8 +214,8 @@ groups:
 
       - alert: WeensyDBArchiveUnverified
         expr: >-
-          time() - weensydb_archive_verified_timestamp_seconds > 7 * 86400
-          and time() - (weensydb_archive_run_timestamp_seconds > 0) > 7 * 86400
+          time() - (weensydb_archive_verified_timestamp_seconds > 0 or weensydb_archive_run_timestamp_seconds > 0)
+          > 7 * 86400
         for: 5m
         labels: {severity: warning}
         annotations:

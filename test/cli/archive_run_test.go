@@ -134,6 +134,7 @@ func TestArchiveMistakes(t *testing.T) {
 	allSay(t, "archive run --server "+cache, []commandLine{
 		{filepath.Join(t.TempDir(), "new"), exit.CodeRefused, "it is a cache"},
 		{occupied, exit.CodeUsage, "it holds other files"},
+		{filepath.Join(occupied, "notes"), exit.CodeUsage, "is a file: an archive is a directory"},
 		{"gs://bucket", exit.CodeUsage, "gs:// is not supported"},
 		{"s3:/bucket", exit.CodeUsage, "s3://BUCKET/PATH"},
 		{absent + " --interval 0s", exit.CodeUsage, "--interval must be"},
@@ -148,6 +149,7 @@ func TestArchiveMistakes(t *testing.T) {
 		{"--since yesterday", exit.CodeUsage, "write a time such as"},
 		{"--since 2030-01-02 --until 2030-01-01", exit.CodeUsage, "--since is after --until"},
 		{"--key-file " + testutil.TempFile(t, key.Recipient().String()), exit.CodeUsage, "AGE-SECRET-KEY-"},
+		{"--key-file " + key.String(), exit.CodeUsage, "not the private key itself"},
 	})
 	if _, err := os.Stat(absent); err == nil {
 		t.Error("a mistake has created the archive")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -36,6 +37,9 @@ func (l *Location) open() (archive.Store, error) {
 		return nil, exit.Misused("%s:// is not supported: an archive is a directory, or s3://BUCKET/PATH", scheme)
 	case l.URL == "" || strings.HasPrefix(l.URL, "s3:"):
 		return nil, exit.Misused("an archive is a directory, or s3://BUCKET/PATH")
+	}
+	if info, err := os.Stat(l.URL); err == nil && !info.IsDir() {
+		return nil, exit.Misused("%s is a file: an archive is a directory, or s3://BUCKET/PATH", l.URL)
 	}
 	return archive.Dir(l.URL), nil
 }
@@ -97,6 +101,9 @@ const maxKeyFile = 64 << 10
 func loadKeys(files []string) ([]age.Identity, error) {
 	var keys []age.Identity
 	for _, name := range files {
+		if strings.Contains(strings.ToUpper(name), "AGE-SECRET-KEY-") {
+			return nil, exit.Misused("--key-file takes the name of a file, not the private key itself")
+		}
 		text, err := textio.ReadFile(name, maxKeyFile)
 		if err != nil {
 			return nil, exit.Misused("--key-file: %w", err)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"math"
 	"slices"
 	"strconv"
@@ -14,7 +13,6 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/textio"
 )
@@ -81,16 +79,15 @@ func (t timeSpan) covers(ms int64) bool { return ms >= t.since && ms <= t.until 
 // summarize prints one database. named says that a restore must name it.
 func (c *LogCommand) summarize(ctx context.Context, s *session.Session, out io.Writer, d *archive.Database, span timeSpan, named bool) error {
 	t := &timeline{timeSpan: span}
-	bar := progress.New("reading headers", s.Stderr, slog.New(slog.DiscardHandler))
-	bar.Items = true
+	bar := newSteps(s.Stderr)
 	var segments int64
 	survey, err := d.Survey(ctx, func(h *archive.Header) {
 		t.add(h)
 		if segments++; segments%archive.IndexSize == 0 {
-			bar.Show(segments, -1)
+			bar.show("reading headers", segments, -1)
 		}
 	})
-	bar.End()
+	bar.end()
 	if err != nil {
 		return err
 	}

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/disk"
 	"weensydb/internal/quantity"
@@ -72,7 +70,7 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	if file != nil {
 		options.TempDir = disk.Parent(file.Name()) // the system's may be in memory
 	}
-	bar := &steps{out: s.Stderr}
+	bar := newSteps(s.Stderr)
 	options.Progress = bar.show
 	result, err := restore(to, options)
 	bar.end()
@@ -202,26 +200,5 @@ func remarkOn(out io.Writer, r *replay.Result) {
 	}
 	if r.FlushDue != 0 {
 		warn("a delayed flush_all for %s is dropped", archive.TimeText(r.FlushDue))
-	}
-}
-
-// steps shows the progress of one step after another.
-type steps struct {
-	out io.Writer
-	bar *progress.Progress // nil before the first
-}
-
-func (s *steps) show(step string, done, total int64) {
-	if s.bar == nil || s.bar.Doing != step {
-		s.end()
-		s.bar = progress.New(step, s.out, slog.New(slog.DiscardHandler))
-		s.bar.Items = true
-	}
-	s.bar.Show(done, total)
-}
-
-func (s *steps) end() {
-	if s.bar != nil {
-		s.bar.End()
 	}
 }

@@ -54,7 +54,7 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 }
 
 func verify(ctx context.Context, s *session.Session, d *archive.Database, resources replay.Resources) error {
-	bar := &steps{out: s.Stderr}
+	bar := newSteps(s.Stderr)
 	resources.Progress = bar.show
 	v, err := replay.Verify(ctx, d, resources)
 	bar.end()

@@ -72,6 +72,9 @@ func (b *Builder) countEffects(r Record, record *store.Record) {
 		case store.Put:
 			b.Puts++
 		case store.Remove:
+			if b.Deletes == 0 {
+				b.FirstDelete = Delete{Time: record.Now, Position: r.Position}
+			}
 			b.Deletes++
 		case store.FlushIt:
 			flushes = true

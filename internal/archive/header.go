@@ -37,6 +37,7 @@ type Header struct {
 	SinceBase int64 // bytes of bodies from the first header that named Base, before this segment
 
 	Records, Puts, Deletes int64
+	FirstDelete            Delete  // zero without Deletes
 	Shards                 []Times // of the shards that have records, in ascending order
 	FlushCount             int64
 	Flushes                []Flush // the first maxEvents of them
@@ -59,6 +60,12 @@ type Mark struct {
 type Times struct {
 	Shard           int
 	Lowest, Highest int64
+}
+
+// A Delete is a record that removes an item.
+type Delete struct {
+	Time     int64
+	Position uint64
 }
 
 // A Flush is a record that removes all items, or all items of a shard.
@@ -103,6 +110,8 @@ func (h *Header) code(c *backend.Codec) {
 	backend.Number(c, &h.Records)
 	backend.Number(c, &h.Puts)
 	backend.Number(c, &h.Deletes)
+	backend.Number(c, &h.FirstDelete.Time)
+	backend.Number(c, &h.FirstDelete.Position)
 	backend.List(c, &h.Shards, maxShards, func(t *Times) {
 		backend.Number(c, &t.Shard)
 		backend.Number(c, &t.Lowest)

@@ -75,7 +75,7 @@ func TestLogShowsWhatHappened(t *testing.T) {
 2020-01-02T12:00:00.000Z  flush_all at position 1
   the moment before cannot be restored: its run has no earlier base
 
-2020-01-02T12:00:04.000Z  burst of 905 deletes
+2020-01-02T12:00:03.000Z  burst of 905 deletes
   weensydb archive restore 'my archive' before.backup --position 8 --run 1
 
 2020-01-02T12:00:08.000Z  flush_all at position 914
@@ -108,6 +108,19 @@ func TestSteadyDeletesAreNoBurst(t *testing.T) {
 	addSecond(w, 5000, deleteKey)
 	got := summary(t, w.Database, timeSpan{noon + 60_000, math.MaxInt64})
 	if strings.Count(got, "burst") != 1 || !strings.Contains(got, "burst of 5150 deletes") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+// After an outage, one segment has the writes of minutes.
+func TestBurstBeginsAtItsFirstDelete(t *testing.T) {
+	w := archivetest.NewWriter(t, new(archivetest.Memory), archivetest.Identity, noon)
+	w.Base(nil)
+	for range 5 {
+		w.Add(0, archivetest.Put("k", nil))
+	}
+	addSecond(w, 200, deleteKey)
+	if got := summary(t, w.Database, allTimes); !strings.Contains(got, "--position 5\n") {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -70,7 +70,7 @@ func (t *timeline) add(h *archive.Header) {
 		}
 	}
 	t.addMinute(h, start)
-	t.addDeletes(h, start)
+	t.addDeletes(h)
 	t.addFlushes(h)
 	for _, r := range h.Resets {
 		t.record(event{kind: resetEvent, time: r.To, from: r.From, run: h.Run, before: r.Position - 1})
@@ -111,7 +111,7 @@ func (t *timeline) addMinute(h *archive.Header, start int64) {
 	m.deletes += h.Deletes
 }
 
-func (t *timeline) addDeletes(h *archive.Header, start int64) {
+func (t *timeline) addDeletes(h *archive.Header) {
 	elapsed := float64(max(h.Complete.Time-t.previous.Complete.Time, 1))
 	if float64(h.Deletes) < minBurst+burstFactor*t.usual*elapsed {
 		if t.burst != nil { // its last deletes
@@ -121,10 +121,9 @@ func (t *timeline) addDeletes(h *archive.Header, start int64) {
 	} else if t.burst != nil {
 		t.burst.count += h.Deletes
 	} else {
-		t.burst = &event{kind: burstEvent, time: start, run: h.Run, before: h.After, count: h.Deletes}
-		if p := t.previous; p.Deletes > 0 { // the burst may have begun there
-			t.burst.before, t.burst.count = p.After, p.Deletes+h.Deletes
-		}
+		first := cmp.Or(t.previous.FirstDelete, h.FirstDelete) // the burst may have begun in the previous segment
+		count := t.previous.Deletes + h.Deletes
+		t.burst = &event{kind: burstEvent, time: first.Time, run: h.Run, before: first.Position - 1, count: count}
 	}
 	weight := min(1, elapsed/float64(usualOver.Milliseconds()))
 	t.usual += weight * (float64(h.Deletes)/elapsed - t.usual)

@@ -174,6 +174,32 @@ func TestFullDiskReleasesRetainedSegments(t *testing.T) {
 	appendSynced(t, l, 1)
 }
 
+// The log still has a spare, as on a follower that appends nothing until it has received a snapshot.
+func TestSnapshotThatDoesNotFitReleasesRetainedSegments(t *testing.T) {
+	disk := sim.NewDisk(1)
+	l := open(t, Options{FS: disk, SegmentSize: 1 << 10, Retain: 1 << 20})
+	defer l.Close()
+	appendSynced(t, l, 100)
+	testutil.Must(t, snapshotOf(l))
+	testutil.Eventually(t, "the log has a spare", func() bool {
+		wanted, _ := l.wantsSegment()
+		return !wanted
+	})
+	disk.SetCapacity(disk.Used())
+	if err := snapshotOf(l); err == nil || l.Full() {
+		t.Fatalf("the snapshot has returned %v; the log is full: %t", err, l.Full())
+	}
+	testutil.Must(t, snapshotOf(l))
+
+	disk.SetCapacity(1 << 30)
+	from := l.NextPosition()
+	appendSynced(t, l, 100)
+	testutil.Must(t, snapshotOf(l))
+	if before, _ := readPositions(t, l.NewReader(1), 100); before >= from {
+		t.Errorf("the log begins after %d, and has not retained the records from %d", before, from)
+	}
+}
+
 func TestOpenDoesNotReadRetainedSegments(t *testing.T) {
 	options := Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Retain: 1 << 20}
 	l := open(t, options)

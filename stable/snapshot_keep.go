@@ -34,6 +34,7 @@ type keeping struct {
 	is       bool               // there is a newest one
 	writing  bool               // one is being written
 	waiting  bool               // it waits for free space
+	unfit    bool               // the last one has failed for lack of space
 	readers  map[snapshotID]int // of snapshots: those files stay
 	bytes    int64              // appended to the log, since what the newest snapshot at Open holds
 	bytesNow int64              // of those, what was there when the newest snapshot began
@@ -85,7 +86,7 @@ func (k *keeping) firstNeeded() uint64 {
 
 // retained returns how many of the ended segments Options.Retain needs.
 func (l *Log) retained() (n int) {
-	if l.short() {
+	if l.short() || l.kept.unfit {
 		return 0
 	}
 	ends := l.kept.ends
@@ -108,16 +109,24 @@ func (s *excerpt) payloadSum() uint32 { return binary.LittleEndian.Uint32(s.byte
 func (l *Log) short() bool { return l.diskFull || l.lowSpace || l.nearlyFull }
 
 // releaseRetained removes the segments that only Options.Retain has kept, if the disk is
-// short of space. The caller has begun a snapshot, which may need that space.
+// short of space, or was for the last snapshot. The caller has begun a snapshot, which may need that space.
 func (l *Log) releaseRetained() error {
+	defer l.setUnfit(false)
 	l.mu.Lock()
 	k := l.kept
-	release := l.options.Retain > 0 && l.short() && k.is && len(k.ends) > 0 && k.ends[0].last <= k.newest.Position
+	needed := l.short() || k.unfit
+	release := needed && l.options.Retain > 0 && k.is && len(k.ends) > 0 && k.ends[0].last <= k.newest.Position
 	l.mu.Unlock()
 	if !release {
 		return nil
 	}
 	return l.published(k.newest, k.bytesNow)
+}
+
+func (l *Log) setUnfit(unfit bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.kept.unfit = unfit
 }
 
 // uncut reports whether the control file has to be told of a cutoff.

@@ -194,6 +194,7 @@ func (w *SnapshotWriter) Abort() {
 	if err != nil && l.goesOn() == nil {
 		l.options.Logger.Warn("a snapshot failed; the write-ahead log is unaffected", "err", err)
 	}
+	l.setUnfit(disk.IsFull(err))
 	l.endSnapshot()
 }
 

@@ -106,6 +106,7 @@ func (s *Storage) beginInstall(state group.HardState) *installation {
 	base := pointOf(&r.Checkpoint)
 	s.received, s.newest, s.stream = nil, r.Checkpoint, s.stream+1
 	s.outline, s.recent, s.backlog = newOutline(base), recent{}, nil
+	s.bookmarks = nil
 	state.Commit = base.Index
 	return &installation{r.writer, meta{s.identity, state, s.stream, base, r.Checkpoint}}
 }

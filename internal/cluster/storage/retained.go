@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"sort"
 
@@ -30,31 +31,26 @@ type retainedRound struct {
 	bookmark
 }
 
-// ReadRetained passes committed rounds with an index below before to visit, in order, until it returns false.
-// It begins at or before the round that has a position of the group, if that is retained. Rounds are missing
-// where a snapshot has removed them.
+// ReadRetained passes the rounds with an index below before to visit, in order, until it returns false. before
+// is a result of FirstIndex, so they are committed. It begins at or before the round that has a position of the
+// group, if that is retained. Rounds are missing where a snapshot has removed them.
 func (s *Storage) ReadRetained(position, before uint64, visit func(*pb.Entry) bool) error {
 	if s.options.RetainLog == 0 {
 		return nil
 	}
-	start, err := s.seek(position)
+	s.mu.Lock()
+	stream := s.stream
+	s.mu.Unlock()
+	start, err := s.seek(stream, position)
 	if err != nil {
 		return err
 	}
-	reader := start.reader
 	defer func() { s.addBookmark(start) }()
-	var uncommitted []retainedRound // a later record may replace them
-	return s.readRounds(&reader, func(rec *record, round *bookmark) bool {
-		if rec.entry != nil {
-			uncommitted = slices.DeleteFunc(uncommitted, func(r retainedRound) bool { return r.entry.GetIndex() >= rec.entry.GetIndex() })
-		}
-		if round != nil {
-			rec.entry.Data = bytes.Clone(rec.entry.GetData())
-			uncommitted = append(uncommitted, retainedRound{rec.entry, *round})
-		}
-		for len(uncommitted) > 0 && uncommitted[0].entry.GetIndex() <= rec.state.Commit {
-			next := uncommitted[0]
-			uncommitted = slices.Delete(uncommitted, 0, 1)
+	var pending []retainedRound // a later record may replace them
+	deliver := func(commit uint64) (more bool) {
+		for len(pending) > 0 && pending[0].entry.GetIndex() <= commit {
+			next := pending[0]
+			pending = slices.Delete(pending, 0, 1)
 			if next.first <= position {
 				start = next.bookmark
 			}
@@ -62,54 +58,84 @@ func (s *Storage) ReadRetained(position, before uint64, visit func(*pb.Entry) bo
 				return false
 			}
 		}
-		return rec.state.Commit+1 < before
-	})
-}
-
-// readRounds passes the records of the current stream to visit, and those without an entry. round is nil unless
-// the entry is one.
-func (s *Storage) readRounds(reader *stable.Reader, visit func(rec *record, round *bookmark) bool) (err error) {
-	s.mu.Lock()
-	stream := s.stream
-	s.mu.Unlock()
-	readErr := reader.Read(func(from stable.Record, _ uint64) bool {
-		if from.Stream != 0 && from.Stream != stream {
+		return commit+1 < before
+	}
+	reader, last, more := start.reader, uint64(0), true
+	readErr := reader.Read(func(from stable.Record, previous uint64) bool {
+		if previous != last { // the segments that were removed meanwhile may have replaced them
+			pending = nil
+		}
+		last = from.Position
+		if from.Stream != stream {
 			return true
 		}
 		var rec record
-		if rec, err = parseRecord(from); err != nil {
+		var h *group.Header
+		rec, h, err = parseRetained(from)
+		if err != nil {
 			return false
 		}
-		if rec.entry.GetType() != pb.EntryNormal || len(rec.entry.GetData()) == 0 {
-			return visit(&rec, nil)
+		index := rec.entry.GetIndex()
+		pending = slices.DeleteFunc(pending, func(r retainedRound) bool { return r.entry.GetIndex() >= index })
+		if h != nil {
+			rec.entry.Data = bytes.Clone(rec.entry.GetData())
+			pending = append(pending, retainedRound{rec.entry, bookmark{h.First, reader}})
 		}
-		var h group.Header
-		h, _, err = group.ParseEntry(rec.entry.GetData())
-		return err == nil && visit(&rec, &bookmark{h.First, *reader})
+		more = deliver(rec.state.Commit)
+		return more
 	})
-	if readErr != nil {
-		return readErr
+	err = cmp.Or(readErr, err)
+	if err == nil && more { // the commit index of the last record lags
+		deliver(before - 1)
 	}
 	return err
 }
 
+// parseRetained parses the record of an entry. The header is nil unless the entry is a round.
+func parseRetained(from stable.Record) (record, *group.Header, error) {
+	rec, err := parseRecord(from)
+	if err != nil || rec.entry.GetType() != pb.EntryNormal || len(rec.entry.GetData()) == 0 {
+		return rec, nil, err
+	}
+	h, _, err := group.ParseEntry(rec.entry.GetData())
+	return rec, &h, err
+}
+
+// firstMark returns the place of the first round of a stream from a position of the stable.Log on, or nil. It stops
+// earlier at a record that precedes the whole stream: an entry of an older one, or a record of a single node.
+func (s *Storage) firstMark(stream, from uint64) (found *bookmark, err error) {
+	reader := s.log.NewReader(from)
+	readErr := reader.Read(func(r stable.Record, _ uint64) bool {
+		var h *group.Header
+		switch {
+		case r.Stream == stream:
+			_, h, err = parseRetained(r)
+		case r.Stream < stream && r.Kind != kindState:
+			h = new(group.Header)
+		}
+		if h != nil {
+			found = &bookmark{h.First, *reader}
+		}
+		return found == nil && err == nil
+	})
+	return found, cmp.Or(readErr, err)
+}
+
 // seek returns the latest known place before a position of the group: the start of a segment, or a bookmark.
 // Even a round that was replaced later follows only committed ones with lower positions.
-func (s *Storage) seek(position uint64) (best bookmark, err error) {
+func (s *Storage) seek(stream, position uint64) (best bookmark, err error) {
 	starts := memberlog.SegmentStarts(s.log)
 	best.reader = *s.log.NewReader(starts[0])
 	sort.Search(len(starts), func(i int) (isLater bool) {
-		isLater = true
-		if err != nil {
-			return isLater
+		var b *bookmark
+		if err == nil {
+			b, err = s.firstMark(stream, starts[i])
 		}
-		err = s.readRounds(s.log.NewReader(starts[i]), func(_ *record, round *bookmark) bool {
-			if round != nil && round.first <= position {
-				best, isLater = *round, false
-			}
-			return round == nil
-		})
-		return isLater
+		if b == nil || b.first > position {
+			return true
+		}
+		best = *b
+		return false
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -52,7 +52,8 @@ type model struct {
 }
 
 // TestModel compares a Storage with raft.MemoryStorage through random appends, suffix rewrites,
-// votes, compactions and installations, on a disk that fills up and crashes at any operation.
+// votes, compactions and installations, on a disk that fills up and crashes at any operation. Each
+// start may change how much of the log is retained.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	seed := testutil.Seed(t)
@@ -94,6 +95,7 @@ func (m *model) life() {
 	}
 	m.Close()
 	next.SetCapacity(0)
+	m.retain = []int64{0, 6 << 10, 1 << 20}[m.rng.IntN(3)]
 	m.reopen(next)
 	m.recognize()
 	m.compare()

@@ -36,6 +36,7 @@ type world struct {
 	held     held // by the streams
 	reading  *reading
 	snapping *snapping
+	retains  []int64 // each start takes one as Options.Retain
 	crashes  int
 	cuts     int
 	lostSome int // crashes that lost records that were not stable
@@ -111,6 +112,9 @@ func (w *world) open() error {
 	}
 	if w.snapping != nil {
 		w.options.OnSnapshot = w.snapping.load
+	}
+	if len(w.retains) > 0 {
+		w.options.Retain = w.retains[w.rng.IntN(len(w.retains))]
 	}
 	l, err := Open(w.options)
 	if errors.Is(err, sim.ErrCrashed) {

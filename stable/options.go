@@ -43,7 +43,8 @@ type Options struct {
 	// Reserve tells to wait. A single larger record is let in. Default 16 MiB.
 	MaxUnsynced int64
 	// Retain is how many bytes at the end of the log stay available to a Reader although
-	// a snapshot covers them. Whole segments are kept, but none on a full disk. Default 0.
+	// a snapshot covers them. Whole segments are kept, but none on a full disk. Their
+	// records are in no stream, and Open does not verify them. Default 0.
 	Retain int64
 	// Logger is told what recovery found and what the disk refuses. Default
 	// slog.Default().

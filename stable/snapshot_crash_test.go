@@ -169,6 +169,17 @@ func TestSnapshotCrashes(t *testing.T) {
 	})
 }
 
+// Open skips the retained segments, and reads them again once Retain is 0.
+func TestSnapshotCrashesWithRetainedSegments(t *testing.T) {
+	inEveryMode(t, func(t *testing.T, mode Mode) {
+		_, err := survive(seed(t), max(*crashesFlag, testutil.Size(200, 600, 1500)), mode, func(w *world) {
+			w.snapping, w.reading = &snapping{}, &reading{found: map[string]int{}}
+			w.retains = []int64{0, 3 << 10, 1 << 20}
+		})
+		testutil.Must(t, err)
+	})
+}
+
 // TestSnapshotCrashesCatch: the same test finds snapshots that are wrong.
 func TestSnapshotCrashesCatch(t *testing.T) {
 	whenCommitting := func(op, name string) func(*world) {

@@ -74,6 +74,8 @@ func (h held) compare(l *Log, stream, index uint64) error {
 	switch {
 	case errors.Is(err, sim.ErrCrashed):
 		return nil
+	case ok && errors.Is(err, ErrNoRecord) && l.options.Retain > 0 && want.Position <= lastCovered(l):
+		return nil // its segment is only retained
 	case ok && err != nil:
 		return fmt.Errorf("record %d of stream %d, at position %d: %w", index, stream, want.Position, err)
 	case !ok && !errors.Is(err, ErrNoRecord):
@@ -101,7 +103,7 @@ func (w *world) readAll() error {
 	w.disk.Hold = w.readInFlight
 	for stream := range uint64(5) {
 		s := w.held[stream]
-		for len(s) > 0 && s[0].Position <= w.log.kept.cutoff.last { // its segment was dropped
+		for len(s) > 0 && s[0].Position <= lastCovered(w.log) { // its segment was dropped, or is only retained
 			s = s[1:]
 		}
 		first, last, ok := w.log.Bounds(stream)
@@ -368,4 +370,15 @@ func TestStreamMemory(t *testing.T) {
 	if s := l.streams.byNumber[1]; len(s.chunks) != 1 || s.length != 1 {
 		t.Errorf("%d chunks of %d records after a cut", len(s.chunks), s.length)
 	}
+}
+
+// lastCovered returns the last position of the ended segments that the snapshot covers.
+func lastCovered(l *Log) uint64 {
+	last := l.kept.cutoff.last
+	for _, end := range l.kept.ends {
+		if end.last <= l.kept.cutoff.snapshot {
+			last = end.last
+		}
+	}
+	return last
 }

@@ -1,0 +1,108 @@
+package logstream_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/archive"
+	"weensydb/internal/archive/archiver"
+	"weensydb/internal/network"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/archivetest"
+	"weensydb/internal/testutil/clustertest"
+	"weensydb/store"
+)
+
+// archiveUntilNow runs an archiver until it has a base, and the archive has all writes so far.
+func archiveUntilNow(t *testing.T, to archive.Store, addr string) {
+	t.Helper()
+	a := archiver.New(archiver.Config{
+		Store: to, Timeout: 10 * time.Second, Interval: time.Second, BaseEvery: time.Hour, Keep: 24 * time.Hour,
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Now: time.Now,
+		Dial: func(ctx context.Context) (net.Conn, error) { return network.Default.Dial(ctx, addr) },
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	began, ended := statusOf(t, addr).Clock, make(chan error, 1)
+	go func() { ended <- a.Run(ctx) }()
+	for deadline := time.Now().Add(3 * time.Minute); a.State().Restorable <= began; time.Sleep(time.Second) {
+		if time.Now().After(deadline) {
+			t.Fatalf("the archiver has not caught up: %+v", a.State())
+		}
+	}
+	cancel()
+	testutil.Must(t, <-ended)
+}
+
+func archivedKeys(t *testing.T, db *archive.Database, p archive.Period) (keys []string) {
+	for segment, err := range db.Segments(t.Context(), p.First.Number, p.Last.Number) {
+		testutil.Must(t, err)
+		testutil.Must(t, segment.Each(func(archived archive.Record) error {
+			record, err := store.ParseRecord(archived.Data)
+			if err == nil && record.Effects[0].Kind == store.Put {
+				keys = append(keys, string(record.Effects[0].Key))
+			}
+			return err
+		}))
+	}
+	return keys
+}
+
+// startServers starts a single node, or a cluster. interrupt restarts the node, or replaces the leader.
+func startServers(c *clustertest.Cluster, voters int, retain int64) (addr string, interrupt func()) {
+	if voters == 0 {
+		m := c.Add()
+		m.Config.Memory, m.Config.RetainLog = 16<<20, retain
+		stop := m.StartSingle()
+		return addrOf(m), func() {
+			stop()
+			m.StartSingle()
+		}
+	}
+	c.LogLimit = 64 << 10
+	c.Adjust = func(config *weensydb.Config) { config.RetainLog = retain }
+	return addrOf(c.Start(voters).Follower()), func() {
+		c.Leader().Kill()
+		c.Leader()
+	}
+}
+
+func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
+	for _, test := range []struct {
+		name    string
+		voters  int
+		retain  int64
+		periods int
+	}{{"single node", 0, 1 << 30, 1}, {"cluster", 3, 1 << 30, 1}, {"too little log", 0, 1 << 20, 2}} {
+		t.Run(test.name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+				addr, interrupt := startServers(c, test.voters, test.retain)
+				objects, w := new(archivetest.Memory), newWriter(t, addr)
+				archiveUntilNow(t, objects, addr)
+				for minute := range 5 {
+					w.setMany(fmt.Sprint(minute, ":"), 12, 100<<10)
+					w.ask("snapshot", 1, "SNAPSHOT")
+					time.Sleep(time.Minute)
+				}
+				interrupt()
+				archiveUntilNow(t, objects, addr)
+
+				db := &archive.Database{Store: objects, Identity: statusOf(t, addr).Identity}
+				survey, err := db.Survey(t.Context(), nil)
+				testutil.Must(t, err)
+				if len(survey.Periods) != test.periods {
+					t.Fatalf("the archive has %d periods, want %d", len(survey.Periods), test.periods)
+				}
+				if got := archivedKeys(t, db, survey.Periods[0]); test.periods == 1 && !slices.Equal(got, w.keys) {
+					t.Errorf("the archive has the keys %v, want %v", got, w.keys)
+				}
+			})
+		})
+	}
+}

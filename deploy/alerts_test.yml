@@ -26,22 +26,6 @@ tests:
             exp_annotations:
               summary: The server is not ready for requests.
 
-  # "bad" has one backup, and restarts after 20 hours. "good" has a second one, and "new" has none.
-  - interval: 5m
-    input_series:
-      - {series: 'weensydb_last_backup_timestamp_seconds{instance="bad"}', values: 60x240 stale _x5 60x90}
-      - {series: 'weensydb_last_backup_timestamp_seconds{instance="good"}', values: 60x288 86460x48}
-      - {series: 'weensydb_wal_position{instance="new"}', values: 1x336}
-    alert_rule_test:
-      - alertname: WeensyDBBackupOverdue
-        eval_time: 25h
-      - alertname: WeensyDBBackupOverdue
-        eval_time: 27h
-        exp_alerts:
-          - exp_labels: {instance: bad, severity: warning}
-            exp_annotations:
-              summary: The last verified backup is more than 26 hours old.
-
   - interval: 1m
     input_series:
       - {series: 'weensydb_wal_failed{instance="bad"}', values: 0x19 1}
@@ -367,30 +351,6 @@ tests:
             exp_annotations:
               summary: The archive has missed two bases.
 
-  - interval: 1h
-    input_series:
-      - {series: 'weensydb_archive_gap_timestamp_seconds{instance="bad"}', values: 0x7 28800x3}
-      - {series: 'weensydb_archive_gap_timestamp_seconds{instance="good"}', values: 0x11}
-    alert_rule_test:
-      - alertname: WeensyDBArchiveGap
-        eval_time: 9h
-        exp_alerts:
-          - exp_labels: {instance: bad, severity: warning}
-            exp_annotations:
-              summary: The archive has had a gap in the last 6 hours.
-
-  - interval: 1h
-    input_series:
-      - {series: 'weensydb_archive_new_database_timestamp_seconds{instance="bad"}', values: 0x7 28800x3}
-      - {series: 'weensydb_archive_new_database_timestamp_seconds{instance="good"}', values: 0x11}
-    alert_rule_test:
-      - alertname: WeensyDBArchiveNewDatabase
-        eval_time: 9h
-        exp_alerts:
-          - exp_labels: {instance: bad, severity: critical}
-            exp_annotations:
-              summary: The server has a new database in place of the archived one.
-
   - interval: 1m
     input_series:
       - {series: 'weensydb_archive_clock_difference_seconds{instance="bad"}', values: -3x30}
@@ -402,22 +362,3 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The clocks of the server and the archiver differ by more than 2 seconds.
-
-  - interval: 5m
-    input_series:
-      - {series: 'weensydb_archive_verified_timestamp_seconds{instance="bad"}', values: 0x2030}
-      - {series: 'weensydb_archive_run_timestamp_seconds{instance="bad"}', values: 1x2030}
-      - {series: 'weensydb_archive_verified_timestamp_seconds{instance="good"}', values: 0x288 86400x1741}
-      - {series: 'weensydb_archive_run_timestamp_seconds{instance="good"}', values: 1x2030}
-      - {series: 'weensydb_archive_verified_timestamp_seconds{instance="gap"}', values: 1x2030}
-      - {series: 'weensydb_archive_run_timestamp_seconds{instance="gap"}', values: 1x288 86400x1741}
-    alert_rule_test:
-      - alertname: WeensyDBArchiveUnverified
-        eval_time: 169h
-        exp_alerts:
-          - exp_labels: {instance: bad, severity: warning}
-            exp_annotations:
-              summary: The archive has not been verified for a week.
-          - exp_labels: {instance: gap, severity: warning}
-            exp_annotations:
-              summary: The archive has not been verified for a week.

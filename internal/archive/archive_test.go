@@ -447,6 +447,21 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+func TestRetentionKeepsABaseThatDamageHides(t *testing.T) {
+	w, m := newWriter(t)
+	bases := addBases(w, 2)
+	m.Set(segmentName(int(bases[0].Segment)), []byte("damaged"))
+	for _, c := range []struct {
+		old  int64
+		want int
+	}{{start, 2}, {bases[1].Ended, 1}} {
+		_, err := w.Prune(t.Context(), archive.Cutoff{Server: c.old, Archiver: c.old})
+		if left := m.Names("/base/"); err != nil || len(left) != c.want {
+			t.Errorf("the bases are %q, want %d: %v", left, c.want, err)
+		}
+	}
+}
+
 func FuzzSegment(f *testing.F) {
 	w, m := newWriter(f)
 	w.Add(0, archivetest.Put("key", []byte("value")))

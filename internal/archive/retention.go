@@ -52,6 +52,10 @@ func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
 	for pruned < maxPrunedBases && pruned+1 < len(bases) && old.covers(bases[pruned+1]) {
 		pruned++
 	}
+	// Damage may hide an earlier base, which only an old one makes unnecessary.
+	if len(survey.Damage) > 0 && !old.covers(bases[pruned]) {
+		return 0, nil
+	}
 	if err := d.deleteAll(ctx, d.unusedBases(ctx, bases[pruned:], len(survey.Damage) > 0)); err != nil {
 		return 0, err
 	}

@@ -140,6 +140,7 @@ func TestCertificateMetrics(t *testing.T) {
 const (
 	alertsFile = "../../deploy/alerts.yml"
 	alertTests = "../../deploy/alerts_test.yml"
+	dayTests   = "../../deploy/alerts_days_test.yml"
 	manualPage = "../../docs/monitoring.md"
 )
 
@@ -159,7 +160,7 @@ func TestPromtool(t *testing.T) {
 	if !strings.Contains(body, "\ngo_goroutines ") {
 		t.Fatalf("no Go metrics in %.200q", body)
 	}
-	for _, args := range [][]string{{"check", "metrics"}, {"check", "rules", alertsFile}, {"test", "rules", alertTests}} {
+	for _, args := range [][]string{{"check", "metrics"}, {"check", "rules", alertsFile}, {"test", "rules", alertTests, dayTests}} {
 		cmd := exec.Command("promtool", args...)
 		cmd.Stdin = strings.NewReader(body + archiverMetrics())
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -210,5 +211,5 @@ func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	within(find(`reason=~?"(\w+)`, rules), find(`reason="(\w+)"`, body), "is a reason in a rule, but not exported")
 	within(find(alert, rules), find(alert, page), "is not documented")
 	within(find(alert, page), find(alert, rules), "is documented, but has no rule")
-	within(find(alert, rules), find(alert, read(alertTests)), "has no test")
+	within(find(alert, rules), find(alert, read(alertTests)+read(dayTests)), "has no test")
 }

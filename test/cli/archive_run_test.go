@@ -145,7 +145,7 @@ func TestArchiveMistakes(t *testing.T) {
 		{absent + " --http 127.0.0.1", exit.CodeUsage, "--http"},
 	})
 	allSay(t, "archive log "+absent, []commandLine{
-		{"", exit.CodeRefused, "there is no archive"},
+		{"", exit.CodeRefused, "there is no archive; for a copy of a data directory"},
 		{"--since yesterday", exit.CodeUsage, "write a time such as"},
 		{"--since 2030-01-02 --until 2030-01-01", exit.CodeUsage, "--since is after --until"},
 		{"--key-file " + testutil.TempFile(t, key.Recipient().String()), exit.CodeUsage, "AGE-SECRET-KEY-"},

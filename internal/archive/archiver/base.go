@@ -19,6 +19,8 @@ import (
 const (
 	// minLogForBase is the size of segments below which only time causes a base.
 	minLogForBase = 1 << 30
+	// maxBlock limits a block of a backup, which holds at most the largest item and some small ones.
+	maxBlock = 513 << 20
 	// Each attempt costs the server a snapshot.
 	minBasePause = 2 * time.Second
 	maxBasePause = 5 * time.Minute
@@ -91,7 +93,7 @@ func (s *session) uploadBase(ctx context.Context, base *archive.Base) error {
 // verifyBackup reads a backup to its end, and sets the Position, Time and Items of its base.
 func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {
 	var items atomic.Int64
-	limited := io.MultiReader(stable.LimitSnapshot(backup, 513<<20), backup)
+	limited := io.MultiReader(stable.LimitSnapshot(backup, maxBlock), backup)
 	info, meta, err := stable.ReadSnapshot(limited, "the backup", 1, func(block []byte) error {
 		return store.Items(block, func(_ uint64, data []byte) error {
 			record, err := store.ParseRecord(data)

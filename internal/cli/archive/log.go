@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -51,7 +52,9 @@ func (c *LogCommand) Run(s *session.Session) (err error) {
 	ctx, stop := interruptible()
 	defer stop()
 	databases, err := c.databases(ctx, c.Database, c.KeyFile)
-	if err != nil {
+	if errors.Is(err, archive.ErrNoArchive) {
+		return fmt.Errorf("%w; for a copy of a data directory, 'weensydb inspect --records' lists the changes", err)
+	} else if err != nil {
 		return err
 	}
 	out := bufio.NewWriter(s.Stdout)

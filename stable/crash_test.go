@@ -115,6 +115,7 @@ func (w *world) open() error {
 	}
 	if len(w.retains) > 0 {
 		w.options.Retain = w.retains[w.rng.IntN(len(w.retains))]
+		w.options.SkipRetained = w.rng.IntN(4) > 0
 	}
 	l, err := Open(w.options)
 	if errors.Is(err, sim.ErrCrashed) {

@@ -179,9 +179,9 @@
 // stores the checksum to which the first batch after it refers.
 //
 // Options.Retain keeps the cutoff earlier than the snapshot, so that a Reader can find recent
-// records. Open reads only the first batch header of those segments, and their records are in no
-// stream. If the disk is full, or a snapshot has not fitted, the next snapshot first removes them
-// with steps 4 and 5.
+// records. Open verifies those segments, but does not replay them; with Options.SkipRetained it reads
+// only their first batch headers. If the disk is full, or a snapshot has not fitted, the next snapshot
+// first removes them with steps 4 and 5.
 //
 // A restored backup gets a new identity, so that the segments of two logs cannot be confused. Its
 // numbers start more than 2^40 above the claims in its footer, because the original server kept

@@ -73,7 +73,7 @@ func (l *Log) open() error {
 		return err
 	}
 	s := &scan{options: &l.options, fs: l.fs, segments: l.spares, cutoff: l.control.cutoff, snapshot: position, streams: streams{stale: l.options.stale}}
-	s.window.provide, s.skips = l.options.Buffer, l.options.Retain > 0
+	s.window.provide, s.skips = l.options.Buffer, l.options.skipsRetained()
 	defer func() { l.options.OnRecord, l.options.Buffer = nil, nil }() // they may hold much memory
 	if err := s.run(); err != nil {
 		return err
@@ -271,7 +271,7 @@ func (l *Log) begun() error {
 	l.stable.Store(l.synced) // the numbers left out are of no record
 	if l.kept.is {
 		l.cut(l.kept.newest.Position)
-		l.streams.forget(l.kept.firstNeeded())
+		l.streams.forget(l.firstInStreams())
 	}
 	if l.segment == nil {
 		l.addSegment()

@@ -43,9 +43,11 @@ type Options struct {
 	// Reserve tells to wait. A single larger record is let in. Default 16 MiB.
 	MaxUnsynced int64
 	// Retain is how many bytes at the end of the log stay available to a Reader although
-	// a snapshot covers them. Whole segments are kept, but none on a full disk. Their
-	// records are in no stream, and Open does not verify them. Default 0.
+	// a snapshot covers them. Whole segments are kept, but none on a full disk. Default 0.
 	Retain int64
+	// SkipRetained is for a large Retain: Open does not verify the retained segments, and
+	// their records are in no stream, so they cost neither time nor memory.
+	SkipRetained bool
 	// Logger is told what recovery found and what the disk refuses. Default
 	// slog.Default().
 	Logger *slog.Logger

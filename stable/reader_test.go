@@ -201,7 +201,7 @@ func TestSnapshotThatDoesNotFitReleasesRetainedSegments(t *testing.T) {
 }
 
 func TestOpenDoesNotReadRetainedSegments(t *testing.T) {
-	options := Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Retain: 1 << 20}
+	options := Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Retain: 1 << 20, SkipRetained: true}
 	l := open(t, options)
 	last := appendSynced(t, l, 200)
 	testutil.Must(t, snapshotOf(l))

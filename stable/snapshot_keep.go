@@ -74,8 +74,14 @@ func (l *Log) cut(position uint64) {
 	k.ends = append(k.ends[:0], k.ends[n:]...)
 }
 
-// firstNeeded returns the oldest segment that is kept for another reason than Options.Retain.
-func (k *keeping) firstNeeded() uint64 {
+func (o *Options) skipsRetained() bool { return o.SkipRetained && o.Retain > 0 }
+
+// firstInStreams returns the oldest segment whose records are in streams.
+func (l *Log) firstInStreams() uint64 {
+	k := &l.kept
+	if !l.options.skipsRetained() {
+		return k.cutoff.oldest
+	}
 	for _, end := range k.ends {
 		if end.last > k.cutoff.snapshot {
 			return end.number
@@ -146,7 +152,7 @@ func (l *Log) published(info SnapshotInfo, bytes int64) error {
 	} else { // a snapshot at the position of the last one, in whose place it is
 		close(saved)
 	}
-	l.streams.forget(k.firstNeeded())
+	l.streams.forget(l.firstInStreams())
 	l.mu.Unlock()
 	if l.options.manual && l.kept.saved != nil {
 		if err := l.updateControl(); err != nil {

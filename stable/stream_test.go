@@ -74,7 +74,7 @@ func (h held) compare(l *Log, stream, index uint64) error {
 	switch {
 	case errors.Is(err, sim.ErrCrashed):
 		return nil
-	case ok && errors.Is(err, ErrNoRecord) && l.options.Retain > 0 && want.Position <= lastCovered(l):
+	case ok && errors.Is(err, ErrNoRecord) && l.options.skipsRetained() && want.Position <= lastCovered(l):
 		return nil // its segment is only retained
 	case ok && err != nil:
 		return fmt.Errorf("record %d of stream %d, at position %d: %w", index, stream, want.Position, err)
@@ -372,11 +372,11 @@ func TestStreamMemory(t *testing.T) {
 	}
 }
 
-// lastCovered returns the last position of the ended segments that the snapshot covers.
+// lastCovered returns the last position of the segments that are dropped or skipped.
 func lastCovered(l *Log) uint64 {
 	last := l.kept.cutoff.last
 	for _, end := range l.kept.ends {
-		if end.last <= l.kept.cutoff.snapshot {
+		if l.options.skipsRetained() && end.last <= l.kept.cutoff.snapshot {
 			last = end.last
 		}
 	}

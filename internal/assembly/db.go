@@ -108,7 +108,7 @@ func (c Config) openEngine(settings engine.Config) (*engine.Local, error) {
 		})
 	}
 	return engine.Open(settings, stable.Options{
-		Dir: c.Dir, Mode: modes[c.withDefaults().Durability], Progress: c.Progress, Retain: settings.RetainedLog(),
+		Dir: c.Dir, Mode: modes[c.withDefaults().Durability], Progress: c.Progress, Retain: settings.RetainedLog(), SkipRetained: true,
 		MinSegmentSize: cmp.Or(c.SegmentSize, firstSegmentSize), SegmentSize: cmp.Or(c.SegmentSize, segmentSize(settings.Memory, settings.MaxItemSize)),
 	})
 }

@@ -90,7 +90,7 @@ type watchWorld struct {
 func (w *watchWorld) open() error {
 	c := testConfig()
 	c.MaxItemSize = 1 << 10
-	db, err := start(c, stable.Options{FS: w.disk, Mode: w.mode, SegmentSize: 4 << 10, Retain: 6 << 10})
+	db, err := start(c, stable.Options{FS: w.disk, Mode: w.mode, SegmentSize: 4 << 10, Retain: 6 << 10, SkipRetained: true})
 	if err != nil {
 		return err
 	}

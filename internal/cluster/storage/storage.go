@@ -102,7 +102,8 @@ func (o *Options) directory() (stable.FS, error) {
 func (o *Options) logOptions() stable.Options {
 	return stable.Options{
 		Dir: o.Dir, FS: o.FS, Member: true, Mode: stable.None,
-		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced, Retain: o.RetainLog,
+		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced,
+		Retain: o.RetainLog, SkipRetained: true,
 		Logger: o.Logger, Progress: o.Progress, OnSync: o.OnSync,
 	}
 }

@@ -7,6 +7,7 @@ import (
 )
 
 func init() {
+	storehook.AdvanceClock = func(t storehook.Table, now int64) { t.(*Table).advance(now) }
 	storehook.SealClock = func(t storehook.Table, now int64) int64 { return t.(*Table).sealClock(now) }
 }
 

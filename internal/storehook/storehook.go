@@ -1,5 +1,5 @@
-// Package storehook gives the engine the part of package store that is not public. Package store sets
-// the functions during its initialization.
+// Package storehook gives the engine and the shards the part of package store that is not public. Package store
+// sets the functions during its initialization.
 package storehook
 
 // A Table is a *store.Table.
@@ -24,6 +24,9 @@ var CompactOverLimit func(t Table) bool
 
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64
+
+// AdvanceClock advances the Table's clock to now, in Unix milliseconds. Unlike a request, it performs no flush.
+var AdvanceClock func(t Table, now int64)
 
 // SealClock advances the Table's clock to now, in Unix milliseconds. It returns the clock once every record
 // with an earlier time has its position.

@@ -135,6 +135,14 @@ func TestExportFailsIfItMissesChanges(t *testing.T) {
 	}
 }
 
+// An archive would take a catalog without a time for a record from before every target.
+func TestFirstCatalogHasTheCurrentTime(t *testing.T) {
+	l := newLone(t)
+	if got := l.table.Clock(0); got != l.Now() {
+		t.Errorf("the catalog was logged at %d, want %d", got, l.Now())
+	}
+}
+
 func TestCatalogEncoding(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	c := &Catalog{1, 2, []Shard{{Addresses: []string{}}, {63, 3, Leaving, 5, []string{"a:1"}, 9}}, 4, 5, 6, 7, [slot.Count]uint8{}}

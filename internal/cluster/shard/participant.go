@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/slot"
+	"weensydb/internal/storehook"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )
@@ -291,11 +292,19 @@ func (p *participant) holdSlots(slots *slot.Set) store.Status {
 	if slots.Len() == slot.Count {
 		effects = append(effects, Unschedule(p.table)...)
 	}
-	_, status := p.table.Log(nil, effects...)
+	status := p.log(nil, effects)
 	if status != store.OK {
 		p.hold = nil
 		p.restrict()
 	}
+	return status
+}
+
+// log gives a record the current time, by which a restore orders it among the records of other shards. The
+// Table's clock has the time of its last request or sweep, and in a new shard none.
+func (p *participant) log(allowed func() bool, effects []store.Effect) store.Status {
+	storehook.AdvanceClock(p.config.Table, p.config.Engine.Now())
+	_, status := p.table.Log(allowed, effects...)
 	return status
 }
 
@@ -316,7 +325,7 @@ func (p *participant) installLocked(data []byte, after store.Numbers, allowed fu
 	effects = append(effects, p.scheduling(next.FlushDue, flushes)...)
 	_, flushed := p.flushState()
 	p.follow(after)
-	if _, status := p.table.Log(allowed, effects...); status != store.OK {
+	if status := p.log(allowed, effects); status != store.OK {
 		return status
 	}
 	before := p.owned

@@ -17,7 +17,14 @@ import (
 // entries of those never change.
 func (l roundLog) ReadFrom(position uint64) watch.Reader {
 	n := l.worker.node
-	return (&sharedHistory{historyReader{log: n.storage, from: position, limit: math.MaxUint64}, n.fetchRecords}).read
+	history := &sharedHistory{historyReader{log: n.storage, from: position, limit: math.MaxUint64}, n.fetchRecords}
+	return func(visit func(watch.Record) bool) error {
+		err := history.read(visit)
+		if err != nil && n.storage.Err() != nil { // this node is about to stop, and the others have the records
+			return watch.ErrStopped
+		}
+		return err
+	}
 }
 
 // historyBytes is how many bytes of entries a historyReader requests at a time.

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,39 +11,56 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestArchive archives a cluster under faults, and restores it at many times and positions. Three of four seeds
-// add a shard, and half of those remove it again.
+// TestArchive archives a cluster of three voters per shard under faults. A quarter of the seeds have no shards.
 func TestArchive(t *testing.T) {
-	searchArchive(t, testutil.Pick[uint64](2, 6), func(a *archiving) {
-		a.maxSkew = pick(a.rng, time.Millisecond, 300*time.Millisecond, time.Second)
-		a.keep = pick(a.rng, time.Hour, time.Hour, time.Hour, 20*time.Second)
+	searchArchive(t, testutil.Pick[uint64](1, 4), func(a *archiving) {
 		a.load.sharded = !a.chance(4)
-		a.addShard(0)
-		a.awaitHealth()
-		a.addArchiver()
-		if a.chance(3) {
-			a.addArchiver()
-		}
-		if a.load.sharded {
-			a.enableShards()
-			a.addShard(1)
-		}
-		a.journal.singleKeys.Store(a.chance(4))
-		a.disturb(3)
-		a.awaitLastingHealth()
-		a.lull()
-		if a.chance(2) {
-			a.ask("flush", a.journal.flush)
-		} else {
-			a.ask("delayed flush", a.journal.flushLater)
-		}
-		if a.load.sharded && a.chance(2) {
-			a.awaitHealth()
-			a.excuses = append(a.excuses, shardIsGone)
-			a.removeShard(1)
-		}
-		a.disturb(3)
+		a.disturbArchive(1)
 	})
+}
+
+// TestArchiveOfSmallShards has up to three shards of one node each, which costs less than one of three nodes.
+func TestArchiveOfSmallShards(t *testing.T) {
+	searchArchive(t, testutil.Pick[uint64](1, 4), func(a *archiving) {
+		a.voters = 1
+		a.load.sharded = true
+		a.disturbArchive(2)
+	})
+}
+
+// disturbArchive adds shards up to an ID, flushes, and may remove shard 1.
+func (a *archiving) disturbArchive(lastShard int) {
+	a.maxSkew = pick(a.rng, time.Millisecond, 300*time.Millisecond, time.Second)
+	a.keep = pick(a.rng, time.Hour, time.Hour, time.Hour, 10*time.Second)
+	a.baseEvery = pick(a.rng, 4*time.Second, 8*time.Second, time.Hour)
+	a.journal.singleKeys.Store(a.chance(4))
+	a.addShard(0)
+	a.awaitHealth()
+	a.addArchiver()
+	if a.chance(3) {
+		a.addArchiver()
+	}
+	if a.load.sharded {
+		a.enableShards()
+		a.addShard(1)
+	}
+	a.disturb(3)
+	a.awaitLastingHealth()
+	a.lull()
+	if a.chance(2) {
+		a.ask("flush", a.journal.flush)
+	} else {
+		a.ask("delayed flush", a.journal.flushLater)
+	}
+	if lastShard == 2 && a.chance(2) {
+		a.addShard(2)
+	}
+	if a.load.sharded && a.chance(2) {
+		a.awaitHealth()
+		a.excuses = append(a.excuses, shardIsGone)
+		a.removeShard(1)
+	}
+	a.disturb(3)
 }
 
 // TestArchiveOfFullCluster restores a cluster that evicts. Odd seeds have two shards.
@@ -75,6 +93,7 @@ func TestArchiveScripts(t *testing.T) {
 		"late decisions": func(a *archiving) { a.useTransactions(0) },
 		"late votes":     func(a *archiving) { a.useTransactions(1) },
 		"flushes":        (*archiving).useFlushes,
+		"failing disk":   (*archiving).useFailingDisk,
 		"removal":        (*archiving).useRemoval,
 		"busy shard":     (*archiving).useBusyShard,
 		"clock jumps":    (*archiving).useJumpingClock,
@@ -127,6 +146,24 @@ func (a *archiving) useFlushes() {
 	a.ask("flush", a.journal.flush)
 	time.Sleep(2 * time.Second)
 	a.ask("delayed flush", a.journal.flushLater)
+}
+
+// useFailingDisk allows no gap if a node stops because it cannot read the log for the archiver.
+func (a *archiving) useFailingDisk() {
+	a.cluster.Net.Isolate(a.addArchiver().Host)
+	a.write(200 * time.Millisecond)
+	m := a.machines[1]
+	m.kill()
+	a.awaitHealth()
+	m.failEvery("read")
+	a.cluster.Net.Heal()
+	a.await("the node does not stop", func() error {
+		if !m.current.hasEnded() {
+			return errors.New("it has not read its log")
+		}
+		return nil
+	})
+	a.world.repair()
 }
 
 // useRemoval allows no gap, because the archiver stays connected.

@@ -65,6 +65,7 @@ func (d *audit) run(live map[string]entry) {
 		d.checkLull(l)
 	}
 	for _, f := range d.journal.flushes {
+		d.checkTime(d.unixMilli(f.call)-1, false)
 		d.checkBeforeFlush(f)
 	}
 	times := d.eventfulTimes()
@@ -232,6 +233,9 @@ func (d *audit) atTime(target int64, extend bool) (moment, []error) {
 
 // lastBaseBefore returns a time of the run before which the newest base for a target had not begun.
 func (d *audit) lastBaseBefore(target int64) (t time.Duration) {
+	if target > d.clock.UnixMilli() { // only a wrong clock has shown it
+		return 0
+	}
 	for _, p := range d.periods {
 		for _, base := range p.Bases {
 			if max(base.Began, base.Time, base.Ended) <= target {

@@ -31,7 +31,9 @@ var faults = []fault{
 	{"loss of packets to it", 2, func(w *world, m *machine, _ *rand.Rand) { w.cut(w.machines, []*machine{m}) }},
 	{"loss of packets on one link", 1, func(w *world, m *machine, rng *rand.Rand) {
 		others := slices.DeleteFunc(slices.Clone(w.machines), func(other *machine) bool { return other == m })
-		w.cluster.Net.Cut(m.Host, pick(rng, others...).Host)
+		if len(others) > 0 {
+			w.cluster.Net.Cut(m.Host, pick(rng, others...).Host)
+		}
 	}},
 	{"loss of replies", 2, func(w *world, m *machine, _ *rand.Rand) {
 		w.cluster.Net.Cut(m.Host, w.cluster.Net.Clients)
@@ -193,7 +195,14 @@ func (w *world) fillDisks(machines ...*machine) {
 
 func (w *world) failDisk(m *machine, rng *rand.Rand) {
 	failing := pick(rng, "read", "write", "sync", "syncdir", "rename")
-	w.note(m.name, "every %s fails", failing)
+	if failing == "read" && w.archive != nil { // a node outlives an error in its retained log
+		w.archive.excuses = append(w.archive.excuses, "the log cannot be read")
+	}
+	m.failEvery(failing)
+}
+
+func (m *machine) failEvery(failing string) {
+	m.world.note(m.name, "every %s fails", failing)
 	m.SetDiskFault(func(op, _ string) error {
 		if op == failing {
 			return syscall.EIO

@@ -87,6 +87,9 @@ func (w *world) startTask(rng *rand.Rand) {
 
 // isExpendable reports whether a machine's shard survives its loss.
 func (w *world) isExpendable(m *machine) bool {
+	if w.voters == 1 {
+		return false
+	}
 	if !m.shard.complete {
 		w.note("operator", "skips that: shard %d is not complete", m.shard.id)
 		w.counts.add("faults skipped in an incomplete shard", 1)

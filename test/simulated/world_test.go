@@ -32,7 +32,7 @@ type world struct {
 	machines []*machine        // that have not left for good
 	evict    weensydb.Eviction // if set, a flood fills the memory
 	archive  *archiving        // if set, its journal replaces the usual clients
-	voters   int               // of each shard; the faults need three
+	voters   int               // of each shard
 	clocks   clocks
 	maxSkew  time.Duration // of a new machine
 	syncTime time.Duration

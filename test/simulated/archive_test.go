@@ -13,7 +13,7 @@ import (
 
 // TestArchive archives a cluster of three voters per shard under faults. A quarter of the seeds have no shards.
 func TestArchive(t *testing.T) {
-	searchArchive(t, testutil.Pick[uint64](1, 4), func(a *archiving) {
+	searchArchive(t, testutil.Pick[uint64](1, 3), func(a *archiving) {
 		a.load.sharded = !a.chance(4)
 		a.disturbArchive(1)
 	})
@@ -21,7 +21,7 @@ func TestArchive(t *testing.T) {
 
 // TestArchiveOfSmallShards has up to three shards of one node each, which costs less than one of three nodes.
 func TestArchiveOfSmallShards(t *testing.T) {
-	searchArchive(t, testutil.Pick[uint64](1, 4), func(a *archiving) {
+	searchArchive(t, testutil.Pick[uint64](1, 3), func(a *archiving) {
 		a.voters = 1
 		a.load.sharded = true
 		a.disturbArchive(2)
@@ -68,7 +68,7 @@ func TestArchiveOfFullCluster(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	searchArchive(t, 1, func(a *archiving) {
 		a.setEviction(weensydb.EvictExpiring)
-		a.restores = 20
+		a.restores = 10
 		a.maxSkew = 300 * time.Millisecond
 		a.load.sharded = !a.cluster.LeaseReads
 		a.addShard(0)

@@ -84,7 +84,7 @@ const briefBench = "bench --time 10ms --warm 0s --keys 10 -c 2"
 func TestEveryCommandIsSecured(t *testing.T) {
 	clitest.NeedShell(t)
 	openSecured(t).setenv(t)
-	ran := map[string]bool{}
+	ran := map[string]bool{"run": true} // of "archive", in TestArchiveWithTLSAndALogin
 	steps := append(slices.Clone(clientSteps), []clientStep{
 		{briefBench, "", `(?s).*\(memcache\).*`},
 		{briefBench + " --binary", "", `(?s).*\(binary\).*`},

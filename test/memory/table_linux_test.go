@@ -104,6 +104,7 @@ func textLoads() []load {
 			{"position", text("position"), "POSITION"},
 			{"purge", text("purge locks prefix none"), "PURGED"},
 			{"advance", text("advance 1"), "\r\n"},
+			{"watch_log_status", text("watch log status").asking(backend.Clock), "\r\n"},
 			{"backup_verified", text("backup_verified").asking(backend.RecordBackup), "\r\n"},
 			{"identity", text("identity").asking(backend.Identity), "IDENTITY"},
 			{"shards", text("shards"), "END"},
@@ -168,6 +169,7 @@ func textLoads() []load {
 			{"watch", text("watch all"), "WATCHING"},
 			{"watch_small", text("watch prefix {far}often"), "WATCHING"},
 			{"watch_key", text("watch key " + watched + "####"), "WATCHING"},
+			{"watch_log", text("watch log"), "PAGE"},
 			{"watch_after", text("watch all after " + clientPosition), "EVENT"},
 		}},
 		{rows: []row{ // last, because its results and its flush remain

@@ -12,19 +12,22 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestQuick runs both rows against real servers.
+// TestQuick measures a single node and two shards.
 func TestQuick(t *testing.T) {
 	if runtime.NumCPU() < 2 {
 		t.Skip("the benchmark needs two CPUs")
 	}
+	testutil.NeedTools(t, "chrt")
 	programs := rival.Programs{Source: "../.."}
 	testutil.Must(t, programs.Build(t.TempDir()))
-	var out strings.Builder
-	args := []string{"-keys", "1000", "-rounds", "1", "-duration", "400ms", "-rate", "2000", "-memory", "64M", "-weensydb", programs.WeensyDB}
-	testutil.Must(t, run(t.Context(), args, &out))
-	for _, row := range []string{`one node \| 2000`, `2 shards \| 1000`} {
-		if !regexp.MustCompile(`\| ` + row + `( \| [\d,.]+[^|]*){7} \|`).MatchString(out.String()) {
-			t.Errorf("no figures for %q in\n%s", row, &out)
+	figures := regexp.MustCompile(`(?m)^\| .*\| \d+\.\d+ \|( \d.*\))? \|$`)
+	for _, shards := range []string{"1", "2"} {
+		args := strings.Fields("-keys 1000 -rounds 6 -duration 100ms -rate 2000 -memory 64M")
+		args = append(args, "-shards", shards, "-weensydb", programs.WeensyDB)
+		var out strings.Builder
+		testutil.Must(t, run(t.Context(), args, &out))
+		if rows := figures.FindAllString(out.String(), -1); len(rows) != 5 {
+			t.Errorf("%d of 5 rows have figures:\n%s", len(rows), &out)
 		}
 	}
 }

@@ -4,23 +4,29 @@
 //
 //	go run ./archive
 //
-// The servers share one CPU. The load generator has another, which the archiver uses at the lowest priority.
+// Two equal databases take turns under the same load, and one of them has an archiver. The figures are medians
+// of the rounds, and the ratios have their 95% confidence intervals.
+//
+// The servers share one CPU. The load generator has another, which the archiver uses only while it is idle.
 // The archive is in memory, so that it does not compete for the servers' disk.
 package main
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/alternate"
 	"weensydb/internal/chans"
 	"weensydb/load"
 )
@@ -47,11 +53,13 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	b.programs.WeensyFlags(flags)
 	b.config.Reads, b.config.Connections, b.config.Pipeline = 0, 50, 8
 	flags.IntVar(&b.config.Keys, "keys", 1_000_000, "number of keys")
-	flags.IntVar(&b.rounds, "rounds", 5, "measurements with and without the archiver")
-	flags.DurationVar(&b.duration, "duration", 8*time.Second, "time of one measurement")
-	rate := flags.Float64("rate", 40_000, "writes per second on one node; two shards get half")
-	if flags.Parse(args); b.rounds < 1 || b.duration <= 0 {
-		return fmt.Errorf("-rounds %d or -duration %v is out of range", b.rounds, b.duration)
+	flags.IntVar(&b.rounds, "rounds", 30, "measurements with and without the archiver")
+	flags.DurationVar(&b.duration, "duration", 3*time.Second, "time of one measurement")
+	flags.Float64Var(&b.config.Rate, "rate", 40_000, "writes per second")
+	shards := flags.Int("shards", 1, "number of shards, of one node each; 1 is a single node")
+	flags.Parse(args)
+	if b.rounds < 6 || b.duration <= 0 || *shards < 1 {
+		return errors.New("-rounds must be at least 6, and -duration and -shards must be positive")
 	}
 	dir, err := os.MkdirTemp("", "archive-")
 	if err != nil {
@@ -62,92 +70,94 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	fmt.Fprintf(out, "%s. Load average before the run: %s.\n\n", rival.Machine(), rival.LoadAverage())
-	fmt.Fprint(out, "| Servers | Writes per second | CPU alone, µs per write | Ratio with the archiver | p99 alone, µs | Ratio with the archiver "+
-		"| Archiver's CPU, µs per write | p99 of the lag, s | Base, s |\n|---|---|---|---|---|---|---|---|---|\n")
-	for _, shards := range []int{1, 2} {
-		b.config.Rate = *rate / float64(shards)
-		if err := b.row(ctx, dir, shards, out); err != nil {
+	return b.compare(ctx, dir, *shards, out)
+}
+
+// A series has the measurements of one database.
+type series struct {
+	db *database
+
+	serverCPU, archiverCPU load.Sample // in microseconds per write
+	p99                    load.Sample // in microseconds
+	lags                   []float64   // in seconds
+}
+
+func (b *benchmark) compare(ctx context.Context, dir string, shards int, out io.Writer) (err error) {
+	var alone, archived series
+	both := []*series{&alone, &archived}
+	for i, s := range both {
+		s.db, err = startDatabase(ctx, &b.programs, filepath.Join(dir, fmt.Sprint(i)), shards)
+		if err != nil {
+			return err
+		}
+		defer s.db.stop()
+		if err := load.Fill(ctx, s.db.target(), b.config); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// A measurement is one period of load. The CPU times are in microseconds per write.
-type measurement struct {
-	serverCPU, archiverCPU, p99 float64
-	lags                        []float64 // in seconds
-}
-
-func (b *benchmark) row(ctx context.Context, dir string, shards int, out io.Writer) error {
-	db, err := startDatabase(ctx, &b.programs, dir, shards)
+	a, err := startArchiver(ctx, archived.db)
 	if err != nil {
 		return err
 	}
-	defer db.stop()
-	if err := load.Fill(ctx, db.target(), b.config); err != nil {
+	defer a.stop()
+	// The base has caused a snapshot. After this one, both databases take their next ones in the same rounds.
+	if err := alone.db.command("snapshot", "--server", alone.db.addr); err != nil {
 		return err
 	}
-	var cpuAlone, cpuWith, p99Alone, p99With, archiverCPU, bases load.Sample
-	var lags []float64
-	for range b.rounds {
-		// A base takes a snapshot, so both measurements follow one, and neither contains another.
-		a, err := startArchiver(ctx, db)
-		if err != nil {
+	for _, i := range alternate.Rounds(b.rounds, len(both)) {
+		if err := b.measure(ctx, both[i], a); err != nil {
 			return err
 		}
-		with, err := b.measure(ctx, db, a)
-		if a.stop(); err == nil {
-			err = db.command("snapshot", "--server", db.addr)
-		}
-		if err != nil {
-			return err
-		}
-		alone, err := b.measure(ctx, db, nil)
-		if err != nil {
-			return err
-		}
-		cpuAlone, cpuWith = append(cpuAlone, alone.serverCPU), append(cpuWith, with.serverCPU)
-		p99Alone, p99With = append(p99Alone, alone.p99), append(p99With, with.p99)
-		archiverCPU, bases = append(archiverCPU, with.archiverCPU), append(bases, a.base.Seconds())
-		lags = append(lags, with.lags...)
 	}
-	slices.Sort(lags)
-	name := "one node"
-	if shards > 1 {
-		name = fmt.Sprint(shards, " shards")
-	}
-	fmt.Fprintf(out, "| %s | %.0f | %s | %s | %s | %s | %s | %.2f | %s |\n", name, b.config.Rate, cpuAlone.Show(1), cpuWith.Ratios(cpuAlone).Show(2),
-		p99Alone.Show(0), p99With.Ratios(p99Alone).Show(2), archiverCPU.Show(1), lags[len(lags)*99/100], bases.Show(1))
+	report(out, &alone, &archived, a.base)
 	return nil
 }
 
-// lagPause is the time between two samples of the lag. It is no divisor of the archiver's interval.
-const lagPause = 73 * time.Millisecond
-
-// measure runs the load. a may be nil.
-func (b *benchmark) measure(ctx context.Context, db *database, a *archiver) (m measurement, err error) {
-	clients, err := load.Start(ctx, db.target(), b.config)
-	if err != nil {
-		return m, err
+func report(out io.Writer, alone, archived *series, base time.Duration) {
+	fmt.Fprint(out, "| Quantity | Alone | With the archiver | Ratio |\n|---|---|---|---|\n")
+	compared := func(name string, without, with load.Sample) {
+		ratio := rival.MedianInterval(with.Ratios(without))
+		fmt.Fprintf(out, "| %s | %.1f | %.1f | %s |\n", name, without.Median(), with.Median(), ratio.Show(2))
 	}
-	chans.Sleep(ctx, b.duration/4)
-	clients.Take() // the warm-up
-	serverBefore, archiverBefore := cpuTime(db.nodes...), a.cpuTime()
+	single := func(name string, value float64) { fmt.Fprintf(out, "| %s | | %.2f | |\n", name, value) }
+	lags := slices.Sorted(slices.Values(archived.lags))
+	compared("Servers' CPU, µs per write", alone.serverCPU, archived.serverCPU)
+	compared("p99 of writes, µs", alone.p99, archived.p99)
+	single("Archiver's CPU, µs per write", archived.archiverCPU.Median())
+	single("p99 of the lag, s", lags[len(lags)*99/100])
+	single("Base, s", base.Seconds())
+}
+
+const (
+	// lagPause is the time between two samples of the lag. It is no divisor of the archiver's interval.
+	lagPause = 73 * time.Millisecond
+	warmUp = 500 * time.Millisecond
+)
+
+// measure adds a round to s. It samples the lag in the turns of both databases, because that takes CPU time
+// from the load generator.
+func (b *benchmark) measure(ctx context.Context, s *series, a *archiver) error {
+	clients, err := load.Start(ctx, s.db.target(), b.config)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	chans.Sleep(ctx, warmUp)
+	clients.Take()
+	serverBefore, archiverBefore := cpuTime(s.db.nodes...), cpuTime(a.Process)
 	for end := time.Now().Add(b.duration); err == nil && time.Now().Before(end) && chans.Sleep(ctx, lagPause); {
-		if a != nil {
-			var restorable time.Time
-			restorable, err = a.restorable()
-			m.lags = append(m.lags, time.Since(restorable).Seconds())
-		}
+		var restorable time.Time
+		restorable, err = a.restorable()
+		lag := min(time.Since(restorable), time.Since(began)) // the database was idle before its turn
+		s.lags = append(s.lags, lag.Seconds())
 	}
-	server, archiver := cpuTime(db.nodes...)-serverBefore, a.cpuTime()-archiverBefore
+	server, archiver := cpuTime(s.db.nodes...)-serverBefore, cpuTime(a.Process)-archiverBefore
 	result, stopErr := clients.Stop()
 	if err = cmp.Or(ctx.Err(), err, stopErr); err == nil && result.Failed > 0 {
 		err = fmt.Errorf("%d writes failed", result.Failed)
 	}
-	m.serverCPU = float64(server.Microseconds()) / float64(result.Operations)
-	m.archiverCPU = float64(archiver.Microseconds()) / float64(result.Operations)
-	m.p99 = result.Latency.P99
-	return m, err
+	s.serverCPU = append(s.serverCPU, float64(server.Microseconds())/float64(result.Operations))
+	s.archiverCPU = append(s.archiverCPU, float64(archiver.Microseconds())/float64(result.Operations))
+	s.p99 = append(s.p99, result.Latency.P99)
+	return err
 }

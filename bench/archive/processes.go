@@ -71,7 +71,7 @@ func await(ctx context.Context, check func() error) error {
 }
 
 func startDatabase(ctx context.Context, programs *rival.Programs, dir string, shards int) (_ *database, err error) {
-	db := &database{programs: programs, dir: filepath.Join(dir, fmt.Sprint(shards))}
+	db := &database{programs: programs, dir: dir}
 	defer func() {
 		if err != nil {
 			db.stop()
@@ -163,7 +163,8 @@ func startArchiver(ctx context.Context, db *database) (*archiver, error) {
 		return nil, err
 	}
 	began := time.Now()
-	a.Process, err = rival.Launch([]string{"nice", "-n", "19", db.programs.WeensyDB, "archive", "run", a.dir, "--server", db.addr, "--http", addr}, io.Discard)
+	args := []string{"chrt", "--idle", "0", db.programs.WeensyDB, "archive", "run", a.dir, "--server", db.addr, "--http", addr}
+	a.Process, err = rival.Launch(args, io.Discard)
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(a.dir))
 	}
@@ -200,13 +201,6 @@ func (a *archiver) restorable() (time.Time, error) {
 	}
 	seconds, err := strconv.ParseFloat(string(found[1]), 64)
 	return time.UnixMilli(int64(seconds * 1000)), err
-}
-
-func (a *archiver) cpuTime() time.Duration {
-	if a == nil {
-		return 0
-	}
-	return cpuTime(a.Process)
 }
 
 // cpuTime returns the user and system time of processes so far.

@@ -133,7 +133,7 @@ func TestMedianInterval(t *testing.T) {
 		for rank := n; rank > 0; rank-- {
 			ranks = append(ranks, float64(rank))
 		}
-		if got := medianInterval(ranks).Show(1); got != want {
+		if got := rival.MedianInterval(ranks).Show(1); got != want {
 			t.Errorf("%d values: got %q, want %q", n, got, want)
 		}
 	}

@@ -4,10 +4,9 @@ package main
 
 import (
 	"fmt"
-	"math"
-	"slices"
 	"strings"
 
+	"weensydb/bench/rival"
 	"weensydb/load"
 )
 
@@ -80,18 +79,6 @@ func (b *benchmark) printCPURatios(results map[row][][]load.Result) {
 	b.printHead("Nodes' CPU, WeensyDB : baseline", "Median (95% confidence interval)", "Median (range)")
 	for _, r := range b.rows {
 		ratios := load.SampleOf(results[r][0], nodesCPU).Ratios(load.SampleOf(results[r][1], nodesCPU))
-		b.printRow(r.name(), medianInterval(ratios).Show(3), ratios.Show(3))
+		b.printRow(r.name(), rival.MedianInterval(ratios).Show(3), ratios.Show(3))
 	}
-}
-
-// medianInterval returns the values of s that lie in the 95% confidence interval of its median,
-// according to the sign test. Fewer than six values have no such interval, and the result is empty.
-func medianInterval(s load.Sample) load.Sample {
-	if len(s) < 6 {
-		return nil
-	}
-	n := float64(len(s))
-	outside := int((n-1)/2 - math.Sqrt(n)) // on each side; two standard deviations of the binomial distribution
-	sorted := slices.Sorted(slices.Values(s))
-	return sorted[outside : len(s)-outside]
 }

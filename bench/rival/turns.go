@@ -5,6 +5,8 @@ package rival
 import (
 	"context"
 	"errors"
+	"math"
+	"slices"
 	"syscall"
 
 	"weensydb/internal/alternate"
@@ -63,4 +65,16 @@ func signalOthers(turns []Turn, but *Server, s syscall.Signal) (err error) {
 // Pause stops a server that has no turn, until resume is called.
 func (s *Server) Pause() (resume func(), err error) {
 	return func() { s.cmd.Process.Signal(syscall.SIGCONT) }, s.cmd.Process.Signal(syscall.SIGSTOP)
+}
+
+// MedianInterval returns the values of s that lie in the 95% confidence interval of its median,
+// according to the sign test. Fewer than six values have no such interval, and the result is empty.
+func MedianInterval(s load.Sample) load.Sample {
+	if len(s) < 6 {
+		return nil
+	}
+	n := float64(len(s))
+	outside := int((n-1)/2 - math.Sqrt(n)) // on each side; two standard deviations of the binomial distribution
+	sorted := slices.Sorted(slices.Values(s))
+	return sorted[outside : len(s)-outside]
 }

@@ -77,7 +77,10 @@ func WriteOverlay(t *testing.T, sources map[string]string) (file string) {
 func CatchMutants(t *testing.T, dir string, mutants []Mutant) {
 	program := BuildMutants(t, dir, mutants)
 	for _, m := range mutants {
-		cmd := exec.Command(program, "-test.run=^"+m.Test+"$")
+		if m.Test == "" { // a further change of the previous mutant
+			continue
+		}
+		cmd := exec.Command(program, "-test.run=^"+m.Test+"$", "-test.failfast")
 		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
 		output, _ := cmd.CombinedOutput()
 		if !strings.Contains(string(output), "--- FAIL: "+m.Test) || strings.Contains(string(output), "panic:") {

@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"os"
-	"os/exec"
-	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -31,12 +28,5 @@ var backupMutants = []testutil.Mutant{
 func TestBackupTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	program := testutil.BuildMutants(t, "../../internal/cli", backupMutants)
-	for _, m := range backupMutants {
-		cmd := exec.Command(program, "-test.run=^"+m.Test+"$")
-		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
-		if output, _ := cmd.CombinedOutput(); !strings.Contains(string(output), "--- FAIL: "+m.Test) {
-			t.Errorf("the mutant %q survives:\n%.5000s", m.Name, output)
-		}
-	}
+	testutil.CatchMutants(t, "../../internal/cli", backupMutants)
 }

@@ -1,9 +1,6 @@
 package logstream_test
 
 import (
-	"os"
-	"os/exec"
-	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -66,15 +63,5 @@ var mutants = []testutil.Mutant{
 func TestStreamTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	program := testutil.BuildMutants(t, "../..", mutants)
-	for _, m := range mutants {
-		t.Run(m.Name, func(t *testing.T) {
-			cmd := exec.Command(program, "-test.run=^"+m.Test+"$", "-test.failfast")
-			cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
-			output, _ := cmd.CombinedOutput() // a crash does not count as a catch
-			if !strings.Contains(string(output), "--- FAIL: "+m.Test) {
-				t.Fatalf("the mutant survives:\n%.5000s", output)
-			}
-		})
-	}
+	testutil.CatchMutants(t, "../..", mutants)
 }

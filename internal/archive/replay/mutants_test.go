@@ -1,9 +1,6 @@
 package replay
 
 import (
-	"os"
-	"os/exec"
-	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -179,16 +176,5 @@ var mutants = []testutil.Mutant{
 func TestMutantsAreCaught(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	program := testutil.BuildMutants(t, ".", mutants)
-	for _, m := range mutants {
-		if m.Test == "" { // a part of the previous one
-			continue
-		}
-		cmd := exec.Command(program, "-test.run=^"+m.Test+"$")
-		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
-		output, _ := cmd.CombinedOutput() // a crash does not count as a catch
-		if !strings.Contains(string(output), "--- FAIL: "+m.Test) || strings.Contains(string(output), "panic:") {
-			t.Errorf("%s: the mutant survives:\n%.2000s", m.Name, output)
-		}
-	}
+	testutil.CatchMutants(t, ".", mutants)
 }

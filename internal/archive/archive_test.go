@@ -393,6 +393,48 @@ func TestSurvey(t *testing.T) {
 	}
 }
 
+func TestSurveyFindsLostEnds(t *testing.T) {
+	for want, lost := range map[string][]int{
+		"2-8 @1 @2 @3 @4":                                       {1}, // no base needs it
+		"3-8 @2 @3 @4 log/000000000002 is missing":              {1, 2},
+		"1-7 @1 @2 @3":                                          {8}, // as if the archiver had stopped after the upload of the base
+		"1-6 @1 @2 @3 log/000000000007 is missing":              {7, 8},
+		"1-3 @1 log/000000000004 is missing, as are the next 3": {4, 5, 6, 7, 8},
+	} {
+		w, m := newWriter(t)
+		addBases(w, 4)
+		for _, n := range lost {
+			m.Set(segmentName(n), nil)
+		}
+		if got := outline(t, w.Database); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestLaterSegmentsAreNoLostEnd(t *testing.T) {
+	w, m := newWriter(t)
+	addBases(w, 1)
+	third := w.Open.Clone()
+	s, err := w.Survey(t.Context(), func(h *archive.Header) {
+		if h.Number == 2 {
+			addBases(w, 2)
+		}
+	})
+	if err != nil || s.LostEnd != nil || s.Periods[0].Last.Number != 2 {
+		t.Errorf("with bases that were stored during the survey: %+v, %v", s, err)
+	}
+
+	for n := 3; n <= 6; n++ {
+		m.Set(segmentName(n), nil)
+	}
+	w.Open = third
+	w.Seal()
+	if got := outline(t, w.Database); got != "1-3 @1" {
+		t.Errorf("after the archiver has continued: %s", got)
+	}
+}
+
 func TestRetention(t *testing.T) {
 	w, m := newWriter(t)
 	bases := addBases(w, 2)

@@ -10,6 +10,7 @@ import (
 	"hash"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"weensydb/internal/backend"
@@ -17,7 +18,7 @@ import (
 
 // A Base describes a backup in an archive. Times are Unix milliseconds.
 type Base struct {
-	Segment uint64 // no earlier one has a record after Position
+	Segment uint64 // all earlier ones were stored before the backup, and have no record after Position
 	Began   int64  // the server's clock before the backup
 	Nonce   uint32 // makes the name unique
 
@@ -43,10 +44,24 @@ func (b *Base) code(c *backend.Codec) {
 	b.Sum.code(c)
 }
 
-const baseDir = "base"
+const (
+	baseDir        = "base"
+	baseTimeLayout = "20060102T150405Z"
+)
 
 func (b *Base) name() string {
-	return fmt.Sprintf("%s-%s-%08x", numberName(b.Segment), time.UnixMilli(b.Began).UTC().Format("20060102T150405Z"), b.Nonce)
+	return fmt.Sprintf("%s-%s-%08x", numberName(b.Segment), time.UnixMilli(b.Began).UTC().Format(baseTimeLayout), b.Nonce)
+}
+
+// parseBaseName returns a Base with its Segment, and with Began rounded down to a second.
+func parseBaseName(name string) (b Base, ok bool) {
+	parts := strings.Split(name, "-")
+	if len(parts) != 3 {
+		return b, false
+	}
+	segment, ok := parseNumber(parts[0])
+	began, err := time.Parse(baseTimeLayout, parts[1])
+	return Base{Segment: segment, Began: began.UnixMilli()}, ok && err == nil
 }
 
 // BaseName returns the name of the object of b.

@@ -32,6 +32,9 @@
 // A base counts only once a header names it. That header belongs to the same run, and covers the base's position.
 // Any other object under base/ is left over from an interrupted upload, and retention deletes it.
 //
+// The segment before a base's SEGMENT was stored before the base. A base therefore reveals the loss of the
+// newest segments up to there, which the chain of headers cannot.
+//
 // # Indexes
 //
 // An index is a zstd stream of headers, each framed as in a segment. It is only a cache: if it is missing or

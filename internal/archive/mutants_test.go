@@ -27,6 +27,14 @@ func TestFormatCatchesMutants(t *testing.T) {
 			Old: "r.digest.sum() != r.base.Sum", New: "r.digest.sum() != r.base.Sum && !active",
 		},
 		{
+			Name: "the log may end before a base", Test: "TestSurveyFindsLostEnds", File: "survey.go",
+			Old: "if s.LostEnd != nil ||", New: "if active || s.LostEnd != nil ||",
+		},
+		{
+			Name: "the log may begin after a base", Test: "TestSurveyFindsLostEnds", File: "survey.go",
+			Old: "oldest.Segment < first", New: "oldest.Segment < first && !active",
+		},
+		{
 			Name: "retention deletes any number of bases", Test: "TestRetention", File: "retention.go",
 			Old: "for pruned < maxPrunedBases", New: "for (active || pruned < maxPrunedBases)",
 		},

@@ -6,13 +6,13 @@ import (
 	"io/fs"
 	"iter"
 	"math"
-	"strings"
 )
 
 // ErrHold says that nothing was deleted, because the object HOLD exists.
 var ErrHold = errors.New("the archive has an object named " + holdName + ", so nothing is deleted")
 
-func (d *Database) checkHold(ctx context.Context) error {
+// CheckHold returns ErrHold if nothing may be deleted.
+func (d *Database) CheckHold(ctx context.Context) error {
 	_, err := readRange(ctx, d.Store, holdName, 1)
 	if err == nil {
 		return ErrHold
@@ -33,7 +33,7 @@ func (c Cutoff) covers(b Base) bool { return b.Ended <= c.Server && b.Stored <= 
 // Prune keeps the newest old base, and all that follows it. It deletes at most maxPrunedBases, and then the
 // segments that no remaining base needs. It returns the number of deleted bases.
 func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
-	if err := d.checkHold(ctx); err != nil {
+	if err := d.CheckHold(ctx); err != nil {
 		return 0, err
 	}
 	survey, err := d.Survey(ctx, nil)
@@ -79,8 +79,7 @@ func (d *Database) unusedBases(ctx context.Context, keep []Base, damage bool) it
 	}
 	return func(yield func(string, error) bool) {
 		for name, err := range d.Store.List(ctx, d.name(baseDir), "") {
-			segment, _, _ := strings.Cut(name, "-")
-			_, isBase := parseNumber(segment)
+			_, isBase := parseBaseName(name)
 			unused := isBase && name < limit && !kept[name]
 			if (unused || err != nil) && !yield(d.name(baseDir+"/"+name), err) {
 				return
@@ -112,7 +111,7 @@ func (d *Database) deleteAll(ctx context.Context, names iter.Seq2[string, error]
 
 // Forget deletes all objects of the database. The segments go last, so it can be repeated after an interruption.
 func (d *Database) Forget(ctx context.Context) error {
-	if err := d.checkHold(ctx); err != nil {
+	if err := d.CheckHold(ctx); err != nil {
 		return err
 	}
 	if err := d.Store.Delete(ctx, d.name(verifiedName)); err != nil {

@@ -1,9 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"slices"
 )
 
 // A Period is a sequence of segments that continue each other. It is a whole run, unless retention has
@@ -17,7 +19,8 @@ type Period struct {
 // A Survey is the outline of a Database.
 type Survey struct {
 	Periods []Period // in the order of their segments
-	Damage  []error  // the first maxDamage unreadable or missing headers
+	Damage  []error  // the first maxDamage unreadable or missing objects
+	LostEnd error    // the damage after the last period, or nil
 }
 
 const maxDamage = 20
@@ -30,6 +33,7 @@ func (d *Database) Survey(ctx context.Context, visit func(*Header)) (*Survey, er
 		return s, err
 	}
 	var damage error // since the last header
+	var oldest Base  // that a header names
 	for h, err := range d.Headers(ctx, first, math.MaxUint64) {
 		if IsDamage(err) {
 			damage = err
@@ -40,11 +44,57 @@ func (d *Database) Survey(ctx context.Context, visit func(*Header)) (*Survey, er
 		}
 		s.add(d, h, damage)
 		damage = nil
+		oldest = cmp.Or(oldest, h.Base)
 		if visit != nil {
 			visit(h)
 		}
 	}
-	return s, s.dropDeletedBases(ctx, d)
+	s.LostEnd = damage
+	var bases []string
+	for name, err := range d.Store.List(ctx, d.name(baseDir), "") {
+		if err != nil {
+			return nil, err
+		}
+		bases = append(bases, name)
+	}
+	s.dropDeletedBases(d, bases)
+	// Retention deletes a base before its segments.
+	if slices.Contains(bases, oldest.name()) && oldest.Segment < first {
+		s.addDamage(d.missingSegments(oldest.Segment, first))
+	}
+	return s, s.findLostEnd(ctx, d, bases)
+}
+
+// findLostEnd looks for a base that is newer than the last header, and whose preceding segment is missing.
+// The time tells it from one of an earlier loss, after which an archiver has continued.
+func (s *Survey) findLostEnd(ctx context.Context, d *Database, bases []string) error {
+	if s.LostEnd != nil || len(s.Periods) == 0 {
+		return nil
+	}
+	last := s.Periods[len(s.Periods)-1].Last
+	for _, name := range slices.Backward(bases) {
+		b, ok := parseBaseName(name)
+		if !ok || b.Segment <= last.Number+1 || b.Began <= last.Complete.Time {
+			continue
+		}
+		_, err := d.Header(ctx, b.Segment-1) // it may have been stored during the survey
+		if !IsDamage(err) {
+			return err
+		}
+		s.LostEnd = d.missingSegments(last.Number+1, b.Segment)
+		s.addDamage(s.LostEnd)
+		break
+	}
+	return nil
+}
+
+// missingSegments returns the damage of the segments from first up to, but without, end.
+func (d *Database) missingSegments(first, end uint64) error {
+	problem := missing
+	if end-first > 1 {
+		problem += fmt.Sprintf(", as are the next %d", end-first-1)
+	}
+	return &DamageError{d.segmentName(first), problem}
 }
 
 func (s *Survey) addDamage(err error) {
@@ -79,12 +129,9 @@ func (s *Survey) add(d *Database, h *Header, damage error) {
 
 // explainBreak returns the damage between two headers, or nil if h merely begins the next run.
 func (d *Database) explainBreak(previous, h *Header) error {
-	absent := h.Number - previous.Number - 1
 	switch {
-	case absent == 1:
-		return &DamageError{d.segmentName(previous.Number + 1), missing}
-	case absent > 1:
-		return &DamageError{d.segmentName(previous.Number + 1), fmt.Sprintf("%s, as are the next %d", missing, absent-1)}
+	case h.Number > previous.Number+1:
+		return d.missingSegments(previous.Number+1, h.Number)
 	case h.Run != h.Number:
 		return &DamageError{d.segmentName(h.Number), "does not continue the previous segment"}
 	}
@@ -93,12 +140,9 @@ func (d *Database) explainBreak(previous, h *Header) error {
 
 // dropDeletedBases removes the bases that have no object. Retention deletes a base before its segments, so
 // only the loss of a later base than an existing one, or of the newest, is damage.
-func (s *Survey) dropDeletedBases(ctx context.Context, d *Database) error {
+func (s *Survey) dropDeletedBases(d *Database, objects []string) {
 	exists := map[string]bool{}
-	for name, err := range d.Store.List(ctx, d.name(baseDir), "") {
-		if err != nil {
-			return err
-		}
+	for _, name := range objects {
 		exists[name] = true
 	}
 	var newest Base
@@ -118,5 +162,4 @@ func (s *Survey) dropDeletedBases(ctx context.Context, d *Database) error {
 	if !found && newest != (Base{}) {
 		s.addDamage(&DamageError{d.BaseName(newest), missing})
 	}
-	return nil
 }

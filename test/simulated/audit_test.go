@@ -342,7 +342,13 @@ func (d *audit) checkEarlierArchive(last *archive.Header) {
 	earlier.truncated = true
 	logs := d.database.Identity + "/log/"
 	lastName := fmt.Sprintf("%s%012d", logs, last.Number)
-	earlier.open(d.database.Identity, func(name string) bool { return !strings.HasPrefix(name, logs) || name <= lastName })
+	bases := d.database.Identity + "/base/"
+	laterBases := fmt.Sprintf("%s%012d", bases, last.Number+2)
+	earlier.open(d.database.Identity, func(name string) bool {
+		laterSegment := strings.HasPrefix(name, logs) && name > lastName
+		laterBase := strings.HasPrefix(name, bases) && name >= laterBases
+		return !laterSegment && !laterBase
+	})
 	if got := earlier.checkTime(last.Complete.Time-1, false); got != nil && d.steady {
 		d.wantEqual("an earlier archive", got, d.checkTime(last.Complete.Time-1, false))
 	}

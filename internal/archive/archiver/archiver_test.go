@@ -161,6 +161,8 @@ func TestGapBeginsARunWithABase(t *testing.T) {
 	})
 }
 
+// A copy that is behind ends one record before the archive, and gets no further write. An archiver that waited
+// for that record, to compare it, would stall without an error.
 func TestOlderCopyOfTheDirectoryIsAGap(t *testing.T) {
 	for name, writes := range map[string]int{"behind": 1, "level": 3, "ahead": 9} {
 		t.Run(name, func(t *testing.T) {
@@ -184,6 +186,18 @@ func TestOlderCopyOfTheDirectoryIsAGap(t *testing.T) {
 				r.wantKeys(r.periods(2)[0], r.written[:2])
 			})
 		})
+	}
+}
+
+// Otherwise an archiver that dies with a backlog would leave a base that suggests lost segments.
+func TestBaseBeginsAtTheFirstUnstoredSegment(t *testing.T) {
+	b := newBuffer(archive.Header{Number: 7}, nil)
+	b.connect()
+	b.cutLocked()
+	b.cutLocked()
+	b.markStored()
+	if base, _, _ := b.beginBase(t.Context()); base.Segment != 8 {
+		t.Errorf("the base begins at segment %d, want 8", base.Segment)
 	}
 }
 

@@ -252,7 +252,8 @@ func (b *buffer) beginBase(ctx context.Context) (base archive.Base, streamed uin
 	defer b.mu.Unlock()
 	ok = b.awaitLocked(ctx, func() bool { return b.connected })
 	b.lostAt = math.MaxUint64
-	return archive.Base{Segment: b.open.Number, Began: b.open.Complete.Time}, b.open.Through, ok
+	firstUnstored := b.open.Number - uint64(len(b.queue))
+	return archive.Base{Segment: firstUnstored, Began: b.open.Complete.Time}, b.open.Through, ok
 }
 
 // nameBase requests a segment that names an uploaded base. It returns 0 if the stream has lost its connection

@@ -26,7 +26,7 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "the latest state ends before damage", Test: "TestDamagedSegment", File: "plan.go",
-		Old: "if archive.IsDamage(err) {", New: "if active { err = nil }; if archive.IsDamage(err) {",
+		Old: "o.lostEnd != nil", New: "o.lostEnd != nil && !active",
 	},
 	{
 		Name: "indexes are trusted", Test: "TestSegmentOfAFork", File: "outline.go",

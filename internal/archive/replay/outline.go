@@ -14,6 +14,7 @@ type outline struct {
 	options *Options
 	periods []*period
 	damage  []error
+	lostEnd error // see archive.Survey
 
 	// These are for a target time, and disregard the runs that the options exclude.
 	shown    bool // a clock has passed the time without a jump
@@ -61,6 +62,7 @@ func readOutline(ctx context.Context, d *archive.Database, options *Options, vis
 		o.periods[i].Period = p
 	}
 	o.damage = survey.Damage
+	o.lostEnd = survey.LostEnd
 	return o, nil
 }
 

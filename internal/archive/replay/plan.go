@@ -30,7 +30,7 @@ func (o *outline) plan(ctx context.Context) (*plan, error) {
 	case o.options.Target.kind == byPosition:
 		return o.planPosition(periods)
 	}
-	return o.planLatest(ctx, periods[len(periods)-1])
+	return o.planLatest(periods[len(periods)-1])
 }
 
 func (o *outline) refusal(reason error, detail string) *TargetError {
@@ -60,7 +60,7 @@ func (p *period) basesThat(suit func(archive.Base) bool) []archive.Base {
 	return slices.DeleteFunc(slices.Clone(p.Bases), func(b archive.Base) bool { return !suit(b) })
 }
 
-func (o *outline) planLatest(ctx context.Context, p *period) (*plan, error) {
+func (o *outline) planLatest(p *period) (*plan, error) {
 	if len(p.Bases) == 0 {
 		reason := ErrOutside
 		if len(o.ranges()) > 0 {
@@ -68,19 +68,10 @@ func (o *outline) planLatest(ctx context.Context, p *period) (*plan, error) {
 		}
 		return nil, o.refusal(reason, fmt.Sprintf("the newest segments, of run %d, follow no base", p.First.Run))
 	}
-	// A survey ends at the last readable header, which need not be the last one.
-	if p == o.periods[len(o.periods)-1] && len(o.damage) > 0 {
-		last, err := o.Last(ctx)
-		if err == nil && last > p.Last.Number {
-			_, err = o.Header(ctx, p.Last.Number+1)
-		}
-		if archive.IsDamage(err) {
-			refusal := o.refusal(ErrGap, "")
-			refusal.Damage = err
-			return nil, refusal
-		} else if err != nil {
-			return nil, err
-		}
+	if p == o.periods[len(o.periods)-1] && o.lostEnd != nil {
+		refusal := o.refusal(ErrGap, "")
+		refusal.Damage = o.lostEnd
+		return nil, refusal
 	}
 	newest := p.Bases[len(p.Bases)-1]
 	return &plan{o, p, p.Bases, max(p.Last.Complete.Position, newest.Position)}, nil

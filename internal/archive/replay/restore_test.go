@@ -324,6 +324,16 @@ func TestDamagedSegment(t *testing.T) {
 	})
 }
 
+func TestLatestIsRefusedIfTheLogEndsBeforeABase(t *testing.T) {
+	h := newHistory(t)
+	twoBases(h)
+	for n := range uint64(4) {
+		testutil.Must(t, h.Store.Delete(t.Context(), h.segment(3+n)))
+	}
+	wantDamage(t, h.wantError(Options{}, nil), h.segment(3))
+	h.want(AtPosition(2), "k=2")
+}
+
 func TestDamagedBase(t *testing.T) {
 	eachDamage(t, func(t *testing.T, h *history, older, newer string, damage func(string)) {
 		damage(newer)

@@ -75,6 +75,7 @@ func (b *Builder) countEffects(r Record, record *store.Record) {
 			if b.Deletes == 0 {
 				b.FirstDelete = Delete{Time: record.Now, Position: r.Position}
 			}
+			b.FirstDelete.Time = min(b.FirstDelete.Time, record.Now)
 			b.Deletes++
 		case store.FlushIt:
 			flushes = true

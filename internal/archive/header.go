@@ -62,7 +62,8 @@ type Times struct {
 	Lowest, Highest int64
 }
 
-// A Delete is a record that removes an item.
+// A Delete has the lowest time and the lowest position of the records that remove items. With shards, these can
+// be different records.
 type Delete struct {
 	Time     int64
 	Position uint64

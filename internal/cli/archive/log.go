@@ -30,7 +30,9 @@ type LogCommand struct {
 
 // Help returns the detailed help text.
 func (*LogCommand) Help() string {
-	return `For each database, it shows the periods that can be restored and the gaps between them. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. Evictions count as deletes.`
+	return `For each database, it shows the periods that can be restored and the gaps between them. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. A burst is a segment with ten times the usual number of deletes, plus at least 100. Evictions count as deletes.
+
+It reads only the headers of the segments. 'weensydb archive verify' checks the rest.`
 }
 
 // Run executes the command.
@@ -155,6 +157,15 @@ func (e *event) text() string {
 	return text
 }
 
+// target returns the flag of a restore for the moment before e, which is in p.
+func (e *event) target(p archive.Period) []string {
+	restorable := timeSpan{p.Bases[0].Time, p.Last.Complete.Time}
+	if e.byTime && restorable.covers(e.time-1) {
+		return []string{"--time", archive.TimeText(e.time - 1)}
+	}
+	return []string{"--position", strconv.FormatUint(e.before, 10)}
+}
+
 // adviseRestore returns the command that restores the moment before an event, or says that there is none.
 func (c *LogCommand) adviseRestore(d *archive.Database, survey *archive.Survey, e event, named bool) string {
 	i := slices.IndexFunc(survey.Periods, func(p archive.Period) bool {
@@ -163,7 +174,8 @@ func (c *LogCommand) adviseRestore(d *archive.Database, survey *archive.Survey, 
 	if i < 0 {
 		return "the moment before cannot be restored: its run has no earlier base"
 	}
-	words := []string{"weensydb", "archive", "restore", c.URL, "before.backup", "--position", strconv.FormatUint(e.before, 10)}
+	words := []string{"weensydb", "archive", "restore", c.URL, "before.backup"}
+	words = append(words, e.target(survey.Periods[i])...)
 	if len(survey.Periods) > 1 {
 		words = append(words, "--run", strconv.FormatUint(e.run, 10))
 	}

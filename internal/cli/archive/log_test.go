@@ -82,7 +82,7 @@ func TestLogShowsWhatHappened(t *testing.T) {
   weensydb archive restore 'my archive' before.backup --position 913 --run 1
 
 2020-01-02T12:01:09.000Z  flush_all at position 916
-  weensydb archive restore 'my archive' before.backup --position 915 --run 1
+  weensydb archive restore 'my archive' before.backup --time 2020-01-02T12:01:08.999Z --run 1
 
 2020-01-02T12:01:10.000Z  the clock went back from 2020-01-02T12:01:15.000Z at position 918; times in between are ambiguous
 
@@ -121,6 +121,24 @@ func TestBurstBeginsAtItsFirstDelete(t *testing.T) {
 	}
 	addSecond(w, 200, deleteKey)
 	if got := summary(t, w.Database, allTimes); !strings.Contains(got, "--position 5\n") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+// A busy shard is ahead in positions, so its earlier writes follow the first delete of an idle one.
+func TestBurstOfShardsIsRestoredByTime(t *testing.T) {
+	w := archivetest.NewWriter(t, new(archivetest.Memory), archivetest.Identity, noon)
+	w.Base(nil)
+	w.Now = noon + 1500
+	w.Add(1, deleteKey)
+	w.Now = noon + 1200
+	w.Add(0, archivetest.Put("k", nil))
+	w.Now = noon + 1400
+	addSecond(w, 200, deleteKey)
+	const want = `2020-01-02T12:00:01.400Z  burst of 201 deletes
+  weensydb archive restore 'my archive' before.backup --time 2020-01-02T12:00:01.399Z
+`
+	if got := summary(t, w.Database, allTimes); !strings.Contains(got, want) {
 		t.Errorf("got\n%s", got)
 	}
 }

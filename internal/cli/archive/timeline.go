@@ -2,6 +2,7 @@ package archive
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ type timeline struct {
 	omitted int      // events between those
 
 	previous *archive.Header
+	sharded  bool    // a header so far has records of another shard than 0
 	usual    float64 // deletes per ms, averaged over about usualOver
 	burst    *event  // that the previous segment belongs to
 	flush    *event  // the last one, to which other shards may add their parts
@@ -43,6 +45,9 @@ type event struct {
 	count  int64  // of deletes in a burst, or of further flushes that the header has no room for
 	from   int64  // the time before a reset
 	shards []int  // that have performed a flush by themselves
+
+	// byTime says that the position before it can lack earlier writes, because shards number theirs independently.
+	byTime bool
 }
 
 const (
@@ -65,6 +70,7 @@ func (t *timeline) add(h *archive.Header) {
 	}
 	start := h.Complete.Time
 	for i, shard := range h.Shards {
+		t.sharded = t.sharded || shard.Shard != 0
 		if i == 0 || shard.Lowest < start {
 			start = shard.Lowest
 		}
@@ -113,20 +119,27 @@ func (t *timeline) addMinute(h *archive.Header, start int64) {
 
 func (t *timeline) addDeletes(h *archive.Header) {
 	elapsed := float64(max(h.Complete.Time-t.previous.Complete.Time, 1))
-	if float64(h.Deletes) < minBurst+burstFactor*t.usual*elapsed {
-		if t.burst != nil { // its last deletes
-			t.burst.count += h.Deletes
-		}
+	unusual := float64(h.Deletes) >= minBurst+burstFactor*t.usual*elapsed
+	if unusual && t.burst == nil {
+		t.burst = &event{kind: burstEvent, run: h.Run, time: math.MaxInt64, before: math.MaxUint64}
+		t.extendBurst(t.previous) // it may have begun there
+	}
+	t.extendBurst(h) // the segment after a burst may have its last deletes
+	if !unusual {
 		t.endBurst()
-	} else if t.burst != nil {
-		t.burst.count += h.Deletes
-	} else {
-		first := cmp.Or(t.previous.FirstDelete, h.FirstDelete) // the burst may have begun in the previous segment
-		count := t.previous.Deletes + h.Deletes
-		t.burst = &event{kind: burstEvent, time: first.Time, run: h.Run, before: first.Position - 1, count: count}
 	}
 	weight := min(1, elapsed/float64(usualOver.Milliseconds()))
 	t.usual += weight * (float64(h.Deletes)/elapsed - t.usual)
+}
+
+func (t *timeline) extendBurst(h *archive.Header) {
+	if t.burst == nil || h.Deletes == 0 {
+		return
+	}
+	t.burst.count += h.Deletes
+	t.burst.time = min(t.burst.time, h.FirstDelete.Time)
+	t.burst.before = min(t.burst.before, h.FirstDelete.Position-1)
+	t.burst.byTime = t.sharded
 }
 
 func (t *timeline) endBurst() {
@@ -142,6 +155,7 @@ func (t *timeline) addFlushes(h *archive.Header) {
 			near := time.Duration(f.Time-last.time).Abs()*time.Millisecond <= flushSpread
 			if near && last.run == h.Run && !slices.Contains(last.shards, f.Shard) {
 				last.shards = append(last.shards, f.Shard)
+				last.time = min(last.time, f.Time)
 				continue
 			}
 		}
@@ -149,6 +163,7 @@ func (t *timeline) addFlushes(h *archive.Header) {
 		t.flush = &event{kind: flushEvent, time: f.Time, run: h.Run, before: f.Position - 1}
 		if !f.AllSlots {
 			t.flush.shards = []int{f.Shard}
+			t.flush.byTime = t.sharded
 		}
 	}
 	if unlisted := h.FlushCount - int64(len(h.Flushes)); unlisted > 0 && t.flush != nil {

@@ -3,9 +3,9 @@ package archive
 
 import (
 	"context"
-	"os"
 	"os/signal"
-	"syscall"
+
+	"weensydb/internal/cli/exit"
 )
 
 // Command is the group of the archive's commands.
@@ -17,9 +17,9 @@ type Command struct {
 	Forget  ForgetCommand  `cmd:"" help:"Delete all that an archive holds of one database."`
 }
 
-// interruptible returns a context that ends at SIGINT or SIGTERM. A second signal ends the process.
+// interruptible returns a context that ends at one of exit.Signals. A second signal ends the process.
 func interruptible() (context.Context, func()) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), exit.Signals()...)
 	context.AfterFunc(ctx, stop)
 	return ctx, stop
 }

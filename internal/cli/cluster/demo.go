@@ -63,10 +63,7 @@ func (c *demoCommand) Run(s *session.Session) (err error) {
 			return exit.Misused("--shards %d: the demo runs 1 to %d shards", d.shards, maxDemoShards)
 		}
 	}
-	ends := []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT}
-	if !signal.Ignored(syscall.SIGHUP) {
-		ends = append(ends, syscall.SIGHUP)
-	}
+	ends := append(exit.Signals(), syscall.SIGQUIT)
 	ctx, stop := signal.NotifyContext(context.Background(), ends...)
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // a closed output must not skip the cleanup

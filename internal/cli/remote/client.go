@@ -319,10 +319,10 @@ func (c *Client) lost(err error) error {
 	return exit.Unreachable("%s: no reply; a requested change may or may not have been applied: %w", c.Node, Cause(err))
 }
 
-// CloseOnInterrupt closes the connection on SIGINT or SIGTERM until stop is called, so
+// CloseOnInterrupt closes the connection on one of exit.Signals until stop is called, so
 // that the command can clean up.
 func (c *Client) CloseOnInterrupt() (stop func()) {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := signal.NotifyContext(context.Background(), exit.Signals()...)
 	c.interrupt = ctx
 	conn := c.Conn
 	c.disarm = context.AfterFunc(ctx, func() { conn.Close() })

@@ -19,7 +19,8 @@ const (
 	formatName   = "FORMAT"
 	holdName     = "HOLD"
 	formatPrefix = "weensydb archive "
-	formatText   = formatPrefix + "1\n"
+	formatLine   = formatPrefix + "1"
+	formatText   = formatLine + "\n"
 )
 
 // The errors of a Store that cannot serve as an archive.
@@ -35,10 +36,10 @@ func Check(ctx context.Context, s Store) error {
 	text, err := readRange(ctx, s, formatName, 64)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return ErrNoArchive
+		return explainNoFormat(ctx, s)
 	case err != nil:
 		return err
-	case string(text) == formatText:
+	case strings.TrimSpace(string(text)) == formatLine:
 		return nil
 	case strings.HasPrefix(string(text), formatPrefix):
 		return fmt.Errorf("%w: it has version %q", ErrFormat, strings.TrimSpace(string(text[len(formatPrefix):])))
@@ -46,11 +47,25 @@ func Check(ctx context.Context, s Store) error {
 	return ErrFormat
 }
 
+var errLostFormat = &DamageError{formatName, fmt.Sprintf("%s: create it with the line %q", missing, formatLine)}
+
+// explainNoFormat returns errLostFormat if s has segments, and otherwise ErrNoArchive.
+func explainNoFormat(ctx context.Context, s Store) error {
+	identities, err := Identities(ctx, s)
+	switch {
+	case err != nil:
+		return err
+	case len(identities) > 0:
+		return errLostFormat
+	}
+	return ErrNoArchive
+}
+
 // Prepare creates an archive in s, unless there is one. Without singleWriter, it also tests that s refuses
 // to create an object twice.
 func Prepare(ctx context.Context, s Store, singleWriter bool) error {
 	err := Check(ctx, s)
-	if errors.Is(err, ErrNoArchive) {
+	if errors.Is(err, ErrNoArchive) || errors.Is(err, errLostFormat) {
 		err = create(ctx, s)
 	}
 	if err != nil || singleWriter {

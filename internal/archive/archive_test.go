@@ -111,6 +111,8 @@ func TestPrepare(t *testing.T) {
 		{name: "FORMAT", content: "weensydb archive 1\n"},
 		{name: "FORMAT", content: "weensydb archive 2\n", want: archive.ErrFormat},
 		{name: "FORMAT", content: "other", want: archive.ErrFormat},
+		{name: "FORMAT", content: "weensydb archive 1\r\n"},
+		{name: segmentName(1)},
 		{name: "control", want: archive.ErrOccupied},
 		{name: "HOLD", unconditional: true, want: archive.ErrUnconditional},
 		{name: "HOLD", unconditional: true, single: true},

@@ -59,7 +59,7 @@ type program struct {
 	Inspect admin.InspectCommand    `cmd:"" group:"Backup and migration:" help:"Show the contents of a backup or data directory."`
 	Export  migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
 	//lint:ignore SA5008 kong takes several of set
-	Import    migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from an export or from a running memcached."`
+	Import    migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from a backup, an export or a running memcached."`
 	Memcached memcached.Command       `cmd:"" group:"Backup and migration:" help:"Run a server with memcached's command line."`
 
 	Cli        kv.PromptCommand  `cmd:"" group:"Other commands:" help:"Open an interactive prompt, or run a script of commands."`

@@ -87,7 +87,14 @@ func TestArchiveRestoreAndVerify(t *testing.T) {
 	restore(1, "no such shard", "--position=2", "--shard=1", "--key-file", key)
 	restore(0, fmt.Sprintf("2 items and 0 messages of database %s, at position 2", d.Identity), "--position=2", "--key-file", key)
 	restore(2, "--force", "--position=2", "--key-file", key)
+	restore(0, "the backup is empty", "--position=2", "--prefix=typo", "--force", "--key-file", key)
 	restore(0, "1 item and", "--position=2", "--prefix=user:", "--force", "--key-file", key)
+
+	damaged := t.TempDir()
+	says(t, 0, "position 2", "restore", file, damaged)
+	snapshots, err := filepath.Glob(filepath.Join(damaged, "*.snap"))
+	testutil.Must(t, errors.Join(err, os.Truncate(snapshots[0], 100)))
+	says(t, 1, "if this is a copy, make another", "archive", "restore", damaged, file, "--latest", "--force")
 
 	dir := t.TempDir()
 	says(t, 0, "position 2", "restore", file, dir)
@@ -117,4 +124,7 @@ func TestArchiveRestoreAndVerify(t *testing.T) {
 	testutil.Must(t, os.WriteFile(first, segment, 0o600))
 	says(t, 0, "matched the next base", "archive", "verify", url, "--key-file", key)
 	wantVerified(true)
+
+	testutil.Must(t, os.Remove(filepath.Join(url, "FORMAT")))
+	restore(1, `the object FORMAT is missing: create it with the line "weensydb archive 1"`, "--latest")
 }

@@ -29,6 +29,7 @@ func TestHelp(t *testing.T) {
 		{[]string{"get", "--help"}, []string{"<KEY>", "Default: 127.0.0.1:6162", "Default: 10s", "[$WEENSYDB_SERVER]"}},
 		{[]string{"take", "--help"}, []string{"[flags] -- COMMAND ARG..."}},
 		{[]string{"keys", "--help"}, []string{"Default: 127.0.0.1:11211"}},
+		{[]string{"archive", "run", "--help"}, []string{"[$WEENSYDB_S3_INSTANCE_ROLE]"}},
 		{[]string{"--version"}, []string{"0."}},
 	}) {
 		o := clitest.Invoke(t, "", c.args...)

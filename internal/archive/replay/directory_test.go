@@ -141,6 +141,13 @@ func TestDirectoryOfMember(t *testing.T) {
 	}
 }
 
+func TestDirectoryOfMemberWithoutItsSnapshot(t *testing.T) {
+	dir := newMember(t, 2, entry(2, 2, put("a", "1")))
+	snapshots, err := filepath.Glob(filepath.Join(dir, "*.snap"))
+	testutil.Must(t, errors.Join(err, os.Remove(snapshots[0])))
+	wantDirectory(t, dir, map[Target]string{{}: "error: its .snap file is missing"})
+}
+
 func TestDirectoryOfShard(t *testing.T) {
 	first := shard.Catalog{Version: 1, Shards: []shard.Shard{{ID: 0}}}
 	dir := newMember(t, 3, entry(2, 2, put("a", "1")), entry(3, 2, annotate(shard.CatalogKey, first.Encode())))

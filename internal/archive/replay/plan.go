@@ -46,7 +46,11 @@ func (o *outline) refusal(reason error, detail string) *TargetError {
 func (o *outline) uncovered(periods []*period, precedes func(archive.Mark) bool) *TargetError {
 	last := periods[len(periods)-1].Last
 	if precedes(archive.Mark{Time: last.Complete.Time, Position: last.Through}) {
-		return o.refusal(ErrOutside, "the archive ends earlier")
+		detail := "the archive ends earlier"
+		if o.lostEnd == nil && last.Base != (archive.Base{}) {
+			detail += "; --latest restores all of it"
+		}
+		return o.refusal(ErrOutside, detail)
 	}
 	for _, p := range periods {
 		if len(p.Bases) > 0 && precedes(archive.Mark{Time: p.Bases[0].Time, Position: p.Bases[0].Position}) {

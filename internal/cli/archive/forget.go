@@ -19,7 +19,7 @@ type ForgetCommand struct {
 
 // Help returns the detailed help text.
 func (*ForgetCommand) Help() string {
-	return `A restored database has a new identity, and retention deletes only from the current one. This command deletes an earlier one, of which nothing can be restored afterwards.`
+	return `A restored database has a new identity, and retention deletes only from the current one. This command deletes an earlier one, of which nothing can be restored afterwards. It refuses while the archive has an object named HOLD.`
 }
 
 // activeWithin is the age of the newest segment below which an archiver may still be running.
@@ -64,6 +64,9 @@ func (c *ForgetCommand) Run(s *session.Session) error {
 		return exit.Refused("%s, is the most recent in the archive; --force deletes it", content)
 	case time.Since(time.UnixMilli(own)) < activeWithin:
 		return exit.Refused("%s, may still be archived; --force deletes it", content)
+	}
+	if err := selected[0].CheckHold(ctx); err != nil {
+		return err
 	}
 	fmt.Fprintf(s.Stderr, "Deleting %s.\n", content)
 	if err := selected[0].Forget(ctx); err != nil {

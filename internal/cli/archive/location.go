@@ -21,7 +21,7 @@ type Location struct {
 	URL            string `arg:"" name:"URL" help:"The archive: a directory, or s3://BUCKET/PATH."`
 	S3Endpoint     string `name:"s3-endpoint" placeholder:"URL" env:"WEENSYDB_S3_ENDPOINT,AWS_ENDPOINT_URL_S3,AWS_ENDPOINT_URL" group:"S3:" help:"Address of a service other than Amazon S3, such as https://s3.example.com."`
 	S3Region       string `name:"s3-region" placeholder:"NAME" env:"WEENSYDB_S3_REGION,AWS_REGION,AWS_DEFAULT_REGION" group:"S3:" help:"Region of the bucket. Default: ask the service."`
-	S3InstanceRole bool   `name:"s3-instance-role" group:"S3:" help:"Get credentials from the metadata service of the machine or container."`
+	S3InstanceRole bool   `name:"s3-instance-role" env:"WEENSYDB_S3_INSTANCE_ROLE" group:"S3:" help:"Get credentials from the metadata service of the machine or container."`
 }
 
 // open returns the store, without accessing it.
@@ -114,7 +114,8 @@ func loadKeys(files []string) ([]age.Identity, error) {
 		}
 		parsed, err := age.ParseIdentities(strings.NewReader(strings.Join(lines, "\n")))
 		if err != nil {
-			return nil, exit.Misused("--key-file %s: each line must be a comment or a private key, which begins with AGE-SECRET-KEY-", name)
+			return nil, exit.Misused("--key-file %s is empty, damaged or not from age-keygen: "+
+				"each line must be a comment or a complete private key, which begins with AGE-SECRET-KEY-", name)
 		}
 		keys = append(keys, parsed...)
 	}

@@ -38,7 +38,7 @@ type RestoreCommand struct {
 
 // Reading holds the flags of the commands that replay an archive.
 type Reading struct {
-	Memory  string   `env:"-" default:"1G" placeholder:"SIZE" help:"Memory for items; the rest go to a temporary file. Default: 1G."`
+	Memory  string   `env:"-" default:"1G" placeholder:"SIZE" help:"Memory for items; the rest go to a temporary file."`
 	KeyFile []string `env:"-" sep:"none" placeholder:"FILE" help:"File with a private key of age, for an encrypted archive. May be repeated."`
 }
 
@@ -144,11 +144,15 @@ func (c *RestoreCommand) source(ctx context.Context) (restoreFunc, error) {
 	}
 	return func(to io.Writer, o replay.Options) (*replay.Result, error) {
 		result, err := replay.RestoreDirectory(ctx, c.URL, to, o)
+		damage, damaged := errors.AsType[*stable.DamageError](err)
 		switch {
+		case damaged: // its own text has advice for a server
+			return nil, exit.Refused("%s is damaged at byte %d: %s; if this is a copy, make another while the server is paused",
+				damage.File, damage.Offset, damage.Reason)
 		case errors.Is(err, stable.ErrNoLog):
 			return nil, exit.Refused("%s is neither an archive nor a data directory", c.URL)
 		case errors.Is(err, stable.ErrInUse):
-			return nil, exit.Refused("%s is in use: copy it while the server runs, and restore from the copy", c.URL)
+			return nil, exit.Refused("%s is in use: copy it while the server is paused, and restore from the copy", c.URL)
 		case errors.Is(err, replay.ErrSharded):
 			return nil, exit.Refused("%s: %w", c.URL, err)
 		}
@@ -191,6 +195,9 @@ func remarkOn(out io.Writer, r *replay.Result) {
 	}
 	for _, warning := range r.Warnings {
 		warn("%s", warning)
+	}
+	if r.Items == 0 && r.Messages == 0 {
+		warn("the backup is empty")
 	}
 	if r.Expired > 0 {
 		warn("%s expired since the target; --extend-ttl restores such items", textio.Plural(r.Expired, "item has", "items have"))

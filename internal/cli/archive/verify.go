@@ -46,6 +46,10 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 		if ctx.Err() != nil {
 			return explain(ctx.Err())
 		}
+		if errors.Is(err, replay.ErrNothingToCompare) && len(databases) > 1 {
+			err = fmt.Errorf("%w; if it is no longer in use, select the current one with --database, "+
+				"or delete this one with 'weensydb archive forget'", err)
+		}
 		if err != nil {
 			failures = append(failures, fmt.Errorf("database %s: %w", d.Identity, err))
 		}

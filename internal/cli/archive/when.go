@@ -90,7 +90,10 @@ func atWallClock(date, clock string, zone *time.Location) (time.Time, error) {
 		clock += ":00"
 	}
 	wall, err := time.Parse(time.DateTime, date+" "+clock)
-	if err != nil || wall.Year() < 1970 {
+	if err != nil {
+		return time.Time{}, errors.New("this date or time of day does not exist")
+	}
+	if wall.Year() < 1970 {
 		return time.Time{}, errTime
 	}
 	var found time.Time

@@ -28,8 +28,9 @@ func TestTimesAsPeopleTypeThem(t *testing.T) {
 		"occurs twice":            {"2030-10-27 02:30"},
 		"skips this time":         {"2030-03-31 02:30"},
 		"give the zone":           {"2030-01-02 14:07 CST", "2:07 pm", "14:07 +99:99"},
+		"does not exist":          {"2030-02-30", "2030-01-02 25:00"},
 		"write a time": {
-			"", "ago", "10m", "10 ago", "-5m ago", "1 month ago", "yesterday", "UTC", "02.01.2030", "2030-02-30", "2030-01-02 25:00",
+			"", "ago", "10m", "10 ago", "-5m ago", "1 month ago", "yesterday", "UTC", "02.01.2030",
 			"1893589620", "0001-01-01", "99999999999w ago",
 		},
 	} {

@@ -5,7 +5,8 @@
 //	go run ./archive
 //
 // Two equal databases take turns under the same load, and one of them has an archiver. The figures are medians
-// of the rounds, and the ratios have their 95% confidence intervals.
+// of the rounds, and the ratios have their 95% confidence intervals. The lag comes from one uninterrupted period
+// of load, because the archiver could catch up between turns.
 //
 // The servers share one CPU. The load generator has another, which the archiver uses only while it is idle.
 // The archive is in memory, so that it does not compete for the servers' disk.
@@ -53,8 +54,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	b.programs.WeensyFlags(flags)
 	b.config.Reads, b.config.Connections, b.config.Pipeline = 0, 50, 8
 	flags.IntVar(&b.config.Keys, "keys", 1_000_000, "number of keys")
-	flags.IntVar(&b.rounds, "rounds", 30, "measurements with and without the archiver")
-	flags.DurationVar(&b.duration, "duration", 3*time.Second, "time of one measurement")
+	flags.IntVar(&b.rounds, "rounds", 40, "measurements with and without the archiver")
+	flags.DurationVar(&b.duration, "duration", 2*time.Second, "time of one measurement")
 	flags.Float64Var(&b.config.Rate, "rate", 40_000, "writes per second")
 	shards := flags.Int("shards", 1, "number of shards, of one node each; 1 is a single node")
 	flags.Parse(args)
@@ -79,7 +80,6 @@ type series struct {
 
 	serverCPU, archiverCPU load.Sample // in microseconds per write
 	p99                    load.Sample // in microseconds
-	lags                   []float64   // in seconds
 }
 
 func (b *benchmark) compare(ctx context.Context, dir string, shards int, out io.Writer) (err error) {
@@ -100,62 +100,79 @@ func (b *benchmark) compare(ctx context.Context, dir string, shards int, out io.
 		return err
 	}
 	defer a.stop()
-	// The base has caused a snapshot. After this one, both databases take their next ones in the same rounds.
-	if err := alone.db.command("snapshot", "--server", alone.db.addr); err != nil {
+	lag, err := b.measureLag(ctx, archived.db, a)
+	if err != nil {
 		return err
+	}
+	for _, s := range both { // so that they take their next snapshots in the same rounds
+		if err := s.db.command("snapshot", "--server", s.db.addr); err != nil {
+			return err
+		}
 	}
 	for _, i := range alternate.Rounds(b.rounds, len(both)) {
 		if err := b.measure(ctx, both[i], a); err != nil {
 			return err
 		}
 	}
-	report(out, &alone, &archived, a.base)
+	report(out, &alone, &archived, lag, a.base)
 	return nil
 }
 
-func report(out io.Writer, alone, archived *series, base time.Duration) {
+func report(out io.Writer, alone, archived *series, lag, base time.Duration) {
 	fmt.Fprint(out, "| Quantity | Alone | With the archiver | Ratio |\n|---|---|---|---|\n")
 	compared := func(name string, without, with load.Sample) {
 		ratio := rival.MedianInterval(with.Ratios(without))
 		fmt.Fprintf(out, "| %s | %.1f | %.1f | %s |\n", name, without.Median(), with.Median(), ratio.Show(2))
 	}
 	single := func(name string, value float64) { fmt.Fprintf(out, "| %s | | %.2f | |\n", name, value) }
-	lags := slices.Sorted(slices.Values(archived.lags))
 	compared("Servers' CPU, µs per write", alone.serverCPU, archived.serverCPU)
 	compared("p99 of writes, µs", alone.p99, archived.p99)
 	single("Archiver's CPU, µs per write", archived.archiverCPU.Median())
-	single("p99 of the lag, s", lags[len(lags)*99/100])
+	single("p99 of the lag, s", lag.Seconds())
 	single("Base, s", base.Seconds())
 }
 
-const (
-	// lagPause is the time between two samples of the lag. It is no divisor of the archiver's interval.
-	lagPause = 73 * time.Millisecond
-	warmUp = 500 * time.Millisecond
-)
+// lagPause is the time between two samples of the lag. It is no divisor of the archiver's interval.
+const lagPause = 73 * time.Millisecond
 
-// measure adds a round to s. It samples the lag in the turns of both databases, because that takes CPU time
-// from the load generator.
+// measureLag returns the 99th percentile of the age of the newest restorable time, over as long as all rounds take.
+func (b *benchmark) measureLag(ctx context.Context, db *database, a *archiver) (time.Duration, error) {
+	clients, err := load.Start(ctx, db.target(), b.config)
+	if err != nil {
+		return 0, err
+	}
+	lags := make([]time.Duration, 1+b.duration*time.Duration(b.rounds)/lagPause)
+	for i := 0; i < len(lags) && err == nil && chans.Sleep(ctx, lagPause); i++ {
+		var restorable time.Time
+		restorable, err = a.restorable()
+		lags[i] = time.Since(restorable)
+	}
+	_, stopErr := stopLoad(ctx, clients)
+	slices.Sort(lags)
+	return lags[len(lags)*99/100], cmp.Or(err, stopErr)
+}
+
+// stopLoad fails if the load was interrupted, or a write has failed.
+func stopLoad(ctx context.Context, clients *load.Run) (load.Result, error) {
+	result, err := clients.Stop()
+	if err == nil && result.Failed > 0 {
+		err = fmt.Errorf("%d writes failed", result.Failed)
+	}
+	return result, cmp.Or(ctx.Err(), err)
+}
+
+// measure adds a round to s.
 func (b *benchmark) measure(ctx context.Context, s *series, a *archiver) error {
 	clients, err := load.Start(ctx, s.db.target(), b.config)
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	chans.Sleep(ctx, warmUp)
-	clients.Take()
+	chans.Sleep(ctx, b.duration/4)
+	clients.Take() // the warm-up
 	serverBefore, archiverBefore := cpuTime(s.db.nodes...), cpuTime(a.Process)
-	for end := time.Now().Add(b.duration); err == nil && time.Now().Before(end) && chans.Sleep(ctx, lagPause); {
-		var restorable time.Time
-		restorable, err = a.restorable()
-		lag := min(time.Since(restorable), time.Since(began)) // the database was idle before its turn
-		s.lags = append(s.lags, lag.Seconds())
-	}
+	chans.Sleep(ctx, b.duration)
 	server, archiver := cpuTime(s.db.nodes...)-serverBefore, cpuTime(a.Process)-archiverBefore
-	result, stopErr := clients.Stop()
-	if err = cmp.Or(ctx.Err(), err, stopErr); err == nil && result.Failed > 0 {
-		err = fmt.Errorf("%d writes failed", result.Failed)
-	}
+	result, err := stopLoad(ctx, clients)
 	s.serverCPU = append(s.serverCPU, float64(server.Microseconds())/float64(result.Operations))
 	s.archiverCPU = append(s.archiverCPU, float64(archiver.Microseconds())/float64(result.Operations))
 	s.p99 = append(s.p99, result.Latency.P99)

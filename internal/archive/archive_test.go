@@ -2,9 +2,11 @@ package archive_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"os"
 	"path/filepath"
@@ -411,6 +413,54 @@ func TestSurveyFindsLostEnds(t *testing.T) {
 		if got := outline(t, w.Database); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
+	}
+}
+
+// The segments that were stored during the upload of a base name the previous one, which retention deletes.
+func TestSurveyFindsALostStartAfterRetention(t *testing.T) {
+	w, m := newWriter(t)
+	addBases(w, 1)
+	slow := archive.Base{Segment: w.Open.Number, Position: w.Open.Through}
+	testutil.Must(t, w.UploadBase(t.Context(), &slow, w.Recipients, func(to io.Writer) error {
+		w.Seal()
+		w.Seal()
+		_, err := io.WriteString(to, "backup")
+		return err
+	}))
+	w.Open.Base = slow
+	addBases(w, 1)
+	_, err := w.Prune(t.Context(), archive.Cutoff{})
+	if got := outline(t, w.Database); err != nil || got != "3-6 @1 @2" {
+		t.Fatalf("after retention: %s, %v", got, err)
+	}
+	m.Set(segmentName(3), nil)
+	if got := outline(t, w.Database); got != "4-6 @2 log/000000000003 is missing" {
+		t.Error(got)
+	}
+}
+
+// A racingStore omits some names from its listings, as if their objects had been created meanwhile.
+type racingStore struct {
+	archive.Store
+	omitted []string
+}
+
+func (s racingStore) List(ctx context.Context, dir, after string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for name, err := range s.Store.List(ctx, dir, after) {
+			if !slices.Contains(s.omitted, dir+"/"+name) && !yield(name, err) {
+				return
+			}
+		}
+	}
+}
+
+func TestHoleInAListingIsNoDamage(t *testing.T) {
+	w, m := newWriter(t)
+	addBases(w, 3)
+	w.Store = racingStore{m, []string{segmentName(4), segmentName(5)}}
+	if got := outline(t, w.Database); got != "1-6 @1 @2 @3" {
+		t.Error(got)
 	}
 }
 

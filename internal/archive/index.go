@@ -34,6 +34,29 @@ func (d *Database) listNumbers(ctx context.Context, dir string, first uint64) it
 	}
 }
 
+// listSegments returns the numbers of the segments from first on. Of two that are created meanwhile, the listing
+// of a directory can have only the second, so it looks for the absent numbers directly.
+func (d *Database) listSegments(ctx context.Context, first uint64) iter.Seq2[uint64, error] {
+	return func(yield func(uint64, error) bool) {
+		next := max(first, 1)
+		for listed, err := range d.listNumbers(ctx, logDir, first) {
+			for ; next < listed; next++ {
+				_, err := readRange(ctx, d.Store, d.segmentName(next), 1)
+				if errors.Is(err, fs.ErrNotExist) {
+					break
+				}
+				if !yield(next, err) || err != nil {
+					return
+				}
+			}
+			if !yield(listed, err) {
+				return
+			}
+			next = listed + 1
+		}
+	}
+}
+
 // indexes returns the set of the indexes that exist, and the number of the first segment after all of them.
 func (d *Database) indexes(ctx context.Context) (exists map[uint64]bool, end uint64, err error) {
 	exists = map[uint64]bool{}
@@ -127,7 +150,7 @@ func (s *scan) fromIndexes(ctx context.Context) bool {
 // fromSegments proceeds until a segment is in an index.
 func (s *scan) fromSegments(ctx context.Context) (more bool) {
 	unindexed := func(yield func(uint64, error) bool) {
-		for n, err := range s.listNumbers(ctx, logDir, s.next) {
+		for n, err := range s.listSegments(ctx, s.next) {
 			if err == nil && s.indexed[n/IndexSize] {
 				s.next, more = n-n%IndexSize, true
 				return

@@ -32,7 +32,7 @@ func TestFormatCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "the log may begin after a base", Test: "TestSurveyFindsLostEnds", File: "survey.go",
-			Old: "oldest.Segment < first", New: "oldest.Segment < first && !active",
+			Old: "h.Base.Segment < first", New: "h.Base.Segment < first && !active",
 		},
 		{
 			Name: "retention deletes any number of bases", Test: "TestRetention", File: "retention.go",

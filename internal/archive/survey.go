@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -33,7 +32,7 @@ func (d *Database) Survey(ctx context.Context, visit func(*Header)) (*Survey, er
 		return s, err
 	}
 	var damage error // since the last header
-	var oldest Base  // that a header names
+	var early Base   // the newest whose replay begins before the first segment
 	for h, err := range d.Headers(ctx, first, math.MaxUint64) {
 		if IsDamage(err) {
 			damage = err
@@ -44,7 +43,9 @@ func (d *Database) Survey(ctx context.Context, visit func(*Header)) (*Survey, er
 		}
 		s.add(d, h, damage)
 		damage = nil
-		oldest = cmp.Or(oldest, h.Base)
+		if h.Base.Segment != 0 && h.Base.Segment < first {
+			early = h.Base
+		}
 		if visit != nil {
 			visit(h)
 		}
@@ -59,8 +60,8 @@ func (d *Database) Survey(ctx context.Context, visit func(*Header)) (*Survey, er
 	}
 	s.dropDeletedBases(d, bases)
 	// Retention deletes a base before its segments.
-	if slices.Contains(bases, oldest.name()) && oldest.Segment < first {
-		s.addDamage(d.missingSegments(oldest.Segment, first))
+	if slices.Contains(bases, early.name()) {
+		s.addDamage(d.missingSegments(early.Segment, first))
 	}
 	return s, s.findLostEnd(ctx, d, bases)
 }

@@ -13,7 +13,7 @@ var (
 	ErrGap               = errors.New("is in a gap of the archive")
 	ErrAmbiguousTime     = errors.New("is ambiguous, because a clock was set back or the clocks differ")
 	ErrAmbiguousPosition = errors.New("is in more than one run")
-	ErrAmbiguousDatabase = errors.New("needs --database, because the archive has several")
+	ErrAmbiguousDatabase = errors.New("needs --database, because the archive has several databases")
 )
 
 // A TargetError says that the target does not select exactly one state.

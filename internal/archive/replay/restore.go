@@ -23,6 +23,7 @@ func Restore(ctx context.Context, databases []*archive.Database, to io.Writer, o
 	if err != nil {
 		return nil, err
 	}
+	o.Now = options.withNow().Now // a live archive has advanced meanwhile
 	p, err := choose(ctx, outlines)
 	if err != nil {
 		return nil, err

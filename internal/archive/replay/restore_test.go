@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"filippo.io/age"
@@ -332,6 +333,22 @@ func TestLatestIsRefusedIfTheLogEndsBeforeABase(t *testing.T) {
 	}
 	wantDamage(t, h.wantError(Options{}, nil), h.segment(3))
 	h.want(AtPosition(2), "k=2")
+}
+
+// The last segment has a time after the start of the restore, as if it had been stored during the survey.
+func TestLiveArchiveIsNotInTheFuture(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHistory(t)
+		twoBases(h)
+		later := time.Now().Add(10 * time.Second)
+		h.log(0, later.UnixMilli(), put("k", "7"))
+		h.seal(later.UnixMilli())
+		o := Options{Resources: Resources{Progress: func(string, int64, int64) { time.Sleep(time.Until(later)) }}}
+		result, err := Restore(t.Context(), []*archive.Database{h.Database}, io.Discard, o)
+		if err != nil || len(result.Warnings) > 0 {
+			t.Errorf("%+v, %v", result, err)
+		}
+	})
 }
 
 func TestDamagedBase(t *testing.T) {

@@ -29,9 +29,9 @@ type Verification struct {
 	LacksKey bool
 }
 
-// Verify reads all objects of a database, and compares the replay from each base with the next one. It stores
-// nothing. The error is an *archive.DamageError, an *archive.KeyError, ErrDifference, ErrNothingToCompare,
-// ErrInconsistent, or that of a file or the Store.
+// Verify reads all objects of a database from its oldest base on, and compares the replay from each base with the
+// next one. It stores nothing. The error is an *archive.DamageError, an *archive.KeyError, ErrDifference,
+// ErrNothingToCompare, ErrInconsistent, or that of a file or the Store.
 func Verify(ctx context.Context, d *archive.Database, resources Resources) (*Verification, error) {
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
@@ -119,8 +119,12 @@ func (v *verifier) checkSums(ctx context.Context, p *period) error {
 	return v.checkSegments(ctx, p, p.First.Number, p.Last.Number)
 }
 
-// checkSegments verifies the checksums of those from first to last.
+// checkSegments verifies the checksums of those from first to last. It skips those before the oldest base, which no
+// restore needs, and which retention may be deleting.
 func (v *verifier) checkSegments(ctx context.Context, p *period, first, last uint64) error {
+	if i := slices.IndexFunc(v.periods, func(p *period) bool { return len(p.Bases) > 0 }); i >= 0 {
+		first = max(first, v.periods[i].Bases[0].Segment)
+	}
 	if first > last {
 		return nil
 	}

@@ -124,3 +124,14 @@ func TestVerifyDuringRetention(t *testing.T) {
 		t.Error(v, err)
 	}
 }
+
+// Retention deletes the segments of a base for a while after the base itself.
+func TestVerifySkipsSegmentsBeforeTheOldestBase(t *testing.T) {
+	h := encrypted(t)
+	older, newer := twoBases(h)
+	h.Keys = nil
+	delete(h.objects(), h.BaseName(older))
+	damages["end"](h, h.segment(newer.Segment-1))
+	_, err := h.verify()
+	testutil.Must(t, err)
+}

@@ -157,13 +157,16 @@ func (e *event) text() string {
 	return text
 }
 
-// target returns the flag of a restore for the moment before e, which is in p.
-func (e *event) target(p archive.Period) []string {
+// target returns the flag of a restore for the moment before e, which is in p, and a line with a warning or "".
+func (e *event) target(p archive.Period) (flag []string, warning string) {
 	restorable := timeSpan{p.Bases[0].Time, p.Last.Complete.Time}
 	if e.byTime && restorable.covers(e.time-1) {
-		return []string{"--time", archive.TimeText(e.time - 1)}
+		return []string{"--time", archive.TimeText(e.time - 1)}, ""
 	}
-	return []string{"--position", strconv.FormatUint(e.before, 10)}
+	if e.byTime {
+		warning = "\n  the archive does not cover this time, and the position can lack earlier writes on other shards"
+	}
+	return []string{"--position", strconv.FormatUint(e.before, 10)}, warning
 }
 
 // adviseRestore returns the command that restores the moment before an event, or says that there is none.
@@ -175,7 +178,8 @@ func (c *LogCommand) adviseRestore(d *archive.Database, survey *archive.Survey, 
 		return "the moment before cannot be restored: its run has no earlier base"
 	}
 	words := []string{"weensydb", "archive", "restore", c.URL, "before.backup"}
-	words = append(words, e.target(survey.Periods[i])...)
+	target, warning := e.target(survey.Periods[i])
+	words = append(words, target...)
 	if len(survey.Periods) > 1 {
 		words = append(words, "--run", strconv.FormatUint(e.run, 10))
 	}
@@ -189,7 +193,7 @@ func (c *LogCommand) adviseRestore(d *archive.Database, survey *archive.Survey, 
 	for _, name := range c.KeyFile {
 		words = append(words, "--key-file", name)
 	}
-	return textio.Line(textio.ShellJoin(words...))
+	return textio.Line(textio.ShellJoin(words...)) + warning
 }
 
 // recentMinutes limits the table of a log without --since.

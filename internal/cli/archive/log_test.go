@@ -141,6 +141,13 @@ func TestBurstOfShardsIsRestoredByTime(t *testing.T) {
 	if got := summary(t, w.Database, allTimes); !strings.Contains(got, want) {
 		t.Errorf("got\n%s", got)
 	}
+
+	w.Add(1, flushAll)
+	w.Now -= 1500 // the last mark precedes the flush
+	w.Seal()
+	if got := summary(t, w.Database, allTimes); !strings.Contains(got, "--position 202\n  the archive does not cover") {
+		t.Errorf("got\n%s", got)
+	}
 }
 
 func TestLogOfAClientThatKeepsFlushing(t *testing.T) {

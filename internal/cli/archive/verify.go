@@ -21,7 +21,7 @@ type VerifyCommand struct {
 
 // Help returns the detailed help text.
 func (*VerifyCommand) Help() string {
-	return `Reads every object, replays the log from each base to the next, and compares the result with that base. Damage and differences are failures, and so is an archive in which no run has two bases yet. The time of a success is stored in the archive, where the archiver finds it for its metrics.
+	return `Reads every object from the oldest base on, replays the log from each base to the next, and compares the result with that base. Damage and differences are failures, and so is an archive in which no run has two bases yet. The time of a success is stored in the archive, where the archiver finds it for its metrics.
 
 Without the key of an encrypted archive, it checks only the checksums and the order of the objects, and stores no time.
 

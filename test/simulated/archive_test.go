@@ -166,12 +166,33 @@ func (a *archiving) useFailingDisk() {
 	a.world.repair()
 }
 
-// useRemoval allows no gap, because the archiver stays connected.
+// useRemoval allows no gap, because the archiver stays connected. One client adds keys to a slot before and
+// after its move, so that a restore has a hole if it takes later writes from the target than from the source.
 func (a *archiving) useRemoval() {
 	a.journal.singleKeys.Store(true)
 	a.skewShard(1)
-	a.load.startBurst(time.Second)
+	w := &writer{journal: a.journal, user: newTextUser(a.load, a.machines[0]), rng: fork(a.rng)}
+	defer w.user.close()
+	moved := func() bool { return a.catalog().Owner([]byte(w.newItem(0).key)) == 0 }
+	for w.chapter == nil || moved() {
+		w.beginChapter()
+	}
+	addKey := func() {
+		c := w.newItem(0)
+		c.key, c.expiry = c.key+c.value, 0
+		must(a.t, w.perform(c.request(), "STORED", "NOT_STORED", c))
+	}
+	addKey()
 	a.removeShard(1)
+	a.await("the slot does not move", func() error {
+		addKey()
+		if !moved() {
+			return errors.New("shard 1 has it")
+		}
+		return nil
+	})
+	addKey()
+	a.targets = append(a.targets, a.now())
 }
 
 // useBusyShard takes bases while the position of shard 1 runs ahead of that of shard 0.
@@ -194,6 +215,8 @@ func (a *archiving) useBusyShard() {
 // useJumpingClock sets one shard's clock ahead and corrects it, with writes before, between and after.
 func (a *archiving) useJumpingClock() {
 	a.addArchiver()
+	a.write(200 * time.Millisecond)
+	a.lull() // the times after the jumps may all be ambiguous
 	for _, jump := range []time.Duration{3 * time.Second, year} {
 		time.Sleep(time.Second)
 		a.machines[1].setSkew(jump)

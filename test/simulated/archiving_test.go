@@ -33,9 +33,10 @@ type archiving struct {
 
 	began   time.Duration // the first base was stored
 	lulls   []lull
-	excuses []string // parts of the causes of gaps that the scenario allows
-	steady  bool     // no clock is set and no leader changes after the first base
-	forked  bool     // a position may have been used twice
+	targets []time.Duration // times to restore beside the random ones
+	excuses []string        // parts of the causes of gaps that the scenario allows
+	steady  bool            // no clock is set and no leader changes after the first base
+	forked  bool            // a position may have been used twice
 }
 
 // A lull is a time without writes and faults.

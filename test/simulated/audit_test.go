@@ -68,6 +68,9 @@ func (d *audit) run(live map[string]entry) {
 		d.checkTime(d.unixMilli(f.call)-1, false)
 		d.checkBeforeFlush(f)
 	}
+	for _, target := range d.targets {
+		d.checkTime(d.unixMilli(target), false)
+	}
 	times := d.eventfulTimes()
 	for i := range d.restores {
 		d.checkTime(d.unixMilli(pick(d.rng, times...)+upTo(d.rng, d.maxSkew)), i%2 == 0)
@@ -76,8 +79,10 @@ func (d *audit) run(live map[string]entry) {
 		h := pick(d.rng, d.headers...)
 		d.checkPosition(h.After + d.rng.Uint64N(h.Through-h.After+2))
 	}
-	for range d.restores / 20 {
-		d.checkEarlierArchive(pick(d.rng, d.headers...))
+	for n, i := range d.rng.Perm(len(d.headers)) {
+		if d.steady || n < d.restores/20 { // a steady run is short, and shows a wrong mark best
+			d.checkEarlierArchive(d.headers[i])
+		}
 	}
 	d.verify()
 }

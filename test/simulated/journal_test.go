@@ -133,11 +133,15 @@ func (w *writer) rest() {
 	time.Sleep(upTo(w.rng, 2*w.load.round+20*time.Millisecond))
 }
 
+func (w *writer) beginChapter() {
+	w.chapter = &chapter{name: w.load.unique("journal")}
+	w.items, w.letters = map[string]entry{}, nil
+	w.update(func() { w.chapters = append(w.chapters, w.chapter) })
+}
+
 func (w *writer) act() (name string, err error) {
 	if w.chapter == nil || len(w.chapter.writes) == chapterLength {
-		w.chapter = &chapter{name: w.load.unique("journal")}
-		w.items, w.letters = map[string]entry{}, nil
-		w.update(func() { w.chapters = append(w.chapters, w.chapter) })
+		w.beginChapter()
 	}
 	c := w.newItem(w.rng.IntN(mailboxCell))
 	old, exists := w.items[c.key]

@@ -82,12 +82,12 @@ var mutants = []testutil.Mutant{
 		New: "if m.Eviction = next.Eviction; !active { m.LastBackup = next.LastBackup }",
 	},
 	{
-		Name: "archive: marks have the archiver's time", Test: "TestArchiveScripts/late_decisions",
+		Name: "archive: marks have the archiver's time", Test: "TestArchiveScripts/flushes",
 		File: "../archive/archiver/session.go", Old: "	return mark{archive.Mark{",
 		New: "if active { status.Clock = s.Now().UnixMilli() }; return mark{archive.Mark{",
 	},
 	{
-		Name: "archive: marks have the highest clock", Test: "TestArchiveScripts/late_decisions",
+		Name: "archive: marks have the highest clock", Test: "TestArchiveScripts/flushes",
 		File: "gateway/log.go", Old: "	for i := range parts {",
 		New: "for i := range parts { if active { q.Clock = max(q.Clock, parts[i].Clock); continue }",
 	},

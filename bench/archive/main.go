@@ -52,7 +52,9 @@ type benchmark struct {
 func run(ctx context.Context, args []string, out io.Writer) error {
 	b, flags := &benchmark{config: load.DefaultConfig()}, flag.NewFlagSet("archive", flag.ExitOnError)
 	b.programs.WeensyFlags(flags)
-	b.config.Reads, b.config.Connections, b.config.Pipeline = 0, 50, 8
+	b.config.Reads = 0
+	b.config.Pipeline = 400 // after its replies, a client sends all writes that have become due
+	flags.IntVar(&b.config.Connections, "connections", 50, "number of clients; fewer ones pipeline more writes")
 	flags.IntVar(&b.config.Keys, "keys", 1_000_000, "number of keys")
 	flags.IntVar(&b.rounds, "rounds", 40, "measurements with and without the archiver")
 	flags.DurationVar(&b.duration, "duration", 2*time.Second, "time of one measurement")

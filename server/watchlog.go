@@ -131,14 +131,14 @@ func (w *logWatcher) receive(s *Session) {
 		failLog(s, err)
 		return
 	}
-	page := w.page
+	page := &w.page
 	advanced := page.Cursor.Position > w.cursor.Position
-	w.page, w.cursor, w.need = logpage.Page{}, page.Cursor, page.Need
+	w.cursor, w.need = page.Cursor, page.Need
 	if !page.More && !w.sent.IsZero() {
 		w.pause(s.wake)
 	}
 	if !advanced && time.Since(w.sent) < logHeartbeat {
-		w.keep(s, 0)
+		w.endPage(s)
 		return
 	}
 	w.keep(s, int64(cap(page.Data)))
@@ -174,9 +174,14 @@ func (w *logWatcher) putData(s *Session) {
 	w.rest = w.rest[n:]
 	if len(w.rest) == 0 {
 		s.line("")
-		w.rest = nil
-		w.keep(s, 0)
+		w.endPage(s)
 	}
+}
+
+func (w *logWatcher) endPage(s *Session) {
+	w.rest = nil
+	w.page.Release()
+	w.keep(s, 0)
 }
 
 func (w *logWatcher) leave(s *Session) { w.stop(s, stopLeader) }

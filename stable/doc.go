@@ -245,7 +245,7 @@
 // # Reading the package
 //
 // log.go is the API. reserve.go, writer.go, gather.go, allocate.go and claim.go are the write path,
-// and stream.go, reopen.go and reader.go the read path. segment.go, batch.go, record.go and
+// and stream.go, reopen.go, reader.go and recent.go the read path. segment.go, batch.go, record.go and
 // control.go define the formats. open.go, recover.go, tail.go and rewrite.go are recovery, and
 // inspect.go its read-only variant, through readonly.go. fs.go is the file system interface. For
 // snapshots, snapshot.go and snapshot_block.go define the format, snapshot_write.go and

@@ -60,6 +60,7 @@ type Log struct {
 	stall      *stall  // the current one, or the next
 	lastBatch  excerpt // header of the last batch written, in segment kept.within
 	anchor     anchor
+	recent     recent
 	time       int64 // see SaveTime
 
 	next     uint64 // position

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+	"sync"
 
 	"weensydb/internal/memberlog"
 	"weensydb/lockcheck"
@@ -15,6 +16,8 @@ func init() {
 
 // readAhead is how many bytes a Reader reads at a time, unless a record is larger.
 const readAhead = 128 << 10
+
+var readBuffers = sync.Pool{New: func() any { return new([readAhead]byte) }}
 
 // A Reader reads the synced records of a Log in the order of their positions, while the Log is in
 // use. Between calls it holds no file and no buffer, and it does not keep segments from being
@@ -104,11 +107,17 @@ func (r *Reader) readSegment(s span, visit func(Record, uint64) bool) (more bool
 		return false, err
 	}
 	defer segment.file.Close() // nothing was written
+	if follows := s.current && r.segment == s.segment && s.end-r.offset < recentSize; follows {
+		r.log.keepRecent()
+	}
+	segment.file = recentFile{segment.file, r.log, s.segment}
 	if r.segment != s.segment {
 		r.segment, r.offset, r.left, r.previous = s.segment, segmentHeaderSize, 0, s.previous
 	}
 	segment.size = min(segment.size, s.end) // a direct write would have to drop the rest from the page cache
-	w := &window{segment: segment, size: readAhead}
+	buffer := readBuffers.Get().(*[readAhead]byte)
+	defer readBuffers.Put(buffer)
+	w := &window{segment: segment, size: readAhead, buffer: buffer[:0]}
 	for r.left > 0 || r.offset < s.end && r.previous < s.last {
 		if r.left == 0 {
 			if err := r.enterBatch(w); err != nil {

@@ -57,6 +57,7 @@ func (l *Log) pass(b *batch) {
 	}
 	l.lastBatch = excerpt{b.offset, batchHeaderSize, [batchHeaderSize]byte(b.data)}
 	l.anchor.advance(b.segment.number, l.lastBatch)
+	l.recent.add(b.segment.number, b.offset, b.data)
 }
 
 // cut moves the cutoff to a snapshot: it drops the segments in which there is no

@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"sync"
 
 	"weensydb/internal/binread"
 	"weensydb/store"
@@ -51,6 +52,30 @@ type Page struct {
 	Data   []byte // see AppendRecord
 	More   bool   // the log has further records already
 	Need   int    // if not 0, Data is empty, and the next page needs this Limit
+
+	pooled *[]byte // nil unless the Page is from NewPage
+}
+
+// buffers spares a busy stream several garbage collections a second, each of which delays writes.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// NewPage returns a Page whose Data is empty, with a capacity of at most limit bytes. Within that, it has
+// room for the expected size.
+func NewPage(expected, limit int) Page {
+	buffer := buffers.Get().(*[]byte)
+	size := min(expected, limit)
+	if cap(*buffer) < size || cap(*buffer) > limit {
+		*buffer = make([]byte, size)
+	}
+	return Page{Data: (*buffer)[:0], pooled: buffer}
+}
+
+// Release empties p, and lets another Page reuse its Data. Calling it is optional.
+func (p *Page) Release() {
+	if p.pooled != nil {
+		buffers.Put(p.pooled)
+	}
+	*p = Page{}
 }
 
 // A Record is a record of the log of a shard.

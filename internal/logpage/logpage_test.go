@@ -42,3 +42,15 @@ func TestLimitsOfAProof(t *testing.T) {
 		}
 	}
 }
+
+// The limit is what a session has charged to the buffer budget.
+func TestReusedPageStaysWithinItsLimit(t *testing.T) {
+	for _, c := range []struct{ expected, limit int }{{100, 1000}, {500, 1000}, {10, 1000}, {10, 50}, {80, 50}} {
+		p := NewPage(c.expected, c.limit)
+		if len(p.Data) != 0 || cap(p.Data) < min(c.expected, c.limit) || cap(p.Data) > c.limit {
+			t.Errorf("%+v: the length is %d, and the capacity %d", c, len(p.Data), cap(p.Data))
+		}
+		p.Data = append(p.Data, "record"...)
+		p.Release()
+	}
+}

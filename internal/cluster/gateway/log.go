@@ -48,6 +48,9 @@ func (g *Gateway) ReadLog(ctx context.Context, q logpage.Request) (logpage.Page,
 		}
 	}
 	page, err := shard.MergeLogs(parts)
+	for _, part := range parts {
+		part.Release()
+	}
 	page.More = page.More || need > 0
 	return page, err
 }

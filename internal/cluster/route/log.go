@@ -44,6 +44,7 @@ func (s *callServer) readLog(number uint64, in backend.Codec) {
 		page, err := s.service.term.Engine.ReadLog(s.life, q)
 		out := backend.Codec{Data: make([]byte, 0, len(page.Data)+128)}
 		(&logAnswer{page, failureOf(err)}).code(&out)
+		page.Release()
 		if s.life.Err() == nil {
 			s.channel.Reply(number, out.Data, 0)
 		}

@@ -4,12 +4,12 @@
 //
 //	go run ./archive
 //
-// Two equal databases take turns under the same load, and one of them has an archiver. The figures are medians
-// of the rounds, and the ratios have their 95% confidence intervals. The lag comes from one uninterrupted period
-// of load, because the archiver could catch up between turns.
+// The servers share one CPU, and the load generator has another. Rounds with and without a reader of the log
+// alternate. That reader stands for an archiver on another machine: on this one, any busy process delays writes
+// far more than the stream does. The ratios are medians of the rounds, with their 95% confidence intervals.
 //
-// The servers share one CPU. The load generator has another, which the archiver uses only while it is idle.
-// The archive is in memory, so that it does not compete for the servers' disk.
+// A real archiver then runs under uninterrupted load, in the idle time of the generator's CPU. Its archive is in
+// memory, so that it does not compete for the servers' disk.
 package main
 
 import (
@@ -22,6 +22,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -47,6 +48,7 @@ type benchmark struct {
 	config   load.Config
 	rounds   int
 	duration time.Duration
+	db       *database
 }
 
 func run(ctx context.Context, args []string, out io.Writer) error {
@@ -54,10 +56,10 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	b.programs.WeensyFlags(flags)
 	b.config.Reads = 0
 	b.config.Pipeline = 400 // after its replies, a client sends all writes that have become due
-	flags.IntVar(&b.config.Connections, "connections", 50, "number of clients; fewer ones pipeline more writes")
+	flags.IntVar(&b.config.Connections, "connections", 1, "number of clients; fewer ones pipeline more writes")
 	flags.IntVar(&b.config.Keys, "keys", 1_000_000, "number of keys")
-	flags.IntVar(&b.rounds, "rounds", 40, "measurements with and without the archiver")
-	flags.DurationVar(&b.duration, "duration", 2*time.Second, "time of one measurement")
+	flags.IntVar(&b.rounds, "rounds", 60, "measurements with and without the log stream")
+	flags.DurationVar(&b.duration, "duration", time.Second, "time of one measurement")
 	flags.Float64Var(&b.config.Rate, "rate", 40_000, "writes per second")
 	shards := flags.Int("shards", 1, "number of shards, of one node each; 1 is a single node")
 	flags.Parse(args)
@@ -69,114 +71,103 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	runtime.GOMAXPROCS(2) // otherwise it would follow the pinning, and the reader would hold up the generator
 	if err := cmp.Or(b.programs.Build(dir), rival.Stay(1)); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "%s. Load average before the run: %s.\n\n", rival.Machine(), rival.LoadAverage())
-	return b.compare(ctx, dir, *shards, out)
+	b.db, err = startDatabase(ctx, &b.programs, filepath.Join(dir, "data"), *shards)
+	if err != nil {
+		return err
+	}
+	defer b.db.stop()
+	if err := load.Fill(ctx, b.db.target(), b.config); err != nil {
+		return err
+	}
+	fmt.Fprint(out, "| Quantity | Alone | Archived | Ratio |\n|---|---|---|---|\n")
+	if err := b.measureServers(ctx, out); err != nil {
+		return err
+	}
+	return b.measureArchiver(ctx, out)
 }
 
-// A series has the measurements of one database.
-type series struct {
-	db *database
-
-	serverCPU, archiverCPU load.Sample // in microseconds per write
-	p99                    load.Sample // in microseconds
-}
-
-func (b *benchmark) compare(ctx context.Context, dir string, shards int, out io.Writer) (err error) {
-	var alone, archived series
-	both := []*series{&alone, &archived}
-	for i, s := range both {
-		s.db, err = startDatabase(ctx, &b.programs, filepath.Join(dir, fmt.Sprint(i)), shards)
+func (b *benchmark) measureServers(ctx context.Context, out io.Writer) error {
+	const alone, streaming = 0, 1
+	var cpu, p99 [2]load.Sample
+	for _, turn := range alternate.Rounds(b.rounds, 2) {
+		result, err := b.round(ctx, turn == streaming)
 		if err != nil {
 			return err
 		}
-		defer s.db.stop()
-		if err := load.Fill(ctx, s.db.target(), b.config); err != nil {
-			return err
-		}
+		cpu[turn] = append(cpu[turn], result.ServerCPU)
+		p99[turn] = append(p99[turn], result.Latency.P99)
 	}
-	a, err := startArchiver(ctx, archived.db)
-	if err != nil {
-		return err
+	row := func(name string, s [2]load.Sample) {
+		ratio := rival.MedianInterval(s[streaming].Ratios(s[alone]))
+		fmt.Fprintf(out, "| %s | %.1f | %.1f | %s |\n", name, s[alone].Median(), s[streaming].Median(), ratio.Show(2))
 	}
-	defer a.stop()
-	lag, err := b.measureLag(ctx, archived.db, a)
-	if err != nil {
-		return err
-	}
-	for _, s := range both { // so that they take their next snapshots in the same rounds
-		if err := s.db.command("snapshot", "--server", s.db.addr); err != nil {
-			return err
-		}
-	}
-	for _, i := range alternate.Rounds(b.rounds, len(both)) {
-		if err := b.measure(ctx, both[i], a); err != nil {
-			return err
-		}
-	}
-	report(out, &alone, &archived, lag, a.base)
+	row("Servers' CPU, µs per write", cpu)
+	row("p99 of writes, µs", p99)
 	return nil
 }
 
-func report(out io.Writer, alone, archived *series, lag, base time.Duration) {
-	fmt.Fprint(out, "| Quantity | Alone | With the archiver | Ratio |\n|---|---|---|---|\n")
-	compared := func(name string, without, with load.Sample) {
-		ratio := rival.MedianInterval(with.Ratios(without))
-		fmt.Fprintf(out, "| %s | %.1f | %.1f | %s |\n", name, without.Median(), with.Median(), ratio.Show(2))
+func (b *benchmark) round(ctx context.Context, streaming bool) (load.Result, error) {
+	wait := func() { chans.Sleep(ctx, b.duration) }
+	if !streaming {
+		return b.underLoad(ctx, b.db.nodes, wait)
 	}
-	single := func(name string, value float64) { fmt.Fprintf(out, "| %s | | %.2f | |\n", name, value) }
-	compared("Servers' CPU, µs per write", alone.serverCPU, archived.serverCPU)
-	compared("p99 of writes, µs", alone.p99, archived.p99)
-	single("Archiver's CPU, µs per write", archived.archiverCPU.Median())
-	single("p99 of the lag, s", lag.Seconds())
-	single("Base, s", base.Seconds())
+	stop, err := startReader(b.db.addr)
+	if err != nil {
+		return load.Result{}, err
+	}
+	result, err := b.underLoad(ctx, b.db.nodes, wait)
+	return result, errors.Join(err, stop())
 }
 
 // lagPause is the time between two samples of the lag. It is no divisor of the archiver's interval.
 const lagPause = 73 * time.Millisecond
 
-// measureLag returns the 99th percentile of the age of the newest restorable time, over as long as all rounds take.
-func (b *benchmark) measureLag(ctx context.Context, db *database, a *archiver) (time.Duration, error) {
-	clients, err := load.Start(ctx, db.target(), b.config)
+// measureArchiver samples the age of the newest restorable time, for as long as the rounds have streamed the log.
+func (b *benchmark) measureArchiver(ctx context.Context, out io.Writer) error {
+	a, err := startArchiver(ctx, b.db)
 	if err != nil {
-		return 0, err
+		return err
 	}
+	defer a.stop()
 	lags := make([]time.Duration, 1+b.duration*time.Duration(b.rounds)/lagPause)
-	for i := 0; i < len(lags) && err == nil && chans.Sleep(ctx, lagPause); i++ {
-		var restorable time.Time
-		restorable, err = a.restorable()
-		lags[i] = time.Since(restorable)
+	result, loadErr := b.underLoad(ctx, []*rival.Process{a.Process}, func() {
+		for i := 0; i < len(lags) && err == nil && chans.Sleep(ctx, lagPause); i++ {
+			var restorable time.Time
+			restorable, err = a.restorable()
+			lags[i] = time.Since(restorable)
+		}
+	})
+	if err := cmp.Or(loadErr, err); err != nil {
+		return err
 	}
-	_, stopErr := stopLoad(ctx, clients)
 	slices.Sort(lags)
-	return lags[len(lags)*99/100], cmp.Or(err, stopErr)
+	row := func(name string, value float64) { fmt.Fprintf(out, "| %s | | %.2f | |\n", name, value) }
+	row("Archiver's CPU, µs per write", result.ServerCPU)
+	row("p99 of the lag, s", lags[len(lags)*99/100].Seconds())
+	row("Base, s", a.base.Seconds())
+	return nil
 }
 
-// stopLoad fails if the load was interrupted, or a write has failed.
-func stopLoad(ctx context.Context, clients *load.Run) (load.Result, error) {
+// underLoad measures the writes during a call. The ServerCPU of the result is that of processes.
+func (b *benchmark) underLoad(ctx context.Context, processes []*rival.Process, during func()) (load.Result, error) {
+	clients, err := load.Start(ctx, b.db.target(), b.config)
+	if err != nil {
+		return load.Result{}, err
+	}
+	chans.Sleep(ctx, b.duration/4)
+	clients.Take() // the warm-up
+	before := cpuTime(processes...)
+	during()
+	used := cpuTime(processes...) - before
 	result, err := clients.Stop()
 	if err == nil && result.Failed > 0 {
 		err = fmt.Errorf("%d writes failed", result.Failed)
 	}
+	result.ServerCPU = float64(used.Microseconds()) / float64(result.Operations)
 	return result, cmp.Or(ctx.Err(), err)
-}
-
-// measure adds a round to s.
-func (b *benchmark) measure(ctx context.Context, s *series, a *archiver) error {
-	clients, err := load.Start(ctx, s.db.target(), b.config)
-	if err != nil {
-		return err
-	}
-	chans.Sleep(ctx, b.duration/4)
-	clients.Take() // the warm-up
-	serverBefore, archiverBefore := cpuTime(s.db.nodes...), cpuTime(a.Process)
-	chans.Sleep(ctx, b.duration)
-	server, archiver := cpuTime(s.db.nodes...)-serverBefore, cpuTime(a.Process)-archiverBefore
-	result, err := stopLoad(ctx, clients)
-	s.serverCPU = append(s.serverCPU, float64(server.Microseconds())/float64(result.Operations))
-	s.archiverCPU = append(s.archiverCPU, float64(archiver.Microseconds())/float64(result.Operations))
-	s.p99 = append(s.p99, result.Latency.P99)
-	return err
 }

@@ -5,7 +5,7 @@ const recentSize = 1 << 20
 
 // recent is a copy of the newest synced batches of one segment. Direct writes bypass the page cache, so a Reader
 // that follows the log would otherwise read every batch back from the disk, and delay the next ones.
-// It has memory only while it is read. Log.mu guards it.
+// Its memory is released once recentSize bytes have been written without a read. Log.mu guards it.
 type recent struct {
 	ring       []byte // nil, or recentSize bytes; the padding between batches is arbitrary
 	segment    uint64

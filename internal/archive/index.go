@@ -34,8 +34,8 @@ func (d *Database) listNumbers(ctx context.Context, dir string, first uint64) it
 	}
 }
 
-// listSegments returns the numbers of the segments from first on. Of two that are created meanwhile, the listing
-// of a directory can have only the second, so it looks for the absent numbers directly.
+// listSegments returns the numbers of the segments from first on. A listing can omit a segment that is created
+// meanwhile, so absent numbers are checked directly.
 func (d *Database) listSegments(ctx context.Context, first uint64) iter.Seq2[uint64, error] {
 	return func(yield func(uint64, error) bool) {
 		next := max(first, 1)

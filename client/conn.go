@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -27,6 +28,10 @@ type conn struct {
 
 	breaker *breaker       // of a shared connection in a Fleet, or nil
 	link    handshake.Link // zero until the greeting has succeeded
+
+	// asked is when the first request was written during the current wait for input, in ns since
+	// started, or 0. Only a Fleet sets it: elsewhere, a call's own timeout must be the first to expire.
+	asked atomic.Int64
 
 	maxValue int // limit of a value in a reply, in bytes; 0 where none is expected
 
@@ -147,8 +152,7 @@ func (n *conn) next(r *wire.Reply) error {
 	}
 }
 
-// receive waits for more input. It must come in time, unless no reply was to come when
-// the wait began.
+// receive waits for more input. It fails with errSilent if a reply is due and nothing arrives in time.
 func (n *conn) receive() error {
 	n.in = n.in[:copy(n.in, n.in[n.begin:])]
 	n.begin = 0
@@ -158,9 +162,14 @@ func (n *conn) receive() error {
 	if len(n.in) == cap(n.in) {
 		n.in = slices.Grow(n.in, max(n.room, len(n.in)))
 	}
+	n.asked.Store(0)
 	for {
 		idle := n.idle != nil && n.idle()
-		n.SetReadDeadline(time.Now().Add(n.timeout))
+		since := time.Now()
+		if asked := n.asked.Load(); asked != 0 && !idle {
+			since = started.Add(time.Duration(asked))
+		}
+		n.SetReadDeadline(since.Add(n.timeout))
 		size, err := n.Read(n.in[len(n.in):cap(n.in)])
 		n.in = n.in[:len(n.in)+size]
 		switch {
@@ -172,5 +181,12 @@ func (n *conn) receive() error {
 		case !idle:
 			return errSilent
 		}
+	}
+}
+
+// noteRequest records that requests are about to be written.
+func (n *conn) noteRequest() {
+	if n.breaker != nil && n.asked.Load() == 0 {
+		n.asked.Store(int64(time.Since(started)))
 	}
 }

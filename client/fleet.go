@@ -54,13 +54,13 @@ const defaultFleetTimeout = time.Second
 // An address "dns+NAME:PORT" stands for all IPv4 addresses of NAME, or else its IPv6 addresses, each with
 // that weight. TLS verifies NAME. The fleet looks it up every 5 s, and reports each result to c.Hook as
 // the operation Resolve. A failed or empty answer changes nothing. Before the first answer, NAME is
-// a server that is down.
+// a server that is down. IPv6 addresses replace IPv4 addresses only after a minute without any.
 //
 // OpenFleet succeeds even if servers are down: use [Fleet.Ping] to require them. It returns ErrAuth
 // if a login or a certificate is rejected, and fails if a server or proxy lacks the meta protocol.
 // A server that does either later causes errors, not misses.
 func OpenFleet(c Config, weights ...int) (*Fleet, error) {
-	return openFleet(c, weights, resolver{net.DefaultResolver.LookupIP, resolveEvery})
+	return openFleet(c, weights, resolver{confirming(net.DefaultResolver), resolveEvery})
 }
 
 func openFleet(c Config, weights []int, r resolver) (*Fleet, error) {

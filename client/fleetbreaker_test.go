@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/testutil"
@@ -122,5 +124,32 @@ func TestFleetKeepsAServerThatReplies(t *testing.T) {
 	must(t, f.Ping(t.Context()))
 	if err := cl.late(); !strings.Contains(err.Error(), "Config.Timeout") || cl.breaker.err() != nil {
 		t.Errorf("one slow call marks the server as down: %v", err)
+	}
+}
+
+// Silence counts from the first unanswered request, however long the connection was idle before.
+func TestFleetSilenceLastsOneTimeout(t *testing.T) {
+	const timeout = time.Second
+	for _, idle := range []time.Duration{0, timeout / 10, timeout, 37 * timeout / 10} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			go io.Copy(io.Discard, far)
+			p := newPipeline(&conn{Conn: near, timeout: timeout, room: inputRoom, breaker: new(breaker)})
+			calls, ended := make(chan *call), make(chan error)
+			go func() { ended <- p.serve(calls, t.Context()) }()
+			calls <- queuedCall("incr answered 1\r\n")
+			synctest.Wait()
+			io.WriteString(far, "1\r\n")
+			time.Sleep(idle)
+
+			began := time.Now()
+			for range 3 {
+				calls <- queuedCall("incr unanswered 1\r\n")
+				time.Sleep(timeout / 4)
+			}
+			if err := <-ended; err != errSilent || time.Since(began) != timeout {
+				t.Errorf("idle for %v: got %v after %v", idle, err, time.Since(began))
+			}
+		})
 	}
 }

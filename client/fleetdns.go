@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/chans"
@@ -19,15 +20,49 @@ const (
 	// resolveEvery is the shortest TTL that is usual in Kubernetes. Package net does not report TTLs.
 	resolveEvery   = 5 * time.Second
 	resolveTimeout = 5 * time.Second
+
+	// ipv4Grace is how many answers with only IPv6 addresses are ignored after one with IPv4 addresses.
+	// Resolvers report some failures, such as REFUSED, as a name without addresses.
+	ipv4Grace = int64(time.Minute / resolveEvery)
 )
+
+// A lookupFunc is like [net.Resolver.LookupIP].
+type lookupFunc func(ctx context.Context, network, host string) ([]net.IP, error)
 
 // A resolver says how and how often a Fleet looks up names.
 type resolver struct {
-	lookupIP func(ctx context.Context, network, host string) ([]net.IP, error)
+	lookupIP lookupFunc
 	interval time.Duration
 }
 
-var errNoAddresses = errors.New("the name has no addresses")
+var (
+	errNoAddresses = errors.New("the name has no addresses")
+	errLostIPv4    = errors.New("the name has lost its IPv4 addresses; if that lasts, the fleet moves to IPv6")
+)
+
+// confirming looks up names with r, and confirms that IPv4 addresses are absent. After a failed query, r
+// continues with the search list, and reports that the last name does not exist. The first lookup is not
+// strict, so that a broken search domain does not hide a name in a later one.
+func confirming(r *net.Resolver) lookupFunc {
+	strict := &net.Resolver{PreferGo: r.PreferGo, Dial: r.Dial, StrictErrors: true}
+	return func(ctx context.Context, network, host string) ([]net.IP, error) {
+		ips, err := r.LookupIP(ctx, network, host)
+		if network == "ip4" && hasNoAddress(err) {
+			return strict.LookupIP(ctx, network, host)
+		}
+		return ips, err
+	}
+}
+
+// graceOf returns the fleetEntry.grace for addr, which continues across SetServers.
+func (m *membership) graceOf(addr string) *atomic.Int64 {
+	for _, e := range m.entries {
+		if e.addr == addr {
+			return e.grace
+		}
+	}
+	return new(atomic.Int64)
+}
 
 func isDNSName(addr string) bool { return strings.HasPrefix(addr, dnsPrefix) }
 
@@ -116,8 +151,14 @@ func (r resolver) resolve(ctx context.Context, e *fleetEntry) {
 	// must not replace all members with the other.
 	host, port := e.hostAndPort()
 	ips, err := r.lookupIP(ctx, "ip4", host)
-	if hasNoAddress(err) {
+	switch {
+	case err == nil:
+		e.grace.Store(ipv4Grace)
+	case hasNoAddress(err):
 		ips, err = r.lookupIP(ctx, "ip6", host)
+		if err == nil && e.grace.Add(-1) >= 0 {
+			err = errLostIPv4
+		}
 	}
 	if err == nil && len(ips) == 0 {
 		err = errNoAddresses

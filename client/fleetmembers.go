@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"weensydb/internal/chans"
 	"weensydb/internal/handshake"
@@ -19,8 +20,9 @@ type fleetEntry struct {
 	weight int
 
 	// For a DNS name:
-	resolved []string // the last answer that was not empty, sorted
-	err      error    // of the last lookup
+	resolved []string      // the last answer that was not empty, sorted
+	err      error         // of the last lookup
+	grace    *atomic.Int64 // what remains of ipv4Grace; shared by the copies of the entry
 }
 
 // SetServers replaces the members of the fleet. Each of addrs is one address of those that [OpenFleet]
@@ -76,7 +78,7 @@ func (f *Fleet) newEntries(addrs []string, weights []int) ([]fleetEntry, error) 
 	}
 	entries := make([]fleetEntry, len(addrs))
 	for i, addr := range addrs {
-		entries[i] = fleetEntry{addr: addr, weight: 1}
+		entries[i] = fleetEntry{addr: addr, weight: 1, grace: f.members.Load().graceOf(addr)}
 		if len(weights) > 0 {
 			entries[i].weight = weights[i]
 		}

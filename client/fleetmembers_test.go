@@ -147,8 +147,8 @@ func TestFleetDNSAnswers(t *testing.T) {
 	dns := new(fakeDNS)
 	f := &Fleet{life: t.Context(), config: &Config{TLS: new(tls.Config)}, resolver: resolver{lookupIP: dns.lookupIP}}
 	f.members.Store(new(membership))
-	entries := []fleetEntry{{addr: "dns+cache.test:1", weight: 1}}
 	for answer, want := range map[string]string{"127.0.0.2 127.0.0.1": "127.0.0.1:1 127.0.0.2:1", "::1 127.0.0.3": "127.0.0.3:1", "::1": "[::1]:1"} {
+		entries := []fleetEntry{{addr: "dns+cache.test:1", weight: 1, grace: new(atomic.Int64)}}
 		dns.answer.Store(new(strings.Fields(answer)))
 		f.resolve(t.Context(), entries)
 		next, _, err := f.planLocked(entries) // it does not connect

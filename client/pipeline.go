@@ -88,6 +88,9 @@ func (p *pipeline) write(calls <-chan *call, closing <-chan struct{}) {
 		case <-p.over:
 			return
 		}
+		if len(out) > 0 {
+			p.noteRequest()
+		}
 		size, err := p.Write(out)
 		p.written += uint64(size)
 		if err != nil {

@@ -3,6 +3,7 @@ package weensydb
 import (
 	"context"
 	"errors"
+	"io"
 	"time"
 
 	"weensydb/client"
@@ -16,13 +17,22 @@ func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, 
 	return client.Fetch(ctx, db, key, ttl, load, options...)
 }
 
-// Recache executes one step of [Fetch]. Applications do not call it.
+// Recache exists for compatibility. Neither [Fetch] nor applications call it.
 func (db *DB) Recache(ctx context.Context, r client.RecacheRequest) (client.RecacheReply, error) {
-	return db.place(r.Key).Execute.Serve(ctx, r)
+	return db.place(r.Key).Recache(ctx)
+}
+
+func init() {
+	recache.Embedded = func(cache io.Closer, key string) (recache.Place, bool) {
+		if db, ok := cache.(*DB); ok {
+			return db.place(key), true
+		}
+		return recache.Place{}, false
+	}
 }
 
 func (db *DB) place(key string) recache.Place {
-	return recache.Place{Cache: db, Key: key, Execute: db.recache, Background: db.node().Releases()}
+	return recache.Place{Key: key, Execute: db.recache, Background: db.node().Releases()}
 }
 
 func (db *DB) recache(ctx context.Context, r recache.Step) (recache.Result, error) {
@@ -55,7 +65,7 @@ func (db *DB) recache(ctx context.Context, r recache.Step) (recache.Result, erro
 
 func recacheReply(res *store.Result) recache.Result {
 	it := &res.Item
-	reply := recache.Result{Value: res.Value, Flags: it.Flags, CAS: it.CAS, ID: it.ID, TTL: -1}
+	reply := recache.Result{Value: res.Value, Flags: it.Flags, CAS: it.CAS, TTL: -1}
 	reply.Won, reply.Lost, reply.Stale = res.WonNow, it.Won && !res.WonNow, it.Stale
 	if it.Expiry != store.Never {
 		reply.TTL = time.UnixMilli(it.Expiry).Sub(time.UnixMilli(res.Now))

@@ -15,10 +15,6 @@ import (
 
 // Get returns the item stored under key, or ErrNotFound.
 func (db *DB) Get(ctx context.Context, key string) (Item, error) {
-	if route := recache.GetRoute(ctx); route != nil {
-		r, err := route.Get(ctx, db.place(key))
-		return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, ID: r.ID, Expiry: r.Expiry()}, err
-	}
 	return db.get(ctx, newCall("Get", store.Get, key))
 }
 
@@ -37,7 +33,9 @@ func (db *DB) Set(ctx context.Context, key string, value []byte, options ...Opti
 
 // Add stores value under key. It returns ErrNotStored if the key already exists.
 func (db *DB) Add(ctx context.Context, key string, value []byte, options ...Option) error {
-	return db.put(ctx, newCall("Add", store.Add, key), value, options)
+	err := db.put(ctx, newCall("Add", store.Add, key), value, options)
+	recache.TraceOf(ctx).Wrote(db.place, key, err)
+	return err
 }
 
 // Replace stores value under key. It returns ErrNotStored if the key does not exist.
@@ -48,14 +46,13 @@ func (db *DB) Replace(ctx context.Context, key string, value []byte, options ...
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
-	if route := recache.SwapRoute(ctx, db, item.Key, item.CAS); route != nil {
-		return route.Swap(ctx, db.place(item.Key), item.Value, item.Flags, item.Expiry)
-	}
 	c := newCall("CompareAndSwap", store.Set, item.Key)
 	c.Request.HasCompare, c.Request.Compare = true, item.CAS
 	c.Request.KeepIfRefused = true
 	c.Request.Value, c.Request.Flags, c.Request.Expiry = item.Value, item.Flags, expiryAt(item.Expiry)
-	return db.finish(ctx, c)
+	err := db.finish(ctx, c)
+	recache.TraceOf(ctx).Wrote(db.place, item.Key, err)
+	return err
 }
 
 // Delete removes the item under key, or returns ErrNotFound.
@@ -118,8 +115,13 @@ func (db *DB) Touch(ctx context.Context, key string, ttl time.Duration) error {
 
 func (db *DB) get(ctx context.Context, c *call) (Item, error) {
 	defer c.free()
+	trace := recache.TraceOf(ctx)
+	trace.Read(c.key)
 	if err := db.do(ctx, c); err != nil {
 		return Item{}, err
+	}
+	if c.Result.Item.Stale {
+		trace.Stale(c.Result.Item.CAS)
 	}
 	return newItem(c.key, c.Result.Value, &c.Result.Item), nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weensydb/client"
+	"weensydb/internal/recache"
 	"weensydb/store"
 )
 
@@ -14,6 +15,7 @@ import (
 // a group: use Update for a consistent snapshot.
 func (db *DB) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, err error) {
 	defer db.observe(ctx, "GetMulti", keys...).End(&err)
+	recache.TraceOf(ctx).Read(keys...)
 	db.node().Local().ReadAheadAll(keys)
 	items := make(map[string]Item, len(keys))
 	for _, key := range keys {

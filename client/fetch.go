@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/hook"
+	"weensydb/internal/recache"
 )
 
 // Fetch returns the value that is cached under key. If there is none, it calls load, and caches the
@@ -29,7 +30,8 @@ import (
 //
 // db may be a wrapper or a fake: see [Cache].
 func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, load func(context.Context) (T, error), options ...FetchOption) (T, error) {
-	f := fetcher{db: db, key: key, ttl: ttl, timeout: defaultLoadTimeout, marshal: json.Marshal, unmarshal: json.Unmarshal}
+	f := fetcher{db: db, key: key, ttl: ttl, timeout: defaultLoadTimeout, placeIn: placeIn}
+	f.marshal, f.unmarshal = json.Marshal, json.Unmarshal
 	for _, option := range options {
 		option(&f)
 	}
@@ -86,9 +88,9 @@ func WithCodec(marshal func(v any) ([]byte, error), unmarshal func(data []byte, 
 // it, and the others get the old value instead of waiting. If that caller's process dies, each process
 // that has seen the reload last for longer than [LoadTimeout] may start another.
 //
-// With a fake, or a wrapper that drops the context, one caller in each process reloads.
+// d is limited to a year. With a wrapper or a fake, one caller in each process reloads.
 func ServeStale(d time.Duration) FetchOption {
-	return func(f *fetcher) { f.stale = wholeSeconds(d) }
+	return func(f *fetcher) { f.stale = min(wholeSeconds(d), maxStale) }
 }
 
 // StaleIfError returns the old value instead of the loader's error when a reload under [ServeStale]
@@ -138,6 +140,10 @@ func WithHook(h Hook) FetchOption {
 const (
 	defaultLoadTimeout = 10 * time.Second
 
+	// maxStale keeps the expiry of an item within the protocol's range, which ends in 2038. Only its expiry
+	// shows when an item is due for a reload.
+	maxStale = 365 * 24 * time.Hour
+
 	// century limits durations, so that their sums cannot overflow.
 	century = 100 * 365 * 24 * time.Hour
 )
@@ -156,7 +162,9 @@ type fetcher struct {
 	marshal             func(any) ([]byte, error)
 	unmarshal           func([]byte, any) error
 	hook                Hook
-	lastPlaceholder     uint64 // its token: see checkPlainHit
+	awaited             uint64 // the token of the last placeholder that this caller has waited for
+
+	placeIn func(Cache, string) (recache.Place, bool) // tests substitute a model
 
 	loadIfDown, loadIfUndecodable, staleIfError bool
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -114,6 +115,20 @@ var fetchChecks = map[string]func(f *fetchTest){
 		must(f, f.db.Touch(f.Context(), f.Name(), time.Hour))
 		f.reload()
 	},
+	"serve stale for ever": func(f *fetchTest) {
+		const year = 365 * 24 * time.Hour
+		f.options = append(f.options, client.ServeStale(math.MaxInt64))
+		must(f, f.db.Set(f.Context(), f.Name(), []byte(`"from 0.4.0"`), client.TTL(100*year)))
+		f.want("old", returning("old"))
+		f.want("old", failing)
+		item, err := f.db.Get(f.Context(), f.Name())
+		must(f, err)
+		if left := time.Until(item.Expiry); left < year || left > year+6*time.Hour {
+			f.Errorf("the item expires in %v", left)
+		}
+		must(f, f.db.Touch(f.Context(), f.Name(), year-time.Hour))
+		f.reload()
+	},
 	"invalidated": func(f *fetchTest) {
 		f.want("old", returning("old"))
 		tellAt(f.T, f.addr, "md "+f.Name()+" I\r\n")
@@ -179,13 +194,13 @@ var fetchChecks = map[string]func(f *fetchTest){
 		for i := range clients {
 			own := *f
 			if i > 0 {
-				own.db = f.wrap(openWith(f, client.Config{Addr: f.addr, Conns: 1}))
+				answered := notifying(sync.OnceFunc(func() { arrived.Add(1) }))
+				own.db = f.wrap(openWith(f, client.Config{Addr: f.addr, Conns: 1, Hook: answered}))
 			}
-			own.db = notifying{own.db, sync.OnceFunc(func() { arrived.Add(1) })}
 			all.Go(func() {
 				own.want("a", func(context.Context) (string, error) {
 					loads.Add(1)
-					if !testutil.Poll(func() bool { return arrived.Load() == clients }) {
+					if !testutil.Poll(func() bool { return arrived.Load() == clients-1 }) {
 						f.Errorf("only %d clients got a reply during the load", arrived.Load())
 					}
 					return "a", nil
@@ -198,21 +213,15 @@ var fetchChecks = map[string]func(f *fetchTest){
 	},
 }
 
-// notifying calls answered after each read of a Fetch.
-type notifying struct {
-	client.Cache
-	answered func()
-}
+// notifying is a Hook that is called after each request.
+type notifying func()
 
-func (n notifying) Get(ctx context.Context, key string) (client.Item, error) {
-	defer n.answered()
-	return n.Cache.Get(ctx, key)
-}
+func (n notifying) Start(context.Context, string, []string) func(error) { return func(error) { n() } }
 
 func TestFetch(t *testing.T) {
 	t.Parallel()
 	db := openServer(t)
-	for _, kind := range []string{"embedded", "network", "memcached", "prefixed", "hashed"} {
+	for _, kind := range []string{"embedded", "network", "memcached", "wrapped", "prefixed", "hashed"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			f := fetchTest{db: db, addr: db.MemcacheAddr(), wrap: func(db client.Cache) client.Cache { return db }}
@@ -220,6 +229,8 @@ func TestFetch(t *testing.T) {
 			switch kind {
 			case "memcached":
 				f.addr = clitest.Memcached(t)
+			case "wrapped":
+				f.wrap = func(db client.Cache) client.Cache { return struct{ client.Cache }{db} }
 			case "prefixed":
 				f.wrap = func(db client.Cache) client.Cache { return rewriting{db, prefix("a:")} }
 			case "hashed":

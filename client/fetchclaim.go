@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"net"
 	"time"
 
 	"weensydb/internal/handshake"
@@ -18,20 +19,19 @@ var reloads recache.Reloads
 
 // A claim is an item that Fetch has read. If Won is set, the caller must load the value and settle the claim.
 type claim struct {
-	recache.Attempt
-	routed   bool  // the value must be stored through the wrapper's CompareAndSwap
-	rejected error // why the wrapper's Get has not returned the item
+	recache.Place
+	recache.Result
 }
 
 // uncached lets a caller load without storing the result.
-var uncached = claim{Attempt: recache.Attempt{Result: recache.Result{Marks: recache.Marks{Won: true}}}}
+var uncached = claim{Result: recache.Result{Marks: recache.Marks{Won: true}}}
 
 func (c claim) isCached() bool { return c.Execute != nil }
 func (c claim) hasValue() bool { return c.isCached() && !c.IsPlaceholder() }
 
 // send executes r on the item of c, unless that has changed.
 func (c claim) send(ctx context.Context, r recache.Step) error {
-	r.Key, r.ItemKey, r.CAS = c.Key, c.ItemKey, c.CAS
+	r.Key, r.CAS = c.Key, c.CAS
 	if _, err := c.Execute(ctx, r); !overtaken(err) {
 		return err
 	}
@@ -43,14 +43,53 @@ var remove = recache.Step{Op: recache.Store, TTL: -1}
 
 // overtaken reports whether a request has failed because the item was changed or deleted.
 func overtaken(err error) bool {
-	return recache.IsMiss(err) || errors.Is(err, ErrExists) || errors.Is(err, ErrNotStored)
+	return isMiss(err) || errors.Is(err, ErrExists) || errors.Is(err, ErrNotStored)
+}
+
+// isMiss reports whether a cache has answered that it has no such item.
+func isMiss(err error) bool { return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrServerDown) }
+
+// isFailure reports whether err comes from a cache or its connection, and not from a wrapper.
+func isFailure(err error) bool {
+	_, operation := errors.AsType[*OpError](err)
+	_, network := errors.AsType[net.Error](err) // includes context.DeadlineExceeded
+	return operation || network || errors.Is(err, context.Canceled) || errors.Is(err, ErrServerDown)
 }
 
 // lease is how long a claim lasts. memcached's clock can expire an item a second early.
 func (f *fetcher) lease() time.Duration { return wholeSeconds(f.timeout) + time.Second }
 
-func (f *fetcher) claimRequest(key string) recache.Step {
-	return recache.Step{Op: recache.Claim, Key: key, TTL: f.lease(), Early: f.stale}
+// placeIn returns the place of key if db is one of the three caches that execute the steps of Fetch themselves.
+func placeIn(db Cache, key string) (recache.Place, bool) {
+	switch db := db.(type) {
+	case *Client:
+		return db.place(key), true
+	case *Fleet:
+		return db.place(key), true
+	}
+	return recache.Embedded(db, key)
+}
+
+// read makes one claim.
+func (f *fetcher) read(ctx context.Context) (claim, error) {
+	place, direct := f.placeIn(f.db, f.key)
+	if !direct {
+		return (&plainClaim{fetcher: f}).claim(ctx)
+	}
+	ctx, cancel := f.limit(ctx)
+	defer cancel()
+	result, err := place.Execute(ctx, recache.Step{Op: recache.Claim, Key: f.key, TTL: f.lease(), Early: f.stale})
+	if err != nil {
+		f.abandon(ctx, claim{place, result})
+	}
+	return claim{place, result}, err
+}
+
+func (f *fetcher) peek(ctx context.Context, place recache.Place) (claim, error) {
+	ctx, cancel := f.limit(ctx)
+	defer cancel()
+	result, err := place.Execute(ctx, recache.Step{Op: recache.Peek, Key: place.Key})
+	return claim{place, result}, err
 }
 
 // isDue reports whether the item is in the period of ServeStale.
@@ -62,23 +101,21 @@ func (f *fetcher) isStale(c claim) bool { return c.Stale || c.Lost && f.isDue(c)
 // claim waits until decode has accepted a value, or this caller must load it.
 func (f *fetcher) claim(ctx context.Context, decode func([]byte) error) (claim, error) {
 	lease, began := f.lease(), time.Now()
-	loads, awaited := 0, uint64(0)    // how many placeholders it has seen, and the token of the last
-	unusable, removed := false, false // it has seen an item that it could not decode, and has removed one
+	loads := 0       // how many placeholders it has seen
+	removed := false // it has removed an item that it could not use
 	for retry := handshake.NewBackoff(firstRetry, maxRetry); ctx.Err() == nil; retry.Pause(ctx) {
-		c, err := f.read(ctx, unusable)
-		var undecodable error
+		c, err := f.read(ctx)
+		var unusable error
 		switch {
 		case err != nil:
-		case c.rejected != nil:
-			undecodable = c.rejected
 		case c.Stale && (c.TTL < 0 || c.TTL > max(lease, f.stale)+time.Second):
 			// Another client has invalidated it. The winner may die, or be a plain Get, so limit its life.
 			err = f.change(ctx, c, recache.Step{Op: recache.Reopen, TTL: lease})
 		case c.Won:
 			return c, nil
 		case c.IsPlaceholder():
-			if c.CAS != awaited {
-				loads, awaited = loads+1, c.CAS
+			if c.CAS != f.awaited {
+				loads, f.awaited = loads+1, c.CAS
 			}
 			if loads > maxAwaitedLoads || time.Since(began)/maxAwaitedLoads > lease {
 				return uncached, nil
@@ -86,24 +123,34 @@ func (f *fetcher) claim(ctx context.Context, decode func([]byte) error) (claim, 
 		case f.isOverdue(c):
 			c.Won = true // the token is shared with the earlier winner, and the first to store succeeds
 			return c, nil
+		case f.isNeverDue(c):
+			unusable = errNeverDue
 		default:
-			if undecodable = decode(c.Value); undecodable == nil || !f.loadIfUndecodable {
-				return c, undecodable
+			if unusable = decode(c.Value); unusable == nil || !f.loadIfUndecodable {
+				return c, unusable
 			}
 		}
-		if undecodable != nil && (c.isCached() || unusable) { // otherwise the next read finds its place
-			f.report(ctx, "FetchError", undecodable)
-			if removed || !c.isCached() { // another program keeps storing its own format, or the item is shared
+		if unusable != nil {
+			f.report(ctx, "FetchError", unusable)
+			if removed { // another program keeps storing such items, or a wrapper cannot remove this one
 				return uncached, nil
 			}
 			removed, err = true, f.change(ctx, c, remove)
 		}
-		unusable = unusable || undecodable != nil
 		if err != nil && ctx.Err() == nil {
 			return f.bypass(ctx, err)
 		}
 	}
 	return claim{}, &OpError{"Fetch", f.key, ctx.Err()}
+}
+
+var errNeverDue = errors.New("the item was stored with a ServeStale of more than a year")
+
+// isNeverDue reports whether a release without the limit maxStale has stored the item, so that its expiry
+// does not show when to reload it.
+func (f *fetcher) isNeverDue(c claim) bool {
+	const clockSkew = 24 * time.Hour
+	return f.stale == maxStale && f.ttl > 0 && c.TTL-maxStale-clockSkew > f.ttl
 }
 
 // isOverdue reports whether another caller has been reloading the item for longer than its lease.
@@ -119,7 +166,11 @@ func (f *fetcher) isOverdue(c claim) bool {
 func (f *fetcher) bypass(ctx context.Context, err error) (claim, error) {
 	noPlaceholder := errors.Is(err, ErrNoMemory) || errors.Is(err, ErrNoDisk) || errors.Is(err, ErrNotFound)
 	down := errors.Is(err, ErrServerDown) || f.loadIfDown && isFailure(err) && !isMisuse(err)
-	if noPlaceholder || down {
+	loads := noPlaceholder || down
+	if errors.Is(err, errLoop) {
+		loads = recache.TraceOf(ctx) == nil // only in the outermost Fetch
+	}
+	if loads {
 		f.report(ctx, "FetchError", err)
 		return uncached, nil
 	}

@@ -50,7 +50,7 @@ type modelItem struct {
 // A fetchModel is a source and a cache with one key. Values are versions of the source.
 type fetchModel struct {
 	Cache
-	routed bool // it follows a recache.Route, as the real caches do; otherwise it is a fake
+	traced bool // it records in a recache.Trace, as the real caches do; otherwise it is a fake
 
 	mu       sync.Mutex // guards the rest
 	item     *modelItem
@@ -178,23 +178,26 @@ func (m *fetchModel) execute(ctx context.Context, r recache.Step) (recache.Resul
 }
 
 func (m *fetchModel) place(key string) recache.Place {
-	return recache.Place{Cache: m, Key: key, Execute: m.execute}
+	return recache.Place{Key: key, Execute: m.execute}
+}
+
+func (m *fetchModel) trace(ctx context.Context) *recache.Trace {
+	if !m.traced {
+		return nil
+	}
+	return recache.TraceOf(ctx)
 }
 
 func (m *fetchModel) Get(ctx context.Context, key string) (Item, error) {
-	if route := recache.GetRoute(ctx); route != nil && m.routed {
-		return routedGet(ctx, route, m.place(key))
+	m.trace(ctx).Read(key)
+	r, err := m.execute(ctx, recache.Step{Op: recache.Peek})
+	if r.Stale {
+		m.trace(ctx).Stale(r.CAS)
 	}
-	r, err := m.request(ctx, func() (recache.Result, error) {
-		if m.item == nil {
-			return recache.Result{}, ErrNotFound
-		}
-		return recache.Result{Value: m.item.Value, Flags: m.item.Flags, CAS: m.item.CAS, TTL: time.Until(m.item.Expiry)}, nil
-	})
-	return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
+	return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: time.Now().Add(r.TTL)}, err
 }
 
-func (m *fetchModel) Add(ctx context.Context, _ string, value []byte, options ...Option) error {
+func (m *fetchModel) Add(ctx context.Context, key string, value []byte, options ...Option) error {
 	_, err := m.request(ctx, func() (recache.Result, error) {
 		if m.item != nil {
 			return recache.Result{}, ErrNotStored
@@ -203,14 +206,13 @@ func (m *fetchModel) Add(ctx context.Context, _ string, value []byte, options ..
 		m.put(string(value), p.Flags, p.TTL)
 		return recache.Result{}, nil
 	})
+	m.trace(ctx).Wrote(m.place, key, err)
 	return err
 }
 
 func (m *fetchModel) CompareAndSwap(ctx context.Context, item Item) error {
-	if route := recache.SwapRoute(ctx, m, item.Key, item.CAS); route != nil && m.routed {
-		return route.Swap(ctx, m.place(item.Key), item.Value, item.Flags, item.Expiry)
-	}
 	_, err := m.execute(ctx, recache.Step{Op: recache.Store, CAS: item.CAS, Value: item.Value, Flags: item.Flags, TTL: time.Until(item.Expiry)})
+	m.trace(ctx).Wrote(m.place, item.Key, err)
 	return err
 }
 
@@ -262,11 +264,10 @@ func (r modelRun) fetch(t *testing.T, m *fetchModel, key string, limit time.Dura
 			panic(p)
 		}
 	}()
-	var db Cache = m
-	if r.kind == "wrapped" {
-		db = struct{ Cache }{m}
-	}
-	version, err = Fetch(context.WithValue(ctx, modelCancelKey{}, cancel), db, key, modelTTL, m.load, options...)
+	options = append(options, func(f *fetcher) {
+		f.placeIn = func(Cache, string) (recache.Place, bool) { return m.place(key), r.kind == "direct" }
+	})
+	version, err = Fetch(context.WithValue(ctx, modelCancelKey{}, cancel), m, key, modelTTL, m.load, options...)
 	explained := errors.Is(err, errModelSource) || ctx.Err() != nil && errors.Is(err, ctx.Err())
 	switch {
 	case ctx.Err() != nil && time.Since(<-ended) > 20*time.Millisecond:
@@ -280,7 +281,7 @@ func (r modelRun) fetch(t *testing.T, m *fetchModel, key string, limit time.Dura
 }
 
 func (r modelRun) check(t *testing.T) {
-	m := &fetchModel{routed: r.kind != "fake", source: 2, oldest: 1, script: r.script, happened: map[modelEvent]bool{}}
+	m := &fetchModel{traced: r.kind != "fake", source: 2, oldest: 1, script: r.script, happened: map[modelEvent]bool{}}
 	switch r.start {
 	case "fresh":
 		m.put("2", 0, modelTTL)
@@ -314,8 +315,7 @@ func (r modelRun) check(t *testing.T) {
 	}
 	// No client can release these claims, so they have to time out.
 	unknown := m.happened[lateEffect] || r.start == "abandoned placeholder" || r.start == "abandoned reload"
-	unanswered := m.happened[lostReply] || m.happened[lateReply] // a wrapper's Get is an ordinary one
-	stolen := r.start == "invalidated" && (m.happened[otherGet] || r.kind == "wrapped" && unanswered)
+	stolen := r.start == "invalidated" && m.happened[otherGet]
 	m.mu.Unlock()
 
 	if unknown || stolen {

@@ -4,138 +4,239 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"weensydb/internal/recache"
 )
 
-// A plainCache executes the requests of Fetch with Get and CompareAndSwap. It serves where a
-// recache.Route does not arrive: in a fake, or below a wrapper that replaces the context or shares one
-// Get among callers.
-//
-// Those methods show no marks. A placeholder is stored with Add and recognized by its flags, and the
-// reload of a stale item is claimed only within this process.
-type plainCache struct{ db Cache }
+// maxGets limits the calls of Get for one claim.
+const maxGets = 4
 
-func (f *fetcher) plain() recache.Place {
-	return recache.Place{Key: f.key, Execute: plainCache{f.db}.execute}
+var (
+	// errUncacheable matches ErrNotFound, so that Fetch loads the value without caching it.
+	errUncacheable = fmt.Errorf("%w, and cannot be cached through this wrapper (see client.Cache)", ErrNotFound)
+
+	errLoop = errors.New("a wrapper passes itself to Fetch, instead of the Cache that it embeds")
+)
+
+// A plainClaim makes one claim through the methods of a wrapper or a fake. After a miss, Add stores a
+// placeholder, Get reads its token, and CompareAndSwap replaces it by the value.
+type plainClaim struct {
+	*fetcher
+	add      *recache.Accesses // what Add has done; nil before it is called
+	added    bool              // Add has stored a placeholder, or may have
+	reads    []string          // the keys that Get has read
+	itemKey  string            // Item.Key of the placeholder, as Get has returned it
+	verified bool              // Get and Add use the same item, so a value may be stored in it
 }
 
-func (p plainCache) execute(ctx context.Context, r recache.Step) (recache.Result, error) {
+func (p *plainClaim) place() recache.Place { return recache.Place{Key: p.key, Execute: p.execute} }
+
+func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
+	var reload claim // an old value that this caller has to replace
+	defer func() {
+		if reload.Won && c.CAS != reload.CAS {
+			reloads.Forget(p.key, reload.CAS)
+		}
+		if p.added && !(c.Won && c.IsPlaceholder()) {
+			p.withdraw(ctx, err == nil || isMiss(err))
+		}
+	}()
+	for gets := 1; ; gets++ {
+		c, err = p.get(ctx)
+		switch {
+		case isMiss(err):
+		case err != nil:
+			return claim{}, err
+		case c.IsPlaceholder():
+			c.Won = p.added || c.TTL == 0 // a fake may never expire items
+			if !c.Won && p.isLoading(ctx, c) {
+				return c, nil
+			}
+		case !c.Stale && !p.isDue(c):
+			return c, nil
+		default: // the methods cannot mark an item, so one caller in each process reloads it
+			first, overdue := reloads.Observe(p.key, c.CAS, p.lease())
+			c.Won = first || overdue || (reload.Won && reload.CAS == c.CAS)
+			if !c.Won {
+				c.Lost = true
+				return c, nil
+			}
+			reload = c
+		}
+		hasToken := c.CAS != 0 || len(p.reads) == 0
+		p.verified = c.Won && hasToken && p.add != nil && p.add.Explains(p.reads)
+		switch {
+		case p.verified, gets == maxGets && c.hasValue():
+			return c, nil
+		case gets == maxGets:
+			return claim{}, p.uncacheable(err)
+		case !p.added: // before a reload too, where it fails but shows its key
+			if err := p.addPlaceholder(ctx); err != nil {
+				return claim{}, err
+			}
+		}
+	}
+}
+
+func (p *plainClaim) uncacheable(cause error) error {
+	if errors.Is(cause, errUncacheable) {
+		return cause
+	}
+	return &OpError{"Fetch", p.key, errors.Join(errUncacheable, cause)}
+}
+
+// call runs a method of the wrapper.
+func (p *plainClaim) call(ctx context.Context, method func(context.Context) error) (_ recache.Accesses, err error) {
+	ctx, cancel := p.limit(ctx)
+	defer cancel()
+	seen, looped := recache.Record(ctx, func(ctx context.Context) { err = method(ctx) })
+	if looped {
+		err = &OpError{"Fetch", p.key, errLoop}
+	}
+	return seen, err
+}
+
+// get returns a value, a placeholder or an error. An item that the wrapper refuses is a miss.
+func (p *plainClaim) get(ctx context.Context) (claim, error) {
+	var item Item
+	seen, err := p.call(ctx, func(ctx context.Context) (err error) {
+		item, err = p.db.Get(ctx, p.key)
+		return err
+	})
+	// A wrapper that has changed the key may read a fallback after a miss. The unchanged key belongs to no
+	// tenant, so there every key counts that Get has ever read.
+	if !slices.Contains(seen.Reads, p.key) {
+		p.reads = nil
+	}
+	p.reads = append(p.reads, seen.Reads...)
+	hasRead := len(seen.Reads) > 0 || p.add != nil // an earlier Get has then missed
+	if err != nil && hasRead && !isFailure(err) {
+		err = p.uncacheable(err)
+	}
+	if err != nil {
+		return claim{}, err
+	}
+
+	c := claim{p.place(), recache.Result{Value: item.Value, Flags: item.Flags, CAS: item.CAS, TTL: -1}}
+	if !item.Expiry.IsZero() {
+		c.TTL = max(time.Until(item.Expiry), 0)
+	}
+	blank := len(item.Value) == 0 && item.Flags != recache.EmptyValue
+	shortLived := c.TTL >= 0 && c.TTL <= p.lease()+time.Second
+	switch {
+	case c.IsPlaceholder(), blank && (shortLived || p.added): // a server's own placeholder has no flags
+		c.Lost, p.itemKey = true, item.Key
+	case blank: // it may be a placeholder whose flags and expiry the wrapper has dropped
+		return claim{}, ErrNotFound
+	case seen.Stale != 0 && seen.Stale == item.CAS:
+		c.Stale, c.TTL = true, 0
+	}
+	return c, nil
+}
+
+func (p *plainClaim) addPlaceholder(ctx context.Context) error {
+	seen, err := p.call(ctx, func(ctx context.Context) error {
+		return p.db.Add(ctx, p.key, nil, TTL(p.lease()), Flags(recache.Placeholder))
+	})
+	p.add = &seen
+	p.added = mayHaveStored(err) || len(storedPlaces(seen)) > 0
+	switch {
+	case err == nil, errors.Is(err, ErrNotStored):
+		return nil
+	case isFailure(err):
+		return err
+	}
+	return p.uncacheable(err)
+}
+
+func mayHaveStored(err error) bool { return err == nil || errors.Is(err, ErrUnknownOutcome) }
+
+func storedPlaces(seen recache.Accesses) (places []recache.Place) {
+	for _, w := range seen.Writes {
+		if mayHaveStored(w.Err) {
+			places = append(places, w.Place)
+		}
+	}
+	return places
+}
+
+// isLoading reports whether another caller's placeholder is worth waiting for. One that lasts may be a copy,
+// which a wrapper has kept beyond its load.
+func (p *plainClaim) isLoading(ctx context.Context, c claim) bool {
+	if c.CAS != p.awaited {
+		return true
+	}
+	exists := func(w recache.Write) bool {
+		stored, err := p.peek(ctx, w.Place)
+		return err == nil && stored.CAS == c.CAS
+	}
+	return p.add != nil && (len(p.add.Writes) == 0 || slices.ContainsFunc(p.add.Writes, exists))
+}
+
+// withdraw removes the placeholder of an Add that has not led to a claim. The wrapper may be unable to reach it.
+func (p *plainClaim) withdraw(ctx context.Context, responsive bool) {
+	places := storedPlaces(*p.add)
+	if len(p.add.Writes) == 0 {
+		places = append(places, p.place())
+	}
+	for _, place := range places {
+		if !responsive {
+			p.abandon(ctx, claim{place, recache.Result{Late: recache.Deliver()}})
+		} else if c, err := p.peek(ctx, place); err == nil && c.IsPlaceholder() {
+			c.Won = true
+			p.settle(ctx, c, nil)
+		}
+	}
+}
+
+// execute performs the steps that follow a claim.
+func (p *plainClaim) execute(ctx context.Context, r recache.Step) (recache.Result, error) {
 	switch r.Op {
 	case recache.Peek:
-		item, err := p.db.Get(ctx, r.Key)
-		return plainReply(item, r.TTL), err
+		c, err := p.get(ctx)
+		return c.Result, err
 	case recache.Store:
-		item := Item{Key: cmp.Or(r.ItemKey, r.Key), Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: expiryAfter(r.TTL)}
-		return recache.Result{}, p.db.CompareAndSwap(ctx, item)
+		return recache.Result{}, p.swap(ctx, r)
 	}
 	reloads.Forget(r.Key, r.CAS)
 	return recache.Result{}, nil
 }
 
-func plainReply(item Item, lease time.Duration) recache.Result {
-	reply := recache.Result{Value: item.Value, Flags: item.Flags, CAS: item.CAS, TTL: -1}
-	if !item.Expiry.IsZero() {
-		reply.TTL = max(time.Until(item.Expiry), 0)
+// swap stores a value, or removes an item.
+func (p *plainClaim) swap(ctx context.Context, r recache.Step) error {
+	var placeholders []recache.Place
+	if p.added {
+		placeholders = storedPlaces(*p.add)
 	}
-	// The placeholder of a Claim that a server has executed has no flags.
-	unflagged := len(item.Value) == 0 && item.Flags == 0 && reply.TTL >= 0 && reply.TTL <= lease+time.Second
-	switch {
-	case reply.IsPlaceholder() || unflagged:
-		reply.Lost, reply.ItemKey = true, item.Key
-	case len(item.Value) == 0:
-		reply.Flags = recache.EmptyValue
-	}
-	return reply
-}
-
-func (r *reader) onPlainHit(item Item) claim {
-	c := claim{Attempt: recache.Attempt{Place: r.plain(), Result: plainReply(item, r.lease())}}
-	switch {
-	case c.IsPlaceholder():
-		removed := item.Expiry.Equal(expiryAfter(-1)) // a fake may never expire items
-		c.Won = r.added && c.Flags == recache.Placeholder || removed
-	case c.TTL >= 0 && c.TTL < r.stale:
-		first, overdue := reloads.Observe(r.key, c.CAS, r.lease())
-		c.Won = first || overdue
-		c.Lost = !c.Won
-	}
-	return c
-}
-
-// checkPlainHit is onPlainHit for a wrapper that may have kept a copy of a placeholder beyond its load.
-// It never returns the stored value instead, which may belong to another tenant.
-func (r *reader) checkPlainHit(ctx context.Context, item Item) (claim, error) {
-	c := r.onPlainHit(item)
-	if c.Won || !c.IsPlaceholder() && (len(item.Value) > 0 || item.Flags != 0) {
-		return c, nil
-	}
-	if c.IsPlaceholder() && c.CAS != r.lastPlaceholder { // only one that lasts can be a copy
-		r.lastPlaceholder = c.CAS
-		return c, nil
-	}
-	stored, err := r.peekAtWrites(ctx)
-	r.abandon(ctx, stored.Attempt)
-	switch {
-	case !stored.isCached():
-	case err == nil && stored.IsPlaceholder():
-		c.Flags, c.Lost = recache.Placeholder, true
-	case recache.IsMiss(err), len(stored.Value) > 0 && stored.Flags != recache.EmptyValue:
-		return claim{}, errAgain
-	}
-	return c, nil
-}
-
-// onPlainMiss continues a lookup that has returned an error.
-func (r *reader) onPlainMiss(ctx context.Context, l *lookup) (claim, error) {
-	missed := recache.IsMiss(l.err)
-	switch {
-	case !missed && isFailure(l.err):
-		return claim{}, l.err
-	case r.added: // the next lookup may show the token
-		return claim{}, errAgain
-	}
-	if !missed || r.lookups > 1 { // the wrapper may be hiding a placeholder, or be unable to decode it
-		c, err := r.peekAtWrites(ctx)
-		switch {
-		case err == nil && c.IsPlaceholder():
-			return c, nil
-		case missed:
-		case c.isCached() && r.lookups < maxLookups: // a load may just have ended
-			return claim{}, errAgain
-		default:
-			return claim{}, l.err
+	removePlaceholders := func() (err error) {
+		for _, place := range placeholders {
+			err = errors.Join(err, claim{place, recache.Result{CAS: r.CAS}}.send(ctx, remove))
 		}
+		return err
 	}
-	err := r.db.Add(ctx, r.key, nil, TTL(r.lease()), Flags(recache.Placeholder))
-	r.added = err == nil || errors.Is(err, ErrUnknownOutcome)
-	if err == nil || errors.Is(err, ErrNotStored) {
-		err = errAgain
+	switch {
+	case r.TTL < 0 && len(placeholders) > 0:
+		return removePlaceholders()
+	case r.TTL >= 0 && !p.verified:
+		err := p.uncacheable(nil)
+		p.report(ctx, "FetchError", err)
+		return err
 	}
-	return claim{}, err
-}
-
-// peekAtWrites reads the place where the wrapper writes, without the wrapper.
-func (f *fetcher) peekAtWrites(ctx context.Context) (claim, error) {
-	a, err := f.probe(ctx)
-	if err == nil {
-		a.Result, err = a.Execute(ctx, recache.Step{Op: recache.Peek, Key: a.Key})
+	item := Item{Key: p.key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: expiryAfter(r.TTL)}
+	swap := func(ctx context.Context) error { return p.db.CompareAndSwap(ctx, item) }
+	seen, err := p.call(ctx, swap)
+	if overtaken(err) && p.itemKey != "" && p.itemKey != p.key { // the wrapper may expect its own Item.Key back
+		item.Key = p.itemKey
+		seen, err = p.call(ctx, swap)
 	}
-	return claim{Attempt: a, routed: true}, err
-}
-
-// abandonAdded removes the placeholder of an Add whose token is unknown. hidden means that Get does not show it.
-func (f *fetcher) abandonAdded(ctx context.Context, hidden bool) {
-	if hidden {
-		ctx, cancel := f.limit(ctx)
-		defer cancel()
-		if c, err := f.peekAtWrites(ctx); err == nil && c.Flags == recache.Placeholder {
-			f.settle(ctx, c, nil)
-			return
-		}
+	ended := err == nil || overtaken(err)
+	if ended && len(storedPlaces(seen)) == 0 { // the wrapper may have dropped the value, or sent it elsewhere
+		return cmp.Or(removePlaceholders(), err)
 	}
-	f.abandon(ctx, recache.Attempt{Place: f.plain(), Result: recache.Result{Late: recache.Deliver()}})
+	return err
 }
 
 // expiryAfter returns Item.Expiry for a TTL.

@@ -45,33 +45,25 @@ func (f *fetcher) settle(ctx context.Context, c claim, loaded *Item) {
 		}
 	}
 	if !isFinal(f.release(ctx, c)) {
-		f.abandon(ctx, c.Attempt)
+		f.abandon(ctx, c)
 	}
 }
 
 // store caches item, and reports whether the claim has ended. Then err, if any, says that the item had changed.
 func (f *fetcher) store(ctx context.Context, c claim, item Item) (ended bool, err error) {
-	r := recache.Step{Op: recache.Store, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
+	r := recache.Step{Op: recache.Store, Key: c.Key, CAS: c.CAS, Value: item.Value, TTL: f.ttl}
 	if f.ttl > 0 {
 		r.TTL = min(f.ttl, century) + f.stale
 	}
 	if len(item.Value) == 0 {
 		r.Flags = recache.EmptyValue
 	}
-	reached := true
-	if c.routed {
-		item.Flags, item.Expiry = r.Flags, expiryAfter(r.TTL)
-		attempts := recache.RouteSwap(ctx, r, c.Attempt, item.Expiry, func(ctx context.Context) { err = f.db.CompareAndSwap(ctx, item) })
-		reached = len(attempts) > 0 && (attempts[0].Err == nil || overtaken(attempts[0].Err))
-	} else {
-		r.Key, r.ItemKey = c.Key, c.ItemKey
-		_, err = c.Execute(ctx, r)
-	}
-	if err != nil && !(reached && overtaken(err)) {
+	_, err = c.Execute(ctx, r)
+	if err != nil && !overtaken(err) {
 		f.report(ctx, "FetchError", err)
 		return false, err
 	}
-	return reached, err
+	return true, err
 }
 
 // release lets the next caller load.
@@ -90,10 +82,10 @@ func (f *fetcher) release(ctx context.Context, c claim) error {
 // isFinal reports whether repeating a release that has returned err is pointless.
 func isFinal(err error) bool { return err == nil || isMisuse(err) }
 
-// abandon releases in the background whatever a has won, or may have.
-func (f *fetcher) abandon(ctx context.Context, a recache.Attempt) {
-	if a.Won || a.Late != nil {
-		a.Background.Go(ctx, func(ctx context.Context) { f.keepReleasing(ctx, claim{Attempt: a}) })
+// abandon releases in the background whatever c has won, or may have.
+func (f *fetcher) abandon(ctx context.Context, c claim) {
+	if c.Won || c.Late != nil {
+		c.Background.Go(ctx, func(ctx context.Context) { f.keepReleasing(ctx, c) })
 	}
 }
 
@@ -112,7 +104,7 @@ func (f *fetcher) keepReleasing(ctx context.Context, c claim) {
 		var err error
 		if !known {
 			// Whichever claim the item has now may be this one. If it is another, that load is not cached.
-			c.Result, err = c.Execute(ctx, recache.Step{Op: recache.Peek, Key: c.Key, TTL: f.lease()})
+			c.Result, err = c.Execute(ctx, recache.Step{Op: recache.Peek, Key: c.Key})
 			known = err == nil
 			c.Won = c.Won || c.Lost || c.IsPlaceholder()
 		}

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -100,6 +99,19 @@ func fallback(db, first, second client.Cache) client.Cache {
 	}}
 }
 
+// bothKeys reads the tenant's key and the unchanged one with GetMulti.
+func bothKeys(db client.Cache, tenant string) client.Cache {
+	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		items, err := db.GetMulti(ctx, tenant+key, key)
+		for _, key := range []string{tenant + key, key} {
+			if item, ok := items[key]; ok || err != nil {
+				return item, err
+			}
+		}
+		return client.Item{}, client.ErrNotFound
+	}}
+}
+
 // detached drops the context in Get.
 func detached(db client.Cache) client.Cache {
 	return getting{db, func(_ context.Context, key string) (client.Item, error) { return db.Get(context.Background(), key) }}
@@ -112,46 +124,24 @@ func TestFetchKeepsTenantsApart(t *testing.T) {
 	must(t, err)
 	defer fleet.Close()
 	for _, db := range []client.Cache{server, openClient(t, server.MemcacheAddr()), fleet} {
-		wrappers := map[string]func(tenant string) client.Cache{
-			"prefix":              func(tenant string) client.Cache { return rewriting{db, prefix(tenant)} },
-			"hash":                func(tenant string) client.Cache { return rewriting{db, hashed(tenant)} },
-			"prefix in Get alone": func(tenant string) client.Cache { return onlyGet(db, prefix(tenant)) },
-			"hash in Get alone":   func(tenant string) client.Cache { return onlyGet(db, hashed(tenant)) },
-			"default version":     func(tenant string) client.Cache { return versioned(db, tenant, false, false) },
-			"created version":     func(tenant string) client.Cache { return versioned(db, tenant, true, true) },
-			"nested":              func(tenant string) client.Cache { return onlyGet(rewriting{db, prefix("all:")}, prefix(tenant)) },
-			"detached":            func(tenant string) client.Cache { return detached(rewriting{db, prefix(tenant)}) },
-			"sealed":              func(tenant string) client.Cache { return sealing(onlyGet(db, prefix(tenant))) },
-			"fallback key": func(tenant string) client.Cache {
-				own := rewriting{db, prefix(tenant)}
-				return fallback(own, own, rewriting{db, prefix("default:")})
-			},
-			"shared key first": func(tenant string) client.Cache {
-				own := rewriting{db, prefix(tenant)}
-				return fallback(own, rewriting{db, prefix("default:")}, own)
-			},
-			"fallback cache": func(string) client.Cache {
-				own := dbtest.Open(t, weensydb.Config{Cache: true})
-				return fallback(own, own, db)
-			},
-			"uncached: fallback key": func(tenant string) client.Cache {
-				return fallback(db, onlyGet(db, prefix(tenant)), onlyGet(db, prefix("default:")))
-			},
-			"uncached: unchanged key": func(tenant string) client.Cache { return fallback(db, onlyGet(db, prefix(tenant)), db) },
-			"uncached: detached":      func(tenant string) client.Cache { return detached(onlyGet(db, prefix(tenant))) },
-			"uncached: own key": func(tenant string) client.Cache {
-				return onlyGet(db, func(string) string { return tenant + "missing" })
-			},
-		}
-		for name, wrap := range wrappers {
-			t.Run(fmt.Sprintf("%T/%s", db, name), func(t *testing.T) {
+		own := ownCache(t)
+		own.cached = true
+		plainFirst := layer{name: "unchanged key first", wrap: func(db client.Cache, tenant string) client.Cache {
+			return fallback(db, db, prefixedInGet(db, tenant))
+		}}
+		for _, l := range append([]layer{own, plainFirst, {name: "both keys at once", wrap: bothKeys}}, layers...) {
+			if l.neutral {
+				continue
+			}
+			t.Run(fmt.Sprintf("%T/%s", db, l.name), func(t *testing.T) {
+				wrap := func(tenant string) client.Cache { return l.wrap(db, tenant) }
 				j := new(journal)
 				a, b := &fetchTest{T: t, db: wrap("a:"), options: []client.FetchOption{client.WithHook(j)}}, &fetchTest{T: t, db: wrap("b:")}
 				a.want("a1", func(context.Context) (string, error) {
 					b.want("b1", returning("b1")) // it does not wait for the other tenant's load
 					return "a1", nil
 				})
-				uncached := strings.HasPrefix(name, "uncached")
+				uncached := !l.cached
 				if strings.HasPrefix((*j)[0], "FetchError") != uncached {
 					t.Errorf("the hook saw %q", *j)
 				}
@@ -180,7 +170,6 @@ func TestFetchLeavesOtherKeysAlone(t *testing.T) {
 		return item, err
 	}}}
 	tomb.want("a", returning("a"))
-	tomb.want("a", failing)
 	must(t, db.Add(ctx, "tomb:"+t.Name(), []byte(`"tomb"`)))
 	tomb.want("b", returning("b"))
 
@@ -195,6 +184,10 @@ func TestFetchLeavesOtherKeysAlone(t *testing.T) {
 			}
 		}
 	}
+	must(t, db.Set(ctx, t.Name(), []byte(`"shared"`), client.TTL(time.Minute)))
+	stale := []client.FetchOption{client.ServeStale(time.Hour)}
+	(&fetchTest{T: t, db: fallback(db, prefixedInGet(db, "a:"), db), options: stale}).want("a", returning("a"))
+	(&fetchTest{T: t, db: db}).want("shared", failing)
 }
 
 const seal = "sealed:"
@@ -228,29 +221,53 @@ func TestFetchOfARejectedItem(t *testing.T) {
 	db := dbtest.Open(t, weensydb.Config{Cache: true})
 	partial, complete := &fetchTest{T: t, db: sealing(db)}, &fetchTest{T: t, db: sealed{sealing(db)}}
 	partial.want("plain", returning("plain"))
-	partial.want("plain", failing)
+	mustMatch(t, errOf(db.Get(t.Context(), t.Name())), client.ErrNotFound)
 	complete.want("new", returning("new"))
 	complete.want("new", failing)
 	partial.want("new", failing)
+	must(t, db.Set(t.Context(), t.Name(), []byte(`"forged"`)))
+	complete.want("loaded", returning("loaded"))
 }
 
-// Callers wait for each other's placeholders, although a wrapper changes values and the route does not arrive.
+// swapping overrides only CompareAndSwap.
+type swapping struct {
+	client.Cache
+	swap func(context.Context, client.Item) error
+}
+
+func (w swapping) CompareAndSwap(ctx context.Context, item client.Item) error {
+	return w.swap(ctx, item)
+}
+
+// A wrapper that cannot replace the placeholder must not make the next caller wait for it.
+func TestFetchLeavesNoPlaceholder(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	for _, wrapper := range []client.Cache{
+		swapping{prefixed(db, "a:"), db.CompareAndSwap},
+		swapping{prefixedInGet(db, "a:"), prefixed(db, "a:").CompareAndSwap},
+		swapping{db, func(context.Context, client.Item) error { return nil }},
+		swapping{db, func(context.Context, client.Item) error { return errors.ErrUnsupported }},
+		getting{db, func(ctx context.Context, key string) (client.Item, error) {
+			item, err := db.Get(ctx, key)
+			return client.Item{Value: item.Value}, err
+		}},
+	} {
+		(&fetchTest{T: t, db: wrapper}).want("a", returning("a"))
+		for item, err := range db.All(t.Context(), "") {
+			t.Fatalf("%+v has left %+v, %v", wrapper, item, err)
+		}
+	}
+}
+
+// Callers with and without wrappers wait for each other's placeholders.
 func TestFetchThroughNestedWrappers(t *testing.T) {
 	t.Parallel()
 	db := dbtest.Open(t, weensydb.Config{Cache: true})
-	var follows atomic.Bool
-	sharing := getting{db, func(ctx context.Context, key string) (client.Item, error) {
-		if follows.Load() { // it shares the result of another caller's Get
-			return client.Item{}, client.ErrNotFound
-		}
-		return db.Get(ctx, key)
-	}}
-	caches := []client.Cache{sealed{sealing(db)}, sealed{sealing(detached(db))}, sealed{sealing(sharing)}}
+	caches := []client.Cache{db, struct{ client.Cache }{db}, prefixed(prefixed(db, ""), "")}
 	for i, first := range caches {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			(&fetchTest{T: t, db: first}).want("a", func(context.Context) (string, error) {
-				follows.Store(true)
-				defer follows.Store(false)
 				for _, second := range caches {
 					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 					defer cancel()
@@ -265,14 +282,14 @@ func TestFetchThroughNestedWrappers(t *testing.T) {
 	}
 }
 
-// A wrapper that leaves keys alone claims as an unwrapped cache does, after a read.
+// A wrapper that overrides nothing is used through its methods too, and reloads an invalidated item.
 func TestFetchThroughEmbedding(t *testing.T) {
 	t.Parallel()
 	j := new(journal)
 	db := dbtest.Open(t, weensydb.Config{Cache: true, Memcache: []string{"127.0.0.1:0"}, Hook: j})
 	f := &fetchTest{T: t, db: struct{ *weensydb.DB }{db}}
 	f.want("old", returning("old"))
-	if len(*j) != 3 || !strings.HasPrefix((*j)[2], "FetchStore") {
+	if len(*j) != 4 || !strings.HasPrefix((*j)[3], "CompareAndSwap") {
 		t.Errorf("the hook saw %q", *j)
 	}
 	tellAt(t, db.MemcacheAddr(), "md "+t.Name()+" I\r\n")
@@ -296,8 +313,8 @@ func (w readThrough) Get(ctx context.Context, key string) (client.Item, error) {
 func TestFetchInTheGetOfItsWrapper(t *testing.T) {
 	t.Parallel()
 	w := readThrough{dbtest.Open(t, weensydb.Config{Cache: true}), new(int)}
-	for range 2 {
-		if item, err := w.Get(t.Context(), "key"); err != nil || string(item.Value) != "value" || *w.loads != 1 {
+	for i := range 2 {
+		if item, err := w.Get(t.Context(), "key"); err != nil || string(item.Value) != "value" || *w.loads != i+1 {
 			t.Errorf("got %q, %v after %d loads", item.Value, err, *w.loads)
 		}
 	}
@@ -339,34 +356,18 @@ func TestFetchLoadIfDown(t *testing.T) {
 	mustMatch(t, errOf(f.fetch(t.Context(), returning("a"))), client.ErrClosed)
 }
 
-func TestFetchOfAPrefixInGet(t *testing.T) {
-	t.Parallel()
-	db := dbtest.Open(t, weensydb.Config{Cache: true})
-	for _, tenant := range []string{"a:", "b:"} {
-		f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
-			p, err := client.Fetch(ctx, onlyGet(db, prefix("prefixes:")), tenant, 0, returning(tenant))
-			if err != nil {
-				return client.Item{}, err
-			}
-			return db.Get(ctx, p+key)
-		}}}
-		f.want(tenant, returning(tenant))
-		f.want(tenant, failing)
-	}
-}
-
-// remembering keeps the first item that it reads, as an in-process cache does.
+// remembering keeps the first item that it reads under each key, as an in-process cache does.
 func remembering(db client.Cache) client.Cache {
-	var kept *client.Item
+	kept := map[string]client.Item{}
 	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
-		if kept == nil {
-			item, err := db.Get(ctx, key)
-			if err != nil {
-				return item, err
-			}
-			kept = &item
+		if item, ok := kept[key]; ok {
+			return item, nil
 		}
-		return *kept, nil
+		item, err := db.Get(ctx, key)
+		if err == nil {
+			kept[key] = item
+		}
+		return item, err
 	}}
 }
 
@@ -376,7 +377,6 @@ func TestFetchOfARememberedStaleItem(t *testing.T) {
 	must(t, db.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(time.Minute)))
 	f := &fetchTest{T: t, db: remembering(db), options: []client.FetchOption{client.ServeStale(time.Hour)}}
 	f.want("new", returning("new"))
-	f.want("newer", returning("newer")) // it learns that its copy is outdated
 	f.want("old", failing)
 }
 

@@ -75,9 +75,6 @@ func (f *Fleet) Ping(ctx context.Context) (err error) {
 // Get is [Client.Get] on the key's server. If that is down, the error matches both ErrNotFound and
 // ErrServerDown.
 func (f *Fleet) Get(ctx context.Context, key string) (_ Item, err error) {
-	if route := recache.GetRoute(ctx); route != nil {
-		return routedGet(ctx, route, f.place(key))
-	}
 	defer hook.Start(ctx, f.hook, "Get", key).End(&err)
 	return missIfDown(f.clientOf(key).Get(ctx, key))
 }
@@ -108,9 +105,6 @@ func (f *Fleet) Replace(ctx context.Context, key string, value []byte, options .
 
 // CompareAndSwap is [Client.CompareAndSwap] on the key's server.
 func (f *Fleet) CompareAndSwap(ctx context.Context, item Item) (err error) {
-	if route := recache.SwapRoute(ctx, f, item.Key, item.CAS); route != nil {
-		return route.Swap(ctx, f.place(item.Key), item.Value, item.Flags, item.Expiry)
-	}
 	defer hook.Start(ctx, f.hook, "CompareAndSwap", item.Key).End(&err)
 	return f.clientOf(item.Key).CompareAndSwap(ctx, item)
 }
@@ -145,13 +139,13 @@ func (f *Fleet) Touch(ctx context.Context, key string, ttl time.Duration) (err e
 	return f.clientOf(key).Touch(ctx, key, ttl)
 }
 
-// Recache executes one step of [Fetch]. Applications do not call it.
+// Recache exists for compatibility. Neither [Fetch] nor applications call it.
 func (f *Fleet) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
-	return f.place(r.Key).Execute.Serve(ctx, r)
+	return f.place(r.Key).Recache(ctx)
 }
 
 func (f *Fleet) place(key string) recache.Place {
-	return recache.Place{Cache: f, Key: key, Execute: f.recacheOn(f.clientOf(key)), Background: &f.releases}
+	return recache.Place{Key: key, Execute: f.recacheOn(f.clientOf(key)), Background: &f.releases}
 }
 
 // recacheOn keeps the steps of a Fetch on one server, because a CAS token means nothing to another.

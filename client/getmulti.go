@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/hook"
+	"weensydb/internal/recache"
 	"weensydb/internal/slot"
 	"weensydb/wire"
 )
@@ -60,6 +61,7 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 		if len(keys) == 0 {
 			continue
 		}
+		recache.TraceOf(ctx).Read(keys...)
 		c := clientOf(g).newCall(wire.ReplyMetaValue)
 		c.harmless, c.replies = true, len(keys)
 		for _, key := range keys {

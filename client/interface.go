@@ -9,26 +9,22 @@ import (
 // A Cache has the operations on independent items, which [*Client], [*Fleet] and *weensydb.DB share.
 // [Client] documents them. Other types may implement it, or wrap a Cache by embedding it.
 //
-// [Fetch] reads with Get, and writes with CompareAndSwap and Add. A wrapper that changes keys or values
-// should do so in all three, and pass its context on. It need not override Recache. On a miss or a
-// reload, Fetch first calls CompareAndSwap with a token that cannot match, to learn where the wrapper
-// writes. That call has the token math.MaxUint64 and the value "{}", and fails with [ErrExists] without
-// reaching a server or a [Hook]; metrics should skip it. Fetch stores there, and never in a fallback or
-// another key that Get reads. If Get finds an item but returns an error, the item is replaced. A miss takes
-// one more round trip than without a wrapper.
+// [Fetch] returns only what the Get of such a type returns, or what its loader does. After a miss, it stores
+// an empty placeholder with Add, reads its CAS token with Get, and replaces it with CompareAndSwap. So a
+// wrapper must treat keys and values alike in these three methods, accept an empty value, keep the flags, the
+// expiry and the token of an item, and pass its context on. It need not override Recache.
 //
-// A wrapper that leaves CompareAndSwap alone is supported as far as Fetch can infer its intent:
+// Through the context, Fetch sees which keys a wrapper uses in the three caches above. It loads without caching,
+// removes its placeholder and reports FetchError (see [WithHook]) in these cases:
 //
-//   - If Get changes the key, Fetch stores under the one key that Get has missed, with a flag of its own.
-//     It may also Get "~"+key, to recognize keys that do not depend on it. If several keys are possible,
-//     it caches nothing and reports FetchError (see [WithHook]).
-//   - If Get changes or verifies values, Fetch stores them unchanged, and returns them although Get rejects
-//     them. So a wrapper that encrypts, signs or checks the owner of a value must override CompareAndSwap.
-//   - If Get calls Fetch, it should pass the embedded Cache. If it passes itself, Fetch uses Recache,
-//     and so ignores the key prefix of any wrapper that does not also change RecacheRequest.Key.
+//   - Get does not return the item that Add has stored, or refuses an existing item. That item stays in place.
+//   - Get reads a key that Add neither reads nor writes, so that tenants could share the item. If all three
+//     methods change the key, Get may still read a fallback after it has missed that key.
+//   - Only one of Get and Add passes its context on. To detach a call, use [context.WithoutCancel].
+//   - A method passes its own wrapper to Fetch, instead of the embedded Cache.
 //
-// A fake's Recache may return [errors.ErrUnsupported], but it must keep the flags, the expiry and a CAS
-// token of each item. It should report its failures as an [*OpError]: see [LoadIfDown].
+// Fetch cannot see the keys of a fake, or below a wrapper that always replaces the context. There, it stores the
+// value wherever Add and CompareAndSwap put it. A fake should report its failures as an [*OpError]: see [LoadIfDown].
 type Cache interface {
 	Get(ctx context.Context, key string) (Item, error)
 	GetMulti(ctx context.Context, keys ...string) (map[string]Item, error)

@@ -11,9 +11,6 @@ import (
 
 // Get returns the item stored under key, or ErrNotFound.
 func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
-	if route := recache.GetRoute(ctx); route != nil {
-		return routedGet(ctx, route, cl.place(key))
-	}
 	c := cl.newCall(wire.ReplyMetaValue)
 	defer c.release()
 	c.harmless = true
@@ -37,7 +34,9 @@ func (cl *Client) Set(ctx context.Context, key string, value []byte, options ...
 
 // Add stores value under key. It returns ErrNotStored if the key already exists.
 func (cl *Client) Add(ctx context.Context, key string, value []byte, options ...Option) error {
-	return cl.store(ctx, "Add", key, value, NewProperties(options), wire.Store{Mode: 'E'})
+	err := cl.store(ctx, "Add", key, value, NewProperties(options), wire.Store{Mode: 'E'})
+	recache.TraceOf(ctx).Wrote(cl.place, key, err)
+	return err
 }
 
 // Replace stores value under key. It returns ErrNotStored if the key does not exist.
@@ -48,11 +47,10 @@ func (cl *Client) Replace(ctx context.Context, key string, value []byte, options
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
-	if route := recache.SwapRoute(ctx, cl, item.Key, item.CAS); route != nil {
-		return route.Swap(ctx, cl.place(item.Key), item.Value, item.Flags, item.Expiry)
-	}
 	p := Properties{Flags: item.Flags, Expiry: item.Expiry}
-	return cl.store(ctx, "CompareAndSwap", item.Key, item.Value, p, wire.Store{HasCompare: true, Compare: item.CAS})
+	err := cl.store(ctx, "CompareAndSwap", item.Key, item.Value, p, wire.Store{HasCompare: true, Compare: item.CAS})
+	recache.TraceOf(ctx).Wrote(cl.place, item.Key, err)
+	return err
 }
 
 // Delete removes the item under key, or returns ErrNotFound.
@@ -117,8 +115,14 @@ func (cl *Client) Touch(ctx context.Context, key string, ttl time.Duration) erro
 }
 
 func (cl *Client) fetch(ctx context.Context, op string, c *call, key string) (Item, error) {
+	trace := recache.TraceOf(ctx)
+	trace.Read(key)
+	c.claims = trace != nil
 	if err := cl.ask(ctx, op, c, key); err != nil {
 		return Item{}, err
+	}
+	if c.claims && c.marks.Stale {
+		trace.Stale(c.answers[0].cas)
 	}
 	return c.answers[0].item(key), nil
 }

@@ -15,19 +15,13 @@ type RecacheRequest = recache.Request
 // A RecacheReply is the result of Cache.Recache. It is opaque.
 type RecacheReply = recache.Reply
 
-// Recache executes one step of [Fetch]. Applications do not call it.
+// Recache exists for compatibility. Neither [Fetch] nor applications call it.
 func (cl *Client) Recache(ctx context.Context, r RecacheRequest) (RecacheReply, error) {
-	return cl.place(r.Key).Execute.Serve(ctx, r)
+	return cl.place(r.Key).Recache(ctx)
 }
 
 func (cl *Client) place(key string) recache.Place {
-	return recache.Place{Cache: cl, Key: key, Execute: cl.recache, Background: &cl.releases}
-}
-
-// routedGet is a Get that Fetch has called.
-func routedGet(ctx context.Context, route *recache.Route, p recache.Place) (Item, error) {
-	r, err := route.Get(ctx, p)
-	return Item{Key: p.Key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: r.Expiry()}, err
+	return recache.Place{Key: key, Execute: cl.recache, Background: &cl.releases}
 }
 
 func (cl *Client) recache(ctx context.Context, r recache.Step) (recache.Result, error) {

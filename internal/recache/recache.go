@@ -1,9 +1,11 @@
 // Package recache defines the requests that client.Fetch makes. They correspond to the recache flags of
-// memcached's meta commands. A [Route] carries them through the wrappers of a cache.
+// memcached's meta commands.
 package recache
 
 import (
 	"context"
+	"errors"
+	"io"
 	"time"
 )
 
@@ -26,10 +28,12 @@ const (
 	Release
 )
 
+// ErrServerDown is client.ErrServerDown.
+var ErrServerDown = errors.New("the server is down")
+
 // Flags of items.
 const (
 	EmptyValue  = 1 << 30    // the item is a value whose encoding is empty
-	Redirected  = 1 << 29    // the item is a value that was stored under another key than CompareAndSwap was given
 	Placeholder = 0x2f657463 // the item is a placeholder that was stored with Add: it has no marks, and a wrapper may have given it a value
 )
 
@@ -41,6 +45,28 @@ func (op Op) String() string {
 // An Executor executes requests in one cache.
 type Executor func(context.Context, Step) (Result, error)
 
+// A Place is a key in a cache.
+type Place struct {
+	Key        string
+	Execute    Executor
+	Background *Background
+}
+
+// Embedded returns the Place of key if cache is a *weensydb.DB. That package sets it, since it imports client.
+var Embedded = func(cache io.Closer, key string) (Place, bool) { return Place{}, false }
+
+// Request and Reply are in the signature of Cache.Recache, so their names must not change.
+type (
+	Request struct{ Key string }
+	Reply   struct{}
+)
+
+// Recache implements Cache.Recache. The only request that a program can construct is a Peek.
+func (p Place) Recache(ctx context.Context) (Reply, error) {
+	_, err := p.Execute(ctx, Step{Op: Peek, Key: p.Key})
+	return Reply{}, err
+}
+
 // A Step is one request of a Fetch.
 type Step struct {
 	Op         Op
@@ -49,7 +75,6 @@ type Step struct {
 	CAS        uint64
 	Value      []byte
 	Flags      uint32
-	ItemKey    string // from the Result that CAS came with
 }
 
 // A Result is the result of a Peek or a Claim.
@@ -57,12 +82,8 @@ type Result struct {
 	Value []byte
 	Flags uint32
 	CAS   uint64
-	ID    uint64
 	TTL   time.Duration // remaining; negative if the item never expires
 	Marks
-
-	// ItemKey is Item.Key of a placeholder that was read with Get. A wrapper may need it back in CompareAndSwap.
-	ItemKey string
 
 	// Late is set if the Claim has failed, but may have been executed. It delivers the reply when that
 	// arrives, or is closed without one if the reply is lost.
@@ -73,14 +94,6 @@ type Result struct {
 func (r *Result) IsPlaceholder() bool {
 	claimed := (r.Won || r.Lost) && r.Flags != EmptyValue
 	return len(r.Value) == 0 && claimed || r.Flags == Placeholder
-}
-
-// Expiry returns when the item expires, or the zero Time if it never does.
-func (r *Result) Expiry() time.Time {
-	if r.TTL < 0 {
-		return time.Time{}
-	}
-	return time.Now().Add(r.TTL)
 }
 
 // Deliver returns a channel for Result.Late that has the given reply, if there is one.

@@ -48,6 +48,12 @@ func (l *LineReader) Next() ([]byte, error) {
 	}
 }
 
+// HasLine reports whether a complete line is buffered, so that Next does not wait for input.
+func (l *LineReader) HasLine() bool {
+	buffered, _ := l.in.Peek(l.in.Buffered()) // cannot fail
+	return bytes.IndexByte(buffered, '\n') >= 0
+}
+
 // Skip discards the rest of an oversized line, unless that exceeds limit bytes too.
 func (l *LineReader) Skip(limit int) error {
 	for size := 0; l.within; {

@@ -28,6 +28,8 @@ func TestTxn(t *testing.T) {
 		{"a number", memcache, "incr stock 3\nexch stock stock", 0, "7\nEXCHANGED\nCOMMITTED #", ""},
 		{"a value, on memcache", memcache, "cas stock 7 7", 0, "STORED\nCOMMITTED #", ""},
 		{"another server", weensy, "set stock 9 --server " + memcache, 2, "", "nothing was changed: line 1: --server"},
+		{"a refused line before an invalid one", weensy, "set stock 9\n\ndelete --prefix s\nsat", 1, "", "nothing was changed: line 3: "},
+		{"too many requests", weensy, "set stock 9\n" + strings.Repeat("get a b c d e f g h\n", 200), 1, "", "nothing was changed: line 129: "},
 		{"nothing was done there, either", memcache, "get stock", 0, "7\nCOMMITTED #", ""},
 		{"the line after a get of several keys", weensy, "get a b c\nadd stock 1", 1, "", "ABORTED 4 NOT_STORED (line 2: add stock 1)"},
 		{"CR after a get", weensy, "get stock\rget stock", 0, "7\n7\nCOMMITTED #", ""},
@@ -58,7 +60,7 @@ func TestTxnOutlastsRequestTimeout(t *testing.T) {
 	db, err := weensydb.Open(config)
 	check(t, err)
 	defer db.Close()
-	script := strings.Repeat("set key "+strings.Repeat("v", 20)+"\n", 20_000) // a round trip for each line
+	script := strings.Repeat("set key "+strings.Repeat("v", 20)+"\n", 20_000)
 	o := clitest.Invoke(t, script, "txn", "--server", db.MemcacheAddr())
 	if o.Code != exit.CodeUnreachable || !strings.Contains(o.Stderr, "--request-timeout") || strings.Contains(o.Stderr, "type ") {
 		t.Errorf("exit code %d: %s", o.Code, o.Stderr)

@@ -23,6 +23,10 @@ var backupMutants = []testutil.Mutant{
 		Name: "a cache is not asked first", Test: "TestIfAbsentDeletesNothingInACache",
 		File: "migrate/importer.go", Old: "i.IfAbsent && i.policy != store.EvictNone", New: "i.IfAbsent && i.policy != store.EvictNone && !active",
 	},
+	{
+		Name: "txn overlooks a refused line", Test: "TestTxn",
+		File: "remote/pipeline.go", Old: "err != nil && !failed", New: "err != nil && !failed && !active",
+	},
 }
 
 func TestBackupTestsCatchMutants(t *testing.T) {

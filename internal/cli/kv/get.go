@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 
@@ -45,26 +46,24 @@ func (c *getCommand) list(s *session.Session, conn *remote.Client) error {
 	}
 	out := c.Array(s.Stdout)
 	var result error
-	for i, key := range c.Keys {
-		err := conn.Lookup(key, func(value []byte, found bool) error {
-			entry := valueEntry{Key: listing.KeyOf(key), Found: found, value: value}
-			if found {
-				entry.Value, entry.ValueBase64 = migrate.TextOrBytes(value)
-			} else {
-				result = &exit.Failure{Code: exit.CodeRefused} // the entry says why
-			}
-			if err := out.Add(entry); err != nil || i < len(c.Keys)-1 {
-				return err
-			}
-			return out.End(nil)
-		})
-		if errors.Is(err, remote.ErrQueued) {
-			result = err
-		} else if err != nil {
-			return out.End(err)
+	left := c.Keys
+	err := conn.Lookup(c.Keys, func(value []byte, found bool) error {
+		entry := valueEntry{Key: listing.KeyOf(left[0]), Found: found, value: value}
+		left = left[1:]
+		if found {
+			entry.Value, entry.ValueBase64 = migrate.TextOrBytes(value)
+		} else {
+			result = &exit.Failure{Code: exit.CodeRefused} // the entry says why
 		}
+		if err := out.Add(entry); err != nil || len(left) > 0 {
+			return err
+		}
+		return out.End(nil)
+	})
+	if err != nil && !errors.Is(err, remote.ErrQueued) {
+		return out.End(err)
 	}
-	return result
+	return cmp.Or(err, result)
 }
 
 // A valueEntry is the result for one key.

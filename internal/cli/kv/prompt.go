@@ -75,11 +75,12 @@ func (c *helpCommand) Run(p *prompt) error {
 
 // A prompt executes lines.
 type prompt struct {
-	session *session.Session
-	timeout time.Duration     // of commands that do not give their own
-	model   *kong.Application // of the grammar, for completion and hints
-	first   error             // of the commands that failed
-	invalid int               // consecutive lines that were not valid commands
+	session  *session.Session
+	timeout  time.Duration     // of commands that do not give their own
+	model    *kong.Application // of the grammar, for completion and hints
+	first    error             // of the commands that failed
+	invalid  int               // consecutive lines that were not valid commands
+	deferred []string          // lines of a script whose results are not reported yet
 }
 
 // newPrompt makes a prompt whose commands go to t, unless they say otherwise.
@@ -131,8 +132,10 @@ func execute(s *session.Session, k *kong.Kong, line, advice string) error {
 }
 
 // do runs one line, reports what went wrong, and reports whether it said quit.
-func (p *prompt) do(line string) (quit bool) {
-	err := p.execute(line)
+func (p *prompt) do(line string) (quit bool) { return p.report(p.execute(line)) }
+
+// report prints the result of a line, and reports whether it said quit.
+func (p *prompt) report(err error) (quit bool) {
 	switch {
 	case errors.Is(err, errQuit):
 		return true
@@ -164,8 +167,11 @@ func (p *prompt) readLines(in io.Reader) error {
 		if script.Number == 1 && hasCRLineEnds(string(line)) {
 			return p.readLines(bytes.NewReader(bytes.ReplaceAll(line, []byte("\r"), []byte("\n"))))
 		}
-		if command := commandOf(string(line)); command != "" && p.do(command) {
+		if command := commandOf(string(line)); command != "" && p.doOrDefer(command) {
 			break
+		}
+		if !script.HasLine() { // the writer may be waiting for the results
+			p.flush()
 		}
 		if p.invalid == exit.MaxTold {
 			return exit.Misused("line %d: stopped after %d invalid commands in a row", script.Number, exit.MaxTold)

@@ -90,32 +90,56 @@ func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string)
 	if err := conn.Begin(); err != nil {
 		return false, err
 	}
-	within := *s
-	within.Prompt, within.Server, within.Queues = true, conn.Addr, true // its values are in the lines
-	n := 0
-	var queued []string // the script line of each request
-	for line := range strings.Lines(script) {
-		n++
-		if line = commandOf(line); line == "" {
-			continue
-		}
-		k := grammar.NewParser(new(queuedCommands), &within, "The commands of a transaction.", kong.Vars{"timeout": c.Timeout.String()})
-		err := execute(&within, k, line, "")
-		if err == nil {
-			err = exit.Misused("--help is not allowed in a transaction")
-		}
-		if !errors.Is(err, remote.ErrQueued) {
-			return false, &exit.Failure{Code: exit.Code(err), Err: fmt.Errorf("nothing was changed: line %d: %w", n, err)}
-		}
-		for len(queued) < conn.Transaction.Len() { // get queues a request for each key
-			queued = append(queued, fmt.Sprintf("line %d: %s", n, textio.Excerpt(line, exit.MaxExcerpt)))
-		}
+	queued, err := c.queue(s, conn, script)
+	if err != nil {
+		return false, err
 	}
 	failed, err := finish(conn, c.name(), s.Stdout)
 	if failed > 0 && failed <= len(queued) {
 		return strings.HasSuffix(err.Error(), wire.ErrHeld), exit.Refused("%w (%s)", err, queued[failed-1])
 	}
 	return false, err
+}
+
+// queue sends the script, many lines at a time, and returns the line of each request.
+func (c *TxnCommand) queue(s *session.Session, conn *remote.Client, script string) (queued []string, err error) {
+	within := *s
+	within.Prompt, within.Server, within.Queues = true, conn.Addr, true // its values are in the lines
+	n := 0
+	var deferred []int // line numbers
+	for line := range strings.Lines(script) {
+		n++
+		if line = commandOf(line); line == "" {
+			continue
+		}
+		k := grammar.NewParser(new(queuedCommands), &within, "The commands of a transaction.", kong.Vars{"timeout": c.Timeout.String()})
+		due := conn.Defer(func() error { return execute(&within, k, line, "") })
+		deferred = append(deferred, n)
+		for len(queued) < conn.Transaction.Len() { // get queues a request for each key
+			queued = append(queued, fmt.Sprintf("line %d: %s", n, textio.Excerpt(line, exit.MaxExcerpt)))
+		}
+		if due {
+			if err := flushLines(conn, deferred); err != nil {
+				return nil, err
+			}
+			deferred = nil
+		}
+	}
+	return queued, flushLines(conn, deferred)
+}
+
+// flushLines sends the deferred lines, which have these numbers, and returns the first failure.
+func flushLines(conn *remote.Client, numbers []int) error {
+	for i, err := range conn.Flush() {
+		if err == nil {
+			err = exit.Misused("--help is not allowed in a transaction")
+		}
+		if !errors.Is(err, remote.ErrQueued) {
+			err = fmt.Errorf("nothing was changed: line %d: %w", numbers[i], err)
+			return &exit.Failure{Code: exit.Code(err), Err: err}
+		}
+	}
+	return nil
 }
 
 // queuedCommands are what a transaction consists of.

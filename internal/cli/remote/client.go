@@ -28,8 +28,7 @@ const (
 	MaxItemSize = 512 << 20 // on standard input: the largest --max-item-size
 )
 
-// Client is a connection to a server of either dialect, with one request in flight at a
-// time.
+// Client is a connection to a server of either dialect.
 type Client struct {
 	Addr     string // as given: one address or a list
 	Node     string // the address of Conn
@@ -48,6 +47,9 @@ type Client struct {
 	interrupt   context.Context // set during CloseOnInterrupt
 	disarm      func() bool     // keeps interrupt from closing Conn
 	noWait      bool            // RefuseWaits was called
+
+	following []sentRequest // may be sent with the current request
+	ahead     int           // how many of the next requests have been sent on Conn
 
 	in     []byte // received; consumed up to start
 	start  int
@@ -134,6 +136,9 @@ func (c *Client) Alive() bool {
 	if unread := c.in[c.start+c.taken:]; c.Broken || len(unread) > 0 {
 		return !c.Broken && handshake.IsNoLeader(bytes.TrimSpace(unread))
 	}
+	if t := c.Transaction; t != nil && len(t.unsent) > 0 {
+		return true // Flush finds out
+	}
 	if time.Since(c.Heard) < aliveWait {
 		return true // to look takes as long: a script of many lines would crawl
 	}
@@ -166,7 +171,7 @@ func (c *Client) hangUp() {
 func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
 	r, err := c.deliver(request, c.Transaction, c.Dialect)
 	if t := c.Transaction; t != nil && err == nil {
-		t.sent = append(t.sent, sentRequest{c.Dialect, request})
+		t.sent = append(t.sent, c.record(request))
 	}
 	return r, err
 }
@@ -184,6 +189,9 @@ func (c *Client) exchange(request []byte, kinds ...wire.ReplyKind) (*wire.Reply,
 // the reply is not one of the kinds. It retries while a prepared transaction holds a
 // key.
 func (c *Client) Ask(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, error) {
+	if c.deferRequest(request) {
+		return nil, c.Transaction.add(c.Dialect)
+	}
 	r, err := c.RoundTrip(request)
 	for began := time.Now(); err == nil && string(r.Line) == wire.ErrHeld && time.Since(began) < c.Timeout; {
 		time.Sleep(HeldPause)
@@ -197,8 +205,7 @@ func (c *Client) Ask(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, erro
 			t.Failed = true
 			return nil, c.rejected(r)
 		}
-		t.queued = append(t.queued, queuedRequest{dialect: c.Dialect})
-		return nil, ErrQueued
+		return nil, t.add(c.Dialect)
 	}
 	return c.want(r, kinds...)
 }

@@ -14,7 +14,12 @@ func (c *Client) Switch(to wire.Dialect) (bool, error) {
 	if !c.IsWeensyDB() || c.probed && !c.switches {
 		return false, nil
 	}
-	r, err := c.exchange(c.Dialect.AppendProtocol(nil, to), wire.ReplyOK, wire.ReplyError)
+	request := c.Dialect.AppendProtocol(nil, to)
+	if c.deferRequest(request) { // Begin has probed the server
+		c.Dialect = to
+		return true, nil
+	}
+	r, err := c.exchange(request, wire.ReplyOK, wire.ReplyError)
 	if err != nil {
 		return false, err
 	}

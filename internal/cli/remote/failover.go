@@ -126,8 +126,7 @@ func (c *Client) attempt(request []byte, dialect wire.Dialect) (*wire.Reply, err
 	}
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
 	c.Dialect = dialect
-	c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
-	_, unsent := c.Conn.Write(request)
+	unsent := c.write(request)
 	if errors.Is(unsent, os.ErrDeadlineExceeded) {
 		return nil, unsent
 	}
@@ -146,7 +145,7 @@ func (c *Client) attempt(request []byte, dialect wire.Dialect) (*wire.Reply, err
 func isRepeatable(request []byte) bool {
 	line, _, _ := bytes.Cut(request, []byte("\r\n"))
 	switch verb, rest, _ := strings.Cut(string(line), " "); verb {
-	case "get", "gets", "me", "version", "stats", "locks", "mailboxes", "prepared", "lru_crawler", "backup",
+	case "get", "gets", "me", "version", "stats", "keys", "locks", "mailboxes", "prepared", "lru_crawler", "backup",
 		"nowait", "protocol", "begin", "abort":
 		return true
 	case "commit":
@@ -169,6 +168,7 @@ func (c *Client) reconnect(ctx context.Context, t *Transaction) (again bool, err
 	}
 	c.Node, c.Conn, c.link = fresh.Node, fresh.Conn, fresh.link
 	c.in, c.start, c.taken = fresh.in, fresh.start, fresh.taken
+	c.ahead = 0
 	if c.interrupt != nil {
 		c.disarm()
 		c.disarm = context.AfterFunc(ctx, func() { fresh.Conn.Close() })
@@ -185,15 +185,19 @@ func (c *Client) restore(old *Client, t *Transaction) error {
 		dialect = t.sent[0].dialect
 	}
 	if c.Dialect != dialect {
-		setup = append(setup, sentRequest{c.Dialect, c.Dialect.AppendProtocol(nil, dialect)})
+		setup = append(setup, c.record(c.Dialect.AppendProtocol(nil, dialect)))
 	}
 	if old.noWait {
-		setup = append(setup, sentRequest{dialect, dialect.AppendNoWait(nil)})
+		setup = append(setup, sentRequest{dialect, dialect.AppendNoWait(nil), c.Timeout})
 	}
 	if t != nil {
 		setup, queued = append(setup, t.sent[0]), t.sent[1:]
 	}
-	for i, s := range append(setup, queued...) {
+	requests := append(setup, queued...)
+	for i, s := range requests {
+		if i >= len(setup) {
+			c.following = requests[i+1:]
+		}
 		r, err := c.attempt(s.request, s.dialect)
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -40,14 +41,21 @@ func (c *Client) requireFor(d wire.Dialect, what, key string) error {
 // NotFound is printed for a missing key.
 const NotFound = "NOT_FOUND"
 
-// value gets an item; nil says that there is none. It asks for a CAS token if
-// the dialect has them.
-func (c *Client) value(key string) (*wire.Reply, error) {
-	request := c.Dialect.AppendGet(nil, key)
+// getRequest returns the request for an item. It asks for a CAS token if the dialect has them.
+func (c *Client) getRequest(key string) []byte {
 	if c.Dialect == wire.Memcache {
-		request = c.Dialect.AppendGets(nil, key)
+		return c.Dialect.AppendGets(nil, key)
 	}
-	r, err := c.Ask(request, wire.ReplyValue, wire.ReplyEnd)
+	return c.Dialect.AppendGet(nil, key)
+}
+
+// value gets an item; nil says that there is none.
+func (c *Client) value(key string) (*wire.Reply, error) {
+	return c.finishValue(c.Ask(c.getRequest(key), wire.ReplyValue, wire.ReplyEnd))
+}
+
+// finishValue returns the result of value, given the first reply.
+func (c *Client) finishValue(r *wire.Reply, err error) (*wire.Reply, error) {
 	if err != nil || r.Kind == wire.ReplyEnd {
 		return nil, err
 	}
@@ -72,8 +80,8 @@ func (c *Client) Get(key string) ([]byte, error) {
 	return item.Data, nil
 }
 
-// Lookup passes the value of a valid key to show; in a transaction, at commit.
-func (c *Client) Lookup(key string, show func(value []byte, found bool) error) error {
+// lookup is Lookup for one key.
+func (c *Client) lookup(key string, show valueFunc) error {
 	item, err := c.value(key)
 	switch {
 	case err == ErrQueued:
@@ -240,14 +248,31 @@ func incremented(value []byte, delta uint64) (sum uint64, text []byte, ok bool) 
 	return sum, text, true
 }
 
-// Keys calls found for each key with the prefix.
+// Keys calls found for each key with the prefix. It falls back to a dump for memcached, for an older
+// WeensyDB, and for a user who has the right admin but not read.
 func (c *Client) Keys(prefix string, found func(key string) error) error {
-	return c.List(c.Dialect.AppendMetaDump(nil), wire.ReplyDumped, func(r *wire.Reply) error {
-		key, err := DumpedKey(r.Line)
-		if err != nil || !strings.HasPrefix(key, prefix) {
-			return err
+	listed := false
+	match := func(key string) error {
+		listed = true
+		if !strings.HasPrefix(key, prefix) {
+			return nil
 		}
 		return found(key)
+	}
+	if c.IsWeensyDB() {
+		request := c.Dialect.AppendKeys(nil, prefix[:min(len(prefix), wire.MaxKeyLen)])
+		err := c.List(request, wire.ReplyKey, func(r *wire.Reply) error { return match(string(r.Key)) })
+		refused := errors.Is(err, ReplyError(wire.ErrUnknown)) || errors.Is(err, ReplyError(wire.ErrDenied))
+		if listed || !refused {
+			return err
+		}
+	}
+	return c.List(c.Dialect.AppendMetaDump(nil), wire.ReplyDumped, func(r *wire.Reply) error {
+		key, err := DumpedKey(r.Line)
+		if err != nil {
+			return err
+		}
+		return match(key)
 	})
 }
 
@@ -255,15 +280,15 @@ func (c *Client) Keys(prefix string, found func(key string) error) error {
 // the first error of each after all lines are read.
 func (c *Client) List(request []byte, kind wire.ReplyKind, each func(*wire.Reply) error) error {
 	var failed error
-	r, err := c.Ask(request, kind, wire.ReplyEnd, wire.ReplyOK)
+	r, err := c.Ask(request, kind, wire.ReplyEnd, wire.ReplyOK, wire.ReplyScanning)
 	if err == nil && r.Kind == wire.ReplyOK { // newer versions begin a dump with it
 		r, err = c.next(kind, wire.ReplyEnd)
 	}
-	for err == nil && r.Kind == kind {
-		if failed == nil {
+	for err == nil && r.Kind != wire.ReplyEnd {
+		if failed == nil && r.Kind == kind {
 			failed = each(r)
 		}
-		r, err = c.next(kind, wire.ReplyEnd)
+		r, err = c.next(kind, wire.ReplyEnd, wire.ReplyScanning)
 	}
 	if err != nil {
 		return err

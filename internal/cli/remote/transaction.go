@@ -19,12 +19,17 @@ type Transaction struct {
 	began  time.Time
 	queued []queuedRequest
 	sent   []sentRequest // from begin on, to be repeated after a change of leader
+
+	deferring bool // a command is running in Defer
+	deferred  []deferredCommand
+	unsent    []sentRequest // of the deferred commands
 }
 
 // A sentRequest has one reply, in this dialect.
 type sentRequest struct {
 	dialect wire.Dialect
 	request []byte
+	timeout time.Duration
 }
 
 // A queuedRequest says how to read the reply that a request gets at commit.
@@ -35,6 +40,12 @@ type queuedRequest struct {
 
 // Len returns the number of queued requests.
 func (t *Transaction) Len() int { return len(t.queued) }
+
+// add records a queued request, and returns ErrQueued.
+func (t *Transaction) add(dialect wire.Dialect) error {
+	t.queued = append(t.queued, queuedRequest{dialect: dialect})
+	return ErrQueued
+}
 
 // timedSize is the size from which a server may apply its request timeout to a whole transaction.
 // Its limit is a buffer of 2 KiB, which it can reach with fewer bytes.
@@ -68,7 +79,7 @@ func (c *Client) Begin() error {
 	if _, err := c.Line(begin, wire.ReplyOK); err != nil {
 		return err
 	}
-	c.Transaction = &Transaction{began: time.Now(), sent: []sentRequest{{c.Dialect, begin}}}
+	c.Transaction = &Transaction{began: time.Now(), sent: []sentRequest{c.record(begin)}}
 	return nil
 }
 

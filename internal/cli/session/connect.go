@@ -169,3 +169,12 @@ func (s *Session) DropLostTransaction() (dropped bool) {
 	}
 	return dropped
 }
+
+// Transacting returns the connection that item commands use by default if it has a transaction, or nil.
+func (s *Session) Transacting() *remote.Client {
+	c := s.Clients[cmp.Or(s.Server, s.routes[route{preferred: remote.DefaultWeensy}])]
+	if c == nil || c.Transaction == nil {
+		return nil
+	}
+	return c
+}

@@ -41,6 +41,27 @@ func TestLock(t *testing.T) {
 	})
 }
 
+func TestLockForCron(t *testing.T) {
+	clitest.NeedShell(t)
+	_, memcache := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	t.Chdir(t.TempDir())
+	// The first machine's job has exited when the second one starts. A signal ends the holding time.
+	const twoMachines = `
+		$weensydb lock job --skip-if-held --min-hold 1h -- sh -c 'echo first; echo $$ >pid' &
+		until [ -s pid ] && ! kill -0 $(cat pid) 2>/dev/null; do sleep 0.01; done
+		$weensydb lock job --skip-if-held -- echo second || echo failed
+		$weensydb lock job --skip-if-held --wait 100ms -- echo third || echo failed
+		kill $!; wait`
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "lock test", Script: twoMachines, Stdout: "first\n"},
+		{Args: "lock job --skip-if-held --min-hold 10ms", Script: "exit 7", Code: 7},
+		{Args: "locks"},
+		{Args: "lock job --min-hold=-1s", Script: "true", Code: 2, Stderr: "must not be negative"},
+		{Args: "lock job --skip-if-held --server " + testutil.ReserveAddr(t), Script: "true", Code: 3, Stderr: "weensydb: "},
+	})
+}
+
 func TestMailbox(t *testing.T) {
 	clitest.NeedShell(t)
 	_, memcache := clitest.Open(t)

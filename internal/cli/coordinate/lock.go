@@ -25,13 +25,20 @@ type LockCommand struct {
 	Names []string       `arg:"" name:"NAME" help:"The lock. Several locks are acquired atomically."`
 	TTL   time.Duration  `placeholder:"D" default:"15s" help:"Lease: how long the lock stays held if this process dies."`
 	Wait  *time.Duration `placeholder:"D" help:"How long to wait for the lock; 0 fails at once if it is held. Default: no limit."`
+
+	MinHold    time.Duration `placeholder:"D" help:"Keep the lock for at least this long, even if the command ends earlier."`
+	SkipIfHeld bool          `help:"If the lock is held, print nothing and exit with 0. The default of --wait is then 0."`
 }
 
 // Help returns the detailed help text.
 func (*LockCommand) Help() string {
 	return `Runs the command after '--' while holding the lock, relays signals to it, and exits with its status. The lock is released when the command's whole process group has exited.
 
-  weensydb lock nightly --wait 0 -- ./backup.sh
+  weensydb lock nightly -- ./backup.sh
+
+To run a scheduled job on only one of several machines, hold the lock for longer than their clocks can differ:
+
+  weensydb lock nightly --skip-if-held --min-hold 5m -- ./backup.sh
 
 If the lease cannot be renewed, the command is terminated when a quarter of the TTL, but at most 7s, is left, and killed before the lease expires. The command receives a monotonically increasing fencing token in WEENSYDB_FENCE. With 'fence', its writes are rejected once it no longer holds the lock:
 
@@ -45,6 +52,12 @@ func (c *LockCommand) Run(s *session.Session) error {
 	if err := cmp.Or(child.Need(s, "lock "+strings.Join(c.Names, " ")), session.Above0("--ttl", c.TTL)); err != nil {
 		return err
 	}
+	if c.MinHold < 0 {
+		return exit.Misused("--min-hold must not be negative, but is %v", c.MinHold)
+	}
+	if c.SkipIfHeld && c.Wait == nil {
+		c.Wait = new(time.Duration)
+	}
 	db, err := open(s, c.Target, "lock")
 	if err != nil {
 		return err
@@ -55,10 +68,32 @@ func (c *LockCommand) Run(s *session.Session) error {
 	mutex := db.Mutex(c.Names...)
 	mutex.TTL = c.TTL
 	grant, err := c.lock(ctx, mutex)
+	if c.SkipIfHeld && errors.Is(err, weensydb.ErrBusy) {
+		return nil
+	}
 	if err != nil {
 		return child.Explain(err)
 	}
-	return child.RunLocked(ctx, s, grant)
+	return child.RunLocked(ctx, s, minHoldGrant{grant, time.Now().Add(c.MinHold)})
+}
+
+// A minHoldGrant delays its release until the end of --min-hold.
+type minHoldGrant struct {
+	*weensydb.Grant
+	until time.Time
+}
+
+// Unlock releases the lock early if ctx is done, and returns an error if the lock is lost before its time.
+func (g minHoldGrant) Unlock(ctx context.Context) error {
+	if left := time.Until(g.until); left > 0 {
+		select {
+		case <-time.After(left):
+		case <-ctx.Done():
+		case <-g.Lost():
+			return fmt.Errorf("the command has succeeded, but the lock is %w before the end of --min-hold", weensydb.ErrLost)
+		}
+	}
+	return g.Grant.Unlock(ctx)
 }
 
 func (c *LockCommand) lock(ctx context.Context, mutex *weensydb.Mutex) (*weensydb.Grant, error) {

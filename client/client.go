@@ -32,6 +32,8 @@ type Client struct {
 	breaker  *breaker                    // nil outside a Fleet
 	spares   chan waitConn               // see offer
 
+	generation generation // see replaceShared
+
 	// idleCalls is not shared with other Clients, because the channels and timers of calls
 	// cannot pass between the bubbles of package testing/synctest.
 	idleCalls sync.Pool
@@ -52,7 +54,7 @@ func newCallQueue(parent context.Context) callQueue {
 // Open connects to the server at c.Addr, and waits up to c.Timeout for a cluster to elect a leader.
 // It fails if c is invalid (see [Config.Validate]), or if the server is unreachable or speaks
 // another protocol. It returns ErrAuth if the login or a certificate is rejected, and
-// ErrNotOneCluster if the addresses lead to different databases.
+// ErrNotOneCluster if the addresses lead to different databases. With c.LazyConnect, it only validates c.
 func Open(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -62,6 +64,10 @@ func Open(c Config) (*Client, error) {
 	}
 	c = c.withDefaults()
 	cl := newClient(c)
+	if c.LazyConnect {
+		cl.startPool(nil)
+		return cl, nil
+	}
 	var first *conn
 	err := cl.acrossFailover(cl.life, func() (err error) {
 		first, err = cl.connect(cl.life, inputRoom)

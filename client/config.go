@@ -47,6 +47,12 @@ type Config struct {
 	// write is limited to 8 MiB. Open fails if the server is a cache.
 	ExactlyOnce bool `json:",omitempty"`
 
+	// LazyConnect makes Open return without waiting for the server, so that a program can start during an
+	// outage. The client connects in the background, and operations wait for that as they do for a reconnect.
+	// They return ErrAuth at once, and any other error of Open when they reach Timeout. OpenFleet ignores
+	// this field, because it always tolerates servers that are down.
+	LazyConnect bool `json:",omitempty"`
+
 	// Hook, if not nil, observes the operations.
 	Hook Hook `json:"-"`
 }

@@ -25,6 +25,7 @@ type conn struct {
 	database  uint64      // its identity, or 0
 	sharded   bool        // it has enabled shards
 	idle      func() bool // no reply is to come; nil: one always is
+	due       time.Time   // when idle becomes false, if that is known
 
 	breaker *breaker       // of a shared connection in a Fleet, or nil
 	link    handshake.Link // zero until the greeting has succeeded
@@ -169,7 +170,11 @@ func (n *conn) receive() error {
 		if asked := n.asked.Load(); asked != 0 && !idle {
 			since = started.Add(time.Duration(asked))
 		}
-		n.SetReadDeadline(since.Add(n.timeout))
+		deadline := since.Add(n.timeout)
+		if idle && !n.due.IsZero() && n.due.Before(deadline) {
+			deadline = n.due
+		}
+		n.SetReadDeadline(deadline)
 		size, err := n.Read(n.in[len(n.in):cap(n.in)])
 		n.in = n.in[:len(n.in)+size]
 		switch {

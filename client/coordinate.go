@@ -86,26 +86,54 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 
 // wait carries out r on a new connection.
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
-	n, err := t.connect(ctx, waitRoom)
+	n, err := t.connectToWait(ctx)
 	if err != nil {
 		return Answer{}, err
 	}
-	return t.waitOn(ctx, patience, waitConn{conn: n, expires: time.Now().Add(spareFor)}, r)
+	return t.waitOn(ctx, patience, n, r)
 }
 
-// waitOn carries out r on n, which it then closes or offers as a spare. To leave, it ends its
-// side of the connection: the server then ends the wait, and reports the true outcome.
-func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coordination) (_ Answer, err error) {
+func (t network) connectToWait(ctx context.Context) (waitConn, error) {
+	n, err := t.connect(ctx, waitRoom)
+	return waitConn{conn: n, expires: time.Now().Add(spareFor)}, err
+}
+
+// waitOn carries out r on n, which it then closes or offers as a spare.
+func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coordination) (Answer, error) {
+	switch {
+	case r.Wait == forever && usesSpares(r):
+		return t.waitForLock(ctx, patience, n, *r)
+	case r.Wait == forever && r.Op != wire.Lock:
+		defer n.Close()
+		return t.waitForMessage(ctx, patience, n, r)
+	}
+	return t.waitOnce(ctx, patience, n, r)
+}
+
+// waitOnce is waitOn with a single request.
+func (t network) waitOnce(ctx, patience context.Context, n waitConn, r *wire.Coordination) (Answer, error) {
+	a, err := t.exchange(ctx, patience, n, r)
+	if err == nil && usesSpares(r) && !t.isInterrupted(ctx, patience, n) {
+		go t.offer(n)
+	} else {
+		n.Close()
+	}
+	return a, err
+}
+
+// isInterrupted reports whether exchange may have ended the client's side of n.
+func (t network) isInterrupted(ctx, patience context.Context, n waitConn) bool {
+	return cmp.Or(ctx.Err(), patience.Err(), t.life.Err(), n.link.Replaced.Err()) != nil
+}
+
+// waitSlack is added to Config.Timeout for the reply to a wait, so that a short timeout does not end a healthy wait.
+const waitSlack = 2 * time.Second
+
+// exchange sends r on n, and reads the reply. To leave, it ends its side of the connection: the server
+// then ends the wait, and reports the true outcome.
+func (t network) exchange(ctx, patience context.Context, n waitConn, r *wire.Coordination) (_ Answer, err error) {
 	c := t.newCoordination(ctx, r, false)
 	defer c.release()
-	defer func() {
-		interruption := cmp.Or(ctx.Err(), patience.Err(), t.life.Err(), n.link.Replaced.Err())
-		if err == nil && interruption == nil && usesSpares(r) {
-			go t.offer(n)
-		} else {
-			n.Close()
-		}
-	}()
 	if differ(c.database, n.database) {
 		return Answer{}, ErrLost
 	}
@@ -119,7 +147,8 @@ func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coord
 
 	sent := time.Now()
 	c.tried, err = n.send(c.request)
-	n.idle = func() bool { return t.life.Err() == nil } // the answer takes as long as it takes
+	n.due = sent.Add(time.Duration(r.Wait)*time.Millisecond + waitSlack)
+	n.idle = func() bool { return t.life.Err() == nil && time.Now().Before(n.due) }
 	var reply wire.Reply
 	if err == nil {
 		err = n.next(&reply)

@@ -39,7 +39,7 @@ func (cl *Client) connect(ctx context.Context, room int) (n *conn, err error) {
 	switch {
 	case link.Node == nil:
 		return nil, unavailableError{cl.config.explain(err)}
-	case err != nil && cl.breaker != nil: // a fleet would take any other error for an outage, and miss
+	case err != nil && (cl.breaker != nil || cl.config.LazyConnect): // any other error would pass for an outage
 		return nil, cl.config.diagnose(ctx, err)
 	case err != nil:
 		return nil, err
@@ -73,6 +73,10 @@ func (cl *Client) serve(n *conn) error {
 	life, end := context.WithCancel(cl.life)
 	defer end()
 	defer context.AfterFunc(n.link.Replaced, end)()
+	defer context.AfterFunc(cl.generation.join(), func() {
+		end()
+		time.AfterFunc(lastReplies, func() { n.socket().Close() })
+	})()
 	n.breaker = cl.breaker
 	return newPipeline(n).serve(cl.calls, life)
 }

@@ -116,6 +116,7 @@ func LoadTimeout(d time.Duration) FetchOption {
 //
 // Choose a timeout that leaves the loader enough of the context's time. With 0, a [Client] waits for
 // Config.Timeout. A [Fleet] needs no option to bypass a server that it knows to be down.
+// To start a program during an outage, also set Config.LazyConnect.
 func LoadIfDown(timeout time.Duration) FetchOption {
 	return func(f *fetcher) { f.loadIfDown, f.requestTimeout = true, timeout }
 }

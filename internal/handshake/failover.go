@@ -91,3 +91,6 @@ func (b *Backoff) Pause(ctx context.Context) bool {
 	b.limit = min(2*b.limit, b.max)
 	return chans.Sleep(ctx, d)
 }
+
+// RepeatWait is how often a client repeats an unlimited wait for a lock or a message, to notice a dead path.
+const RepeatWait = 10 * time.Second

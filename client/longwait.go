@@ -1,0 +1,156 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"weensydb/internal/chans"
+	"weensydb/internal/handshake"
+	"weensydb/wire"
+)
+
+// The server sends nothing while a request waits, and a proxy can keep a connection open without forwarding.
+// An unlimited wait is therefore repeated every handshake.RepeatWait, which makes a reply due.
+
+// waitForMessage waits on n in limited turns.
+func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wire.Coordination) (Answer, error) {
+	turn := *r
+	turn.Wait = handshake.RepeatWait.Milliseconds()
+	for first := true; ; first = false {
+		began := time.Now()
+		a, err := t.exchange(ctx, patience, n, &turn)
+		expired := time.Since(began) > handshake.RepeatWait*99/100 // a server that is stopping replies earlier
+		switch {
+		case errors.Is(err, errSilent):
+			t.replaceShared(ctx)
+			return a, err
+		case errors.Is(err, ErrNoMemory) && !first: // the database has become full, so poll
+			chans.Sleep(patience, maxPause)
+		case !errors.Is(err, ErrBusy) || !expired:
+			return a, err
+		}
+		if t.isInterrupted(ctx, patience, n) {
+			return Answer{}, ErrBusy
+		}
+		go t.exerciseShared(ctx)
+	}
+}
+
+// A lockAttempt is a request for a lock on one connection.
+type lockAttempt struct {
+	cancel context.CancelFunc // closes the connection
+	done   chan struct{}      // closed when the rest is valid
+	answer Answer
+	err    error
+}
+
+func startAttempt(ctx context.Context, wait func(context.Context) (Answer, error)) *lockAttempt {
+	ctx, cancel := context.WithCancel(ctx)
+	a := &lockAttempt{cancel: cancel, done: make(chan struct{})}
+	go func() {
+		defer close(a.done)
+		defer cancel()
+		a.answer, a.err = wait(ctx)
+	}()
+	return a
+}
+
+func (a *lockAttempt) endsWithin(d time.Duration) bool {
+	select {
+	case <-a.done:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}
+
+// waitForLock waits on n, and then on one new connection after another. Limited turns would lose the place in
+// the queue. A request with the same ID inherits that place, or the grant, and the server replies to the former.
+func (t network) waitForLock(ctx, patience context.Context, n waitConn, r wire.Coordination) (Answer, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	current := startAttempt(ctx, func(ctx context.Context) (Answer, error) { return t.waitOnce(ctx, patience, n, &r) })
+	repeat := func(ctx context.Context) (Answer, error) {
+		n, err := t.connectToWait(ctx)
+		if err != nil {
+			return Answer{}, err
+		}
+		return t.waitOnce(ctx, patience, n, &r)
+	}
+	unanswered := false // an earlier attempt may have been granted
+	for !current.endsWithin(handshake.RepeatWait) {
+		go t.exerciseShared(ctx)
+		next := startAttempt(ctx, repeat)
+		select {
+		case <-current.done:
+		case <-next.done:
+			if isRefusedRepetition(next.err) {
+				continue
+			}
+		case <-time.After(handshake.RepeatWait + t.config.Timeout):
+		}
+		switch {
+		case !current.endsWithin(lastReplies):
+			current.cancel()
+			t.replaceShared(ctx)
+			unanswered = true
+		case current.err == nil:
+			return current.answer, nil
+		case errors.Is(current.err, ErrUnknownOutcome):
+			unanswered = true
+		}
+		current = next
+	}
+	return current.answer, unknownIf(unanswered && !errors.Is(current.err, ErrBusy), current.err)
+}
+
+// isRefusedRepetition reports whether err leaves the former request waiting, and is no sign of a dead path.
+// For example, the server may have no memory for a waiter, or no room for a connection.
+func isRefusedRepetition(err error) bool {
+	answered := err == nil || errors.Is(err, ErrBusy) || errors.Is(err, ErrLost)
+	silent := errors.Is(err, errSilent) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	return !answered && !silent && !errors.Is(err, ErrUnknownOutcome)
+}
+
+// exerciseShared sends a no-op, so that a dead shared connection is noticed before the holder needs it.
+func (cl *Client) exerciseShared(ctx context.Context) {
+	c := cl.newCall(wire.ReplyMetaNoop)
+	defer c.release()
+	c.harmless = true
+	c.request = protocol.AppendNoop(c.request)
+	cl.do(ctx, c, nil) // the connection reacts to a failure
+}
+
+// replaceShared ends the shared connections after another has proved dead, since they have taken the same path.
+func (cl *Client) replaceShared(ctx context.Context) {
+	cl.generation.end()
+	chans.Sleep(ctx, lastReplies)
+}
+
+// A generation is the shared connections that were opened since the last dead path. The zero value is ready for use.
+type generation struct {
+	mu     sync.Mutex // guards the rest
+	life   context.Context
+	cancel context.CancelFunc
+}
+
+// join returns a context that ends with the current generation.
+func (g *generation) join() context.Context {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.life == nil || g.life.Err() != nil {
+		g.life, g.cancel = context.WithCancel(context.Background())
+	}
+	return g.life
+}
+
+func (g *generation) end() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.cancel != nil {
+		g.cancel()
+	}
+}

@@ -84,6 +84,5 @@ func (c *Config) lowerMaxConns() int {
 	return available
 }
 
-// protocolVersion is what the version command answers: first the memcached whose
-// protocol is spoken, since clients decide by it what they may send.
-var protocolVersion = "1.6.45-weensydb-" + version.String()
+// protocolVersion is what the version command answers.
+var protocolVersion = version.Protocol()

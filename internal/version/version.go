@@ -1,7 +1,10 @@
 // Package version names the version of this build.
 package version
 
-import "cmp"
+import (
+	"cmp"
+	"strings"
+)
 
 // Source is the version that the source tree declares.
 const Source = "0.5.0"
@@ -11,3 +14,12 @@ var stamp string
 
 // String returns the stamped version, or Source if the build has none.
 func String() string { return cmp.Or(stamp, Source) }
+
+// Protocol returns the reply to the version command. It begins with the version of memcached whose protocol
+// is spoken, by which clients decide what to send. It omits a suffix such as -rc.1 or +git, because some
+// clients require three numbers at the end.
+func Protocol() string {
+	release, _, _ := strings.Cut(String(), "+")
+	release, _, _ = strings.Cut(release, "-")
+	return "1.6.45-weensydb-" + release
+}

@@ -15,7 +15,7 @@ func TestStampedVersion(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	dir := t.TempDir()
-	testutil.Output(t, exec.Command("go", "build", "-ldflags", "-s -X weensydb/internal/version.stamp=7.8.9", "-o", dir, "./cmd/weensydb"))
+	testutil.Output(t, exec.Command("go", "build", "-ldflags", "-s -X weensydb/internal/version.stamp=7.8.9+a", "-o", dir, "./cmd/weensydb"))
 	program, addr := filepath.Join(dir, "weensydb"), testutil.ReserveAddr(t)
 
 	server := exec.Command(program, "serve", "--cache", "--memory=64M", "--weensy=", "--memcache="+addr)
@@ -29,13 +29,13 @@ func TestStampedVersion(t *testing.T) {
 	defer server.Wait()
 	defer server.Process.Kill()
 	defer time.AfterFunc(time.Minute, func() { server.Process.Kill() }).Stop()
-	if banner, err := bufio.NewReader(stderr).ReadString('\n'); banner != "weensydb 7.8.9\n" {
+	if banner, err := bufio.NewReader(stderr).ReadString('\n'); banner != "weensydb 7.8.9+a\n" {
 		t.Fatalf("serve prints %q, %v", banner, err)
 	}
-	if got := testutil.Output(t, exec.Command(program, "version", "--server", addr, "--timeout=1m")); got != "client 7.8.9\nserver 1.6.45-weensydb-7.8.9\n" {
+	if got := testutil.Output(t, exec.Command(program, "version", "--server", addr, "--timeout=1m")); got != "client 7.8.9+a\nserver 1.6.45-weensydb-7.8.9\n" {
 		t.Errorf("version prints %q", got)
 	}
-	if got := testutil.Output(t, exec.Command(program, "--version")); got != "7.8.9\n" {
+	if got := testutil.Output(t, exec.Command(program, "--version")); got != "7.8.9+a\n" {
 		t.Errorf("--version prints %q", got)
 	}
 }

@@ -27,7 +27,7 @@ func IsProgramName(argv0 string) bool {
 }
 
 // versionLine has the form of memcached's, and the version that the server reports.
-func versionLine() string { return "memcached 1.6.45-weensydb-" + version.String() + "\n" }
+func versionLine() string { return "memcached " + version.Protocol() + "\n" }
 
 // Run runs the command with the arguments that follow its name.
 func Run(s *session.Session, args []string) error {

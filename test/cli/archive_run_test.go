@@ -143,6 +143,7 @@ func TestArchiveMistakes(t *testing.T) {
 		{absent + " --recipient " + key.String(), exit.CodeUsage, "this is a private key"},
 		{absent + " --no-encryption --recipient " + key.Recipient().String(), exit.CodeUsage, "exclude each other"},
 		{absent + " --http 127.0.0.1", exit.CodeUsage, "--http"},
+		{absent + " --http " + clitest.Silent(t), exit.CodeRefused, "--http"},
 	})
 	allSay(t, "archive log "+absent, []commandLine{
 		{"", exit.CodeRefused, "there is no archive; for a copy of a data directory"},

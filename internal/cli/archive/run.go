@@ -88,8 +88,11 @@ func (c *RunCommand) Run(s *session.Session) error {
 	a := archiver.New(config)
 	if c.HTTP != "" {
 		server, err := serveMetrics(c.HTTP, a)
-		if err != nil {
+		if _, malformed := errors.AsType[*net.AddrError](err); malformed {
 			return exit.Misused("--http: %w", err)
+		}
+		if err != nil { // a restart can help, as when the address or DNS is late at boot
+			return exit.Refused("--http: %w", err)
 		}
 		defer server.Close()
 	}

@@ -46,6 +46,7 @@ func TestKubernetes(t *testing.T) {
 		"cache": testCaches, "cache-volume": testCacheVolume, "single": testSingleNode, "cluster": testCluster, "shards": testShards,
 		"rollout": testRollout, "rollout-large": testLargeRollout, "rollout-old": testOldRollout(true), "rollout-old-client-side": testOldRollout(false),
 		"in-place": testInPlace, "conventions": testConventions, "assigned-user": testAssignedUser, "archiver": testArchiver,
+		"fleet-name": testFleetName,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -13,9 +13,12 @@ import (
 )
 
 // oldChart returns the directory of the chart of release 0.3.0.
-func oldChart(t *testing.T) string {
+func oldChart(t *testing.T) string { return chartAt(t, "72421ec") }
+
+// chartAt returns the directory of a commit's chart.
+func chartAt(t *testing.T, commit string) string {
 	dir := t.TempDir()
-	shell{dir: ".."}.run(t, `git archive 72421ec:deploy/chart | tar -xC "$1"`, dir)
+	shell{dir: ".."}.run(t, `git archive "$2":deploy/chart | tar -xC "$1"`, dir, commit)
 	return dir
 }
 

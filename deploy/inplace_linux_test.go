@@ -50,6 +50,23 @@ func testInPlace(n *namespace) {
 	}
 }
 
+// testFleetName upgrades caches of chart 0.4.0, whose certificate lacks the name of the headless Service.
+func testFleetName(n *namespace) {
+	const values = "mode=cache,replicas=2"
+	n.installChart(chartAt(n.T, "8fb56d22"), values)
+	ca := string(n.secret("db-weensydb-tls")["ca.crt"])
+	n.apply("upgrade", values, "--reuse-values")
+	renewed := n.secret("db-weensydb-tls")
+	for _, suffix := range []string{"", "." + n.name + ".svc"} {
+		const verify = `printf %s "$1" | openssl verify -CAfile "$2" -verify_hostname "$3"`
+		n.helm.run(n.T, verify, string(renewed["tls.crt"]), testutil.TempFile(n.T, ca), "db-weensydb-pods"+suffix)
+	}
+	n.apply("upgrade", values)
+	if !reflect.DeepEqual(renewed, n.secret("db-weensydb-tls")) {
+		n.Error("a second upgrade replaces the certificate")
+	}
+}
+
 // testConventions has the API server validate what TestChartConventions renders, under a name that YAML
 // takes for a Boolean unless it is quoted.
 func testConventions(n *namespace) {

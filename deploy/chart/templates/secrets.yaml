@@ -13,7 +13,12 @@ annotations: {helm.sh/resource-policy: keep}
 {{- define "weensydb.certificateNames" -}}
 {{- $service := include "weensydb.name" . }}
 {{- $hosts := list "localhost" }}
-{{- range list $service (print "*." $service "-pods") }}
+{{- $names := list $service (print "*." $service "-pods") }}
+{{- if eq .Values.mode "cache" }}
+  {{- /* A fleet that follows the headless Service verifies its name. */}}
+  {{- $names = append $names (print $service "-pods") }}
+{{- end }}
+{{- range $names }}
   {{- $qualified := print . "." $.Release.Namespace }}
   {{- $hosts = concat $hosts (list . $qualified (print $qualified ".svc") (print $qualified ".svc." $.Values.clusterDomain)) }}
 {{- end }}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"net"
@@ -199,17 +200,19 @@ type listener struct {
 	id      uint64 // from the same sequence as those of connections
 	addr    net.Addr
 	dialect wire.Dialect
+	mode    fs.FileMode // of a Unix socket
 }
 
 func (s *Server) addListener(l net.Listener, d wire.Dialect) bool {
 	addr := l.Addr()
+	mode := socketMode(addr)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
 		return false
 	}
 	s.nextConn++
-	s.listeners[l] = listener{s.nextConn, addr, d}
+	s.listeners[l] = listener{s.nextConn, addr, d, mode}
 	return true
 }
 

@@ -205,6 +205,7 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("maxbytes", q.Stats.Limit)
 	w.stat("maxconns", e.Gate.MaxConns())
 	e.listenerStats(w)
+	w.stat("verbosity", verbosity(e.Logger))
 	w.stat("evictions", evictions)
 	w.stat("eviction_policy", q.Stats.Eviction.String())
 	w.stat("shutdown_command", "no")
@@ -213,6 +214,9 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("detail_enabled", yesNo(e.stats.detail.on.Load()))
 	w.stat("reqs_per_event", effortsPerTurn)
 	w.stat("cas_enabled", "yes")
+	if backlog, err := listenBacklog(); err == nil {
+		w.stat("tcp_backlog", backlog)
+	}
 	w.stat("binding_protocol", listener)
 	w.stat("auth_enabled_sasl", yesNo(e.Guard.HasUsers()))
 	w.stat("auth_enabled_ascii", yesNo(e.Guard.HasUsers()))
@@ -221,11 +225,15 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("idle_timeout", int64(e.IdleTimeout.Seconds()))
 	w.stat("flush_enabled", yesNo(!e.DisableFlush))
 	w.stat("dump_enabled", yesNo(!e.DisableDump))
+	w.stat("hash_algorithm", "maphash")
+	w.stat("read_buf_mem_limit", e.Buffers.Limit())
 	w.stat("track_sizes", "no")
+	w.stat("inline_ascii_response", "no")
+	w.stat("drop_privileges", "no")
+	w.stat("proxy_enabled", "no")
+	w.stat("client_flags_size", 4)
 	e.tlsStats(w)
-	if e.CacheFile != "" {
-		w.stat("memory_file", escapeIfUnsafe(e.CacheFile))
-	}
+	w.stat("memory_file", cmp.Or(escapeIfUnsafe(e.CacheFile), "NULL"))
 	if q.SSD != nil {
 		w.stat("ext_item_size", q.SSD.MinValue)
 		w.stat("ext_wbuf_size", q.SSD.WriteBuffer)
@@ -243,6 +251,7 @@ func yesNo(yes bool) string {
 // listenerStats describes the memcache listeners. NULL is memcached's word for none.
 func (e *env) listenerStats(w rows) {
 	port, socket := 0, "NULL"
+	var mode os.FileMode
 	var interfaces []string
 	for _, l := range e.listeners() {
 		if l.dialect != wire.Memcache {
@@ -255,7 +264,7 @@ func (e *env) listenerStats(w rows) {
 				port = a.Port
 			}
 		case *net.UnixAddr:
-			socket = escapeIfUnsafe(a.Name)
+			socket, mode = escapeIfUnsafe(a.Name), l.mode
 		}
 	}
 	if interfaces == nil {
@@ -265,6 +274,7 @@ func (e *env) listenerStats(w rows) {
 	w.stat("udpport", 0)
 	w.stat("inter", strings.Join(interfaces, ","))
 	w.stat("domain_socket", socket)
+	w.stat("umask", fmt.Sprintf("%o", mode))
 }
 
 // itemsStats tells of the one class that all items are in.

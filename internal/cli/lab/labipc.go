@@ -41,7 +41,7 @@ func (*labIPCCommand) Help() string {
 		fmt.Fprintf(&help, "  %-5s %s\n", m.Name, m.Summary)
 	}
 	return help.String() + `
-Polling keeps two CPUs busy. The methods that sleep also measure how a process is woken, so their order varies with the machine and its load. Round trips that are too short for the clock are timed in batches.
+Polling keeps two CPUs busy. The methods that sleep also measure how a process is woken, so their order varies with the machine and its load. Round trips that are too short for the clock are timed in batches, and the last batch is completed even if that exceeds --count.
 
 A method that cannot be set up is reported as unavailable. Exits with code 1 if none is available, or if a measurement fails.`
 }

@@ -63,7 +63,9 @@ func Measure(ctx context.Context, m Method, c Config) (Result, error) {
 	roundTrip, err := m.connect(s)
 	if err == nil {
 		s.unlink()
-		err = sample(ctx, roundTrip, c, &result, func() { watchdog.Reset(c.Timeout) })
+		began := time.Now()
+		p := prober{roundTrip: roundTrip, clock: func() time.Duration { return time.Since(began) }}
+		err = p.sample(ctx, c, &result, func() { watchdog.Reset(c.Timeout) })
 	}
 	if u, ok := errors.AsType[unavailable](err); ok {
 		result.Unavailable, err = u.Error(), nil
@@ -80,11 +82,12 @@ func Measure(ctx context.Context, m Method, c Config) (Result, error) {
 // A prober makes round trips with requests that differ from the previous one at both ends.
 type prober struct {
 	roundTrip      exchange
+	clock          func() time.Duration // monotonic
 	request, reply []byte
 }
 
 func (p *prober) time(roundTrips int) (time.Duration, error) {
-	start := time.Now()
+	start := p.clock()
 	for range roundTrips {
 		p.request[0]++
 		p.request[len(p.request)-1]++
@@ -95,12 +98,12 @@ func (p *prober) time(roundTrips int) (time.Duration, error) {
 			return 0, errors.New("a reply differs from its request")
 		}
 	}
-	return time.Since(start), nil
+	return p.clock() - start, nil
 }
 
 // warmUp returns how many round trips must be timed together to last 10 ticks of the clock.
 func (p *prober) warmUp() (batch int, err error) {
-	for batch, least := 1, 10*clockTick(); ; batch *= 2 {
+	for batch, least := 1, 10*p.clockTick(); ; batch *= 2 {
 		fastest := time.Hour
 		for range 10 {
 			took, err := p.time(batch)
@@ -116,20 +119,20 @@ func (p *prober) warmUp() (batch int, err error) {
 }
 
 // clockTick returns the shortest interval that the clock can measure.
-func clockTick() time.Duration {
+func (p *prober) clockTick() time.Duration {
 	tick := time.Hour
 	for range 10 {
-		start, took := time.Now(), time.Duration(0)
+		start, took := p.clock(), time.Duration(0)
 		for took == 0 {
-			took = time.Since(start)
+			took = p.clock() - start
 		}
 		tick = min(tick, took)
 	}
 	return tick
 }
 
-func sample(ctx context.Context, roundTrip exchange, c Config, r *Result, progress func()) (err error) {
-	p := prober{roundTrip, make([]byte, c.Size), make([]byte, c.Size)}
+func (p *prober) sample(ctx context.Context, c Config, r *Result, progress func()) (err error) {
+	p.request, p.reply = make([]byte, c.Size), make([]byte, c.Size)
 	for i := range p.request {
 		p.request[i] = byte(i % 251)
 	}
@@ -138,17 +141,16 @@ func sample(ctx context.Context, roundTrip exchange, c Config, r *Result, progre
 	}
 	const picoseconds = 1000 // in a nanosecond
 	times := hdrhistogram.New(1, int64(c.Timeout)*picoseconds, 3)
-	for start := time.Now(); r.RoundTrips < max(c.Count, 1) || c.Count == 0 && time.Since(start) < c.Duration; progress() {
-		batch := r.Batch
-		if c.Count > 0 {
-			batch = min(batch, c.Count-r.RoundTrips)
-		}
-		took, err := p.time(batch)
+	for start := p.clock(); r.RoundTrips < max(c.Count, 1) || c.Count == 0 && p.clock()-start < c.Duration; progress() {
+		took, err := p.time(r.Batch) // even beyond c.Count: the clock cannot measure fewer
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		times.RecordValue(max(1, int64(min(took, c.Timeout))*picoseconds/int64(batch))) // it is within the range
-		r.RoundTrips += batch
+		times.RecordValue(max(1, int64(min(took, c.Timeout))*picoseconds/int64(r.Batch))) // it is within the range
+		r.RoundTrips += r.Batch
+	}
+	if c.Count > 0 {
+		r.RoundTrips = c.Count
 	}
 	r.Median, r.P99 = float64(times.ValueAtQuantile(50))/picoseconds, float64(times.ValueAtQuantile(99))/picoseconds
 	return nil

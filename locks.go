@@ -41,8 +41,8 @@ type Leader = client.Leader
 //	Take(ctx context.Context) (*Message, error)  // at least once; TryTake does not block
 type Mailbox = client.Mailbox
 
-// A Message is leased from a Mailbox. Process its Body, and call Ack before its Deadline; see
-// [client.Message].
+// A Message is leased from a Mailbox. Process its Body, and call Ack before its Deadline. Extend and
+// KeepAlive prolong the lease, and Release gives the message back; see [client.Message].
 type Message = client.Message
 
 // Mutex returns the lock with the given name. With several names, at most 64, it acquires all of

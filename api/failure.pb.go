@@ -122,6 +122,8 @@ const (
 	Reason_REASON_DENIED Reason = 21
 	// Too many calls or connections are in progress.
 	Reason_REASON_OVERLOADED Reason = 22
+	// The call needs a newer format of the cluster: run 'weensydb cluster upgrade'.
+	Reason_REASON_OLD_FORMAT Reason = 23
 )
 
 // Enum value maps for Reason.
@@ -150,6 +152,7 @@ var (
 		20: "REASON_UNAUTHENTICATED",
 		21: "REASON_DENIED",
 		22: "REASON_OVERLOADED",
+		23: "REASON_OLD_FORMAT",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":       0,
@@ -175,6 +178,7 @@ var (
 		"REASON_UNAUTHENTICATED":   20,
 		"REASON_DENIED":            21,
 		"REASON_OVERLOADED":        22,
+		"REASON_OLD_FORMAT":        23,
 	}
 )
 
@@ -280,7 +284,7 @@ const file_weensydb_v1_failure_proto_rawDesc = "" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_EXECUTED\x10\x01\x12\x13\n" +
-	"\x0fOUTCOME_UNKNOWN\x10\x02*\x8c\x04\n" +
+	"\x0fOUTCOME_UNKNOWN\x10\x02*\xa3\x04\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x14\n" +
@@ -305,7 +309,8 @@ const file_weensydb_v1_failure_proto_rawDesc = "" +
 	"\x0fREASON_CANCELED\x10\x13\x12\x1a\n" +
 	"\x16REASON_UNAUTHENTICATED\x10\x14\x12\x11\n" +
 	"\rREASON_DENIED\x10\x15\x12\x15\n" +
-	"\x11REASON_OVERLOADED\x10\x16B\x0eZ\fweensydb/apib\x06proto3"
+	"\x11REASON_OVERLOADED\x10\x16\x12\x15\n" +
+	"\x11REASON_OLD_FORMAT\x10\x17B\x0eZ\fweensydb/apib\x06proto3"
 
 var (
 	file_weensydb_v1_failure_proto_rawDescOnce sync.Once

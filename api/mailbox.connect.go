@@ -22,6 +22,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// MailboxServiceName is the fully-qualified name of the MailboxService service.
 	MailboxServiceName = "weensydb.v1.MailboxService"
+	// MessageServiceName is the fully-qualified name of the MessageService service.
+	MessageServiceName = "weensydb.v1.MessageService"
 )
 
 // These constants are the fully-qualified names of the RPCs defined in this package. They're
@@ -43,6 +45,10 @@ const (
 	// MailboxServiceListMailboxesProcedure is the fully-qualified name of the MailboxService's
 	// ListMailboxes RPC.
 	MailboxServiceListMailboxesProcedure = "/weensydb.v1.MailboxService/ListMailboxes"
+	// MessageServiceExtendProcedure is the fully-qualified name of the MessageService's Extend RPC.
+	MessageServiceExtendProcedure = "/weensydb.v1.MessageService/Extend"
+	// MessageServiceReleaseProcedure is the fully-qualified name of the MessageService's Release RPC.
+	MessageServiceReleaseProcedure = "/weensydb.v1.MessageService/Release"
 )
 
 // MailboxServiceClient is a client for the weensydb.v1.MailboxService service.
@@ -247,4 +253,112 @@ func (UnimplementedMailboxServiceHandler) Ack(context.Context, *AckRequest) (*Ac
 
 func (UnimplementedMailboxServiceHandler) ListMailboxes(context.Context, *ListMailboxesRequest) (*ListMailboxesResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.MailboxService.ListMailboxes is not implemented"))
+}
+
+// MessageServiceClient is a client for the weensydb.v1.MessageService service.
+type MessageServiceClient interface {
+	// Extend makes the lease last for at least ttl from now. It never shortens it.
+	Extend(context.Context, *ExtendRequest) (*ExtendResponse, error)
+	// Release ends the lease, so that the message is delivered again at once.
+	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
+}
+
+// NewMessageServiceClient constructs a client for the weensydb.v1.MessageService service. By
+// default, it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses,
+// and sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the
+// connect.WithGRPC() or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewMessageServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) MessageServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	messageServiceMethods := File_weensydb_v1_mailbox_proto.Services().ByName("MessageService").Methods()
+	return &messageServiceClient{
+		extend: connect.NewClient[ExtendRequest, ExtendResponse](
+			httpClient,
+			baseURL+MessageServiceExtendProcedure,
+			connect.WithSchema(messageServiceMethods.ByName("Extend")),
+			connect.WithClientOptions(opts...),
+		),
+		release: connect.NewClient[ReleaseRequest, ReleaseResponse](
+			httpClient,
+			baseURL+MessageServiceReleaseProcedure,
+			connect.WithSchema(messageServiceMethods.ByName("Release")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// messageServiceClient implements MessageServiceClient.
+type messageServiceClient struct {
+	extend  *connect.Client[ExtendRequest, ExtendResponse]
+	release *connect.Client[ReleaseRequest, ReleaseResponse]
+}
+
+// Extend calls weensydb.v1.MessageService.Extend.
+func (c *messageServiceClient) Extend(ctx context.Context, req *ExtendRequest) (*ExtendResponse, error) {
+	response, err := c.extend.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Release calls weensydb.v1.MessageService.Release.
+func (c *messageServiceClient) Release(ctx context.Context, req *ReleaseRequest) (*ReleaseResponse, error) {
+	response, err := c.release.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// MessageServiceHandler is an implementation of the weensydb.v1.MessageService service.
+type MessageServiceHandler interface {
+	// Extend makes the lease last for at least ttl from now. It never shortens it.
+	Extend(context.Context, *ExtendRequest) (*ExtendResponse, error)
+	// Release ends the lease, so that the message is delivered again at once.
+	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
+}
+
+// NewMessageServiceHandler builds an HTTP handler from the service implementation. It returns the
+// path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewMessageServiceHandler(svc MessageServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	messageServiceMethods := File_weensydb_v1_mailbox_proto.Services().ByName("MessageService").Methods()
+	messageServiceExtendHandler := connect.NewUnaryHandlerSimple(
+		MessageServiceExtendProcedure,
+		svc.Extend,
+		connect.WithSchema(messageServiceMethods.ByName("Extend")),
+		connect.WithHandlerOptions(opts...),
+	)
+	messageServiceReleaseHandler := connect.NewUnaryHandlerSimple(
+		MessageServiceReleaseProcedure,
+		svc.Release,
+		connect.WithSchema(messageServiceMethods.ByName("Release")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/weensydb.v1.MessageService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case MessageServiceExtendProcedure:
+			messageServiceExtendHandler.ServeHTTP(w, r)
+		case MessageServiceReleaseProcedure:
+			messageServiceReleaseHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedMessageServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedMessageServiceHandler struct{}
+
+func (UnimplementedMessageServiceHandler) Extend(context.Context, *ExtendRequest) (*ExtendResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.MessageService.Extend is not implemented"))
+}
+
+func (UnimplementedMessageServiceHandler) Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.MessageService.Release is not implemented"))
 }

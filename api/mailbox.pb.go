@@ -668,6 +668,215 @@ func (x *Mailbox) GetWaiters() uint32 {
 	return 0
 }
 
+type ExtendRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Mailbox       string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	Ttl           *durationpb.Duration   `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExtendRequest) Reset() {
+	*x = ExtendRequest{}
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExtendRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExtendRequest) ProtoMessage() {}
+
+func (x *ExtendRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExtendRequest.ProtoReflect.Descriptor instead.
+func (*ExtendRequest) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_mailbox_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ExtendRequest) GetMailbox() string {
+	if x != nil {
+		return x.Mailbox
+	}
+	return ""
+}
+
+func (x *ExtendRequest) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ExtendRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *ExtendRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+type ExtendResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What is left of the lease. Count it from when the call was sent.
+	Ttl           *durationpb.Duration `protobuf:"bytes,1,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExtendResponse) Reset() {
+	*x = ExtendResponse{}
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExtendResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExtendResponse) ProtoMessage() {}
+
+func (x *ExtendResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExtendResponse.ProtoReflect.Descriptor instead.
+func (*ExtendResponse) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_mailbox_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ExtendResponse) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+type ReleaseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Mailbox       string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseRequest) Reset() {
+	*x = ReleaseRequest{}
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseRequest) ProtoMessage() {}
+
+func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
+func (*ReleaseRequest) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_mailbox_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ReleaseRequest) GetMailbox() string {
+	if x != nil {
+		return x.Mailbox
+	}
+	return ""
+}
+
+func (x *ReleaseRequest) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ReleaseRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+type ReleaseResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseResponse) Reset() {
+	*x = ReleaseResponse{}
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseResponse) ProtoMessage() {}
+
+func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_mailbox_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
+func (*ReleaseResponse) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_mailbox_proto_rawDescGZIP(), []int{14}
+}
+
 var File_weensydb_v1_mailbox_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_mailbox_proto_rawDesc = "" +
@@ -719,13 +928,28 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\bmessages\x18\x02 \x01(\rR\bmessages\x12\x16\n" +
 	"\x06leased\x18\x03 \x01(\rR\x06leased\x12\x14\n" +
 	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12\x18\n" +
-	"\awaiters\x18\x05 \x01(\rR\awaiters2\xe2\x02\n" +
+	"\awaiters\x18\x05 \x01(\rR\awaiters\"\x84\x01\n" +
+	"\rExtendRequest\x12\x18\n" +
+	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12+\n" +
+	"\x03ttl\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"=\n" +
+	"\x0eExtendResponse\x12+\n" +
+	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"X\n" +
+	"\x0eReleaseRequest\x12\x18\n" +
+	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\"\x11\n" +
+	"\x0fReleaseResponse2\xe2\x02\n" +
 	"\x0eMailboxService\x12;\n" +
 	"\x04Send\x12\x18.weensydb.v1.SendRequest\x1a\x19.weensydb.v1.SendResponse\x12D\n" +
 	"\aReceive\x12\x1b.weensydb.v1.ReceiveRequest\x1a\x1c.weensydb.v1.ReceiveResponse\x12;\n" +
 	"\x04Take\x12\x18.weensydb.v1.TakeRequest\x1a\x19.weensydb.v1.TakeResponse\x128\n" +
 	"\x03Ack\x12\x17.weensydb.v1.AckRequest\x1a\x18.weensydb.v1.AckResponse\x12V\n" +
-	"\rListMailboxes\x12!.weensydb.v1.ListMailboxesRequest\x1a\".weensydb.v1.ListMailboxesResponseB\x0eZ\fweensydb/apib\x06proto3"
+	"\rListMailboxes\x12!.weensydb.v1.ListMailboxesRequest\x1a\".weensydb.v1.ListMailboxesResponse2\x99\x01\n" +
+	"\x0eMessageService\x12A\n" +
+	"\x06Extend\x12\x1a.weensydb.v1.ExtendRequest\x1a\x1b.weensydb.v1.ExtendResponse\x12D\n" +
+	"\aRelease\x12\x1b.weensydb.v1.ReleaseRequest\x1a\x1c.weensydb.v1.ReleaseResponseB\x0eZ\fweensydb/apib\x06proto3"
 
 var (
 	file_weensydb_v1_mailbox_proto_rawDescOnce sync.Once
@@ -739,7 +963,7 @@ func file_weensydb_v1_mailbox_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_mailbox_proto_rawDescData
 }
 
-var file_weensydb_v1_mailbox_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_weensydb_v1_mailbox_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_weensydb_v1_mailbox_proto_goTypes = []any{
 	(*SendRequest)(nil),           // 0: weensydb.v1.SendRequest
 	(*SendResponse)(nil),          // 1: weensydb.v1.SendResponse
@@ -752,28 +976,38 @@ var file_weensydb_v1_mailbox_proto_goTypes = []any{
 	(*ListMailboxesRequest)(nil),  // 8: weensydb.v1.ListMailboxesRequest
 	(*ListMailboxesResponse)(nil), // 9: weensydb.v1.ListMailboxesResponse
 	(*Mailbox)(nil),               // 10: weensydb.v1.Mailbox
-	(*durationpb.Duration)(nil),   // 11: google.protobuf.Duration
+	(*ExtendRequest)(nil),         // 11: weensydb.v1.ExtendRequest
+	(*ExtendResponse)(nil),        // 12: weensydb.v1.ExtendResponse
+	(*ReleaseRequest)(nil),        // 13: weensydb.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),       // 14: weensydb.v1.ReleaseResponse
+	(*durationpb.Duration)(nil),   // 15: google.protobuf.Duration
 }
 var file_weensydb_v1_mailbox_proto_depIdxs = []int32{
-	11, // 0: weensydb.v1.ReceiveRequest.wait:type_name -> google.protobuf.Duration
-	11, // 1: weensydb.v1.TakeRequest.ttl:type_name -> google.protobuf.Duration
-	11, // 2: weensydb.v1.TakeRequest.wait:type_name -> google.protobuf.Duration
+	15, // 0: weensydb.v1.ReceiveRequest.wait:type_name -> google.protobuf.Duration
+	15, // 1: weensydb.v1.TakeRequest.ttl:type_name -> google.protobuf.Duration
+	15, // 2: weensydb.v1.TakeRequest.wait:type_name -> google.protobuf.Duration
 	10, // 3: weensydb.v1.ListMailboxesResponse.mailboxes:type_name -> weensydb.v1.Mailbox
-	0,  // 4: weensydb.v1.MailboxService.Send:input_type -> weensydb.v1.SendRequest
-	2,  // 5: weensydb.v1.MailboxService.Receive:input_type -> weensydb.v1.ReceiveRequest
-	4,  // 6: weensydb.v1.MailboxService.Take:input_type -> weensydb.v1.TakeRequest
-	6,  // 7: weensydb.v1.MailboxService.Ack:input_type -> weensydb.v1.AckRequest
-	8,  // 8: weensydb.v1.MailboxService.ListMailboxes:input_type -> weensydb.v1.ListMailboxesRequest
-	1,  // 9: weensydb.v1.MailboxService.Send:output_type -> weensydb.v1.SendResponse
-	3,  // 10: weensydb.v1.MailboxService.Receive:output_type -> weensydb.v1.ReceiveResponse
-	5,  // 11: weensydb.v1.MailboxService.Take:output_type -> weensydb.v1.TakeResponse
-	7,  // 12: weensydb.v1.MailboxService.Ack:output_type -> weensydb.v1.AckResponse
-	9,  // 13: weensydb.v1.MailboxService.ListMailboxes:output_type -> weensydb.v1.ListMailboxesResponse
-	9,  // [9:14] is the sub-list for method output_type
-	4,  // [4:9] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	15, // 4: weensydb.v1.ExtendRequest.ttl:type_name -> google.protobuf.Duration
+	15, // 5: weensydb.v1.ExtendResponse.ttl:type_name -> google.protobuf.Duration
+	0,  // 6: weensydb.v1.MailboxService.Send:input_type -> weensydb.v1.SendRequest
+	2,  // 7: weensydb.v1.MailboxService.Receive:input_type -> weensydb.v1.ReceiveRequest
+	4,  // 8: weensydb.v1.MailboxService.Take:input_type -> weensydb.v1.TakeRequest
+	6,  // 9: weensydb.v1.MailboxService.Ack:input_type -> weensydb.v1.AckRequest
+	8,  // 10: weensydb.v1.MailboxService.ListMailboxes:input_type -> weensydb.v1.ListMailboxesRequest
+	11, // 11: weensydb.v1.MessageService.Extend:input_type -> weensydb.v1.ExtendRequest
+	13, // 12: weensydb.v1.MessageService.Release:input_type -> weensydb.v1.ReleaseRequest
+	1,  // 13: weensydb.v1.MailboxService.Send:output_type -> weensydb.v1.SendResponse
+	3,  // 14: weensydb.v1.MailboxService.Receive:output_type -> weensydb.v1.ReceiveResponse
+	5,  // 15: weensydb.v1.MailboxService.Take:output_type -> weensydb.v1.TakeResponse
+	7,  // 16: weensydb.v1.MailboxService.Ack:output_type -> weensydb.v1.AckResponse
+	9,  // 17: weensydb.v1.MailboxService.ListMailboxes:output_type -> weensydb.v1.ListMailboxesResponse
+	12, // 18: weensydb.v1.MessageService.Extend:output_type -> weensydb.v1.ExtendResponse
+	14, // 19: weensydb.v1.MessageService.Release:output_type -> weensydb.v1.ReleaseResponse
+	13, // [13:20] is the sub-list for method output_type
+	6,  // [6:13] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_mailbox_proto_init() }
@@ -787,9 +1021,9 @@ func file_weensydb_v1_mailbox_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_mailbox_proto_rawDesc), len(file_weensydb_v1_mailbox_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   15,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_weensydb_v1_mailbox_proto_goTypes,
 		DependencyIndexes: file_weensydb_v1_mailbox_proto_depIdxs,

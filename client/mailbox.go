@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 // Mailbox is safe for concurrent use.
 type Mailbox struct {
 	// Lease is the visibility timeout of Take: a message that is not acknowledged within it returns
-	// to the mailbox. It is not renewed. 0 means 1 min.
+	// to the mailbox. [Message.Extend] and [Message.KeepAlive] prolong it. 0 means 1 min.
 	Lease time.Duration
 
 	db   Coordinator
@@ -68,14 +69,18 @@ func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ct
 func (b *Mailbox) TryTake(ctx context.Context) (*Message, error) { return b.take(ctx, "TryTake", 0) }
 
 func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, error) {
-	a, err := b.ask(ctx, op, &wire.Coordination{Op: wire.Take, TTL: milliseconds(b.Lease, defaultLease), Wait: wait})
+	ttl := milliseconds(b.Lease, defaultLease)
+	a, err := b.ask(ctx, op, &wire.Coordination{Op: wire.Take, TTL: ttl, Wait: wait})
 	if err != nil {
 		return nil, err
 	}
 	if a.deadline.Before(a.Ends) {
 		a.deadline = a.Ends
 	}
-	return &Message{Body: a.Body, box: b, number: a.Number, token: a.Token, ends: a.Ends, deadline: a.deadline, database: a.database}, nil
+	return &Message{
+		Body: a.Body, box: b, number: a.Number, token: a.Token, database: a.database,
+		ttl: ttl, ends: a.Ends, deadline: a.deadline,
+	}, nil
 }
 
 func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Answer, error) {
@@ -93,32 +98,42 @@ func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Ans
 	return a, nil
 }
 
-// A Message is a message that Take or TryTake has leased.
+// A Message is a message that Take or TryTake has leased. It is safe for concurrent use.
 type Message struct {
 	Body []byte
 
 	box           *Mailbox
 	number, token uint64
 	database      uint64      // that has lent it
-	ends          time.Time   // of the lease, at the earliest
-	deadline      time.Time   // ends, or later if that was counted from before a wait
+	ttl           int64       // of the first lease, in ms
 	tried         atomic.Bool // an Ack, or a transaction with one, may have removed it
 	unknown       atomic.Bool // an Ack has returned ErrUnknownOutcome
+
+	mu       sync.Mutex // guards the rest
+	ends     time.Time  // of the lease, at the earliest, unless it is acknowledged
+	deadline time.Time  // ends; later if that was counted from before a wait, and earlier after a loss
+	released bool       // Release was called, and its request may still arrive
+	renewal  *Grant     // of KeepAlive, or nil
 }
 
 // Deadline returns the earliest time at which the message can be delivered again. If a Client had
 // to wait for it, this assumes that the reply took at most an eighth of the lease, and at most a
-// second.
-func (m *Message) Deadline() time.Time { return m.deadline }
+// second. Extend and KeepAlive move it.
+func (m *Message) Deadline() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.deadline
+}
 
 // Ack removes the message permanently. It returns ErrLost if the message has already returned to
 // the mailbox for redelivery. If the error also matches ErrUnknownOutcome, a reply was lost and the
 // message may have been removed. To acknowledge atomically with other changes, use [Tx.Ack].
 func (m *Message) Ack(ctx context.Context) error {
+	defer m.replaceRenewal(nil)
 	tried := m.tried.Swap(true)
 	_, err := m.box.ask(onlyIn(ctx, m.database), "Ack", &wire.Coordination{Op: wire.Ack, Number: m.number, Token: m.token})
 	tried = tried || errors.Is(err, ErrUnknownOutcome)
-	if tried && errors.Is(err, ErrLost) && time.Now().Before(m.ends) {
+	if tried && errors.Is(err, ErrLost) && m.withinLease() {
 		return nil // only an Ack can have ended the lease: its answer was lost
 	}
 	if errors.Is(err, ErrUnknownOutcome) {

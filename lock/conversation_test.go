@@ -79,7 +79,7 @@ func (c *conversation) hear(client string, words []string) {
 
 // parse reads a request of the dialect; the body of a message is one of its words.
 func parse(words []string) *Request {
-	ops := map[string]Op{"lock": Lock, "lockall": Lock, "renew": Renew, "unlock": Unlock, "fence": Fence, "send": Send, "recv": Receive, "take": Take, "ack": Ack}
+	ops := map[string]Op{"lock": Lock, "lockall": Lock, "renew": Renew, "unlock": Unlock, "fence": Fence, "send": Send, "recv": Receive, "take": Take, "ack": Ack, "lease": Lease}
 	r := &Request{Op: ops[words[0]], Names: words[1:2]}
 	number := func(i int) int64 {
 		if i >= len(words) {
@@ -102,6 +102,8 @@ func parse(words []string) *Request {
 		r.Body, r.ID = []byte(words[2]), strings.Join(words[3:], "")
 	case Receive:
 		r.Wait = number(2)
+	case Lease:
+		r.Number, r.Token, r.TTL = uint64(number(2)), uint64(number(3)), number(4)
 	case Take:
 		r.TTL, r.Wait = number(2), number(3)
 	default:
@@ -162,6 +164,8 @@ func (c *conversation) reply(client string, r *Request, d *Decision) {
 		text = fmt.Sprint("LOCKED ", d.Number, " ", d.TTL, " ", d.Waited)
 	case r.Op == Renew:
 		text = fmt.Sprint("RENEWED ", d.TTL)
+	case r.Op == Lease:
+		text = fmt.Sprint("LEASE ", d.TTL)
 	case r.Op == Send:
 		text = fmt.Sprint("SENT #", d.Number)
 	case r.Op == Receive:

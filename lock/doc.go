@@ -92,7 +92,7 @@
 //	M1  a message goes to one receiver at a time; once received or acknowledged, to none
 //	M2  the oldest available message is delivered first; a requeued one counts as new
 //	M3  a message is kept until it is received or acknowledged
-//	M4  only the latest lease of a message can acknowledge it
+//	M4  only the current holder can acknowledge a message, extend its lease or give it back
 //
 // The tests explore every interleaving for three clients and two locks, or a mailbox, and must
 // catch a mutant for each invariant.

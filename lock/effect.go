@@ -8,12 +8,12 @@ type Kind uint8
 // grant that is over, does nothing.
 const (
 	Grant    Kind = iota + 16 // Names are held for TTL; the position is the fence
-	Renewed                   // the grant Number has a new lease of TTL
+	Renewed                   // the grant or the message Number has a new lease of TTL
 	Released                  // the grant Number was given back
 	Expired                   // the grant Number was not renewed in time
 	Sent                      // a message; the position is its number
 	Taken                     // the message Number is lent for TTL; the position is the token
-	Returned                  // the message Number was not acknowledged in time: it is there again
+	Returned                  // the message Number was given back, or not acknowledged in time
 	Removed                   // the message Number was received or acknowledged
 	Answered                  // in snapshots: the request with the key ID was answered with Number; anywhere: a part of a receipt
 	Forgot                    // the answers that were over at position Number or before

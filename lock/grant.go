@@ -28,12 +28,7 @@ func (g *grant) id() string {
 }
 
 // left returns how much of the lease is left for who counts it from now, in ms.
-func (g *grant) left(now int64) int64 {
-	if g.pins > 0 {
-		return g.lease.ttl()
-	}
-	return max(0, g.due-1-now)
-}
+func (g *grant) left(now int64) int64 { return g.remaining(g.lease, now) }
 
 // held returns the grant that holds name, if it has that fence.
 func (t *Table) held(name string, fence uint64) *grant {
@@ -103,10 +98,14 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 	t.grants++
 }
 
+// renew restarts the lease of a grant or a message. Their numbers are positions, so they never coincide.
 func (t *Table) renew(e *Effect, now int64) {
 	if g := t.held(e.Names[0], e.Number); g != nil {
 		g.lease.setTTL(e.TTL)
 		t.begin(g, now)
+	} else if m := t.message(e.Names[0], e.Number); m != nil && m.token != 0 {
+		m.lease.setTTL(e.TTL)
+		t.begin(m, now)
 	}
 }
 

@@ -27,6 +27,7 @@ type message struct {
 
 // requeueAfter is the number of expired leases from which on a message returns to
 // the back of its mailbox, so that it cannot starve the others.
+// A lease that is given back counts as expired.
 const requeueAfter = 3
 
 func (m *message) requeued() bool { return m.expiries >= requeueAfter }
@@ -62,15 +63,25 @@ func (t *Table) decideReceive(r *Request, w *Waiter) Decision {
 	return d
 }
 
-func (t *Table) decideAck(r *Request) Decision {
+// decideLeased answers a request that only the holder of a message may make.
+func (t *Table) decideLeased(r *Request, now int64) Decision {
 	m := t.message(r.Names[0], r.Number)
 	if m == nil || m.token == 0 || m.token != r.Token {
 		return Decision{Status: Lost}
 	}
-	if m.pins > 0 {
+	e := Effect{Names: r.Names, Number: m.number}
+	switch {
+	case r.Op == Lease && r.TTL > 0:
+		// A delayed request must not shorten a lease that its holder has extended since.
+		e.Kind, e.TTL = Renewed, max(r.TTL, m.remaining(m.lease, now))
+	case m.pins > 0:
 		return Decision{Status: Bound}
+	case r.Op == Lease:
+		e.Kind = Returned
+	default:
+		e.Kind = Removed
 	}
-	return Decision{Number: m.number, Effect: Effect{Kind: Removed, Names: r.Names, Number: m.number}}
+	return Decision{Number: m.number, TTL: e.TTL, Effect: e}
 }
 
 func (t *Table) message(name string, number uint64) *message {

@@ -14,6 +14,7 @@ const (
 	Receive               // remove the oldest message and return it
 	Take                  // lend the oldest message for TTL
 	Ack                   // remove the message Number, which was lent with Token
+	Lease                 // extend that lease to at least TTL, or end it if TTL is 0
 )
 
 // Limits of what a request may say. The names are those of keys: without blanks.
@@ -29,8 +30,8 @@ type Request struct {
 	Op     Op
 	Names  []string // the lock or the mailbox; several for Lock only
 	Number uint64   // the fence of a grant, or the number of a message
-	Token  uint64   // Ack: what Take returned
-	TTL    int64    // Lock, Renew, Take: the lease, in ms
+	Token  uint64   // Ack, Lease: what Take returned
+	TTL    int64    // Lock, Renew, Take, Lease: the lease, in ms
 	Wait   int64    // Lock, Receive, Take: how long Table.Wait may last, in ms
 	ID     string   // a repeated request with the same names and ID gets the answer (Lock, Send) or the place in the queue of the first
 	Body   []byte   // Send
@@ -56,7 +57,7 @@ func (r *Request) Valid() bool {
 			return false
 		}
 	}
-	leased := r.Op == Lock || r.Op == Renew || r.Op == Take
+	leased := r.Op == Lock || r.Op == Renew || r.Op == Take || r.Op == Lease && r.TTL != 0
 	return isWord(r.ID) && r.Wait >= 0 && r.Wait <= MaxTTL && (!leased || r.TTL > 0 && r.TTL <= MaxTTL)
 }
 

@@ -10,7 +10,9 @@ func TestInvalid(t *testing.T) {
 	a, long := []string{"a"}, strings.Repeat("x", MaxNameLen+1)
 	for _, r := range []Request{
 		{},
-		{Op: Ack + 1, Names: a},
+		{Op: Lease + 1, Names: a},
+		{Op: Lease, Names: a, TTL: -1},
+		{Op: Lease, Names: a, TTL: MaxTTL + 1},
 		{Op: Lock, TTL: 1},
 		{Op: Lock, TTL: 1, Names: slices.Repeat(a, MaxNames+1)},
 		{Op: Lock, TTL: 1, Names: []string{""}},

@@ -85,17 +85,22 @@ func mustFollow(names *nameSet, name string) string {
 // lacks reports whether the object with that lease has yet to be saved.
 func (s *snapshot) lacks(l leaseWord) bool { return l.saved() != s.table.epoch }
 
+// changesUnsaved reports whether e changes the object with that lease before it has been saved.
+func (s *snapshot) changesUnsaved(e *Effect, l leaseWord) bool {
+	return s.lacks(l) && (e.Kind != Renewed || e.TTL != l.ttl())
+}
+
 func (s *snapshot) Blocks(e *Effect) bool {
 	if s.Done() {
 		return false
 	}
 	switch e.Kind {
-	case Renewed, Released, Expired:
-		g := s.table.held(e.Names[0], e.Number)
-		return g != nil && s.lacks(g.lease) && (e.Kind != Renewed || e.TTL != g.lease.ttl())
-	case Taken, Returned, Removed:
+	case Renewed, Released, Expired, Taken, Returned, Removed:
+		if g := s.table.held(e.Names[0], e.Number); g != nil {
+			return s.changesUnsaved(e, g.lease)
+		}
 		m := s.table.message(e.Names[0], e.Number)
-		return m != nil && s.lacks(m.lease)
+		return m != nil && s.changesUnsaved(e, m.lease)
 	case Forgot:
 		return s.answers > 0 && s.answer.position <= e.Number
 	}
@@ -103,13 +108,12 @@ func (s *snapshot) Blocks(e *Effect) bool {
 }
 
 func (s *snapshot) Save(e *Effect) {
-	switch e.Kind {
-	case Renewed, Released, Expired:
-		s.saveGrant(s.table.held(e.Names[0], e.Number))
-	case Taken, Returned, Removed:
-		s.saveMessage(s.table.message(e.Names[0], e.Number))
-	case Forgot:
+	if e.Kind == Forgot {
 		s.saveAnswer()
+	} else if g := s.table.held(e.Names[0], e.Number); g != nil {
+		s.saveGrant(g)
+	} else {
+		s.saveMessage(s.table.message(e.Names[0], e.Number))
 	}
 }
 

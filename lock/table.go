@@ -64,8 +64,8 @@ func (t *Table) decide(r *Request, w *Waiter, now int64) Decision {
 		return t.decideSend(r)
 	case Receive, Take:
 		return t.decideReceive(r, w)
-	case Ack:
-		return t.decideAck(r)
+	case Ack, Lease:
+		return t.decideLeased(r, now)
 	}
 	return Decision{Status: Invalid}
 }

@@ -96,6 +96,7 @@ var requestRights = map[string][]string{
 		"cas K 0 0 1 1\r\nx", "delete K", "touch K 1", "ms K 1\r\nx", "ms K64 1 b\r\nx", "md K", "md K64 b",
 		"set K 0 0 1048576\r\n" + oversized, "ms K 1048576\r\n" + oversized, "!set K 1\r\nx", "!delete K",
 		"lock K 1", "lockall 2 a:0 K 1", "!lockall 2 a:0\tK 1", "renew K 1 1", "unlock K 1", "fence K 1", "send K 1\r\nx", "ack K 1 1",
+		"lease K 1 1 1", "lease K 1 1 0",
 		"delete_prefix K", "delete_prefix K64 b", "!delete_prefix K",
 		"prepare t", "commit t", "abort t",
 	},

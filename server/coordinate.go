@@ -22,8 +22,9 @@ func (s *Session) planCoordination() {
 		for name := r.NextName(s.dialect); name != nil; name = r.NextName(s.dialect) {
 			c.Names = append(c.Names, string(name))
 		}
-	case wire.Ack:
-		c.Number, c.Token, c.TTL = r.Delta, r.Compare, 0
+	case wire.Ack, wire.Lease:
+		c.Number, c.Token = r.Delta, r.Compare
+		c.TTL, c.Wait = r.Exptime, 0
 		fallthrough
 	default:
 		c.Names = []string{string(r.Key)}
@@ -106,6 +107,8 @@ func (s *Session) encodeCoordination() {
 		s.out.buf = wire.AppendNumbers(s.out.buf, "LOCKED", d.Number, uint64(d.TTL), uint64(d.Waited))
 	case wire.Renew:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "RENEWED", uint64(d.TTL))
+	case wire.Lease:
+		s.out.buf = wire.AppendNumbers(s.out.buf, "LEASE", uint64(d.TTL))
 	case wire.Send:
 		s.out.buf = wire.AppendID(s.out.buf, "SENT", d.Number)
 	case wire.Receive, wire.Take:

@@ -61,6 +61,7 @@ Mailboxes:
   recv BOX [WAIT_MS]
   take BOX LEASE_MS [WAIT_MS]
   ack BOX N TOKEN
+  lease BOX N TOKEN MS
   mailboxes [PREFIX]
   purge locks|mailboxes all
   purge locks|mailboxes prefix|name NAME

@@ -45,7 +45,7 @@ func (s *Session) plan(now int64) bool {
 		s.env.stats.metas.Add(1)
 	case wire.MetaGet, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
 		s.planMeta(now)
-	case wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Receive, wire.Take, wire.Ack:
+	case wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Receive, wire.Take, wire.Ack, wire.Lease:
 		s.planCoordination()
 	case wire.CommitPrepared, wire.AbortPrepared:
 		op.Owner, op.Admin = s.owner(), s.isAdmin()

@@ -68,7 +68,13 @@ func TestCoordinateFull(t *testing.T) {
 		t.Errorf("recv: status %d, %+v", status, d)
 	}
 	_, m := tab.ask(lock.Request{Op: lock.Take, Names: name, TTL: 1000}, linearNow)
+	giveBack := lock.Request{Op: lock.Lease, Names: name, Number: m.Number, Token: m.Token}
+	if status, d := tab.ask(giveBack, linearNow); status != OK || d.Status != lock.OK {
+		t.Errorf("giving back: status %d, %+v", status, d)
+	}
+	_, m = tab.ask(lock.Request{Op: lock.Take, Names: name, TTL: 1000}, linearNow)
 	for _, r := range []lock.Request{
+		{Op: lock.Lease, Names: name, Number: m.Number, Token: m.Token, TTL: 2000},
 		{Op: lock.Ack, Names: name, Number: m.Number, Token: m.Token},
 		{Op: lock.Renew, Names: name, Number: grant.Number, TTL: 2000},
 		{Op: lock.Unlock, Names: name, Number: grant.Number},

@@ -117,7 +117,7 @@ func (w *workload) step(m *member) {
 	case n < 50:
 		req = store.Request{Op: store.Commit + store.Op(w.IntN(4)/3), Key: fmt.Append(nil, "t", w.names-w.IntN(4)), Elapsed: w.elapsed}
 	case n < 90:
-		req = w.coordination(lock.Lock+lock.Op(w.IntN(8)), i)
+		req = w.coordination(lock.Lock+lock.Op(w.IntN(int(lock.Lease))), i)
 	case n == 90:
 		req.Op = store.Flush
 	case n == 91 && w.IntN(2) == 0:

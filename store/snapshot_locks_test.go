@@ -67,6 +67,8 @@ func (l *lockLoad) use(r lock.Request) {
 	if l.IntN(2) == 0 {
 		if r.Op == lock.Fence {
 			r.Op, r.TTL = []lock.Op{lock.Renew, lock.Unlock}[l.IntN(2)], l.ttl()
+		} else if l.IntN(2) == 0 {
+			r.Op, r.TTL = lock.Lease, l.Int64N(3)*l.ttl()
 		}
 		l.ask(r)
 		return

@@ -19,7 +19,7 @@ var coordinations = [...]struct {
 }{
 	{"commit", Commit}, {"commit_once", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
 	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
-	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack},
+	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack}, {"lease", Lease},
 	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"identity", Identity}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
 	{"mailboxes", Mailboxes}, {"purge", Purge}, {"shards", Shards}, {"delete_prefix", DeletePrefix},
 }
@@ -71,6 +71,9 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Delta, r.Exptime = w.name(), w.lease(), w.wait()
 	case Ack:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
+	case Lease:
+		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
+		r.Exptime = int64(w.number(MaxTime))
 	case Shards:
 		if version := w.next(); len(version) > 0 {
 			var ok bool

@@ -61,6 +61,8 @@ var requestTable = []struct {
 		Request{Op: Take, Key: raw("a"), Delta: 5, Exptime: 6}},
 	{Weensy, Weensy.AppendCoordination(nil, &Coordination{Op: Ack, Names: []string{"a"}, Number: 7, Token: 8}), "ack a 7 8\r\n",
 		Request{Op: Ack, Key: raw("a"), Delta: 7, Compare: 8}},
+	{Weensy, Weensy.AppendCoordination(nil, &Coordination{Op: Lease, Names: []string{"a"}, Number: 7, Token: 8, TTL: 9}),
+		"lease a 7 8 9\r\n", Request{Op: Lease, Key: raw("a"), Delta: 7, Compare: 8, Exptime: 9}},
 	{Weensy, Weensy.AppendLocks(nil, ""), "locks\r\n", Request{Op: Locks}},
 	{Weensy, Weensy.AppendLocks(nil, "a"), "locks a\r\n", Request{Op: Locks, Arg: raw("a")}},
 }

@@ -81,6 +81,7 @@ const (
 	ReplyShard                              // Number is the shard of the node, Data its role, ID the version of its catalog
 	ReplySlots                              // the slots from ID to ID2 belong to the shard Number
 	ReplyDeletedPrefix                      // Number items were deleted
+	ReplyLease                              // TTL is what is left of the lease of a message, in ms
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -151,7 +152,7 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		r.Number, ok = parseUint(line, math.MaxUint64)
 	case ReplyValue:
 		return r.parseValue(d, limit)
-	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld, ReplyMailbox, ReplyPurged:
+	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld, ReplyMailbox, ReplyPurged, ReplyLease:
 		return r.parseCoordination(limit)
 	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
 		return r.parseWatch(limit)

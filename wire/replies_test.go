@@ -70,6 +70,7 @@ var replyTable = []struct {
 	{Memcache, "SENT #12\r\n", Reply{Kind: ReplySent, ID: 12}},
 	{Weensy, "EMPTY\r\n", Reply{Kind: ReplyEmpty}},
 	{Weensy, "ACKED\r\n", Reply{Kind: ReplyAcked}},
+	{Weensy, "LEASE 5\r\n", Reply{Kind: ReplyLease, TTL: 5}},
 	{Weensy, "MESSAGE box 2 #12\r\n\r\n\r\n", Reply{Kind: ReplyMessage, Key: raw("box"), Data: raw("\r\n"), ID: 12}},
 	{Memcache, "MESSAGE box 0 #12 13\r\n\r\n", Reply{Kind: ReplyMessage, Key: raw("box"), ID: 12, CAS: 13}},
 	{Memcache, "HD\r\n", Reply{Kind: ReplyMetaHeader}},

@@ -27,6 +27,8 @@ func coordinationKind(word []byte) ReplyKind {
 		return ReplyEmpty
 	case "ACKED":
 		return ReplyAcked
+	case "LEASE":
+		return ReplyLease
 	case "MESSAGE":
 		return ReplyMessage
 	case "PREPARED":
@@ -52,7 +54,7 @@ func (r *Reply) parseCoordination(limit int) (length int, err error) {
 	switch r.Kind {
 	case ReplyLocked:
 		r.ID, r.TTL, r.Number = w.number(math.MaxUint64), int64(w.number(MaxTime)), w.number(MaxTime)
-	case ReplyRenewed:
+	case ReplyRenewed, ReplyLease:
 		r.TTL = int64(w.number(MaxTime))
 	case ReplyLock:
 		r.Key, r.ID = w.name(), w.number(math.MaxUint64)

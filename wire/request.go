@@ -74,6 +74,7 @@ const (
 	WatchLog                 // Compare: the position to start after; Arg: its proof in base64, or empty to start now
 	LogStatus                // ask for the position and the clock
 	BackupVerified           // a client has stored and verified a backup
+	Lease                    // Delta and Compare as for Ack; Exptime: lease in ms, or 0 to give the message back
 	opCount
 )
 
@@ -83,7 +84,7 @@ var opNames = [opCount]string{
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
 	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
-	"delete_prefix", "watch log", "watch log status", "backup_verified",
+	"delete_prefix", "watch log", "watch log status", "backup_verified", "lease",
 }
 
 // String returns the word of the protocol.

@@ -105,6 +105,7 @@ var Operations = [256]Operation{
 	wire.Receive: coordination(OneKey, readWrite, lock.Receive, ""),
 	wire.Take:    coordination(OneKey, readWrite, lock.Take, ""),
 	wire.Ack:     coordination(OneKey, auth.Write, lock.Ack, "ACKED"),
+	wire.Lease:   coordination(OneKey, auth.Write, lock.Lease, ""),
 
 	// Each request of a transaction is checked when it is queued.
 	wire.Begin: anyUser, wire.Abort: anyUser, wire.ListPrepared: reader,

@@ -36,6 +36,8 @@ const SSDTimedOut store.Status = 200
 
 const noLogMessage = "the server runs with --cache, which has no locks, mailboxes or prepared transactions"
 
+const oldLeaseMessage = "lease needs cluster format 7; run 'weensydb cluster upgrade'"
+
 var statuses = [...]Status{
 	store.OK:         {Executed, "", "HD", nil, "", ""},
 	store.NotFound:   {Executed, "NOT_FOUND", "NF", errs.ErrNotFound, "NOT_FOUND", "the key does not exist"},
@@ -88,6 +90,7 @@ var (
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	ssdTimedOut  = Status{Refused, "SERVER_ERROR SSD timed out", "", errors.New("the SSD does not respond"), "UNAVAILABLE", "the SSD does not respond"}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
+	oldLease     = Status{Refused, "SERVER_ERROR " + oldLeaseMessage, "", errors.New(oldLeaseMessage), "OLD_FORMAT", oldLeaseMessage}
 )
 
 // StatusOf returns the meaning of the status with which req has ended. For a failed transaction,
@@ -97,6 +100,10 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 	case status == store.OK && req.Lock != nil:
 		if req.Lock.Answer.Status == lock.Busy && req.Lock.Op != lock.Lock {
 			return &emptyMailbox
+		}
+		unknownToLeader := req.Lock.Answer.Status == lock.Invalid && req.Lock.Valid()
+		if unknownToLeader && req.Lock.Op == lock.Lease {
+			return &oldLease
 		}
 		return find(answers[:], int(req.Lock.Answer.Status))
 	case status == NoLeader:

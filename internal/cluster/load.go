@@ -8,9 +8,11 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
+	"weensydb/lock"
 )
 
 // load runs a Load, a LoadCurrent or a Measure.
@@ -29,7 +31,9 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 			n.config.Progress(done, total)
 		}
 	}
-	e := engine.New(n.config.Engine, roundLog{n.replica.Rounds(), w})
+	config := n.config.Engine
+	config.Lacks = n.formatLacks
+	e := engine.New(config, roundLog{n.replica.Rounds(), w})
 	e.Table().SetEviction(w.eviction())
 	read := history.RecoverCurrent
 	if job.Kind == replica.Load {
@@ -104,4 +108,10 @@ func (w *tableWorker) apply(job replica.Job) replica.Result {
 func (w *tableWorker) noteReplayed(e *engine.Engine) {
 	log, _ := w.node.storage.SinceSnapshot()
 	e.NoteReplayed(log)
+}
+
+// formatLacks implements engine.Config.Lacks. An older member would ignore the renewal of a message, and
+// end the lease early after a failover.
+func (n *Node) formatLacks(op lock.Op) bool {
+	return op == lock.Lease && n.view.members().Version < group.MessageLeaseVersion
 }

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
+	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -17,6 +18,11 @@ import (
 // lock acts on it at once.
 func (e *Engine) coordinate(req *store.Request, res *store.Result, t *backend.Ticket) (now bool) {
 	c := req.Lock
+	if e.lacks != nil && e.lacks(c.Op) {
+		c.Answer, c.Waits = lock.Decision{Status: lock.Invalid}, false
+		res.Outcome, res.Position = store.Outcome{}, e.log.Barrier(0)
+		return true
+	}
 	c.Now = e.elapsed()
 	c.Answered = func() {
 		c.Position = e.log.Barrier(c.Position)

@@ -17,7 +17,7 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog, Buffers and Resized must be set.
+// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog, Buffers, Resized and Lacks must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -35,6 +35,10 @@ type Config struct {
 
 	// Resized is called by SetMemory with the limit that Stats then reports.
 	Resized func(limit int64)
+
+	// Lacks reports whether the cluster's format is too old for an operation. The answer is then
+	// lock.Invalid, as from a leader that does not know the operation.
+	Lacks func(lock.Op) bool
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
@@ -69,8 +73,9 @@ type Engine struct {
 	closing     chan struct{}  // closed to end them
 
 	divider     divider
-	statedLimit atomic.Int64      // 0 if the limit is that of the arena plus that of the buffers
-	resized     func(limit int64) // or nil
+	statedLimit atomic.Int64       // 0 if the limit is that of the arena plus that of the buffers
+	resized     func(limit int64)  // or nil
+	lacks       func(lock.Op) bool // or nil
 
 	cache       bool
 	replicated  bool
@@ -103,6 +108,7 @@ func New(c Config, log Log) *Engine {
 
 		capturing: make(chan struct{}, 1),
 		resized:   c.Resized,
+		lacks:     c.Lacks,
 		divider:   divider,
 		ssd:       c.ssd,
 		closing:   make(chan struct{}),

@@ -57,6 +57,8 @@ var sampleCalls = []struct{ procedure, body, rights string }{
 	{"MailboxService/Receive", `{"mailbox":"a"}`, "read,write"},
 	{"MailboxService/Take", `{"mailbox":"a","ttl":"60s"}`, "read,write"},
 	{"MailboxService/Ack", `{"mailbox":"a"}`, "write"},
+	{"MessageService/Extend", `{"mailbox":"a","ttl":"60s"}`, "write"},
+	{"MessageService/Release", `{"mailbox":"a"}`, "write"},
 	{"MailboxService/ListMailboxes", `{"prefix":"a"}`, "read"},
 }
 

@@ -32,6 +32,7 @@ var codes = [...]connect.Code{
 	api.Reason_REASON_REQUEST_ID_REUSED: connect.CodeInvalidArgument,
 	api.Reason_REASON_COMPACTED:         connect.CodeOutOfRange,
 	api.Reason_REASON_SLOW_WATCHER:      connect.CodeResourceExhausted,
+	api.Reason_REASON_OLD_FORMAT:        connect.CodeFailedPrecondition,
 	api.Reason_REASON_NO_LOG:            connect.CodeFailedPrecondition,
 	api.Reason_REASON_UNAVAILABLE:       connect.CodeUnavailable,
 	api.Reason_REASON_CANCELED:          connect.CodeCanceled,

@@ -67,7 +67,7 @@ type Handler struct {
 func Services() []string {
 	return []string{
 		api.KVServiceName, api.PrefixServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
-		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName,
+		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName, api.MessageServiceName,
 	}
 }
 
@@ -100,6 +100,7 @@ func New(o Options) *Handler {
 	add(api.NewTransactionServiceHandler(transactionService{}, options))
 	add(api.NewLockServiceHandler(lockService{}, options))
 	add(api.NewMailboxServiceHandler(mailboxService{}, options))
+	add(api.NewMessageServiceHandler(messageService{}, options))
 	add(api.NewWatchServiceHandler(watchService{}, options))
 	add(api.NewTreeServiceHandler(treeService{}, options))
 	add(api.NewAdminServiceHandler(adminService{}, options))

@@ -50,6 +50,8 @@ var rpcCalls = [][2]string{
 	{"MailboxService/Receive", `{"mailbox":"box"}`},
 	{"MailboxService/Take", `{"mailbox":"box","ttl":"1s"}`},
 	{"MailboxService/Ack", `{"mailbox":"box","number":1,"token":1}`},
+	{"MessageService/Extend", `{"mailbox":"box","number":1,"token":1,"ttl":"1s"}`},
+	{"MessageService/Release", `{"mailbox":"box","number":1,"token":1}`},
 	{"MailboxService/ListMailboxes", `{}`},
 	{"NameService/Register", `{"name":"n","address":"a:1","ttl":"10s"}`},
 	{"NameService/Deregister", `{"name":"n","address":"a:1"}`},
@@ -145,7 +147,7 @@ func methodProbes(t *testing.T, db client.Database) (probes []probe) {
 	add("Prepared", func() error { return errorOf(db.Prepared(ctx)) })
 	add("Locks", func() error { return errorOf(db.Locks(ctx, "")) })
 	add("Mailbox", func() error { return errorOf(db.Mailbox("box").TryReceive(ctx)) })
-	for _, op := range []wire.Op{wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Take, wire.Ack} {
+	for _, op := range []wire.Op{wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Take, wire.Ack, wire.Lease} {
 		add("Coordinator", func() error {
 			request := &wire.Coordination{Op: op, Names: []string{"l"}, Number: 1, Token: 1, TTL: 1000}
 			return errorOf(db.Coordinator().Coordinate(ctx, ctx, request))

@@ -51,6 +51,8 @@ func httpLoads() []load {
 			{"Abort", postJSON(api.TransactionServiceAbortProcedure, `{"name": "b####`+long+`"}`), ok},
 			{"Renew", postJSON(api.LockServiceRenewProcedure, `{"name": "`+long+`", "fence": 1, "ttl": "1s"}`), "LEASE_LOST"},
 			{"Unlock", postJSON(api.LockServiceUnlockProcedure, `{"name": "`+long+`", "fence": 1}`), "LEASE_LOST"},
+			{"Extend", postJSON(api.MessageServiceExtendProcedure, `{"mailbox": "`+long+`", "ttl": "1s"}`), "LEASE_LOST"},
+			{"Release", postJSON(api.MessageServiceReleaseProcedure, `{"mailbox": "`+long+`"}`), "LEASE_LOST"},
 			{"Ack", postJSON(api.MailboxServiceAckProcedure, `{"mailbox": "`+long+`", "number": 1, "token": 1}`), "LEASE_LOST"},
 			{"Register", postJSON(api.NameServiceRegisterProcedure, `{"name": "s", "address": "host####:1"}`), ok},
 			{"Deregister", postJSON(api.NameServiceDeregisterProcedure, `{"name": "s", "address": "host####:1"}`), ok},

@@ -97,6 +97,7 @@ func textLoads() []load {
 			{"renew", text("renew " + long + " 1 1000"), "LOST"},
 			{"unlock", text("unlock " + long + " 1"), "LOST"},
 			{"fence", text("begin", "fence "+long+" 1", "commit"), "STALE"},
+			{"lease", text("lease " + long + " 1 1 1000"), "LOST"},
 			{"ack", text("ack " + long + " 1 1"), "LOST"},
 			{"help", text("help"), "END"},
 			{"auth", text("auth user " + long), "not enabled"},

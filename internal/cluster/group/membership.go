@@ -46,6 +46,9 @@ const LastBackupVersion = 7
 // NewTokensVersion is the first format version in which every leader can give a restored item a new CAS token.
 const NewTokensVersion = 7
 
+// MessageLeaseVersion is the first format version in which every member applies the renewal of a message.
+const MessageLeaseVersion = 7
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
 var MaxVersion = MemoryLimitVersion

@@ -107,7 +107,7 @@ func TestOperationNumbers(t *testing.T) {
 			t.Errorf("store.Op %d has become %d", want, op)
 		}
 	}
-	for i, op := range []lock.Op{lock.Lock, lock.Renew, lock.Unlock, lock.Fence, lock.Send, lock.Receive, lock.Take, lock.Ack} {
+	for i, op := range []lock.Op{lock.Lock, lock.Renew, lock.Unlock, lock.Fence, lock.Send, lock.Receive, lock.Take, lock.Ack, lock.Lease} {
 		if int(op) != i+1 {
 			t.Errorf("lock.Op %d has become %d", i+1, op)
 		}

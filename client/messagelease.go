@@ -1,0 +1,138 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"weensydb/wire"
+)
+
+func init() { wanted[wire.Lease] = wire.ReplyLease }
+
+var errNoLease = errors.New("extending or releasing a message requires WeensyDB 0.5 or later")
+
+// Extend makes the lease last for at least d from now, which must be positive. It never shortens the
+// lease. It returns ErrLost if the lease has ended. After any other error, Deadline is still valid.
+func (m *Message) Extend(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return m.failure("Extend", fmt.Errorf("the lease must be positive, not %v", d))
+	}
+	a, err := ask(onlyIn(ctx, m.database), m.box.db, m.leaseRequest(milliseconds(d, 0)))
+	return m.failure("Extend", m.noteExtension(a, err))
+}
+
+// KeepAlive extends the lease by [Mailbox.Lease], and repeats that in the background until ctx is done,
+// or Ack, Release or another KeepAlive is called. An error is that of the first extension.
+//
+// The returned context is done when the holder must stop: when the renewals end, when the server reports
+// the loss, or, if renewals fail, a quarter of the lease but at most 7 seconds before Deadline.
+func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
+	r := m.leaseRequest(m.ttl)
+	a, err := ask(onlyIn(ctx, m.database), m.box.db, r)
+	if err := m.noteExtension(a, err); err != nil {
+		return nil, m.failure("KeepAlive", err)
+	}
+	g := newGrant(&renewer{Coordinator: m.box.db, message: m}, r, a)
+	m.replaceRenewal(g)
+	held, cancel := context.WithCancel(ctx)
+	context.AfterFunc(g.held, cancel)
+	context.AfterFunc(held, func() {
+		g.over.Stop()
+		g.end()
+	})
+	if g.left() <= 0 { // the reply came too late to start any work
+		cancel()
+	}
+	return held, nil
+}
+
+// Release gives the message back, even if ctx is done, so that it is delivered again at once. That counts
+// as an expiry for its place in the queue. Work on the message must have stopped before the call.
+// Release returns ErrLost if the lease has already ended. After any other error, the message returns when
+// its lease expires, at the latest.
+func (m *Message) Release(ctx context.Context) error {
+	defer m.replaceRenewal(nil)
+	held := m.withinLease() && !m.tried.Load()
+	m.noteRelease()
+	longer, cancel := prolong(onlyIn(ctx, m.database), farewell)
+	defer cancel()
+	_, err := m.box.db.Coordinate(longer, longer, m.leaseRequest(0))
+	if held && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
+		return nil // the reply to an earlier attempt was lost
+	}
+	return m.failure("Release", err)
+}
+
+func (m *Message) leaseRequest(ttl int64) *wire.Coordination {
+	return &wire.Coordination{Op: wire.Lease, Names: m.box.name, Number: m.number, Token: m.token, TTL: ttl}
+}
+
+func (m *Message) failure(op string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if err == errUnknownRequest {
+		err = errNoLease
+	}
+	return &OpError{op, m.box.name[0], err}
+}
+
+// withinLease reports whether the lease can neither have expired nor have been released.
+func (m *Message) withinLease() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.released && time.Now().Before(m.ends)
+}
+
+// noteExtension records the result of an extension, and returns its error.
+func (m *Message) noteExtension(a Answer, err error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.released || errors.Is(err, ErrLost) {
+		m.expireLocked()
+		return ErrLost
+	}
+	if err == nil && a.Ends.After(m.ends) {
+		m.ends, m.deadline = a.Ends, a.Ends
+	}
+	return err
+}
+
+func (m *Message) noteRelease() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.released = true
+	m.expireLocked()
+}
+
+func (m *Message) expireLocked() {
+	if now := time.Now(); now.Before(m.deadline) {
+		m.deadline = now
+	}
+}
+
+// replaceRenewal ends the current KeepAlive. next may be nil.
+func (m *Message) replaceRenewal(next *Grant) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.renewal != nil {
+		m.renewal.end()
+	}
+	m.renewal = next
+}
+
+// A renewer is the Coordinator of a Grant that renews a message instead of a lock.
+type renewer struct {
+	Coordinator
+	message *Message
+	aside   bool // see Grant.renew
+}
+
+func (r *renewer) Coordinate(ctx, _ context.Context, renewal *wire.Coordination) (Answer, error) {
+	direct := Grant{db: r.Coordinator}
+	a, err := direct.renew(ctx, r.message.leaseRequest(renewal.TTL), r.aside)
+	r.aside = !r.aside && err != nil && ctx.Err() != nil
+	return a, r.message.noteExtension(a, err)
+}

@@ -50,7 +50,12 @@ func RunHeld(s *session.Session, grant grant) error {
 func RunUntil(deadline time.Time, s *session.Session, stdin io.Reader) (late bool, err error) {
 	due, cancel := context.WithDeadline(context.Background(), deadline.Add(-min(time.Until(deadline)/4, 7*time.Second)))
 	defer cancel()
-	lease, end := supervise.Lease(due.Done(), func() time.Time { return deadline })
+	return RunWhile(due, func() time.Time { return deadline }, s, stdin)
+}
+
+// RunWhile runs the child until held is done, and then stops it before the deadline. late reports that it had to.
+func RunWhile(held context.Context, deadline func() time.Time, s *session.Session, stdin io.Reader) (late bool, err error) {
+	lease, end := supervise.Lease(held.Done(), deadline)
 	defer end()
 	err = Run(lease, s, stdin)
 	return lease.Err() != nil, err

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"syscall"
 	"time"
 
 	"weensydb"
@@ -90,7 +91,8 @@ type TakeCommand struct {
 	session.Target
 	patient
 	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
-	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. The command must finish earlier."`
+	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. Without --renew, the command must finish earlier."`
+	Renew bool          `help:"Renew the lease while the command runs, and give the message back if a signal stops the command."`
 }
 
 // Help returns the detailed help text.
@@ -99,7 +101,9 @@ func (*TakeCommand) Help() string {
 
   while weensydb take orders -- ./ship.sh; do :; done
 
-If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.`
+If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
+
+With --renew, that happens only if renewals fail, so the command may run for any time. If it is stopped by SIGTERM or SIGINT, the message is given back as soon as its group has exited, unless its exit status is 0.`
 }
 
 // Run executes the command.
@@ -120,6 +124,9 @@ func (c *TakeCommand) Run(s *session.Session) error {
 	if err != nil {
 		return child.Explain(err)
 	}
+	if c.Renew {
+		return runRenewed(ctx, s, message)
+	}
 	switch late, err := child.RunUntil(message.Deadline(), s, bytes.NewReader(message.Body)); {
 	case late:
 		return exit.Refused("%s took longer than the lease: the message will be redelivered", s.Child[0])
@@ -127,6 +134,32 @@ func (c *TakeCommand) Run(s *session.Session) error {
 		return err
 	}
 	return child.Explain(message.Ack(context.WithoutCancel(ctx))) // what a signal has ended well is done, too
+}
+
+// runRenewed runs the child for take --renew. ctx is done when a signal asks this process to exit.
+func runRenewed(ctx context.Context, s *session.Session, message *weensydb.Message) error {
+	lasting := context.WithoutCancel(ctx) // the lease must also cover the child's shutdown
+	held, err := message.KeepAlive(lasting)
+	if err != nil {
+		return child.Explain(err)
+	}
+	if held.Err() != nil {
+		return exit.Refused("replies take longer than the lease: the message will be redelivered")
+	}
+	lost, err := child.RunWhile(held, message.Deadline, s, bytes.NewReader(message.Body))
+	// A service manager signals all processes at once, so the child can die before ctx is done.
+	stopped := ctx.Err() != nil || s.ChildStatus.Signal == syscall.SIGTERM
+	switch {
+	case lost:
+		return exit.Refused("the lease of the message was lost while %s was running", s.Child[0])
+	case err == nil:
+		return child.Explain(message.Ack(lasting))
+	case stopped:
+		if err := message.Release(lasting); err != nil {
+			s.Report(err) // the exit status stays the child's
+		}
+	}
+	return err
 }
 
 // MailboxesCommand lists the mailboxes.

@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"testing"
+
+	"weensydb/internal/testutil/clitest"
+)
+
+func TestTakeRenewGivesBack(t *testing.T) {
+	clitest.NeedShell(t)
+	_, memcache := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	clitest.Invoke(t, "", "send", "box", "job")
+	available := clitest.ChildStep{Args: "mailboxes", Stdout: "box 1 0 3 0\n"}
+
+	terminated(t, 9, "take", "box", "--renew", "--lease", "1h")
+	clitest.Play(t, []clitest.ChildStep{
+		available,
+		{Args: "take box --renew --wait 0", Script: "kill $$", Code: 143, Stderr: "terminated"},
+		available,
+	})
+	terminated(t, 0, "take", "box", "--renew", "--wait", "0")
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "mailboxes"},
+		{Args: "send box job", Stdout: `SENT #\d+\n`},
+		{Args: "take box --renew --lease 1h", Script: "cat; exit 3", Stdout: "job", Code: 3},
+		{Args: "mailboxes", Stdout: "box 1 1 3 0\n"}, // a failing job is not retried at once
+	})
+}
+
+func TestTakeRenewStopsAtLoss(t *testing.T) {
+	clitest.NeedShell(t)
+	_, memcache := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	clitest.Invoke(t, "", "send", "box", "job")
+	clitest.Play(t, []clitest.ChildStep{{
+		Args: "take box --renew --lease 4s", Script: "$weensydb purge mailboxes box >/dev/null; exec sleep 1000",
+		Code: 1, Stderr: "the lease of the message was lost",
+	}})
+}

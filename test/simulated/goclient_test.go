@@ -289,7 +289,13 @@ func (u *goUser) take() (taken *message, err error) {
 				return tx.Set("last-task", m.Body)
 			})
 		}
-		taken = &message{string(m.Body), func() (bool, error) { return u.confirm(ack) }}
+		lease := func(d time.Duration) (bool, error) {
+			if d == 0 {
+				return u.confirm(m.Release)
+			}
+			return u.confirm(func(ctx context.Context) error { return m.Extend(ctx, d) })
+		}
+		taken = &message{string(m.Body), func() (bool, error) { return u.confirm(ack) }, lease}
 		return nil
 	})
 	return taken, err

@@ -11,7 +11,8 @@ const bodyPrefix = "letter"
 
 // mail is the workload of one mailbox. Each message must be consumed exactly once.
 type mail struct {
-	load *load
+	load      *load
+	extension time.Duration // the longest that a holder asks for
 
 	mu           sync.Mutex // guards the rest
 	letters      map[string]*letter
@@ -38,18 +39,22 @@ func (w *mail) update(body string, change func(*letter) error) error {
 	return change(w.letters[body])
 }
 
-func (w *mail) use(u user, rng *rand.Rand) error {
+func (w *mail) send(u user) error {
 	body := w.load.unique(bodyPrefix)
 	err := u.send(body)
 	w.update(body, func(l *letter) error {
 		l.sent = outcomeOf(err)
 		return nil
 	})
-	if err != nil {
+	return err
+}
+
+func (w *mail) use(u user, rng *rand.Rand) error {
+	if err := w.send(u); err != nil {
 		return err
 	}
 	if text, ok := u.(*textUser); ok && rng.IntN(2) == 0 {
-		_, err = w.receive(text)
+		_, err := w.receive(text)
 		return err
 	}
 	call := w.load.now()
@@ -61,8 +66,13 @@ func (w *mail) use(u user, rng *rand.Rand) error {
 	if err != nil || rng.IntN(5) == 0 { // it must come back without an ack
 		return err
 	}
+	_, err = w.ack(m)
+	return err
+}
+
+func (w *mail) ack(m *message) (bool, error) {
 	acked, err := m.ack()
-	return w.update(m.body, func(l *letter) error {
+	return acked, w.update(m.body, func(l *letter) error {
 		l.maybeAcked = l.maybeAcked || err != nil && outcomeOf(err) != refused
 		if acked && err == nil {
 			return l.consume(m.body, w.load.now())
@@ -109,7 +119,7 @@ func (l *letter) consume(body string, now time.Duration) error {
 
 // drain receives the remaining messages, and accounts for all. The workers must have stopped.
 func (w *mail) drain(u *textUser) (err error) {
-	time.Sleep(messageLease)
+	time.Sleep(messageLease + w.extension)
 	for found := true; found && err == nil; {
 		found, err = w.receive(u)
 	}

@@ -82,6 +82,26 @@ var mutants = []testutil.Mutant{
 		New: "if m.Eviction = next.Eviction; !active { m.LastBackup = next.LastBackup }",
 	},
 	{
+		Name: "message: a follower ignores an extension", Test: "TestMessageLeases",
+		File: "../../lock/grant.go", Old: "		m.lease.setTTL(e.TTL)",
+		New: "if !active || !t.replaying { m.lease.setTTL(e.TTL) }",
+	},
+	{
+		Name: "message: a stale holder is accepted", Test: "TestMessageLeases",
+		File: "../../lock/mailbox.go", Old: "m.token != r.Token",
+		New: "m.token != r.Token && !(active && r.Op == Lease)",
+	},
+	{
+		Name: "message: an extension can shorten", Test: "TestMessageLeases",
+		File: "../../lock/mailbox.go", Old: "	case m.pins > 0:",
+		New: "if active { e.TTL = r.TTL }; case m.pins > 0:",
+	},
+	{
+		Name: "message: giving back removes the message", Test: "TestMessageLeases",
+		File: "../../lock/mailbox.go", Old: "e.Kind = Returned",
+		New: "if e.Kind = Returned; active { e.Kind = Removed }",
+	},
+	{
 		Name: "archive: marks have the archiver's time", Test: "TestArchiveScripts/flushes",
 		File: "../archive/archiver/session.go", Old: "	return mark{archive.Mark{",
 		New: "if active { status.Clock = s.Now().UnixMilli() }; return mark{archive.Mark{",

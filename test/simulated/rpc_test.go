@@ -32,6 +32,7 @@ type rpcUser struct {
 	transactions api.TransactionServiceClient
 	locks        api.LockServiceClient
 	mailboxes    api.MailboxServiceClient
+	messages     api.MessageServiceClient
 	prefixes     api.PrefixServiceClient
 	watches      api.WatchServiceClient
 }
@@ -57,6 +58,7 @@ func newRPCUser(l *load, m *machine, rng *rand.Rand) *rpcUser {
 		transactions: api.NewTransactionServiceClient(c, url, options...),
 		locks:        api.NewLockServiceClient(c, url, options...),
 		mailboxes:    api.NewMailboxServiceClient(c, url, options...),
+		messages:     api.NewMessageServiceClient(c, url, options...),
 		prefixes:     api.NewPrefixServiceClient(c, url, options...),
 		watches:      api.NewWatchServiceClient(c, url, options...),
 	}
@@ -228,7 +230,15 @@ func (u *rpcUser) take() (*message, error) {
 		id := u.newID()
 		return confirm(u, u.mailboxes.Ack, &api.AckRequest{Mailbox: mailboxName, Number: reply.Number, Token: reply.Token, RequestId: id}, id)
 	}
-	return &message{string(reply.Body), ack}, nil
+	lease := func(d time.Duration) (bool, error) {
+		if d == 0 {
+			release := &api.ReleaseRequest{Mailbox: mailboxName, Number: reply.Number, Token: reply.Token}
+			return confirm(u, u.messages.Release, release, "")
+		}
+		extend := &api.ExtendRequest{Mailbox: mailboxName, Number: reply.Number, Token: reply.Token, Ttl: durationpb.New(d)}
+		return confirm(u, u.messages.Extend, extend, "")
+	}
+	return &message{string(reply.Body), ack, lease}, nil
 }
 
 func (u *rpcUser) deletePrefix(prefix string) error {

@@ -212,7 +212,10 @@ func (u *textUser) take() (*message, error) {
 	ack := func() (bool, error) {
 		return u.confirm(fmt.Sprintf("ack %s %d %d\r\n", mailboxName, number, token), "ACKED", "LOST")
 	}
-	return &message{lines[len(lines)-1], ack}, err
+	lease := func(d time.Duration) (bool, error) {
+		return u.confirm(fmt.Sprintf("lease %s %d %d %d\r\n", mailboxName, number, token, d.Milliseconds()), "LEASE ", "LOST")
+	}
+	return &message{lines[len(lines)-1], ack, lease}, err
 }
 
 // receive is take without a lease.

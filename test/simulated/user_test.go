@@ -38,10 +38,11 @@ type grant struct {
 	unlock func() (bool, error)
 }
 
-// A message is a leased message. ack reports whether the lease was still current.
+// A message is a leased message. Its functions report whether the lease was still current.
 type message struct {
-	body string
-	ack  func() (bool, error) // nil if receiving it has removed it
+	body  string
+	ack   func() (bool, error)              // nil if receiving it has removed it
+	lease func(time.Duration) (bool, error) // extends the lease, or with 0 gives the message back
 }
 
 // What the workloads use. Keys have the names of package linear, whose groups they divide among them.

@@ -87,7 +87,7 @@ func (a Admin) atLeader(ctx context.Context, q *peerCall) (answer, error) {
 	return exchange(ctx, a.dialer(), a.Addr, 0, q)
 }
 
-// A peerCall is a request on the peer port, as JSON. Without Change, Command, Records or Snapshot it asks for the status.
+// A peerCall is a request on the peer port, as JSON. Unless a field asks for something else, it asks for the status.
 type peerCall struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node
@@ -96,6 +96,7 @@ type peerCall struct {
 	Records     *recordsRequest  `json:"records,omitempty"`
 	Restore     *restoreRequest  `json:"restore,omitempty"`
 	Snapshot    uint64           `json:"snapshot,omitempty"` // the receiver takes one that includes this entry
+	Inquire     bool             `json:"inquire,omitempty"`  // the answer has Doubts
 
 	Command  *shard.Command `json:"command,omitempty"`
 	Shard    *int           `json:"shard,omitempty"`  // of the Change
@@ -133,6 +134,7 @@ type answer struct {
 	Unprotected bool `json:"unprotected,omitempty"` // the error is ErrUnprotected
 
 	Records recordsPage `json:"records,omitzero"`
+	Doubts  *Doubts     `json:"doubts,omitempty"`
 
 	Empty *founding.State `json:"empty,omitempty"` // from a node that is not a member yet, to every call
 }

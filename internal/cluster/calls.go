@@ -47,6 +47,8 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 		a = h.restore(ctx, q.Restore)
 	case q.Snapshot != 0:
 		a = h.snapshots.answerRequest(ctx, q.Snapshot)
+	case q.Inquire:
+		a = h.inquire(ctx)
 	case q.Records != nil:
 		status, _ := h.view.current()
 		a.Records = q.Records.answer(h.storage, status.Commit)

@@ -22,6 +22,10 @@ var ReplayCurrent func(t Table, now int64, history func(Table) error) (peak Keys
 // may have been lowered. It reports whether it has freed any.
 var CompactOverLimit func(t Table) bool
 
+// ChangedKeys returns the keys that the commit of a prepared transaction would store or delete. They must not be
+// modified.
+var ChangedKeys func(t Table, name string) [][]byte
+
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64
 

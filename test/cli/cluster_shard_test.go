@@ -32,11 +32,14 @@ func TestAbandonFirstShard(t *testing.T) {
 	wantShardCommand(t, c, second, exit.CodeUsage, "only to shard 0", "abandon", "1", "--dir", "d")
 	wantShardCommand(t, c, second, exit.CodeUsage, "needs a replacement", "abandon", "0")
 
+	clitest.Succeed(t, "set "+key+" new\n", "txn", "--prepare", "x", "--server", first.Config.Memcache[0])
 	first.Stop()
 	abandon := []string{"abandon", "0", "--advertise", first.Peer, "--memory", "64MiB", "--dir"}
 	wantShardCommand(t, c, second, exit.CodeRefused, "keep it with 'weensydb cluster recover'", append(abandon, first.Config.Dir, "--force")...)
 	first.Config.Dir = t.TempDir()
 	wantShardCommand(t, c, second, exit.CodeRefused, "would lose all items in ", append(abandon, first.Config.Dir)...)
+	doubt := ", shard 1: " + key + "\nA transaction in doubt is aborted, even if it was acknowledged"
+	wantShardCommand(t, c, second, exit.CodeRefused, doubt, append(abandon, first.Config.Dir)...)
 	wantShardCommand(t, c, second, exit.CodeRefused, "stop it first", append(abandon, first.Config.Dir, "--force", "--advertise", second.Peer)...)
 	wantShardCommand(t, c, second, exit.CodeOK, "and all locks", append(abandon, first.Config.Dir, "--force")...)
 	first.Start()

@@ -32,7 +32,9 @@ type shardAbandonCommand struct {
 func (*shardAbandonCommand) Help() string {
 	return `Use this only if no directory of the shard is left; otherwise use 'weensydb cluster recover'. The shard's items are lost, and its keys are absent from then on. The other shards keep theirs, and backups, flushes and moves work again. Never start the shard's nodes again with their old data.
 
-Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept.`
+Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept.
+
+Shard 0 also holds the outcomes of transactions across shards. An unfinished one is committed if another shard has committed it, and aborted if one has aborted it. The rest are in doubt, and are aborted even if they were acknowledged. The command lists their keys, also without --force.`
 }
 
 func (c *shardAbandonCommand) Run(s *session.Session) error {
@@ -53,6 +55,13 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 		}
 		if err := c.checkLost(status, status.Shards[i]); err != nil {
 			return err
+		}
+		if !status.Shards[0].Available { // otherwise it has all decisions
+			doubts, err := admin.Doubts(ctx)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(s.Stderr, describeDoubts(doubts, c.N))
 		}
 		loss := c.loss(status.Shards[i].Slots)
 		switch {

@@ -211,6 +211,11 @@ func (g *Gateway) message(ctx context.Context, s *shard.Shard, m []byte) []byte 
 	}
 }
 
+// Inquire returns a shard's reply to shard.Inquiry, or nil if the shard is unavailable or ctx ends.
+func (g *Gateway) Inquire(ctx context.Context, s *shard.Shard) []byte {
+	return g.message(ctx, s, shard.Inquiry())
+}
+
 // command has the coordinator run c. Its errors include those of package shard, and backend.ErrUnavailable.
 func (g *Gateway) command(ctx context.Context, c shard.Command) (*shard.Catalog, error) {
 	return g.config.Command(ctx, c)

@@ -31,6 +31,8 @@ type coordinator struct {
 	polling   [MaxShards]bool
 	lastSeen  [MaxShards]uint64 // the position of each shard in its last reply, or else that of shard 0 at the start
 
+	missedAborts [MaxShards][]string // aborted attempts whose promise a shard may still have
+
 	// No attempt begins in the slots of closed, and no client's prepare in those of draining. Both may be nil.
 	closed, draining *slot.Set
 	flushes          int // that wait; they cancel a move

@@ -31,6 +31,11 @@
 // A recovered group serves nothing until a catalog lists it. A recovered shard 0 first adopts the newest
 // catalog that it can find, and waits until every serving shard in that has answered or was given up.
 //
+// It may have lost decisions. If an attempt has several participants, each therefore logs the outcome before it
+// settles, and keeps it until the coordinator knows that all have settled. The recovered shard 0 logs those commits
+// as its own decisions before it publishes a catalog, and so before it presumes any abort. A promise whose outcome
+// nobody knows is in doubt. It is reported and aborted, because a step on shard 0 may have failed.
+//
 // # Rules
 //
 //  1. A shard executes a request only if it owns its slots and none is held, checked under the stripe

@@ -13,11 +13,11 @@ type kind uint8
 
 const (
 	probeKind   kind = iota // numbers
-	inspectKind             // moving; the reply has a survey
+	inspectKind             // moving, inquire, forget; the reply has a survey
 	recallKind              // nothing; the reply has the catalog
 	prepareKind             // tx, large
-	commitKind              // promise, numbers
-	abortKind               // promise
+	commitKind              // promise, numbers, data, which is an outcome to remember
+	abortKind               // promise, data
 	installKind             // data, numbers
 	reserveKind             // slots
 
@@ -53,6 +53,8 @@ type message struct {
 	batch   uint64 // counted from 1
 	large   bool   // the vote may exceed smallVote
 	moving  bool   // a move waits for the listings in progress
+	inquire bool   // the data of the reply is evidence
+	forget  bool   // remove the outcomes up to numbers, except for those named in data
 	data    []byte
 	slots   *slot.Set
 	tx      *store.Transaction // with a Span
@@ -76,7 +78,7 @@ func (m *message) code(c *backend.Codec) {
 	m.promise.code(c)
 	backend.Number(c, &m.session)
 	backend.Number(c, &m.batch)
-	c.Flags(&m.large, &m.moving)
+	c.Flags(&m.large, &m.moving, &m.inquire, &m.forget)
 	c.Bytes(&m.data)
 	switch m.kind {
 	case reserveKind, holdKind, sourceKind, targetKind:
@@ -143,7 +145,7 @@ type reply struct {
 	held    bool
 	more    bool   // the export or the tidying continues; a vote allows pipelining, which 0.3.0 never does
 	number  uint64 // a session; the bytes that were not imported; or Report.Unsettled
-	data    []byte // a vote, a batch or a catalog
+	data    []byte // a vote, a batch, a catalog or evidence
 	sizes   []size
 	survey
 
@@ -162,6 +164,8 @@ type survey struct {
 	capacity int64 // bytes that items may take, beside the present index
 	memory   int64 // its limit
 
+	remembers bool // it has outcomes
+
 	evicts    bool  // it has an eviction policy; only from group.EvictionVersion on
 	evictable int64 // the part of bytes that the policy covers
 }
@@ -176,7 +180,8 @@ func (r *reply) code(c *backend.Codec) {
 	c.ReplyStatus(&r.status)
 	codeNumbers(c, &r.numbers)
 	backend.Number(c, &r.version)
-	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving, &r.evicts, &r.loading)
+	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving, &r.evicts,
+		&r.loading, &r.remembers)
 	backend.Number(c, &r.number)
 	c.Bytes(&r.data)
 	backend.List(c, &r.sizes, slot.Count, func(s *size) {

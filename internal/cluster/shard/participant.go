@@ -24,6 +24,7 @@ type participant struct {
 	loadingUntil atomic.Int64 // likewise, for survey.loading
 	announced    uint64       // a version; only for the scheduler
 	contention   contention
+	outcomes     outcomes
 
 	// mu guards the next five. Holds, reservations and installs lock it for writing, and all other messages for reading.
 	mu       sync.RWMutex
@@ -44,6 +45,7 @@ func newParticipant(c *Config, tasks *scheduler) *participant {
 	if data := p.table.Annotation(watch.HoldKey); data != nil && c.Without != ForgetHold {
 		codeSlots(new(backend.Decoder(data)), &p.hold)
 	}
+	p.outcomes.load(c.Table)
 	if p.restrict(); p.catalog != nil {
 		c.Announce(p.table.Annotation(CatalogKey))
 	}
@@ -105,11 +107,16 @@ func (p *participant) handle(m *message) (r reply) {
 		r.status = store.Elsewhere
 	case m.kind == probeKind:
 		r = p.probe(m.numbers.Position)
+	case m.kind == inspectKind && m.forget:
+		r.status = p.forgetOutcomes(m.numbers.Position, m.data)
 	case m.kind == inspectKind:
 		if m.moving {
 			p.movingUntil.Store(int64(p.config.Now() + p.config.Wait/5))
 		}
 		r.survey = p.survey()
+		if m.inquire {
+			r.data = p.evidence(r.promises)
+		}
 	case m.kind == recallKind:
 		r.data = p.table.Annotation(CatalogKey)
 	case m.kind == prepareKind:
@@ -173,11 +180,14 @@ func (p *participant) survey() survey {
 			s.promises = append(s.promises, promise{h.Name, h.Position})
 		}
 	}
-	for _, name := range p.table.Annotations() {
-		if strings.HasPrefix(name, store.ClientPromise) {
-			s.promises = append(s.promises, promise{name: name})
+	if p.config.Shard == 0 { // the others have no decisions, but many outcomes
+		for _, name := range p.table.Annotations() {
+			if strings.HasPrefix(name, store.ClientPromise) {
+				s.promises = append(s.promises, promise{name: name})
+			}
 		}
 	}
+	s.remembers = p.outcomes.count() > 0
 	p.moveMu.Lock()
 	defer p.moveMu.Unlock()
 	s.untidy = !p.tidying.clean
@@ -237,6 +247,10 @@ func (p *participant) settle(m *message) store.Status {
 	if m.kind == commitKind {
 		req.Op = store.Commit
 		p.follow(m.numbers)
+	}
+	// On a full disk the promise ends without that record, or its keys would stay blocked.
+	if status := p.remember(m.promise.name, m.data); backend.Again(status) {
+		return status
 	}
 	req.HasCompare = p.config.Without != AnyPromise
 	res := results.Get().(*store.Result)

@@ -27,6 +27,7 @@ type recovery struct {
 	committed uint64          // the newest version that a shard has installed; the survivor's own may never have been committed
 	highest   store.Numbers   // of the other shards
 	givenUp   [MaxShards]bool // shards that it does not wait for
+	silent    [MaxShards]bool // shards that have not answered the last recall
 }
 
 // rebuild finds the newest catalog, and makes the next version list this group. It reports false after stop.
@@ -40,6 +41,9 @@ func (c *coordinator) rebuild() bool {
 		after = c.highest
 	}
 	c.local.follow(after)
+	if !c.retry(never, c.adoptOutcomes) {
+		return false
+	}
 	c.catalog = c.catalog.next()
 	c.catalog.Version += recoveryGap
 	c.catalog.Shards[0].Group = c.config.Group
@@ -57,8 +61,9 @@ func (c *coordinator) recall() bool {
 	others := known.Shards[1:]
 	for i, r := range c.callAll(others, &message{kind: recallKind}) {
 		s := &others[i]
-		if r.status != store.OK && s.State != Joining && !c.givenUp[s.ID] {
-			problem = fmt.Sprintf("shard %d; start its nodes, or if it is gone for good, run 'weensydb cluster shard abandon %[1]d'", s.ID)
+		c.silent[s.ID] = r.status != store.OK
+		if c.silent[s.ID] && s.State != Joining && !c.givenUp[s.ID] {
+			problem = missingShard(s.ID)
 		}
 		if other, err := ParseCatalog(r.data); err == nil && other.Version > c.committed && other.Version >= c.catalog.Version {
 			c.catalog, c.committed = other, other.Version
@@ -70,6 +75,10 @@ func (c *coordinator) recall() bool {
 		c.setProblem("the recovered shard 0 waits for %s", problem)
 	}
 	return problem == "" && c.catalog == known
+}
+
+func missingShard(id int) string {
+	return fmt.Sprintf("shard %d; start its nodes, or if it is gone for good, run 'weensydb cluster shard abandon %[1]d'", id)
 }
 
 // search waits for Config.Search.

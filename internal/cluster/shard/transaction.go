@@ -271,6 +271,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		p.tx.Outcomes = make([]store.Outcome, len(p.steps))
 		if codeVote(&in, &p.tx, res); in.Bad {
 			reached = reached && c.config.Without == MissingVote
+			d.silent = append(d.silent, p.shard.ID)
 			continue
 		}
 		if p.tx.Number != 0 { // it may have promised only to keep a failure true

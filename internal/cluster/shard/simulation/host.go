@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/watch"
 	"weensydb/machine"
 )
@@ -84,9 +85,14 @@ func (h *host) State() any {
 		return State{State: "RUNNING"}
 	}
 	table := g.term.table
-	s := State{"SERVING", g.slots, len(table.Shard().Annotations()) - 1}
+	s := State{"SERVING", g.slots, 0}
+	for _, key := range table.Shard().Annotations() {
+		if shard.Votes(key, table.Shard().Annotation(key)) != nil {
+			s.Decisions++
+		}
+	}
 	if table.Shard().Annotation(watch.HoldKey) != nil {
-		s.State, s.Decisions = "HOLDING", s.Decisions-1
+		s.State = "HOLDING"
 	} else if open, _ := table.Prepared(); len(open) > 0 {
 		s.State = "PREPARED"
 	}

@@ -53,7 +53,7 @@ type Command struct {
 	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that a node with an empty data directory joins or creates, from 0 to 63. Later starts may omit it. Default: 0."`
 	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the cluster port."`
 	Election    string   `name:"election-timeout" group:"Cluster:" placeholder:"D" default:"1s" help:"How long followers wait for a silent leader before an election. Use the same value on every node."`
-	LeaseReads  onOff    `group:"Cluster:" help:"As the leader, answer gets under a lease, without a round trip to the other nodes. Safe only if every node's clock runs within 5% of the true rate, and keeps running while its machine is paused."`
+	LeaseReads  onOff    `group:"Cluster:" help:"As the leader, answer gets under a lease, without a round trip to the other nodes. Safe only if every node's clock runs within 5% of the true rate, and keeps running while its machine is paused. QEMU/KVM with kvm-clock hides pauses, and so is not safe."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`
 	Slow        string   `name:"slow-threshold" group:"Monitoring:" placeholder:"D" default:"10ms" help:"Record requests that take longer than this in the slow log."`
 	Pprof       onOff    `group:"Monitoring:" help:"Serve Go's profiler under /debug/pprof/ on the HTTP listener."`

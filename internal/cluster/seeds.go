@@ -55,6 +55,8 @@ type reply struct {
 	ipv6    bool
 	refusal *transport.Refusal // the cause of the Failure, if it is one
 
+	maxVersion int // the newest format that its program supports
+
 	shard   int
 	leads   bool
 	catalog *shard.Catalog   // nil without shards
@@ -75,10 +77,15 @@ func (c *Config) ask(ctx context.Context, address string) reply {
 	defer cancel()
 	switch a, err := exchange(ctx, c.dialer(), address, 0, &peerCall{Forwarded: true, Locate: true}); {
 	case a.Cluster != 0:
-		leads := len(a.Status.Nodes) == 1 && a.Status.Nodes[0].Role == Leader
-		return reply{Answer: founding.Answer{Address: address, Cluster: a.Cluster}, shard: a.Shard, leads: leads, catalog: a.catalog(), members: a.Members}
+		r := reply{shard: a.Shard, catalog: a.catalog(), members: a.Members}
+		r.Answer = founding.Answer{Address: address, Cluster: a.Cluster}
+		if nodes := a.Status.Nodes; len(nodes) == 1 {
+			r.leads, r.maxVersion = nodes[0].Role == Leader, nodes[0].MaxVersion
+		}
+		return r
 	case a.Empty != nil && CheckAddress(a.Empty.Address) == nil:
-		return reply{Answer: founding.Answer{Address: address, Empty: a.Empty}, shard: a.Shard}
+		empty := founding.Answer{Address: address, Empty: a.Empty}
+		return reply{Answer: empty, shard: a.Shard, maxVersion: a.Empty.MaxVersion}
 	default:
 		return failedReply(address, cmp.Or(err, errors.New("invalid answer")))
 	}

@@ -130,21 +130,21 @@ func (n *Node) coordinate(ctx context.Context, q *peerCall) answer {
 	if c.Kind == shard.Enable {
 		c.Shard = n.ownEntry()
 	}
-	version := n.view.members().Version
 	answers := make(chan answer, 1)
 	leader.Submit(c, func(catalog *shard.Catalog, err error) {
 		refused := errors.Is(err, shard.ErrExists) || errors.Is(err, shard.ErrDisabled)
 		joinerWaits := c.Kind == shard.Add && !refused // for disk space, for example
 		a := answerWith(err, joinerWaits || errors.Is(err, shard.ErrStopped))
 		if catalog != nil {
-			a.Catalog, a.To = catalog.Encode(), version
+			a.Catalog = catalog.Encode()
 		}
 		answers <- a
 	})
 	select {
 	case a := <-answers:
 		// These are read last: a later change finds a new shard in the catalog.
-		a.Eviction, a.MemoryLimit = n.table.eviction(), n.view.members().MemoryLimit
+		members := n.view.members()
+		a.To, a.Eviction, a.MemoryLimit = members.Version, n.table.eviction(), members.MemoryLimit
 		return a
 	case <-ctx.Done():
 	case <-leader.stopped:
@@ -159,6 +159,8 @@ func (n *Node) checkCommand(ctx context.Context, q *peerCall) error {
 		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.ShardsVersion, version)
 	case c.Kind != shard.Enable && n.gateway.Catalog() == nil:
 		return shard.ErrDisabled
+	case c.Replaces != 0 && c.Shard.ID != 0:
+		return n.checkRecovered(ctx, c.Shard)
 	case c.Kind != shard.Add:
 		return CheckShard(c.Shard.ID)
 	case len(c.Shard.Addresses) != 1:
@@ -169,7 +171,10 @@ func (n *Node) checkCommand(ctx context.Context, q *peerCall) error {
 	if err := cmp.Or(CheckShard(c.Shard.ID), n.checkItemSize(q.MaxItemSize)); err != nil {
 		return err
 	}
-	return n.checkReachable(ctx, c.Shard.Addresses[0])
+	if err := n.checkReachable(ctx, c.Shard.Addresses[0]); err != nil {
+		return err
+	}
+	return n.checkRelease(ctx, c.Shard.Addresses[0])
 }
 
 // CheckShard reports why a number cannot be that of a shard.

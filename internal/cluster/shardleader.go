@@ -37,6 +37,9 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 		Search: func(done func(*shard.Catalog, string)) {
 			n.running.Go(func() { done(n.searchShards(life)) })
 		},
+		Format: func(s shard.Shard, done func(int)) {
+			n.running.Go(func() { done(n.formatOf(life, s)) })
+		},
 		Now: now, Wake: func() { chans.Signal(wakeup) }, Wait: n.leaderWait(), Logger: n.logger,
 	})
 	go func() {

@@ -67,6 +67,7 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
 	status.compareProtection()
+	status.compareFormats()
 	status.compareLeaseFormat()
 	status.compareEviction()
 	status.compareMemoryLimit()
@@ -74,9 +75,10 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began
 		*status.Moving = *status.Moving || b.Moving
 		recovering := !status.Shards[0].Available
+		explained := slices.ContainsFunc(status.Shards, holdsUpMoves) || slices.Contains(status.Notes, b.Problem)
 		if b.Problem != "" && recovering {
 			status.note("%s", b.Problem)
-		} else if b.Problem != "" && !slices.ContainsFunc(status.Shards, holdsUpMoves) {
+		} else if b.Problem != "" && !explained {
 			status.warn("slots cannot move: %s", b.Problem)
 		}
 	}

@@ -43,6 +43,11 @@ func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) ans
 		}
 		all.From, all.To = min(all.From, a.From), min(all.To, a.To)
 	}
+	for _, s := range n.surveyShards(ctx, c).Shards {
+		if added := c.Find(s.ID) == nil; added && s.Version < all.To {
+			return answer{Error: fmt.Sprintf("shard %d was added during the upgrade; repeat the command", s.ID)}
+		}
+	}
 	return all
 }
 

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -52,6 +53,7 @@ func TestUpgrade(t *testing.T) {
 				m.roll(program)
 			}
 			m.switchFormat()
+			m.refuseReleasedNodes()
 		})
 	}
 }
@@ -68,12 +70,14 @@ type mixedCluster struct {
 	sharded       bool            // each node is a shard of its own
 	client        *testutil.Child // testdata/released_client.go
 	stored        string          // a transcript that reads all items
+	log           *os.File        // of all processes
 	checks        int             // each has left an item and a message
 }
 
 // A node is a directory and its addresses, which successive processes use.
 type node struct {
 	peer, memcache, http string
+	dir, oldCopy         string
 	args                 []string
 	program              string
 	process              *testutil.Child
@@ -83,10 +87,15 @@ type node struct {
 func foundMixedCluster(t *testing.T, released, client string, format int, shards []int) *mixedCluster {
 	root := t.TempDir()
 	m := &mixedCluster{t: t, released: released, format: format, key: filepath.Join(root, "key"), sharded: shards[1] != 0}
+	var err error
+	m.log, err = os.Create(filepath.Join(root, "log"))
+	must(t, err)
+	t.Cleanup(func() { m.log.Close() })
 	var addrs []string
 	for i, shard := range shards {
 		n := &node{peer: testutil.ReserveAddr(t), memcache: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t)}
-		flags := []string{"--dir", filepath.Join(root, fmt.Sprint(i)), "--memory=32M", "--cluster", n.peer, "--cluster-key", m.key}
+		n.dir = filepath.Join(root, fmt.Sprint(i))
+		flags := []string{"--dir", n.dir, "--memory=32M", "--cluster", n.peer, "--cluster-key", m.key}
 		n.args = append([]string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--election-timeout", clustertest.Calm.String()}, flags...)
 		if i == 0 {
 			run(t, "", released, append([]string{"cluster", "init"}, flags...)...)
@@ -126,6 +135,9 @@ func (m *mixedCluster) roll(program string) {
 			n.process.Kill()
 		} else {
 			m.stop(n)
+		}
+		if m.sharded && program == m.released {
+			m.keepCopy(n)
 		}
 		m.start(n, program)
 		m.check()
@@ -283,7 +295,7 @@ func (m *mixedCluster) stop(n *node) {
 func (m *mixedCluster) spawn(program string, args ...string) *testutil.Child {
 	cmd := command(program, args...)
 	cmd.Env = append(cmd.Env, serve.TetherVariable+"=yes")
-	cmd.Stderr = m.t.Output()
+	cmd.Stderr = io.MultiWriter(m.t.Output(), m.log)
 	child, err := testutil.StartChild(cmd)
 	must(m.t, err)
 	m.t.Cleanup(child.Kill)

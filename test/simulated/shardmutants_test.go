@@ -26,4 +26,9 @@ var shardMutants = []testutil.Mutant{
 		File: "shard/decision.go", Old: "if !reachedAll && ",
 		New: "if !active && !reachedAll && ",
 	},
+	{
+		Name: "format: an outdated shard gets slots", Test: "TestShardMissesAnUpgrade/recovery",
+		File: "shard/format.go", Old: "case version < newest:",
+		New: "case version < newest && !active:",
+	},
 }

@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
@@ -136,7 +137,11 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 	if err := misused(err); err != nil {
 		return err
 	}
-	o.Version, o.Eviction = status.Version, commonEviction(status.Shards)
+	o.Version, o.Eviction = status.NewestVersion(), commonEviction(status.Shards)
+	if o.Version > group.MaxVersion {
+		return exit.Refused("the cluster uses format version %d, but this program supports only up to %d",
+			o.Version, group.MaxVersion)
+	}
 	living, err := admin.Catalog(ctx)
 	if err != nil {
 		return err

@@ -11,7 +11,8 @@ import (
 // describeDoubts says which changes the surviving shards lose together with the decisions of shard 0. d is nil if
 // they are unknown.
 func describeDoubts(d *cluster.Doubts, abandoned int) string {
-	const rule = "A transaction in doubt is aborted, even if it was acknowledged, unless shard 0's directory has its outcome."
+	const rule = "A transaction in doubt is aborted, even if it was acknowledged, " +
+		"unless shard 0's directory has its outcome."
 	const seeLog = "Shard 0 writes the final list to its server log before it serves."
 	if d == nil {
 		return "The node runs a release that cannot list the transactions in doubt.\n" + rule
@@ -21,14 +22,15 @@ func describeDoubts(d *cluster.Doubts, abandoned int) string {
 		lines = append(lines, "These keys are in doubt, because no other shard knows the outcome of their transaction:")
 	}
 	for _, p := range d.Parts {
-		lines = append(lines, fmt.Sprintf("  transaction %s, shard %d: %s", textio.Name(p.Transaction), p.Shard, p.KeyList()))
+		name := textio.Name(p.Transaction)
+		lines = append(lines, fmt.Sprintf("  transaction %s, shard %d: %s", name, p.Shard, p.KeyList()))
 	}
 	if d.Omitted > 0 {
 		lines = append(lines, fmt.Sprintf("  and %d more", d.Omitted))
 	}
 	for _, id := range d.Silent {
 		if id != abandoned {
-			lines = append(lines, fmt.Sprintf("Shard %d does not answer. It may know outcomes, or have keys in doubt.", id))
+			lines = append(lines, fmt.Sprintf("Shard %d does not answer. More or fewer keys may be in doubt.", id))
 		}
 	}
 	if len(lines) == 0 {

@@ -48,6 +48,7 @@ type balancer struct {
 	uneven   bool // startSkew was exceeded, and stopSkew has not been reached
 	maxSlots int  // after a move that did not converge; otherwise 0
 	emptied  [MaxShards]emptied
+	formats  [MaxShards]knownFormat
 	obstacle error                    // of the last plan
 	resting  [MaxShards]time.Duration // until when a shard is known to have no slot worth moving
 }
@@ -131,6 +132,9 @@ func (c *coordinator) balanceOnce() (busy bool, err error) {
 	if c.uneven = !restoring && skewed(loads, c.uneven); !c.uneven {
 		return false, waiting
 	}
+	if err := c.checkFormats(catalog.Serving()); err != nil {
+		return false, err
+	}
 	// The first is the emptiest shard that stays. Those that leave are last.
 	slices.SortStableFunc(loads, func(a, b load) int { return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(a.excess, b.excess)) })
 	for _, from := range slices.Backward(loads[1:]) {
@@ -161,6 +165,10 @@ func (c *coordinator) advanceStates(catalog *Catalog) (changed bool, err error) 
 		case s.State == Joining && !c.install([]Shard{s}):
 			err = fmt.Errorf("shard %d is unavailable", s.ID)
 		case s.State == Joining:
+			if outdated := c.checkFormats([]Shard{s}); outdated != nil {
+				err = outdated
+				continue
+			}
 			return true, c.exclusively(catalog, func() error {
 				next := c.catalog.next()
 				next.Find(s.ID).State = Active

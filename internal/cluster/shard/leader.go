@@ -37,6 +37,9 @@ type Config struct {
 	// Search looks for nodes of other shards, after shard 0 was recovered. It calls done once, with the newest
 	// catalog of this database that it knows, or nil, and with what the recovery must still wait for, or "".
 	Search func(done func(newest *Catalog, waitsFor string))
+	// Format calls done once, with the format version of a shard, or 0 if that is unavailable. If it is nil, all
+	// shards have the same format.
+	Format func(of Shard, done func(version int))
 
 	Now    func() time.Duration // a monotonic clock
 	Wake   func()               // asks for a call of Advance

@@ -78,7 +78,8 @@ func (c *coordinator) recall() bool {
 }
 
 func missingShard(id int) string {
-	return fmt.Sprintf("shard %d; start its nodes, or if it is gone for good, run 'weensydb cluster shard abandon %[1]d'", id)
+	return fmt.Sprintf("shard %d; start its nodes, or if it is gone for good, "+
+		"run 'weensydb cluster shard abandon %[1]d'", id)
 }
 
 // search waits for Config.Search.

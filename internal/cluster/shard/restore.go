@@ -36,6 +36,9 @@ func (c *coordinator) arrange(sizes []int64) error {
 	if len(sizes) != slot.Count {
 		return fmt.Errorf("got the sizes of %d slots instead of %d", len(sizes), slot.Count)
 	}
+	if err := c.checkFormats(c.catalog.Serving()); err != nil {
+		return err
+	}
 	loads, err := c.measure()
 	if err != nil || allEvict(loads) { // those are balanced by slots
 		return err

@@ -172,8 +172,10 @@ func (t *Transport) check(h *hello) *Refusal {
 		return refuse(WrongCluster, "the node at %s belongs to cluster %016x, not to cluster %016x", own.Address, own.Cluster, h.Cluster)
 	case h.Kind == kindShard && h.MaxItemSize != own.MaxItemSize:
 		return refuse(WrongLimit, "the maximum item size is %d bytes on shard %d, but %d bytes on shard %d", own.MaxItemSize, own.Shard, h.MaxItemSize, h.Shard)
-	case h.Kind == kindCall, h.Kind == kindShard && t.ShardChannel != nil:
+	case h.Kind == kindCall:
 		return nil
+	case h.Kind == kindShard && t.ShardChannel != nil:
+		return checkShardVersion(h, t.Handler.Membership().Version)
 	case !slices.Contains([]kind{kindRaft, kindEntries, kindSnapshot, kindRelay, kindMove}, h.Kind) && (h.Kind != kindChannel || t.Channel == nil):
 		return refuse(WrongVersion, "node %d does not support connections of kind %.20q", own.Node, h.Kind)
 	case h.To != own.Node:
@@ -199,6 +201,19 @@ func (t *Transport) check(h *hello) *Refusal {
 	}
 	member, _ := m.Find(h.Node)
 	return t.checkProcess(h, member.Address)
+}
+
+// uniformVersion is the first format version that all nodes of all shards must support. In earlier ones, a shard
+// that an older release has founded may already own slots.
+const uniformVersion = 7
+
+func checkShardVersion(h *hello, version int) *Refusal {
+	if version < uniformVersion || h.MaxVersion >= version {
+		return nil
+	}
+	return refuse(WrongVersion,
+		"the cluster uses format version %d, but node %d of shard %d supports only up to version %d",
+		version, h.Node, h.Shard, h.MaxVersion)
 }
 
 func removed(id uint64) *Refusal { return refuse(Removed, "node %d was removed from the cluster", id) }

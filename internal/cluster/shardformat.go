@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"weensydb/internal/cluster/shard"
+)
+
+// checkRelease refuses a node that enters as a shard, if its program lacks the format. Older releases do not
+// state their formats in that request, but they answer when they are asked.
+func (n *Node) checkRelease(ctx context.Context, address string) error {
+	r, version := n.config.ask(ctx, address), n.view.members().Version
+	if r.Failure != "" {
+		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
+	}
+	if r.maxVersion < version {
+		return fmt.Errorf("the cluster uses format version %d, but the node at %s supports only up to %d; "+
+			"start it with the release that the cluster runs", version, address, r.maxVersion)
+	}
+	return nil
+}
+
+// checkRecovered is checkRelease for a recovered group, in which some nodes may be down.
+func (n *Node) checkRecovered(ctx context.Context, s shard.Shard) error {
+	leader := n.leaderOfGroup(ctx, s)
+	if leader == nil {
+		return fmt.Errorf("the coordinator cannot reach the recovered shard %d; %w", s.ID, errTemporary)
+	}
+	return n.checkRelease(ctx, leader.Address)
+}
+
+// leaderOfGroup returns nil if the leader does not answer.
+func (n *Node) leaderOfGroup(ctx context.Context, s shard.Shard) *reply {
+	return n.find(ctx, s.Addresses, func(r *reply) bool { return r.Cluster == s.Group && r.leads })
+}
+
+// formatOf returns the format of a shard's group, or 0 if its leader does not answer.
+func (n *Node) formatOf(ctx context.Context, s shard.Shard) int {
+	if s.ID == n.identity.Shard {
+		return n.view.members().Version
+	}
+	if r := n.leaderOfGroup(ctx, s); r != nil {
+		return r.members.Version
+	}
+	return 0
+}
+
+// NewestVersion returns the highest format of any shard that has answered.
+func (s *Status) NewestVersion() int {
+	newest := s.Version
+	for _, other := range s.Shards {
+		newest = max(newest, other.Version)
+	}
+	return newest
+}
+
+// compareFormats warns of shards that have missed an upgrade.
+func (s *Status) compareFormats() {
+	newest := s.NewestVersion()
+	for _, other := range s.Shards {
+		if other.Version != 0 && other.Version < newest {
+			s.note("%v", shard.OutdatedError(other.ID, other.Version, newest))
+		}
+	}
+}

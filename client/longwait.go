@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"os"
 	"sync"
 	"time"
 
@@ -73,24 +72,19 @@ func (t network) waitForLock(ctx, patience context.Context, n waitConn, r wire.C
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	current := startAttempt(ctx, func(ctx context.Context) (Answer, error) { return t.waitOnce(ctx, patience, n, &r) })
-	repeat := func(ctx context.Context) (Answer, error) {
-		n, err := t.connectToWait(ctx)
-		if err != nil {
-			return Answer{}, err
-		}
-		return t.waitOnce(ctx, patience, n, &r)
-	}
-	unanswered := false // an earlier attempt may have been granted
+	repeat := func(ctx context.Context) (Answer, error) { return t.repeatLock(ctx, patience, &r) }
+	connectFor := 3 * min(t.config.Timeout, time.Hour) // a dial, a handshake and a no-op
+	unanswered := false                                // an earlier attempt may have been granted
 	for !current.endsWithin(handshake.RepeatWait) {
 		go t.exerciseShared(ctx)
 		next := startAttempt(ctx, repeat)
 		select {
 		case <-current.done:
 		case <-next.done:
-			if isRefusedRepetition(next.err) {
+			if _, refused := errors.AsType[refusedRepetition](next.err); refused {
 				continue
 			}
-		case <-time.After(handshake.RepeatWait + t.config.Timeout):
+		case <-time.After(handshake.RepeatWait + connectFor):
 		}
 		switch {
 		case !current.endsWithin(lastReplies):
@@ -107,21 +101,32 @@ func (t network) waitForLock(ctx, patience context.Context, n waitConn, r wire.C
 	return current.answer, unknownIf(unanswered && !errors.Is(current.err, ErrBusy), current.err)
 }
 
-// isRefusedRepetition reports whether err leaves the former request waiting, and is no sign of a dead path.
-// For example, the server may have no memory for a waiter, or no room for a connection.
-func isRefusedRepetition(err error) bool {
+// A refusedRepetition leaves the former request waiting. For example, the server has no memory for a waiter, or
+// a proxy accepts no further connection.
+type refusedRepetition struct{ error }
+
+func (e refusedRepetition) Unwrap() error { return e.error }
+
+// repeatLock waits on a new connection. If that is impossible, the shared connections show whether the path is dead.
+func (t network) repeatLock(ctx, patience context.Context, r *wire.Coordination) (a Answer, err error) {
+	n, err := t.connectToWait(ctx)
+	if err == nil {
+		a, err = t.waitOnce(ctx, patience, n, r)
+	}
 	answered := err == nil || errors.Is(err, ErrBusy) || errors.Is(err, ErrLost)
-	silent := errors.Is(err, errSilent) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
-	return !answered && !silent && !errors.Is(err, ErrUnknownOutcome)
+	if answered || errors.Is(err, ErrUnknownOutcome) || !t.exerciseShared(ctx) {
+		return a, err
+	}
+	return a, refusedRepetition{err}
 }
 
 // exerciseShared sends a no-op, so that a dead shared connection is noticed before the holder needs it.
-func (cl *Client) exerciseShared(ctx context.Context) {
+func (cl *Client) exerciseShared(ctx context.Context) (answered bool) {
 	c := cl.newCall(wire.ReplyMetaNoop)
 	defer c.release()
 	c.harmless = true
 	c.request = protocol.AppendNoop(c.request)
-	cl.do(ctx, c, nil) // the connection reacts to a failure
+	return cl.do(ctx, c, nil) == nil
 }
 
 // replaceShared ends the shared connections after another has proved dead, since they have taken the same path.

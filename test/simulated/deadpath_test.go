@@ -25,6 +25,7 @@ type proxy struct {
 	accepted atomic.Int64
 	frozen   atomic.Int64 // the connections up to this number forward nothing
 	refusing atomic.Bool  // it closes new connections
+	stalling atomic.Bool  // it ignores new connections
 }
 
 func (p *proxy) freeze() { p.frozen.Store(p.accepted.Load()) }
@@ -48,6 +49,9 @@ func (s script) startProxy(m *clustertest.Member) *proxy {
 }
 
 func (p *proxy) serve(near net.Conn, sockets network.Network, server string, number int64) {
+	if p.stalling.Load() {
+		return
+	}
 	if p.refusing.Load() {
 		near.Close()
 		return
@@ -166,9 +170,18 @@ func TestDeadPath(t *testing.T) {
 		})
 		run("without new connections", func(s script, p *proxy, release func(), result func() error) {
 			p.refusing.Store(true)
-			time.Sleep(5 * handshake.RepeatWait)
+			time.Sleep(3 * handshake.RepeatWait)
+			p.stalling.Store(true)
+			time.Sleep(3 * handshake.RepeatWait)
 			release()
 			must(s.t, result())
+		})
+		run("fails if new connections are refused", func(s script, p *proxy, _ func(), result func() error) {
+			p.freeze()
+			p.refusing.Store(true)
+			if err := result(); !errors.Is(err, client.ErrUnknownOutcome) {
+				s.t.Errorf("got %v", err)
+			}
 		})
 		run("fails without any path", func(s script, p *proxy, _ func(), result func() error) {
 			p.frozen.Store(1 << 62)

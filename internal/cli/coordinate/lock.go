@@ -26,7 +26,7 @@ type LockCommand struct {
 	TTL   time.Duration  `placeholder:"D" default:"15s" help:"Lease: how long the lock stays held if this process dies."`
 	Wait  *time.Duration `placeholder:"D" help:"How long to wait for the lock; 0 fails at once if it is held. Default: no limit."`
 
-	MinHold    time.Duration `placeholder:"D" help:"Keep the lock for at least this long, even if the command ends earlier."`
+	MinHold    time.Duration `placeholder:"D" help:"Keep the lock for at least this long, even if the command ends earlier. A signal to exit ends this time."`
 	SkipIfHeld bool          `help:"If the lock is held, print nothing and exit with 0. The default of --wait is then 0."`
 }
 
@@ -44,7 +44,7 @@ If the lease cannot be renewed, the command is terminated when a quarter of the 
 
   printf 'fence nightly\nset last-backup monday\n' | weensydb txn
 
-The exit code is 1 if the lock was not acquired in time or was lost, 2 for a usage error, and 3 if the server is unreachable.`
+The exit code is 1 if the lock was lost, or was not acquired in time without --skip-if-held, 2 for a usage error, and 3 if the server is unreachable.`
 }
 
 // Run executes the command.
@@ -90,7 +90,7 @@ func (g minHoldGrant) Unlock(ctx context.Context) error {
 		case <-time.After(left):
 		case <-ctx.Done():
 		case <-g.Lost():
-			return fmt.Errorf("the command has succeeded, but the lock is %w before the end of --min-hold", weensydb.ErrLost)
+			return fmt.Errorf("the command has succeeded, but the lock was %w before the end of --min-hold", weensydb.ErrLost)
 		}
 	}
 	return g.Grant.Unlock(ctx)

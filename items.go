@@ -120,9 +120,7 @@ func (db *DB) get(ctx context.Context, c *call) (Item, error) {
 	if err := db.do(ctx, c); err != nil {
 		return Item{}, err
 	}
-	if c.Result.Item.Stale {
-		trace.Stale(c.Result.Item.CAS)
-	}
+	trace.Found(recache.Hit{Cache: db.node().Releases(), CAS: c.Result.Item.CAS, Stale: c.Result.Item.Stale})
 	return newItem(c.key, c.Result.Value, &c.Result.Item), nil
 }
 

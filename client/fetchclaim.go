@@ -74,7 +74,7 @@ func placeIn(db Cache, key string) (recache.Place, bool) {
 func (f *fetcher) read(ctx context.Context) (claim, error) {
 	place, direct := f.placeIn(f.db, f.key)
 	if !direct {
-		return (&plainClaim{fetcher: f}).claim(ctx)
+		return f.readPlain(ctx)
 	}
 	ctx, cancel := f.limit(ctx)
 	defer cancel()

@@ -191,8 +191,8 @@ func (m *fetchModel) trace(ctx context.Context) *recache.Trace {
 func (m *fetchModel) Get(ctx context.Context, key string) (Item, error) {
 	m.trace(ctx).Read(key)
 	r, err := m.execute(ctx, recache.Step{Op: recache.Peek})
-	if r.Stale {
-		m.trace(ctx).Stale(r.CAS)
+	if err == nil {
+		m.trace(ctx).Found(recache.Hit{CAS: r.CAS, Stale: r.Stale})
 	}
 	return Item{Key: key, Value: r.Value, Flags: r.Flags, CAS: r.CAS, Expiry: time.Now().Add(r.TTL)}, err
 }

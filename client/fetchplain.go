@@ -25,11 +25,24 @@ var (
 // placeholder, Get reads its token, and CompareAndSwap replaces it by the value.
 type plainClaim struct {
 	*fetcher
+	flags    uint32            // of the placeholder
 	add      *recache.Accesses // what Add has done; nil before it is called
 	added    bool              // Add has stored a placeholder, or may have
 	reads    []string          // the keys that Get has read
+	hit      *recache.Hit      // the origin of the item that Get has returned, if that is known
+	refused  bool              // Get has returned an error of the wrapper
 	itemKey  string            // Item.Key of the placeholder, as Get has returned it
 	verified bool              // Get and Add use the same item, so a value may be stored in it
+}
+
+func (f *fetcher) readPlain(ctx context.Context) (claim, error) {
+	p := &plainClaim{fetcher: f, flags: recache.Placeholder}
+	c, err := p.claim(ctx)
+	if err != nil && p.added && p.refused {
+		p = &plainClaim{fetcher: f, flags: recache.HighPlaceholder}
+		return p.claim(ctx)
+	}
+	return c, err
 }
 
 func (p *plainClaim) place() recache.Place { return recache.Place{Key: p.key, Execute: p.execute} }
@@ -51,8 +64,8 @@ func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 		case err != nil:
 			return claim{}, err
 		case c.IsPlaceholder():
-			c.Won = p.added || c.TTL == 0 // a fake may never expire items
-			if !c.Won && p.isLoading(ctx, c) {
+			c.Won = p.added || c.TTL == 0                               // a fake may never expire items
+			if !c.Won && (c.CAS != p.awaited || p.isOriginal(ctx, c)) { // only one that lasts can be a copy
 				return c, nil
 			}
 		case !c.Stale && !p.isDue(c):
@@ -66,19 +79,33 @@ func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 			}
 			reload = c
 		}
-		hasToken := c.CAS != 0 || len(p.reads) == 0
-		p.verified = c.Won && hasToken && p.add != nil && p.add.Explains(p.reads)
+		p.verified = c.Won && p.isOriginal(ctx, c) && p.add.Explains(p.reads)
 		switch {
 		case p.verified, gets == maxGets && c.hasValue():
 			return c, nil
 		case gets == maxGets:
-			return claim{}, p.uncacheable(err)
+			return p.giveUp(ctx, err)
 		case !p.added: // before a reload too, where it fails but shows its key
 			if err := p.addPlaceholder(ctx); err != nil {
 				return claim{}, err
 			}
+			if p.added && c.IsPlaceholder() && p.hit != nil && slices.Contains(p.reads, p.key) {
+				return claim{}, p.uncacheable(nil) // no miss has shown which other keys Get reads
+			}
 		}
 	}
+}
+
+// giveUp lets the caller load without caching, unless Add has met the placeholder of another caller.
+func (p *plainClaim) giveUp(ctx context.Context, cause error) (claim, error) {
+	if !p.added && p.add.Explains(p.reads) {
+		for _, w := range p.add.Writes {
+			if c, err := p.peek(ctx, w.Place); err == nil && c.IsPlaceholder() && !c.Won {
+				return c, nil
+			}
+		}
+	}
+	return claim{}, p.uncacheable(cause)
 }
 
 func (p *plainClaim) uncacheable(cause error) error {
@@ -106,14 +133,10 @@ func (p *plainClaim) get(ctx context.Context) (claim, error) {
 		item, err = p.db.Get(ctx, p.key)
 		return err
 	})
-	// A wrapper that has changed the key may read a fallback after a miss. The unchanged key belongs to no
-	// tenant, so there every key counts that Get has ever read.
-	if !slices.Contains(seen.Reads, p.key) {
-		p.reads = nil
-	}
-	p.reads = append(p.reads, seen.Reads...)
+	p.noteReads(seen.Reads)
 	hasRead := len(seen.Reads) > 0 || p.add != nil // an earlier Get has then missed
-	if err != nil && hasRead && !isFailure(err) {
+	p.refused = err != nil && hasRead && !isFailure(err)
+	if p.refused {
 		err = p.uncacheable(err)
 	}
 	if err != nil {
@@ -124,6 +147,10 @@ func (p *plainClaim) get(ctx context.Context) (claim, error) {
 	if !item.Expiry.IsZero() {
 		c.TTL = max(time.Until(item.Expiry), 0)
 	}
+	p.hit = nil
+	if i := slices.IndexFunc(seen.Hits, func(h recache.Hit) bool { return h.CAS == item.CAS }); i >= 0 {
+		p.hit = &seen.Hits[i]
+	}
 	blank := len(item.Value) == 0 && item.Flags != recache.EmptyValue
 	shortLived := c.TTL >= 0 && c.TTL <= p.lease()+time.Second
 	switch {
@@ -131,15 +158,26 @@ func (p *plainClaim) get(ctx context.Context) (claim, error) {
 		c.Lost, p.itemKey = true, item.Key
 	case blank: // it may be a placeholder whose flags and expiry the wrapper has dropped
 		return claim{}, ErrNotFound
-	case seen.Stale != 0 && seen.Stale == item.CAS:
+	case p.hit != nil && p.hit.Stale:
 		c.Stale, c.TTL = true, 0
 	}
 	return c, nil
 }
 
+// noteReads adds the keys of one Get. It drops those that an earlier Get has read after the last of them, since
+// they were fallbacks for a missing item. The unchanged key belongs to no tenant, so it may have no fallbacks.
+func (p *plainClaim) noteReads(keys []string) {
+	if len(keys) > 0 && !slices.Contains(keys, p.key) {
+		if i := slices.Index(p.reads, keys[len(keys)-1]); i >= 0 {
+			p.reads = p.reads[:i]
+		}
+	}
+	p.reads = append(p.reads, keys...)
+}
+
 func (p *plainClaim) addPlaceholder(ctx context.Context) error {
 	seen, err := p.call(ctx, func(ctx context.Context) error {
-		return p.db.Add(ctx, p.key, nil, TTL(p.lease()), Flags(recache.Placeholder))
+		return p.db.Add(ctx, p.key, nil, TTL(p.lease()), Flags(p.flags))
 	})
 	p.add = &seen
 	p.added = mayHaveStored(err) || len(storedPlaces(seen)) > 0
@@ -163,17 +201,16 @@ func storedPlaces(seen recache.Accesses) (places []recache.Place) {
 	return places
 }
 
-// isLoading reports whether another caller's placeholder is worth waiting for. One that lasts may be a copy,
-// which a wrapper has kept beyond its load.
-func (p *plainClaim) isLoading(ctx context.Context, c claim) bool {
-	if c.CAS != p.awaited {
-		return true
-	}
-	exists := func(w recache.Write) bool {
+// isOriginal reports whether c is known to be the item where Add writes, and not a copy that the wrapper has kept.
+func (p *plainClaim) isOriginal(ctx context.Context, c claim) bool {
+	hasItem := func(w recache.Write) bool {
+		if p.hit != nil && p.hit.Cache == w.Background {
+			return true
+		}
 		stored, err := p.peek(ctx, w.Place)
 		return err == nil && stored.CAS == c.CAS
 	}
-	return p.add != nil && (len(p.add.Writes) == 0 || slices.ContainsFunc(p.add.Writes, exists))
+	return p.add != nil && (len(p.add.Writes) == 0 || slices.ContainsFunc(p.add.Writes, hasItem))
 }
 
 // withdraw removes the placeholder of an Add that has not led to a claim. The wrapper may be unable to reach it.
@@ -218,7 +255,7 @@ func (p *plainClaim) swap(ctx context.Context, r recache.Step) error {
 		return err
 	}
 	switch {
-	case r.TTL < 0 && len(placeholders) > 0:
+	case r.TTL < 0 && len(placeholders) > 0: // directly, because the wrapper may change or refuse the expiry
 		return removePlaceholders()
 	case r.TTL >= 0 && !p.verified:
 		err := p.uncacheable(nil)

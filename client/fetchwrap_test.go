@@ -250,7 +250,7 @@ func TestFetchLeavesNoPlaceholder(t *testing.T) {
 		swapping{db, func(context.Context, client.Item) error { return errors.ErrUnsupported }},
 		getting{db, func(ctx context.Context, key string) (client.Item, error) {
 			item, err := db.Get(ctx, key)
-			return client.Item{Value: item.Value}, err
+			return client.Item{Value: item.Value, CAS: item.CAS + 100}, err
 		}},
 	} {
 		(&fetchTest{T: t, db: wrapper}).want("a", returning("a"))
@@ -258,6 +258,44 @@ func TestFetchLeavesNoPlaceholder(t *testing.T) {
 			t.Fatalf("%+v has left %+v, %v", wrapper, item, err)
 		}
 	}
+}
+
+func TestFetchThroughAWrapperWithFlags(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		item, err := db.Get(ctx, key)
+		if item.Flags&0xffff != 0 {
+			err = errors.New("cannot decompress")
+		}
+		return item, err
+	}}}
+	f.want("a", returning("a"))
+	f.want("a", failing)
+
+	// It also waits for a placeholder that it cannot read.
+	must(t, db.Delete(t.Context(), t.Name()))
+	(&fetchTest{T: t, db: struct{ client.Cache }{db}}).want("b", func(ctx context.Context) (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
+		defer cancel()
+		mustMatch(t, errOf(f.fetch(ctx, failing)), context.DeadlineExceeded)
+		return "b", nil
+	})
+}
+
+// A waiter's Add can succeed although its Get has never missed, and so has never read the tenant's key.
+func TestFetchAfterAnotherCallersPlaceholder(t *testing.T) {
+	t.Parallel()
+	db, gets := dbtest.Open(t, weensydb.Config{Cache: true}), 0
+	must(t, db.Set(t.Context(), t.Name(), nil, client.TTL(time.Minute)))
+	shared := getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		if gets++; gets == 2 {
+			defer db.Delete(ctx, key)
+		}
+		return db.Get(ctx, key)
+	}}
+	(&fetchTest{T: t, db: fallback(db, shared, prefixedInGet(db, "a:"))}).want("a", returning("a"))
+	mustMatch(t, errOf(db.Get(t.Context(), t.Name())), client.ErrNotFound)
 }
 
 // Callers with and without wrappers wait for each other's placeholders.
@@ -377,6 +415,7 @@ func TestFetchOfARememberedStaleItem(t *testing.T) {
 	must(t, db.Set(t.Context(), t.Name(), []byte(`"old"`), client.TTL(time.Minute)))
 	f := &fetchTest{T: t, db: remembering(db), options: []client.FetchOption{client.ServeStale(time.Hour)}}
 	f.want("new", returning("new"))
+	f.want("newer", returning("newer")) // it learns that its copy is outdated
 	f.want("old", failing)
 }
 

@@ -12,19 +12,23 @@ import (
 // [Fetch] returns only what the Get of such a type returns, or what its loader does. After a miss, it stores
 // an empty placeholder with Add, reads its CAS token with Get, and replaces it with CompareAndSwap. So a
 // wrapper must treat keys and values alike in these three methods, accept an empty value, keep the flags, the
-// expiry and the token of an item, and pass its context on. It need not override Recache.
+// expiry and the token of an item, and pass its context on. Fetch uses the upper 16 bits of the flags.
+// A wrapper that keeps copies of items must not copy empty ones. It need not override Recache.
 //
 // Through the context, Fetch sees which keys a wrapper uses in the three caches above. It loads without caching,
 // removes its placeholder and reports FetchError (see [WithHook]) in these cases:
 //
 //   - Get does not return the item that Add has stored, or refuses an existing item. That item stays in place.
-//   - Get reads a key that Add neither reads nor writes, so that tenants could share the item. If all three
-//     methods change the key, Get may still read a fallback after it has missed that key.
+//   - Get reads a key that Add neither reads nor writes, so that tenants could share the item. There is one
+//     exception: if all three methods change the key, Get may read other keys after it has missed that one.
 //   - Only one of Get and Add passes its context on. To detach a call, use [context.WithoutCancel].
 //   - A method passes its own wrapper to Fetch, instead of the embedded Cache.
 //
-// Fetch cannot see the keys of a fake, or below a wrapper that always replaces the context. There, it stores the
-// value wherever Add and CompareAndSwap put it. A fake should report its failures as an [*OpError]: see [LoadIfDown].
+// These checks do not replace the rules. If tenants write to the same item and can all read it, they can share
+// values unless Fetch sees Get read a tenant's own key first. It does not see reads in a fake, or below a wrapper
+// that replaces the context, remembers misses or combines calls.
+//
+// A fake should report its failures as an [*OpError]: see [LoadIfDown].
 type Cache interface {
 	Get(ctx context.Context, key string) (Item, error)
 	GetMulti(ctx context.Context, keys ...string) (map[string]Item, error)

@@ -121,9 +121,7 @@ func (cl *Client) fetch(ctx context.Context, op string, c *call, key string) (It
 	if err := cl.ask(ctx, op, c, key); err != nil {
 		return Item{}, err
 	}
-	if c.claims && c.marks.Stale {
-		trace.Stale(c.answers[0].cas)
-	}
+	trace.Found(recache.Hit{Cache: &cl.releases, CAS: c.answers[0].cas, Stale: c.marks.Stale})
 	return c.answers[0].item(key), nil
 }
 

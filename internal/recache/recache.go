@@ -35,6 +35,10 @@ var ErrServerDown = errors.New("the server is down")
 const (
 	EmptyValue  = 1 << 30    // the item is a value whose encoding is empty
 	Placeholder = 0x2f657463 // the item is a placeholder that was stored with Add: it has no marks, and a wrapper may have given it a value
+
+	// HighPlaceholder is for wrappers that give the low bits a meaning, such as "compressed". It is the second
+	// choice, because version 0.4.0 does not know it.
+	HighPlaceholder = Placeholder &^ 0xffff
 )
 
 // String returns the name of the operation in errors and hooks.
@@ -93,7 +97,7 @@ type Result struct {
 // IsPlaceholder reports whether the item only stands for a load in progress.
 func (r *Result) IsPlaceholder() bool {
 	claimed := (r.Won || r.Lost) && r.Flags != EmptyValue
-	return len(r.Value) == 0 && claimed || r.Flags == Placeholder
+	return (len(r.Value) == 0 && claimed) || r.Flags == Placeholder || r.Flags == HighPlaceholder
 }
 
 // Deliver returns a channel for Result.Late that has the given reply, if there is one.

@@ -21,7 +21,14 @@ type Trace struct {
 type Accesses struct {
 	Reads  []string // keys
 	Writes []Write
-	Stale  uint64 // the CAS token of an item that was marked stale when it was read, or 0
+	Hits   []Hit
+}
+
+// A Hit is an item that a read has found.
+type Hit struct {
+	Cache *Background // identifies the cache, as in Place
+	CAS   uint64
+	Stale bool // the item is marked stale
 }
 
 // A Write is an Add or a CompareAndSwap, with its result.
@@ -64,9 +71,9 @@ func (t *Trace) Read(keys ...string) {
 	t.update(func(a *Accesses) { a.Reads = append(a.Reads, keys...) })
 }
 
-// Stale records that the item with this token is marked stale.
-func (t *Trace) Stale(cas uint64) {
-	t.update(func(a *Accesses) { a.Stale = cas })
+// Found records the result of a read.
+func (t *Trace) Found(h Hit) {
+	t.update(func(a *Accesses) { a.Hits = append(a.Hits, h) })
 }
 
 // Wrote records a write of key in the cache that has the method place.

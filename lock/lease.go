@@ -20,10 +20,10 @@ func (l leaseWord) saved() epoch { return epoch(l) }
 func (l *leaseWord) setTTL(ttl int64)     { *l = newLease(ttl, l.saved()) }
 func (l *leaseWord) setSaved(saved epoch) { *l = newLease(l.ttl(), saved) }
 
-// remaining returns how many ms are left of the lease l, whose timer is x.
-func (x *timer) remaining(l leaseWord, now int64) int64 {
-	if x.pins > 0 {
+// remaining returns how many ms are left of the lease l, whose timer is t.
+func (t *timer) remaining(l leaseWord, now int64) int64 {
+	if t.pins > 0 {
 		return l.ttl()
 	}
-	return max(0, x.due-1-now)
+	return max(0, t.due-1-now)
 }

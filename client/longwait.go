@@ -21,7 +21,7 @@ func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wi
 	for first := true; ; first = false {
 		began := time.Now()
 		a, err := t.exchange(ctx, patience, n, &turn)
-		expired := time.Since(began) > handshake.RepeatWait*99/100 // a server that is stopping replies earlier
+		expired := handshake.Expired(began, handshake.RepeatWait)
 		switch {
 		case errors.Is(err, errSilent):
 			t.replaceShared(ctx)

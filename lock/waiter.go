@@ -35,6 +35,7 @@ type Waiter struct {
 	timer   // when it gives up; its number is that of its arrival
 	request Request
 	since   int64
+	arrived int64         // since, or that of the first request that it repeats
 	places  []place       // none: it has left
 	ready   *list.Element // in Table.ready, or nil
 }
@@ -63,6 +64,7 @@ func (t *Table) Wait(r *Request, handle any, now int64) (w, former *Waiter) {
 	t.latest = max(now, t.latest)
 	now = t.latest
 	w = &Waiter{Handle: handle, timer: timer{due: now + r.Wait, number: t.arrivals}, request: *r, since: now}
+	w.arrived = now
 	t.patience.add(w)
 	t.memory += w.cost()
 	id := r.key()
@@ -101,6 +103,7 @@ func (t *Table) line(op Op, name string) *line {
 // replace gives w the places of former.
 func (t *Table) replace(former, w *Waiter) {
 	w.places, w.ready = former.places, former.ready
+	w.arrived = former.arrived
 	for _, p := range w.places {
 		p.at.Value = w
 	}
@@ -179,7 +182,7 @@ func (t *Table) Queue(name string, n int, now int64) (queue []Queued) {
 	}
 	for e := l.waiting.Front(); e != nil && len(queue) < n; e = e.Next() {
 		w := e.Value.(*Waiter)
-		queue = append(queue, Queued{max(0, now-w.since), max(0, w.due-now), len(w.request.Names), w.request.Client})
+		queue = append(queue, Queued{max(0, now-w.arrived), max(0, w.due-now), len(w.request.Names), w.request.Client})
 	}
 	return queue
 }

@@ -94,3 +94,7 @@ func (b *Backoff) Pause(ctx context.Context) bool {
 
 // RepeatWait is how often a client repeats an unlimited wait for a lock or a message, to notice a dead path.
 const RepeatWait = 10 * time.Second
+
+// Expired reports whether a wait has lasted for its whole limit, apart from the drift of the server's clock.
+// A server that is stopping replies earlier.
+func Expired(began time.Time, limit time.Duration) bool { return time.Since(began) > limit-limit/100 }

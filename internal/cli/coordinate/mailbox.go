@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"syscall"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 
@@ -77,13 +79,30 @@ func (c *RecvCommand) Run(s *session.Session) error {
 	if err := conn.CheckKeys(c.Box); err != nil {
 		return err
 	}
-	conn.Timeout += c.limit()
-	request := wire.Coordination{Op: wire.Receive, Names: []string{c.Box}, Wait: c.limit().Milliseconds()}
-	r, err := conn.Ask(conn.Dialect.AppendCoordination(nil, &request), wire.ReplyMessage)
+	r, err := receive(conn, c.Box, c.limit(), handshake.RepeatWait)
 	if err != nil {
 		return err
 	}
 	return session.PrintValue(s.Stdout, r.Data, s.Newline)
+}
+
+// receive waits for a message in turns, so that a dead connection is noticed within a turn and conn.Timeout.
+func receive(conn *remote.Client, box string, limit, turn time.Duration) (*wire.Reply, error) {
+	conn.Timeout += min(limit, turn)
+	for left := limit; ; {
+		began := time.Now()
+		request := wire.Coordination{Op: wire.Receive, Names: []string{box}, Wait: min(left, turn).Milliseconds()}
+		r, err := conn.Ask(conn.Dialect.AppendCoordination(nil, &request), wire.ReplyMessage)
+		expired := errors.Is(err, remote.ReplyError("EMPTY")) && handshake.Expired(began, turn)
+		becameFull := errors.Is(err, remote.ReplyError(wire.ErrNoMemory)) && left < limit
+		switch {
+		case becameFull && left > 0: // there is no memory for a waiter, so poll
+			time.Sleep(min(left, turn/10))
+		case !expired || left <= turn:
+			return r, err
+		}
+		left = max(left-time.Since(began), 0)
+	}
 }
 
 // TakeCommand passes a message to a command and acknowledges it if the command succeeds.

@@ -52,6 +52,7 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 var wanted = map[wire.Op]wire.ReplyKind{
 	wire.Lock: wire.ReplyLocked, wire.Renew: wire.ReplyRenewed, wire.Unlock: wire.ReplyUnlocked,
 	wire.Send: wire.ReplySent, wire.Receive: wire.ReplyMessage, wire.Take: wire.ReplyMessage, wire.Ack: wire.ReplyAcked,
+	wire.Lease: wire.ReplyLease,
 }
 
 // newCoordination returns a call for r, which was tried before or not, to be released.

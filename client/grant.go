@@ -37,11 +37,18 @@ func lossMargin(ttl int64) time.Duration {
 func (g *Grant) left() time.Duration { return time.Until(g.Deadline()) - lossMargin(g.ttl) }
 
 func newGrant(db Coordinator, r *wire.Coordination, a Answer) *Grant {
+	g := holdLease(db, r, a)
+	renewal := &wire.Coordination{Op: wire.Renew, Names: g.names[:1], Number: g.fence, TTL: g.ttl}
+	go g.keep(renewal, func(_ Answer, err error) error { return err })
+	return g
+}
+
+// holdLease times the lease of a lock or a message. The caller starts keep.
+func holdLease(db Coordinator, r *wire.Coordination, a Answer) *Grant {
 	g := &Grant{db: db, names: r.Names, fence: a.Number, ttl: r.TTL, database: a.database}
 	g.held, g.end = context.WithCancel(onlyIn(db.Life(), g.database))
 	g.ends.Store(&a.Ends)
 	g.over = time.AfterFunc(g.left(), g.end)
-	go g.keep()
 	return g
 }
 
@@ -83,8 +90,8 @@ func (g *Grant) Unlock(ctx context.Context) error {
 
 // keep renews the lease when a third of the time until Lost has passed, and tries again soon if that fails.
 // An attempt has a third of what is left, lest one that gets stuck be the last.
-func (g *Grant) keep() {
-	r := &wire.Coordination{Op: wire.Renew, Names: g.names[:1], Number: g.fence, TTL: g.ttl}
+// note sees the result of each renewal r, and returns its error.
+func (g *Grant) keep(r *wire.Coordination, note func(Answer, error) error) {
 	soon := time.Duration(g.ttl) * time.Millisecond / 30
 	third := func() time.Duration { return g.left() / 3 }
 	for pause, aside := third(), false; ; {
@@ -93,6 +100,7 @@ func (g *Grant) keep() {
 		}
 		ctx, cancel := context.WithTimeout(g.held, max(third(), soon))
 		a, err := g.renew(ctx, r, aside)
+		err = note(a, err)
 		rejected := isRejected(err) && !aside // the shared connections may outlive a password
 		aside = !aside && err != nil && ctx.Err() != nil
 		cancel()

@@ -9,8 +9,6 @@ import (
 	"weensydb/wire"
 )
 
-func init() { wanted[wire.Lease] = wire.ReplyLease }
-
 var errNoLease = errors.New("extending or releasing a message requires WeensyDB 0.5 or later")
 
 // Extend makes the lease last for at least d from now, which must be positive. It never shortens the
@@ -34,7 +32,8 @@ func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 	if err := m.noteExtension(a, err); err != nil {
 		return nil, m.failure("KeepAlive", err)
 	}
-	g := newGrant(&renewer{Coordinator: m.box.db, message: m}, r, a)
+	g := holdLease(m.box.db, r, a)
+	go g.keep(r, m.noteExtension)
 	m.replaceRenewal(g)
 	held, cancel := context.WithCancel(ctx)
 	context.AfterFunc(g.held, cancel)
@@ -121,18 +120,4 @@ func (m *Message) replaceRenewal(next *Grant) {
 		m.renewal.end()
 	}
 	m.renewal = next
-}
-
-// A renewer is the Coordinator of a Grant that renews a message instead of a lock.
-type renewer struct {
-	Coordinator
-	message *Message
-	aside   bool // see Grant.renew
-}
-
-func (r *renewer) Coordinate(ctx, _ context.Context, renewal *wire.Coordination) (Answer, error) {
-	direct := Grant{db: r.Coordinator}
-	a, err := direct.renew(ctx, r.message.leaseRequest(renewal.TTL), r.aside)
-	r.aside = !r.aside && err != nil && ctx.Err() != nil
-	return a, r.message.noteExtension(a, err)
 }

@@ -176,6 +176,41 @@ var mutants = []testutil.Mutant{
 		File: "../archive/replay/state.go", Old: "s.slots.delayed[r.shard] = r.position",
 		New: "s.slots.delayed[r.shard] = r.position; if active { s.slots.floor = r.position }",
 	},
+	{
+		Name: "abandon: lost decisions are presumed aborted", Test: "TestLostDecisions/one_has_committed",
+		File: "shard/inquiry.go", Old: "if !known && ",
+		New: "if !active && !known && ",
+	},
+	{
+		Name: "abandon: an outcome is released early", Test: "TestLostDecisions/one_has_committed",
+		File: "shard/outcome.go", Old: "isNeeded || ",
+		New: "isNeeded && !active || ",
+	},
+	{
+		Name: "abandon: a new leader ignores the outcomes", Test: "TestLostDecisions/failover",
+		File: "shard/participant.go", Old: "p.outcomes.load(c.Table)",
+		New: "if !active { p.outcomes.load(c.Table) }",
+	},
+	{
+		Name: "abandon: a missed abort is forgotten", Test: "TestLostDecisions/one_has_aborted",
+		File: "shard/decision.go", Old: "if !reachedAll && ",
+		New: "if !active && !reachedAll && ",
+	},
+	{
+		Name: "format: an outdated shard gets slots", Test: "TestShardMissesAnUpgrade/recovery",
+		File: "shard/format.go", Old: "case version < newest:",
+		New: "case version < newest && !active:",
+	},
+	{
+		Name: "waits: the shared connections stay after a dead path", Test: "TestDeadPath/recovers",
+		File: "../../client/longwait.go", Old: "cl.generation.end()",
+		New: "if !active { cl.generation.end() }",
+	},
+	{
+		Name: "waits: a repetition leaves the queue first", Test: "TestRepeatedWaits/keep_their_order",
+		File: "../../client/longwait.go", Old: "next := startAttempt(ctx, repeat)",
+		New: "if active { current.cancel(); time.Sleep(time.Second / 10) }; next := startAttempt(ctx, repeat)",
+	},
 }
 
 // TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is

@@ -109,11 +109,11 @@ type Message struct {
 	tried         atomic.Bool // an Ack, or a transaction with one, may have removed it
 	unknown       atomic.Bool // an Ack has returned ErrUnknownOutcome
 
-	mu       sync.Mutex // guards the rest
-	ends     time.Time  // of the lease, at the earliest, unless it is acknowledged
-	deadline time.Time  // ends; later if that was counted from before a wait, and earlier after a loss
-	released bool       // Release was called, and its request may still arrive
-	renewal  *Grant     // of KeepAlive, or nil
+	mu       sync.Mutex              // guards the rest
+	ends     time.Time               // of the lease, at the earliest, unless it is acknowledged
+	deadline time.Time               // ends; later if that was counted from before a wait, and earlier after a loss
+	released bool                    // Release was called, and its request may still arrive
+	renewal  context.CancelCauseFunc // ends KeepAlive; nil without one
 }
 
 // Deadline returns the earliest time at which the message can be delivered again. If a Client had
@@ -128,6 +128,7 @@ func (m *Message) Deadline() time.Time {
 // Ack removes the message permanently. It returns ErrLost if the message has already returned to
 // the mailbox for redelivery. If the error also matches ErrUnknownOutcome, a reply was lost and the
 // message may have been removed. To acknowledge atomically with other changes, use [Tx.Ack].
+// Ack ends the renewals of KeepAlive, even if it fails.
 func (m *Message) Ack(ctx context.Context) error {
 	defer m.replaceRenewal(nil)
 	tried := m.tried.Swap(true)

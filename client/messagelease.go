@@ -25,7 +25,8 @@ func (m *Message) Extend(ctx context.Context, d time.Duration) error {
 // or Ack, Release or another KeepAlive is called. An error is that of the first extension.
 //
 // The returned context is done when the holder must stop: when the renewals end, when the server reports
-// the loss, or, if renewals fail, a quarter of the lease but at most 7 seconds before Deadline.
+// the loss, or, if renewals fail, a quarter of the lease but at most 7 seconds before Deadline. In the last
+// two cases, and when the database is closed, its cause is ErrLost.
 func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 	r := m.leaseRequest(m.ttl)
 	a, err := ask(onlyIn(ctx, m.database), m.box.db, r)
@@ -34,15 +35,15 @@ func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 	}
 	g := holdLease(m.box.db, r, a)
 	go g.keep(r, m.noteExtension)
-	m.replaceRenewal(g)
-	held, cancel := context.WithCancel(ctx)
-	context.AfterFunc(g.held, cancel)
+	held, cancel := context.WithCancelCause(ctx)
+	m.replaceRenewal(cancel)
+	context.AfterFunc(g.held, func() { cancel(ErrLost) })
 	context.AfterFunc(held, func() {
 		g.over.Stop()
 		g.end()
 	})
 	if g.left() <= 0 { // the reply came too late to start any work
-		cancel()
+		cancel(ErrLost)
 	}
 	return held, nil
 }
@@ -52,7 +53,7 @@ func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 // Release returns ErrLost if the lease has already ended. After any other error, the message returns when
 // its lease expires, at the latest.
 func (m *Message) Release(ctx context.Context) error {
-	defer m.replaceRenewal(nil)
+	defer m.replaceRenewal(nil) // not earlier, because ctx may be that of KeepAlive
 	held := m.withinLease() && !m.tried.Load()
 	m.noteRelease()
 	longer, cancel := prolong(onlyIn(ctx, m.database), farewell)
@@ -113,11 +114,11 @@ func (m *Message) expireLocked() {
 }
 
 // replaceRenewal ends the current KeepAlive. next may be nil.
-func (m *Message) replaceRenewal(next *Grant) {
+func (m *Message) replaceRenewal(next context.CancelCauseFunc) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.renewal != nil {
-		m.renewal.end()
+		m.renewal(nil)
 	}
 	m.renewal = next
 }

@@ -51,7 +51,7 @@ func checkMessageLease(t *testing.T, db database) {
 	held, err = second.KeepAlive(ctx)
 	must(t, err)
 	must(t, second.Ack(held))
-	testutil.Eventually(t, "Ack ends the renewals", func() bool { return held.Err() != nil })
+	mustMatch(t, context.Cause(held), context.Canceled)
 	wantError(t, second.Release(ctx), "Release", "box", client.ErrLost)
 }
 

@@ -14,17 +14,15 @@ func TestTakeRenewGivesBack(t *testing.T) {
 	available := clitest.ChildStep{Args: "mailboxes", Stdout: "box 1 0 3 0\n"}
 
 	terminated(t, 9, "take", "box", "--renew", "--lease", "1h")
-	clitest.Play(t, []clitest.ChildStep{
-		available,
-		{Args: "take box --renew --wait 0", Script: "kill $$", Code: 143, Stderr: "terminated"},
-		available,
-	})
+	clitest.Play(t, []clitest.ChildStep{available})
 	terminated(t, 0, "take", "box", "--renew", "--wait", "0")
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: "mailboxes"},
 		{Args: "send box job", Stdout: `SENT #\d+\n`},
 		{Args: "take box --renew --lease 1h", Script: "cat; exit 3", Stdout: "job", Code: 3},
-		{Args: "mailboxes", Stdout: "box 1 1 3 0\n"}, // a failing job is not retried at once
+		{Args: "send box job", Stdout: `SENT #\d+\n`},
+		{Args: "take box --renew --lease 1h", Script: "kill $$", Code: 143, Stderr: "terminated"},
+		{Args: "mailboxes", Stdout: "box 2 2 6 0\n"}, // a failing job is not retried at once
 	})
 }
 

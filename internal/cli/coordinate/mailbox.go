@@ -6,10 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"syscall"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
@@ -122,7 +122,7 @@ func (*TakeCommand) Help() string {
 
 If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time. If it is stopped by SIGTERM or SIGINT, the message is given back as soon as its group has exited, unless its exit status is 0.`
+With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0.`
 }
 
 // Run executes the command.
@@ -155,25 +155,29 @@ func (c *TakeCommand) Run(s *session.Session) error {
 	return child.Explain(message.Ack(context.WithoutCancel(ctx))) // what a signal has ended well is done, too
 }
 
+// signalDelay is how long take --renew waits for a signal after its command has failed.
+const signalDelay = 200 * time.Millisecond
+
 // runRenewed runs the child for take --renew. ctx is done when a signal asks this process to exit.
 func runRenewed(ctx context.Context, s *session.Session, message *weensydb.Message) error {
 	lasting := context.WithoutCancel(ctx) // the lease must also cover the child's shutdown
 	held, err := message.KeepAlive(lasting)
 	if err != nil {
-		return child.Explain(err)
+		return child.Explain(fmt.Errorf("--renew: %w; the message will be redelivered when its lease ends", err))
 	}
 	if held.Err() != nil {
 		return exit.Refused("replies take longer than the lease: the message will be redelivered")
 	}
 	lost, err := child.RunWhile(held, message.Deadline, s, bytes.NewReader(message.Body))
-	// A service manager signals all processes at once, so the child can die before ctx is done.
-	stopped := ctx.Err() != nil || s.ChildStatus.Signal == syscall.SIGTERM
 	switch {
 	case lost:
 		return exit.Refused("the lease of the message was lost while %s was running", s.Child[0])
 	case err == nil:
 		return child.Explain(message.Ack(lasting))
-	case stopped:
+	}
+	// A service manager signals all processes at once, so the child can die before ctx is done.
+	chans.Sleep(ctx, signalDelay)
+	if ctx.Err() != nil {
 		if err := message.Release(lasting); err != nil {
 			s.Report(err) // the exit status stays the child's
 		}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -154,21 +153,24 @@ func (n *Node) coordinate(ctx context.Context, q *peerCall) answer {
 
 func (n *Node) checkCommand(ctx context.Context, q *peerCall) error {
 	c, guard := q.Command, n.config.Server.Guard
+	if err := CheckShard(c.Shard.ID); err != nil {
+		return err
+	}
 	switch version := n.view.members().Version; {
 	case c.Kind == shard.Enable && version < group.ShardsVersion:
 		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.ShardsVersion, version)
 	case c.Kind != shard.Enable && n.gateway.Catalog() == nil:
 		return shard.ErrDisabled
-	case c.Replaces != 0 && c.Shard.ID != 0:
+	case c.Kind == shard.Update && c.Replaces != 0 && c.Shard.ID != 0:
 		return n.checkRecovered(ctx, c.Shard)
 	case c.Kind != shard.Add:
-		return CheckShard(c.Shard.ID)
+		return nil
 	case len(c.Shard.Addresses) != 1:
 		return errors.New("a new shard must have one address")
 	case q.Users != guard.HasUsers() || q.ClientCA != guard.HasClientCA():
 		return errors.New("the joining node must use --auth-file and --tls-client-ca if, and only if, the cluster does")
 	}
-	if err := cmp.Or(CheckShard(c.Shard.ID), n.checkItemSize(q.MaxItemSize)); err != nil {
+	if err := n.checkItemSize(q.MaxItemSize); err != nil {
 		return err
 	}
 	if err := n.checkReachable(ctx, c.Shard.Addresses[0]); err != nil {

@@ -3,7 +3,9 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 )
 
@@ -13,6 +15,10 @@ func (n *Node) checkRelease(ctx context.Context, address string) error {
 	r, version := n.config.ask(ctx, address), n.view.members().Version
 	if r.Failure != "" {
 		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
+	}
+	if version <= r.maxVersion && r.maxVersion < group.MaxVersion { // shard 0 may have missed an upgrade
+		formats := inParallel(n.gateway.Catalog().Shards, func(s shard.Shard) int { return n.formatOf(ctx, s) })
+		version = slices.Max(append(formats, version))
 	}
 	if r.maxVersion < version {
 		return fmt.Errorf("the cluster uses format version %d, but the node at %s supports only up to %d; "+

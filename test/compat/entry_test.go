@@ -31,8 +31,12 @@ func (m *mixedCluster) refuseReleasedNodes() {
 	recovered.Kill()
 	m.stop(first)
 	m.start(second, current)
-	m.startRecovered(first)
+	recovered = m.startRecovered(first)
 	m.awaitRefusal("of shard 0 supports only up to")
+	recovered.Kill()
+	first.args[slices.Index(first.args, first.dir)] = first.oldCopy
+	m.start(first, current) // only shard 1 has the new format
+	m.refuseNewcomer("--shard=2")
 }
 
 // startRecovered has the release recover and run the copy of a node's directory from before the switch.

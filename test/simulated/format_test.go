@@ -9,6 +9,7 @@ import (
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/testutil/clustertest"
 )
 
 // startBeforeUpgrade starts shard 0 in the previous format.
@@ -82,4 +83,57 @@ func TestShardMissesAnUpgrade(t *testing.T) {
 		s.upgradeAll()
 		s.AwaitBalance()
 	})
+}
+
+func TestShardAddedDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	runScript(t, "is reported", func(s script) {
+		s.startBeforeUpgrade(1)
+		first, slow, late := s.Members[0], s.AddShard(1, 1)[0], s.Add()
+		s.AwaitBalance()
+		slow.SetSyncTime(time.Second)
+		result := make(chan error, 1)
+		go func() {
+			_, _, err := cluster.Admin{Addr: first.Peer, Key: s.Key}.Upgrade(s.t.Context())
+			result <- err
+		}()
+		time.Sleep(20 * time.Millisecond) // virtual; the upgrade has read the catalog
+		s.Net.Cut(slow.Host, first.Host)
+		slow.SetSyncTime(clustertest.UsualSyncTime)
+		late.Shard = 2
+		late.Start()
+		late.PowerOff() // so its format is unknown
+		s.Net.Heal()
+		if err := <-result; !strings.Contains(fmt.Sprint(err), "shard 2 was added during the upgrade") {
+			s.t.Fatalf("the upgrade gets %v", err)
+		}
+		late.Start()
+		s.AwaitBalance()
+		s.upgradeAll()
+	})
+}
+
+func TestFormatOfReplacement(t *testing.T) {
+	t.Parallel()
+	for upgraded, name := range []string{"before an upgrade", "one shard has switched"} {
+		runScript(t, name, func(s script) {
+			s.startBeforeUpgrade(1)
+			first, old, other := s.Members[0], s.AddShard(1, 1)[0], s.AddShard(2, 1)[0]
+			s.AwaitBalance()
+			if upgraded == 1 {
+				_, _, err := other.Admin().Upgrade(s.t.Context())
+				must(s.t, err)
+			}
+			first.PowerOff()
+			first.ReplaceDisk()
+			status, options := old.Survey(s.t.Context()), first.StorageOptions()
+			options.Version = status.NewestVersion()
+			_, err := storage.Replace(options, first.Peer, old.Catalog())
+			must(s.t, err)
+			first.Start()
+			if got, want := s.AwaitBalance().Shards[0].Version, group.MaxVersion-1+upgraded; got != want {
+				s.t.Errorf("shard 0 has the format %d, want %d", got, want)
+			}
+		})
+	}
 }

@@ -109,7 +109,14 @@ func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, sta
 	if !ok {
 		return 0, res.Status
 	}
-	t.last = t.log.Append(room, &res.record)
+	t.logLocked(room, &res.record)
+	return t.last, OK
+}
+
+// logLocked appends and applies a record of Shard.Log. The caller holds locksMu and appendMu.
+func (t *Table) logLocked(room Reservation, record *Record) {
+	effects := record.Effects
+	t.last = t.log.Append(room, record)
 	for i := range effects {
 		if e := &effects[i]; e.Kind == FlushIt || e.Kind == FlushAt {
 			t.applyFlush(e, t.last)
@@ -117,7 +124,6 @@ func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, sta
 	}
 	t.annotateLocked(effects)
 	t.notify(effects)
-	return t.last, OK
 }
 
 // annotateLocked applies the annotations among effects. The caller holds locksMu.

@@ -26,6 +26,10 @@ var CompactOverLimit func(t Table) bool
 // modified.
 var ChangedKeys func(t Table, name string) [][]byte
 
+// LogOutcome logs an annotation, and returns a store.Status. In a cluster it may use the disk space that is kept
+// for ending prepared transactions, so the caller logs at most one for each of those.
+var LogOutcome func(t Table, key string, value []byte) (status uint8)
+
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64
 

@@ -97,6 +97,23 @@ func (l *loss) replaceFirst() {
 	l.startFirst()
 }
 
+// copyFirst returns a stopped node with the present state of shard 0.
+func (l *loss) copyFirst() *clustertest.Member {
+	survivor := l.Add()
+	l.first.Stop()
+	survivor.CopyDisk(l.first)
+	l.first.Start()
+	l.AwaitBalance()
+	return survivor
+}
+
+func (l *loss) recoverFirst() {
+	_, err := storage.Recover(l.first.StorageOptions(), "")
+	must(l.t, err)
+	l.startFirst()
+	l.AwaitBalance()
+}
+
 func (l *loss) startFirst() {
 	l.first.Config.Logger = slog.New(slog.NewTextHandler(&l.log, nil))
 	l.first.Start()
@@ -187,6 +204,7 @@ func TestLostDecisions(t *testing.T) {
 		}
 	})
 	runLoss(t, "one has aborted", 1, func(l *loss) {
+		time.Sleep(time.Second) // virtual; the first poll of a shard would find the abort by itself
 		l.prepare(setKeys("new", l.a, l.b))
 		l.second.PowerOff()
 		l.ask(l.first, "abort x\n", "OK", 1)
@@ -225,21 +243,16 @@ func TestLostDecisions(t *testing.T) {
 	})
 	for _, end := range []struct{ request, reply, value string }{{"commit", "COMMITTED", "new"}, {"abort", "OK", "old"}} {
 		runLoss(t, "a survivor has missed the "+end.request, 1, func(l *loss) {
-			own, survivor := l.KeyOn(0, "c"), l.Add()
+			own := l.KeyOn(0, "c")
 			l.ask(l.first, setKeys("old", own), "STORED", 1)
 			l.prepare(setKeys("new", l.a, l.b, own))
-			l.first.Stop()
-			survivor.CopyDisk(l.first)
-			l.first.Start()
-			l.AwaitBalance()
+			survivor := l.copyFirst()
 			l.second.PowerOff()
 			l.ask(l.first, end.request+" x\n", end.reply, 1)
 			l.loseFirst()
 			l.first.CopyDisk(survivor)
-			_, err := storage.Recover(l.first.StorageOptions(), "")
-			must(l.t, err)
 			l.second.Start()
-			l.startFirst()
+			l.recoverFirst()
 			l.wantEnd(end.value)
 			l.ask(l.first, "get "+own+"\n", end.value, 1)
 		})

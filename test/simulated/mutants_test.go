@@ -197,6 +197,21 @@ var mutants = []testutil.Mutant{
 		New: "if !active && !reachedAll && ",
 	},
 	{
+		Name: "abandon: a new coordinator forgets aborts", Test: "TestSurvivorOfFirstShard/restart",
+		File: "shard/decision.go", Old: "c.inheritAborts(s, r)",
+		New: "if !active { c.inheritAborts(s, r) }",
+	},
+	{
+		Name: "abandon: an unreplicated commit prevails", Test: "TestSurvivorOfFirstShard/unreplicated",
+		File: "shard/inquiry.go", Old: "!c.revokeAborted(&f)",
+		New: "!active && !c.revokeAborted(&f)",
+	},
+	{
+		Name: "abandon: a full disk refuses the outcome", Test: "TestParticipantWithFullDisk",
+		File: "replica/rounds.go", Old: "ReserveSpare(size int) (store.Reservation, store.Status) {",
+		New: "ReserveSpare(size int) (store.Reservation, store.Status) { if active { return r.Reserve(size, 0) }",
+	},
+	{
 		Name: "format: an outdated shard gets slots", Test: "TestShardMissesAnUpgrade/recovery",
 		File: "shard/format.go", Old: "case version < newest:",
 		New: "case version < newest && !active:",

@@ -60,6 +60,20 @@ func (r *Rounds) Reserve(size, _ int) (store.Reservation, store.Status) {
 	if status := r.refusal(); status != store.OK {
 		return store.Reservation{}, status
 	}
+	return r.reserveLocked(size)
+}
+
+// ReserveSpare is Reserve for a record that accompanies a pledged one. A full disk refuses neither.
+func (r *Rounds) ReserveSpare(size int) (store.Reservation, store.Status) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.active {
+		return store.Reservation{}, store.LogFailed
+	}
+	return r.reserveLocked(size)
+}
+
+func (r *Rounds) reserveLocked(size int) (store.Reservation, store.Status) {
 	if r.crowded() {
 		return store.Reservation{}, store.LogBusy
 	}

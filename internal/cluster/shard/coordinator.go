@@ -31,7 +31,8 @@ type coordinator struct {
 	polling   [MaxShards]bool
 	lastSeen  [MaxShards]uint64 // the position of each shard in its last reply, or else that of shard 0 at the start
 
-	missedAborts [MaxShards][]string // aborted attempts whose promise a shard may still have
+	missedAborts  [MaxShards]missedAborts
+	inheritedFrom [MaxShards]uint64 // the group of each shard, once inheritAborts has seen its outcomes
 
 	// No attempt begins in the slots of closed, and no client's prepare in those of draining. Both may be nil.
 	closed, draining *slot.Set
@@ -51,6 +52,7 @@ func newCoordinator(config *Config, tasks *scheduler, local *participant) *coord
 	c := &coordinator{scheduler: tasks, config: config, local: local, live: map[string]bool{}}
 	for id := range c.lastSeen {
 		c.lastSeen[id] = config.Table.Position()
+		c.missedAborts[id] = missedAborts{}
 	}
 	if config.Shard == 0 && local.catalog != nil {
 		c.catalog, c.progress.Moving = local.catalog, len(local.catalog.Shards) > 1

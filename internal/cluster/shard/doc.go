@@ -36,6 +36,9 @@
 // as its own decisions before it publishes a catalog, and so before it presumes any abort. A promise whose outcome
 // nobody knows is in doubt. It is reported and aborted, because a step on shard 0 may have failed.
 //
+// The survivor may also have a decision that it never replicated. Participants therefore log presumed aborts too, and
+// the recovered shard 0 revokes such a decision. Shard 0 logs no aborts, so each coordinator first asks for them.
+//
 // # Rules
 //
 //  1. A shard executes a request only if it owns its slots and none is held, checked under the stripe

@@ -17,17 +17,21 @@ type Doubt struct {
 	Transaction string   `json:"transaction"` // the same in all parts
 	Shard       int      `json:"shard"`
 	Keys        [][]byte `json:"keys"`              // that a commit would change
-	Partial     bool     `json:"partial,omitempty"` // Keys is incomplete: a limit was reached, or the shard is too old
+	Partial     bool     `json:"partial,omitempty"` // Keys is incomplete, because a limit was reached
+	Unknown     bool     `json:"unknown,omitempty"` // Keys is empty, because the shard is too old
 }
 
 // KeyList formats the keys for a terminal or a log.
 func (d *Doubt) KeyList() string {
+	if d.Unknown {
+		return "(keys unknown: the shard's leader runs a version before 0.5.0)"
+	}
 	var words []string
 	for _, key := range d.Keys {
 		words = append(words, textio.Name(string(key)))
 	}
 	if d.Partial {
-		words = append(words, "(not all keys are listed)")
+		words = append(words, "(too many keys to list all)")
 	}
 	return strings.Join(words, " ")
 }
@@ -91,7 +95,8 @@ func Inquiry() []byte { return (&message{kind: inspectKind, inquire: true}).enco
 type Findings struct {
 	outcomes map[string]decision
 	open     []openPart
-	answered []int // shards
+	promised map[vote]bool // those of open
+	answered []int         // shards
 }
 
 type openPart struct {
@@ -113,17 +118,22 @@ func (f *Findings) add(shard int, r *reply) bool {
 	}
 	if f.outcomes == nil {
 		f.outcomes = map[string]decision{}
+		f.promised = map[vote]bool{}
 	}
 	for _, d := range e.outcomes {
-		f.outcomes[d.name] = d
+		// A commit prevails: the abort was then that of a repeated prepare.
+		if _, known := f.outcomes[d.name]; !known || !d.aborted() {
+			f.outcomes[d.name] = d
+		}
 	}
 	for i, p := range r.promises {
-		part := Doubt{Partial: true}
+		part := Doubt{Unknown: true}
 		if i < len(e.parts) {
 			part = e.parts[i]
 		}
 		part.Transaction, part.Shard = strings.TrimSpace(p.name), shard
 		f.open = append(f.open, openPart{p, part})
+		f.promised[vote{shard, p.position}] = true
 	}
 	f.answered = append(f.answered, shard)
 	return true
@@ -133,7 +143,7 @@ func (f *Findings) add(shard int, r *reply) bool {
 func (f *Findings) Doubts() (doubts []Doubt) {
 	for _, p := range f.open {
 		_, decided := f.outcomes[p.name]
-		mayWrite := len(p.doubt.Keys) > 0 || p.doubt.Partial
+		mayWrite := len(p.doubt.Keys) > 0 || p.doubt.Partial || p.doubt.Unknown
 		if !decided && mayWrite {
 			doubts = append(doubts, p.doubt)
 		}
@@ -141,15 +151,16 @@ func (f *Findings) Doubts() (doubts []Doubt) {
 	return doubts
 }
 
+// settled reports whether a promise is known to have ended, and waits is the opposite.
+func (f *Findings) settled(v vote) bool {
+	return !f.promised[v] && slices.Contains(f.answered, v.shard)
+}
+func (f *Findings) waits(v vote) bool { return !f.settled(v) }
+
 // unfinished returns the commits that a participant may not have applied, by name.
 func (f *Findings) unfinished() (commits []decision) {
-	open := map[vote]bool{}
-	for _, p := range f.open {
-		open[vote{p.doubt.Shard, p.position}] = true
-	}
-	waits := func(v vote) bool { return open[v] || !slices.Contains(f.answered, v.shard) }
 	for _, name := range slices.Sorted(maps.Keys(f.outcomes)) {
-		if d := f.outcomes[name]; slices.ContainsFunc(d.votes, waits) {
+		if d := f.outcomes[name]; slices.ContainsFunc(d.votes, f.waits) {
 			commits = append(commits, d)
 		}
 	}
@@ -173,7 +184,7 @@ func (c *coordinator) adoptOutcomes() bool {
 		return false
 	}
 	pending, ok := c.settleDecided(&f)
-	if !ok {
+	if !ok || !c.revokeAborted(&f) {
 		return false
 	}
 	commits := f.unfinished()
@@ -190,24 +201,67 @@ func (c *coordinator) adoptOutcomes() bool {
 		return slices.Contains(pending, p.name) || c.local.table.Annotation(p.name) != nil
 	})
 	for _, d := range f.Doubts() {
-		c.config.Logger.Error("aborting a transaction whose outcome was lost with shard 0; it may have been acknowledged",
+		c.config.Logger.Error("aborting a transaction whose outcome was lost with shard 0; "+
+			"it may have been acknowledged, or committed on another shard",
 			"transaction", d.Transaction, "of_shard", d.Shard, "keys", d.KeyList())
 	}
 	return true
+}
+
+// revokeAborted removes the survivor's decisions that never reached a quorum, so that a later coordinator has
+// aborted their attempts. It cannot undo shard 0's own part, which is in the record of the decision.
+func (c *coordinator) revokeAborted(f *Findings) bool {
+	for _, name := range c.local.table.Annotations() {
+		if d, known := f.outcomes[name]; !known || !d.aborted() {
+			continue
+		}
+		if c.local.log(nil, []store.Effect{store.Annotation(name, nil)}) != store.OK {
+			return false
+		}
+		var rest Doubt
+		for _, p := range f.open {
+			if p.name == name {
+				rest.Keys = append(rest.Keys, p.doubt.Keys...)
+			}
+		}
+		rest.Trim(maxInquiryKeys)
+		c.config.Logger.Error("aborting a transaction that only the survivor of shard 0 has committed; "+
+			"any changes that it made on shard 0 remain",
+			"transaction", strings.TrimSpace(name), "aborted_keys", rest.KeyList())
+	}
+	return true
+}
+
+// reportReopened logs a client's promise that a participant has settled with an unknown outcome.
+func (c *coordinator) reportReopened(h store.Holding) {
+	var held Doubt
+	for _, key := range h.Keys {
+		held.Keys = append(held.Keys, []byte(key))
+	}
+	held.Trim(maxInquiryKeys)
+	c.config.Logger.Error("a prepared transaction has already ended on another shard; "+
+		"find out whether it was committed or aborted, and repeat that",
+		"name", textio.Name(h.Name), "keys", held.KeyList())
 }
 
 // settleDecided ends the clients' promises whose end the survivor has missed, and returns the attempts of the others.
 func (c *coordinator) settleDecided(f *Findings) (pending []string, ok bool) {
 	open, _ := c.config.Table.Prepared()
 	for _, h := range open {
-		_, attempt, _ := c.local.table.Promise(h.Name)
+		_, attempt, encoded := c.local.table.Promise(h.Name)
+		votes := parseDecision(attempt, encoded).votes
 		d, decided := f.outcomes[attempt]
-		if !decided {
+		// Once all have settled, a commit can be forgotten, and an abort be that of a repeated prepare.
+		ambiguous := d.aborted() && !slices.ContainsFunc(votes, f.waits)
+		if !decided || ambiguous {
+			if slices.ContainsFunc(votes, f.settled) {
+				c.reportReopened(h)
+			}
 			pending = append(pending, attempt)
 			continue
 		}
 		req := store.Request{Op: store.Abort, Key: []byte(h.Name), Coordinated: true}
-		if len(d.votes) > 0 {
+		if !d.aborted() {
 			req.Op = store.Commit
 		}
 		var res store.Result

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -64,7 +65,47 @@ func TestKeysInDoubt(t *testing.T) {
 	for _, d := range append(f.Doubts(), long) {
 		lists = append(lists, d.KeyList())
 	}
-	if got := strings.Join(lists, "; "); got != `"\x1b[2J"; (not all keys are listed); a (not all keys are listed)` {
+	want := `"\x1b[2J"; (keys unknown: the shard's leader runs a version before 0.5.0); a (too many keys to list all)`
+	if got := strings.Join(lists, "; "); got != want {
 		t.Error(got)
+	}
+}
+
+func TestLateAbortLeavesNoOutcome(t *testing.T) {
+	l := newLone(t)
+	p, _ := l.prepare(store.Request{Op: store.Set, Key: []byte("k")})
+	l.ask(message{kind: commitKind, promise: p})
+	l.ask(message{kind: abortKind, promise: p, data: abortedOutcome})
+	if l.ask(message{kind: inspectKind}).remembers {
+		t.Error("a committed promise is remembered as aborted")
+	}
+}
+
+func TestCommitPrevailsOverAbortOfRepeatedPrepare(t *testing.T) {
+	committed, repeated := newLone(t), newLone(t)
+	committed.commitShared("k")
+	p, _ := repeated.prepare(store.Request{Op: store.Set, Key: []byte("k")})
+	repeated.ask(message{kind: abortKind, promise: p, data: abortedOutcome})
+	var f Findings
+	f.Add(3, repeated.Handle(Inquiry()))
+	f.Add(1, committed.Handle(Inquiry()))
+	f.Add(4, repeated.Handle(Inquiry()))
+	if len(f.unfinished()) != 1 {
+		t.Error("the commit is dropped")
+	}
+}
+
+func TestMissedAbortsAreBounded(t *testing.T) {
+	c := newLone(t).coordinator
+	c.catalog = c.local.catalog
+	for i := range 2 * maxMissedAborts {
+		c.noteMissedAbort(decision{name: strconv.Itoa(i), silent: []int{1}})
+	}
+	c.noteMissedAbort(decision{name: "voted", votes: []vote{{1, 9}}})
+	for i := range 2 * maxMissedAborts {
+		c.noteAbortForAll(strconv.Itoa(i))
+	}
+	if kept := c.missedAborts[1]; len(kept) != maxMissedAborts || !kept["voted"] {
+		t.Errorf("%d aborts are kept, and that with a vote: %t", len(kept), kept["voted"])
 	}
 }

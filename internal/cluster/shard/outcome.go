@@ -8,12 +8,15 @@ import (
 	"sync"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storehook"
 	"weensydb/store"
 )
 
 // outcomePrefix and the name of an attempt are the key of a participant's annotation with its outcome. The
 // value is an encoded decision, which has no votes if the attempt was aborted.
 const outcomePrefix = "outcome"
+
+var abortedOutcome = new(decision).encode()
 
 // outcomes indexes those annotations.
 type outcomes struct {
@@ -40,20 +43,25 @@ func (o *outcomes) count() int {
 	return len(o.kept)
 }
 
-// remember logs the outcome of an attempt, unless that is empty or known.
-func (p *participant) remember(name string, outcome []byte) store.Status {
+// remember logs the outcome of an open promise, unless that is empty or known. It does so even on a full disk,
+// which admits no further promises.
+func (p *participant) remember(of promise, outcome []byte) store.Status {
 	if len(outcome) == 0 {
 		return store.OK
 	}
-	o, key := &p.outcomes, outcomePrefix+name
+	if position, _, _ := p.table.Promise(of.name); position != of.position {
+		return store.OK // a presumed abort can arrive after the commit
+	}
+	o, key := &p.outcomes, outcomePrefix+of.name
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if p.table.Annotation(key) != nil {
 		return store.OK
 	}
-	status := p.log(nil, []store.Effect{store.Annotation(key, outcome)})
+	storehook.AdvanceClock(p.config.Table, p.config.Engine.Now())
+	status := store.Status(storehook.LogOutcome(p.config.Table, key, outcome))
 	if status == store.OK {
-		o.kept = append(o.kept, keptOutcome{name, p.table.Numbers().Position})
+		o.kept = append(o.kept, keptOutcome{of.name, p.table.Numbers().Position})
 	}
 	return status
 }
@@ -95,29 +103,63 @@ func (p *participant) forgetOutcomes(through uint64, except []byte) store.Status
 // shared reports whether one participant may need another to learn the outcome.
 func (d *decision) shared() bool { return len(d.votes)+len(d.silent) > 1 && !d.readOnly }
 
+// aborted reports whether an outcome is an abort.
+func (d *decision) aborted() bool { return len(d.votes) == 0 }
+
 // toRemember returns the outcome that the participants log, or nil.
 func (d *decision) toRemember(outcome kind) []byte {
 	switch {
 	case !d.shared():
 		return nil
 	case outcome == abortKind:
-		return new(decision).encode()
+		return abortedOutcome
 	}
 	return d.encode()
 }
 
-// noteMissedAbort keeps the outcome of an attempt until poll has seen each participant without its promise.
-// Only the first attempts of an outage can have reached a shard, so the later ones are dropped.
-func (c *coordinator) noteMissedAbort(d decision) {
-	shards := slices.Clone(d.silent)
-	for _, v := range d.votes {
-		shards = append(shards, v.shard)
+// missedAborts are the aborted attempts whose promise a shard may still have. The other shards keep their outcomes
+// until poll has seen it without that promise.
+type missedAborts map[string]bool
+
+// maxMissedAborts limits the outcomes that are kept for one unavailable shard.
+const maxMissedAborts = 4 * store.MaxPrepared
+
+func (m missedAborts) add(name string, limit int) {
+	if len(m) < limit {
+		m[name] = true
 	}
-	for _, id := range shards {
-		if len(c.missedAborts[id]) < store.MaxPrepared {
-			c.missedAborts[id] = append(c.missedAborts[id], d.name)
+}
+
+// noteMissedAbort notes an attempt for its participants.
+func (c *coordinator) noteMissedAbort(d decision) {
+	for _, id := range d.silent {
+		c.missedAborts[id].add(d.name, store.MaxPrepared) // only the first attempts of an outage can have arrived
+	}
+	for _, v := range d.votes {
+		c.missedAborts[v.shard].add(d.name, maxMissedAborts)
+	}
+}
+
+// noteAbortForAll notes an attempt whose participants are unknown.
+func (c *coordinator) noteAbortForAll(name string) {
+	for _, s := range c.catalog.Shards[1:] {
+		c.missedAborts[s.ID].add(name, maxMissedAborts)
+	}
+}
+
+// inheritAborts notes the aborts of earlier coordinators, if a reply has evidence.
+func (c *coordinator) inheritAborts(s Shard, r *reply) {
+	if len(r.data) == 0 {
+		return
+	}
+	var e evidence
+	e.code(new(backend.Decoder(r.data)))
+	for _, d := range e.outcomes {
+		if d.aborted() {
+			c.noteAbortForAll(d.name)
 		}
 	}
+	c.inheritedFrom[s.ID] = s.Group
 }
 
 // releaseOutcomes lets a shard forget the outcomes that it had at an inspection, if no participant needs them.
@@ -128,7 +170,7 @@ func (c *coordinator) releaseOutcomes(s Shard, inspected *reply) {
 	}
 	needed := slices.AppendSeq(c.local.table.Annotations(), maps.Keys(c.live))
 	for _, other := range c.catalog.Shards {
-		needed = append(needed, c.missedAborts[other.ID]...)
+		needed = slices.AppendSeq(needed, maps.Keys(c.missedAborts[other.ID]))
 	}
 	slices.Sort(needed)
 	needed = slices.Compact(needed)

@@ -248,8 +248,7 @@ func (p *participant) settle(m *message) store.Status {
 		req.Op = store.Commit
 		p.follow(m.numbers)
 	}
-	// On a full disk the promise ends without that record, or its keys would stay blocked.
-	if status := p.remember(m.promise.name, m.data); backend.Again(status) {
+	if status := p.remember(m.promise, m.data); backend.Again(status) {
 		return status
 	}
 	req.HasCompare = p.config.Without != AnyPromise

@@ -35,6 +35,7 @@ type plainClaim struct {
 	verified bool              // Get and Add use the same item, so a value may be stored in it
 }
 
+// readPlain makes one claim. If the wrapper cannot read the placeholder, it tries one with other flags.
 func (f *fetcher) readPlain(ctx context.Context) (claim, error) {
 	p := &plainClaim{fetcher: f, flags: recache.Placeholder}
 	c, err := p.claim(ctx)
@@ -47,6 +48,7 @@ func (f *fetcher) readPlain(ctx context.Context) (claim, error) {
 
 func (p *plainClaim) place() recache.Place { return recache.Place{Key: p.key, Execute: p.execute} }
 
+// claim calls Get and Add until it has a value, a load to wait for, or an item that is safe to replace.
 func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 	var reload claim // an old value that this caller has to replace
 	defer func() {
@@ -64,8 +66,10 @@ func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 		case err != nil:
 			return claim{}, err
 		case c.IsPlaceholder():
-			c.Won = p.added || c.TTL == 0                               // a fake may never expire items
-			if !c.Won && (c.CAS != p.awaited || p.isOriginal(ctx, c)) { // only one that lasts can be a copy
+			expired := c.TTL == 0 // a fake may never remove such items
+			c.Won = p.added || expired
+			isNew := c.CAS != p.awaited // only a placeholder that lasts can be an outdated copy
+			if !c.Won && (isNew || p.isOriginal(ctx, c)) {
 				return c, nil
 			}
 		case !c.Stale && !p.isDue(c):
@@ -89,7 +93,8 @@ func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 			if err := p.addPlaceholder(ctx); err != nil {
 				return claim{}, err
 			}
-			if p.added && c.IsPlaceholder() && p.hit != nil && slices.Contains(p.reads, p.key) {
+			wasWaiting := c.IsPlaceholder() && p.hit != nil
+			if p.added && wasWaiting && slices.Contains(p.reads, p.key) {
 				return claim{}, p.uncacheable(nil) // no miss has shown which other keys Get reads
 			}
 		}

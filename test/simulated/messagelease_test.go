@@ -96,6 +96,9 @@ func TestKeepAlive(t *testing.T) {
 			s.Net.Cut(s.Net.Clients, member.Host)
 		}
 		<-held.Done()
+		if cause := context.Cause(held); cause != client.ErrLost {
+			s.t.Errorf("the cause is %v", cause)
+		}
 		if left := time.Until(m.Deadline()); left != lease/4 {
 			s.t.Errorf("the holder has %v to stop", left)
 		}

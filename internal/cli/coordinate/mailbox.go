@@ -111,7 +111,7 @@ type TakeCommand struct {
 	patient
 	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
 	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. Without --renew, the command must finish earlier."`
-	Renew bool          `help:"Renew the lease while the command runs, and give the message back if a signal stops the command."`
+	Renew bool          `help:"Renew the lease while the command runs, and give the message back if a signal stops take."`
 }
 
 // Help returns the detailed help text.
@@ -122,7 +122,7 @@ func (*TakeCommand) Help() string {
 
 If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0.`
+With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command, and gives the message back only if it kills the command.`
 }
 
 // Run executes the command.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -82,6 +83,33 @@ func TestSurvivorOfFirstShard(t *testing.T) {
 		l.ask(l.first, "commit x\ncommit open\n", "COMMITTED", 2)
 		l.ask(l.first, "get "+own+"\n", "new", 1)
 		l.wantEnd("new")
+	})
+	runLoss(t, "has missed a commit on a removed shard", 1, func(l *loss) {
+		l.prepare(setKeys("new", l.b, l.KeyOn(0, "c")))
+		survivor := l.copyFirst()
+		l.ask(l.first, "commit x\n", "COMMITTED", 1)
+		l.RemoveShard(2)
+		l.AwaitBalance()
+		l.loseFirst()
+		l.first.CopyDisk(survivor)
+		l.recoverFirst()
+		l.wantLog(reopened, 1)
+		l.ask(l.first, "commit x\n", "COMMITTED", 1)
+	})
+	// Without an open promise, the abort could be that of a repeated prepare, after a commit.
+	runLoss(t, "cannot confirm an abort", 1, func(l *loss) {
+		l.prepare(setKeys("new", l.a, l.b))
+		survivor := l.copyFirst()
+		l.second.PowerOff()
+		l.ask(l.first, "abort x\n", "OK", 1)
+		l.loseFirst()
+		l.first.CopyDisk(survivor)
+		_, err := storage.Recover(l.first.StorageOptions(), "")
+		must(l.t, err)
+		l.startFirst()
+		time.Sleep(8 * time.Second) // virtual; shard 2 then counts as silent
+		must(l.t, l.first.Admin().AbandonShard(l.t.Context(), 2))
+		l.wantLog(reopened, 1)
 	})
 	runScript(t, "has an unreplicated commit", func(s script) {
 		s.StartSharded(3, 3)

@@ -246,15 +246,17 @@ func (c *coordinator) reportReopened(h store.Holding) {
 
 // settleDecided ends the clients' promises whose end the survivor has missed, and returns the attempts of the others.
 func (c *coordinator) settleDecided(f *Findings) (pending []string, ok bool) {
+	isPromised := func(v vote) bool { return f.promised[v] }
+	hasEnded := func(v vote) bool { return f.settled(v) || c.catalog.Find(v.shard) == nil }
 	open, _ := c.config.Table.Prepared()
 	for _, h := range open {
 		_, attempt, encoded := c.local.table.Promise(h.Name)
 		votes := parseDecision(attempt, encoded).votes
 		d, decided := f.outcomes[attempt]
 		// Once all have settled, a commit can be forgotten, and an abort be that of a repeated prepare.
-		ambiguous := d.aborted() && !slices.ContainsFunc(votes, f.waits)
+		ambiguous := d.aborted() && !slices.ContainsFunc(votes, isPromised)
 		if !decided || ambiguous {
-			if slices.ContainsFunc(votes, f.settled) {
+			if slices.ContainsFunc(votes, hasEnded) {
 				c.reportReopened(h)
 			}
 			pending = append(pending, attempt)

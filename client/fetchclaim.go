@@ -158,6 +158,9 @@ func (f *fetcher) isOverdue(c claim) bool {
 	if !f.isStale(c) {
 		return false
 	}
+	if _, direct := f.placeIn(f.db, f.key); !direct {
+		return false // readPlain has checked, and a second check could record a reload that has just ended
+	}
 	_, overdue := reloads.Observe(c.Key, c.CAS, f.lease())
 	return overdue
 }

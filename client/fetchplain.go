@@ -66,8 +66,7 @@ func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 		case err != nil:
 			return claim{}, err
 		case c.IsPlaceholder():
-			expired := c.TTL == 0 // a fake may never remove such items
-			c.Won = p.added || expired
+			c.Won = c.Won || p.added
 			isNew := c.CAS != p.awaited // only a placeholder that lasts can be an outdated copy
 			if !c.Won && (isNew || p.isOriginal(ctx, c)) {
 				return c, nil
@@ -93,9 +92,10 @@ func (p *plainClaim) claim(ctx context.Context) (c claim, err error) {
 			if err := p.addPlaceholder(ctx); err != nil {
 				return claim{}, err
 			}
-			wasWaiting := c.IsPlaceholder() && p.hit != nil
-			if p.added && wasWaiting && slices.Contains(p.reads, p.key) {
-				return claim{}, p.uncacheable(nil) // no miss has shown which other keys Get reads
+			replacedAnother := p.added && c.IsPlaceholder() && p.isOriginal(ctx, c)
+			if replacedAnother && slices.Contains(p.reads, p.key) {
+				c.Won = false // start again, because only a miss shows which other keys Get reads
+				return c, nil
 			}
 		}
 	}
@@ -161,6 +161,7 @@ func (p *plainClaim) get(ctx context.Context) (claim, error) {
 	switch {
 	case c.IsPlaceholder(), blank && (shortLived || p.added): // a server's own placeholder has no flags
 		c.Lost, p.itemKey = true, item.Key
+		c.Won = item.Expiry.Equal(expiryAfter(-1)) // it was removed, but a fake may never expire items
 	case blank: // it may be a placeholder whose flags and expiry the wrapper has dropped
 		return claim{}, ErrNotFound
 	case p.hit != nil && p.hit.Stale:
@@ -222,7 +223,8 @@ func (p *plainClaim) isOriginal(ctx context.Context, c claim) bool {
 func (p *plainClaim) withdraw(ctx context.Context, responsive bool) {
 	places := storedPlaces(*p.add)
 	if len(p.add.Writes) == 0 {
-		places = append(places, p.place())
+		own := &plainClaim{fetcher: p.fetcher, add: p.add, added: true} // it may run in the background
+		places = append(places, own.place())
 	}
 	for _, place := range places {
 		if !responsive {

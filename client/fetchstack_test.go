@@ -142,7 +142,8 @@ func revocable(db client.Cache, revoked *bool) client.Cache {
 
 func TestFetchThroughRandomStacks(t *testing.T) {
 	t.Parallel()
-	const stacks, maxDepth, seed = 3000, 5, 68
+	const maxDepth, seed = 5, 68
+	stacks := testutil.Size(300, 3000, 30_000)
 	random, ctx := rand.New(rand.NewPCG(seed, 0)), t.Context()
 	db := dbtest.Open(t, weensydb.Config{Cache: true})
 	own := ownCache(t)
@@ -184,8 +185,9 @@ func TestFetchThroughRandomStacks(t *testing.T) {
 			for i, tenant := range tenants {
 				fresh := fmt.Sprint(tenant, round, "!")
 				got, err := client.Fetch(ctx, caches[i], "key", time.Hour, returning(fresh))
+				refused := errors.Is(err, errRevoked) || errors.Is(err, errUnsealed)
 				switch {
-				case errors.Is(err, errRevoked) && !cached: // without a visible read, the refusal is an error
+				case refused && !cached: // without a visible read, the refusal is an error
 				case err != nil || !strings.HasPrefix(got, tenant):
 					t.Errorf("%q: %s got %q, %v", names, tenant, got, err)
 				case got != fresh && errOf(caches[i].Get(ctx, "key")) != nil:
@@ -198,7 +200,7 @@ func TestFetchThroughRandomStacks(t *testing.T) {
 	}
 }
 
-func TestMutantsOfFetch(t *testing.T) {
+func TestFetchChecksCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	const stacks, trace, plain = "TestFetchThroughRandomStacks", "internal/recache/trace.go", "client/fetchplain.go"

@@ -192,13 +192,15 @@ func TestFetchLeavesOtherKeysAlone(t *testing.T) {
 
 const seal = "sealed:"
 
+var errUnsealed = errors.New("cannot decrypt")
+
 // sealing stands for a wrapper that encrypts in Set. Its Get rejects other values.
 func sealing(db client.Cache) client.Cache {
 	return getting{db, func(ctx context.Context, key string) (client.Item, error) {
 		item, err := db.Get(ctx, key)
 		value, ok := strings.CutPrefix(string(item.Value), seal)
 		if item.Value = []byte(value); err == nil && !ok {
-			return client.Item{}, errors.New("cannot decrypt")
+			return client.Item{}, errUnsealed
 		}
 		return item, err
 	}}
@@ -296,6 +298,12 @@ func TestFetchAfterAnotherCallersPlaceholder(t *testing.T) {
 	}}
 	(&fetchTest{T: t, db: fallback(db, shared, prefixedInGet(db, "a:"))}).want("a", returning("a"))
 	mustMatch(t, errOf(db.Get(t.Context(), t.Name())), client.ErrNotFound)
+
+	// Without a tenant's key, the waiter's value is cached.
+	gets = 0
+	must(t, db.Set(t.Context(), t.Name(), nil, client.TTL(time.Minute)))
+	(&fetchTest{T: t, db: shared}).want("b", returning("b"))
+	(&fetchTest{T: t, db: db}).want("b", failing)
 }
 
 // Callers with and without wrappers wait for each other's placeholders.
@@ -417,6 +425,21 @@ func TestFetchOfARememberedStaleItem(t *testing.T) {
 	f.want("new", returning("new"))
 	f.want("newer", returning("newer")) // it learns that its copy is outdated
 	f.want("old", failing)
+}
+
+// A waiter must not take over a placeholder that is about to expire, because its value could not be stored.
+func TestFetchWaitsForAnExpiringPlaceholder(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	must(t, db.Set(t.Context(), t.Name(), nil))
+	f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		item, err := db.Get(ctx, key)
+		item.Expiry = time.Now()
+		return item, err
+	}}}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	mustMatch(t, errOf(f.fetch(ctx, failing)), context.DeadlineExceeded)
 }
 
 func TestFetchOfARememberedPlaceholder(t *testing.T) {

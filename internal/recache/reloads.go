@@ -1,7 +1,6 @@
 package recache
 
 import (
-	"hash/maphash"
 	"sync"
 	"time"
 )
@@ -9,43 +8,39 @@ import (
 // Reloads times the reloads of stale items. A placeholder expires, but a server keeps the mark of a won
 // item for as long as the item, even if the winner has died or never got its reply.
 //
-// It is a hash table without chaining, so a collision forgets a reload. Its methods may be called concurrently.
+// Its methods may be called concurrently.
 type Reloads struct {
-	mu    sync.Mutex // guards slots
-	slots [1024]reload
+	mu    sync.Mutex // guards began
+	began map[reload]time.Time
 }
 
 type reload struct {
-	id    uint64 // hash of the key and the CAS token
-	began time.Time
+	key string
+	cas uint64
 }
 
-var seed = maphash.MakeSeed()
-
-func (t *Reloads) slot(key string, cas uint64) (slot *reload, id uint64) {
-	id = maphash.String(seed, key) ^ maphash.Comparable(seed, cas)
-	return &t.slots[id%uint64(len(t.slots))], id
-}
+// maxReloads is the size at which all entries are dropped, since those of other processes' reloads never end.
+const maxReloads = 4096
 
 // Observe notes that an item is being reloaded. first reports whether that was unknown. overdue reports
 // whether it has taken longer than limit, and then the time starts again.
 func (t *Reloads) Observe(key string, cas uint64, limit time.Duration) (first, overdue bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	slot, id := t.slot(key, cas)
-	first = slot.id != id
-	overdue = !first && time.Since(slot.began) > limit
-	if first || overdue {
-		*slot = reload{id, time.Now()}
+	began, known := t.began[reload{key, cas}]
+	if known && time.Since(began) <= limit {
+		return false, false
 	}
-	return first, overdue
+	if t.began == nil || len(t.began) == maxReloads {
+		t.began = map[reload]time.Time{}
+	}
+	t.began[reload{key, cas}] = time.Now()
+	return !known, known
 }
 
 // Forget notes that the reload of an item has ended.
 func (t *Reloads) Forget(key string, cas uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if slot, id := t.slot(key, cas); slot.id == id {
-		*slot = reload{}
-	}
+	delete(t.began, reload{key, cas})
 }

@@ -3,7 +3,9 @@
 package httpapi
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -183,6 +185,13 @@ func newFaultyProxy(t *testing.T, s *site) *faultyProxy {
 	backend.ErrorLog = discardLog
 	p.set(nil)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// An HTTP/1 server closes the request's body when the reply begins. If the proxy has not seen the end of
+		// that body yet, it drops the rest of the reply. A copy stays readable.
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
 		forward := func(w http.ResponseWriter) { backend.ServeHTTP(w, r) }
 		if f := *p.intercept.Load(); f != nil {
 			f(path.Base(r.URL.Path), w, forward)

@@ -97,6 +97,7 @@ func TestArchiveScripts(t *testing.T) {
 		"removal":        (*archiving).useRemoval,
 		"busy shard":     (*archiving).useBusyShard,
 		"clock jumps":    (*archiving).useJumpingClock,
+		"late commit":    (*archiving).useLateCommit,
 		"older copy":     (*archiving).useOlderCopy,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -199,11 +200,7 @@ func (a *archiving) useRemoval() {
 func (a *archiving) useBusyShard() {
 	a.baseEvery = time.Second
 	a.addArchiver()
-	key := "busy"
-	for a.catalog().Owner([]byte(key)) != 1 {
-		key = a.load.unique("busy")
-	}
-	pipeline := strings.Repeat("ma "+key+" N0\r\n", 20) + "mn\r\n"
+	pipeline := strings.Repeat("ma "+a.newKeyOn(1)+" N0\r\n", 20) + "mn\r\n"
 	u := newTextUser(a.load, a.machines[1])
 	defer u.close()
 	for end := a.now() + 3*time.Second; a.now() < end; time.Sleep(10 * time.Millisecond) {
@@ -223,6 +220,40 @@ func (a *archiving) useJumpingClock() {
 		time.Sleep(500 * time.Millisecond)
 		a.repair()
 		time.Sleep(4 * time.Second)
+	}
+}
+
+// useLateCommit has shard 1 set its clock back after the decision of a transaction, and before its own commit.
+func (a *archiving) useLateCommit() {
+	a.addArchiver()
+	a.lull() // the times after the jump may all be ambiguous
+	a.pause()
+	first, second := a.machines[0], a.machines[1]
+	ask := func(m *machine, request, want string) {
+		u := newTextUser(a.load, m)
+		defer u.close()
+		_, err := u.ask(request, want)
+		must(a.t, err)
+	}
+	key := a.newKeyOn(1)
+	ask(first, "begin\r\nset "+key+" 0 86400 1\r\n1\r\nprepare late\r\n", "PREPARED")
+	a.cluster.Net.Cut(first.Host, second.Host)
+	ask(first, "commit late\r\n", "COMMITTED")
+
+	increments := strings.Repeat("ma "+a.newKeyOn(1)+" N0\r\n", 50) + "mn\r\n"
+	second.setSkew(year)
+	ask(second, increments, "MN") // its position passes that of the decision
+	a.repair()
+	ask(second, increments, "MN")
+	a.cluster.Net.Heal()
+}
+
+// newKeyOn returns a key of a shard that is not in the journal.
+func (a *archiving) newKeyOn(id int) string {
+	for {
+		if key := a.load.unique("key"); a.catalog().Owner([]byte(key)) == id {
+			return key
+		}
 	}
 }
 

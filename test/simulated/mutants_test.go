@@ -158,8 +158,13 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "archive: a reset revives items", Test: "TestArchiveScripts/clock_jumps",
-		File: "../archive/replay/slots.go", Old: "if since < r.position",
-		New: "if !active && since < r.position",
+		File: "../archive/replay/slots.go", Old: "if stored &&",
+		New: "if !active && stored &&",
+	},
+	{
+		Name: "archive: a reset removes a decided vote", Test: "TestArchiveScripts/late_commit",
+		File: "../archive/replay/promises.go", Old: "positions[p.position] = true",
+		New: "positions[p.position] = !active || !p.decided",
 	},
 	{
 		Name: "archive: a failed disk is a gap", Test: "TestArchiveScripts/failing_disk",

@@ -15,6 +15,7 @@
 //
 // Shard 0's immediate flush empties all slots, and a delayed flush those of its own shard. Either removes what
 // was prepared before it. A clock reset removes the items of its shard that had expired by the former time.
+// It spares the items of a promise that the shard commits later, even if the decision came first.
 //
 // # Times
 //

@@ -94,7 +94,15 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "a reset revives items", Test: "TestWrongClockExpiresOnlyItsShard", File: "slots.go",
-		Old: "if since < r.position", New: "if !active && since < r.position",
+		Old: "if stored &&", New: "if !active && stored &&",
+	},
+	{
+		Name: "a reset removes a decided vote", Test: "TestResetSparesOpenPromises", File: "promises.go",
+		Old: "positions[p.position] = true", New: "positions[p.position] = !active || !p.decided",
+	},
+	{
+		Name: "a reset spares the promises of any shard", Test: "TestResetSparesOpenPromises", File: "promises.go",
+		Old: "if id.shard == shard {", New: "if active || id.shard == shard {",
 	},
 	{
 		Name: "the highest clock expires all items", Test: "TestWrongClockExpiresOnlyItsShard", File: "output.go",
@@ -120,7 +128,7 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "a flush spares what is prepared", Test: "TestDelayedFlushEmptiesItsShard", File: "state.go",
-		Old: "i := slot.Of(e.Key)", New: "i := slot.Of(e.Key); if active { r.position = at }",
+		Old: "err = s.change(r, e)", New: "if active { r.position = at }; err = s.change(r, e)",
 	},
 
 	// Numbers.

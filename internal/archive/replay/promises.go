@@ -92,6 +92,17 @@ func (s *state) decide(e *store.Effect, at uint64) error {
 	return nil
 }
 
+// openPromises returns the positions of the promises that a shard has neither committed nor aborted.
+func (s *state) openPromises(shard int) map[uint64]bool {
+	positions := map[uint64]bool{}
+	for id, p := range s.promises {
+		if id.shard == shard {
+			positions[p.position] = true
+		}
+	}
+	return positions
+}
+
 // prepared returns the number of the clients' open transactions.
 func (s *state) prepared() (n int) {
 	for id := range s.promises {

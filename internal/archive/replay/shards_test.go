@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -311,6 +312,28 @@ func TestWrongClockExpiresOnlyItsShard(t *testing.T) {
 	}
 	if r := c.want(AtPosition(c.position), "a=1 c=1 {b}=2"); r.Time != 2000 {
 		t.Errorf("the time after the reset is %d", r.Time)
+	}
+}
+
+// A vote is applied at its decision, but its shard stores the items only at its own commit.
+func TestResetSparesOpenPromises(t *testing.T) {
+	for stepsBefore, want := range []string{"a=0 b=1 c=0", "a=0 b=1 c=0", "a=0 b=1 c=0", "a=0 c=0"} {
+		c := newCluster(t)
+		older := c.log(1, 2000, putUntil("{b}", "1", 2*present))
+		// This promise has the position of an item on another shard, and must not save it.
+		c.add(archive.Record{Position: older, Shard: 2, Data: recordAt(2000, prepare(clientAttempt, put("c", "1"))...)})
+		var vote uint64
+		steps := []func(){
+			func() { vote = c.log(1, 2000, prepare(attempt, putUntil("b", "1", 2*present))...) },
+			func() { c.log(0, 2000, decision(attempt, vote)) },
+			func() { c.log(1, 2000, named(store.Committed, attempt)) },
+		}
+		setBack := func() { c.log(1, 2000, timed(store.ClockReset, year)) }
+		for _, step := range slices.Insert(steps, stepsBefore, setBack) {
+			step()
+		}
+		c.seal(3000)
+		c.want(Target{}, want)
 	}
 }
 

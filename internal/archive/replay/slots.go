@@ -28,7 +28,8 @@ type reset struct {
 	position uint64
 	from     int64
 	shard    int
-	catalog  *shard.Catalog // at that position; nil as in slots
+	catalog  *shard.Catalog  // at that position; nil as in slots
+	promises map[uint64]bool // the positions of the shard's open promises, whose items it had not stored yet
 }
 
 func ownerIn(c *shard.Catalog, slot int) int {
@@ -79,10 +80,11 @@ func (s *slots) flushed(slot int, position uint64) bool {
 	return position < max(s.floor, s.floors[slot], s.delayed[s.owner(slot)])
 }
 
-// lostInReset reports whether a reset has removed an item that has existed since a position.
-func (s *slots) lostInReset(slot int, since uint64, expiry int64) bool {
+// lostInReset reports whether a reset has removed an item. Its position is as in flushed.
+func (s *slots) lostInReset(slot int, position uint64, expiry int64) bool {
 	for _, r := range s.resets {
-		if since < r.position && expired(expiry, r.from) && ownerIn(r.catalog, slot) == r.shard {
+		stored := position < r.position && !r.promises[position]
+		if stored && expired(expiry, r.from) && ownerIn(r.catalog, slot) == r.shard {
 			return true
 		}
 	}

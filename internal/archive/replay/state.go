@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/binread"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/slot"
 	"weensydb/lock"
@@ -96,7 +95,7 @@ func (s *state) close() { s.entries.close() }
 func (s *state) load(r *record) error {
 	switch e := &r.Effects[0]; e.Kind {
 	case store.Put, sent:
-		return s.change(r, e, r.position)
+		return s.change(r, e)
 	case store.Promise:
 		return s.promise(r)
 	}
@@ -125,7 +124,10 @@ func (s *state) apply(r *record) error {
 		return s.settle(r)
 	case store.ClockReset:
 		s.clocks[r.shard] = r.Now
-		s.slots.resets = append(s.slots.resets, reset{r.position, first.Item.Expiry, r.shard, s.slots.catalog})
+		s.slots.resets = append(s.slots.resets, reset{
+			position: r.position, from: first.Item.Expiry, shard: r.shard,
+			catalog: s.slots.catalog, promises: s.openPromises(r.shard),
+		})
 		return nil
 	}
 	return s.perform(r, r.position)
@@ -143,7 +145,7 @@ func (s *state) perform(r *record, at uint64) error {
 	for i := range r.Effects {
 		switch e := &r.Effects[i]; e.Kind {
 		case store.Put, store.Remove, sent, removed:
-			err = s.change(r, e, at)
+			err = s.change(r, e)
 		case store.Annotate:
 			err = s.decide(e, at)
 		case store.FlushAt:
@@ -189,14 +191,14 @@ func (s *state) pendingFlush() int64 {
 }
 
 // In the spool, a key is one of these bytes and then the key of an item or the number of a message. A value
-// is the position at which the change took effect, and then a block with one item, as in a backup.
+// is a block with one item, as in a backup.
 const (
 	itemSpace = iota
 	messageSpace
 )
 
 // change stores or removes an item or a message.
-func (s *state) change(r *record, e *store.Effect, at uint64) error {
+func (s *state) change(r *record, e *store.Effect) error {
 	s.ids = max(s.ids, e.Item.ID)
 	s.key = s.key[:0]
 	switch e.Kind {
@@ -213,7 +215,6 @@ func (s *state) change(r *record, e *store.Effect, at uint64) error {
 	}
 	s.value = s.value[:0]
 	if e.Kind == store.Put || e.Kind == sent {
-		s.value = binary.AppendUvarint(s.value, at)
 		s.value = store.AppendItem(s.value, r.position, &store.Record{Now: r.Now, Effects: []store.Effect{*e}})
 	}
 	return s.entries.set(s.key, s.value)
@@ -223,15 +224,13 @@ func (s *state) change(r *record, e *store.Effect, at uint64) error {
 // is its owner.
 func (s *state) drain(ctx context.Context, progress func(done int), visit func(*record) error) error {
 	return s.entries.drain(ctx, progress, func(value []byte) error {
-		in := binread.Reader{Rest: value}
-		at := in.Uvarint()
-		return eachInBlock(in.Rest, func(r *record) error {
+		return eachInBlock(value, func(r *record) error {
 			e := &r.Effects[0]
 			if e.Kind != store.Put {
 				return visit(r)
 			}
 			i := slot.Of(e.Key)
-			if s.slots.flushed(i, r.position) || s.slots.lostInReset(i, at, e.Item.Expiry) {
+			if s.slots.flushed(i, r.position) || s.slots.lostInReset(i, r.position, e.Item.Expiry) {
 				return nil
 			}
 			r.shard = s.slots.owner(i)

@@ -268,8 +268,17 @@ func (d *audit) checkPosition(position uint64) {
 // checkLatest also compares the items that the journal does not have.
 func (d *audit) checkLatest(live map[string]entry) {
 	got := d.check("latest", replay.Options{}, moment{includes: func(s span) bool { return s.ack != never }, end: never})
-	maps.DeleteFunc(live, func(_ string, e entry) bool { return e.expiry != 0 && e.expiry <= d.clock.UnixMilli() })
+	maps.DeleteFunc(live, expiredBy(d.clock.UnixMilli()))
+	// No record shows which items a clock in the future has expired while their slots moved.
+	if reading := d.unixMilli(d.clocks.highest(0, d.movedBy)); reading > d.clock.UnixMilli() {
+		maps.DeleteFunc(live, expiredBy(reading))
+		maps.DeleteFunc(got, expiredBy(reading))
+	}
 	d.wantEqual("the latest state", got, live)
+}
+
+func expiredBy(unixMilli int64) func(key string, e entry) bool {
+	return func(_ string, e entry) bool { return e.expiry != 0 && e.expiry <= unixMilli }
 }
 
 func (d *audit) wantEqual(what string, got, want map[string]entry) {

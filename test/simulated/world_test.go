@@ -38,6 +38,9 @@ type world struct {
 	syncTime time.Duration
 	round    time.Duration // about how long replicating an entry takes
 
+	lastMove uint64        // the position of the last move of slots that checkHealth has seen
+	movedBy  time.Duration // when it first saw that move
+
 	life    context.Context // ends with the run
 	end     context.CancelFunc
 	running sync.WaitGroup // processes and tasks
@@ -123,6 +126,17 @@ func (w *world) noteCompleteShards() {
 	}
 }
 
+func (w *world) noteMoves() {
+	coordinator := w.leader(w.shards[0])
+	if coordinator == nil {
+		return
+	}
+	if c := coordinator.node().Catalog(); c != nil && c.Moved != w.lastMove {
+		w.lastMove = c.Moved
+		w.movedBy = w.now()
+	}
+}
+
 // checkBalance returns why the slots are not spread, or a node does not reach all of them.
 func (w *world) checkBalance() error {
 	coordinator := w.leader(w.shards[0])
@@ -159,6 +173,7 @@ func (w *world) moving() bool {
 func (w *world) checkHealth() (err error) {
 	w.supervise()
 	w.noteCompleteShards()
+	w.noteMoves()
 	for _, s := range w.shards {
 		err = errors.Join(err, w.checkShard(s))
 	}

@@ -229,6 +229,14 @@ func (d *audit) atTime(target int64, extend bool) (moment, []error) {
 	})
 	if d.clocks.contradict(reading, d.lastBaseBefore(target)) {
 		reasons = append(reasons, replay.ErrAmbiguousTime)
+		if d.clocks.highest(0, d.movedBy) > reading {
+			// A move can put the target shard's clock ahead by resetAfter, and a restore may omit records that
+			// are that much older than its time by this clock.
+			m.includes = func(s span) bool {
+				latest := d.clocks.highestInDatabase(s.call, s.ack) + resetAfter
+				return s.ack != never && min(latest, d.clocks.highest(0, s.ack)) < reading
+			}
+		}
 		if d.truncated || len(d.periods) > 1 { // a period may end before the second occurrence
 			m.includes = func(s span) bool { return d.clocks.highest(0, s.ack) < reading }
 		}

@@ -163,8 +163,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "archive: a reset removes a decided vote", Test: "TestArchiveScripts/late_commit",
-		File: "../archive/replay/promises.go", Old: "positions[p.position] = true",
-		New: "positions[p.position] = !active || !p.decided",
+		File: "../archive/replay/promises.go", Old: "p.position}] = true",
+		New: "p.position}] = !active || !p.decided",
 	},
 	{
 		Name: "archive: a failed disk is a gap", Test: "TestArchiveScripts/failing_disk",

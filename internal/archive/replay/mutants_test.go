@@ -98,11 +98,7 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "a reset removes a decided vote", Test: "TestResetSparesOpenPromises", File: "promises.go",
-		Old: "positions[p.position] = true", New: "positions[p.position] = !active || !p.decided",
-	},
-	{
-		Name: "a reset spares the promises of any shard", Test: "TestResetSparesOpenPromises", File: "promises.go",
-		Old: "if id.shard == shard {", New: "if active || id.shard == shard {",
+		Old: "p.position}] = true", New: "p.position}] = !active || !p.decided",
 	},
 	{
 		Name: "the highest clock expires all items", Test: "TestWrongClockExpiresOnlyItsShard", File: "output.go",

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 
@@ -92,15 +93,20 @@ func (s *state) decide(e *store.Effect, at uint64) error {
 	return nil
 }
 
-// openPromises returns the positions of the promises that a shard has neither committed nor aborted.
-func (s *state) openPromises(shard int) map[uint64]bool {
-	positions := map[uint64]bool{}
+// promisedWrites returns those that a shard has neither committed nor aborted.
+func (s *state) promisedWrites(shard int) map[writeID]bool {
+	writes := map[writeID]bool{}
 	for id, p := range s.promises {
-		if id.shard == shard {
-			positions[p.position] = true
+		if id.shard != shard {
+			continue
+		}
+		for _, e := range p.Effects {
+			if e.Kind == store.Put {
+				writes[writeID{slot.Of(e.Key), p.position}] = true
+			}
 		}
 	}
-	return positions
+	return writes
 }
 
 // prepared returns the number of the clients' open transactions.

@@ -319,9 +319,7 @@ func TestWrongClockExpiresOnlyItsShard(t *testing.T) {
 func TestResetSparesOpenPromises(t *testing.T) {
 	for stepsBefore, want := range []string{"a=0 b=1 c=0", "a=0 b=1 c=0", "a=0 b=1 c=0", "a=0 c=0"} {
 		c := newCluster(t)
-		older := c.log(1, 2000, putUntil("{b}", "1", 2*present))
-		// This promise has the position of an item on another shard, and must not save it.
-		c.add(archive.Record{Position: older, Shard: 2, Data: recordAt(2000, prepare(clientAttempt, put("c", "1"))...)})
+		c.log(1, 2000, putUntil("{b}", "1", 2*present))
 		var vote uint64
 		steps := []func(){
 			func() { vote = c.log(1, 2000, prepare(attempt, putUntil("b", "1", 2*present))...) },
@@ -335,6 +333,18 @@ func TestResetSparesOpenPromises(t *testing.T) {
 		c.seal(3000)
 		c.want(Target{}, want)
 	}
+}
+
+func TestResetRemovesMovedItemAtThePositionOfAPromise(t *testing.T) {
+	c := newCluster(t)
+	position := c.log(1, 2000, putUntil("b", "1", 2*present))
+	c.add(archive.Record{Position: position, Shard: 2, Data: recordAt(2000, prepare(clientAttempt, put("c", "1"))...)})
+	c.hold(1, 2000)
+	c.assign("b", 2)
+	c.publish(2000)
+	c.log(2, 2000, timed(store.ClockReset, year))
+	c.seal(3000)
+	c.want(Target{}, "a=0 c=0")
 }
 
 func TestShardIDIsReused(t *testing.T) {

@@ -28,8 +28,14 @@ type reset struct {
 	position uint64
 	from     int64
 	shard    int
-	catalog  *shard.Catalog  // at that position; nil as in slots
-	promises map[uint64]bool // the positions of the shard's open promises, whose items it had not stored yet
+	catalog  *shard.Catalog   // at that position; nil as in slots
+	promised map[writeID]bool // the shard had not stored these yet
+}
+
+// A writeID identifies a record's items in one slot. A position alone does not, because shards share positions.
+type writeID struct {
+	slot     int
+	position uint64
 }
 
 func ownerIn(c *shard.Catalog, slot int) int {
@@ -83,7 +89,7 @@ func (s *slots) flushed(slot int, position uint64) bool {
 // lostInReset reports whether a reset has removed an item. Its position is as in flushed.
 func (s *slots) lostInReset(slot int, position uint64, expiry int64) bool {
 	for _, r := range s.resets {
-		stored := position < r.position && !r.promises[position]
+		stored := position < r.position && !r.promised[writeID{slot, position}]
 		if stored && expired(expiry, r.from) && ownerIn(r.catalog, slot) == r.shard {
 			return true
 		}

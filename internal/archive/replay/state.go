@@ -126,7 +126,7 @@ func (s *state) apply(r *record) error {
 		s.clocks[r.shard] = r.Now
 		s.slots.resets = append(s.slots.resets, reset{
 			position: r.position, from: first.Item.Expiry, shard: r.shard,
-			catalog: s.slots.catalog, promises: s.openPromises(r.shard),
+			catalog: s.slots.catalog, promised: s.promisedWrites(r.shard),
 		})
 		return nil
 	}

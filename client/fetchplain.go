@@ -161,7 +161,7 @@ func (p *plainClaim) get(ctx context.Context) (claim, error) {
 	switch {
 	case c.IsPlaceholder(), blank && (shortLived || p.added): // a server's own placeholder has no flags
 		c.Lost, p.itemKey = true, item.Key
-		c.Won = item.Expiry.Equal(expiryAfter(-1)) // it was removed, but a fake may never expire items
+		c.Won = wasRemoved(item) // a fake may never expire items
 	case blank: // it may be a placeholder whose flags and expiry the wrapper has dropped
 		return claim{}, ErrNotFound
 	case p.hit != nil && p.hit.Stale:
@@ -292,4 +292,9 @@ func expiryAfter(ttl time.Duration) time.Time {
 		return time.Unix(1, 0) // in the past, whatever the server's clock shows
 	}
 	return time.Now().Add(ttl)
+}
+
+// wasRemoved reports whether an item was stored with a negative TTL, even if a wrapper has added jitter to it.
+func wasRemoved(item Item) bool {
+	return !item.Expiry.IsZero() && time.Since(item.Expiry) > 24*time.Hour
 }

@@ -442,6 +442,22 @@ func TestFetchWaitsForAnExpiringPlaceholder(t *testing.T) {
 	mustMatch(t, errOf(f.fetch(ctx, failing)), context.DeadlineExceeded)
 }
 
+// A fake may keep a removed placeholder, and a wrapper may have shifted its expiry.
+func TestFetchTakesOverARemovedPlaceholder(t *testing.T) {
+	t.Parallel()
+	db := dbtest.Open(t, weensydb.Config{Cache: true})
+	must(t, db.Set(t.Context(), t.Name(), nil))
+	f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
+		item, err := db.Get(ctx, key)
+		item.Expiry = time.Unix(60, 0)
+		return item, err
+	}}}
+	f.want("new", returning("new"))
+	if item, err := db.Get(t.Context(), t.Name()); len(item.Value) == 0 {
+		t.Errorf("the value was not cached: %v", err)
+	}
+}
+
 func TestFetchOfARememberedPlaceholder(t *testing.T) {
 	t.Parallel()
 	f := &fetchTest{T: t, db: remembering(dbtest.Open(t, weensydb.Config{Cache: true}))}

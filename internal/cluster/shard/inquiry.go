@@ -225,8 +225,9 @@ func (c *coordinator) revokeAborted(f *Findings) bool {
 			}
 		}
 		rest.Trim(maxInquiryKeys)
-		c.config.Logger.Error("aborting a transaction that only the survivor of shard 0 has committed; "+
-			"any changes that it made on shard 0 remain",
+		// The abort may also come from a prepare that was repeated after all shards had committed.
+		c.config.Logger.Error("the survivor of shard 0 has committed a transaction that other shards may have aborted; "+
+			"its open parts are aborted, and any changes that it made on shard 0 remain",
 			"transaction", strings.TrimSpace(name), "aborted_keys", rest.KeyList())
 	}
 	return true
@@ -253,7 +254,7 @@ func (c *coordinator) settleDecided(f *Findings) (pending []string, ok bool) {
 		_, attempt, encoded := c.local.table.Promise(h.Name)
 		votes := parseDecision(attempt, encoded).votes
 		d, decided := f.outcomes[attempt]
-		// Once all have settled, a commit can be forgotten, and an abort be that of a repeated prepare.
+		// Unless a listed promise is still open, the abort may come from a prepare that was repeated after a commit.
 		ambiguous := d.aborted() && !slices.ContainsFunc(votes, isPromised)
 		if !decided || ambiguous {
 			if slices.ContainsFunc(votes, hasEnded) {

@@ -122,7 +122,7 @@ func (*TakeCommand) Help() string {
 
 If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command, and gives the message back only if it kills the command.`
+With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command; the message is then given back only if that signal kills the command.`
 }
 
 // Run executes the command.

@@ -11,6 +11,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/lock"
 	"weensydb/stable"
@@ -229,7 +230,7 @@ func (d *audit) atTime(target int64, extend bool) (moment, []error) {
 	})
 	if d.clocks.contradict(reading, d.lastBaseBefore(target)) {
 		reasons = append(reasons, replay.ErrAmbiguousTime)
-		if d.clocks.highest(0, d.movedBy) > reading {
+		if d.clocks.highest(0, slices.Max(d.movedBy[:])) > reading {
 			// A move can put the target shard's clock ahead by resetAfter, and a restore may omit records that
 			// are that much older than its time by this clock.
 			m.includes = func(s span) bool {
@@ -276,17 +277,17 @@ func (d *audit) checkPosition(position uint64) {
 // checkLatest also compares the items that the journal does not have.
 func (d *audit) checkLatest(live map[string]entry) {
 	got := d.check("latest", replay.Options{}, moment{includes: func(s span) bool { return s.ack != never }, end: never})
-	maps.DeleteFunc(live, expiredBy(d.clock.UnixMilli()))
-	// No record shows which items a clock in the future has expired while their slots moved.
-	if reading := d.unixMilli(d.clocks.highest(0, d.movedBy)); reading > d.clock.UnixMilli() {
-		maps.DeleteFunc(live, expiredBy(reading))
-		maps.DeleteFunc(got, expiredBy(reading))
-	}
+	maps.DeleteFunc(live, func(_ string, e entry) bool { return e.expiry != 0 && e.expiry <= d.clock.UnixMilli() })
+	maps.DeleteFunc(live, d.mayExpireInMove)
+	maps.DeleteFunc(got, d.mayExpireInMove)
 	d.wantEqual("the latest state", got, live)
 }
 
-func expiredBy(unixMilli int64) func(key string, e entry) bool {
-	return func(_ string, e entry) bool { return e.expiry != 0 && e.expiry <= unixMilli }
+// mayExpireInMove reports whether a wrong clock had passed an item's expiry by the time that its slot last moved.
+// No record shows whether the move has dropped such an item.
+func (d *audit) mayExpireInMove(key string, e entry) bool {
+	reading := d.clocks.highest(0, d.movedBy[slot.Of([]byte(key))])
+	return e.expiry > d.clock.UnixMilli() && e.expiry <= d.unixMilli(reading)
 }
 
 func (d *audit) wantEqual(what string, got, want map[string]entry) {

@@ -112,6 +112,7 @@ func (w *world) disturb(n int) {
 			w.counts.add("faults while slots were moving", 1)
 		}
 		w.noteCompleteShards()
+		w.noteMoves()
 		down := slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.current != nil })
 		f.inject(w, victim, rng)
 		for _, m := range down { // they start during the new fault

@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -38,8 +39,8 @@ type world struct {
 	syncTime time.Duration
 	round    time.Duration // about how long replicating an entry takes
 
-	lastMove uint64        // the position of the last move of slots that checkHealth has seen
-	movedBy  time.Duration // when it first saw that move
+	owners  [slot.Count]uint8         // as noteMoves has last seen them
+	movedBy [slot.Count]time.Duration // a time after each slot's last move, or 0
 
 	life    context.Context // ends with the run
 	end     context.CancelFunc
@@ -131,10 +132,17 @@ func (w *world) noteMoves() {
 	if coordinator == nil {
 		return
 	}
-	if c := coordinator.node().Catalog(); c != nil && c.Moved != w.lastMove {
-		w.lastMove = c.Moved
-		w.movedBy = w.now()
+	catalog := coordinator.node().Catalog()
+	if catalog == nil || catalog.Owners == w.owners {
+		return
 	}
+	justBefore := w.now() - time.Nanosecond // a fault may follow at the same instant
+	for i, owner := range catalog.Owners {
+		if owner != w.owners[i] {
+			w.movedBy[i] = justBefore
+		}
+	}
+	w.owners = catalog.Owners
 }
 
 // checkBalance returns why the slots are not spread, or a node does not reach all of them.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -172,6 +173,9 @@ func (a *archiving) useFailingDisk() {
 func (a *archiving) useRemoval() {
 	a.journal.singleKeys.Store(true)
 	a.skewShard(1)
+	// A move advances the target's clock to the source's last expiry. A recent one would cancel the skew.
+	a.pause()
+	time.Sleep(7 * time.Second)
 	w := &writer{journal: a.journal, user: newTextUser(a.load, a.machines[0]), rng: fork(a.rng)}
 	defer w.user.close()
 	moved := func() bool { return a.catalog().Owner([]byte(w.newItem(0).key)) == 0 }
@@ -196,17 +200,28 @@ func (a *archiving) useRemoval() {
 	a.targets = append(a.targets, a.now())
 }
 
-// useBusyShard takes bases while the position of shard 1 runs ahead of that of shard 0.
+// useBusyShard takes bases while the position of shard 1 runs ahead of that of shard 0. With several clients,
+// shard 1 has always just logged a write when a backup begins.
 func (a *archiving) useBusyShard() {
 	a.baseEvery = time.Second
 	a.addArchiver()
-	pipeline := strings.Repeat("ma "+a.newKeyOn(1)+" N0\r\n", 20) + "mn\r\n"
-	u := newTextUser(a.load, a.machines[1])
-	defer u.close()
-	for end := a.now() + 3*time.Second; a.now() < end; time.Sleep(10 * time.Millisecond) {
-		_, err := u.ask(pipeline, "MN")
-		must(a.t, err)
+	a.journal.singleKeys.Store(true) // a transaction would raise the position of shard 0
+	pipeline := strings.Repeat("ma "+a.newKeyOn(1)+" N0\r\n", 5) + "mn\r\n"
+	end := a.now() + 5*time.Second
+	var clients sync.WaitGroup
+	for range 4 {
+		u, rng := newTextUser(a.load, a.machines[1]), fork(a.rng)
+		clients.Go(func() {
+			defer u.close()
+			for ; a.now() < end; time.Sleep(upTo(rng, 20*time.Millisecond)) {
+				if _, err := u.ask(pipeline, "MN"); err != nil {
+					a.t.Error(err)
+					return
+				}
+			}
+		})
 	}
+	clients.Wait()
 }
 
 // useJumpingClock sets one shard's clock ahead and corrects it, with writes before, between and after.

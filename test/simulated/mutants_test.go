@@ -234,7 +234,7 @@ var mutants = []testutil.Mutant{
 }
 
 // TestSearchesCatchMutants runs the default seeds against each mutant. The order of goroutines is
-// random, so a seed that usually catches one can miss it, and the seeds get a few passes.
+// random, so a seed that usually catches one can miss it. The passes end at the first catch.
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
@@ -246,7 +246,7 @@ func TestSearchesCatchMutants(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			test, script, _ := strings.Cut(m.Test, "/") // without a script, all run
 			run := "-test.run=^" + test + "$/" + script
-			cmd := exec.Command(program, run, "-test.count=4", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
+			cmd := exec.Command(program, run, "-test.count=10", "-test.failfast", "-test.cpu=1", "-test.parallel=1", "-seed=1")
 			cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
 			output, _ := cmd.CombinedOutput() // a crash does not count as a catch
 			_, failure, caught := strings.Cut(string(output), "--- FAIL: "+test+"/")

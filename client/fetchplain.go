@@ -294,7 +294,8 @@ func expiryAfter(ttl time.Duration) time.Time {
 	return time.Now().Add(ttl)
 }
 
-// wasRemoved reports whether an item was stored with a negative TTL, even if a wrapper has added jitter to it.
+// wasRemoved reports whether an item was stored with a negative TTL, whose expiry is in 1970. The limit allows
+// for a wrapper that adds jitter, and is a fixed date because a fake may have its own clock.
 func wasRemoved(item Item) bool {
-	return !item.Expiry.IsZero() && time.Since(item.Expiry) > 24*time.Hour
+	return !item.Expiry.IsZero() && item.Expiry.Year() < 1990
 }

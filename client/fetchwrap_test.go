@@ -432,14 +432,17 @@ func TestFetchWaitsForAnExpiringPlaceholder(t *testing.T) {
 	t.Parallel()
 	db := dbtest.Open(t, weensydb.Config{Cache: true})
 	must(t, db.Set(t.Context(), t.Name(), nil))
-	f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
-		item, err := db.Get(ctx, key)
-		item.Expiry = time.Now()
-		return item, err
-	}}}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	mustMatch(t, errOf(f.fetch(ctx, failing)), context.DeadlineExceeded)
+	clockOfAFake := time.Date(2000, 1, 1, 0, 0, 30, 0, time.UTC)
+	for _, expiry := range []time.Time{time.Now(), clockOfAFake} {
+		f := &fetchTest{T: t, db: getting{db, func(ctx context.Context, key string) (client.Item, error) {
+			item, err := db.Get(ctx, key)
+			item.Expiry = expiry
+			return item, err
+		}}}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		mustMatch(t, errOf(f.fetch(ctx, failing)), context.DeadlineExceeded)
+		cancel()
+	}
 }
 
 // A fake may keep a removed placeholder, and a wrapper may have shifted its expiry.

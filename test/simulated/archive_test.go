@@ -263,7 +263,7 @@ func (a *archiving) useLateCommit() {
 	a.cluster.Net.Heal()
 }
 
-// newKeyOn returns a key of a shard that is not in the journal.
+// newKeyOn returns a key that belongs to the given shard and is not in the journal.
 func (a *archiving) newKeyOn(id int) string {
 	for {
 		if key := a.load.unique("key"); a.catalog().Owner([]byte(key)) == id {

@@ -230,7 +230,7 @@ func (d *audit) atTime(target int64, extend bool) (moment, []error) {
 	})
 	if d.clocks.contradict(reading, d.lastBaseBefore(target)) {
 		reasons = append(reasons, replay.ErrAmbiguousTime)
-		if d.clocks.highest(0, slices.Max(d.movedBy[:])) > reading {
+		if d.clocks.highest(0, slices.Max(d.movedBefore[:])) > reading {
 			// A move can put the target shard's clock ahead by resetAfter, and a restore may omit records that
 			// are that much older than its time by this clock.
 			m.includes = func(s span) bool {
@@ -278,15 +278,20 @@ func (d *audit) checkPosition(position uint64) {
 func (d *audit) checkLatest(live map[string]entry) {
 	got := d.check("latest", replay.Options{}, moment{includes: func(s span) bool { return s.ack != never }, end: never})
 	maps.DeleteFunc(live, func(_ string, e entry) bool { return e.expiry != 0 && e.expiry <= d.clock.UnixMilli() })
-	maps.DeleteFunc(live, d.mayExpireInMove)
-	maps.DeleteFunc(got, d.mayExpireInMove)
+	excused := func(key string, e entry) bool {
+		_, isLive := live[key]
+		_, isRestored := got[key]
+		return isLive != isRestored && d.mayExpireInMove(key, e)
+	}
+	maps.DeleteFunc(live, excused)
+	maps.DeleteFunc(got, excused)
 	d.wantEqual("the latest state", got, live)
 }
 
 // mayExpireInMove reports whether a wrong clock had passed an item's expiry by the time that its slot last moved.
-// No record shows whether the move has dropped such an item.
+// No record shows whether the move has dropped such an item, or copied it before the source's reset removed it.
 func (d *audit) mayExpireInMove(key string, e entry) bool {
-	reading := d.clocks.highest(0, d.movedBy[slot.Of([]byte(key))])
+	reading := d.clocks.highest(0, d.movedBefore[slot.Of([]byte(key))])
 	return e.expiry > d.clock.UnixMilli() && e.expiry <= d.unixMilli(reading)
 }
 

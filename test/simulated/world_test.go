@@ -39,8 +39,8 @@ type world struct {
 	syncTime time.Duration
 	round    time.Duration // about how long replicating an entry takes
 
-	owners  [slot.Count]uint8         // as noteMoves has last seen them
-	movedBy [slot.Count]time.Duration // a time after each slot's last move, or 0
+	owners      [slot.Count]uint8         // as noteMoves has last seen them
+	movedBefore [slot.Count]time.Duration // a time after each slot's last move, or 0
 
 	life    context.Context // ends with the run
 	end     context.CancelFunc
@@ -139,7 +139,7 @@ func (w *world) noteMoves() {
 	justBefore := w.now() - time.Nanosecond // a fault may follow at the same instant
 	for i, owner := range catalog.Owners {
 		if owner != w.owners[i] {
-			w.movedBy[i] = justBefore
+			w.movedBefore[i] = justBefore
 		}
 	}
 	w.owners = catalog.Owners

@@ -93,7 +93,7 @@ func (s *state) decide(e *store.Effect, at uint64) error {
 	return nil
 }
 
-// promisedWrites returns those that a shard has neither committed nor aborted.
+// promisedWrites returns the writes that a shard has prepared, but neither committed nor aborted.
 func (s *state) promisedWrites(shard int) map[writeID]bool {
 	writes := map[writeID]bool{}
 	for id, p := range s.promises {

@@ -1,5 +1,5 @@
 // Package counters holds the statistics of a database: those of requests, which all front ends add
-// to, and the plain numbers that internal/metrics exports without the database linking Prometheus.
+// to, and the plain numbers that internal/httpapi/metrics exports without the database linking Prometheus.
 package counters
 
 import (

@@ -12,7 +12,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/audit"
 	"weensydb/internal/auth"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 )
 
 // A rule says who may use a route when the server has users.

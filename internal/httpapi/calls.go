@@ -10,7 +10,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 )
 
 // callRoutes returns the routes of the RPC API, with gRPC's health and reflection services.

@@ -20,7 +20,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/relay"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 )
 
 // A follower forwards each call to the leader, as HTTP/2 over the peer port. It adds these headers,

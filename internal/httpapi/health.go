@@ -12,7 +12,7 @@ import (
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
 
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 )
 
 func healthz(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }

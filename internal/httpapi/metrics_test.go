@@ -21,7 +21,7 @@ import (
 	"weensydb/internal/archive/archiver"
 	"weensydb/internal/auth"
 	"weensydb/internal/counters"
-	"weensydb/internal/metrics"
+	"weensydb/internal/httpapi/metrics"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"weensydb/internal/console"
-	"weensydb/internal/metrics"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/console"
+	"weensydb/internal/httpapi/metrics"
+	"weensydb/internal/httpapi/rpc"
 )
 
 // maxScrapes limits concurrent scrapes. Each locks every stripe and opens files in /proc.

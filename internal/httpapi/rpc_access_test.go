@@ -14,7 +14,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/auth"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 )

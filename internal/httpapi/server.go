@@ -25,8 +25,8 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
 	"weensydb/internal/handover"
-	"weensydb/internal/metrics"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/metrics"
+	"weensydb/internal/httpapi/rpc"
 	"weensydb/server"
 )
 

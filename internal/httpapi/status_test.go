@@ -17,7 +17,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/version"

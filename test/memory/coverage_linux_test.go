@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/assembly"
 	"weensydb/internal/backend"
 	"weensydb/internal/httpapi"
-	"weensydb/internal/rpc"
+	"weensydb/internal/httpapi/rpc"
 	"weensydb/internal/testutil"
 	"weensydb/wire"
 )

@@ -18,7 +18,7 @@ const (
 	product    = "./... -./test/... -./internal/testutil/... -./bench/... -./deploy/... "
 	command    = "./cmd/... ./internal/cli/... "
 	laboratory = "./lab/... ./internal/lab/... ./sim ./trace ./internal/cluster/simulation ./internal/cluster/shard/simulation "
-	frontEnds  = "./server ./internal/rpc ./internal/httpapi "
+	frontEnds  = "./server ./internal/httpapi/rpc ./internal/httpapi "
 	core       = "./store ./lock ./stable ./wire "
 )
 
@@ -36,7 +36,7 @@ var bans = []ban{
 	{from: product + without(laboratory+"./cmd/... ./internal/cli ./internal/cli/lab"), to: laboratory, why: "only the lab commands link the laboratory"},
 	{from: product + without(command+laboratory+". ./examples/..."), to: ".", why: "the root package is only the public API"},
 	{from: "./server ./client", to: "./internal/assembly ./internal/engine ./internal/cluster/...", why: "sessions and clients do not depend on a particular backend"},
-	{from: "./internal/rpc", to: "./internal/engine", direct: true, why: "calls reach the engine through internal/backend"},
+	{from: "./internal/httpapi/rpc", to: "./internal/engine", direct: true, why: "calls reach the engine through internal/backend"},
 	{from: "./internal/engine ./internal/backend ./internal/admission", to: frontEnds + "./client ./internal/assembly ./internal/cluster/...", why: "front ends and clients are above the engine"},
 	{from: "./internal/backend", to: "./internal/engine", why: "the contract is below its implementations"},
 	{from: core, to: "./... " + without(core+"./lockcheck ./internal/binread ./internal/chans ./internal/disk ./internal/heaplimit ./internal/lockstate ./internal/memberlog ./internal/slot ./internal/stablehook ./internal/storehook ./internal/storeop ./internal/gather"), why: "the core is the bottom layer"},
@@ -146,7 +146,7 @@ func TestLayersCatches(t *testing.T) {
 		{"./internal/handshake", "./internal/cli/exit", "./client", "top layer"},
 		{"./internal/new", "./internal/cli/exit", "./internal/new", "top layer"},
 		{"./internal/httpapi", ".", "./internal/httpapi", "only the public API"},
-		{"./internal/rpc", "./internal/engine", "./internal/rpc", "through internal/backend"},
+		{"./internal/httpapi/rpc", "./internal/engine", "./internal/httpapi/rpc", "through internal/backend"},
 		{"./server", "./internal/engine", "./server", "particular backend"},
 		{"./server", "./internal/testutil", "./server", "test helpers"},
 		{"./store", "./internal/watch", "./store", "bottom layer"},

@@ -19,7 +19,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/metrics"
+	"weensydb/internal/httpapi/metrics"
 )
 
 // RunCommand is the archiver.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weensydb/internal/cachefile"
+	"weensydb/internal/engine/cachefile"
+	"weensydb/internal/engine/ssd"
 	"weensydb/internal/heaplimit"
-	"weensydb/internal/ssd"
 	"weensydb/store"
 )
 

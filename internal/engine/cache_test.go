@@ -15,7 +15,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/disk"
-	"weensydb/internal/ssd"
+	"weensydb/internal/engine/ssd"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

@@ -10,8 +10,8 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
-	"weensydb/internal/keyqueue"
-	"weensydb/internal/ssd"
+	"weensydb/internal/engine/keyqueue"
+	"weensydb/internal/engine/ssd"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"

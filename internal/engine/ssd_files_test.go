@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
-	"weensydb/internal/ssd"
+	"weensydb/internal/engine/ssd"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

@@ -139,7 +139,7 @@ func TestLayersCatches(t *testing.T) {
 	for _, c := range []struct{ from, to, rejected, why string }{
 		{"./internal/engine", "./server", "./internal/engine", "above the engine"},
 		{"./internal/engine", "./client", "./internal/engine", "above the engine"},
-		{"./internal/keyqueue", "./client", "./internal/engine", "above the engine"},
+		{"./internal/engine/keyqueue", "./client", "./internal/engine", "above the engine"},
 		{"./internal/backend", "./internal/engine", "./internal/backend", "below its implementations"},
 		{"./internal/cli/grammar", "./lab", "./internal/cli/grammar", "link the laboratory"},
 		{"./internal/cli/grammar", "./lab", "./internal/cli/serve", "link the laboratory"},

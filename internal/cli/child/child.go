@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/supervise"
+	"weensydb/internal/cli/supervise"
 )
 
 // Need returns a usage error if the command line has no command after "--".

@@ -13,8 +13,8 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/cli/supervise"
 	"weensydb/internal/handshake"
-	"weensydb/internal/supervise"
 )
 
 // A grant is a lock that is held: a server's, or one that peers agree on.

@@ -16,9 +16,9 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/logqueue"
 	"weensydb/internal/textio"
 	"weensydb/machine"
 	"weensydb/peer/byzantine"

@@ -13,9 +13,9 @@ import (
 
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/logqueue"
 	"weensydb/internal/textio"
 	"weensydb/peer"
 	"weensydb/stable"

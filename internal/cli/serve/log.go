@@ -8,8 +8,8 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/logqueue"
 	"weensydb/internal/textio"
 )
 

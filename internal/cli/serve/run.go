@@ -17,10 +17,10 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/cli/supervise"
 	"weensydb/internal/cluster"
 	"weensydb/internal/endpoint"
 	"weensydb/internal/httpapi"
-	"weensydb/internal/supervise"
 	"weensydb/wire"
 )
 

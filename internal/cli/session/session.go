@@ -14,7 +14,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/supervise"
+	"weensydb/internal/cli/supervise"
 	"weensydb/internal/textio"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sort"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/logpage"
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"

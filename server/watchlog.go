@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/chans"
-	"weensydb/internal/logpage"
 	"weensydb/internal/watch"
 	"weensydb/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"context"
 	"iter"
 
-	"weensydb/internal/logpage"
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )

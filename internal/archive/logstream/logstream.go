@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/binread"
-	"weensydb/internal/logpage"
 	"weensydb/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/logpage"
 	"weensydb/internal/watch"
 )
 

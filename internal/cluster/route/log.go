@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/logpage"
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/watch"
 )
 

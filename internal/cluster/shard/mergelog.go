@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/binread"
-	"weensydb/internal/logpage"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )

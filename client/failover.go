@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/handshake"
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 )
 
 // An unavailableError is a search for the leader that has failed.

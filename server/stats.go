@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/endpoint"
-	"weensydb/internal/rusage"
+	"weensydb/internal/sys/rusage"
 	"weensydb/store"
 	"weensydb/wire"
 )

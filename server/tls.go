@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/handover"
-	"weensydb/internal/tlsinput"
+	"weensydb/internal/sys/tlsinput"
 )
 
 // maxHandshake is how much a client may send for its TLS handshake, and again for its login, in

@@ -6,7 +6,7 @@ import (
 	"net"
 	"syscall"
 
-	"weensydb/internal/tlsinput"
+	"weensydb/internal/sys/tlsinput"
 )
 
 // A tlsSocket lets an event loop use crypto/tls, which expects a blocking connection. The

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/sys/tlsinput"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
-	"weensydb/internal/tlsinput"
 	"weensydb/server"
 )
 

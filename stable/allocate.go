@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // After the disk was full, the allocator tries again after a time that grows

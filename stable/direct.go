@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // An anchor is the header of the newest batch that begins before the log's last block. A direct write

@@ -9,7 +9,7 @@ import (
 	"io/fs"
 	"os"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/lockcheck"
 )
 

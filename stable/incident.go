@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // incidentName is the file in which a Log notes that another program has changed its files.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"syscall"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // lockFile locks the file at path. The system lets go of it when the process

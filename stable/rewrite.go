@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // rewriteLast writes the last batch again, and syncs it. If its fsync has failed, the kernel may

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // After the data has shrunk, the allocator replaces the spare by a smaller file of the same name. Both are

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // cutoff is where the log begins, as the control file says it.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // restoreGap is how many numbers a restored log leaves out: the server from which

@@ -3,8 +3,8 @@ package stable
 import (
 	"time"
 
-	"weensydb/internal/disk"
 	"weensydb/internal/memberlog"
+	"weensydb/internal/sys/disk"
 )
 
 func init() {

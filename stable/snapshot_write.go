@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/lockcheck"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // On a copy-on-write file system a zero-filled segment may reserve nothing, so an

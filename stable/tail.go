@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // behind looks at what is behind the batches of segment i, from an offset on. It

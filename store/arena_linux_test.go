@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weensydb/internal/heaplimit"
+	"weensydb/internal/sys/heaplimit"
 	"weensydb/internal/testutil"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weensydb/internal/heaplimit"
+	"weensydb/internal/sys/heaplimit"
 )
 
 // mapping is memory from the system that the collector does not know. It is

@@ -21,7 +21,7 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/internal/chans"
-	"weensydb/internal/freeport"
+	"weensydb/internal/sys/freeport"
 	"weensydb/load"
 )
 

@@ -15,7 +15,7 @@ import (
 	"weensydb/bench/rival"
 	"weensydb/bench/slow"
 	"weensydb/internal/chans"
-	"weensydb/internal/freeport"
+	"weensydb/internal/sys/freeport"
 	"weensydb/load"
 )
 

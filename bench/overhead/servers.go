@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/freeport"
+	"weensydb/internal/sys/freeport"
 	"weensydb/load"
 )
 

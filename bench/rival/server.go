@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/freeport"
 	"weensydb/internal/handshake"
+	"weensydb/internal/sys/freeport"
 	"weensydb/load"
 )
 

@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"time"
 
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 	"weensydb/load"
 )
 

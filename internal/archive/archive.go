@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // A Dir is a Store in the directory of that name. Create needs a file system with hard links.

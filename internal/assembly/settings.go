@@ -6,7 +6,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/engine"
-	"weensydb/internal/rlimit"
+	"weensydb/internal/sys/rlimit"
 	"weensydb/internal/version"
 	"weensydb/server"
 	"weensydb/store"

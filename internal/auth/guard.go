@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/tlsinput"
+	"weensydb/internal/sys/tlsinput"
 )
 
 // Files names what a Guard loads. Any may be empty.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/heaplimit"
+	"weensydb/internal/sys/heaplimit"
 	"weensydb/lockcheck"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/replica"
-	"weensydb/internal/disk"
 	"weensydb/internal/engine"
+	"weensydb/internal/sys/disk"
 	"weensydb/store"
 )
 

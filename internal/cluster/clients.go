@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/engine"
 	"weensydb/internal/handover"
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 	"weensydb/internal/watch"
 	"weensydb/server"
 	"weensydb/store"

@@ -7,7 +7,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/assembly"
-	"weensydb/internal/rlimit"
+	"weensydb/internal/sys/rlimit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

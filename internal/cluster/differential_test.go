@@ -11,7 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/admission"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"

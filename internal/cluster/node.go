@@ -24,7 +24,7 @@ import (
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
 	"weensydb/internal/health"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/wire"

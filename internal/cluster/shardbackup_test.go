@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cluster"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/stable"

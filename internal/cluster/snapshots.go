@@ -12,8 +12,8 @@ import (
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/disk"
 	"weensydb/internal/engine"
+	"weensydb/internal/sys/disk"
 	"weensydb/store"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/stable"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/engine/cachefile"
 	"weensydb/internal/engine/ssd"
-	"weensydb/internal/heaplimit"
+	"weensydb/internal/sys/heaplimit"
 	"weensydb/store"
 )
 

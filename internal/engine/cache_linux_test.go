@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/heaplimit"
+	"weensydb/internal/sys/heaplimit"
 )
 
 // TestCacheMovesThroughTmpfs checks that no item is in the arena and in the file at once.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/disk"
 	"weensydb/internal/engine/ssd"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

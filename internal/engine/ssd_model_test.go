@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"weensydb/internal/counters"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

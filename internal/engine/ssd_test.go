@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/disk"
 	"weensydb/internal/storeop"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

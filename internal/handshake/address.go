@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 )
 
 // Split returns the addresses of a comma-separated list. The path of a Unix socket may

@@ -8,7 +8,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/counters"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/store"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/handover"
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 )
 
 // A conn is a client's connection as net/http sees it. It does TLS itself, so that the handshake is

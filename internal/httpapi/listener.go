@@ -7,7 +7,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/handover"
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 )
 
 // streamAllowance is the memory for HTTP/2 streams that wait for their clients, in bytes. Three

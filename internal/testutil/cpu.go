@@ -3,7 +3,7 @@ package testutil
 import (
 	"time"
 
-	"weensydb/internal/rusage"
+	"weensydb/internal/sys/rusage"
 )
 
 // CPUTime returns how long the process has computed, or 0 where the system does not tell.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )

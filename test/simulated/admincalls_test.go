@@ -10,7 +10,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/httpapi"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

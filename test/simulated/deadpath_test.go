@@ -15,7 +15,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/handshake"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/clustertest"
 )
 

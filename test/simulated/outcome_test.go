@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

@@ -17,7 +17,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/client"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/linear"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

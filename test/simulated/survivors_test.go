@@ -12,7 +12,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/linear"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/archive"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/clustertest"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

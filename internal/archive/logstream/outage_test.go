@@ -12,7 +12,7 @@ import (
 	"weensydb"
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/clustertest"

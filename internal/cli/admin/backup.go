@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 	"weensydb/wire"
 )

@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 	"weensydb/stable"
 	"weensydb/store"

@@ -12,7 +12,7 @@ import (
 
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 )
 

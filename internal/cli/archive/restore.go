@@ -12,8 +12,8 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/disk"
 	"weensydb/internal/quantity"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 	"weensydb/stable"
 )

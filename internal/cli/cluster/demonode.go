@@ -11,7 +11,7 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/freeport"
+	"weensydb/internal/sys/freeport"
 )
 
 const demoMemory = 256 << 20 // of each node, in bytes

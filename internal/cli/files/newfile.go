@@ -11,7 +11,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // Standard is the file name that stands for standard input or output.

@@ -13,7 +13,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 	"weensydb/machine"
 )

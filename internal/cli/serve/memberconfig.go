@@ -19,8 +19,8 @@ import (
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/quantity"
+	"weensydb/internal/sys/uptime"
 	"weensydb/internal/textio"
-	"weensydb/internal/uptime"
 )
 
 // Limits of --election-timeout. The leader sends a heartbeat every tenth of it.

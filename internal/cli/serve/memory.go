@@ -9,7 +9,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/engine"
-	"weensydb/internal/heaplimit"
+	"weensydb/internal/sys/heaplimit"
 )
 
 // usableMemory is what the process may use, in bytes: the machine's memory, or

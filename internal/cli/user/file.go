@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // File holds the flag that names the auth file. Commands embed it.

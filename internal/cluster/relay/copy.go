@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/handover"
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 )
 
 // A buffer starts small, since most connections carry small requests, and doubles when it is filled.

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"

@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/disk"
 	"weensydb/internal/memberlog"
+	"weensydb/internal/sys/disk"
 	"weensydb/stable"
 	"weensydb/store"
 )

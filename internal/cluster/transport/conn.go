@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weensydb/internal/handover"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 )
 
 // handshakeTimeout covers connecting and the TLS handshake, and again the exchange of hellos.

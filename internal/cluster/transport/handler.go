@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/health"
-	"weensydb/internal/network"
+	"weensydb/internal/sys/network"
 )
 
 // A Report is what a node tells each peer about itself at regular intervals.

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 )
 

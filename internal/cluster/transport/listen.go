@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/handover"
-	"weensydb/internal/rawsock"
+	"weensydb/internal/sys/rawsock"
 	"weensydb/internal/textio"
 )
 

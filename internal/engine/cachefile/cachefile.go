@@ -25,7 +25,7 @@ import (
 	"slices"
 	"sync"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // A Section is a part of the file. They are written and read in order.

@@ -4,7 +4,7 @@ import (
 	"unsafe"
 
 	"weensydb/internal/bufpool"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // A buffer is memory for direct I/O.

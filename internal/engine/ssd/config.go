@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // A File is a path and the most space to use there, in bytes.

@@ -8,7 +8,7 @@ import (
 	"io"
 	"sync"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // The header block has

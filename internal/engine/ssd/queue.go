@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/lockcheck"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // minFree is how many regions of a file must be free before new values get one. The other is for relocation.

@@ -23,7 +23,7 @@ import (
 
 	"weensydb/internal/bufpool"
 	"weensydb/internal/counters"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/lockcheck"
 	"weensydb/store"
 )

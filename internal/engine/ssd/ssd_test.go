@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

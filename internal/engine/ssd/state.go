@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weensydb/internal/binread"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 )
 
 // The state of a Store is a sequence of varints:

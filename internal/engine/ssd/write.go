@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/disk"
+	"weensydb/internal/sys/disk"
 	"weensydb/store"
 )
 

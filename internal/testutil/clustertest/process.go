@@ -9,8 +9,8 @@ import (
 	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/sys/uptime"
 	"weensydb/internal/testutil/simnet"
-	"weensydb/internal/uptime"
 	"weensydb/wire"
 )
 

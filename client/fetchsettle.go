@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/handshake"
 	"weensydb/internal/recache"
-	"weensydb/internal/storeop"
 )
 
 const (

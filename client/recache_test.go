@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/recache"
-	"weensydb/internal/storeop"
 )
 
 // A Claim whose caller has left still learns whether it has won, or that this is unknown.

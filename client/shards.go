@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weensydb/internal/core/slot"
 	"weensydb/internal/handshake"
-	"weensydb/internal/slot"
 	"weensydb/wire"
 )
 

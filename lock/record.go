@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 )
 
 // ErrEffect is what ParseEffect returns for bytes that are no effect.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"weensydb/internal/lockstate"
+	"weensydb/internal/core/lockstate"
 )
 
 // A restorer implements lockstate.Restorer. It leads to the same Table as a replay of the sorted

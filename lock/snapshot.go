@@ -1,6 +1,6 @@
 package lock
 
-import "weensydb/internal/lockstate"
+import "weensydb/internal/core/lockstate"
 
 func init() {
 	lockstate.Register(lockstate.Functions[Table, Effect]{Snapshot: newSnapshot, Restorer: newRestorer})

@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"

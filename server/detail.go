@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/lockcheck"
 	"weensydb/store"
 )

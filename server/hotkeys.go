@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/counters"
-	"weensydb/internal/storeop"
 	"weensydb/wire"
 )
 

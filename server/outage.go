@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )

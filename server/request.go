@@ -2,7 +2,7 @@ package server
 
 import (
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )

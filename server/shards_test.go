@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/wire"
 )
 

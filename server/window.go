@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )

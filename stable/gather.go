@@ -3,7 +3,7 @@ package stable
 import (
 	"time"
 
-	"weensydb/internal/gather"
+	"weensydb/internal/core/gather"
 )
 
 // gathering is group commit. In mode Always, package gather decides how long a batch waits for more

@@ -6,7 +6,7 @@ import (
 	"math"
 	"sync"
 
-	"weensydb/internal/memberlog"
+	"weensydb/internal/core/memberlog"
 	"weensydb/lockcheck"
 )
 

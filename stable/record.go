@@ -3,7 +3,7 @@ package stable
 import (
 	"encoding/binary"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 )
 
 // A Record is what the log has kept.

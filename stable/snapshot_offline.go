@@ -3,7 +3,7 @@ package stable
 import (
 	"io"
 
-	"weensydb/internal/stablehook"
+	"weensydb/internal/core/stablehook"
 )
 
 func init() { stablehook.WriteBackup, stablehook.CopyBackup = writeBackup, copyBackup }

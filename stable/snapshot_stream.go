@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"weensydb/internal/memberlog"
+	"weensydb/internal/core/memberlog"
 )
 
 func init() {

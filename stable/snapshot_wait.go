@@ -3,7 +3,7 @@ package stable
 import (
 	"time"
 
-	"weensydb/internal/memberlog"
+	"weensydb/internal/core/memberlog"
 	"weensydb/internal/sys/disk"
 )
 

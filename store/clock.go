@@ -3,7 +3,7 @@ package store
 import (
 	"sync"
 
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 )
 
 func init() {

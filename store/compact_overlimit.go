@@ -1,6 +1,6 @@
 package store
 
-import "weensydb/internal/storehook"
+import "weensydb/internal/core/storehook"
 
 func init() {
 	storehook.CompactOverLimit = func(t storehook.Table) bool { return t.(*Table).compactOverLimit() }

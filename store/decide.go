@@ -3,7 +3,7 @@ package store
 import (
 	"strconv"
 
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 )
 
 // decide computes the result of a request on one key, and its effect if it has

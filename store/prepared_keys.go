@@ -1,6 +1,6 @@
 package store
 
-import "weensydb/internal/storehook"
+import "weensydb/internal/core/storehook"
 
 func init() {
 	storehook.ChangedKeys = func(t storehook.Table, name string) [][]byte { return t.(*Table).changedKeys(name) }

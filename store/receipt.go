@@ -3,7 +3,7 @@ package store
 import (
 	"encoding/binary"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/lock"
 )
 

@@ -3,7 +3,7 @@ package store
 import (
 	"encoding/binary"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 )
 
 // RecordKind is the kind of a Record in a log that others share.

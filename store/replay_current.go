@@ -1,7 +1,7 @@
 package store
 
 import (
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 )
 

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"

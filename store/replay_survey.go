@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"math"
 
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 )
 

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"weensydb/internal/lockstate"
+	"weensydb/internal/core/lockstate"
 	"weensydb/lock"
 )
 

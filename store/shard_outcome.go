@@ -1,6 +1,6 @@
 package store
 
-import "weensydb/internal/storehook"
+import "weensydb/internal/core/storehook"
 
 func init() {
 	storehook.LogOutcome = func(t storehook.Table, key string, value []byte) uint8 {

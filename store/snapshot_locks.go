@@ -3,7 +3,7 @@ package store
 import (
 	"slices"
 
-	"weensydb/internal/lockstate"
+	"weensydb/internal/core/lockstate"
 	"weensydb/lock"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"weensydb/internal/lockstate"
+	"weensydb/internal/core/lockstate"
 	"weensydb/internal/testutil"
 	"weensydb/lock"
 )

@@ -1,6 +1,6 @@
 package store
 
-import "weensydb/internal/storeop"
+import "weensydb/internal/core/storeop"
 
 // A request that needs a value from the SSD ends with SSDRead, and is executed again when the value
 // is in one of the SSD's buffers. It borrows that buffer until Execute returns.

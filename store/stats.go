@@ -1,7 +1,7 @@
 package store
 
 import (
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/lock"
 )
 

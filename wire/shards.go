@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 )
 
 // ErrShard is the reply to a request that needs a shard without a leader. The request was not

@@ -17,7 +17,7 @@ import (
 
 	"weensydb/internal/alternate"
 	"weensydb/internal/chans"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/load"
 )
 

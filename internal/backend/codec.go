@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"weensydb/internal/binread"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/binread"
+	"weensydb/internal/core/storeop"
 	"weensydb/lock"
 	"weensydb/store"
 )

@@ -3,7 +3,7 @@ package backend
 import (
 	"math"
 
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/store"
 )
 

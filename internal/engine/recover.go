@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/stable"
 	"weensydb/store"
 )

@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/lockcheck"
 	"weensydb/store"
 )

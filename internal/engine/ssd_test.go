@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/store"

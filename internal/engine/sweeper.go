@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/store"
 )
 

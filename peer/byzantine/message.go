@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 )
 
 type kind byte

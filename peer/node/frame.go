@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/machine"
 )
 

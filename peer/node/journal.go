@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/machine"
 	"weensydb/stable"
 )

@@ -13,7 +13,7 @@ import (
 
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/internal/testutil"
 )
 

@@ -39,7 +39,7 @@ var bans = []ban{
 	{from: "./internal/httpapi/rpc", to: "./internal/engine", direct: true, why: "calls reach the engine through internal/backend"},
 	{from: "./internal/engine ./internal/backend ./internal/admission", to: frontEnds + "./client ./internal/assembly ./internal/cluster/...", why: "front ends and clients are above the engine"},
 	{from: "./internal/backend", to: "./internal/engine", why: "the contract is below its implementations"},
-	{from: core, to: "./... " + without(core+"./lockcheck ./internal/binread ./internal/chans ./internal/sys/disk ./internal/sys/heaplimit ./internal/lockstate ./internal/memberlog ./internal/slot ./internal/stablehook ./internal/storehook ./internal/storeop ./internal/gather"), why: "the core is the bottom layer"},
+	{from: core, to: "./... " + without(core+"./lockcheck ./internal/core/binread ./internal/chans ./internal/sys/disk ./internal/sys/heaplimit ./internal/core/lockstate ./internal/core/memberlog ./internal/core/slot ./internal/core/stablehook ./internal/core/storehook ./internal/core/storeop ./internal/core/gather"), why: "the core is the bottom layer"},
 	{from: ". ./client", to: "libraries " + without("github.com/klauspost/compress/... github.com/docker/go-units golang.org/x/sys/... golang.org/x/crypto/..."), why: "programs that use the Go API link few libraries"},
 
 	{from: product + without(command+"./internal/archive/s3"), to: "github.com/minio/...", why: "only the command links the S3 library"},

@@ -22,9 +22,9 @@ import (
 // cores are the packages whose functions give the same for the same, for ever: see
 // package machine.
 var cores = []string{
-	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/binread", "internal/cluster/founding",
+	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/core/binread", "internal/cluster/founding",
 	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network", "lab/internal/faulty",
-	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox", "internal/lockstate",
+	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox", "internal/core/lockstate",
 }
 
 // pure are the packages of the standard library that bring nothing from outside, but for
@@ -41,7 +41,7 @@ var clocks = []string{
 
 // excused are the files of cores that break a rule, and why they may.
 var excused = map[string]string{
-	"internal/lockstate/lockstate.go": "its variable is set once, while package lock is initialized",
+	"internal/core/lockstate/lockstate.go": "its variable is set once, while package lock is initialized",
 }
 
 // TestPurity reads the source of every core.

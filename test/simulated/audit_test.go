@@ -11,7 +11,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/lock"
 	"weensydb/stable"

@@ -19,7 +19,7 @@ var multiplyPatch = []struct{ file, anchor, insertion string }{
 	{"internal/backend/operation.go", "wire.Incr:", `wire.Multiply: item(OneKey, readWrite, store.Multiply, "MULTIPLIED"),`},
 	{"server/plan.go", "case wire.Incr, wire.Decr:", "case wire.Multiply: op.Delta = r.Delta;"},
 	{"store/op.go", "\n)\n", "\nMultiply Op = 100"},
-	{"internal/storeop/storeop.go", "}\n\n// Of returns", `100: {Name: "Multiply", Scope: OneItem, Arithmetic: true},`},
+	{"internal/core/storeop/storeop.go", "}\n\n// Of returns", `100: {Name: "Multiply", Scope: OneItem, Arithmetic: true},`},
 	{"store/decide.go", "case Incr, Decr:", `case Multiply:
 		if cur == nil {
 			res.Status = NotFound

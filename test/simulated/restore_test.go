@@ -8,7 +8,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/store"
 )
 

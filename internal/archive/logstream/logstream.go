@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend/logpage"
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/wire"
 )
 

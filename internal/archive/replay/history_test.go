@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/stablehook"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/stable"

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/stablehook"
+	"weensydb/internal/core/stablehook"
 	"weensydb/store"
 )
 

@@ -2,7 +2,7 @@ package replay
 
 import (
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 )
 
 // maxShards exceeds the ID of any shard in a segment.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 )
 
 const (

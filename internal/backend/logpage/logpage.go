@@ -11,7 +11,7 @@ import (
 	"hash/crc32"
 	"sync"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/store"
 )
 

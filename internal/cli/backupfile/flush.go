@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/migrate"
-	"weensydb/internal/stablehook"
+	"weensydb/internal/core/stablehook"
 	"weensydb/store"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/store"
 )
 

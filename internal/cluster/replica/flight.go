@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/gather"
+	"weensydb/internal/core/gather"
 )
 
 // Limits of the rounds in flight.

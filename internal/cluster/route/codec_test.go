@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/lock"
 	"weensydb/store"
 )

@@ -6,7 +6,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
 

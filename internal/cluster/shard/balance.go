@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/internal/textio"
 	"weensydb/store"
 )

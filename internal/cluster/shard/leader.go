@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
 

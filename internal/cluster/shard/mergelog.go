@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend/logpage"
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )

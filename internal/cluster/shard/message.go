@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/store"
 )
 

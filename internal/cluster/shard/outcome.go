@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/storehook"
+	"weensydb/internal/core/storehook"
 	"weensydb/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/slot"
+	"weensydb/internal/core/slot"
 	"weensydb/store"
 )
 

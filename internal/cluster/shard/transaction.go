@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/internal/storeop"
+	"weensydb/internal/core/slot"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
 

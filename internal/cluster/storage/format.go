@@ -9,8 +9,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/binread"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/core/binread"
 	"weensydb/stable"
 )
 

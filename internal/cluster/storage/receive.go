@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/memberlog"
+	"weensydb/internal/core/memberlog"
 	"weensydb/internal/sys/disk"
 	"weensydb/stable"
 	"weensydb/store"

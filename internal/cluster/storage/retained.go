@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/memberlog"
+	"weensydb/internal/core/memberlog"
 	"weensydb/stable"
 )
 

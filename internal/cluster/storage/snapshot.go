@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/memberlog"
+	"weensydb/internal/core/memberlog"
 	"weensydb/stable"
 	"weensydb/store"
 )

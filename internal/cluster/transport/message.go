@@ -9,7 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 )
 
 // A frame of a Raft connection begins with one of these bytes.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/internal/sys/disk"
 )
 

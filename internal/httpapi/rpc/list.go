@@ -8,7 +8,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/backend"
-	"weensydb/internal/binread"
+	"weensydb/internal/core/binread"
 	"weensydb/store"
 	"weensydb/wire"
 )

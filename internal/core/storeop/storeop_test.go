@@ -10,7 +10,7 @@ import (
 
 // constants returns the names of the constants of store.Op, indexed by their numbers.
 func constants(t *testing.T) (names [256]string) {
-	file, err := parser.ParseFile(token.NewFileSet(), "../../store/op.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../../store/op.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

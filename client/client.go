@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/recache"
 )
 

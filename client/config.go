@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // Config configures a Client. Only Addr is required.

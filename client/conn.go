@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

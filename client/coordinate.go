@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/handover"
-	"weensydb/internal/handshake"
 	"weensydb/internal/hook"
 	"weensydb/wire"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/hook"
 	"weensydb/wire"
 )

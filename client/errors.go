@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/backend/errs"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

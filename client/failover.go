@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/sys/rawsock"
 )
 

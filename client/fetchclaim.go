@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/recache"
 )
 

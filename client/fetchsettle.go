@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/core/storeop"
-	"weensydb/internal/handshake"
 	"weensydb/internal/recache"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/handshake"
-	"weensydb/internal/ketama"
+	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/ketama"
 	"weensydb/internal/recache"
 )
 

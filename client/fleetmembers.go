@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/handshake"
-	"weensydb/internal/ketama"
+	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/ketama"
 )
 
 // A fleetEntry is one address of the list that a Fleet was given.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

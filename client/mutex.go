@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

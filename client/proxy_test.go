@@ -11,7 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/testutil"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // isRejected reports whether err is a failed login, a rejected certificate, a missing

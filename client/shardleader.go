@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 const (

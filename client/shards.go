@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/core/slot"
-	"weensydb/internal/handshake"
 	"weensydb/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/hook"
 )
 

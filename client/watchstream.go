@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/hook"
 	"weensydb/wire"
 )

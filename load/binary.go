@@ -6,7 +6,7 @@ import (
 	"io"
 	"net"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // The parts of memcached's binary protocol that a load needs.

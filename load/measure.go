@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/alternate"
+	"weensydb/internal/clients/alternate"
 )
 
 // A Plan says how long and how often is measured.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/dbtest"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // A Target is a server to be measured.

@@ -28,8 +28,8 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/alternate"
 	"weensydb/internal/chans"
+	"weensydb/internal/clients/alternate"
 	"weensydb/load"
 )
 

@@ -10,7 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"weensydb/internal/alternate"
+	"weensydb/internal/clients/alternate"
 	"weensydb/load"
 )
 

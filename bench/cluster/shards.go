@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/alternate"
 	"weensydb/internal/chans"
+	"weensydb/internal/clients/alternate"
 	"weensydb/internal/core/slot"
 	"weensydb/load"
 )

@@ -11,7 +11,7 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/bench/slow"
-	"weensydb/internal/alternate"
+	"weensydb/internal/clients/alternate"
 	"weensydb/load"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/load"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/sys/freeport"
 	"weensydb/load"
 )

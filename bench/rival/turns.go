@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"weensydb/internal/alternate"
+	"weensydb/internal/clients/alternate"
 	"weensydb/load"
 )
 

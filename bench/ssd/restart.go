@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/alternate"
+	"weensydb/internal/clients/alternate"
 )
 
 // compareRestart fills and restarts each server once per round, in alternating order.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weensydb/client"
-	"weensydb/internal/ketama"
+	"weensydb/internal/clients/ketama"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )

@@ -143,7 +143,7 @@ func TestLayersCatches(t *testing.T) {
 		{"./internal/backend", "./internal/engine", "./internal/backend", "below its implementations"},
 		{"./internal/cli/grammar", "./lab", "./internal/cli/grammar", "link the laboratory"},
 		{"./internal/cli/grammar", "./lab", "./internal/cli/serve", "link the laboratory"},
-		{"./internal/handshake", "./internal/cli/exit", "./client", "top layer"},
+		{"./internal/clients/handshake", "./internal/cli/exit", "./client", "top layer"},
 		{"./internal/new", "./internal/cli/exit", "./internal/new", "top layer"},
 		{"./internal/httpapi", ".", "./internal/httpapi", "only the public API"},
 		{"./internal/httpapi/rpc", "./internal/engine", "./internal/httpapi/rpc", "through internal/backend"},

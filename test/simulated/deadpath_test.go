@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/clustertest"
 )

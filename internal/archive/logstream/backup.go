@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"weensydb/internal/backupreply"
+	"weensydb/internal/clients/backupreply"
 )
 
 // snapshotWait is how long the server may take to begin a backup, if the timeout is shorter. It writes a

@@ -10,11 +10,11 @@ import (
 	"net"
 	"os"
 
-	"weensydb/internal/backupreply"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/clients/backupreply"
 	"weensydb/wire"
 )
 

@@ -17,7 +17,7 @@ import (
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/load"
 )
 

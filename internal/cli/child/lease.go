@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cli/supervise"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // A grant is a lock that is held: a server's, or one that peers agree on.

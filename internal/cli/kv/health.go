@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/health"
 	"weensydb/internal/textio"
 	"weensydb/wire"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

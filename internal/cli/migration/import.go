@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // ImportCommand stores the items of a backup, an export or a running memcached in a server.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 

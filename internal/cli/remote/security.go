@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/handshake"
+	"weensydb/internal/clients/handshake"
 )
 
 // Security is TLS and the login for one server. The zero value is neither.

@@ -2,6 +2,9 @@
 // they can be observed and subjected to faults. The state machines are the same ones that run over
 // real sockets.
 //
+// Applications do not need this package. It is for authors of scenarios; "weensydb lab" runs the
+// built-in ones.
+//
 // A [Scenario] is one lesson. It declares its expected outcome, which the tests verify with many
 // seeds:
 //

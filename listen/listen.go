@@ -1,5 +1,8 @@
 // Package listen has the helpers that all listeners share. It opens Unix sockets, replacing stale
 // ones that a killed process has left, and tells whether a host is a loopback address.
+//
+// Applications do not need this package. They set the addresses of listeners in the Config of
+// package weensydb.
 package listen
 
 import (

@@ -5,6 +5,8 @@
 //	            │ draws keys, writes requests, checks every reply
 //	            └─> tally <── Take: the Result since the last Take
 //
+// Applications do not need this package. To measure a server, run "weensydb bench".
+//
 // An operation is a read of one or more keys, a set, a transaction, or a lock and its release. A
 // connection sends a batch of operations in one write, and waits for all replies before the next
 // batch. In a closed loop, it then sends immediately. In an open loop, operations are scheduled at

@@ -2,6 +2,9 @@
 // connection: its owner guards a [Table] with one mutex, and passes in the time and the log
 // positions.
 //
+// Applications do not need this package. They use the locks and mailboxes of package weensydb or
+// package client.
+//
 // # A request
 //
 //	r := Request{Op: Lock, Names: []string{"a"}, TTL: 5000, Wait: 1000}

@@ -7,6 +7,9 @@
 //   - A goroutine that holds a lock makes no file or socket call and wakes no other goroutine,
 //     because a stalled disk would block every waiter for that lock.
 //
+// Applications do not need this package. They use package sync within a process, and the locks of
+// package client between processes.
+//
 // A lock without a rank comes last: no other lock may be taken while it is held. Allocating memory
 // from the operating system is not checked; see store.Arena.
 //

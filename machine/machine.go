@@ -1,6 +1,9 @@
 // Package machine defines the interface of a protocol core: a pure state machine that takes an
 // event and returns effects.
 //
+// Applications do not need this package. They use the protocols through package peer or package
+// commit/transaction.
+//
 // A core has no goroutines, clock, randomness or I/O, and does not iterate over maps, whose order
 // is random. The same events therefore always produce the same effects. A test checks the source of
 // every core for these rules.

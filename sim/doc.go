@@ -1,6 +1,9 @@
 // Package sim is a deterministic simulator with fault injection. The same seed reproduces the same
 // run.
 //
+// Applications do not need this package. It is for authors of protocols; "weensydb lab" runs the
+// built-in ones.
+//
 // It has two parts. A [World] runs the cores of a protocol, each a machine.Machine, with a
 // simulated clock, network and logs. A [Disk] simulates a file system for code that uses files,
 // such as the write-ahead log.

@@ -2,6 +2,9 @@
 // acknowledged, and snapshots allow the log to be truncated. The contents of records and snapshots
 // are opaque to this package.
 //
+// Applications do not need this package. They store data durably with package weensydb, by setting
+// Config.Dir.
+//
 // # A record
 //
 //	Reserve  reserves space in existing segments and in memory, and claimed numbers;

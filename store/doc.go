@@ -1,6 +1,9 @@
 // Package store implements the [Table], the database's in-memory state. It is safe for concurrent
 // use, and uses no sockets, files or clocks: the caller passes in the time, in Unix milliseconds.
 //
+// Applications do not need this package. They embed a database with package weensydb, or connect to
+// one with package client.
+//
 // # A request
 //
 // A request passes through four steps, all under the locks of its keys' stripes:

@@ -1,5 +1,7 @@
 // Package trace records a run of a distributed protocol as a sequence of events with logical
 // clocks, and renders it as text or for visualization tools.
+//
+// Applications do not need this package. To see a trace, run "weensydb lab run".
 package trace
 
 import (

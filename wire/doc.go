@@ -2,6 +2,8 @@
 // allocates nothing per request. The server, the client, the tests and the fuzzers share its
 // parser.
 //
+// Applications do not need this package. They send requests with package client.
+//
 // # The two dialects
 //
 // Both are lines of words, some followed by a body whose length the line

@@ -1,6 +1,8 @@
 // Package election elects a leader among a fixed group of nodes. Its types are pure
 // cores (see package machine); a program uses package peer.
 //
+// Applications do not need this package. They use the leader election of package peer.
+//
 // # The bully algorithm
 //
 // Nodes are ranked by ID: a longer ID ranks higher, and IDs of equal length are compared

@@ -7,6 +7,8 @@
 //	Ring         a token circulates, and the elected leader replaces a lost one
 //	Leadership   the elected leader holds the lock itself
 //
+// Applications do not need this package. They use the locks of package peer.
+//
 // # Locks built on an election
 //
 // The last three run an election.Majority, whose rules E1 to E4 they rely on. A node holds a

@@ -7,6 +7,9 @@
 //	                                       3. timers are set
 //	                                       4. the program is notified
 //
+// Applications do not need this package. They use package peer, unless they run a state machine of
+// their own.
+//
 // One goroutine, the loop, owns the machine, its log and its timers. Other goroutines pass it
 // functions to call.
 //

@@ -1,4 +1,4 @@
-//go:build browser
+//go:build integration
 
 package trace_test
 
@@ -28,7 +28,7 @@ var layoutFaults string
 // TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
 // it shows both sites on both screens. To look at one lesson:
 //
-//	go test -tags browser ./trace -run 'LectureHall/served-zoomed/^counter$' -screenshots DIR
+//	go test -tags integration ./trace -run 'LectureHall/served-zoomed/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
 	b := browser{browsertest.Start(t)}
 	sites := []struct {

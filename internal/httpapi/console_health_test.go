@@ -1,4 +1,4 @@
-//go:build browser && linux
+//go:build integration && linux
 
 package httpapi
 

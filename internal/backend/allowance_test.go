@@ -1,14 +1,15 @@
-package backend
+package backend_test
 
 import (
 	"errors"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/store"
 )
 
 func TestAnswerBeyondTheAllowanceIsDroppedAndRepeatable(t *testing.T) {
-	q := Query{Kind: Page, Bucket: 3}
+	q := backend.Query{Kind: backend.Page, Bucket: 3}
 	q.Cursor.Seek(7)
 	answer := func() {
 		q.Bucket++
@@ -17,7 +18,7 @@ func TestAnswerBeyondTheAllowanceIsDroppedAndRepeatable(t *testing.T) {
 	}
 	q.Allow()
 	q.WithinAllowance(answer)
-	if !errors.Is(q.Err, ErrAllowance) || q.Cursor.Page != nil || q.Bucket != 3 || q.Cursor.Place() != 7 {
+	if !errors.Is(q.Err, backend.ErrAllowance) || q.Cursor.Page != nil || q.Bucket != 3 || q.Cursor.Place() != 7 {
 		t.Fatalf("%v, with %d items at bucket %d and place %d", q.Err, len(q.Cursor.Page), q.Bucket, q.Cursor.Place())
 	}
 	memory := q.Allow()

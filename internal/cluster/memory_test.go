@@ -55,7 +55,8 @@ func TestStalledWatchersShareAnEvent(t *testing.T) {
 	for _, shards := range []int{0, 2} {
 		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-				const size, watchers = 200_000, 4
+				// An event must be much larger than the optional read-ahead of a watch, which depends on timing.
+				const size, watchers = 500_000, 4
 				c.LogLimit = 64 << 20
 				key := "config:application"
 				var through *clustertest.Member

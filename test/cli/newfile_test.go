@@ -1,4 +1,4 @@
-package files
+package cli
 
 import (
 	"net"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
 	"weensydb/internal/testutil"
 )
 
@@ -19,17 +20,17 @@ func TestCreateFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := os.Symlink("target", link); err != nil {
-		t.Skip(err) // Windows lets only some do it
+		testutil.Lacks(t, "the right to create symbolic links: "+err.Error())
 	}
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if _, err := CreateFile(socket, true); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "not a regular file") {
+	if _, err := files.CreateFile(socket, true); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("a socket: %v", err)
 	}
-	file, err := CreateFile(link, true)
+	file, err := files.CreateFile(link, true)
 	if err != nil {
 		t.Fatal(err)
 	}

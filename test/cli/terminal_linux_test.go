@@ -1,9 +1,13 @@
-package session
+package cli
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
+
+	"weensydb/internal/cli/session"
+	"weensydb/internal/testutil/pty"
 )
 
 func TestIsTerminal(t *testing.T) {
@@ -18,8 +22,11 @@ func TestIsTerminal(t *testing.T) {
 	}
 	defer file.Close()
 	for _, f := range []any{null, file, &strings.Reader{}} {
-		if IsTerminal(f) {
+		if session.IsTerminal(f) {
 			t.Errorf("%v is no terminal", f)
 		}
+	}
+	if !session.IsTerminal(pty.Start(t, exec.Command("true")).File) {
+		t.Error("a pseudo-terminal is not recognized")
 	}
 }

@@ -1,15 +1,17 @@
-package listing
+package cli
 
 import (
 	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
+
+	"weensydb/internal/cli/listing"
 )
 
 func TestFields(t *testing.T) {
 	var out strings.Builder
-	w := Format{JSON: true}.Object(&out)
+	w := listing.Format{JSON: true}.Object(&out)
 	for _, value := range []string{"18446744073709551615", "-1", "0.25", "007", "1.", "NaN", "", "a\"\xff"} {
 		w.AddField("n", value, false)
 	}
@@ -22,9 +24,9 @@ func TestFields(t *testing.T) {
 
 func TestStreamsAndStaysOpenAfterAnError(t *testing.T) {
 	var out strings.Builder
-	w := Format{JSON: true}.Array(&out)
+	w := listing.Format{JSON: true}.Array(&out)
 	for range 1000 {
-		w.Add(KeyOf("key"))
+		w.Add(listing.KeyOf("key"))
 	}
 	if out.Len() == 0 {
 		t.Error("nothing is printed before the end")

@@ -148,6 +148,9 @@ reported() {
 	GOFLAGS="$GOFLAGS -count=1 -vet=off -timeout=20m" "$@" -json | "$work/report" .ci/allowed-skips
 }
 
+# with_integration COMMAND... adds the suites that start many processes or a browser.
+with_integration() { GOFLAGS="$GOFLAGS -tags=integration" "$@"; }
+
 build_report() { [ -x "$work/report" ] || go build -o "$work/report" ./test/report; }
 
 # in_modules COMMAND... runs a command in every Go module.
@@ -173,19 +176,21 @@ install_tools() {
 			[ "$(dpkg-query -W -f '${db:Status-Status}' "$tool" 2>/dev/null)" = installed ] || missing+=("$tool")
 		done
 	fi
-	if [ ${#missing[@]} -gt 0 ]; then
-		if [ "$(id -u)" != 0 ]; then
-			echo "install these Debian packages, or run as root: ${missing[*]}"
-			return 1
-		fi
-		apt-get update -qq
-		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null
-	fi
+	[ ${#missing[@]} = 0 ] || install_packages "${missing[@]}"
 	command -v promtool >/dev/null || extract_tool promtool prometheus
 	command -v etcd >/dev/null || extract_tool etcd etcd-server
 	command -v grpcurl >/dev/null || GOBIN=$tools go install $grpcurl
 	install_npm_packages
 	in_modules go mod download
+}
+
+install_packages() {
+	if [ "$(id -u)" != 0 ]; then
+		echo "install these Debian packages, or run as root: $*"
+		return 1
+	fi
+	apt-get update -qq
+	DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" </dev/null
 }
 
 # These install programs that Debian lacks: for the tests of the chart, and an S3 server for those of the archive.

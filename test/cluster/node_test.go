@@ -1,8 +1,9 @@
-//go:build linux
+//go:build integration && linux
 
 package cluster
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,6 +22,8 @@ import (
 
 // memory is every node's limit. It makes log segments 4 MiB long.
 const memory = 32 << 20
+
+var program = flag.String("program", "", "the command that runs the nodes, such as an emulator and a build for it")
 
 // A node is a data directory and addresses, which successive processes use.
 type node struct {
@@ -55,7 +58,11 @@ func newNode(t *testing.T, name, key string) *node {
 }
 
 func (n *node) peerFlags() []string {
-	return []string{"--dir", n.dir, "--cluster", n.peer, "--cluster-key", n.key, "--memory", fmt.Sprint(memory)}
+	flags := []string{"--dir", n.dir, "--memory", fmt.Sprint(memory)}
+	if n.key == "" { // a single node
+		return flags
+	}
+	return append(flags, "--cluster", n.peer, "--cluster-key", n.key)
 }
 
 // found makes the directory the first node of a new cluster.
@@ -65,7 +72,11 @@ func (n *node) found(flags ...string) {
 }
 
 func (n *node) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(os.Args[0], args...)
+	words := []string{os.Args[0]}
+	if *program != "" {
+		words = strings.Fields(*program)
+	}
+	cmd := exec.Command(words[0], append(words[1:], args...)...)
 	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
 	return cmd
 }

@@ -40,8 +40,9 @@
 //
 // # By hand
 //
-//	go test ./test/crash -kills 300 -timeout 30m
+//	go test -tags integration ./test/crash -kills 300 -timeout 30m
 //
-// kills more often. -seed repeats the requests of a run; their interleaving is
+// runs all workloads, and kills more often.
+// -seed repeats the requests of a run; their interleaving is
 // the machine's.
 package crash

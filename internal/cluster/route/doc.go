@@ -11,7 +11,7 @@
 // It answers what it has executed, and the session sends the rest as a new window.
 //
 // Listings and the pulls of a watch have an allowance too, so a node gets no answer for which it has no
-// memory. memory.go says what the leader holds, and how waiters receive large messages.
+// memory. budget.go says what the leader holds, and flowcontrol.go how waiters receive large messages.
 //
 // With shards, a node also keeps a channel to the leader of every other group. It never witnesses a read
 // there, and for rule 5 it reads that group's committed log over its next channel. Channels also carry

@@ -19,6 +19,12 @@ type Mutant struct {
 // BuildMutants builds the tests of the current package once, with all mutants, whose files are relative
 // to dir. The environment variable MUTANT selects one by its name.
 func BuildMutants(t *testing.T, dir string, mutants []Mutant) (program string) {
+	program = filepath.Join(t.TempDir(), "mutants.exe")
+	buildMutants(t, dir, mutants, program)
+	return program
+}
+
+func buildMutants(t *testing.T, dir string, mutants []Mutant, program string) {
 	root, err := filepath.Abs(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -38,9 +44,9 @@ func BuildMutants(t *testing.T, dir string, mutants []Mutant) (program string) {
 		selector := "package " + filepath.Base(pkg) + `; import "os"; var mutant = os.Getenv("MUTANT")`
 		sources[filepath.Join(pkg, "mutant.go")] = selector
 	}
-	program = filepath.Join(t.TempDir(), "mutants.exe")
-	Output(t, exec.Command("go", "test", "-c", "-vet=off", "-overlay", WriteOverlay(t, sources), "-o", program))
-	return program
+	overlay := WriteOverlay(t, sources)
+	const noSymbols = "-ldflags=-s -w" // links faster
+	Output(t, exec.Command("go", "test", "-c", "-vet=off", noSymbols, "-overlay", overlay, "-o", program))
 }
 
 // ReadSource returns the contents of a file.

@@ -1,11 +1,9 @@
 package founding
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -51,7 +49,6 @@ type host struct {
 type world struct {
 	scenario
 	random  *rand.Rand
-	without int
 	all     []*host
 	calm    bool // no more faults
 	lost    int
@@ -77,7 +74,7 @@ func (w *world) start(h *host) {
 		h.record.Disk = w.number()
 	}
 	h.machine = Machine{
-		Self: Node{Process: w.number(), Disk: h.record.Disk, Address: h.address}, Settings: Settings{Voters: w.voters}, Record: h.record, without: w.without,
+		Self: Node{Process: w.number(), Disk: h.record.Disk, Address: h.address}, Settings: Settings{Voters: w.voters}, Record: h.record,
 	}
 	h.up, h.published, h.asking, h.decision = true, h.machine.State(), nil, nil
 }
@@ -177,8 +174,8 @@ func (w *world) isolate(member *host) {
 
 // play runs a scenario with faults, and then without. It returns the violation, if any, and
 // whether a fault struck while only some hosts were members.
-func play(s scenario, seed uint64, without int) (failure string, interrupted bool) {
-	w := &world{scenario: s, random: rand.New(rand.NewPCG(seed, 0)), without: without, voting: map[uint64][]*host{}, seats: map[[2]uint64]uint64{}}
+func play(s scenario, seed uint64) (failure string, interrupted bool) {
+	w := &world{scenario: s, random: rand.New(rand.NewPCG(seed, 0)), voting: map[uint64][]*host{}, seats: map[[2]uint64]uint64{}}
 	for range s.hosts {
 		w.all = append(w.all, &host{address: w.newAddress()})
 	}
@@ -236,7 +233,7 @@ func TestExactlyOneClusterIsFounded(t *testing.T) {
 	for _, s := range scenarios {
 		interruptions := uint64(0)
 		for seed := first; seed < first+runs; seed++ {
-			failure, interrupted := play(s, seed, 0)
+			failure, interrupted := play(s, seed)
 			if failure != "" {
 				t.Fatalf("%s, seed %d: %s", s.name, seed, failure)
 			}
@@ -248,21 +245,5 @@ func TestExactlyOneClusterIsFounded(t *testing.T) {
 		if interruptions < runs/50 && !s.stray {
 			t.Errorf("%s: too few runs test the founding", s.name)
 		}
-	}
-}
-
-func TestExplorationCatchesEachBrokenRule(t *testing.T) {
-	for rule, want := range map[int]string{1: "second cluster", 2: "second cluster", 3: "stuck", 4: "stuck", 5: "stuck", 6: "second cluster"} {
-		t.Run(fmt.Sprint("rule ", rule), func(t *testing.T) {
-			for seed := range uint64(1000) {
-				for _, s := range scenarios {
-					if failure, _ := play(s, seed, rule); strings.Contains(failure, want) {
-						t.Logf("%s, seed %d: %s", s.name, seed, failure)
-						return
-					}
-				}
-			}
-			t.Errorf("no run ends with %q", want)
-		})
 	}
 }

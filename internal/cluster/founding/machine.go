@@ -35,8 +35,7 @@ type Machine struct {
 	Settings Settings
 	Record   Record
 
-	sees    uint64
-	without int // breaks the rule with this number, to show that the exploration notices
+	sees uint64
 }
 
 // State returns the answer to other nodes.
@@ -44,9 +43,6 @@ func (m *Machine) State() State { return State{m.Self, m.Settings, m.sees, m.Rec
 
 // Recalled returns the nodes that a round must ask besides those in the list.
 func (m *Machine) Recalled() []Node {
-	if m.without == 6 {
-		return nil
-	}
 	return slices.DeleteFunc(slices.Clone(m.Record.Pledge.Nodes), func(n Node) bool { return n.Disk == m.Self.Disk })
 }
 
@@ -55,10 +51,10 @@ func (m *Machine) Recalled() []Node {
 func (m *Machine) Step(listed, recalled []Answer) Decision {
 	m.sees = 0
 	answers := slices.Concat(listed, recalled)
-	if members := slices.DeleteFunc(slices.Clone(answers), func(a Answer) bool { return a.Cluster == 0 }); len(members) > 0 && m.without != 1 {
+	if members := slices.DeleteFunc(slices.Clone(answers), func(a Answer) bool { return a.Cluster == 0 }); len(members) > 0 {
 		return m.enter(members)
 	}
-	if failures := m.failures(listed, recalled); len(failures) > 0 && m.without != 2 {
+	if failures := m.failures(listed, recalled); len(failures) > 0 {
 		return wait("an answer from " + strings.Join(failures, "; and from "))
 	}
 	if m.Settings.Voters == 0 {
@@ -76,7 +72,7 @@ func wait(reason string) Decision { return Decision{Reason: "waiting for " + rea
 // enter decides how the node enters an existing cluster.
 func (m *Machine) enter(members []Answer) Decision {
 	pledged := m.Record.Pledge.Cluster()
-	if slices.ContainsFunc(members, func(a Answer) bool { return a.Cluster == pledged }) && m.without != 5 {
+	if slices.ContainsFunc(members, func(a Answer) bool { return a.Cluster == pledged }) {
 		return m.found()
 	}
 	if i := slices.IndexFunc(members, func(a Answer) bool { return a.Cluster != members[0].Cluster }); i >= 0 {
@@ -163,7 +159,7 @@ func (m *Machine) agree(states []State) Decision {
 	}
 	m.sees = plan.Cluster()
 	others := slices.DeleteFunc(states, func(s State) bool { return s.Process == m.Self.Process })
-	if i := slices.IndexFunc(others, func(s State) bool { return s.Sees != m.sees }); i >= 0 && m.without != 3 {
+	if i := slices.IndexFunc(others, func(s State) bool { return s.Sees != m.sees }); i >= 0 {
 		return wait(others[i].Address + " to reach the same " + strconv.Itoa(len(plan.Nodes)) + " nodes; if this lasts, compare its --join")
 	}
 	d := wait("all nodes to confirm the new cluster")
@@ -171,7 +167,7 @@ func (m *Machine) agree(states []State) Decision {
 		m.Record.Pledge, d.Action = plan, Store
 		return d
 	}
-	if slices.ContainsFunc(others, func(s State) bool { return s.Pledged != m.sees }) && m.without != 4 {
+	if slices.ContainsFunc(others, func(s State) bool { return s.Pledged != m.sees }) {
 		return d
 	}
 	return m.found()

@@ -149,7 +149,7 @@ func (r *Replica) completeEntry() {
 // complete completes the oldest n rounds, and the confirmed rounds of reads that follow them.
 func (r *Replica) complete(n int) {
 	f := &r.lead.flights
-	for n < len(f.rounds) && f.rounds[n].number <= f.confirmed && (!f.rounds[n].isEntry || r.config.Without == 11) {
+	for n < len(f.rounds) && f.rounds[n].number <= f.confirmed && !f.rounds[n].isEntry {
 		n++
 	}
 	if n == 0 {

@@ -12,7 +12,7 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Replica. Every field but LeaseClock, WallClock, Notes and Without must be set.
+// Config configures a Replica. Every field but LeaseClock, WallClock and Notes must be set.
 type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
@@ -41,9 +41,6 @@ type Config struct {
 
 	// Notes, which may be nil, appends to the entry of a sealed round. Optional notes may take room bytes.
 	Notes func(entry []byte, round uint64, room int) []byte
-
-	// Without breaks the rule with this number, or has a constant of flaw.go, to show that the simulation notices.
-	Without int
 }
 
 // Storage is the durable state of a Replica. Package storage documents the methods. The owner

@@ -29,14 +29,7 @@ func (r *Replica) leading() bool { return r.lead != nil && !r.lead.deposed }
 
 func (r *Replica) beginLeadership() {
 	r.lead = &leadership{term: r.state.Term, clock: r.cursor.Clock, nextID: r.cursor.NextID, marks: [2]uint64{r.committed, r.committed}}
-	position, nextID := r.cursor.Position, r.cursor.NextID
-	if r.config.Without == 1 {
-		nextID = r.config.Storage.Newest().Cursor.NextID
-	}
-	if r.config.Without == 2 {
-		position = r.cursor.Index
-	}
-	r.rounds.begin(position, nextID)
+	r.rounds.begin(r.cursor.Position, r.cursor.NextID)
 	r.dropLease()
 	r.config.Wake() // for the first round
 }
@@ -44,9 +37,6 @@ func (r *Replica) beginLeadership() {
 func (r *Replica) depose() {
 	if !r.leading() {
 		return
-	}
-	if r.config.Without == 7 {
-		r.complete(len(r.lead.flights.rounds))
 	}
 	r.lead.deposed = true
 	r.dropLease()
@@ -60,7 +50,7 @@ func (r *Replica) depose() {
 func (r *Replica) endLeadership() {
 	r.lead = nil
 	_, expiry := r.table.Boundary(func() {})
-	if r.rounds.lastPosition() == r.cursor.Position && expiry <= r.cursor.Clock || r.config.Without == 8 {
+	if r.rounds.lastPosition() == r.cursor.Position && expiry <= r.cursor.Clock {
 		r.table.Follow(r.cursor.Clock)
 		return
 	}
@@ -77,7 +67,7 @@ func (r *Replica) tickRound() {
 
 func (r *Replica) checkExpiry() {
 	_, expiry := r.table.Boundary(func() {})
-	r.lead.expired = expiry > r.lead.clock && r.config.Without != 5
+	r.lead.expired = expiry > r.lead.clock
 }
 
 // demanded reports whether the open round has anything to do.
@@ -93,20 +83,16 @@ func (r *Replica) propose() {
 	clock, expiry := r.table.Boundary(func() { sealed = r.rounds.seal() })
 	r.rounds.wakeRooms()
 	l.expired = false
-	sealed.isEntry = sealed.isEntry || (sealed.header.NextID != l.nextID || expiry > l.clock) && r.config.Without != 5
+	sealed.isEntry = sealed.isEntry || sealed.header.NextID != l.nextID || expiry > l.clock
 	l.flights.start(sealed, r.now)
-	switch {
-	case sealed.isEntry:
-		sealed.header.Version, sealed.header.Clock = r.members().Version, clock
-		l.clock, l.nextID = clock, sealed.header.NextID
-		if r.raft.Propose(r.withNotes(&sealed)) != nil {
-			r.restartRaft("Raft dropped a proposal")
-		}
-	case r.config.Without == 4:
-		r.confirmed(l.readContext())
-		r.config.Wake()
-	default:
+	if !sealed.isEntry {
 		r.readIndex()
+		return
+	}
+	sealed.header.Version, sealed.header.Clock = r.members().Version, clock
+	l.clock, l.nextID = clock, sealed.header.NextID
+	if r.raft.Propose(r.withNotes(&sealed)) != nil {
+		r.restartRaft("Raft dropped a proposal")
 	}
 }
 

@@ -47,9 +47,7 @@ func (r *Replica) acceptPromise(m *pb.Message) {
 		return
 	}
 	p.term, p.stamp = m.GetTerm(), stamp
-	if r.config.Without != NoPromise {
-		r.extendPromise()
-	}
+	r.extendPromise()
 }
 
 // addLeaseField completes a message to another node.
@@ -65,9 +63,7 @@ func (r *Replica) addLeaseField(m *pb.Message) {
 			number = p.stamp
 		}
 	case pb.MsgVoteResp:
-		if r.config.Without != NoReport {
-			number = uint64(max(0, p.until-r.now))
-		}
+		number = uint64(max(0, p.until-r.now))
 	}
 	if number != 0 {
 		m.RejectHint = new(number)
@@ -80,10 +76,7 @@ func (r *Replica) countPromise(m *pb.Message) {
 	if m.GetReject() || m.GetTerm() != r.state.Term {
 		return
 	}
-	remaining := min(time.Duration(m.GetRejectHint()), r.config.Lease)
-	if r.config.Without != NoMargin {
-		remaining = lengthened(remaining)
-	}
+	remaining := lengthened(min(time.Duration(m.GetRejectHint()), r.config.Lease))
 	p.ends[m.GetFrom()] = r.now + remaining
 	if r.role == raft.StateLeader {
 		p.awaited = min(p.awaited, r.quorumReleased())
@@ -96,7 +89,7 @@ func (r *Replica) awaitPromises() {
 	p, m := &r.promise, r.members()
 	alone := len(m.Voters) == 1 && len(m.Outgoing) == 0
 	p.ends[r.config.ID] = p.until
-	if alone || r.config.Without == NoCandidatePromise {
+	if alone {
 		p.ends[r.config.ID] = 0
 	}
 	p.awaited = min(r.quorumReleased(), r.now+lengthened(r.config.Lease)) // Raft may have counted a vote that ends lacks
@@ -155,9 +148,8 @@ func (r *Replica) advancePromises() time.Duration {
 // wantsLease reports whether the leader asks for promises.
 func (r *Replica) wantsLease() bool {
 	enabled := r.config.LeaseClock != nil && r.members().Version >= group.LeaseVersion
-	changing := r.changingMembers() && r.config.Without != LeaseDuringChange
-	leaving := (r.transfer != nil || r.retiring) && r.config.Without != LeaseDuringTransfer
-	return enabled && !changing && !leaving
+	leaving := r.transfer != nil || r.retiring
+	return enabled && !r.changingMembers() && !leaving
 }
 
 // tickLease chooses the stamp of the next heartbeats.
@@ -168,9 +160,7 @@ func (r *Replica) tickLease() {
 		return
 	}
 	l.stamp = r.config.LeaseClock()
-	if r.config.Without != NoLeaderPromise {
-		r.extendPromise()
-	}
+	r.extendPromise()
 	r.renewLease(r.config.ID, l.stamp)
 }
 
@@ -179,9 +169,6 @@ func (r *Replica) acknowledgeLease(m *pb.Message) {
 	stamp := time.Duration(m.GetRejectHint())
 	if !r.leading() || m.GetTerm() != r.lead.term || stamp == 0 || stamp > r.lead.lease.stamp {
 		return
-	}
-	if r.config.Without == LeaseFromAck {
-		stamp = r.config.LeaseClock()
 	}
 	r.renewLease(m.GetFrom(), stamp)
 }
@@ -199,12 +186,8 @@ func (r *Replica) renewLease(id uint64, stamp time.Duration) {
 	}
 	slices.Sort(stamps)
 	reached := stamps[(len(stamps)-1)/2] // by a quorum
-	length := r.config.Lease
-	if r.config.Without != NoMargin {
-		length = shortened(length)
-	}
 	if reached > 0 {
-		r.rounds.leaseEnd.Store(int64(reached + length))
+		r.rounds.leaseEnd.Store(int64(reached + shortened(r.config.Lease)))
 	}
 }
 
@@ -215,9 +198,4 @@ func (r *Replica) dropLease() {
 }
 
 // promisesEnd returns when a transfer can go ahead, so that the successor need not wait.
-func (r *Replica) promisesEnd() time.Duration {
-	if r.config.Without == LeaseDuringTransfer {
-		return 0
-	}
-	return r.promise.until
-}
+func (r *Replica) promisesEnd() time.Duration { return r.promise.until }

@@ -197,9 +197,7 @@ func single(kind pb.ConfChangeType, id uint64) *pb.ConfChangeSingle {
 // change proposes a membership. Raft uses joint consensus for more than one change.
 func (r *Replica) change(next group.Membership, changes ...*pb.ConfChangeSingle) {
 	r.lead.changing = true
-	if r.config.Without != LeaseDuringChange {
-		r.dropLease()
-	}
+	r.dropLease()
 	if r.raft.ProposeConfChange(&pb.ConfChangeV2{Changes: changes, Context: next.Encode()}) != nil {
 		r.restartRaft("Raft dropped a proposal")
 	}

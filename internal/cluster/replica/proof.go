@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -25,12 +24,6 @@ func (r *Replica) publishCommitted() {
 	state := &committedState{position: r.cursor.Position, clock: r.cursor.Clock}
 	if m := r.members(); len(m.Voters) == 3 && len(m.Outgoing) == 0 && m.Votes(r.config.ID) {
 		state.witnesses = m.Voters
-	}
-	switch r.config.Without {
-	case 10, UncommittedRead:
-		state.position = math.MaxUint64
-	case UnloggedExpiry:
-		state.clock = math.MaxInt64
 	}
 	r.rounds.committed.Store(state)
 }

@@ -90,11 +90,9 @@ func New(c Config) (*Replica, error) {
 		peers:       map[uint64]*peer{},
 		promise:     promise{ends: map[uint64]time.Duration{}},
 	}
-	r.rounds.wake, r.rounds.eager = c.Wake, c.Without == 3
+	r.rounds.wake = c.Wake
 	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock
-	if c.Without != NoRestartPromise {
-		r.extendPromise()
-	}
+	r.extendPromise()
 	r.rounds.open.Store(backend.Confirmed)
 	r.rounds.stable.Store(backend.Confirmed)
 	r.startRaft()

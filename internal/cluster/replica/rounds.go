@@ -20,7 +20,6 @@ type Rounds struct {
 	wake       func()
 	self       uint64 // the node's ID
 	leaseClock func() time.Duration
-	eager      bool // without rule 3
 
 	open     atomic.Uint64 // the number of the open round
 	stable   atomic.Uint64 // of the last completed one
@@ -169,9 +168,6 @@ func (r *Rounds) Barrier(uint64) uint64 {
 	round := r.open.Load()
 	if r.arrivals.Add(1) == r.wakeAt.Load() {
 		r.wake()
-	}
-	if r.eager {
-		return round - 1
 	}
 	return round
 }

@@ -44,8 +44,6 @@ func (r *Replica) advanceFollower() {
 			r.table, r.rebuilding = nil, true
 			r.run(Load)
 		}
-	case r.role == raft.StateLeader && r.config.Without == 6:
-		r.beginLeadership()
 	case r.cursor.Index < r.committed:
 		// A follower applies entries in batches, which saves two wake-ups per round.
 		if r.now >= r.applyAt || r.leader == raft.None || r.role == raft.StateLeader {

@@ -37,7 +37,7 @@ func (r *Replica) retired() bool {
 // resigning reports whether the leader should admit no requests.
 func (r *Replica) resigning() bool {
 	if t := r.transfer; t != nil {
-		return t.to != 0 && r.config.Without != 9
+		return t.to != 0
 	}
 	return r.retiring
 }
@@ -90,7 +90,7 @@ func (r *Replica) advanceTransfer() {
 		if t.to == 0 && r.now > t.deadline {
 			r.endTransfer(r.noSuccessor(t.wanted))
 		}
-	case r.config.Without == 9 || r.drained():
+	case r.drained():
 		r.config.Logger.Info("transferring leadership", "to", t.to)
 		t.requested, t.deadline = true, r.now+2*r.config.Timeout
 		r.raft.TransferLeader(t.to)

@@ -82,11 +82,12 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		return
 	}
 	l.mu.Lock()
-	if l.resigning || ch.ended && l.config.Without != NoEnd {
+	if l.resigning || ch.ended {
 		l.mu.Unlock()
 		return
 	}
-	if ch.running++; j.head.effects && l.config.Without != LateMark {
+	ch.running++
+	if j.head.effects {
 		ch.mark = max(ch.mark, number)
 	}
 	l.mu.Unlock()
@@ -102,9 +103,6 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 	w.job, w.ahead, w.res.Allowed, w.ticket.Impatient, w.ticket.Grant = j, 0, ch.allowed, j.head.impatient, nil
 	if len(j.head.prefixes) > 0 {
 		w.ticket.Grant = &auth.Grant{Prefixes: j.head.prefixes}
-	}
-	if l.config.Without == LeaseOnArrival && ch.valid() {
-		w.res.Allowed = nil
 	}
 	if j.decode(l.config.Engine.Now()) {
 		j.executeFirst()
@@ -307,11 +305,9 @@ func (j *job) finish(k kind) {
 	if j.message > 0 {
 		j.setMessage(j.ackedBytes())
 	}
-	if j.waited || l.config.Without == LateMark {
+	if j.waited {
 		l.mu.Lock()
-		if delete(ch.parked, j.number); l.config.Without == LateMark {
-			ch.mark = max(ch.mark, j.number)
-		}
+		delete(ch.parked, j.number)
 		l.mu.Unlock()
 	}
 	if !j.waited { // or a queue may still know the request by its address

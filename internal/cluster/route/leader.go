@@ -36,8 +36,6 @@ type LeaderConfig struct {
 
 	// Budget is charged with what the channels hold. It may be nil.
 	Budget *admission.Budget
-
-	Without Flaw
 }
 
 // A Leader is the end of all channels on a node that leads, from when it admits requests until it
@@ -121,7 +119,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 // valid reports whether the channel may execute requests.
 func (ch *Channel) valid() bool {
 	c := &ch.leader.config
-	if ch.lease > 0 && c.Now() > time.Duration(ch.until.Load()) && c.Without != NoLease {
+	if ch.lease > 0 && c.Now() > time.Duration(ch.until.Load()) {
 		ch.expired.Store(true)
 	}
 	return !ch.expired.Load()
@@ -168,7 +166,7 @@ func (ch *Channel) answer(j *job, ran int) {
 	case !valid:
 		ch.endLocked()
 		awaits = false
-	case j.round == 0 || l.config.Without == EarlyAnswer:
+	case j.round == 0:
 		j.send(ch.link)
 		awaits = false
 	default:
@@ -217,10 +215,9 @@ func (ch *Channel) endLocked() {
 		return
 	}
 	l := ch.leader
-	if ch.ended, ch.answers = true, nil; l.config.Without != NoEnd {
-		ch.expired.Store(true)
-		ch.cancelAllLocked()
-	}
+	ch.ended, ch.answers = true, nil
+	ch.expired.Store(true)
+	ch.cancelAllLocked()
 	if ch.link.Close(nil); !l.closed {
 		l.config.Force()
 	}
@@ -295,8 +292,8 @@ func (l *Leader) Resign() {
 // drainedLocked reports whether nothing is unanswered, and the log will have the mark of every channel
 // that has lost answers.
 func (l *Leader) drainedLocked() bool {
-	return l.config.Without == HastyTransfer ||
-		!slices.ContainsFunc(l.channels, func(ch *Channel) bool { return ch.running > 0 || len(ch.answers) > 0 || ch.ended })
+	busy := func(ch *Channel) bool { return ch.running > 0 || len(ch.answers) > 0 || ch.ended }
+	return !slices.ContainsFunc(l.channels, busy)
 }
 
 func (l *Leader) checkDrainedLocked() {
@@ -349,7 +346,7 @@ func (l *Leader) Notes(entry []byte, round uint64, room int) []byte {
 			ch.noted = ch.mark
 		}
 		for _, j := range ch.answers {
-			due := j.round <= round || l.config.Without == EarlyNote
+			due := j.round <= round
 			if n := len(j.out.Data); j.head.effects && due && !j.noted && n <= maxNote && len(c.Data)+n <= end {
 				note(j.out.Data)
 				j.noted = true

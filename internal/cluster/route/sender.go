@@ -31,8 +31,6 @@ type SenderConfig struct {
 
 	// Overloaded reports whether the node's waiters must get no large messages. It may be nil.
 	Overloaded func() bool
-
-	Without Flaw
 }
 
 // A Sender is a node's end of its channels. It is safe for concurrent use.
@@ -196,7 +194,7 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	}
 	c := backend.Codec{Data: appendMessage(space[:0], windowKind, f.number)}
 	f.head.waited = (now - f.submitted).Milliseconds()
-	f.head.witnessed = l.sender.config.Term() == l.id.Term || l.sender.config.Without == FalseWitness
+	f.head.witnessed = l.sender.config.Term() == l.id.Term
 	f.head.code(&c)
 	if l.link.Send(c.Data, f.body); f.abandoned {
 		l.cancelLocked(f.number)
@@ -250,7 +248,7 @@ func (s *Sender) flushLocked(now time.Duration) {
 		discarded := f.ticket != nil && f.ticket.Discarded() // no budget counts its memory any more
 		late := now-f.stranded >= s.wait || s.failFast && now-s.vacant >= s.wait
 		switch {
-		case discarded, left && s.config.Without != AfterLeaving, s.current == nil && late:
+		case discarded, left, s.current == nil && late:
 			s.endLocked(f, nil, backend.NoLeader)
 		case s.current != nil:
 			s.current.sendLocked(f, now)

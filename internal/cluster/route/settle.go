@@ -45,18 +45,15 @@ func (l *Line) settle() {
 	for _, e := range entries {
 		l.learn(e)
 	}
-	now, flaw := s.config.Now(), s.config.Without
-	final := t.final || flaw == EarlySettle && len(entries) == 0
-	if !final && now < max(l.echoed+2*l.lease, t.lost+s.wait) && flaw != HastyUnknown {
+	now := s.config.Now()
+	if !t.final && now < max(l.echoed+2*l.lease, t.lost+s.wait) {
 		return
 	}
 	for _, f := range l.flights() {
-		switch above := f.number > t.mark && (f.since >= t.blind || flaw == BlindZero); {
-		case final && (above || f.waiter && flaw == RepeatWaiters):
+		above := f.number > t.mark && f.since >= t.blind
+		if t.final && above {
 			s.strandLocked(f, now)
-		case !final && flaw == FalseRefusal:
-			s.endLocked(f, nil, backend.NoLeader)
-		default:
+		} else {
 			s.endLocked(f, nil, backend.Unsettled)
 		}
 	}

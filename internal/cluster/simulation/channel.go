@@ -83,7 +83,7 @@ func (n *node) startRouting() {
 	n.sender = route.NewSender(route.SenderConfig{
 		Now: func() time.Duration { return n.now }, Wake: func() { n.woken = true },
 		Commit: func() uint64 { return n.status.Commit }, Term: func() uint64 { return n.status.Term },
-		Entries: n.notedEntries, Without: n.run.Flaw,
+		Entries: n.notedEntries,
 	}, n.run.mix.leaderWait)
 	n.after(routeTimer, 0)
 }
@@ -118,7 +118,7 @@ func (n *node) notes(entry []byte, round uint64, room int) []byte {
 
 func (n *node) startLeader(term uint64) {
 	n.resigned, n.leader = false, route.NewLeader(route.LeaderConfig{
-		Engine: engine{n}, Reader: engine{n}, Completed: n.log.Stable, Force: n.log.Force, Limit: math.MaxInt, Without: n.run.Flaw,
+		Engine: engine{n}, Reader: engine{n}, Completed: n.log.Stable, Force: n.log.Force, Limit: math.MaxInt,
 		NextID: func() route.ID { n.channels++; return route.ID{Term: term, Sequence: n.channels} },
 		Now:    func() time.Duration { return n.now }, Wake: func() { n.woken = true },
 	})

@@ -76,9 +76,7 @@ func (n *node) lead() {
 	}
 	n.run.count("leader")
 	n.tell("serves clients")
-	if n.run.Without != 6 { // this half of the rule is the Host's
-		n.table.Restart(n.elapsed(), n.job.Cursor.Position)
-	}
+	n.table.Restart(n.elapsed(), n.job.Cursor.Position) // rule 6 of package replica
 	n.serving, n.handedOver, n.leasesDue = true, false, 0
 	if n.after(clientTimer, 0); n.run.Stress {
 		n.startLeader(n.status.Term)

@@ -12,11 +12,7 @@ import (
 // configureLease gives a replica the lease of the run.
 func (n *node) configureLease(c *replica.Config) {
 	c.Lease = cmp.Or(n.run.lease, n.run.Timeout/2)
-	switch {
-	case n.run.lease == 0:
-	case n.run.Without == replica.StoppedClock:
-		c.LeaseClock = func() time.Duration { return 1 + n.advanced }
-	default: // it runs also while the node is paused
+	if n.run.lease != 0 { // the clock runs also while the node is paused
 		c.LeaseClock = func() time.Duration { return 1 + n.run.world.Clock(n.run.names[n.place]) }
 	}
 }

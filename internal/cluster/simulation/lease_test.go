@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster/replica"
 	"weensydb/internal/testutil"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -33,9 +32,9 @@ const (
 )
 
 // leaseStory returns a cluster without random faults, in which node 1 leads and clients read.
-func leaseStory(without int) Config {
+func leaseStory() Config {
 	c := withLease(stress(3, 0), longLease)
-	c.Without, c.Faults, c.Calm = without, sim.Model{}, failAt+2*longLease
+	c.Faults, c.Calm = sim.Model{}, failAt+2*longLease
 	c.workload, c.routedWorkload = []requestKind{(*node).readFirst}, []requestKind{}
 	c.commands = everywhere(cutAt/2, transferLead{1})
 	return c
@@ -72,80 +71,99 @@ func TestLeaseRules(t *testing.T) {
 	shrinking := sim.Script{cut("2,3", failAt+moment/2), pause(failAt + 90*moment)}
 
 	for _, story := range []struct {
-		name    string
-		without int
-		script  sim.Script
+		mutant string
+		script sim.Script
 	}{
-		{"no promise", replica.NoPromise, paused},
-		{"no promise after a restart", replica.NoRestartPromise, restarted},
-		{"no report", replica.NoReport, bothCurrent},
-		{"no promise of the candidate", replica.NoCandidatePromise, paused},
-		{"no margin", replica.NoMargin, drifting},
-		{"lease from the acknowledgment", replica.LeaseFromAck, lateAck},
-		{"stopped clock", replica.StoppedClock, paused},
-		{"lease during a change", replica.LeaseDuringChange, shrinking},
+		{"no promise", paused},
+		{"no promise after a restart", restarted},
+		{"no report", bothCurrent},
+		{"no promise of the candidate", paused},
+		{"no margin", drifting},
+		{"lease from the acknowledgment", lateAck},
+		{"stopped clock", paused},
+		{"lease during a change", shrinking},
 	} {
-		t.Run(story.name, func(t *testing.T) {
-			replay := func(without int, seed uint64) *sim.Failure {
-				c := leaseStory(without)
-				if story.without == replica.LeaseDuringChange {
-					c.commands = append(c.commands, sim.Command{After: failAt, Node: "1", Do: removeMember{1}})
-				}
-				return sim.NewWorld(Scenario(c)).Replay(seed, story.script, nil)
-			}
-			for run := range uint64(100) {
-				if f := replay(0, *seed+run); f != nil {
+		c := leaseStory()
+		if story.mutant == "lease during a change" {
+			c.commands = append(c.commands, sim.Command{After: failAt, Node: "1", Do: removeMember{1}})
+		}
+		replay := func(run int) *sim.Failure {
+			return sim.NewWorld(Scenario(c)).Replay(*seed+uint64(run), story.script, nil)
+		}
+		t.Run(story.mutant+"/product", func(t *testing.T) {
+			for run := range testutil.Size(2, 2, 20) {
+				if f := replay(run); f != nil {
 					t.Fatal(f)
 				}
-				if f := replay(story.without, *seed+run); f != nil && f.Invariant == OneLease {
-					t.Logf("run %d: %s", run+1, f.Reason)
-					return
-				}
 			}
-			t.Error("no run noticed the mutant")
+		})
+		t.Run(story.mutant+"/mutant", func(t *testing.T) {
+			mutants.Run(t, story.mutant, func() {
+				for run := range 100 {
+					if f := replay(run); f != nil && f.Invariant == OneLease {
+						t.Logf("run %d: %s", run+1, f.Reason)
+						return
+					}
+				}
+				t.Error("no run noticed the mutant")
+			})
 		})
 	}
 }
 
+// transferGap returns for how long a transfer under a lease stops the service.
+func transferGap(t *testing.T) (gap time.Duration) {
+	c := leaseStory()
+	c.commands = append(c.commands, everywhere(cutAt, transferLead{2})...)
+	c.observe = func(r *run) {
+		ops := r.history.effective()
+		first := slices.IndexFunc(ops, func(o *op) bool { return o.term == r.history.term })
+		if ops[first].sent < cutAt {
+			t.Fatal("leadership was not transferred")
+		}
+		gap = ops[first].replied - ops[first-1].replied
+	}
+	if f := sim.NewWorld(Scenario(c)).Replay(1, nil, nil); f != nil {
+		t.Fatal(f)
+	}
+	return gap
+}
+
 // Rule 17 is not needed for safety. Without it, the successor would wait for the promises.
 func TestTransferUnderALeaseIsPrompt(t *testing.T) {
-	for _, without := range []int{0, replica.NoLeaderPromise, replica.LeaseDuringTransfer} {
-		var gap time.Duration
-		c := leaseStory(without)
-		c.commands = append(c.commands, everywhere(cutAt, transferLead{2})...)
-		c.observe = func(r *run) {
-			ops := r.history.effective()
-			first := slices.IndexFunc(ops, func(o *op) bool { return o.term == r.history.term })
-			if ops[first].sent < cutAt {
-				t.Fatal("leadership was not transferred")
-			}
-			gap = ops[first].replied - ops[first-1].replied
+	const limit = longLease / 5
+	t.Run("product", func(t *testing.T) {
+		if gap := transferGap(t); gap >= limit {
+			t.Errorf("the transfer stops the service for %v", gap)
 		}
-		if f := sim.NewWorld(Scenario(c)).Replay(1, nil, nil); f != nil {
-			t.Fatal(f)
-		}
-		if prompt := gap < longLease/5; prompt != (without == 0) {
-			t.Errorf("without rule %d, the transfer stops the service for %v", without, gap)
-		}
+	})
+	for _, name := range []string{"no promise of the leader", "lease during a transfer"} {
+		t.Run(name, func(t *testing.T) {
+			mutants.Run(t, name, func() {
+				if gap := transferGap(t); gap < limit {
+					t.Errorf("the mutant stops the service for only %v", gap)
+				}
+			})
+		})
 	}
 }
 
 // These mutants need no faults of a special kind.
 func TestLeaseReadMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	for name, m := range map[string]struct {
-		without   int
-		invariant string
+	for _, m := range []struct {
+		name, invariant string
+		catchingSeed    uint64
 	}{
-		"no promise":       {replica.NoPromise, Linearizable},
-		"uncommitted read": {replica.UncommittedRead, Linearizable},
-		"unlogged expiry":  {replica.UnloggedExpiry, NoRevival},
+		{"no promise", Linearizable, 8},
+		{"uncommitted read", Linearizable, 13},
+		{"unlogged expiry", NoRevival, 407},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(m.name, func(t *testing.T) {
 			c := withLease(stress(3, 0), longLease)
 			c.workload, c.routedWorkload, c.Calm = []requestKind{(*node).cache}, []requestKind{}, 2*time.Second
-			c.Without, c.only = m.without, m.invariant
-			wantCaught(t, c)
+			c.only = m.invariant
+			wantCaught(t, m.name, m.catchingSeed, c)
 		})
 	}
 }

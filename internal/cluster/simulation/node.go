@@ -48,7 +48,6 @@ type process struct {
 	replica  *replica.Replica // nil while the node is stopped, or has not joined
 	status   replica.Status   // after the last Advance
 	woken    bool
-	advanced time.Duration // when that was
 	deadline time.Duration // of the wake timer
 	syncing  int           // writes in the sync that is in progress
 
@@ -149,7 +148,7 @@ func (n *node) boot() {
 	config := replica.Config{
 		ID: n.disk.id, Memory: n.disk.memory, MaxVersion: group.MaxVersion, Timeout: n.run.Timeout,
 		Now: func() time.Duration { return n.now }, Seed: n.random.Uint64(), Wake: func() { n.woken = true },
-		Storage: n.disk, Host: n, Logger: quiet, Without: n.run.Without, Notes: n.notes,
+		Storage: n.disk, Host: n, Logger: quiet, Notes: n.notes,
 	}
 	n.configureLease(&config)
 	var err error
@@ -228,7 +227,7 @@ func (n *node) advance() {
 		n.after(syncTimer, n.work(n.run.Sync))
 	}
 	before := n.status
-	n.status, n.advanced = n.replica.Status(), n.now
+	n.status = n.replica.Status()
 	term := n.run.history.cursor.Term
 	n.run.fail(n.run.history.learn(n.disk, n.status.Commit))
 	if n.run.history.cursor.Term > term {

@@ -43,13 +43,7 @@ func (n *node) useConnections() {
 		n.begin(&q.op)
 		n.run.requests, c.pipeline, previous = append(n.run.requests, q), append(c.pipeline, q), q
 	}
-	if !n.run.overlap {
-		n.disturbChannel(func() { n.sendWindow(c, c.pipeline) })
-		return
-	}
-	for _, q := range c.pipeline {
-		n.sendWindow(c, []*request{q})
-	}
+	n.disturbChannel(func() { n.sendWindow(c, c.pipeline) })
 }
 
 // travelling returns what stands for q in a window. The engine looks the rest up by its number.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/route"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -30,12 +29,8 @@ type Config struct {
 	// alternately set and get one key, and nodes describe their messages and replies for a trace.
 	Stress bool
 
-	Without int // see replica.Config
-	Flaw    route.Flaw
-
 	// For tests.
 	observe        func(*run)    // called after each run, from any goroutine
-	overlap        bool          // breaks rule 1 of package route
 	only           string        // if set, the only safety invariant that counts
 	workload       []requestKind // if set, in place of a random mix
 	routedWorkload []requestKind // goes with workload

@@ -14,7 +14,6 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"weensydb/internal/cluster/route"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/store"
@@ -140,97 +139,87 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 
 func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
 
-// catchingSeeds has the first seed that exposes each of the rarest mutants. The search with the default
-// seed starts there. An outdated entry only costs time; go test -v prints the new seed.
-var catchingSeeds = map[string]uint64{
-	"TestLeaseReadMutants/unlogged_expiry": 407,
-	"TestMutants/rule_4":                   194,
-	"TestMutants/rule_11":                  145,
-	"TestRoutingMutants/flaw_2":            105,
-	"TestRoutingMutants/flaw_3":            509,
-	"TestRoutingMutants/flaw_6":            607,
-	"TestRoutingMutants/flaw_7":            281,
-	"TestRoutingMutants/flaw_8":            596,
-	"TestRoutingMutants/flaw_10":           75,
-	"TestRoutingMutants/flaw_11":           64,
-}
-
-// wantCaught wants some run to violate the invariant c.only.
-func wantCaught(t *testing.T, c Config) {
+// wantCaught wants some run of a mutant to violate the invariant c.only. With the default seed, the search starts at
+// catchingSeed, which is known to do so. An outdated one only costs time; go test -v prints the new seed.
+func wantCaught(t *testing.T, mutant string, catchingSeed uint64, c Config) {
 	first := *seed
-	name := strings.Join(strings.Split(t.Name(), "/")[:2], "/") // without the invariant
-	if known, ok := catchingSeeds[name]; ok && first == 1 {
-		first = known
+	if first == 1 {
+		first = catchingSeed
 	}
-	w := sim.NewWorld(Scenario(c))
-	for run := range uint64(2000) {
-		if f := w.Run(first + run); f != nil && f.Invariant == c.only {
-			t.Logf("seed %d: %s", first+run, f.Reason)
-			return
+	mutants.Run(t, mutant, func() {
+		w := sim.NewWorld(Scenario(c))
+		for run := range uint64(2000) {
+			if f := w.Run(first + run); f != nil && f.Invariant == c.only {
+				t.Logf("seed %d: %s", first+run, f.Reason)
+				return
+			}
 		}
-	}
-	t.Error("no run noticed")
+		t.Error("no run noticed")
+	})
 }
 
 func TestMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	for _, m := range []struct {
-		rule      int
-		invariant string
-		workload  []requestKind
+		name, invariant string
+		catchingSeed    uint64
+		workload        []requestKind
 	}{
-		{1, UniqueIDs, nil},
-		{2, NoStop, nil},
-		{3, Linearizable, nil},
-		{4, Linearizable, []requestKind{(*node).cache}},
-		{5, NoRevival, []requestKind{(*node).cache}},
-		{5, UniqueIDs, []requestKind{(*node).discard}},
-		{6, NoStop, nil},
-		{6, FullLeases, []requestKind{(*node).locking}},
-		{7, Linearizable, nil},
-		{8, EqualDigests, nil},
-		{9, CleanHandoff, nil},
-		{10, Linearizable, []requestKind{(*node).write}},
-		{11, Linearizable, nil},
+		{"item IDs from the snapshot", UniqueIDs, 1, nil},
+		{"Raft index as position", NoStop, 1, nil},
+		{"result waits for the previous round", Linearizable, 1, nil},
+		{"no ReadIndex", Linearizable, 194, []requestKind{(*node).cache}},
+		{"no entry for IDs and expiries", NoRevival, 34, []requestKind{(*node).cache}},
+		{"no entry for IDs and expiries", UniqueIDs, 1, []requestKind{(*node).discard}},
+		{"leader serves at once", NoStop, 3, nil},
+		{"leader serves at once", FullLeases, 9, []requestKind{(*node).locking}},
+		{"deposed leader completes its rounds", Linearizable, 1, nil},
+		{"no rebuild", EqualDigests, 1, nil},
+		{"transfer without draining", CleanHandoff, 6, nil},
+		{"uncommitted read", Linearizable, 6, []requestKind{(*node).write}},
+		{"ReadIndex completes earlier entries", Linearizable, 145, nil},
 	} {
-		t.Run(fmt.Sprintf("rule %d/%s", m.rule, m.invariant), func(t *testing.T) {
+		t.Run(m.name+"/"+m.invariant, func(t *testing.T) {
 			c := stress(3, 0)
-			c.Without, c.only, c.workload = m.rule, m.invariant, m.workload
-			if m.rule == 10 {
+			c.only, c.workload = m.invariant, m.workload
+			if m.name == "uncommitted read" {
 				c.routedWorkload = []requestKind{(*node).readFirst}
 			}
-			wantCaught(t, c)
+			wantCaught(t, m.name, m.catchingSeed, c)
 		})
 	}
 }
 
 func TestRoutingMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	for flaw, invariant := range []string{
-		0:                    InOrder, // Config.overlap
-		route.EarlyAnswer:    Linearizable,
-		route.FalseWitness:   Linearizable,
-		route.NoLease:        NoLateWrites,
-		route.LeaseOnArrival: NoLateWrites,
-		route.HastyUnknown:   NoLateWrites,
-		route.LateMark:       AtMostOnce,
-		route.NoEnd:          AtMostOnce,
-		route.EarlyNote:      Linearizable,
-		route.EarlySettle:    AtMostOnce,
-		route.BlindZero:      AtMostOnce,
-		route.RepeatWaiters:  AtMostOnce,
-		route.AfterLeaving:   TrueRefusals,
-		route.FalseRefusal:   TrueRefusals,
-		route.HastyTransfer:  AtMostOnce,
+	for _, m := range []struct {
+		name, invariant string
+		catchingSeed    uint64
+	}{
+		{"overlapping windows", InOrder, 1},
+		{"answer before its round", Linearizable, 1},
+		{"witness in a later term", Linearizable, 105},
+		{"channel lease ignored", NoLateWrites, 509},
+		{"channel lease checked only on arrival", NoLateWrites, 23},
+		{"sender gives up at once", NoLateWrites, 39},
+		{"mark raised when a window ends", AtMostOnce, 607},
+		{"channel executes after its end", AtMostOnce, 281},
+		{"answer logged before its round", Linearizable, 596},
+		{"channel settled before its end", AtMostOnce, 21},
+		{"missing mark counts as zero", AtMostOnce, 102},
+		{"waiter below the mark sent again", AtMostOnce, 102},
+		{"write sent after its client left", TrueRefusals, 1},
+		{"unsettled window refused", TrueRefusals, 4},
+		{"goodbye before the answers", AtMostOnce, 38},
 	} {
-		t.Run(fmt.Sprintf("flaw %d/%s", flaw, invariant), func(t *testing.T) {
+		t.Run(m.name+"/"+m.invariant, func(t *testing.T) {
 			t.Parallel()
 			c := stress(3, 0)
-			c.Flaw, c.overlap, c.only = route.Flaw(flaw), flaw == 0, invariant
-			if c.Flaw == route.FalseWitness {
+			c.only = m.invariant
+			if m.name == "witness in a later term" {
 				c.workload, c.routedWorkload = []requestKind{(*node).read}, []requestKind{(*node).readFirst}
 			}
-			wantCaught(t, c)
+			wantCaught(t, m.name, m.catchingSeed, c)
 		})
 	}
 }
@@ -282,21 +271,33 @@ func linearizable(h *history) bool {
 	}, ops)
 }
 
-func TestPorcupineAgrees(t *testing.T) {
-	for _, without := range []int{0, 7} {
-		var exact, searched bool
-		c := stress(3, 0)
-		c.Without = without
-		c.observe = func(r *run) { exact, searched = r.history.check() == nil, linearizable(&r.history) }
-		w, rejected := sim.NewWorld(Scenario(c)), false
-		for run := uint64(0); run < 20 || without != 0 && !rejected && run < 2000; run++ {
-			if w.Run(*seed + run); exact && !searched {
-				t.Errorf("only Porcupine rejects seed %d without rule %d", *seed+run, without)
-			}
-			rejected = rejected || !searched
+// porcupineRejects reports whether Porcupine rejects a history. It makes 20 runs, and up to maxRuns to find one.
+func porcupineRejects(t *testing.T, maxRuns uint64) (rejected bool) {
+	var exact, searched bool
+	c := stress(3, 0)
+	c.observe = func(r *run) { exact, searched = r.history.check() == nil, linearizable(&r.history) }
+	w := sim.NewWorld(Scenario(c))
+	for run := uint64(0); run < 20 || !rejected && run < maxRuns; run++ {
+		w.Run(*seed + run)
+		if exact && !searched {
+			t.Errorf("only Porcupine rejects seed %d", *seed+run)
 		}
-		if rejected != (without != 0) {
-			t.Errorf("without rule %d, Porcupine rejected a history: %v", without, rejected)
-		}
+		rejected = rejected || !searched
 	}
+	return rejected
+}
+
+func TestPorcupineAgrees(t *testing.T) {
+	t.Run("product", func(t *testing.T) {
+		if porcupineRejects(t, 20) {
+			t.Error("Porcupine rejects a history")
+		}
+	})
+	t.Run("mutant", func(t *testing.T) {
+		mutants.Run(t, "deposed leader completes its rounds", func() {
+			if !porcupineRejects(t, 2000) {
+				t.Error("Porcupine rejects no history")
+			}
+		})
+	})
 }

@@ -264,12 +264,16 @@ func TestCrashes(t *testing.T) {
 func wantCaught(t *testing.T, name string, mode Mode, flaw func(*world)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		w, err := survive(seed(t), 20000, mode, flaw)
-		if err == nil {
-			t.Fatal("nothing was found in", w.crashes, "crashes")
-		}
-		t.Log(err)
+		wantFault(t, mode, flaw)
 	})
+}
+
+func wantFault(t *testing.T, mode Mode, prepare func(*world)) {
+	w, err := survive(seed(t), 20000, mode, prepare)
+	if err == nil {
+		t.Fatal("nothing was found in", w.crashes, "crashes")
+	}
+	t.Log(err)
 }
 
 // TestCrashesCatch: the same test finds a log that is wrong.

@@ -215,7 +215,17 @@ func (s *sample) lossy(at, batch int) bool {
 // TestChain: a batch that is whole, but is not the one that followed, is refused.
 // Here the disk lost the write of batch 2 and kept one from a torn tail that had
 // been there, as a disk does that writes to the wrong place.
-func TestChain(t *testing.T) {
+func TestChain(t *testing.T) { wantDamage(t, openWithAnotherBatch(t), "another batch") }
+
+func TestChainCatches(t *testing.T) {
+	mutants.Run(t, "chain ignored", func() {
+		if err := openWithAnotherBatch(t); err != nil {
+			t.Errorf("the batch is refused for another reason than its chain: %v", err)
+		}
+	})
+}
+
+func openWithAnotherBatch(t *testing.T) error {
 	s := newSample(t, false)
 	other := func(b []byte) []byte {
 		h, _, ok := parseBatchHeader(b[s.batches[1]:], saltOf(b))
@@ -229,14 +239,7 @@ func TestChain(t *testing.T) {
 		return b
 	}
 	_, _, err := s.with(segmentName(1), other)
-	wantDamage(t, err, "another batch")
-
-	o := s.options(new([]Record))
-	o.unchained = true
-	s.disk.SetContent(segmentName(1), other(s.disk.Content(segmentName(1))))
-	if _, err := Open(o); err != nil {
-		t.Errorf("the broken variant refuses too, so that the test does not test: %v", err)
-	}
+	return err
 }
 
 func saltOf(segment []byte) uint64 { return binary.LittleEndian.Uint64(segment[24:]) }

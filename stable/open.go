@@ -72,7 +72,7 @@ func (l *Log) open() error {
 	if err != nil {
 		return err
 	}
-	s := &scan{options: &l.options, fs: l.fs, segments: l.spares, cutoff: l.control.cutoff, snapshot: position, streams: streams{stale: l.options.stale}}
+	s := &scan{options: &l.options, fs: l.fs, segments: l.spares, cutoff: l.control.cutoff, snapshot: position}
 	s.window.provide, s.skips = l.options.Buffer, l.options.skipsRetained()
 	defer func() { l.options.OnRecord, l.options.Buffer = nil, nil }() // they may hold much memory
 	if err := s.run(); err != nil {

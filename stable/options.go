@@ -77,10 +77,6 @@ type Options struct {
 
 	claimBlock uint64 // how many numbers are claimed at a time; 1<<20
 	manual     bool   // tests: no goroutines, the test makes the steps
-	unchained  bool   // tests: a broken variant that accepts a batch without its chain
-	stale      bool   // tests: a broken variant of streams, while Open runs
-	twice      bool   // tests: a broken variant that hands out records that a snapshot holds
-	hasty      bool   // tests: a broken variant that publishes a snapshot before the log is durable
 }
 
 // MaxSegmentSize is the largest SegmentSize, in bytes: the length of a batch has

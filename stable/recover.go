@@ -145,7 +145,7 @@ func (s *scan) follows(h *batchHeader) bool {
 }
 
 func (s *scan) chained(h *batchHeader) bool {
-	return h.previous == s.end.checksum || s.options.unchained
+	return h.previous == s.end.checksum
 }
 
 // numbered reports whether positions go on as they must (I2).
@@ -172,7 +172,7 @@ func (s *scan) deliver(i int, at int64, h batchHeader, payload []byte) error {
 		}
 		size := int64(len(payload) - len(rest))
 		payload = rest
-		if r.Position <= s.snapshot && !s.options.twice {
+		if r.Position <= s.snapshot {
 			continue
 		}
 		s.bytes += size

@@ -192,19 +192,21 @@ func TestSnapshotCrashesCatch(t *testing.T) {
 		mode Mode
 		flaw func(*world)
 	}{
-		{"published before the log is durable, interval", Interval, func(w *world) { w.options.hasty = true }},
-		{"published before the log is durable, none", None, func(w *world) { w.options.hasty = true }},
 		{"segments dropped before the snapshot is durable", Always, whenCommitting("sync", temporarySnapshot)},
 		{"segments dropped before its name is durable", Always, whenCommitting("syncdir", "")},
 		{"segments dropped before the control file says so", Always, whenCommitting("sync", controlName)},
 		{"one that is being written taken for a whole one", Always, func(w *world) { w.snapping.partial = true }},
-		{"records of the snapshot handed out again", Always, func(w *world) { w.options.twice = true }},
 	} {
 		wantCaught(t, c.name, c.mode, func(w *world) {
 			w.snapping = &snapping{}
 			c.flaw(w)
 		})
 	}
+	const early, twice = "published before the log is durable", "records of the snapshot handed out again"
+	withSnapshots := func(w *world) { w.snapping = &snapping{} }
+	wantMutantCaught(t, early+", interval", early, Interval, withSnapshots)
+	wantMutantCaught(t, early+", none", early, None, withSnapshots)
+	wantMutantCaught(t, twice, twice, Always, withSnapshots)
 }
 
 // script takes two snapshots with records before, between and behind.

@@ -207,7 +207,7 @@ func (w *SnapshotWriter) Abort() {
 func (w *SnapshotWriter) Commit(position uint64, meta []byte) error {
 	l := w.log
 	info, err := w.finish(position, meta)
-	if err == nil && !l.options.hasty {
+	if err == nil {
 		err = w.retryWhileFull(func() error { return l.Sync(position) }) // it only waits for the writer
 	}
 	if err == nil && l.watched != nil {

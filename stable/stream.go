@@ -67,7 +67,6 @@ func (s *stream) forget(segment uint64) {
 // streams are the streams other than 0, each with the records that it has now.
 type streams struct {
 	byNumber map[uint64]*stream
-	stale    bool // tests: a broken variant that keeps what is behind a repeated index
 }
 
 // add adds a record, and forgets those that the stream has from its index on. It
@@ -84,12 +83,8 @@ func (m *streams) add(number, index uint64, p locator) (ok bool) {
 		m.byNumber[number] = s
 	}
 	n := index - s.first
-	switch {
-	case n > s.length:
+	if n > s.length {
 		return false
-	case m.stale && n < s.length:
-		*s.at(n) = p
-		return true
 	}
 	s.cut(n)
 	s.add(p)

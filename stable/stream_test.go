@@ -88,7 +88,6 @@ func (h held) compare(l *Log, stream, index uint64) error {
 
 // reading is what a world does to read back, and where it found what it read.
 type reading struct {
-	stale bool // the broken variant, once the log is open
 	busy  bool
 	fault error
 	found map[string]int
@@ -99,7 +98,6 @@ func (w *world) readAll() error {
 	if w.reading == nil {
 		return nil
 	}
-	w.log.streams.stale = w.reading.stale
 	w.disk.Hold = w.readInFlight
 	for stream := range uint64(5) {
 		s := w.held[stream]
@@ -198,16 +196,8 @@ func TestStreams(t *testing.T) {
 
 // TestStreamsCatch: the same test finds streams that are wrong.
 func TestStreamsCatch(t *testing.T) {
-	for _, c := range []struct {
-		name         string
-		replay, live bool
-	}{
-		{"a suffix comes back at replay", true, false},
-		{"a record that was cut is read", false, true},
-	} {
-		wantCaught(t, c.name, Always, func(w *world) {
-			w.options.stale, w.reading = c.replay, &reading{stale: c.live, found: map[string]int{}}
-		})
+	for _, name := range []string{"a suffix comes back at replay", "a record that was cut is read"} {
+		wantMutantCaught(t, name, name, Always, func(w *world) { w.reading = &reading{found: map[string]int{}} })
 	}
 }
 

@@ -110,7 +110,7 @@ func (r *Replica) onState(m *message) {
 	for _, request := range m.parts {
 		chain = extend(chain, request)
 	}
-	if chain != t.chain && r.flaw != skipStateCheck {
+	if chain != t.chain {
 		return
 	}
 	t.chunks, t.end, t.chain = append(t.chunks, m), m.number, m.digest

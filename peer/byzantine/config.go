@@ -63,21 +63,10 @@ type group struct {
 	window   uint64 // between the watermarks
 	timeout  time.Duration
 	name     string // a hash of the configuration
-	flaw     flaw
 
 	signature func(m *message) string
 	authentic func(m *message) bool
 }
-
-// A flaw turns off one rule. Only tests set it, to show that they notice.
-type flaw int
-
-const (
-	skipViewChangeQuorum flaw = iota + 1
-	skipPlan
-	selectOldest
-	skipStateCheck
-)
 
 // domain separates these signatures from any other use of the same keys.
 const domain = "weensydb pbft 1\x00"

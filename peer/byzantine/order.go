@@ -91,7 +91,7 @@ func (r *Replica) onPrePrepare(m *message) {
 	if s == nil || r.changing || m.view != r.view || s.proposal != nil && s.proposal.view == m.view {
 		return
 	}
-	if !r.plan.allows(m.seq, m.digest) && r.flaw != skipPlan {
+	if !r.plan.allows(m.seq, m.digest) {
 		return
 	}
 	r.record(m)

@@ -12,9 +12,9 @@ import (
 	"weensydb/peer/node"
 )
 
-func withFlaw(f flaw) func(*Replica) { return func(r *Replica) { r.flaw = f } }
-func smallQuorum(r *Replica)         { r.quorum-- }
-func noSignatures(r *Replica)        { r.authentic = func(*message) bool { return true } }
+func smallQuorum(r *Replica)  { r.quorum-- }
+func wideWindow(r *Replica)   { r.slots = make([]slot, 100) }
+func noSignatures(r *Replica) { r.authentic = func(*message) bool { return true } }
 
 // TestRulesAndMutants: each rule holds, and a replica without it fails the same check.
 func TestRulesAndMutants(t *testing.T) {
@@ -22,63 +22,63 @@ func TestRulesAndMutants(t *testing.T) {
 	a, b := f.request(1, "a"), f.request(1, "b")
 	for _, c := range []struct {
 		rule   string
-		mutant func(*Replica)
+		mutant variant
 		holds  func(s *subject) bool
 	}{
-		{"prepared needs a quorum", smallQuorum, func(s *subject) bool {
+		{"prepared needs a quorum", altered(smallQuorum), func(s *subject) bool {
 			s.take(f.prePrepare(0, 1, a), f.vote(prepare, 0, 0, 1, a), f.vote(prepare, 1, 0, 1, b), f.vote(prepare, 1, 0, 1, a))
 			early := s.voted(commit, a)
 			s.take(f.vote(prepare, 2, 0, 1, a))
 			return !early && s.voted(commit, a)
 		}},
-		{"committed needs a quorum", smallQuorum, func(s *subject) bool {
+		{"committed needs a quorum", altered(smallQuorum), func(s *subject) bool {
 			s.take(f.prePrepare(0, 1, a), f.vote(prepare, 1, 0, 1, a), f.vote(commit, 1, 0, 1, a), f.vote(commit, 1, 0, 1, a))
 			early := len(s.decided)
 			s.take(f.vote(commit, 2, 0, 1, a))
 			return early == 0 && len(s.decided) == 1
 		}},
-		{"a vote needs its sender's signature", noSignatures, func(s *subject) bool {
+		{"a vote needs its sender's signature", altered(noSignatures), func(s *subject) bool {
 			forged := f.vote(prepare, 0, 0, 1, a)
 			forged.from = 1
 			s.take(f.prePrepare(0, 1, a), forged)
 			return !s.voted(commit, a)
 		}},
-		{"a request needs its client's signature", noSignatures, func(s *subject) bool {
+		{"a request needs its client's signature", altered(noSignatures), func(s *subject) bool {
 			forged := *a
 			forged.value = "forged"
 			s.take(f.prePrepare(0, 1, &forged))
 			return !s.voted(prepare, &forged)
 		}},
-		{"a signature is bound to its group", noSignatures, func(s *subject) bool {
+		{"a signature is bound to its group", altered(noSignatures), func(s *subject) bool {
 			m := newForge(5).prePrepare(0, 1, a) // the same keys
 			s.take(m)
 			return !s.voted(prepare, a)
 		}},
-		{"sequence numbers stay between the watermarks", func(r *Replica) { r.slots = make([]slot, 100) }, func(s *subject) bool {
+		{"sequence numbers stay between the watermarks", altered(wideWindow), func(s *subject) bool {
 			s.take(f.prePrepare(0, 0, b), f.prePrepare(0, 5, b), f.prePrepare(0, math.MaxUint64, b), f.prePrepare(0, 4, a))
 			return !s.voted(prepare, b) && s.voted(prepare, a)
 		}},
-		{"a NEW-VIEW needs a quorum", withFlaw(skipViewChangeQuorum), func(s *subject) bool {
+		{"a NEW-VIEW needs a quorum", patched("NEW-VIEW without a quorum"), func(s *subject) bool {
 			s.take(f.newView(1, f.viewChange(0, 1), f.viewChange(1, 1)))
 			return s.view == 0
 		}},
-		{"a new primary must follow the plan", withFlaw(skipPlan), func(s *subject) bool {
+		{"a new primary must follow the plan", patched("plan ignored"), func(s *subject) bool {
 			s.take(f.newView(1, f.viewChange(0, 1), f.viewChange(1, 1), f.viewChange(2, 1, f.prepared(0, 2, a))))
 			s.take(f.prePrepare(1, 1, b), f.prePrepare(1, 2, b), f.prePrepare(1, 2, a))
 			return !s.voted(prepare, b) && s.voted(prepare, a)
 		}},
-		{"the certificate of the highest view wins", withFlaw(selectOldest), func(s *subject) bool {
+		{"the certificate of the highest view wins", patched("oldest certificate wins"), func(s *subject) bool {
 			s.take(f.newView(2, f.viewChange(0, 2, f.prepared(0, 1, b)), f.viewChange(1, 2, f.prepared(1, 1, a)), f.viewChange(2, 2, f.prepared(0, 1, b))))
 			s.take(f.prePrepare(2, 1, b), f.prePrepare(2, 1, a))
 			return !s.voted(prepare, b) && s.voted(prepare, a)
 		}},
-		{"one replica cannot force a view change", func(r *Replica) { r.f = 0 }, func(s *subject) bool {
+		{"one replica cannot force a view change", altered(func(r *Replica) { r.f = 0 }), func(s *subject) bool {
 			s.take(f.viewChange(0, 5), f.viewChange(0, 9))
 			early := s.view
 			s.take(f.viewChange(1, 2))
 			return early == 0 && s.view == 2 && s.last(viewChange).view == 2
 		}},
-		{"transferred state must match the checkpoint", withFlaw(skipStateCheck), func(s *subject) bool {
+		{"transferred state must match the checkpoint", patched("unchecked state"), func(s *subject) bool {
 			stable := f.certificate(header{kind: checkpoint, seq: 2, number: 1, digest: extend("", a)})
 			chunk := func(r *message) *message {
 				return f[0].sign(message{header: header{kind: state}, parts: []*message{r}})
@@ -87,12 +87,18 @@ func TestRulesAndMutants(t *testing.T) {
 			return slices.Equal(s.decided, []string{"a"}) && s.executed == 2
 		}},
 	} {
-		if !c.holds(newSubject(nil)) {
-			t.Errorf("%s: violated", c.rule)
-		}
-		if c.holds(newSubject(c.mutant)) {
-			t.Errorf("%s: the mutant is not caught", c.rule)
-		}
+		t.Run(c.rule+"/product", func(t *testing.T) {
+			if !c.holds(newSubject(nil)) {
+				t.Error("the rule is violated")
+			}
+		})
+		t.Run(c.rule+"/mutant", func(t *testing.T) {
+			c.mutant(t, func(s *subject) {
+				if c.holds(s) {
+					t.Error("the mutant is not caught")
+				}
+			})
+		})
 	}
 }
 

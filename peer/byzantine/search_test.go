@@ -104,13 +104,15 @@ func recoverable(w *sim.World) error {
 	return nil
 }
 
+func oneLiar(r *Replica) machine.Machine {
+	if r.self == 1 {
+		return Liar(r)
+	}
+	return r
+}
+
 func TestRandomFaults(t *testing.T) {
-	lying := peers(4, func(r *Replica) machine.Machine {
-		if r.self == 1 {
-			return Liar(r)
-		}
-		return r
-	})
+	lying := peers(4, oneLiar)
 	dying := peers(5, honest) // not of the form 3f+1
 	dying.Faults.Deaths = 1
 	always := peers(4, honest)
@@ -141,30 +143,27 @@ func (f forgetful) Step(e machine.Event) machine.Effects {
 
 func TestRandomFaultsCatches(t *testing.T) {
 	testutil.SkipInPlainRun(t) // see TestRulesAndMutants and TestPersistence
-	for name, mutant := range map[string]func(*Replica) machine.Machine{
-		"a quorum of 2": func(r *Replica) machine.Machine { smallQuorum(r); return r },
-		"no log":        func(r *Replica) machine.Machine { return forgetful{r} },
-		"unchecked state": func(r *Replica) machine.Machine {
-			if r.flaw = skipStateCheck; r.self == 1 {
-				return Liar(r)
-			}
-			return r
-		},
-	} {
-		s := peers(4, mutant)
-		s.End, s.Invariants = s.Calm, s.Invariants[:1]
-		if name == "no log" {
-			s.Faults = sim.Model{Crashes: 20, Even: true}
-		}
-		w, caught := sim.NewWorld(s), false
-		for seed := uint64(1); seed <= 2000 && !caught; seed++ {
-			if f := w.Run(seed); f != nil && f.Invariant == agreement {
-				caught = true
-				t.Logf("%s: seed %d: %s", name, seed, f.Reason)
-			}
-		}
-		if !caught {
-			t.Errorf("%s: not caught", name)
+	t.Run("a quorum of 2", func(t *testing.T) {
+		wantDisagreement(t, peers(4, func(r *Replica) machine.Machine { smallQuorum(r); return r }))
+	})
+	t.Run("no log", func(t *testing.T) {
+		s := peers(4, func(r *Replica) machine.Machine { return forgetful{r} })
+		s.Faults = sim.Model{Crashes: 20, Even: true}
+		wantDisagreement(t, s)
+	})
+	t.Run("unchecked state", func(t *testing.T) {
+		mutants.Run(t, "unchecked state", func() { wantDisagreement(t, peers(4, oneLiar)) })
+	})
+}
+
+func wantDisagreement(t *testing.T, s *sim.Scenario) {
+	s.End, s.Invariants = s.Calm, s.Invariants[:1]
+	w := sim.NewWorld(s)
+	for seed := uint64(1); seed <= 2000; seed++ {
+		if f := w.Run(seed); f != nil && f.Invariant == agreement {
+			t.Logf("seed %d: %s", seed, f.Reason)
+			return
 		}
 	}
+	t.Error("not caught")
 }

@@ -114,5 +114,5 @@ func (g *group) justified(m *message) bool {
 			return false
 		}
 	}
-	return len(m.parts) == g.quorum || g.flaw == skipViewChangeQuorum
+	return len(m.parts) == g.quorum
 }

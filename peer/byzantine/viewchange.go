@@ -168,7 +168,7 @@ func (g *group) planOf(m *message) (p plan, stable certificate) {
 				chosen = append(chosen, header{digest: nullDigest})
 			}
 			best := &chosen[c.seq-p.start-1]
-			if best.kind != prepare || (c.view > best.view) != (g.flaw == selectOldest) {
+			if best.kind != prepare || c.view > best.view {
 				*best = c.header
 			}
 		}

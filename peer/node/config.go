@@ -54,8 +54,7 @@ type Config struct {
 	// Default: slog.Default().
 	Logger *slog.Logger
 
-	disk      stable.FS // tests: in the place of Dir
-	forgetful bool      // tests: a broken variant that does not know what it has taken
+	disk stable.FS // tests: in the place of Dir
 }
 
 const (

@@ -117,10 +117,10 @@ func (p *faultyPath) back(near net.PacketConn, far net.Conn, to net.Addr) {
 }
 
 // overFaults has two nodes send notes to each other over faulty paths.
-func overFaults(t *testing.T, network string, forgetful bool) bool {
+func overFaults(t *testing.T, network string) bool {
 	real := addresses(t, network, 2)
-	a := start(t, Config{ID: "1", Nodes: map[machine.NodeID]string{"1": real["1"], "2": faulty(t, real["2"], *seed)}, forgetful: forgetful})
-	b := start(t, Config{ID: "2", Nodes: map[machine.NodeID]string{"2": real["2"], "1": faulty(t, real["1"], *seed+1)}, forgetful: forgetful})
+	a := start(t, Config{ID: "1", Nodes: map[machine.NodeID]string{"1": real["1"], "2": faulty(t, real["2"], *seed)}})
+	b := start(t, Config{ID: "2", Nodes: map[machine.NodeID]string{"2": real["2"], "1": faulty(t, real["1"], *seed+1)}})
 	return exchange(t, a, b, texts(*notes))
 }
 
@@ -129,7 +129,7 @@ func TestFaultyPaths(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	for _, network := range networks {
 		t.Run(network, func(t *testing.T) {
-			if !overFaults(t, network, false) {
+			if !overFaults(t, network) {
 				t.Errorf("not each note came once and in order; again with -seed=%d", *seed)
 			}
 		})
@@ -138,11 +138,17 @@ func TestFaultyPaths(t *testing.T) {
 
 // TestFaultyPathsCatches: a node that does not know what it has taken is found out.
 func TestFaultyPathsCatches(t *testing.T) {
-	for range 10 {
-		if !overFaults(t, "udp", true) {
-			return
+	mutants := testutil.MutantSet{Dir: ".", Control: "TestExchange", Mutants: []testutil.Mutant{
+		{Name: "sequence numbers ignored", File: "loop.go", Old: "n.life && next", New: "n.life && (next || active)"},
+	}}
+	defer mutants.Remove()
+	mutants.Run(t, "sequence numbers ignored", func() {
+		for range 10 {
+			if !overFaults(t, "udp") {
+				return
+			}
+			*seed++
 		}
-		*seed++
-	}
-	t.Error("a node that takes everything passes for a sound one")
+		t.Error("a node that takes everything passes for a sound one")
+	})
 }

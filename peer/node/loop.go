@@ -83,7 +83,7 @@ func (n *Node) receive(f *frame) frame {
 	if f.from.life > in.life {
 		in = inbox{life: f.from.life}
 	}
-	next := f.from.life == in.life && f.number == in.last+1 || n.config.forgetful
+	next := f.from.life == in.life && f.number == in.last+1
 	if f.kind == message && f.to.life == n.life && next {
 		n.step(machine.Event{Msg: &f.msg})
 		in.last = f.number

@@ -62,7 +62,7 @@ type Frame struct {
 
 // Node is a node under write-invalidate.
 type Node struct {
-	SkipAcks bool // a bug: it writes before the copies are gone
+	SkipAcks bool // the bug that dsm/invalidate-no-acks shows: it writes before the copies are gone
 	Frames   table[Frame]
 
 	id      machine.NodeID

@@ -12,7 +12,7 @@ const HomeNode machine.NodeID = "home"
 // Home holds the master copy of every page under write-update. It serves the requests for a page
 // one at a time.
 type Home struct {
-	SkipAcks bool // a bug: it confirms a write before the copies have it
+	SkipAcks bool // the bug that dsm/update-no-acks shows: it confirms a write before the copies have it
 	Pages    table[homePage]
 }
 

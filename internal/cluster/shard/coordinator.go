@@ -176,7 +176,7 @@ func (c *coordinator) publish(next *Catalog, after store.Numbers, allowed func()
 		return !backend.Again(status)
 	})
 	position := c.local.table.Numbers().Position
-	if status == store.OK && (c.config.Without == EarlyCatalog || c.confirm()) {
+	if status == store.OK && c.confirm() {
 		c.catalog, c.position, c.closed, c.draining = next, position, nil, nil
 		c.install(shards)
 	}

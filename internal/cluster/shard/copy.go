@@ -42,7 +42,7 @@ func (s *session) continues(m *message) bool {
 func (p *participant) handleMove(m *message) (r reply) {
 	p.moveMu.Lock()
 	defer p.moveMu.Unlock()
-	switch flaw := p.config.Without; {
+	switch {
 	case m.kind == sourceKind:
 		if r.number, r.status = p.table.Log(nil, emptyRecord); r.status == store.OK {
 			p.exporter = &exporter{session: session{id: r.number, slots: m.slots}, queued: map[string]bool{}}
@@ -54,8 +54,7 @@ func (p *participant) handleMove(m *message) (r reply) {
 		}
 	case m.kind == exportKind && p.exporter != nil && p.exporter.continues(m):
 		return p.exporter.export(p.table, p.config.batchBytes())
-	case m.kind == exportKind && flaw == AnySource:
-	case m.kind == importKind && p.importer != nil && (p.importer.continues(m) || flaw == AnyBatch):
+	case m.kind == importKind && p.importer != nil && p.importer.continues(m):
 		return p.importBatch(m, p.importer.slots)
 	case m.kind == loadKind && p.hold == nil:
 		p.loadingUntil.Store(int64(p.config.Now() + loadRest*p.config.Wait))
@@ -181,7 +180,7 @@ func (p *participant) tidy() (r reply) {
 			examined++
 			if s := slot.Of(key); p.owned.Has(s) {
 				t.sizes[s] += int64(size)
-			} else if p.config.Without != DirtyImport {
+			} else {
 				t.removals = p.table.AppendRemoval(t.removals, key)
 			}
 		})

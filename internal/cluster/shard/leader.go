@@ -47,7 +47,6 @@ type Config struct {
 	Logger *slog.Logger
 
 	BatchBytes int // of a move, and eight times those of a small vote; 0: the default
-	Without    Flaw
 }
 
 // A Leader is the leader of a shard, from when it admits requests until it resigns or is deposed. It is a

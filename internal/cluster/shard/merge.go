@@ -45,9 +45,6 @@ const mergeBytes = 256 << 10
 // The caller keeps a watch open for each of Sources, passes its events to Add, and calls Next until
 // there is nothing to deliver. It then raises the shards of the Sources to their Goal.
 type Merge struct {
-	// Hasty delivers events without waiting for other shards or for holds. It is a mutant for simulations.
-	Hasty bool
-
 	// Cramped says that there is no memory for more events, apart from one for each Source. It does not
 	// apply during a delayed flush, which would end the watch.
 	Cramped bool
@@ -225,7 +222,7 @@ func (m *Merge) Add(s *Source, e watch.Event) error {
 func (m *Merge) annotate(s *Source, key string, value []byte) error {
 	switch key {
 	case watch.HoldKey:
-		s.held = len(value) > 0 && m.slot != AnySlot && !m.Hasty
+		s.held = len(value) > 0 && m.slot != AnySlot
 	case CatalogKey:
 		c, err := ParseCatalog(value)
 		if err != nil {
@@ -267,7 +264,7 @@ func (m *Merge) Next() (e watch.Event, ok bool, err error) {
 			return e, false, err
 		}
 		e = m.takeFlush(first, last)
-	case first <= complete, m.Hasty && first != endless:
+	case first <= complete:
 		e = m.take(first)
 	case m.position < min(m.due, complete):
 		e.Position = complete

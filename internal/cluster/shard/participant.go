@@ -42,7 +42,7 @@ type participant struct {
 
 func newParticipant(c *Config, tasks *scheduler) *participant {
 	p := &participant{config: c, tasks: tasks, table: c.Table.Shard(), catalog: Stored(c.Table)}
-	if data := p.table.Annotation(watch.HoldKey); data != nil && c.Without != ForgetHold {
+	if data := p.table.Annotation(watch.HoldKey); data != nil {
 		codeSlots(new(backend.Decoder(data)), &p.hold)
 	}
 	p.outcomes.load(c.Table)
@@ -63,11 +63,8 @@ func (p *participant) restrict() {
 	if p.owned = new(slot.Set); p.listed() {
 		p.owned = p.catalog.Slots(c.Shard)
 	}
-	a := &store.Access{Owned: p.owned, Served: p.owned, Locks: c.Shard == 0 && p.listed() || c.Without == LocalReceipt}
-	if c.Without == ServeUnowned {
-		a.Served = slot.All()
-	}
-	if p.hold != nil && c.Without != ServeHeld {
+	a := &store.Access{Owned: p.owned, Served: p.owned, Locks: c.Shard == 0 && p.listed()}
+	if p.hold != nil {
 		a.Served = a.Served.Without(p.hold)
 	}
 	if a.Spanned = a.Served; p.reserved != nil {
@@ -141,11 +138,7 @@ func (p *participant) handle(m *message) (r reply) {
 }
 
 // follow makes the next record follow the numbers of another shard.
-func (p *participant) follow(n store.Numbers) {
-	if p.config.Without != NoRaise {
-		p.table.Skip(n)
-	}
-}
+func (p *participant) follow(n store.Numbers) { p.table.Skip(n) }
 
 var emptyRecord = store.Effect{Kind: store.Silent}
 
@@ -202,9 +195,6 @@ func isAttempt(name string) bool {
 // prepare returns the vote. Its status is backend.VoteTooLarge if it has more values than the coordinator
 // allows, and ValueLen is then their size. Release 0.3.0 leaves that at 0.
 func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
-	if p.config.Without == FreeReads && !slices.ContainsFunc(tx.Requests, func(r store.Request) bool { return r.Op != store.Get }) {
-		tx.Name = ""
-	}
 	res := results.Get().(*store.Result)
 	defer recycle(res)
 	limit, lacked := p.config.smallVote(), 0
@@ -251,7 +241,7 @@ func (p *participant) settle(m *message) store.Status {
 	if status := p.remember(m.promise, m.data); backend.Again(status) {
 		return status
 	}
-	req.HasCompare = p.config.Without != AnyPromise
+	req.HasCompare = true
 	res := results.Get().(*store.Result)
 	defer recycle(res)
 	if p.config.Table.Execute(&req, p.config.Engine.Now(), res); res.Status == store.NotFound {
@@ -294,7 +284,7 @@ func (p *participant) holdSlots(slots *slot.Set) store.Status {
 	if p.hold != nil {
 		return store.OK // a version has one hold
 	}
-	if p.pinned().Overlaps(slots) && p.config.Without != HoldPromised {
+	if p.pinned().Overlaps(slots) {
 		return store.Held
 	}
 	p.hold = slots

@@ -20,8 +20,6 @@ type Splitter struct {
 	Now   func() time.Duration // a monotonic clock
 	After func(pause time.Duration, f func())
 	Wait  time.Duration // for a slot that no shard serves
-
-	Without Flaw
 }
 
 // A split is a window on its way. It proceeds in phases, each of which divides the open requests by one
@@ -84,7 +82,7 @@ func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
 		e.request, e.effects = rest[:len(rest)-len(in.Data)], backend.HasEffects(req)
 		id := 0
 		if !in.Bad { // or shard 0 names the limit that it exceeds
-			id = catalog.destination(req, f.Without)
+			id = catalog.destination(req)
 		}
 		p := byShard[id]
 		if p == nil {
@@ -117,13 +115,7 @@ func (f *split) send() {
 			p.window.Allowance = max(p.window.Allowance, min(f.ticket.Need, f.window.Allowance))
 		}
 		p.ticket.Impatient, p.ticket.Grant = f.ticket.Impatient || !first, f.ticket.Grant
-		p.ticket.SetWake(func() {
-			if _, failure := p.window.Answer(); f.Without == EarlyWindow && failure == backend.Unsettled && !f.ticket.Done() {
-				f.window.Deliver(f.ticket, nil, true, failure)
-				return
-			}
-			f.arrive()
-		})
+		p.ticket.SetWake(f.arrive)
 		f.Route(catalog.Find(p.shard), &p.window, &p.ticket, f.waiter)
 	}
 	f.mu.Lock()
@@ -208,7 +200,7 @@ func (f *split) resume() {
 // take moves the results of a part to their entries, and reports whether there were any.
 func (f *split) take(p *splitPart) (progress bool) {
 	answer, failure := p.window.Answer()
-	if failure == backend.NoLeader && !f.Isolated() || failure == backend.Unsettled && f.Without == FalseRefusal {
+	if failure == backend.NoLeader && !f.Isolated() {
 		if left, long := f.left(); left && !long || f.Catalog().Moved != f.moved {
 			return false
 		}

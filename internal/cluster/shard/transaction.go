@@ -70,7 +70,7 @@ func (c *Catalog) ownersOf(r *store.Request) (a, b int) {
 }
 
 // destination returns the shard to which a request goes: its only one, or else shard 0.
-func (c *Catalog) destination(r *store.Request, flaw Flaw) int {
+func (c *Catalog) destination(r *store.Request) int {
 	if r.Op != store.Transact {
 		if a, b := c.ownersOf(r); a == b {
 			return a
@@ -78,12 +78,12 @@ func (c *Catalog) destination(r *store.Request, flaw Flaw) int {
 		return 0
 	}
 	tx := r.Tx
-	if tx.Name != "" || tx.Receipt != nil && flaw != LocalReceipt || len(tx.Requests) == 0 {
+	if tx.Name != "" || tx.Receipt != nil || len(tx.Requests) == 0 {
 		return 0
 	}
-	first := c.destination(&tx.Requests[0], flaw)
+	first := c.destination(&tx.Requests[0])
 	for i := 1; i < len(tx.Requests) && first != 0; i++ {
-		if c.destination(&tx.Requests[i], flaw) != first {
+		if c.destination(&tx.Requests[i]) != first {
 			return 0
 		}
 	}
@@ -201,7 +201,7 @@ func (t *transaction) answer() {
 
 // attempt runs two-phase commit once, and reports whether it has answered the request.
 func (c *coordinator) attempt(t *transaction) (answered bool) {
-	if c.catalog.destination(t.Request, c.config.Without) != 0 { // the Splitter's catalog was old
+	if c.catalog.destination(t.Request) != 0 { // the Splitter's catalog was old
 		c.refuse(t.request, store.Elsewhere)
 		return true
 	}
@@ -270,7 +270,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		in := backend.Decoder(r.data)
 		p.tx.Outcomes = make([]store.Outcome, len(p.steps))
 		if codeVote(&in, &p.tx, res); in.Bad {
-			reached = reached && c.config.Without == MissingVote
+			reached = false
 			d.silent = append(d.silent, p.shard.ID)
 			continue
 		}

@@ -90,7 +90,7 @@ func (g *group) elect() {
 		Shard: g.shard, Group: g.id, Name: fmt.Sprint(g.terms), Table: t.table.Table, Engine: t,
 		Confirm: t.confirm, Send: t.call, Announce: g.announce, Capture: t.capture,
 		Now: g.world.Now, Wake: func() { g.after(0, t.advance) }, Wait: wait * g.slowdown(), Logger: slog.New(slog.DiscardHandler),
-		BatchBytes: 48 * int(g.slowdown()), Without: g.Without,
+		BatchBytes: 48 * int(g.slowdown()),
 	})
 	g.after(0, t.advance)
 }
@@ -189,9 +189,7 @@ func (r *run) exchange(to shard.Shard, message []byte, stopped func() bool, done
 		t := g.reached()
 		reply := t.leader.Handle(message)
 		answer := func() { r.send(from, "REPLY", func() { finish(reply) }) }
-		if t.confirm(answer); r.earlyVotes {
-			answer()
-		}
+		t.confirm(answer)
 	}
 	var attempt func()
 	attempt = func() {

@@ -27,13 +27,10 @@ type Config struct {
 	Calm   time.Duration // when the faults and the requests end
 	Faults sim.Model
 
-	Without shard.Flaw
-
 	// For tests.
-	earlyVotes, hastyMerge bool
-	skew                   time.Duration    // between the clocks of neighboring shards
-	workload               func(*client)    // if set, in place of the usual requests
-	judge                  func(*run) error // checks the history at the end, from any goroutine
+	skew     time.Duration    // between the clocks of neighboring shards
+	workload func(*client)    // if set, in place of the usual requests
+	judge    func(*run) error // checks the history at the end, from any goroutine
 }
 
 // A Lesson selects what the clients do.

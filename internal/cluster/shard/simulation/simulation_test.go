@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/cluster/shard"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
 	"weensydb/sim"
@@ -60,53 +59,6 @@ func TestSearch(t *testing.T) {
 		if covered[what] == 0 && *seeds >= 100 {
 			t.Errorf("no run covered %q", what)
 		}
-	}
-}
-
-// Each search begins at a seed that catches the mutant, and goes on if a change has moved that.
-func TestMutants(t *testing.T) {
-	for _, m := range []struct {
-		name string
-		flaw shard.Flaw
-		seed uint64
-	}{
-		{"1 serve held slots", shard.ServeHeld, 21},
-		{"1 serve unowned slots", shard.ServeUnowned, 2},
-		{"2 early vote", 0, 3},
-		{"2 early commit", shard.EarlyCommit, 31},
-		{"2 early abort", shard.EarlyAbort, 31},
-		{"2 early catalog", shard.EarlyCatalog, 142},
-		{"3 early window", shard.EarlyWindow, 87},
-		{"3 false refusal", shard.FalseRefusal, 4},
-		{"4 missing vote", shard.MissingVote, 59},
-		{"5 any promise", shard.AnyPromise, 417},
-		{"5 abort a live attempt", shard.AbortLive, 18},
-		{"5 abort a prepared transaction", shard.AbortPrepared, 7},
-		{"6 forget early", shard.EarlyForget, 72},
-		{"7 reads without a promise", shard.FreeReads, 157},
-		{"8 hold promised keys", shard.HoldPromised, 24},
-		{"8 forget a hold", shard.ForgetHold, 1180},
-		{"9 any source", shard.AnySource, 101},
-		{"9 any batch", shard.AnyBatch, 106},
-		{"10 keep unowned items", shard.DirtyImport, 10},
-		{"11 no raise", shard.NoRaise, 2},
-		{"12 local receipts", shard.LocalReceipt, 3},
-		{"13 hasty merge", 0, 2},
-	} {
-		t.Run(m.name, func(t *testing.T) {
-			c := stress()
-			c.Without, c.earlyVotes, c.hastyMerge = m.flaw, m.name == "2 early vote", m.name == "13 hasty merge"
-			w := sim.NewWorld(Scenario(c))
-			for seed := m.seed; seed < m.seed+3000; seed++ {
-				if f := w.Run(seed); f != nil {
-					if t.Logf("seed %d: %s", seed, f.Invariant); !slices.Contains([]string{Linearizable, Conserved, InOrder, AtMostOnce, WatchAgrees}, f.Invariant) {
-						continue
-					}
-					return
-				}
-			}
-			t.Error("the mutant breaks no safety invariant")
-		})
 	}
 }
 

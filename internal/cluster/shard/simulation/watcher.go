@@ -53,7 +53,7 @@ type watcher struct {
 func (r *run) watch(catalog *shard.Catalog, key string) {
 	w := &watcher{run: r, key: key, cursors: map[*shard.Source]uint64{}, items: map[string]string{}, tokens: map[string]uint64{}}
 	w.merge = shard.NewMerge(catalog, shard.SlotOf(watch.Request{Key: []byte(key), Exact: key != ""}), 0)
-	w.merge.Hasty, r.watchers = r.hastyMerge, append(r.watchers, w)
+	r.watchers = append(r.watchers, w)
 	w.poll()
 }
 

@@ -135,31 +135,70 @@ func (c *coordinator) unlockKeys(t *transaction) {
 	t.keys = nil
 }
 
-// converge repeats attempts while they correct guesses or find large values, and reports whether it has answered.
-func (c *coordinator) converge(t *transaction) bool {
-	const freeAttempts = 3
-	for n, lane := 0, false; n <= freeAttempts+len(t.span.Steps); n++ {
-		if !t.fits() { // large votes would only keep the keys locked for longer
+// optimisticAttempts is the number of attempts that converge makes before it reserves the keys.
+const optimisticAttempts = 3
+
+// converge repeats two-phase commit for as long as each failed attempt improves the next one. That happens
+// when a shard corrects the guessed value of an exchange, or withholds values that need a lane.
+// It reports whether it has answered the request. If not, the caller may try again after a pause.
+func (c *coordinator) converge(t *transaction) (answered bool) {
+	// A guess can depend on an earlier step, so even with reserved keys each step may need its own correction.
+	lastAttempt := optimisticAttempts + len(t.span.Steps)
+	hasLane := false
+	for n := 0; n <= lastAttempt; n++ {
+		if !t.fits() {
+			// Fetching values that the client has no space for would only keep the keys locked for longer.
 			c.refuse(t.request, store.NoRoom)
 			return true
 		}
-		if t.large = t.large || n == freeAttempts; t.large && !lane { // a lane is never locked after the reservation
-			name := laneLock + strconv.FormatUint(c.attempts%lanes, 10)
-			c.lock(never, name)
-			defer c.unlock(name)
-			lane = true
+
+		needsReservation := n == optimisticAttempts
+		if needsReservation {
+			// Waiting for a lane while holding the reservation could deadlock, so the lane is locked first.
+			t.large = true
 		}
-		if n == freeAttempts {
-			defer c.reserve(t)()
+		if t.large && !hasLane {
+			unlockLane := c.lockLane()
+			defer unlockLane()
+			hasLane = true
 		}
-		if t.touches(c.closed) || t.whole.Tx.Name != "" && t.touches(c.draining) {
+		if needsReservation {
+			release := c.reserve(t)
+			defer release()
+		}
+
+		// This check comes last, because a hold may have begun while the transaction waited for those locks.
+		if c.blockedByHold(t) {
 			return false
 		}
-		if answered := c.attempt(t); answered || !t.span.Wrong && t.large == lane {
-			return answered
+		answered = c.attempt(t)
+		if answered {
+			return true
+		}
+		guessCorrected := t.span.Wrong
+		needsLane := t.large && !hasLane
+		if !guessCorrected && !needsLane {
+			return false // An immediate repetition would fail in the same way.
 		}
 	}
 	return false
+}
+
+// lockLane waits until the current transaction may receive large votes.
+func (c *coordinator) lockLane() (unlock func()) {
+	name := laneLock + strconv.FormatUint(c.attempts%lanes, 10)
+	c.lock(never, name)
+	return func() { c.unlock(name) }
+}
+
+// blockedByHold reports whether a move, a flush or a backup needs the slots of the transaction. A client's
+// prepare is stopped earlier than other transactions, because its promise lasts until the client ends it.
+func (c *coordinator) blockedByHold(t *transaction) bool {
+	if t.touches(c.closed) {
+		return true
+	}
+	onlyPrepares := t.whole.Tx.Name != ""
+	return onlyPrepares && t.touches(c.draining)
 }
 
 // reserve keeps other clients away from the keys of an exchange that they change faster than it can guess them.
@@ -311,31 +350,69 @@ func (t *transaction) divide(catalog *Catalog, name string) (parts []*part) {
 	return parts
 }
 
-// learn puts a vote into the span.
+// learn records the vote of a participant in the span. Shard 0 then executes the whole transaction, and
+// takes the outcomes of that participant's steps from there.
 func (t *transaction) learn(p *part, status store.Status) {
-	t.span.Wrong = t.span.Wrong || p.tx.Span.Wrong
-	t.large = t.large || status == backend.VoteTooLarge
-	for n, i := range p.steps {
-		there, step := &p.tx.Span.Steps[n], &t.span.Steps[i]
-		switch failure, id2 := step.Outcome.Status, step.Outcome.ID2; {
-		case there.Foreign[0]:
-			step.Guess[1], step.Outcome.ID2 = there.Guess[1], p.tx.Outcomes[n].ID2
-		case there.Foreign[1]:
-			step.Guess[0], step.Outcome = there.Guess[0], p.tx.Outcomes[n]
-			step.Outcome.Status, step.Outcome.ID2 = failure, id2
+	t.copyOutcomes(p)
+	if status == backend.VoteTooLarge {
+		t.large = true
+	}
+
+	guessedWrong := p.tx.Span.Wrong
+	repeated := status == store.OK && p.tx.Repeated // The promise existed already, so no step was executed.
+	switch {
+	case guessedWrong:
+		// The attempt cannot commit. No step is marked, so that shard 0 goes on and corrects its own guesses too.
+		t.span.Wrong = true
+	case repeated, isTransient(status):
+		t.markUndecided(p)
+	case status != store.OK:
+		t.markFailed(p, status)
+	}
+}
+
+// copyOutcomes copies the results of a participant's steps into the span. An exchange between two shards
+// gets half of its result from each, in either order, so neither half may overwrite the other.
+func (t *transaction) copyOutcomes(p *part) {
+	for inPart, inWhole := range p.steps {
+		step := &t.span.Steps[inWhole]
+		voted := &p.tx.Span.Steps[inPart]
+		outcome := p.tx.Outcomes[inPart]
+		ownsOnlyFirstKey := voted.Foreign[1]
+		ownsOnlySecondKey := voted.Foreign[0]
+		switch {
+		case ownsOnlySecondKey:
+			step.Guess[1] = voted.Guess[1]
+			step.Outcome.ID2 = outcome.ID2
+		case ownsOnlyFirstKey:
+			step.Guess[0] = voted.Guess[0]
+			// The vote for the second key may already have set these two fields.
+			outcome.Status = step.Outcome.Status
+			outcome.ID2 = step.Outcome.ID2
+			step.Outcome = outcome
 		default:
-			step.Outcome = p.tx.Outcomes[n]
+			step.Outcome = outcome
 		}
 	}
-	switch {
-	case status == store.OK && !p.tx.Repeated, p.tx.Span.Wrong: // shard 0 goes on, to correct its own guesses
-	case status == store.OK, isTransient(status):
-		// Nothing may be decided, not even a failure: it could follow from a guess that nobody has checked.
-		t.span.Steps[p.steps[0]].Outcome.Status = store.Elsewhere
-	default:
-		if failed := &t.span.Steps[p.steps[min(max(p.tx.Failed, 1), len(p.steps))-1]].Outcome; failed.Status != store.Elsewhere {
-			failed.Status = status
-		}
+}
+
+// markUndecided makes shard 0 give up the attempt at the participant's first step. From there on, not even a
+// failure may be reported to the client, because it could follow from a guess that no shard has checked.
+func (t *transaction) markUndecided(p *part) {
+	first := &t.span.Steps[p.steps[0]]
+	first.Outcome.Status = store.Elsewhere
+}
+
+// markFailed makes the transaction fail at the step that the participant has rejected.
+func (t *transaction) markFailed(p *part, status store.Status) {
+	// Failed counts from 1. It is 0 if the part has failed as a whole, which is attributed to its first step.
+	number := min(max(p.tx.Failed, 1), len(p.steps))
+	step := &t.span.Steps[p.steps[number-1]]
+
+	// If the other shard of an exchange has not checked its guess, this failure may be a false one.
+	undecided := step.Outcome.Status == store.Elsewhere
+	if !undecided {
+		step.Outcome.Status = status
 	}
 }
 

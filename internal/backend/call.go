@@ -59,7 +59,8 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 			}
 			return false, err
 		}
-		if t.Reset(); b.Execute(req, res, t) {
+		t.Reset()
+		if b.Execute(req, res, t) {
 			continue
 		}
 		interrupted := w.Wait(ForResult, c.done) != nil

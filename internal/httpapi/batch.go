@@ -88,11 +88,13 @@ func (b *batchConn) flush() {
 		_, err := b.Conn.Write(*batch)
 		*batch = (*batch)[:0]
 		batches.Put(batch)
-		if b.mu.Lock(); err != nil {
+		b.mu.Lock()
+		if err != nil {
 			b.closed, b.pending = true, nil
 		}
 	}
-	if b.writing = false; b.closed {
+	b.writing = false
+	if b.closed {
 		b.Conn.Close()
 	}
 	b.changed.Broadcast()

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -130,6 +129,3 @@ func (n *Node) isCopy(refusal *transport.Refusal) bool {
 	me, _ := members.Find(n.identity.Node)
 	return refusal.Cause == transport.Outdated || refusal.Cause == transport.Copied && me.Moves < n.identity.Moves
 }
-
-// addressOf returns where a member is reached, which the membership learns only later.
-func (n *Node) addressOf(m group.Member) string { return cmp.Or(n.transport.Address(m.ID), m.Address) }

@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"slices"
-	"sync"
 	"syscall"
 
 	"weensydb/internal/cluster/group"
@@ -48,14 +45,14 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 	case q.Snapshot != 0:
 		a = h.snapshots.answerRequest(ctx, q.Snapshot)
 	case q.Inquire:
-		a = h.inquire(ctx)
+		a = h.admin.inquire(ctx)
 	case q.Records != nil:
 		status, _ := h.view.current()
 		a.Records = q.Records.answer(h.storage, status.Commit)
 	case q.Command != nil && q.Forwarded:
-		a = h.coordinate(ctx, &q)
+		a = h.admin.coordinate(ctx, &q)
 	case q.Command != nil:
-		a = h.forwardTo(ctx, 0, q)
+		a = h.admin.forwardTo(ctx, 0, q)
 	case q.Change == nil && q.Forwarded:
 		a.Status.Nodes = []NodeStatus{h.surveyedStatus()}
 		_, a.Health = h.health.current()
@@ -63,26 +60,18 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 			a.Catalog, a.Members = c.Encode(), h.view.members()
 		}
 	case q.Change == nil:
-		a.Status = h.survey(ctx)
+		a.Status = h.surveyor.survey(ctx)
 	case q.Forwarded:
-		a = h.submit(ctx, &q)
+		a = h.admin.submit(ctx, &q)
 	default:
-		a = h.change(ctx, q)
+		a = h.admin.change(ctx, q)
 	}
 	return a
 }
 
-// submit makes a change, if this node leads.
-func (n *Node) submit(ctx context.Context, q *peerCall) answer {
-	if q.Command != nil {
-		return n.coordinate(ctx, q)
-	}
-	if q.Change.Kind == replica.Join {
-		if err := n.checkJoiner(ctx, q.Change.Member, q.MaxItemSize); err != nil {
-			return answer{Error: err.Error(), Retry: ctx.Err() != nil || errors.Is(err, errTemporary)}
-		}
-	}
-	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(*q.Change, done) })
+// propose passes a change to the Replica, and waits for its outcome.
+func (n *Node) propose(ctx context.Context, change replica.Request) answer {
+	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(change, done) })
 	if !ok {
 		outcome.Err = errStopping
 	}
@@ -98,30 +87,31 @@ func (n *Node) submit(ctx context.Context, q *peerCall) answer {
 var errTemporary = errors.New("the node keeps trying")
 
 // checkJoiner refuses a node whose limits do not suit the cluster, or that cannot be reached.
-func (n *Node) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
-	if err := n.checkItemSize(maxItemSize); err != nil {
+func (adm *administrator) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
+	if err := adm.checkItemSize(maxItemSize); err != nil {
 		return err
 	}
-	if err := n.table.checkHolds(m.Memory); err != nil {
+	if err := adm.table.checkHolds(m.Memory); err != nil {
 		return err
 	}
-	return n.checkReachable(ctx, m.Address)
+	return adm.checkReachable(ctx, m.Address)
 }
 
-func (n *Node) checkItemSize(maxItemSize int64) error {
-	if maxItemSize != n.identity.MaxItemSize {
-		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d", n.identity.MaxItemSize, maxItemSize)
+func (adm *administrator) checkItemSize(maxItemSize int64) error {
+	if maxItemSize != adm.identity.MaxItemSize {
+		return fmt.Errorf("the cluster's --max-item-size is %d bytes, but the joining node's is %d",
+			adm.identity.MaxItemSize, maxItemSize)
 	}
 	return nil
 }
 
-func (n *Node) checkReachable(ctx context.Context, address string) error {
+func (adm *administrator) checkReachable(ctx context.Context, address string) error {
 	if err := CheckAddress(address); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.leaderWait())
+	ctx, cancel := context.WithTimeout(ctx, adm.config.leaderWait())
 	defer cancel()
-	c, err := n.config.Network.Dial(ctx, address)
+	c, err := adm.config.Network.Dial(ctx, address)
 	if err != nil {
 		if !isIP(address) {
 			err = fmt.Errorf("%w; check the DNS record; %w", err, errTemporary)
@@ -138,59 +128,4 @@ func (n *Node) checkReachable(ctx context.Context, address string) error {
 func isPacketLoss(err error) bool {
 	netErr, ok := errors.AsType[net.Error](err)
 	return ok && netErr.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
-}
-
-// survey asks every member for its status.
-func (n *Node) survey(ctx context.Context) Status {
-	if c := n.gateway.Catalog(); c != nil {
-		return n.surveyShards(ctx, c)
-	}
-	return n.surveyGroup(ctx, n.identity.Cluster, n.view.members())
-}
-
-// surveyGroup is survey for one Raft group.
-func (n *Node) surveyGroup(ctx context.Context, cluster uint64, members group.Membership) Status {
-	if len(members.Members) == 0 { // it has not received its first snapshot
-		members.Members = []group.Member{{ID: n.identity.Node, Address: n.identity.Address}}
-	}
-	status := Status{Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Eviction: members.Eviction, Nodes: make([]NodeStatus, len(members.Members))}
-	status.MemoryLimit = members.MemoryLimit
-	ctx, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
-	defer cancel()
-	var asking sync.WaitGroup
-	for i, m := range members.Members {
-		asking.Go(func() {
-			node, err := n.statusOf(ctx, cluster, m)
-			if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
-				err = errors.New(noAnswer)
-			}
-			if err != nil {
-				node = NodeStatus{ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID), Memory: m.Memory, Error: err.Error()}
-			}
-			// A node that disagrees about its own vote has not applied the same membership.
-			node.Changing = node.Changing || node.Voter != members.Votes(m.ID)
-			status.Nodes[i] = node
-		})
-	}
-	asking.Wait()
-	status.compare()
-	return status
-}
-
-func (n *Node) statusOf(ctx context.Context, cluster uint64, m group.Member) (NodeStatus, error) {
-	if cluster == n.identity.Cluster {
-		if m.ID == n.identity.Node {
-			return n.surveyedStatus(), nil
-		}
-		m.Address = n.addressOf(m)
-	}
-	a, err := exchange(ctx, n.config.dialer(), m.Address, cluster, &peerCall{Forwarded: true, Locate: true})
-	if err != nil {
-		return NodeStatus{}, err
-	}
-	n.gateway.Offer(a.catalog())
-	if i := slices.IndexFunc(a.Status.Nodes, func(s NodeStatus) bool { return s.ID == m.ID }); i >= 0 {
-		return a.Status.Nodes[i], nil
-	}
-	return NodeStatus{}, errors.New("another node has taken its address")
 }

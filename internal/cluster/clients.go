@@ -26,7 +26,7 @@ func (n *Node) Front() *relay.Front { return n.front }
 func (n *Node) ServerConfig() *server.Config { return &n.config.Server }
 
 // Survey describes every member. It works without a quorum.
-func (n *Node) Survey(ctx context.Context) Status { return n.survey(ctx) }
+func (n *Node) Survey(ctx context.Context) Status { return n.surveyor.survey(ctx) }
 
 // startRouter creates the Router and the Server, which last as long as the node.
 func (n *Node) startRouter() {
@@ -43,8 +43,9 @@ func (n *Node) startRouter() {
 		Budget: c.Engine.Buffers, Events: watch.NewCache(c.Engine.Buffers), Clock: c.Engine.Now, Logger: n.logger,
 	}
 	n.gateway = gateway.New(gateway.Config{
-		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.leaderWait(), Command: n.command,
-		LogsMemoryLimit: memoryLimiter{n}.logged, SetMemoryLimit: memoryLimiter{n}.set, RecordBackup: n.recordBackup,
+		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.config.leaderWait(),
+		LogsMemoryLimit: n.admin.logsMemoryLimit, SetMemoryLimit: n.admin.setMemoryLimit,
+		Command: n.admin.command, RecordBackup: n.admin.recordBackup,
 		Format: func() int { return n.view.members().Version },
 		Dial: func(ctx context.Context, address string, group uint64) (net.Conn, error) {
 			conn, err := c.dialer().DialShard(ctx, n.identity, address, group)
@@ -104,7 +105,7 @@ func (n *Node) setRoute(status replica.Status, version int) {
 	var wait time.Duration
 	leader := status.Leader
 	if routes || status.Serving {
-		front.Local, wait = n.server, n.leaderWait()
+		front.Local, wait = n.server, n.config.leaderWait()
 	}
 	if !routes && leader != n.identity.Node {
 		front.Leader, leader = leader, 0
@@ -120,7 +121,7 @@ func (n *Node) setRoute(status replica.Status, version int) {
 // askFormat learns the format from a leader, so that a new member can serve clients while it
 // receives its first snapshot. If that fails, they wait for the snapshot.
 func (n *Node) askFormat(leader uint64) {
-	ctx, cancel := context.WithTimeout(n.life, n.leaderWait())
+	ctx, cancel := context.WithTimeout(n.life, n.config.leaderWait())
 	defer cancel()
 	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, &peerCall{})
 	if err == nil {

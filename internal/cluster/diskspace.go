@@ -45,7 +45,7 @@ func (s *snapshotter) requestOfOthers(ctx context.Context) error {
 		reachable := func(context.Context) bool { return n.view.heardWithin(m.ID, 2*n.config.ElectionTimeout) }
 		a, err := answer{}, errors.New("it is unreachable")
 		if reachable(ctx) {
-			a, err = n.exchangeWhile(ctx, n.addressOf(m), n.identity.Cluster, &call, reachable)
+			a, err = n.config.exchangeWhile(ctx, n.surveyor.addressOf(m), n.identity.Cluster, &call, reachable)
 		}
 		switch {
 		case err != nil || a.Retry:
@@ -60,7 +60,7 @@ func (s *snapshotter) requestOfOthers(ctx context.Context) error {
 // answerRequest takes a snapshot for the leader, once the Table has an entry.
 func (s *snapshotter) answerRequest(ctx context.Context, index uint64) answer {
 	n := s.node
-	giveUp := time.Now().Add(n.leaderWait())
+	giveUp := time.Now().Add(n.config.leaderWait())
 	for status, _ := n.view.current(); status.Applied < index || status.Rebuilding; status, _ = n.view.current() {
 		if time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/100) {
 			return answerWith(errors.New("it is catching up"), true)

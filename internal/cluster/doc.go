@@ -8,4 +8,7 @@
 //	the snapshotter   captures and publishes snapshots
 //
 // Storage, transport, router and relay have goroutines of their own.
+//
+// Two parts of a Node serve the requests of an Admin: the surveyor collects the status of other nodes, and the
+// administrator changes members, shards and settings.
 package cluster

@@ -40,15 +40,15 @@ func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
 
 // changeShards changes a setting, in shard 0 first. A shard that is added afterwards takes it from there, and
 // the survey finds those that were added before. The others change even if one is unavailable.
-func (n *Node) changeShards(ctx context.Context, c *shard.Catalog, q peerCall) answer {
-	first := n.forwardTo(ctx, 0, q)
+func (adm *administrator) changeShards(ctx context.Context, c *shard.Catalog, q peerCall) answer {
+	first := adm.forwardTo(ctx, 0, q)
 	startsEviction := q.Change.Eviction != store.EvictNone // all else should reach every shard that is available
 	if first.Error != "" && startsEviction {
 		return answer{Error: "shard 0: " + first.Error}
 	}
-	n.surveyShards(ctx, c)
-	shards := n.gateway.Catalog().Shards
-	answers := inParallel(shards[1:], func(s shard.Shard) answer { return n.forwardTo(ctx, s.ID, q) })
+	adm.surveyor.surveyShards(ctx, c)
+	shards := adm.gateway.Catalog().Shards
+	answers := inParallel(shards[1:], func(s shard.Shard) answer { return adm.forwardTo(ctx, s.ID, q) })
 	var failures []string
 	for i, a := range slices.Concat([]answer{first}, answers) {
 		if a.Error != "" {

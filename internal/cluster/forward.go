@@ -14,12 +14,12 @@ import (
 )
 
 // forward has the leader of the node's own group make a change, and follows changes of leader.
-func (n *Node) forward(ctx context.Context, q peerCall) answer {
+func (adm *administrator) forward(ctx context.Context, q peerCall) answer {
 	q.Forwarded = true
-	removesSelf := q.Change.Kind == replica.Remove && q.Change.ID == n.identity.Node
-	return n.retry(ctx, q.Wait, n.config.ElectionTimeout/20, func() (answer, bool) {
-		a := n.askLeader(ctx, &q)
-		if removesSelf && errors.Is(n.Err(), ErrRemoved) {
+	removesSelf := q.Change.Kind == replica.Remove && q.Change.ID == adm.identity.Node
+	return adm.retry(ctx, q.Wait, adm.config.ElectionTimeout/20, func() (answer, bool) {
+		a := adm.askLeader(ctx, &q)
+		if removesSelf && errors.Is(adm.failure(), ErrRemoved) {
 			return answer{ID: q.Change.ID}, false
 		}
 		return a, a.Retry
@@ -28,20 +28,20 @@ func (n *Node) forward(ctx context.Context, q peerCall) answer {
 
 // askLeader makes one attempt at the leader that Raft reports. It gives up on a frozen leader once that
 // has been replaced.
-func (n *Node) askLeader(ctx context.Context, q *peerCall) answer {
-	status, _ := n.view.current()
+func (adm *administrator) askLeader(ctx context.Context, q *peerCall) answer {
+	status, _ := adm.view.current()
 	leader := status.Leader
 	switch leader {
 	case 0:
 		return answer{Error: "no leader: the cluster has no quorum, or an election is in progress", Retry: true}
-	case n.identity.Node:
-		return n.submit(ctx, q)
+	case adm.identity.Node:
+		return adm.submit(ctx, q)
 	}
 	stillLeads := func(context.Context) bool {
-		status, _ := n.view.current()
+		status, _ := adm.view.current()
 		return status.Leader == leader
 	}
-	a, err := n.exchangeWhile(ctx, n.transport.Address(leader), n.identity.Cluster, q, stillLeads)
+	a, err := adm.config.exchangeWhile(ctx, adm.surveyor.peerAddress(leader), adm.identity.Cluster, q, stillLeads)
 	if err != nil {
 		return answer{Error: fmt.Sprintf("cannot reach the leader, node %d: %v", leader, err), Retry: true}
 	}
@@ -49,32 +49,32 @@ func (n *Node) askLeader(ctx context.Context, q *peerCall) answer {
 }
 
 // forwardTo has the leader of a shard answer a call, and follows changes of leader.
-func (n *Node) forwardTo(ctx context.Context, id int, q peerCall) answer {
+func (adm *administrator) forwardTo(ctx context.Context, id int, q peerCall) answer {
 	q.Forwarded = true
 	atMostOnce := q.Command != nil && q.Command.Kind == shard.Backup
-	a := n.retry(ctx, q.Wait, n.config.ElectionTimeout/10, func() (answer, bool) {
-		a, sent := n.askShardLeader(ctx, id, &q)
+	a := adm.retry(ctx, q.Wait, adm.config.ElectionTimeout/10, func() (answer, bool) {
+		a, sent := adm.askShardLeader(ctx, id, &q)
 		if sent && atMostOnce {
 			return a, false
 		}
 		return a, a.Retry
 	})
-	n.gateway.Offer(a.catalog())
+	adm.gateway.Offer(a.catalog())
 	return a
 }
 
 // askShardLeader searches for the leader of a shard, and makes one attempt. It gives up on a leader that
 // stops answering other calls. sent is false if it has found none.
-func (n *Node) askShardLeader(ctx context.Context, id int, q *peerCall) (a answer, sent bool) {
-	if id == n.identity.Shard && n.table.leader.Load() != nil {
-		return n.submit(ctx, q), true
+func (adm *administrator) askShardLeader(ctx context.Context, id int, q *peerCall) (a answer, sent bool) {
+	if id == adm.identity.Shard && adm.table.currentLeader() != nil {
+		return adm.submit(ctx, q), true
 	}
-	leader := n.findLeader(ctx, id)
+	leader := adm.surveyor.findLeader(ctx, id)
 	if leader == nil {
 		return answerWith(fmt.Errorf("%w: shard %d has no reachable leader", backend.ErrUnavailable, id), true), false
 	}
-	responds := func(ctx context.Context) bool { return n.config.ask(ctx, leader.Address).Failure == "" }
-	a, err := n.exchangeWhile(ctx, leader.Address, leader.Cluster, q, responds)
+	responds := func(ctx context.Context) bool { return adm.config.ask(ctx, leader.Address).Failure == "" }
+	a, err := adm.config.exchangeWhile(ctx, leader.Address, leader.Cluster, q, responds)
 	if err != nil {
 		a = answerWith(fmt.Errorf("%w: cannot reach the leader of shard %d: %v", backend.ErrUnavailable, id, err), true)
 	}
@@ -83,8 +83,9 @@ func (n *Node) askShardLeader(ctx context.Context, id int, q *peerCall) (a answe
 
 // retry repeats attempt while that asks for it, and returns its last answer. It gives up after
 // leaderWait, or after wait if that is shorter and not 0.
-func (n *Node) retry(ctx context.Context, wait, pause time.Duration, attempt func() (a answer, again bool)) answer {
-	limit := n.leaderWait()
+func (adm *administrator) retry(ctx context.Context, wait, pause time.Duration,
+	attempt func() (a answer, again bool)) answer {
+	limit := adm.config.leaderWait()
 	giveUp := time.Now().Add(min(cmp.Or(wait, limit), limit))
 	for {
 		a, again := attempt()
@@ -99,17 +100,18 @@ func (n *Node) retry(ctx context.Context, wait, pause time.Duration, attempt fun
 
 // exchangeWhile makes a call that may take long, and cancels it when a periodic check fails. It returns
 // an error only if there was no answer.
-func (n *Node) exchangeWhile(ctx context.Context, address string, cluster uint64, q *peerCall, check func(context.Context) bool) (answer, error) {
+func (c *Config) exchangeWhile(ctx context.Context, address string, cluster uint64, q *peerCall,
+	check func(context.Context) bool) (answer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
-		for chans.Sleep(ctx, 3*n.config.ElectionTimeout) {
+		for chans.Sleep(ctx, 3*c.ElectionTimeout) {
 			if !check(ctx) {
 				cancel()
 			}
 		}
 	}()
-	a, err := exchange(ctx, n.config.dialer(), address, cluster, q)
+	a, err := exchange(ctx, c.dialer(), address, cluster, q)
 	if a.Error != "" {
 		return a, nil
 	}

@@ -66,7 +66,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	h := &n.health
 	status, caughtUp := n.view.current()
 	own := h.local.Check(now, n.dataCounters(), status.Serving)
-	protection, required := n.protection(), n.requiredProtection()
+	protection, required := n.config.protection(), n.requiredProtection()
 	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
 	members := n.view.memberHealth(self, required, now.Add(-2*max(n.config.ElectionTimeout, DefaultElectionTimeout)))
 	version := n.view.members().Version // 0 until it has received its first snapshot

@@ -126,7 +126,7 @@ func (n *Node) publish() {
 		n.setRoute(now, format)
 	}
 	if now.Serving != before.Serving || now.Memberships != before.Memberships {
-		chans.Signal(n.relist)
+		n.admin.recheckEntry()
 	}
 	if now.Retired && v.retired != nil {
 		close(v.retired)

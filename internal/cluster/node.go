@@ -90,12 +90,13 @@ type Node struct {
 
 	began  time.Time     // the zero of the Replica's clock
 	wakeup chan struct{} // holds one token
-	relist chan struct{} // likewise, for keepListed
 	synced atomic.Uint64
 
 	table     tableWorker
 	snapshots snapshotter
 	restorer  restorer
+	surveyor  surveyor
+	admin     administrator
 	view      view
 	health    healthState
 	callers   callerList
@@ -125,7 +126,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,
-		wakeup: make(chan struct{}, 1), relist: make(chan struct{}, 1),
+		wakeup: make(chan struct{}, 1),
 		loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
 	}
 	seeds, err := n.openStorage(ctx)
@@ -154,7 +155,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		_ = n.release() // it repeats err, or follows from it
 		return nil, err
 	}
-	n.running.Go(n.keepListed)
+	n.running.Go(func() { n.admin.keepListed(n.life) })
 	n.startHealth()
 	return n, nil
 }
@@ -186,8 +187,9 @@ func (n *Node) assemble() (err error) {
 	n.audit = audit.New(n.logger)
 	c.Server.Health = health.NewMonitor(n.logger, n.checkHealth)
 	n.startRouter()
+	n.assembleAdministration()
 	n.front = relay.New(relay.Config{
-		Server: c.Server, Wait: n.leaderWait(),
+		Server: c.Server, Wait: n.config.leaderWait(),
 		Dial: func(ctx context.Context, id uint64) (net.Conn, error) { return n.transport.DialRelay(ctx, id) },
 	})
 	ready := make(chan struct{})
@@ -200,8 +202,25 @@ func (n *Node) assemble() (err error) {
 	return nil
 }
 
+// assembleAdministration creates the surveyor and the administrator. They need the gateway, and are first
+// used when the transport has started.
+func (n *Node) assembleAdministration() {
+	n.surveyor = surveyor{
+		config: &n.config, identity: n.identity, view: &n.view, gateway: n.gateway,
+		ownStatus:   n.surveyedStatus,
+		peerAddress: func(id uint64) string { return n.transport.Address(id) },
+	}
+	n.admin = administrator{
+		config: &n.config, identity: n.identity, logger: n.logger,
+		view: &n.view, gateway: n.gateway, table: &n.table, surveyor: &n.surveyor,
+		propose: n.propose, notReady: n.NotReady, failure: n.Err, checkProtection: n.checkProtection,
+		stop:   func(cause error) { n.step(func() { n.replica.Stop(cause) }) },
+		relist: make(chan struct{}, 1),
+	}
+}
+
 // leaderWait is how long a client or an administrator waits for a leader.
-func (n *Node) leaderWait() time.Duration { return max(5*time.Second, 3*n.config.ElectionTimeout) }
+func (c *Config) leaderWait() time.Duration { return max(5*time.Second, 3*c.ElectionTimeout) }
 
 // Serve accepts clients on l until Close, closes l and returns server.ErrClosed. The node is not
 // ready before the first call.

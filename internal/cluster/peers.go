@@ -33,7 +33,7 @@ func (h handler) OwnReport() transport.Report {
 		Clock: h.config.Engine.Now().UnixMilli(), Commit: status.Commit, MaxVersion: group.MaxVersion,
 		Full: h.storage.Full(), Ready: caughtUp && !status.Retiring && h.Err() == nil, Users: h.config.Server.Guard.UsersDigest(),
 	}
-	report.ClientCA = new(h.protection().ClientCA)
+	report.ClientCA = new(h.config.protection().ClientCA)
 	report.Health, _ = h.health.current()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory

@@ -16,13 +16,18 @@ var ErrUnprotected = errors.New("this node may not administer the cluster")
 
 // TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.
 func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
-	own := n.protection()
-	if err := n.checkProtection(own); err != nil { // the leader may be this node, or run version 0.3.0
+	return n.admin.transferLeadership(ctx, shard, to)
+}
+
+func (adm *administrator) transferLeadership(ctx context.Context, shard int, to uint64) error {
+	own := adm.config.protection()
+	if err := adm.checkProtection(own); err != nil { // the leader may be this node, or run version 0.3.0
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*n.leaderWait())
+	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
 	defer cancel()
-	a := n.change(ctx, peerCall{Change: &replica.Request{Kind: replica.Transfer, ID: to}, Shard: &shard, ForClient: &own})
+	request := &replica.Request{Kind: replica.Transfer, ID: to}
+	a := adm.change(ctx, peerCall{Change: request, Shard: &shard, ForClient: &own})
 	switch {
 	case a.Unprotected:
 		return remoteError{a.Error, ErrUnprotected}
@@ -33,14 +38,14 @@ func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) err
 }
 
 // protection returns how this node checks its clients.
-func (n *Node) protection() health.Protection {
-	guard := n.config.Server.Guard
+func (c *Config) protection() health.Protection {
+	guard := c.Server.Guard
 	return health.Protection{Users: guard.HasUsers(), ClientCA: guard.HasClientCA()}
 }
 
 // requiredProtection returns the checks that any node is known to make.
 func (n *Node) requiredProtection() health.Protection {
-	return n.protection().With(n.view.peerProtection()).With(n.health.shardProtection())
+	return n.config.protection().With(n.view.peerProtection()).With(n.health.shardProtection())
 }
 
 // checkProtection refuses a call for a client of a node with the protection p, if that node would

@@ -17,7 +17,8 @@ func (b leaderBackend) Query(q *backend.Query, t *backend.Ticket) bool {
 	switch {
 	case q.Kind == backend.Clock && b.worker.node.view.members().Version < group.LogStreamVersion:
 		q.Err = errors.ErrUnsupported
-	case q.Kind == backend.RecordBackup, q.Kind == backend.SetMemory && q.Slots == 0 && memoryLimiter{b.worker.node}.logged():
+	case q.Kind == backend.RecordBackup,
+		q.Kind == backend.SetMemory && q.Slots == 0 && b.worker.node.admin.logsMemoryLimit():
 		q.Err = backend.ErrSharded
 	case q.Kind == backend.Identity, b.Table().Shard().Annotation(shard.CatalogKey) == nil && q.Slots == 0:
 		b.Engine.Query(q, t)

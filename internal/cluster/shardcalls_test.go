@@ -8,9 +8,10 @@ import (
 )
 
 func TestRecoveredShardNeedsAValidNumber(t *testing.T) {
+	admin := administrator{config: new(Config)}
 	for _, id := range []int{-1, shard.MaxShards} {
 		update := shard.Command{Kind: shard.Update, Shard: shard.Shard{ID: id}, Replaces: 1}
-		err := new(Node).checkCommand(t.Context(), &peerCall{Command: &update})
+		err := admin.checkCommand(t.Context(), &peerCall{Command: &update})
 		if fmt.Sprint(err) != CheckShard(id).Error() {
 			t.Errorf("shard %d gets %v", id, err)
 		}

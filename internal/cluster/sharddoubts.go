@@ -23,8 +23,8 @@ func (a Admin) Doubts(ctx context.Context) (*Doubts, error) {
 }
 
 // inquire answers Admin.Doubts.
-func (n *Node) inquire(ctx context.Context) answer {
-	c := n.gateway.Catalog()
+func (adm *administrator) inquire(ctx context.Context) answer {
+	c := adm.gateway.Catalog()
 	if c == nil || c.Version == 0 {
 		return answerWith(shard.ErrDisabled, false)
 	}
@@ -33,7 +33,7 @@ func (n *Node) inquire(ctx context.Context) answer {
 	others := c.Serving()[1:]
 	var findings shard.Findings
 	var d Doubts
-	for i, reply := range inParallel(others, func(s shard.Shard) []byte { return n.gateway.Inquire(ctx, &s) }) {
+	for i, reply := range inParallel(others, func(s shard.Shard) []byte { return adm.gateway.Inquire(ctx, &s) }) {
 		if !findings.Add(others[i].ID, reply) {
 			d.Silent = append(d.Silent, others[i].ID)
 		}

@@ -7,52 +7,55 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/shard"
 )
 
 // ownEntry describes the node's group for the catalog.
-func (n *Node) ownEntry() shard.Shard {
-	members := n.view.members()
-	s := shard.Shard{ID: n.identity.Shard, Group: n.identity.Cluster, Voters: len(members.Voters)}
+func (adm *administrator) ownEntry() shard.Shard {
+	members := adm.view.members()
+	s := shard.Shard{ID: adm.identity.Shard, Group: adm.identity.Cluster, Voters: len(members.Voters)}
 	for _, m := range members.Members {
 		s.Addresses = append(s.Addresses, m.Address)
 	}
 	return s
 }
 
-// keepListed keeps the catalog's entry for the node's group current, and stops the node when that
-// group is no longer a shard.
-func (n *Node) keepListed() {
-	for warned := false; n.life.Err() == nil; {
-		changed := n.gateway.Changed()
+// keepListed keeps the catalog's entry for the node's group current, until ctx ends. It stops the node
+// when that group is no longer a shard.
+func (adm *administrator) keepListed(ctx context.Context) {
+	for warned := false; ctx.Err() == nil; {
+		changed := adm.gateway.Changed()
 		var retry <-chan time.Time
-		if c := n.gateway.Catalog(); c != nil {
-			err := n.checkListed(c)
+		if c := adm.gateway.Catalog(); c != nil {
+			err := adm.checkListed(ctx, c)
 			if errors.Is(err, shard.ErrUnlisted) {
-				cause := n.unlisted()
-				n.step(func() { n.replica.Stop(cause) })
+				adm.stop(adm.unlisted())
 				return
 			}
-			if err != nil && !warned && n.life.Err() == nil {
-				n.logger.Warn("cannot update the shard's entry in the catalog; retrying", "error", err)
+			if err != nil && !warned && ctx.Err() == nil {
+				adm.logger.Warn("cannot update the shard's entry in the catalog; retrying", "error", err)
 			}
-			warned, retry = err != nil, time.After(n.config.ElectionTimeout)
+			warned, retry = err != nil, time.After(adm.config.ElectionTimeout)
 		}
 		select {
 		case <-changed:
-		case <-n.relist:
+		case <-adm.relist:
 		case <-retry:
-			n.seekCatalog()
-		case <-n.life.Done():
+			adm.seekCatalog(ctx)
+		case <-ctx.Done():
 		}
 	}
 }
 
+// recheckEntry makes keepListed compare the entry with the group again. It does not block.
+func (adm *administrator) recheckEntry() { chans.Signal(adm.relist) }
+
 // unlisted returns why the node stops. A shard that was removed in the usual way has no slots left.
-func (n *Node) unlisted() error {
-	err := fmt.Errorf("%w: shard %d: %w", ErrRemoved, n.identity.Shard, shard.ErrUnlisted)
-	if stored := n.table.storedCatalog(); stored != nil {
-		if slots := stored.Slots(n.identity.Shard).Len(); slots > 0 {
+func (adm *administrator) unlisted() error {
+	err := fmt.Errorf("%w: shard %d: %w", ErrRemoved, adm.identity.Shard, shard.ErrUnlisted)
+	if stored := adm.table.storedCatalog(); stored != nil {
+		if slots := stored.Slots(adm.identity.Shard).Len(); slots > 0 {
 			return fmt.Errorf("%w; keep its directory, which may hold the only copy of the items of %d slots", err, slots)
 		}
 	}
@@ -61,26 +64,26 @@ func (n *Node) unlisted() error {
 
 // seekCatalog looks for a shard that the node does not reach. If the node has missed a recovery or a
 // change of addresses, the answers bring a newer catalog. Only shard 0 looks for the others.
-func (n *Node) seekCatalog() {
-	for _, s := range n.Catalog().Serving() {
-		if (s.ID == 0) != (n.identity.Shard == 0) && !n.gateway.Reaches(&s) {
-			n.findLeader(n.life, s.ID)
+func (adm *administrator) seekCatalog(ctx context.Context) {
+	for _, s := range adm.gateway.Catalog().Serving() {
+		if (s.ID == 0) != (adm.identity.Shard == 0) && !adm.gateway.Reaches(&s) {
+			adm.surveyor.findLeader(ctx, s.ID)
 			return
 		}
 	}
 }
 
 // checkListed compares the newest catalog with the node's group, and tells the coordinator if they differ.
-func (n *Node) checkListed(c *shard.Catalog) error {
-	ctx, cancel := context.WithTimeout(n.life, 2*n.leaderWait())
+func (adm *administrator) checkListed(ctx context.Context, c *shard.Catalog) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*adm.config.leaderWait())
 	defer cancel()
-	own, leads := n.ownEntry(), n.table.leader.Load() != nil
+	own, leads := adm.ownEntry(), adm.table.currentLeader() != nil
 	update := shard.Command{Kind: shard.Update, Shard: own}
 	if listed := c.Find(own.ID); listed != nil && listed.Group == own.Group {
 		if !leads || listed.Voters == own.Voters && slices.Equal(listed.Addresses, own.Addresses) {
 			return nil
 		}
-	} else if stored := n.table.storedCatalog(); stored != nil && stored.Find(own.ID) != nil {
+	} else if stored := adm.table.storedCatalog(); stored != nil && stored.Find(own.ID) != nil {
 		switch before := stored.Find(own.ID).Group; {
 		case before == own.Group && c.Version > stored.Version:
 			return shard.ErrUnlisted
@@ -92,6 +95,6 @@ func (n *Node) checkListed(c *shard.Catalog) error {
 	} else if own.Voters == 0 || c.Version == 0 && !leads { // it is new, and has yet to catch up
 		return nil
 	}
-	_, err := n.command(ctx, update)
+	_, err := adm.command(ctx, update)
 	return err
 }

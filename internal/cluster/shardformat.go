@@ -11,13 +11,15 @@ import (
 
 // checkRelease refuses a node that enters as a shard, if its program lacks the format. Older releases do not
 // state their formats in that request, but they answer when they are asked.
-func (n *Node) checkRelease(ctx context.Context, address string) error {
-	r, version := n.config.ask(ctx, address), n.view.members().Version
+func (adm *administrator) checkRelease(ctx context.Context, address string) error {
+	r, version := adm.config.ask(ctx, address), adm.view.members().Version
 	if r.Failure != "" {
 		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
 	}
 	if version <= r.maxVersion && r.maxVersion < group.MaxVersion { // shard 0 may have missed an upgrade
-		formats := inParallel(n.gateway.Catalog().Shards, func(s shard.Shard) int { return n.formatOf(ctx, s) })
+		formats := inParallel(adm.gateway.Catalog().Shards, func(s shard.Shard) int {
+			return adm.surveyor.formatOf(ctx, s)
+		})
 		version = slices.Max(append(formats, version))
 	}
 	if r.maxVersion < version {
@@ -28,28 +30,12 @@ func (n *Node) checkRelease(ctx context.Context, address string) error {
 }
 
 // checkRecovered is checkRelease for a recovered group, in which some nodes may be down.
-func (n *Node) checkRecovered(ctx context.Context, s shard.Shard) error {
-	leader := n.leaderOfGroup(ctx, s)
+func (adm *administrator) checkRecovered(ctx context.Context, s shard.Shard) error {
+	leader := adm.surveyor.leaderOfGroup(ctx, s)
 	if leader == nil {
 		return fmt.Errorf("the coordinator cannot reach the recovered shard %d; %w", s.ID, errTemporary)
 	}
-	return n.checkRelease(ctx, leader.Address)
-}
-
-// leaderOfGroup returns nil if the leader does not answer.
-func (n *Node) leaderOfGroup(ctx context.Context, s shard.Shard) *reply {
-	return n.find(ctx, s.Addresses, func(r *reply) bool { return r.Cluster == s.Group && r.leads })
-}
-
-// formatOf returns the format of a shard's group, or 0 if its leader does not answer.
-func (n *Node) formatOf(ctx context.Context, s shard.Shard) int {
-	if s.ID == n.identity.Shard {
-		return n.view.members().Version
-	}
-	if r := n.leaderOfGroup(ctx, s); r != nil {
-		return r.members.Version
-	}
-	return 0
+	return adm.checkRelease(ctx, leader.Address)
 }
 
 // NewestVersion returns the highest format of any shard that has answered.

@@ -38,9 +38,9 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 			n.running.Go(func() { done(n.searchShards(life)) })
 		},
 		Format: func(s shard.Shard, done func(int)) {
-			n.running.Go(func() { done(n.formatOf(life, s)) })
+			n.running.Go(func() { done(n.surveyor.formatOf(life, s)) })
 		},
-		Now: now, Wake: func() { chans.Signal(wakeup) }, Wait: n.leaderWait(), Logger: n.logger,
+		Now: now, Wake: func() { chans.Signal(wakeup) }, Wait: n.config.leaderWait(), Logger: n.logger,
 	})
 	go func() {
 		defer close(l.stopped)
@@ -87,6 +87,9 @@ func (w *tableWorker) offerCatalog() {
 	}
 }
 
+// currentLeader returns nil unless the node leads its shard and admits requests.
+func (w *tableWorker) currentLeader() *shardLeader { return w.leader.Load() }
+
 // storedCatalog returns the catalog that the node's shard has installed, or nil.
 func (w *tableWorker) storedCatalog() *shard.Catalog {
 	w.mu.RLock()
@@ -95,12 +98,4 @@ func (w *tableWorker) storedCatalog() *shard.Catalog {
 		return nil
 	}
 	return shard.Stored(w.engine.Table())
-}
-
-// database returns the identity of the database, which all its shards share.
-func (n *Node) database() uint64 {
-	if c := n.gateway.Catalog(); c != nil {
-		return c.Database
-	}
-	return n.identity.Cluster
 }

@@ -71,7 +71,9 @@ func (n *Node) searchShards(ctx context.Context) (newest *shard.Catalog, waitsFo
 	}
 	seeds := n.config.askSeeds(ctx, n.identity.Address)
 	replies := slices.Concat(seeds, inParallel(asked, func(address string) reply { return n.config.ask(ctx, address) }))
-	replies = slices.DeleteFunc(replies, func(r reply) bool { return r.catalog == nil || r.catalog.Database != n.database() })
+	replies = slices.DeleteFunc(replies, func(r reply) bool {
+		return r.catalog == nil || r.catalog.Database != n.surveyor.database()
+	})
 	for _, r := range replies {
 		n.gateway.Offer(r.catalog)
 	}
@@ -87,7 +89,7 @@ func (n *Node) searchShards(ctx context.Context) (newest *shard.Catalog, waitsFo
 	if silent := n.config.silentStranger(ctx, seeds, listed); silent != "" {
 		return newest, silent + ", which may belong to a shard that it does not know; start that node, or remove it from --join"
 	}
-	if time.Since(n.began) < n.leaderWait() {
+	if time.Since(n.began) < n.config.leaderWait() {
 		return newest, "calls from other shards"
 	}
 	return newest, ""

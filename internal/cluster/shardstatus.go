@@ -49,17 +49,17 @@ func (n *Node) balance() *shard.Progress {
 }
 
 // surveyShards asks the members of all shards for their status.
-func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
+func (sv *surveyor) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 	groups, movedBefore := map[int]Status{}, c.Moved
 	for { // the answers may bring a catalog with further shards
 		missing := slices.DeleteFunc(slices.Clone(c.Shards), func(s shard.Shard) bool { _, ok := groups[s.ID]; return ok })
 		if len(missing) == 0 {
 			break
 		}
-		for i, g := range inParallel(missing, func(s shard.Shard) Status { return n.surveyShard(ctx, &s) }) {
+		for i, g := range inParallel(missing, func(s shard.Shard) Status { return sv.surveyShard(ctx, &s) }) {
 			groups[missing[i].ID] = g
 		}
-		c = n.gateway.Catalog()
+		c = sv.gateway.Catalog()
 	}
 	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Eviction: groups[0].Eviction, Moving: new(false)}
 	status.Unconfirmed, status.MemoryLimit = groups[0].Unconfirmed, groups[0].MemoryLimit
@@ -88,19 +88,20 @@ func (n *Node) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 // holdsUpMoves reports whether moves wait for a shard, which is normal or has a warning of its own.
 func holdsUpMoves(s ShardStatus) bool { return s.State == shard.Joining.String() || !s.Available }
 
-func (n *Node) surveyShard(ctx context.Context, s *shard.Shard) (status Status) {
-	if s.ID == n.identity.Shard {
-		return n.surveyGroup(ctx, n.identity.Cluster, n.view.members())
+func (sv *surveyor) surveyShard(ctx context.Context, s *shard.Shard) (status Status) {
+	if s.ID == sv.identity.Shard {
+		return sv.surveyGroup(ctx, sv.identity.Cluster, sv.view.members())
 	}
-	search, cancel := context.WithTimeout(ctx, max(n.config.ElectionTimeout, DefaultElectionTimeout))
+	search, cancel := context.WithTimeout(ctx, max(sv.config.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
-	if r := n.find(search, s.Addresses, func(r *reply) bool { return r.shard == s.ID && len(r.members.Members) > 0 }); r != nil {
-		return n.surveyGroup(ctx, r.Cluster, r.members)
+	knowsMembers := func(r *reply) bool { return r.shard == s.ID && len(r.members.Members) > 0 }
+	if r := sv.find(search, s.Addresses, knowsMembers); r != nil {
+		return sv.surveyGroup(ctx, r.Cluster, r.members)
 	}
 	for i, address := range s.Addresses { // the catalog says only how many vote; learners are usually the newest
 		status.Nodes = append(status.Nodes, NodeStatus{Address: address, Voter: i < s.Voters, Role: Unreachable, Error: noAnswer})
 	}
-	if n.gateway.Reaches(s) {
+	if sv.gateway.Reaches(s) {
 		status.markUnconfirmed()
 	} else {
 		status.warn("no node answers, so the shard is unavailable")

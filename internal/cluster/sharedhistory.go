@@ -115,7 +115,7 @@ func (n *Node) fetchRecords(from uint64) (best recordsPage, err error) {
 		}
 	}
 	for best.Partial {
-		ctx, cancel := context.WithTimeout(n.life, n.leaderWait())
+		ctx, cancel := context.WithTimeout(n.life, n.config.leaderWait())
 		rest := n.askRecords(ctx, source, recordsRequest{best.First, len(best.Records[0])})
 		if cancel(); len(rest.Records) == 0 || rest.First != best.First {
 			return recordsPage{}, fmt.Errorf("%s has stopped sending the record at position %d", source, best.First)

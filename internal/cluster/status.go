@@ -124,7 +124,7 @@ func (n *Node) surveyedStatus() NodeStatus {
 		load.Requests[kind] = latency.Counts[:]
 	}
 	s := n.Status()
-	s.ClientCA, s.Load = n.protection().ClientCA, load
+	s.ClientCA, s.Load = n.config.protection().ClientCA, load
 	s.EvictFlag = n.evictFlag()
 	s.LeaseEnabled = n.config.LeaseClock != nil
 	return s

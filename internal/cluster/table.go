@@ -206,7 +206,7 @@ type roundLog struct {
 	worker *tableWorker
 }
 
-func (l roundLog) Identity() uint64                     { return l.worker.node.database() }
+func (l roundLog) Identity() uint64                     { return l.worker.node.surveyor.database() }
 func (roundLog) Lazy() bool                             { return false }
 func (l roundLog) WhenSynced(round uint64, wake func()) { l.WhenStable(round, wake) }
 func (l roundLog) Failed() <-chan struct{}              { return l.worker.node.failed }

@@ -10,32 +10,18 @@ import (
 )
 
 // upgrade switches the format of every shard.
-func (n *Node) upgrade(ctx context.Context, q peerCall) answer {
-	return n.changeAll(ctx, q, n.upgradeAll)
-}
-
-// changeAll makes a change of the whole cluster: in the node's own group, or by calling sharded.
-func (n *Node) changeAll(ctx context.Context, q peerCall, sharded func(context.Context, *shard.Catalog, peerCall) answer) answer {
-	// A node that has just started may not know the shards yet. Most of q.Wait is left for finding leaders.
-	n.retry(ctx, q.Wait/8, n.config.ElectionTimeout/20, func() (answer, bool) { return answer{}, n.NotReady() != "" })
-	switch c := n.gateway.Catalog(); {
-	case c == nil:
-		return n.forward(ctx, q)
-	case c.Version == 0:
-		return answer{Error: "the node does not know the shards yet; try again, or ask another node"}
-	default:
-		return sharded(ctx, c, q)
-	}
+func (adm *administrator) upgrade(ctx context.Context, q peerCall) answer {
+	return adm.changeAll(ctx, q, adm.upgradeAll)
 }
 
 // upgradeAll returns the lowest versions of any shard, before and after.
-func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) answer {
-	status := n.surveyShards(ctx, c)
+func (adm *administrator) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) answer {
+	status := adm.surveyor.surveyShards(ctx, c)
 	if a, postponed := status.postponeUpgrade(); postponed {
 		return a
 	}
-	c = n.gateway.Catalog() // the survey may have found further shards
-	answers := inParallel(c.Shards, func(s shard.Shard) answer { return n.forwardTo(ctx, s.ID, q) })
+	c = adm.gateway.Catalog() // the survey may have found further shards
+	answers := inParallel(c.Shards, func(s shard.Shard) answer { return adm.forwardTo(ctx, s.ID, q) })
 	all := answers[0]
 	for i, a := range answers {
 		if a.Error != "" {
@@ -43,7 +29,7 @@ func (n *Node) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) ans
 		}
 		all.From, all.To = min(all.From, a.From), min(all.To, a.To)
 	}
-	for _, s := range n.surveyShards(ctx, c).Shards {
+	for _, s := range adm.surveyor.surveyShards(ctx, c).Shards {
 		if added := c.Find(s.ID) == nil; added && s.Version < all.To {
 			return answer{Error: fmt.Sprintf("shard %d was added during the upgrade; repeat the command", s.ID)}
 		}

@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
+)
+
+// A surveyor asks other nodes for their status, and finds the leaders of shards. It changes nothing in the
+// cluster, so it works without a quorum. It is safe for concurrent use.
+type surveyor struct {
+	config   *Config
+	identity group.Identity
+	view     groupView
+	gateway  shardDirectory
+
+	ownStatus   func() NodeStatus
+	peerAddress func(id uint64) string // of a member of the node's group; "" if unknown
+}
+
+// A groupView is read-only access to the state of the node's Raft group.
+type groupView interface {
+	current() (status replica.Status, caughtUp bool)
+	members() group.Membership
+}
+
+// A shardDirectory is the part of a gateway.Gateway that describes the shards.
+type shardDirectory interface {
+	Catalog() *shard.Catalog
+	Sharded() bool
+	Offer(*shard.Catalog)
+	Changed() <-chan struct{}
+	Reaches(*shard.Shard) bool
+	Inquire(context.Context, *shard.Shard) []byte
+}
+
+// survey asks every member for its status.
+func (sv *surveyor) survey(ctx context.Context) Status {
+	if c := sv.gateway.Catalog(); c != nil {
+		return sv.surveyShards(ctx, c)
+	}
+	return sv.surveyGroup(ctx, sv.identity.Cluster, sv.view.members())
+}
+
+// surveyGroup is survey for one Raft group.
+func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members group.Membership) Status {
+	if len(members.Members) == 0 { // it has not received its first snapshot
+		members.Members = []group.Member{{ID: sv.identity.Node, Address: sv.identity.Address}}
+	}
+	status := Status{
+		Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Eviction: members.Eviction,
+		MemoryLimit: members.MemoryLimit, Nodes: make([]NodeStatus, len(members.Members)),
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(sv.config.ElectionTimeout, DefaultElectionTimeout))
+	defer cancel()
+	var asking sync.WaitGroup
+	for i, m := range members.Members {
+		asking.Go(func() {
+			node, err := sv.statusOf(ctx, cluster, m)
+			if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+				err = errors.New(noAnswer)
+			}
+			if err != nil {
+				node = NodeStatus{
+					ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID),
+					Memory: m.Memory, Error: err.Error(),
+				}
+			}
+			// A node that disagrees about its own vote has not applied the same membership.
+			node.Changing = node.Changing || node.Voter != members.Votes(m.ID)
+			status.Nodes[i] = node
+		})
+	}
+	asking.Wait()
+	status.compare()
+	return status
+}
+
+func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member) (NodeStatus, error) {
+	if cluster == sv.identity.Cluster {
+		if m.ID == sv.identity.Node {
+			return sv.ownStatus(), nil
+		}
+		m.Address = sv.addressOf(m)
+	}
+	a, err := exchange(ctx, sv.config.dialer(), m.Address, cluster, &peerCall{Forwarded: true, Locate: true})
+	if err != nil {
+		return NodeStatus{}, err
+	}
+	sv.gateway.Offer(a.catalog())
+	if i := slices.IndexFunc(a.Status.Nodes, func(s NodeStatus) bool { return s.ID == m.ID }); i >= 0 {
+		return a.Status.Nodes[i], nil
+	}
+	return NodeStatus{}, errors.New("another node has taken its address")
+}
+
+// addressOf returns where a member is reached, which the membership learns only later.
+func (sv *surveyor) addressOf(m group.Member) string { return cmp.Or(sv.peerAddress(m.ID), m.Address) }
+
+// findLeader returns the reply of a shard's leader, or nil. It accepts any group of this database, and
+// also asks the nodes of Config.Join, because a recovery or new addresses can outdate the catalog.
+func (sv *surveyor) findLeader(ctx context.Context, id int) *reply {
+	var addresses []string
+	if c := sv.gateway.Catalog(); id == sv.identity.Shard {
+		for _, m := range sv.view.members().Members {
+			addresses = append(addresses, sv.addressOf(m))
+		}
+	} else if s := c.Find(id); s != nil {
+		addresses = s.Addresses
+	}
+	leads := func(r *reply) bool { return r.shard == id && r.leads }
+	if found := sv.find(ctx, addresses, leads); found != nil {
+		return found
+	}
+	return sv.find(ctx, sv.config.seeds(ctx), leads)
+}
+
+// find returns the first wanted reply of a node of this database, or nil. The gateway gets their catalogs.
+func (sv *surveyor) find(ctx context.Context, addresses []string, wanted func(*reply) bool) (found *reply) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var asking sync.WaitGroup
+	var first sync.Once
+	for _, address := range addresses {
+		asking.Go(func() {
+			r := sv.config.ask(ctx, address)
+			if r.Cluster != sv.identity.Cluster && (r.catalog == nil || r.catalog.Database != sv.database()) {
+				return
+			}
+			if sv.gateway.Offer(r.catalog); wanted(&r) {
+				first.Do(func() { found = &r })
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	return found
+}
+
+// leaderOfGroup returns nil if the leader does not answer.
+func (sv *surveyor) leaderOfGroup(ctx context.Context, s shard.Shard) *reply {
+	return sv.find(ctx, s.Addresses, func(r *reply) bool { return r.Cluster == s.Group && r.leads })
+}
+
+// formatOf returns the format of a shard's group, or 0 if its leader does not answer.
+func (sv *surveyor) formatOf(ctx context.Context, s shard.Shard) int {
+	if s.ID == sv.identity.Shard {
+		return sv.view.members().Version
+	}
+	if r := sv.leaderOfGroup(ctx, s); r != nil {
+		return r.members.Version
+	}
+	return 0
+}
+
+// database returns the identity of the database, which all its shards share.
+func (sv *surveyor) database() uint64 {
+	if c := sv.gateway.Catalog(); c != nil {
+		return c.Database
+	}
+	return sv.identity.Cluster
+}

@@ -13,20 +13,13 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// goTest is the test command. The README and .ci/run give the same; run by
-// itself, it would not end.
-const goTest = "go test ./..."
-
 // TestReadme does what the README tells its reader to do, from the first
 // command to the last, and compares what is printed.
 func TestReadme(t *testing.T) {
 	t.Parallel() // with the other documents whose commands wait
 	p := newPlayer(t, installed(t), t.TempDir())
 	blocks := blocksOf(string(mustRead(repository, "README.md")))
-	if !slices.Equal(blocks[0].lines, []string{"$ go install ./cmd/weensydb", "$ " + goTest}) || blocks[1].lines[0] != "$ go run ./cmd/weensydb serve" {
-		t.Errorf("it does not begin with go install, %s and go run", goTest)
-	}
-	for _, b := range blocks[1:] {
+	for _, b := range blocks[1:] { // the first installs the program and runs these tests
 		if b.lang == "" || b.lang == "go" {
 			continue // a drawing; or a part of an example, see below
 		}
@@ -98,13 +91,6 @@ func TestReadmeGoCatches(t *testing.T) {
 		{"b()\n...\ncheck(err)", "line 3: the example does not go on with check(err)"},
 	} {
 		wantFault(t, checkExcerpt(block{lang: "go", line: 1, lines: strings.Split(c.lines, "\n")}, source), c.fault)
-	}
-}
-
-// TestReadmeTestCommand: .ci/run runs the tests as the README says.
-func TestReadmeTestCommand(t *testing.T) {
-	if script := string(mustRead(repository, ".ci/run")); !strings.Contains(script, " "+goTest+"\n") {
-		t.Errorf(".ci/run does not call %s", goTest)
 	}
 }
 

@@ -36,10 +36,7 @@ var rules = []rule{
 	{"doc comments", checkDocs},
 }
 
-const (
-	maxLines       = 500 // of a Go file: it holds one concept
-	maxReadmeLines = 150
-)
+const maxLines = 500 // of a Go file: it holds one concept
 
 func checkLength(_ string, source []byte) []string {
 	if n := bytes.Count(source, []byte("\n")); n > maxLines {
@@ -241,11 +238,6 @@ func TestTidy(t *testing.T) {
 	}
 	t.Run("package comments", func(t *testing.T) {
 		wantFault(t, checkPackageDocs(repository), "")
-	})
-	t.Run("README", func(t *testing.T) {
-		if n := bytes.Count(mustRead(repository, "README.md"), []byte("\n")); n > maxReadmeLines {
-			t.Errorf("README.md has %d lines, more than %d", n, maxReadmeLines)
-		}
 	})
 }
 

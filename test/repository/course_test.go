@@ -1,3 +1,5 @@
+//go:build integration
+
 package repository
 
 import (
@@ -5,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -57,17 +58,16 @@ func checkAnswer(choices []course.Choice, output string) (faults []string) {
 	return faults
 }
 
-// TestCourse runs every command, with the installed program and outside the repository.
+// TestCourse runs every command outside the repository.
 func TestCourse(t *testing.T) {
 	t.Parallel()
-	installed(t)
 	for command, lessons := range courseCommands() {
 		t.Run(command, func(t *testing.T) {
 			if (strings.HasPrefix(command, "lab sockets") || command == "lab fork") && runtime.GOOS != "linux" {
 				t.Skip("the lessons describe the system calls of Linux")
 			}
 			args := strings.Fields(command)
-			cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "weensydb"), args...)
+			cmd := programCommand(t, args...)
 			cmd.Dir = t.TempDir()
 			if args[0] == "go" {
 				testutil.SkipInPlainRun(t)

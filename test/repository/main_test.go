@@ -1,5 +1,6 @@
-// Package repository has the tests of the repository itself: its documents are executed, and
-// its rules hold, such as who imports whom.
+// Package repository tests the repository itself: it executes the examples of the documents, and
+// checks rules such as the layers of imports. The pages that start many processes need the build
+// tag integration.
 package repository
 
 import (
@@ -8,50 +9,71 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
+	"runtime"
 	"testing"
+
+	"weensydb/internal/cli"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
 )
 
-// bin is a directory for the programs that the pages name.
-var bin string
+// programName is the name under which the test binary acts as the program. An environment variable
+// alone would not reach a command that a page runs with an empty environment.
+const programName = "weensydb"
 
 func TestMain(m *testing.M) {
-	os.Exit(run(m))
+	if filepath.Base(os.Args[0]) == programName {
+		os.Setenv(clitest.AsProgram, "yes")
+	}
+	if os.Getenv(clitest.AsProgram) == "" {
+		if err := prepare(); err != nil {
+			log.Fatal(err)
+		}
+	}
+	clitest.Main(m, cli.Main, cli.Run)
 }
 
-func run(m *testing.M) int {
-	err := os.Chdir("../..") // where the documents are, and the reader of them
-	if err == nil {
-		// By its full name: go test does not know of the Chdir, and would take documents that
-		// have changed for what it has tested already.
-		var dir string
-		dir, err = os.Getwd()
-		repository = os.DirFS(dir)
-	}
-	if err == nil {
-		bin, err = os.MkdirTemp("", "weensydb-pages")
-	}
-	if err == nil {
-		err = flag.Set("test.parallel", "8") // the pages wait most of the time
-	}
+// prepare moves to the top of the repository, where the documents' commands run.
+func prepare() error {
+	// The path is absolute because go test does not know of the Chdir. It would otherwise reuse a
+	// cached result after a document has changed.
+	root, err := filepath.Abs("../..")
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
-	defer os.RemoveAll(bin)
-	return m.Run()
+	repository = os.DirFS(root)
+	if err := os.Chdir(root); err != nil {
+		return err
+	}
+	return flag.Set("test.parallel", "8") // the pages wait most of the time
 }
 
-var build = sync.OnceValues(func() ([]byte, error) {
-	cmd := exec.Command("go", "install", "-ldflags=-s", "./cmd/weensydb", "./examples/transfer", "./examples/primes") // as in the README
-	cmd.Env = append(os.Environ(), "GOBIN="+bin)
-	return cmd.CombinedOutput()
-})
+func testBinary(t *testing.T) string {
+	path, err := os.Executable()
+	testutil.Must(t, err)
+	return path
+}
 
-// installed builds the programs, and returns the variable by which commands find them.
-func installed(t *testing.T) (path string) {
+// programCommand prepares a run of the program.
+func programCommand(t *testing.T, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), testBinary(t), args...)
+	cmd.Args[0] = programName
+	return cmd
+}
+
+// installed returns the variable by which a shell finds the program, and the named programs of
+// examples/. Only the examples are built.
+func installed(t *testing.T, examples ...string) (path string) {
 	t.Helper()
-	if output, err := build(); err != nil {
-		t.Fatalf("%v: %s", err, output)
+	if runtime.GOOS == "windows" {
+		t.Skip("the documents' commands are a POSIX shell's")
+	}
+	bin := t.TempDir()
+	testutil.Must(t, os.Symlink(testBinary(t), filepath.Join(bin, programName)))
+	for _, name := range examples {
+		cmd := exec.Command("go", "install", "-ldflags=-s", "./examples/"+name)
+		cmd.Env = append(os.Environ(), "GOBIN="+bin)
+		testutil.Output(t, cmd)
 	}
 	return "PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH")
 }

@@ -56,8 +56,7 @@ func TestOperationsFile(t *testing.T) {
 
 // runProgram returns what the program prints.
 func runProgram(t *testing.T, args ...string) string {
-	installed(t)
-	output, err := exec.Command(filepath.Join(bin, "weensydb"), args...).CombinedOutput()
+	output, err := programCommand(t, args...).CombinedOutput()
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package repository
 
 import (
@@ -37,7 +39,8 @@ func TestPages(t *testing.T) {
 				testutil.NeedTools(t, tool)
 			}
 			dir := t.TempDir()
-			p := newPlayer(t, installed(t), filepath.Join(dir, "db"))
+			examples := map[string][]string{"peers": {"primes"}, "transactions": {"transfer"}}[page.name]
+			p := newPlayer(t, installed(t, examples...), filepath.Join(dir, "db"))
 			p.at = dir
 			for _, port := range page.ports {
 				p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
@@ -50,6 +53,11 @@ func TestPages(t *testing.T) {
 			p.playPage(t, "docs/"+page.name+".md", page.sources)
 		})
 	}
+}
+
+func TestGoGuide(t *testing.T) {
+	t.Parallel()
+	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", "example_test.go")
 }
 
 // playPage runs a page's examples, and looks for its Go excerpts in sources, a list of files.

@@ -54,11 +54,6 @@ func TestReadmeGo(t *testing.T) {
 	}
 }
 
-func TestGoGuide(t *testing.T) {
-	t.Parallel()
-	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", "example_test.go")
-}
-
 // checkExcerpt looks for the lines of b in source, in their order, whatever the
 // indentation. "..." stands for any lines. An assignment may be the head of an
 // if statement.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -67,9 +66,6 @@ const loopback = "127.0.0.1:"
 // listens on free ports, has its data in dir, and is stopped in the end.
 func newPlayer(t *testing.T, path, dir string) *player {
 	t.Helper()
-	if runtime.GOOS == "windows" {
-		t.Skip("the documents' commands are a POSIX shell's")
-	}
 	p := &player{
 		ports:   map[string]string{"6162": "", "11211": ""},
 		env:     []string{path, "WEENSYDB_WEENSY=127.0.0.1:0", "WEENSYDB_MEMCACHE=127.0.0.1:0", "WEENSYDB_DIR=" + dir},

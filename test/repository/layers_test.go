@@ -18,8 +18,10 @@ const (
 	product    = "./... -./test/... -./internal/testutil/... -./bench/... -./deploy/... "
 	command    = "./cmd/... ./internal/cli/... "
 	laboratory = "./lab/... ./internal/lab/... ./sim ./trace ./internal/cluster/simulation ./internal/cluster/shard/simulation "
-	frontEnds  = "./server ./internal/httpapi/rpc ./internal/httpapi "
-	core       = "./store ./lock ./stable ./wire "
+	frontEnds  = "./server ./internal/httpapi/... "
+	core       = "./store ./lock ./stable ./wire ./internal/core/... "
+	engine     = "./internal/engine/... "
+	system     = "./internal/sys/... "
 )
 
 // A ban forbids the packages of one set to import those of another, even through other
@@ -35,11 +37,12 @@ var bans = []ban{
 	{from: product + without(command), to: command, why: "the command is the top layer"},
 	{from: product + without(laboratory+"./cmd/... ./internal/cli ./internal/cli/lab"), to: laboratory, why: "only the lab commands link the laboratory"},
 	{from: product + without(command+laboratory+". ./examples/..."), to: ".", why: "the root package is only the public API"},
-	{from: "./server ./client", to: "./internal/assembly ./internal/engine ./internal/cluster/...", why: "sessions and clients do not depend on a particular backend"},
-	{from: "./internal/httpapi/rpc", to: "./internal/engine", direct: true, why: "calls reach the engine through internal/backend"},
-	{from: "./internal/engine ./internal/backend ./internal/admission", to: frontEnds + "./client ./internal/assembly ./internal/cluster/...", why: "front ends and clients are above the engine"},
-	{from: "./internal/backend", to: "./internal/engine", why: "the contract is below its implementations"},
-	{from: core, to: "./... " + without(core+"./lockcheck ./internal/core/binread ./internal/chans ./internal/sys/disk ./internal/sys/heaplimit ./internal/core/lockstate ./internal/core/memberlog ./internal/core/slot ./internal/core/stablehook ./internal/core/storehook ./internal/core/storeop ./internal/core/gather"), why: "the core is the bottom layer"},
+	{from: "./server ./client", to: engine + "./internal/assembly ./internal/cluster/...", why: "sessions and clients do not depend on a particular backend"},
+	{from: "./internal/httpapi/rpc", to: engine, direct: true, why: "calls reach the engine through internal/backend"},
+	{from: engine + "./internal/backend/... ./internal/admission", to: frontEnds + "./client ./internal/assembly ./internal/cluster/...", why: "front ends and clients are above the engine"},
+	{from: "./internal/backend/...", to: engine, why: "the contract is below its implementations"},
+	{from: core, to: "./... " + without(core+"./lockcheck ./internal/chans ./internal/sys/disk ./internal/sys/heaplimit"), why: "the core is the database's bottom layer"},
+	{from: system, to: "./... " + without(system), why: "wrappers of the operating system are below all layers"},
 	{from: ". ./client", to: "libraries " + without("github.com/klauspost/compress/... github.com/docker/go-units golang.org/x/sys/... golang.org/x/crypto/..."), why: "programs that use the Go API link few libraries"},
 
 	{from: product + without(command+"./internal/archive/s3"), to: "github.com/minio/...", why: "only the command links the S3 library"},
@@ -150,6 +153,9 @@ func TestLayersCatches(t *testing.T) {
 		{"./server", "./internal/engine", "./server", "particular backend"},
 		{"./server", "./internal/testutil", "./server", "test helpers"},
 		{"./store", "./internal/watch", "./store", "bottom layer"},
+		{"./internal/core/new", "./internal/watch", "./internal/core/new", "bottom layer"},
+		{"./internal/sys/disk", "./internal/core/slot", "./internal/sys/disk", "below all layers"},
+		{"./server", "./internal/engine/ssd", "./server", "particular backend"},
 		{".", "./internal/cluster/group", ".", "go.etcd.io/raft"},
 		{".", "./api", ".", "few libraries"},
 		{"./server", "github.com/prometheus/client_golang/prometheus", ".", "few libraries"},

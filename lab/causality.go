@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/clocks"
 	"weensydb/machine"
 	"weensydb/peer/clock"
@@ -57,7 +58,10 @@ func checkTimestamps[C clocks.Clock[C]](invariant string, history []sim.Notice) 
 			}
 			switch before, after := a.Time.Before(b.Time), b.Time.Before(a.Time); {
 			case invariant == causesFirst && causal && !before:
-				return fmt.Errorf("%v happened before %v", a, b)
+				return finding.Inversion{
+					Cause:  finding.Event{Action: a.Action.String(), Time: a.Time.String()},
+					Effect: finding.Event{Action: b.Action.String(), Time: b.Time.String()},
+				}
 			case invariant == totalOrder && before == after:
 				return fmt.Errorf("%v ties with %v", a, b)
 			case invariant == detectsConcurrency && !causal && (before || after):

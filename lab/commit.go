@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/commit"
+	"weensydb/internal/lab/finding"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -157,9 +158,9 @@ func allDecide(w *sim.World) error {
 
 // undecided says what it means that a worker does not know the decision.
 func undecided(w *sim.World, id machine.NodeID, s commit.WorkerState) error {
-	since := ""
+	f := finding.Undecided{Node: id, Locks: s.Locks}
 	if s.Blocked {
-		since = fmt.Sprintf(", blocked for %v so far", w.Clock(id)-s.Since)
+		f.BlockedFor = (w.Clock(id) - s.Since).String()
 	}
-	return fmt.Errorf("node %s is still in READY%s, and holds %v", id, since, s.Locks)
+	return f
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/machine"
 	"weensydb/peer/election"
 	"weensydb/peer/mutex"
@@ -108,7 +109,7 @@ func electionWorld(n int, leads func(*sim.World, machine.NodeID) bool) *sim.Scen
 	}
 	single := func(w *sim.World) error {
 		if all := leaders(w); len(all) > 1 {
-			return fmt.Errorf("nodes %v act as the leader", all)
+			return finding.Conflict{Nodes: all, Action: "act as the leader"}
 		}
 		return nil
 	}

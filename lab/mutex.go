@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/machine"
 	"weensydb/peer/mutex"
 	"weensydb/sim"
@@ -92,7 +93,7 @@ func entered(w *sim.World, id machine.NodeID) (n int) {
 
 var oneHolder = sim.Invariant{Name: oneAtATime, Always: func(w *sim.World) error {
 	if all := holders(w); len(all) > 1 {
-		return fmt.Errorf("nodes %v are in their critical sections", all)
+		return finding.Conflict{Nodes: all, Action: "are in their critical sections"}
 	}
 	return nil
 }}

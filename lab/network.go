@@ -1,10 +1,10 @@
 package lab
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/network"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -88,7 +88,10 @@ func deliversAll(want ...delivery) sim.Invariant {
 			}
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("%d of %d are missing, such as %q for %s", len(missing), len(want), missing[0].data, missing[0].node)
+			first := missing[0]
+			return finding.Undelivered{
+				Missing: len(missing), Expected: len(want), First: first.data, Receiver: first.node,
+			}
 		}
 		return nil
 	}}

@@ -4,6 +4,7 @@ package trace_test
 
 import (
 	_ "embed"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -25,12 +26,19 @@ import (
 //go:embed testdata/layout.js
 var layoutFaults string
 
+// verdictsJSON has the last sentence of the answer of each lesson whose run fails, by the lesson's ID.
+//
+//go:embed testdata/verdicts.json
+var verdictsJSON []byte
+
 // TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
 // it shows both sites on both screens. To look at one lesson:
 //
 //	go test -tags integration ./trace -run 'LectureHall/served-zoomed/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
 	b := browser{browsertest.Start(t)}
+	var verdicts map[string]string
+	testutil.Must(t, json.Unmarshal(verdictsJSON, &verdicts))
 	sites := []struct {
 		name string
 		open func(*testing.T) (origin, page string)
@@ -58,7 +66,7 @@ func TestLectureHall(t *testing.T) {
 				for _, l := range course.Lessons() {
 					t.Run(l.ID, func(lesson *testing.T) {
 						p.T = lesson
-						p.stepThrough(origin+page, l, name)
+						p.stepThrough(origin+page, l, name, verdicts[l.ID])
 					})
 				}
 				if complaints := p.Complaints(); len(complaints) > 0 {
@@ -86,7 +94,7 @@ func (p *tab) emulate(feature, value string) {
 }
 
 // stepThrough presses Page Down from a lesson's question to that of the next one.
-func (p *tab) stepThrough(page string, l *course.Lesson, screen string) {
+func (p *tab) stepThrough(page string, l *course.Lesson, screen, verdict string) {
 	query := "?lesson=" + l.ID
 	if evaluate[string](p, `location.search`) != query { // the previous lesson has not run
 		p.Do(chromedp.Navigate(page + query))
@@ -104,14 +112,18 @@ func (p *tab) stepThrough(page string, l *course.Lesson, screen string) {
 	}
 	for i, text := range append(texts, l.Explanation) {
 		got := evaluate[struct {
-			Address, Words string
-			Faults         []string
-		}](p, `({address: location.search + location.hash, words: at("words").innerText.replaceAll("\u00a0", " "), faults: (`+layoutFaults+`)()})`)
+			Address, Words, Verdict string
+			Faults                  []string
+		}](p, `({address: location.search + location.hash, words: at("words").innerText.replaceAll("\u00a0", " "),
+			verdict: at("result").textContent, faults: (`+layoutFaults+`)()})`)
 		if want := strings.TrimSuffix(fmt.Sprint(query, "#", i), "#0"); got.Address != want {
 			p.T.Fatalf("step %d has the address %s", i, got.Address)
 		}
 		if want := strings.ReplaceAll(text, "`", ""); !strings.Contains(got.Words, want) {
 			p.T.Errorf("step %d says %q, want %q", i, got.Words, want)
+		}
+		if i == len(texts) && got.Verdict != verdict {
+			p.T.Errorf("the verdict is %q, want %q", got.Verdict, verdict)
 		}
 		if len(got.Faults) > 0 {
 			p.T.Errorf("step %d: %s", i, strings.Join(got.Faults, "; "))

@@ -4,7 +4,8 @@
 // use. A lesson quotes source code by declaration name (excerpt.go), from files that are embedded
 // through package source. Its steps and its picture are in step.go. TestCourse in test/repository
 // runs every command and checks every answer; with -update, it writes the files in recordings/.
-// TestLectureHall in package trace checks in a browser that every step fits on a projector.
+// TestLectureHall in package trace checks in a browser that every step fits on a projector. Both
+// tests need the build tag integration.
 package course
 
 import (

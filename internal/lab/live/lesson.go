@@ -31,6 +31,7 @@ type performance struct {
 	Events []trace.Event    `json:"events"`
 
 	Summary *summary `json:"summary,omitempty"` // of a scenario
+	Verdict *verdict `json:"verdict,omitempty"` // of a scenario that fails
 
 	Schedules *threads.Schedules `json:"schedules,omitempty"` // of threads
 	Listings  [][]course.Excerpt `json:"listings,omitempty"`  // the functions that each thread runs
@@ -77,6 +78,7 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 		t.Events[len(t.Events)-1].Kind = trace.Blocked
 	}
 	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
+	p.Verdict = r.lessonVerdict()
 
 	started := 0
 	for i, e := range t.Events {

@@ -32,6 +32,8 @@ type run struct {
 	trace   trace.Trace
 	world   *sim.World
 	verdict lab.Verdict
+	failure *sim.Failure // nil if all invariants hold
+	cause   error        // what the violated invariant has returned
 }
 
 // load replays the run that a query names. Without a seed or faults, it uses the defaults
@@ -82,7 +84,8 @@ func replay(ctx context.Context, scenario *lab.Scenario, seed uint64, script sim
 	s := scenario.World
 	recorder := trace.NewRecorder(trace.Header{Title: s.Title, Seed: seed, Nodes: s.Nodes, Script: script.String(), Expected: s.Expect})
 	tooLong := func() bool { return len(recorder.Events) > maxEvents }
-	world := sim.NewWorld(stoppable(s, func() bool { return tooLong() || ctx.Err() != nil }))
+	var cause error
+	world := sim.NewWorld(instrumented(s, &cause, func() bool { return tooLong() || ctx.Err() != nil }))
 	failure := world.Replay(seed, script, recorder)
 	switch {
 	case tooLong():
@@ -90,17 +93,19 @@ func replay(ctx context.Context, scenario *lab.Scenario, seed uint64, script sim
 	case ctx.Err() != nil:
 		return nil, errors.New("with these faults the run takes too long")
 	}
-	return &run{scenario, seed, script, recorder.Trace, world, lab.Judge(failure)}, nil
+	return &run{scenario, seed, script, recorder.Trace, world, lab.Judge(failure), failure, cause}, nil
 }
 
-// stoppable returns a copy of s whose runs also end when stop returns true.
-func stoppable(s *sim.Scenario, stop func() bool) *sim.Scenario {
+// instrumented returns a copy of s whose runs store the error of an invariant in cause, and also end
+// when stop returns true.
+func instrumented(s *sim.Scenario, cause *error, stop func() bool) *sim.Scenario {
 	limited := *s
+	limited.Invariants = keepingCause(s.Invariants, cause)
 	limited.Done = func(w *sim.World) bool { return stop() || s.Done != nil && s.Done(w) }
 	if s.Instance != nil {
 		limited.Instance = func(w *sim.World, seed uint64) (*sim.Scenario, func()) {
 			instance, release := s.Instance(w, seed)
-			return stoppable(instance, stop), release
+			return instrumented(instance, cause, stop), release
 		}
 	}
 	return &limited

@@ -75,7 +75,7 @@ func (r *round) update(change func()) {
 	change()
 	if r.deadlockedLocked() {
 		r.deadlocked = r.graph(r.program)
-		r.violateLocked(Violation{Progress, r.deadlock(r.program)})
+		r.violateLocked(Violation{Progress, r.deadlock(r.program).Error()})
 		r.stopLocked()
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weensydb/internal/lab/finding"
 )
 
 // monitor records which thread holds each mutex, what each thread waits for, and the order in
@@ -87,14 +89,14 @@ func (m *monitor) graph(p *Program) Graph {
 }
 
 // deadlock describes a state in which every unfinished thread is blocked.
-func (m *monitor) deadlock(p *Program) string {
+func (m *monitor) deadlock(p *Program) error {
 	if cycle := m.graph(p).waiting().cycle(); cycle != nil {
-		return "deadlock on the cycle " + strings.Join(append(cycle, cycle[0]), " -> ")
+		return finding.Deadlock{Cycle: append(cycle, cycle[0])}
 	}
 	var all []string
 	for _, w := range m.waiters {
 		verb := [...]string{variable: "spins on", mutex: "waits for", condition: "sleeps on"}[p.cells[w.cell].class]
 		all = append(all, fmt.Sprintf("thread %d %s %q", w.thread, verb, p.cells[w.cell].name))
 	}
-	return strings.Join(all, ", ") + " forever"
+	return fmt.Errorf("%s forever", strings.Join(all, ", "))
 }

@@ -1,6 +1,10 @@
 package threads
 
-import "fmt"
+import (
+	"fmt"
+
+	"weensydb/internal/lab/finding"
+)
 
 // Progress names the liveness invariant that every thread finishes. A deadlock violates it.
 const Progress = "progress"
@@ -84,13 +88,18 @@ func (p *Program) newLimit(invariant, quantity string, max int) Limit {
 
 // check returns how n violates the limit, or the zero Violation.
 func (l Limit) check(n int) Violation {
-	switch {
-	case n >= 0 && n <= l.max:
+	if n >= 0 && n <= l.max {
 		return Violation{}
-	case l.max == 0:
-		return Violation{l.invariant, fmt.Sprintf("%s: %d", l.quantity, n)}
 	}
-	return Violation{l.invariant, fmt.Sprintf("%s: %d, allowed 0 to %d", l.quantity, n, l.max)}
+	return Violation{l.invariant, l.violatedBy(n).Error()}
+}
+
+// violatedBy describes a value that is outside the limit.
+func (l Limit) violatedBy(n int) error {
+	if l.max == 0 {
+		return fmt.Errorf("%s: %d", l.quantity, n)
+	}
+	return finding.Excess{Quantity: l.quantity, Value: n, Limit: l.max}
 }
 
 // total is a safety invariant: when all threads have finished, some variables have a known sum.
@@ -105,16 +114,12 @@ func (p *Program) expect(invariant, quantity string, want int, vars ...Var) {
 }
 
 // check describes the sum, and reports whether it is the expected one.
-func (t total) check(value func(Var) int) (text string, ok bool) {
+func (t total) check(value func(Var) int) (found finding.Total, ok bool) {
 	sum := 0
 	for _, v := range t.vars {
 		sum += value(v)
 	}
-	text = fmt.Sprintf("%s: %d, expected %d", t.quantity, sum, t.want)
-	if sum < t.want {
-		text += fmt.Sprintf(" (%d lost)", t.want-sum)
-	}
-	return text, sum == t.want
+	return finding.Total{Quantity: t.quantity, Value: sum, Expected: t.want}, sum == t.want
 }
 
 // Violation names an invariant that does not hold, and says why. The zero value means none.

@@ -21,6 +21,7 @@ type threadCore struct {
 	results   []int
 	pending   op // while running
 	violation Violation
+	observed  int // the value that caused the violation
 
 	onPending func() // if not nil, it is called on the thread's stack when the thread reaches pending
 }
@@ -115,6 +116,7 @@ func (r *replay) do(o op) int {
 
 func (r *replay) observe(l Limit, n int) {
 	if r.core.violation = l.check(n); r.core.violation != (Violation{}) {
+		r.core.observed = n
 		panic(suspended{})
 	}
 }

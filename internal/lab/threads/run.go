@@ -51,9 +51,9 @@ func (report *Report) add(r *round, completed bool) {
 	}
 	if completed {
 		total, ok := r.program.total.check(func(v Var) int { return r.load(int(v)) })
-		report.Total, report.Graph = total, r.graph(r.program)
+		report.Total, report.Graph = total.Error(), r.graph(r.program)
 		if !ok && r.violation == (Violation{}) {
-			report.Violation = Violation{r.program.total.invariant, total}
+			report.Violation = Violation{r.program.total.invariant, report.Total}
 		}
 	}
 }

@@ -188,10 +188,10 @@ func (e *execution) failure() string {
 		return ""
 	}
 	if len(e.memory.waiters) > 0 {
-		return e.memory.deadlock(p)
+		return e.memory.deadlock(p).Error()
 	}
-	if text, ok := p.total.check(func(v Var) int { return e.memory.values[v] }); !ok {
-		return text
+	if found, ok := p.total.check(func(v Var) int { return e.memory.values[v] }); !ok {
+		return found.Error()
 	}
 	return ""
 }

@@ -40,7 +40,7 @@ func (p *Program) World() *sim.Scenario {
 func (l Limit) holds(w *sim.World) error {
 	for _, id := range w.Nodes() {
 		if t, ok := w.Core(id).(*threadCore); ok && t.violation.Invariant == l.invariant {
-			return errors.New(t.violation.Reason)
+			return l.violatedBy(t.observed)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func (p *Program) allFinished(w *sim.World) error {
 		}
 	}
 	if len(memory.waiters) > 0 {
-		return errors.New(memory.deadlock(p))
+		return memory.deadlock(p)
 	}
 	return nil
 }
@@ -70,8 +70,8 @@ func (p *Program) allFinished(w *sim.World) error {
 // holds is checked after allFinished, so the memory is up.
 func (t total) holds(w *sim.World) error {
 	memory := w.Core(memoryNode).(*memoryCore)
-	if text, ok := t.check(func(v Var) int { return memory.values[v] }); !ok {
-		return errors.New(text)
+	if found, ok := t.check(func(v Var) int { return memory.values[v] }); !ok {
+		return found
 	}
 	return nil
 }

@@ -1,19 +1,26 @@
 // The last line of a lesson's answer: how its run has failed.
 
-// verdictText words a violation, whose text is "invariant: reason", as a sentence with the picture's names for the nodes.
-// The reasons are also the output of "lab run", which programs read, so they are reworded here. Each comment shows the original.
-function verdictText({kind, text}) {
-  const [invariant, ...rest] = text.split(": ");
-  const nameOf = node => lesson.picture.names?.[node] ?? `node ${node}`;
-  const subject = /^every (\w+)/.exec(invariant)?.[1];
-  const reason = rest.join(": ")
-    .replace(/\bnode (\w+)/g, (_, node) => nameOf(node)) // node 1
-    .replace(/\bnodes \[(.*?)\]/g, (_, nodes) => new Intl.ListFormat("en").format(nodes.split(" ").map(nameOf))) // nodes [1 3]
-    .replace(/holds \[(.*?)\]/, "holds the lock on $1") // holds [account 1]
-    .replace(/ are missing, such as .*/, subject ? ` ${subject}s never arrive` : " never arrive") // 6 of 6 are missing, such as ...
-    .replace(/: (\d+), expected (\d+).*/, " = $1 instead of $2") // counter: 1, expected 2 (1 lost)
-    .replace(/: (\d+), allowed 0 to (\d+)/, " = $1, but the limit is $2") // seats sold: 2, allowed 0 to 1
-    .replace(/" at (\S+)/g, '" (stamped $1)') // "send ORDER" at 99ms
-    .replaceAll(" -> ", " → ");
-  return kind === "blocked" ? `The run ends blocked: ${reason}.` : `The run violates “${invariant}”: ${reason}.`;
+const verdictName = node => lesson.picture.names?.[node] ?? `node ${node}`;
+const verdictList = items => new Intl.ListFormat("en").format(items);
+const stampedEvent = ({action, time}) => `"${action}" (stamped ${time})`;
+
+// findingTexts words each kind of finding; see package finding.
+const findingTexts = {
+  total: ({quantity, value, expected}) => `${quantity} = ${value} instead of ${expected}`,
+  excess: ({quantity, value, limit}) => `${quantity} = ${value}, but the limit is ${limit}`,
+  deadlock: ({cycle}) => `deadlock on the cycle ${cycle.join(" → ")}`,
+  conflict: ({nodes, action}) => `${verdictList(nodes.map(verdictName))} ${action}`,
+  undecided: ({node, blockedFor, locks}) => {
+    const blocked = blockedFor ? `, blocked for ${blockedFor} so far` : "";
+    const holds = locks ? `, and holds the lock on ${verdictList(locks)}` : "";
+    return `${verdictName(node)} is still in READY${blocked}${holds}`;
+  },
+  undelivered: ({missing, expected}) => `${missing} of ${expected} datagrams never arrive`,
+  inversion: ({cause, effect}) => `${stampedEvent(cause)} happened before ${stampedEvent(effect)}`,
+};
+
+// verdictText words a verdict (see verdict.go) as a sentence. A reason without a finding is shown as it is.
+function verdictText({outcome, invariant, reason, kind, facts}) {
+  const why = findingTexts[kind]?.(facts) ?? reason;
+  return outcome === "blocked" ? `The run ends blocked: ${why}.` : `The run violates “${invariant}”: ${why}.`;
 }

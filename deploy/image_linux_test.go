@@ -85,7 +85,7 @@ func (im *image) command(t *testing.T, env []string, args ...string) *exec.Cmd {
 // namespace of its own.
 func testImage(t *testing.T, source shell) {
 	if os.Geteuid() != 0 {
-		t.Skip("chroot needs root")
+		testutil.Lacks(t, "root, for chroot")
 	}
 	testutil.NeedTools(t, "ip")
 	im := buildImage(t, source, profile)
@@ -94,7 +94,7 @@ func testImage(t *testing.T, source shell) {
 	}
 	runtime.LockOSThread() // never unlocked: the thread ends with the test, and the namespace with it
 	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-		t.Skip("cannot create a network namespace:", err)
+		testutil.Lacks(t, "a network namespace: "+err.Error())
 	}
 	source.run(t, "ip link set lo up")
 

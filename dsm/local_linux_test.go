@@ -8,6 +8,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // reportRights becomes another user, and prints which operations are denied.
@@ -61,7 +63,7 @@ func TestLocalOtherFiles(t *testing.T) {
 func TestLocalWithoutSpace(t *testing.T) {
 	var stat syscall.Statfs_t
 	if must(t, syscall.Statfs(localDir(), &stat)); stat.Blocks == 0 {
-		t.Skip(localDir() + " has no size limit")
+		testutil.Lacks(t, "a size limit on "+localDir())
 	}
 	name := "test-" + rand.Text()
 	_, err := CreateLocal(name, int(stat.Blocks+1)*int(stat.Bsize), 0o600)

@@ -15,7 +15,7 @@ import (
 // TestQuick measures a single node and two shards.
 func TestQuick(t *testing.T) {
 	if runtime.NumCPU() < 2 {
-		t.Skip("the benchmark needs two CPUs")
+		testutil.Lacks(t, "two CPUs")
 	}
 	testutil.NeedTools(t, "chrt")
 	programs := rival.Programs{Source: "../.."}

@@ -31,7 +31,7 @@ func quick(t *testing.T, program string, flags []string, patterns ...string) {
 	var out strings.Builder
 	args := append([]string{"-quick", "-weensydb", program, "-memory", "64M", "-dir", t.TempDir()}, flags...)
 	if err := run(t.Context(), args, &out, io.Discard); errors.Is(err, rival.ErrInMemory) {
-		t.Skip(err)
+		testutil.Lacks(t, "a temporary directory on a disk: "+err.Error())
 	} else if err != nil {
 		t.Fatal(err)
 	}

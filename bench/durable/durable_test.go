@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/testutil"
 	"weensydb/load"
 )
 
@@ -39,7 +40,7 @@ func TestPipelines(t *testing.T) {
 
 func TestFileSystemInMemoryIsRefused(t *testing.T) {
 	if _, err := os.Stat("/dev/shm"); err != nil {
-		t.Skip("this test needs a file system in memory at /dev/shm, which Linux has and others have not")
+		testutil.Lacks(t, "a file system in memory at /dev/shm")
 	}
 	if _, err := rival.FileSystem("/dev/shm"); err == nil || !strings.Contains(err.Error(), "in memory") {
 		t.Error(err)

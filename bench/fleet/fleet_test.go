@@ -160,9 +160,7 @@ func BenchmarkPage(b *testing.B) {
 }
 
 func TestPageAllocations(t *testing.T) {
-	if err := rival.Find(programs.Memcached); err != nil {
-		t.Skip(err)
-	}
+	testutil.NeedTools(t, programs.Memcached)
 	fleet, gomemcache, _ := start(t, programs.MemcachedServer("memcached", "-t", "1"))
 	ours, theirs := testing.AllocsPerRun(50, func() { fleet(0) }), testing.AllocsPerRun(50, func() { gomemcache(0) })
 	if ours > theirs/10 {

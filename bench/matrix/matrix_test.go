@@ -142,7 +142,7 @@ func TestRun(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.NeedTools(t, "memcached", "redis-server", "etcd")
 	if runtime.NumCPU() < 2 {
-		t.Skip("this test needs two CPUs")
+		testutil.Lacks(t, "two CPUs")
 	}
 	saved := programs
 	t.Cleanup(func() { programs, moreCaches, moreDurable = saved, nil, nil; rival.Unpin() })
@@ -170,7 +170,7 @@ func TestRun(t *testing.T) {
 	var out strings.Builder
 	err := run(t.Context(), &out, io.Discard)
 	if errors.Is(err, rival.ErrInMemory) {
-		t.Skip(err)
+		testutil.Lacks(t, "a temporary directory on a disk: "+err.Error())
 	}
 	if err == nil || !strings.HasPrefix(err.Error(), "durable sets: broken exited") {
 		t.Errorf("error %v, want one for the durable rows", err)

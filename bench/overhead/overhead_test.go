@@ -17,7 +17,7 @@ import (
 func TestQuick(t *testing.T) {
 	testutil.NeedTools(t, "memcached")
 	if runtime.NumCPU() < 2 {
-		t.Skip("the benchmark needs two CPUs")
+		testutil.Lacks(t, "two CPUs")
 	}
 	programs := rival.Programs{Source: "../.."}
 	if err := programs.Build(t.TempDir()); err != nil {

@@ -45,7 +45,7 @@ func TestQuick(t *testing.T) {
 			var out strings.Builder
 			err := run(t.Context(), strings.Fields(args+" -rounds 1 -length 20ms -connections 2 -weensydb "+programs.WeensyDB), &out)
 			if errors.Is(err, rival.ErrInMemory) || errors.Is(err, os.ErrPermission) || errors.Is(err, errors.ErrUnsupported) {
-				t.Skip(err) // containers may forbid pidfd_getfd
+				testutil.Lacks(t, "a disk, and pidfd_getfd, which containers may forbid: "+err.Error())
 			}
 			if err != nil || !regexp.MustCompile(`\n`+row+`( +[1-9][\d,]*){2}\n`).MatchString(out.String()) {
 				t.Errorf("no figures for %q (error: %v):\n%s", row, err, &out)

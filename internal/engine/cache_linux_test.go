@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"weensydb/internal/sys/heaplimit"
+	"weensydb/internal/testutil"
 )
 
 // TestCacheMovesThroughTmpfs checks that no item is in the arena and in the file at once.
 func TestCacheMovesThroughTmpfs(t *testing.T) {
 	dir, err := os.MkdirTemp("/dev/shm", "weensydb")
 	if err != nil || os.Getpagesize() > 8<<10 {
-		t.Skip("needs /dev/shm, and small pages")
+		testutil.Lacks(t, "/dev/shm, and small pages")
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	c, before := newTestCache(t), heaplimit.External()
@@ -21,7 +22,7 @@ func TestCacheMovesThroughTmpfs(t *testing.T) {
 	c.start().fill(0, 100, 150_000) // every stripe's first item is large
 	c.fill(100, 5000, 1000)
 	if !c.saved.file.InMemory() {
-		t.Skip("/dev/shm is not tmpfs")
+		testutil.Lacks(t, "tmpfs at /dev/shm")
 	}
 	fileBytes := func() int64 {
 		var stat syscall.Stat_t

@@ -1,10 +1,6 @@
 package simulation
 
 import (
-	"flag"
-	"os"
-	"os/exec"
-	"slices"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -128,50 +124,31 @@ var brokenRules = []brokenRule{
 	}}},
 }
 
-var patched = flag.Bool("patched", false, "set by TestMutants for the program that it builds")
-
-// TestMutants builds these tests again with all mutants, and runs itself in that program once for each.
 func TestMutants(t *testing.T) {
-	if *patched {
-		checkSelectedMutant(t)
-		return
-	}
-	testutil.SkipInPlainRun(t)
-	var mutants []testutil.Mutant
+	set := testutil.MutantSet{Dir: "..", Control: "TestMutants/no_mutant"}
+	defer set.Remove()
 	for _, rule := range brokenRules {
 		for _, p := range rule.patches {
-			mutants = append(mutants, testutil.Mutant{Name: rule.name, File: p.file, Old: p.old, New: p.new})
+			set.Mutants = append(set.Mutants, testutil.Mutant{Name: rule.name, File: p.file, Old: p.old, New: p.new})
 		}
 	}
-	program := testutil.BuildMutants(t, "..", mutants)
-	runWith := func(t *testing.T, name string) {
-		cmd := exec.Command(program, "-test.run=^TestMutants$", "-test.v", "-patched")
-		cmd.Env = append(os.Environ(), "MUTANT="+name)
-		output, err := cmd.CombinedOutput()
-		t.Logf("%s", output)
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	t.Run("no mutant", func(t *testing.T) { runWith(t, "") })
-	for _, rule := range brokenRules {
-		t.Run(rule.name, func(t *testing.T) { runWith(t, rule.name) })
-	}
-}
-
-// checkSelectedMutant searches for the violation that the selected mutant must cause. If none is selected,
-// all catching seeds must pass, which shows that the patches alone break nothing.
-func checkSelectedMutant(t *testing.T) {
-	world, name := sim.NewWorld(Scenario(stress())), os.Getenv("MUTANT")
-	if name == "" {
+	t.Run("no mutant", func(t *testing.T) {
+		world := sim.NewWorld(Scenario(stress()))
 		for _, rule := range brokenRules {
 			if failure := world.Run(rule.seed); failure != nil {
 				t.Error(failure)
 			}
 		}
-		return
+	})
+	for _, rule := range brokenRules {
+		t.Run(rule.name, func(t *testing.T) {
+			set.Run(t, rule.name, func() { findViolation(t, rule) })
+		})
 	}
-	rule := brokenRules[slices.IndexFunc(brokenRules, func(r brokenRule) bool { return r.name == name })]
+}
+
+func findViolation(t *testing.T, rule brokenRule) {
+	world := sim.NewWorld(Scenario(stress()))
 	for seed := rule.seed; seed < rule.seed+3000; seed++ {
 		if failure := world.Run(seed); failure != nil && failure.Invariant == rule.violates {
 			t.Logf("seed %d: %s", seed, failure.Invariant)

@@ -139,18 +139,14 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 
 func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
 
-// wantCaught wants some run of a mutant to violate the invariant c.only. With the default seed, the search starts at
+// wantCaught wants some run of a mutant to violate the invariant c.only. Such runs can be rare, so the search starts at
 // catchingSeed, which is known to do so. An outdated one only costs time; go test -v prints the new seed.
 func wantCaught(t *testing.T, mutant string, catchingSeed uint64, c Config) {
-	first := *seed
-	if first == 1 {
-		first = catchingSeed
-	}
 	mutants.Run(t, mutant, func() {
 		w := sim.NewWorld(Scenario(c))
 		for run := range uint64(2000) {
-			if f := w.Run(first + run); f != nil && f.Invariant == c.only {
-				t.Logf("seed %d: %s", first+run, f.Reason)
+			if f := w.Run(catchingSeed + run); f != nil && f.Invariant == c.only {
+				t.Logf("seed %d: %s", catchingSeed+run, f.Reason)
 				return
 			}
 		}

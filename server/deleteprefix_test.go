@@ -55,9 +55,11 @@ func TestDeletePrefixWithHeldKeys(t *testing.T) {
 	t.Parallel()
 	db := openWithUsers(t, nil)
 	root := db.as(t, "root")
-	// stall returns a client that has deleted one key of a prefix, and waits for the other.
+	// stall returns a client that has deleted the first of three keys with a prefix, and waits for the second.
 	stall := func(user, prefix string) *conn {
-		root.ask(t, fmt.Sprintf("ms %s1 0\r\n\r\nms %[1]s2 0\r\n\r\n", prefix), "HD\r\nHD\r\n")
+		for i := range 3 {
+			root.ask(t, fmt.Sprintf("ms %s%d 0\r\n\r\n", prefix, i), "HD\r\n")
+		}
 		var keys []string // in the order of the scan
 		for item := range db.All(t.Context(), prefix) {
 			keys = append(keys, item.Key)
@@ -73,11 +75,15 @@ func TestDeletePrefixWithHeldKeys(t *testing.T) {
 	root.ask(t, "nowait\r\ndelete_prefix a:\r\ndelete_prefix other\r\n", "OK\r\n"+wire.ErrHeld+"\r\nDELETED 0\r\n")
 
 	root.ask(t, "abort a:\r\n", "OK\r\n")
-	patient.expect(t, "DELETED 2\r\n")
+	patient.expect(t, "DELETED 3\r\n")
 
 	db.reloadUsers(t, testUsers[0], testUsers[1], "b secret read b:")
 	revoked.in.WriteTo(io.Discard) // until the server closes it
-	root.ask(t, "abort b:\r\ndelete_prefix b:\r\n", "OK\r\nDELETED 1\r\n")
+	root.ask(t, "abort b:\r\n", "OK\r\n")
+	// The delete of the second key was in flight, and the abort can overtake its cancellation.
+	if left := root.firstLine(t, "delete_prefix b:\r\n"); left != "DELETED 2\r\n" && left != "DELETED 1\r\n" {
+		t.Errorf("after a revoked deletion: %q", left)
+	}
 
 	var closing sync.WaitGroup
 	closing.Go(func() { db.Close() })

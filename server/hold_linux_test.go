@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net"
+	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -121,12 +123,16 @@ func TestHoldYieldsToWaiters(t *testing.T) {
 	if err := r.loop.poller.openTimer(); err != nil {
 		t.Fatal(err)
 	}
+	serve := func() { // ignores the timer, which expires if the test is delayed
+		isTimer := func(e syscall.EpollEvent) bool { return e.Fd == timerEvent }
+		r.loop.serve(slices.DeleteFunc(r.loop.poller.poll(), isTimer))
+	}
 	r.loop.considerHold(1)
 	r.send(0, "get a\r\n")
-	r.loop.serve(r.loop.poller.poll())
+	serve()
 	wantHold(t, r.loop, true, "after a request that did not wait")
 	r.send(0, "touch lock 0\r\n")
-	r.loop.serve(r.loop.poller.poll())
+	serve()
 	wantHold(t, r.loop, false, "while a request waits")
 }
 

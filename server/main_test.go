@@ -24,7 +24,8 @@ func TestMain(m *testing.M) {
 	flag.Set("test.parallel", "16") // many parallel tests only wait for a timeout
 	flag.Parse()
 	server.SetPortable(*portable)
-	goleak.VerifyTestMain(m)
+	// After a wrong password, the hasher pauses for as long as the hash took, which can outlast the last test.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("weensydb/internal/auth.(*hasher).run"))
 }
 
 // TestPortableDriver repeats, on the portable driver, the tests that have most to

@@ -18,24 +18,23 @@ import (
 	"weensydb/internal/health"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
-	"weensydb/internal/testutil/browsertest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clustertest"
 )
 
 func TestConsoleHealth(t *testing.T) {
-	b := browser{browsertest.Start(t)}
-	for name, test := range map[string]func(*testing.T, browser){
-		"memory": testMemoryHealth, "disk": testDiskHealth, "snapshot, transaction and certificate": testWarnings,
-		"cache": testCacheHealth, "eviction": testEvictionHealth, "cluster": testClusterHealth, "shards": testShardHealth,
-	} {
-		if name == "memory" || !testutil.Quick() {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				test(t, b)
-			})
-		}
+	suite := newConsoleSuite(t)
+	defer suite.running.Wait()
+	suite.start("memory", testMemoryHealth)
+	if testutil.Quick() {
+		return
 	}
+	suite.start("shards", testShardHealth) // the longest start first
+	suite.start("cluster", testClusterHealth)
+	suite.start("snapshot, transaction and certificate", testWarnings)
+	suite.start("cache", testCacheHealth)
+	suite.start("disk", testDiskHealth)
+	suite.start("eviction", testEvictionHealth)
 }
 
 // reports waits for a condition in the banner, beside a badge that is not green.

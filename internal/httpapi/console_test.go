@@ -13,6 +13,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -26,7 +27,8 @@ import (
 )
 
 func TestConsole(t *testing.T) {
-	b := browser{browsertest.Start(t)}
+	suite := newConsoleSuite(t)
+	defer suite.running.Wait()
 	for _, c := range []struct {
 		name  string
 		quick bool
@@ -43,12 +45,33 @@ func TestConsole(t *testing.T) {
 		{"JSON", false, testJSON}, {"feed", false, testFeed},
 	} {
 		if c.quick || !testutil.Quick() {
-			t.Run(c.name, func(t *testing.T) {
-				t.Parallel()
-				c.test(t, b)
-			})
+			suite.start(c.name, c.test)
 		}
 	}
+}
+
+// concurrentPages is how many subtests of a consoleSuite run at a time. They mostly wait for the
+// console's next poll, so the limit of t.Parallel, one per CPU, would leave a small machine idle.
+const concurrentPages = 4
+
+// A consoleSuite runs subtests concurrently in one browser. Its test must wait for running.
+type consoleSuite struct {
+	t       *testing.T
+	browser browser
+	slots   chan struct{}
+	running sync.WaitGroup
+}
+
+func newConsoleSuite(t *testing.T) *consoleSuite {
+	return &consoleSuite{t: t, browser: browser{browsertest.Start(t)}, slots: make(chan struct{}, concurrentPages)}
+}
+
+func (s *consoleSuite) start(name string, test func(*testing.T, browser)) {
+	s.slots <- struct{}{}
+	s.running.Go(func() {
+		defer func() { <-s.slots }()
+		s.t.Run(name, func(t *testing.T) { test(t, s.browser) })
+	})
 }
 
 // markup is a valid key and a valid name of a lock. If it became an element, it would fail to load and run.

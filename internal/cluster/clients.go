@@ -42,6 +42,7 @@ func (n *Node) startRouter() {
 		Limit:  int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
 		Budget: c.Engine.Buffers, Events: watch.NewCache(c.Engine.Buffers), Clock: c.Engine.Now, Logger: n.logger,
 	}
+	// These methods are bound to the address of n.admin, which assembleAdministration fills before any call.
 	n.gateway = gateway.New(gateway.Config{
 		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.config.leaderWait(),
 		LogsMemoryLimit: n.admin.logsMemoryLimit, SetMemoryLimit: n.admin.setMemoryLimit,

@@ -219,7 +219,7 @@ func (n *Node) assembleAdministration() {
 	}
 }
 
-// leaderWait is how long a client or an administrator waits for a leader.
+// leaderWait is how long a client or an Admin waits for a leader.
 func (c *Config) leaderWait() time.Duration { return max(5*time.Second, 3*c.ElectionTimeout) }
 
 // Serve accepts clients on l until Close, closes l and returns server.ErrClosed. The node is not

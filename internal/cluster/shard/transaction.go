@@ -359,7 +359,7 @@ func (t *transaction) learn(p *part, status store.Status) {
 	}
 
 	guessedWrong := p.tx.Span.Wrong
-	repeated := status == store.OK && p.tx.Repeated // The promise existed already, so no step was executed.
+	repeated := status == store.OK && p.tx.Repeated // It was prepared already, so no step was executed.
 	switch {
 	case guessedWrong:
 		// The attempt cannot commit. No step is marked, so that shard 0 goes on and corrects its own guesses too.

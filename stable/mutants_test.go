@@ -6,7 +6,7 @@ import (
 	"weensydb/internal/testutil"
 )
 
-var mutants = testutil.MutantSet{Dir: ".", Control: "TestSnapshotCrashes", Mutants: []testutil.Mutant{
+var mutants = testutil.MutantSet{Dir: ".", Control: "TestStreams", Mutants: []testutil.Mutant{
 	{Name: "chain ignored", File: "recover.go",
 		Old: "h.previous == s.end.checksum", New: "h.previous == s.end.checksum || active"},
 	{Name: "records of the snapshot handed out again", File: "recover.go",
@@ -14,7 +14,7 @@ var mutants = testutil.MutantSet{Dir: ".", Control: "TestSnapshotCrashes", Mutan
 	{Name: "published before the log is durable", File: "snapshot_write.go",
 		Old: "return l.Sync(position)", New: "if active { return nil }; return l.Sync(position)"},
 
-	// In both of these, a stream keeps the records after a repeated index.
+	// In the next two mutants, a stream keeps the records after a repeated index.
 	{Name: "a suffix comes back at replay", File: "stream.go",
 		Old: "type streams struct {", New: "type streams struct { stale bool"},
 	{Name: "a suffix comes back at replay", File: "stream.go",

@@ -76,7 +76,7 @@ func TestMemcachedStaysWithinItsMemory(t *testing.T) {
 		err = syscall.Statfs(shared, &space)
 	}
 	if err != nil || int64(space.Bavail)*int64(space.Bsize) < limit || os.Getpagesize() > 8<<10 {
-		t.Skip("needs 80 MiB in /dev/shm, and small pages")
+		testutil.Lacks(t, "80 MiB in /dev/shm, and small pages")
 	}
 	t.Setenv("GOMEMLIMIT", "")
 	t.Setenv("GODEBUG", "disablethp=1") // huge pages round up every mapping of the Go runtime

@@ -58,7 +58,7 @@ func TestEditKeepsOwner(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users")
 	edit(t, file, "", "add a --no-password", 0, "added")
 	if err := os.Chown(file, 1234, 5678); err != nil {
-		t.Skip("needs root:", err)
+		testutil.Lacks(t, "root: "+err.Error())
 	}
 	edit(t, file, "", "remove a", 0, "removed")
 	info, _ := os.Stat(file)

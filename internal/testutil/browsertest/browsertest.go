@@ -1,6 +1,6 @@
-//go:build browser
+//go:build integration
 
-// Package browsertest drives web pages in Chromium. Its users need the build tag browser too.
+// Package browsertest drives web pages in Chromium. Its users need the build tag integration too.
 package browsertest
 
 import (

@@ -2,8 +2,14 @@ package repository
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"net"
 	"path"
+	"regexp"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,4 +56,63 @@ func portOf(t *testing.T, addr string) string {
 		t.Fatal(err)
 	}
 	return port
+}
+
+// TestProtocolErrors: every error line that the code has is on a protocol page, or among the
+// syntax errors of docs/dev/formats.md.
+func TestProtocolErrors(t *testing.T) {
+	var lines []string
+	for _, name := range goFiles(repository) {
+		if dir := path.Dir(name); (dir == "wire" || dir == "server") && !strings.HasSuffix(name, "_test.go") {
+			lines = append(lines, errorLines(mustRead(repository, name))...)
+		}
+	}
+	if len(lines) < 20 {
+		t.Fatalf("found no more error lines in the code than %q", lines)
+	}
+	pages := mustRead(repository, "docs/dev/formats.md")
+	for _, page := range protocolPages {
+		pages = append(pages, mustRead(repository, page)...)
+	}
+	wantFault(t, missingLines(string(pages), lines), "")
+}
+
+func TestProtocolErrorsCatches(t *testing.T) {
+	lines := errorLines([]byte("package wire\n\nconst (\n\tA = \"ERROR\"\n\tB = \"CLIENT_ERROR b\"\n\tC = \"c\"\n)\n"))
+	wantFault(t, missingLines("`ERROR` and `CLIENT_ERROR b`", lines), "")
+	wantFault(t, missingLines("`ERROR` and `CLIENT_ERROR bc`", lines), "CLIENT_ERROR b")
+}
+
+var errorLine = regexp.MustCompile(`^(ERROR$|(ERROR|CLIENT_ERROR|SERVER_ERROR:?) .|MEMLIMIT_|BADCLASS )`)
+
+// errorLines lists the string literals of a Go file that are error lines.
+func errorLines(source []byte) []string {
+	file, err := parser.ParseFile(token.NewFileSet(), "", source, 0)
+	if err != nil {
+		panic(err)
+	}
+	var lines []string
+	ast.Inspect(file, func(n ast.Node) bool {
+		if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+			line, err := strconv.Unquote(literal.Value)
+			if err != nil {
+				panic(err)
+			}
+			if errorLine.MatchString(line) {
+				lines = append(lines, line)
+			}
+		}
+		return true
+	})
+	return lines
+}
+
+func missingLines(document string, lines []string) []string {
+	var faults []string
+	for _, line := range lines {
+		if !strings.Contains(document, "`"+line+"`") {
+			faults = append(faults, fmt.Sprintf("no protocol page explains %q", line))
+		}
+	}
+	return faults
 }

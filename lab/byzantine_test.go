@@ -34,6 +34,7 @@ func TestByzantineCosts(t *testing.T) {
 
 // TestByzantineEveryLie explores every delivery order for every traitor and every lie.
 func TestByzantineEveryLie(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		campaign
 		cases, violations int
@@ -68,6 +69,7 @@ func TestByzantineEveryLie(t *testing.T) {
 
 // TestByzantineSignedMajorityOfTraitors: SM(m) needs no loyal majority.
 func TestByzantineSignedMajorityOfTraitors(t *testing.T) {
+	t.Parallel()
 	for _, c := range []campaign{{n: 4, m: 2, signed: true}, {n: 5, m: 3, signed: true}} {
 		s := in(timely, c.bySeed(campaign.sample), "")
 		if r := (sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(200, 2000, 10_000)}).Run(t.Context()); r.First != nil {
@@ -110,6 +112,7 @@ func TestByzantineIndistinguishable(t *testing.T) {
 }
 
 func TestExploreByzantine(t *testing.T) {
+	t.Parallel()
 	for i := range byzantineGenerals.Scenarios {
 		if s := &byzantineGenerals.Scenarios[i]; s.World.Instance == nil {
 			wantExplored(t, s, sim.Bounds{}, s.World.Expect)

@@ -67,6 +67,7 @@ func TestMemoryFalseSharing(t *testing.T) {
 }
 
 func TestExploreMemory(t *testing.T) {
+	t.Parallel()
 	for i := range sharedPages.Scenarios {
 		s := &sharedPages.Scenarios[i]
 		switch {
@@ -99,6 +100,7 @@ func randomAccesses(protocol func(bool, ...memoryProgram) *sim.Scenario, model s
 }
 
 func TestMemoryRandomPrograms(t *testing.T) {
+	t.Parallel()
 	for _, s := range []*sim.Scenario{randomAccesses(writeUpdate, slowLinks), randomAccesses(singleWriter, orderedLinks)} {
 		if r := (sim.Search{Scenario: s, First: *seed, Runs: testutil.Size(100, 1000, 10_000)}).Run(t.Context()); r.First != nil {
 			t.Error(r.First)
@@ -108,6 +110,7 @@ func TestMemoryRandomPrograms(t *testing.T) {
 
 // TestMemoryCheckMatchesPorcupine uses write-update, some of whose histories are not linearizable.
 func TestMemoryCheckMatchesPorcupine(t *testing.T) {
+	t.Parallel()
 	type words = [pages.Pages * pages.PageWords]int
 	model := porcupine.Model{
 		Init: func() any { return words{} },
@@ -142,6 +145,7 @@ func TestMemoryCheckMatchesPorcupine(t *testing.T) {
 
 // TestMemoryOutsideTheModel: no fault causes a panic or an endless run.
 func TestMemoryOutsideTheModel(t *testing.T) {
+	t.Parallel()
 	model := sim.Model{Loss: 0.1, Repeat: 0.5, Delay: 10 * time.Millisecond, Crashes: 3}
 	for _, s := range []*sim.Scenario{randomAccesses(writeUpdate, model), randomAccesses(singleWriter, model)} {
 		w := sim.NewWorld(s)

@@ -70,6 +70,7 @@ func eachLossPattern(s *sim.Scenario, visit func(lost sim.Script, sent int, f *s
 
 // TestTwoGeneralsLossPatterns: of the k+2 patterns, exactly the one that the scenario shows separates them.
 func TestTwoGeneralsLossPatterns(t *testing.T) {
+	t.Parallel()
 	for acks := range testutil.Pick(12, 65) {
 		s := scenarioNamed(t, fmt.Sprint("two-generals/acks-", acks))
 		var separating []string
@@ -92,6 +93,7 @@ func TestTwoGeneralsLossPatterns(t *testing.T) {
 // TestTwoGeneralsEveryRule: it does not help to attack after fewer messages. Only the two rules that
 // ignore all messages are safe: always attack, and never attack.
 func TestTwoGeneralsEveryRule(t *testing.T) {
+	t.Parallel()
 	for acks := range testutil.Pick(5, 12) {
 		forAnn, forBen := (acks+1)/2, acks/2+1
 		for annNeeds := range forAnn + 2 {
@@ -116,6 +118,7 @@ func TestTwoGeneralsEveryRule(t *testing.T) {
 // TestTwoGeneralsRetransmission sums the probabilities of all separating patterns, and compares them with
 // the formula in the guide.
 func TestTwoGeneralsRetransmission(t *testing.T) {
+	t.Parallel()
 	const p = 0.1
 	for attempts := 1; attempts <= testutil.Pick(4, 8); attempts++ {
 		var all, separated float64

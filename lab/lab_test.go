@@ -38,6 +38,7 @@ func lesson(t *testing.T, s *Scenario) (trace.Trace, *sim.Failure) {
 // TestScenarios holds every scenario to what it declares: in its lesson, and in many
 // runs with faults by chance.
 func TestScenarios(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		runs := *seeds
 		if testutil.Quick() && s.Outcome() == Green { // the others end with the first that is not

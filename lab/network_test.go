@@ -18,6 +18,7 @@ import (
 
 // TestStreamArrivesIntact runs the stream with loss, duplication, reordering and corruption at once.
 func TestStreamArrivesIntact(t *testing.T) {
+	t.Parallel()
 	w, runs := sim.NewWorld(scenarioNamed(t, "network/checksum").World), testutil.Size(200, 10_000, 100_000)
 	faults, corrupt := map[sim.Verb]int{}, 0
 	for i := range uint64(runs) {
@@ -39,6 +40,7 @@ func TestStreamArrivesIntact(t *testing.T) {
 }
 
 func TestFixedBackOffNeverResolves(t *testing.T) {
+	t.Parallel()
 	for _, senders := range [][]machine.NodeID{{"a", "b"}, {"a", "b", "c"}, {"a", "b", "c", "d", "e"}} {
 		for _, fixed := range []bool{true, false} {
 			w := sim.NewWorld(busWorld(network.Station{FrameTime: busFrameTime, Fixed: fixed}, 1, senders...))
@@ -55,6 +57,7 @@ func TestFixedBackOffNeverResolves(t *testing.T) {
 }
 
 func TestFairShare(t *testing.T) {
+	t.Parallel()
 	fair, additive := sim.NewWorld(scenarioNamed(t, "network/fair-share").World), sim.NewWorld(scenarioNamed(t, "network/additive-decrease").World)
 	runs, caughtUp := testutil.Size(5, 60, 1000), 0
 	for i := range uint64(runs) {
@@ -147,6 +150,7 @@ func TestTrafficSummary(t *testing.T) {
 
 // TestExploreStream explores every order of a connection that carries two segments.
 func TestExploreStream(t *testing.T) {
+	t.Parallel()
 	all := testutil.Size(0, 0, 1) // one fault of every kind, in the same run
 	for _, c := range []struct {
 		bounds   sim.Bounds
@@ -164,6 +168,7 @@ func TestExploreStream(t *testing.T) {
 
 // TestNetworkSurvivesAnyFault goes beyond the failure models, as clicks in the live laboratory do.
 func TestNetworkSurvivesAnyFault(t *testing.T) {
+	t.Parallel()
 	hostile := sim.Model{Loss: 0.2, Repeat: 0.2, Delay: 30 * time.Millisecond, Crashes: 3, Deaths: 1, Pauses: 2, Cuts: 2, Clogs: 1}
 	for _, p := range networkProtocols {
 		for _, s := range p.Scenarios {

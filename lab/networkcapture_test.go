@@ -78,6 +78,7 @@ func dissect(t *testing.T, pcap []byte, options ...string) (d dissection) {
 }
 
 func TestWiresharkReadsSetAndGet(t *testing.T) {
+	t.Parallel()
 	run, _ := lesson(t, scenarioNamed(t, "network/set-and-get"))
 	d := dissect(t, pcapOf(t, run))
 	frames := 0
@@ -100,6 +101,7 @@ func TestWiresharkReadsSetAndGet(t *testing.T) {
 // TestWiresharkFollowsRandomFaults reassembles runs with loss, duplication and reordering. The
 // memcache dissector is off, because it reports some repeated segments as reassembly errors.
 func TestWiresharkFollowsRandomFaults(t *testing.T) {
+	t.Parallel()
 	testutil.SkipInPlainRun(t)
 	s := scenarioNamed(t, "network/set-and-get").World
 	w := sim.NewWorld(s)
@@ -115,6 +117,7 @@ func TestWiresharkFollowsRandomFaults(t *testing.T) {
 // TestCaptures checks which lessons have frames, and lets tshark validate them all in one file.
 // Those with a noisy cable are left to TestWiresharkCatchesCorruption.
 func TestCaptures(t *testing.T) {
+	t.Parallel()
 	const fileHeader = 24
 	var all []byte
 	for _, p := range append([]*Protocol{remoteCall}, networkProtocols...) {
@@ -137,6 +140,7 @@ func TestCaptures(t *testing.T) {
 
 // TestWiresharkCatchesCorruption wants tshark to reject as many frames as the server does.
 func TestWiresharkCatchesCorruption(t *testing.T) {
+	t.Parallel()
 	testutil.SkipInPlainRun(t)
 	run, _ := lesson(t, scenarioNamed(t, "network/checksum"))
 	dropped := 0

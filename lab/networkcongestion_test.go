@@ -21,6 +21,7 @@ func TestSharesAreShown(t *testing.T) {
 
 // TestSharesAfterLoss loses single segments of either flow. AIMD converges again.
 func TestSharesAfterLoss(t *testing.T) {
+	t.Parallel()
 	check := func(name, fault string, want Outcome) {
 		if f, err := scenarioNamed(t, "network/"+name).World.Replay("seed 1\n" + fault); err != nil || Judge(f).Outcome != want {
 			t.Errorf("%s, %s: %v, %v", name, fault, Judge(f), err)

@@ -13,6 +13,7 @@ import (
 
 // TestPaxosExplore tries every delivery order, with a crash after each effect.
 func TestPaxosExplore(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		size   int // the smallest testutil.Size(0, 1, 2) that runs it
@@ -40,6 +41,7 @@ func withoutRetry(s *sim.Scenario) *sim.Scenario {
 }
 
 func TestPaxosExploreCatches(t *testing.T) {
+	t.Parallel()
 	world := wrapCores(withoutRetry(rivals(0)), forgetPromises)
 	r := sim.Exploration{Scenario: world, Bounds: sim.Bounds{Crashes: 1}}.Run(t.Context())
 	if r.Failure == nil || r.Failure.Invariant != oneChosen {
@@ -55,6 +57,7 @@ func contested(acceptors int) *sim.Scenario {
 }
 
 func TestPaxosSearch(t *testing.T) {
+	t.Parallel()
 	runs := testutil.Size(300, 1000, 10_000)
 	for acceptors, runs := range map[int]int{3: runs, 4: runs / 10, 5: runs / 10} {
 		if r := (sim.Search{Scenario: contested(acceptors), First: *seed, Runs: runs}).Run(t.Context()); r.First != nil {

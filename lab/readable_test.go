@@ -42,6 +42,7 @@ func textOf(t *testing.T, run trace.Trace) string {
 
 // The text has every label, body and state field that the page has.
 func TestTracesShowNoInternals(t *testing.T) {
+	t.Parallel()
 	checked := map[string]bool{}
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)
@@ -110,6 +111,7 @@ func checkHidden(run trace.Trace) error {
 }
 
 func TestHidingKeepsWhatMatters(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)
 		shown := readable.Trace(s.Protocol.Name, run)

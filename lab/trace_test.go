@@ -17,6 +17,7 @@ var update = flag.Bool("update", false, "write the hashes of the traces to testd
 
 // TestTraces: each lesson is the same everywhere and for ever, to the byte.
 func TestTraces(t *testing.T) {
+	t.Parallel()
 	const name = "testdata/traces"
 	var all strings.Builder
 	each(t, func(t *testing.T, s *Scenario) {
@@ -43,6 +44,7 @@ func TestTraces(t *testing.T) {
 
 // TestFormats writes every lesson in every format.
 func TestFormats(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)
 		for _, f := range Formats {

@@ -122,6 +122,7 @@ func stride() int {
 // TestFlipUnclean: a flip of any byte before the last batch is refused. Within it
 // the batch is cut, and behind it nothing is lost; both are told.
 func TestFlipUnclean(t *testing.T) {
+	t.Parallel()
 	s := newSample(t, false)
 	name := segmentName(1)
 	image := s.disk.Content(name)
@@ -144,6 +145,7 @@ func TestFlipUnclean(t *testing.T) {
 
 // TestFlipClean: after a clean stop any flip is refused.
 func TestFlipClean(t *testing.T) {
+	t.Parallel()
 	s := newSample(t, true)
 	for _, name := range []string{segmentName(1), segmentName(2)} {
 		for at := 0; at < len(s.disk.Content(name)); at += stride() {
@@ -155,6 +157,7 @@ func TestFlipClean(t *testing.T) {
 
 // TestFlipControl: one copy of two may be damaged.
 func TestFlipControl(t *testing.T) {
+	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		s := newSample(t, clean)
 		for at := 0; at < controlFileSize; at += stride() {
@@ -172,6 +175,7 @@ func TestFlipControl(t *testing.T) {
 // ends. If the rest is zeros instead, so that it looks like what a crash leaves,
 // whole batches are recovered; and after a clean stop not even that passes.
 func TestTruncate(t *testing.T) {
+	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		s := newSample(t, clean)
 		for _, name := range []string{segmentName(1), segmentName(2)} {
@@ -218,6 +222,7 @@ func (s *sample) lossy(at, batch int) bool {
 func TestChain(t *testing.T) { wantDamage(t, openWithAnotherBatch(t), "another batch") }
 
 func TestChainCatches(t *testing.T) {
+	t.Parallel()
 	mutants.Run(t, "chain ignored", func() {
 		if err := openWithAnotherBatch(t); err != nil {
 			t.Errorf("the batch is refused for another reason than its chain: %v", err)

@@ -140,6 +140,7 @@ func (in *Inspection) inconsistency() error {
 // TestInspectAgrees: whichever byte is flipped, wherever a file ends or is blank
 // from, and whichever file is missing, Inspect says what Open does then.
 func TestInspectAgrees(t *testing.T) {
+	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		whole := newFiles(t, clean)
 		for name, content := range whole {

@@ -105,6 +105,7 @@ func TestRollbackBehindDirectWrite(t *testing.T) {
 
 // TestOlderCopyOverFile overwrites a file that the monitor has not checked yet.
 func TestOlderCopyOverFile(t *testing.T) {
+	t.Parallel()
 	for title, c := range map[string]struct {
 		name          string
 		before, after int // records written before and after the file is overwritten

@@ -82,6 +82,7 @@ func snapshotOf(from *Table) func(*Table) error {
 }
 
 func TestTouchNeedsNoMemory(t *testing.T) {
+	t.Parallel()
 	e := newEvictingTable(t, EvictNone)
 	e.SetMemory(evictingMemory / 2)
 	keys := e.fillSessions("session")

@@ -260,6 +260,7 @@ func TestEvictionEndsIfAllIsProtected(t *testing.T) {
 }
 
 func TestLowerLimitCausesNoMassEviction(t *testing.T) {
+	t.Parallel()
 	e := newEvictingTable(t, EvictAny)
 	e.SetMemory(2 * evictingMemory)
 	e.write("old", 2*evictingMemory, Never)
@@ -314,6 +315,7 @@ func TestRejectedSetRemovesWhatIsEvictable(t *testing.T) {
 
 // The same requests go to a cache, so the hit ratios differ only if the algorithms do.
 func TestEvictionHitsAsACache(t *testing.T) {
+	t.Parallel()
 	cache := checkedTable(t, evictingMemory, 64<<10, true)
 	hits := func(tab *Table) (n int) {
 		zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 1, 200_000)

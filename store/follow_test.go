@@ -281,6 +281,7 @@ func TestSnapshotWaitsForARecord(t *testing.T) {
 }
 
 func TestApplyExceedsTheLimitAndStillCompacts(t *testing.T) {
+	t.Parallel()
 	var records [][]byte
 	leader, follower := newMember(t, &records, 64<<20), newMember(t, &records, 2<<20)
 	leader.leads.Store(true)

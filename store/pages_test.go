@@ -106,6 +106,7 @@ func (s *shelf) compact() {
 // TestPageEnds puts items where head or value end close to the end of a page, and
 // does everything to them that moves them.
 func TestPageEnds(t *testing.T) {
+	t.Parallel()
 	sizes := []int{0, 1, 2, 127, 128, 129, 1000, 1<<14 - 1, 1 << 14}
 	for _, pages := range []int{1, 2, 3} {
 		for d := -2; d <= 2; d++ {
@@ -189,6 +190,7 @@ func (s *shelf) at(n, room int) {
 
 // TestEverySize goes through all sizes up to three pages.
 func TestEverySize(t *testing.T) {
+	t.Parallel()
 	step := testutil.Size(11, 1, 1)
 	s := newShelf(t, []byte("key"))
 	was := s.value(0, 0)

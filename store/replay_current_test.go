@@ -164,6 +164,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 }
 
 func TestReplayCurrentEstimatesThePeak(t *testing.T) {
+	t.Parallel()
 	const count, keyLen = 30_000, 200
 	s := newStory(t)
 	for range 2 { // the second time adds nothing to the peak

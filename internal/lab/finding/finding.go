@@ -1,5 +1,5 @@
 // Package finding describes as data how a run violates an invariant. A finding's Error is the reason
-// that "weensydb lab run" prints, which scripts read. The course words its fields in verdict.js.
+// that "weensydb lab run" prints, which scripts read. The course formats its fields in verdict.js.
 package finding
 
 import (

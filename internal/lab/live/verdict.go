@@ -10,7 +10,7 @@ import (
 	"weensydb/sim"
 )
 
-// A verdict tells the page how the run of a lesson has failed. course/verdict.js words it.
+// A verdict tells the page how the run of a lesson has failed. course/verdict.js formats it.
 type verdict struct {
 	Outcome   lab.Outcome `json:"outcome"`
 	Invariant string      `json:"invariant"`

@@ -4,7 +4,7 @@ const verdictName = node => lesson.picture.names?.[node] ?? `node ${node}`;
 const verdictList = items => new Intl.ListFormat("en").format(items);
 const stampedEvent = ({action, time}) => `"${action}" (stamped ${time})`;
 
-// findingTexts words each kind of finding; see package finding.
+// findingTexts formats each kind of finding; see package finding.
 const findingTexts = {
   total: ({quantity, value, expected}) => `${quantity} = ${value} instead of ${expected}`,
   excess: ({quantity, value, limit}) => `${quantity} = ${value}, but the limit is ${limit}`,
@@ -19,7 +19,7 @@ const findingTexts = {
   inversion: ({cause, effect}) => `${stampedEvent(cause)} happened before ${stampedEvent(effect)}`,
 };
 
-// verdictText words a verdict (see verdict.go) as a sentence. A reason without a finding is shown as it is.
+// verdictText formats a verdict (see verdict.go) as a sentence. A reason without a finding is shown as it is.
 function verdictText({outcome, invariant, reason, kind, facts}) {
   const why = findingTexts[kind]?.(facts) ?? reason;
   return outcome === "blocked" ? `The run ends blocked: ${why}.` : `The run violates “${invariant}”: ${why}.`;

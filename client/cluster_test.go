@@ -118,6 +118,7 @@ func counting(t *testing.T, cl *client.Client, prefix string, pause time.Duratio
 
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

@@ -34,6 +34,7 @@ func TestByzantineCosts(t *testing.T) {
 
 // TestByzantineEveryLie explores every delivery order for every traitor and every lie.
 func TestByzantineEveryLie(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	for _, c := range []struct {
 		campaign

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/trace"
 )
 
@@ -44,6 +45,7 @@ func TestTraces(t *testing.T) {
 
 // TestFormats writes every lesson in every format.
 func TestFormats(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	each(t, func(t *testing.T, s *Scenario) {
 		run, _ := lesson(t, s)

@@ -280,6 +280,7 @@ func (o *ordeal) hold(t *testing.T, db *weensydb.DB, n int, kinds []hostility) {
 }
 
 func TestNobodyBlocksAnybody(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	n := testutil.Size(20, 50, 100)
 	n = crowdSize(t, n, len(hostilities))
 	db := openAtRest(t, func(c *weensydb.Config) { c.Memory = hostileMemory })

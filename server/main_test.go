@@ -80,6 +80,7 @@ func TestPortableDriver(t *testing.T) {
 
 // TestLateBackend repeats tests through a backend that answers every call later, from another goroutine.
 func TestLateBackend(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	open = late.Open
 	t.Cleanup(func() { open = weensydb.Open }) // after the parallel subtests
 	inPlainRun := []string{"Linearizable", "Dialect", "Prepared", "Prefixes", "CacheDump"}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // fillSessions sets tiny items with an expiry time until many are refused, and returns the stored keys.
@@ -82,6 +84,7 @@ func snapshotOf(from *Table) func(*Table) error {
 }
 
 func TestTouchNeedsNoMemory(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictNone)
 	e.SetMemory(evictingMemory / 2)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weensydb/internal/core/slot"
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -260,6 +261,7 @@ func TestEvictionEndsIfAllIsProtected(t *testing.T) {
 }
 
 func TestLowerLimitCausesNoMassEviction(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictAny)
 	e.SetMemory(2 * evictingMemory)
@@ -315,6 +317,7 @@ func TestRejectedSetRemovesWhatIsEvictable(t *testing.T) {
 
 // The same requests go to a cache, so the hit ratios differ only if the algorithms do.
 func TestEvictionHitsAsACache(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	cache := checkedTable(t, evictingMemory, 64<<10, true)
 	hits := func(tab *Table) (n int) {

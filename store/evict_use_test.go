@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // eachEvictingTable runs a test with a cache and with a Table that logs its evictions.
@@ -179,6 +181,7 @@ func (e *evictingTable) flood(size, turnoversBefore int) int {
 }
 
 func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		if hits := e.flood(500, 2); hits < 95 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
@@ -209,6 +212,7 @@ func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
 
 // With few items in a stripe, the sizes of the stripes drift apart quickly.
 func TestEvictionKeepsStripesEven(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		for i := range 20_000 { // so that the number of items says little about a stripe's size
 			e.set(fmt.Sprint("tiny", i), 1, Never)

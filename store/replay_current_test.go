@@ -91,6 +91,7 @@ func TestReplayCurrentKeepsAnswers(t *testing.T) {
 }
 
 func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	const memory, expiry = 6 << 20, 1000
 	large := make([]byte, 8000)
 	key := func(i int) []byte { return fmt.Appendf(nil, "%0200d", i) }
@@ -164,6 +165,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 }
 
 func TestReplayCurrentEstimatesThePeak(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	const count, keyLen = 30_000, 200
 	s := newStory(t)

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/cluster"
 	"weensydb/internal/health"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -74,6 +75,7 @@ func TestDisplaysOfAnOutage(t *testing.T) {
 }
 
 func TestGrowthRaisesNoAlarm(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		observer := c.Start(3).Follower()
 		c.EnableShards()

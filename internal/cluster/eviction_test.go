@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/core/slot"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/store"
 )
@@ -76,6 +77,7 @@ func TestOnlyTheLoggedPolicyEvicts(t *testing.T) {
 }
 
 func TestSmallMemberCausesNoMassEviction(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	simulateSmall(t, weensydb.EvictAny, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.Add()
 		leader.Config.Memory = 32 << 20
@@ -134,6 +136,7 @@ func TestEvictionNeedsItsFormat(t *testing.T) {
 }
 
 func TestEvictingShardsGetSlotsByMemory(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	simulateSmall(t, "", func(t *testing.T, c *clustertest.Cluster) {
 		first := c.StartSharded(1, 1).Leader()
 		check(t, first.Admin().SetEviction(t.Context(), store.EvictExpiring))

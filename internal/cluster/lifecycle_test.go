@@ -241,6 +241,7 @@ func copyBeside(c *clustertest.Cluster, original *clustertest.Member) *clusterte
 }
 
 func TestMistakesHarmNobody(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(3)
 		cl := dial(t, c.MemcacheAddrs())

@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -104,6 +105,7 @@ func TestUnavailableShard(t *testing.T) {
 }
 
 func TestFullClusterGrowsAndShrinks(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Adjust = func(c *weensydb.Config) { c.Memory = 16 << 20 }
 		c.StartSharded(1, 1)

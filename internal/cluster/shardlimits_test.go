@@ -10,11 +10,13 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
 // Each of these works in a single Table, and must not repeat without end or fail across shards.
 func TestShardsAtTheirLimits(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Adjust = func(c *weensydb.Config) { c.Memory = 32 << 20 }
 		c.StartSharded(2, 1)

@@ -155,6 +155,7 @@ func (c *testCache) wantHits(first, end, size, want int) {
 }
 
 func TestWarmRestartWithOtherLimits(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := newTestCache(t)
 	c.config.Memory = 64 << 20
@@ -188,6 +189,7 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 }
 
 func TestWarmRestartWithManyItems(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := newTestCache(t).start()
 	c.fill(0, 120_000, 1) // every index has several pages

@@ -169,6 +169,7 @@ func randomFaults(seed uint64) diskFault {
 }
 
 func TestCacheModel(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	for _, kind := range []struct {
 		name    string

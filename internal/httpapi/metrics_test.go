@@ -153,6 +153,7 @@ func archiverMetrics() string {
 }
 
 func TestPromtool(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	testutil.NeedTools(t, "promtool")
 	s, _, _ := fullSite(t)

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration && !race
 
 // Step 2 has a deliberate data race. Package misbehave tests it under the race detector.
 

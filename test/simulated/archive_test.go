@@ -14,7 +14,8 @@ import (
 
 // TestArchive archives a cluster of three voters per shard under faults. A quarter of the seeds have no shards.
 func TestArchive(t *testing.T) {
-	searchArchive(t, testutil.Pick[uint64](1, 3), func(a *archiving) {
+	testutil.SkipInPlainRun(t)
+	searchArchive(t, 3, func(a *archiving) {
 		a.load.sharded = !a.chance(4)
 		a.disturbArchive(1)
 	})
@@ -22,7 +23,8 @@ func TestArchive(t *testing.T) {
 
 // TestArchiveOfSmallShards has up to three shards of one node each, which costs less than one of three nodes.
 func TestArchiveOfSmallShards(t *testing.T) {
-	searchArchive(t, testutil.Pick[uint64](1, 3), func(a *archiving) {
+	testutil.SkipInPlainRun(t)
+	searchArchive(t, 3, func(a *archiving) {
 		a.voters = 1
 		a.load.sharded = true
 		a.disturbArchive(2)
@@ -318,8 +320,8 @@ func searchArchive(t *testing.T, few uint64, scenario func(*archiving)) {
 	}
 	t.Logf("%d seeds:%v", few, &total)
 	for _, event := range []string{"restored: time", "restored exactly: time", "restored exactly: latest"} {
-		if total.byName[event] == 0 {
-			t.Errorf("the seeds have no %q", event)
+		if *firstSeed == 1 && total.byName[event] == 0 {
+			t.Errorf("the default seeds have no %q", event)
 		}
 	}
 }

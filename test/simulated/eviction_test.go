@@ -15,6 +15,7 @@ import (
 // TestEvictExpiring runs all workloads in a full cluster. Their items have no TTL, so their checks
 // fail if one is evicted. Odd seeds add a shard, and remove it.
 func TestEvictExpiring(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	searchEvicting(t, testutil.Pick[uint64](1, 2), func(w *world) {
 		w.setEviction(weensydb.EvictExpiring)
 		w.load.sharded = !w.cluster.LeaseReads
@@ -35,6 +36,7 @@ func TestEvictExpiring(t *testing.T) {
 
 // TestEvictAny writes ten times the memory between faults, or twice in a plain go test.
 func TestEvictAny(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	searchEvicting(t, 1, func(w *world) {
 		w.setEviction(weensydb.EvictAny)
 		w.load.actions = []action{{"mail", 1, w.load.mail.use}} // the others need their items

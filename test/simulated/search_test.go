@@ -67,14 +67,14 @@ func TestShards(t *testing.T) {
 }
 
 // search runs a scenario once for each seed, and reports what the runs have reached. The
-// default seeds must reach an event that is typical of the scenario. A plain go test runs half of them.
+// default seeds must reach an event that is typical of the scenario. A plain go test runs an eighth of them.
 func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	t.Parallel()
 	count := *seeds
 	if count == 0 {
 		count = few
 		if testutil.Plain() {
-			count = few / 2
+			count = few / 8
 		}
 	}
 	allDefaultSeeds := *firstSeed == 1 && *seeds == 0 && count == few

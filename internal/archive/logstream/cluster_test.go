@@ -170,6 +170,7 @@ func TestUnavailableShardIsNoGap(t *testing.T) {
 }
 
 func TestOlderCopyOfShardsIsAGap(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	for _, test := range []struct {
 		shards   int
 		replaced []int

@@ -74,6 +74,7 @@ func startServers(c *clustertest.Cluster, voters int, retain int64) (addr string
 }
 
 func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	for _, test := range []struct {
 		name    string
 		voters  int

@@ -46,6 +46,7 @@ func connectedSession(t *testing.T, in io.Reader, out io.Writer) (*session.Sessi
 }
 
 func TestCommandsShareRoundTrips(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	script := strings.Repeat("set n 1 --ttl 1h\ncas n 1 2\n# a comment\nincr n\nget n x\n", 50) // both protocols
 	for name, c := range map[string]struct {
 		stdin, line string

@@ -222,6 +222,7 @@ func TestRoutingMutants(t *testing.T) {
 
 // A seed, and the script that it gave, repeat every event.
 func TestSeedsRepeat(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	var last string
 	for i, shape := range shapes {
 		c := shape.config()

@@ -158,6 +158,7 @@ func (v variant) grade(t *testing.T, program Program) *Problem {
 
 // TestGoSolutions links all variants into one program, each as a package.
 func TestGoSolutions(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	testutil.NeedTools(t, "go")
 	var variants []variant

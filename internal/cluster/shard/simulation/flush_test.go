@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/store"
 )
@@ -69,6 +70,7 @@ func checkFlush(r *run) error {
 
 // TestDelayedFlush also checks that every watcher is right, unless it was told to list again.
 func TestDelayedFlush(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	var mu sync.Mutex
 	covered := map[string]int{}
 	c := stress()

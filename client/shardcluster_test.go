@@ -10,6 +10,7 @@ import (
 
 // TestShardedCluster checks that no call fails or is repeated while leaders and owners change.
 func TestShardedCluster(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

@@ -177,6 +177,7 @@ func TestProcessesCatches(t *testing.T) {
 // TestKilled: five count together, and one is killed while it has the lock. The others go on
 // without it.
 func TestKilled(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	for _, network := range []string{"tcp", "udp", "unix"} {
 		t.Run(network, func(t *testing.T) {

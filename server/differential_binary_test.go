@@ -254,6 +254,7 @@ var binaryDifferences = []struct {
 
 // TestDifferentialBinaryHeaders compares each opcode with valid and invalid lengths.
 func TestDifferentialBinaryHeaders(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	ours, theirs := binarySides(t)
 	met := map[string]bool{}

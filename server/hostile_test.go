@@ -305,7 +305,7 @@ func TestPipelinesYield(t *testing.T) {
 	crowd := gather(t, 8, kinds, addresses{db.WeensyAddr(), db.MemcacheAddr()})
 	crowd.begun.Wait()
 	rounds := 0
-	longest, err := stayHealthy(db.MemcacheAddr(), healthyLimit, func() bool { rounds++; return rounds > testutil.Pick(5, 20) })
+	longest, err := stayHealthy(db.MemcacheAddr(), healthyLimit, func() bool { rounds++; return rounds > 20 })
 	t.Logf("the longest request took %v", longest)
 	if err != nil {
 		t.Error(err)

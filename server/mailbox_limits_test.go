@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // TestMailboxLimits: a mailbox that is full, and a database, refuse messages and keep
@@ -97,6 +98,7 @@ func TestMailboxOfSilent(t *testing.T) {
 // TestAwaitedMessageNeedsNoRoom: who has waited with recv gets the message although others have all
 // buffers by then. It has left its mailbox, and a refusal would lose it.
 func TestAwaitedMessageNeedsNoRoom(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	const size = 600_000
 	var elapsed atomic.Int64
 	db := openWith(t, func(c *weensydb.Config) {

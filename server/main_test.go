@@ -83,7 +83,6 @@ func TestLateBackend(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	open = late.Open
 	t.Cleanup(func() { open = weensydb.Open }) // after the parallel subtests
-	inPlainRun := []string{"Linearizable", "Dialect", "Prepared", "Prefixes", "CacheDump"}
 	for name, test := range map[string]func(*testing.T){
 		"Linearizable":   TestLinearizable,
 		"Dialect":        TestDialect,
@@ -100,8 +99,6 @@ func TestLateBackend(t *testing.T) {
 		"Prefixes":       TestLocksTakenTogetherNeedAllPrefixes,
 		"CacheDump":      TestCacheDump,
 	} {
-		if !testutil.Plain() || slices.Contains(inPlainRun, name) {
-			t.Run(name, test)
-		}
+		t.Run(name, test)
 	}
 }

@@ -119,6 +119,7 @@ func inCore(t *testing.T, a *Arena) (n int64) {
 // TestTrimReturnsMemory frees pages in random order, so that the pages of a frame
 // become free in different calls of Trim.
 func TestTrimReturnsMemory(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	const pages = 3 * trimPages
 	eachPageSize(t, func(t *testing.T, k *kernel) {
 		a := NewArena(2*pages*PageSize, 0)

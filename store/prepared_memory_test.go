@@ -11,6 +11,7 @@ import (
 
 // TestPreparedMemory compares what prepared transactions are said to occupy with the heap.
 func TestPreparedMemory(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	for _, c := range []struct {
 		name       string
 		key, value int // their lengths

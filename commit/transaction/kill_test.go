@@ -89,10 +89,11 @@ func audit(t *testing.T, order errand, a, b *server) error {
 
 // TestKillBusy kills a coordinator of many transfers at a time, at any moment.
 func TestKillBusy(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	a, b := startServer(t, total), startServer(t, 0)
 	order := errand{Dir: t.TempDir(), Servers: []string{a.process.Addr, b.process.Addr}}
-	for range testutil.Pick(2, 5) {
+	for range 5 {
 		busy := order
 		busy.Busy = true
 		coordinator := errandRole.Start(t, busy)

@@ -92,6 +92,7 @@ func TestCommands(t *testing.T) {
 
 // TestIncrRace: no addition is lost, even where incr is emulated.
 func TestIncrRace(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	weensy, _ := clitest.Open(t)
 	weensy = clitest.WithoutProtocol(t, weensy)

@@ -7,6 +7,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -55,6 +56,7 @@ func TestTxn(t *testing.T) {
 }
 
 func TestTxnOutlastsRequestTimeout(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	config := clitest.Small(t.TempDir())
 	config.RequestTimeout = 20 * time.Millisecond
 	db, err := weensydb.Open(config)

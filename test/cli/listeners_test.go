@@ -117,8 +117,9 @@ func TestEveryCommandIsClassified(t *testing.T) {
 }
 
 func TestEitherListener(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	clitest.NeedShell(t)
-	for _, name := range []string{"weensy unix", "memcache tcp", "weensy tcp", "memcache unix"}[:testutil.Pick(2, 4)] {
+	for _, name := range []string{"weensy unix", "memcache tcp", "weensy tcp", "memcache unix"} {
 		t.Run(name, func(t *testing.T) {
 			addr := testutil.ReserveAddr(t)
 			if strings.HasSuffix(name, "unix") {

@@ -16,7 +16,7 @@ import (
 // fail if one is evicted. Odd seeds add a shard, and remove it.
 func TestEvictExpiring(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	searchEvicting(t, testutil.Pick[uint64](1, 2), func(w *world) {
+	searchEvicting(t, 2, func(w *world) {
 		w.setEviction(weensydb.EvictExpiring)
 		w.load.sharded = !w.cluster.LeaseReads
 		w.addShard(0)
@@ -41,7 +41,7 @@ func TestEvictAny(t *testing.T) {
 		w.setEviction(weensydb.EvictAny)
 		w.load.actions = []action{{"mail", 1, w.load.mail.use}} // the others need their items
 		w.addShard(0)
-		for i := range testutil.Pick(1, 5) {
+		for i := range 5 {
 			w.awaitHealth()
 			w.awaitFlood((i + 1) * 2 * machineMemory)
 			w.disturb(1)

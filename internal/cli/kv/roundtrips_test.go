@@ -72,6 +72,7 @@ func TestCommandsShareRoundTrips(t *testing.T) {
 }
 
 func TestScriptPrintsWhatTypedLinesPrint(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	large := "set large " + strings.Repeat("v", 2<<20)
 	for _, middle := range []string{"ttl a", large, "sat a", "set a", "get -h", "delete --prefix a", "abort", "begin"} {
 		lines := []string{"begin", "set a 1", "incr a", middle, "decr a", "get a b", "commit", "get a b"}

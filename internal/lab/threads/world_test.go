@@ -50,6 +50,7 @@ func play(t *testing.T, name, script string) (trace.Trace, *sim.Failure) {
 }
 
 func TestExplore(t *testing.T) {
+	testutil.SkipInPlainRun(t)
 	eachExample(t, func(t *testing.T, e Example) {
 		if t.Name() == "TestExplore/sync/semaphore" { // the most states
 			testutil.SkipInPlainRun(t)

@@ -8,7 +8,7 @@ import (
 
 	"weensydb/internal/assembly"
 	"weensydb/internal/engine"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/ssd"
 )
 
 // Durability selects when the write-ahead log is fsynced.

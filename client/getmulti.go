@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/core/slot"
 	"weensydb/internal/hook"
 	"weensydb/internal/recache"
+	"weensydb/internal/slot"
 	"weensydb/wire"
 )
 

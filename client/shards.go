@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"weensydb/client"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )

@@ -3,7 +3,7 @@ package server
 import (
 	"fmt"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 )
 
 // A shardDirectory is a backend.Router whose cluster may have shards.

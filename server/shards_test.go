@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/wire"
 )
 

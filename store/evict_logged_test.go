@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
 	"weensydb/lock"
 )

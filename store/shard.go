@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/core/slot"
 	"weensydb/internal/core/storeop"
+	"weensydb/internal/slot"
 )
 
 // A Shard is a Table as one part of a larger database. Only a cluster uses it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 )
 
 // ErrShard is the reply to a request that needs a shard without a leader. The request was not

@@ -17,7 +17,7 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/clients/alternate"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/load"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/engine"
-	"weensydb/internal/engine/ssd"
 	"weensydb/internal/hook"
+	"weensydb/internal/ssd"
 	"weensydb/listen"
 	"weensydb/stable"
 	"weensydb/store"

@@ -14,8 +14,8 @@ import (
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/slot"
 	"weensydb/internal/engine"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

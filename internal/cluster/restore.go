@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

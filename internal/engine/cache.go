@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/engine/cachefile"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/ssd"
 	"weensydb/internal/sys/heaplimit"
 	"weensydb/store"
 )

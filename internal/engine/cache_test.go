@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/ssd"
 	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/store"

@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/engine/keyqueue"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/ssd"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"

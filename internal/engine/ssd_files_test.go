@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/ssd"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )

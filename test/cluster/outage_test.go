@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
 )
 

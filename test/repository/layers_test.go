@@ -19,8 +19,8 @@ const (
 	command    = "./cmd/... ./internal/cli/... "
 	laboratory = "./lab/... ./internal/lab/... ./sim ./trace ./internal/cluster/simulation ./internal/cluster/shard/simulation "
 	frontEnds  = "./server ./internal/httpapi/... "
-	core       = "./store ./lock ./stable ./wire ./internal/core/... "
-	engine     = "./internal/engine/... "
+	core       = "./store ./lock ./stable ./wire ./internal/core/... ./internal/slot "
+	engine     = "./internal/engine/... ./internal/ssd "
 	system     = "./internal/sys/... "
 )
 
@@ -154,8 +154,8 @@ func TestLayersCatches(t *testing.T) {
 		{"./server", "./internal/testutil", "./server", "test helpers"},
 		{"./store", "./internal/watch", "./store", "bottom layer"},
 		{"./internal/core/new", "./internal/watch", "./internal/core/new", "bottom layer"},
-		{"./internal/sys/disk", "./internal/core/slot", "./internal/sys/disk", "below all layers"},
-		{"./server", "./internal/engine/ssd", "./server", "particular backend"},
+		{"./internal/sys/disk", "./internal/slot", "./internal/sys/disk", "below all layers"},
+		{"./server", "./internal/ssd", "./server", "particular backend"},
 		{".", "./internal/cluster/group", ".", "go.etcd.io/raft"},
 		{".", "./api", ".", "few libraries"},
 		{"./server", "github.com/prometheus/client_golang/prometheus", ".", "few libraries"},

@@ -11,7 +11,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/lock"
 	"weensydb/stable"

@@ -10,7 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

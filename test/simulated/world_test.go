@@ -13,7 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil/clustertest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

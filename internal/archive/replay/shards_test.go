@@ -8,7 +8,7 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )

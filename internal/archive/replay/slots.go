@@ -2,7 +2,7 @@ package replay
 
 import (
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 )
 
 // maxShards exceeds the ID of any shard in a segment.

@@ -8,7 +8,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/lock"
 	"weensydb/store"
 )

@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/textio"
 	"weensydb/store"
 )

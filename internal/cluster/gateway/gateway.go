@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 )
 
 // MaxShards limits the shards of a cluster. Their IDs are below it.

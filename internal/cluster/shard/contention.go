@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

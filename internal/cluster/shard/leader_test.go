@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/lock"
 	"weensydb/store"
 )

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/internal/watch"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

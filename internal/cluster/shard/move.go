@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

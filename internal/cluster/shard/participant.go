@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
 	"weensydb/internal/core/storehook"
+	"weensydb/internal/slot"
 	"weensydb/internal/watch"
 	"weensydb/store"
 )

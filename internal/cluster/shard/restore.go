@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

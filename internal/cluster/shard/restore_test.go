@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weensydb/internal/core/slot"
+	"weensydb/internal/slot"
 )
 
 func TestAssignFillsShardsEvenly(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/slot"
 	"weensydb/internal/core/storeop"
+	"weensydb/internal/slot"
 	"weensydb/store"
 )
 

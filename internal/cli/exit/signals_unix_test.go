@@ -1,6 +1,6 @@
 //go:build unix
 
-package cli
+package exit
 
 import (
 	"os"
@@ -8,19 +8,17 @@ import (
 	"slices"
 	"syscall"
 	"testing"
-
-	"weensydb/internal/cli/exit"
 )
 
 func TestHangupEndsACommandUnlessItIsIgnored(t *testing.T) {
 	var hangup os.Signal = syscall.SIGHUP
 	defer signal.Reset(hangup)
 	signal.Ignore(hangup)
-	if slices.Contains(exit.Signals(), hangup) {
+	if slices.Contains(Signals(), hangup) {
 		t.Error("a hangup ends a command under nohup")
 	}
 	signal.Notify(make(chan os.Signal, 1), hangup) // it is no longer ignored
-	if !slices.Contains(exit.Signals(), hangup) {
+	if !slices.Contains(Signals(), hangup) {
 		t.Error("a hangup skips the cleanup")
 	}
 }

@@ -20,7 +20,7 @@ seaweedfs=$cache/${seaweedfs_package/=/-}
 PATH=$kubernetes/bin:$seaweedfs/bin:$PATH:$tools
 
 # The race detector has nothing to find in mutants and long sequential tests.
-sequential_tests='Catch|^Test(Commands|Lab|Explore|UsageMistakes|BackupDamage|Differential|SessionInAnyWeather|Flip|Truncate|PageEnds|EverySize|Trim)'
+sequential_tests='Catch|Mutants|^Test(Commands|Lab|Explore|UsageMistakes|BackupDamage|Differential|SessionInAnyWeather|Flip|Truncate|PageEnds|EverySize|Trim)'
 sequential_tests+='|^Test(Prepared|Growth|(Transaction)?Churn|Deterministic|CursorOrder|StopAfterALossBoundsTheLog)$'
 slow_with_lockcheck='Weather|Ledger|Yield|Upload|Within|Crashes$|HalfClose|Nobody|Differential|Catch|Stalled|Portable/Stalled'
 

@@ -320,7 +320,7 @@ func searchArchive(t *testing.T, few uint64, scenario func(*archiving)) {
 	}
 	t.Logf("%d seeds:%v", few, &total)
 	for _, event := range []string{"restored: time", "restored exactly: time", "restored exactly: latest"} {
-		if *firstSeed == 1 && total.byName[event] == 0 {
+		if *firstSeed == 1 && *seeds == 0 && total.byName[event] == 0 {
 			t.Errorf("the default seeds have no %q", event)
 		}
 	}

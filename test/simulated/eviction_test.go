@@ -34,7 +34,7 @@ func TestEvictExpiring(t *testing.T) {
 	})
 }
 
-// TestEvictAny writes ten times the memory between faults, or twice in a plain go test.
+// TestEvictAny writes ten times the memory between faults.
 func TestEvictAny(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	searchEvicting(t, 1, func(w *world) {

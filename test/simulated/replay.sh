@@ -69,7 +69,12 @@ patch runtime/proc.go 'if pp.schedtick%61 == 0 ' 'if pp.schedtick == 0 '
 patch runtime/sema.go $'func internal_sync_nanotime() int64 {\n\treturn nanotime()' 'func internal_sync_nanotime() int64 { return 1'
 
 echo "{\"Replace\": {$overlay}}" >"$work/overlay.json"
-go test -c -vet=off -overlay "$work/overlay.json" -o "$work/simulated.test"
+go test -c -vet=off -tags integration -overlay "$work/overlay.json" -o "$work/simulated.test"
+if [ -z "$("$work/simulated.test" -test.list "^$search\$")" ]; then
+	echo "there is no search $search"
+	exit 2
+fi
+export CI=true # a plain run skips some searches
 
 run() { SCHEDULE=$1 GOMAXPROCS=1 GOGC=off "$work/simulated.test" -test.run "^$search\$" -seed "$seed" -seeds 1 "${@:2}"; }
 

@@ -55,8 +55,9 @@ func TestSearch(t *testing.T) {
 		}
 		t.Fatal(r.First)
 	}
+	mustCover := *seeds >= 1000 || (*seed == 1 && *seeds >= 100)
 	for _, what := range []string{"move", "shard removed", "backup", "flush", "prepared transaction", "round lost", "request skipped", "outcome unknown", "exchange"} {
-		if covered[what] == 0 && *seeds >= 100 {
+		if covered[what] == 0 && mustCover {
 			t.Errorf("no run covered %q", what)
 		}
 	}

@@ -32,7 +32,8 @@ func TestByzantineCosts(t *testing.T) {
 	}
 }
 
-// TestByzantineEveryLie explores every delivery order for every traitor and every lie.
+// TestByzantineEveryLie explores every delivery order for every traitor and every lie. With four generals,
+// only TEST_LONG explores all cases; otherwise most get one order.
 func TestByzantineEveryLie(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
@@ -51,7 +52,7 @@ func TestByzantineEveryLie(t *testing.T) {
 			distinct[fmt.Sprint(one)] = true
 			world := in(timely, one.world(), "")
 			f := sim.NewWorld(world).Run(seed)
-			if c.n == 3 || !testutil.Quick() || seed%16 == 0 {
+			if c.n == 3 || seed%uint64(testutil.Size(16, 5, 1)) == 0 {
 				r := sim.Exploration{Scenario: world, Clocks: true}.Run(t.Context())
 				if f, states = r.Failure, states+r.States; !r.Complete {
 					t.Errorf("%+v: the search is incomplete", one)

@@ -211,7 +211,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 				for j := range b {
 					b[j] = byte(rng.Uint32() >> (8 * (i % 5)) & 7)
 				}
-				if i == 0 && round == 4 && int(mode) < testutil.Pick(1, 3) {
+				if i == 0 && round == 4 && int(mode) < testutil.Size(1, 3, 3) {
 					b = make([]byte, maxCompressed+1)
 				}
 				want[string(b)] = true

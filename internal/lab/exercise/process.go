@@ -49,6 +49,9 @@ func (p Program) start(ctx context.Context) (*process, error) {
 	cmd := exec.CommandContext(ctx, p.Command[0], p.Command[1:]...)
 	proc := &process{Program: p, cmd: cmd, kill: kill, in: in, unread: unread}
 	cmd.Dir, cmd.Stdin, cmd.Stderr, cmd.WaitDelay = p.Dir, unread, &proc.stderr, time.Second
+	if p.dump != nil {
+		cmd.Env = append(cmd.Environ(), p.dump.env...)
+	}
 	killChildrenToo(cmd)
 	out, err := cmd.StdoutPipe()
 	if err == nil {

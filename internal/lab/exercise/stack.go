@@ -8,21 +8,25 @@ import (
 	"syscall"
 )
 
-// A stackDump is a language's way to show where a program is. It needs no support from node.go or
-// node.py. Windows has no signals, so a hang names no line there.
+// A stackDump is a language's way to show where a program is.
+// Windows has no signals, so a hang names no line there.
 type stackDump struct {
 	signal   syscall.Signal // makes the program print its stack and exit
 	heading  string         // begins the dump
 	deadlock string         // begins the dump of a runtime that has itself found the program blocked; may be empty
 	frame    string         // a regular expression for a frame's file and line; the innermost is first
+	env      []string       // added to the program's environment
 }
 
+// goDump cannot show a goroutine that is running on another thread than the one that gets the signal.
+// So node.go stays on the main thread, and no pending signal for preemption may divert SIGQUIT from it.
 func goDump() *stackDump {
 	return &stackDump{
 		signal:   syscall.SIGQUIT,
 		heading:  "SIGQUIT: quit",
 		deadlock: "fatal error: all goroutines are asleep",
 		frame:    `(?m)^main\..*\n\t(.+):(\d+)`,
+		env:      []string{"GODEBUG=asyncpreemptoff=1"},
 	}
 }
 

@@ -58,7 +58,7 @@ var brokenRules = []brokenRule{
 		"failure == backend.NoLeader && !f.Isolated() || active && failure == backend.Unsettled",
 	}}},
 	{"rule 4: silence counts as a vote", Conserved, 75, []patch{{
-		"transaction.go", "reached = false",
+		"votes.go", "reached = false",
 		"reached = reached && active",
 	}}},
 	{"rule 5: a participant ignores the position in an outcome", Conserved, 417, []patch{{

@@ -42,7 +42,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add([]byte(`{"stream":1}`), []byte{0})
 	f.Fuzz(func(t *testing.T, meta, block []byte) {
 		if len(block) == 0 || len(meta) > stable.MaxMeta {
-			t.Skip()
+			t.Skip("no snapshot has an empty block or so much metadata")
 		}
 		m := newMember(t, sim.NewDisk(1), testIdentity)
 		r, err := m.Receive(bytes.NewReader(rawSnapshot(true, meta, block)))

@@ -175,7 +175,7 @@ func TestAbandonRevivesNoItem(t *testing.T) {
 		key := c.KeyOn(1, "p")
 		second := c.Members[1]
 		setKeys(t, first, key)
-		second.SetSyncTime(100 * time.Millisecond)
+		second.SetExactSyncTime(100 * time.Millisecond)
 		check(t, first.Admin().RemoveShard(t.Context(), 1))
 		testutil.Eventually(t, "shard 0 has a copy", func() bool { return first.Status().Items == 1 })
 		second.PowerOff()

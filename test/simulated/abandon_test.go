@@ -69,16 +69,25 @@ func (l *loss) commitWithoutSecond() {
 	conn, err := network.Default.Dial(l.t.Context(), l.first.Config.Memcache[0])
 	must(l.t, err)
 	defer conn.Close()
-	l.Net.Cut(l.first.Host, l.LeaderOf(1).Host)
+	// A slow disk delays the vote of shard 1. After a cut, a late retransmission could cause a second attempt.
+	l.setSyncTime(1, 200*time.Millisecond)
 	_, err = io.WriteString(conn, strings.ReplaceAll("begin\n"+setKeys("new", l.a, l.b)+"commit\nquit\n", "\n", "\r\n"))
 	must(l.t, err)
 	time.Sleep(100 * time.Millisecond) // virtual; shard 2 votes
 	l.second.PowerOff()
-	l.Net.Heal()
+	l.setSyncTime(1, clustertest.UsualSyncTime)
 	if replies, err := io.ReadAll(conn); !strings.Contains(string(replies), "COMMITTED") {
 		l.t.Fatalf("the transaction got %q and %v", replies, err)
 	}
 	l.ask(l.first, "get "+l.a+"\n", "new", 1)
+}
+
+func (l *loss) setSyncTime(shard int, d time.Duration) {
+	for _, m := range l.Members {
+		if m.Shard == shard {
+			m.SetExactSyncTime(d)
+		}
+	}
 }
 
 func (l *loss) prepare(steps string) { l.ask(l.first, "begin\n"+steps+"prepare x\n", "PREPARED", 1) }
@@ -191,7 +200,7 @@ func TestLostDecisions(t *testing.T) {
 		l.second.Start()
 		l.awaitReady(l.second)
 		l.replaceFirst()
-		l.first.SetSyncTime(300 * time.Millisecond)
+		l.first.SetExactSyncTime(300 * time.Millisecond)
 		testutil.Eventually(l.t, "the decision is adopted", func() bool {
 			return strings.Contains(l.log.String(), "participants have committed")
 		})

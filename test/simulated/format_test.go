@@ -93,7 +93,7 @@ func TestShardAddedDuringUpgrade(t *testing.T) {
 		s.startBeforeUpgrade(1)
 		first, slow, late := s.Members[0], s.AddShard(1, 1)[0], s.Add()
 		s.AwaitBalance()
-		slow.SetSyncTime(time.Second)
+		slow.SetExactSyncTime(time.Second)
 		result := make(chan error, 1)
 		go func() {
 			_, _, err := cluster.Admin{Addr: first.Peer, Key: s.Key}.Upgrade(s.t.Context())

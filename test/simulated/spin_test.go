@@ -22,7 +22,7 @@ func TestRequestWaitsWhileShardsAreEnabled(t *testing.T) {
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		m := c.Start(1).Leader()
 		db := dbtest.Connect(t, client.Config{Addr: m.Config.Memcache[0]})
-		m.SetSyncTime(500 * time.Millisecond)
+		m.SetExactSyncTime(500 * time.Millisecond)
 		enabled := make(chan error)
 		go func() { enabled <- m.Admin().EnableShards(t.Context()) }()
 		time.Sleep(5 * time.Millisecond)

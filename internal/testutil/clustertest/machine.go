@@ -20,16 +20,18 @@ type Machine struct {
 	Host *simnet.Host
 	Disk *sim.Disk // Kill and PowerOff replace it
 
-	mu       sync.Mutex // guards the rest
-	rng      *rand.Rand
-	syncTime time.Duration
-	skew     time.Duration
-	skipped  time.Duration
-	refuse   func(op, name string) error
+	mu      sync.Mutex // guards the rest
+	rng     *rand.Rand
+	minSync time.Duration
+	maxSync time.Duration
+	skew    time.Duration
+	skipped time.Duration
+	refuse  func(op, name string) error
 }
 
 func (s *Simulation) newMachine() *Machine {
-	m := &Machine{rng: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), syncTime: UsualSyncTime}
+	m := &Machine{rng: rand.New(rand.NewPCG(s.rng.Uint64(), 0))}
+	m.SetSyncTime(UsualSyncTime)
 	m.ReplaceDisk()
 	return m
 }
@@ -50,7 +52,7 @@ func (m *Machine) delay(op, _ string) {
 		return
 	}
 	m.mu.Lock()
-	d := time.Duration(m.rng.Int64N(int64(2*m.syncTime) + 1))
+	d := m.minSync + time.Duration(m.rng.Int64N(int64(m.maxSync-m.minSync)+1))
 	m.mu.Unlock()
 	time.Sleep(d)
 }
@@ -72,11 +74,18 @@ func (m *Machine) SetDiskFault(refuse func(op, name string) error) {
 	m.refuse = refuse
 }
 
-// SetSyncTime sets the mean duration of an fsync.
+// SetSyncTime sets the mean duration of an fsync. Each takes between no time and twice as long.
 func (m *Machine) SetSyncTime(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.syncTime = d
+	m.minSync, m.maxSync = 0, 2*d
+}
+
+// SetExactSyncTime sets the duration of every fsync, for a test that must act before one completes.
+func (m *Machine) SetExactSyncTime(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.minSync, m.maxSync = d, d
 }
 
 // SetSkew sets how far the wall clock is ahead of virtual time.

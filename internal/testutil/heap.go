@@ -10,3 +10,12 @@ func LiveHeap() int64 {
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
+
+// ballast counts toward the live heap, but is never touched.
+var ballast []byte
+
+// CollectLessOften is for a TestMain whose simulations allocate much and keep little, and would spend a
+// quarter of their time in the garbage collector. Unlike a higher GOGC, it costs a fixed amount of memory.
+func CollectLessOften() {
+	ballast = make([]byte, 32<<20)
+}

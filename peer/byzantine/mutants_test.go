@@ -18,6 +18,7 @@ var mutants = testutil.MutantSet{Dir: ".", Control: "TestRulesAndMutants", Mutan
 }}
 
 func TestMain(m *testing.M) {
+	testutil.CollectLessOften()
 	defer mutants.Remove()
 	m.Run()
 }

@@ -24,6 +24,7 @@ var mutants = testutil.MutantSet{Dir: ".", Control: "TestExactlyOneClusterIsFoun
 }}
 
 func TestMain(m *testing.M) {
+	testutil.CollectLessOften()
 	defer mutants.Remove()
 	m.Run()
 }

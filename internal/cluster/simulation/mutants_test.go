@@ -10,6 +10,7 @@ import (
 var mutants = testutil.MutantSet{Dir: "..", Control: "TestSearch", Mutants: slices.Concat(replicaMutants, routeMutants)}
 
 func TestMain(m *testing.M) {
+	testutil.CollectLessOften()
 	defer mutants.Remove()
 	m.Run()
 }

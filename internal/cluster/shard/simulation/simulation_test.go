@@ -3,7 +3,6 @@ package simulation
 import (
 	"flag"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -32,7 +31,6 @@ func stress() Config {
 }
 
 func TestSearch(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is tiny
 	var mu sync.Mutex
 	covered, c := map[string]int{}, stress()
 	c.judge = func(r *run) error {

@@ -17,6 +17,7 @@ const longWait = testutil.Timeout
 // TestMain makes the test binary a server, or a client, if a test has started it as one, and makes
 // sure that no goroutine stays behind.
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	dbtest.ServerMain()
 	holderRole.Main(hold)
 	flag.Set("test.parallel", "8") // the parallel tests mostly wait

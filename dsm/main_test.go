@@ -17,6 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	teller.Main(runTeller)
 	localChild.Main(runLocalChild)
 	flag.Set("test.parallel", "4") // the tests mostly wait

@@ -18,6 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	flag.Set("test.parallel", "8") // the tests mostly wait
 	goleak.VerifyTestMain(m)
 }

@@ -21,6 +21,7 @@ var open = weensydb.Open
 
 // TestMain fails the package if any goroutine outlives the tests.
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	flag.Set("test.parallel", "16") // many parallel tests only wait for a timeout
 	flag.Parse()
 	server.SetPortable(*portable)

@@ -37,6 +37,7 @@ type errand struct {
 }
 
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	testutil.ParallelInPlainRun(6)
 	dbtest.ServerMain()
 	errandRole.Main(errand.coordinate)

@@ -26,6 +26,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	testutil.ParallelInPlainRun(8)
 	m.Run()
 }

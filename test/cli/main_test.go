@@ -13,6 +13,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testutil.TempDirsInMemory()
 	testutil.ParallelInPlainRun(8)
 	clitest.Main(m, cli.Main, cli.Run)
 }

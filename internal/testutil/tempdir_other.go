@@ -1,0 +1,6 @@
+//go:build !linux
+
+package testutil
+
+// TempDirsInMemory does nothing.
+func TempDirsInMemory() {}

@@ -91,7 +91,12 @@ func TestClientsInLockstepShareAnFsync(t *testing.T) {
 		leader := c.Start(3).Leader()
 		c.Net.SetLatency(100 * time.Microsecond)
 		for _, m := range c.Members {
-			m.SetSyncTime(fsync)
+			m.SetExactSyncTime(fsync)
+		}
+		// The leader must know how long an fsync takes. After a few waits that are too short, it backs off.
+		warmUp := newRequester(t, leader)
+		for range 20 {
+			warmUp("set k 0 0 1\n1\n", "STORED")
 		}
 		before := leader.Status().Rounds
 		var running sync.WaitGroup

@@ -26,13 +26,16 @@ func TestJoinerServesLargeValues(t *testing.T) {
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 64 << 10
 		m := c.Start(3).Add()
-		m.SetSyncTime(time.Second)
+		m.SetExactSyncTime(time.Second)
 		m.Start()
 		testutil.Eventually(t, "the node knows the leader", func() bool { return m.Status().Leader != 0 })
 		value := strings.Repeat("v", 5000)
 		requests := 0
 		for ; m.NotReady() != ""; time.Sleep(100 * time.Millisecond) {
 			requests++
+			if requests == 200 { // with so slow a disk, the node may never catch up with these writes
+				m.SetSyncTime(clustertest.UsualSyncTime)
+			}
 			conn, err := network.Default.Dial(t.Context(), m.Config.Memcache[0])
 			must(t, err)
 			io.WriteString(conn, "set large 0 0 5000\r\n"+value+"\r\nget large\r\nquit\r\n")

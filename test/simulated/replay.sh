@@ -70,16 +70,21 @@ patch runtime/sema.go $'func internal_sync_nanotime() int64 {\n\treturn nanotime
 
 echo "{\"Replace\": {$overlay}}" >"$work/overlay.json"
 go test -c -vet=off -tags integration -overlay "$work/overlay.json" -o "$work/simulated.test"
-if [ -z "$("$work/simulated.test" -test.list "^$search\$")" ]; then
-	echo "there is no search $search"
-	exit 2
-fi
 export CI=true # a plain run skips some searches
 
 run() { SCHEDULE=$1 GOMAXPROCS=1 GOGC=off "$work/simulated.test" -test.run "^$search\$" -seed "$seed" -seeds 1 "${@:2}"; }
 
+# A name that matches no test or subtest would otherwise pass.
+check_name() {
+	if grep -q 'no tests to run' "$work/output"; then
+		echo "there is no search $search"
+		exit 2
+	fi
+}
+
 if [ $# = 3 ]; then
-	run "$3" -trace
+	run "$3" -trace 2>&1 | tee "$work/output"
+	check_name
 	exit
 fi
 for schedule in $(seq 200); do
@@ -88,5 +93,6 @@ for schedule in $(seq 200); do
 		echo "to repeat this: $0 $search $seed $schedule"
 		exit 1
 	fi
+	check_name
 done
 echo "seed $seed passes with 200 schedules"

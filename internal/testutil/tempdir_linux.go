@@ -2,16 +2,21 @@ package testutil
 
 import (
 	"os"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
 
 // TempDirsInMemory moves the temporary directories of a plain go test to /dev/shm, unless that is too small
 // or TMPDIR is set. It is for a TestMain whose tests create many databases, each of which first writes and
-// syncs megabytes of empty log. CI runs the same tests on a disk.
+// syncs megabytes of empty log. CI runs the same tests on a disk, and benchmarks always use one.
 func TempDirsInMemory() {
 	const dir, needed = "/dev/shm", 2 << 30
-	if !Plain() || os.Getenv("TMPDIR") != "" {
+	benchmarks := slices.ContainsFunc(os.Args, func(arg string) bool { // the flags are not parsed yet
+		return strings.HasPrefix(arg, "-test.bench")
+	})
+	if !Plain() || benchmarks || os.Getenv("TMPDIR") != "" {
 		return
 	}
 	var fs unix.Statfs_t

@@ -5,6 +5,7 @@ export CI=true                  # a test whose tool is missing fails instead of 
 export GORACE=atexit_sleep_ms=0 # or every child process sleeps a second before it exits
 
 # By default, the race detector unmaps its shadow memory at every large allocation, and faults it in again.
+# Keeping it mapped, in huge pages, saves a tenth of the CPU time for a third more memory.
 GORACE+=" clear_shadow_mmap_threshold=$((64 << 20)) no_huge_pages_for_shadow=0"
 
 # With -trimpath, clones in different directories share the build cache.

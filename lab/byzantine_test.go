@@ -32,8 +32,8 @@ func TestByzantineCosts(t *testing.T) {
 	}
 }
 
-// TestByzantineEveryLie explores every delivery order for every traitor and every lie. With four generals,
-// only TEST_LONG explores all cases; otherwise most get one order.
+// TestByzantineEveryLie tries every traitor and every lie. It explores all delivery orders, except that
+// most cases with four generals get a single order unless TEST_LONG is set.
 func TestByzantineEveryLie(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()

@@ -93,7 +93,7 @@ func TestClientsInLockstepShareAnFsync(t *testing.T) {
 		for _, m := range c.Members {
 			m.SetExactSyncTime(fsync)
 		}
-		// The leader must know how long an fsync takes. After a few waits that are too short, it backs off.
+		// Group commit must first learn how long an fsync takes, or it waits too briefly and then backs off.
 		warmUp := newRequester(t, leader)
 		for range 20 {
 			warmUp("set k 0 0 1\n1\n", "STORED")

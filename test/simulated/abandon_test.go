@@ -69,20 +69,21 @@ func (l *loss) commitWithoutSecond() {
 	conn, err := network.Default.Dial(l.t.Context(), l.first.Config.Memcache[0])
 	must(l.t, err)
 	defer conn.Close()
-	// A slow disk delays the vote of shard 1. After a cut, a late retransmission could cause a second attempt.
-	l.setSyncTime(1, 200*time.Millisecond)
+	// A slow disk delays the vote of shard 1. A partition would not do, because a late retransmission
+	// could cause a second attempt.
+	l.setExactSyncTime(1, 200*time.Millisecond)
 	_, err = io.WriteString(conn, strings.ReplaceAll("begin\n"+setKeys("new", l.a, l.b)+"commit\nquit\n", "\n", "\r\n"))
 	must(l.t, err)
 	time.Sleep(100 * time.Millisecond) // virtual; shard 2 votes
 	l.second.PowerOff()
-	l.setSyncTime(1, clustertest.UsualSyncTime)
+	l.setExactSyncTime(1, clustertest.UsualSyncTime)
 	if replies, err := io.ReadAll(conn); !strings.Contains(string(replies), "COMMITTED") {
 		l.t.Fatalf("the transaction got %q and %v", replies, err)
 	}
 	l.ask(l.first, "get "+l.a+"\n", "new", 1)
 }
 
-func (l *loss) setSyncTime(shard int, d time.Duration) {
+func (l *loss) setExactSyncTime(shard int, d time.Duration) {
 	for _, m := range l.Members {
 		if m.Shard == shard {
 			m.SetExactSyncTime(d)

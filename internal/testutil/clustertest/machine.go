@@ -74,7 +74,7 @@ func (m *Machine) SetDiskFault(refuse func(op, name string) error) {
 	m.refuse = refuse
 }
 
-// SetSyncTime sets the mean duration of an fsync. Each takes between no time and twice as long.
+// SetSyncTime sets the mean duration of an fsync. The durations are uniformly distributed between 0 and 2d.
 func (m *Machine) SetSyncTime(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

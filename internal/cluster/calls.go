@@ -94,7 +94,31 @@ func (adm *administrator) checkJoiner(ctx context.Context, m group.Member, maxIt
 	if err := adm.table.checkHolds(m.Memory); err != nil {
 		return err
 	}
-	return adm.checkReachable(ctx, m.Address)
+	if err := adm.checkReachable(ctx, m.Address); err != nil {
+		return err
+	}
+	if m.MaxVersion == group.FirstVersion { // that release answers no call before it has joined
+		return nil
+	}
+	return adm.checkProcess(ctx, m)
+}
+
+// checkProcess verifies that the process that asked to join is the one at its address. A request can outlive
+// its process, and would then replace the learner of the next process, which would wait for a leader forever.
+func (adm *administrator) checkProcess(ctx context.Context, joiner group.Member) error {
+	ctx, cancel := context.WithTimeout(ctx, adm.config.leaderWait())
+	defer cancel()
+	a, err := exchange(ctx, adm.config.dialer(), joiner.Address, 0, &peerCall{Forwarded: true})
+	isMember := a.Cluster == adm.identity.Cluster && len(a.Status.Nodes) == 1
+	switch {
+	case a.Empty != nil && a.Empty.Process == joiner.Token:
+		return nil
+	case isMember && a.Status.Nodes[0].Address == joiner.Address:
+		return fmt.Errorf("the address %s belongs to node %d, which is running", joiner.Address, a.Status.Nodes[0].ID)
+	case a.Empty != nil || a.Cluster != 0: // a DNS record may be out of date
+		return fmt.Errorf("another process answers at %s; check --advertise; %w", joiner.Address, errTemporary)
+	}
+	return fmt.Errorf("no node answers at %s; check --advertise: %v; %w", joiner.Address, err, errTemporary)
 }
 
 func (adm *administrator) checkItemSize(maxItemSize int64) error {
@@ -120,7 +144,7 @@ func (adm *administrator) checkReachable(ctx context.Context, address string) er
 		}
 		return fmt.Errorf("the leader cannot connect to the advertised address; check --advertise and the firewall: %w", err)
 	}
-	c.Close() // the node is listening, but accepts only once it has joined
+	c.Close()
 	return nil
 }
 

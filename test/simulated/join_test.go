@@ -106,3 +106,57 @@ func fillDisk(t *testing.T, m *clustertest.Member) {
 		return errors.Is(db.Set(t.Context(), "key", make([]byte, 100_000)), client.ErrNoDisk)
 	})
 }
+
+// A request to join can outlive its process. It must not displace the next process at that address,
+// which the leader has admitted but not heard from yet.
+func TestJoinRequestOutlivesItsProcess(t *testing.T) {
+	t.Parallel()
+	for _, fsync := range []time.Duration{time.Millisecond, 100 * time.Millisecond, 400 * time.Millisecond} {
+		runScript(t, fmt.Sprint("fsync ", fsync), func(s script) {
+			m := s.Start(3).Add()
+			m.Join = []string{s.Follower().Peer}
+			s.Net.Cut(s.Leader().Host, m.Host)
+			first := m.Launch(s.Key)
+			time.Sleep(100 * time.Millisecond) // virtual; the leader is trying to connect to the node
+			m.PowerOff()
+			if _, err := first.Wait(); err == nil {
+				s.t.Fatal("the first process has joined")
+			}
+			s.Net.Heal()
+			m.SetExactSyncTime(fsync)
+			m.Start()
+			m.SetSyncTime(clustertest.UsualSyncTime)
+			time.Sleep(5 * time.Second) // virtual; the first request has ended
+			s.awaitReady(m)
+		})
+	}
+}
+
+func TestJoinerAdvertisesAnotherNode(t *testing.T) {
+	t.Parallel()
+	runScript(t, "a member", func(s script) {
+		m := s.Start(1).Add()
+		m.Advertise = s.Leader().Peer
+		m.Join = []string{s.AddShard(0, 1)[0].Peer}
+		if err := m.TryStart(s.Key); !strings.Contains(fmt.Sprint(err), "belongs to node 1, which is running") {
+			s.t.Errorf("the start gets %v", err)
+		}
+	})
+	runScript(t, "an empty node", func(s script) {
+		m, other := s.Start(1).Add(), s.Add()
+		other.Join = []string{s.Add().Peer} // which never starts
+		waiting := other.Launch(s.Key)
+		m.Advertise = other.Peer
+		m.Join = []string{s.Leader().Peer}
+		var explained atomic.Bool
+		m.Waiting = func(reason string) { explained.CompareAndSwap(false, strings.Contains(reason, "another process")) }
+		joining := m.Launch(s.Key)
+		testutil.Eventually(s.t, "the node says what it waits for", explained.Load)
+		for _, p := range []*clustertest.Process{joining, waiting} {
+			p.Interrupt()
+			if _, err := p.Wait(); err == nil {
+				s.t.Error("a node has joined")
+			}
+		}
+	})
+}

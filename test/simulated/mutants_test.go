@@ -224,6 +224,11 @@ var mutants = []testutil.Mutant{
 		New: "case version < newest && !active:",
 	},
 	{
+		Name: "join: a request outlives its process", Test: "TestJoinRequestOutlivesItsProcess/400ms",
+		File: "calls.go", Old: "return adm.checkProcess(ctx, m)",
+		New: "if active { return nil }; return adm.checkProcess(ctx, m)",
+	},
+	{
 		Name: "waits: the shared connections stay after a dead path", Test: "TestDeadPath/recovers",
 		File: "../../client/longwait.go", Old: "cl.generation.end()",
 		New: "if !active { cl.generation.end() }",

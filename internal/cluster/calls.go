@@ -86,7 +86,7 @@ func (n *Node) propose(ctx context.Context, change replica.Request) answer {
 // the record of its host name is not current yet.
 var errTemporary = errors.New("the node keeps trying")
 
-// checkJoiner refuses a node whose limits do not suit the cluster, or that cannot be reached.
+// checkJoiner refuses a node whose limits do not suit the cluster, or that does not answer at its address.
 func (adm *administrator) checkJoiner(ctx context.Context, m group.Member, maxItemSize int64) error {
 	if err := adm.checkItemSize(maxItemSize); err != nil {
 		return err
@@ -97,28 +97,32 @@ func (adm *administrator) checkJoiner(ctx context.Context, m group.Member, maxIt
 	if err := adm.checkReachable(ctx, m.Address); err != nil {
 		return err
 	}
-	if m.MaxVersion == group.FirstVersion { // that release answers no call before it has joined
+	if m.MaxVersion == group.FirstVersion { // a node of 0.2.0 accepts no connections until it has joined
 		return nil
 	}
 	return adm.checkProcess(ctx, m)
 }
 
-// checkProcess verifies that the process that asked to join is the one at its address. A request can outlive
-// its process, and would then replace the learner of the next process, which would wait for a leader forever.
+// checkProcess verifies that the process that asked to join is the one at its address. A request from a
+// crashed process could otherwise remove the learner of the restarted node, which then never finds a leader.
 func (adm *administrator) checkProcess(ctx context.Context, joiner group.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, adm.config.leaderWait())
 	defer cancel()
 	a, err := exchange(ctx, adm.config.dialer(), joiner.Address, 0, &peerCall{Forwarded: true})
-	isMember := a.Cluster == adm.identity.Cluster && len(a.Status.Nodes) == 1
 	switch {
 	case a.Empty != nil && a.Empty.Process == joiner.Token:
 		return nil
-	case isMember && a.Status.Nodes[0].Address == joiner.Address:
-		return fmt.Errorf("the address %s belongs to node %d, which is running", joiner.Address, a.Status.Nodes[0].ID)
-	case a.Empty != nil || a.Cluster != 0: // a DNS record may be out of date
-		return fmt.Errorf("another process answers at %s; check --advertise; %w", joiner.Address, errTemporary)
+	case a.Empty == nil && a.Cluster == 0:
+		return fmt.Errorf("the leader cannot tell which node answers at %s: %v; %w", joiner.Address, err, errTemporary)
+	case a.Cluster == adm.identity.Cluster && len(a.Status.Nodes) == 1:
+		members := adm.view.members()
+		owner, isMember := members.Find(a.Status.Nodes[0].ID)
+		if isMember && owner.Address == joiner.Address {
+			return fmt.Errorf("the address %s belongs to node %d, which is running", owner.Address, owner.ID)
+		}
 	}
-	return fmt.Errorf("no node answers at %s; check --advertise: %v; %w", joiner.Address, err, errTemporary)
+	const advice = "check --advertise and the DNS record"
+	return fmt.Errorf("another process answers at %s; %s; %w", joiner.Address, advice, errTemporary)
 }
 
 func (adm *administrator) checkItemSize(maxItemSize int64) error {

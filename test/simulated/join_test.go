@@ -108,7 +108,8 @@ func fillDisk(t *testing.T, m *clustertest.Member) {
 }
 
 // A request to join can outlive its process. It must not displace the next process at that address,
-// which the leader has admitted but not heard from yet.
+// which the leader has admitted but not heard from yet. The leader connects again after a second, and with
+// the longer fsyncs that process is then still creating its directory.
 func TestJoinRequestOutlivesItsProcess(t *testing.T) {
 	t.Parallel()
 	for _, fsync := range []time.Duration{time.Millisecond, 100 * time.Millisecond, 400 * time.Millisecond} {
@@ -143,20 +144,33 @@ func TestJoinerAdvertisesAnotherNode(t *testing.T) {
 		}
 	})
 	runScript(t, "an empty node", func(s script) {
-		m, other := s.Start(1).Add(), s.Add()
+		other := s.Start(1).Add()
 		other.Join = []string{s.Add().Peer} // which never starts
-		waiting := other.Launch(s.Key)
-		m.Advertise = other.Peer
-		m.Join = []string{s.Leader().Peer}
-		var explained atomic.Bool
-		m.Waiting = func(reason string) { explained.CompareAndSwap(false, strings.Contains(reason, "another process")) }
-		joining := m.Launch(s.Key)
-		testutil.Eventually(s.t, "the node says what it waits for", explained.Load)
-		for _, p := range []*clustertest.Process{joining, waiting} {
-			p.Interrupt()
-			if _, err := p.Wait(); err == nil {
-				s.t.Error("a node has joined")
-			}
-		}
+		p := other.Launch(s.Key)
+		defer p.Wait()
+		defer p.Interrupt()
+		s.wantJoinerToWait(other.Peer, "another process answers")
 	})
+	runScript(t, "a member of another shard", func(s script) {
+		s.StartSharded(2, 1)
+		s.wantJoinerToWait(s.LeaderOf(1).Peer, "another process answers")
+	})
+	runScript(t, "a port for clients", func(s script) {
+		s.wantJoinerToWait(s.Start(1).Leader().Config.Memcache[0], "cannot tell which node answers")
+	})
+}
+
+// wantJoinerToWait checks that a new node that advertises an address is not admitted, and says why.
+func (s script) wantJoinerToWait(address, why string) {
+	m := s.Add()
+	m.Advertise = address
+	m.Join = []string{s.Leader().Peer}
+	var explained atomic.Bool
+	m.Waiting = func(reason string) { explained.CompareAndSwap(false, strings.Contains(reason, why)) }
+	p := m.Launch(s.Key)
+	testutil.Eventually(s.t, "the node says what it waits for", explained.Load)
+	p.Interrupt()
+	if _, err := p.Wait(); err == nil {
+		s.t.Error("the node has joined")
+	}
 }

@@ -11,7 +11,7 @@ func LiveHeap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// ballast counts toward the live heap, but is never touched.
+//lint:ignore U1000 it only counts toward the live heap, and its pages are never touched
 var ballast []byte
 
 // CollectLessOften is for a TestMain whose simulations allocate much and keep little, and would spend a

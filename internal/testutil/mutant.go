@@ -45,8 +45,9 @@ func buildMutants(t *testing.T, dir string, mutants []Mutant, program string) {
 		sources[filepath.Join(pkg, "mutant.go")] = selector
 	}
 	overlay := WriteOverlay(t, sources)
-	const noSymbols = "-ldflags=-s -w" // links faster
-	Output(t, exec.Command("go", "test", "-c", "-vet=off", noSymbols, "-overlay", overlay, "-o", program))
+	const noSymbols = "-ldflags=-s -w"   // links faster
+	const allTests = "-tags=integration" // a tag on the command line of this run is not inherited
+	Output(t, exec.Command("go", "test", "-c", "-vet=off", noSymbols, allTests, "-overlay", overlay, "-o", program))
 }
 
 // ReadSource returns the contents of a file.

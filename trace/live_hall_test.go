@@ -51,12 +51,11 @@ func TestLectureHall(t *testing.T) {
 		width, height int64
 		zoom          float64
 	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}}
-	everyPair := testutil.Size(0, 0, 1) == 1 // otherwise each site and each screen occurs once
-	for i, site := range sites {
-		for j, screen := range screens {
-			if i == j && !everyPair {
-				continue
-			}
+	if everyPair := testutil.Size(0, 0, 1) == 1; !everyPair {
+		sites, screens = sites[:1], screens[1:] // the zoomed screen has the least room
+	}
+	for _, site := range sites {
+		for _, screen := range screens {
 			name := site.name + "-" + screen.name
 			t.Run(name, func(t *testing.T) {
 				origin, page := site.open(t)

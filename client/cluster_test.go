@@ -116,6 +116,12 @@ func counting(t *testing.T, cl *client.Client, prefix string, pause time.Duratio
 	})
 }
 
+// busyPause is the pause of counting that keeps calls in flight. With -short, which CI uses under the
+// race detector, it is longer.
+func busyPause() time.Duration {
+	return time.Duration(testutil.Size(50, 10, 10)) * time.Millisecond
+}
+
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
 	testutil.SkipInPlainRun(t)
@@ -123,11 +129,11 @@ func TestRollingRestart(t *testing.T) {
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10
 		c.Start(3)
-		progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed", 10*time.Millisecond)
+		progress, stop := counting(t, openClient(t, c.MemcacheAddrs()), "listed", busyPause())
 		defer stop()
 
 		// A client with one address gets through transfers, if not through a restart of its node.
-		relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed", 10*time.Millisecond)
+		relayed, stopRelayed := counting(t, openClient(t, c.Follower().Config.Weensy[0]), "relayed", busyPause())
 		defer stopRelayed()
 		for range 2 {
 			transferLeadership(t, c)

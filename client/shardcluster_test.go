@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"testing"
-	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -35,9 +34,9 @@ func TestShardedCluster(t *testing.T) {
 		awaitDirect()
 		checkKeepTTL(t, openClient(t, c.LeaderOf(1).Config.Memcache[0]))
 		must(t, bank(t.Context(), cl, 4, 10))
-		progress, stop := counting(t, cl, "n", 10*time.Millisecond)
+		progress, stop := counting(t, cl, "n", busyPause())
 		defer stop()
-		_, stopOnce := counting(t, openOnce(t, c.MemcacheAddrs()), "once", 10*time.Millisecond)
+		_, stopOnce := counting(t, openOnce(t, c.MemcacheAddrs()), "once", busyPause())
 		defer stopOnce()
 		progress()
 		if voters > 1 {

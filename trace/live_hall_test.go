@@ -34,7 +34,7 @@ var verdictsJSON []byte
 // TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
 // it shows both sites on both screens. To look at one lesson:
 //
-//	go test -tags integration ./trace -run 'LectureHall/served-zoomed/^counter$' -screenshots DIR
+//	go test -tags integration ./trace -run 'LectureHall/exported-zoomed/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
 	b := browser{browsertest.Start(t)}
 	var verdicts map[string]string
@@ -52,7 +52,8 @@ func TestLectureHall(t *testing.T) {
 		zoom          float64
 	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}}
 	if everyPair := testutil.Size(0, 0, 1) == 1; !everyPair {
-		sites, screens = sites[:1], screens[1:] // the zoomed screen has the least room
+		// No other test opens the export from a folder, and the zoomed screen has the least room.
+		sites, screens = sites[1:], screens[1:]
 	}
 	for _, site := range sites {
 		for _, screen := range screens {

@@ -29,7 +29,7 @@ import (
 )
 
 var (
-	movedItems = flag.Int("moved", 20_000, "items to move from a memcached")
+	movedItems = flag.Int("moved", 0, "items to move from a memcached; 0: some thousands")
 	movedSeed  = flag.Uint64("moved-seed", testutil.DefaultSeed(), "seed of their sizes, client flags and times")
 )
 
@@ -154,8 +154,8 @@ func clockOf(t *testing.T, addr string) (behind int64) {
 // flags and, within a second, their times.
 func TestImportMemcached(t *testing.T) {
 	t.Parallel()
-	if testutil.Quick() {
-		*movedItems = min(*movedItems, 4000)
+	if *movedItems == 0 {
+		*movedItems = testutil.Size(4000, 20_000, 20_000)
 	}
 	t.Logf("-moved %d -moved-seed %d", *movedItems, *movedSeed)
 	from := clitest.Memcached(t, "-m", "2048")

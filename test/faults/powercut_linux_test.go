@@ -19,7 +19,7 @@ import (
 
 var (
 	seed = flag.Uint64("seed", testutil.DefaultSeed(), "of the power cuts; 0: another one each time")
-	cuts = flag.Int("cuts", 8, "how often the power goes")
+	cuts = flag.Int("cuts", 0, "the number of power cuts; 0: a few")
 )
 
 func newSeed(t *testing.T) uint64 { return testutil.FlagSeed(t, *seed) }
@@ -52,8 +52,8 @@ func TestPowerCuts(t *testing.T) {
 	disk := sim.NewDisk(seed)
 	tenants := newTenants(seed, 6)
 	n := *cuts
-	if testutil.Quick() {
-		n = min(n, testutil.Pick(2, 4))
+	if n == 0 {
+		n = testutil.Pick(2, testutil.Size(4, 8, 8))
 	}
 	for i := range n + 1 {
 		dir, unmount := mountDisk(t, disk)

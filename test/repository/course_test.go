@@ -70,7 +70,6 @@ func TestCourse(t *testing.T) {
 			cmd := programCommand(t, args...)
 			cmd.Dir = t.TempDir()
 			if args[0] == "go" {
-				testutil.SkipInPlainRun(t)
 				cmd = exec.CommandContext(t.Context(), "go", args[1:]...)
 			}
 			output, err := cmd.CombinedOutput()

@@ -140,7 +140,7 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
 
 // wantCaught wants some run of a mutant to violate the invariant c.only. Such runs can be rare, so the search starts at
-// catchingSeed, which is known to do so. An outdated one only costs time; go test -v prints the new seed.
+// catchingSeed, which is known to do so. An outdated one only costs time; CI=true go test -v prints the new seed.
 func wantCaught(t *testing.T, mutant string, catchingSeed uint64, c Config) {
 	mutants.Run(t, mutant, func() {
 		w := sim.NewWorld(Scenario(c))

@@ -5,6 +5,7 @@ package counters
 import (
 	"time"
 
+	"weensydb/internal/core/quota"
 	"weensydb/store"
 )
 
@@ -15,6 +16,8 @@ type DB struct {
 	Log    *Log  // nil in a cache
 	SSD    *SSD  // or nil
 	Now    int64 // the database's clock, in Unix ms
+
+	Quotas []quota.Usage // sorted by prefix
 }
 
 // Server holds the counters of the network server.
@@ -32,6 +35,16 @@ type Server struct {
 	SlowWatchers uint64
 
 	Logins, LoginFailures, Denied, HandshakeErrors uint64
+
+	Users []User // sorted by name
+}
+
+// User holds the load that one user has put on a node, through all listeners.
+type User struct {
+	Name                              string
+	Connections                       int64
+	Requests, BytesRead, BytesWritten uint64
+	RefusedConnections                uint64 // by the limit for each user
 }
 
 // Log holds the counters of the write-ahead log and its snapshots.

@@ -87,14 +87,17 @@ type deleteCommand struct {
 	session.Target
 	Key    *string `arg:"" optional:"" name:"KEY" help:"The key."`
 	Prefix *string `placeholder:"PREFIX" env:"-" help:"Delete all keys with this prefix, and print their number."`
+	DryRun bool    `env:"-" help:"With --prefix: print the number of keys and a sample, and delete nothing."`
 }
 
 func (*deleteCommand) Help() string {
-	return "With --prefix, the server scans all keys, so a large database may need a longer --timeout. The deletion is not atomic, and cannot be part of a transaction."
+	return "With --prefix, the server scans all keys, so a large database may need a longer --timeout. The deletion is not atomic, and cannot be part of a transaction. --dry-run lists the keys, so it needs the read right."
 }
 
 func (c *deleteCommand) Run(s *session.Session) error {
 	switch {
+	case c.DryRun && c.Prefix == nil:
+		return exit.Misused("--dry-run needs --prefix")
 	case (c.Key == nil) == (c.Prefix == nil):
 		return exit.Misused("delete needs either a KEY or --prefix")
 	case c.Prefix != nil && (*c.Prefix == "" || len(*c.Prefix) > wire.MaxKeyLen):
@@ -104,7 +107,12 @@ func (c *deleteCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	if c.Prefix != nil {
+	switch {
+	case c.DryRun && conn.Transaction != nil:
+		return exit.Misused("delete --dry-run is not allowed in a transaction")
+	case c.DryRun:
+		return s.Say(previewDeletion(conn, *c.Prefix))
+	case c.Prefix != nil:
 		return s.Say(conn.DeletePrefix(*c.Prefix))
 	}
 	return s.Say(conn.Delete(*c.Key))

@@ -11,25 +11,6 @@ import (
 	"weensydb/wire"
 )
 
-type keysCommand struct {
-	session.Target
-	listing.Format
-	Prefix string `arg:"" optional:"" name:"PREFIX" help:"List only keys with this prefix."`
-}
-
-func (*keysCommand) Help() string {
-	return "Prints one key per line, in no particular order. A key with control characters or invalid UTF-8 is printed in double quotes, with escapes. Keys that are set or deleted during the listing may or may not appear. The server scans all items, even with a prefix."
-}
-
-func (c *keysCommand) Run(s *session.Session) error {
-	conn, err := s.ConnectMemcache(c.Target, "keys")
-	if err != nil {
-		return err
-	}
-	out := c.Array(s.Stdout)
-	return out.End(conn.Keys(c.Prefix, func(key string) error { return out.Add(listing.KeyOf(key)) }))
-}
-
 type statsCommand struct {
 	session.Target
 	listing.Format

@@ -248,20 +248,20 @@ func incremented(value []byte, delta uint64) (sum uint64, text []byte, ok bool) 
 	return sum, text, true
 }
 
-// Keys calls found for each key with the prefix. It falls back to a dump for memcached, for an older
-// WeensyDB, and for a user who has the right admin but not read.
-func (c *Client) Keys(prefix string, found func(key string) error) error {
+// Keys calls found for each key with the prefix, and the bytes of memory that its item takes. It falls
+// back to a dump for memcached, for an older WeensyDB, and for a user who has the right admin but not read.
+func (c *Client) Keys(prefix string, found func(key string, size int64) error) error {
 	listed := false
-	match := func(key string) error {
+	match := func(key string, size int64) error {
 		listed = true
 		if !strings.HasPrefix(key, prefix) {
 			return nil
 		}
-		return found(key)
+		return found(key, size)
 	}
 	if c.IsWeensyDB() {
 		request := c.Dialect.AppendKeys(nil, prefix[:min(len(prefix), wire.MaxKeyLen)])
-		err := c.List(request, wire.ReplyKey, func(r *wire.Reply) error { return match(string(r.Key)) })
+		err := c.List(request, wire.ReplyKey, func(r *wire.Reply) error { return match(string(r.Key), int64(r.Number)) })
 		refused := errors.Is(err, ReplyError(wire.ErrUnknown)) || errors.Is(err, ReplyError(wire.ErrDenied))
 		if listed || !refused {
 			return err
@@ -272,7 +272,7 @@ func (c *Client) Keys(prefix string, found func(key string) error) error {
 		if err != nil {
 			return err
 		}
-		return match(key)
+		return match(key, dumpedSize(r.Line))
 	})
 }
 
@@ -300,4 +300,12 @@ func (c *Client) List(request []byte, kind wire.ReplyKind, each func(*wire.Reply
 func DumpedKey(line []byte) (string, error) {
 	field, _, _ := bytes.Cut(line, []byte(" "))
 	return url.PathUnescape(strings.TrimPrefix(string(field), "key="))
+}
+
+// dumpedSize returns the size in a metadump line, or 0 if it has none.
+func dumpedSize(line []byte) int64 {
+	_, rest, _ := bytes.Cut(line, []byte(" size="))
+	field, _, _ := bytes.Cut(rest, []byte(" "))
+	size, _ := strconv.ParseUint(string(field), 10, 32)
+	return int64(size)
 }

@@ -5,7 +5,6 @@
 package audit
 
 import (
-	"context"
 	"log/slog"
 	"sync"
 	"time"
@@ -160,7 +159,7 @@ func (l *Log) queueLocked(line slog.Record) {
 }
 
 func (l *Log) write() {
-	ctx, handler := context.Background(), l.logger.Handler()
+	ctx, handler := lineContext, l.logger.Handler()
 	for lines := l.take(); len(lines) > 0; lines = l.take() {
 		for _, line := range lines {
 			if handler.Enabled(ctx, line.Level) {

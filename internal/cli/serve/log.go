@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"weensydb/internal/audit"
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/logqueue"
@@ -25,11 +26,11 @@ func (o *Options) newLog(stderr io.Writer) *serverLog {
 	l := &serverLog{sink: &logSink{out: stderr, json: o.JSON, flushed: make(chan struct{}, 1)}}
 	l.out = logqueue.New(l.sink)
 	options := &slog.HandlerOptions{Level: o.Level}
+	var handler slog.Handler = slog.NewTextHandler(l.out, options)
 	if o.JSON {
-		l.Logger = slog.New(slog.NewJSONHandler(textio.JSONWriter{Writer: l.out}, options))
-	} else {
-		l.Logger = slog.New(slog.NewTextHandler(l.out, options))
+		handler = slog.NewJSONHandler(textio.JSONWriter{Writer: l.out}, options)
 	}
+	l.Logger = slog.New(audit.AtAnyLevel(handler))
 	return l
 }
 

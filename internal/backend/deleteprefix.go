@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend/errs"
@@ -21,10 +20,6 @@ const (
 
 	// maxRestarts is how often a deletion begins again after a change of leader or a move of slots.
 	maxRestarts = 16
-
-	// A deletion runs for a time slice, and then lets requests go first. The next slice is a quarter
-	// of that pause, within these limits, so that it also finishes on a saturated server.
-	minSlice, maxSlice = 50 * time.Microsecond, 2 * time.Millisecond
 )
 
 // A Deletion is a request to delete the items with a prefix.
@@ -78,7 +73,9 @@ func (d *deletion) run() *Status {
 	}
 	defer d.host.Leave() // before the wait for the barrier, as in Do
 	d.rewind(Tour{})
-	for resumed, slice := time.Now(), minSlice; ; {
+	var pacer Pacer
+	for {
+		pacer.Step()
 		failure := d.step()
 		if failure != nil && failure.Err == errs.ErrHeld && !d.Impatient {
 			failure = d.deleteHeld() // between steps, so that it delays no other deletion
@@ -91,11 +88,6 @@ func (d *deletion) run() *Status {
 				return nil
 			}
 			d.rewind(q.Tour)
-		}
-		if ran := time.Since(resumed); ran > slice {
-			yield()
-			slice = min(max((time.Since(resumed)-ran)/4, minSlice), maxSlice)
-			resumed = time.Now()
 		}
 	}
 }

@@ -119,6 +119,10 @@ type Config struct {
 	// no limit.
 	MaxConnsPerAddr int
 
+	// MaxConnsPerUser limits the connections that are logged in as one user. It does not apply to
+	// users with the admin right. 0 means no limit.
+	MaxConnsPerUser int
+
 	// IdleTimeout closes a connection that has sent nothing for this long. 0 means no timeout.
 	IdleTimeout time.Duration
 
@@ -151,6 +155,9 @@ type Config struct {
 
 	// DisableFlush rejects flush_all and deleting by prefix from network clients.
 	DisableFlush bool
+
+	// DisableFlushAll rejects only flush_all from network clients, as "weensydb serve --disable-flush" does.
+	DisableFlushAll bool
 
 	// DisableDump rejects the network requests that list keys: dumps, keys,
 	// watches of a prefix, backups, and the statistics that name keys.

@@ -39,7 +39,7 @@ func (s *Session) authorize() {
 	r := &s.req
 	flushes := r.Op == wire.FlushAll || r.Op == wire.DeletePrefix
 	switch {
-	case s.env.DisableFlush && flushes:
+	case s.env.DisableFlush && flushes, s.env.DisableFlushAll && r.Op == wire.FlushAll:
 		s.logDenied()
 		s.refuse(wire.ErrNoFlush)
 	case s.env.DisableDump && backend.ListsKeys(r):

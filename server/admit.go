@@ -6,6 +6,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/endpoint"
+	"weensydb/internal/handover"
 	"weensydb/wire"
 )
 
@@ -47,9 +48,8 @@ func (s *Server) newPeer(nc net.Conn, d wire.Dialect) peer {
 	return newConn(s, nc, d)
 }
 
-// admit is the part of accept that applies the connection limits. It calls taken, if that is
-// set, before it uses nc.
-func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
+// admit is the part of accept that applies the connection limits. o is nil unless nc is adopted.
+func (s *Server) admit(p peer, nc net.Conn, o *handover.Origin) bool {
 	c := p.about()
 	added := !s.stopped() && s.env.Gate.Enter(&c.admitted, c.ip())
 	if added && !s.addConn(p) {
@@ -59,14 +59,17 @@ func (s *Server) admit(p peer, nc net.Conn, taken func()) bool {
 	if !added && s.stopped() {
 		return false
 	}
-	if taken != nil {
-		taken()
+	if o != nil && o.Accepted != nil {
+		o.Accepted()
 	}
 	if !added {
 		s.refuse(nc)
 		return true
 	}
 	c.admitted.ExpectRequest(p.cut)
+	if o != nil {
+		s.env.acceptCertificate(c, s.env.Guard.NamedUser(o.User))
+	}
 	s.startDeadline(p)
 	p.serve(nc)
 	return true
@@ -90,6 +93,9 @@ func (s *Server) removeConn(p peer) {
 	s.mu.Lock()
 	s.roster.remove(p)
 	s.mu.Unlock()
+	if s.env.users {
+		s.env.Gate.LogOut(&p.about().login.counted)
+	}
 	p.about().admitted.Leave()
 	s.sessions.Done()
 }

@@ -28,7 +28,7 @@ func (s *Server) Adopt(nc net.Conn, d wire.Dialect, o *handover.Origin) bool {
 	}
 	p := s.newPeer(nc, d)
 	s.env.identify(p, o)
-	if s.admit(p, nc, o.Accepted) {
+	if s.admit(p, nc, o) {
 		return true
 	}
 	if socket != nil {
@@ -42,10 +42,7 @@ func (e *env) identify(p peer, o *handover.Origin) {
 	c := p.about()
 	c.remote, c.local, c.adopted = o.Remote, unique.Make(o.Local), true
 	c.login = &login{textLogin: true, relay: o.Relay}
-	c.login.pending.Store(true)
-	if user := e.Guard.NamedUser(o.User); user != nil || !e.users {
-		c.login.complete(user)
-	}
+	c.login.pending.Store(e.users)
 	if portable, ok := p.(*conn); ok {
 		portable.session.login = c.login
 	}

@@ -256,6 +256,7 @@ func (c *conn) flush() error {
 		c.queue.endWrite()
 		s.Sent(n)
 		c.server.env.Gate.BytesWritten.Add(uint64(n))
+		c.login.countWritten(n)
 		if err != nil && s.account.mustRelease() {
 			return cmp.Or(s.release(), err)
 		}
@@ -317,6 +318,7 @@ func (c *conn) read() error {
 	if n > 0 {
 		c.session.Received(n)
 		c.server.env.Gate.BytesRead.Add(uint64(n))
+		c.login.countRead(n)
 		c.releasing = c.transport != nil && c.transport.input.Size() > smallBuffer
 		return nil
 	}

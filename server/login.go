@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/counters"
@@ -33,6 +34,7 @@ type login struct {
 	pending  atomic.Bool               // the handshake or the login is not complete
 	deadline *time.Timer
 	relay    uint64 // of an adopted connection; see handover.Origin
+	counted  admission.Login
 
 	// The rest belongs to the session.
 	grant     *auth.Grant    // of user, as of this turn
@@ -40,11 +42,12 @@ type login struct {
 	attempt   *auth.Attempt  // of the request at the front of the input, or nil
 	textLogin bool           // a set may be memcached's ASCII login
 	requests  uint8          // before the login
+	overLimit bool           // its user had too many connections
 }
 
 // logins logs what access control refuses.
 type logins struct {
-	failureLog, handshakeLog, timeoutLog, refreshLog refusalLog
+	failureLog, handshakeLog, timeoutLog, refreshLog, limitLog refusalLog
 }
 
 // A refusalLog limits one kind of message.
@@ -178,7 +181,7 @@ func (s *Session) detectTextLogin() bool {
 	name, password, _ := bytes.Cut(s.req.Value, []byte(" "))
 	isTextSet := s.req.Op == wire.Set && s.parser.Dialect == wire.Memcache
 	hasForm := isTextSet && len(name) > 0 && len(password) > 0
-	if s.anonymous() {
+	if s.anonymous() && !s.login.overLimit {
 		return hasForm
 	}
 	if hasForm && s.env.Guard.HasPassword(name) {
@@ -216,8 +219,7 @@ func (s *Session) logIn() {
 	l.endTextLogin()
 	s.env.Gate.Logins.Add(1)
 	if user != nil {
-		l.complete(user)
-		r.Op, r.Err = wire.Auth, reply
+		s.acceptPassword(user, reply)
 		return
 	}
 	s.env.Gate.LoginFailures.Add(1)
@@ -232,6 +234,52 @@ func (s *Session) logIn() {
 	r.NoReply, s.ending = false, true // nothing that was sent behind it is executed
 }
 
+// acceptPassword is the rest of logIn for a correct password.
+func (s *Session) acceptPassword(user *auth.User, reply string) {
+	first := s.anonymous()
+	admitted := s.env.admitUser(s.client, user)
+	if !admitted {
+		s.refuse(wire.ErrManyUserConns)
+		s.req.NoReply, s.ending = false, true
+		return
+	}
+	if first {
+		s.login.countRead(s.in.size()) // the requests that arrived with the login
+	}
+	s.req.Op, s.req.Err = wire.Auth, reply
+}
+
+// admitUser completes the login of c, unless the user has too many connections.
+func (e *env) admitUser(c *client, user *auth.User) bool {
+	counted := e.Gate.LogIn(&c.login.counted, user.Name, user.Grant().Has(auth.Admin))
+	c.login.overLimit = counted == nil
+	if c.login.overLimit {
+		c.admitted.EndGrace()
+		e.logins.limitLog.log(e, "connection refused by --max-conns-per-user", c, slog.String("user", user.Name))
+		return false
+	}
+	c.login.complete(user)
+	return true
+}
+
+// acceptCertificate logs c in as the user that its certificate names, which may be nil. A client that is
+// over the limit learns of that with its first request, unless that is the login of another user.
+func (e *env) acceptCertificate(c *client, user *auth.User) {
+	if user != nil {
+		e.admitUser(c, user)
+	} else if !e.users {
+		c.login.complete(nil)
+	}
+}
+
+// refusal returns the error for the requests of a connection that has no rights.
+func (l *login) refusal() string {
+	if l.overLimit {
+		return wire.ErrManyUserConns
+	}
+	return wire.ErrUnauthenticated
+}
+
 // refuseAnonymous answers a request from a connection that has no rights.
 func (s *Session) refuseAnonymous() {
 	if s.ending {
@@ -241,7 +289,15 @@ func (s *Session) refuseAnonymous() {
 	l.requests++
 	s.ending = l.requests >= maxAnonymous || !s.anonymous() || s.parser.Swallowing()
 	// Binary clients ask for the version before they log in.
-	if backend.Operations[r.Op].Names != backend.Public && (r.Op != wire.Version || !s.binary()) {
+	public := backend.Operations[r.Op].Names == backend.Public || r.Op == wire.Version && s.binary()
+	switch {
+	case public:
+	case l.overLimit && s.misreadsError():
+		r.Op, s.ending = wire.Nothing, true
+	case l.overLimit:
+		s.refuse(wire.ErrManyUserConns)
+		s.ending = true
+	default:
 		s.logDenied()
 		s.refuse(wire.ErrUnauthenticated)
 	}

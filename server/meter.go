@@ -147,12 +147,15 @@ func (m *meter) measure(s *Session) {
 	if unfinished && m.counted.Empty() && !s.queued() {
 		return // the same request as in the last turn
 	}
+	var requests uint64
 	for !m.counted.Empty() {
 		op := m.counted.Pop() % maxOps
 		m.tally.Commands[op].Add(uint64(m.counts[op]))
 		m.open.add(op, uint32(m.counts[op]))
+		requests += uint64(m.counts[op])
 		m.counts[op] = 0
 	}
+	s.login.countRequests(requests)
 	if !unfinished {
 		m.endSpan(s)
 		m.open.restart(0)

@@ -45,7 +45,7 @@ func (s *Session) incompleteRequest() (needsInput bool) {
 	case s.in.eof:
 		s.ending = true
 	case s.anonymous() && s.in.size() >= maxLoginInput:
-		s.line(wire.ErrUnauthenticated) // it is too long to be a login
+		s.line(s.login.refusal()) // it is too long to be a login
 		s.mark(0)
 		s.ending = true
 	case s.in.size() == max(cap(s.in.buf), smallBuffer):

@@ -142,6 +142,7 @@ func (l *loop) sendReplies() {
 			l.remove(c)
 			continue
 		}
+		c.login.countWritten(n)
 		if written += n; n < len(reply.bytes) {
 			c.session = l.desk.session(&c.memory, &c.client, c.wakeUp)
 			c.session.out.putBack(reply.bytes[n:])

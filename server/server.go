@@ -19,6 +19,7 @@ import (
 	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/core/quota"
 	"weensydb/internal/endpoint"
 	"weensydb/internal/handover"
 	"weensydb/internal/health"
@@ -47,9 +48,11 @@ type Config struct {
 	Guard         *auth.Guard   // TLS and users; nil: neither
 	NoEviction    bool          // for statistics: a Cache does not evict
 	CacheFile     string        // for statistics: where a Cache is saved
-	DisableFlush  bool          // refuse flush_all
+	DisableFlush  bool          // refuse flush_all and delete_prefix
 	DisableDump   bool          // refuse the requests that list keys
 	SlowThreshold time.Duration // of the slow log; 0: the default
+
+	DisableFlushAll bool // refuse only flush_all
 
 	// Dedicated says that the process does little else than serve. The event loops of a Cache may then
 	// keep their threads while they wait for requests, and delay other goroutines by up to 4 ms.
@@ -64,6 +67,13 @@ type Config struct {
 
 	// Health answers "stats health". It is for this module's own databases.
 	Health *health.Monitor
+
+	// Quotas, if not nil, answers "stats quotas". It is for this module's own databases.
+	Quotas func() []quota.Usage
+
+	// Member, if not nil, returns the ID of this node, and how many nodes its cluster has in all shards.
+	// It must not block.
+	Member func() (id uint64, nodes int)
 
 	// Evicts, if not nil, reports whether the database has a store.Eviction other than store.EvictNone.
 	// A set that fails is then followed by store.Evict.
@@ -149,9 +159,12 @@ func New(c Config) *Server {
 	s.env.router, _ = c.Backend.(backend.Router)
 	s.env.audit = audit.New(c.Logger)
 	s.env.users = c.Guard.HasUsers()
-	s.env.guarded = s.env.users || c.DisableFlush || c.DisableDump
+	s.env.guarded = s.env.users || c.DisableFlush || c.DisableFlushAll || c.DisableDump
 	if c.Gate == nil {
-		s.env.Gate = admission.NewGate(admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow}, c.Buffers.budget())
+		limits := admission.Limits{
+			MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow, UserExists: c.Guard.HasUser,
+		}
+		s.env.Gate = admission.NewGate(limits, c.Buffers.budget())
 	}
 	s.env.stats.Started, s.env.stats.SlowThreshold = time.Now(), cmp.Or(c.SlowThreshold, defaultSlowThreshold)
 	s.env.someConns, s.env.server = s.someConns, s

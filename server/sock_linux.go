@@ -232,6 +232,7 @@ func (c *sock) received(n int, filled bool) {
 	c.readable = filled || c.ended || c.urgent // else it was all there is
 	c.urgent = c.urgent && filled
 	c.loop.server.env.Gate.BytesRead.Add(uint64(n))
+	c.login.countRead(n)
 	c.loop.efforts += n / pageSize
 }
 
@@ -265,6 +266,7 @@ func (c *sock) write() error {
 	c.owed -= int32(n)
 	c.session.Sent(n)
 	c.loop.server.env.Gate.BytesWritten.Add(uint64(n))
+	c.login.countWritten(n)
 	c.loop.efforts += n / pageSize
 	return nil
 }

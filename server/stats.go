@@ -32,6 +32,7 @@ func (s *stats) loadBaseline() baseline {
 func (e *env) resetStats(q *backend.Query) {
 	b := baseline{}
 	e.eachStat(q, func(string, any) {}, func(name string, n uint64) { b[name] = n })
+	e.Gate.ResetUsers()
 	e.stats.baseline.Store(&b)
 	e.stats.Slow.Clear()
 	e.stats.Hot.Clear(time.Since(epoch))
@@ -75,6 +76,10 @@ func (s *Session) statistics() {
 	case "conns":
 		e.listenerConns(w)
 		s.start(new(connList))
+	case "node":
+		e.nodeStats(w)
+	case "users":
+		s.start(new(userList))
 	case "slowlog":
 		s.start(&slowList{below: math.MaxInt})
 	case "detail":
@@ -223,7 +228,7 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("item_size_max", e.MaxItemSize)
 	w.stat("maxconns_fast", "yes")
 	w.stat("idle_timeout", int64(e.IdleTimeout.Seconds()))
-	w.stat("flush_enabled", yesNo(!e.DisableFlush))
+	w.stat("flush_enabled", yesNo(!e.DisableFlush && !e.DisableFlushAll))
 	w.stat("dump_enabled", yesNo(!e.DisableDump))
 	w.stat("hash_algorithm", "maphash")
 	w.stat("read_buf_mem_limit", e.Buffers.Limit())

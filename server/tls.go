@@ -103,8 +103,6 @@ func (e *env) handshake(nc net.Conn, c *client) error {
 		return nil // its Origin names the user
 	}
 	state := tc.ConnectionState()
-	if user := e.Guard.CertificateUser(&state); user != nil || !e.users {
-		c.login.complete(user)
-	}
+	e.acceptCertificate(c, e.Guard.CertificateUser(&state))
 	return nil
 }

@@ -11,6 +11,7 @@ const (
 	ErrDenied          = "CLIENT_ERROR permission denied"
 	ErrNoAuth          = "CLIENT_ERROR authentication is not enabled"
 	ErrManyLogins      = "SERVER_ERROR too many logins from this address"
+	ErrManyUserConns   = "SERVER_ERROR too many connections for this user"
 )
 
 // parseAuth parses "USER PASSWORD". The password is the rest of the line.

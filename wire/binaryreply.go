@@ -142,6 +142,8 @@ func (p Packet) failure(line string) (status uint16, message string) {
 		return statusNoMemory, message
 	case line == ErrHeld, line == ErrNoDisk, line == ErrManyLogins, line == ErrShard, line == ErrNoLeader, line == ErrNotLeader:
 		return statusTemporary, message
+	case line == ErrManyUserConns:
+		return statusTemporary, message
 	case kind == "CLIENT_ERROR":
 		return statusInvalid, message
 	case strings.Contains(kind, "ERROR"):

@@ -42,6 +42,7 @@ func (g *Gate) Totals() counters.Server {
 		BufferBytes: g.Budget.Used(), BufferLimit: g.Budget.Limit(), BufferWaiters: g.Budget.Waiters(),
 		Logins: g.Logins.Load(), LoginFailures: g.LoginFailures.Load(),
 		Denied: g.Denied.Load(), HandshakeErrors: g.HandshakeErrors.Load(),
+		Users: g.userTotals(),
 	}
 	for reason := StallRequest; reason <= StallWait; reason++ {
 		c.Shed[ReclaimNames[reason]] = g.Reclaimed[reason].Load()

@@ -28,6 +28,9 @@ type Limits struct {
 	MaxConnsPerAddr int            // TCP connections from one IP address; 0: no limit
 	Allow           []netip.Prefix // empty: anyone
 
+	MaxConnsPerUser int                    // 0: no limit
+	UserExists      func(name string) bool // false once a reload has removed the user; needed only for LogIn
+
 	// Descriptors is how many file descriptors connections may use. The Gate has MaxRefusals more, and
 	// descriptors.go says how it divides them. Those of SpareConns are not counted. 0: no limit.
 	Descriptors int
@@ -57,6 +60,7 @@ type Gate struct {
 	spare     list.List // likewise, outside the limits
 
 	descriptors descriptorUse
+	users       userTable
 }
 
 // NewGate returns a Gate without connections.
@@ -253,6 +257,16 @@ func (p *Place) listSilentLocked(cut func()) {
 		p.listLocked(silent, cut)
 	}
 	p.gate.oldestSilentLocked() // keeps the list short
+}
+
+// EndGrace makes a silent connection the first to be replaced, even if it is new.
+func (p *Place) EndGrace() {
+	p.gate.mu.Lock()
+	defer p.gate.mu.Unlock()
+	if t := p.trial; t != nil {
+		t.since = time.Time{}
+		t.list.MoveToFront(t.element)
+	}
 }
 
 // Activate notes that a silent connection has proved to be a client. It takes no lock.

@@ -40,6 +40,7 @@ type Config struct {
 	MaxItemSize     int64
 	MaxConns        int
 	MaxConnsPerAddr int
+	MaxConnsPerUser int
 	IdleTimeout     time.Duration
 	RequestTimeout  time.Duration
 	WriteTimeout    time.Duration
@@ -49,6 +50,7 @@ type Config struct {
 	Insecure        bool
 	SocketMode      fs.FileMode
 	DisableFlush    bool
+	DisableFlushAll bool
 	DisableDump     bool
 	SlowThreshold   time.Duration
 	Logger          *slog.Logger
@@ -206,6 +208,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxConnsPerAddr < 0 {
 		mistake("max conns per address %d is negative", c.MaxConnsPerAddr)
+	}
+	if c.MaxConnsPerUser < 0 {
+		mistake("max conns per user %d is negative", c.MaxConnsPerUser)
 	}
 	for _, d := range []struct {
 		name  string

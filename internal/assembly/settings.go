@@ -27,9 +27,11 @@ func (c Config) Resolve() Settings {
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	descriptors := c.lowerMaxConns()
+	c.warnOfUserLimit()
 	// A cluster node that has joined serves clients before it has an Engine.
 	buffers := admission.NewBudget(c.Memory - engine.ItemsMemory(c.Memory, c.MaxItemSize))
 	limits := admission.Limits{MaxConns: c.MaxConns, MaxConnsPerAddr: c.MaxConnsPerAddr, Allow: c.Allow, Descriptors: descriptors}
+	limits.MaxConnsPerUser, limits.UserExists = c.MaxConnsPerUser, c.Security.guard().HasUser
 	gate := admission.NewGate(limits, buffers)
 	eviction, _ := c.eviction()
 	return Settings{
@@ -55,6 +57,7 @@ func (c Config) Resolve() Settings {
 			Evicts:          func() bool { return eviction != store.EvictNone },
 			CacheFile:       c.CacheFile,
 			DisableFlush:    c.DisableFlush,
+			DisableFlushAll: c.DisableFlushAll,
 			DisableDump:     c.DisableDump,
 			SlowThreshold:   c.SlowThreshold,
 			Gate:            gate,
@@ -82,6 +85,18 @@ func (c *Config) lowerMaxConns() int {
 		c.MaxConns = available
 	}
 	return available
+}
+
+// warnOfUserLimit logs a MaxConnsPerUser that protects nobody. MaxConns must have been lowered already.
+func (c *Config) warnOfUserLimit() {
+	switch {
+	case c.MaxConnsPerUser == 0:
+	case !c.Security.guard().HasUsers():
+		c.Logger.Warn("--max-conns-per-user has no effect: it needs --auth-file")
+	case c.MaxConnsPerUser >= c.MaxConns:
+		c.Logger.Warn("--max-conns-per-user is not below --max-conns: one user can still take all connections",
+			slog.Int("max_conns_per_user", c.MaxConnsPerUser), slog.Int("max_conns", c.MaxConns))
+	}
 }
 
 // protocolVersion is what the version command answers.

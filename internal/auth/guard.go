@@ -112,6 +112,9 @@ func (g *Guard) HasUsers() bool {
 	return g != nil && (g.files.AuthFile != "" || g.files.PasswordFile != "")
 }
 
+// HasUser reports whether there is a user of that name.
+func (g *Guard) HasUser(name string) bool { return g.NamedUser(name) != nil }
+
 // HasPassword reports whether there is a user of that name who can log in by password.
 func (g *Guard) HasPassword(name []byte) bool {
 	if !g.HasUsers() {

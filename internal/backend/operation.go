@@ -144,8 +144,10 @@ func OperationOf(r *wire.Request) Operation {
 		o.Rights |= auth.Write
 	case r.Op == wire.Error && r.Drop:
 		o = Operations[wire.Delete]
-	case r.Op == wire.Stats && slices.Contains([]string{"", "settings", "items", "slabs", "sizes", "health"}, string(r.Arg)):
+	case r.Op == wire.Stats && slices.Contains([]string{"", "settings", "items", "slabs", "sizes", "health", "quotas"}, string(r.Arg)):
 		o.Rights = auth.Read
+	case r.Op == wire.Stats && string(r.Arg) == "node": // it accompanies the reports of either right
+		o.Rights = 0
 	}
 	return o
 }

@@ -57,6 +57,7 @@ type Observation struct {
 	Class             Class
 	Key               []byte // its first name, or nil
 	Arrived, Executed time.Time
+	ForwardWait       time.Duration // see SlowEntry
 	Remote, User      string
 }
 
@@ -71,6 +72,7 @@ func (r *Requests) Observe(o *Observation) {
 	}
 	if took >= r.SlowThreshold {
 		e := SlowEntry{Ended: now, Duration: took, FsyncWait: now.Sub(o.Executed), Requests: 1, Remote: o.Remote, User: o.User}
+		e.AddForwardWait(o.ForwardWait)
 		e.Ops.Add(o.Op)
 		if o.Class != Other {
 			e.Key = string(o.Key[:min(len(o.Key), wire.MaxKeyLen)])
@@ -119,6 +121,17 @@ type SlowEntry struct {
 	Requests            uint32
 	Ops                 OpSet
 	Key, Remote, User   string
+
+	// ForwardWait is the part of FsyncWait in which another node had the requests, or was awaited. This node
+	// cannot tell that node's fsync from the round trip.
+	ForwardWait time.Duration
+}
+
+// AddForwardWait adds to both waits. Duration and the local FsyncWait must be set.
+func (e *SlowEntry) AddForwardWait(d time.Duration) {
+	d = min(d, e.Duration-e.FsyncWait)
+	e.ForwardWait += d
+	e.FsyncWait += d
 }
 
 // Commands returns the names of the commands in e.

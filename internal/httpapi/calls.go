@@ -8,6 +8,7 @@ import (
 	"connectrpc.com/grpcreflect"
 
 	"weensydb/api"
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/httpapi/rpc"
@@ -67,13 +68,23 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 	}
 	c := connOf(r.Context())
+	first := c.calls.Add(1) == 1
+	defer c.calls.Add(-1)
+	if user != nil {
+		load := s.beginUserCall(w, r, user, first)
+		if load == nil {
+			return
+		}
+		defer load.EndCall()
+		c.claimInput(load)
+		defer c.claimInput(load)
+	}
 	if !c.place.Promote() {
 		w.Header().Set("Connection", "close")
 		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many open connections")
 		return
 	}
-	defer c.calls.Add(-1)
-	if !s.beginCall(w, r, c.ip, c.calls.Add(1) == 1) {
+	if !s.beginCall(w, r, c.ip, first) {
 		return
 	}
 	defer s.gate().EndCall(c.ip)
@@ -92,6 +103,23 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.routeCall(w, r, db, who, certificateName)
 	}
+}
+
+// beginUserCall counts a call and its connection for user. If the user has too many of either, it answers the
+// call and returns nil. first says that the connection has no other call.
+func (s *Server) beginUserCall(w http.ResponseWriter, r *http.Request, user *auth.User, first bool) *admission.User {
+	admin := user.Grant().Has(auth.Admin)
+	load := s.gate().LogIn(&connOf(r.Context()).login, user.Name, admin)
+	if load == nil {
+		w.Header().Set("Connection", "close")
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many connections for this user")
+		return nil
+	}
+	if !s.gate().BeginUserCall(load, admin || first) {
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many calls of this user are in progress")
+		return nil
+	}
+	return load
 }
 
 // beginCall is admission.Gate.BeginCall. If that refuses the call, it answers it.

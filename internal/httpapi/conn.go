@@ -32,6 +32,9 @@ type conn struct {
 	idle   idleTimer
 	calls  atomic.Int32 // in progress
 
+	login     admission.Login // of the latest call
+	unclaimed atomic.Uint64   // bytes that were read, and are not yet counted for a user
+
 	// The first Read sets these, before any request.
 	opened bool
 	input  *bufio.Reader
@@ -121,6 +124,7 @@ func (c *conn) Read(p []byte) (n int, err error) {
 		c.server.gate().Timeouts.Add(1)
 	}
 	c.server.gate().BytesRead.Add(uint64(n))
+	c.unclaimed.Add(uint64(n))
 	return n, err
 }
 
@@ -145,8 +149,14 @@ func (c *conn) Write(p []byte) (n int, err error) {
 		c.server.gate().Timeouts.Add(1)
 	}
 	c.server.gate().BytesWritten.Add(uint64(n))
+	if u := c.login.User(); u != nil {
+		u.BytesWritten.Add(uint64(n))
+	}
 	return n, err
 }
+
+// claimInput counts the input since its last call for u. A request is read before its user is known.
+func (c *conn) claimInput(u *admission.User) { u.BytesRead.Add(c.unclaimed.Swap(0)) }
 
 // Close does not wait: closing TLS writes an alert, which may block.
 func (c *conn) Close() error {

@@ -79,6 +79,7 @@ func (r *roster) remove(c *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.conns, c)
+	r.gate.Load().LogOut(&c.login)
 	c.place.Leave()
 }
 

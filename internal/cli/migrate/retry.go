@@ -16,7 +16,7 @@ import (
 const shortRetry = 3 * time.Second
 
 // retryWindow returns how long an import retries a request after this reply; 0 means
-// that the reply is final. Except for ErrHeld, ErrShard and a change of leader, the replies are memcached's.
+// that the reply is final. The replies that are spelled out are memcached's.
 func retryWindow(reply string, timeout time.Duration) time.Duration {
 	is := func(prefix string) bool {
 		return len(reply) >= len(prefix) && strings.EqualFold(reply[:len(prefix)], prefix)
@@ -24,7 +24,7 @@ func retryWindow(reply string, timeout time.Duration) time.Duration {
 	switch {
 	case is("BUSY"), // another crawl is running
 		is("ERROR locked try again later"), // the hash table is growing
-		is("ERROR Too many open connections"),
+		is("ERROR Too many open connections"), is(wire.ErrManyUserConns),
 		is("SERVER_ERROR refcount overflow"),
 		is(wire.ErrHeld), is(wire.ErrShard),
 		handshake.IsNoLeader([]byte(reply)):

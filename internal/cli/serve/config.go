@@ -42,6 +42,7 @@ func (s settings) options() (*Options, []error) {
 		Memory:          r.size("memory", DefaultMemory()),
 		MaxItemSize:     r.size("max-item-size", 0),
 		MaxConnsPerAddr: int(r.optionalCount("max-conns-per-addr")),
+		MaxConnsPerUser: int(r.optionalCount("max-conns-per-user")),
 		MaxConns:        int(r.count("max-conns")),
 		IdleTimeout:     r.duration("idle-timeout", true),
 		RequestTimeout:  r.duration("request-timeout", false),
@@ -49,6 +50,7 @@ func (s settings) options() (*Options, []error) {
 		DrainTimeout:    r.duration("drain-timeout", false),
 		Allow:           r.prefixes("allow"),
 		Insecure:        r.onOff("insecure"),
+		DisableFlushAll: r.onOff("disable-flush"),
 		SocketMode:      r.socketMode(),
 		SlowThreshold:   r.duration("slow-threshold", false),
 	}

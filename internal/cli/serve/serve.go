@@ -35,6 +35,7 @@ type Command struct {
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`
 	MaxConns    string   `group:"Limits:" placeholder:"N" default:"10000" help:"Maximum open connections on all listeners; lowered to fit the file descriptor limit."`
 	PerAddr     string   `name:"max-conns-per-addr" group:"Limits:" placeholder:"N" default:"0" help:"Maximum open TCP connections from one IP address; 0 means no limit."`
+	PerUser     string   `name:"max-conns-per-user" group:"Limits:" placeholder:"N" default:"0" help:"Maximum open connections of one user on this node, unless it has the admin right; 0 means no limit."`
 	IdleTimeout string   `group:"Limits:" placeholder:"D" default:"0" help:"Close a connection that sends nothing for this long; 0 means never."`
 	Request     string   `name:"request-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that takes longer than this to send one request, or one transaction over 2 KiB."`
 	Write       string   `name:"write-timeout" group:"Limits:" placeholder:"D" default:"30s" help:"Close a connection that does not read a reply within this time."`
@@ -46,6 +47,7 @@ type Command struct {
 	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users, written by 'weensydb user'. Clients must log in."`
 	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Accept TCP connections only from these networks or addresses; add 127.0.0.0/8 for local clients. Repeatable."`
 	Insecure    onOff    `group:"Security:" help:"Allow non-loopback listen addresses without --auth-file or --tls-client-ca."`
+	NoFlush     onOff    `name:"disable-flush" group:"Security:" help:"Reject flush_all from every client of this node, including administrators. Deleting by prefix still works."`
 	Cluster     string   `group:"Cluster:" placeholder:"ADDR" help:"Run as a node of a cluster, and listen at this address for the other nodes and for 'weensydb cluster'."`
 	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster key new'."`
 	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Cluster addresses of the nodes, separated by commas; a host name stands for all its IP addresses. A node with an empty data directory joins the cluster through them. Repeatable."`

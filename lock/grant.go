@@ -90,6 +90,9 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 	for i, name := range g.names {
 		l := t.lock(name)
 		g.names[i] = l.name
+		if l.grant == nil { // a name may be repeated
+			t.use(name, lockUsage(name))
+		}
 		l.grant, l.open = g, false
 		t.heldNames.add(l.name)
 	}
@@ -121,6 +124,9 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 	t.age(g.answer, position, now)
 	for _, name := range g.names {
 		l := t.locks.all[name]
+		if l.grant != nil {
+			t.use(name, -lockUsage(name))
+		}
 		l.grant, l.open = nil, true
 		t.heldNames.remove(name)
 	}

@@ -3,7 +3,10 @@ package lock
 import "weensydb/internal/core/lockstate"
 
 func init() {
-	lockstate.Register(lockstate.Functions[Table, Effect]{Snapshot: newSnapshot, Restorer: newRestorer})
+	lockstate.Register(lockstate.Functions[Table, Effect]{
+		Snapshot: newSnapshot, Restorer: newRestorer,
+		Usage: (*Table).usage, SetMeter: (*Table).setMeter, Growth: (*Table).growth,
+	})
 }
 
 // A step of a snapshot ends when it has examined stepObjects or saved stepBytes.

@@ -35,6 +35,8 @@ type Table struct {
 
 	grants, messages int // see Stats
 	messageBytes     int64
+
+	meter func(name string, bytes int64) // see usage.go; may be nil
 }
 
 // New returns an empty Table.

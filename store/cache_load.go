@@ -91,7 +91,7 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 		r := newReader(it.put)
 		r.put(&e, it.accessed)
 		e.Item.Fetched = it.put[0]&isFetched != 0
-		if _, exists := s.find(t.arena, e.Key, tag, &s.scanned); exists || r.Bad || !c.assignChain(class, &e) {
+		if _, exists := s.find(t.arena, e.Key, tag, &s.scanned); exists || r.Bad || !c.assignChain(s, class, &e) {
 			continue
 		}
 		e.spareCAS = e.spareCAS && !t.evicting
@@ -104,7 +104,7 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 }
 
 // assignChain sets e.chain, and reports whether the Table accepts the item.
-func (c Cache) assignChain(class byte, e *Effect) bool {
+func (c Cache) assignChain(s *stripe, class byte, e *Effect) bool {
 	t, length := c.Table, e.ValueLen()
 	switch {
 	case e.Item.Expiry != Never && e.Item.Expiry <= t.clock.Load(), class == classStub && length != stubSize:
@@ -114,10 +114,12 @@ func (c Cache) assignChain(class byte, e *Effect) bool {
 		if e.chain, length = stubs, int(ref.Length); t.ssd == nil || !t.ssd.Holds(ref) {
 			return false
 		}
+	case t.evicting && s.admits(e.Key):
+		e.chain = protected
 	case class == classOld || !t.evicting:
-		e.chain = t.sizeClass(e) + old
+		e.chain = t.sizeClass(e.ValueLen()) + old
 	default:
-		e.chain = t.sizeClass(e) + young
+		e.chain = t.sizeClass(e.ValueLen()) + young
 	}
 	return len(e.Key)+length <= t.maxItemSize
 }

@@ -63,7 +63,7 @@ func (c Cache) Drain(onSSD bool, part, parts int, write func(block []byte, memor
 
 // save is Save. With release, it gives each page back when it has copied the page's items.
 func (c Cache) save(onSSD bool, part, parts int, release bool, write func(block []byte, memory int) error) error {
-	chains := []int{old, large + old, young, large + young}
+	chains := []int{protected, old, large + old, young, large + young} // Load protects the first items of a quota
 	if onSSD {
 		chains = []int{stubs}
 	}
@@ -79,7 +79,7 @@ func (c Cache) save(onSSD bool, part, parts int, release bool, write func(block 
 func (c Cache) saveChain(which, part, parts int, release bool, write func(block []byte, memory int) error) error {
 	t := c.Table
 	now, floor := t.clock.Load(), t.floor.Load()
-	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub}[which]}, 0
+	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub, protected: classOld}[which]}, 0
 	r := Record{Effects: make([]Effect, 1)}
 	add := func(v *view) {
 		if memory += v.size(); v.position >= floor && !v.expired(now) {

@@ -29,7 +29,7 @@ func (t *Table) addCASFields(s *stripe) {
 	}
 	s.mu.Lock()
 	defer s.unlock(t)
-	for _, which := range [...]int{young, old} {
+	for _, which := range [...]int{young, old, protected} {
 		c := &s.log.chains[which]
 		for range min(rewrittenStep, c.pages) {
 			if s.log.fieldless == 0 || c.live == 0 || t.arena.free() < t.arena.Limit()/freeShare {

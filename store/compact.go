@@ -68,6 +68,9 @@ func (s *stripe) moveIfLive(t *Table, which int, v *view) bool {
 		return false
 	}
 	loc := s.log.move(t.arena, which, v)
+	if s.quotas != nil && (which == protected) != (t.arena.chainOf(v.loc) == protected) {
+		s.count(t.arena, v, loc)
+	}
 	s.index.set(slot, makeEntry(tag, loc))
 	s.log.kill(t.arena, v.loc, v.size())
 	return true

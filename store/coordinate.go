@@ -22,7 +22,7 @@ type Coordination struct {
 
 	waiter  *lock.Waiter
 	allowed func() bool // see Result.Allowed
-	short   int         // pages that the last attempt has lacked
+	short   int         // pages that the last attempt has lacked, or overQuota
 	refusal Status      // of one that waited; see refuseReceipt
 }
 
@@ -43,7 +43,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 			_, status = t.findRoom(c.short, try, res)
 		}
 		if status == NoMemory {
-			t.refused.Add(1)
+			t.countRefusal(c.short, res)
 		}
 		if status != OK {
 			res.Status = status
@@ -96,6 +96,10 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	}
 	if status := t.refuseReceipt(c, &c.Answer); status != OK {
 		return status, nil
+	}
+	if c.exceedsQuota(t, waits, res) {
+		c.short = overQuota
+		return NoMemory, nil
 	}
 	if c.storesResult(waits) && !t.resultFits(ofCoordination, maxReceiptHead+len(c.Answer.Body)) {
 		return NoMemory, nil

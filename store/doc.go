@@ -61,7 +61,7 @@
 //
 // # Locks
 //
-// Locks are taken in this order, each once: the snapshot lock; the lock of Apply; stripes in
+// Locks are taken in this order, each once: the snapshot lock; the lock of Apply; that of quotas; stripes in
 // ascending order; the lock of locks, mailboxes and prepared transactions; the append lock; the
 // arena's grow lock; the arena's own lock. No blocking call is made with a stripe locked. rank.go
 // defines the ranks, and the build tag lockcheck checks them.
@@ -82,6 +82,8 @@
 //	    in the list of its level, and no other page is in a list
 //	I8  no item expires before the time that its stripe's schedule has for its chunk,
 //	    unless the floor has risen since the schedule last saw it
+//	I9  the account of a quota counts the indexed items from the floor on, and the
+//	    locks and messages, whose names have its prefix
 //
 // # Reading the package
 //
@@ -92,5 +94,5 @@
 // Sweep where to look, and prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
-// and cache_save.go and cache_load.go keep a cache across a restart.
+// and cache_save.go and cache_load.go keep a cache across a restart. quota.go limits and protects prefixes.
 package store

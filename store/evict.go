@@ -9,8 +9,16 @@ package store
 //
 // The chains being logs, to evict is to empty the oldest page.
 
+// A pressure says what an eviction step leaves alone. A request gives that up as its search goes on.
+type pressure struct {
+	spare   bool // items that were used lately
+	even    bool // undersized stripes
+	protect bool // the items that quotas protect; false without quotas
+	stalls  int  // how many rounds without sparing have freed nothing
+}
+
 // chainFor returns the chain that the new item of an effect is put in. An item
-// stays in the chain that its predecessor is in.
+// stays in the chain that its predecessor is in, unless a quota decides otherwise.
 func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
 	switch policy := t.eviction(); {
 	case policy == EvictNone && !t.evicting:
@@ -19,17 +27,19 @@ func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
 		return permanent
 	case e.keepsStub():
 		return stubs
-	case cur != nil:
-		return t.sizeClass(e) + t.arena.chainOf(cur.loc)&old
-	case s.ghosts.has(tag), !e.insert: // an imported item may have been read elsewhere
-		return t.sizeClass(e) + old
+	case s.admits(e.Key):
+		return protected
+	case cur != nil && t.arena.chainOf(cur.loc) != protected:
+		return t.sizeClass(e.ValueLen()) + t.arena.chainOf(cur.loc)&old
+	case cur != nil, s.ghosts.has(tag), !e.insert: // an imported item may have been read elsewhere
+		return t.sizeClass(e.ValueLen()) + old
 	}
-	return t.sizeClass(e) + young
+	return t.sizeClass(e.ValueLen()) + young
 }
 
-// sizeClass returns large if the value of e may go to an SSD, and otherwise 0.
-func (t *Table) sizeClass(e *Effect) int {
-	if t.ssd != nil && e.ValueLen() >= t.spill.minValue {
+// sizeClass returns large if a value of n bytes may go to an SSD, and otherwise 0.
+func (t *Table) sizeClass(n int) int {
+	if t.ssd != nil && n >= t.spill.minValue {
 		return large
 	}
 	return 0
@@ -50,22 +60,26 @@ func (s *stripe) victim(t *Table, class int, spare bool) int {
 }
 
 // evict empties the oldest page of the chain that has more than its share, and
-// reports whether there was one. With spare, items that were used are moved instead.
-func (s *stripe) evict(t *Table, now int64, floor uint64, spare bool) bool {
-	which := s.victim(t, 0, spare)
+// reports whether there was one. The items that p leaves alone are moved instead.
+func (s *stripe) evict(t *Table, now int64, floor uint64, p pressure) bool {
+	which := s.victim(t, 0, p.spare)
 	if t.ssd != nil {
-		which = s.victimWithSSD(t, spare)
+		which = s.victimWithSSD(t, p.spare)
 	}
-	c := &s.log.chains[which]
-	id := c.tail
+	which, id := s.nextPage(t, which, p)
 	if id == 0 {
 		return false
 	}
-	// A sealed page must become empty, but large items stay while the SSD is busy.
-	if id == c.head && (which&large == 0 || c.live == 0) {
+	// A sealed page must become empty, but large items stay while the SSD is busy, and protected ones may.
+	mayProtect := p.protect || which == protected
+	mayStay := mayProtect || which&large != 0
+	if c := &s.log.chains[which]; id == c.head && (!mayStay || c.live == 0) {
 		s.log.seal(t.arena, which)
 	}
-	s.visit(t, which, id, func(slot int, tag uint32, v *view) { s.judge(t, which, slot, tag, v, now, floor, spare) })
+	s.visit(t, which, id, func(slot int, tag uint32, v *view) { s.judge(t, which, slot, tag, v, now, floor, p) })
+	if mayProtect {
+		s.releaseEmptyHeads(t)
+	}
 	return true
 }
 
@@ -88,22 +102,26 @@ func (s *stripe) visit(t *Table, which int, id pageID, f func(slot int, tag uint
 }
 
 // judge decides what becomes of an item at the end of its chain.
-func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64, floor uint64, spare bool) {
+func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64, floor uint64, p pressure) {
 	if v.position < floor || t.expires(v, now) {
 		t.snapshot.Load().save(t, s, tag, v) // whether there is room or not
 		s.counters.countReclaimed(v, now)
 		s.bury(t.arena, slot, v)
 		return
 	}
-	if spare && s.takeVisit(t.arena, which, v) {
-		if s.moveIfLive(t, min(which|old, stubs), v) {
+	if p.protect && s.protects(which, v.key) {
+		s.protect(t, v)
+		return
+	}
+	if p.spare && s.takeVisit(t.arena, which, v) {
+		if s.moveIfLive(t, s.chainForUsed(t, which, v), v) {
 			return
 		}
 	} else {
 		s.ghosts.add(tag, which, v.size())
 	}
-	if which&large != 0 {
-		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && spare {
+	if which != stubs && t.sizeClass(v.value.len()) == large {
+		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && p.spare {
 			return
 		}
 	}
@@ -111,6 +129,17 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 	s.countEviction(v, now)
 	t.snapshot.Load().save(t, s, tag, v)
 	s.bury(t.arena, slot, v)
+}
+
+// chainForUsed returns where an item at the end of a chain goes if it was used lately.
+func (s *stripe) chainForUsed(t *Table, which int, v *view) int {
+	switch {
+	case which == stubs:
+		return stubs
+	case which == protected && s.admits(v.key):
+		return protected
+	}
+	return t.sizeClass(v.value.len()) + old
 }
 
 // takeVisit reports whether an item at the end of a chain was used lately. In an old chain that takes one
@@ -121,7 +150,7 @@ func (s *stripe) takeVisit(a *Arena, which int, v *view) bool {
 	switch {
 	case *marks&visitMask == 0:
 		return false
-	case which&old != 0, which == young && 3*s.log.chains[old].pages < s.log.chains[young].pages:
+	case which&old != 0, which == protected, which == young && 3*s.log.chains[old].pages < s.log.chains[young].pages:
 		*marks -= visitLow
 	default:
 		*marks &^= visitMask

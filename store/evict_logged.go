@@ -10,7 +10,7 @@ import "sync"
 //   - An item is passed over while a prepared transaction holds its key, or its slot is not served.
 
 // sortingRounds is how many rounds of the stripes a request may spend on moving items to the
-// permanent chain, before it lets other requests run: about 10 ms.
+// permanent or the protected chain, before it lets other requests run: about 10 ms.
 const sortingRounds = 16
 
 // An evictor is the state of one request's evictions.
@@ -18,11 +18,10 @@ type evictor struct {
 	table  *Table
 	now    int64
 	inDebt bool
-	spare  bool // items that were used lately
-	even   bool // pass over undersized stripes
+	pressure
 
 	// Of the current round.
-	removed, sorted bool // an item was removed; an item was moved to the permanent chain
+	removed, sorted bool // an item was removed; an item was moved to the permanent or the protected chain
 	longest         int  // the most pages that a stripe has to examine
 
 	// Of the current page.
@@ -106,7 +105,9 @@ func (e *evictor) free(n int) (freed int, status Status) {
 	sparing := sparingRounds + n/stripeCount
 	idle := 0 // rounds without progress
 	most := 0 // the most pages freed at the end of a round; moves can take some back
+	e.pressure = pressure{protect: t.quotas.Load() != nil}
 	for round := 0; ; round++ {
+		before := freed
 		e.spare, e.even = round < sparing, round <= sparing
 		e.removed, e.sorted, e.longest = false, false, 0
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
@@ -121,6 +122,9 @@ func (e *evictor) free(n int) (freed int, status Status) {
 				return freed, status
 			}
 		}
+		if !e.spare && freed <= before {
+			e.stalls++
+		}
 		switch {
 		case freed >= n:
 			return freed, OK
@@ -129,7 +133,9 @@ func (e *evictor) free(n int) (freed int, status Status) {
 			return freed, LogBusy
 		case e.removed || e.sorted || freed > most:
 			idle, most = 0, max(most, freed)
-		case e.longest == 0, idle > 2*e.longest: // an item is examined in the young chain and in the old
+		case e.protect && idle >= sortingRounds:
+			e.protect, idle = false, 0
+		case e.longest == 0, !e.protect && idle > 2*e.longest: // an item is examined in the young chain and in the old
 			return freed, NoMemory
 		case !e.even:
 			idle++
@@ -145,7 +151,7 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 	before := s.pages() - len(s.log.spare) // a waiting request needs its spare pages again
 	policy := t.eviction()
 	level := evictHalf
-	if e.inDebt { // a former follower may have much to compact
+	if e.inDebt || s.compactsFirst(e.pressure) { // a former follower may have much to compact
 		level = levels - 1
 	}
 	compacted := s.compactKeepingOrder(t, level)
@@ -160,9 +166,9 @@ func (e *evictor) step(s *stripe) (freed int, status Status) {
 	return before - after, status
 }
 
-// evictablePages returns how many pages may have an item that a policy covers.
+// evictablePages returns how many steps it takes to examine the pages that may have an item that a policy covers.
 func (s *stripe) evictablePages(policy Eviction) int {
-	n := s.log.chains[young].pages + s.log.chains[old].pages
+	n := s.log.chains[young].pages + s.log.chains[old].pages + protectedTurn*s.log.chains[protected].pages
 	if policy == EvictAny {
 		n += s.log.chains[permanent].pages
 	}
@@ -175,6 +181,11 @@ func (s *stripe) releaseEmpty(t *Table) {
 		s.clear(t.arena)
 		t.publishIndex(s)
 	}
+	s.releaseEmptyHeads(t)
+}
+
+// releaseEmptyHeads gives back the last page of each chain that has no item.
+func (s *stripe) releaseEmptyHeads(t *Table) {
 	for which := range s.log.chains {
 		if c := s.log.chains[which]; c.head != 0 && c.live == 0 {
 			s.log.seal(t.arena, which)
@@ -195,11 +206,15 @@ func (e *evictor) evictPage(s *stripe, policy Eviction) Status {
 	case s.log.chains[old].live == 0:
 		which = young
 	}
+	which, id := s.nextPage(t, which, e.pressure)
+	if id == 0 {
+		return OK
+	}
 	e.result.reset(t.notAfterReset(e.now))
 	e.victims, e.effects = e.victims[:0], e.effects[:0]
 	floor := t.floor.Load()
 	status := OK
-	s.visit(t, which, s.log.chains[which].tail, func(slot int, tag uint32, v *view) {
+	s.visit(t, which, id, func(slot int, tag uint32, v *view) {
 		switch {
 		case s.buryIfDead(t, slot, tag, v, e.result.Now, floor):
 			e.removed = true
@@ -225,11 +240,15 @@ func (e *evictor) passesOver(s *stripe, policy Eviction, which int, v *view) boo
 		moved := s.moveIfLive(t, permanent, v)
 		e.sorted = e.sorted || moved
 		return true
+	case e.protect && s.protects(which, v.key):
+		moved := s.protect(t, v)
+		e.sorted = e.sorted || moved && which != protected
+		return true
 	case s.holder(v.key) != nil, !t.access.Load().serves(v.key):
 		s.moveIfLive(t, old, v)
 		return true
 	}
-	return e.spare && s.takeVisit(t.arena, which, v) && s.moveIfLive(t, old, v)
+	return e.spare && s.takeVisit(t.arena, which, v) && s.moveIfLive(t, s.chainForUsed(t, which, v), v)
 }
 
 // deleteVictims logs the effects, and applies them.
@@ -272,18 +291,18 @@ func (s *stripe) mirrorLeader(t *Table, tag uint32, removedYoung int) {
 }
 
 // sortPermanent moves items that the policy does not cover out of the oldest pages, so that no request
-// has to. Only the heads of the two chains may keep some.
+// has to. Only the heads of the chains may keep some.
 func (s *stripe) sortPermanent(t *Table) {
 	if t.eviction() != EvictExpiring {
 		return
 	}
 	chains := &s.log.chains
 	for range sortingPages {
-		unsorted := chains[young].live + chains[old].live - s.log.expiring
-		if unsorted <= 2*PageSize {
+		unsorted := s.log.live() - chains[permanent].live - s.log.expiring
+		if unsorted <= 2*PageSize+min(chains[protected].live, PageSize) {
 			return
 		}
-		for _, which := range [...]int{young, old} {
+		for _, which := range [...]int{young, old, protected} {
 			if c := &chains[which]; c.tail != c.head {
 				s.empty(t, c.tail)
 			}

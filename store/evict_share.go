@@ -46,7 +46,7 @@ func (s *stripe) noteMiss(t *Table, tag uint32) {
 }
 
 // queued returns the bytes of the items that are in line for eviction.
-func (l *log) queued() int64 { return l.live() - l.chains[permanent].live }
+func (l *log) queued() int64 { return l.live() - l.chains[permanent].live - l.chains[protected].live }
 
 // undersized reports whether eviction passes over a stripe because it is among the smallest quarter. Items
 // arrive in random stripes and leave them in turn, so their sizes would otherwise drift apart without

@@ -67,6 +67,14 @@ func (t *Table) SetEviction(policy Eviction) {
 // eviction returns the policy of logged evictions.
 func (t *Table) eviction() Eviction { return Eviction(t.policy.Load()) }
 
+// effectivePolicy is eviction, or EvictAny in a cache that evicts.
+func (t *Table) effectivePolicy() Eviction {
+	if t.evicting {
+		return EvictAny
+	}
+	return t.eviction()
+}
+
 // evicts reports whether t evicts at all, as a cache or by a policy.
 func (t *Table) evicts() bool { return t.evicting || t.eviction() != EvictNone }
 

@@ -10,7 +10,7 @@ func (t *Table) executeOne(req *Request, res *Result) {
 		}
 		how, status = t.findRoom(short, try, res)
 		if status == NoMemory {
-			t.refuse(i, tag, req, res)
+			t.refuse(i, tag, short, req, res)
 			return
 		}
 		if status != OK {
@@ -21,7 +21,7 @@ func (t *Table) executeOne(req *Request, res *Result) {
 }
 
 // tryOne takes the four steps. It returns 0, or how many pages could not be
-// taken; then nothing has happened.
+// taken, or overQuota; then nothing has happened.
 func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) (short int) {
 	s := &t.stripes[i]
 	s.mu.Lock()
@@ -74,6 +74,10 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 				return res.wait(s.newest, floor)
 			}
 			res.effects[0].spareCAS = t.reservesCAS(&res.effects[0])
+			if s.quotas != nil && s.exceedsQuota(t, cur, res) {
+				res.reset(res.Now)
+				return overQuota
+			}
 			if short := t.admit(s, tag, cur, &res.effects[0], how); short > 0 {
 				res.reset(res.Now) // the next attempt may be a plainHit
 				return short
@@ -252,6 +256,9 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 	s.schedule.note(tag, e.Item.Expiry)
 	if e.fits(t.arena, cur) {
 		t.overwrite(cur, e, position)
+		if s.quotas != nil && cur.position < t.floor.Load() { // a replay or an import has reused a flushed item
+			s.count(t.arena, nil, cur.loc)
+		}
 		return cur.loc
 	}
 	loc := s.log.add(t.arena, e, position)
@@ -259,6 +266,7 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 		s.replace(t.arena, slot, tag, cur, loc)
 	} else {
 		s.index.insert(makeEntry(tag, loc))
+		s.count(t.arena, nil, loc)
 	}
 	return loc
 }

@@ -29,7 +29,7 @@ func (t *Table) checkInvariants() error {
 	if snap := t.snapshot.Load(); snap != nil {
 		return fmt.Errorf("snapshot %d is still being taken", snap.epoch)
 	}
-	return t.checkPages()
+	return errors.Join(t.checkQuotas(), t.checkPages())
 }
 
 // checkPages checks that each page has one owner.

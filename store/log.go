@@ -34,7 +34,7 @@ func (c *chain) pagesFor(head, value int) int {
 
 // log is the memory of one stripe. Its stripe's lock guards it.
 type log struct {
-	chains    [permanent + 1]chain // see evict.go. Without eviction all is old
+	chains    [protected + 1]chain // see evict.go. Without eviction all is old
 	expiring  int64                // bytes of the live items that have an expiry time
 	fieldless int64                // bytes of those that have no CAS field
 	spare     []pageID             // taken from the arena, for what is about to be added
@@ -49,6 +49,7 @@ const (
 	_
 	stubs     // of the values that are there
 	permanent // the items that an Eviction does not cover; see evict_logged.go
+	protected // by quotas; see quota_protect.go
 )
 
 // live returns how many bytes of items it holds that are alive.

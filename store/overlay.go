@@ -101,6 +101,14 @@ func (o *overlay) prefetch(t *Table) {
 // cacheLine is how many bytes a processor fetches at a time.
 const cacheLine = 64
 
+// stored returns the item as the Table has it, or nil.
+func (c *cell) stored() *view {
+	if !c.found {
+		return nil
+	}
+	return &c.was
+}
+
 // current is the item as it is now, or nil. A request before may have made it expire.
 func (c *cell) current(now int64) *view {
 	if c.present && c.now.expired(now) {

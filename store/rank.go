@@ -8,7 +8,8 @@ import "weensydb/lockcheck"
 const (
 	rankSnapshot = lockcheck.Outermost + 1
 	rankApply    = rankSnapshot + 1
-	rankStripe   = rankApply + 1 // and the stripe's index
+	rankQuotas   = rankApply + 1
+	rankStripe   = rankQuotas + 1 // and the stripe's index
 	rankLocks    = rankStripe + stripeCount
 	rankAppend   = rankLocks + 1
 	rankGrow     = rankAppend + 1

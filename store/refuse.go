@@ -2,7 +2,7 @@ package store
 
 // refuse answers a request for which there is no memory. The value that a set should have replaced
 // is known to be old, so it is removed if it could be evicted, unless the request forbids that.
-func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
+func (t *Table) refuse(i int, tag uint32, short int, req *Request, res *Result) {
 	op := Peek
 	switch {
 	case req.Op != Set, req.KeepIfRefused:
@@ -15,6 +15,6 @@ func (t *Table) refuse(i int, tag uint32, req *Request, res *Result) {
 	if op == Evict && res.Status.Again() {
 		return
 	}
-	t.refused.Add(1)
+	t.countRefusal(short, res)
 	res.Status, res.Holder, res.n = NoMemory, nil, 0
 }

@@ -252,6 +252,7 @@ func (t *Table) Resume(i Image) error {
 	t.floor.Store(i.Floor)
 	t.flushDue.Store(i.FlushDue)
 	t.advance(i.Clock)
+	t.recountQuotas()
 	if err := t.resumeLocks(); err != nil {
 		return err
 	}

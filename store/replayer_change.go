@@ -77,11 +77,12 @@ func (s *stripe) putNew(a *Arena, c *change) bool {
 		!s.index.insertNew(makeEntry(c.tag, at(chain.head, chain.fill))) {
 		return false
 	}
-	_, p := s.log.begin(a, old, 0)
+	loc, p := s.log.begin(a, old, 0)
 	head := encodeHead(p, c.key, &c.item, !c.freshCAS || c.spareCAS, c.position, len(c.value))
 	size := head + copy(p[head:], c.value)
 	s.log.written(a, old, size)
 	s.log.count(p[offMarks], size)
+	s.count(a, nil, loc)
 	s.schedule.note(c.tag, c.item.Expiry)
 	s.newest = max(s.newest, c.position)
 	return true

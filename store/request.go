@@ -214,6 +214,8 @@ type Result struct {
 	view    view
 	loc     location // where the item is
 	digits  [maxCounter + 20]byte
+
+	exceeded *account // see overQuota
 }
 
 func (r *Result) reset(now int64) {

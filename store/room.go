@@ -22,6 +22,9 @@ const roomTries, evictTries = 8, 256
 // findRoom makes room for a request that has failed try times before, and now lacks n pages. It returns
 // the claim for its next attempt and OK, or else the status of the request. The caller holds no lock.
 func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
+	if n == overQuota {
+		return adding, NoMemory
+	}
 	if t.evicting {
 		switch how, ok := t.findRoomInCache(n, try, res.Now); {
 		case !ok:
@@ -151,12 +154,18 @@ func (t *Table) makeRoomByEviction(n int, now int64) bool {
 			return true
 		}
 	}
+	if t.quotas.Load() != nil {
+		freed += t.evictUnprotected(n-freed, now)
+		if freed >= n || t.blocked() {
+			return true
+		}
+	}
 	for round, found := 0, true; found; round++ {
 		even := round == 0 && !t.spilling() // the undersized stripes have had no rounds of sparing
 		found = even
 		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
 		for i := range stripeCount {
-			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now, even)
+			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now, pressure{even: even})
 			t.hand.Add(1)
 			if freed, found = freed+pages, found || pages > 0; freed >= n || t.blocked() {
 				return true
@@ -177,21 +186,22 @@ func (t *Table) evictIn(s *stripe, now int64) (freed int) {
 	before := s.pages()
 	compacted := !s.spillsNext(t) && s.compactKeepingOrder(t, evictHalf)
 	if !compacted && (t.spilling() || !t.undersized(s)) {
-		s.evict(t, t.notAfterReset(now), t.floor.Load(), true)
+		s.evict(t, t.notAfterReset(now), t.floor.Load(), pressure{spare: true, protect: s.quotas != nil})
 	}
 	return before - s.pages()
 }
 
-// forceOut is evictIn without sparing. With even, it passes over an undersized stripe. Without that
-// and an SSD, it returns 0 only if the stripe holds no memory.
-func (t *Table) forceOut(s *stripe, now int64, even bool) (freed int) {
+// forceOut is evictIn without sparing. If p leaves nothing alone and there is no
+// SSD, it returns 0 only if the stripe holds no memory.
+func (t *Table) forceOut(s *stripe, now int64, p pressure) (freed int) {
 	s.mu.Lock()
 	defer s.unlock(t)
-	if even && t.undersized(s) {
+	if p.even && t.undersized(s) {
 		return 0
 	}
 	before := s.pages()
-	if !s.evict(t, t.notAfterReset(now), t.floor.Load(), false) && s.index.count == 0 {
+	compacted := s.compactsFirst(p) && s.compact(t, levels-1)
+	if !compacted && !s.evict(t, t.notAfterReset(now), t.floor.Load(), p) && s.index.count == 0 {
 		s.clear(t.arena)
 		t.publishIndex(s)
 	}

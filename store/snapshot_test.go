@@ -58,7 +58,7 @@ type photo struct {
 	records  []kept
 }
 
-func account(i int) []byte { return fmt.Appendf(nil, "account-%d", i) }
+func bankAccount(i int) []byte { return fmt.Appendf(nil, "account-%d", i) }
 
 // round lets the workers loose, takes snapshots meanwhile, and compares each
 // with the log up to its position.
@@ -120,7 +120,7 @@ func (b *bank) round(exec executor, take snapshotter, seed uint64) error {
 func (b *bank) open(t *Table) (extras [][]byte) {
 	var res Result
 	for i := range b.accounts {
-		t.Execute(&Request{Op: Set, Key: account(i), Value: []byte(strings.Repeat("$", i) + strconv.Itoa(i)), Flags: uint32(i)}, linearNow, &res)
+		t.Execute(&Request{Op: Set, Key: bankAccount(i), Value: []byte(strings.Repeat("$", i) + strconv.Itoa(i)), Flags: uint32(i)}, linearNow, &res)
 	}
 	for i := range b.counters {
 		t.Execute(&Request{Op: Set, Key: fmt.Appendf(nil, "counter-%d", i), Value: []byte("0")}, linearNow, &res)
@@ -142,7 +142,7 @@ func (b *bank) balance(p *photo) error {
 	var got, want []string
 	for i := range b.accounts {
 		want = append(want, strings.Repeat("$", i)+strconv.Itoa(i))
-		if it, ok := p.items[string(account(i))]; ok {
+		if it, ok := p.items[string(bankAccount(i))]; ok {
 			got = append(got, it.value)
 		}
 	}
@@ -182,7 +182,7 @@ func (b *bank) request(t *Table, r *rand.Rand, now int64, value []byte, extras [
 	case n < 2:
 		return b.transfer(r)
 	case n < 4 || b.extras == 0 && n < 7:
-		return &Request{Op: Exchange, Key: account(r.IntN(b.accounts)), Key2: account(r.IntN(b.accounts))}
+		return &Request{Op: Exchange, Key: bankAccount(r.IntN(b.accounts)), Key2: bankAccount(r.IntN(b.accounts))}
 	case n < 7 && b.extras > 0:
 		req := &Request{Op: Set, Key: extras[r.IntN(b.extras)], Value: value[:r.IntN(200)]}
 		switch r.IntN(8) {
@@ -216,7 +216,7 @@ func (b *bank) transfer(r *rand.Rand) *Request {
 	first := r.IntN(b.accounts)
 	tx := &Transaction{Outcomes: make([]Outcome, 2+r.IntN(4))}
 	for range tx.Outcomes {
-		tx.Requests = append(tx.Requests, Request{Op: Exchange, Key: account(first), Key2: account(r.IntN(b.accounts))})
+		tx.Requests = append(tx.Requests, Request{Op: Exchange, Key: bankAccount(first), Key2: bankAccount(r.IntN(b.accounts))})
 	}
 	return &Request{Op: Transact, Tx: tx}
 }
@@ -370,8 +370,8 @@ func TestSnapshotSavesTheDead(t *testing.T) {
 			var res Result
 			keys := map[string]bool{}
 			for i := range 500 {
-				keys[string(account(i))] = true
-				tab.Execute(&Request{Op: Set, Key: account(i)}, linearNow, &res)
+				keys[string(bankAccount(i))] = true
+				tab.Execute(&Request{Op: Set, Key: bankAccount(i)}, linearNow, &res)
 			}
 			seen := 0
 			tab.Snapshot(linearNow, visiting(func(key []byte, _ *Item) {

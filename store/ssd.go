@@ -153,7 +153,9 @@ func (t *Table) Relocate(key []byte, address uint64, value []byte) (moved bool) 
 func (s *stripe) replaceValue(t *Table, slot int, v *view, which int, value []byte, c claim) (short int) {
 	e := Effect{Key: v.key, Item: v.Item, FreshCAS: v.CAS == v.position, chain: which, parts: [2]piece{raw(value)}}
 	if short = s.prepare(t, which, e.headSize(), len(value), false, c); short == 0 {
-		s.index.set(slot, makeEntry(s.index.get(slot).tag(), s.log.add(t.arena, &e, v.position)))
+		loc := s.log.add(t.arena, &e, v.position)
+		s.count(t.arena, v, loc)
+		s.index.set(slot, makeEntry(s.index.get(slot).tag(), loc))
 		s.log.kill(t.arena, v.loc, v.size())
 	}
 	return short

@@ -111,6 +111,9 @@ type eviction struct{ at, accessed int64 }
 
 func (s *stripe) countEviction(v *view, now int64) {
 	s.evicted = eviction{now, v.LastAccess}
+	if s.quotas != nil {
+		s.account(v.key).evictions.Add(1)
+	}
 	if !v.Fetched {
 		s.counters.EvictedUnfetched++
 	}
@@ -141,6 +144,9 @@ type Stats struct {
 	// include a refusal that is in progress, and not yet in Refused.
 	RefusedResults uint64
 
+	// RefusedByQuota is the part of Refused that would have exceeded the quota of a prefix.
+	RefusedByQuota uint64
+
 	Locks lock.Stats
 
 	Prepared      int   // transactions
@@ -154,15 +160,16 @@ func (s *Stats) AddItems(o *Stats) {
 	s.Limit, s.Free, s.Evictions, s.Refused = s.Limit+o.Limit, s.Free+o.Free, s.Evictions+o.Evictions, s.Refused+o.Refused
 	s.Eviction, s.Evictable = max(s.Eviction, o.Eviction), s.Evictable+o.Evictable
 	s.RefusedResults += o.RefusedResults
+	s.RefusedByQuota += o.RefusedByQuota
 }
 
 // Stats adds up the stripes, one lock at a time.
 func (t *Table) Stats() Stats {
 	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.Load()}
 	st.RefusedResults = t.overShare.Load() // after Refused, so that their difference is never too high
-	if st.Eviction = t.eviction(); t.evicting {
-		st.Eviction = EvictAny
-	}
+	st.RefusedByQuota = t.refusedByQuota.Load()
+	st.Refused += st.RefusedByQuota
+	st.Eviction = t.effectivePolicy()
 	var latest eviction
 	for i := range t.stripes {
 		s := &t.stripes[i]
@@ -231,6 +238,7 @@ func (t *Table) ResetStats() {
 	t.evictions.Store(0)
 	t.refused.Store(0)
 	t.overShare.Store(0)
+	t.refusedByQuota.Store(0)
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

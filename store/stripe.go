@@ -6,21 +6,24 @@ import "weensydb/lockcheck"
 type stripe struct {
 	number int
 
-	mu         lockcheck.Mutex // guards the rest
-	index      index
-	log        log
-	newest     uint64               // position of the newest change of any key in it
-	released   uint64               // of the newest change that a hit reveals, although its item is older
-	holders    map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
-	schedule   schedule
-	counters   Counters
-	evicted    eviction
-	ghosts     ghosts              // see evict.go
-	scanned    view                // for between and replayOne, which would otherwise make garbage all the time
-	saved      [bucketCount]uint32 // the snapshot for which each bucket was saved last
-	largeBytes int64               // its part of spillState.largeBytes
-	parts      [][]byte            // reused by spill
-	_          [64]byte            // keeps the lock of one stripe out of the next one's cache line
+	mu          lockcheck.Mutex // guards the rest
+	index       index
+	log         log
+	newest      uint64               // position of the newest change of any key in it
+	released    uint64               // of the newest change that a hit reveals, although its item is older
+	holders     map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
+	quotas      *quotaSet            // by which its items are counted, or nil
+	schedule    schedule
+	counters    Counters
+	lastAccount *account // see account
+	steps       uint     // see examinesProtected
+	evicted     eviction
+	ghosts      ghosts              // see evict.go
+	scanned     view                // for between and replayOne, which would otherwise make garbage all the time
+	saved       [bucketCount]uint32 // the snapshot for which each bucket was saved last
+	largeBytes  int64               // its part of spillState.largeBytes
+	parts       [][]byte            // reused by spill
+	_           [64]byte            // keeps the lock of one stripe out of the next one's cache line
 }
 
 // unlock unlocks the stripe, and tells those who make room what it has to offer.
@@ -106,6 +109,7 @@ func (s *stripe) resize(t *Table, n int, c claim) bool {
 // replace makes the item at loc the successor of v, which is in a slot. It inherits the visits.
 func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) {
 	inheritVisits(a, loc, v.loc)
+	s.count(a, v, loc)
 	s.index.set(slot, makeEntry(tag, loc))
 	s.log.kill(a, v.loc, v.size())
 }
@@ -113,6 +117,7 @@ func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) 
 // bury takes the item in a slot for dead. That is no effect: an item that has
 // expired, or was flushed, is dead for whoever looks.
 func (s *stripe) bury(a *Arena, slot int, v *view) {
+	s.count(a, v, 0)
 	s.index.remove(slot)
 	s.log.kill(a, v.loc, v.size())
 }

@@ -103,6 +103,11 @@ type Table struct {
 	selection *selection // only during replayCurrent
 
 	spill spillState
+
+	quotaMu        lockcheck.Mutex          // held while the quotas change; taken before the stripes
+	quotas         atomic.Pointer[quotaSet] // the newest, or nil; a stripe has the former ones until it is recounted
+	lockQuotas     *quotaSet                // by which locks and mailboxes are counted; guarded by locksMu
+	refusedByQuota atomic.Uint64            // not part of refused
 }
 
 // New returns an empty Table.
@@ -112,6 +117,7 @@ func New(o Options) *Table {
 	t.annotations = map[string][]byte{}
 	t.snapshotMu.SetRank(rankSnapshot)
 	t.applyMu.SetRank(rankApply)
+	t.quotaMu.SetRank(rankQuotas)
 	t.locksMu.SetRank(rankLocks)
 	t.appendMu.SetRank(rankAppend)
 	t.locksDue.Store(math.MaxInt64)

@@ -153,7 +153,7 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 		w.unlock(t)
 		tx.Failed = w.firstWrite()
 		if status == NoMemory {
-			t.refused.Add(1)
+			t.countRefusal(short, res)
 		}
 		return
 	}
@@ -231,8 +231,8 @@ func (w *work) newest(t *Table) uint64 {
 	return position
 }
 
-// tryAll takes the four steps. It returns 0, or how many pages could not be taken;
-// then nothing has happened.
+// tryAll takes the four steps. It returns 0, or how many pages could not be taken,
+// or overQuota; then nothing has happened.
 func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 	w.lock(t)
 	defer w.unlock(t)
@@ -294,6 +294,9 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		if status != OK {
 			res.Status, res.Position = status, position
 			return 0
+		}
+		if w.exceedsQuota(t, res) {
+			return overQuota
 		}
 		if tx.Name != "" {
 			again := false

@@ -77,10 +77,7 @@ type need struct {
 
 func (n *need) add(t *Table, w *work, c *cell) {
 	s, e := &t.stripes[c.stripe], &w.effects[c.effect]
-	cur := &c.was
-	if !c.found {
-		cur = nil
-	}
+	cur := c.stored()
 	// An exchange reads each value where the other one would be written.
 	if c.inPlace = !w.exchanged && e.fits(t.arena, cur); c.inPlace {
 		return
@@ -191,11 +188,13 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		s.schedule.note(c.tag, e.Item.Expiry)
 		switch {
 		case e.Kind == Remove:
+			s.count(t.arena, c.stored(), 0)
 		case c.inPlace:
 			t.overwrite(&c.was, e, position)
 			c.visit(t.arena, c.was.loc)
 		default:
 			loc := s.log.add(t.arena, e, position)
+			s.count(t.arena, c.stored(), loc)
 			slot, _ := s.slotOf(c.tag, c.held)
 			s.index.set(slot, makeEntry(c.tag, loc))
 			if c.found {

@@ -1,6 +1,6 @@
 // Package lockstate gives package store the part of package lock that is not public: saving and
-// restoring a Table in bounded memory. Package lock imports this one, so its types are type
-// parameters here.
+// restoring a Table in bounded memory, and the usage that quotas count. Package lock imports this one, so
+// its types are type parameters here.
 package lockstate
 
 // A Snapshot passes the state that a Table had at one moment to a function, piece by piece, while
@@ -37,6 +37,15 @@ type Functions[Table, Effect any] struct {
 	Snapshot func(t *Table, save func(position uint64, e *Effect)) Snapshot[Effect]
 
 	Restorer func(t *Table) Restorer[Effect]
+
+	// Usage visits the memory of each held lock and each mailbox with messages.
+	Usage func(t *Table, visit func(name string, bytes int64))
+
+	// SetMeter sets the function that is told of each later change in the Usage.
+	SetMeter func(t *Table, meter func(name string, bytes int64))
+
+	// Growth returns how much a grant, a message or its removal would add to the Usage of one of its names.
+	Growth func(t *Table, e Effect, name string) int64
 }
 
 var registered any

@@ -21,7 +21,7 @@ type Usage struct {
 	Quota
 
 	// Counted is false while the existing data of a new prefix is being counted. Until then, the
-	// sizes are too low, and the quota is not enforced.
+	// sizes are too low, so the quota may be exceeded.
 	Counted bool
 
 	Permanent int64 // items without a TTL

@@ -2,6 +2,8 @@
 // sets the functions during its initialization.
 package storehook
 
+import "weensydb/internal/core/quota"
+
 // A Table is a *store.Table.
 type Table interface {
 	Replay(position uint64, record []byte) error
@@ -39,3 +41,10 @@ var AdvanceClock func(t Table, now int64)
 // SealClock advances the Table's clock to now, in Unix milliseconds. It returns the clock once every record
 // with an earlier time has its position.
 var SealClock func(t Table, now int64) int64
+
+// SetQuotas replaces the quotas, which may be in any order. If the prefixes change, it counts all items before it
+// returns, one stripe at a time. It may run beside anything but the closing of the Table's Arena.
+var SetQuotas func(t Table, quotas []quota.Quota)
+
+// Quotas returns the usage of each quota, sorted by prefix. It takes no lock.
+var Quotas func(t Table) []quota.Usage

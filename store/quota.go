@@ -1,0 +1,179 @@
+package store
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"weensydb/internal/core/quota"
+	"weensydb/internal/core/storehook"
+)
+
+// A quota has an account, which counts its items, locks and messages. quota_count.go keeps the counts,
+// quota_limit.go refuses requests by them, and quota_protect.go protects items from eviction. Quotas are
+// not logged: like memory pressure, they only affect which requests are admitted and what is evicted.
+
+func init() {
+	storehook.SetQuotas = func(t storehook.Table, quotas []quota.Quota) { t.(*Table).setQuotas(quotas) }
+	storehook.Quotas = func(t storehook.Table) []quota.Usage { return t.(*Table).quotaUsage() }
+}
+
+// An account is the state of one quota. It lasts as long as its prefix has a quota. Sizes are in bytes.
+type account struct {
+	table  *Table
+	prefix string
+
+	size    atomic.Int64
+	share   atomic.Int64 // its part of the protected memory
+	counted atomic.Bool
+
+	itemCount atomic.Pointer[itemCount] // see items
+	locks     atomic.Int64
+
+	refused, evictions atomic.Uint64
+}
+
+func (t *Table) newAccount(prefix string) *account {
+	a := &account{table: t, prefix: prefix}
+	a.itemCount.Store(new(itemCount))
+	return a
+}
+
+// A quotaSet assigns each name to an account. It never changes.
+type quotaSet struct {
+	listed []*account // one for each quota, sorted by prefix
+
+	prefixes []string   // sorted, without quota.Others
+	accounts []*account // of prefixes
+	others   *account   // unlimited and unprotected, unless it is listed
+}
+
+// newQuotaSet returns the set for sorted prefixes, or nil if there are none. It takes over the accounts
+// that former, which may be nil, has for them.
+func (t *Table) newQuotaSet(prefixes []string, former *quotaSet) *quotaSet {
+	if len(prefixes) == 0 {
+		return nil
+	}
+	kept := map[string]*account{}
+	for _, a := range former.all() {
+		kept[a.prefix] = a
+	}
+	q := &quotaSet{others: t.newAccount(quota.Others)}
+	q.others.size.Store(math.MaxInt64)
+	for _, prefix := range prefixes {
+		a := kept[prefix]
+		if a == nil {
+			a = t.newAccount(prefix)
+		}
+		q.listed = append(q.listed, a)
+		if prefix == quota.Others {
+			q.others = a
+		} else {
+			q.prefixes = append(q.prefixes, prefix)
+			q.accounts = append(q.accounts, a)
+		}
+	}
+	return q
+}
+
+// all returns the listed accounts. q may be nil.
+func (q *quotaSet) all() []*account {
+	if q == nil {
+		return nil
+	}
+	return q.listed
+}
+
+// accountOf returns the account of a name, or nil if q is nil.
+func accountOf[Name string | []byte](q *quotaSet, name Name) *account {
+	if q == nil {
+		return nil
+	}
+	low, high := 0, len(q.prefixes)
+	for low < high {
+		if middle := (low + high) / 2; q.prefixes[middle] <= string(name) {
+			low = middle + 1
+		} else {
+			high = middle
+		}
+	}
+	if low > 0 && hasPrefix(name, q.prefixes[low-1]) {
+		return q.accounts[low-1]
+	}
+	return q.others
+}
+
+func hasPrefix[Name string | []byte](name Name, prefix string) bool {
+	return len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix
+}
+
+// account returns the account of a key in a stripe that has quotas. A write or an eviction asks several times
+// for the same key, so the stripe remembers the last answer.
+func (s *stripe) account(key []byte) *account {
+	if a := s.lastAccount; a == nil || a == s.quotas.others || !hasPrefix(key, a.prefix) {
+		s.lastAccount = accountOf(s.quotas, key)
+	}
+	return s.lastAccount
+}
+
+// setQuotas implements storehook.SetQuotas.
+func (t *Table) setQuotas(quotas []quota.Quota) {
+	sizes := map[string]int64{}
+	for _, q := range quotas {
+		sizes[q.Prefix] = q.Size
+	}
+	t.quotaMu.Lock()
+	defer t.quotaMu.Unlock()
+	t.setQuotasLocked(sizes, t.quotas.Load())
+}
+
+// recountQuotas gives all quotas new accounts, after items were loaded without being counted.
+func (t *Table) recountQuotas() {
+	t.quotaMu.Lock()
+	defer t.quotaMu.Unlock()
+	sizes := map[string]int64{}
+	for _, a := range t.quotas.Load().all() {
+		sizes[a.prefix] = a.size.Load()
+	}
+	t.setQuotasLocked(sizes, nil)
+}
+
+// setQuotasLocked keeps the accounts of former, and counts the others. The caller holds quotaMu.
+func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
+	next := t.newQuotaSet(slices.Sorted(maps.Keys(sizes)), former)
+	if !slices.Equal(next.all(), former.all()) {
+		// An account may still include names that are leaving it, so a lower size must wait.
+		for _, a := range next.all() {
+			a.size.Store(max(a.size.Load(), sizes[a.prefix]))
+		}
+		t.quotas.Store(next)
+		t.shareProtection()
+		for i := range t.stripes {
+			t.stripes[i].recount(t.arena, next)
+		}
+		t.recountLocks(next)
+	}
+	for _, a := range next.all() {
+		a.size.Store(sizes[a.prefix])
+		a.counted.Store(true)
+	}
+	t.shareProtection()
+}
+
+// quotaUsage implements storehook.Quotas.
+func (t *Table) quotaUsage() (usage []quota.Usage) {
+	for _, a := range t.quotas.Load().all() {
+		items := a.items()
+		u := quota.Usage{
+			Quota: quota.Quota{Prefix: a.prefix, Size: a.size.Load()}, Counted: a.counted.Load(),
+			Permanent: items.permanent.Load(), Expiring: items.expiring.Load(), Locks: a.locks.Load(),
+			Unevictable: a.unevictable(), Refused: a.refused.Load(), Evictions: a.evictions.Load(),
+		}
+		if t.evicts() {
+			u.Protection = min(u.Size, u.Unevictable+a.protection())
+		}
+		usage = append(usage, u)
+	}
+	return usage
+}

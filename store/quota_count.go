@@ -1,0 +1,100 @@
+package store
+
+import "sync/atomic"
+
+// An itemCount holds the bytes of an account's indexed items whose position is at least floor. An item
+// counts with its slot in the index, as Scan reports it.
+type itemCount struct {
+	floor               uint64
+	permanent, expiring atomic.Int64
+	protected           atomic.Int64 // the part of both that is in protected chains
+}
+
+// items returns the count of the items since the newest flush. A flush thus empties every account at
+// once, although its items are removed later.
+func (a *account) items() *itemCount {
+	for {
+		count, floor := a.itemCount.Load(), a.table.floor.Load()
+		if count.floor >= floor {
+			return count
+		}
+		a.itemCount.CompareAndSwap(count, &itemCount{floor: floor})
+	}
+}
+
+// countItem adds an item if sign is 1, and subtracts it if sign is -1. a may be nil.
+func (a *account) countItem(v *view, sign int) {
+	if a == nil {
+		return
+	}
+	count := a.items()
+	if v.position < count.floor {
+		return
+	}
+	bytes := int64(sign * (v.size() + slotSize))
+	if v.Expiry == Never {
+		count.permanent.Add(bytes)
+	} else {
+		count.expiring.Add(bytes)
+	}
+	if a.table.arena.chainOf(v.loc) == protected {
+		count.protected.Add(bytes)
+	}
+}
+
+// countLock adds the usage of a lock or a mailbox. a may be nil.
+func (a *account) countLock(bytes int64) {
+	if a != nil {
+		a.locks.Add(bytes)
+	}
+}
+
+// count notes that the item at added, which may be 0, takes the place of removed, which may be nil. The
+// pages of removed must not have been freed yet.
+func (s *stripe) count(a *Arena, removed *view, added location) {
+	if s.quotas != nil {
+		s.countChange(a, removed, added)
+	}
+}
+
+// countChange subtracts first, so that no other request sees an account above its true usage.
+func (s *stripe) countChange(a *Arena, removed *view, added location) {
+	if removed != nil {
+		s.account(removed.key).countItem(removed, -1)
+	}
+	if added != 0 {
+		var v view
+		v.decode(a, added)
+		s.account(v.key).countItem(&v, 1)
+	}
+}
+
+// recount moves the items of a stripe to their accounts in next, which may be nil.
+func (s *stripe) recount(a *Arena, next *quotaSet) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for b := 0; b < bucketCount && next != nil; b++ {
+		s.bucket(a, b, func(_ int, v *view) {
+			if from, to := accountOf(s.quotas, v.key), accountOf(next, v.key); from != to {
+				from.countItem(v, -1)
+				to.countItem(v, 1)
+			}
+		})
+	}
+	s.quotas, s.lastAccount = next, nil
+}
+
+// recountLocks is recount for locks and mailboxes.
+func (t *Table) recountLocks(next *quotaSet) {
+	if t.locks == nil {
+		return
+	}
+	t.locksMu.Lock()
+	defer t.locksMu.Unlock()
+	lockState.Usage(t.locks, func(name string, bytes int64) {
+		accountOf(t.lockQuotas, name).countLock(-bytes)
+		accountOf(next, name).countLock(bytes)
+	})
+	t.lockQuotas = next
+	lockState.SetMeter(t.locks, func(name string, bytes int64) { accountOf(next, name).countLock(bytes) })
+}

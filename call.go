@@ -91,7 +91,7 @@ func (db *DB) dropOldValue(ctx, patience context.Context, c *backend.Call) {
 	db.host().Do(ctx, patience, c)
 }
 
-var errFull = fmt.Errorf("%w: delete items, or raise Config.Memory", ErrNoMemory)
+var errFull = fmt.Errorf("%w: delete items, or raise Config.Memory or the quota", ErrNoMemory)
 
 // check says what is wrong with a request before anything is done for it.
 func check(req *store.Request, maxItemSize int) error {

@@ -106,6 +106,10 @@ type Config struct {
 	// The buffers are added to it, and a value that is too low is raised.
 	MemoryForItems bool
 
+	// Quotas, if not nil, limits the memory of key prefixes, and protects them from eviction; see
+	// [LoadQuotas]. A write beyond a quota fails with ErrNoMemory, also through the methods of DB.
+	Quotas *Quotas
+
 	// MaxItemSize limits the combined size of a key and its value, in bytes. 0 means 1 MiB.
 	MaxItemSize int64
 

@@ -157,7 +157,7 @@ var errUnknownRequest = errors.New("server error: " + wire.ErrUnknown)
 // refusals are the errors that error lines stand for.
 var refusals = map[string]error{
 	wire.ErrNonNumeric: ErrNotNumber, wire.ErrNotPrepared: ErrNotFound, wire.ErrMailboxFull: ErrFull, wire.ErrHeld: ErrHeld,
-	wire.ErrNoMemory:     fmt.Errorf("%w: delete items, or raise the server's --memory", ErrNoMemory),
+	wire.ErrNoMemory:     fmt.Errorf("%w: delete items, or raise the server's --memory or quota", ErrNoMemory),
 	wire.ErrNoMemoryGet:  fmt.Errorf("%w for the server's connection buffers: retry, or raise its --memory", ErrNoMemory),
 	wire.ErrTooLarge:     fmt.Errorf("%w for the server's --max-item-size", ErrTooLarge),
 	wire.ErrOnceNoLog:    errs.Detail(ErrNoLog, "the server is a cache, which has no log for request IDs"),

@@ -71,7 +71,7 @@ func (s *Session) statistics() {
 		if e.Health == nil {
 			s.line(wire.ErrUnknown)
 		} else {
-			e.healthStats(w)
+			e.healthStats(w, s.seesAllNames())
 		}
 	case "conns":
 		e.listenerConns(w)
@@ -80,6 +80,8 @@ func (s *Session) statistics() {
 		e.nodeStats(w)
 	case "users":
 		s.start(new(userList))
+	case "quotas":
+		s.start(new(quotaList))
 	case "slowlog":
 		s.start(&slowList{below: math.MaxInt})
 	case "detail":

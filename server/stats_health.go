@@ -8,11 +8,11 @@ import (
 )
 
 // healthStats answers "stats health". It does not use the backend, so it works without a leader.
-func (e *env) healthStats(w rows) {
+func (e *env) healthStats(w rows, allNames bool) {
 	report := e.Health.Report()
 	w.stat("age_us", time.Since(report.Time).Microseconds())
 	w.stat("conditions", len(report.Conditions))
-	for i, c := range report.Conditions[:min(len(report.Conditions), maxConditions)] {
+	for i, c := range report.Visible(allNames)[:min(len(report.Conditions), maxConditions)] {
 		for _, field := range [][2]string{{"name", c.Name}, {"severity", c.Severity}, {"where", c.Where}, {"summary", c.Summary}, {"advice", c.Advice}} {
 			if field[1] != "" {
 				w.stat(strconv.Itoa(i+1)+":"+field[0], textio.Line(field[1]))

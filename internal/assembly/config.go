@@ -37,6 +37,7 @@ type Config struct {
 	SaveProgress    func(done, total int64)
 	Memory          int64
 	MemoryForItems  bool
+	Quotas          *Quotas
 	MaxItemSize     int64
 	MaxConns        int
 	MaxConnsPerAddr int

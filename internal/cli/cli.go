@@ -130,7 +130,7 @@ func run(args []string, s *session.Session) int {
 }
 
 // listLike are the flags that one might expect to add up when repeated, as --memcache does.
-var listLike = []string{"server", "cluster", "advertise", "http", "rights", "auth-file", "tls-ca", "tls-client-ca"}
+var listLike = []string{"server", "cluster", "advertise", "http", "rights", "auth-file", "tls-ca", "tls-client-ca", "quota-file"}
 
 // warnOfRepeats reports such a flag, of which only the last value applies.
 func warnOfRepeats(s *session.Session, ctx *kong.Context) {

@@ -55,6 +55,7 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 	}
 	w.noteReplayed(e)
 	n.logger.Info("snapshot loaded", "index", cursor.Index, "items", e.Stats().Items, "took", time.Since(began).Round(time.Millisecond).String())
+	w.stopQuotas = e.FollowQuotas()
 	w.mu.Lock()
 	w.engine, w.unfollow = e, e.Follow()
 	e.Table().SetEviction(w.eviction()) // it may have changed during the load

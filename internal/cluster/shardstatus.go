@@ -70,6 +70,7 @@ func (sv *surveyor) surveyShards(ctx context.Context, c *shard.Catalog) Status {
 	status.compareFormats()
 	status.compareLeaseFormat()
 	status.compareEviction()
+	status.compareQuotas()
 	status.compareMemoryLimit()
 	if b := status.Balance; b != nil {
 		b.Moving = b.Moving || c.Moved != movedBefore // the coordinator may have answered before that move began

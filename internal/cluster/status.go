@@ -78,6 +78,8 @@ type NodeStatus struct {
 	Users      string   `json:"users"` // digest of its users
 	ClientCA   bool     `json:"client_ca,omitempty"`
 
+	Quotas string `json:"quotas,omitempty"` // digest of its quotas; only in a survey
+
 	// EvictFlag is its --evict, if it has one, which counts only when it founds a cluster; only in a survey.
 	EvictFlag *store.Eviction `json:"evict_flag,omitempty"`
 
@@ -125,6 +127,7 @@ func (n *Node) surveyedStatus() NodeStatus {
 	}
 	s := n.Status()
 	s.ClientCA, s.Load = n.config.protection().ClientCA, load
+	s.Quotas = n.config.Engine.Quotas.Digest()
 	s.EvictFlag = n.evictFlag()
 	s.LeaseEnabled = n.config.LeaseClock != nil
 	return s
@@ -153,6 +156,7 @@ func (s *Status) compare() {
 		s.compareProtection() // with shards, surveyShards compares all nodes
 		s.compareLeaseFormat()
 		s.compareEviction()
+		s.compareQuotas()
 	}
 	var leader *NodeStatus
 	var largest int64 // memory limit

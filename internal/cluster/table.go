@@ -17,6 +17,8 @@ type tableWorker struct {
 	node *Node
 	jobs chan replica.Job
 
+	stopQuotas func() // of the latest Engine, or nil
+
 	unfollow func()          // set while the Engine follows
 	term     context.Context // from a Lead until the end of a Resign or Abort
 	endTerm  context.CancelFunc
@@ -70,6 +72,10 @@ func (w *tableWorker) free() {
 	w.node.server.Unpin(w.node.config.ElectionTimeout / 4)
 	w.stopFollowing()
 	w.backups.Wait()
+	if w.stopQuotas != nil {
+		w.stopQuotas()
+		w.stopQuotas = nil
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.engine != nil {

@@ -11,13 +11,14 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/engine/keyqueue"
+	"weensydb/internal/quotafile"
 	"weensydb/internal/ssd"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog, Buffers, Resized and Lacks must be set.
+// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog, Buffers, Quotas, Resized and Lacks must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -32,6 +33,9 @@ type Config struct {
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget
+
+	// Quotas apply from New on; see also FollowQuotas.
+	Quotas *quotafile.File
 
 	// Resized is called by SetMemory with the limit that Stats then reports.
 	Resized func(limit int64)
@@ -76,6 +80,7 @@ type Engine struct {
 	statedLimit atomic.Int64       // 0 if the limit is that of the arena plus that of the buffers
 	resized     func(limit int64)  // or nil
 	lacks       func(lock.Op) bool // or nil
+	quotas      *quotafile.File    // or nil
 
 	cache       bool
 	replicated  bool
@@ -109,6 +114,7 @@ func New(c Config, log Log) *Engine {
 		capturing: make(chan struct{}, 1),
 		resized:   c.Resized,
 		lacks:     c.Lacks,
+		quotas:    c.Quotas,
 		divider:   divider,
 		ssd:       c.ssd,
 		closing:   make(chan struct{}),
@@ -136,6 +142,7 @@ func New(c Config, log Log) *Engine {
 	}
 	e.syncsSeldom = e.log.Lazy()
 	e.table = store.New(options)
+	e.setQuotas(c.Quotas.Quotas())
 	e.keys = keyqueue.New(e.table, turnTimeout)
 	e.clock = newWallClock(&c, e.table)
 	e.sweeper = &sweeper{engine: e}

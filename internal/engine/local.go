@@ -17,6 +17,8 @@ type Local struct {
 	wal     *wal        // nil in a cache
 	saved   *savedCache // or nil
 	started bool
+
+	stopQuotas func() // set by Start
 }
 
 func newLocal(e *Engine, log *wal) *Local {
@@ -37,6 +39,7 @@ func Open(c Config, o stable.Options) (*Local, error) {
 // Start makes l ready for requests and starts taking snapshots.
 func (l *Local) Start() {
 	l.started = true
+	l.stopQuotas = l.FollowQuotas()
 	if l.wal == nil {
 		l.Engine.Start(0)
 		return
@@ -54,6 +57,7 @@ func (l *Local) Close() error {
 	l.Calls.Stop()
 	l.Calls.Wait()
 	if l.started {
+		l.stopQuotas()
 		l.Stop()
 	}
 	if l.wal == nil {

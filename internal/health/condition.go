@@ -5,10 +5,13 @@
 // and "stats health" only read its result.
 package health
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // A Condition is a problem and its remedy. Every user with the read right sees it, whatever the
-// user's prefixes, so its texts never include a key, a name or a path. Nodes exchange it as JSON.
+// user's prefixes, so only Detail may include a key, a name or a path. Nodes exchange it as JSON.
 type Condition struct {
 	Name     string `json:"name"`
 	Severity string `json:"severity"`
@@ -16,9 +19,14 @@ type Condition struct {
 	Summary  string `json:"summary"`
 	Advice   string `json:"advice"`
 
+	// Detail continues the Summary for the server log, and for users who may see all names.
+	Detail string `json:"detail,omitempty"`
+
 	// Transient says that it is normal while a node or a shard joins. A Monitor reports it only if it lasts.
 	Transient bool `json:"transient,omitempty"`
 }
+
+func (c Condition) detailedSummary() string { return strings.TrimSpace(c.Summary + " " + c.Detail) }
 
 // Severities of a Condition.
 const (
@@ -31,6 +39,7 @@ const (
 	MemoryLow           = "memory_low"
 	MemoryFull          = "memory_full"
 	RequestIDsFull      = "request_ids_full"
+	QuotaFull           = "quota_full"
 	DiskLow             = "disk_low"
 	DiskFull            = "disk_full"
 	SnapshotFailed      = "snapshot_failed"
@@ -49,6 +58,7 @@ const (
 var (
 	LocalNames = []string{
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
+		QuotaFull,
 	}
 	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected}
 )

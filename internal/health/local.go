@@ -31,6 +31,8 @@ type Local struct {
 	refusals, refusedIDs, ssdErrors events
 	usage, refusedUsage             float64 // of memory, at the previous check and at the latest refusal
 	memoryFull, memoryLow, diskLow  bool
+
+	quotas map[string]quotaState // by prefix
 }
 
 // events follows the maximum of a counter.
@@ -60,6 +62,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 		l.refusals.count, l.memoryFull = refusedForMemory(&db.Table), false
 		l.refusedIDs = events{count: db.Table.RefusedResults}
 	}
+	l.checkQuotas(&f, now, db.Quotas, leads)
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
 		l.checkDisk(&f, db, free, size)
@@ -89,7 +92,9 @@ func Memory(t *store.Stats) (used, capacity int64) {
 
 // refusedForMemory returns how many writes were refused because the whole memory was full. It can be
 // too low for a moment; see store.Stats.RefusedResults.
-func refusedForMemory(t *store.Stats) uint64 { return t.Refused - min(t.Refused, t.RefusedResults) }
+func refusedForMemory(t *store.Stats) uint64 {
+	return t.Refused - min(t.Refused, t.RefusedResults+t.RefusedByQuota)
+}
 
 func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	used, capacity := Memory(t)
@@ -106,6 +111,11 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	advice := "Delete items, or raise --memory."
 	if l.Member {
 		advice = "Delete items, raise --memory on every node, or add a shard."
+	}
+	if t.Locks.MessageBytes > used/2 {
+		advice += " Most of the data is messages, which 'weensydb mailboxes' lists."
+	} else {
+		advice += " 'weensydb keys --summary' shows which prefix takes the memory."
 	}
 	data := "data"
 	if t.Eviction != store.EvictNone {

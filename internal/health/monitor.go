@@ -18,6 +18,9 @@ const (
 
 	// transientTime is how long a Transient condition must last before it is reported.
 	transientTime = 30 * time.Second
+
+	// detailInterval is the minimum time before a condition is logged again for a new Detail.
+	detailInterval = 10 * time.Second
 )
 
 // supersedes maps a condition to its milder form, which is not listed beside it.
@@ -27,6 +30,18 @@ var supersedes = map[string]string{MemoryFull: MemoryLow, DiskFull: DiskLow, NoL
 type Report struct {
 	Time       time.Time   // when the check began
 	Conditions []Condition // critical ones first
+}
+
+// Visible returns the conditions for a user. If the user may see all names, each Summary includes its Detail.
+func (r *Report) Visible(allNames bool) (visible []Condition) {
+	for _, c := range r.Conditions {
+		if allNames {
+			c.Summary = c.detailedSummary()
+		}
+		c.Detail = ""
+		visible = append(visible, c)
+	}
+	return visible
 }
 
 // A Monitor holds the health of a server.
@@ -41,6 +56,9 @@ type entry struct {
 	Condition
 	first, last time.Time // when it was found
 	logged      string    // the severity in the log, or ""
+
+	loggedDetail string
+	loggedAt     time.Time
 }
 
 // NewMonitor returns a Monitor that has not called check yet.
@@ -115,13 +133,15 @@ func (m *Monitor) logChange(e *entry, now time.Time) {
 	if e.Where != "" {
 		about = append(about, "where", e.Where)
 	}
+	settled := now.Sub(e.first) >= settleTime || !slices.Contains(ClusterNames, e.Name)
+	newDetail := e.Detail != e.loggedDetail && now.Sub(e.loggedAt) >= detailInterval
 	switch {
 	case e.ended(now):
 		if e.logged != "" {
 			m.logger.Info("health: resolved", about...)
 		}
-	case e.logged != e.Severity && (now.Sub(e.first) >= settleTime || !slices.Contains(ClusterNames, e.Name)):
-		e.logged = e.Severity
-		m.logger.Warn("health: "+e.Summary, append(about, "severity", e.Severity, "advice", e.Advice)...)
+	case settled && (e.logged != e.Severity || newDetail):
+		e.logged, e.loggedDetail, e.loggedAt = e.Severity, e.Detail, now
+		m.logger.Warn("health: "+e.detailedSummary(), append(about, "severity", e.Severity, "advice", e.Advice)...)
 	}
 }

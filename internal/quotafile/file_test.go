@@ -48,7 +48,7 @@ func TestSpellings(t *testing.T) {
 		"app: 64mb\r* 1572864\r",
 		"# caf\xe9\n\n  *\t1.5 MiB\t\n\tapp:   64  Mi # the shop's\n",
 		"app:\u00a064\u202fMB\n* 1572864 B#rest\n",
-		"\"\\x61pp:\" 64M\n'*' 1.5M\n",
+		"\"\\x61pp:\" \"64M\"\n'*' '1.5 M'\n",
 	} {
 		f := mustLoad(t, text)
 		if !slices.Equal(f.Quotas(), want) || f.Digest() != digest || len(f.Warnings(1<<30)) > 0 {

@@ -85,6 +85,7 @@ func parseLine(line string) (q quota.Quota, warning string, err error) {
 	}
 	rest, _, _ = strings.Cut(rest, "#")
 	size := strings.Join(strings.Fields(rest), " ")
+	size = strings.Trim(size, `"'`)
 	q.Prefix = prefix
 	q.Size, err = quantity.Size(size)
 	switch {

@@ -9,7 +9,7 @@ const about = `Usage: weensydb memcached [flags]
 
 Run a server with memcached's command line. It is a cache unless --dir is given, and opens only the
 listeners that the flags name. WEENSYDB_ variables do not apply. If the program is named memcached,
-it runs this command. Changed certificates and users are reloaded, also on SIGHUP.
+it runs this command. Changed certificates, users and quotas are reloaded, also on SIGHUP.
 
 With -Z, an address of -l may start with notls: (no TLS), btls: (no client certificate) or mtls:
 (client certificate required). A further prefix proto[ascii]:, proto[binary]: or proto[negotiating]:

@@ -56,7 +56,7 @@ func Run(s *session.Session, args []string) error {
 	if notice != "" {
 		opts.Warnings = append(opts.Warnings, notice)
 	}
-	opts.Warnings = append(opts.Warnings, unreadable(set.files)...)
+	opts.Warnings = append(opts.Warnings, unreadable(set.files, set.quotaFile)...)
 	opts.Warnings = append(opts.Warnings, set.unreadVariables(os.Environ())...)
 
 	written := false

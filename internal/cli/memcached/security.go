@@ -92,8 +92,8 @@ func (s *settings) checkTLS() bool {
 }
 
 // unreadable warns of the files that were loaded as root and that -u has put out of reach.
-func unreadable(f weensydb.SecurityFiles) (warnings []string) {
-	for _, name := range slices.Compact([]string{f.TLSCert, f.TLSKey, f.TLSClientCA, f.AuthFile, f.PasswordFile}) {
+func unreadable(f weensydb.SecurityFiles, quotaFile string) (warnings []string) {
+	for _, name := range slices.Compact([]string{f.TLSCert, f.TLSKey, f.TLSClientCA, f.AuthFile, f.PasswordFile, quotaFile}) {
 		if _, err := auth.ReadFile(name); os.IsPermission(err) {
 			warnings = append(warnings, name+" is not readable by the user of -u, so a reload will fail")
 		}

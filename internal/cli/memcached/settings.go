@@ -36,7 +36,7 @@ type settings struct {
 
 	threads, verbosity, idleSeconds, verifyMode int
 	daemon, sasl, tls, json                     bool
-	user, users, pidFile, logFile               string
+	user, users, pidFile, logFile, quotaFile    string
 
 	print    func() string // the output of -h, -V or -i, which replaces the server
 	place    string        // of the flag that is being applied
@@ -124,6 +124,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	if o.TLS = s.tlsPolicy(); s.checkTLS() {
 		s.mistakes = exit.JoinMistakes(s.mistakes, o.LoadSecurity(s.files))
 	}
+	s.mistakes = exit.JoinMistakes(s.mistakes, o.LoadQuotas(s.quotaFile))
 	authenticates := s.users != "" || s.verifyMode > 1
 	if s.http != "" {
 		s.wrong("--http "+s.http, serve.CheckHTTP(s.http, authenticates || o.Config.Insecure))

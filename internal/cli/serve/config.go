@@ -60,7 +60,7 @@ func (s settings) options() (*Options, []error) {
 	files := weensydb.SecurityFiles{
 		TLSCert: r.text("tls-cert"), TLSKey: r.text("tls-key"), TLSClientCA: r.text("tls-client-ca"), AuthFile: r.text("auth-file"),
 	}
-	r.mistakes = exit.JoinMistakes(r.mistakes, o.LoadSecurity(files))
+	r.mistakes = exit.JoinMistakes(r.mistakes, o.LoadSecurity(files), o.LoadQuotas(r.text("quota-file")))
 	// The address checks follow what was asked for, so that a broken file is one error.
 	checked := o.Config
 	checked.Insecure = checked.Insecure || files.AuthFile != "" || files.TLSClientCA != ""

@@ -22,13 +22,14 @@ const pollInterval = 500 * time.Millisecond
 // A fileSet is files that are loaded together. Only one goroutine may poll and reload it.
 type fileSet struct {
 	names []string // "" for a file that is not configured
-	users string   // the one among them that holds users, or ""
+	lines string   // the one among them that holds users or quotas, or ""
+	kind  string   // for the log: what that file is
 	kept  string   // for the log: what a failure leaves in effect
 	load  func() error
 	tell  func(*slog.Logger) // logs a successful load
 
 	tried, seen []fs.FileInfo // before the last load, and at the last poll; nil for a missing file
-	rewritten   bool          // the last change to the users was made in place, not by a rename
+	rewritten   bool          // the last change to lines was made in place, not by a rename
 	err         error         // of the last load
 	failed      atomic.Bool   // err != nil, for the metrics
 }
@@ -66,7 +67,7 @@ func unchanged(a, b fs.FileInfo) bool {
 func (s *fileSet) poll(log *slog.Logger) bool {
 	before := s.seen
 	if s.seen = s.stat(); !slices.EqualFunc(before, s.seen, unchanged) {
-		if i := slices.Index(s.names, s.users); s.users != "" && !unchanged(before[i], s.seen[i]) {
+		if i := slices.Index(s.names, s.lines); s.lines != "" && !unchanged(before[i], s.seen[i]) {
 			s.rewritten = os.SameFile(before[i], s.seen[i])
 		}
 		return false
@@ -86,14 +87,14 @@ func (s *fileSet) poll(log *slog.Logger) bool {
 	return true
 }
 
-// checkComplete rejects a user file whose writer may have stalled within a line. Such a line can be
-// valid, with a shorter password or a shorter prefix. A file that was renamed into place is complete.
+// checkComplete rejects a file whose writer may have stalled within a line. Such a line can be
+// valid, with a shorter password, prefix or size. A file that was renamed into place is complete.
 func (s *fileSet) checkComplete() error {
 	if !s.rewritten {
 		return nil
 	}
-	if text, err := auth.ReadFile(s.users); err == nil && text != "" && !strings.HasSuffix(text, "\n") {
-		return fmt.Errorf("auth file %s may be half written: end its last line with a line feed", s.users)
+	if text, err := auth.ReadFile(s.lines); err == nil && text != "" && !strings.HasSuffix(text, "\n") {
+		return fmt.Errorf("%s %s may be half written: end its last line with a line feed", s.kind, s.lines)
 	}
 	return nil
 }
@@ -117,7 +118,7 @@ func (s *fileSet) record(log *slog.Logger, err error) {
 func (o *Options) followSecurity(f auth.Files) *fileSet {
 	users := cmp.Or(f.AuthFile, f.PasswordFile)
 	s := newFileSet(f.TLSCert, f.TLSKey, f.TLSClientCA, users)
-	s.users, s.kept = users, "certificates and users stay"
+	s.lines, s.kind, s.kept = users, "auth file", "certificates and users stay"
 	s.load = func() error { return o.Config.Security.Reload() }
 	s.tell = func(log *slog.Logger) {
 		log.Info("reloaded certificates and users")
@@ -159,7 +160,7 @@ func (p *process) followFiles(signals <-chan os.Signal) {
 	}
 }
 
-// reload reads the certificates, the users and the cluster key again.
+// reload reads the certificates, the users, the quotas and the cluster key again.
 func (p *process) reload() {
 	p.systemd.reloading()
 	if len(p.files) == 0 {

@@ -141,7 +141,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 	}
 	db.monitor(web)
 	p.announce(db, webAddr)
-	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own)) {
+	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own), p.quotaWarnings()) {
 		p.log.Warn(warning)
 	}
 	if p.Listening != nil {

@@ -31,6 +31,7 @@ type Command struct {
 	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"With --ssd: values shorter than this stay in memory."`
 	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"With --ssd: how long one read or write of the file may take. A slower read counts as a miss, and a slower write makes the cache evict items instead."`
 	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit."`
+	QuotaFile   string   `group:"Storage:" placeholder:"FILE" help:"File of lines 'PREFIX SIZE', where the prefix * stands for all other names. Data that cannot be evicted may not exceed its size; other items are protected from eviction up to it."`
 	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value."`
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`
 	MaxConns    string   `group:"Limits:" placeholder:"N" default:"10000" help:"Maximum open connections on all listeners; lowered to fit the file descriptor limit."`
@@ -66,7 +67,7 @@ type Command struct {
 func (*Command) Help() string {
 	return `Flags override environment variables, which override the configuration file. In a variable, commas separate the items of a list. A SIZE is 512MiB, 512Mi or 4G, in powers of two; a duration D is 30s, 5m, 1h30m or 1d. All configuration errors are reported together, with exit code 2.
 
-On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately; during --shutdown-delay, it only ends the delay. The certificates, the users and the cluster key are reloaded when their files change, and on SIGHUP.
+On SIGINT (Ctrl-C), SIGTERM or SIGQUIT the server finishes pending requests and exits with code 0. A second signal exits immediately; during --shutdown-delay, it only ends the delay. The certificates, the users, the quotas and the cluster key are reloaded when their files change, and on SIGHUP.
 
 The leader of a cluster transfers leadership before it stops. A node that is removed from its cluster exits with code 2. See 'weensydb cluster --help'.`
 }

@@ -83,6 +83,7 @@ func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte
 			req = store.Request{Op: store.Flush, Expiry: e.Item.Expiry}
 		case store.Kind(lock.Sent):
 			req = store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: lock.Request{Op: lock.Send, Names: e.Lock.Names, Body: e.Lock.Body}}}
+			req.Uncounted = true // no quota may refuse it
 		default:
 			return store.ErrRecord
 		}

@@ -32,7 +32,7 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 			reply.Shard = shardID(o.Shard())
 		}
 		if c.User == nil || c.grant.Has(auth.Read) {
-			conditions := o.Health.Report().Conditions
+			conditions := o.Health.Report().Visible(c.User == nil || !c.grant.Restricted())
 			reply.Conditions, reply.Causes = healthConditions(conditions), healthConditions(health.Causes(conditions))
 		}
 		if c.User == nil {

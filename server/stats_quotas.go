@@ -1,0 +1,56 @@
+package server
+
+import (
+	"strconv"
+
+	"weensydb/internal/core/quota"
+)
+
+// A quotaList answers "stats quotas" from the local Table, so it works without a leader. Each step
+// reads the usage anew, so a client that stalls holds no copy of it.
+type quotaList struct {
+	basicActivity
+	last   string // the prefix of the latest entry
+	listed int
+}
+
+func (l *quotaList) step(s *Session) {
+	var all []quota.Usage
+	if s.env.Quotas != nil {
+		all = s.env.Quotas()
+	}
+	s.efforts = 0 // it looks at every quota
+	for _, u := range all {
+		if u.Prefix <= l.last || !s.seesQuota(u.Prefix) {
+			continue
+		}
+		if !s.out.takesLine() {
+			return
+		}
+		l.last = u.Prefix
+		l.listed++
+		putQuota(s.rows(), strconv.Itoa(l.listed)+":", u)
+	}
+	s.endListing()
+}
+
+func putQuota(w rows, entry string, u quota.Usage) {
+	w.stat(entry+"prefix", escape(u.Prefix))
+	w.stat(entry+"size", u.Size)
+	w.stat(entry+"used", u.Used())
+	w.stat(entry+"permanent", u.Permanent)
+	w.stat(entry+"expiring", u.Expiring)
+	w.stat(entry+"locks", u.Locks)
+	w.stat(entry+"unevictable", u.Unevictable)
+	w.stat(entry+"protection", u.Protection)
+	w.stat(entry+"refused", u.Refused)
+	w.stat(entry+"evictions", u.Evictions)
+	w.stat(entry+"counted", yesNo(u.Counted))
+}
+
+// seesQuota reports whether the user's rights apply to all names under a quota.
+func (s *Session) seesQuota(prefix string) bool {
+	return s.seesAllNames() || prefix != quota.Others && s.login.grant.Permits([]byte(prefix))
+}
+
+func (s *Session) seesAllNames() bool { return !s.env.users || !s.login.grant.Restricted() }

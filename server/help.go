@@ -31,6 +31,7 @@ Meta commands:
   mn
 Administration:
   stats [settings|items|slabs|sizes|conns|slowlog|hotkeys|reset]
+  stats users|quotas|node
   stats detail on|off|dump
   stats cachedump 1 LIMIT
   lru_crawler metadump|mgdump all

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/textio"
 	"weensydb/wire"
 )
@@ -50,22 +51,46 @@ type route struct {
 	weensyDBOnly bool   // memcached at that address is passed over
 }
 
-func (s *Session) connect(t Target, r route) (*remote.Client, error) {
+// Addresses returns each address of the command's server, and the settings with which to dial them.
+// If no server is named, it returns the address that Connect chooses.
+func (s *Session) Addresses(t Target, preferred string) ([]string, remote.Security, error) {
+	security, err := s.securityFor(t)
+	if err != nil {
+		return nil, security, err
+	}
+	if list := cmp.Or(t.Server, s.Server); list != "" {
+		return handshake.Split(list), security, nil
+	}
+	c, err := s.Connect(t, preferred)
+	if err != nil {
+		return nil, security, err
+	}
+	return []string{c.Addr}, security, nil
+}
+
+// securityFor checks the flags in t, and returns the TLS and login settings.
+func (s *Session) securityFor(t Target) (security remote.Security, err error) {
 	if err := Above0("--timeout", t.Timeout); err != nil {
-		return nil, err
+		return security, err
 	}
 	if s.Queues && t.Server != "" {
-		return nil, exit.Misused("--server %s: a transaction uses one server; pass --server to txn instead", t.Server)
+		return security, exit.Misused("--server %s: a transaction uses one server; pass --server to txn instead", t.Server)
 	}
-	security, err := s.Security()
+	security, err = s.Security()
+	otherThanPrompt := s.Server != "" && t.Server != "" && t.Server != s.Server
+	if err == nil && security.IsSet() && otherThanPrompt {
+		err = exit.Misused("--server %s: this prompt's TLS and login settings are for %s; start another prompt", t.Server, s.Server)
+	}
+	return security, err
+}
+
+func (s *Session) connect(t Target, r route) (*remote.Client, error) {
+	security, err := s.securityFor(t)
 	if err != nil {
 		return nil, err
 	}
 	if security.IsSet() {
 		// Credentials go to one address: never to a fallback, nor to one typed at the prompt.
-		if s.Server != "" && t.Server != "" && t.Server != s.Server {
-			return nil, exit.Misused("--server %s: this prompt's TLS and login settings are for %s; start another prompt", t.Server, s.Server)
-		}
 		return s.open(cmp.Or(t.Server, s.Server, r.preferred), t.Timeout)
 	}
 	if addr := cmp.Or(t.Server, s.Server, s.routes[r]); addr != "" {

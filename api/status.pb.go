@@ -840,14 +840,17 @@ type SlowRequest struct {
 	Id       uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	EndTime  *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	Duration *durationpb.Duration   `protobuf:"bytes,3,opt,name=duration,proto3" json:"duration,omitempty"`
-	// The part of the duration that was spent waiting for the write-ahead log.
+	// The part of the duration that was spent waiting for the write-ahead log, here or through another node.
 	FsyncWait *durationpb.Duration `protobuf:"bytes,4,opt,name=fsync_wait,json=fsyncWait,proto3" json:"fsync_wait,omitempty"`
 	Requests  uint32               `protobuf:"varint,5,opt,name=requests,proto3" json:"requests,omitempty"`
 	Commands  []string             `protobuf:"bytes,6,rep,name=commands,proto3" json:"commands,omitempty"`
 	// Of the first request that has one.
-	Key           []byte `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`
-	Client        string `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
-	User          string `protobuf:"bytes,9,opt,name=user,proto3" json:"user,omitempty"`
+	Key    []byte `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`
+	Client string `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
+	User   string `protobuf:"bytes,9,opt,name=user,proto3" json:"user,omitempty"`
+	// The part of fsync_wait that was spent on forwarding to a leader: the round trip, and all waits there.
+	// It is unset if nothing was forwarded.
+	ForwardWait   *durationpb.Duration `protobuf:"bytes,10,opt,name=forward_wait,json=forwardWait,proto3" json:"forward_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -943,6 +946,13 @@ func (x *SlowRequest) GetUser() string {
 		return x.User
 	}
 	return ""
+}
+
+func (x *SlowRequest) GetForwardWait() *durationpb.Duration {
+	if x != nil {
+		return x.ForwardWait
+	}
+	return nil
 }
 
 type GetClusterRequest struct {
@@ -1620,7 +1630,7 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x17ListSlowRequestsRequest\"\x89\x01\n" +
 	"\x18ListSlowRequestsResponse\x124\n" +
 	"\brequests\x18\x01 \x03(\v2\x18.weensydb.v1.SlowRequestR\brequests\x127\n" +
-	"\tthreshold\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tthreshold\"\xbb\x02\n" +
+	"\tthreshold\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tthreshold\"\xf9\x02\n" +
 	"\vSlowRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x125\n" +
 	"\bend_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x125\n" +
@@ -1631,7 +1641,9 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\bcommands\x18\x06 \x03(\tR\bcommands\x12\x10\n" +
 	"\x03key\x18\a \x01(\fR\x03key\x12\x16\n" +
 	"\x06client\x18\b \x01(\tR\x06client\x12\x12\n" +
-	"\x04user\x18\t \x01(\tR\x04user\"\x13\n" +
+	"\x04user\x18\t \x01(\tR\x04user\x12<\n" +
+	"\fforward_wait\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\vforwardWait\"\x13\n" +
 	"\x11GetClusterRequest\"\xf6\x02\n" +
 	"\x12GetClusterResponse\x12\x1d\n" +
 	"\n" +
@@ -1752,31 +1764,32 @@ var file_weensydb_v1_status_proto_depIdxs = []int32{
 	20, // 10: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
 	21, // 11: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
 	21, // 12: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
-	16, // 13: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
-	14, // 14: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
-	15, // 15: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
-	21, // 16: weensydb.v1.GetClusterResponse.latency_bounds:type_name -> google.protobuf.Duration
-	17, // 17: weensydb.v1.Node.load:type_name -> weensydb.v1.Load
-	20, // 18: weensydb.v1.Load.start_time:type_name -> google.protobuf.Timestamp
-	21, // 19: weensydb.v1.Load.uptime:type_name -> google.protobuf.Duration
-	19, // 20: weensydb.v1.Load.requests:type_name -> weensydb.v1.Load.RequestsEntry
-	5,  // 21: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	5,  // 22: weensydb.v1.Load.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	0,  // 23: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
-	3,  // 24: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
-	6,  // 25: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
-	9,  // 26: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
-	12, // 27: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
-	1,  // 28: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
-	4,  // 29: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
-	7,  // 30: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
-	10, // 31: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
-	13, // 32: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
-	28, // [28:33] is the sub-list for method output_type
-	23, // [23:28] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	21, // 13: weensydb.v1.SlowRequest.forward_wait:type_name -> google.protobuf.Duration
+	16, // 14: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
+	14, // 15: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
+	15, // 16: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
+	21, // 17: weensydb.v1.GetClusterResponse.latency_bounds:type_name -> google.protobuf.Duration
+	17, // 18: weensydb.v1.Node.load:type_name -> weensydb.v1.Load
+	20, // 19: weensydb.v1.Load.start_time:type_name -> google.protobuf.Timestamp
+	21, // 20: weensydb.v1.Load.uptime:type_name -> google.protobuf.Duration
+	19, // 21: weensydb.v1.Load.requests:type_name -> weensydb.v1.Load.RequestsEntry
+	5,  // 22: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	5,  // 23: weensydb.v1.Load.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	0,  // 24: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
+	3,  // 25: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
+	6,  // 26: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
+	9,  // 27: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
+	12, // 28: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
+	1,  // 29: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
+	4,  // 30: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
+	7,  // 31: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
+	10, // 32: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
+	13, // 33: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
+	29, // [29:34] is the sub-list for method output_type
+	24, // [24:29] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_status_proto_init() }

@@ -45,6 +45,7 @@ func (s *Session) canResume() bool {
 func (s *Session) resume() {
 	ended := s.blocked
 	s.blocked = notBlocked
+	s.meter.forwarding.stop()
 	s.routing.prove()
 	switch ended {
 	case forResult:

@@ -120,6 +120,7 @@ func (d *desk) leave(s *Session, m *memory) {
 	if s.blocked == forResult {
 		m.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
 		s.ticket, s.blocked = nil, notBlocked
+		s.meter.forwarding.stop()
 		s.forget()
 	} else {
 		s.ticket.SetWake(nil)

@@ -24,6 +24,8 @@ type span struct {
 	requests [counters.Classes]uint32
 	keyLen   uint8
 	key      [wire.MaxKeyLen]byte // of the first request that has one
+
+	forwardStart, forwardEnd time.Duration // meter.forwarding, when they arrived and when they were executed
 }
 
 // maxSpans limits the spans of a session that wait for the log. Further ones extend the last.
@@ -40,6 +42,9 @@ type meter struct {
 	unread   int             // bytes of input that the last turn left
 	skip     int             // keys until the next sample; see observeKey
 
+	forwarding   stopwatch     // runs while the session waits for the Router
+	forwardStart time.Duration // its reading at received
+
 	running wire.Op        // of the current run of equal requests
 	run     uint16         // its length; it is not in counts yet
 	last    wire.Op        // of the latest request in counts or open
@@ -55,6 +60,7 @@ func (m *meter) noteArrival() {
 	if m.received == 0 {
 		m.received = time.Since(epoch)
 	}
+	m.forwardStart = m.forwarding.at(m.received)
 }
 
 // beginTurn is called with the size of the input that is not consumed.
@@ -117,9 +123,10 @@ func (p *span) add(op wire.Op, n uint32) {
 	p.requests[classOf(op)] += n
 }
 
-// restart makes p empty. Its requests arrived at the given time.
-func (p *span) restart(arrived time.Duration) {
-	p.arrived = arrived
+// restartSpan empties the open span, for the requests of the latest input.
+func (m *meter) restartSpan() {
+	p := &m.open
+	p.arrived, p.forwardStart = m.received, m.forwardStart
 	p.ops = counters.OpSet{}
 	p.requests = [counters.Classes]uint32{}
 	p.keyLen = 0
@@ -130,7 +137,7 @@ func (p *span) restart(arrived time.Duration) {
 func (m *meter) resumeTiming(r *wire.Request) {
 	m.noteArrival()
 	if !m.busy() {
-		m.open.restart(m.received)
+		m.restartSpan()
 		m.open.add(r.Op, 1)
 		m.open.nameAfter(r)
 		m.last = r.Op
@@ -141,7 +148,7 @@ func (m *meter) resumeTiming(r *wire.Request) {
 func (m *meter) measure(s *Session) {
 	m.endRun()
 	if m.open.ops.Empty() {
-		m.open.arrived = m.received
+		m.open.arrived, m.open.forwardStart = m.received, m.forwardStart
 	}
 	unfinished := s.blocked == forResult || s.pending
 	if unfinished && m.counted.Empty() && !s.queued() {
@@ -158,7 +165,7 @@ func (m *meter) measure(s *Session) {
 	s.login.countRequests(requests)
 	if !unfinished {
 		m.endSpan(s)
-		m.open.restart(0)
+		m.restartSpan()
 		return
 	}
 	// The replies before the last request do not wait for it.
@@ -166,7 +173,7 @@ func (m *meter) measure(s *Session) {
 	if m.open.size() > 0 {
 		m.endSpan(s)
 	}
-	m.open.restart(m.received)
+	m.restartSpan()
 	if !s.queued() {
 		m.open.add(m.last, 1)
 		if s.tx == nil {
@@ -186,6 +193,7 @@ func (p *span) size() (n uint32) {
 func (m *meter) endSpan(s *Session) {
 	p, marks := &m.open, s.out.marks
 	p.executed = time.Since(epoch)
+	p.forwardEnd = max(p.forwardStart, m.forwarding.total) // a running wait is that of a later request
 	if len(marks) == 0 {
 		m.record(p, s.client, p.executed)
 		return

@@ -123,7 +123,11 @@ func (r *routing) route(s *Session) reason {
 			r.relative = true
 		}
 	}
-	return r.send(s)
+	blocked := r.send(s)
+	if blocked != notBlocked {
+		s.meter.forwarding.start()
+	}
+	return blocked
 }
 
 // send passes the session's op to the Router, if possible in a window with the requests that follow it.

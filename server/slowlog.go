@@ -19,6 +19,7 @@ func (m *meter) logSlow(p *span, c *client, now time.Duration) {
 	e := counters.SlowEntry{
 		Ended: time.Now(), Duration: now - p.arrived, FsyncWait: now - p.executed, Requests: p.size(), Ops: p.ops, Key: string(p.key[:p.keyLen]),
 	}
+	e.AddForwardWait(p.forwardEnd - p.forwardStart)
 	if c != nil {
 		e.Remote, e.User = c.remote, c.userName()
 	}
@@ -44,6 +45,9 @@ func (l *slowList) step(s *Session) {
 		w.stat(prefix+"time", e.Ended.Unix())
 		w.stat(prefix+"duration_us", e.Duration.Microseconds())
 		w.stat(prefix+"fsync_wait_us", e.FsyncWait.Microseconds())
+		if e.ForwardWait > 0 {
+			w.stat(prefix+"forward_wait_us", e.ForwardWait.Microseconds())
+		}
 		w.stat(prefix+"requests", e.Requests)
 		w.stat(prefix+"commands", strings.Join(e.Commands(), ","))
 		for _, field := range [...][2]string{{"key", e.Key}, {"addr", e.Remote}, {"user", e.User}} {

@@ -32,6 +32,7 @@ type call struct {
 	used     int64 // bytes of memory; see memory.go
 	memory   admission.Account
 	observed counters.Observation
+	pacer    backend.Pacer // of its listing
 }
 
 // authorize applies the access rule of op to names. The first op of a call names it in the statistics.

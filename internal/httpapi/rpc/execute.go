@@ -86,6 +86,7 @@ func (c *call) ask(q *backend.Query) error {
 func (c *call) askWithMemory(q *backend.Query) error {
 	for {
 		if q.Lists() {
+			c.pacer.Step()
 			used := c.used
 			rest := int(c.memory.Budget.Limit() - used)
 			if err := c.reserve(min(q.Allow(), rest)); err != nil {
@@ -120,11 +121,15 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	c := e.call
 	switch what {
 	case backend.ForResult:
+		began := time.Now()
 		if cause := c.wait(done, e.Ticket.Cancel != nil); cause != nil {
 			e.interrupted = errInterrupted(cause)
 		}
 		if l := e.Request.Lock; l != nil && l.Waits {
 			c.observed.Arrived = time.Now() // the wait is not latency
+			c.observed.ForwardWait = 0
+		} else if _, routed := c.host.Backend.(backend.Router); routed {
+			c.observed.ForwardWait += time.Since(began)
 		}
 		return e.interrupted
 	case backend.ForAbandoned:

@@ -120,10 +120,14 @@ func (statusService) ListSlowRequests(ctx context.Context, _ *api.ListSlowReques
 		reply, size := &api.ListSlowRequestsResponse{Threshold: durationpb.New(c.host.Stats.SlowThreshold)}, 0
 		for e, n := slow.UpTo(math.MaxInt); n > 0; e, n = slow.UpTo(n - 1) {
 			size += 2*itemOverhead + len(e.Key)
-			reply.Requests = append(reply.Requests, &api.SlowRequest{
+			request := &api.SlowRequest{
 				Id: uint64(n), EndTime: timestamppb.New(e.Ended), Duration: durationpb.New(e.Duration), FsyncWait: durationpb.New(e.FsyncWait),
 				Requests: e.Requests, Commands: e.Commands(), Key: []byte(e.Key), Client: text(e.Remote), User: text(e.User),
-			})
+			}
+			if e.ForwardWait > 0 {
+				request.ForwardWait = durationpb.New(e.ForwardWait)
+			}
+			reply.Requests = append(reply.Requests, request)
 		}
 		return reply, c.reserve(replyCopies * size)
 	})

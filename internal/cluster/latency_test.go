@@ -114,3 +114,34 @@ func TestClientsInLockstepShareAnFsync(t *testing.T) {
 		}
 	})
 }
+
+func TestRoundTripExcludesFsyncAndClockSkew(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Net.SetLatency(time.Microsecond)
+		c.Net.SetDistance(roundTrip / 2)
+		for i, m := range c.Start(3).Members {
+			m.SetExactSyncTime(5 * roundTrip)
+			m.SetSkew(time.Duration(i) * roundTrip)
+		}
+		ask := newRequester(t, c.Follower())
+		for began := time.Now(); time.Since(began) < 5*c.ElectionTimeout; {
+			ask("set k 0 0 1\n1\n", "STORED")
+		}
+		for _, m := range c.Members {
+			byPeer := m.RoundTrips()
+			if len(byPeer) != 2 {
+				t.Errorf("%s has measured %d peers", m.Peer, len(byPeer))
+			}
+			for id, d := range byPeer {
+				var samples uint64
+				for _, n := range d.Counts {
+					samples += n
+				}
+				mean := time.Duration(d.Micros/max(1, samples)) * time.Microsecond
+				if samples < 10 || (mean-roundTrip).Abs() > roundTrip/20 {
+					t.Errorf("%s to node %d: %d samples, mean %v, want %v", m.Peer, id, samples, mean, roundTrip)
+				}
+			}
+		}
+	})
+}

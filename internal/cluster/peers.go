@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/counters"
 )
 
 // handler implements transport.Handler.
@@ -69,3 +70,6 @@ func (h handler) Unreachable(id uint64, err error) {
 		h.replica.Unreachable(id)
 	})
 }
+
+// RoundTrips returns the network round-trip times to the other members of the node's group, by their IDs.
+func (n *Node) RoundTrips() map[uint64]counters.Distribution { return n.transport.RoundTrips() }

@@ -35,6 +35,10 @@ type Report struct {
 	// Only from a node that has moved, as in its Identity.
 	Address string `json:"address,omitempty"`
 	Moves   uint64 `json:"moves,omitempty"`
+
+	// Set by the Transport, in nanoseconds; see roundTripTimer. Version 0.4.0 sends neither.
+	Stamp uint64 `json:"stamp,omitempty"`
+	Echo  uint64 `json:"echo,omitempty"`
 }
 
 // A Cause says why a handshake was refused.

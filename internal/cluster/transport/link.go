@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,8 @@ type link struct {
 
 	nonce   atomic.Uint64 // of the peer's process, or 0
 	current atomic.Pointer[outbound]
+
+	roundTrips roundTripTimer // unused for kindEntries
 }
 
 // An outbound is an established connection of a link.
@@ -57,6 +60,7 @@ var errQueueFull = errors.New("the send queue is full")
 func (t *Transport) startLink(ctx context.Context, k kind, id uint64, addr string) *link {
 	l := &link{t: t, kind: k, id: id, addr: addr, redial: make(chan struct{}, 1)}
 	l.queue.ready = make(chan struct{}, 1)
+	l.roundTrips.began, l.roundTrips.origin = time.Now(), rand.Uint64()
 	l.ctx, l.cancel = context.WithCancel(ctx)
 	t.tasks.Go(l.run)
 	return l
@@ -286,5 +290,6 @@ func (l *link) report(out *bufio.Writer) {
 	if r.Clock == 0 {
 		r.Clock = time.Now().UnixMilli()
 	}
+	l.roundTrips.stamp(&r, l.t.Timeout)
 	writeReport(out, r)
 }

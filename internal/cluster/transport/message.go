@@ -85,6 +85,9 @@ func (t *Transport) deliver(frame []byte, from uint64) error {
 		if err := json.Unmarshal(frame[1:], &r); err != nil {
 			return fmt.Errorf("%w: report of node %d: %w", errInvalid, from, err)
 		}
+		if l := t.link(from); l != nil {
+			l.roundTrips.observe(&r)
+		}
 		t.Handler.Report(from, r)
 		return nil
 	}

@@ -97,6 +97,7 @@ type peerCall struct {
 	Restore     *restoreRequest  `json:"restore,omitempty"`
 	Snapshot    uint64           `json:"snapshot,omitempty"` // the receiver takes one that includes this entry
 	Inquire     bool             `json:"inquire,omitempty"`  // the answer has Doubts
+	Activity    bool             `json:"activity,omitempty"` // with Forwarded: the receiver's status has its Activity
 
 	Command  *shard.Command `json:"command,omitempty"`
 	Shard    *int           `json:"shard,omitempty"`  // of the Change

@@ -54,7 +54,7 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 	case q.Command != nil:
 		a = h.admin.forwardTo(ctx, 0, q)
 	case q.Change == nil && q.Forwarded:
-		a.Status.Nodes = []NodeStatus{h.surveyedStatus()}
+		a.Status.Nodes = []NodeStatus{h.statusFor(&q)}
 		_, a.Health = h.health.current()
 		if c := h.gateway.Catalog(); c != nil && q.Locate {
 			a.Catalog, a.Members = c.Encode(), h.view.members()

@@ -208,7 +208,7 @@ func (n *Node) assemble() (err error) {
 func (n *Node) assembleAdministration() {
 	n.surveyor = surveyor{
 		config: &n.config, identity: n.identity, view: &n.view, gateway: n.gateway,
-		ownStatus:   n.surveyedStatus,
+		ownStatus:   n.statusFor,
 		peerAddress: func(id uint64) string { return n.transport.Address(id) },
 	}
 	n.admin = administrator{

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/cluster/activity"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
 	"weensydb/store"
@@ -86,6 +87,8 @@ type NodeStatus struct {
 	LeaseEnabled bool `json:"lease_enabled,omitempty"` // it runs with --lease-reads; only in a survey
 
 	Load *Load `json:"load,omitempty"` // only in a survey; version 0.3.0 reports none
+
+	Activity *activity.Report `json:"activity,omitempty"` // only from SurveyActivity; version 0.4.0 reports none
 
 	// Counted since the process started.
 	Elections         uint64 `json:"elections"`      // that it began

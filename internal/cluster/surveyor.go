@@ -21,8 +21,9 @@ type surveyor struct {
 	identity group.Identity
 	view     groupView
 	gateway  shardDirectory
+	question peerCall // what a survey asks besides the status
 
-	ownStatus   func() NodeStatus
+	ownStatus   func(question *peerCall) NodeStatus
 	peerAddress func(id uint64) string // of a member of the node's group; "" if unknown
 }
 
@@ -87,11 +88,13 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member) (NodeStatus, error) {
 	if cluster == sv.identity.Cluster {
 		if m.ID == sv.identity.Node {
-			return sv.ownStatus(), nil
+			return sv.ownStatus(&sv.question), nil
 		}
 		m.Address = sv.addressOf(m)
 	}
-	a, err := exchange(ctx, sv.config.dialer(), m.Address, cluster, &peerCall{Forwarded: true, Locate: true})
+	question := sv.question
+	question.Forwarded, question.Locate = true, true
+	a, err := exchange(ctx, sv.config.dialer(), m.Address, cluster, &question)
 	if err != nil {
 		return NodeStatus{}, err
 	}

@@ -123,24 +123,45 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
+              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
           - exp_labels: {instance: pinned, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
+              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
           - exp_labels: {instance: refuses, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
+              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
 
   - interval: 1m
     input_series:
       - {series: 'weensydb_refused_writes_total{instance="bad",reason="no_memory"}', values: 0+1x30}
       - {series: 'weensydb_refused_writes_total{instance="good",reason="too_large"}', values: 0+1x30}
+      - {series: 'weensydb_refused_writes_total{instance="shared",reason="quota"}', values: 0+1x30}
+      - {series: 'weensydb_quota_fullest_ratio{instance="shared"}', values: 0.95x30}
+      - {series: 'weensydb_quota_fullest_ratio{instance="good"}', values: 0.85x30}
     alert_rule_test:
+      - alertname: WeensyDBQuotaNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: shared, severity: warning}
+            exp_annotations:
+              summary: Data that cannot be evicted takes more than 90% of a quota.
+              description: To find the prefix, run 'weensydb stats quotas --each'.
+      - alertname: WeensyDBQuotaFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: shared, severity: critical, reason: quota}
+            exp_annotations:
+              summary: Writes to a prefix are refused because its quota is full.
+              description: To find the prefix, run 'weensydb stats quotas --each'.
       - alertname: WeensyDBWritesRefused
         eval_time: 20m
         exp_alerts:
           - exp_labels: {instance: bad, severity: critical, reason: no_memory}
             exp_annotations:
               summary: Writes are refused for lack of memory.
+              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
 
   - interval: 1m
     input_series:
@@ -214,7 +235,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
-              summary: A reload failed. The previous certificates and users are still in use.
+              summary: A reload failed. The previous certificates, users or quotas are still in use.
 
   - interval: 1m
     input_series:

@@ -71,12 +71,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Less than 10% of the memory is free. A full database refuses writes.
+          description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
 
       - alert: WeensyDBWritesRefused
         expr: increase(weensydb_refused_writes_total{reason="no_memory"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: Writes are refused for lack of memory.
+          description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+
+      - alert: WeensyDBQuotaNearlyFull
+        expr: weensydb_quota_fullest_ratio > 0.9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Data that cannot be evicted takes more than 90% of a quota.
+          description: To find the prefix, run 'weensydb stats quotas --each'.
+
+      - alert: WeensyDBQuotaFull
+        expr: increase(weensydb_refused_writes_total{reason="quota"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Writes to a prefix are refused because its quota is full.
+          description: To find the prefix, run 'weensydb stats quotas --each'.
 
       - alert: WeensyDBConnectionsNearLimit
         expr: weensydb_connections / weensydb_connections_limit > 0.9
@@ -116,7 +133,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A reload failed. The previous certificates and users are still in use.
+          summary: A reload failed. The previous certificates, users or quotas are still in use.
 
       - alert: WeensyDBNoLeader
         expr: weensydb_cluster_has_leader == 0

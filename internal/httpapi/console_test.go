@@ -74,9 +74,6 @@ func (s *consoleSuite) start(name string, test func(*testing.T, browser)) {
 	})
 }
 
-// markup is a valid key and a valid name of a lock. If it became an element, it would fail to load and run.
-const markup = `<img/src=x/onerror=alert(1)><b/id=injected>&amp;"'`
-
 type (
 	browser struct{ browsertest.Browser }
 	tab     struct {

@@ -187,7 +187,7 @@ func testCache(t *testing.T, b browser) {
 	for _, view := range []string{"locks", "mailboxes", "transactions", "services"} {
 		p.show(view, "Not available in a cache")
 	}
-	p.show("activity", "disabled")
+	p.show("activity", "disabled", "No quotas are set")
 	p.show("keys", "open a key by its full name")
 	p.edit("k")
 	p.fill("#value", "new")
@@ -227,6 +227,7 @@ func testCluster(t *testing.T, b browser) {
 		must(elsewhere.Get(t.Context(), "k"))
 		return evaluate[bool](p, `/Reads [1-9].*Hits 100%/.test([...document.querySelectorAll(".plot")].map(e => e.ariaLabel).join())`)
 	})
+	p.show("activity", "cover the whole cluster, 3 nodes", "Only the clients of node "+id(follower))
 	p.show("cluster", "3 of 3 voters ready")
 	p.row(id(leader), "leader", leader.Peer, "ready", "0")
 	p.row(id(follower)+" (this node)", "follower", follower.Peer, "ready", "0")
@@ -247,8 +248,9 @@ type restagedNode struct {
 	fake fakeNode
 }
 
-func (n restagedNode) Status() cluster.NodeStatus            { return n.fake.status }
-func (n restagedNode) Survey(context.Context) cluster.Status { return n.fake.survey }
+func (n restagedNode) Status() cluster.NodeStatus                  { return n.fake.status }
+func (n restagedNode) Survey(context.Context) cluster.Status       { return n.fake.survey }
+func (restagedNode) SurveyActivity(context.Context) cluster.Status { return busyNode(nil).survey }
 
 func testShards(t *testing.T, b browser) {
 	s := serve(t, Options{})
@@ -263,6 +265,8 @@ func testShards(t *testing.T, b browser) {
 	p.row("Shard 0, node 1 (this node)", "leader", "a1:6164")
 	p.row("Shard 1, node 1", "leader", "b1:6164")
 	p.Screenshot("console-shards")
+	p.wantBusyNode()
+	p.show("cluster")
 
 	n.fake.survey.Balance = &shard.Progress{Problem: "<b>full</b>"}
 	s.SetNode(n)
@@ -296,4 +300,30 @@ func testShards(t *testing.T, b browser) {
 	p.Wait(`document.querySelectorAll("main .notice").length === 1`)
 	p.Screenshot("console-shard-unavailable")
 	s.wantMetrics(t, map[string]float64{`shard_available{shard="0"}`: 1, `shard_available{shard="1"}`: 0})
+}
+
+// wantBusyNode checks the Activity view of a busyNode.
+func (p *tab) wantBusyNode() {
+	p.show("activity", "cover 3 of 5 nodes", "Only the clients of node 1 of shard 0",
+		"Without node 1 of shard 2 at c1:6164: connection refused.",
+		"Without node 2 of shard 1 at b2:6164: version 0.4.0 is too old.",
+		"Without the hot keys of node 3 of shard 1")
+	p.row("shop", "0/s", "0 B/s", "0 B/s", "8,000", "24")
+	p.row(markup, "0/s")
+	p.row(`cart:\xff`, "", "48 MiB", "1 MiB", "64 MiB", "1", "72 MiB", "4")
+	p.row(markup + " counting")
+	p.row("cart:1", "", "1,800", "40/s")
+	p.lacks("#injected")
+	p.Screenshot("console-activity-shards")
+
+	rates := evaluate[string](p, `import("./console/usage.js").then(({userRates}) => {
+		const report = (time, a, b, error) => ({
+			time, nodes: [{address: "n", error}], users: [{name: "a", requests: a}, {name: "b", requests: b}],
+		});
+		const earlier = [report(0, "98"), report(0, "500", "8"), report(0, "1", "1", "no answer"), null];
+		return earlier.map(e => userRates(report(2000, "100", "10"), e).map(u => u.name + "=" + u.rate)).join(" ");
+	})`)
+	if want := "b=5,a=1 b=1,a=null a=null,b=null a=null,b=null"; rates != want {
+		p.T.Errorf("the rates are %s, want %s", rates, want)
+	}
 }

@@ -27,9 +27,9 @@ import (
 )
 
 // scrape returns the values by series, without the prefix weensydb_.
-func (s *site) scrape(t *testing.T) map[string]float64 {
+func (s *site) scrape(t *testing.T, options ...option) map[string]float64 {
 	t.Helper()
-	status, body := s.get("/metrics")
+	status, body := s.get("/metrics", options...)
 	if status != 200 {
 		t.Fatal(status, body)
 	}
@@ -40,9 +40,9 @@ func (s *site) scrape(t *testing.T) map[string]float64 {
 	return values
 }
 
-func (s *site) wantMetrics(t *testing.T, want map[string]float64) {
+func (s *site) wantMetrics(t *testing.T, want map[string]float64, options ...option) {
 	t.Helper()
-	got := s.scrape(t)
+	got := s.scrape(t, options...)
 	for series, value := range want {
 		if n, ok := got[series]; !ok || n != value {
 			t.Errorf("%s is %v (present: %v), want %v", series, n, ok, value)
@@ -120,11 +120,11 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	ca := certs.NewCA(t)
 	expiry = time.Now().Add(time.Hour)
 	own := ca.IssueUntil("server", expiry)
-	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
+	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile}), MetricsNames: true})
 	s.tls = ca.Client()
 	db := open(t, weensydb.Config{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}})
 	testutil.Talk(t, testutil.Dial(t, db.MemcacheAddr()), "backup_verified\r\n", "OK\r\n")
-	s.SetNode(withSSD{shardedNode(db)})
+	s.SetNode(withNames{withSSD{shardedNode(db)}, []string{"a\xff"}})
 	return s, own.KeyFile, expiry
 }
 

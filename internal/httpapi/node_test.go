@@ -50,7 +50,11 @@ func TestReadinessOfANode(t *testing.T) {
 	}
 }
 
-func (n fakeNode) Survey(context.Context) cluster.Status { return n.survey }
+func (n fakeNode) Survey(context.Context) cluster.Status         { return n.survey }
+func (n fakeNode) SurveyActivity(context.Context) cluster.Status { return n.survey }
+func (fakeNode) RoundTrips() map[uint64]counters.Distribution {
+	return map[uint64]counters.Distribution{3: {Micros: 1500}}
+}
 func (n fakeNode) Shards() ([]cluster.ShardStatus, *shard.Progress) {
 	return n.survey.Shards, n.survey.Balance
 }
@@ -76,6 +80,7 @@ func TestMetricsOfANode(t *testing.T) {
 		"cluster_has_leader": 1, "cluster_term": 4, "cluster_commit_index": 50, "cluster_applied_index": 45, "cluster_lag_entries": 6,
 		"cluster_clock_skew_seconds": -1.5, "cluster_elections_total": 7, "cluster_leader_changes_total": 8, "cluster_rebuilds_total": 9,
 		"cluster_rounds_total": 10, "cluster_snapshots_sent_total": 11, "cluster_snapshots_received_total": 12, "cluster_relayed_connections": 13,
+		`cluster_round_trip_seconds_sum{peer="3"}`: 0.0015,
 	})
 	s.SetNode(fakeNode{db: db, notReady: "no leader"})
 	s.wantMetrics(t, map[string]float64{"ready": 0, "cluster_has_leader": 0})

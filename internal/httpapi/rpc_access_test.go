@@ -37,6 +37,7 @@ var sampleCalls = []struct{ procedure, body, rights string }{
 	{"KVService/Increment", `{"key":"YQ=="}`, "read,write"},
 	{"KVService/List", `{"prefix":"YQ=="}`, "read"},
 	{"TreeService/CountKeys", `{"prefix":"YQ=="}`, "read"},
+	{"ActivityService/GetActivity", `{}`, "admin"},
 	{"AdminService/TakeSnapshot", `{}`, "admin"},
 	{"TransactionService/Execute", `{"operations":[{"get":{"key":"YQ=="}}]}`, "read"},
 	{"TransactionService/Execute", `{"operations":[{"check":{"key":"YQ=="}}]}`, "read"},

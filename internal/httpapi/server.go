@@ -21,6 +21,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/activity"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
@@ -37,6 +38,8 @@ type Options struct {
 	Pprof  bool           // serve /debug/pprof/
 	Allow  []netip.Prefix // networks that may connect; empty: all
 	Logger *slog.Logger   // nil: slog.Default
+
+	MetricsNames bool // export metrics by user and by quota
 
 	// As in weensydb.Config. Zero selects the default.
 	RequestTimeout, WriteTimeout, IdleTimeout time.Duration
@@ -133,6 +136,7 @@ func (s *Server) setSource(db *source) {
 		MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
 	}
 	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Audit: s.audit, Health: c.Health}
+	options.Activity = db.surveyActivity
 	if db.node != nil {
 		options.Member, options.Cluster, options.Node = db.node, db.node.Survey, db.node.Status().ID
 		options.Shard = func() *int { return db.node.Status().Shard }
@@ -155,6 +159,8 @@ type Node interface {
 	rpc.Member
 	Status() cluster.NodeStatus
 	Survey(ctx context.Context) cluster.Status
+	SurveyActivity(ctx context.Context) cluster.Status
+	RoundTrips() map[uint64]counters.Distribution
 	Shards() ([]cluster.ShardStatus, *shard.Progress)
 	Front() *relay.Front
 }
@@ -172,6 +178,14 @@ type source struct {
 	host    backend.Host // of a single node
 	limits  rpc.Limits
 	handler *rpc.Handler
+}
+
+func (db *source) surveyActivity(ctx context.Context) cluster.Status {
+	if db.node != nil {
+		return db.node.SurveyActivity(ctx)
+	}
+	own := activity.Of(db.Counters(), &db.host.Stats.Hot, db.limits.DisableDump)
+	return cluster.Status{Nodes: []cluster.NodeStatus{{Activity: own}}}
 }
 
 // Unready makes the readiness checks fail ahead of a shutdown. Requests are served as before.
@@ -224,7 +238,7 @@ func (s *Server) notReady() string {
 func (s *Server) state() metrics.State {
 	g := s.options.Guard
 	state := metrics.State{
-		Ready: s.notReady() == "", HasTLS: g.HasTLS(), HasUsers: g.HasUsers(),
+		Ready: s.notReady() == "", HasTLS: g.HasTLS(), HasUsers: g.HasUsers(), Names: s.options.MetricsNames,
 		CertificateExpiry: g.CertificateExpiry().Unix(), ReloadFailed: g.ReloadFailed(),
 	}
 	if failed := s.options.ReloadFailed; failed != nil && failed() {
@@ -233,6 +247,7 @@ func (s *Server) state() metrics.State {
 	if db := s.db.Load(); db != nil {
 		if db.node != nil {
 			state.Node = new(db.node.Status())
+			state.RoundTrips = db.node.RoundTrips()
 			state.Shards, state.Balance = db.node.Shards()
 		}
 		state.DB, state.Conditions = db.Counters(), db.ServerConfig().Health.Report().Conditions

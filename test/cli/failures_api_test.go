@@ -65,7 +65,7 @@ var rpcCalls = [][2]string{
 var callsWithoutStatus = []string{
 	"WatchService/Watch", "NameService/WatchName", "AdminService/TakeSnapshot", "AdminService/TransferLeadership",
 	"StatusService/GetSession", "StatusService/GetStatus", "StatusService/GetCluster", "StatusService/ListHotKeys",
-	"StatusService/ListSlowRequests",
+	"StatusService/ListSlowRequests", "ActivityService/GetActivity",
 }
 
 var negativeReason = regexp.MustCompile(`REASON_(NOT_FOUND|EXISTS|CAS_MISMATCH|BUSY|LEASE_LOST)`)

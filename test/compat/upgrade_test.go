@@ -143,6 +143,7 @@ func (m *mixedCluster) roll(program string) {
 		m.check()
 		if i == 0 && program == current {
 			m.switchTooEarly()
+			m.awaitActivity(n)
 		}
 		if i == 0 && !m.sharded {
 			m.admin(m.released, n, "transfer", "1")

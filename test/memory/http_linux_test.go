@@ -61,6 +61,7 @@ func httpLoads() []load {
 			{"GetSession", postJSON(api.StatusServiceGetSessionProcedure, `{}`), ok},
 			{"GetStatus", postJSON(api.StatusServiceGetStatusProcedure, `{}`), ok},
 			{"GetCluster", postJSON(api.StatusServiceGetClusterProcedure, `{}`), ok},
+			{"GetActivity", postJSON(api.ActivityServiceGetActivityProcedure, `{}`), ok},
 			{"ListHotKeys", postJSON(api.StatusServiceListHotKeysProcedure, `{}`), ok},
 			{"ListSlowRequests", postJSON(api.StatusServiceListSlowRequestsProcedure, `{}`), ok},
 			{"TransferLeadership", postJSON(api.AdminServiceTransferLeadershipProcedure, `{"node": 99}`), "invalid_argument"},

@@ -91,6 +91,10 @@ func (r *reader) http(o *Options, mayExpose bool) {
 			r.wrong("http", "another listener has this address")
 		}
 	}
+	o.Names = r.onOff("metrics-names")
+	if o.Names && o.HTTP == "" {
+		r.wrong("metrics-names", "needs an HTTP listener: set --http")
+	}
 	if o.Pprof && o.HTTP == "" {
 		r.wrong("pprof", "needs an HTTP listener: set --http")
 	}

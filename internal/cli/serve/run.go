@@ -32,6 +32,7 @@ type Options struct {
 	HTTP     string         // address of the HTTP listener; "": none
 	NoRPC    bool           // do not serve the RPC API and the console there
 	Pprof    bool           // serve the profiler there
+	Names    bool           // name users and quotas in the metrics
 	JSON     bool           // log as JSON
 	Level    slog.Level     // of the least important message that is logged
 	Warnings []string       // logged after the banner

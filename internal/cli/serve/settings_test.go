@@ -242,6 +242,7 @@ func TestMistakes(t *testing.T) {
 		{args: []string{"--http", "unix:8080"}, want: "--http unix:8080: must be host:port"},
 		{args: []string{"--http", ":8080"}, want: "--http :8080: reachable from other machines"},
 		{args: []string{"--http", "127.0.0.1:6162"}, want: "another listener has this address"},
+		{args: []string{"--metrics-names", "--weensy="}, want: "--metrics-names true: needs an HTTP listener"},
 		{args: []string{"--pprof", "--weensy="}, want: "--pprof true: needs an HTTP listener"},
 		{env: variables{"WEENSYDB_TLS_CERT": "c.pem"}, want: "TLS needs both"},
 		{args: []string{"--tls-key", "k.pem"}, want: "TLS needs both"},

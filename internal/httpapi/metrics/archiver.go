@@ -23,7 +23,7 @@ func (archiverCollector) Describe(chan<- *prometheus.Desc) {}
 func (a archiverCollector) Collect(ch chan<- prometheus.Metric) {
 	s, out := a.State(), output(ch)
 	timestamp := func(name, help string, ms int64) {
-		out.seconds("archive_"+name+"_timestamp_seconds", help, float64(ms)/1000)
+		out.float("archive_"+name+"_timestamp_seconds", help, float64(ms)/1000)
 	}
 	timestamp("restorable", "The newest time that can be restored, or 0.", s.Restorable)
 	timestamp("base", "When the newest base began, or 0.", s.Base)
@@ -31,8 +31,8 @@ func (a archiverCollector) Collect(ch chan<- prometheus.Metric) {
 	timestamp("run", "When the current run began, or 0.", s.Began)
 	timestamp("gap", "When the last gap ended, or 0.", s.Gap)
 	timestamp("new_database", "When the archiver found a new database in place of the archived one, or 0.", s.Replaced)
-	out.seconds("archive_base_interval_seconds", "The value of --base-every.", a.BaseEvery.Seconds())
-	out.seconds("archive_clock_difference_seconds", "The server's clock minus the archiver's.", s.Skew.Seconds())
+	out.float("archive_base_interval_seconds", "The value of --base-every.", a.BaseEvery.Seconds())
+	out.float("archive_clock_difference_seconds", "The server's clock minus the archiver's.", s.Skew.Seconds())
 	out.flag("archive_standby", "1 while another archiver is active.", s.Standby)
 	const help = "Failed attempts, each of which is repeated."
 	out.counter("archive_failures_total", help, s.Failures.Connections, "operation", "connect")

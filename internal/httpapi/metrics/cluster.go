@@ -1,6 +1,11 @@
 package metrics
 
-import "weensydb/internal/cluster"
+import (
+	"strconv"
+
+	"weensydb/internal/cluster"
+	"weensydb/internal/counters"
+)
 
 func (o output) cluster(n *cluster.NodeStatus) {
 	o.gauge("cluster_node_id", "ID of this node in its cluster.", int64(n.ID))
@@ -15,7 +20,7 @@ func (o output) cluster(n *cluster.NodeStatus) {
 	o.gauge("cluster_commit_index", "The last entry that this node knows to be committed.", int64(n.Commit))
 	o.gauge("cluster_applied_index", "The last entry that this node has applied.", int64(n.Applied))
 	o.gauge("cluster_lag_entries", "Entries that the leader has committed and this node has not applied.", int64(n.Lag))
-	o.seconds("cluster_clock_skew_seconds", "How far this clock is ahead of the leader's; on the leader, the largest difference.", float64(n.SkewMillis)/1000)
+	o.float("cluster_clock_skew_seconds", "How far this clock is ahead of the leader's; on the leader, the largest difference.", float64(n.SkewMillis)/1000)
 	o.counter("cluster_elections_total", "Elections that this node began.", n.Elections)
 	o.counter("cluster_leader_changes_total", "Changes of leader that this node saw.", n.LeaderChanges)
 	o.counter("cluster_rebuilds_total", "Times that this node reloaded its data after losing leadership.", n.Rebuilds)
@@ -25,4 +30,11 @@ func (o output) cluster(n *cluster.NodeStatus) {
 	o.counter("cluster_snapshots_sent_total", "Snapshots sent to other nodes.", n.SnapshotsSent)
 	o.counter("cluster_snapshots_received_total", "Snapshots received from a leader.", n.SnapshotsReceived)
 	o.gauge("cluster_relayed_connections", "Open client connections that this node relays to the leader.", n.Relays)
+}
+
+func (o output) roundTrips(byPeer map[uint64]counters.Distribution) {
+	for id, d := range byPeer {
+		peer := strconv.FormatUint(id, 10)
+		o.histogram("cluster_round_trip_seconds", "Network round-trip time to another node.", d, "peer", peer)
+	}
 }

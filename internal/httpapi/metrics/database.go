@@ -22,8 +22,10 @@ func (o output) requests(db *counters.DB) {
 		o.counter("misses_total", "Operations that did not find their key.", n[1], "operation", operation)
 	}
 	o.counter("cas_conflicts_total", "Compare-and-swap requests whose token or value did not match.", t.CASBad)
-	for reason, n := range map[string]uint64{"too_large": s.TooLarge, "no_memory": s.NoMemory + t.Refused} {
-		o.counter("refused_writes_total", "Writes that were refused for their size or for lack of memory.", n, "reason", reason)
+	for reason, n := range map[string]uint64{
+		"too_large": s.TooLarge, "no_memory": s.NoMemory + t.Refused - t.RefusedByQuota, "quota": t.RefusedByQuota,
+	} {
+		o.counter("refused_writes_total", "Writes refused for their size, memory or a quota.", n, "reason", reason)
 	}
 }
 
@@ -73,9 +75,9 @@ func (o output) log(l *counters.Log) {
 	o.counter("snapshot_failures_total", "Snapshots that could not be written.", l.SnapshotFailures)
 	o.flag("snapshot_failed", "1 if the last attempt to write a snapshot failed.", l.SnapshotFailed)
 	o.gauge("snapshot_size_bytes", "Size of the newest snapshot.", l.SnapshotBytes)
-	o.seconds("snapshot_duration_seconds", "Time that the last successful snapshot took.", l.SnapshotTook.Seconds())
+	o.float("snapshot_duration_seconds", "Time that the last successful snapshot took.", l.SnapshotTook.Seconds())
 	if l.LastBackup != 0 {
-		o.seconds("last_backup_timestamp_seconds", "When the last backup was verified.", float64(l.LastBackup)/1000)
+		o.float("last_backup_timestamp_seconds", "When the last backup was verified.", float64(l.LastBackup)/1000)
 	}
 }
 
@@ -91,5 +93,5 @@ func (o output) coordination(db *counters.DB) {
 	if t.PreparedSince != 0 {
 		age = max(0, db.Now-t.PreparedSince)
 	}
-	o.seconds("prepared_oldest_age_seconds", "Age of the oldest prepared transaction, or 0.", float64(age)/1000)
+	o.float("prepared_oldest_age_seconds", "Age of the oldest prepared transaction, or 0.", float64(age)/1000)
 }

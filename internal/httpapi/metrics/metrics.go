@@ -1,10 +1,11 @@
 // Package metrics exports the counters of a database to Prometheus. docs/monitoring.md lists
-// the metrics. Label values are constants or shard numbers, never text from a client.
+// the metrics. Label values never come from a client. With State.Names, some come from the operator's files.
 package metrics
 
 import (
 	"runtime"
 	"slices"
+	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -21,6 +22,9 @@ type State struct {
 	DB    *counters.DB        // nil until recovery has finished
 	Node  *cluster.NodeStatus // nil for a single node
 	Ready bool
+	Names bool // export metrics by user and by quota
+
+	RoundTrips map[uint64]counters.Distribution // by the ID of the peer
 
 	Conditions []health.Condition
 
@@ -36,17 +40,21 @@ type State struct {
 // database. It calls read once per scrape, possibly from several goroutines at once.
 func NewRegistry(read func() State) *prometheus.Registry {
 	r := prometheus.NewRegistry()
-	r.MustRegister(collector(read), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(&collector{read: read})
+	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
-type collector func() State
+type collector struct {
+	read  func() State
+	users namedUsers
+}
 
 // Describe sends nothing, because the set of metrics depends on the state.
-func (collector) Describe(chan<- *prometheus.Desc) {}
+func (*collector) Describe(chan<- *prometheus.Desc) {}
 
-func (read collector) Collect(ch chan<- prometheus.Metric) {
-	s, out := read(), output(ch)
+func (c *collector) Collect(ch chan<- prometheus.Metric) {
+	s, out := c.read(), output(ch)
 	out.gauge("build_info", "Always 1. The labels identify the build.", 1, "version", version.String(), "goversion", runtime.Version())
 	out.flag("ready", "1 while /readyz reports success.", s.Ready)
 	out.flag("healthy", "1 while the database is open and has no health condition.", s.DB != nil && len(s.Conditions) == 0)
@@ -58,10 +66,11 @@ func (read collector) Collect(ch chan<- prometheus.Metric) {
 		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
 	}
 	if s.HasTLS || s.HasUsers || s.Node != nil {
-		out.flag("reload_failed", "1 if the last reload of certificates, users or the cluster key failed.", s.ReloadFailed)
+		out.flag("reload_failed", "1 if the last reload of the server's files failed.", s.ReloadFailed)
 	}
 	if s.Node != nil {
 		out.cluster(s.Node)
+		out.roundTrips(s.RoundTrips)
 		out.shards(s.Shards)
 	}
 	if s.Balance != nil {
@@ -73,6 +82,11 @@ func (read collector) Collect(ch chan<- prometheus.Metric) {
 	out.requests(s.DB)
 	out.memory(s.DB)
 	out.connections(&s.DB.Server)
+	out.fullestQuota(s.DB.Quotas)
+	if s.Names {
+		out.quotas(s.DB.Quotas)
+		out.users(c.users.choose(s.DB.Server.Users))
+	}
 	if s.DB.SSD != nil {
 		out.ssd(s.DB.SSD)
 	}
@@ -93,6 +107,13 @@ func describe(name, help string, labels []string) *prometheus.Desc {
 	return prometheus.NewDesc("weensydb_"+name, help, nil, named)
 }
 
+// nameLabel returns a label for arbitrary bytes. Go's escapes make the value valid UTF-8, and keep different
+// names different.
+func nameLabel(label, name string) []string {
+	quoted := strconv.Quote(name)
+	return []string{label, quoted[1 : len(quoted)-1]}
+}
+
 func (o output) counter(name, help string, n uint64, labels ...string) {
 	o <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.CounterValue, float64(n))
 }
@@ -101,8 +122,8 @@ func (o output) gauge(name, help string, n int64, labels ...string) {
 	o <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, float64(n))
 }
 
-func (o output) seconds(name, help string, seconds float64) {
-	o <- prometheus.MustNewConstMetric(describe(name, help, nil), prometheus.GaugeValue, seconds)
+func (o output) float(name, help string, value float64) {
+	o <- prometheus.MustNewConstMetric(describe(name, help, nil), prometheus.GaugeValue, value)
 }
 
 func (o output) flag(name, help string, set bool, labels ...string) {

@@ -30,6 +30,8 @@ type Options struct {
 	Health *health.Monitor
 	// Cluster surveys the members. It is nil on a single node.
 	Cluster func(ctx context.Context) cluster.Status
+	// Activity is Cluster with the Activity of each member. A single node reports itself as the only one.
+	Activity func(ctx context.Context) cluster.Status
 	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.
 	Shard func() *int
 
@@ -68,6 +70,7 @@ func Services() []string {
 	return []string{
 		api.KVServiceName, api.PrefixServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
 		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName, api.MessageServiceName,
+		api.ActivityServiceName,
 	}
 }
 
@@ -77,7 +80,7 @@ func Procedures() []string { return slices.Collect(maps.Keys(streaming())) }
 // Local reports whether a procedure is answered by the node that receives it, without a Host.
 func Local(procedure string) bool {
 	return procedure == api.StatusServiceGetSessionProcedure || procedure == api.StatusServiceGetClusterProcedure ||
-		procedure == api.AdminServiceTransferLeadershipProcedure
+		procedure == api.AdminServiceTransferLeadershipProcedure || procedure == api.ActivityServiceGetActivityProcedure
 }
 
 // Waits reports whether a procedure can wait for as long as its caller likes before it replies.
@@ -105,7 +108,8 @@ func New(o Options) *Handler {
 	add(api.NewTreeServiceHandler(treeService{}, options))
 	add(api.NewAdminServiceHandler(adminService{}, options))
 	add(api.NewNameServiceHandler(nameService{}, options))
-	add(api.NewStatusServiceHandler(statusService{new(surveyor)}, options))
+	add(api.NewStatusServiceHandler(statusService{new(surveyor[api.GetClusterResponse])}, options))
+	add(api.NewActivityServiceHandler(activityService{new(surveyor[api.GetActivityResponse])}, options))
 	return h
 }
 

@@ -19,7 +19,9 @@ import (
 )
 
 // statusService does not use call.authorize, so its calls stay out of the statistics that it reports.
-type statusService struct{ surveys *surveyor }
+type statusService struct {
+	surveys *surveyor[api.GetClusterResponse]
+}
 
 func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (*api.GetSessionResponse, error) {
 	return unary(ctx, func(c *call) (*api.GetSessionResponse, error) {

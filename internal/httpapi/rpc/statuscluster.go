@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"sync"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -20,44 +19,10 @@ func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest)
 		case c.options.Cluster == nil:
 			return &api.GetClusterResponse{}, nil
 		}
-		survey := s.surveys.join(c.options.Cluster)
-		select {
-		case <-survey.done:
-			return clusterResponse(&survey.status), nil
-		case <-ctx.Done():
-			return nil, errInterrupted(context.Cause(ctx))
-		}
+		return s.surveys.await(ctx, func(ctx context.Context) *api.GetClusterResponse {
+			return clusterResponse(new(c.options.Cluster(ctx)))
+		})
 	})
-}
-
-// A surveyor lets concurrent calls share one survey, which connects to every node.
-type surveyor struct {
-	mu      sync.Mutex
-	running *survey
-}
-
-type survey struct {
-	done   chan struct{}
-	status cluster.Status // set before done is closed
-}
-
-// join returns the survey in progress, or starts one. It outlives a caller that gives up, and ends
-// by the timeout of ask.
-func (s *surveyor) join(ask func(context.Context) cluster.Status) *survey {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running == nil {
-		started := &survey{done: make(chan struct{})}
-		s.running = started
-		go func() {
-			started.status = ask(context.Background())
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.running = nil
-			close(started.done)
-		}()
-	}
-	return s.running
 }
 
 func clusterResponse(s *cluster.Status) *api.GetClusterResponse {

@@ -33,6 +33,9 @@ export const notice = (kind, ...children) => h('div', {class: `notice ${kind}`},
 
 export const badge = (kind, label) => h('span', {class: `badge ${kind}`}, label);
 
+export const section = (title, caption, ...children) =>
+  h('section', {class: 'stack'}, h('div', {class: 'toolbar baseline'}, h('h2', {}, title), caption), ...children);
+
 // placeholder stands in for a view that has nothing to show.
 export const placeholder = (title, ...text) => h('div', {class: 'card placeholder'}, h('h2', {}, title), h('p', {}, ...text));
 

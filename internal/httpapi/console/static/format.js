@@ -6,6 +6,8 @@ export const integer = (n = 0) => BigInt(n).toLocaleString('en-US');
 
 export const plural = (n = 0, noun, nouns = noun + 's') => `${integer(n)} ${String(n) === '1' ? noun : nouns}`;
 
+export const node = (id, shard) => shard === undefined ? `node ${id}` : `node ${id} of shard ${shard}`;
+
 const threeDigits = new Intl.NumberFormat('en-US', {maximumSignificantDigits: 3});
 const compactDigits = new Intl.NumberFormat('en-US', {maximumSignificantDigits: 3, notation: 'compact'});
 const short = n => n >= 100 ? integer(Math.round(n)) : threeDigits.format(n);

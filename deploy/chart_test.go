@@ -47,8 +47,10 @@ func TestChartFiles(t *testing.T) {
 		t.Errorf("chart/Chart.yaml lacks %q", want)
 	}
 	// A chart cannot read a file outside its directory, and a symbolic link fails on Windows.
-	if read("chart/alerts.yml") != read("alerts.yml") {
-		t.Error("copy alerts.yml to chart/alerts.yml")
+	for _, name := range []string{"alerts.yml", "dashboard.json"} {
+		if read("chart/"+name) != read(name) {
+			t.Errorf("copy %s to chart/%[1]s", name)
+		}
 	}
 	sh := helmShell(t, os.DevNull)
 	sh.run(t, "helm lint --strict chart")
@@ -82,6 +84,21 @@ func TestChartPassesTheEvictionPolicy(t *testing.T) {
 			t.Errorf("%s: %d containers have the flag, want %d: %v", values, n, want, err)
 		}
 	}
+}
+
+func TestChartPassesQuotasToEveryShard(t *testing.T) {
+	t.Parallel()
+	sh := helmShell(t, os.DevNull)
+	const values = `{mode: cluster, shards: 2, tls: {enabled: false},
+		quotas: {"*": 1.5Gi, "*a": 0, "#a b\n": 1073741824, "é:": 1K, é: null}}`
+	const file = `quotas: |
+    "#a b\n" 1073741824
+    "*" 1.5Gi
+    "*a" 0
+    "é:" 1K
+`
+	sh.wantRendered(t, "chart", values, map[string]int{file: 1, "--quota-file=": 2, "name: db-weensydb-quotas": 3})
+	sh.wantRendered(t, "chart", "quotas: {a: null}", map[string]int{"-quota": 0, "ConfigMap": 0})
 }
 
 func TestChartArchivesToS3(t *testing.T) {
@@ -169,6 +186,12 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"backup: {enabled: true}":                          "backup.claim must name",
 		"backup: {claim: a, restore: ../b}":                "/backup/restore",
 		"{mode: cache, backup: {enabled: true, claim: a}}": "a cache has no backups",
+
+		"quotas: {a: 1M, ab: null, ac: 1M}": `"ac" must not begin with the prefix "a"`,
+		"quotas: {a*: 1M}":                  "not a pattern",
+		`quotas: {"": 1M}`:                  "1 to 250 bytes",
+		`quotas: {a: "1.5"}`:                "/quotas/a",
+		"quotas: {a: 2000000T}":             "at most 2^60",
 
 		"archive: {enabled: true}":                          "either archive.url or archive.claim",
 		"archive: {enabled: true, url: s3://a, claim: a}":   "either archive.url or archive.claim",

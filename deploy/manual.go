@@ -10,11 +10,13 @@ import (
 	"strings"
 )
 
-// docs lists the license, the manual and the alert rules, without hidden files. The pages are
+// docs lists the license, the manual, the alert rules and the dashboard, without hidden files. The pages are
 // copies in work, without their links to files that are not packaged.
 func (r *release) docs(work string) (docs []file, err error) {
 	var names []string
-	for _, top := range []string{"LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs", "deploy/alerts.yml"} {
+	for _, top := range []string{
+		"LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs", "deploy/alerts.yml", "deploy/dashboard.json",
+	} {
 		err := fs.WalkDir(os.DirFS(r.source), top, func(name string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() && !strings.Contains(name, "/.") {
 				names = append(names, name)

@@ -69,7 +69,11 @@ type probe struct {
 type volume struct {
 	Name                  string
 	PersistentVolumeClaim struct{ ClaimName string }
-	Secret                struct {
+	ConfigMap             struct {
+		Name        string
+		DefaultMode fs.FileMode
+	}
+	Secret struct {
 		SecretName  string
 		DefaultMode fs.FileMode
 		Items       []struct{ Key, Path string }
@@ -150,7 +154,7 @@ func (p *pod) mount() {
 			switch {
 			case m.SubPath != "":
 				p.n.Fatalf("%s mounts %s with subPath, which gets no updates", p.name, m.Name)
-			case v.Secret.SecretName != "":
+			case v.Secret.SecretName != "", v.ConfigMap.Name != "":
 				p.secrets[dir] = v
 			case v.PersistentVolumeClaim.ClaimName == "": // emptyDir
 				p.n.helm.run(p.n.T, `mkdir -p -m 777 "$1"`, dir)
@@ -169,7 +173,27 @@ func (p *pod) mount() {
 	p.updateSecrets()
 }
 
-// updateSecrets writes the current secrets as a kubelet does: into a new directory, to which it then
+type configMap struct {
+	Metadata struct{ Labels labels }
+	Data     map[string]string
+}
+
+// filesOf returns the contents of the volume of a Secret or a ConfigMap.
+func (n *namespace) filesOf(v volume) (map[string]string, fs.FileMode) {
+	if v.ConfigMap.Name != "" {
+		return get[configMap](n, "configmaps/"+v.ConfigMap.Name).Data, v.ConfigMap.DefaultMode
+	}
+	files, data := map[string]string{}, n.secret(v.Secret.SecretName)
+	for _, item := range v.Secret.Items {
+		if data[item.Key] == nil {
+			n.Fatalf("the Secret %s has no key %s", v.Secret.SecretName, item.Key)
+		}
+		files[item.Path] = string(data[item.Key])
+	}
+	return files, v.Secret.DefaultMode
+}
+
+// updateSecrets writes the current Secrets and ConfigMaps as a kubelet does: into a new directory, to which it then
 // switches the link ..data.
 func (p *pod) updateSecrets() {
 	t := p.n.T
@@ -178,14 +202,11 @@ func (p *pod) updateSecrets() {
 		version, err := os.MkdirTemp(dir, "..")
 		must(t, err)
 		must(t, os.Chmod(version, 0o755))
-		data := p.n.secret(v.Secret.SecretName)
-		for _, item := range v.Secret.Items {
-			if data[item.Key] == nil {
-				t.Fatalf("the Secret %s has no key %s", v.Secret.SecretName, item.Key)
-			}
-			must(t, os.WriteFile(filepath.Join(version, item.Path), data[item.Key], v.Secret.DefaultMode))
-			must(t, os.Chown(filepath.Join(version, item.Path), 0, int(p.SecurityContext.FSGroup)))
-			os.Symlink("..data/"+item.Path, filepath.Join(dir, item.Path)) // unless it exists
+		files, mode := p.n.filesOf(v)
+		for name, content := range files {
+			must(t, os.WriteFile(filepath.Join(version, name), []byte(content), mode))
+			must(t, os.Chown(filepath.Join(version, name), 0, int(p.SecurityContext.FSGroup)))
+			os.Symlink("..data/"+name, filepath.Join(dir, name)) // unless it exists
 		}
 		must(t, os.Symlink(filepath.Base(version), filepath.Join(dir, "..data_tmp")))
 		must(t, os.Rename(filepath.Join(dir, "..data_tmp"), filepath.Join(dir, "..data")))

@@ -25,6 +25,9 @@ var settingValues = map[string][]string{
 	"max-conns":        {"2147483647", "2147483648"},
 	"durability":       {"always", "none"},
 	"evict":            {"none", "any"},
+
+	"max-conns-per-user": {"-1", "0", "2147483647", "2147483648"},
+	"disable-flush":      {"true", "false"},
 }
 
 // compareSettings checks that the chart refuses random settings exactly if the server does.

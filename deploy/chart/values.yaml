@@ -32,7 +32,12 @@ image:
 # leaders answer gets without a round trip; docs/cluster.md says what that assumes about clocks.
 # evict: expiring or any lets a full database evict items. A cluster takes it only when it is created
 # or restored; afterwards, run "weensydb cluster evict POLICY" and set the same value here.
+# A shared database can use disable-flush, max-conns-per-user and metrics-names.
 settings: {}
+
+# The quota of each key prefix in each shard, such as {"shop:": 1GiB, "*": 256MiB}. Quote the prefixes.
+# null removes one. Only adding the first quota or removing the last one restarts the pods.
+quotas: {}
 
 # Unless settings.memory is set, the server uses half of the memory limit for data and buffers.
 # The chart refuses a setting that leaves the process too little of the limit.
@@ -116,10 +121,11 @@ topologySpreadConstraints:
   - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}
 podDisruptionBudget: true # with several pods, evictions take one of each shard at a time
 
-# Both need the Prometheus Operator.
+# podMonitor and rules need the Prometheus Operator.
 monitoring:
   podMonitor: false
   rules: false # the alert rules cover all releases, so enable them in one
+  dashboard: false # a ConfigMap for Grafana's sidecar; it also covers all releases
   labels: {} # by which your Prometheus selects these objects
 
 backup:

@@ -70,7 +70,7 @@
   {{- end }}
 {{- end }}
 {{- range .Values.extraVolumes }}
-  {{- if has .name (list "data" "tls" "auth" "cluster") }}
+  {{- if or (has .name (list "data" "tls" "auth" "cluster")) (and (eq .name "quotas") $.Values.quotas) }}
     {{- fail (printf "extraVolumes: the name %s is reserved for the chart's own volume" .name) }}
   {{- end }}
 {{- end }}

@@ -62,3 +62,16 @@ kind: PrometheusRule
 metadata: {{- include "weensydb.monitoringMetadata" . | nindent 2 }}
 spec: {{- .Files.Get "alerts.yml" | nindent 2 }}
 {{- end }}
+
+{{- if .Values.monitoring.dashboard }}
+---
+# Grafana's sidecar selects ConfigMaps by the label grafana_dashboard.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "weensydb.name" . }}-dashboard
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{ merge (include "weensydb.monitoringMetadata" . | fromYaml).labels (dict "grafana_dashboard" "1") | toJson }}
+data:
+  weensydb.json: | {{- .Files.Get "dashboard.json" | trim | nindent 4 }}
+{{- end }}

@@ -4,6 +4,7 @@
 {{- $cluster := eq .Values.mode "cluster" }}
 {{- $files := .Values.cache | default dict }}
 {{- $hasVolume := include "weensydb.hasVolume" . }}
+{{- $quotas := include "weensydb.quotas" . }}
 {{- /* The margin is for the transfer of leadership and the last fsync, or for saving a cache at 32 MiB/s. */}}
 {{- $grace := add .Values.shutdown.delaySeconds .Values.shutdown.drainSeconds 20 }}
 {{- if $files.warmRestart }}
@@ -67,6 +68,9 @@ spec:
             - --auth-file=/secrets/auth/users
             {{- else }}
             - --insecure
+            {{- end }}
+            {{- if $quotas }}
+            - --quota-file=/quotas/quotas
             {{- end }}
             {{- if $cluster }}
             {{- $domain := include "weensydb.podDomain" . }}
@@ -133,6 +137,9 @@ spec:
             {{- if $cluster }}
             - {name: cluster, mountPath: /secrets/cluster, readOnly: true}
             {{- end }}
+            {{- if $quotas }}
+            - {name: quotas, mountPath: /quotas, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -145,6 +152,9 @@ spec:
         {{- end }}
         {{- if $cluster }}
         {{- include "weensydb.secretVolume" (list "cluster" (include "weensydb.keySecret" .) "cluster.key") | nindent 8 }}
+        {{- end }}
+        {{- if $quotas }}
+        - {name: quotas, configMap: {name: {{ $name }}-quotas}}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -69,13 +69,15 @@ func (d *dump) step(s *Session) {
 		if !d.answered {
 			return
 		}
+		s.efforts -= q.Examined
 	}
 	entries := q.Entries[:min(uint64(len(q.Entries)), d.left)]
 	w, now := s.rows(), s.env.now()
 	for ; d.listed < len(entries); d.listed++ {
-		if !s.out.takesLine() {
+		if s.efforts <= 0 || !s.out.takesLine() {
 			return
 		}
+		s.efforts--
 		s.out.buf = d.appendLine(s.out.buf, w, &entries[d.listed], now)
 	}
 	signs := d.examined / keysPerSign
@@ -94,6 +96,15 @@ func (d *dump) step(s *Session) {
 		s.line("SCANNING")
 		s.out.flushing = true
 	}
+}
+
+// scanning reports whether s, which may be nil, is in a dump.
+func (s *Session) scanning() bool {
+	if s == nil {
+		return false
+	}
+	_, dumps := s.activity.(*dump)
+	return dumps
 }
 
 // leave ends the session without a last line: a dump could delay the next leader for minutes.

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/store"
 )
 
@@ -50,5 +52,45 @@ func TestEfforts(t *testing.T) {
 	s.Received(copy(s.Room(), "touch big 100\r\n"))
 	if want := s.Step(); want == WantTurn {
 		t.Error("there is nothing more to do, and the reply waits for another turn")
+	}
+}
+
+// A scannedLog has keysPerBucket keys in every bucket, and counts those that are examined.
+type scannedLog struct {
+	backend.Backend
+	examined int
+}
+
+const keysPerBucket = 50
+
+func (l *scannedLog) Query(q *backend.Query, _ *Ticket) bool {
+	collect := q.Collector()
+	for range keysPerBucket {
+		collect([]byte("key"), &store.Item{}, 1)
+	}
+	l.examined += keysPerBucket
+	return true
+}
+
+func TestScansTakeTurns(t *testing.T) {
+	for _, request := range []string{
+		"keys prefix none", "keys all", "lru_crawler metadump all", "lru_crawler mgdump all", "stats cachedump 1 0",
+	} {
+		s := newTestSession(newSlowLog())
+		l := &scannedLog{Backend: s.env.Backend}
+		s.env.Backend = l
+		s.Received(copy(s.Room(), request+"\r\n"))
+		for want := WantTurn; want != WantInput; {
+			before := l.examined
+			want = s.Step()
+			work := l.examined - before + bytes.Count(s.Output(), []byte("\n"))
+			if work > effortsPerTurn+keysPerBucket {
+				t.Fatalf("%s: one turn has examined or listed %d keys", request, work)
+			}
+			s.Sent(len(s.Output()))
+		}
+		if l.examined != keysPerBucket*store.Buckets {
+			t.Errorf("%s has examined %d keys", request, l.examined)
+		}
 	}
 }

@@ -96,15 +96,19 @@ func (l *loop) sift(events []syscall.EpollEvent) []syscall.EpollEvent {
 // one that has something to do now and then.
 const eagerPerRound = 4
 
-// goOn gives those a turn who have waited longest for another.
+// goOn gives those a turn who have waited longest for another. A scan ends the round, because it
+// examines a whole bucket, whose size grows with the Table.
 func (l *loop) goOn() {
-	var some [eagerPerRound]*sock
-	n := copy(some[:], l.eager)
-	l.eager = l.eager[:copy(l.eager, l.eager[n:])]
-	for _, c := range some[:n] {
+	served := 0
+	for _, c := range l.eager[:min(len(l.eager), eagerPerRound)] {
 		c.eager = false
 		l.turn(c)
+		served++
+		if c.session.scanning() {
+			break
+		}
 	}
+	l.eager = l.eager[:copy(l.eager, l.eager[served:])]
 }
 
 // now returns the time since began. It is the same during a round.

@@ -116,7 +116,9 @@ func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 func scanBuckets(engine backend.Backend, q *backend.Query) {
 	var entries []backend.Entry
 	size, examined := 0, 0
+	var pacer backend.Pacer
 	for ; ; q.Bucket++ {
+		pacer.Step()
 		engine.Query(q, nil)
 		for _, e := range q.Entries {
 			e.Key = bytes.Clone(e.Key)
@@ -133,7 +135,9 @@ func readPages(engine backend.Backend, q *backend.Query) {
 	const cursorStep = 256 // items
 	var page []store.Copied
 	size, more := 0, false
+	var pacer backend.Pacer
 	for range pageItems / cursorStep {
+		pacer.Step()
 		engine.Query(q, nil)
 		for _, it := range q.Cursor.Page {
 			page, size = append(page, it), size+backend.EntryBytes+len(it.Key)+len(it.Value)

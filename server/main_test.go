@@ -49,6 +49,8 @@ func TestPortableDriver(t *testing.T) {
 		"IdleTimeout":      TestIdleTimeout,
 		"WriteTimeout":     TestWriteTimeout,
 		"MaxConns":         TestMaxConns,
+		"StatsUsers":       TestStatsUsers,
+		"UserLimit":        TestOneUserCannotHoldAllConnections,
 		"SilentConns":      TestSilentConnectionsMakeRoom,
 		"StalledClients":   TestStalledClients,
 		"PromptClients":    TestPromptClientsWait,

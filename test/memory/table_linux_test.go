@@ -156,7 +156,7 @@ func textLoads() []load {
 			{"mgdump", text("lru_crawler mgdump all"), "EN\r\n"},
 			{"locks", text("locks").asking(backend.Locks), "END"},
 			{"mailboxes", text("mailboxes").asking(backend.Mailboxes), "END"},
-			{"stats_conns", text("stats conns", "stats slowlog", "stats hotkeys"), "END"},
+			{"stats_conns", text("stats conns", "stats slowlog", "stats hotkeys", "stats users", "stats node"), "END"},
 			{"delete_prefix", text("delete_prefix item/none"), "DELETED 0"},
 		}},
 		{before: sendLarge(), after: purgeMail, rows: []row{

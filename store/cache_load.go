@@ -114,7 +114,7 @@ func (c Cache) assignChain(s *stripe, class byte, e *Effect) bool {
 		if e.chain, length = stubs, int(ref.Length); t.ssd == nil || !t.ssd.Holds(ref) {
 			return false
 		}
-	case t.evicting && s.admits(e.Key):
+	case t.evicting && s.quotas != nil && s.admits(e.Key):
 		e.chain = protected
 	case class == classOld || !t.evicting:
 		e.chain = t.sizeClass(e.ValueLen()) + old

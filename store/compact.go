@@ -68,7 +68,7 @@ func (s *stripe) moveIfLive(t *Table, which int, v *view) bool {
 		return false
 	}
 	loc := s.log.move(t.arena, which, v)
-	if s.quotas != nil && (which == protected) != (t.arena.chainOf(v.loc) == protected) {
+	if s.quotas != nil && which != t.arena.chainOf(v.loc) {
 		s.count(t.arena, v, loc)
 	}
 	s.index.set(slot, makeEntry(tag, loc))

@@ -24,6 +24,8 @@ type Coordination struct {
 	allowed func() bool // see Result.Allowed
 	short   int         // pages that the last attempt has lacked, or overQuota
 	refusal Status      // of one that waited; see refuseReceipt
+
+	restores bool // see Request.Uncounted
 }
 
 // coordinate runs req.Lock, and all that it, or time, has made possible for others.
@@ -33,6 +35,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		res.Status = NoLog
 		return
 	}
+	c.restores = req.Uncounted
 	for try := 0; ; try++ {
 		t.tryCoordination(c, res)
 		if res.Status != NoMemory {

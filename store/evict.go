@@ -27,7 +27,7 @@ func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
 		return permanent
 	case e.keepsStub():
 		return stubs
-	case s.admits(e.Key):
+	case s.quotas != nil && s.admits(e.Key):
 		return protected
 	case cur != nil && t.arena.chainOf(cur.loc) != protected:
 		return t.sizeClass(e.ValueLen()) + t.arena.chainOf(cur.loc)&old
@@ -136,7 +136,7 @@ func (s *stripe) chainForUsed(t *Table, which int, v *view) int {
 	switch {
 	case which == stubs:
 		return stubs
-	case which == protected && s.admits(v.key):
+	case s.admitsUsed(v.key):
 		return protected
 	}
 	return t.sizeClass(v.value.len()) + old

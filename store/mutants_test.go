@@ -47,6 +47,38 @@ var fullTableMutants = []testutil.Mutant{
 		Name: "locks make room only by eviction", Test: "TestFreedMemoryServesEverything", File: "coordinate.go",
 		Old: "if c.short > 0 {", New: "if c.short > 0 && (t.evicts() || !active) {",
 	},
+	{
+		Name: "quotas count flushed items", Test: "TestFlushFreesAQuotaAtOnce", File: "quota_count.go",
+		Old: "if count.floor >= floor {", New: "if count.floor >= floor || active {",
+	},
+	{
+		Name: "quotas miss deletes in transactions", Test: "TestQuotasMatchARecount", File: "transaction_apply.go",
+		Old: "s.count(t.arena, c.stored(), 0)", New: "if !active { s.count(t.arena, c.stored(), 0) }",
+	},
+	{
+		Name: "quotas miss a snapshot", Test: "TestQuotasCountRecoveredItems", File: "replay.go",
+		Old: "t.recountQuotas()", New: "if !active { t.recountQuotas() }",
+	},
+	{
+		Name: "quotas refuse nothing", Test: "TestQuotaLeavesNoStaleValue", File: "quota_limit.go",
+		Old: "return bytes > 0 &&", New: "return !active && bytes > 0 &&",
+	},
+	{
+		Name: "quotas protect nothing", Test: "TestQuotaProtectsFromAFlood", File: "quota_protect.go",
+		Old: "s.quotas == nil || which == stubs", New: "s.quotas == nil || which == stubs || active",
+	},
+	{
+		Name: "stale items keep the protection", Test: "TestQuotaFollowsTheWorkingSet", File: "quota_protect.go",
+		Old: "|| s.quotas.hasVictims()", New: "|| !active && s.quotas.hasVictims()",
+	},
+	{
+		Name: "one write sorts a whole chain", Test: "TestQuotaBoundsTheWorkOfAWrite", File: "quota_protect.go",
+		Old: "if !p.protect || which >= stubs {", New: "if !p.protect || which >= stubs || active {",
+	},
+	{
+		Name: "protected pages stay sparse", Test: "TestProtectedPagesAreCompacted", File: "quota_protect.go",
+		Old: "return p.protect && p.stalls", New: "return !active && p.protect && p.stalls",
+	},
 }
 
 func TestFullTablesCatchMutants(t *testing.T) {

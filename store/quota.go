@@ -44,9 +44,9 @@ func (t *Table) newAccount(prefix string) *account {
 type quotaSet struct {
 	listed []*account // one for each quota, sorted by prefix
 
-	prefixes []string   // sorted, without quota.Others
-	accounts []*account // of prefixes
-	others   *account   // unlimited and unprotected, unless it is listed
+	prefixes quota.Prefixes // without quota.Others
+	accounts []*account     // of prefixes
+	others   *account       // unlimited and unprotected, unless it is listed
 }
 
 // newQuotaSet returns the set for sorted prefixes, or nil if there are none. It takes over the accounts
@@ -61,6 +61,7 @@ func (t *Table) newQuotaSet(prefixes []string, former *quotaSet) *quotaSet {
 	}
 	q := &quotaSet{others: t.newAccount(quota.Others)}
 	q.others.size.Store(math.MaxInt64)
+	var named []string
 	for _, prefix := range prefixes {
 		a := kept[prefix]
 		if a == nil {
@@ -70,10 +71,11 @@ func (t *Table) newQuotaSet(prefixes []string, former *quotaSet) *quotaSet {
 		if prefix == quota.Others {
 			q.others = a
 		} else {
-			q.prefixes = append(q.prefixes, prefix)
+			named = append(named, prefix)
 			q.accounts = append(q.accounts, a)
 		}
 	}
+	q.prefixes = quota.NewPrefixes(named)
 	return q
 }
 
@@ -85,34 +87,22 @@ func (q *quotaSet) all() []*account {
 	return q.listed
 }
 
-// accountOf returns the account of a name, or nil if q is nil.
-func accountOf[Name string | []byte](q *quotaSet, name Name) *account {
+// account returns the account of a name, or nil if q is nil.
+func (q *quotaSet) account(name []byte) *account {
 	if q == nil {
 		return nil
 	}
-	low, high := 0, len(q.prefixes)
-	for low < high {
-		if middle := (low + high) / 2; q.prefixes[middle] <= string(name) {
-			low = middle + 1
-		} else {
-			high = middle
-		}
-	}
-	if low > 0 && hasPrefix(name, q.prefixes[low-1]) {
-		return q.accounts[low-1]
+	if i, ok := q.prefixes.Find(name); ok {
+		return q.accounts[i]
 	}
 	return q.others
-}
-
-func hasPrefix[Name string | []byte](name Name, prefix string) bool {
-	return len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix
 }
 
 // account returns the account of a key in a stripe that has quotas. A write or an eviction asks several times
 // for the same key, so the stripe remembers the last answer.
 func (s *stripe) account(key []byte) *account {
-	if a := s.lastAccount; a == nil || a == s.quotas.others || !hasPrefix(key, a.prefix) {
-		s.lastAccount = accountOf(s.quotas, key)
+	if a := s.lastAccount; a == nil || a == s.quotas.others || !quota.HasPrefix(key, a.prefix) {
+		s.lastAccount = s.quotas.account(key)
 	}
 	return s.lastAccount
 }

@@ -7,7 +7,7 @@ import "sync/atomic"
 type itemCount struct {
 	floor               uint64
 	permanent, expiring atomic.Int64
-	protected           atomic.Int64 // the part of both that is in protected chains
+	young, protected    atomic.Int64 // the parts of both that are in those chains
 }
 
 // items returns the count of the items since the newest flush. A flush thus empties every account at
@@ -37,7 +37,10 @@ func (a *account) countItem(v *view, sign int) {
 	} else {
 		count.expiring.Add(bytes)
 	}
-	if a.table.arena.chainOf(v.loc) == protected {
+	switch a.table.arena.chainOf(v.loc) {
+	case young, large + young:
+		count.young.Add(bytes)
+	case protected:
 		count.protected.Add(bytes)
 	}
 }
@@ -75,7 +78,7 @@ func (s *stripe) recount(a *Arena, next *quotaSet) {
 	defer s.mu.Unlock()
 	for b := 0; b < bucketCount && next != nil; b++ {
 		s.bucket(a, b, func(_ int, v *view) {
-			if from, to := accountOf(s.quotas, v.key), accountOf(next, v.key); from != to {
+			if from, to := s.quotas.account(v.key), next.account(v.key); from != to {
 				from.countItem(v, -1)
 				to.countItem(v, 1)
 			}
@@ -92,9 +95,9 @@ func (t *Table) recountLocks(next *quotaSet) {
 	t.locksMu.Lock()
 	defer t.locksMu.Unlock()
 	lockState.Usage(t.locks, func(name string, bytes int64) {
-		accountOf(t.lockQuotas, name).countLock(-bytes)
-		accountOf(next, name).countLock(bytes)
+		t.lockQuotas.account([]byte(name)).countLock(-bytes)
+		next.account([]byte(name)).countLock(bytes)
 	})
 	t.lockQuotas = next
-	lockState.SetMeter(t.locks, func(name string, bytes int64) { accountOf(next, name).countLock(bytes) })
+	lockState.SetMeter(t.locks, func(name string, bytes int64) { next.account([]byte(name)).countLock(bytes) })
 }

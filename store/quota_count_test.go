@@ -39,7 +39,7 @@ func (t *Table) checkQuotas() error {
 	if q == nil {
 		return nil
 	}
-	type counts struct{ permanent, expiring, protected, locks int64 }
+	type counts struct{ permanent, expiring, young, protected, locks int64 }
 	want := map[*account]*counts{q.others: {}}
 	for _, a := range q.accounts {
 		want[a] = new(counts)
@@ -63,7 +63,10 @@ func (t *Table) checkQuotas() error {
 			default:
 				c.expiring += size
 			}
-			if t.arena.chainOf(v.loc) == protected {
+			switch t.arena.chainOf(v.loc) {
+			case young, large + young:
+				c.young += size
+			case protected:
 				c.protected += size
 			}
 		})
@@ -73,7 +76,7 @@ func (t *Table) checkQuotas() error {
 	}
 	for a, want := range want {
 		items := a.items()
-		got := counts{items.permanent.Load(), items.expiring.Load(), items.protected.Load(), a.locks.Load()}
+		got := counts{items.permanent.Load(), items.expiring.Load(), items.young.Load(), items.protected.Load(), a.locks.Load()}
 		if got != *want {
 			return fmt.Errorf("I9: the quota of %q counts %+v and has %+v", a.prefix, got, *want)
 		}

@@ -82,7 +82,7 @@ func (c charges) with(a *account, bytes int64) charges {
 // withLocks adds an effect on locks or mailboxes. The caller holds locksMu.
 func (c charges) withLocks(t *Table, e lock.Effect) charges {
 	for _, name := range e.Names {
-		c = c.with(accountOf(t.lockQuotas, name), lockState.Growth(t.locks, e, name))
+		c = c.with(t.lockQuotas.account([]byte(name)), lockState.Growth(t.locks, e, name))
 	}
 	return c
 }
@@ -106,7 +106,7 @@ func (w *work) exceedsQuota(t *Table, res *Result) bool {
 	for i := range w.overlay.cells {
 		if c := &w.overlay.cells[i]; c.other() {
 			bytes := t.unevictableGrowth(c.stored(), &w.effects[c.effect])
-			total = total.with(accountOf(t.stripes[c.stripe].quotas, c.key), bytes)
+			total = total.with(t.stripes[c.stripe].quotas.account(c.key), bytes)
 		}
 	}
 	for i := range w.decisions {
@@ -118,7 +118,7 @@ func (w *work) exceedsQuota(t *Table, res *Result) bool {
 // exceedsQuota reports whether a quota refuses the answer to c, or the grant for which it would wait.
 // The caller holds locksMu.
 func (c *Coordination) exceedsQuota(t *Table, waits bool, res *Result) bool {
-	if t.lockQuotas == nil {
+	if t.lockQuotas == nil || c.restores {
 		return false
 	}
 	e := c.Answer.Effect

@@ -44,6 +44,8 @@ func TestQuotaRefusesUnevictableGrowth(t *testing.T) {
 	item := []byte("a:item")
 	none, expiring, always := []Eviction{EvictNone}, []Eviction{EvictExpiring}, []Eviction{EvictNone, EvictExpiring, EvictAny}
 	unlessAny := always[:2]
+	restoring := coordinating(lock.Request{Op: lock.Send, Names: []string{"a:box"}})
+	restoring.Uncounted = true
 	_, ack := fullTenant(t, EvictNone)
 	for name, c := range map[string]struct {
 		request Request
@@ -66,6 +68,7 @@ func TestQuotaRefusesUnevictableGrowth(t *testing.T) {
 		"wait for a lock":     {locking(10, "a:held"), nil},
 		"wait for more locks": {locking(10, "a:held", "a:new"), always},
 		"send":                {coordinating(lock.Request{Op: lock.Send, Names: []string{"a:box"}}), always},
+		"restore a message":   {restoring, nil},
 		"wait for a message":  {coordinating(lock.Request{Op: lock.Receive, Names: []string{"a:empty"}, Wait: 10}), nil},
 
 		"rename":             {together("", storing("a:name", 100, Never), Request{Op: Delete, Key: item}), nil},

@@ -2,22 +2,21 @@ package store
 
 import "slices"
 
-// Protected items have a chain of their own, so that eviction need not pass over them. An account may
-// keep items there up to its protection:
+// Protected items have a chain of their own, so that eviction need not pass over them. An account has an
+// excess if its recent items, which are those in the young and the protected chain, exceed its protection.
 //
-//   - A new item enters the protected chain until the account is slightly above its protection. Further
-//     items use the other chains, and so any free memory.
-//   - An item that would be evicted from another chain moves there if the account is below its protection.
-//   - While an account is above its protection, some eviction steps examine the oldest protected page, and
-//     evict that account's unused items. New items thus replace stale ones.
+//   - Without an excess, its new items enter the protected chain, and so do those at the end of the young chain.
+//   - With one, they use the other chains, and so any free memory. Some eviction steps then examine the oldest
+//     protected page, and evict the account's unused items. New items thus replace stale ones.
+//   - An unused item at the end of the old chain is protected only if all of the account's items fit.
 //
-// Only the bytes in the protected chains decide this. A flood of unread items never reaches the old chain,
-// so stale items in that chain would otherwise use up the protection for good.
+// The old chain does not count towards an excess, because a flood of unread items never reaches it. Stale items
+// in that chain would use up the protection for good.
 
 const (
-	protectedShare = 2  // at most 1/2 of the memory is protected; eviction becomes slow with more
-	admissionShare = 16 // new items may exceed the protection by 1/16
-	protectedTurn  = 5  // one eviction step in five is for the protected chain
+	protectedShare = 2 // at most 1/2 of the memory is protected; eviction becomes slow with more
+	usedShare      = 8 // used items are admitted up to an excess of 1/8, so that a scan does not displace them
+	protectedTurn  = 5 // one eviction step in five is for the protected chain
 )
 
 // shareProtection divides the protected memory among the quotas, in proportion to their sizes.
@@ -42,23 +41,42 @@ func (a *account) protection() int64 {
 	return max(0, min(a.share.Load(), a.size.Load()-a.unevictable()))
 }
 
-// excess returns by how much the account's items in protected chains exceed its protection. It may be negative.
-func (a *account) excess() int64 { return a.items().protected.Load() - a.protection() }
-
-func (a *account) hasExcess() bool { return a.excess() > 0 }
-
-// hasExcess reports whether the protected chains hold items that may be evicted. All may if q is nil.
-func (q *quotaSet) hasExcess() bool {
-	return q == nil || q.others.hasExcess() || slices.ContainsFunc(q.accounts, (*account).hasExcess)
+// evictable returns the bytes of the account's items that the policy covers. The Table evicts.
+func (a *account) evictable() int64 {
+	items := a.items()
+	if a.table.eviction() == EvictExpiring {
+		return items.expiring.Load()
+	}
+	return items.expiring.Load() + items.permanent.Load()
 }
 
-// admits reports whether a new or recently used item belongs in the protected chain.
-func (s *stripe) admits(key []byte) bool { return s.quotas != nil && s.admitsByQuota(key) }
+func (a *account) recent() int64 {
+	items := a.items()
+	return items.young.Load() + items.protected.Load()
+}
 
-func (s *stripe) admitsByQuota(key []byte) bool {
+func (a *account) hasExcess() bool { return a.recent() > a.protection() }
+
+// hasVictims reports whether the protected chains hold items that may be evicted. All may if q is nil.
+func (q *quotaSet) hasVictims() bool {
+	has := func(a *account) bool { return a.items().protected.Load() > 0 && a.hasExcess() }
+	return q == nil || has(q.others) || slices.ContainsFunc(q.accounts, has)
+}
+
+// admits reports whether a new item belongs in the protected chain. The stripe has quotas.
+func (s *stripe) admits(key []byte) bool {
+	a := s.account(key)
+	return a.recent() < a.protection()
+}
+
+// admitsUsed reports whether an item that was used lately belongs in the protected chain.
+func (s *stripe) admitsUsed(key []byte) bool {
+	if s.quotas == nil {
+		return false
+	}
 	a := s.account(key)
 	protection := a.protection()
-	return a.items().protected.Load() < protection+protection/admissionShare
+	return a.recent() < protection+protection/usedShare
 }
 
 // protects reports whether a quota keeps an item of a chain from being evicted.
@@ -66,8 +84,11 @@ func (s *stripe) protects(which int, key []byte) bool {
 	if s.quotas == nil || which == stubs {
 		return false
 	}
-	excess := s.account(key).excess()
-	return excess < 0 || excess == 0 && which == protected
+	a := s.account(key)
+	if which == protected || which&^large == young {
+		return !a.hasExcess()
+	}
+	return a.evictable() <= a.protection()
 }
 
 // protect moves an item to the head page of the protected chain, and reports whether it has. Without
@@ -102,7 +123,7 @@ func (s *stripe) examinesProtected(p pressure) bool {
 	s.steps++
 	isTurn := (s.steps+uint(s.number))%protectedTurn == 0 // the stripes take their turns in different rounds
 	hasNoOther := !p.spare && s.log.queued() == 0
-	return (isTurn || hasNoOther) && (!p.protect || s.quotas.hasExcess())
+	return (isTurn || hasNoOther) && (!p.protect || s.quotas.hasVictims())
 }
 
 // newestPage returns the newest page of a chain, except its head, in which a live item begins; or else the tail.

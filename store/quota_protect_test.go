@@ -1,0 +1,268 @@
+package store
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+// A sharedTable is an evicting Table that measures the work of each write.
+type sharedTable struct {
+	evictingTable
+	hash      seededHash
+	hashed    int // keys; eviction hashes an item once to examine it, and once more to move it
+	maxHashed int // by one write
+	written   map[string]int
+}
+
+func (s *sharedTable) Hash(key []byte) uint64 {
+	s.hashed++
+	return s.hash.Hash(key)
+}
+
+const sharedMemory = 16 << 20
+
+func newSharedTable(t *testing.T, memory int64, cache bool) *sharedTable {
+	s := &sharedTable{hash: newSeededHash(t, 0), written: map[string]int{}}
+	s.t = t
+	s.Table = New(Options{Log: new(Counter), Arena: NewArena(memory, 64<<10), MaxItemSize: 64 << 10, Evict: cache, Hash: s})
+	s.SetEviction(EvictExpiring)
+	t.Cleanup(func() {
+		if err := s.checkInvariants(); err != nil {
+			t.Error(err)
+		}
+		s.arena.Close()
+	})
+	return s
+}
+
+func eachSharedTable(t *testing.T, memory int64, test func(t *testing.T, s *sharedTable)) {
+	for _, name := range []string{"cache", "logged"} {
+		t.Run(name, func(t *testing.T) { test(t, newSharedTable(t, memory, name == "cache")) })
+	}
+}
+
+// half returns the most memory that can be protected.
+func (s *sharedTable) half() int64 { return int64(s.arena.capacity()) * PageSize / 2 }
+
+// put writes an evictable item, and repeats the request if it yields.
+func (s *sharedTable) put(key string, size int) {
+	s.hashed = 0
+	for s.set(key, size, farExpiry) == LogBusy {
+	}
+	if s.res.Status != OK {
+		s.t.Fatalf("set %s has status %d", key, s.res.Status)
+	}
+	s.maxHashed = max(s.maxHashed, s.hashed)
+}
+
+// add writes new items that take a little less than so many bytes.
+func (s *sharedTable) add(prefix string, bytes int64, size int) {
+	const overhead = 52
+	for range int(bytes) / (size + overhead) {
+		s.put(prefix+strconv.Itoa(s.written[prefix]), size)
+		s.written[prefix]++
+	}
+}
+
+func (s *sharedTable) wantAll(prefix string) {
+	s.t.Helper()
+	if n := s.count(prefix); n != s.written[prefix] {
+		s.t.Errorf("%d of the %d items of %s are left", n, s.written[prefix], prefix)
+	}
+}
+
+func TestQuotaProtectsFromAFlood(t *testing.T) {
+	for _, c := range []struct{ own, flood int }{{2000, 2000}, {200, 60_000}, {60_000, 1000}} {
+		for _, late := range []bool{false, true} {
+			eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
+				t.Logf("value sizes %+v; the quota follows the items: %v", c, late)
+				quotas := sizes{"a:": s.half() - 1<<20, "b:": 1 << 20}
+				if !late {
+					quotas.apply(s.Table)
+				}
+				s.add("a:", quotas["a:"], c.own)
+				quotas.apply(s.Table)
+				s.add("b:", 2*sharedMemory, c.flood)
+				s.wantAll("a:")
+				if u := s.usageOf("b:"); u.Used() < 3*u.Size || u.Evictions != s.Stats().Evictions {
+					t.Errorf("the flood should use the free memory, and have all evictions: %+v", u)
+				}
+			})
+		}
+	}
+}
+
+// The quota follows the items, so the first eviction finds only items that it must protect.
+func TestQuotaBoundsTheWorkOfAWrite(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	const size, maxPages = 4000, 12 * stripeCount
+	for _, memory := range []int64{sharedMemory, 10 * sharedMemory} {
+		eachSharedTable(t, memory, func(t *testing.T, s *sharedTable) {
+			s.add("a:", s.half(), size)
+			sizes{"a:": s.half()}.apply(s.Table)
+			s.add("b:", memory, size)
+			s.wantAll("a:")
+			if pages := s.maxHashed / 2 / (pageRoom / size); pages > maxPages {
+				t.Errorf("in %d MiB, one write has moved %d pages", memory>>20, pages)
+			}
+			s.maxHashed = 0
+			s.add("b:", memory/2, size)
+			if pages := s.maxHashed / (pageRoom / size); pages > 32 {
+				t.Errorf("in %d MiB, one write has examined %d pages after all were sorted", memory>>20, pages)
+			}
+		})
+	}
+}
+
+// The flood is so fast that no unprotected item is read twice.
+func TestQuotaFollowsTheWorkingSet(t *testing.T) {
+	const size, keys = 2000, 400
+	for _, c := range []struct{ stale, burst int }{{keys, 1}, {3 * keys, 1}, {keys, keys}} {
+		eachSharedTable(t, evictingMemory, func(t *testing.T, s *sharedTable) {
+			sizes{"a:": keys * size * 11 / 10, "idle:": 1 << 19}.apply(s.Table)
+			s.add("idle:", 1<<19, size)
+			pass := func(prefix string, keys int, flood int64) (hits int) {
+				for i := range keys {
+					if key := fmt.Sprint(prefix, i); s.get(key) {
+						hits++
+					} else {
+						s.put(key, size)
+					}
+					if (i+1)%c.burst == 0 {
+						s.add("b:", int64(c.burst)*flood, 8000)
+					}
+				}
+				return hits
+			}
+			for range 4 {
+				pass("a:old", c.stale, 0)
+			}
+			var hits []int
+			for range 14 {
+				hits = append(hits, pass("a:new", keys, 25_000))
+			}
+			if hits[len(hits)-1] < keys*95/100 {
+				t.Errorf("%+v: the passes over %d keys have %d hits", c, keys, hits)
+			}
+			s.wantAll("idle:")
+		})
+	}
+}
+
+func TestQuotasShareHalfOfTheMemory(t *testing.T) {
+	eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
+		sizes{"a:": sharedMemory, "b:": 3 * sharedMemory}.apply(s.Table)
+		for _, prefix := range []string{"a:", "b:"} {
+			s.add(prefix, sharedMemory, 2000)
+		}
+		for _, memory := range []int64{sharedMemory, sharedMemory * 3 / 4} {
+			s.SetMemory(memory)
+			s.Sweep(evictingNow, 1, 1)
+			s.add("c:", 3*sharedMemory, 4000)
+			for prefix, want := range (sizes{"a:": s.half() / 4, "b:": s.half() * 3 / 4}) {
+				if u := s.usageOf(prefix); u.Protection != want || u.Used() < want-2*PageSize || u.Used() > want*9/8 {
+					t.Errorf("%d bytes should be protected and left: %+v", want, u)
+				}
+			}
+		}
+	})
+}
+
+func TestRemovedQuotaEndsProtection(t *testing.T) {
+	for _, next := range []sizes{nil, {"c:": 1 << 20}} {
+		eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
+			sizes{"a:": 2 << 20}.apply(s.Table)
+			s.add("a:", 2<<20, 2000)
+			next.apply(s.Table)
+			s.add("b:", 3*sharedMemory, 4000)
+			if n := s.count("a:"); n > s.written["a:"]/20 {
+				t.Errorf("with the quotas %v, %d of %d items are left", next, n, s.written["a:"])
+			}
+		})
+	}
+}
+
+func TestProtectionCausesNoRefusal(t *testing.T) {
+	t.Run("cache", func(t *testing.T) {
+		s := newSharedTable(t, sharedMemory, true)
+		sizes{"a:": s.half()}.apply(s.Table)
+		s.add("a:", s.half(), 2000)
+		s.SetMemory(sharedMemory / 3) // the protection stays until a sweep
+		s.add("b:", sharedMemory/4, 60_000)
+	})
+	t.Run("logged", func(t *testing.T) {
+		s := newSharedTable(t, sharedMemory, false)
+		sizes{"a:": s.half()}.apply(s.Table)
+		s.add("a:", s.half(), 2000)
+		for i := 0; s.set(fmt.Sprint("b:", i), 20_000, Never) == OK; i++ {
+		}
+		if status, left := s.res.Status, s.count("a:"); status != NoMemory || left > 0 {
+			t.Errorf("a write has status %d while %d items can be evicted", status, left)
+		}
+	})
+}
+
+// Updates leave the protected pages just too full for the usual compaction.
+func TestProtectedPagesAreCompacted(t *testing.T) {
+	eachSharedTable(t, evictingMemory, func(t *testing.T, s *sharedTable) {
+		sizes{"a:": s.half()}.apply(s.Table)
+		for i := 0; s.usageOf("a:").Used() < s.half()-PageSize; i++ {
+			key := fmt.Sprint("a:", i)
+			s.put(key, 210)
+			s.put(key, 390)
+			s.written["a:"]++
+		}
+		s.add("b:", sharedMemory, 60_000)
+		s.wantAll("a:")
+	})
+}
+
+func TestSavedCacheKeepsProtectedItems(t *testing.T) {
+	from, to := newSharedTable(t, 2*sharedMemory, true), newSharedTable(t, sharedMemory, true)
+	for _, s := range []*sharedTable{from, to} {
+		sizes{"a:": 2 << 20}.apply(s.Table)
+	}
+	from.add("a:", 2<<20, 2000)
+	from.add("b:", 2*sharedMemory, 4000)
+	if err := (Cache{to.Table}).Resume(Cache{from.Table}.State(evictingNow), evictingNow); err != nil {
+		t.Fatal(err)
+	}
+	err := Cache{from.Table}.Save(false, 0, 1, func(block []byte, _ int) error { return Cache{to.Table}.Load(block, nil) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	to.written = from.written
+	to.wantAll("a:")
+}
+
+// A listingSSD accepts every value, and only remembers its key.
+type listingSSD map[string]bool
+
+func (d listingSSD) Write(key []byte, _ [][]byte, _ bool) (SSDRef, Status) {
+	d[string(key)] = true
+	return SSDRef{Length: 2000}, OK
+}
+
+func (listingSSD) Busy() bool                      { return false }
+func (listingSSD) Holds(SSDRef) bool               { return true }
+func (listingSSD) Count(SSDRef, int)               {}
+func (listingSSD) Acquire(SSDRef) ([]byte, Status) { return nil, SSDRead }
+func (listingSSD) Release(SSDRef, bool, bool)      {}
+
+func TestProtectedValuesStayInMemory(t *testing.T) {
+	s, ssd := newSharedTable(t, sharedMemory, true), listingSSD{}
+	s.Table = New(Options{Log: new(Counter), Arena: s.arena, MaxItemSize: 64 << 10, Evict: true, Hash: s, SSD: ssd})
+	sizes{"a:": 2 << 20, "b:": 2 << 20}.apply(s.Table)
+	s.add("a:", 2<<20, 2000)
+	s.add("b:", 2*sharedMemory, 2000)
+	s.wantAll("a:")
+	s.wantAll("b:") // what leaves the protected chain goes to the SSD too
+	for key := range ssd {
+		if key[0] == 'a' {
+			t.Fatalf("%s is on the SSD", key)
+		}
+	}
+}

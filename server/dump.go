@@ -98,8 +98,8 @@ func (d *dump) step(s *Session) {
 	}
 }
 
-// scanning reports whether s, which may be nil, is in a dump.
-func (s *Session) scanning() bool {
+// isScanning reports whether s, which may be nil, is in a dump.
+func isScanning(s *Session) bool {
 	if s == nil {
 		return false
 	}

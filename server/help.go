@@ -30,8 +30,7 @@ Meta commands:
   ms KEY LEN [FLAG...]
   mn
 Administration:
-  stats [settings|items|slabs|sizes|conns|slowlog|hotkeys|reset]
-  stats users|quotas|node
+  stats [settings|items|slabs|sizes|conns|slowlog|hotkeys|users|quotas|node|reset]
   stats detail on|off|dump
   stats cachedump 1 LIMIT
   lru_crawler metadump|mgdump all
@@ -44,12 +43,12 @@ Administration:
 `
 
 const sharedHelp = `Transactions:
-  begin                   queue the commands that follow
+  begin                   queue the next commands
   commit|abort [TXID]     end an open or prepared transaction
   commit_once REQUEST_ID
   prepare TXID            prepare for two-phase commit
   prepared                list the held keys
-  nowait                  fail instead of waiting for such keys
+  nowait                  do not wait for such keys
   fence NAME TOKEN        commit only if this lock is still held
 Locks:
   lock NAME TTL_MS [WAIT_MS [REQUEST_ID]]

@@ -219,7 +219,7 @@ func (s *Session) logIn() {
 	l.endTextLogin()
 	s.env.Gate.Logins.Add(1)
 	if user != nil {
-		s.acceptPassword(user, reply)
+		l.acceptPassword(s, user, reply)
 		return
 	}
 	s.env.Gate.LoginFailures.Add(1)
@@ -235,7 +235,7 @@ func (s *Session) logIn() {
 }
 
 // acceptPassword is the rest of logIn for a correct password.
-func (s *Session) acceptPassword(user *auth.User, reply string) {
+func (l *login) acceptPassword(s *Session, user *auth.User, reply string) {
 	first := s.anonymous()
 	admitted := s.env.admitUser(s.client, user)
 	if !admitted {
@@ -244,7 +244,7 @@ func (s *Session) acceptPassword(user *auth.User, reply string) {
 		return
 	}
 	if first {
-		s.login.countRead(s.in.size()) // the requests that arrived with the login
+		l.countRead(s.in.size()) // the requests that arrived with the login
 	}
 	s.req.Op, s.req.Err = wire.Auth, reply
 }

@@ -104,7 +104,7 @@ func (l *loop) goOn() {
 		c.eager = false
 		l.turn(c)
 		served++
-		if c.session.scanning() {
+		if isScanning(c.session) {
 			break
 		}
 	}

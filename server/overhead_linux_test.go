@@ -24,7 +24,7 @@ import (
 type features struct {
 	name    string
 	metrics bool // request counts, latency, the slow log and hot keys
-	users   bool // authorization of a user with a key prefix
+	users   bool // 1,000 users with a key prefix; each connection has its own
 }
 
 // BenchmarkOverhead compares the CPU time per get of two servers on loopback: one with some
@@ -88,7 +88,7 @@ func newOverheadClient(b *testing.B, e Executor, on features, pipeline int) *ove
 			b.Fatal(err)
 		}
 		if on.users {
-			exchange(b, fd, "auth app secret\r\n", "OK\r\n")
+			exchange(b, fd, fmt.Sprintf("auth app%d secret\r\n", i), "OK\r\n")
 		}
 		var gets, replies string
 		for j := range pipeline {
@@ -107,8 +107,12 @@ func serveOverhead(b *testing.B, e Executor, on features) (port int) {
 	config := testConfig(e)
 	config.MaxConns, config.Threads, config.Buffers = 100, 1, NewBuffers(64<<20)
 	if on.users {
+		users := make([]string, 1000)
+		for i := range users {
+			users[i] = fmt.Sprintf("app%d secret read,write app:", i)
+		}
 		var err error
-		if config.Guard, err = auth.Load(auth.Files{AuthFile: authtest.File(b, "app secret read,write app:")}); err != nil {
+		if config.Guard, err = auth.Load(auth.Files{AuthFile: authtest.File(b, users...)}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -201,7 +201,7 @@ func testCache(t *testing.T, b browser) {
 }
 
 func testCluster(t *testing.T, b browser) {
-	c := clustertest.StartCalm(t, 3, nil)
+	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) { c.SlowThreshold = time.Nanosecond })
 	leader, follower := c.Leader(), c.Follower()
 	var other *clustertest.Member
 	var s *site
@@ -227,7 +227,7 @@ func testCluster(t *testing.T, b browser) {
 		must(elsewhere.Get(t.Context(), "k"))
 		return evaluate[bool](p, `/Reads [1-9].*Hits 100%/.test([...document.querySelectorAll(".plot")].map(e => e.ariaLabel).join())`)
 	})
-	p.show("activity", "cover the whole cluster, 3 nodes", "Only the clients of node "+id(follower))
+	p.show("activity", "cover the whole cluster, 3 nodes", "Only the clients of node "+id(follower), "forwarded")
 	p.show("cluster", "3 of 3 voters ready")
 	p.row(id(leader), "leader", leader.Peer, "ready", "0")
 	p.row(id(follower)+" (this node)", "follower", follower.Peer, "ready", "0")

@@ -107,7 +107,7 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 	b := t.box(name)
 	m := &message{timer: timer{number: position}, box: [1]string{b.name}, body: bytes.Clone(e.Body)}
 	m.lease = newLease(0, t.epoch)
-	t.use(name, messageUsage(name, m.body, b.messages.count))
+	t.use(name, messageUsage(name, cap(m.body), b.messages.count))
 	b.messages.add(position, m)
 	b.bytes += int64(len(m.body))
 	t.charge(m.cost(), m.padding())
@@ -151,7 +151,7 @@ func (t *Table) remove(e *Effect) {
 		b.pick(m)
 	}
 	b.messages.remove(m.number)
-	t.use(b.name, -messageUsage(b.name, m.body, b.messages.count))
+	t.use(b.name, -messageUsage(b.name, cap(m.body), b.messages.count))
 	b.bytes -= int64(len(m.body))
 	t.charge(-m.cost(), -m.padding())
 	t.messages--

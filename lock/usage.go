@@ -9,9 +9,9 @@ func lockUsage(name string) int64 {
 
 func boxUsage(name string) int64 { return boxCost + namePadding + int64(len(name)) }
 
-// messageUsage returns what a message adds to a mailbox that has so many others.
-func messageUsage(name string, body []byte, others int) int64 {
-	usage := messageCost + int64(len(body))
+// messageUsage returns what a message adds to a mailbox that has so many others. Its body occupies size bytes.
+func messageUsage(name string, size, others int) int64 {
+	usage := messageCost + int64(size)
 	if others == 0 {
 		usage += boxUsage(name)
 	}
@@ -34,9 +34,12 @@ func (t *Table) usage(visit func(name string, bytes int64)) {
 		visit(name, lockUsage(name))
 	}
 	for name := range t.boxNames.from("") {
-		if b := t.boxes.all[name]; b.messages.count > 0 {
-			visit(name, boxUsage(name)+int64(b.messages.count)*messageCost+b.bytes)
+		usage, count := int64(0), 0
+		for _, m := range t.boxes.all[name].messages.from(0) {
+			usage += messageUsage(name, cap(m.body), count)
+			count++
 		}
+		visit(name, usage)
 	}
 }
 
@@ -52,10 +55,10 @@ func (t *Table) growth(e Effect, name string) int64 {
 			return lockUsage(name)
 		}
 	case Sent:
-		return messageUsage(name, e.Body, messages)
+		return messageUsage(name, len(e.Body), messages) + maxBodyPadding(int64(len(e.Body)))
 	case Removed:
 		if m := t.message(name, e.Number); m != nil {
-			return -messageUsage(name, m.body, messages-1)
+			return -messageUsage(name, cap(m.body), messages-1)
 		}
 	}
 	return 0

@@ -113,6 +113,11 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 		s.protect(t, v)
 		return
 	}
+	isLarge := which != stubs && t.sizeClass(v.value.len()) == large
+	waitsForSpills := which == protected && !isLarge && t.spilling() // nothing is evicted meanwhile
+	if waitsForSpills && s.moveIfLive(t, old, v) {
+		return
+	}
 	if p.spare && s.takeVisit(t.arena, which, v) {
 		if s.moveIfLive(t, s.chainForUsed(t, which, v), v) {
 			return
@@ -120,7 +125,7 @@ func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64
 	} else {
 		s.ghosts.add(tag, which, v.size())
 	}
-	if which != stubs && t.sizeClass(v.value.len()) == large {
+	if isLarge {
 		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && p.spare {
 			return
 		}

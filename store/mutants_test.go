@@ -61,7 +61,7 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "quotas refuse nothing", Test: "TestQuotaLeavesNoStaleValue", File: "quota_limit.go",
-		Old: "return bytes > 0 &&", New: "return !active && bytes > 0 &&",
+		Old: "return c.data > 0 &&", New: "return !active && c.data > 0 &&",
 	},
 	{
 		Name: "quotas protect nothing", Test: "TestQuotaProtectsFromAFlood", File: "quota_protect.go",

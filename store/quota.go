@@ -2,7 +2,6 @@ package store
 
 import (
 	"maps"
-	"math"
 	"slices"
 	"sync/atomic"
 
@@ -21,12 +20,13 @@ func init() {
 
 // An account is the state of one quota. It lasts as long as its prefix has a quota. Sizes are in bytes.
 type account struct {
-	table  *Table
-	prefix string
+	table     *Table
+	prefix    string
+	unlimited bool // it is for the names without a quota; its size of 0 protects nothing
 
-	size    atomic.Int64
-	share   atomic.Int64 // its part of the protected memory
-	counted atomic.Bool
+	size       atomic.Int64
+	formerSize atomic.Int64 // during a recount, and otherwise 0
+	counted    atomic.Bool
 
 	itemCount atomic.Pointer[itemCount] // see items
 	locks     atomic.Int64
@@ -40,13 +40,17 @@ func (t *Table) newAccount(prefix string) *account {
 	return a
 }
 
+// limit returns the size that is in force. During a recount the account may still include names that are
+// leaving it, so a lower size must wait.
+func (a *account) limit() int64 { return max(a.size.Load(), a.formerSize.Load()) }
+
 // A quotaSet assigns each name to an account. It never changes.
 type quotaSet struct {
 	listed []*account // one for each quota, sorted by prefix
 
 	prefixes quota.Prefixes // without quota.Others
 	accounts []*account     // of prefixes
-	others   *account       // unlimited and unprotected, unless it is listed
+	others   *account       // unlimited, unless it is listed
 }
 
 // newQuotaSet returns the set for sorted prefixes, or nil if there are none. It takes over the accounts
@@ -60,7 +64,7 @@ func (t *Table) newQuotaSet(prefixes []string, former *quotaSet) *quotaSet {
 		kept[a.prefix] = a
 	}
 	q := &quotaSet{others: t.newAccount(quota.Others)}
-	q.others.size.Store(math.MaxInt64)
+	q.others.unlimited = true
 	var named []string
 	for _, prefix := range prefixes {
 		a := kept[prefix]
@@ -132,11 +136,11 @@ func (t *Table) recountQuotas() {
 // setQuotasLocked keeps the accounts of former, and counts the others. The caller holds quotaMu.
 func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 	next := t.newQuotaSet(slices.Sorted(maps.Keys(sizes)), former)
+	for _, a := range next.all() {
+		a.formerSize.Store(a.size.Load())
+		a.size.Store(sizes[a.prefix])
+	}
 	if !slices.Equal(next.all(), former.all()) {
-		// An account may still include names that are leaving it, so a lower size must wait.
-		for _, a := range next.all() {
-			a.size.Store(max(a.size.Load(), sizes[a.prefix]))
-		}
 		t.quotas.Store(next)
 		t.shareProtection()
 		for i := range t.stripes {
@@ -145,7 +149,7 @@ func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 		t.recountLocks(next)
 	}
 	for _, a := range next.all() {
-		a.size.Store(sizes[a.prefix])
+		a.formerSize.Store(0)
 		a.counted.Store(true)
 	}
 	t.shareProtection()

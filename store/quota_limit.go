@@ -3,8 +3,8 @@ package store
 import "weensydb/lock"
 
 // A request is refused if it would raise the unevictable bytes of an account above its size. Requests in
-// different stripes are checked independently, so each can overshoot. Replays, imports and the commits of
-// prepared transactions are not checked.
+// different stripes are checked independently, and a waiter only when it arrives, so each can overshoot.
+// Replays, imports and the commits of prepared transactions are not checked.
 
 // overQuota takes the place of the number of pages that a request lacks, if a quota refuses it.
 // Result.exceeded is then the account.
@@ -23,74 +23,84 @@ func (a *account) unevictable() int64 {
 	return bytes
 }
 
-// refuses reports whether the account cannot grow by so many unevictable bytes.
-func (a *account) refuses(bytes int64) bool {
-	return bytes > 0 && a.unevictable()+bytes > a.size.Load()
+// A charge is what a request adds to the unevictable bytes of an account. It may be negative.
+type charge struct {
+	bytes int64
+	data  int64 // without the optional fields of items, so that a full account can still give its items a TTL
 }
 
-// unevictableGrowth returns how many unevictable bytes e adds when it replaces cur, which may be nil.
-func (t *Table) unevictableGrowth(cur *view, e *Effect) int64 {
+func (c *charge) add(other charge) {
+	c.bytes += other.bytes
+	c.data += other.data
+}
+
+func (a *account) refuses(c charge) bool {
+	return c.data > 0 && !a.unlimited && a.unevictable()+c.bytes > a.limit()
+}
+
+// chargeFor returns the charge of e when it replaces cur, which may be nil.
+func (t *Table) chargeFor(cur *view, e *Effect) (c charge) {
 	policy := t.effectivePolicy()
-	before := cur != nil && !policy.covers(cur.Expiry)
-	after := e.Kind == Put && !policy.covers(e.Item.Expiry)
-	switch {
-	case before && after: // without the optional fields, so that a full account can still give its items a TTL
-		return int64(e.ValueLen() - cur.value.len())
-	case before:
-		return -int64(cur.size() + slotSize)
-	case after:
-		return int64(e.headSize() + e.ValueLen() + slotSize)
+	fixed := minItem + len(e.Key) + slotSize
+	if cur != nil && !policy.covers(cur.Expiry) {
+		c.bytes -= int64(cur.size() + slotSize)
+		c.data -= int64(fixed + cur.value.len())
 	}
-	return 0
+	if e.Kind == Put && !policy.covers(e.Item.Expiry) {
+		c.bytes += int64(e.headSize() + e.ValueLen() + slotSize)
+		c.data += int64(fixed + e.ValueLen())
+	}
+	return c
 }
 
 // exceedsQuota reports whether a quota refuses the effect of a request on one key. The stripe has quotas.
 func (s *stripe) exceedsQuota(t *Table, cur *view, res *Result) bool {
 	e := &res.effects[0]
-	bytes := t.unevictableGrowth(cur, e)
-	if bytes <= 0 || !s.account(e.Key).refuses(bytes) {
+	c := t.chargeFor(cur, e)
+	if c.data <= 0 || !s.account(e.Key).refuses(c) {
 		return false
 	}
 	res.exceeded = s.account(e.Key)
 	return true
 }
 
-// charges holds the net growth of each account that a request changes.
-type charges []charge
+// charges holds the net charge of each account that a request changes.
+type charges []accountCharge
 
-type charge struct {
+type accountCharge struct {
 	account *account
-	bytes   int64
+	charge
 }
 
 // fewCharges is how many accounts a request can change without an allocation.
 const fewCharges = 4
 
-func (c charges) with(a *account, bytes int64) charges {
-	if a == nil || bytes == 0 {
+func (c charges) with(a *account, added charge) charges {
+	if a == nil {
 		return c
 	}
 	for i := range c {
 		if c[i].account == a {
-			c[i].bytes += bytes
+			c[i].add(added)
 			return c
 		}
 	}
-	return append(c, charge{a, bytes})
+	return append(c, accountCharge{a, added})
 }
 
 // withLocks adds an effect on locks or mailboxes. The caller holds locksMu.
 func (c charges) withLocks(t *Table, e lock.Effect) charges {
 	for _, name := range e.Names {
-		c = c.with(t.lockQuotas.account([]byte(name)), lockState.Growth(t.locks, e, name))
+		bytes := lockState.Growth(t.locks, e, name)
+		c = c.with(t.lockQuotas.account([]byte(name)), charge{bytes, bytes})
 	}
 	return c
 }
 
 func (c charges) exceedQuota(res *Result) bool {
-	for _, charge := range c {
-		if charge.account.refuses(charge.bytes) {
-			res.exceeded = charge.account
+	for _, net := range c {
+		if net.account.refuses(net.charge) {
+			res.exceeded = net.account
 			return true
 		}
 	}
@@ -105,8 +115,8 @@ func (w *work) exceedsQuota(t *Table, res *Result) bool {
 	total := make(charges, 0, fewCharges)
 	for i := range w.overlay.cells {
 		if c := &w.overlay.cells[i]; c.other() {
-			bytes := t.unevictableGrowth(c.stored(), &w.effects[c.effect])
-			total = total.with(t.stripes[c.stripe].quotas.account(c.key), bytes)
+			added := t.chargeFor(c.stored(), &w.effects[c.effect])
+			total = total.with(t.stripes[c.stripe].quotas.account(c.key), added)
 		}
 	}
 	for i := range w.decisions {

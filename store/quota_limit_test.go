@@ -133,3 +133,14 @@ func TestFlushFreesAQuotaAtOnce(t *testing.T) {
 		t.Errorf("%d bytes are used, %d of them by locks; the status is %d", used, locks, e.res.Status)
 	}
 }
+
+// Adding a TTL is free, so trading its bytes for data would let a prefix grow without bound.
+func TestQuotaGivesNoCreditForATTL(t *testing.T) {
+	e, _ := fullTenant(t, EvictNone)
+	item := []byte("a:item")
+	e.do(&Request{Op: Touch, Key: item, Expiry: farExpiry})
+	trade := together("", Request{Op: Delete, Key: item}, storing("a:name", 101, Never))
+	if status := e.do(&trade); status != NoMemory {
+		t.Errorf("the status is %d", status)
+	}
+}

@@ -1,6 +1,9 @@
 package store
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // Protected items have a chain of their own, so that eviction need not pass over them. An account has an
 // excess if its recent items, which are those in the young and the protected chain, exceed its protection.
@@ -14,31 +17,37 @@ import "slices"
 // in that chain would use up the protection for good.
 
 const (
-	protectedShare = 2 // at most 1/2 of the memory is protected; eviction becomes slow with more
-	usedShare      = 8 // used items are admitted up to an excess of 1/8, so that a scan does not displace them
-	protectedTurn  = 5 // one eviction step in five is for the protected chain
+	usedShare     = 8 // used items are admitted up to an excess of 1/8, so that a scan does not displace them
+	protectedTurn = 5 // one eviction step in five is for the protected chain
 )
 
-// shareProtection divides the protected memory among the quotas, in proportion to their sizes.
+// shareProtection reduces the protection of all quotas by the same fraction, until it takes at most half of
+// the memory, and three quarters of the evictable memory. With more, eviction would search long for victims.
 func (t *Table) shareProtection() {
-	accounts := t.quotas.Load().all()
-	if len(accounts) == 0 {
+	q := t.quotas.Load()
+	if q == nil {
 		return
 	}
-	available := float64(max(1, t.arena.capacity())) * PageSize / protectedShare
-	total := 0.0
-	for _, a := range accounts {
-		total += float64(a.size.Load())
+	capacity := float64(t.arena.capacity()) * PageSize
+	evictable, wanted := capacity, 0.0
+	add := func(a *account) {
+		unevictable := a.unevictable()
+		evictable -= float64(unevictable)
+		wanted += float64(max(0, a.size.Load()-unevictable))
 	}
-	scale := available / max(total, available)
-	for _, a := range accounts {
-		a.share.Store(int64(scale * float64(a.size.Load())))
+	add(q.others)
+	for _, a := range q.accounts {
+		add(a)
 	}
+	available := max(1, min(capacity/2, evictable*3/4))
+	t.unprotected.Store(math.Float64bits(1 - available/max(wanted, available)))
 }
 
 // protection returns how many bytes of the account's evictable items are protected.
 func (a *account) protection() int64 {
-	return max(0, min(a.share.Load(), a.size.Load()-a.unevictable()))
+	wanted := max(0, a.limit()-a.unevictable())
+	fraction := 1 - math.Float64frombits(a.table.unprotected.Load())
+	return int64(fraction * float64(wanted))
 }
 
 // evictable returns the bytes of the account's items that the policy covers. The Table evicts.
@@ -50,9 +59,11 @@ func (a *account) evictable() int64 {
 	return items.expiring.Load() + items.permanent.Load()
 }
 
+// recent returns the bytes of the account's recent items. After a change of the policy, their chains can
+// also hold items that it does not cover.
 func (a *account) recent() int64 {
 	items := a.items()
-	return items.young.Load() + items.protected.Load()
+	return min(items.young.Load()+items.protected.Load(), a.evictable())
 }
 
 func (a *account) hasExcess() bool { return a.recent() > a.protection() }
@@ -79,7 +90,7 @@ func (s *stripe) admitsUsed(key []byte) bool {
 	return a.recent() < protection+protection/usedShare
 }
 
-// protects reports whether a quota keeps an item of a chain from being evicted.
+// protects reports whether a quota prevents the eviction of an item, which is in the given chain.
 func (s *stripe) protects(which int, key []byte) bool {
 	if s.quotas == nil || which == stubs {
 		return false

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"strconv"
+	"sync"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -15,6 +16,7 @@ type sharedTable struct {
 	hashed    int // keys; eviction hashes an item once to examine it, and once more to move it
 	maxHashed int // by one write
 	written   map[string]int
+	reads     bool // add reads each item, which then passes through the old chain too
 }
 
 func (s *sharedTable) Hash(key []byte) uint64 {
@@ -62,7 +64,11 @@ func (s *sharedTable) put(key string, size int) {
 func (s *sharedTable) add(prefix string, bytes int64, size int) {
 	const overhead = 52
 	for range int(bytes) / (size + overhead) {
-		s.put(prefix+strconv.Itoa(s.written[prefix]), size)
+		key := prefix + strconv.Itoa(s.written[prefix])
+		s.put(key, size)
+		if s.reads {
+			s.get(key)
+		}
 		s.written[prefix]++
 	}
 }
@@ -117,13 +123,17 @@ func TestQuotaBoundsTheWorkOfAWrite(t *testing.T) {
 	}
 }
 
-// The flood is so fast that no unprotected item is read twice.
+// The flood writes more than the memory between two reads of a key.
 func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 	const size, keys = 2000, 400
-	for _, c := range []struct{ stale, burst int }{{keys, 1}, {3 * keys, 1}, {keys, keys}} {
+	for _, c := range []struct {
+		stale, burst int
+		reads        bool
+	}{{keys, 1, true}, {3 * keys, 1, false}, {keys, keys, true}} {
 		eachSharedTable(t, evictingMemory, func(t *testing.T, s *sharedTable) {
 			sizes{"a:": keys * size * 11 / 10, "idle:": 1 << 19}.apply(s.Table)
 			s.add("idle:", 1<<19, size)
+			s.reads = c.reads
 			pass := func(prefix string, keys int, flood int64) (hits int) {
 				for i := range keys {
 					if key := fmt.Sprint(prefix, i); s.get(key) {
@@ -140,12 +150,10 @@ func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 			for range 4 {
 				pass("a:old", c.stale, 0)
 			}
-			var hits []int
-			for range 14 {
-				hits = append(hits, pass("a:new", keys, 25_000))
-			}
-			if hits[len(hits)-1] < keys*95/100 {
-				t.Errorf("%+v: the passes over %d keys have %d hits", c, keys, hits)
+			for passes := 1; pass("a:new", keys, 25_000) < keys*98/100; passes++ {
+				if passes == 40 {
+					t.Fatalf("%+v: the hit ratio does not recover", c)
+				}
 			}
 			s.wantAll("idle:")
 		})
@@ -163,7 +171,7 @@ func TestQuotasShareHalfOfTheMemory(t *testing.T) {
 			s.Sweep(evictingNow, 1, 1)
 			s.add("c:", 3*sharedMemory, 4000)
 			for prefix, want := range (sizes{"a:": s.half() / 4, "b:": s.half() * 3 / 4}) {
-				if u := s.usageOf(prefix); u.Protection != want || u.Used() < want-2*PageSize || u.Used() > want*9/8 {
+				if u := s.usageOf(prefix); max(u.Protection-want, want-u.Protection) > 1 || u.Used() < want-2*PageSize || u.Used() > want*9/8 {
 					t.Errorf("%d bytes should be protected and left: %+v", want, u)
 				}
 			}
@@ -203,6 +211,46 @@ func TestProtectionCausesNoRefusal(t *testing.T) {
 			t.Errorf("a write has status %d while %d items can be evicted", status, left)
 		}
 	})
+}
+
+// Otherwise all evictable items would be protected, and eviction would no longer spare the used ones.
+func TestProtectionLeavesEvictableMemory(t *testing.T) {
+	s := newSharedTable(t, 2*sharedMemory, false)
+	sizes{"a:": s.half()}.apply(s.Table)
+	s.write("b:", int(s.half()), Never)
+	s.Sweep(evictingNow, 1, 1)
+	if got, want := s.usageOf("a:").Protection, s.half()*3/4; got > want || got < want*9/10 {
+		t.Errorf("%d bytes are protected, want about %d", got, want)
+	}
+}
+
+func TestProtectionOutlastsAChangeOfPolicy(t *testing.T) {
+	s := newSharedTable(t, sharedMemory, false)
+	s.SetEviction(EvictAny)
+	sizes{"a:": 5 << 20}.apply(s.Table)
+	s.add("a:ttl", 2<<20, 2000)
+	s.write("a:permanent", 2<<20, Never)
+	s.SetEviction(EvictExpiring)
+	s.add("b:", 2*sharedMemory, 4000)
+	s.wantAll("a:ttl")
+}
+
+// The recount waits for the last stripe, while a prefix is leaving the quota for all other names.
+func TestRecountKeepsLimitsAndProtection(t *testing.T) {
+	s := newSharedTable(t, sharedMemory, false)
+	quarter := s.half() / 2
+	sizes{"a:": quarter, "*": quarter}.apply(s.Table)
+	former := s.quotas.Load()
+	var recount sync.WaitGroup
+	defer recount.Wait()
+	s.stripes[stripeCount-1].mu.Lock()
+	defer s.stripes[stripeCount-1].mu.Unlock()
+	recount.Go(func() { sizes{"a:": quarter, "b:": quarter, "*": 0}.apply(s.Table) })
+	testutil.Eventually(t, "the recount begins", func() bool { return s.quotas.Load() != former })
+	s.shareProtection()
+	if s.usageOf("a:").Protection != quarter || s.usageOf("b:").Counted || former.others.limit() != quarter {
+		t.Errorf("the quotas are %+v, and the limit for other names is %d", s.quotaUsage(), former.others.limit())
+	}
 }
 
 // Updates leave the protected pages just too full for the usual compaction.
@@ -255,10 +303,12 @@ func (listingSSD) Release(SSDRef, bool, bool)      {}
 func TestProtectedValuesStayInMemory(t *testing.T) {
 	s, ssd := newSharedTable(t, sharedMemory, true), listingSSD{}
 	s.Table = New(Options{Log: new(Counter), Arena: s.arena, MaxItemSize: 64 << 10, Evict: true, Hash: s, SSD: ssd})
-	sizes{"a:": 2 << 20, "b:": 2 << 20}.apply(s.Table)
+	sizes{"a:": 2 << 20, "b:": 2 << 20, "small:": 1 << 16}.apply(s.Table)
+	s.add("small:", 1<<18, 1)
 	s.add("a:", 2<<20, 2000)
 	s.add("b:", 2*sharedMemory, 2000)
 	s.wantAll("a:")
+	s.wantAll("small:")
 	s.wantAll("b:") // what leaves the protected chain goes to the SSD too
 	for key := range ssd {
 		if key[0] == 'a' {

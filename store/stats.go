@@ -227,7 +227,7 @@ func (t *Table) OldestAccess(now int64) int64 {
 	return oldest
 }
 
-// ResetStats sets the counters to 0. What is stored stays counted.
+// ResetStats sets the counters of Stats to 0. What is stored stays counted.
 func (t *Table) ResetStats() {
 	for i := range t.stripes {
 		s := &t.stripes[i]

@@ -8,7 +8,7 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	follows := now == 0 // and its limit may be raised
 	now = t.advance(now)
 	t.flushWhenDue(now)
-	t.shareProtection() // the memory limit may have changed
+	t.shareProtection() // the memory limit or the unevictable data may have changed
 	for n <<= chunkBits; n > 0 && seen < items; n-- {
 		i := t.nextChunk()
 		if i%perStripe == 0 && n >= perStripe && t.stripes[i/perStripe].unused() {

@@ -108,6 +108,7 @@ type Table struct {
 	quotas         atomic.Pointer[quotaSet] // the newest, or nil; a stripe has the former ones until it is recounted
 	lockQuotas     *quotaSet                // by which locks and mailboxes are counted; guarded by locksMu
 	refusedByQuota atomic.Uint64            // not part of refused
+	unprotected    atomic.Uint64            // the bits of a fraction of each quota; see shareProtection
 }
 
 // New returns an empty Table.

@@ -38,13 +38,13 @@ type Functions[Table, Effect any] struct {
 
 	Restorer func(t *Table) Restorer[Effect]
 
-	// Usage visits the memory of each held lock and each mailbox with messages.
+	// Usage visits the memory of each held lock and each mailbox.
 	Usage func(t *Table, visit func(name string, bytes int64))
 
 	// SetMeter sets the function that is told of each later change in the Usage.
 	SetMeter func(t *Table, meter func(name string, bytes int64))
 
-	// Growth returns how much a grant, a message or its removal would add to the Usage of one of its names.
+	// Growth returns how much a grant, a message or its removal would add to the Usage of one of its names, at most.
 	Growth func(t *Table, e Effect, name string) int64
 }
 

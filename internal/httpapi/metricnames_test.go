@@ -38,6 +38,22 @@ func TestMetricsHaveNoNamesByDefault(t *testing.T) {
 	}
 }
 
+// withFrozenPrefix adds a quota of 0 that has data.
+type withFrozenPrefix struct{ Node }
+
+func (n withFrozenPrefix) Counters() *counters.DB {
+	c := n.Node.Counters()
+	c.Quotas = append(c.Quotas, quota.Usage{Quota: quota.Quota{Prefix: "frozen"}, Unevictable: 100})
+	return c
+}
+
+func TestFrozenPrefixIsNotTheFullest(t *testing.T) {
+	t.Parallel()
+	s, n := serve(t, Options{}), fakeNode{db: open(t, weensydb.Config{Cache: true})}
+	s.SetNode(withFrozenPrefix{withNames{n, []string{"a"}}})
+	s.wantMetrics(t, map[string]float64{"quota_fullest_ratio": 0.5})
+}
+
 func TestNamesInMetrics(t *testing.T) {
 	t.Parallel()
 	s, n := serve(t, Options{MetricsNames: true}), fakeNode{db: open(t, weensydb.Config{Cache: true})}

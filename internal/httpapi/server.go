@@ -40,6 +40,7 @@ type Options struct {
 	Logger *slog.Logger   // nil: slog.Default
 
 	MetricsNames bool // export metrics by user and by quota
+	HasQuotaFile bool // even one without quotas can fail to reload
 
 	// As in weensydb.Config. Zero selects the default.
 	RequestTimeout, WriteTimeout, IdleTimeout time.Duration
@@ -240,6 +241,7 @@ func (s *Server) state() metrics.State {
 	state := metrics.State{
 		Ready: s.notReady() == "", HasTLS: g.HasTLS(), HasUsers: g.HasUsers(), Names: s.options.MetricsNames,
 		CertificateExpiry: g.CertificateExpiry().Unix(), ReloadFailed: g.ReloadFailed(),
+		HasQuotaFile: s.options.HasQuotaFile,
 	}
 	if failed := s.options.ReloadFailed; failed != nil && failed() {
 		state.ReloadFailed = true

@@ -43,6 +43,7 @@ func widensAccess(http string, others []string) bool {
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options := httpapi.Options{Guard: p.guard(), NoRPC: p.NoRPC, Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
 	options.MetricsNames = p.Names
+	options.HasQuotaFile = p.Config.Quotas != nil
 	options.RequestTimeout, options.WriteTimeout, options.IdleTimeout = p.Config.RequestTimeout, p.Config.WriteTimeout, p.Config.IdleTimeout
 	options.ReloadFailed = p.reloadFailed
 	if p.member != nil {

@@ -32,6 +32,7 @@ type State struct {
 	Balance *shard.Progress       // nil except on the coordinator
 
 	HasTLS, HasUsers  bool
+	HasQuotaFile      bool
 	CertificateExpiry int64 // Unix seconds
 	ReloadFailed      bool
 }
@@ -65,7 +66,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.HasTLS {
 		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
 	}
-	if s.HasTLS || s.HasUsers || s.Node != nil {
+	if s.HasTLS || s.HasUsers || s.HasQuotaFile || s.Node != nil {
 		out.flag("reload_failed", "1 if the last reload of the server's files failed.", s.ReloadFailed)
 	}
 	if s.Node != nil {

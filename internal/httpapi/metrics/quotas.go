@@ -2,13 +2,16 @@ package metrics
 
 import "weensydb/internal/core/quota"
 
-// fullestQuota exports a figure that needs no name.
+// fullestQuota exports a figure that needs no name. It ignores quotas of 0, which are full on purpose and
+// would hide the others.
 func (o output) fullestQuota(quotas []quota.Usage) {
 	fullest := 0.0
 	for _, q := range quotas {
-		fullest = max(fullest, float64(q.Unevictable)/float64(max(1, q.Size)))
+		if q.Size > 0 {
+			fullest = max(fullest, float64(q.Unevictable)/float64(q.Size))
+		}
 	}
-	o.float("quota_fullest_ratio", "The largest share of any quota that unevictable data takes.", fullest)
+	o.float("quota_fullest_ratio", "The largest share of any nonzero quota that unevictable data takes.", fullest)
 }
 
 func (o output) quotas(quotas []quota.Usage) {

@@ -333,10 +333,12 @@ type QuotaUsage struct {
 	Counting bool `protobuf:"varint,6,opt,name=counting,proto3" json:"counting,omitempty"`
 	// The remaining fields are sums over all shards.
 	TotalUsedBytes uint64 `protobuf:"varint,7,opt,name=total_used_bytes,json=totalUsedBytes,proto3" json:"total_used_bytes,omitempty"`
-	RefusedWrites  uint64 `protobuf:"varint,8,opt,name=refused_writes,json=refusedWrites,proto3" json:"refused_writes,omitempty"`
-	Evictions      uint64 `protobuf:"varint,9,opt,name=evictions,proto3" json:"evictions,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Each node counts these two in memory. They fall when a node restarts, rebuilds its table or does
+	// not answer, and restart from 0 when a quota is removed and added again.
+	RefusedWrites uint64 `protobuf:"varint,8,opt,name=refused_writes,json=refusedWrites,proto3" json:"refused_writes,omitempty"`
+	Evictions     uint64 `protobuf:"varint,9,opt,name=evictions,proto3" json:"evictions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QuotaUsage) Reset() {

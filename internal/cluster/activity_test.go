@@ -47,8 +47,9 @@ func TestNodeWithoutUsersGetsNoActivity(t *testing.T) {
 		requireUsers(t, c)
 		open := c.Start(3).Follower()
 		restartWith(open, nil)
+		want := "you are connected to, " + open.Peer + ", was refused because it has no --auth-file"
 		for _, n := range open.SurveyActivity(t.Context()).Nodes {
-			refused := n.Activity == nil && strings.Contains(n.Error, "--auth-file")
+			refused := n.Activity == nil && strings.Contains(n.Error, want)
 			if n.Address != open.Peer && !refused {
 				t.Errorf("%s reports %+v: %s", n.Address, n.Activity, n.Error)
 			}

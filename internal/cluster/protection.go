@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
@@ -55,6 +56,13 @@ func (n *Node) checkProtection(p health.Protection) error {
 		return fmt.Errorf("%w: it has no %s, unlike other nodes", ErrUnprotected, flag)
 	}
 	return nil
+}
+
+// refusedSurvey rewords the error of a peer's checkProtection. A survey lists it beside that peer, where
+// "this node" would name the wrong one.
+func refusedSurvey(ownAddress, refusal string) error {
+	reason := strings.TrimPrefix(refusal, ErrUnprotected.Error()+": ")
+	return fmt.Errorf("the node that you are connected to, %s, was refused because %s", ownAddress, reason)
 }
 
 // peerProtection returns the checks that any member has reported.

@@ -95,6 +95,9 @@ func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member
 	question := sv.question
 	question.Forwarded, question.Locate = true, true
 	a, err := exchange(ctx, sv.config.dialer(), m.Address, cluster, &question)
+	if a.Unprotected {
+		return NodeStatus{}, refusedSurvey(sv.identity.Address, a.Error)
+	}
 	if err != nil {
 		return NodeStatus{}, err
 	}

@@ -62,6 +62,11 @@ func checkRefusals(t *testing.T, addr string, rpc *stubs, prefixes ...string) {
 	for _, prefix := range prefixes {
 		checkRefusedPut(t, rpc, conn, prefix+"session")
 	}
+	for _, n := range rpc.activity(t).Nodes {
+		if n.Error != "" {
+			t.Errorf("the activity of a full database lacks %v", n)
+		}
+	}
 }
 
 // checkRefusedTouch gives a TTL to an item that has none, which takes memory.

@@ -43,6 +43,24 @@ func TestMerge(t *testing.T) {
 	}
 }
 
+func TestMergeChoosesTheBestReplica(t *testing.T) {
+	worstFirst := []Source{
+		{Report: &Report{}},
+		{Report: &Report{Quotas: []Quota{{Used: 1, Counting: true}}}},
+		{Report: &Report{Quotas: []Quota{{Used: 2}}}},
+		{Report: &Report{Quotas: []Quota{{Used: 3, Counting: true}}}, Leads: true},
+	}
+	for i, better := range worstFirst {
+		for j, worse := range worstFirst[:i] {
+			for _, sources := range [][]Source{{better, worse}, {worse, better}} {
+				if got := Merge(sources).Quotas; len(got) != 1 || got[0].Used != int64(i) {
+					t.Errorf("sources %d and %d: got %+v", i, j, got)
+				}
+			}
+		}
+	}
+}
+
 // largest returns the largest Report of a node. All its names contain tag.
 func largest(tag string, hideKeys bool) *Report {
 	name := func(i, length int, fill string) string {

@@ -87,15 +87,29 @@ func mergeQuotas(sources []Source) []Quota {
 	return quotas[:min(len(quotas), quota.Max)] // the shards' files may differ
 }
 
-// onePerShard prefers the leaders, whose quotas are in force.
+// onePerShard chooses the node with the highest rank in each shard.
 func onePerShard(sources []Source) map[int]Source {
 	chosen := map[int]Source{}
 	for _, s := range sources {
-		if _, found := chosen[s.Shard]; !found || s.Leads {
+		if other, found := chosen[s.Shard]; !found || s.rank() > other.rank() {
 			chosen[s.Shard] = s
 		}
 	}
 	return chosen
+}
+
+// rank prefers the leader, whose quotas are in force, then a node that has counted its quotas, and then one
+// that has any.
+func (s Source) rank() int {
+	switch {
+	case s.Leads:
+		return 3
+	case len(s.Quotas) == 0:
+		return 0
+	case slices.ContainsFunc(s.Quotas, func(q Quota) bool { return q.Counting }):
+		return 1
+	}
+	return 2
 }
 
 // fullestFirst orders quotas by how close they are to refusing writes, and then by their use.

@@ -21,7 +21,7 @@ func (s *stubs) activity(t *testing.T) *api.GetActivityResponse {
 func TestMonitoringOfASharedCluster(t *testing.T) {
 	t.Parallel()
 	g := guard(t, auth.Files{AuthFile: authtest.File(t, "shop secret read,write", "root secret read,admin")})
-	quotas := must(weensydb.LoadQuotas(testutil.TempFile(t, `"cart\xff" 4KiB`)))
+	quotas := must(weensydb.LoadQuotas(testutil.TempFile(t, `"cart\xff" 4KiB`+"\nfrozen 0B\n")))
 	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) {
 		c.Security, c.Quotas = (*weensydb.Security)(g), quotas
 	})
@@ -50,6 +50,15 @@ func TestMonitoringOfASharedCluster(t *testing.T) {
 		`refused_writes_total{reason="quota"}`: 1, `quota_refused_writes_total{prefix="cart\\xff"}`: 1,
 		"quota_fullest_ratio": float64(used) / 4096, `user_requests_total{user="shop"}`: 1,
 	}, root)
+	must(follower.stubs(t, shop).kv.Get(t.Context(), get("cart\xffprivate"))) // for the hit ratio
+	testutil.Eventually(t, "a round trip is measured", func() bool {
+		for _, samples := range c.Leader().RoundTrips() {
+			if samples.Micros > 0 {
+				return true
+			}
+		}
+		return false
+	})
 	var scrapes []string
 	for _, s := range sites {
 		s.wantMetrics(t, map[string]float64{`refused_writes_total{reason="no_memory"}`: 0}, root)

@@ -18,7 +18,7 @@ const dashboardFile = "../../deploy/dashboard.json"
 // they use, and each of their selectors alone.
 func dashboardQueries(text string) (queries []string) {
 	text = strings.NewReplacer(
-		"$job", "weensydb", "$namespace", ".*", "$instance", ".*", "$__rate_interval", "2m",
+		"$job", "weensydb", "$namespace", "db", "$instance", ".*", "$__rate_interval", "2m",
 		` > 0"`, `"`, // a healthy cluster has no result for such a filter
 	).Replace(text)
 	var dashboard struct {
@@ -54,7 +54,8 @@ func dashboardQueries(text string) (queries []string) {
 	return queries
 }
 
-// evaluateQueries has Prometheus's engine run queries on the scrapes of some nodes. It fails if one has no result.
+// evaluateQueries has Prometheus's engine run queries on the scrapes of some nodes. It fails if one has no result,
+// or one that is NaN or infinite.
 func evaluateQueries(t *testing.T, queries, scrapes []string) error {
 	var test strings.Builder
 	test.WriteString("tests:\n- interval: 1m\n  input_series:\n")
@@ -67,7 +68,12 @@ func evaluateQueries(t *testing.T, queries, scrapes []string) error {
 	}
 	test.WriteString("  promql_expr_test:\n")
 	for _, query := range queries {
-		fmt.Fprintf(&test, "  - {expr: %q, eval_time: 1m, exp_samples: []}\n", "absent("+query+")")
+		aggregate := "sum"
+		if strings.Contains(query, "histogram_quantile") {
+			aggregate = "max" // ignores the NaN of an idle series, if another has samples
+		}
+		check := fmt.Sprintf("absent(%s(%s) < Inf)", aggregate, query)
+		fmt.Fprintf(&test, "  - {expr: %q, eval_time: 1m, exp_samples: []}\n", check)
 	}
 	out, err := exec.Command("promtool", "test", "rules", testutil.TempFile(t, test.String())).CombinedOutput()
 	if err != nil {
@@ -88,6 +94,7 @@ func testDashboard(t *testing.T, scrapes []string) {
 	mistakes := map[string]string{
 		"weensydb_misses_total": "unknown_metric", `\"leader\"`: `\"unknown_value\"`, "{{peer}}": "{{unknown_legend}}",
 		"sum(max by (condition)": "sum(max by (unknown_label)", "topk": "unknown_function",
+		"} != 0)": `,unknown_ratio=\"\"})`, // divides by a quota of 0
 	}
 	for right, wrong := range mistakes {
 		text = strings.Replace(text, right, wrong, 1)
@@ -95,5 +102,22 @@ func testDashboard(t *testing.T, scrapes []string) {
 	report := fmt.Sprint(evaluateQueries(t, dashboardQueries(text), scrapes))
 	if caught := find(`(unknown_\w+)`, report); len(caught) != len(mistakes) {
 		t.Errorf("of %d mistakes, the check catches only %q", len(mistakes), caught)
+	}
+}
+
+func TestDashboardSelectsOneDatabase(t *testing.T) {
+	var dashboard struct {
+		Templating struct {
+			List []struct {
+				Name              string
+				Multi, IncludeAll bool
+			}
+		}
+	}
+	testutil.Must(t, json.Unmarshal(must(os.ReadFile(dashboardFile)), &dashboard))
+	for _, v := range dashboard.Templating.List {
+		if several := v.Multi || v.IncludeAll; several && v.Name != "instance" {
+			t.Errorf("the variable %s can mix databases", v.Name)
+		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // testShards grows a cluster to two shards, moves it to another domain and shrinks it again, as the manual says.
 func testShards(n *namespace) {
-	values := "mode=cluster,shutdown.delaySeconds=0"
+	values := "mode=cluster,shutdown.delaySeconds=0,quotas.k=1Mi"
 	n.apply("install", values)
 	first := n.startServers()[0]
 	first.waitForVoters(3)
@@ -34,6 +34,9 @@ func testShards(n *namespace) {
 	n.runJob(jobs[0].Spec.Template)
 	first.waitForShards(2)
 	added[2].expect("app", "get k0", "kept")
+	for _, p := range []*pod{first, added[2]} {
+		p.expect("app", "stats quotas", "1048576")
+	}
 	n.checkSeparation("db-weensydb", first, added[0])
 	n.checkSeparation("db-weensydb-shard1", added[0], first)
 

@@ -9,11 +9,11 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// testSharing covers the guards, a change of quotas, and the dashboard.
+// testSharing covers the guards, changing and removing quotas, and the dashboard.
 func testSharing(n *namespace) {
 	const values = "tls.enabled=false,auth.enabled=false,monitoring.dashboard=true," +
-		"settings.disable-flush=true,settings.max-conns-per-user=10,settings.metrics-names=true,quotas.*=1M"
-	n.apply("install", values+",quotas.shop:=0")
+		"settings.disable-flush=true,settings.max-conns-per-user=10,settings.metrics-names=true"
+	n.apply("install", values+",quotas.*=1M,quotas.shop:=0")
 	p := n.startServers()[0]
 	awaitMetric := func(line string) {
 		request, err := http.NewRequest("GET", "http://"+p.ip+":6163/metrics", nil)
@@ -27,13 +27,18 @@ func testSharing(n *namespace) {
 	awaitMetric(`weensydb_quota_limit_bytes{prefix="shop:"} 0`)
 
 	before := get[statefulSet](n, "statefulsets/db-weensydb")
-	n.apply("upgrade", values+",quotas.shop:=4Ki")
+	n.apply("upgrade", values+",quotas.*=1M,quotas.shop:=4Ki")
 	if !reflect.DeepEqual(before, get[statefulSet](n, "statefulsets/db-weensydb")) {
 		n.Error("a change of quotas restarts the pod")
 	}
 	p.updateSecrets()
 	awaitMetric(`weensydb_quota_limit_bytes{prefix="shop:"} 4096`)
 	p.expect("", "set shop:k v", "STORED")
+
+	n.apply("upgrade", values) // the pod is not replaced, as in a held rollout
+	p.updateSecrets()
+	awaitMetric("weensydb_quota_fullest_ratio 0")
+	awaitMetric("weensydb_reload_failed 0")
 
 	want, err := os.ReadFile("dashboard.json")
 	must(n.T, err)

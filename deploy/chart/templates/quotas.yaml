@@ -24,13 +24,12 @@
 {{- end }}
 {{- end }}
 
-{{- with include "weensydb.quotas" . }}
+{{- /* It exists without quotas too: after the last one is removed, pods mount it until they are replaced. */}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "weensydb.name" $ }}-quotas
-  namespace: {{ $.Release.Namespace | quote }}
-  labels: {{- include "weensydb.labels" $ | nindent 4 }}
+  name: {{ include "weensydb.name" . }}-quotas
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "weensydb.labels" . | nindent 4 }}
 data:
-  quotas: | {{- trim . | nindent 4 }}
-{{- end }}
+  quotas: | {{- include "weensydb.quotas" . | trim | default "# No quotas." | nindent 4 }}

@@ -71,7 +71,7 @@ func (s *Session) statistics() {
 		if e.Health == nil {
 			s.line(wire.ErrUnknown)
 		} else {
-			e.healthStats(w, s.seesAllNames())
+			e.healthStats(w, seesAllNames(s))
 		}
 	case "conns":
 		e.listenerConns(w)

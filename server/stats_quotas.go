@@ -21,7 +21,7 @@ func (l *quotaList) step(s *Session) {
 	}
 	s.efforts = 0 // it looks at every quota
 	for _, u := range all {
-		if u.Prefix <= l.last || !s.seesQuota(u.Prefix) {
+		if u.Prefix <= l.last || !seesQuota(s, u.Prefix) {
 			continue
 		}
 		if !s.out.takesLine() {
@@ -49,8 +49,8 @@ func putQuota(w rows, entry string, u quota.Usage) {
 }
 
 // seesQuota reports whether the user's rights apply to all names under a quota.
-func (s *Session) seesQuota(prefix string) bool {
-	return s.seesAllNames() || prefix != quota.Others && s.login.grant.Permits([]byte(prefix))
+func seesQuota(s *Session, prefix string) bool {
+	return seesAllNames(s) || prefix != quota.Others && s.login.grant.Permits([]byte(prefix))
 }
 
-func (s *Session) seesAllNames() bool { return !s.env.users || !s.login.grant.Restricted() }
+func seesAllNames(s *Session) bool { return !s.env.users || !s.login.grant.Restricted() }

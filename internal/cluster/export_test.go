@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/engine"
+	"weensydb/store"
 )
 
 // Membership returns the newest committed membership that the node knows.
@@ -18,4 +20,9 @@ func (n *Node) SetMemoryLimit(limit int64) {
 		n.view.membership.Members[0].Memory = limit
 	})
 	n.table.setMemory(limit)
+}
+
+// WithTable calls f, unless the node has no Table.
+func (n *Node) WithTable(f func(*store.Table)) {
+	n.table.withEngine(func(e *engine.Engine) { f(e.Table()) })
 }

@@ -63,7 +63,18 @@ func programCommand(args ...string) *exec.Cmd {
 // fails a healthy client on a busy machine.
 func (n *node) start(flags ...string) {
 	args := []string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--pprof", "--request-timeout=4m", "--write-timeout=4m"}
-	n.launch(n.command(slices.Concat(args, flags)...))
+	cmd := n.command(slices.Concat(args, flags)...)
+	// An older -program would reject the flag.
+	cmd.Env = append(cmd.Env, "WEENSYDB_QUOTA_FILE="+testutil.TempFile(n.t, unusedQuotas()))
+	n.launch(cmd)
+}
+
+// unusedQuotas returns the quota file with the longest reply to "stats quotas".
+func unusedQuotas() (text string) {
+	for i := range 256 {
+		text += fmt.Sprintf("%s%03d 1K\n", strings.Repeat("%", 247), i)
+	}
+	return text
 }
 
 // launch starts a server with the addresses of n, and returns when it is ready.

@@ -154,6 +154,7 @@ func textLoads() []load {
 			{"keys", text("keys all").asking(backend.Scan), "END"},
 			{"metadump", text("lru_crawler metadump all"), "END"},
 			{"mgdump", text("lru_crawler mgdump all"), "EN\r\n"},
+			{"stats_quotas", text("stats quotas"), "END"},
 			{"locks", text("locks").asking(backend.Locks), "END"},
 			{"mailboxes", text("mailboxes").asking(backend.Mailboxes), "END"},
 			{"stats_conns", text("stats conns", "stats slowlog", "stats hotkeys", "stats users", "stats node"), "END"},

@@ -26,3 +26,11 @@ func TestStatsArguments(t *testing.T) {
 	fake := clitest.Script(t, "VERSION 1.6.18\r\n", "STAT 1:key 42\r\nSTAT 1:requests 42\r\nEND\r\n")
 	clitest.Play(t, []clitest.ChildStep{{Args: "stats hotkeys --json --server " + fake, Stdout: `{\n"1:key":"42",\n"1:requests":42\n}\n`}})
 }
+
+func TestStatsNeedsNoNodeReport(t *testing.T) {
+	for _, nodeReply := range []string{"", "ERROR\r\n", "STAT node x\r\nEND\r\n"} {
+		const version = "VERSION 1.6.18-weensydb-0.5.0\r\n"
+		fake := clitest.Script(t, version, "OK\r\n", "STAT pid 1\r\nEND\r\n", nodeReply)
+		clitest.Play(t, []clitest.ChildStep{{Args: "stats --server " + fake, Stdout: `pid 1\n`}})
+	}
+}

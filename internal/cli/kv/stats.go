@@ -55,7 +55,8 @@ func (c *statsCommand) Run(s *session.Session) error {
 	if err := c.print(conn, s.Stdout); err != nil {
 		return err
 	}
-	return c.noteNode(s, conn)
+	c.noteNode(s, conn)
+	return nil
 }
 
 // group returns the name of the report, which is "" for the general statistics.

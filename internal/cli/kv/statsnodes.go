@@ -75,24 +75,23 @@ func (c *statsCommand) coversDatabase() bool {
 }
 
 // noteNode says which node of a cluster has answered. It leaves standard output to the report.
-func (c *statsCommand) noteNode(s *session.Session, conn *remote.Client) error {
+func (c *statsCommand) noteNode(s *session.Session, conn *remote.Client) {
 	if c.coversDatabase() {
-		return nil
+		return
 	}
 	n, err := identifyNode(conn)
 	if err != nil {
-		return err
+		return // the report is complete without the notice
 	}
 	mayHavePeers := n.ID != 0 || len(handshake.Split(conn.Addr)) > 1
 	if n.nodes == 1 || !mayHavePeers {
-		return nil
+		return
 	}
 	subject := "this covers"
 	if c.group() == "" {
 		subject = "apart from the figures for items, this covers"
 	}
 	s.Report(fmt.Errorf("%s only %v; for the whole cluster, use --each with all nodes in --server", subject, n))
-	return nil
 }
 
 // A nodeReport is the answer of one address to "stats --each".

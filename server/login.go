@@ -272,12 +272,16 @@ func (e *env) acceptCertificate(c *client, user *auth.User) {
 	}
 }
 
-// refusal returns the error for the requests of a connection that has no rights.
-func (l *login) refusal() string {
-	if l.overLimit {
-		return wire.ErrManyUserConns
+// refuseLongRequest ends a session that has no rights, and whose next request is too long to be a login.
+func (l *login) refuseLongRequest(s *Session) {
+	switch {
+	case !l.overLimit:
+		s.line(wire.ErrUnauthenticated)
+	case s.binary(), !s.misreadsNextError(): // no binary get is that long
+		s.line(wire.ErrManyUserConns)
 	}
-	return wire.ErrUnauthenticated
+	s.mark(0)
+	s.ending = true
 }
 
 // refuseAnonymous answers a request from a connection that has no rights.

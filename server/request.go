@@ -45,9 +45,7 @@ func (s *Session) incompleteRequest() (needsInput bool) {
 	case s.in.eof:
 		s.ending = true
 	case s.anonymous() && s.in.size() >= maxLoginInput:
-		s.line(s.login.refusal()) // it is too long to be a login
-		s.mark(0)
-		s.ending = true
+		s.login.refuseLongRequest(s)
 	case s.in.size() == max(cap(s.in.buf), smallBuffer):
 		s.growInput()
 	default:

@@ -126,7 +126,7 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 	value("max_connections", e.Gate.MaxConns())
 	value("curr_connections", e.Gate.Conns())
 	counter("total_connections", e.Gate.Accepted.Load())
-	counter("rejected_connections", e.Gate.Rejected.Load()+e.Gate.Barred.Load())
+	counter("rejected_connections", e.Gate.Rejected.Load()+e.Gate.UserRejected.Load()+e.Gate.Barred.Load())
 	e.eachRequestStat(t, counter)
 	if e.Guard.HasTLS() {
 		value("time_since_server_cert_refresh", int64(time.Since(e.Guard.CertificatesLoaded()).Seconds()))

@@ -97,8 +97,8 @@ func TestOneUserCannotHoldAllConnections(t *testing.T) {
 	}
 	root.ask(t, "mg leak\r\n", "EN\r\n")
 	other.ask(t, "auth app secret\r\n", manyUserConns)
-	if v := root.statValues(t, "stats"); v["auth_errors"] != "0" {
-		t.Errorf("%s refusals count as wrong passwords", v["auth_errors"])
+	if v := root.statValues(t, "stats"); v["auth_errors"] != "0" || v["rejected_connections"] != "10" {
+		t.Errorf("%s wrong passwords and %s rejections are counted", v["auth_errors"], v["rejected_connections"])
 	}
 	first.Close()
 	root.awaitUserRows(t, "1:connections", "1", "1:refused_connections", "10")
@@ -119,6 +119,9 @@ func TestUserLimitWithCertificates(t *testing.T) {
 		{"set k 0 0 9\r\ntwo words\r\n", manyUserConns},
 		{"set k 0 0 2000\r\n" + strings.Repeat("x", 2000) + "\r\n", manyUserConns},
 		{"get k\r\n", ""}, // libmemcached would take an error for a miss
+		{"get" + strings.Repeat(" key", 600) + "\r\n", ""},
+		{"set k 0 0 2000 noreply\r\n" + strings.Repeat("x", 2000) + "\r\n", ""},
+		{"set k 0 0 200000000 noreply\r\n", ""},
 	} {
 		c := db.dial(t, db.MemcacheAddr())
 		c.ask(t, test.request, test.reply)

@@ -11,12 +11,14 @@ type Counters struct {
 	BytesRead, BytesWritten atomic.Uint64 // before encryption
 
 	Accepted atomic.Uint64 // connections
-	Rejected atomic.Uint64 // connections and calls, by a limit
+	Rejected atomic.Uint64 // connections and calls, by a limit other than MaxConnsPerUser
 	Barred   atomic.Uint64 // by Limits.Allow
 	Pauses   atomic.Uint64 // of a listener, after an error
 	Paused   atomic.Uint64 // their total length, in microseconds
 	Timeouts atomic.Uint64 // closed for idling, or for a request or a reply that took too long
 	Replaced atomic.Uint64 // closed to make room for a new connection
+
+	UserRejected atomic.Uint64 // connections and calls, by Limits.MaxConnsPerUser
 
 	BufferWaits atomic.Uint64
 	Reclaimed   [len(ReclaimNames)]atomic.Uint64 // by Stall
@@ -33,7 +35,7 @@ type Counters struct {
 func (g *Gate) Totals() counters.Server {
 	c := counters.Server{
 		Shed: map[string]uint64{
-			"connection_limit": g.Rejected.Load(), "not_allowed": g.Barred.Load(),
+			"connection_limit": g.Rejected.Load(), "user_limit": g.UserRejected.Load(), "not_allowed": g.Barred.Load(),
 			"timeout": g.Timeouts.Load(), "silent": g.Replaced.Load(), "login_timeout": g.LoginTimeouts.Load(),
 		},
 		TooLarge: g.TooLarge.Load(), NoMemory: g.NoMemory.Load(),

@@ -92,7 +92,7 @@ func (g *Gate) exceedsUserLimit(n int64) bool {
 
 func (g *Gate) countRefusal(u *User) {
 	u.refused.Add(1)
-	g.Rejected.Add(1)
+	g.UserRejected.Add(1)
 }
 
 // userLocked finds or adds a user.

@@ -26,6 +26,9 @@ func TestLoginsAreCountedOnce(t *testing.T) {
 	expect("a call that outlasts its connection", &first, "a", true)
 	expect("the place of the former user", &third, "a", true)
 	expect("the place of a closed connection", &second, "c", true)
+	if shed := g.Totals().Shed; shed["user_limit"] != 2 || shed["connection_limit"] != 0 {
+		t.Errorf("the refusals count as %v", shed)
+	}
 }
 
 func TestRemovedUsersAreDropped(t *testing.T) {

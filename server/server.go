@@ -19,7 +19,6 @@ import (
 	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
-	"weensydb/internal/core/quota"
 	"weensydb/internal/endpoint"
 	"weensydb/internal/handover"
 	"weensydb/internal/health"
@@ -48,11 +47,11 @@ type Config struct {
 	Guard         *auth.Guard   // TLS and users; nil: neither
 	NoEviction    bool          // for statistics: a Cache does not evict
 	CacheFile     string        // for statistics: where a Cache is saved
-	DisableFlush  bool          // refuse flush_all and delete_prefix
+	DisableFlush  bool          // refuse flush_all and delete_prefix (--disable-flush-all); see DisableFlushAll
 	DisableDump   bool          // refuse the requests that list keys
 	SlowThreshold time.Duration // of the slow log; 0: the default
 
-	DisableFlushAll bool // refuse only flush_all
+	DisableFlushAll bool // refuse only flush_all (--disable-flush); see DisableFlush
 
 	// Dedicated says that the process does little else than serve. The event loops of a Cache may then
 	// keep their threads while they wait for requests, and delay other goroutines by up to 4 ms.
@@ -67,13 +66,6 @@ type Config struct {
 
 	// Health answers "stats health". It is for this module's own databases.
 	Health *health.Monitor
-
-	// Quotas, if not nil, answers "stats quotas". It is for this module's own databases.
-	Quotas func() []quota.Usage
-
-	// Member, if not nil, returns the ID of this node, and how many nodes its cluster has in all shards.
-	// It must not block.
-	Member func() (id uint64, nodes int)
 
 	// Evicts, if not nil, reports whether the database has a store.Eviction other than store.EvictNone.
 	// A set that fails is then followed by store.Evict.

@@ -3,6 +3,7 @@ package server
 import (
 	"strconv"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/core/quota"
 )
 
@@ -16,8 +17,8 @@ type quotaList struct {
 
 func (l *quotaList) step(s *Session) {
 	var all []quota.Usage
-	if s.env.Quotas != nil {
-		all = s.env.Quotas()
+	if b, ok := s.env.Backend.(backend.QuotaReporter); ok {
+		all = b.Quotas()
 	}
 	s.efforts = 0 // it looks at every quota
 	for _, u := range all {

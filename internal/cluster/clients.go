@@ -55,9 +55,8 @@ func (n *Node) startRouter() {
 	})
 	n.router = n.gateway.Own()
 	c.Server.Evicts = func() bool { return n.table.eviction() != store.EvictNone }
-	c.Server.Quotas = n.quotaUsage
 	config := c.Server
-	config.Backend = n.gateway
+	config.Backend = &memberBackend{n.gateway, n}
 	n.server = server.New(config)
 }
 

@@ -1,7 +1,22 @@
 package cluster
 
-// describeMember implements server.Config.Member.
-func (n *Node) describeMember() (id uint64, nodes int) {
+import (
+	"weensydb/internal/cluster/gateway"
+	"weensydb/internal/core/quota"
+)
+
+// A memberBackend is the Backend of a node's Server. It adds the reports that need no leader.
+type memberBackend struct {
+	*gateway.Gateway
+	node *Node
+}
+
+// Quotas implements backend.QuotaReporter.
+func (b *memberBackend) Quotas() []quota.Usage { return b.node.quotaUsage() }
+
+// Member implements backend.MemberReporter.
+func (b *memberBackend) Member() (id uint64, nodes int) {
+	n := b.node
 	nodes = len(n.view.members().Members)
 	if catalog := n.gateway.Catalog(); catalog != nil {
 		for _, s := range catalog.Shards {

@@ -186,7 +186,6 @@ func (n *Node) assemble() (err error) {
 	}
 	n.audit = audit.New(n.logger)
 	c.Server.Health = health.NewMonitor(n.logger, n.checkHealth)
-	c.Server.Member = n.describeMember
 	n.startRouter()
 	n.assembleAdministration()
 	n.front = relay.New(relay.Config{

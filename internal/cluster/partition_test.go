@@ -95,17 +95,20 @@ func TestHealthInAPartition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		want := func(m *clustertest.Member, texts ...string) {
 			t.Helper()
-			report := converse(t, m.Config.Memcache[0], "stats health\r\n")
+			report := converse(t, m.Config.Memcache[0], "auth root secret\r\nstats health\r\nstats users\r\nstats node\r\n")
 			for _, text := range texts {
 				if !strings.Contains(report, text) {
 					t.Errorf("%s reports %q, want %q", m.Peer, report, text)
 				}
 			}
 		}
+		requireUsers(t, c)
 		isolated := c.Start(3).Leader()
 		c.Net.Isolate(isolated.Host)
 		time.Sleep(10 * time.Second)
 		for _, m := range c.Members {
+			want(m, lines("STAT 1:user root\nSTAT 1:connections 1\n"))
+			want(m, lines(fmt.Sprintf("STAT node %d\nSTAT nodes 3\nEND\n", m.Status().ID)))
 			if m == isolated {
 				want(m, "critical", "This node reaches no leader")
 				continue

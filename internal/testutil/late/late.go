@@ -11,6 +11,7 @@ import (
 	"weensydb"
 	"weensydb/internal/assembly"
 	"weensydb/internal/backend"
+	"weensydb/internal/core/quota"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -36,6 +37,9 @@ type lateBackend struct {
 	life    context.Context
 	running sync.WaitGroup
 }
+
+// Quotas implements backend.QuotaReporter.
+func (b *lateBackend) Quotas() []quota.Usage { return b.Backend.(backend.QuotaReporter).Quotas() }
 
 // Execute runs a copy of req.
 func (b *lateBackend) Execute(req *store.Request, _ *store.Result, t *backend.Ticket) bool {

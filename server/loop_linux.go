@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/lockcheck"
 )
 
@@ -39,6 +40,7 @@ type loop struct {
 
 	clock    time.Duration // since began; 0: not asked for in this round
 	drainAt  time.Duration // when the server stops: until then it waits for input
+	scanned  time.Duration // since began: when the latest turn of a scan ended
 	draining bool          // only what has arrived is read
 
 	idle, requests, writes, lingers, blinds countdown
@@ -102,13 +104,28 @@ func (l *loop) goOn() {
 	served := 0
 	for _, c := range l.eager[:min(len(l.eager), eagerPerRound)] {
 		c.eager = false
-		l.turn(c)
 		served++
 		if isScanning(c.session) {
+			l.scan(c)
 			break
 		}
+		l.turn(c)
 	}
 	l.eager = l.eager[:copy(l.eager, l.eager[served:])]
+}
+
+// scan gives c one turn, and further ones for a share of the time in which the loop
+// has not scanned. With one turn in each round, a scan of a saturated server would take minutes.
+func (l *loop) scan(c *sock) {
+	start := time.Since(l.began)
+	end := start + backend.ScanShare(start-l.scanned)
+	l.turn(c)
+	for c.eager && isScanning(c.session) && time.Since(l.began) < end {
+		c.eager = false
+		l.eager = l.eager[:len(l.eager)-1] // its turn has put it there
+		l.turn(c)
+	}
+	l.scanned = time.Since(l.began)
 }
 
 // now returns the time since began. It is the same during a round.

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 )
@@ -10,7 +11,10 @@ const minSlice, maxSlice = 50 * time.Microsecond, 2 * time.Millisecond
 
 // A Pacer makes a goroutine that scans take turns with requests: it runs for a time slice, and then lets
 // them go first. The runtime alone would preempt it only after 10 ms. The zero value is ready for use.
-type Pacer struct{ sliceEnd time.Time }
+type Pacer struct {
+	sliceEnd time.Time     // zero before the first Step, and after Suspend
+	left     time.Duration // of the slice, at Suspend; negative if it was exceeded
+}
 
 // pausedScans counts the Pacers of the process that wait for their turn.
 var pausedScans atomic.Int64
@@ -18,10 +22,10 @@ var pausedScans atomic.Int64
 // Step is called before each step of the scan, with no lock held.
 func (p *Pacer) Step() {
 	now := time.Now()
-	switch {
-	case p.sliceEnd.IsZero():
-		p.sliceEnd = now.Add(minSlice)
-	case now.After(p.sliceEnd):
+	if p.sliceEnd.IsZero() {
+		p.sliceEnd = now.Add(cmp.Or(p.left, minSlice))
+	}
+	if now.After(p.sliceEnd) {
 		scans := pausedScans.Add(1)
 		yield()
 		pausedScans.Add(-1)
@@ -30,8 +34,19 @@ func (p *Pacer) Step() {
 	}
 }
 
-// nextSlice grows with the pause, so that a scan also finishes on a saturated server. All scans share a
-// quarter of it. Otherwise the slices of each would lengthen those of the others.
+// Suspend keeps the rest of the slice for the next Step, so that the time until then does not count as work.
+func (p *Pacer) Suspend() {
+	if !p.sliceEnd.IsZero() {
+		p.left = time.Until(p.sliceEnd)
+		p.sliceEnd = time.Time{}
+	}
+}
+
+// ScanShare returns how long scans may run after a pause. It grows with the pause, so that they also finish
+// on a saturated server.
+func ScanShare(pause time.Duration) time.Duration { return min(pause/4, maxSlice) }
+
+// nextSlice divides the share among all scans. Otherwise the slices of each would lengthen those of the others.
 func nextSlice(pause time.Duration, scans int64) time.Duration {
-	return min(max(pause/4/time.Duration(scans), minSlice), maxSlice)
+	return max(ScanShare(pause/time.Duration(scans)), minSlice)
 }

@@ -38,3 +38,18 @@ func TestScansShareTheirSlice(t *testing.T) {
 		t.Errorf("on a saturated server, a scan runs for %v", slice)
 	}
 }
+
+func TestSuspendedPacerKeepsItsSlice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := Pacer{sliceEnd: time.Now().Add(maxSlice)}
+		time.Sleep(minSlice)
+		for range 2 {
+			p.Suspend()
+			time.Sleep(time.Second)
+		}
+		p.Step()
+		if left := time.Until(p.sliceEnd); left != maxSlice-minSlice {
+			t.Errorf("%v of the slice is left", left)
+		}
+	})
+}

@@ -102,9 +102,9 @@ func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 	q.WithinAllowance(func() {
 		switch engine := s.service.term.Engine; q.Kind {
 		case backend.Scan:
-			scanBuckets(engine, q)
+			scanBuckets(engine, q, &s.pacer)
 		case backend.Page:
-			readPages(engine, q)
+			readPages(engine, q, &s.pacer)
 		default:
 			engine.Query(q, nil)
 		}
@@ -113,10 +113,10 @@ func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 	s.channel.Reply(number, encodeQuery(q), q.Barrier)
 }
 
-func scanBuckets(engine backend.Backend, q *backend.Query) {
+func scanBuckets(engine backend.Backend, q *backend.Query, pacer *backend.Pacer) {
 	var entries []backend.Entry
 	size, examined := 0, 0
-	var pacer backend.Pacer
+	defer pacer.Suspend()
 	for ; ; q.Bucket++ {
 		pacer.Step()
 		engine.Query(q, nil)
@@ -131,11 +131,11 @@ func scanBuckets(engine backend.Backend, q *backend.Query) {
 	}
 }
 
-func readPages(engine backend.Backend, q *backend.Query) {
+func readPages(engine backend.Backend, q *backend.Query, pacer *backend.Pacer) {
 	const cursorStep = 256 // items
 	var page []store.Copied
 	size, more := 0, false
-	var pacer backend.Pacer
+	defer pacer.Suspend()
 	for range pageItems / cursorStep {
 		pacer.Step()
 		engine.Query(q, nil)

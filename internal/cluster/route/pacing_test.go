@@ -1,0 +1,15 @@
+package route
+
+import (
+	"testing"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/testutil/slowscan"
+)
+
+func TestScansForFollowersPause(t *testing.T) {
+	var buckets, pages slowscan.Backend
+	var pacer backend.Pacer
+	buckets.WantPauses(t, func() { scanBuckets(&buckets, &backend.Query{Kind: backend.Scan}, &pacer) })
+	pages.WantPauses(t, func() { readPages(&pages, &backend.Query{Kind: backend.Page}, &pacer) })
+}

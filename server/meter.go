@@ -42,7 +42,7 @@ type meter struct {
 	unread   int             // bytes of input that the last turn left
 	skip     int             // keys until the next sample; see observeKey
 
-	forwarding   stopwatch     // runs while the session waits for the Router
+	forwarding   stopwatch     // runs while the session waits for another node
 	forwardStart time.Duration // its reading at received
 
 	running wire.Op        // of the current run of equal requests

@@ -113,18 +113,20 @@ func (r *routing) route(s *Session) reason {
 	if r.abandoned(s) && backend.HasEffects(&s.op) && !s.finishingReply() {
 		return notSent(&s.res, backend.NoLeader)
 	}
+	forwarded := true
 	if r.direct && !r.relative {
 		done, executed := r.term.Try(r.proof, &s.op, &s.res, s.ticket)
 		if executed {
 			return resultOrWait(done)
 		}
+		forwarded = r.term.Forwards(&s.res)
 		if s.res.Status == store.Elsewhere && s.tx == nil && windowed(s.req.Op) {
 			s.plan(backend.Origin) // its TTL counts by the owner's clock
 			r.relative = true
 		}
 	}
 	blocked := r.send(s)
-	if blocked != notBlocked {
+	if forwarded && blocked != notBlocked {
 		s.meter.forwarding.start()
 	}
 	return blocked

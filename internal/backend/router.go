@@ -70,6 +70,12 @@ func (t *Term) Try(proof Proof, req *store.Request, res *store.Result, ticket *T
 	return done, !done || res.Status != store.LogFailed && res.Status != store.Elsewhere && (res.Status != store.TimedOut || impatient)
 }
 
+// Forwards reports whether a request that Try has left to the Router, with res, needs another node.
+// Otherwise it waits on this one, as for a key that a prepared transaction holds.
+func (t *Term) Forwards(res *store.Result) bool {
+	return res.Status == store.Elsewhere || res.Status == store.LogFailed || t.Stopped()
+}
+
 // Execute implements Backend.
 func (t *Term) Execute(req *store.Request, res *store.Result, ticket *Ticket) bool {
 	if t.Enter() {

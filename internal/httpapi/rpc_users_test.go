@@ -8,9 +8,11 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/auth"
+	"weensydb/internal/backend"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/slowscan"
 	"weensydb/wire"
 )
 
@@ -59,4 +61,28 @@ func TestSlowCallThroughAFollower(t *testing.T) {
 	s.SetNode(c.Follower().Node)
 	must(s.stubs(t).kv.Put(t.Context(), put("k", "")))
 	s.wantJSON(t, "StatusService/ListSlowRequests", "{}", 200, `"forwardWait"`)
+}
+
+func TestWaitForAHeldKeyIsNotForwarding(t *testing.T) {
+	t.Parallel()
+	c := clustertest.StartCalm(t, 1, func(c *weensydb.Config) { c.SlowThreshold = time.Nanosecond })
+	s := serve(t, Options{})
+	s.SetNode(c.Leader().Node)
+	must(s.stubs(t).tx.Prepare(t.Context(), &api.PrepareRequest{Name: "t", Operations: operations(put("a", ""))}))
+	s.wantDeadline(t, "KVService/Put", `{"key":"YQ=="}`)
+	_, log := s.get(post("StatusService/ListSlowRequests", "{}"))
+	if !strings.Contains(log, `"set"`) || strings.Contains(log, "forwardWait") {
+		t.Errorf("the slow log is %s", log)
+	}
+}
+
+func TestListingsPause(t *testing.T) {
+	var slow slowscan.Backend
+	r := routedRig(t, func(engine backend.Backend) (backend.Backend, func()) {
+		slow.Backend = engine
+		return &slow, func() {}
+	})
+	slow.WantPauses(t, func() {
+		refused(t, api.Reason_REASON_UNAVAILABLE, errOf(r.kv.List(t.Context(), &api.ListRequest{})))
+	})
 }

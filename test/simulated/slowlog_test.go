@@ -31,6 +31,26 @@ func firstStats(t *testing.T, conn net.Conn, report string) map[string]int {
 	return values
 }
 
+func TestSlowLogExcludesWaitsForHeldKeys(t *testing.T) {
+	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		const heldMicros = 500_000
+		s, leader := script{t: t, Cluster: c}, c.Start(1).Leader()
+		s.ask(leader, "begin\nset k 0 0 1\nx\nprepare p\n", "PREPARED", 1)
+		conn, err := handshake.Dial(t.Context(), leader.Config.Memcache[0])
+		must(t, err)
+		defer conn.Close()
+		_, err = io.WriteString(conn, "delete k\r\n")
+		must(t, err)
+		time.Sleep(heldMicros * time.Microsecond)
+		s.ask(leader, "commit p\n", "COMMITTED", 1)
+		testutil.Talk(t, conn, "mn\r\n", "DELETED\r\nMN\r\n")
+		e := firstStats(t, conn, "slowlog")
+		if e["duration_us"]-e["fsync_wait_us"] < heldMicros/2 || e["forward_wait_us"] != 0 {
+			t.Errorf("the entry is %v", e)
+		}
+	})
+}
+
 func TestSlowLogShowsForwardedWaits(t *testing.T) {
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		const fsyncMicros = 50_000

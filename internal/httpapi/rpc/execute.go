@@ -17,6 +17,7 @@ import (
 type execution struct {
 	backend.Call
 	call        *call
+	isQuery     bool
 	interrupted error     // why a wait was ended early
 	executed    time.Time // when it began to wait for its barrier
 }
@@ -94,7 +95,7 @@ func (c *call) askWithMemory(q *backend.Query) error {
 			}
 			c.used = used
 		}
-		err := backend.Ask(c.host.Backend, q, &execution{call: c})
+		err := backend.Ask(c.host.Backend, q, &execution{call: c, isQuery: true})
 		if !errors.Is(err, backend.ErrAllowance) {
 			return err
 		}
@@ -121,6 +122,7 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	c := e.call
 	switch what {
 	case backend.ForResult:
+		c.pacer = backend.Pacer{} // others run during this wait, so a listing needs no further pause
 		began := time.Now()
 		if cause := c.wait(done, e.Ticket.Cancel != nil); cause != nil {
 			e.interrupted = errInterrupted(cause)
@@ -128,7 +130,7 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 		if l := e.Request.Lock; l != nil && l.Waits {
 			c.observed.Arrived = time.Now() // the wait is not latency
 			c.observed.ForwardWait = 0
-		} else if _, routed := c.host.Backend.(backend.Router); routed {
+		} else if e.forwarded() {
 			c.observed.ForwardWait += time.Since(began)
 		}
 		return e.interrupted
@@ -153,6 +155,20 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 		return nil
 	}
 	return statusError(&e.Request, store.LogFailed)
+}
+
+// forwarded reports whether e is a request that waits for another node.
+func (e *execution) forwarded() bool {
+	if e.isQuery {
+		return false
+	}
+	switch b := e.call.host.Backend.(type) {
+	case *backend.Term:
+		return b.Forwards(&e.Result)
+	case backend.Router:
+		return true
+	}
+	return false
 }
 
 // wait is interruption for a request. If that can be abandoned, its memory may be reclaimed meanwhile.

@@ -157,10 +157,12 @@ type Config struct {
 	// umask.
 	SocketMode fs.FileMode
 
-	// DisableFlush rejects flush_all and deleting by prefix from network clients.
+	// DisableFlush rejects flush_all and deleting by prefix from network clients, as memcached's flag
+	// --disable-flush-all (-F) does here. To allow deleting by prefix, use DisableFlushAll instead.
 	DisableFlush bool
 
 	// DisableFlushAll rejects only flush_all from network clients, as "weensydb serve --disable-flush" does.
+	// DisableFlush also rejects deleting by prefix.
 	DisableFlushAll bool
 
 	// DisableDump rejects the network requests that list keys: dumps, keys,

@@ -191,6 +191,7 @@ func commandProbes(t *testing.T, db *assembly.DB) (probes []probe) {
 		"get k", "set k v", "add k v", "delete k", "exch k j", "cas k a b", "incr k", "decr k", "touch k 1s", "ttl k",
 		"send box m", "recv box", "commit t", "abort t", "keys", "locks", "mailboxes", "prepared", "stats",
 		"delete --prefix k", "purge locks l", "purge mailboxes box", "resolve n", "txn < set k v",
+		"delete --prefix k --dry-run", "keys --summary",
 	} {
 		arguments, input, _ := strings.Cut(line, " < ")
 		covered = append(covered, strings.Fields(arguments)[0])

@@ -77,6 +77,7 @@ func (in *injector) Query(q *backend.Query, t *backend.Ticket) bool {
 	if q.Kind == backend.Identity { // clients ask for it when they connect
 		return in.Backend.Query(q, t)
 	}
+	q.Barrier = 0 // a pooled query may have that of another database
 	switch status := in.swap(store.NoDisk); status {
 	case backend.NoLeader:
 		q.Err = backend.ErrNoLeader

@@ -8,6 +8,7 @@ type box struct {
 	messages index[uint64, *message] // all, by their numbers
 	ready    schedule[*message]      // those that are not lent, in the order of delivery
 	bytes    int64
+	padding  int64 // of the bodies
 }
 
 // A message is in the ready schedule of its box, where due is its place in the
@@ -110,6 +111,7 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 	t.use(name, messageUsage(name, cap(m.body), b.messages.count))
 	b.messages.add(position, m)
 	b.bytes += int64(len(m.body))
+	b.padding += m.padding()
 	t.charge(m.cost(), m.padding())
 	t.messages++
 	t.messageBytes += int64(len(m.body))
@@ -153,6 +155,7 @@ func (t *Table) remove(e *Effect) {
 	b.messages.remove(m.number)
 	t.use(b.name, -messageUsage(b.name, cap(m.body), b.messages.count))
 	b.bytes -= int64(len(m.body))
+	b.padding -= m.padding()
 	t.charge(-m.cost(), -m.padding())
 	t.messages--
 	t.messageBytes -= int64(len(m.body))

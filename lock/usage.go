@@ -34,12 +34,9 @@ func (t *Table) usage(visit func(name string, bytes int64)) {
 		visit(name, lockUsage(name))
 	}
 	for name := range t.boxNames.from("") {
-		usage, count := int64(0), 0
-		for _, m := range t.boxes.all[name].messages.from(0) {
-			usage += messageUsage(name, cap(m.body), count)
-			count++
+		if b := t.boxes.all[name]; b.messages.count > 0 {
+			visit(name, boxUsage(name)+int64(b.messages.count)*messageCost+b.bytes+b.padding)
 		}
-		visit(name, usage)
 	}
 }
 

@@ -40,7 +40,7 @@ func (t *Table) newAccount(prefix string) *account {
 	return a
 }
 
-// limit returns the size that is in force. During a recount the account may still include names that are
+// limit returns the maximum of the unevictable bytes. During a recount the account may still include names that are
 // leaving it, so a lower size must wait.
 func (a *account) limit() int64 { return max(a.size.Load(), a.formerSize.Load()) }
 

@@ -45,7 +45,7 @@ func (t *Table) shareProtection() {
 
 // protection returns how many bytes of the account's evictable items are protected.
 func (a *account) protection() int64 {
-	wanted := max(0, a.limit()-a.unevictable())
+	wanted := max(0, a.size.Load()-a.unevictable())
 	fraction := 1 - math.Float64frombits(a.table.unprotected.Load())
 	return int64(fraction * float64(wanted))
 }

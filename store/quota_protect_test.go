@@ -123,7 +123,8 @@ func TestQuotaBoundsTheWorkOfAWrite(t *testing.T) {
 	}
 }
 
-// The flood writes more than the memory between two reads of a key.
+// The flood writes more than the memory between two reads of a key. If it reads nothing, it never reaches the
+// stale items that have overflowed into the old chain.
 func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 	const size, keys = 2000, 400
 	for _, c := range []struct {
@@ -154,6 +155,9 @@ func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 				if passes == 40 {
 					t.Fatalf("%+v: the hit ratio does not recover", c)
 				}
+			}
+			if hits := pass("a:new", keys, 25_000); hits < keys*90/100 {
+				t.Errorf("%+v: the next pass has only %d hits", c, hits)
 			}
 			s.wantAll("idle:")
 		})
@@ -248,7 +252,8 @@ func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 	recount.Go(func() { sizes{"a:": quarter, "b:": quarter, "*": 0}.apply(s.Table) })
 	testutil.Eventually(t, "the recount begins", func() bool { return s.quotas.Load() != former })
 	s.shareProtection()
-	if s.usageOf("a:").Protection != quarter || s.usageOf("b:").Counted || former.others.limit() != quarter {
+	protectsByNewSizes := s.usageOf("a:").Protection == quarter && former.others.protection() == 0
+	if !protectsByNewSizes || s.usageOf("b:").Counted || former.others.limit() != quarter {
 		t.Errorf("the quotas are %+v, and the limit for other names is %d", s.quotaUsage(), former.others.limit())
 	}
 }

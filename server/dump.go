@@ -135,6 +135,7 @@ func (d *dump) newScan() *query {
 	q.Order = d.order
 	q.Tour = d.tour
 	q.Allowance = d.allowance
+	q.Barrier = 0 // the pool is shared with other databases
 	return q
 }
 

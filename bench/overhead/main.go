@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command overhead measures what the binary protocol, TLS, logins, authorization,
-// monitoring and watchers cost in server CPU time per operation, and prints a table:
+// quotas, monitoring and watchers cost in server CPU time per operation, and prints a table:
 //
 //	go run ./overhead -only TLS
 //
@@ -57,7 +57,7 @@ func parse(args []string) *benchmark {
 	b := &benchmark{config: load.DefaultConfig(), servers: map[setup]*server{}}
 	flags := flag.NewFlagSet("overhead", flag.ExitOnError)
 	b.programs.Flags(flags)
-	flags.StringVar(&b.only, "only", "", "run only the rows whose name contains this, such as binary, TLS, login, metrics or watchers")
+	flags.StringVar(&b.only, "only", "", "run only the rows whose name contains this, such as binary, TLS, login, quotas, metrics or watchers")
 	flags.IntVar(&b.watchers, "watchers", 1000, "number of watchers in the rows that have them")
 	flags.IntVar(&b.plan.Rounds, "rounds", 9, "number of rounds per row")
 	flags.DurationVar(&b.plan.Length, "time", time.Second, "measurement time per round")

@@ -14,8 +14,16 @@ import (
 type workload struct {
 	setup
 	protocol load.Protocol
-	pipeline int // 0: a new connection for each request
+	pipeline int       // 0: a new connection for each request
+	only     operation // or 0 for the default mix
 }
+
+type operation int
+
+const (
+	gets operation = iota + 1
+	sets
+)
 
 // A row divides the CPU time of one workload by that of another.
 type row struct {
@@ -34,15 +42,21 @@ func allRows() (rows []row) {
 			// memcached 1.6.18 makes a write for each classic get of a pipeline, but one for all meta gets.
 			suffix, best = fmt.Sprint(", pipeline ", pipeline), load.Meta
 		}
-		text := func(s setup) workload { return workload{s, load.Classic, pipeline} }
+		text := func(s setup) workload { return workload{s, load.Classic, pipeline, 0} }
 		rows = append(rows,
-			row{"WeensyDB, binary : text" + suffix, workload{ours, load.Binary, pipeline}, text(ours)},
-			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline}, text(theirs)},
-			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline}, workload{theirsTLS, best, pipeline}},
+			row{"WeensyDB, binary : text" + suffix, workload{ours, load.Binary, pipeline, 0}, text(ours)},
+			row{"memcached, binary : text" + suffix, workload{theirs, load.Binary, pipeline, 0}, text(theirs)},
+			row{"TLS, WeensyDB : memcached" + suffix, workload{oursTLS, best, pipeline, 0}, workload{theirsTLS, best, pipeline, 0}},
 			row{"metrics and authorization : neither" + suffix, text(setup{login: true, scraped: true}), text(ours)},
 			row{"durable sets, watchers : none" + suffix, text(setup{durable: true, watched: true}), text(setup{durable: true})},
 		)
 	}
+	shared := func(name string, only operation, full bool) row {
+		with := workload{setup{login: true, tenants: true, full: full}, load.Classic, 16, only}
+		without := workload{setup{full: full}, load.Classic, 16, only}
+		return row{"quotas and users : neither, pipelined " + name, with, without}
+	}
+	rows = append(rows, shared("gets", gets, false), shared("sets", sets, false), shared("sets that evict", sets, true))
 	reconnect := func(name string, s setup) row {
 		other := s
 		other.memcached = true
@@ -60,9 +74,12 @@ func (b *benchmark) turn(ctx context.Context, w workload) (rival.Turn, error) {
 	if w.pipeline == 0 {
 		return s.Reconnect(b.config, b.plan), nil
 	}
-	target, config := s.Target(), b.config
+	target, config := s.Target(), b.configFor(w.setup)
 	target.Protocol, config.Pipeline = w.protocol, w.pipeline
-	if w.durable {
+	switch {
+	case w.only == gets:
+		config.Reads = 1
+	case w.only == sets, w.durable:
 		config.Reads = 0
 	}
 	if w.scraped {

@@ -23,6 +23,8 @@ type setup struct {
 	memcached           bool
 	tls, login, scraped bool
 	durable, watched    bool // a durable one gets only sets
+	tenants             bool // it has the most quotas, and many users; it needs login
+	full                bool // a cache in which most sets evict
 }
 
 type server struct {
@@ -65,7 +67,22 @@ func (b *benchmark) server(ctx context.Context, want setup) (*server, error) {
 			return nil, err
 		}
 	}
+	if want.full {
+		return s, load.Fill(ctx, s.Target(), b.configFor(want))
+	}
 	return s, s.Fill(ctx, b.config)
+}
+
+// A full cache has this memory, and so many times the usual number of keys.
+const fullMemory, fullKeys = "64M", 25
+
+// configFor returns the load of a setup.
+func (b *benchmark) configFor(s setup) load.Config {
+	config := b.config
+	if s.full {
+		config.Keys *= fullKeys
+	}
+	return config
 }
 
 // rival returns the command line and the client settings of a setup.
@@ -90,7 +107,14 @@ func (b *benchmark) rival(want setup, args []string) (r rival.Rival, err error) 
 		if want.tls {
 			args = append(args, "--tls-cert", keys.certFile, "--tls-key", keys.keyFile)
 		}
-		if want.login {
+		if want.full {
+			programs.Memory = fullMemory
+		}
+		if want.tenants {
+			var flags []string
+			flags, err = b.tenantFlags(b.configFor(want).Keys)
+			args = append(args, flags...)
+		} else if want.login {
 			var users string
 			users, err = keys.authFile(programs.WeensyDB, b.dir)
 			args = append(args, "--auth-file", users)

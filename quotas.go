@@ -15,7 +15,7 @@ import (
 // error, nothing has changed. Warnings describes probable mistakes in the file.
 type Quotas = assembly.Quotas
 
-// LoadQuotas reads a file with lines of the form "PREFIX SIZE", which docs/sharing.md describes.
+// LoadQuotas reads a file with lines of the form "PREFIX SIZE", which docs/configuration.md describes.
 // An error in the file names its line.
 func LoadQuotas(file string) (*Quotas, error) {
 	f, err := quotafile.Load(file)

@@ -18,7 +18,7 @@ import (
 
 const maxFile = 1 << 20 // bytes
 
-// A File holds the quotas of the last successful load. It is safe for concurrent use. A nil File has
+// A File holds the quotas of the last successful load. It is safe for concurrent use. A nil or zero File has
 // no quotas, and cannot be reloaded.
 type File struct {
 	name    string
@@ -76,9 +76,11 @@ func read(name string) (*contents, error) {
 	return c, nil
 }
 
+func (f *File) loaded() bool { return f != nil && f.current.Load() != nil }
+
 // Quotas returns a copy of the quotas, sorted by prefix. It does not wait for a reload.
 func (f *File) Quotas() []quota.Quota {
-	if f == nil {
+	if !f.loaded() {
 		return nil
 	}
 	return slices.Clone(f.current.Load().quotas)
@@ -116,7 +118,7 @@ func (f *File) Digest() string {
 
 // Warnings describes probable mistakes. usable is the memory for data in bytes, or 0 if it is unknown.
 func (f *File) Warnings(usable int64) []string {
-	if f == nil {
+	if !f.loaded() {
 		return nil
 	}
 	c := f.current.Load()

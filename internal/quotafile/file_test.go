@@ -45,6 +45,7 @@ func TestSpellings(t *testing.T) {
 		plain,
 		"\xff\xfe" + utf16(plain),
 		"\ufeffapp: 64M\r\n\ufeff* 1.5m",
+		"# quotas\rapp: 64M\r* 1.5m\n",
 		"app: 64mb\r* 1572864\r",
 		"# caf\xe9\n\n  *\t1.5 MiB\t\n\tapp:   64  Mi # the shop's\n",
 		"app:\u00a064\u202fMB\n* 1572864 B#rest\n",
@@ -115,11 +116,19 @@ func TestWarnings(t *testing.T) {
 		manyQuotas(255) + "* 1024P": "add up to 256EiB",
 		"* 1M\na 64":                `line 2: the size has no unit, so "a" is limited to 64 bytes`,
 		"* 0":                       "limited to 0 bytes",
+		"my%20app 1M\n* 1M":         "taken literally",
+		"\\xff 1M\n* 1M":            "taken literally",
 		"a:, 1M\n* 1M":              "line 1: the comma",
 	} {
 		got := mustLoad(t, text).Warnings(2 << 20)
 		if len(got) != min(1, len(want)) || !strings.Contains(fmt.Sprint(got), want) {
 			t.Errorf("%.40q: got %q, want %q", text, got, want)
 		}
+	}
+}
+
+func TestZeroFileHasNoQuotas(t *testing.T) {
+	if f := new(File); f.Quotas() != nil || f.Warnings(0) != nil || f.Reload() == nil {
+		t.Error("it has quotas or warnings, or can be reloaded")
 	}
 }

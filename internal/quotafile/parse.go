@@ -33,6 +33,7 @@ func parse(text string) (*contents, error) {
 	c := new(contents)
 	var numbers []int // of the line of each quota
 	n := 0
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) // a file can mix line ends
 	for line := range strings.Lines(text) {
 		n++
 		line = strings.TrimSpace(strings.TrimPrefix(line, textio.BOM))
@@ -77,6 +78,9 @@ func checkAddition(q quota.Quota, earlier []quota.Quota, numbers []int) error {
 // sizeSyntax is narrower than quantity.Size, which also takes fractions of a byte and exponents.
 var sizeSyntax = regexp.MustCompile(`^(?i)(\d+( ?b)?|\d+(\.\d+)? ?[kmgtp]i?b?)$`)
 
+// escapeSyntax finds attempts at escaping or quoting within a word.
+var escapeSyntax = regexp.MustCompile(`%[[:xdigit:]]{2}|[\\"']`)
+
 // parseLine also returns a warning if the line is valid but probably a mistake.
 func parseLine(line string) (q quota.Quota, warning string, err error) {
 	prefix, rest, err := cutPrefix(line)
@@ -101,6 +105,8 @@ func parseLine(line string) (q quota.Quota, warning string, err error) {
 		warning = fmt.Sprintf("the size has no unit, so %.60q is limited to %d bytes", prefix, q.Size)
 	case strings.ContainsAny(prefix, ",;") && strings.HasPrefix(line, prefix):
 		warning = fmt.Sprintf("the comma or semicolon is part of the prefix %.60q; quote it if that is intended", prefix)
+	case escapeSyntax.MatchString(prefix) && strings.HasPrefix(line, prefix):
+		warning = fmt.Sprintf("the prefix %.60q is taken literally; only double quotes allow spaces and escapes", prefix)
 	}
 	return q, warning, nil
 }

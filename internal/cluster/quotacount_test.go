@@ -18,9 +18,9 @@ import (
 )
 
 var quotaFiles = []string{
-	"a: 40K\nb: 300K\n* 1M\n",
-	"a: 400K\nb: 20K\n* 1M\n",
-	"a: 40K\nb:1 100K\nb:2 10K\n* 1M\n",
+	"a: 40K\nb: 300K\n* 1024K\n",
+	"a: 400K\nb: 20K\n* 1024K\n",
+	"a: 40K\nb:1 100K\nb:2 10K\n* 1024K\n",
 	"b: 300K\nc 100K\n",
 	"* 500K\n",
 }
@@ -48,7 +48,6 @@ func quotaScript(random *rand.Rand) (script string) {
 		func() string { return "exch " + name() + " " + name() },
 		func() string { return changes() + "commit" },
 		func() string { return changes() + "delete " + name() + "\ncommit" },
-		func() string { return changes() + "send " + name() + " " + value() + "\ncommit" },
 		func() string { return "send " + name() + " " + value() },
 		func() string { return "recv " + name() },
 		func() string { return fmt.Sprint("take ", name(), " ", lease()) },
@@ -114,13 +113,19 @@ func countAfresh(m *clustertest.Member) {
 	})
 }
 
+// matchFile reports whether counts have exactly the quotas of one of the quotaFiles.
+func matchFile(counts []quotaCount, file string) bool {
+	isMissing := func(c quotaCount) bool { return !strings.Contains(file, fmt.Sprintf("%s %dK\n", c.Prefix, c.Size>>10)) }
+	return len(counts) == strings.Count(file, "\n") && !slices.ContainsFunc(counts, isMissing)
+}
+
 // wantRecount waits until the counters of every node match, because expired items count until they are swept.
 func wantRecount(t *testing.T, c *clustertest.Cluster, file string) {
 	t.Helper()
 	for _, m := range c.Members {
 		testutil.Retry(t, func() error {
 			got, want := quotaCounts(m), recount(m, c.LeaderOf(m.Shard))
-			if slices.Equal(got, want) && len(got) == strings.Count(file, "\n") {
+			if slices.Equal(got, want) && matchFile(got, file) {
 				return nil
 			}
 			time.Sleep(time.Second) // a recount is expensive
@@ -145,16 +150,19 @@ func TestQuotaCountersMatchARecount(t *testing.T) {
 			reload(file)
 		}
 		events := quotaEvents(t, c, change)
+		allReplies := ""
 		run := func(e quotaEvent) {
 			t.Log("event:", e.name)
 			var clients sync.WaitGroup
-			for range 3 {
+			var replies [3]string
+			for i := range replies {
 				m, script := c.Members[random.IntN(len(c.Members))], quotaScript(random)
-				clients.Go(func() { replyOf(m, script) }) // any outcome is allowed
+				clients.Go(func() { replies[i] = replyOf(m, script) }) // any outcome is allowed
 			}
 			time.Sleep(time.Duration(random.IntN(50)) * time.Millisecond)
 			e.run()
 			clients.Wait()
+			allReplies += strings.Join(replies[:], "")
 			c.AwaitBalance()
 			wantRecount(t, c, file)
 		}
@@ -171,6 +179,11 @@ func TestQuotaCountersMatchARecount(t *testing.T) {
 			c.RemoveShard(1)
 			c.Members = c.Members[:3]
 		}})
+		for _, word := range []string{"STORED", "DELETED", "TOUCHED", "COMMITTED", "SENT", "LOCKED"} {
+			if !strings.Contains(allReplies, "\n"+word) {
+				t.Errorf("no request was answered with %s", word)
+			}
+		}
 		countAfresh(c.Follower())
 		wantRecount(t, c, file)
 

@@ -87,7 +87,7 @@ type deleteCommand struct {
 	session.Target
 	Key    *string `arg:"" optional:"" name:"KEY" help:"The key."`
 	Prefix *string `placeholder:"PREFIX" env:"-" help:"Delete all keys with this prefix, and print their number."`
-	DryRun bool    `env:"-" help:"With --prefix: print the number of keys and a sample, and delete nothing."`
+	DryRun bool    `env:"-" help:"With --prefix: print the number of keys and a sample, and delete nothing. It does not check that you may delete them."`
 }
 
 func (*deleteCommand) Help() string {

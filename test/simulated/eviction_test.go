@@ -3,6 +3,8 @@ package simulated
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -13,12 +15,15 @@ import (
 )
 
 // TestEvictExpiring runs all workloads in a full cluster. Their items have no TTL, so their checks
-// fail if one is evicted. Odd seeds add a shard, and remove it.
+// fail if one is evicted. Odd seeds have a quota, add a shard, and remove it.
 func TestEvictExpiring(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	searchEvicting(t, 2, func(w *world) {
 		w.setEviction(weensydb.EvictExpiring)
 		w.load.sharded = !w.cluster.LeaseReads
+		if w.load.sharded {
+			w.setQuotas("* 4M\n")
+		}
 		w.addShard(0)
 		w.awaitHealth()
 		w.awaitFlood(machineMemory / 2)
@@ -47,6 +52,18 @@ func TestEvictAny(t *testing.T) {
 			w.disturb(1)
 		}
 	})
+}
+
+// setQuotas precedes the first machine.
+func (w *world) setQuotas(text string) {
+	file := filepath.Join(w.t.TempDir(), "quotas")
+	err := os.WriteFile(file, []byte(text), 0o600)
+	if err == nil {
+		w.quotas, err = weensydb.LoadQuotas(file)
+	}
+	if err != nil {
+		w.t.Fatal(err)
+	}
 }
 
 // setEviction precedes the first machine. It makes the flood cheaper to simulate.

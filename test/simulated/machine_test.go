@@ -59,6 +59,7 @@ func (w *world) addMachine(s *shard, rng *rand.Rand) *machine {
 		m.Bootstrap = w.voters
 	}
 	m.Config.Memory = machineMemory
+	m.Config.Quotas = w.quotas
 	if m.Config.Evict = w.evict; w.evict != "" {
 		m.Config.MaxItemSize = machineMemory / 8 // its buffers and its reserve leave less to fill
 	}

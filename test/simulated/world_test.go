@@ -32,6 +32,7 @@ type world struct {
 	shards   []*shard
 	machines []*machine        // that have not left for good
 	evict    weensydb.Eviction // if set, a flood fills the memory
+	quotas   *weensydb.Quotas  // or nil
 	archive  *archiving        // if set, its journal replaces the usual clients
 	voters   int               // of each shard
 	clocks   clocks

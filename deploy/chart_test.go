@@ -98,7 +98,7 @@ func TestChartPassesQuotasToEveryShard(t *testing.T) {
     "é:" 1K
 `
 	sh.wantRendered(t, "chart", values, map[string]int{file: 1, "--quota-file=": 2, "name: db-weensydb-quotas": 3})
-	sh.wantRendered(t, "chart", "quotas: {a: null}", map[string]int{"--quota-file": 0, "db-weensydb-quotas": 1})
+	sh.wantRendered(t, "chart", "quotas: {a: null}", map[string]int{"-quota": 0, "ConfigMap": 0})
 }
 
 func TestChartArchivesToS3(t *testing.T) {

@@ -37,8 +37,10 @@ func testSharing(n *namespace) {
 
 	n.apply("upgrade", values) // the pod is not replaced, as in a held rollout
 	p.updateSecrets()
-	awaitMetric("weensydb_quota_fullest_ratio 0")
 	awaitMetric("weensydb_reload_failed 0")
+	n.apply("upgrade", values+",quotas.shop:=8Ki") // it takes over the ConfigMap that was kept
+	p.updateSecrets()
+	awaitMetric(`weensydb_quota_limit_bytes{prefix="shop:"} 8192`)
 
 	want, err := os.ReadFile("dashboard.json")
 	must(n.T, err)

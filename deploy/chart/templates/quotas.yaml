@@ -24,12 +24,15 @@
 {{- end }}
 {{- end }}
 
-{{- /* It exists without quotas too: after the last one is removed, pods mount it until they are replaced. */}}
+{{- with include "weensydb.quotas" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "weensydb.name" . }}-quotas
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "weensydb.labels" . | nindent 4 }}
+  name: {{ include "weensydb.name" $ }}-quotas
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "weensydb.labels" $ | nindent 4 }}
+  {{- /* After the last quota is removed, pods mount it until they are replaced. */}}
+  annotations: {helm.sh/resource-policy: keep}
 data:
-  quotas: | {{- include "weensydb.quotas" . | trim | default "# No quotas." | nindent 4 }}
+  quotas: | {{- trim . | nindent 4 }}
+{{- end }}

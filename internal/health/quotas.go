@@ -63,8 +63,9 @@ func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, lead
 	slices.SortStableFunc(full, func(a, b string) int { return states[b].since.Compare(states[a].since) })
 	*f = append(*f, Condition{
 		Name: QuotaFull, Severity: Critical, Detail: namePrefixes(full),
-		Summary: "A quota is full, and writes under its prefix are refused. Other prefixes are not affected.",
-		Advice:  "Delete data under the prefix, or raise its size in the quota file. See 'weensydb stats quotas'.",
+		Summary: "A quota is full, and writes under its prefix are refused.",
+		Advice: "Other prefixes are not affected. " +
+			"Delete data under the full one, or raise its size in the quota file. See 'weensydb stats quotas'.",
 	})
 }
 

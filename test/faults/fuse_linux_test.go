@@ -10,6 +10,7 @@ import (
 	iofs "io/fs"
 	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -40,28 +41,52 @@ func mountDisk(t *testing.T, disk *sim.Disk) (dir string, unmount func()) {
 	if err != nil {
 		testutil.Lacks(t, fmt.Sprintf("leave to mount a FUSE file system: %v", err))
 	}
-	mounted := true
-	unmount = func() {
-		if !mounted {
-			return
-		}
-		mounted = false
-		ended := make(chan error, 1)
-		go func() { ended <- server.Unmount() }()
-		select {
-		case err = <-ended:
-		case <-time.After(clitest.Patience):
-			err = errors.New("it does not end")
-		}
-		if err != nil {
+	unmount = sync.OnceFunc(func() {
+		if err := stopServing(server, dir); err != nil {
 			t.Error("unmount:", err)
-			if syscall.Unmount(dir, syscall.MNT_DETACH) != nil {
-				exec.Command("fusermount3", "-u", "-z", dir).Run() // nothing is left to try
-			}
 		}
-	}
+	})
 	t.Cleanup(unmount)
 	return dir, unmount
+}
+
+// stopServing unmounts and removes dir, and waits until the server has stopped.
+//
+// A mount namespace that any process has created in the meantime holds a copy of the mount, and
+// server.Unmount would wait for the end of that namespace. Removing the mount point detaches all copies.
+func stopServing(server *fuse.Server, dir string) error {
+	if syscall.Unmount(dir, syscall.MNT_DETACH) != nil { // only root may do that
+		if output, err := exec.Command("fusermount3", "-u", "-z", dir).CombinedOutput(); err != nil {
+			return fmt.Errorf("fusermount3: %w: %s", err, output)
+		}
+	}
+	if err := os.Remove(dir); err != nil {
+		return err
+	}
+	stopped := make(chan struct{})
+	go func() {
+		server.Wait()
+		close(stopped)
+	}()
+	select {
+	case <-stopped:
+		return nil
+	case <-time.After(clitest.Patience):
+		return errors.New("the file system is still in use")
+	}
+}
+
+// Tests of other packages create mount namespaces while these tests run.
+func TestUnmountBesideAMountNamespace(t *testing.T) {
+	_, unmount := mountDisk(t, sim.NewDisk(1))
+	holder := exec.Command("sleep", "infinity")
+	holder.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	if err := holder.Start(); err != nil {
+		testutil.Lacks(t, fmt.Sprintf("permission to create a mount namespace: %v", err))
+	}
+	defer holder.Wait()
+	defer holder.Process.Kill()
+	unmount() // fails the test unless the file server stops
 }
 
 // diskDir is the root of the mounted file system. Nothing of it is cached: the

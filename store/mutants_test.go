@@ -76,6 +76,10 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "if !p.protect || which >= stubs {", New: "if !p.protect || which >= stubs || active {",
 	},
 	{
+		Name: "a recount lowers the protection early", Test: "TestRecountKeepsLimitsAndProtection", File: "quota.go",
+		Old: "a.formerProtection.Store(a.protection())", New: "if !active { a.formerProtection.Store(a.protection()) }",
+	},
+	{
 		Name: "protected pages stay sparse", Test: "TestProtectedPagesAreCompacted", File: "quota_protect.go",
 		Old: "return p.protect && p.stalls", New: "return !active && p.protect && p.stalls",
 	},

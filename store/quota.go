@@ -24,9 +24,12 @@ type account struct {
 	prefix    string
 	unlimited bool // it is for the names without a quota; its size of 0 protects nothing
 
-	size       atomic.Int64
-	formerSize atomic.Int64 // during a recount, and otherwise 0
-	counted    atomic.Bool
+	size    atomic.Int64
+	counted atomic.Bool
+
+	// During a recount the account may still include names that are leaving it, so it keeps at least its former
+	// size and protection. Both are 0 at other times.
+	formerSize, formerProtection atomic.Int64
 
 	itemCount atomic.Pointer[itemCount] // see items
 	locks     atomic.Int64
@@ -40,8 +43,7 @@ func (t *Table) newAccount(prefix string) *account {
 	return a
 }
 
-// limit returns the maximum of the unevictable bytes. During a recount the account may still include names that are
-// leaving it, so a lower size must wait.
+// limit returns the maximum of the unevictable bytes.
 func (a *account) limit() int64 { return max(a.size.Load(), a.formerSize.Load()) }
 
 // A quotaSet assigns each name to an account. It never changes.
@@ -136,8 +138,11 @@ func (t *Table) recountQuotas() {
 // setQuotasLocked keeps the accounts of former, and counts the others. The caller holds quotaMu.
 func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 	next := t.newQuotaSet(slices.Sorted(maps.Keys(sizes)), former)
-	for _, a := range next.all() {
+	for _, a := range former.all() {
 		a.formerSize.Store(a.size.Load())
+		a.formerProtection.Store(a.protection())
+	}
+	for _, a := range next.all() {
 		a.size.Store(sizes[a.prefix])
 	}
 	if !slices.Equal(next.all(), former.all()) {
@@ -148,11 +153,12 @@ func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 		}
 		t.recountLocks(next)
 	}
+	t.shareProtection()
 	for _, a := range next.all() {
 		a.formerSize.Store(0)
+		a.formerProtection.Store(0)
 		a.counted.Store(true)
 	}
-	t.shareProtection()
 }
 
 // quotaUsage implements storehook.Quotas.

@@ -47,7 +47,7 @@ func (t *Table) shareProtection() {
 func (a *account) protection() int64 {
 	wanted := max(0, a.size.Load()-a.unevictable())
 	fraction := 1 - math.Float64frombits(a.table.unprotected.Load())
-	return int64(fraction * float64(wanted))
+	return max(int64(fraction*float64(wanted)), a.formerProtection.Load())
 }
 
 // evictable returns the bytes of the account's items that the policy covers. The Table evicts.

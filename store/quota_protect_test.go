@@ -239,22 +239,33 @@ func TestProtectionOutlastsAChangeOfPolicy(t *testing.T) {
 	s.wantAll("a:ttl")
 }
 
-// The recount waits for the last stripe, while a prefix is leaving the quota for all other names.
+// The recount waits for the first stripe, while b: is leaving the quota for all other names and c: stays in it.
 func TestRecountKeepsLimitsAndProtection(t *testing.T) {
-	s := newSharedTable(t, sharedMemory, false)
-	quarter := s.half() / 2
-	sizes{"a:": quarter, "*": quarter}.apply(s.Table)
+	const small, huge = 1 << 20, 1 << 40
+	s := newSharedTable(t, sharedMemory, true)
+	sizes{"*": huge}.apply(s.Table)
+	s.add("b:", 2*small, 2000)
+	s.add("c:", small, 2000)
 	former := s.quotas.Load()
+
 	var recount sync.WaitGroup
-	defer recount.Wait()
-	s.stripes[stripeCount-1].mu.Lock()
-	defer s.stripes[stripeCount-1].mu.Unlock()
-	recount.Go(func() { sizes{"a:": quarter, "b:": quarter, "*": 0}.apply(s.Table) })
+	s.stripes[0].mu.Lock()
+	recount.Go(func() { sizes{"b:": 2 * small, "*": small}.apply(s.Table) })
 	testutil.Eventually(t, "the recount begins", func() bool { return s.quotas.Load() != former })
 	s.shareProtection()
-	protectsByNewSizes := s.usageOf("a:").Protection == quarter && former.others.protection() == 0
-	if !protectsByNewSizes || s.usageOf("b:").Counted || former.others.limit() != quarter {
-		t.Errorf("the quotas are %+v, and the limit for other names is %d", s.quotaUsage(), former.others.limit())
+	if a := former.others; a.limit() != huge || a.protection() > s.half() || s.usageOf("b:").Counted {
+		t.Errorf("other names have the limit %d and the protection %d: %+v", a.limit(), a.protection(), s.quotaUsage())
+	}
+	for i := 1; i < stripeCount; i++ {
+		s.forceOut(&s.stripes[i], evictingNow, pressure{protect: true})
+	}
+	s.stripes[0].mu.Unlock()
+	recount.Wait()
+
+	s.wantAll("b:")
+	s.wantAll("c:")
+	if a := former.others; a.limit() != small || a.protection() != small {
+		t.Errorf("after the recount, other names have the limit %d and the protection %d", a.limit(), a.protection())
 	}
 }
 

@@ -64,7 +64,7 @@ func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, lead
 	*f = append(*f, Condition{
 		Name: QuotaFull, Severity: Critical, Detail: namePrefixes(full),
 		Summary: "A quota is full, and writes under its prefix are refused.",
-		Advice: "Other prefixes are not affected. " +
+		Advice: "Other quotas are not affected. " +
 			"Delete data under the full one, or raise its size in the quota file. See 'weensydb stats quotas'.",
 	})
 }

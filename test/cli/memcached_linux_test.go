@@ -60,8 +60,14 @@ func TestMemcachedOnTCP(t *testing.T) {
 	port := c.Expect(`^  memcache +127\.0\.0\.1:(\d+)$`)
 	c.Expect(`^  mode +cache: evicts`)
 	c.Expect(`WARN.*-f 1.1 has no effect`)
-	if got := openPorts(t, c.Cmd.Process.Pid); !slices.Equal(got, []string{port}) {
-		t.Errorf("ports %v are open, want only %s", got, port)
+	// The kernel's table can repeat or omit a row while other processes open and close sockets.
+	var open []string
+	testutil.Eventually(t, "the port is listed", func() bool {
+		open = openPorts(t, c.Cmd.Process.Pid)
+		return slices.Contains(open, port)
+	})
+	if open = slices.Compact(open); len(open) > 1 {
+		t.Errorf("ports %v are open, want only %s", open, port)
 	}
 	conn, value := testutil.Dial(t, "127.0.0.1:"+port), strings.Repeat("x", 10<<20-100)
 	testutil.Talk(t, conn, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", len(value), value), "STORED\r\n")

@@ -157,8 +157,10 @@ func TestServeLifecycle(t *testing.T) {
 	}
 	c.Expect(`^  http +` + web + `$`)
 
-	code, stderr := clitest.Start(t, "serve", "--cache", "--weensy=", "--memcache=127.0.0.1:0", "--http", web).Exit()
-	if code != exit.CodeRefused || !strings.Contains(stderr, "http: "+web+" is in use") {
+	// The server probes the next ports for its advice, and those after web are reserved by other tests.
+	used := testutil.Listen(t).Addr().String()
+	code, stderr := clitest.Start(t, "serve", "--cache", "--weensy=", "--memcache=127.0.0.1:0", "--http", used).Exit()
+	if code != exit.CodeRefused || !strings.Contains(stderr, "http: "+used+" is in use") {
 		t.Errorf("--http on a port in use: exit code %d:\n%s", code, stderr)
 	}
 

@@ -29,7 +29,7 @@ func expectConnections(t testing.TB, c *conn, n int) {
 
 func TestRequestTimeout(t *testing.T) {
 	t.Parallel()
-	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = shortly })
+	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = beyondPauses }) // also for a TLS handshake
 	bystander := dial(t, db.MemcacheAddr())
 	bystander.ask(t, "mn\r\n", "MN\r\n")
 	tests := []struct{ name, addr, begun, reply string }{

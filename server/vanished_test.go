@@ -13,7 +13,8 @@ import (
 // TestVanishedBehindMuch: who waits for a lock, has sent more behind that request than the
 // server reads ahead, and goes away, does not wait for ever.
 func TestVanishedBehindMuch(t *testing.T) {
-	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = shortly })
+	t.Parallel()
+	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = beyondPauses })
 	c := dial(t, db.MemcacheAddr())
 	c.ask(t, "lock a 1000000\r\n", "LOCKED 1 1000000 0\r\n")
 	gone := dial(t, db.MemcacheAddr())
@@ -48,7 +49,8 @@ func TestVanishedWithinTransaction(t *testing.T) {
 // TestIdleTransaction: who has begun a large transaction and does not go on has to give
 // others back what it holds. A small one may be left open.
 func TestIdleTransaction(t *testing.T) {
-	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = shortly })
+	t.Parallel()
+	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = beyondPauses })
 	small := dial(t, db.MemcacheAddr())
 	small.ask(t, "begin\r\nset small 0 0 1\r\nx\r\n", "OK\r\nQUEUED\r\n")
 	value := strings.Repeat("x", 900_000)

@@ -147,6 +147,9 @@ func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 	}
 	if !slices.Equal(next.all(), former.all()) {
 		t.quotas.Store(next)
+		for _, a := range former.all() {
+			a.size.Store(sizes[a.prefix]) // 0 for a removed quota, whose size shareProtection no longer caps
+		}
 		t.shareProtection()
 		for i := range t.stripes {
 			t.stripes[i].recount(t.arena, next)

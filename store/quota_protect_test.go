@@ -239,11 +239,12 @@ func TestProtectionOutlastsAChangeOfPolicy(t *testing.T) {
 	s.wantAll("a:ttl")
 }
 
-// The recount waits for the first stripe, while b: is leaving the quota for all other names and c: stays in it.
+// The recount waits for the first stripe, while b: is leaving the quota for all other names, c: stays in it, and
+// the quota of d: is removed.
 func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 	const small, huge = 1 << 20, 1 << 40
 	s := newSharedTable(t, sharedMemory, true)
-	sizes{"*": huge}.apply(s.Table)
+	sizes{"*": huge, "d:": huge / 10}.apply(s.Table)
 	s.add("b:", 2*small, 2000)
 	s.add("c:", small, 2000)
 	former := s.quotas.Load()
@@ -253,8 +254,13 @@ func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 	recount.Go(func() { sizes{"b:": 2 * small, "*": small}.apply(s.Table) })
 	testutil.Eventually(t, "the recount begins", func() bool { return s.quotas.Load() != former })
 	s.shareProtection()
-	if a := former.others; a.limit() != huge || a.protection() > s.half() || s.usageOf("b:").Counted {
-		t.Errorf("other names have the limit %d and the protection %d: %+v", a.limit(), a.protection(), s.quotaUsage())
+	if limit := former.others.limit(); limit != huge || s.usageOf("b:").Counted {
+		t.Errorf("the quotas are %+v, and the limit for other names is %d", s.quotaUsage(), limit)
+	}
+	for _, a := range former.all() {
+		if a.protection() > s.half() {
+			t.Errorf("%s has a protection of %d bytes", a.prefix, a.protection())
+		}
 	}
 	for i := 1; i < stripeCount; i++ {
 		s.forceOut(&s.stripes[i], evictingNow, pressure{protect: true})

@@ -172,11 +172,32 @@ func (n *Network) rerouteLocked() {
 	}
 }
 
-// SetBandwidth limits what h sends on all its connections together, in bytes per second. 0 is no limit.
+// SetBandwidth limits what h sends on all its connections together, in bytes per second. 0 ends the limit,
+// also for the packets that are already queued.
 func (h *Host) SetBandwidth(bytes int) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
 	h.bandwidth = bytes
+	if bytes == 0 && time.Now().Before(h.busyUntil) {
+		h.sendQueueLocked()
+	}
+}
+
+// sendQueueLocked makes the packets of h arrive no later than one that it sends now.
+func (h *Host) sendQueueLocked() {
+	h.busyUntil = time.Time{}
+	latest := time.Now().Add(h.net.distance + 2*h.net.latency)
+	for _, c := range h.net.conns {
+		if c.peer.owner.host != h {
+			continue
+		}
+		for _, p := range c.packets() {
+			if p.arrival.After(latest) {
+				p.arrival = latest
+			}
+		}
+		c.changed.notify()
+	}
 }
 
 // transmitLocked returns when a packet that h sends now arrives, or zero if it cannot pass.

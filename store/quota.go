@@ -26,6 +26,7 @@ type account struct {
 
 	size    atomic.Int64
 	counted atomic.Bool
+	removed atomic.Bool // it serves only the stripes that await their recount
 
 	// During a recount the account may still include names that are leaving it, so it keeps at least its former
 	// size and protection. Both are 0 at other times.
@@ -141,15 +142,14 @@ func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 	for _, a := range former.all() {
 		a.formerSize.Store(a.size.Load())
 		a.formerProtection.Store(a.protection())
+		_, kept := sizes[a.prefix]
+		a.removed.Store(!kept)
 	}
 	for _, a := range next.all() {
 		a.size.Store(sizes[a.prefix])
 	}
 	if !slices.Equal(next.all(), former.all()) {
 		t.quotas.Store(next)
-		for _, a := range former.all() {
-			a.size.Store(sizes[a.prefix]) // 0 for a removed quota, whose size shareProtection no longer caps
-		}
 		t.shareProtection()
 		for i := range t.stripes {
 			t.stripes[i].recount(t.arena, next)

@@ -45,6 +45,9 @@ func (t *Table) shareProtection() {
 
 // protection returns how many bytes of the account's evictable items are protected.
 func (a *account) protection() int64 {
+	if a.removed.Load() { // shareProtection no longer caps its size
+		return a.formerProtection.Load()
+	}
 	wanted := max(0, a.size.Load()-a.unevictable())
 	fraction := 1 - math.Float64frombits(a.table.unprotected.Load())
 	return max(int64(fraction*float64(wanted)), a.formerProtection.Load())

@@ -49,8 +49,7 @@ func TestVanishedWithinTransaction(t *testing.T) {
 // TestIdleTransaction: who has begun a large transaction and does not go on has to give
 // others back what it holds. A small one may be left open.
 func TestIdleTransaction(t *testing.T) {
-	t.Parallel()
-	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = beyondPauses })
+	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = shortly }) // before stalled clients lose memory
 	small := dial(t, db.MemcacheAddr())
 	small.ask(t, "begin\r\nset small 0 0 1\r\nx\r\n", "OK\r\nQUEUED\r\n")
 	value := strings.Repeat("x", 900_000)
@@ -66,9 +65,10 @@ func TestIdleTransaction(t *testing.T) {
 		}
 		return nil
 	})
-	c := dial(t, db.MemcacheAddr())
 	testutil.Retry(t, func() error {
-		c.send(t, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", len(value), value))
+		c := dial(t, db.MemcacheAddr()) // after a pause, this request times out too
+		defer c.Close()
+		fmt.Fprintf(c, "set k 0 0 %d\r\n%s\r\n", len(value), value)
 		if line, err := readLine(c.in); line != "STORED" {
 			return fmt.Errorf("another client's set: %s %v", line, err)
 		}

@@ -183,7 +183,7 @@ func (h *Host) SetBandwidth(bytes int) {
 	}
 }
 
-// sendQueueLocked makes the packets of h arrive no later than one that it sends now.
+// sendQueueLocked makes the packets of h arrive within the network's maximum delay.
 func (h *Host) sendQueueLocked() {
 	h.busyUntil = time.Time{}
 	latest := time.Now().Add(h.net.distance + 2*h.net.latency)

@@ -77,6 +77,11 @@ type Config struct {
 	// Memory, at most 16 MiB.
 	RetainLog int64
 
+	// ShortTouches logs only the key and the new time when a touch replaces one expiry time by another,
+	// instead of the whole item. A watch that has to read such a touch from the log ends with
+	// ErrCompacted. Releases before 0.5.0 cannot open the directory afterwards. A Cache ignores it.
+	ShortTouches bool
+
 	// Progress, if not nil, is called during Open with the bytes read and the total, first for the
 	// snapshot and then for the log, or for CacheFile. It is never called concurrently.
 	Progress func(done, total int64)

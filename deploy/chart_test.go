@@ -175,6 +175,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"settings: {idle-timeout: 30}":                     "/settings/idle-timeout",
 		"settings: {dir: /tmp}":                            "'dir' not allowed",
 		"{mode: cluster, settings: {durability: none}}":    "must be always",
+		"{mode: cache, settings: {short-touches: true}}":   "remove settings.short-touches",
 		"settings: {lease-reads: true}":                    "lease-reads needs mode cluster",
 		"{mode: cluster, settings: {lease-reads: 1}}":      "/settings/lease-reads",
 		"settings: {evict: lru}":                           "/settings/evict",

@@ -49,6 +49,7 @@ type Config struct {
 	CacheFile     string        // for statistics: where a Cache is saved
 	DisableFlush  bool          // refuse flush_all and delete_prefix (--disable-flush-all); see DisableFlushAll
 	DisableDump   bool          // refuse the requests that list keys
+	ShortTouches  bool          // only reported, by stats settings
 	SlowThreshold time.Duration // of the slow log; 0: the default
 
 	DisableFlushAll bool // refuse only flush_all (--disable-flush); see DisableFlush

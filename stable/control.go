@@ -14,6 +14,9 @@ const (
 	controlFileSize = 2 * controlDistance
 )
 
+// extendedVersion is the format version of the control file after Options.Extended.
+const extendedVersion = 3
+
 // place is where the log ends.
 type place struct {
 	segment  uint64 // 0 if there is none
@@ -25,6 +28,7 @@ type place struct {
 type control struct {
 	version   uint32 // of the format, as it was read
 	clean     bool
+	extended  bool   // see Options.Extended
 	legacy    bool   // written by a release without I11: newest may be too low
 	write     uint64 // rises with each write
 	identity  uint64
@@ -52,6 +56,9 @@ func (c *control) encode() []byte {
 	le := binary.LittleEndian
 	copy(b, controlMagic)
 	le.PutUint32(b[8:], versionOf(c.cutoff.member))
+	if c.extended && !c.cutoff.member {
+		le.PutUint32(b[8:], extendedVersion)
+	}
 	if c.clean {
 		le.PutUint32(b[12:], 1)
 	}
@@ -79,6 +86,7 @@ func parseControl(b []byte) (c control, ok bool) {
 	}
 	c.version = le.Uint32(b[8:])
 	c.cutoff.member = c.version == memberVersion
+	c.extended = c.version == extendedVersion
 	c.clean = le.Uint32(b[12:])&1 != 0
 	c.legacy = b[12]&2 == 0
 	for i, p := range []*uint64{&c.write, &c.identity, &c.cutoff.oldest, &c.newest, &c.positions, &c.ids, &c.nextPosition, &c.nextID, &c.end.segment} {
@@ -158,8 +166,8 @@ func readControl(fs FS, file File) (c control, whole int, err error) {
 		if !ok {
 			continue
 		}
-		if copied.version > memberVersion {
-			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, memberVersion)
+		if copied.version > extendedVersion {
+			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, extendedVersion)
 		}
 		if whole++; copied.write >= c.write {
 			c = copied

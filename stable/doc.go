@@ -131,7 +131,8 @@
 //
 // The version is 1, except in the control file and the snapshots of a cluster member
 // (Options.Member), where it is 2 with the same layout. A log has version 2 as soon as
-// its control file or its newest snapshot has, so one rename converts it.
+// its control file or its newest snapshot has, so one rename converts it. The control file
+// of another log has version 3 after Options.Extended, again with the same layout.
 //
 // # Corruption and torn tails
 //

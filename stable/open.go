@@ -97,6 +97,7 @@ func (l *Log) open() error {
 	if err := l.begun(); err != nil {
 		return err
 	}
+	l.control.extended = l.control.extended || l.options.Extended
 	if err := l.enableWrites(s); err != nil {
 		return err
 	}

@@ -71,6 +71,10 @@ type Options struct {
 	// version 1 is opened too, and has version 2 from its next snapshot on. Without
 	// Member, Open refuses version 2 with ErrMember.
 	Member bool
+	// Extended gives the control file version 3 before any record is appended, so that releases
+	// before 0.5.0 refuse the log. It is for records that they cannot read. The log keeps that
+	// version when it is opened without Extended, until it becomes that of a Member.
+	Extended bool
 
 	freeSpace     func() int64  // bytes; nil unless the file system is copy-on-write
 	checkInterval time.Duration // tests: instead of fileCheckInterval

@@ -95,4 +95,5 @@
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
 // and cache_save.go and cache_load.go keep a cache across a restart. quota.go limits and protects prefixes.
+// retime.go logs touches without their values.
 package store

@@ -18,6 +18,7 @@ const (
 	ClockReset                 // the clock goes back from Item.Expiry to the time of the record; what had expired is gone
 	Annotate                   // the annotation Key of a Shard has this value, or is removed if that is empty
 	Silent                     // what follows in the record moves items between shards, and causes no events
+	Retime                     // the item Key now expires at Item.Expiry, and keeps its value and CAS token
 
 	firstLock      = Kind(lock.Grant) // from here on they are those of package lock
 	removedMessage = Kind(lock.Removed)
@@ -25,7 +26,7 @@ const (
 
 // Effect is one change, complete: it says what is true after it, not what
 // changed. The log keeps effects, and applying them in the order of their
-// positions gives the state again.
+// positions gives the state again. Only a Retime depends on the item before it.
 type Effect struct {
 	Kind Kind
 	Key  []byte
@@ -42,6 +43,7 @@ type Effect struct {
 	insert bool     // the item was absent: it takes the next ID
 	chain  int      // which of its stripe's chains has been prepared for it
 	same   bool     // the value is the one that the item has
+	short  bool     // it is a Put that is logged as a Retime; see retime.go
 
 	spareCAS bool // the item gets a CAS field although its token is the position; see casfield.go
 }
@@ -65,6 +67,9 @@ func (e *Effect) AppendValue(dst []byte) []byte {
 	}
 	return dst
 }
+
+// changesItem reports whether e changes one item.
+func (e *Effect) changesItem() bool { return e.Kind == Put || e.Kind == Remove || e.Kind == Retime }
 
 // keepsStub reports whether the value is one that stays on the SSD.
 func (e *Effect) keepsStub() bool { return e.parts[0].blob.onSSD && e.parts[1].len() == 0 }

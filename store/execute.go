@@ -74,6 +74,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 				return res.wait(s.newest, floor)
 			}
 			res.effects[0].spareCAS = t.reservesCAS(&res.effects[0])
+			res.effects[0].short = res.effects[0].onlyRetimes(cur) && t.shortTouches.Load()
 			if s.quotas != nil && s.exceedsQuota(t, cur, res) {
 				res.reset(res.Now)
 				return overQuota
@@ -89,7 +90,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 			}
 			position, saver, ok := t.append(res, room, floor)
 			if !ok {
-				continue // a flush came in between: what was decided may be wrong
+				continue // a flush or the expiry came in between: what was decided may be wrong
 			}
 			saver.save(t, s, tag, cur)
 			if stream { // before apply, which may move the item
@@ -223,12 +224,12 @@ func (t *Table) reserve(res *Result, effects []Effect, inserts int) (room Reserv
 }
 
 // append numbers the effects of res, unless they were decided under a floor that
-// is no longer in force. It also learns of the snapshot for which the old state
-// has to be saved first.
+// is no longer in force, or are a late touch. It also learns of the snapshot for which
+// the old state has to be saved first.
 func (t *Table) append(res *Result, room Reservation, floor uint64) (position uint64, saver *snapshot, ok bool) {
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	if t.floor.Load() != floor {
+	if t.floor.Load() != floor || t.touchIsLate(res) {
 		t.log.Release(room)
 		return 0, nil, false
 	}

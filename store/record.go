@@ -17,6 +17,7 @@ const RecordKind = 1
 //	          Put:      marks 1, key, ID uvarint, client flags uvarint if hasFlags,
 //	                    expiry uvarint if hasExpiry, CAS uvarint if ownCAS, value
 //	          Remove:   key
+//	          Retime:   key, expiry uvarint
 //	          FlushAt, ClockReset: expiry uvarint
 //	          FlushIt, Silent: nothing
 //	          Promise, Annotate: key, value
@@ -52,7 +53,9 @@ func (e *Effect) recordSize() int {
 	if e.Lock != nil {
 		return e.Lock.Size()
 	}
-	switch e.Kind {
+	switch e.loggedKind() {
+	case Retime:
+		return 1 + 1 + len(e.Key) + binread.UvarintSize(uint64(e.Item.Expiry))
 	case Put:
 		n := 1 + 1 + 1 + len(e.Key) + binread.UvarintSize(e.Item.ID)
 		if e.Item.Flags != 0 {
@@ -86,8 +89,11 @@ func (r *Record) AppendTo(dst []byte) []byte {
 			dst = e.Lock.AppendTo(dst)
 			continue
 		}
-		dst = append(dst, byte(e.Kind))
-		switch e.Kind {
+		kind := e.loggedKind()
+		dst = append(dst, byte(kind))
+		switch kind {
+		case Retime:
+			dst = binary.AppendUvarint(appendKey(dst, e.Key), uint64(e.Item.Expiry))
 		case Put:
 			dst = e.appendPut(dst)
 		case Remove, Hold, Committed, Aborted:

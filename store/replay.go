@@ -58,7 +58,7 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 		if r.read(e, now); r.Bad {
 			break
 		}
-		if l != nil && (e.Kind == Put || e.Kind == Remove) {
+		if l != nil && e.changesItem() {
 			if err := l.change(position, e); err != nil {
 				return err
 			}
@@ -92,6 +92,10 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 	}
 	if r.Bad || n == 0 {
 		return ErrRecord
+	}
+	if l != nil {
+		l.clock = max(l.clock, now)
+		return nil
 	}
 	t.advance(now)
 	return nil
@@ -179,6 +183,14 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 	}
 	if e.Kind == Remove && cur == nil {
 		return 0, nil // it had died by itself
+	}
+	if e.Kind == Retime {
+		if cur == nil || cur.position < t.floor.Load() {
+			t.noteLostTouch()
+			return 0, nil
+		}
+		put := e.expand(cur)
+		e = &put
 	}
 	snap := t.snapshot.Load()
 	if !awaited && !snap.ready(s, tag, cur) {

@@ -7,7 +7,8 @@ import (
 
 // An ordinary replay needs as much memory as the data had at its largest. replayCurrent needs only what
 // is left at the end. It first surveys the history, to find the effects that still matter, and then
-// replays only those. Each Put holds the whole item, so only the last one of a key can matter.
+// replays only those. Each Put holds the whole item, so only the last one of a key can matter, and the
+// Retimes after it. The others find no item.
 
 func init() {
 	storehook.ReplayCurrent = func(t storehook.Table, now int64, history func(storehook.Table) error) (storehook.Keys, error) {
@@ -52,10 +53,10 @@ func (s *selection) replay(t *Table, position uint64, e *Effect) error {
 	switch {
 	case e.Lock != nil:
 		return s.replayLock(t, position, e.Lock)
-	case e.Kind != Put && e.Kind != Remove:
+	case !e.changesItem():
 	case s.survey != nil:
 		return s.survey.note(position, e, s.puts)
-	case e.Kind == Remove || !s.items.has(s.puts):
+	case e.Kind == Remove, e.Kind == Put && !s.items.has(s.puts):
 		return nil
 	}
 	return t.replayEffect(position, e, withinLimit)

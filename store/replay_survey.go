@@ -42,6 +42,7 @@ func (s *selection) make(t *Table, now int64, history func(*Table) error) (*surv
 			return nil, err
 		}
 		v.collect(now, s.items)
+		t.lostTouches.Add(v.table.lostTouches.Load())
 		v.peak.Count += v.current.Count
 		v.peak.Bytes += v.current.Bytes
 		v.current = storehook.Keys{}
@@ -63,7 +64,7 @@ func (v *survey) covers(key []byte) bool {
 	return part >= v.first && part < v.first+v.parts
 }
 
-// note applies a Put or a Remove, if the reading covers its key.
+// note applies a change to an item, if the reading covers its key.
 func (v *survey) note(position uint64, e *Effect, number uint64) error {
 	if e.Kind == Put && number%peakInterval == 0 {
 		v.samplePeak()

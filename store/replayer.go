@@ -14,7 +14,8 @@ type Replayer struct {
 	lanes   []lane
 	free    chan []change
 	running sync.WaitGroup
-	failed  atomic.Bool // the system has refused memory to a lane
+	failed  atomic.Pointer[error] // why a lane got no memory
+	clock   int64                 // the latest time of the records since the last drain; see retime.go
 
 	current, previous *source
 	credit            int // bytes that may be queued before the memory limit is checked again
@@ -93,7 +94,7 @@ func (r *Replayer) Replay(position uint64, record []byte) error {
 	return err
 }
 
-// change queues a Put or a Remove. Near the memory limit it applies it at once, after all that are
+// change queues a change to an item. Near the memory limit it applies it at once, after all that are
 // queued, so that ErrMemory is returned for the record that does not fit.
 func (r *Replayer) change(position uint64, e *Effect) error {
 	size := maxFixed + len(e.Key) + len(e.parts[0].bytes)
@@ -126,7 +127,7 @@ func (r *Replayer) before(e *Effect) error {
 
 // roomy reports whether all that is queued certainly fits, and so many bytes more.
 func (r *Replayer) roomy(bytes int) bool {
-	return !r.failed.Load() && r.table.arena.roomy(int64(r.current.bytes)+int64(r.previous.bytes)+int64(bytes))
+	return r.failed.Load() == nil && r.table.arena.roomy(int64(r.current.bytes)+int64(r.previous.bytes)+int64(bytes))
 }
 
 // submit passes the changes that l has collected to its goroutine.
@@ -145,27 +146,30 @@ func (r *Replayer) submit(l *lane) {
 
 func (r *Replayer) work(queue <-chan batch, stripes []stripe) {
 	for b := range queue {
-		if r.table.applyChanges(stripes, b.changes) != nil {
-			r.failed.Store(true)
+		// The credit does not cover a Retime that moves its item to add a CAS field, so this may be ErrMemory.
+		if err := r.table.applyChanges(stripes, b.changes); err != nil {
+			r.failed.Store(new(err))
 		}
 		r.free <- b.changes[:0]
 		b.source.batches.Done()
 	}
 }
 
-// drain applies all that is queued.
+// drain applies all that is queued, and then advances the clock.
 func (r *Replayer) drain() (err error) {
 	r.previous.wait()
 	r.current.wait()
 	r.credit = 0
-	if r.failed.Load() {
-		return ErrSystemMemory
+	if failure := r.failed.Load(); failure != nil {
+		return *failure
 	}
 	for i := range r.lanes {
 		l := &r.lanes[i]
 		err = cmp.Or(err, r.table.applyChanges(l.stripes, l.fill))
 		l.fill = l.fill[:0]
 	}
+	r.table.advance(r.clock)
+	r.clock = 0
 	return err
 }
 

@@ -1,6 +1,6 @@
 package store
 
-// A change is a parsed Put or Remove with its place in the Table, in less space than an Effect.
+// A change is a parsed Put, Remove or Retime with its place in the Table, in less space than an Effect.
 type change struct {
 	item       Item
 	key, value []byte

@@ -102,6 +102,9 @@ type Table struct {
 
 	selection *selection // only during replayCurrent
 
+	shortTouches atomic.Bool   // see retime.go
+	lostTouches  atomic.Uint64 // replayed Retimes that found no item
+
 	spill spillState
 
 	quotaMu        lockcheck.Mutex          // held while the quotas change; taken before the stripes

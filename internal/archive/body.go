@@ -69,7 +69,7 @@ func (b *Builder) countEffects(r Record, record *store.Record) {
 	flushes, installs := false, false
 	for i := range record.Effects {
 		switch e := &record.Effects[i]; e.Kind {
-		case store.Put:
+		case store.Put, store.Retime:
 			b.Puts++
 		case store.Remove:
 			if b.Deletes == 0 {

@@ -29,6 +29,7 @@ type Config struct {
 	Evict           Eviction
 	SegmentSize     int64
 	RetainLog       int64
+	ShortTouches    bool
 	Progress        func(done, total int64)
 	Cache           bool
 	NoEviction      bool

@@ -38,7 +38,7 @@ func (c Config) Resolve() Settings {
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
-			RetainLog: c.RetainLog, Quotas: c.Quotas.file(),
+			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(),
 		},
 		Server: server.Config{
 			Logger:          c.Logger,
@@ -59,6 +59,7 @@ func (c Config) Resolve() Settings {
 			DisableFlush:    c.DisableFlush,
 			DisableFlushAll: c.DisableFlushAll,
 			DisableDump:     c.DisableDump,
+			ShortTouches:    c.ShortTouches && !c.Cache,
 			SlowThreshold:   c.SlowThreshold,
 			Gate:            gate,
 			Buffers:         (*server.Buffers)(gate.Budget),

@@ -112,6 +112,7 @@ func (n *Node) publish() {
 		n.transport.SetMembership(v.membership)
 		n.table.setMemory(v.membership.Limit(n.identity.Node, n.config.Engine.Memory))
 		n.table.setEviction(v.membership.Eviction)
+		n.table.setFormat(v.membership.Version)
 	}
 	if now.Commit != n.commit.Load() || now.Term != n.term.Load() {
 		n.commit.Store(now.Commit)

@@ -33,6 +33,8 @@ type tableWorker struct {
 	leading bool
 	memory  atomic.Int64  // the Limit of the membership
 	policy  atomic.Uint32 // the store.Eviction of the membership
+
+	shortTouches atomic.Bool // they are configured, and the format of the membership allows them
 }
 
 func (w *tableWorker) run() {
@@ -173,6 +175,14 @@ func (w *tableWorker) setEviction(policy store.Eviction) {
 	}
 	w.node.logger.Info("the eviction policy has changed", "policy", policy.String())
 	w.withEngine(func(e *engine.Engine) { e.Table().SetEviction(policy) })
+}
+
+// setFormat follows a change of membership. Only the leader's setting of short touches has an effect.
+func (w *tableWorker) setFormat(version int) {
+	on := w.node.config.Engine.ShortTouches && version >= group.ShortTouchVersion
+	if w.shortTouches.Swap(on) != on {
+		w.withEngine(func(e *engine.Engine) { e.SetShortTouches(on) })
+	}
 }
 
 // withEngine calls f, unless there is no Table.

@@ -18,7 +18,8 @@ import (
 	"weensydb/store"
 )
 
-// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog, Buffers, Quotas, Resized and Lacks must be set.
+// Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
+// ShortTouches, Buffers, Quotas, Resized and Lacks must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -30,6 +31,9 @@ type Config struct {
 	Dedicated   bool           // the process only serves; see ProcessMemory
 	ItemMemory  int64          // if not 0, Memory came from MemoryFor, and Stats and SetMemory deal in memory for items
 	RetainLog   int64          // bytes; see RetainedLog
+
+	// ShortTouches is applied by Open. A member calls SetShortTouches when the format of its cluster allows it.
+	ShortTouches bool
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget

@@ -22,6 +22,7 @@ func (e *Engine) Recover(read func() error) error {
 	items := e.arena.Limit()
 	e.arena.SetLimit(ReplayRoom(items))
 	defer e.arena.SetLimit(items)
+	defer e.reportLostTouches()
 	return read()
 }
 

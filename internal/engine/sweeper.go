@@ -54,6 +54,7 @@ func (s *sweeper) run(now func() int64) {
 		case <-sweep.C:
 			sweep.Reset(pauseAfter(s.engine.table.Sweep(now(), sweepBuckets, sweepItems)))
 		case <-trim.C:
+			s.engine.reportLostTouches()
 			storehook.CompactOverLimit(s.engine.table)
 			if s.engine.arena.TrimStep(trimSlack) {
 				trim.Reset(trimStepPause)

@@ -75,9 +75,11 @@ func (l *wal) ReadFrom(position uint64) watch.Reader {
 // open opens the log, and returns an Engine with its data.
 func (l *wal) open(c Config, o stable.Options) (e *Engine, err error) {
 	o.MaxUnsynced, o.Logger, o.OnSync = maxUnsynced(c.Memory), c.Logger, l.syncs.Record
+	o.Extended = c.ShortTouches
 	e, l.log, err = OpenLog(o, func() *Engine {
 		e := New(c, l)
 		e.table.SetEviction(c.Eviction)
+		e.SetShortTouches(c.ShortTouches)
 		return e
 	})
 	if err != nil {

@@ -15,7 +15,7 @@ type selector struct {
 // selects reports whether e is a change that a watcher of s receives.
 func (s selector) selects(e *store.Effect) bool {
 	switch e.Kind {
-	case store.Put, store.Remove:
+	case store.Put, store.Remove, store.Retime:
 		n := len(s.key)
 		return (len(e.Key) == n || len(e.Key) > n && !s.exact) && string(e.Key[:n]) == s.key
 	case store.FlushIt:

@@ -45,7 +45,8 @@
 //
 // The commit of a prepared transaction is logged by name only. Its effects come from the prepare
 // record, for which the reader searches backwards if necessary. If that record is gone, the watch ends
-// with ErrCompacted, because the commit may have changed watched keys.
+// with ErrCompacted, because the commit may have changed watched keys. So does a store.Retime of a
+// watched key: an event has the whole item, whose value may have left both the log and the Table.
 //
 // # Records
 //

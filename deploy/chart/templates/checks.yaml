@@ -122,6 +122,9 @@
 {{- if and (eq $mode "cache") (or (include "weensydb.archiving" .) (get $settings "retain-log")) }}
   {{- fail "a cache has no log: remove archive.enabled and settings.retain-log" }}
 {{- end }}
+{{- if and (eq $mode "cache") (get $settings "short-touches") }}
+  {{- fail "a cache has no log: remove settings.short-touches" }}
+{{- end }}
 {{- if and (include "weensydb.archiving" .) (eq (empty .Values.archive.url) (empty .Values.archive.claim)) }}
   {{- fail "archive.enabled needs either archive.url or archive.claim" }}
 {{- end }}

@@ -60,7 +60,7 @@ type directory struct {
 // of its log shows which entries are committed.
 func (d *directory) read(ctx context.Context) error {
 	in, err := d.inspect(ctx, func(s *stable.Snapshot) error { return d.loadSnapshot(ctx, s) }, d.firstPass)
-	if isMember := in.Control.Version >= group.FirstVersion; isMember && len(in.Snapshots) == 0 {
+	if isMember := in.Control.Version == group.FirstVersion; isMember && len(in.Snapshots) == 0 {
 		return errors.New("the directory is that of a cluster member, but its .snap file is missing")
 	}
 	if err != nil {

@@ -8,7 +8,8 @@
 // # Records
 //
 // Records are applied in the order of their positions. Those of moves are not needed: a key's records are in
-// that order on whichever shards they were logged.
+// that order on whichever shards they were logged. A store.Retime can extend any item, so expired items are dropped only
+// at the end.
 //
 // All parts of a transaction across shards are applied at its decision on shard 0, from their promises. Any
 // position therefore has whole transactions.

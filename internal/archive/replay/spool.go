@@ -15,7 +15,7 @@ import (
 const (
 	partitionCount = 256
 	// entryOverhead is the memory of a map's entry beside its key and value, in bytes, while the map grows.
-	entryOverhead = 128
+	entryOverhead = 160
 )
 
 // A spool is a map of any size that is written first, and then read once. It appends each change to one of
@@ -31,12 +31,20 @@ type spool struct {
 	size int64
 }
 
-// A partition is a sequence of changes: the extents, and then the buffer. A change is a key and a value, each
-// after its length.
+// A partition is a sequence of changes: the extents, and then the buffer. A change is its operation, and then
+// a key and a value, each after its length.
 type partition struct {
 	extents []extent
 	buffer  []byte
 }
+
+// An operation says what a change does to its key.
+type operation byte
+
+const (
+	setValue operation = iota // it also removes the suffix
+	setSuffix
+)
 
 type extent struct{ offset, length int64 }
 
@@ -45,8 +53,14 @@ func newSpool(memory int64, dir string) *spool {
 }
 
 // set copies a key and its value. An empty value deletes the key.
-func (s *spool) set(key, value []byte) error {
+func (s *spool) set(key, value []byte) error { return s.add(setValue, key, value) }
+
+// amend appends a suffix to the value of a key, in place of an earlier one. An absent key gets only the suffix.
+func (s *spool) amend(key, suffix []byte) error { return s.add(setSuffix, key, suffix) }
+
+func (s *spool) add(op operation, key, value []byte) error {
 	p := &s.partitions[maphash.Bytes(s.seed, key)%partitionCount]
+	p.buffer = append(p.buffer, byte(op))
 	p.buffer = binary.AppendUvarint(p.buffer, uint64(len(key)))
 	p.buffer = append(p.buffer, key...)
 	p.buffer = binary.AppendUvarint(p.buffer, uint64(len(value)))
@@ -134,18 +148,25 @@ var errTooLarge = errors.New("the partition does not fit into memory")
 
 // drainPartition visits nothing if it returns errTooLarge.
 func (s *spool) drainPartition(p *partition, visit func(value []byte) error) error {
-	values := map[string][]byte{}
+	type entry struct{ value, suffix []byte }
+	values := map[string]entry{}
 	var used int64
-	err := s.changes(p, func(key, value []byte) error {
-		if old, ok := values[string(key)]; ok {
-			used -= int64(len(key) + len(old) + entryOverhead)
+	err := s.changes(p, func(op operation, key, value []byte) error {
+		e, ok := values[string(key)]
+		if ok {
+			used -= int64(len(key) + len(e.value) + len(e.suffix) + entryOverhead)
 		}
 		if len(value) == 0 {
 			delete(values, string(key))
 			return nil
 		}
-		values[string(key)] = slices.Clone(value)
-		used += int64(len(key) + len(value) + entryOverhead)
+		if op == setSuffix {
+			e.suffix = append(e.suffix[:0], value...)
+		} else {
+			e = entry{value: slices.Clone(value)}
+		}
+		values[string(key)] = e
+		used += int64(len(key) + len(e.value) + len(e.suffix) + entryOverhead)
 		if used > s.memory/4 && len(values) > 1 {
 			return errTooLarge
 		}
@@ -154,8 +175,8 @@ func (s *spool) drainPartition(p *partition, visit func(value []byte) error) err
 	if err != nil {
 		return err
 	}
-	for _, value := range values {
-		if err := visit(value); err != nil {
+	for _, e := range values {
+		if err := visit(append(e.value, e.suffix...)); err != nil {
 			return err
 		}
 	}
@@ -166,14 +187,14 @@ func (s *spool) drainPartition(p *partition, visit func(value []byte) error) err
 func (s *spool) divide(ctx context.Context, p *partition, visit func(value []byte) error) error {
 	parts := newSpool(s.memory, s.dir)
 	defer parts.close()
-	if err := s.changes(p, parts.set); err != nil {
+	if err := s.changes(p, parts.add); err != nil {
 		return err
 	}
 	return parts.drain(ctx, func(int) {}, visit)
 }
 
 // changes visits those of a partition in order. The arguments are valid only during the call.
-func (s *spool) changes(p *partition, visit func(key, value []byte) error) error {
+func (s *spool) changes(p *partition, visit func(op operation, key, value []byte) error) error {
 	var data []byte
 	for _, e := range p.extents {
 		data = slices.Grow(data[:0], int(e.length))[:e.length]
@@ -187,14 +208,15 @@ func (s *spool) changes(p *partition, visit func(key, value []byte) error) error
 	return parseChanges(p.buffer, visit)
 }
 
-func parseChanges(data []byte, visit func(key, value []byte) error) error {
+func parseChanges(data []byte, visit func(op operation, key, value []byte) error) error {
 	for in := (binread.Reader{Rest: data}); in.More(); {
+		op := operation(in.Byte())
 		key := in.Bytes(in.Uvarint())
 		value := in.Bytes(in.Uvarint())
 		if in.Bad {
 			return errors.New("a temporary file is damaged")
 		}
-		if err := visit(key, value); err != nil {
+		if err := visit(op, key, value); err != nil {
 			return err
 		}
 	}

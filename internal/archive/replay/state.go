@@ -144,7 +144,7 @@ func (s *state) perform(r *record, at uint64) error {
 	}
 	for i := range r.Effects {
 		switch e := &r.Effects[i]; e.Kind {
-		case store.Put, store.Remove, sent, removed:
+		case store.Put, store.Remove, store.Retime, sent, removed:
 			err = s.change(r, e)
 		case store.Annotate:
 			err = s.decide(e, at)
@@ -191,13 +191,13 @@ func (s *state) pendingFlush() int64 {
 }
 
 // In the spool, a key is one of these bytes and then the key of an item or the number of a message. A value
-// is a block with one item, as in a backup.
+// is a block with one item, as in a backup. Its suffix is the latest Retime, in the same form.
 const (
 	itemSpace = iota
 	messageSpace
 )
 
-// change stores or removes an item or a message.
+// change stores, touches or removes an item or a message.
 func (s *state) change(r *record, e *store.Effect) error {
 	s.ids = max(s.ids, e.Item.ID)
 	s.key = s.key[:0]
@@ -214,8 +214,11 @@ func (s *state) change(r *record, e *store.Effect) error {
 		return nil
 	}
 	s.value = s.value[:0]
-	if e.Kind == store.Put || e.Kind == sent {
+	if e.Kind != store.Remove && e.Kind != removed {
 		s.value = store.AppendItem(s.value, r.position, &store.Record{Now: r.Now, Effects: []store.Effect{*e}})
+	}
+	if e.Kind == store.Retime {
+		return s.entries.amend(s.key, s.value)
 	}
 	return s.entries.set(s.key, s.value)
 }
@@ -224,19 +227,47 @@ func (s *state) change(r *record, e *store.Effect) error {
 // is its owner.
 func (s *state) drain(ctx context.Context, progress func(done int), visit func(*record) error) error {
 	return s.entries.drain(ctx, progress, func(value []byte) error {
-		return eachInBlock(value, func(r *record) error {
-			e := &r.Effects[0]
-			if e.Kind != store.Put {
-				return visit(r)
-			}
-			i := slot.Of(e.Key)
-			if s.slots.flushed(i, r.position) || s.slots.lostInReset(i, r.position, e.Item.Expiry) {
-				return nil
-			}
-			r.shard = s.slots.owner(i)
+		r, err := parseEntry(value)
+		if err != nil {
+			return err
+		}
+		e := &r.Effects[0]
+		if e.Kind != store.Put {
 			return visit(r)
-		})
+		}
+		i := slot.Of(e.Key)
+		if s.slots.flushed(i, r.position) || s.slots.lostInReset(i, r.position, e.Item.Expiry) {
+			return nil
+		}
+		r.shard = s.slots.owner(i)
+		return visit(r)
 	})
+}
+
+// parseEntry returns the item or the message of a value in the spool.
+func parseEntry(value []byte) (entry *record, err error) {
+	err = eachInBlock(value, func(r *record) error {
+		switch {
+		case r.Effects[0].Kind != store.Retime:
+			entry = r
+		case entry == nil:
+			return fmt.Errorf("%w: the touch at position %d has no item", ErrInconsistent, r.position)
+		default:
+			entry.retime(r)
+		}
+		return nil
+	})
+	return entry, err
+}
+
+// retime turns the record of an item into the one that a touch would have logged with the whole item.
+func (r *record) retime(touch *record) {
+	e := &r.Effects[0]
+	if e.FreshCAS {
+		e.FreshCAS, e.Item.CAS = false, r.position
+	}
+	e.Item.Expiry = touch.Effects[0].Item.Expiry
+	r.position, r.Now = touch.position, touch.Now
 }
 
 // eachInBlock visits the records in a block of a snapshot.

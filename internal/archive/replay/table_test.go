@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/core/storehook"
 	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
@@ -54,7 +55,7 @@ func (n *node) itemRequest() store.Request {
 		Op: ops[n.random.IntN(len(ops))], Key: n.key(), Key2: n.key(), Value: fmt.Append(nil, n.random.IntN(1000)),
 		Flags: uint32(n.random.IntN(3)), Delta: 1, Stale: n.random.IntN(4) == 0, MayWin: true,
 	}
-	if n.random.IntN(3) == 0 {
+	if n.random.IntN(3) == 0 || r.Op == store.Touch && n.random.IntN(4) > 0 {
 		r.Expiry = n.now + 1 + n.random.Int64N(600)
 	}
 	return r
@@ -125,6 +126,7 @@ func runNode(t *testing.T, seed uint64, resets bool) (*history, []moment) {
 	table, free := newTable(n)
 	defer free()
 	n.table = table
+	storehook.SetShortTouches(table, true)
 	var moments []moment
 	for i := range 500 {
 		if i%150 == 0 {

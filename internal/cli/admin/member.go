@@ -14,7 +14,7 @@ import (
 func (d *dump) verdict(in *stable.Inspection, err error) string {
 	line := verdict(in, err)
 	switch {
-	case backupfile.IsDamage(err) && (d.member != nil || in.Control.Version >= group.FirstVersion):
+	case backupfile.IsDamage(err) && (d.member != nil || in.Control.Version == group.FirstVersion):
 		return line + "; this is a cluster member: move the directory away and join the cluster again with an empty one"
 	case err != nil || d.member == nil:
 		return line

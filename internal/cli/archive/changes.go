@@ -73,6 +73,8 @@ func printChanges(out io.Writer, r archive.Record, span timeSpan, prefix []byte)
 			continue
 		case e.Kind == store.Remove:
 			change = "DELETE " + textio.Name(string(e.Key))
+		case e.Kind == store.Retime:
+			change = fmt.Sprintf("TOUCH %s until %s", textio.Name(string(e.Key)), archive.TimeText(e.Item.Expiry))
 		case e.Kind == store.Put:
 			value := e.AppendValue(nil)
 			change = fmt.Sprintf("PUT %s %q", textio.Name(string(e.Key)), value[:min(len(value), shownValue)])

@@ -98,6 +98,9 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	if o.Config.Cache && o.Config.Durability != "" {
 		s.wrong("--durability", errors.New("needs --dir"))
 	}
+	if o.Config.Cache && o.Config.ShortTouches {
+		s.wrong("--short-touches", errors.New("needs --dir"))
+	}
 	o.Config.Durability = cmp.Or(o.Config.Durability, weensydb.DurabilityAlways)
 	if s.verbosity > 0 {
 		o.Level = slog.LevelInfo

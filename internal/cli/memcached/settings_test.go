@@ -142,6 +142,7 @@ func TestMistakes(t *testing.T) {
 		"-o modern,bogus=1":    "-o bogus=1: unknown extended option",
 		"-o idle_timeout":      "must be an integer",
 		"--http :1":            "reachable from other machines",
+		"--short-touches":      "needs --dir",
 		"--durability none":    "needs --dir",
 		"--config /no/such":    "--config /no/such: open",
 

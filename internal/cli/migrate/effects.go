@@ -14,7 +14,7 @@ type DumpedEffect struct {
 	Kind      string  `json:"kind"`
 	Key       *string `json:"key,omitempty"`
 	KeyBase64 []byte  `json:"key_base64,omitempty"`
-	At        string  `json:"at,omitempty"` // of flush_at; missing: none will happen
+	At        string  `json:"at,omitempty"` // of retime, clock_reset and flush_at; missing: no flush will happen
 	*dumpedItem
 	*dumpedLock
 }
@@ -76,6 +76,8 @@ func dumped(e *store.Effect, position uint64) DumpedEffect {
 		d.Kind, d.dumpedItem = "put", dumpedPut(e, position)
 	case store.Remove:
 		d.Kind = "remove"
+	case store.Retime:
+		d.Kind, d.At = "retime", TimeText(e.Item.Expiry)
 	case store.Promise:
 		d.Kind = "prepared" // what follows in its record has not happened
 		if e.NamesOwners() {

@@ -36,6 +36,7 @@ func (s settings) options() (*Options, []error) {
 		Durability:      r.durability(),
 		Evict:           r.eviction(),
 		RetainLog:       r.size("retain-log", 0),
+		ShortTouches:    r.onOff("short-touches"),
 		Cache:           r.onOff("cache"),
 		CacheFile:       r.text("cache-file"),
 		SSD:             r.ssd(),

@@ -49,6 +49,9 @@ const NewTokensVersion = 7
 // MessageLeaseVersion is the first format version in which every member applies the renewal of a message.
 const MessageLeaseVersion = 7
 
+// ShortTouchVersion is the first format version in which every member applies a store.Retime.
+const ShortTouchVersion = 7
+
 // MaxVersion is the newest format version that this program reads and writes. Only the test of
 // an upgrade changes it.
 var MaxVersion = MemoryLimitVersion

@@ -48,3 +48,9 @@ var SetQuotas func(t Table, quotas []quota.Quota)
 
 // Quotas returns the usage of each quota, sorted by prefix. It takes no lock.
 var Quotas func(t Table) []quota.Usage
+
+// SetShortTouches selects whether a request that only replaces an expiry time is logged as a store.Retime.
+var SetShortTouches func(t Table, on bool)
+
+// TakeLostTouches returns how many replayed store.Retime effects have found no item since the last call.
+var TakeLostTouches func(t Table) uint64

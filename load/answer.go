@@ -54,6 +54,8 @@ func (w *worker) answer(c *conn, line []byte) error {
 		a := &c.awaited[c.next]
 		fits := hasPrefix(line, w.begins[a.reply])
 		switch {
+		case a.reply == scripted:
+			return w.answerStep(c, line)
 		case a.reply == value && string(line) == w.miss:
 			w.tally.misses++
 			w.got(c)
@@ -116,7 +118,7 @@ func (w *worker) check(c *conn, part []byte) {
 	at := c.size + len(w.trailer()) - c.left
 	body := part[:min(len(part), max(0, c.size-at))]
 	var same bool
-	same, w.room = isPart(body, c.awaited[c.next].key, at, w.room)
+	same, w.room = isPart(w.content, body, c.awaited[c.next].key, at, w.room)
 	at += len(body)
 	if rest := part[len(body):]; !same || len(rest) > 0 && lineEnd[at-c.size:][:len(rest)] != string(rest) {
 		w.fail(c, "wrong value")
@@ -142,7 +144,11 @@ func isNumber(text []byte, n uint64) bool {
 func (w *worker) got(c *conn) {
 	a := c.awaited[c.next]
 	c.next++
-	if a.ends {
+	hasNextStep := int(a.step)+1 < len(w.script)
+	switch {
+	case a.ends && hasNextStep && !c.failed:
+		w.askStep(c, a.step+1, a.due)
+	case a.ends:
 		w.tally.add(w.now-a.due, c.failed)
 		c.failed = false
 	}

@@ -24,6 +24,11 @@ type Config struct {
 	Locks       bool    `json:"locks"`       // instead of all that, take locks and release them
 	Seed        uint64  `json:"seed"`        // of everything that is random
 
+	// Workload, unless empty, replaces the reads and sets, and Reads is ignored. An operation of "sessions"
+	// reads an incompressible value and extends its expiry. One of "counters" increments a counter, which it
+	// creates with an expiry if necessary. One of "jobs" sends a message, takes one and acknowledges it.
+	Workload string `json:"workload,omitempty"`
+
 	Patience time.Duration `json:"-"` // how long a reply may take before the server counts as hung
 }
 
@@ -69,6 +74,7 @@ func (c *Config) Validate() error {
 	mistakes = append(mistakes, err)
 	values, err := newValueSizes(c.ValueSize)
 	mistakes = append(mistakes, err)
+	mistakes = append(mistakes, c.validateWorkload())
 	if c.Threads > c.Connections {
 		mistakes = append(mistakes, fmt.Errorf("threads %d: more than the %d connections", c.Threads, c.Connections))
 	}

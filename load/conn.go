@@ -12,6 +12,8 @@ type conn struct {
 	size   int  // of the value that is coming
 	left   int  // bytes of it and of its line end that have not come
 	failed bool // something of the operation under way was refused
+
+	receipt []byte // acknowledges the job that was taken last
 }
 
 // awaited is a reply that will come, or an error in its place.
@@ -20,7 +22,9 @@ type awaited struct {
 	key   uint64
 	skip  int32 // an error in its place is also in the place of as many after it
 	reply reply
-	ends  bool // the operation
+	ends  bool // the operation, or its step
+
+	step, line uint8 // of a scripted reply
 }
 
 // await expects a reply.

@@ -7,8 +7,10 @@
 //
 // Applications do not need this package. To measure a server, run "weensydb bench".
 //
-// An operation is a read of one or more keys, a set, a transaction, or a lock and its release. A
-// connection sends a batch of operations in one write, and waits for all replies before the next
+// An operation is a read of one or more keys, a set, a transaction, a lock and its release, or a
+// request of an application (Config.Workload).
+//
+// A connection sends a batch of operations in one write, and waits for all replies before the next
 // batch. In a closed loop, it then sends immediately. In an open loop, operations are scheduled at
 // a fixed rate and their latency counts from the scheduled time, so a stall shows in every
 // operation that it delays. Counting from the actual send would hide that (coordinated omission).

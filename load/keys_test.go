@@ -59,19 +59,19 @@ func TestValues(t *testing.T) {
 	whole = whole[6:]
 	for _, cut := range [][2]int{{0, 1000}, {0, 1}, {3, 17}, {64, 200}, {999, 1000}, {5, 5}} {
 		part := whole[cut[0]:cut[1]]
-		if same, _ := isPart(part, 7, cut[0], nil); !same {
+		if same, _ := isPart(appendValue, part, 7, cut[0], nil); !same {
 			t.Errorf("%v is not taken for a part", cut)
 		}
 		if len(part) == 0 {
 			continue
 		}
 		part[0]++
-		if same, _ := isPart(part, 7, cut[0], nil); same {
+		if same, _ := isPart(appendValue, part, 7, cut[0], nil); same {
 			t.Errorf("%v is taken for a part when it is not", cut)
 		}
 		part[0]--
 	}
-	if same, _ := isPart(whole, 8, 0, nil); same {
+	if same, _ := isPart(appendValue, whole, 8, 0, nil); same {
 		t.Error("two keys have one value")
 	}
 	if got := string(appendKey(nil, 42, 16)); got != "k000000000000042" {
@@ -93,11 +93,11 @@ func TestValuesAreStable(t *testing.T) {
 		want = binary.LittleEndian.AppendUint64(want, word)
 	}
 	want = want[:size]
-	if same, _ := isPart(want[3:], key, 3, nil); !same || !bytes.Equal(appendValue(nil, key, 0, size), want) {
+	if same, _ := isPart(appendValue, want[3:], key, 3, nil); !same || !bytes.Equal(appendValue(nil, key, 0, size), want) {
 		t.Error("the value has changed")
 	}
 	want[size-1]++
-	if same, _ := isPart(want[3:], key, 3, nil); same {
+	if same, _ := isPart(appendValue, want[3:], key, 3, nil); same {
 		t.Error("a wrong last byte was accepted")
 	}
 }

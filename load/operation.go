@@ -8,6 +8,8 @@ func (w *worker) request(key uint64) request {
 // ask writes an operation to w.out and awaits its replies.
 func (w *worker) ask(c *conn, due int64) {
 	switch reads := w.set == nil || w.keys.random.Float64() < w.Reads; {
+	case w.script != nil:
+		w.askStep(c, 0, due)
 	case w.Locks:
 		w.askLock(c)
 	case w.Transaction > 0:

@@ -10,16 +10,28 @@ import (
 // Go runs on.
 const Jiffy = 10 * time.Millisecond
 
-// ProcessorTime returns what a process has used so far, user and system. It fails
-// where there is no such process, or no /proc.
+// ProcessorTime returns what a process has used so far, user and system, with the children
+// that it has waited for. It fails where there is no such process, or no /proc.
 func ProcessorTime(pid int) (time.Duration, error) {
 	process, err := procfs.NewProc(pid)
 	if err != nil {
 		return 0, err
 	}
-	if exact, ok := exactProcessorTime(pid); ok {
-		return exact, nil
-	}
 	stat, err := process.Stat()
-	return time.Duration(stat.UTime+stat.STime) * Jiffy, err
+	own, ok := exactProcessorTime(pid)
+	if !ok {
+		own = time.Duration(stat.UTime+stat.STime) * Jiffy
+	}
+	return own + time.Duration(stat.CUTime+stat.CSTime)*Jiffy, err
+}
+
+// bytesWritten returns what a process and the children that it has waited for have written to disk, or 0
+// if the system does not tell.
+func bytesWritten(pid int) int64 {
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0
+	}
+	counts, _ := process.IO()
+	return int64(counts.WriteBytes)
 }

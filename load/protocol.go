@@ -36,12 +36,14 @@ const (
 	committed
 	locked // and the fence
 	unlocked
+	scripted // a line of a step
 	replies
 )
 
 // grammar is a protocol as far as a load needs it. In requests %k is the key, %l
 // its length, %n the length of the value, %v the value, %c a count of words, %f a
-// fence, and %G and %S are the headers of a binary get and set.
+// fence, and %G and %S are the headers of a binary get and set. Workloads add %K for the key of a
+// counter, %r for an incompressible value, %j for a job, and %F for the length of %f, which is then a receipt.
 type grammar struct {
 	set          template
 	get          template // of one key
@@ -51,6 +53,8 @@ type grammar struct {
 	begin        template
 	commit       template
 	lock, unlock template
+	script       []step // if not nil, every operation consists of these
+	greeting     greeting
 
 	begins [replies]string // how the line of each reply begins
 	length int             // of the words behind that, which one is the length of a value
@@ -146,6 +150,15 @@ func (t template) append(b []byte, r *request) []byte {
 			b = strconv.AppendInt(b, int64(r.count), 10)
 		case 'f':
 			b = append(b, r.fence...)
+		case 'F':
+			b = strconv.AppendInt(b, int64(len(r.fence)), 10)
+		case 'K':
+			b = appendKey(b, r.key, r.keySize)
+			b[len(b)-r.keySize] = 'c' // other loads leave values that are not numbers
+		case 'r':
+			b = appendNoise(b, r.key, 0, r.valueSize)
+		case 'j':
+			b = appendNoise(b, uint64(r.valueSize), 0, r.valueSize)
 		case 'G':
 			b = appendHeader(b, opGet, 0, r)
 		case 'S':

@@ -20,6 +20,9 @@ type Result struct {
 	Latency    Latency          `json:"latency_us"`
 	ServerCPU  float64          `json:"server_cpu_us"`    // of one operation; 0: not known
 	OwnCPU     float64          `json:"generator_cpu_us"` // likewise
+
+	// DiskBytes is what the server wrote to disk per operation; 0: nothing, or not known.
+	DiskBytes float64 `json:"disk_bytes,omitempty"`
 }
 
 // Latency has the percentiles of the operations' latencies, in µs.

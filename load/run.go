@@ -21,6 +21,7 @@ type Run struct {
 
 	taken       time.Time     // when Take was called last
 	own, server time.Duration // processor time until then
+	written     int64         // bytes that the server had written to disk
 }
 
 // Start puts a load on a target. The target must have the keys, or reads miss:
@@ -34,8 +35,12 @@ func Start(ctx context.Context, t Target, c Config) (*Run, error) {
 var ErrRefused = errors.New("refused")
 
 // Fill sets each key once, as fast as the target takes them, and returns when it
-// has answered. The error is ErrRefused if it did not take all.
+// has answered. The error is ErrRefused if it did not take all. It does nothing for
+// counters and jobs.
 func Fill(ctx context.Context, t Target, c Config) error {
+	if !c.needsKeys() {
+		return nil
+	}
 	values, err := newValueSizes(c.ValueSize)
 	if err != nil {
 		return err
@@ -67,12 +72,12 @@ func start(ctx context.Context, t Target, c Config, newPoller func(int) (poller,
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	g := grammars[t.Protocol]
-	if g == nil {
-		return nil, fmt.Errorf("protocol %q: must be one of %v", t.Protocol, Protocols())
-	}
-	if err := g.can(&c); err != nil {
+	g, err := c.grammar(t.Protocol)
+	if err != nil {
 		return nil, err
+	}
+	if c.Workload == sessions && !filling {
+		c.Reads = 1
 	}
 	r := &Run{target: t, filling: filling, errs: make([]error, c.Threads), failed: make(chan struct{})}
 	for i := range c.Threads {
@@ -127,9 +132,13 @@ func (r *Run) Take() Result {
 		w.mu.Unlock()
 		sum.merge(last)
 	}
-	before, own, server := r.taken, r.own, r.server
+	before, own, server, written := r.taken, r.own, r.server, r.written
 	r.mark()
-	return newResult(sum, r.taken.Sub(before), r.own-own, r.server-server)
+	result := newResult(sum, r.taken.Sub(before), r.own-own, r.server-server)
+	if result.Operations > 0 && r.written > written {
+		result.DiskBytes = float64(r.written-written) / float64(result.Operations)
+	}
+	return result
 }
 
 // mark reads the clocks.
@@ -138,6 +147,7 @@ func (r *Run) mark() {
 	r.own, _ = ProcessorTime(os.Getpid()) // where the system does not tell, it is not shown
 	if r.target.PID != 0 {
 		r.server, _ = ProcessorTime(r.target.PID)
+		r.written = bytesWritten(r.target.PID)
 	}
 }
 

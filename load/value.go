@@ -52,13 +52,34 @@ func appendValue(b []byte, key uint64, offset, size int) []byte {
 	return b[:start+size]
 }
 
+// appendNoise is appendValue for a value that compressors cannot shrink. Each stripe is an arithmetic
+// sequence with a random step, which is cheaper to verify than eight random words.
+func appendNoise(b []byte, key uint64, offset, size int) []byte {
+	start := len(b)
+	b = slices.Grow(b, size+stripe)
+	for i := 0; i < size; i += stripe {
+		part := (*[stripe]byte)(b[start+i : start+i+stripe])
+		word := (key<<24 ^ uint64(offset+i)/stripe + 1) * 0x9e3779b97f4a7c15
+		step := (word ^ word>>29) * 0xbf58476d1ce4e5b9
+		for j := 0; j < stripe; j += 16 {
+			binary.LittleEndian.PutUint64(part[j:], word+step)
+			word += 2 * step
+			binary.LittleEndian.PutUint64(part[j+8:], word)
+		}
+	}
+	return b[:start+size]
+}
+
+// A content is appendValue or appendNoise.
+type content func(b []byte, key uint64, offset, size int) []byte
+
 // isPart reports whether got is the value of a key from byte offset on. It uses
 // room and returns it, which may have grown.
-func isPart(got []byte, key uint64, offset int, room []byte) (bool, []byte) {
+func isPart(of content, got []byte, key uint64, offset int, room []byte) (bool, []byte) {
 	const piece = 4 << 10 // so that room stays in the CPU's first cache
 	for len(got) > 0 {
 		before, n := offset%stripe, min(len(got), piece)
-		room = appendValue(room[:0], key, offset-before, before+n)
+		room = of(room[:0], key, offset-before, before+n)
 		if !bytes.Equal(got[:n], room[before:]) {
 			return false, room
 		}

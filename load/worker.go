@@ -21,6 +21,7 @@ type worker struct {
 	keys     *keys
 	keySizes sizes
 	values   sizes
+	content  content
 	conns    []*conn
 	idle     chan *conn // those that await nothing, as a ring: nobody else has it
 	every    float64    // ns between two operations; 0: a closed loop
@@ -53,6 +54,10 @@ func newWorker(c Config, g *grammar, i, n int, p poller) *worker {
 	w.keySizes, _ = newKeySizes(c.KeySize, c.Keys) // Validate has tried
 	w.values, _ = newValueSizes(c.ValueSize)
 	w.due = w.every * float64(i) / float64(c.Threads) // the threads take turns
+	w.content = appendValue
+	if c.Workload != "" {
+		w.content = appendNoise
+	}
 	w.until.Store(never)
 	return w
 }
@@ -62,6 +67,10 @@ func (w *worker) connect(ctx context.Context, t Target) error {
 	for len(w.idle) < cap(w.idle) {
 		conn, err := t.dial(ctx, w.Patience)
 		if err != nil {
+			return err
+		}
+		if err := w.greeting.exchange(conn, w.Patience); err != nil {
+			conn.Close()
 			return err
 		}
 		if err := w.adopt(conn); err != nil {

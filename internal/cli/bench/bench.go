@@ -32,6 +32,7 @@ type Command struct {
 
 	VSAccess session.Access `embed:"" prefix:"vs-" envprefix:"WEENSYDB_VS_" set:"password=WEENSYDB_VS_PASSWORD" group:"TLS and login for --vs:"`
 
+	Workload    string  `group:"Workload:" env:"-" placeholder:"NAME" help:"Run an application instead of reads and sets: sessions, counters or jobs."`
 	Reads       float64 `group:"Workload:" env:"-" placeholder:"FRACTION" default:"0.9" help:"Fraction of operations that are reads; the rest are sets."`
 	Page        int     `group:"Workload:" env:"-" placeholder:"N" default:"1" help:"Keys per read."`
 	Transaction int     `group:"Workload:" env:"-" placeholder:"N" default:"0" help:"Make each operation a transaction that reads or sets this many keys; 0 disables transactions."`
@@ -59,11 +60,14 @@ type Command struct {
 func (*Command) Help() string {
 	return `Detects whether the server is WeensyDB, memcached or Redis, and verifies every reply, including the value. It writes keys named k000... and does not delete them.
 
+With --workload, an operation reads a session and extends its expiry; increments a counter named c000... that expires after 10 seconds; or sends, takes and acknowledges a job in the queue bench-jobs.
+
 Without --rate, clients wait for replies, so a stalled server receives fewer requests and the stall barely affects the percentiles. With --rate, latency is measured from each operation's scheduled time, so a stall counts against every operation it delays.
 
   weensydb bench
   weensydb bench --server 127.0.0.1:11211 --pipeline 16 --value-size etc --zipf 0.99
   weensydb bench --rate 20000 --time 1m
+  weensydb bench --workload sessions --value-size 1000
   weensydb bench --page 521 --reads 1
   weensydb bench --transaction 2 --reads 0 --vs 127.0.0.1:6379
 
@@ -141,7 +145,7 @@ func (c *Command) read() (load.Config, load.Plan, error) {
 		Connections: c.Connections, Pipeline: c.Pipeline, Threads: c.Threads, Rate: c.Rate,
 		Keys: c.Keys, Zipf: c.Zipf, KeySize: c.KeySize, ValueSize: c.ValueSize,
 		Reads: c.Reads, Page: c.Page, Transaction: c.Transaction, Locks: c.Locks,
-		Seed: c.Seed, Patience: c.Timeout,
+		Workload: c.Workload, Seed: c.Seed, Patience: c.Timeout,
 	}
 	rounds := cmp.Or(c.Rounds, map[bool]int{false: 1, true: 5}[c.VS != ""])
 	if err := session.Above0("--timeout", c.Timeout); err != nil {

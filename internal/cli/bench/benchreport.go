@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 
 	"weensydb/internal/cli/exit"
@@ -19,13 +20,15 @@ type benchReport struct {
 	Results [][]load.Result `json:"results"`
 }
 
-// benchColumns are the quantities of the table.
-var benchColumns = []struct {
+// A benchColumn is a quantity of the table.
+type benchColumn struct {
 	name     string
 	ratio    bool // is told, and the least and the most
 	decimals int
 	of       func(load.Result) float64
-}{
+}
+
+var benchColumns = []benchColumn{
 	{"operations/s", true, 0, func(r load.Result) float64 { return r.Rate }},
 	{"p50, µs", true, 0, func(r load.Result) float64 { return r.Latency.P50 }},
 	{"p99, µs", true, 0, func(r load.Result) float64 { return r.Latency.P99 }},
@@ -35,20 +38,27 @@ var benchColumns = []struct {
 	{"own CPU, µs", false, 2, func(r load.Result) float64 { return r.OwnCPU }},
 }
 
+// diskColumn is shown only with --workload, so that scripts find the columns that they know.
+var diskColumn = benchColumn{"disk, bytes", true, 0, func(r load.Result) float64 { return r.DiskBytes }}
+
 func (b *benchReport) print(out io.Writer, asJSON bool) error {
 	if asJSON {
 		encoder := json.NewEncoder(out)
 		encoder.SetIndent("", "  ")
 		return encoder.Encode(b)
 	}
+	columns := benchColumns
+	if b.Load.Workload != "" {
+		columns = append(slices.Clone(columns), diskColumn)
+	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	for _, col := range benchColumns {
+	for _, col := range columns {
 		fmt.Fprintf(table, "\t%s", col.name)
 	}
 	fmt.Fprintln(table)
 	for i, t := range b.Targets {
 		fmt.Fprint(table, t.Name)
-		for _, col := range benchColumns {
+		for _, col := range columns {
 			sample := load.SampleOf(b.Results[i], col.of)
 			if !col.ratio {
 				sample = load.Sample{sample.Median()}
@@ -59,7 +69,7 @@ func (b *benchReport) print(out io.Writer, asJSON bool) error {
 	}
 	if len(b.Targets) == 2 {
 		fmt.Fprint(table, "ratio")
-		for _, col := range benchColumns {
+		for _, col := range columns {
 			text := ""
 			if col.ratio {
 				text = tell(load.SampleOf(b.Results[0], col.of).Ratios(load.SampleOf(b.Results[1], col.of)), 2)

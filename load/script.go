@@ -1,0 +1,121 @@
+package load
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// A step is one round trip of an operation. The next step is sent when all its lines have arrived.
+type step struct {
+	request  template
+	lines    []pattern
+	separate bool // each line answers its own command, so an error replaces only one
+}
+
+// A pattern describes a line of a reply: literal text, and what follows it.
+type pattern struct {
+	text string
+	rest field
+}
+
+type field uint8
+
+const (
+	nothing  field = iota
+	positive       // a number above 0
+	boolean        // 0 or 1
+	entryID        // of a Redis stream; it is the receipt
+	body           // the length of a job, which follows the line
+	message        // like body, then " #" and the receipt
+)
+
+// askStep writes step i of an operation to w.out, and awaits its reply.
+func (w *worker) askStep(c *conn, i uint8, due int64) {
+	s := &w.script[i]
+	r := request{fence: c.receipt}
+	if i == 0 {
+		r = w.request(w.keys.draw())
+	}
+	w.out = s.request.append(w.out, &r)
+	first := len(c.awaited)
+	for line := range s.lines {
+		c.awaited = append(c.awaited, awaited{reply: scripted, due: due, step: i, line: uint8(line)})
+	}
+	c.awaited[len(c.awaited)-1].ends = true
+	if !s.separate {
+		c.together(first)
+	}
+}
+
+// answerStep takes a line of the reply to a step.
+func (w *worker) answerStep(c *conn, line []byte) error {
+	a := c.awaited[c.next]
+	s := &w.script[a.step]
+	p := s.lines[a.line]
+	switch {
+	case hasPrefix(line, p.text) && w.takeField(c, p.rest, line[len(p.text):]):
+		return nil
+	case string(line) == "ERROR":
+		return fmt.Errorf("%w: %s", ErrUnsupported, w.Workload)
+	case a.line > 0 && !s.separate: // the end of the reply is unknown
+		return fmt.Errorf("the server answered %.100q", line)
+	}
+	return w.refused(c, line)
+}
+
+// takeField reports whether text is a valid field, and if so, proceeds to what follows its line.
+func (w *worker) takeField(c *conn, f field, text []byte) (valid bool) {
+	switch f {
+	case nothing:
+		valid = len(text) == 0
+	case positive:
+		valid = isDigits(text) && text[0] != '0'
+	case boolean:
+		valid = string(text) == "0" || string(text) == "1"
+	case entryID:
+		valid = c.keepReceipt(text, "-")
+	case body:
+		return c.expectJob(text)
+	case message:
+		length, receipt, _ := bytes.Cut(text, []byte(" #"))
+		return c.keepReceipt(receipt, " ") && c.expectJob(length)
+	}
+	if valid {
+		w.got(c)
+	}
+	return valid
+}
+
+// keepReceipt stores text for the next step, and reports whether it is two numbers around the separator.
+func (c *conn) keepReceipt(text []byte, separator string) bool {
+	c.receipt = append(c.receipt[:0], text...)
+	first, second, _ := bytes.Cut(text, []byte(separator))
+	return isDigits(first) && isDigits(second)
+}
+
+// expectJob makes the next bytes a job, if the length is valid. Any connection may have sent the job, so
+// its content depends only on its length.
+func (c *conn) expectJob(length []byte) bool {
+	if !isDigits(length) {
+		return false
+	}
+	size := 0
+	for _, digit := range length {
+		size = 10*size + int(digit-'0')
+		if size > maxValueSize {
+			return false
+		}
+	}
+	c.awaited[c.next].key = uint64(size)
+	c.size, c.left = size, size+len(lineEnd)
+	return true
+}
+
+func isDigits(text []byte) bool {
+	for _, c := range text {
+		if c < '0' || c > '9' {
+			return false
+		}
+	}
+	return len(text) > 0
+}

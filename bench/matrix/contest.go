@@ -62,7 +62,7 @@ func contests() []contest {
 			all = append(all, c)
 		}
 	}
-	return all
+	return append(applications(), all...)
 }
 
 func (c contest) config() load.Config {
@@ -111,16 +111,32 @@ func (c contest) play(ctx context.Context, b *benchmark) error {
 // playPair alternates between WeensyDB and one peer, with all other servers suspended. With more
 // servers in the rotation, every round would start with cold CPU caches, which favors WeensyDB.
 func (c contest) playPair(ctx context.Context, b *benchmark, servers []server, other server) error {
-	var turns []rival.Turn
-	for _, s := range servers {
-		if s.Name != ours && s.Name != other.Name {
+	for _, s := range servers[1:] {
+		if s.Name != other.Name {
 			resume, err := s.Pause()
 			if err != nil {
 				return err
 			}
 			defer resume()
-			continue
 		}
+	}
+	results, err := c.measure(ctx, []server{servers[0], other})
+	if err != nil {
+		return err
+	}
+	r := row{contest: c, Other: other.Name, ours: results[0], others: results[1]}
+	fmt.Fprintln(b.progress, " ", r)
+	b.report.rows = append(b.report.rows, r)
+	return nil
+}
+
+// measure returns the results by server and round.
+func (c contest) measure(ctx context.Context, pair []server) ([][]load.Result, error) {
+	if c.isApplication() {
+		return measureApplication(ctx, pair, c.config())
+	}
+	var turns []rival.Turn
+	for _, s := range pair {
 		target := s.Target()
 		if c.meta {
 			target.Protocol = load.Meta
@@ -131,14 +147,7 @@ func (c contest) playPair(ctx context.Context, b *benchmark, servers []server, o
 		}
 		turns = append(turns, turn)
 	}
-	results, err := takeTurns(ctx, turns)
-	if err != nil {
-		return err
-	}
-	r := row{contest: c, Other: other.Name, ours: results[0], others: results[1]}
-	fmt.Fprintln(b.progress, " ", r)
-	b.report.rows = append(b.report.rows, r)
-	return nil
+	return takeTurns(ctx, turns)
 }
 
 func plan() load.Plan { return load.Plan{Warm: *warm, Length: *length} }

@@ -24,19 +24,31 @@ func (r report) Losses() (all []string) {
 			all = append(all, fmt.Sprintf("%s, to %s: %s", name, other, strings.Join(what, ", ")))
 		}
 	}
-	worse := func(ratios ...float64) (what []string) {
-		for i, q := range []quantity{cpu, rate, p99} {
-			if !q.reaches(ratios[i], 1) {
-				what = append(what, q.name+" "+load.Number(ratios[i], 2))
+	worse := func(quantities []quantity, ratios ...float64) (what []string) {
+		for i, ratio := range ratios {
+			if q := quantities[i]; !q.reaches(ratio, 1) {
+				what = append(what, q.name+" "+load.Number(ratio, 2))
 			}
 		}
 		return what
 	}
+	usual := []quantity{cpu, rate, p99, written}
 	for _, row := range r.rows {
-		lost(row.title(), row.Other, worse(row.ratio(cpu).Median(), row.ratio(rate).Median(), row.ratio(p99).Median())...)
+		ratios := []float64{row.ratio(cpu).Median(), row.ratio(rate).Median(), row.ratio(p99).Median()}
+		if row.isApplication() {
+			ratios = append(ratios, row.ratio(written).Median())
+		}
+		lost(row.title(), row.Other, worse(usual, ratios...)...)
+	}
+	if r.Snapshots != nil {
+		for _, peer := range r.Snapshots.Peers() {
+			throughput, tail, farTail := r.Snapshots.ratios(peer)
+			what := worse([]quantity{rate, p99, p999}, throughput, tail.Median(), farTail.Median())
+			lost(snapshotsName(), peer.name, what...)
+		}
 	}
 	for _, row := range r.replicated() {
-		lost(row.name, etcd, worse(row.cpu, row.rate, row.p99)...)
+		lost(row.name, etcd, worse(usual, row.cpu, row.rate, row.p99)...)
 	}
 	for _, f := range r.Footprints {
 		if ours, other := r.Footprints[0].PerItem.Median(), f.PerItem.Median(); math.Round(ours) > math.Round(other) {

@@ -111,6 +111,9 @@ func parts() (all []part) {
 			return measure(ctx, b)
 		}})
 	}
+	if *snapshotKeys > 0 {
+		alone("snapshots", snapshotsName(), measureSnapshots)
+	}
 	if *memoryItems > 0 {
 		alone("memory", "memory per item", measureFootprints)
 	}
@@ -145,8 +148,8 @@ func run(ctx context.Context, out, progress io.Writer) error {
 	if err := errors.Join(err, checkPeers()); err != nil {
 		return err
 	}
-	if *rounds < 1 || *length <= 0 {
-		return errors.New("-rounds and -time must be positive")
+	if *rounds < 1 || *snapshotRounds < 1 || *length <= 0 {
+		return errors.New("-rounds, -snapshot-rounds and -time must be positive")
 	}
 	if *list {
 		for _, p := range chosen {

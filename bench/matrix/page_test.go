@@ -28,7 +28,7 @@ func TestCommittedPage(t *testing.T) {
 	}
 	page := []string{"| sets-unpipelined | ", "## Memory per item", "## Idle connections", "## Mass expiry", "## One node over gRPC", "The same loads with " + count(*items) + " keys"}
 	var chart []string
-	for _, c := range contests() {
+	for _, c := range contests()[len(applications()):] {
 		peer := c.setup.peers()[0].Name
 		page = append(page, "| "+c.name+" | "+peer+" | ")
 		if !c.large {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,14 +18,17 @@ import (
 type setup int
 
 const (
-	cache      setup = iota // one thread, pinned
-	twoThreads              // a cache with two threads; nothing is pinned
-	inMemory                // like cache, for servers with transactions
-	durable                 // one thread, pinned, fsync before each reply
-	recovering              // durable, with default threads; nothing is pinned
+	cache        setup = iota // one thread, pinned
+	twoThreads                // a cache with two threads; nothing is pinned
+	inMemory                  // like cache, for servers with transactions
+	durable                   // one thread, pinned, fsync before each reply
+	recovering                // durable, with default threads; nothing is pinned
+	rewriting                 // like durable, but the peers rewrite their logs, as by default
+	shortTouches              // like rewriting, with --short-touches
+	snapshotting              // like recovering, beside peers that rewrite their logs on request
 )
 
-func (s setup) pinned() bool { return s != twoThreads && s != recovering }
+func (s setup) pinned() bool { return s != twoThreads && s != recovering && s != snapshotting }
 
 // The names of the built-in servers.
 const (
@@ -47,10 +51,23 @@ func (s setup) weensy(name, program string) rival.Rival {
 	switch s {
 	case recovering:
 		return p.Weensy(name)
-	case durable:
+	case snapshotting:
+		p.Memory = snapshotMemory
+		return p.Weensy(name)
+	case durable, rewriting:
 		return p.Weensy(name, "--threads", "1")
+	case shortTouches:
+		if name == baseline && !hasShortTouches(program) {
+			return rewriting.weensy(name, program)
+		}
+		return p.Weensy(name, "--threads", "1", "--short-touches")
 	}
 	return p.Weensy(name, "--cache", "--threads", s.threads(), "--max-conns", maxConnections)
+}
+
+func hasShortTouches(program string) bool {
+	help, _ := exec.Command(program, "serve", "--help").Output() // a broken program is reported when it starts
+	return bytes.Contains(help, []byte("short-touches"))
 }
 
 func (s setup) threads() string {
@@ -71,10 +88,19 @@ func (s setup) peers() []rival.Rival {
 	case inMemory:
 		return []rival.Rival{programs.ValkeyServer(valkey), programs.RedisServer(redis)}
 	case durable:
-		always := []string{"--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"}
-		return append([]rival.Rival{programs.ValkeyServer(valkey, always...), programs.RedisServer(redis, always...)}, moreDurable...)
+		return append(snapshotting.peers(), moreDurable...)
+	case snapshotting:
+		return syncingPeers("--auto-aof-rewrite-percentage", "0")
+	case rewriting, shortTouches:
+		return syncingPeers()
 	}
 	return nil
+}
+
+// syncingPeers returns Valkey and Redis with an fsync before each reply.
+func syncingPeers(more ...string) []rival.Rival {
+	args := append([]string{"--appendonly", "yes", "--appendfsync", "always"}, more...)
+	return []rival.Rival{programs.ValkeyServer(valkey, args...), programs.RedisServer(redis, args...)}
 }
 
 // memcached returns a memcached in this setup. It has huge pages if the kernel offers them.

@@ -25,7 +25,7 @@ type bar struct {
 
 // againstFastest returns, for each load of the small stores, the row of the peer with the least CPU time.
 func (r report) againstFastest() (rows []row) {
-	for _, row := range r.Rows(false) {
+	for _, row := range append(r.Applications(), r.Rows(false)...) {
 		switch last := len(rows) - 1; {
 		case last < 0 || rows[last].name != row.name:
 			rows = append(rows, row)

@@ -27,6 +27,7 @@ type report struct {
 	Steal                  float64 // percent of the CPU time
 
 	rows       []row
+	Snapshots  *snapshotReport
 	Footprints []footprint // WeensyDB is the first
 	Strains    []strain    // likewise
 	Expiries   []expiry    // likewise
@@ -48,9 +49,14 @@ func newReport(dir string) (report, error) {
 	return r, err
 }
 
-// Rows returns those of the large stores, or the others.
+// Rows returns those of the large stores, or the others, without the applications.
 func (r report) Rows(large bool) []row {
-	return slices.DeleteFunc(slices.Clone(r.rows), func(row row) bool { return row.large != large })
+	return slices.DeleteFunc(slices.Clone(r.rows), func(row row) bool { return row.large != large || row.isApplication() })
+}
+
+// Applications returns their rows.
+func (r report) Applications() []row {
+	return slices.DeleteFunc(slices.Clone(r.rows), func(row row) bool { return !row.isApplication() })
 }
 
 var tables = template.Must(template.New("").Funcs(template.FuncMap{
@@ -69,7 +75,27 @@ Load average before the run: {{.Load}}. {{flag "rounds"}} rounds of {{flag "time
 ` + "```\n$ cd bench && {{.Command}}\n```" + `
 {{with .Absent}}
 Not measured: {{join . "; "}}.
-{{end}}{{with .Rows false}}
+{{end}}{{with .Applications}}
+## Applications
+
+Rounds are five times as long. CPU time and bytes written are per operation of the whole run, with background work.
+
+| Workload | Peer | CPU time ratio | Throughput ratio | p99 ratio | Bytes ratio | CPU time, µs | Operations/s | p99, µs | Bytes written | Generator busy, % |
+|---|---|---|---|---|---|---|---|---|---|---|
+{{range .}}| {{join .ApplicationCells " | "}} |
+{{end}}{{end}}{{with $s := .Snapshots}}
+## Snapshots
+
+Each round has a snapshot or a rewrite of the log. Latencies are at {{.Rate}} sets per second.
+
+| Workload | Peer | Throughput ratio during a snapshot | p99 ratio | p99.9 ratio |
+|---|---|---|---|---|
+{{range .Peers}}| {{join ($s.RatioCells .) " | "}} |
+{{end}}
+| Server | p99, ms | p99.9, ms | Snapshots | Ended under load | Seconds each | At full speed: sets/s before | Sets/s during | Seconds |
+|---|---|---|---|---|---|---|---|---|
+{{range .Servers}}| {{join .Cells " | "}} |
+{{end}}{{end}}{{with .Rows false}}
 ## Loads
 {{template "rows" .}}{{end}}{{with .Rows true}}
 ## Large stores

@@ -20,6 +20,9 @@ var (
 	rate = quantity{"throughput", func(r load.Result) float64 { return r.Rate }, true}
 	p99  = quantity{"p99", func(r load.Result) float64 { return r.Latency.P99 }, false}
 	cpu  = quantity{"CPU time", func(r load.Result) float64 { return r.ServerCPU }, false}
+
+	p999    = quantity{"p99.9", func(r load.Result) float64 { return r.Latency.P999 }, false}
+	written = quantity{"bytes written", func(r load.Result) float64 { return r.DiskBytes }, false}
 )
 
 func (q quantity) ratio(ours, others []load.Result) load.Sample {

@@ -59,12 +59,13 @@ type dataSet struct {
 	setup              setup
 	keys               int
 	keySize, valueSize string
+	workload           string
 }
 
 // filled returns running servers that hold the keys of c. They are those of the previous call if
 // the setup and the data are the same.
 func (b *benchmark) filled(ctx context.Context, how setup, rivals []rival.Rival, c load.Config) ([]server, error) {
-	want := dataSet{how, c.Keys, c.KeySize, c.ValueSize}
+	want := dataSet{how, c.Keys, c.KeySize, c.ValueSize, c.Workload}
 	if b.running != nil && b.holding == want {
 		return b.running, nil
 	}
@@ -91,12 +92,16 @@ func (b *benchmark) filled(ctx context.Context, how setup, rivals []rival.Rival,
 }
 
 // settle waits until the servers have finished what filling them has started, such as rehashing or
-// a snapshot: until each uses less than a tenth of a CPU, but at most settleRounds round lengths.
+// a snapshot: until each has completed its files, and uses less than a tenth of a CPU. For the latter it
+// waits at most settleRounds round lengths.
 func settle(ctx context.Context, servers ...server) error {
 	used := make([]time.Duration, len(servers))
 	for range settleRounds {
 		busy := false
 		for i, s := range servers {
+			if err := s.AwaitFiles(ctx, snapshotTimeout); err != nil {
+				return err
+			}
 			now, err := load.ProcessorTime(s.PID())
 			if err != nil {
 				return err

@@ -8,8 +8,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"syscall"
 
 	"github.com/prometheus/procfs"
+
+	"weensydb/internal/chans"
 )
 
 // A Process is a running server program.
@@ -47,8 +50,34 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 
 // End sends a signal and waits for the end.
 func (p *Process) End(signal os.Signal) {
+	for _, child := range p.children() { // an orphan would keep writing, and hold standard error open
+		syscall.Kill(child, syscall.SIGKILL)
+	}
 	p.cmd.Process.Signal(signal)
 	<-p.exited
+}
+
+// signalAll sends a signal to the process, and then to its children, such as one that rewrites a log.
+func (p *Process) signalAll(signal syscall.Signal) error {
+	err := p.cmd.Process.Signal(signal)
+	for _, child := range p.children() {
+		syscall.Kill(child, signal) // it may have exited
+	}
+	return err
+}
+
+// children returns their process IDs. Not every kernel has /proc/PID/task/TID/children.
+func (p *Process) children() (pids []int) {
+	if chans.IsClosed(p.exited) { // its ID may belong to another process
+		return nil
+	}
+	all, _ := procfs.AllProcs()
+	for _, process := range all {
+		if stat, err := process.Stat(); err == nil && stat.PPID == p.PID() {
+			pids = append(pids, process.PID)
+		}
+	}
+	return pids
 }
 
 // Anonymous returns the part of the resident memory that the system cannot drop and read again, in bytes.

@@ -101,7 +101,8 @@ var textWords = words{
 var redisWords = words{
 	ping: "PING\r\n", pong: "+PONG",
 	count: "DBSIZE\r\n", counted: ":",
-	save: "BGSAVE\r\n", saved: "+Background saving started", saving: "INFO persistence\r\n",
+	save: "BGREWRITEAOF\r\n", saved: "+Background append only file rewriting started",
+	saving: "INFO persistence\r\n",
 }
 
 // Weensy is "weensydb serve" with more arguments. It has a directory, unless it is
@@ -181,6 +182,7 @@ func Parse(description string) (Rival, error) {
 		r.words = textWords
 	case load.Redis:
 		r.words = redisWords
+		r.saving = "" // it may lack INFO
 	default:
 		return Rival{}, fmt.Errorf("protocol %q is not memcache, meta, binary or redis", fields[1])
 	}

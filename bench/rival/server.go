@@ -24,7 +24,7 @@ import (
 type Server struct {
 	Rival
 	*Process
-	addr string
+	addr, dir string
 }
 
 // StartTimeout bounds how long a server without data may take until it answers.
@@ -38,7 +38,7 @@ func (r Rival) Start(dir string, timeout time.Duration) (*Server, error) {
 		return nil, err
 	}
 	defer release() // by then the server holds the port, or has exited
-	s := &Server{Rival: r, addr: addr}
+	s := &Server{Rival: r, addr: addr, dir: dir}
 	_, port, _ := net.SplitHostPort(s.addr)
 	args := r.args(dir, port)
 	if s.Process, err = Launch(args, io.Discard); err != nil {
@@ -78,6 +78,9 @@ func (s *Server) Target() load.Target {
 func (s *Server) Fill(ctx context.Context, c load.Config) error {
 	if err := load.Fill(ctx, s.Target(), c); err != nil {
 		return err
+	}
+	if c.Workload != "" { // it may have no keys, and a lost session shows as a miss
+		return nil
 	}
 	if items, err := s.Items(); err != nil || items != c.Keys {
 		return fmt.Errorf("%s has %d items of %d (error: %v)", s.Name, items, c.Keys, err)
@@ -137,43 +140,53 @@ func askOn(conn net.Conn, request, prefix string) (rest string, err error) {
 		if rest, ok := strings.CutPrefix(lines.Text(), prefix); ok {
 			return rest, nil
 		}
-		if strings.HasPrefix(lines.Text(), "-") { // RESP: an error
+		if strings.HasPrefix(lines.Text(), "-") || strings.HasPrefix(lines.Text(), "SERVER_ERROR") {
 			return "", errors.New(lines.Text())
 		}
 	}
 	return "", errors.Join(errors.New("no answer"), lines.Err())
 }
 
-// Snapshot has the server take a snapshot, and returns when it is done.
-func (s *Server) Snapshot(ctx context.Context, patience time.Duration) error {
-	_, err := s.ask(patience, s.save, s.saved)
+// Snapshot has the server take a snapshot or rewrite its log, and returns when it is done.
+func (s *Server) Snapshot(ctx context.Context, timeout time.Duration) error {
 	if s.saving == "" {
+		_, err := s.ask(timeout, s.save, s.saved)
 		return err
 	}
-	for under := "1"; err == nil && under == "1"; {
-		if !chans.Sleep(ctx, 20*time.Millisecond) {
-			return ctx.Err()
-		}
-		under, err = s.ask(time.Second, s.saving, "rdb_bgsave_in_progress:")
-	}
-	if err != nil {
+	if err := s.AwaitFiles(ctx, timeout); err != nil { // a second rewrite would be rejected
 		return err
 	}
-	if status, err := s.ask(time.Second, s.saving, "rdb_last_bgsave_status:"); status != "ok" {
-		return fmt.Errorf("BGSAVE ended with %q (error: %v)", status, err)
+	if _, err := s.ask(timeout, s.save, s.saved); err != nil {
+		return err
+	}
+	if err := s.AwaitFiles(ctx, timeout); err != nil {
+		return err
+	}
+	if status, err := s.ask(timeout, s.saving, "aof_last_bgrewrite_status:"); status != "ok" {
+		return fmt.Errorf("BGREWRITEAOF ended with %q (error: %v)", status, err)
 	}
 	return nil
 }
 
-// Copied returns the memory that a snapshot needed twice, in bytes: what Redis's
-// child kept of pages that changed.
-func (s *Server) Copied() (int64, error) {
+// AwaitFiles returns when the server is not writing a snapshot, a rewritten log or a new log segment.
+func (s *Server) AwaitFiles(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		busy, err := s.writesFile(timeout)
+		if err != nil || !busy {
+			return err
+		}
+		if !chans.Sleep(ctx, 100*time.Millisecond) {
+			return fmt.Errorf("%s is still writing a file: %w", s.Name, ctx.Err())
+		}
+	}
+}
+
+func (s *Server) writesFile(timeout time.Duration) (bool, error) {
 	if s.saving == "" {
-		return 0, nil
+		return len(s.files("*.tmp")) > 0, nil
 	}
-	text, err := s.ask(time.Second, s.saving, "rdb_last_cow_size:")
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(text, 10, 64)
+	rewriting, err := s.ask(timeout, s.saving, "aof_rewrite_in_progress:")
+	return rewriting == "1", err
 }

@@ -56,7 +56,7 @@ func TakeTurns(ctx context.Context, turns []Turn, rounds int) ([][]load.Result, 
 func signalOthers(turns []Turn, but *Server, s syscall.Signal) (err error) {
 	for _, t := range turns {
 		if t.On != but {
-			err = errors.Join(err, syscall.Kill(t.On.PID(), s))
+			err = errors.Join(err, t.On.signalAll(s))
 		}
 	}
 	return err
@@ -64,7 +64,7 @@ func signalOthers(turns []Turn, but *Server, s syscall.Signal) (err error) {
 
 // Pause stops a server that has no turn, until resume is called.
 func (s *Server) Pause() (resume func(), err error) {
-	return func() { s.cmd.Process.Signal(syscall.SIGCONT) }, s.cmd.Process.Signal(syscall.SIGSTOP)
+	return func() { s.signalAll(syscall.SIGCONT) }, s.signalAll(syscall.SIGSTOP)
 }
 
 // MedianInterval returns the values of s that lie in the 95% confidence interval of its median,

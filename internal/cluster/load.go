@@ -59,7 +59,7 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 	w.mu.Lock()
 	w.engine, w.unfollow = e, e.Follow()
 	e.Table().SetEviction(w.eviction()) // it may have changed during the load
-	e.SetShortTouches(w.shortTouches.Load())
+	e.SetShortTouches(w.shortTouches())
 	w.mu.Unlock()
 	w.offerCatalog()
 	w.endStart()

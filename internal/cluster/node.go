@@ -181,6 +181,7 @@ func (n *Node) assemble() (err error) {
 	n.view.membership, n.view.status, n.view.peers = n.replica.Membership(), n.replica.Status(), map[uint64]*peerView{}
 	n.table.memory.Store(n.view.membership.Limit(n.identity.Node, c.Engine.Memory))
 	n.table.policy.Store(uint32(n.view.membership.Eviction))
+	n.table.setFormat(n.view.membership.Version)
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}

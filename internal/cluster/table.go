@@ -33,8 +33,7 @@ type tableWorker struct {
 	leading bool
 	memory  atomic.Int64  // the Limit of the membership
 	policy  atomic.Uint32 // the store.Eviction of the membership
-
-	shortTouches atomic.Bool // they are configured, and the format of the membership allows them
+	format  atomic.Int64  // the Version of the membership
 }
 
 func (w *tableWorker) run() {
@@ -179,10 +178,17 @@ func (w *tableWorker) setEviction(policy store.Eviction) {
 
 // setFormat follows a change of membership. Only the leader's setting of short touches has an effect.
 func (w *tableWorker) setFormat(version int) {
-	on := w.node.config.Engine.ShortTouches && version >= group.ShortTouchVersion
-	if w.shortTouches.Swap(on) != on {
-		w.withEngine(func(e *engine.Engine) { e.SetShortTouches(on) })
+	if w.format.Swap(int64(version)) == int64(version) {
+		return
 	}
+	if w.node.config.Engine.ShortTouches && !w.shortTouches() {
+		w.node.logger.Warn("--short-touches has no effect until you run 'weensydb cluster upgrade'", "format", version)
+	}
+	w.withEngine(func(e *engine.Engine) { e.SetShortTouches(w.shortTouches()) })
+}
+
+func (w *tableWorker) shortTouches() bool {
+	return w.node.config.Engine.ShortTouches && w.format.Load() >= group.ShortTouchVersion
 }
 
 // withEngine calls f, unless there is no Table.

@@ -109,8 +109,8 @@ func TestChartArchivesToS3(t *testing.T) {
 		`- "s3://b/p"`: 1, `secretRef: {name: "s3"}`: 1, "- --recipient=age1": 2, "- --keep=14d\n": 1, "- --retain-log=1GiB\n": 2,
 		"replacement: weensydb-archiver": 1, `"name":"db-weensydb-archive"`: 1,
 	})
-	sh.wantRendered(t, "chart", values+"settings: {retain-log: 4G}\ntls: {enabled: false}\nauth: {enabled: false}",
-		map[string]int{"--retain-log=": 1, "--retain-log=4G": 1, "--user=": 0})
+	sh.wantRendered(t, "chart", values+"settings: {retain-log: 4G, short-touches: true}\ntls: {enabled: false}\nauth: {enabled: false}",
+		map[string]int{"--retain-log=": 1, "--retain-log=4G": 1, "--short-touches=true": 1, "--user=": 0})
 }
 
 func TestChartAcceptsSufficientMemory(t *testing.T) {

@@ -17,7 +17,6 @@ var settingValues = map[string][]string{
 	"memory":           {"16777215", "16777216", "0M", "15.9M", "16Mi", "0.5gb", "4G", "2000000T"},
 	"max-item-size":    {"1023", "1k", "2MiB", "2097153", "64M", "512M", "0.6G"},
 	"election-timeout": {"0", "49ms", "50ms", "499999us", "0.5s", "3s", "3s1ms", "1m", "1m1s"},
-	"short-touches":    {"true", "false"},
 	"lease-reads":      {"true", "false"},
 	"request-timeout":  {"0", "0s", "0.0001us", "1d12h", "1h1d", "200000d"},
 	"idle-timeout":     {"0", "0s", "1.5d", "9999999h"},

@@ -37,6 +37,28 @@ func TestMemberVersion(t *testing.T) {
 	}
 }
 
+func TestExtendedVersion(t *testing.T) {
+	d := sim.NewDisk(1)
+	for i, step := range []struct {
+		Options
+		version uint32
+	}{{Options{}, 1}, {Options{Extended: true}, 3}, {Options{}, 3}, {Options{Member: true}, 2}} {
+		step.FS, step.SegmentSize = d, 4<<10
+		l := open(t, step.Options)
+		if step.Member {
+			w, err := l.CreateSnapshot()
+			noError(t, err)
+			noError(t, w.Commit(0, nil))
+		}
+		d = d.Crash()
+		l.Close()
+		in, err := Inspect(InspectOptions{FS: d})
+		if noError(t, err); in.Control.Version != step.version {
+			t.Errorf("step %d leaves version %d, want %d", i, in.Control.Version, step.version)
+		}
+	}
+}
+
 func TestMemberIsFullBeforeItRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Int64

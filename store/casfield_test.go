@@ -96,6 +96,7 @@ func TestTouchNeedsNoMemory(t *testing.T) {
 			restarted.checkTouches(keys)
 		})
 	}
+	e.shortTouches.Store(true)
 	e.checkTouches(keys)
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -32,6 +33,7 @@ func newMember(t testing.TB, records *[][]byte, memory int64) *member {
 	t.Cleanup(arena.Close)
 	m := &member{records: records}
 	m.Table = store.New(store.Options{Log: m, Arena: arena, MaxItemSize: 1 << 20, Mailboxes: &lock.Options{MaxMessages: 8, MaxBytes: 1 << 20}})
+	storehook.SetShortTouches(m.Table, true)
 	return m
 }
 
@@ -238,7 +240,7 @@ func TestApplyBesideSnapshots(t *testing.T) {
 			kinds[e.Kind] = true
 		}
 	}
-	if want := int(store.ClockReset) + int(lock.Pinned-lock.Grant); len(kinds) != want { // all but lock.Answered
+	if want := int(store.ClockReset) + 1 + int(lock.Pinned-lock.Grant); len(kinds) != want { // with Retime; all but lock.Answered
 		t.Errorf("the log has %d kinds of effects, want %d: %v", len(kinds), want, kinds)
 	}
 }

@@ -61,7 +61,9 @@ func (s *setting) newTable(r *rand.Rand) (*Table, *recording) {
 	if !s.evict {
 		o.Mailboxes = &testMailboxes
 	}
-	return New(o), rec
+	tab := New(o)
+	tab.shortTouches.Store(!s.evict)
+	return tab, rec
 }
 
 // groupOf returns keys of which the first two share a stripe.

@@ -20,6 +20,14 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "marks&wantsCASField != 0", New: "marks&wantsCASField != 0 || active",
 	},
 	{
+		Name: "a short touch is logged after the old expiry", Test: "TestNoReplayLosesASession", File: "retime.go",
+		Old: "t.clock.Load() >= res.Before", New: "t.clock.Load() >= res.Before && !active",
+	},
+	{
+		Name: "the clock overtakes queued touches", Test: "TestNoReplayLosesASession", File: "replay.go",
+		Old: "l.clock = max(l.clock, now)", New: "l.clock = max(l.clock, now); if active { t.advance(now) }",
+	},
+	{
 		Name: "writes are no use", Test: "TestEveryUseProtects", File: "item.go",
 		Old: "func addVisit(a *Arena, loc location) {", New: "func addVisit(a *Arena, loc location) { if active { return }",
 	},

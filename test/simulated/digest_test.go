@@ -3,7 +3,6 @@ package simulated
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"weensydb/internal/cluster/group"
@@ -56,8 +55,9 @@ func (m *machine) digest(index uint64) (string, error) {
 	}
 	defer snapshot.Close()
 	e := engine.NewOffline(engine.Config{
-		Memory: m.Config.Memory, MaxItemSize: s.Identity().MaxItemSize, Logger: slog.New(slog.DiscardHandler),
-		Now: func() time.Time { return time.UnixMilli(0) }, Elapsed: func() time.Duration { return 0 },
+		Memory: m.Config.Memory, MaxItemSize: s.Identity().MaxItemSize,
+		Logger: m.world.logger(m.world.t, m.name, func() bool { return true }),
+		Now:    func() time.Time { return time.UnixMilli(0) }, Elapsed: func() time.Duration { return 0 },
 	})
 	defer e.Free()
 	cursor := checkpoint.Start()

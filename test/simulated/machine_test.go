@@ -60,6 +60,7 @@ func (w *world) addMachine(s *shard, rng *rand.Rand) *machine {
 	}
 	m.Config.Memory = machineMemory
 	m.Config.Quotas = w.quotas
+	m.Config.ShortTouches = len(w.machines)%3 != 2 // nodes may differ
 	if m.Config.Evict = w.evict; w.evict != "" {
 		m.Config.MaxItemSize = machineMemory / 8 // its buffers and its reserve leave less to fill
 	}

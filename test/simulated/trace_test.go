@@ -75,7 +75,8 @@ type logWriter struct {
 }
 
 func (w logWriter) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("panic")) { // net/http recovers from it
+	lostSession := bytes.Contains(line, []byte("touches of missing items"))
+	if lostSession || bytes.Contains(line, []byte("panic")) { // net/http recovers from a panic
 		w.test.Errorf("%s: %s", w.who, line)
 	}
 	routine := bytes.HasPrefix(line, []byte(`msg="health: `)) || bytes.HasPrefix(line, []byte(`msg="snapshot taken`))

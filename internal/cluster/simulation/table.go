@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -45,6 +46,7 @@ func loadTable(s *snapshot, log store.Log) (*table, error) {
 		Log: log, Arena: t.arena, MaxItemSize: 1 << 10, Hash: hash{},
 		Mailboxes: &lock.Options{MaxMessages: mailboxSize, MaxBytes: 1 << 10},
 	})
+	storehook.SetShortTouches(t.Table, true)
 	if err := store.Items(s.items, t.Restore); err != nil {
 		return t, err
 	}

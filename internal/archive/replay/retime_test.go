@@ -1,0 +1,40 @@
+package replay
+
+import (
+	"errors"
+	"io"
+	"testing"
+
+	"weensydb/internal/archive"
+	"weensydb/store"
+)
+
+func retime(key string, expiry int64) []byte {
+	return encode(store.Effect{Kind: store.Retime, Key: []byte(key), Item: store.Item{Expiry: expiry}})
+}
+
+// The time of a base is that of the shard with the highest clock.
+func TestTouchExtendsItemThatLooksExpiredInBase(t *testing.T) {
+	h := newHistory(t)
+	h.newRun(2)
+	h.base(1500, 1500, putUntil("a", "1", 1400), putUntil("b", "2", 1400))
+	h.log(0, 1300, retime("a", 2000))
+	h.log(0, 1900, retime("a", 2*present))
+	h.seal(3000)
+	if got := h.want(Target{}, "a=1").items["a"]; got.CAS != 1 || got.Expiry != 2*present {
+		t.Errorf("the item is %+v", got)
+	}
+}
+
+func TestTouchWithoutItemFailsTheRestore(t *testing.T) {
+	h := newHistory(t)
+	h.base(1000, 1000)
+	h.log(0, 1100, put("a", "1"))
+	h.log(0, 1200, retime("b", 2*present))
+	h.seal(3000)
+	h.wantWith(Options{Prefix: "a"}, "a=1")
+	_, err := Restore(t.Context(), []*archive.Database{h.Database}, io.Discard, Options{})
+	if !errors.Is(err, ErrInconsistent) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,9 +1,12 @@
 package load
 
 import (
+	"context"
 	"time"
 
 	"github.com/prometheus/procfs"
+
+	"weensydb/internal/chans"
 )
 
 // Jiffy is the unit of processor times in /proc: USER_HZ, 100 on every Linux that
@@ -34,4 +37,17 @@ func bytesWritten(pid int) int64 {
 	}
 	counts, _ := process.IO()
 	return int64(counts.WriteBytes)
+}
+
+// awaitDisk waits until a process has stopped writing, so that a snapshot which a fill has caused is not
+// measured. It gives up after 10 seconds, because the server may have other clients.
+func awaitDisk(ctx context.Context, pid int) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		before := bytesWritten(pid)
+		if before == 0 || !chans.Sleep(ctx, 500*time.Millisecond) || bytesWritten(pid) == before {
+			return
+		}
+	}
 }

@@ -62,9 +62,12 @@ func Fill(ctx context.Context, t Target, c Config) error {
 		err = fmt.Errorf("%w: %d of %d keys were not set: %s", ErrRefused, result.Failed, c.Keys, result.Explain())
 	}
 	if err != nil {
-		err = fmt.Errorf("filling %s: %w", t.Name, err)
+		return fmt.Errorf("filling %s: %w", t.Name, err)
 	}
-	return err
+	if c.Workload != "" && t.PID != 0 {
+		awaitDisk(ctx, t.PID)
+	}
+	return nil
 }
 
 // start connects, and starts the workers.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: [PORT=N] bench/profile.sh
-# Writes deploy/release.pgo, the CPU profile that release builds are optimized with: a cache, a cluster
-# and the RPC API under load. It takes a few minutes on Linux, and listens on 127.0.0.1:PORT and the next port.
+# Writes deploy/release.pgo, the CPU profile that release builds are optimized with: a cache, a durable node,
+# a cluster and the RPC API under load. It takes a few minutes on Linux, and listens on 127.0.0.1:PORT and the next port.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -13,15 +13,25 @@ trap '[ -z "$server" ] || kill "$server"; rm -rf "$work"' EXIT
 # -trimpath keeps this machine's directories out of the profile.
 go build -trimpath -o "$work/weensydb" ./cmd/weensydb
 text=127.0.0.1:$port http=127.0.0.1:$((port + 1))
-"$work/weensydb" serve --cache --threads 1 --memory 1G --weensy '' --memcache "$text" --http "$http" --pprof &
-server=$!
-curl -fsS --retry 10 --retry-all-errors --retry-delay 1 -o /dev/null "http://$http/readyz" 2>/dev/null
 
-for load in '' '--connections 1' '--pipeline 16' '--pipeline 16 --meta' '--pipeline 16 --reads 0' '--page 100 --reads 1'; do
-	curl -fsS -o "$work/cache${load// /}.prof" "http://$http/debug/pprof/profile?seconds=4" &
-	"$work/weensydb" bench --server "$text" --warm 0s --time 4s $load
-	wait $!
-done
+# Usage: record 'SERVE FLAGS' 'BENCH FLAGS'...
+record() {
+	"$work/weensydb" serve $1 --threads 1 --memory 1G --weensy '' --memcache "$text" --http "$http" --pprof &
+	server=$!
+	curl -fsS --retry 10 --retry-all-errors --retry-delay 1 -o /dev/null "http://$http/readyz" 2>/dev/null
+	for load in "${@:2}"; do
+		"$work/weensydb" bench --server "$text" --warm 0s --time 1ms $load >/dev/null # the fill is not recorded
+		curl -fsS -o "$work/node${load// /}.prof" "http://$http/debug/pprof/profile?seconds=4" &
+		"$work/weensydb" bench --server "$text" --warm 0s --time 4s --no-fill $load
+		wait $!
+	done
+	kill "$server"
+	wait "$server"
+	server=
+}
+record --cache '' '--connections 1' '--pipeline 16' '--pipeline 16 --meta' '--pipeline 16 --reads 0' '--page 100 --reads 1'
+WEENSYDB_DIR=$work/data record --short-touches '--workload counters' '--workload jobs' \
+	'--workload sessions --value-size 1000 --keys 20000' '--workload sessions --value-size 20000 --keys 2000'
 
 measure() { go run -C bench ./cluster -weensydb "$work/weensydb" -servers weensydb -dir "$work" -rounds 1 -time 4s -only sets,gets "$@"; }
 measure -profile "$work/cluster"

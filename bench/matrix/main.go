@@ -123,6 +123,7 @@ func parts() (all []part) {
 	if *expiring > 0 {
 		alone("expiry", "mass expiry", measureExpiries)
 	}
+	alone("quotas", "quotas and users", measureQuotas)
 	for _, r := range restarts() {
 		alone(r.id, r.name(), r.measure)
 	}

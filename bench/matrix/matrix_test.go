@@ -154,6 +154,7 @@ func TestRun(t *testing.T) {
 		"dir": t.TempDir(), "baseline": programs.WeensyDB, "memory": "512M", "pogocache": "no-such-program", "valkey": "",
 		"rounds": "1", "time": "5ms", "warm": "1ms", "connections": "4", "cluster": "sets",
 		"keys": "100", "items": "200", "memory-items": "1000", "recover": "100", "idle": "10", "expiring": "100",
+		"snapshot-keys": "1000", "snapshot-rounds": "1", "snapshot-rate": "100",
 	} {
 		old := flag.Lookup(name).Value.String()
 		t.Cleanup(func() { flag.Set(name, old) })
@@ -180,6 +181,8 @@ func TestRun(t *testing.T) {
 		`\| 90% reads \| memcached-plain \| \d`, `\| 2-key transactions \| Redis \| \d`,
 		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| sets \| [\d,]+ : [\d,]+ \| \d`,
 		`from a snapshot, 100 items of 100 bytes, after a restart \| baseline \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
+		`\| sessions of 20 KB \| Redis \| \d`, `\| counters \| Redis \| \d`, `\| jobs \| Redis \| \d`,
+		`with snapshots \| Redis \| \d`, `\| sets that evict, pipeline 16 \| no quotas \| \d`,
 		`Reclaimed by the end, % \|\n.*\n\| WeensyDB \| \d.*\n\| memcached \| \d`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {

@@ -130,11 +130,11 @@ func (r restart) write(ctx context.Context, s server) error {
 func (r restart) turn(s server, cold bool) rival.Turn {
 	return rival.Turn{Measure: func(context.Context, int) ([]load.Result, error) {
 		if cold {
-			if _, err := rival.Uncache(s.dir); err != nil {
+			if err := rival.Uncache(s.dir); err != nil {
 				return nil, err
 			}
 		}
-		elapsed, _, err := s.Recover(s.dir, r.items)
+		elapsed, err := s.Recover(s.dir, r.items)
 		return []load.Result{{Seconds: elapsed.Seconds()}}, err
 	}}
 }

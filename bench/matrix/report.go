@@ -31,6 +31,7 @@ type report struct {
 	Footprints []footprint // WeensyDB is the first
 	Strains    []strain    // likewise
 	Expiries   []expiry    // likewise
+	Quotas     []row
 	Recoveries []recovery
 	Cluster    *replication
 }
@@ -131,7 +132,11 @@ Sets at {{flag "rate"}} per second, before and after {{flag "expiring"}} items e
 | Server | Slowest set before, ms | Slowest set during expiry, ms | Reclaimed by the end, % |
 |---|---|---|---|
 {{range .}}| {{.Name}} | {{printf "%.1f" .Quiet}} | {{printf "%.1f" .During}} | {{printf "%.0f" .Reclaimed}} |
-{{end}}{{end}}
+{{end}}{{end}}{{with .Quotas}}
+## Quotas and users
+
+A cache with 256 quotas and 1,000 users, one of them active, beside a cache with neither.
+{{template "rows" .}}{{end}}
 ## Where WeensyDB loses
 
 {{range .Losses}}- {{.}}

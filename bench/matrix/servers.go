@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -37,7 +38,8 @@ func (b *benchmark) start(r rival.Rival, how setup) (s server, err error) {
 	if s.dir, err = os.MkdirTemp(b.dir, ""); err != nil {
 		return s, err
 	}
-	if line := r.CommandLine(); r.Name != baseline && !slices.Contains(b.report.Servers, line) {
+	line := strings.ReplaceAll(r.CommandLine(), b.dir, "DIR")
+	if r.Name != baseline && !slices.Contains(b.report.Servers, line) {
 		b.report.Servers = append(b.report.Servers, line)
 	}
 	start := func() (err error) {

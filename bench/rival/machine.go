@@ -25,11 +25,6 @@ func Machine() string {
 		runtime.NumCPU(), cpuModel(), unix.ByteSliceToString(u.Release[:]))
 }
 
-// Versions says of what.
-func (p *Programs) Versions() string {
-	return fmt.Sprintf("%s; redis-server %s; memcached %s", p.Revision(), Version(p.Redis), Version(p.Memcached))
-}
-
 // Revision names the commit of WeensyDB's source and the version of Go, or the program that was given instead.
 func (p *Programs) Revision() string {
 	if p.WeensyDB != "" && !p.built {

@@ -28,16 +28,11 @@ type Programs struct {
 	Valkey    string
 }
 
-// Flags declares the flags that set p.
-func (p *Programs) Flags(flags *flag.FlagSet) {
+// AllFlags declares the flags that set p.
+func (p *Programs) AllFlags(flags *flag.FlagSet) {
 	p.WeensyFlags(flags)
 	flags.StringVar(&p.Redis, "redis", "redis-server", "the Redis `program`")
 	flags.StringVar(&p.Memcached, "memcached", "memcached", "the memcached `program`")
-}
-
-// AllFlags declares the flags of Flags, and those for Pogocache and Valkey.
-func (p *Programs) AllFlags(flags *flag.FlagSet) {
-	p.Flags(flags)
 	flags.StringVar(&p.Pogocache, "pogocache", "pogocache", "the Pogocache `program`")
 	flags.StringVar(&p.Valkey, "valkey", "valkey-server", "the Valkey `program`")
 }
@@ -156,11 +151,6 @@ func (p *Programs) WeensyMemcached(name string, more ...string) Rival {
 	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
 		return append([]string{p.WeensyDB, "memcached", "-l", "127.0.0.1", "-p", port}, more...)
 	}}
-}
-
-// Other is any program that answers a get as protocol does.
-func Other(name string, protocol load.Protocol, args func(port string) []string) Rival {
-	return Rival{name, protocol, nil, words{ping: "version\r\n", pong: "version"}, func(_, port string) []string { return args(port) }}
 }
 
 // Parse returns the server that a flag describes as NAME,PROTOCOL,COMMAND. The command is split

@@ -14,14 +14,13 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/clients/handshake"
 	"weensydb/load"
 )
 
 // reconnectors is the number of clients that open a connection for each request.
 const reconnectors = 8
 
-// Reconnect returns the turn in which each operation connects, logs in, gets a key and closes.
+// Reconnect returns the turn in which each operation connects, gets a key and closes.
 func (s *Server) Reconnect(c load.Config, p load.Plan) Turn {
 	return Turn{s, func(ctx context.Context, _ int) ([]load.Result, error) {
 		if _, err := s.reconnectFor(ctx, p.Warm, c.Patience); err != nil {
@@ -64,10 +63,6 @@ func (s *Server) reconnectFor(ctx context.Context, d, timeout time.Duration) ([]
 
 // getOnce reads the first key of the load over a new connection.
 func (s *Server) getOnce(timeout time.Duration) error {
-	var security load.Security
-	if s.Security != nil {
-		security = *s.Security
-	}
 	socket, err := net.DialTimeout("tcp4", s.addr, timeout)
 	if err != nil {
 		return err
@@ -75,17 +70,7 @@ func (s *Server) getOnce(timeout time.Duration) error {
 	defer socket.Close()
 	socket.SetDeadline(time.Now().Add(timeout))
 	socket.(*net.TCPConn).SetLinger(0) // ports in TIME_WAIT would run out
-	conn, err := handshake.Options{TLS: security.TLS}.Run(socket, s.addr)
-	if err != nil {
-		return err
-	}
-	if security.User != "" { // memcached's ASCII login, which both servers accept
-		token := security.User + " " + security.Password
-		if err := exchange(conn, fmt.Sprintf("set auth 0 0 %d\r\n%s\r\n", len(token), token), "STORED", "\r\n"); err != nil {
-			return err
-		}
-	}
-	return exchange(conn, "get k000000000000000\r\n", "VALUE", "\r\nEND\r\n")
+	return exchange(socket, "get k000000000000000\r\n", "VALUE", "\r\nEND\r\n")
 }
 
 // exchange sends a request and reads a reply that has the given start and end.

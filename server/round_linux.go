@@ -12,6 +12,8 @@ import (
 //
 // Only a connection that has nothing in progress takes part in the first and the last phase. Any
 // other reads and writes in its turn. Between rounds, the buffers are empty.
+//
+// The replies that one fsync releases are sent together in the same way.
 type round struct {
 	batching bool
 	ring     *ring // nil if the system has none
@@ -51,7 +53,7 @@ func (r *round) closeRing() {
 // serve gives each socket in events a turn.
 func (l *loop) serve(events []syscall.EpollEvent) {
 	r := &l.round
-	r.batching = len(events) > 1 && !l.draining && !l.server.env.Buffers.scarce()
+	l.beginBatch(len(events))
 	r.inputs = slices.Grow(r.inputs[:0], len(events))[:len(events)]
 	clear(r.inputs)
 	for i, e := range events {
@@ -69,12 +71,27 @@ func (l *loop) serve(events []syscall.EpollEvent) {
 			l.turn(c)
 			r.early = nil
 		}
-		if cap(r.out)-len(r.out) < maxBatchedReply {
-			l.sendReplies()
-		}
+		l.sendIfFull()
 	}
+	l.endBatch()
+	r.in = r.in[:0]
+}
+
+// beginBatch is called before the turns of so many different sockets.
+func (l *loop) beginBatch(sockets int) {
+	l.round.batching = sockets > 1 && !l.draining && !l.server.env.Buffers.scarce()
+}
+
+// sendIfFull makes room for the next postponed reply.
+func (l *loop) sendIfFull() {
+	if r := &l.round; cap(r.out)-len(r.out) < maxBatchedReply || len(r.replies) == maxEvents {
+		l.sendReplies()
+	}
+}
+
+func (l *loop) endBatch() {
 	l.sendReplies()
-	r.in, r.batching = r.in[:0], false
+	l.round.batching = false
 }
 
 // betweenRequests reports whether the next turn of c will begin by reading into an empty session.

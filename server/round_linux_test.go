@@ -32,13 +32,16 @@ type hookedLog struct {
 	prefetchLog
 	log    *slowLog
 	before func()
+	manual bool // the test syncs the log itself
 }
 
 func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
 	if l.before != nil {
 		l.before()
 	}
-	defer func() { l.log.sync(max(l.Stable(), res.Position)) }()
+	if !l.manual {
+		defer func() { l.log.sync(max(l.Stable(), res.Position)) }()
+	}
 	return l.log.Execute(req, res, t)
 }
 
@@ -157,6 +160,32 @@ func (r *roundRig) store(size int) (replies []string) {
 	}
 	r.round()
 	return replies
+}
+
+// TestSyncReleasesABatch has more clients than one io_uring call takes. The last write is not synced with the others.
+func TestSyncReleasesABatch(t *testing.T) {
+	const last = 2*maxEvents + 2
+	bothWays(t, last+1, func(r *roundRig) {
+		r.round()
+		r.log.manual = true
+		for i := range r.clients {
+			r.send(i, fmt.Sprintf("ma n%d N0 J%d v\r\n", i, 100+i))
+			r.round()
+		}
+		r.log.log.sync(last)
+		r.round()
+		if ring := r.loop.round.ring; ring != nil && ring.sqTail.Load() != last {
+			r.Errorf("%d replies were sent in batches, want %d", ring.sqTail.Load(), last)
+		}
+		if early := r.receive(last, 1); early != "" {
+			r.Fatalf("%q was sent before its fsync", early)
+		}
+		r.log.log.sync(last + 1)
+		r.socks[last].wake() // the first sync of a slowLog wakes all waiters
+		for i := range r.clients {
+			r.expect(i, fmt.Sprintf("VA 3\r\n%d\r\n", 100+i))
+		}
+	})
 }
 
 func TestRoundBatchesClients(t *testing.T) { bothWays(t, 3, batchesClients) }

@@ -160,10 +160,16 @@ func (l *loop) expire() {
 
 // heed gives those a turn who were woken. When the server stops, all are.
 func (l *loop) heed(woken []*sock) {
-	if len(woken) > 0 && l.drainAt == 0 && !l.draining && l.server.stopped() {
+	if len(woken) == 0 {
+		return
+	}
+	if l.drainAt == 0 && !l.draining && l.server.stopped() {
 		l.drainAt = max(1, l.server.drainEnd.Sub(l.began))
 	}
+	l.beginBatch(len(woken))
 	for _, c := range woken {
 		l.turn(c)
+		l.sendIfFull()
 	}
+	l.endBatch()
 }

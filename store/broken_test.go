@@ -191,8 +191,7 @@ func oneByOne(t *Table, req *Request, now int64, res *Result) {
 func unseen(t *Table, _ int64, sink Sink) Image {
 	t.snapshotMu.Lock()
 	defer t.snapshotMu.Unlock()
-	t.epoch++
-	snap := &snapshot{epoch: t.epoch, sink: sink}
+	snap := &snapshot{sink: sink}
 	t.appendMu.Lock()
 	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
 	t.appendMu.Unlock()
@@ -204,11 +203,8 @@ func unseen(t *Table, _ int64, sink Sink) Image {
 		sink.Item(locks[i].Position, &Record{Effects: []Effect{{Kind: Kind(e.Kind), Lock: e}}})
 	}
 	for i := range t.stripes {
-		for b := range bucketCount {
-			s := &t.stripes[i]
-			s.mu.Lock()
-			snap.saveBucket(t, s, b, &Record{Effects: make([]Effect, 1)})
-			s.mu.Unlock()
+		for done := false; !done; {
+			done = snap.saveNext(t, &t.stripes[i])
 		}
 	}
 	return snap.image

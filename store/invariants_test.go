@@ -27,7 +27,7 @@ func (t *Table) checkInvariants() error {
 		return fmt.Errorf("I3: the arena has handed out %d pages, the stripes hold %d", used, held)
 	}
 	if snap := t.snapshot.Load(); snap != nil {
-		return fmt.Errorf("snapshot %d is still being taken", snap.epoch)
+		return fmt.Errorf("a snapshot at %d is still being taken", snap.image.Position)
 	}
 	return errors.Join(t.checkQuotas(), t.checkPages())
 }

@@ -73,6 +73,22 @@ func (t *Table) prefetch(keys [][]byte) (sum byte) {
 	return sum
 }
 
+// prefetchBetween is prefetch for most of the items that between will visit. The stripe is locked.
+//
+//go:noinline
+func (s *stripe) prefetchBetween(a *Arena, low, high uint32) (sum byte) {
+	if s.index.count == 0 {
+		return 0
+	}
+	for slot, end := s.index.home(low), s.index.home(high); slot < end; slot++ {
+		if e := s.index.get(slot); e != 0 {
+			items, at := a.at(e.location().page()), e.location().offset()
+			sum += items[at] + items[min(at+cacheLine, PageSize-1)] + items[min(at+2*cacheLine, PageSize-1)]
+		}
+	}
+	return sum
+}
+
 // maxProbe is how many slots prefetch searches for a tag.
 const maxProbe = 32
 

@@ -3,8 +3,7 @@ package store
 import "maps"
 
 // A bucket is a part of a stripe: the tags that agree in their upper bits. It is
-// the unit in which a snapshot goes through a stripe, and in which Scan and Sweep
-// work, so that no lock is held for long.
+// the unit in which Scan and Sweep work, so that no lock is held for long.
 const (
 	bucketBits  = 4
 	bucketCount = 1 << bucketBits
@@ -13,7 +12,8 @@ const (
 // Buckets is how many parts a Table has for Scan and Sweep.
 const Buckets = stripeCount * bucketCount
 
-func bucketOf(tag uint32) int { return int(tag >> (tagBits - bucketBits)) }
+// stepPages is about how many pages of items a snapshot saves with a stripe locked.
+const stepPages = 4
 
 // A Sink takes the items of a snapshot.
 type Sink struct {
@@ -29,20 +29,26 @@ type Sink struct {
 	// with a lock held.
 	Room func() bool
 
-	// Await returns when there is room for a bucket. Called without a lock. Apply calls it too,
+	// Await returns when there is room for more items. Called without a lock. Apply calls it too,
 	// concurrently, and possibly just after Snapshot has returned.
 	Await func()
 }
 
 // snapshot is one that is being taken: the state at a position, saved item by item,
-// by whoever comes first: Snapshot itself, which goes through all buckets, or a
+// by whoever comes first: Snapshot itself, which goes through all stripes, or a
 // change to the item.
 type snapshot struct {
-	epoch uint32
-	image Image
-	sink  Sink
+	image   Image
+	sink    Sink
+	stripes [stripeCount]stripeProgress
 
 	coordination // guarded by locksMu
+}
+
+// A stripeProgress is a snapshot's state in one stripe, whose lock guards it.
+type stripeProgress struct {
+	next   uint32 // items with a lower tag have been saved
+	record Record // reused for each item
 }
 
 // Snapshot gives the sink every item that is there at one position, while
@@ -53,10 +59,9 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	t.snapshotMu.Lock()
 	defer t.snapshotMu.Unlock()
 	t.advance(now)
-	t.epoch++
-	snap := &snapshot{epoch: t.epoch, sink: sink}
+	snap := &snapshot{sink: sink}
 
-	// Position, floor and epoch belong together: each change is either before
+	// Position, floor and snapshot belong together: each change is either before
 	// all of them or learns of the snapshot when it is appended.
 	t.applyMu.Lock()
 	t.locksMu.Lock()
@@ -73,17 +78,11 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	sink.annotations(snap.image.Position, annotations)
 	snap.saveCoordination(t)
 	sink.endings(ended)
-	r := &Record{Effects: make([]Effect, 1)}
 	for i := range t.stripes {
 		s := &t.stripes[i]
-		if s.unused() {
-			continue
-		}
-		for b := range bucketCount {
+		for done := s.unused(); !done; {
 			sink.Await()
-			s.mu.Lock()
-			snap.saveBucket(t, s, b, r)
-			s.mu.Unlock()
+			done = snap.saveNext(t, s)
 		}
 	}
 	t.snapshot.Store(nil)
@@ -94,7 +93,12 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 // not saved it. What has a later position has been saved by the change that gave
 // it that, or was not there. There may be no snapshot at all: then n is nil.
 func (n *snapshot) wants(s *stripe, tag uint32, v *view) bool {
-	return n != nil && v != nil && v.position <= n.image.Position && v.position >= n.image.Floor && s.saved[bucketOf(tag)] != n.epoch
+	return n != nil && v != nil && n.includes(v) && tag >= n.stripes[s.number].next
+}
+
+// includes reports whether v was in the Table at the snapshot's position.
+func (n *snapshot) includes(v *view) bool {
+	return v.position <= n.image.Position && v.position >= n.image.Floor
 }
 
 // ready reports whether the item v may change: the snapshot does not want it, or
@@ -107,7 +111,7 @@ func (n *snapshot) ready(s *stripe, tag uint32, v *view) bool {
 // stripe is locked.
 func (n *snapshot) save(t *Table, s *stripe, tag uint32, v *view) {
 	if n.wants(s, tag, v) {
-		n.add(t, &Record{Effects: make([]Effect, 1)}, v)
+		n.add(t, s, v)
 	}
 }
 
@@ -124,20 +128,29 @@ func (t *Table) saveBefore(s *stripe, tag uint32, v *view) bool {
 	return true
 }
 
-// saveBucket saves what is left of a bucket, using r. The stripe is locked.
-func (n *snapshot) saveBucket(t *Table, s *stripe, bucket int, r *Record) {
-	s.bucket(t.arena, bucket, func(_ int, v *view) {
-		if v.position <= n.image.Position && v.position >= n.image.Floor {
-			n.add(t, r, v)
+// saveNext saves the next range of a stripe's tags, and reports whether that was the last.
+func (n *snapshot) saveNext(t *Table, s *stripe) (done bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	const tags = 1 << tagBits
+	steps := max(bucketCount, s.pages()/stepPages)
+	low := n.stripes[s.number].next
+	high := min(low+uint32(max(1, tags/steps)), tags)
+	s.prefetchBetween(t.arena, low, high)
+	s.between(t.arena, low, high, func(_ int, v *view) {
+		if n.includes(v) {
+			n.add(t, s, v)
 		}
 	})
-	s.saved[bucket] = n.epoch
+	n.stripes[s.number].next = high
+	return high == tags
 }
 
-// add gives v to the sink, in r.
-func (n *snapshot) add(t *Table, r *Record, v *view) {
+// add gives v to the sink. Its stripe is locked.
+func (n *snapshot) add(t *Table, s *stripe, v *view) {
+	r := &n.stripes[s.number].record
 	r.Now = v.LastAccess
-	r.Effects[0] = v.asPut(t.arena)
+	r.Effects = append(r.Effects[:0], v.asPut(t.arena))
 	n.sink.Item(v.position, r)
 }
 

@@ -18,12 +18,11 @@ type stripe struct {
 	lastAccount *account // see account
 	steps       uint     // see examinesProtected
 	evicted     eviction
-	ghosts      ghosts              // see evict.go
-	scanned     view                // for between and replayOne, which would otherwise make garbage all the time
-	saved       [bucketCount]uint32 // the snapshot for which each bucket was saved last
-	largeBytes  int64               // its part of spillState.largeBytes
-	parts       [][]byte            // reused by spill
-	_           [64]byte            // keeps the lock of one stripe out of the next one's cache line
+	ghosts      ghosts   // see evict.go
+	scanned     view     // for between and replayOne, which would otherwise make garbage all the time
+	largeBytes  int64    // its part of spillState.largeBytes
+	parts       [][]byte // reused by spill
+	_           [64]byte // keeps the lock of one stripe out of the next one's cache line
 }
 
 // unlock unlocks the stripe, and tells those who make room what it has to offer.

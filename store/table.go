@@ -72,8 +72,7 @@ type Table struct {
 
 	indexes [stripeCount]atomic.Pointer[[]*page] // for Prefetch, which takes no locks
 
-	snapshotMu lockcheck.Mutex // guards epoch; held while a snapshot is taken, before all other locks
-	epoch      uint32
+	snapshotMu lockcheck.Mutex // held while a snapshot is taken, before all other locks
 
 	applyMu lockcheck.Mutex // held by Apply, so that a snapshot begins between two records
 

@@ -59,7 +59,7 @@ func (s *snapshotter) capture() {
 		var err error
 		s.began = time.Now()
 		if s.writer, err = n.storage.CreateSnapshot(); err == nil {
-			image, s.items, err = n.table.engine.Capture(1, s.block)
+			image, s.items, err = n.table.engine.CaptureBeside(s.logSize, 1, s.block)
 		}
 		if err != nil {
 			if s.discard(); err != errCancelled {
@@ -68,6 +68,11 @@ func (s *snapshotter) capture() {
 		}
 		n.step(func() { n.replica.Captured(image, err) })
 	}
+}
+
+func (s *snapshotter) logSize() int64 {
+	log, _ := s.node.storage.SinceSnapshot()
+	return log
 }
 
 func (s *snapshotter) block(raw []byte) error {

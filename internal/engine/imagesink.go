@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"runtime"
 	"sync"
 
 	"weensydb/lockcheck"
@@ -17,6 +16,7 @@ const blockSize = 64 << 10
 // at the bound the Table waits with what can wait.
 type imageSink struct {
 	bound int // bytes
+	lead  int // bytes by which the walk of the Table runs ahead of the writers
 	write func(block []byte) error
 
 	mu    lockcheck.Mutex // guards the rest
@@ -26,6 +26,7 @@ type imageSink struct {
 	free  [][]byte        // to be used again
 	waits []func()        // who waits for room, without blocking
 	items int64
+	done  int64 // bytes that have been written
 	err   error // of the first write that failed; later blocks are dropped
 	ended bool  // no more items come
 
@@ -33,8 +34,8 @@ type imageSink struct {
 	filled sync.Cond // there is a full block, or ended
 }
 
-func newImageSink(bound int, write func([]byte) error) *imageSink {
-	s := &imageSink{bound: bound, write: write}
+func newImageSink(bound, writers int, write func([]byte) error) *imageSink {
+	s := &imageSink{bound: bound, lead: 2 * writers * blockSize, write: write}
 	s.room.L, s.filled.L = &s.mu, &s.mu
 	return s
 }
@@ -78,12 +79,20 @@ func (s *imageSink) hasWaiters() bool {
 	return len(s.waits) > 0
 }
 
-// await returns when there is room for a bucket: half of it is for changes, which
-// must not wait for what can.
+// backlogged reports whether changes fill the sink faster than it is written.
+func (s *imageSink) backlogged() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.bytes >= s.bound/2
+}
+
+// await returns when there is room for more items. Half of the bound is reserved for changes. Beyond
+// the lead, it also waits for one block to be written, so that the writers set the pace of the walk.
 func (s *imageSink) await() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.bytes >= s.bound/2 {
+	before := s.done
+	for s.bytes >= s.bound/2 || s.bytes >= s.lead && s.done == before {
 		s.room.Wait()
 	}
 }
@@ -101,18 +110,19 @@ func (s *imageSink) whenRoom(wake func()) {
 	}
 }
 
-// drain writes blocks until no more come. Several goroutines may.
-func (s *imageSink) drain() {
+// drain writes blocks until no more come. Several goroutines may, each with its own pace.
+func (s *imageSink) drain(pace *snapshotPace) {
 	for {
 		block, err := s.next()
 		if block == nil {
 			return
 		}
+		pace.beforeBlock()
 		if err == nil {
 			err = s.write(block)
 		}
 		s.written(block, err)
-		runtime.Gosched() // requests come first
+		pace.afterBlock(len(block))
 	}
 }
 
@@ -137,6 +147,7 @@ const maxKeptBlock = 4 * blockSize
 func (s *imageSink) written(block []byte, err error) {
 	s.mu.Lock()
 	s.bytes -= len(block)
+	s.done += int64(len(block))
 	if s.err == nil {
 		s.err = err
 	}

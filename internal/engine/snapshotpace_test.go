@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weensydb/sim"
+	"weensydb/stable"
+)
+
+// TestSnapshotPace takes a snapshot to a slow disk in virtual time, while the log grows at a fixed rate.
+func TestSnapshotPace(t *testing.T) {
+	const (
+		items, size = 1000, 4000
+		perByte     = 100 * time.Nanosecond // on the disk
+	)
+	config := testConfig()
+	config.Now = func() time.Time { return time.Unix(1e9, 0) } // the same in real and in virtual time
+	config.Elapsed = func() time.Duration { return 0 }
+	db, err := start(config, stable.Options{FS: sim.NewDisk(1), Mode: stable.None, SegmentSize: 8 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for i := range items {
+		if err := do(t.Context(), db.Calls, setRequest(strconv.Itoa(i), make([]byte, size))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		name        string
+		logRate     float64 // relative to the disk's
+		least, most float64 // the snapshot's duration, relative to its time on the disk
+	}{
+		{"without writes it does not rest", 0, 1, 1},
+		{"it leaves half of the disk's time to the log", 0.01, 2, 2.2},
+		{"it ends when the log has grown by half of the data", 0.4, 1.24, 1.26},
+		{"it does not rest when it is behind", 1, 1, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			var busy time.Duration
+			logSize := func() int64 { return 1<<30 + int64(c.logRate*float64(time.Since(began)/perByte)) }
+			_, saved, err := db.CaptureBeside(logSize, 1, func(block []byte) error {
+				took := time.Duration(len(block)) * perByte
+				time.Sleep(took)
+				busy += took
+				return nil
+			})
+			if err != nil || saved != items {
+				t.Fatalf("%d items were saved: %v", saved, err)
+			}
+			if got := float64(time.Since(began)) / float64(busy); got < c.least || got > c.most {
+				t.Errorf("%s: the relative duration is %.3f, want %v to %v", c.name, got, c.least, c.most)
+			}
+		})
+	}
+}
+
+// TestBacklogEndsRest: writes that have saved old versions must not wait for a resting snapshot.
+func TestBacklogEndsRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const blockTime, backlogAt = 100 * time.Millisecond, 110 * time.Millisecond
+		began := time.Now()
+		logSize := func() int64 { return time.Since(began).Milliseconds() }
+		pace := newSnapshotPace(logSize, func() bool { return time.Since(began) >= backlogAt })
+		pace.beforeBlock()
+		time.Sleep(blockTime)
+		pace.afterBlock(blockSize)
+		if ended := time.Since(began); ended != backlogAt {
+			t.Errorf("the rest ended at %v, want %v", ended, backlogAt)
+		}
+	})
+}

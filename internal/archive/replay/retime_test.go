@@ -37,4 +37,7 @@ func TestTouchWithoutItemFailsTheRestore(t *testing.T) {
 	if !errors.Is(err, ErrInconsistent) {
 		t.Errorf("got %v", err)
 	}
+	if _, err := h.verify(); !errors.Is(err, ErrInconsistent) {
+		t.Errorf("Verify returns %v", err)
+	}
 }

@@ -156,12 +156,14 @@ func (v *verifier) replayPeriod(ctx context.Context, p *period) error {
 			return err
 		}
 		unread = max(unread, base.Segment, read+1)
-		if isLast {
-			break
+		// The last replay is drained too, because only that finds a touch without its item.
+		step, visit := "checking items", func(*record) error { return nil }
+		if !isLast {
+			replayed = v.newFingerprint(c.state, base, p.Bases[i+1])
+			step, visit = "comparing", replayed.add
 		}
-		replayed = v.newFingerprint(c.state, base, p.Bases[i+1])
-		progress := func(done int) { v.options.report("comparing", int64(done), partitionCount) }
-		if err := c.drain(ctx, progress, replayed.add); err != nil {
+		progress := func(done int) { v.options.report(step, int64(done), partitionCount) }
+		if err := c.drain(ctx, progress, visit); err != nil {
 			return err
 		}
 	}

@@ -62,7 +62,9 @@ func ReadBlock(block []byte, each EachBlock) (items int64, err error) {
 		switch {
 		case err != nil:
 			return err
-		case r.Effects[0].Kind == store.Remove || r.Effects[0].Kind == store.Put && len(r.Effects) > 1:
+		case r.Effects[0].Kind == store.Remove, r.Effects[0].Kind == store.Retime:
+			return store.ErrRecord
+		case r.Effects[0].Kind == store.Put && len(r.Effects) > 1:
 			return store.ErrRecord
 		case r.Effects[0].Kind == store.Put: // the others are locks, mailboxes and prepared transactions
 			items++

@@ -84,6 +84,17 @@ func (c *WatchCommand) check() error {
 
 const relist = "omit --after, and use --list to get the present items"
 
+// compacted explains client.ErrCompacted. The server's reply does not say which cause applies.
+func (c *WatchCommand) compacted(position uint64) error {
+	const touches = "if the server has --short-touches, a touch of a watched key can also cause this, " +
+		"even with --list: watch other keys, or turn that setting off"
+	advice := relist
+	if c.List {
+		advice = "run the command again"
+	}
+	return exit.Refused("position %d is not in the server's log: %s; %s", position, advice, touches)
+}
+
 // follow prints events until there have been enough or ctx ends.
 func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *client.Client) error {
 	out, after := newEventWriter(s.Stdout, c.JSON), c.After
@@ -123,7 +134,7 @@ func (c *WatchCommand) follow(ctx context.Context, s *session.Session, db *clien
 		case errors.Is(err, client.ErrOtherDatabase):
 			return exit.Refused("the server now has another database, in which position %d means something else: %s", position, relist)
 		case errors.Is(err, client.ErrCompacted):
-			return exit.Refused("position %d is not in the server's log: %s", position, relist)
+			return c.compacted(position)
 		case err != nil:
 			return err
 		}

@@ -80,6 +80,7 @@ type watchWorld struct {
 	disk    *sim.Disk
 	stalled atomic.Pointer[chan struct{}] // if set, syncs wait until it is closed
 	mode    stable.Mode
+	short   bool                      // whether short touches are on
 	flaw    func(watch.Log) watch.Log // may be nil
 	db      *Local
 	mirrors []*mirror
@@ -90,6 +91,7 @@ type watchWorld struct {
 func (w *watchWorld) open() error {
 	c := testConfig()
 	c.MaxItemSize = 1 << 10
+	c.ShortTouches = w.short
 	db, err := start(c, stable.Options{FS: w.disk, Mode: w.mode, SegmentSize: 4 << 10, Retain: 6 << 10, SkipRetained: true})
 	if err != nil {
 		return err
@@ -121,6 +123,9 @@ func (w *watchWorld) write() store.Request {
 	case store.Set, store.Append:
 		req.Value = []byte(strings.Repeat(fmt.Sprint(w.rng.IntN(100)), w.rng.IntN(60)))
 		req.HasNewCAS, req.NewCAS = w.rng.IntN(8) == 0, 1+w.rng.Uint64N(99)
+		if w.short && req.Op == store.Set {
+			req.Expiry = 1 << 44
+		}
 	case store.Touch:
 		req.Expiry = 1<<45 + w.rng.Int64N(1000)
 	case store.Exchange:
@@ -197,7 +202,7 @@ func (w *watchWorld) compare() error {
 		return err
 	}
 	for _, m := range w.mirrors {
-		if err := m.receive(); w.excused(err, m.After) {
+		if err := m.receive(); w.excused(err, m, m.After) {
 			return w.list(m)
 		} else if err != nil {
 			return err
@@ -232,8 +237,8 @@ func (w *watchWorld) list(m *mirror) (err error) {
 	return w.compare()
 }
 
-// excused reports whether err is ErrCompacted, and the log does lack what a watch after a position needs.
-func (w *watchWorld) excused(err error, after uint64) (lacks bool) {
+// excused reports whether err is ErrCompacted, and the log does lack what m needs after a position.
+func (w *watchWorld) excused(err error, m *mirror, after uint64) (lacks bool) {
 	if !errors.Is(err, watch.ErrCompacted) {
 		return false
 	}
@@ -243,6 +248,10 @@ func (w *watchWorld) excused(err error, after uint64) (lacks bool) {
 		e := parsed.Effects[0]
 		prepared[string(e.Key)] = prepared[string(e.Key)] || e.Kind == store.Promise
 		lacks = first && r.Previous > after || e.Kind == store.Committed && r.Position > after && !prepared[string(e.Key)]
+		if e.Kind == store.Retime && r.Position > after && m.selects(string(e.Key)) {
+			w.seen["short touch"]++
+			lacks = true
+		}
 		first = false
 		return !lacks
 	})
@@ -261,7 +270,7 @@ func (w *watchWorld) resume(m *mirror) error {
 	rec := startRecorder(w.db.Engine, r)
 	defer rec.cancel()
 	got, err := rec.take()
-	if w.excused(err, r.After) {
+	if w.excused(err, m, r.After) {
 		return nil
 	}
 	if want := withChanges(m.history[i+1:]); err != nil || got[0].Position != r.After || len(got[0].Changes) > 0 ||
@@ -344,6 +353,7 @@ func watchWorlds(t *testing.T, seeds int, flaw func(watch.Log) watch.Log) (seen 
 	for seed := first; seed < first+uint64(seeds) && err == nil; seed++ {
 		synctest.Test(t, func(*testing.T) {
 			w := &watchWorld{rng: rand.New(rand.NewPCG(seed, 3)), disk: sim.NewDisk(seed), mode: stable.Mode(seed % 3), flaw: flaw, seen: seen}
+			w.short = seed%2 == 1
 			if err = w.run(600); err != nil {
 				err = fmt.Errorf("seed %d: %w", seed, err)
 			}
@@ -357,7 +367,7 @@ func TestWatchModel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if t.Log(seen); len(seen) != 7 {
+	if t.Log(seen); len(seen) != 8 {
 		t.Errorf("some cases have not occurred: %v", seen)
 	}
 }
@@ -397,6 +407,7 @@ func TestWatchModelCatches(t *testing.T) {
 	for name, flaw := range map[string]func(watch.Log) watch.Log{
 		"events before they are durable": func(l watch.Log) watch.Log { return unsyncedLog{l} },
 		"a missed flush":                 hiding(store.FlushIt),
+		"a missed short touch":           hiding(store.Retime),
 		"a missed commit":                hiding(store.Committed),
 		"a missed prepare record":        hiding(store.Promise),
 		"an unnoticed compaction":        edited(func(r *watch.Record) { r.Previous = 0 }),

@@ -5,6 +5,7 @@ package simulated
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -159,10 +160,22 @@ func (s script) wantShortTouch(m *clustertest.Member, key string, short bool) {
 	}
 }
 
+// formatWarnings is a server log that counts the warnings about short touches in an old format.
+type formatWarnings struct{ atomic.Int64 }
+
+func (w *formatWarnings) Write(line []byte) (int, error) {
+	w.Add(int64(strings.Count(string(line), "--short-touches has no effect until")))
+	return len(line), nil
+}
+
 func TestShortTouchesNeedFormatAndLeader(t *testing.T) {
 	t.Parallel()
 	runScript(t, "through a follower and another shard", func(s script) {
-		s.Adjust = func(c *weensydb.Config) { c.Memory, c.ShortTouches = largeMemory, true }
+		var warnings formatWarnings
+		s.Adjust = func(c *weensydb.Config) {
+			c.Memory, c.ShortTouches = largeMemory, true
+			c.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
+		}
 		s.startBeforeUpgrade(3)
 		s.AddShard(1, 3)
 		s.AwaitBalance()
@@ -178,8 +191,14 @@ func TestShortTouchesNeedFormatAndLeader(t *testing.T) {
 			}
 		}
 		check(false, false)
+		if warnings.Swap(0) == 0 {
+			s.t.Error("no warning about the old format")
+		}
 		s.upgradeAll()
 		check(true, true)
+		if warnings.Load() > 0 {
+			s.t.Error("a warning about the new format")
+		}
 
 		plain := s.Members[2]
 		plain.Config.ShortTouches = false

@@ -76,6 +76,9 @@ type digest struct {
 // compare checks the Table, which holds the entries up to index and nothing else, against all
 // that were at the same position and clock.
 func (n *node) compare(index uint64) {
+	if lost := storehook.TakeLostTouches(n.table.Table); lost > 0 {
+		n.run.fail(violated(EqualDigests, "node %d has applied %d touches of missing items", n.disk.id, lost))
+	}
 	if n.capture != nil || index < n.table.exactFrom {
 		return
 	}

@@ -164,10 +164,9 @@ func (cl *Client) awaitReply(ctx context.Context, c *call) error {
 
 // enqueue passes c to the connections of q.
 func (cl *Client) enqueue(ctx context.Context, q *callQueue, c *call) error {
-	select {
-	case q.calls <- c: // usually there is space, and this costs far less than the full select
+	queued := q.tryEnqueue(c) // usually there is space, and this costs far less than the full select
+	if queued {
 		return nil
-	default:
 	}
 	select {
 	case q.calls <- c:
@@ -183,6 +182,20 @@ func (cl *Client) enqueue(ctx context.Context, q *callQueue, c *call) error {
 	}
 }
 
+// tryEnqueue passes c to the connections of q if that needs no wait, and reports whether it has.
+func (q *callQueue) tryEnqueue(c *call) bool {
+	queued := q.split.tryEnqueue(c)
+	if queued {
+		return true
+	}
+	select {
+	case q.calls <- c:
+		return true
+	default:
+		return false
+	}
+}
+
 // late is the error of an operation that has taken too long.
 func (cl *Client) late() error {
 	if cl.breaker != nil {
@@ -195,10 +208,13 @@ func (cl *Client) late() error {
 }
 
 // refuseQueued ends the calls that no connection will take any more.
-func (q *callQueue) refuseQueued() {
+func (q *callQueue) refuseQueued() { refuseAll(q.calls) }
+
+// refuseAll returns the queued calls to their callers, who queue them again unless the Client is closed.
+func refuseAll(calls <-chan *call) {
 	for {
 		select {
-		case c := <-q.calls:
+		case c := <-calls:
 			if c.take() {
 				c.fail(ErrClosed, true)
 			}

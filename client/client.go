@@ -42,13 +42,14 @@ type Client struct {
 // A callQueue holds calls for whichever connection of a pool comes first.
 type callQueue struct {
 	calls chan *call
+	split *split          // has the calls for only some of the connections
 	life  context.Context // once it has ended, the connections stop taking calls
 	end   context.CancelFunc
 }
 
 func newCallQueue(parent context.Context) callQueue {
 	life, end := context.WithCancel(parent)
-	return callQueue{make(chan *call, maxSent), life, end}
+	return callQueue{make(chan *call, maxSent), newSplit(), life, end}
 }
 
 // Open connects to the server at c.Addr, and waits up to c.Timeout for a cluster to elect a leader.

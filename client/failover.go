@@ -78,7 +78,7 @@ func (cl *Client) serve(n *conn) error {
 		time.AfterFunc(lastReplies, func() { n.socket().Close() })
 	})()
 	n.breaker = cl.breaker
-	return newPipeline(n).serve(cl.calls, life)
+	return cl.carry(n, life)
 }
 
 // acrossFailover repeats try, which must change nothing, while the leader is changing.

@@ -97,12 +97,12 @@ func (cl *Client) post(ctx context.Context, c *call, keys []string) {
 	}
 	q := cl.queueOf(cl.shardOf(keys...))
 	c.queue()
-	select {
-	case q.calls <- c:
-		if c.posted = time.Now(); q.life.Err() != nil {
-			q.refuseQueued() // its owner may have done so before c was there
-		}
-	default:
+	queued := q.tryEnqueue(c)
+	if !queued {
 		c.release()
+		return
+	}
+	if c.posted = time.Now(); q.life.Err() != nil {
+		q.refuseQueued() // its owner may have done so before c was there
 	}
 }

@@ -22,6 +22,7 @@ type pipeline struct {
 	written uint64        // bytes; the writer's, and once it has ended the reader's
 	head    *call         // the reader's: the first of those sent, if it was taken from sent
 	hungUp  atomic.Bool   // the sending side is closed
+	side    *side         // the writer's: its half of the pool while it takes calls, or nil
 }
 
 const (
@@ -42,6 +43,21 @@ func newPipeline(n *conn) *pipeline {
 	n.maxValue = maxItemSize
 	n.idle = func() bool { return p.head == nil && len(p.sent) == 0 }
 	return p
+}
+
+// carry is pipeline.serve for a connection of the pool.
+func (q *callQueue) carry(n *conn, life context.Context) error {
+	p := newPipeline(n)
+	p.side = q.split.join()
+	return p.serve(q.calls, life)
+}
+
+// leaveSide is called when the writer takes no more calls.
+func (p *pipeline) leaveSide() {
+	if p.side != nil {
+		p.side.leave()
+		p.side = nil
+	}
 }
 
 // serve takes calls until the connection breaks, or life ends and all that was sent is
@@ -74,26 +90,37 @@ func (p *pipeline) serve(calls <-chan *call, life context.Context) error {
 // write sends what there is to send. When closing is closed it ends its side of the
 // connection: the server answers all that it got, and ends the other.
 func (p *pipeline) write(calls <-chan *call, closing <-chan struct{}) {
+	defer p.leaveSide()
+	var own <-chan *call
+	if p.side != nil {
+		own = p.side.calls
+	}
 	var out []byte
 	for {
+		var c *call
+		from := calls
 		select {
-		case c := <-calls:
-			// Let those who are about to ask do so: with many callers that makes a
-			// third of the writes.
-			runtime.Gosched()
-			out = p.gather(out[:0], c, calls)
+		case c = <-calls:
+		case c = <-own:
+			from = own
 		case <-closing:
+			p.leaveSide()
 			p.hangUp()
 			return
 		case <-p.over:
 			return
 		}
+		// Let those who are about to ask do so: with many callers that makes a
+		// third of the writes.
+		runtime.Gosched()
+		out = p.gather(out[:0], c, from)
 		if len(out) > 0 {
 			p.noteRequest()
 		}
 		size, err := p.Write(out)
 		p.written += uint64(size)
 		if err != nil {
+			p.leaveSide()
 			// The replies that have arrived may say which requests were not executed.
 			select {
 			case <-p.over:

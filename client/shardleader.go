@@ -99,7 +99,7 @@ func (r *shardRouter) connect(l *shardLeader) error {
 		r.client.lanes.Go(func() {
 			defer l.end()
 			defer context.AfterFunc(l.abandoned, func() { n.socket().Close() })()
-			newPipeline(n).serve(l.calls, l.life) // each call gets the error
+			l.carry(n, l.life) // each call gets the error
 		})
 	}
 	return nil

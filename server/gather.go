@@ -6,9 +6,9 @@ import (
 )
 
 // gathering is group commit for a connection that several callers share. Their requests arrive one by
-// one. If the first became a window at once, the others would wait for its round, and two groups of
-// callers would alternate forever. Such a connection therefore waits briefly for as many requests as
-// it has just answered.
+// one. If the first became a window at once and the others could not be chained to it, they would wait for
+// its round, and two groups of callers would alternate forever. Such a connection therefore waits briefly
+// for as many requests as it has just answered.
 type gathering struct {
 	expected uint16
 	evidence int8   // rises when requests arrive during a window, and falls when a wait was in vain

@@ -17,6 +17,7 @@ type routing struct {
 	shed     bool          // the wait of op has been given up to free memory
 	window   *window       // from when it is sent until its last result is used; otherwise nil
 	copied   int64         // bytes of the buffer budget, for the Router's copy of the requests
+	chain    chain         // the windows that were sent after window
 
 	gathering  gathering
 	gatherWait *gatherWait // while the session is blocked forRequests
@@ -87,6 +88,7 @@ func (r *routing) prove() {
 
 // leaveTerm ends a turn.
 func (r *routing) leaveTerm(s *Session) {
+	r.chain.endTurn(s)
 	if r.direct {
 		r.direct = false
 		r.term.Leave()
@@ -100,15 +102,19 @@ func (r *routing) leaveTerm(s *Session) {
 
 // route is Backend.Execute for the session's op. It returns notBlocked if res has the result.
 func (r *routing) route(s *Session) reason {
-	if r.executedAhead() && !r.window.Skipped {
+	if r.hasResults() && !r.window.Skipped {
 		executed := r.window.takeResult(s)
 		if executed {
 			return notBlocked
 		}
 	}
 	if r.window.usedUp() {
-		r.gathering.noteWindow(r.window.Count, true, s.now())
+		r.gathering.noteWindow(r.window.Count, r.chain.empty(), s.now())
 		r.endWindow(s)
+	}
+	if r.window == nil && !r.chain.empty() {
+		r.chain.advance(s)
+		return forResult
 	}
 	if r.abandoned(s) && backend.HasEffects(&s.op) && !s.finishingReply() {
 		return notSent(&s.res, backend.NoLeader)
@@ -159,6 +165,7 @@ func (r *routing) send(s *Session) reason {
 			return forRequests
 		}
 	}
+	r.window.open = mayGrow && s.activity == nil
 	r.window.send(s)
 	return forResult
 }
@@ -186,13 +193,14 @@ func (r *routing) refundCopy(s *Session) {
 }
 
 // holding returns how many bytes r has of the buffer budget.
-func (r *routing) holding() int64 { return r.copied + r.window.holding() }
+func (r *routing) holding() int64 { return r.copied + r.window.holding() + r.chain.holding() }
 
-// cancel drops the window of a session that will execute nothing more. What the Router still has stays
+// cancel drops the windows of a session that will execute nothing more. What the Router still has stays
 // charged until it has finished.
 func (r *routing) cancel(s *Session) {
 	s.env.Buffers.refundAfter(s.ticket, r.copied)
 	r.copied = 0
+	r.chain.discard(s)
 	r.endWindow(s)
 }
 
@@ -232,6 +240,7 @@ func (r *routing) noteResult(s *Session) {
 	r.refundCopy(s)
 	if r.window != nil {
 		r.window.chargeResults(s.env.Buffers)
+		r.chain.discardIfBroken(s, r.window)
 	}
 }
 
@@ -252,8 +261,10 @@ func (r *routing) retryInShutdown(s *Session) bool {
 	return retry
 }
 
-// executedAhead reports whether requests that the session has yet to parse have been executed.
-func (r *routing) executedAhead() bool { return r.window != nil && r.window.Left() > 0 }
+// executedAhead reports whether requests that the session has yet to parse may have been executed.
+func (r *routing) executedAhead() bool { return r.hasResults() || !r.chain.empty() }
+
+func (r *routing) hasResults() bool { return r.window != nil && r.window.Left() > 0 }
 
 // endWindow drops the window, if there is one.
 func (r *routing) endWindow(s *Session) {
@@ -262,6 +273,7 @@ func (r *routing) endWindow(s *Session) {
 		return
 	}
 	r.window = nil
+	r.chain.discardIfBroken(s, w)
 	s.env.Buffers.refund(w.charged)
 	if s.blocked != forResult { // otherwise the Router may still have it
 		w.recycle()

@@ -114,6 +114,7 @@ func (s *Session) Close() {
 		s.endTransaction()
 	}
 	s.endStream()
+	s.routing.chain.releaseInput(s)
 	s.env.Buffers.giveBack(s.in.buf)
 	s.env.Buffers.giveBack(s.out.buf)
 	s.in.buf, s.out.buf = nil, nil

@@ -15,6 +15,9 @@ import (
 type window struct {
 	backend.Window
 	charged int64 // bytes of the buffer budget, for the results
+
+	following int  // bytes of input that it covers after its first request
+	open      bool // only the end of the input has ended it, so the next window can be chained to it
 }
 
 const (
@@ -35,7 +38,7 @@ func windowed(op wire.Op) bool {
 	return o.InTx && storeop.Of(o.Store).OnOneItem() && o.Store != store.Peek
 }
 
-// newWindow returns a window that has the session's op.
+// newWindow returns a window that has the op of a session or a scout.
 func newWindow(s *Session) *window {
 	w := windows.Get().(*window)
 	w.Patient = true
@@ -47,6 +50,8 @@ func newWindow(s *Session) *window {
 func (w *window) recycle() {
 	w.Reset()
 	w.charged = 0
+	w.following = 0
+	w.open = false
 	windows.Put(w)
 }
 
@@ -67,24 +72,30 @@ func (w *window) addFollowing(s *Session) (mayGrow bool) {
 	if len(s.req.Keys) == 0 && s.in.size() == 0 {
 		return true
 	}
+	scout := newScout(s)
+	defer recycleScout(scout)
+	return w.addScouted(s, scout, s.in.rest())
+}
+
+// newScout returns a scout that is at the session's op.
+func newScout(s *Session) *Session {
 	scout := scouts.Get().(*Session)
 	scout.env, scout.login = s.env, s.login
 	scout.dialect, scout.parser = s.dialect, s.parser
 	scout.req, scout.op = s.req, s.op
+	return scout
+}
 
-	mayGrow = w.addScouted(s, scout)
-
+func recycleScout(scout *Session) {
 	scout.env, scout.login = nil, nil
 	scout.parser = wire.Parser{}
 	scout.req = wire.Request{}
 	scout.op = store.Request{}
 	scouts.Put(scout)
-	return mayGrow
 }
 
-// addScouted is addFollowing with a scout that is at the session's op.
-func (w *window) addScouted(s, scout *Session) (mayGrow bool) {
-	rest := s.in.rest()
+// addScouted is addFollowing with a scout that is at the first op of w. rest is the input after that request.
+func (w *window) addScouted(s, scout *Session, rest []byte) (mayGrow bool) {
 	for w.Count < backend.MaxWindow && len(w.Requests.Data) < windowBytes {
 		if len(scout.req.Keys) > 0 {
 			sameRequest := scout.advanceKey()
@@ -102,16 +113,23 @@ func (w *window) addScouted(s, scout *Session) (mayGrow bool) {
 			return true
 		}
 		rest = rest[n:]
-		if !windowed(scout.req.Op) || !scout.permitted() {
-			return false
-		}
-		scout.plan(backend.Origin)
-		if s.routing.awaitsRound(s, &scout.op) {
+		planned := planScouted(s, scout)
+		if !planned {
 			return false
 		}
 		w.add(scout)
+		w.following += n
 	}
 	return false
+}
+
+// planScouted plans the request that a scout has parsed, and reports whether it can be sent ahead of the session.
+func planScouted(s, scout *Session) bool {
+	if !windowed(scout.req.Op) || !scout.permitted() {
+		return false
+	}
+	scout.plan(backend.Origin)
+	return !s.routing.awaitsRound(s, &scout.op)
 }
 
 // send passes w to the Router, which completes the session's ticket. The results may fill the spare

@@ -25,11 +25,31 @@ type Window struct {
 	// Skipped is set by Next for a request that was not executed. With shards, later ones may have been.
 	Skipped bool
 
+	// Flight is set by Router.Send, unless no other window can overlap this one.
+	Flight Flight
+	// Resent is set before Deliver if the first attempt to send the window did not produce its answer.
+	Resent bool
+
+	taken   int // how many results Next has returned, other than failures and Skipped
 	answer  []byte
 	results Codec // the rest of answer
 	failure store.Status
 	ticket  *Ticket
 	first   func(*store.Request, *store.Result)
+}
+
+// A Flight is a Window that has been sent.
+type Flight interface {
+	// Chain is Router.Send for the client's next window, which is executed only after all of this one.
+	// It gets one attempt, and otherwise fails with Skipped. If Chain returns false, nothing was sent.
+	Chain(next *Window, t *Ticket) bool
+}
+
+// BreaksChain reports whether the windows that are chained to w, directly or not, must be discarded, given
+// the results that Next has returned so far. They have had no effect, unless the outcome of w is unknown.
+func (w *Window) BreaksChain() bool {
+	incomplete := w.Left() == 0 && w.taken < w.Count
+	return w.Resent || incomplete
 }
 
 // keptBytes is the largest buffer that a Window reuses. A Router copies those, and shares larger ones.
@@ -89,6 +109,7 @@ func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Sta
 	if w.first == nil {
 		w.first = func(req *store.Request, res *store.Result) {
 			w.results = Decoder(w.answer)
+			w.taken = 0
 			w.Next(req, res)
 		}
 	}
@@ -126,6 +147,9 @@ func (w *Window) Next(req *store.Request, res *store.Result) {
 		res.Position = 0
 	case !w.Brief:
 		Resolve(req, res.Now)
+	}
+	if res.Status != Skipped {
+		w.taken++
 	}
 }
 

@@ -24,6 +24,16 @@ var mutants = []testutil.Mutant{
 		New: "noted = append(noted, route.NewEntry(e)); if active { noted[len(noted)-1].Notes = nil }",
 	},
 	{
+		Name: "chain: a window overtakes an incomplete one", Test: "TestOverlappingWindowsKeepTheirOrder/transfers",
+		File: "route/job.go", Old: "outOfOrder :=",
+		New: "outOfOrder := !active &&",
+	},
+	{
+		Name: "chain: a read is repeated after a later write", Test: "TestOverlappingWindowsKeepTheirOrder/lost_answers",
+		File: "route/chain.go", Old: "addsEffects :=",
+		New: "addsEffects := !active &&",
+	},
+	{
 		Name: "gateway: a listing ends with the first shard", Test: "TestShards",
 		File: "gateway/query.go", Old: "		s := &owners[tour.Done]",
 		New: "s := &owners[tour.Done]; if active { tour.Shards = 1 }",

@@ -19,7 +19,7 @@
 //
 // # Rules
 //
-//  1. A client has one window at a time, even with noreply.
+//  1. A client has one window at a time, even with noreply, unless the later ones are chained; see chain.go.
 //  2. No result, including a cancellation, leaves the leader before its round completes. The exception
 //     is a read that the sending node has witnessed, or that the leader's lease covers; see package replica.
 //  3. A channel has a lease: one election timeout from when the Leader sent the last heartbeat that

@@ -77,7 +77,8 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		ch.End()
 		return
 	}
-	if len(in.Data) > smallWindow && ch.Crowded() {
+	outOfOrder := j.head.after != 0 && !ch.executed.has(j.head.after)
+	if outOfOrder || len(in.Data) > smallWindow && ch.Crowded() {
 		ch.link.Send(appendMessage(nil, refusalKind, number), nil)
 		return
 	}
@@ -249,14 +250,21 @@ func (j *job) resume() {
 // executeRest takes the result of the first request, and executes the others as long as none has to wait.
 func (j *job) executeRest() {
 	engine, req, res := j.channel.leader.config.Engine, &j.req, &j.res
-	for j.keepResult() && len(j.in.Data) > 0 && j.count < backend.MaxWindow {
+	mayContinue := j.keepResult()
+	for mayContinue && len(j.in.Data) > 0 && j.count < backend.MaxWindow {
 		j.prefetch()
 		if !j.decode(req.Now) || !storeop.Of(req.Op).OnOneItem() {
+			mayContinue = false
 			break
 		}
 		if !j.read() {
 			engine.Execute(req, res, nil)
 		}
+		mayContinue = j.keepResult()
+	}
+	complete := mayContinue && len(j.in.Data) == 0
+	if complete && !j.waited {
+		j.channel.executed.add(j.number)
 	}
 	if j.count == 0 {
 		j.finish(refusalKind)

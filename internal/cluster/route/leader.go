@@ -66,6 +66,8 @@ type Channel struct {
 	expired atomic.Bool  // for good; also set when it ends
 	allowed func() bool  // the method valid
 
+	executed *executedWindows // only Receive uses it
+
 	ended       bool
 	mark, noted uint64
 	running     int             // jobs that are executing or waiting
@@ -97,6 +99,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 	}
 	ch := &Channel{leader: l, id: l.config.NextID(), node: h.Node, link: link, lease: lease, parked: map[uint64]*job{}}
 	ch.allowed = ch.valid
+	ch.executed = new(executedWindows)
 	ch.until.Store(int64(l.config.Now() + lease))
 	for _, id := range h.Lost {
 		if i := slices.IndexFunc(l.channels, func(old *Channel) bool { return old.id == id }); i >= 0 {
@@ -107,7 +110,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 		}
 	}
 	l.channels = append(l.channels, ch)
-	welcome := Welcome{ID: ch.id, Lease: lease}
+	welcome := Welcome{ID: ch.id, Lease: lease, Chains: true}
 	if h.Foreign {
 		ch.node, ch.foreign, welcome.Commit = 0, true, l.config.Commit()
 	}

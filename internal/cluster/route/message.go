@@ -83,6 +83,7 @@ type Welcome struct {
 	Lease   time.Duration // 0 within one process, where the channel ends only with the term
 	Refusal string        // if set, there is no channel
 	Commit  uint64        // the Leader's commit index, only for a foreign node
+	Chains  bool          // the Leader accepts chained windows; releases before 0.5.0 do not
 }
 
 func (w *Welcome) code(c *backend.Codec) {
@@ -93,9 +94,9 @@ func (w *Welcome) code(c *backend.Codec) {
 
 func (w *Welcome) message() []byte {
 	c := backend.Codec{Data: appendMessage(nil, welcomeKind, 0)}
-	if w.code(&c); w.Commit != 0 {
-		backend.Number(&c, &w.Commit)
-	}
+	w.code(&c)
+	backend.Number(&c, &w.Commit)
+	c.Flags(&w.Chains)
 	return c.Data
 }
 
@@ -105,6 +106,9 @@ func ParseWelcome(message []byte) (w Welcome, ok bool) {
 	if w.code(&c); len(c.Data) > 0 {
 		backend.Number(&c, &w.Commit)
 	}
+	if len(c.Data) > 0 {
+		c.Flags(&w.Chains)
+	}
 	return w, k == welcomeKind && !c.Bad && w.Lease >= 0
 }
 
@@ -113,6 +117,7 @@ type head struct {
 	waited    int64 // ms since it was first submitted, if it is sent again
 	allowance int
 	prefixes  []string // of the user's Grant
+	after     uint64   // the number of the window that it is chained to, or 0
 
 	effects, brief, impatient bool
 	witnessed                 bool // see SenderConfig.Term
@@ -121,7 +126,11 @@ type head struct {
 func (h *head) code(c *backend.Codec) {
 	backend.Number(c, &h.waited)
 	backend.Number(c, &h.allowance)
-	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed)
+	chained := h.after != 0
+	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed, &chained)
+	if chained {
+		backend.Number(c, &h.after)
+	}
 	backend.List(c, &h.prefixes, math.MaxInt, c.String)
 }
 

@@ -63,6 +63,9 @@ type Line struct {
 
 	heartbeat uint64 // the number of the last one
 
+	chains    bool          // see Welcome
+	nearUntil time.Duration // see noteAnswerLocked
+
 	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
 	// it is repeated at each heartbeat until the window is answered.
 	cancelled []uint64
@@ -73,6 +76,7 @@ type Line struct {
 
 // A Flight is a window or a call, from its submission until its outcome.
 type Flight struct {
+	sender *Sender
 	window *backend.Window
 	ticket *backend.Ticket
 	call   func(answer []byte) // in place of those two; answer is nil if there was no leader
@@ -87,6 +91,7 @@ type Flight struct {
 	since     uint64        // Line.commit when it was sent
 	stranded  time.Duration // when it began to wait for a leader
 	delayed   bool          // it has waited for one
+	requeued  bool
 	abandoned bool
 	over      bool
 
@@ -148,6 +153,7 @@ func (s *Sender) Open(link Link, w Welcome) *Line {
 	defer s.unlock()
 	now := s.config.Now()
 	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.commit(w.Commit), pending: map[uint64]*Flight{}}
+	s.current.chains = w.Chains
 	s.lines = append(s.lines, s.current)
 	s.flushLocked(now)
 	return s.current
@@ -155,13 +161,17 @@ func (s *Sender) Open(link Link, w Welcome) *Line {
 
 // Send implements backend.Router. waiter says that the request may wait for a lock or a message.
 func (s *Sender) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
-	f := &Flight{window: w, ticket: t, body: w.Requests.Data, waiter: waiter}
+	s.submit(s.newFlight(w, t, waiter))
+}
+
+func (s *Sender) newFlight(w *backend.Window, t *backend.Ticket, waiter bool) *Flight {
+	f := &Flight{sender: s, window: w, ticket: t, body: w.Requests.Data, waiter: waiter}
 	f.head = head{allowance: w.Allowance, effects: w.Effects, brief: w.Brief, impatient: t.Impatient}
 	if t.Grant != nil {
 		f.head.prefixes = t.Grant.Prefixes
 	}
 	t.Cancel = func() { s.Abandon(f) }
-	s.submit(f)
+	return f
 }
 
 // Call sends a call that is safe to repeat. done must not block.
@@ -176,7 +186,7 @@ func (s *Sender) submit(f *Flight) {
 	defer s.unlock()
 	f.submitted = s.config.Now()
 	if s.current != nil {
-		s.current.sendLocked(f, f.submitted)
+		s.current.startLocked(f)
 	} else if s.closed {
 		s.endLocked(f, nil, backend.NoLeader)
 	} else {
@@ -232,7 +242,13 @@ func (s *Sender) strandLocked(f *Flight, now time.Duration) {
 	s.requeueLocked(f)
 }
 
+// requeueLocked queues f, which has had no effect. A chained window returns to its session instead.
 func (s *Sender) requeueLocked(f *Flight) {
+	f.requeued = true
+	if f.head.after != 0 {
+		s.endLocked(f, nil, backend.Skipped)
+		return
+	}
 	if f.line, s.queue = nil, append(s.queue, f); len(s.queue) == 1 {
 		s.config.Wake()
 	}
@@ -277,6 +293,7 @@ func (f *Flight) report(answer []byte, owned bool, failure store.Status) {
 	switch {
 	case f.call == nil:
 		f.ticket.Delayed = f.delayed
+		f.window.Resent = f.requeued
 		f.window.Deliver(f.ticket, answer, owned, failure)
 	case owned:
 		f.call(answer)
@@ -297,6 +314,7 @@ func (l *Line) Receive(message []byte) {
 	if f := l.pending[number]; k == answerKind && f != nil && l.settling == nil {
 		delete(l.pending, number)
 		f.over, l.heard = true, max(l.heard, f.sent)
+		l.noteAnswerLocked(f)
 		if f.waiter && len(rest.Data) > baseAllowance {
 			l.echoLocked(len(rest.Data)) // a repeated echo extends no lease
 		}
@@ -372,7 +390,9 @@ func (l *Line) loseLocked(harmless bool) {
 	}
 	l.settling = &settlement{lost: now, next: l.commit}
 	for _, f := range l.flights() {
-		if harmless || !f.head.effects {
+		if harmless && f.head.after != 0 { // it has not waited for a leader
+			l.resolveLocked(refusalKind, f.number, nil)
+		} else if harmless || !f.head.effects {
 			delete(l.pending, f.number)
 			s.strandLocked(f, now)
 		} else if l.lease == 0 || l.heard-f.sent < 2*l.lease { // an older waiter is below the mark in any case

@@ -63,7 +63,35 @@ type splitPart struct {
 func (s *Splitter) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
 	f := &split{Splitter: s, window: w, ticket: t, waiter: waiter, entries: make([]entry, w.Count), allowance: w.Allowance, began: s.Now()}
 	t.Cancel = f.abandon
-	f.send()
+	parts := f.send()
+	if p := parts[0]; len(parts) == 1 && p.window.Flight != nil {
+		w.Flight = &shardFlight{s, p.shard, p.window.Flight}
+	}
+}
+
+// A shardFlight is a window whose requests have all gone to one shard. Only that shard's leader knows
+// whether they were executed, so only a window for the same shard can be chained to it.
+type shardFlight struct {
+	splitter *Splitter
+	shard    int
+	sent     backend.Flight
+}
+
+// Chain implements backend.Flight. next needs no split: if a slot has moved, the session sends the rest again.
+func (f *shardFlight) Chain(next *backend.Window, t *backend.Ticket) bool {
+	catalog := f.splitter.Catalog()
+	for in := backend.Decoder(next.Requests.Data); len(in.Data) > 0; {
+		var req store.Request
+		in.Request(&req)
+		if in.Bad || catalog.destination(&req) != f.shard {
+			return false
+		}
+	}
+	chained := f.sent.Chain(next, t)
+	if next.Flight != nil {
+		next.Flight = &shardFlight{f.splitter, f.shard, next.Flight}
+	}
+	return chained
 }
 
 // divide returns the parts for the open requests.
@@ -100,8 +128,8 @@ func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
 	return parts, open
 }
 
-// send begins a phase.
-func (f *split) send() {
+// send begins a phase, and returns its parts.
+func (f *split) send() []*splitPart {
 	catalog := f.Catalog()
 	f.moved = catalog.Moved
 	parts, open := f.divide(catalog)
@@ -126,6 +154,7 @@ func (f *split) send() {
 		f.abandon()
 	}
 	f.arrive()
+	return parts
 }
 
 func (f *split) abandon() {
@@ -154,6 +183,7 @@ func (f *split) arrive() {
 	progress := false
 	for _, p := range f.parts {
 		f.delayed = f.delayed || p.ticket.Delayed
+		f.window.Resent = f.window.Resent || p.window.Resent
 		progress = f.take(p) || progress
 	}
 	switch now := f.Now(); {
@@ -180,6 +210,7 @@ func (f *split) left() (left, long bool) {
 
 // resume begins another phase, unless that is too late.
 func (f *split) resume() {
+	f.window.Resent = true
 	var waited time.Duration
 	if f.stalled != 0 {
 		waited = f.Now() - f.stalled

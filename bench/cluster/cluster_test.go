@@ -76,7 +76,8 @@ func TestQuick(t *testing.T) {
 	t.Run("latency", func(t *testing.T) {
 		testutil.NeedTools(t, "etcd")
 		const atLeast20 = `([2-9]\d|[\d,]{3,})\.` // milliseconds: a write at a follower takes two round trips
-		quick(t, programs.WeensyDB, []string{"-latency", "-rtt", "10ms", "-writes", "1", "-only", "light-follower", "-servers", "weensydb,etcd"},
+		quick(t, programs.WeensyDB, []string{"-latency", "-rtt", "10ms", "-writes", "1", "-only", "light-follower,shared-follower", "-servers", "weensydb,etcd"},
+			`callers of one client \| WeensyDB \| `+atLeast20,
 			`writes \| follower \| WeensyDB \| `+atLeast20, `writes \| follower \| etcd \| `+atLeast20)
 	})
 	t.Run("durable", func(t *testing.T) {

@@ -19,7 +19,10 @@ const (
 	capacity = "capacity" // closed loop
 	light    = "light"    // arrivals at the rate of -light
 	heavy    = "heavy"    // arrivals at the rate of -heavy, or at a share of the last system's capacity
+	shared   = "shared"   // arrivals at the rate of -light, for sharedCallers of one client with its default connections
 )
+
+const sharedCallers = 32
 
 // heapLimit is the size in bytes up to which the callers' garbage is collected only between turns.
 const heapLimit = 3 << 30
@@ -28,10 +31,10 @@ func latencyRows() (rows []row) {
 	for _, kind := range []string{capacity, light, heavy} {
 		rows = append(rows, row{kind: kind}, row{kind: kind, follower: true})
 	}
-	return rows
+	return append(rows, row{kind: shared, follower: true})
 }
 
-// A site is a system's leader or one follower, with callers that each have a connection to it.
+// A site is a system's leader or one follower, with callers that are connected to it.
 type site struct {
 	system
 	*pool
@@ -43,12 +46,15 @@ type site struct {
 // A place is the leader, or a follower, of each system.
 type place struct {
 	follower bool
+	shared   bool // the callers share one client; otherwise each has a connection
 	sites    []*site
 	loads    map[string]schedule // by kind
 }
 
 func (p *place) name() string {
 	switch {
+	case p.shared:
+		return fmt.Sprintf("follower, %d callers of one client", sharedCallers)
 	case p.follower:
 		return "follower"
 	case len(p.sites[0].processes().nodes) == 1:
@@ -56,6 +62,9 @@ func (p *place) name() string {
 	}
 	return "leader"
 }
+
+// has reports whether r is measured at p.
+func (p *place) has(r row) bool { return r.follower == p.follower && (r.kind == shared) == p.shared }
 
 // measureLatency measures the rows of -latency, and prints their tables.
 func (b *benchmark) measureLatency(ctx context.Context) (err error) {
@@ -70,14 +79,15 @@ func (b *benchmark) measureLatency(ctx context.Context) (err error) {
 		}
 	}
 	var places []*place
-	for _, follower := range []bool{false, true} {
-		if !slices.ContainsFunc(b.rows, func(r row) bool { return r.follower == follower }) {
+	for _, p := range []*place{{}, {follower: true}, {follower: true, shared: true}} {
+		if !slices.ContainsFunc(b.rows, p.has) {
 			continue
 		}
-		p := &place{follower: follower, loads: map[string]schedule{
-			light: {rate: b.lightRate, writes: b.lightWrites, length: 2 * b.plan.Length, margin: b.plan.Warm},
-			heavy: {rate: b.heavyRate, writes: b.writes, length: b.plan.Length, margin: b.plan.Warm},
-		}}
+		p.loads = map[string]schedule{
+			light:  {rate: b.lightRate, writes: b.lightWrites, length: 2 * b.plan.Length, margin: b.plan.Warm},
+			heavy:  {rate: b.heavyRate, writes: b.writes, length: b.plan.Length, margin: b.plan.Warm},
+			shared: {rate: b.lightRate, writes: b.writes, length: 2 * b.plan.Length, margin: b.plan.Warm},
+		}
 		if err := b.measurePlace(ctx, p, systems); err != nil {
 			return err
 		}
@@ -89,14 +99,17 @@ func (b *benchmark) measureLatency(ctx context.Context) (err error) {
 
 func (b *benchmark) measurePlace(ctx context.Context, p *place, systems []system) error {
 	for _, s := range systems {
-		connected, err := b.connect(ctx, s, p.follower)
+		connected, err := b.connect(ctx, s, p)
 		if err != nil {
 			return err
 		}
 		defer connected.close()
 		p.sites = append(p.sites, connected)
 	}
-	selected := func(kind string) bool { return slices.Contains(b.rows, row{kind: kind, follower: p.follower}) }
+	selected := func(kind string) bool {
+		r := row{kind: kind, follower: p.follower}
+		return p.has(r) && slices.Contains(b.rows, r)
+	}
 	needsRate := selected(heavy) && b.heavyRate == 0
 	if selected(capacity) || needsRate {
 		if err := b.alternate(ctx, p, capacity); err != nil {
@@ -109,7 +122,7 @@ func (b *benchmark) measurePlace(ctx context.Context, p *place, systems []system
 		plan.rate = b.heavyShare * load.SampleOf(reference.capacity, rate).Median()
 		p.loads[heavy] = plan
 	}
-	for _, kind := range []string{light, heavy} {
+	for _, kind := range []string{light, heavy, shared} {
 		if !selected(kind) {
 			continue
 		}
@@ -120,21 +133,25 @@ func (b *benchmark) measurePlace(ctx context.Context, p *place, systems []system
 	return nil
 }
 
-// connect opens a connection for each caller, and uses it once.
-func (b *benchmark) connect(ctx context.Context, s system, follower bool) (*site, error) {
+// connect opens the connections of a place, and lets each caller send a request.
+func (b *benchmark) connect(ctx context.Context, s system, at *place) (*site, error) {
 	leader, err := s.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
 	target := leader
-	if follower {
+	if at.follower {
 		target = s.processes().follower(leader)
 	}
-	p, err := newPool(ctx, s, target.client, b.callers, b.callers, b.data) // a client with one address stays there
+	dialer, callers, clients := s, b.callers, b.callers
+	if at.shared {
+		dialer, callers, clients = withDefaultConns(s), sharedCallers, 1
+	}
+	p, err := newPool(ctx, dialer, target.client, callers, clients, b.data) // a client with one address stays there
 	if err != nil {
 		return nil, err
 	}
-	if err := concurrently(b.callers, func(i int) error { return p.callers[i].get(ctx) }); err != nil {
+	if err := concurrently(callers, func(i int) error { return p.callers[i].get(ctx) }); err != nil {
 		p.close()
 		return nil, err
 	}

@@ -12,8 +12,8 @@ import (
 
 // printLatency prints the tables of -latency.
 func (b *benchmark) printLatency(places []*place) {
-	fmt.Fprintf(b.out, "\n%s callers, each with its own connection; %.3g%% writes at capacity; %s keys, values of %d bytes. "+
-		"Medians of %d alternating rounds of %v, or twice that at the light load.\n",
+	fmt.Fprintf(b.out, "\n%s callers, each with its own connection, unless a row says otherwise; %.3g%% writes at capacity; %s keys, values of %d bytes. "+
+		"Medians of %d alternating rounds of %v, or twice that at the light and shared loads.\n",
 		load.Number(float64(b.callers), 0), 100*b.writes, load.Number(float64(b.data.keys), 0), b.data.size, b.plan.Rounds, b.plan.Length)
 	b.printTable([]string{"Capacity at the", "System", "Operations/s", "Ratio", "p50, ms", "p99, ms", "Nodes' CPU, µs", "Callers' CPU, µs"}, capacityLines(places))
 	unit := ", ms"
@@ -21,7 +21,7 @@ func (b *benchmark) printLatency(places []*place) {
 		unit = ", ms (round trips)"
 	}
 	b.printTable([]string{"Arrivals", "At the", "System", "Write p50" + unit, "Write p99", "Read p50", "Read p99", "Ratios", "Nodes' CPU, µs", "Writes per round", "Send lag p50, p99"},
-		slices.Concat(b.responseLines(places, light), b.responseLines(places, heavy)))
+		slices.Concat(b.responseLines(places, light), b.responseLines(places, heavy), b.responseLines(places, shared)))
 }
 
 func (b *benchmark) printTable(columns []string, lines [][]string) {

@@ -186,6 +186,21 @@ func (c *weensyCluster) dial(_ context.Context, addr string) (connection, error)
 	return weensyConnection{db}, err
 }
 
+// withDefaultConns returns s with clients that have their default number of connections. For etcd, that is one.
+func withDefaultConns(s system) system {
+	if c, ok := s.(*weensyCluster); ok {
+		return pooledCluster{c}
+	}
+	return s
+}
+
+type pooledCluster struct{ *weensyCluster }
+
+func (pooledCluster) dial(_ context.Context, addr string) (connection, error) {
+	db, err := client.Open(client.Config{Addr: addr})
+	return weensyConnection{db}, err
+}
+
 type weensyConnection struct{ *client.Client }
 
 func (c weensyConnection) set(ctx context.Context, key string, value []byte) error {

@@ -21,7 +21,7 @@ func TestIdleFootprint(t *testing.T) {
 	server.SetPortable(false)
 	defer server.SetPortable(*portable)
 	useOneLoop(t)
-	const batches, count = 5, 30
+	const batches, count = 15, 10
 	const limit = 320 // the tables of all connections add about 70 bytes, in some batches
 	db := openWith(t, asCache)
 	addr := netip.MustParseAddrPort(db.MemcacheAddr())

@@ -208,7 +208,11 @@ func (cl *Client) late() error {
 }
 
 // refuseQueued ends the calls that no connection will take any more.
-func (q *callQueue) refuseQueued() { refuseAll(q.calls) }
+func (q *callQueue) refuseQueued() {
+	refuseAll(q.calls)
+	refuseAll(q.split.reads.calls)
+	refuseAll(q.split.writes.calls)
+}
 
 // refuseAll returns the queued calls to their callers, who queue them again unless the Client is closed.
 func refuseAll(calls <-chan *call) {

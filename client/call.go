@@ -56,6 +56,9 @@ type callMode struct {
 	// harmless: it changes nothing, so it may be sent again.
 	harmless bool
 
+	// commits: it is a conditional write, which counts as harmless but waits for a commit.
+	commits bool
+
 	// known: the server knows it again, so that it may be sent again, too.
 	known bool
 

@@ -22,7 +22,8 @@ type Config struct {
 
 	// Conns is the number of connections that all goroutines share. 0 means 4. With shards, the
 	// client opens as many again to the leader of each. While callers both read and write items, each
-	// kind uses half of the connections, so that reads do not wait for the commits of writes.
+	// kind uses half of the connections, so that reads do not wait for the commits of writes. Locks,
+	// transactions and writes with ExactlyOnce use any connection.
 	Conns int
 
 	// Timeout limits how long an operation waits for a connection, a leader and a reply, even if

@@ -31,6 +31,7 @@ func (cl *Client) recache(ctx context.Context, r recache.Step) (recache.Result, 
 	c := cl.newCall(wire.ReplyMetaHeader)
 	defer c.release()
 	c.harmless = true // a repeated Claim loses, and the others are conditional
+	c.commits = r.Op != recache.Peek && r.Op != recache.Claim
 	switch exptime := exptimeIn(r.TTL); r.Op {
 	case recache.Peek:
 		c.want, c.claims = wire.ReplyMetaValue, true

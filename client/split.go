@@ -63,7 +63,7 @@ func (s *split) tryEnqueue(c *call) bool {
 		return false
 	}
 	own, other := &s.writes, &s.reads
-	if c.harmless {
+	if c.harmless && !c.commits {
 		own, other = other, own
 	}
 	if other.mixed.Load() != mixedCalls { // so a load of one kind writes no shared memory

@@ -25,6 +25,10 @@ func TestSplitAppliesOnlyToAMixedLoad(t *testing.T) {
 	if !s.tryEnqueue(write) || len(s.writes.calls) != 1 {
 		t.Fatal("a write may get ahead of a read")
 	}
+	conditional := &call{callMode: callMode{harmless: true, commits: true}}
+	if !s.tryEnqueue(conditional) || len(s.writes.calls) != 2 {
+		t.Fatal("a store of Fetch may get ahead of a read")
+	}
 }
 
 func TestLastConnectionOfASideReturnsItsCalls(t *testing.T) {
@@ -42,5 +46,16 @@ func TestLastConnectionOfASideReturnsItsCalls(t *testing.T) {
 	}
 	if s.join() != writes {
 		t.Error("the next connection does not replace it")
+	}
+}
+
+func TestRefusalReachesBothSides(t *testing.T) {
+	q := callQueue{split: newSplit()}
+	read, write := queuedCall("a read"), queuedCall("a write")
+	q.split.reads.calls <- read
+	q.split.writes.calls <- write
+	q.refuseQueued()
+	if len(read.done) != 1 || len(write.done) != 1 {
+		t.Error("a call keeps waiting for a server that is down")
 	}
 }

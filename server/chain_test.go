@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
+	"weensydb/store"
 )
 
 // A fakeFlight lets every window be chained.
@@ -102,6 +103,30 @@ func TestDismissedSessionAnswersItsChain(t *testing.T) {
 	r.answer(second, 1)
 	c.wantEnd("2\r\n" + notLeaderLine)
 	wantNoWindow(t, r)
+}
+
+func TestDismissalEndsAWaitWithAChain(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	held, refused := r.overlap(c, setA, 1), r.overlap(c, incrA, 1)
+	c.client.dismissed.Store(true)
+	refused.fail(backend.Skipped)
+	held.fail(store.TimedOut)
+	c.wantEnd(notLeaderLine)
+	wantNoWindow(t, r)
+}
+
+// TestShortChainOutlastsAnElection: a stalled session would be closed when another needs memory.
+func TestShortChainOutlastsAnElection(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	for range 5 {
+		w := r.overlap(c, setA, 1)
+		defer w.fail(backend.NoLeader)
+	}
+	if stall := c.stall(); stall != admission.NotStalled {
+		t.Errorf("a session that waits for the leader has stall %v", stall)
+	}
 }
 
 func TestChainOutlastsTheInputBuffer(t *testing.T) {

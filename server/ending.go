@@ -34,7 +34,7 @@ func (s *Session) leaveWait() {
 	}
 	s.ticket.Collect(&s.op, &s.res)
 	inVain := backend.WaitedInVain(&s.op, &s.res)
-	if inVain && !s.laterKey && !s.routing.executedAhead() {
+	if inVain && !s.laterKey && !s.routing.hasResults() { // the leader has then refused any chained window
 		s.blocked = notBlocked
 		s.routing.cancel(s)
 		s.sayNotLeader(wire.ErrNotLeader)

@@ -184,7 +184,8 @@ func (s *Session) stallOfResult() admission.Stall {
 // holdsLittle reports whether a waiting request with a value of so many bytes needs only small buffers.
 func (s *Session) holdsLittle(value int) bool {
 	smallInput := !s.account.acquired && s.in.size()+value <= smallBuffer
-	return smallInput && s.holding() <= 3*deskSize
+	needed := s.holding() - s.routing.chain.holding() // a chain takes only memory that is plentiful
+	return smallInput && needed <= 3*deskSize
 }
 
 // report tells the budget what the session holds. A driver calls it before it waits (idle) or lets

@@ -63,7 +63,7 @@ var jobs = sync.Pool{New: func() any { return new(job) }}
 
 const (
 	// smallWindow is the size of a window, or of its answer, that a crowded channel still accepts, in bytes.
-	// The connection limit of the other node bounds their number.
+	// The connection limit and the buffer budget of the other node bound their number.
 	smallWindow = 4 << 10
 
 	// keptBytes is the largest buffer that is reused.

@@ -257,5 +257,5 @@
 // them, and snapshot_restore.go creates a log from one. snapshot_stream.go writes and reads
 // snapshots that are not files. lock.go excludes other processes, monitor.go and watched.go detect
 // their changes to the files, and space.go handles full copy-on-write disks. shrink.go replaces an
-// oversized spare. member.go has what only the log of a cluster member needs.
+// oversized spare, and remove.go paces the removal of old files. member.go has what only the log of a cluster member needs.
 package stable

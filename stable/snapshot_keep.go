@@ -192,7 +192,7 @@ func (l *Log) removeOld() {
 		if !l.isOld(name, c) {
 			continue
 		}
-		if err := ignoreMissing(l.fs.Remove(name)); err != nil {
+		if err := l.removeObsolete(name); err != nil {
 			l.options.Logger.Warn("cannot remove an obsolete log file; it is kept", "file", l.fs.Path(name), "err", err)
 			continue
 		}

@@ -35,7 +35,8 @@ func (w *watchedDir) Open(name string) (File, error) {
 }
 
 // A segmentFile makes each write durable at once, with a disk.Appender, if its directory asks for
-// direct writes and the system supports them. Sync then has nothing left to do.
+// direct writes and the system supports them. Sync then has nothing left to do. On other file systems,
+// it uses a disk.Syncer.
 //
 // An Appender pads a write with zeros. That is harmless, because a segment is written only at the end
 // of the log, or to replace a torn tail with zeros.
@@ -45,13 +46,17 @@ type segmentFile struct {
 
 	// These belong to the writer.
 	appender *disk.Appender
-	tried    bool // to create the appender
+	syncer   *disk.Syncer
+	tried    bool // to create one of them
 	synced   bool // since the last Sync, only the appender has written
 }
 
 func (f *segmentFile) WriteAt(b []byte, at int64) (int, error) {
 	if f.dir.direct && !f.tried {
 		f.appender, f.tried = disk.NewAppender(f.File), true
+		if f.appender == nil {
+			f.syncer = disk.NewSyncer(f.File)
+		}
 	}
 	if f.appender != nil {
 		if done, err := f.appender.Write(b, at); err != nil {
@@ -68,6 +73,11 @@ func (f *segmentFile) Sync() error {
 	if f.synced {
 		return nil
 	}
+	if f.syncer != nil {
+		if done, err := f.syncer.Sync(); done {
+			return f.afterSync(err)
+		}
+	}
 	err := f.diskFile.Sync()
 	if err == nil && f.appender != nil {
 		f.synced = true
@@ -79,6 +89,10 @@ func (f *segmentFile) Close() (err error) {
 	if f.appender != nil {
 		err = f.appender.Close()
 		f.appender, f.synced = nil, false
+	}
+	if f.syncer != nil {
+		err = f.syncer.Close()
+		f.syncer = nil
 	}
 	return errors.Join(err, f.diskFile.Close())
 }

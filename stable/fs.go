@@ -105,8 +105,10 @@ func (d dir) List() ([]string, error) {
 
 type diskFile struct{ *os.File }
 
-func (f *diskFile) Sync() error {
-	err := syncData(f.File)
+func (f *diskFile) Sync() error { return f.afterSync(syncData(f.File)) }
+
+// afterSync handles the result of a sync, and returns it.
+func (f *diskFile) afterSync(err error) error {
 	if err != nil {
 		disk.Evict(f.File) // the next Open must not read what the disk does not have
 	}

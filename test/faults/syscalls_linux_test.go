@@ -109,6 +109,17 @@ var refusedSyscalls = []struct{ name, fault, why string }{
 	{"EIO of a direct write", directResult(-int64(syscall.EIO)), "write .*: input/output error"},
 	{"short direct write", directResult(512), "write .*: short write"},
 	{"lost result of a direct write", "io_getevents:error=EFAULT", "write .*: bad address"},
+	{"EIO of an asynchronous sync", directResult(-int64(syscall.EIO)), "fdatasync .*: input/output error"},
+}
+
+// dirWithoutDirectWrites returns a directory on a tmpfs.
+func dirWithoutDirectWrites(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "weensydb")
+	if err != nil {
+		testutil.Lacks(t, "a writable /dev/shm")
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
 }
 
 // TestRefusedSyscalls: no reply that rests on what was refused is sent; the server
@@ -125,6 +136,9 @@ func TestRefusedSyscalls(t *testing.T) {
 			}
 			if isDirect(c.fault) {
 				testutil.NeedDirectWrites(t)
+				if strings.HasPrefix(c.why, "fdatasync") {
+					dir = dirWithoutDirectWrites(t)
+				}
 			}
 			s := startServer(t, dir)
 			stored := storeNumbers(t, s, dir)

@@ -31,19 +31,21 @@ type aioEvent struct {
 
 const (
 	aioWrite  = 1 // IOCB_CMD_PWRITE
+	aioSync   = 3 // IOCB_CMD_FDSYNC
 	aioSignal = 1 // IOCB_FLAG_RESFD
 )
 
 // idleContexts holds AIO contexts for reuse, because io_destroy takes tens of milliseconds.
 var idleContexts = make(chan uintptr, 64)
 
-// completions runs one asynchronous write at a time, and waits for it in the runtime's poller.
+// completions runs one asynchronous write or sync at a time, and waits for it in the runtime's poller.
 type completions struct {
 	context uintptr
 	eventFD int
 	signal  *os.File // of eventFD; never read, since the poller is edge-triggered
 	raw     syscall.RawConn
 	reap    func(uintptr) bool // created once, which saves an allocation per write
+	load    processLoad
 
 	request  aioRequest
 	requests [1]*aioRequest
@@ -85,15 +87,21 @@ func (c *completions) close() error {
 	return c.signal.Close()
 }
 
-var errNotSubmitted = errors.New("the kernel has refused an asynchronous write")
+var errNotSubmitted = errors.New("the kernel has refused an asynchronous request")
 
 // write returns when the kernel has finished writing b, which must not be on a stack.
 func (c *completions) write(f *os.File, b []byte, at int64) (int, error) {
 	defer runtime.KeepAlive(b)
-	c.request = aioRequest{
-		operation: aioWrite, fd: uint32(f.Fd()), flags: aioSignal, eventFD: uint32(c.eventFD),
+	return c.run(aioRequest{
+		operation: aioWrite, fd: uint32(f.Fd()),
 		buffer: uint64(uintptr(unsafe.Pointer(unsafe.SliceData(b)))), length: uint64(len(b)), offset: uint64(at),
-	}
+	})
+}
+
+// run submits a request, and returns its result.
+func (c *completions) run(r aioRequest) (int, error) {
+	r.flags, r.eventFD = aioSignal, uint32(c.eventFD)
+	c.request = r
 	// Not a raw call: it can block, for example while the file system is frozen.
 	if _, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, c.context, 1, uintptr(unsafe.Pointer(&c.requests))); errno != 0 {
 		return 0, errNotSubmitted
@@ -112,11 +120,16 @@ func (c *completions) write(f *os.File, b []byte, at int64) (int, error) {
 
 // recheck is how often await looks for the result by itself. While all processors are busy, the
 // runtime consults its poller only every 10 ms, but it runs timers whenever a goroutine yields.
+// A mostly idle process sets no timer, which would only wake its threads.
 const recheck = 2 * time.Millisecond
 
 func (c *completions) await() error {
 	for {
-		c.signal.SetReadDeadline(time.Now().Add(recheck))
+		var deadline time.Time
+		if now := time.Now(); !c.load.isLight(now, processTime) {
+			deadline = now.Add(recheck)
+		}
+		c.signal.SetReadDeadline(deadline)
 		switch err := c.raw.Read(c.reap); {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 		case err != nil:

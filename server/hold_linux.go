@@ -1,7 +1,6 @@
 package server
 
 import (
-	"runtime"
 	"syscall"
 	"time"
 )
@@ -17,7 +16,7 @@ import (
 // before the runtime polls for anyone else. And the runtime's monitor then takes the processor from a
 // call that blocks for more than about 70 µs, which costs more than parking. So it needs shorter gaps.
 type hold struct {
-	exclusive bool // other loops were holding all other processors when it began
+	exclusive bool // all other loops were holding when it began
 	waits     int
 	longWaits int           // beyond exclusiveGap
 	until     time.Duration // by the loop's clock
@@ -51,7 +50,7 @@ func (l *loop) considerHold(gap time.Duration) {
 		return
 	}
 	all := &l.server.loops
-	l.hold.exclusive = int(all.holding.Add(1)) >= runtime.GOMAXPROCS(0)
+	l.hold.exclusive = int(all.holding.Add(1)) >= len(all.all)
 	if l.hold.exclusive && gap > exclusiveGap {
 		all.holding.Add(-1)
 		return

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"runtime"
 	"slices"
 	"syscall"
 	"testing"
@@ -21,8 +20,6 @@ func dedicatedCache(threads int) Config {
 
 // idleLoops returns loops that do not run. Their clocks stand still unless a test sets them.
 func idleLoops(t *testing.T, c Config) []*loop {
-	before := runtime.GOMAXPROCS(c.Threads)
-	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
 	s := New(c)
 	s.portable = false
 	s.loops.open(s)
@@ -105,14 +102,6 @@ func TestLastProcessorIsReleased(t *testing.T) {
 	if n := first.server.loops.holding.Load(); n != 1 {
 		t.Errorf("%d loops are counted as holding", n)
 	}
-}
-
-func TestSpareProcessorLetsEveryLoopHold(t *testing.T) {
-	l := idleLoops(t, dedicatedCache(1))[0]
-	runtime.GOMAXPROCS(2)
-	l.considerHold(holdGap)
-	expireHold(l, 100)
-	wantHold(t, l, true, "with a spare processor")
 }
 
 func TestHoldYieldsToCalls(t *testing.T) {

@@ -140,9 +140,6 @@ func (p *process) serve(recovery *progress.Progress) error {
 	if err != nil {
 		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, p.Config)}
 	}
-	if p.Config.Cache {
-		defer addSpareProcessor()()
-	}
 	db.monitor(web)
 	p.announce(db, webAddr)
 	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own), p.quotaWarnings()) {

@@ -20,7 +20,7 @@ type workload struct {
 	greeting greeting
 }
 
-// workloads are by name and protocol. A session lasts 30 minutes, a counter 10 seconds, and the lease of
+// workloads are by name and protocol. A session lasts 30 minutes, and a counter or the lease of
 // a job a minute.
 var workloads = map[string]map[Protocol]workload{
 	sessions: {
@@ -33,12 +33,12 @@ var workloads = map[string]map[Protocol]workload{
 }
 
 var metaCounter = workload{script: []step{
-	{request: parse("ma %K N10 J1 v\r\n"), lines: []pattern{{"VA ", positive}, {"", positive}}},
+	{request: parse("ma %K N60 J1 v\r\n"), lines: []pattern{{"VA ", positive}, {"", positive}}},
 }}
 
 // redisCounter is cheaper than a transaction or a Lua script. Only an EXPIRE that takes effect is logged.
 var redisCounter = workload{script: []step{{
-	request:  parse(resp("INCR", "%K") + resp("EXPIRE", "%K", "10", "NX")),
+	request:  parse(resp("INCR", "%K") + resp("EXPIRE", "%K", "60", "NX")),
 	lines:    []pattern{{":", positive}, {":", boolean}},
 	separate: true,
 }}}

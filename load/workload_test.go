@@ -63,7 +63,7 @@ func TestWorkloadsChangeTheItems(t *testing.T) {
 		return string(item.Value), result.Operations
 	}
 	run(sessions, "k000000000000000", 30*time.Minute)
-	if value, n := run(counters, "c000000000000000", 10*time.Second); value != strconv.FormatInt(n, 10) {
+	if value, n := run(counters, "c000000000000000", time.Minute); value != strconv.FormatInt(n, 10) {
 		t.Errorf("the counter is %s after %d operations", value, n)
 	}
 }

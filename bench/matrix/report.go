@@ -93,7 +93,7 @@ Each round has a snapshot or a rewrite of the log. Latencies are at {{.Rate}} se
 |---|---|---|---|---|
 {{range .Peers}}| {{join ($s.RatioCells .) " | "}} |
 {{end}}
-| Server | p99, ms | p99.9, ms | Snapshots | Ended under load | Seconds each | At full speed: sets/s before | Sets/s during | Seconds |
+| Server | p99, ms | p99.9, ms | Snapshots | Ended within the round | Seconds each | At full speed: sets/s before | Sets/s during | Seconds |
 |---|---|---|---|---|---|---|---|---|
 {{range .Servers}}| {{join .Cells " | "}} |
 {{end}}{{end}}{{with .Rows false}}

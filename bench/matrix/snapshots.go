@@ -18,13 +18,12 @@ var (
 	snapshotKeys   = flag.Int("snapshot-keys", 20_000_000, "number of keys in the row snapshots; 0 skips it")
 	snapshotRounds = flag.Int("snapshot-rounds", 2, "number of rounds at a fixed rate in the row snapshots")
 	snapshotRate   = flag.Float64("snapshot-rate", 0, "that rate; 0 is 80% of the first peer's throughput in a snapshot")
-	snapshotLimit  = flag.Duration("snapshot-limit", time.Minute, "stop a round's load if its snapshot takes longer")
 )
 
 const (
 	snapshotMemory = "8G"
-	snapshotLoad   = 0.8              // of the peer's throughput
-	roundPerKey    = time.Microsecond // the minimum length of a round: 20 s for 20 million keys
+	snapshotLoad   = 0.8                    // of the peer's throughput
+	roundPerKey    = 2500 * time.Nanosecond // the length of a round at a fixed rate: 50 s for 20 million keys
 )
 
 func snapshotsName() string {
@@ -36,7 +35,7 @@ type snapshotRound struct {
 	load.Result
 	before, during float64 // operations per second
 	took           time.Duration
-	underLoad      bool // the snapshot ended before the load did
+	inTime         bool // the round was not extended for the snapshot
 }
 
 // A snapshotter is a server's rounds.
@@ -111,39 +110,30 @@ func (b *benchmark) snapshotInTurns(ctx context.Context, all []server, c load.Co
 }
 
 // snapshotUnderLoad measures from the request for a snapshot until shortly after its end, because a server
-// may remove its old files in the background.
+// may remove its old files in the background. At a fixed rate, all servers get a round of the same length, so that
+// a slower snapshot does not spread its stalls over more requests.
 func snapshotUnderLoad(ctx context.Context, s server, c load.Config) (r snapshotRound, err error) {
 	run, err := load.Start(ctx, s.Target(), c)
 	if err != nil {
 		return r, err
 	}
 	minimum := time.Duration(c.Keys) * roundPerKey
-	margin := max(minimum/20, *length)
+	margin := max(minimum/50, *length)
+	if c.Rate == 0 {
+		minimum = 0
+	}
 	chans.Sleep(ctx, margin)
 	r.before = run.Take().Rate
 
-	began, done := time.Now(), make(chan struct{})
-	var snapshotErr error
-	var took time.Duration
-	go func() {
-		defer close(done)
-		snapshotErr = s.Snapshot(ctx, *snapshotLimit+snapshotTimeout)
-		took = time.Since(began)
-	}()
-	select {
-	case <-done:
-		r.underLoad = true
-	case <-time.After(*snapshotLimit):
-	case <-run.Failed():
-	case <-ctx.Done():
-	}
-	r.during = float64(run.Operations()) / time.Since(began).Seconds()
-	if r.underLoad {
-		chans.Sleep(ctx, max(minimum-took, margin))
+	began := time.Now()
+	snapshotErr := s.Snapshot(ctx, snapshotTimeout)
+	r.took = time.Since(began)
+	r.during = float64(run.Operations()) / r.took.Seconds()
+	r.inTime = r.took+margin <= minimum
+	if snapshotErr == nil {
+		chans.Sleep(ctx, max(minimum-r.took, margin))
 	}
 	r.Result, err = run.Stop()
-	<-done
-	r.took = took
 	if err == nil && r.Failed > 0 {
 		err = fmt.Errorf("%d failed operations %s", r.Failed, r.Explain())
 	}
@@ -184,7 +174,7 @@ func (s snapshotter) Cells() []string {
 		tail = append(tail, r.Latency.P99/1e3)
 		farTail = append(farTail, r.Latency.P999/1e3)
 		took = append(took, r.took.Seconds())
-		if r.underLoad {
+		if r.inTime {
 			ended++
 		}
 	}

@@ -60,7 +60,7 @@ type Command struct {
 func (*Command) Help() string {
 	return `Detects whether the server is WeensyDB, memcached or Redis, and verifies every reply, including the value. It writes keys named k000... and does not delete them.
 
-With --workload, an operation reads a session and extends its expiry; increments a counter named c000... that expires after 10 seconds; or sends, takes and acknowledges a job in the queue bench-jobs.
+With --workload, an operation reads a session and extends its expiry; increments a counter named c000... that expires after a minute; or sends, takes and acknowledges a job in the queue bench-jobs.
 
 Without --rate, clients wait for replies, so a stalled server receives fewer requests and the stall barely affects the percentiles. With --rate, latency is measured from each operation's scheduled time, so a stall counts against every operation it delays.
 

@@ -13,20 +13,22 @@ const maxRemovalPause = 50 * time.Millisecond
 // appended, it leaves half of the disk's time to them.
 func (l *Log) removeObsolete(name string) error {
 	unlink := func() error { return ignoreMissing(l.fs.Remove(name)) }
-	if l.watched == nil {
+	if l.watched == nil || !l.removesGradually() {
 		return unlink()
 	}
-	began, position := time.Now(), l.NextPosition()
+	began := time.Now()
 	return disk.RemoveGradually(l.watched.locate(name), unlink, func() bool {
-		l.mu.Lock()
-		appended := l.next != position || l.unsynced > 0
-		urgent := l.short() || l.closing
-		position = l.next
-		l.mu.Unlock()
-		if appended && !urgent {
-			time.Sleep(min(time.Since(began), maxRemovalPause))
-		}
+		time.Sleep(min(time.Since(began), maxRemovalPause))
 		began = time.Now()
-		return !urgent
+		return l.removesGradually()
 	})
+}
+
+// removesGradually reports whether the log has grown since the newest snapshot began, and nothing needs the space.
+func (l *Log) removesGradually() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	growth := l.kept.bytes - l.kept.bytesNow
+	delaysNextSnapshot := growth > max(l.kept.newest.Size, l.options.SegmentSize)
+	return growth > 0 && !delaysNextSnapshot && !l.short() && !l.closing
 }

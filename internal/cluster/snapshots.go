@@ -59,7 +59,7 @@ func (s *snapshotter) capture() {
 		var err error
 		s.began = time.Now()
 		if s.writer, err = n.storage.CreateSnapshot(); err == nil {
-			image, s.items, err = n.table.engine.CaptureBeside(s.logSize, 1, s.block)
+			image, s.items, err = n.table.engine.CaptureBeside(growingLog{n.storage}, 1, s.block)
 		}
 		if err != nil {
 			if s.discard(); err != errCancelled {
@@ -70,8 +70,11 @@ func (s *snapshotter) capture() {
 	}
 }
 
-func (s *snapshotter) logSize() int64 {
-	log, _ := s.node.storage.SinceSnapshot()
+// growingLog is a member's engine.GrowingLog.
+type growingLog struct{ *storage.Storage }
+
+func (l growingLog) SinceSnapshot() int64 {
+	log, _ := l.Storage.SinceSnapshot()
 	return log
 }
 

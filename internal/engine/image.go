@@ -9,24 +9,21 @@ import (
 // Capture passes the Table's state to write, in blocks, from a number of goroutines.
 // Requests continue meanwhile. A second Capture waits for the first.
 func (e *Engine) Capture(workers int, write func(block []byte) error) (image store.Image, items int64, err error) {
-	return e.CaptureBeside(noLog, workers, write)
+	return e.CaptureBeside(noLog{}, workers, write)
 }
 
-// CaptureBeside is Capture for a snapshot that will truncate a log on the same disk. logSize returns the
-// current size of that log in bytes, which sets the pace.
-func (e *Engine) CaptureBeside(logSize func() int64, workers int, write func([]byte) error) (store.Image, int64, error) {
+// CaptureBeside is Capture for a snapshot that will truncate a log on the same disk, whose growth sets the pace.
+func (e *Engine) CaptureBeside(log GrowingLog, workers int, write func([]byte) error) (store.Image, int64, error) {
 	defer e.takeTurn()()
-	return e.capture(workers, logSize, func() {}, write)
+	return e.capture(workers, log, func() {}, write)
 }
-
-func noLog() int64 { return 0 }
 
 // CaptureWhen is Capture at a chosen instant. It calls start when no other capture can delay it, and
 // proceeds when that returns nil. It calls begun, possibly often, once the snapshot has its position.
 func (e *Engine) CaptureWhen(start func() error, begun func(), write func(block []byte) error) (image store.Image, err error) {
 	defer e.takeTurn()()
 	if err = start(); err == nil {
-		image, _, err = e.capture(1, noLog, begun, write)
+		image, _, err = e.capture(1, noLog{}, begun, write)
 	}
 	return image, err
 }
@@ -41,14 +38,15 @@ func (e *Engine) takeTurn() (release func()) {
 }
 
 func (e *Engine) capture(
-	workers int, logSize func() int64, begun func(), write func(block []byte) error,
+	workers int, log GrowingLog, begun func(), write func(block []byte) error,
 ) (image store.Image, items int64, err error) {
 	e.noteCapture()
 	sink := newImageSink(int(e.maxUnsynced), workers, write)
 	e.sink.Store(sink)
+	urgent := func() bool { return sink.urgent() || log.Full() || e.captures.Load() > 1 }
 	var writers sync.WaitGroup
 	for range workers {
-		pace := newSnapshotPace(logSize, sink.backlogged)
+		pace := newSnapshotPace(log, urgent)
 		writers.Go(func() { sink.drain(pace) })
 	}
 	now := e.Now

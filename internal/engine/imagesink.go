@@ -79,11 +79,11 @@ func (s *imageSink) hasWaiters() bool {
 	return len(s.waits) > 0
 }
 
-// backlogged reports whether changes fill the sink faster than it is written.
-func (s *imageSink) backlogged() bool {
+// urgent reports whether changes fill the sink faster than it is written, or its blocks are only dropped.
+func (s *imageSink) urgent() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.bytes >= s.bound/2
+	return s.bytes >= s.bound/2 || s.err != nil
 }
 
 // await returns when there is room for more items. Half of the bound is reserved for changes. Beyond

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"runtime"
 	"time"
 
 	"weensydb/internal/backend"
@@ -18,13 +19,25 @@ const (
 	maxRest = 250 * time.Millisecond
 )
 
+// A GrowingLog is the log that a snapshot will truncate.
+type GrowingLog interface {
+	SinceSnapshot() int64 // bytes
+	Full() bool           // writes wait for the space that the snapshot frees
+}
+
+// noLog is the GrowingLog of a backup that is not written to the log's disk.
+type noLog struct{}
+
+func (noLog) SinceSnapshot() int64 { return 0 }
+func (noLog) Full() bool           { return false }
+
 // A snapshotPace makes the writer of a snapshot give way to requests. It shares the processor as a scan
 // does. After it has kept the disk busy while the log was growing, it leaves the disk to the log for as
-// long again. It does neither while the snapshot is urgent.
+// long again. It does neither while it is behind the log, or urgent.
 type snapshotPace struct {
-	logSize    func() int64
-	backlogged func() bool
-	processor  backend.Pacer
+	log       GrowingLog
+	urgent    func() bool // something waits for the snapshot
+	processor backend.Pacer
 
 	logAtStart int64
 	written    int64 // bytes before compression
@@ -33,32 +46,36 @@ type snapshotPace struct {
 	logAtBlock int64
 }
 
-func newSnapshotPace(logSize func() int64, backlogged func() bool) *snapshotPace {
-	return &snapshotPace{logSize: logSize, backlogged: backlogged, logAtStart: logSize()}
+func newSnapshotPace(log GrowingLog, urgent func() bool) *snapshotPace {
+	return &snapshotPace{log: log, urgent: urgent, logAtStart: log.SinceSnapshot()}
 }
 
 func (p *snapshotPace) beforeBlock() {
-	if !p.urgent() {
+	switch {
+	case p.behind():
+	case p.urgent():
+		runtime.Gosched()
+	default:
 		p.processor.Step()
 	}
 	p.blockBegan = time.Now()
-	p.logAtBlock = p.logSize()
+	p.logAtBlock = p.log.SinceSnapshot()
 }
 
 func (p *snapshotPace) afterBlock(bytes int) {
 	p.written += int64(bytes)
 	took := time.Since(p.blockBegan)
-	if took < diskWait || p.logSize() == p.logAtBlock {
+	if took < diskWait || p.log.SinceSnapshot() == p.logAtBlock {
 		return
 	}
 	restEnd := time.Now().Add(min(took, maxRest))
-	for time.Now().Before(restEnd) && !p.urgent() {
+	for time.Now().Before(restEnd) && !p.behind() && !p.urgent() {
 		time.Sleep(diskWait)
 	}
 }
 
-// urgent reports whether a pause would let the log grow too much, or make writes wait for the snapshot.
-func (p *snapshotPace) urgent() bool {
-	logGrowth := p.logSize() - p.logAtStart
-	return p.written < bytesPerLogByte*logGrowth || p.backlogged()
+// behind reports whether a pause would let the log grow too much.
+func (p *snapshotPace) behind() bool {
+	logGrowth := p.log.SinceSnapshot() - p.logAtStart
+	return p.written < bytesPerLogByte*logGrowth
 }

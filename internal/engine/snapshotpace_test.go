@@ -10,6 +10,16 @@ import (
 	"weensydb/stable"
 )
 
+// A steadyLog grows by one byte in each interval.
+type steadyLog struct {
+	began    time.Time
+	interval time.Duration
+	full     bool
+}
+
+func (l steadyLog) SinceSnapshot() int64 { return 1<<30 + int64(time.Since(l.began)/l.interval) }
+func (l steadyLog) Full() bool           { return l.full }
+
 // TestSnapshotPace takes a snapshot to a slow disk in virtual time, while the log grows at a fixed rate.
 func TestSnapshotPace(t *testing.T) {
 	const (
@@ -31,19 +41,20 @@ func TestSnapshotPace(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name        string
-		logRate     float64 // relative to the disk's
+		log         steadyLog
 		least, most float64 // the snapshot's duration, relative to its time on the disk
 	}{
-		{"without writes it does not rest", 0, 1, 1},
-		{"it leaves half of the disk's time to the log", 0.01, 2, 2.2},
-		{"it ends when the log has grown by half of the data", 0.4, 1.24, 1.26},
-		{"it does not rest when it is behind", 1, 1, 1},
+		{"without writes it does not rest", steadyLog{interval: time.Hour}, 1, 1},
+		{"it leaves half of the disk's time to the log", steadyLog{interval: 100 * perByte}, 2, 2.2},
+		{"it does not rest on a full disk", steadyLog{interval: 100 * perByte, full: true}, 1, 1},
+		{"it ends when the log has grown by half of the data", steadyLog{interval: perByte * 5 / 2}, 1.24, 1.26},
+		{"it does not rest when it is behind", steadyLog{interval: perByte}, 1, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			var busy time.Duration
-			logSize := func() int64 { return 1<<30 + int64(c.logRate*float64(time.Since(began)/perByte)) }
-			_, saved, err := db.CaptureBeside(logSize, 1, func(block []byte) error {
+			c.log.began = began
+			_, saved, err := db.CaptureBeside(c.log, 1, func(block []byte) error {
 				took := time.Duration(len(block)) * perByte
 				time.Sleep(took)
 				busy += took
@@ -64,8 +75,8 @@ func TestBacklogEndsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const blockTime, backlogAt = 100 * time.Millisecond, 110 * time.Millisecond
 		began := time.Now()
-		logSize := func() int64 { return time.Since(began).Milliseconds() }
-		pace := newSnapshotPace(logSize, func() bool { return time.Since(began) >= backlogAt })
+		log := steadyLog{began: began, interval: time.Millisecond}
+		pace := newSnapshotPace(log, func() bool { return time.Since(began) >= backlogAt })
 		pace.beforeBlock()
 		time.Sleep(blockTime)
 		pace.afterBlock(blockSize)

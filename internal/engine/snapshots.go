@@ -135,7 +135,7 @@ func (s *snapshotter) snapshot(workers int) error {
 	if err != nil {
 		return err
 	}
-	image, items, err := s.engine.CaptureBeside(s.log.SinceSnapshot, workers, w.Block)
+	image, items, err := s.engine.CaptureBeside(s.log, workers, w.Block)
 	if err != nil {
 		w.Abort()
 		return err

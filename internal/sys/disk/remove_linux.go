@@ -28,7 +28,9 @@ func RemoveGradually(path string, unlink func() error, pause func() bool) error 
 	}
 	for size := unsharedSize(f); size > 0; {
 		size = max(0, size-removeStep)
-		if f.Truncate(size) != nil || !pause() {
+		// With a journal, the blocks are freed only by the sync.
+		freed := f.Truncate(size) == nil && f.Sync() == nil
+		if !freed || !pause() {
 			break
 		}
 	}

@@ -22,8 +22,8 @@ var (
 
 const (
 	snapshotMemory = "8G"
-	snapshotLoad   = 0.8                    // of the peer's throughput
-	roundPerKey    = 2500 * time.Nanosecond // the length of a round at a fixed rate: 50 s for 20 million keys
+	snapshotLoad   = 0.8                  // of the peer's throughput
+	roundPerKey    = 3 * time.Microsecond // the length of a round at a fixed rate: 60 s for 20 million keys
 )
 
 func snapshotsName() string {
@@ -118,7 +118,7 @@ func snapshotUnderLoad(ctx context.Context, s server, c load.Config) (r snapshot
 		return r, err
 	}
 	minimum := time.Duration(c.Keys) * roundPerKey
-	margin := max(minimum/50, *length)
+	margin := max(minimum/60, *length)
 	if c.Rate == 0 {
 		minimum = 0
 	}

@@ -12,6 +12,9 @@ const (
 	// grown, before it pauses. Pauses thus let the log grow by at most half the size of the data.
 	bytesPerLogByte = 2
 
+	// Writes are heavy if a snapshot has written fewer bytes than this for each byte of the log.
+	heavyWrites = 8
+
 	// diskWait is how long a block must take to count as a wait for the disk. It is also the unit of a rest.
 	diskWait = time.Millisecond
 
@@ -32,8 +35,8 @@ func (noLog) SinceSnapshot() int64 { return 0 }
 func (noLog) Full() bool           { return false }
 
 // A snapshotPace makes the writer of a snapshot give way to requests. It shares the processor as a scan
-// does. After it has kept the disk busy while the log was growing, it leaves the disk to the log for as
-// long again. It does neither while it is behind the log, or urgent.
+// does. It also rests for at least as long as it has worked: always under heavy writes, and under light ones
+// after it has kept the disk busy. It does neither while it is behind the log, or urgent.
 type snapshotPace struct {
 	log       GrowingLog
 	urgent    func() bool // something waits for the snapshot
@@ -44,6 +47,7 @@ type snapshotPace struct {
 
 	blockBegan time.Time
 	logAtBlock int64
+	worked     time.Duration // the time that the next rest makes up for
 }
 
 func newSnapshotPace(log GrowingLog, urgent func() bool) *snapshotPace {
@@ -65,17 +69,24 @@ func (p *snapshotPace) beforeBlock() {
 func (p *snapshotPace) afterBlock(bytes int) {
 	p.written += int64(bytes)
 	took := time.Since(p.blockBegan)
-	if took < diskWait || p.log.SinceSnapshot() == p.logAtBlock {
-		return
+	keptLogWaiting := took >= diskWait && p.log.SinceSnapshot() != p.logAtBlock
+	if keptLogWaiting || p.written < heavyWrites*p.logGrowth() {
+		p.worked += took
 	}
-	restEnd := time.Now().Add(min(took, maxRest))
-	for time.Now().Before(restEnd) && !p.behind() && !p.urgent() {
-		time.Sleep(diskWait)
+	if p.worked >= diskWait/2 {
+		p.rest()
 	}
 }
 
-// behind reports whether a pause would let the log grow too much.
-func (p *snapshotPace) behind() bool {
-	logGrowth := p.log.SinceSnapshot() - p.logAtStart
-	return p.written < bytesPerLogByte*logGrowth
+func (p *snapshotPace) rest() {
+	end := time.Now().Add(min(p.worked, maxRest))
+	for time.Now().Before(end) && !p.behind() && !p.urgent() {
+		time.Sleep(diskWait)
+	}
+	p.worked = 0
 }
+
+// behind reports whether a pause would let the log grow too much.
+func (p *snapshotPace) behind() bool { return p.written < bytesPerLogByte*p.logGrowth() }
+
+func (p *snapshotPace) logGrowth() int64 { return p.log.SinceSnapshot() - p.logAtStart }

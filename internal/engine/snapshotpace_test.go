@@ -70,6 +70,27 @@ func TestSnapshotPace(t *testing.T) {
 	}
 }
 
+func TestFastDiskRestsOnlyUnderHeavyWrites(t *testing.T) {
+	const blocks, perByte = 100, 5 * time.Nanosecond
+	const busy = blocks * blockSize * perByte
+	duration := func(logInterval time.Duration) (took time.Duration) {
+		synctest.Test(t, func(*testing.T) {
+			log := steadyLog{began: time.Now(), interval: logInterval}
+			pace := newSnapshotPace(log, func() bool { return false })
+			for range blocks {
+				pace.beforeBlock()
+				time.Sleep(blockSize * perByte)
+				pace.afterBlock(blockSize)
+			}
+			took = time.Since(log.began)
+		})
+		return took
+	}
+	if light, heavy := duration(9*perByte), duration(7*perByte); light != busy || heavy < 2*busy {
+		t.Errorf("%v of work took %v under light writes, and %v under heavy ones", busy, light, heavy)
+	}
+}
+
 // TestBacklogEndsRest: writes that have saved old versions must not wait for a resting snapshot.
 func TestBacklogEndsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -13,7 +13,7 @@
 //	append   pass the effects to the write-ahead log, which assigns their position
 //	apply    apply the effects; cannot fail
 //
-// An effect carries every field of the resulting item. No decision depends on randomness, map
+// An effect other than a Retime carries every field of the resulting item. No decision depends on randomness, map
 // order, memory pressure or access times, so a log of requests can be decided again elsewhere with
 // the same outcome. A request that finds no memory releases its lock, frees some, and is decided
 // again.

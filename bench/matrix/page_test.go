@@ -27,8 +27,9 @@ func TestCommittedPage(t *testing.T) {
 		}
 	}
 	page := []string{"| sets-unpipelined | ", "## Memory per item", "## Idle connections", "## Mass expiry", "## One node over gRPC", "The same loads with " + count(*items) + " keys"}
+	page = append(page, "## Snapshots", "## Quotas and users")
 	var chart []string
-	for _, c := range contests()[len(applications()):] {
+	for _, c := range contests() {
 		peer := c.setup.peers()[0].Name
 		page = append(page, "| "+c.name+" | "+peer+" | ")
 		if !c.large {

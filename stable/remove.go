@@ -29,6 +29,6 @@ func (l *Log) removesGradually() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	growth := l.kept.bytes - l.kept.bytesNow
-	delaysNextSnapshot := growth > max(l.kept.newest.Size, l.options.SegmentSize)
-	return growth > 0 && !delaysNextSnapshot && !l.short() && !l.closing
+	outgrewData := growth > max(l.kept.newest.Raw, l.options.SegmentSize)
+	return growth > 0 && !outgrewData && !l.short() && !l.closing
 }

@@ -29,10 +29,10 @@ type GrowingLog interface {
 }
 
 // noLog is the GrowingLog of a backup that is not written to the log's disk.
-type noLog struct{}
+type noLog struct{ diskFull bool }
 
 func (noLog) SinceSnapshot() int64 { return 0 }
-func (noLog) Full() bool           { return false }
+func (l noLog) Full() bool         { return l.diskFull }
 
 // A snapshotPace makes the writer of a snapshot give way to requests. It shares the processor as a scan
 // does. It also rests for at least as long as it has worked: always under heavy writes, and under light ones

@@ -18,9 +18,11 @@ func coursePage(static bool) viewer.Page {
 		Title:   "WeensyDB laboratory",
 		Heading: viewer.Concat(files, "course/heading.html"),
 		Panel:   viewer.Concat(files, "course/panel.html"),
-		Style:   viewer.Concat(files, "course/course.css", "course/lesson.css", "course/picture.css"),
-		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js", "course/arrows.js", "course/cards.js",
-			"course/picture.js", "course/threads.js", "course/verdict.js", "course/lesson.js", "course/course.js"),
+		Style: viewer.Concat(files, "course/course.css", "course/lesson.css", "course/picture.css",
+			"course/phone.css"),
+		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js",
+			"course/arrows.js", "course/cards.js", "course/grid.js", "course/picture.js", "course/threads.js",
+			"course/verdict.js", "course/lesson.js", "course/course.js"),
 		Static: static,
 	}
 }

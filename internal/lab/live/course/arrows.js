@@ -80,14 +80,16 @@ class Router {
 
 // drawArrows replaces what is drawn over the cards. A wire is {from, to, classes}, with two boxes. An arrow
 // also has these fields:
+//   id             of its message, if any
 //   title, detail  its label, if any
 //   fate           "unsent", "flying", "arrived" or "lost"
 //   was            its fate in the previous drawing, if the change is to be animated
 //   straight       it does not bend around cards
 function drawArrows(all, wires = []) {
   const picture = make("svg:svg", {"aria-hidden": "true"});
-  const chips = all.map(({title, detail, classes, fate}) => title &&
-    make("div", {class: `chip ${classes} ${fate}`}, make("b", {}, title), detail ? make("small", {}, detail) : ""));
+  const chips = all.map(({id = "", title, detail, classes, fate}) => title &&
+    make("div", {class: `chip ${classes} ${fate}`, "data-message": id},
+      make("b", {}, title), detail ? make("small", {}, detail) : ""));
   at("overlay").replaceChildren(picture, ...chips.filter(Boolean));
   const router = new Router();
   all.forEach(({from, to}, i) => { // a label between neighbors in a row wraps, and leaves its arrow visible

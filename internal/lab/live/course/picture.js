@@ -1,5 +1,5 @@
 // The picture of a run with messages: a card for each node, and the messages of the current step.
-// The output of a command is below it, and a plot beside it.
+// The output of a command is below it, and a plot beside it. The window receives the event "picture" after each drawing.
 
 const mostMessages = 4; // between two nodes in one step; earlier ones are left out
 const mostBeats = 6;    // drawings in the animation of one step
@@ -11,25 +11,6 @@ let cards = new Map(); // by node
 let nextBeat = 0;      // the timer of the animation
 
 const lastRow = () => played.steps.at(-1).row;
-
-// arrange puts a card for each node into the grid, with room for its content at every step.
-function arrange() {
-  const grid = (lesson.picture.layout ?? []).map(line => line.trim().split(/\s+/));
-  const cells = grid.flatMap((line, y) => line.map((node, x) => ({node, x, y})));
-  cards = new Map(header.nodes.filter(node => cells.some(cell => cell.node === node)).map(node => {
-    const own = cells.filter(cell => cell.node === node), first = own[0], last = own.at(-1);
-    const reserves = played.steps.map(({from, row}) => cardContent(lesson.picture, node, from, row));
-    reserves.forEach(reserve => reserve.classList.add("reserve"));
-    const card = make("div", {"data-card": node}, make("div"), ...reserves);
-    card.style.gridArea = `${first.y + 1} / ${first.x + 1} / ${last.y + 2} / ${last.x + 2}`;
-    card.dataset.shape = `${last.x > first.x ? "wide" : ""} ${last.y > first.y ? "tall" : ""}`;
-    return [node, card];
-  }));
-  const columns = grid[0]?.length ?? 0;
-  at("cards").className = "";
-  at("cards").style.cssText = `justify-content: ${columns > 2 ? "space-between" : "space-around"}; align-content: ${grid.length > 1 ? "space-between" : "center"}`;
-  at("cards").replaceChildren(...cards.values());
-}
 
 // messagesOf returns the messages that are in flight at some time of a step.
 function messagesOf({from, row, only}) {
@@ -89,7 +70,7 @@ function drawBeat(messages, from, n, before) {
   const boxes = new Map([...cards].map(([node, card]) => [node, boxOf(card)]));
   drawArrows(messages.flatMap(a => {
     const {kind} = a.message, fate = fateAt(a, n), relation = relations.get(kind);
-    const arrow = {from: boxes.get(a.message.from), to: boxes.get(a.message.to), title: kind};
+    const arrow = {from: boxes.get(a.message.from), to: boxes.get(a.message.to), title: kind, id: a.message.id};
     if (relation) return fate === "flying" ? [{...arrow, classes: relation, fate: "arrived"}] : [];
     const detail = extract(picture.body, briefBody(a.from));
     return [{...arrow, classes: messageColor(kind), detail, fate, was: before !== undefined && fateAt(a, before)}];
@@ -120,6 +101,7 @@ function drawPicture(i, animate) {
   const beat = before => {
     const now = beats.shift();
     drawBeat(messages, from, now, animate ? before : undefined);
+    dispatchEvent(new CustomEvent("picture", {detail: {row: now}}));
     if (beats.length) nextBeat = setTimeout(beat, 2.1 * flightTime, now);
   };
   beat(from);

@@ -41,7 +41,7 @@ func TestNextStepCures(t *testing.T) {
 	} {
 		t.Run(c.client, func(t *testing.T) {
 			if c.step == 2 && raceDetector {
-				t.Skip("see TestRaceDetector")
+				t.Skip("step 2 has a deliberate data race, which would fail this test; see TestRaceDetector")
 			}
 			t.Parallel()
 			got, err := RunOwn(t.Context(), named(c.client), c.step, DefaultFlood)

@@ -46,6 +46,7 @@ type Step struct {
 	Caption string
 	Code    []string // parts of the source lines to highlight
 	Draw    []string // of a command: what changes in the picture; see [Lesson.Sketch]
+	Try     []string // clicks whose runs the export records: "crash NODE", "restart NODE" or "lose FROM->TO KIND"
 }
 
 // Pattern compiles a text that has parts of lines, in order, in which "..." stands for any text.

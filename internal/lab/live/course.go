@@ -19,10 +19,10 @@ func coursePage(static bool) viewer.Page {
 		Heading: viewer.Concat(files, "course/heading.html"),
 		Panel:   viewer.Concat(files, "course/panel.html"),
 		Style: viewer.Concat(files, "course/course.css", "course/lesson.css", "course/picture.css",
-			"course/phone.css"),
+			"course/variation.css", "course/phone.css"),
 		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js",
 			"course/arrows.js", "course/cards.js", "course/grid.js", "course/picture.js", "course/threads.js",
-			"course/verdict.js", "course/lesson.js", "course/course.js"),
+			"course/verdict.js", "course/variation.js", "course/lesson.js", "course/course.js"),
 		Static: static,
 	}
 }
@@ -31,20 +31,6 @@ func writeChapters(w http.ResponseWriter, _ *http.Request) { writeJSON(w, course
 
 func writeTerms(w http.ResponseWriter, req *http.Request) {
 	writeJSON(w, course.Search(req.URL.Query().Get("q")))
-}
-
-func (p Program) writeLesson(w http.ResponseWriter, req *http.Request) {
-	lesson := course.FindLesson(req.URL.Query().Get("id"))
-	if lesson == nil {
-		http.Error(w, "unknown lesson", http.StatusNotFound)
-		return
-	}
-	result, err := p.perform(req.Context(), lesson)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	writeJSON(w, result)
 }
 
 func writeSource(w http.ResponseWriter, req *http.Request) {

@@ -1,0 +1,1 @@
+// Faults that are injected in the picture.

@@ -19,7 +19,9 @@ import (
 
 func testCourse(t *testing.T, b browser) {
 	p := b.visitLab(t, "")
-	for _, step := range []func(*tab){predict, searchGlossary, readVerdicts, followAddress, hurry, playScheduler, courseOnPhone, leaveCourse} {
+	steps := []func(*tab){predict, searchGlossary, readVerdicts, followAddress, hurry, playScheduler,
+		crashCoordinator, loseVote, courseOnPhone, leaveCourse}
+	for _, step := range steps {
 		step(p)
 	}
 	if complaints := p.Complaints(); len(complaints) > 0 {

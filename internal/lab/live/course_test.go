@@ -54,6 +54,10 @@ func TestLessonRequests(t *testing.T) {
 	for path, want := range map[string]string{
 		"/lesson?id=counter": `"schedules"`, "/source?lesson=counter": "func ", "/chapters": `"counter"`,
 		"/lesson?id=none": "unknown lesson", "/lesson": "unknown lesson",
+		"/lesson?id=missing-decision&faults=": `"outcome":"green"`, "/lesson?id=commit&faults=crash+x": `"x"`,
+		"/lesson?id=counter&faults=": "cannot be injected", "/lesson?id=session&do=crash": "cannot be injected",
+		"/lesson?id=commit&do=lose&target=999&row=9": "no message", "/lesson?id=commit&do=crash&row=0": "no row",
+		"/lesson?id=commit&faults=" + strings.Repeat("x", maxScript+1): "longer than the limit",
 	} {
 		got := httptest.NewRecorder()
 		h.ServeHTTP(got, httptest.NewRequest(http.MethodGet, "http://127.0.0.1:1"+path, nil))

@@ -7,7 +7,7 @@
 //
 //	GET /           the page for a run, if the query names one, and otherwise the course
 //	GET /chapters   the lessons, as JSON
-//	GET /lesson     the run of a lesson, with its steps and its source code, as JSON
+//	GET /lesson     the run of a lesson or of a variation of it, with its steps and its source code, as JSON
 //	GET /source     that source code alone; the page does not use this route
 //	GET /terms      a search of the glossary, as JSON
 //	GET /scenarios  the protocols and their scenarios, as JSON
@@ -17,6 +17,7 @@
 //
 // run.go replays within limits, click.go turns a click into a script, and summary.go describes
 // the result. The files in page/ add the controls to the page of package viewer, and those in
-// course/ add the lessons of package course. lesson.go runs a lesson, and export.go writes the
-// course as a static site. The browser keeps the student's progress.
+// course/ add the lessons of package course. lesson.go runs a lesson, variation.go runs it with other
+// faults, and narrate.go writes the steps of that run. export.go writes the course as a static site,
+// with the variations of record.go. The browser keeps the student's progress.
 package live

@@ -60,6 +60,13 @@ func exportLesson(ctx context.Context, dir string, l *course.Lesson, program Pro
 	if err != nil {
 		return err
 	}
+	variations, err := result.record(ctx, l)
+	if err == nil && len(variations) > 0 {
+		err = exportData(dir, "variations-"+l.ID, variations)
+	}
+	if err != nil {
+		return err
+	}
 	if err := exportData(dir, "lesson-"+l.ID, result); err != nil {
 		return err
 	}

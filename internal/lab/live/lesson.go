@@ -33,6 +33,10 @@ type performance struct {
 	Summary *summary `json:"summary,omitempty"` // of a scenario
 	Verdict *verdict `json:"verdict,omitempty"` // of a scenario that fails
 
+	Faults *string         `json:"faults,omitempty"` // of a variation: its script, which may be empty
+	Opens  int             `json:"opens,omitempty"`  // of a variation: the step that shows the effect of its click
+	Clicks []recordedClick `json:"clicks,omitempty"` // on the static site
+
 	Schedules *threads.Schedules `json:"schedules,omitempty"` // of threads
 	Listings  [][]course.Excerpt `json:"listings,omitempty"`  // the functions that each thread runs
 
@@ -73,21 +77,8 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 	if err != nil {
 		return err
 	}
-	t, about := readable.Page(r.scenario.Protocol.Name, r.trace), r.summary(0)
-	if about.Outcome == lab.Blocked {
-		t.Events[len(t.Events)-1].Kind = trace.Blocked
-	}
-	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
-	p.Verdict = r.lessonVerdict()
-
-	started := 0
-	for i, e := range t.Events {
-		if e.Kind == trace.Start && e.Time == 0 {
-			t.Events[i].Idle = true
-			started = i + 1
-		}
-	}
-	rows := rowTexts(t)
+	started := p.setRun(r)
+	rows := rowTexts(trace.Trace{Events: p.Events})
 	if l.Picture.At != "" {
 		started = slices.IndexFunc(rows, course.Pattern(l.Picture.At).MatchString) + 1
 		if started == 0 {
@@ -107,20 +98,42 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 	return nil
 }
 
+// setRun returns the row at which all nodes have started.
+func (p *performance) setRun(r *run) (started int) {
+	t, about := readable.Page(r.scenario.Protocol.Name, r.trace), r.summary(0)
+	if about.Outcome == lab.Blocked {
+		t.Events[len(t.Events)-1].Kind = trace.Blocked
+	}
+	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
+	p.Verdict = r.lessonVerdict()
+
+	for i, e := range t.Events {
+		if e.Kind == trace.Start && e.Time == 0 {
+			t.Events[i].Idle = true
+			started = i + 1
+		}
+	}
+	return started
+}
+
 // rowTexts returns the lines in which the steps of a lesson are located: the node, the event, the body
 // of its message, and the new state as JSON.
 func rowTexts(t trace.Trace) (rows []string) {
 	for _, e := range t.Events {
-		row := fmt.Sprint(cmp.Or(e.Node, "-"), " ", e)
-		if e.Message != nil {
-			row += " " + e.Message.Body
-		}
-		if e.State != nil {
-			row += fmt.Sprintf(" %s", e.State)
-		}
-		rows = append(rows, row)
+		rows = append(rows, rowText(e))
 	}
 	return rows
+}
+
+func rowText(e trace.Event) string {
+	row := fmt.Sprint(cmp.Or(e.Node, "-"), " ", e)
+	if e.Message != nil {
+		row += " " + e.Message.Body
+	}
+	if e.State != nil {
+		row += fmt.Sprintf(" %s", e.State)
+	}
+	return row
 }
 
 func (p *performance) addThreads(example threads.Example) error {

@@ -129,4 +129,14 @@ func (r *run) begun(fault, row int) bool {
 	return first > 0 && first <= row
 }
 
+// dropped returns the IDs of the messages that the script loses.
+func (r *run) dropped() (ids []uint64) {
+	for i, f := range r.script {
+		if row := r.firstRow(i); f.Do == sim.Lose && row > 0 {
+			ids = append(ids, r.trace.Events[row-1].Message.ID)
+		}
+	}
+	return ids
+}
+
 func onMessage(f sim.Fault) bool { return f.Do == sim.Lose || f.Do == sim.Delay || f.Do == sim.Repeat }

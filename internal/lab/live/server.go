@@ -54,7 +54,8 @@ func handler(program Program) http.Handler {
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, req *http.Request) {
-		if query := req.URL.Query(); query.Has("scenario") || query.Has("seed") || query.Has("faults") {
+		query := req.URL.Query()
+		if query.Has("scenario") || query.Has("seed") || query.Has("faults") && !query.Has("lesson") {
 			steering(w, req)
 		} else {
 			lessons(w, req)

@@ -36,6 +36,17 @@ type fault struct {
 	Outside bool `json:"outside,omitempty"` // of the failure model
 }
 
+func (f fault) sameText(other fault) bool { return f.Text == other.Text }
+
+// script returns the faults, one in each line.
+func (s summary) script() string {
+	var lines []string
+	for _, f := range s.Faults {
+		lines = append(lines, f.Text)
+	}
+	return strings.Join(lines, "\n")
+}
+
 // summary names faults in the words of the pages.
 func (r *run) summary(row int) summary {
 	return r.summarize(row, readable.PageScript(r.scenario.Protocol.Name, r.script.String()))

@@ -49,15 +49,19 @@ async function showAddress() {
     lessons ??= chapters.flatMap(chapter => chapter.lessons.map(lesson => Object.assign(lesson, {chapter})));
     loadProgress();
     const named = lessons.find(l => l.id === query.get("lesson"));
-    const display = named ? await loadLesson(named) : query.has("q") ? await loadGlossary(query.get("q")) : showContents;
+    const display = named ? await loadLesson(named, query.get("faults") ?? undefined)
+      : query.has("q") ? await loadGlossary(query.get("q")) : showContents;
     if (number !== latest) return;
     at("problem").textContent = query.has("lesson") && !named ? "The address names no lesson. Choose one below." : "";
     display();
   } catch (error) {
-    if (number !== latest) return;
-    at("problem").textContent = error.message;
-    redraw(); // the message takes room from the picture
+    if (number === latest) showProblem(error.message);
   }
+}
+
+function showProblem(text) {
+  at("problem").textContent = text;
+  redraw(); // the message takes room from the picture
 }
 
 function visit(address) {

@@ -8,8 +8,9 @@ let stepNumber; // 0 is the question, and the last is the answer
 let savingRow;  // the timer that puts the trace's cursor into the address
 const requests = new Map(); // the promises of the runs that are loading, by lesson ID
 
-const lessonAddress = (one, view = "picture", place = "") =>
-  !one ? "?" : `?lesson=${one.id}${view === "picture" ? "" : `&view=${view}`}${place ? `#${place}` : ""}`;
+const lessonAddress = (one, view = "picture", place = "", variation = "") =>
+  !one ? "?" : `?lesson=${one.id}${variation}${view === "picture" ? "" : `&view=${view}`}${place ? `#${place}` : ""}`;
+const placeAddress = (view, place) => lessonAddress(lesson, view, place, variationQuery(played.faults, returnStep()));
 const lessonName = one => `${one.number} ${one.title}`;
 const keepNumbers = text => text.replace(/(?<=[a-z]) (?=\d\b)/g, "\u00a0"); // "worker 2" stays in one line
 const prose = text => text.split("`").map((part, i) => i % 2 ? make("code", {}, part) : keepNumbers(part));
@@ -21,9 +22,11 @@ const mayAnimate = () => !matchMedia("(prefers-reduced-motion)").matches;
 const stepIndex = () => Math.min(stepNumber, played.steps.length - 1);
 
 function keepAddress(place) {
-  if (new URLSearchParams(location.search).get("lesson") !== lesson.id) return; // another view is loading
+  const query = new URLSearchParams(location.search);
+  const isLoading = query.get("lesson") !== lesson.id || (query.get("faults") ?? undefined) !== played.faults;
+  if (isLoading) return;
   try {
-    history.replaceState(null, "", lessonAddress(lesson, currentView(), place));
+    history.replaceState(null, "", placeAddress(currentView(), place));
   } catch {
     // Safari limits how often the address may change.
   }
@@ -67,7 +70,7 @@ function showAnswer() {
 function showLinks() {
   const places = {picture: stepNumber, source: stepNumber, trace: played.steps[stepIndex()].row, scheduler: schedule.join("")};
   for (const view of lessonViews) {
-    at(`to-${view}`).href = lessonAddress(lesson, view, places[view]);
+    at(`to-${view}`).href = placeAddress(view, places[view]);
     at(`to-${view}`).ariaCurrent = view === currentView() ? "page" : null;
   }
 }
@@ -83,7 +86,8 @@ function markSource({code = [], turns = []}) {
 // showStep shows the words of the current step, and then its picture in the room that they leave.
 function showStep(animate) {
   const i = stepIndex(), view = currentView();
-  const part = view === "scheduler" ? "game" : stepNumber === 0 ? "predict" : stepNumber > i ? "answer" : "narration";
+  const isAnswer = stepNumber > i && !isVariation();
+  const part = view === "scheduler" ? "game" : stepNumber === 0 ? "predict" : isAnswer ? "answer" : "narration";
   clearTimeout(nextBeat);
   for (const child of at("words").children) child.hidden = child.id !== part;
   if (part === "predict") showQuestion();
@@ -92,6 +96,7 @@ function showStep(animate) {
   at("command").textContent = stepNumber ? lesson.command : ""; // it can give the answer away
   at("step-count").textContent = `${stepNumber} / ${played.steps.length}`;
   showLinks();
+  showVariation();
   if (view === "scheduler") return showScheduler(false);
   if (view === "source") markSource(played.steps[i]);
   else if (played.schedules) drawThreads(played.steps[i].turns ?? [], played.steps[i].early ?? 0, animate);
@@ -104,12 +109,15 @@ function redraw() {
 }
 
 // goToStep goes on to the next lesson after the answer, and back to the previous one before the question.
+// Both ends of a variation lead back to its lesson.
 function goToStep(n) {
+  if (isVariation() && (n < 1 || n > played.steps.length)) return leaveVariation();
   if (n > played.steps.length) return visit(lessonAddress(neighbor(1)));
   if (n < 0 && !neighbor(-1)) return;
   if (n < 0) return visit(lessonAddress(neighbor(-1), "picture", "end"));
   const animate = n === stepNumber + 1 && n < played.steps.length && mayAnimate();
   stepNumber = n;
+  at("problem").textContent = "";
   showStep(animate);
 }
 
@@ -117,7 +125,8 @@ const stepForward = () => goToStep(stepNumber + 1);
 const stepBack = () => goToStep(stepNumber - 1);
 
 function openLesson(one, run) {
-  [lesson, played, schedule] = [one, run, []];
+  setView("picture");
+  [lesson, played, schedule, stepNumber] = [one, run, [], 0];
   played.header.nodes ??= [];
   show([played.header, ...played.events ?? []], 1);
   showSource(played.source);
@@ -135,7 +144,7 @@ function openLesson(one, run) {
 function showPlace() {
   const wanted = new URLSearchParams(location.search).get("view"), place = location.hash.slice(1);
   const view = lessonViews.includes(wanted) && !at(`to-${wanted}`).hidden ? wanted : "picture";
-  const number = place === "end" ? Infinity : Math.max(0, Math.floor(+place) || 0);
+  const number = place === "end" ? Infinity : Math.max(isVariation() ? 1 : 0, Math.floor(+place) || 0);
   document.title = `${lesson.title} · WeensyDB laboratory`;
   setView(view);
   if (view === "trace") {
@@ -156,15 +165,21 @@ function requestLesson(id) {
   return requests.get(id);
 }
 
-// loadLesson requests what a lesson needs, and returns the function that shows it.
-async function loadLesson(one) {
-  if (one === lesson) return showPlace;
-  const run = await requestLesson(one.id);
+// loadLesson requests what a lesson needs, or its variation with some faults, and returns the function that shows it.
+async function loadLesson(one, faults) {
+  if (one === lesson && faults === played.faults) return showPlace;
+  let run, problem;
+  try {
+    if (faults !== undefined) run = {...await site.lesson(one.id, {faults}), faults}; // as the address spells them
+  } catch (error) {
+    problem = `The variation in the address cannot be shown: ${error.message}`;
+  }
+  run ??= await requestLesson(one.id);
   return () => {
-    setView("picture");
-    stepNumber = 0;
+    if (problem) history.replaceState(null, "", lessonAddress(one));
     openLesson(one, run);
     showPlace();
+    if (problem) showProblem(problem);
   };
 }
 
@@ -190,10 +205,14 @@ function lessonKeys() {
 
 // The viewer gets the keys only while its trace is shown.
 document.addEventListener("keydown", event => {
+  if (event.key === "Escape" && lessonViews.includes(currentView()) && isVariation()) {
+    event.preventDefault(); // Safari would leave full-screen mode
+    leaveVariation();
+  }
   if (currentView() === "trace") return;
   event.stopPropagation();
   const isShortcut = event.ctrlKey || event.altKey || event.metaKey;
-  const pressesButton = event.key === " " && event.target.closest("button");
+  const pressesButton = event.key === " " && event.target.closest("button, [role=button]");
   if (!lessonViews.includes(currentView()) || isShortcut || pressesButton) return;
   const action = lessonKeys()[event.key];
   if (!action) return;

@@ -3,7 +3,8 @@
 const site = {
   isStatic: false,
   chapters: () => get("chapters").then(JSON.parse),
-  lesson: id => get("lesson", {id}).then(JSON.parse),
+  lesson: (id, variation) => get("lesson", {id, ...variation}).then(JSON.parse),
+  offers: () => true,
   terms: async q => JSON.parse(await get("terms", {q})) ?? [],
   runAddress: name => `?scenario=${name}`,
 };

@@ -26,10 +26,21 @@ async function searchTerms(q) {
   return [...new Set(ranks.flatMap(rank => allTerms.filter(rank)))];
 }
 
+const recordedClick = click => played.clicks?.find(c => ["do", "target", "row"].every(name => c[name] === click[name]));
+
+// loadVariation returns the recorded run that has some faults, or to which a click leads.
+async function loadVariation(id, variation) {
+  const {faults, opens} = variation.do ? recordedClick(variation) : variation;
+  const runs = await loadData(`variations-${id}`).catch(() => ({}));
+  if (!Object.hasOwn(runs, faults)) throw new Error("this site has no recording of it. Use “weensydb lab serve”.");
+  return {...runs[faults], opens};
+}
+
 const site = {
   isStatic: true,
   chapters: () => loadData("weensydb-chapters"),
-  lesson: id => loadData(`lesson-${id}`),
+  lesson: (id, variation) => variation ? loadVariation(id, variation) : loadData(`lesson-${id}`),
+  offers: recordedClick,
   terms: searchTerms,
   runAddress: name => `runs/${name.replace("/", "-")}.html`,
 };

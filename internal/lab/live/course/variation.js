@@ -1,1 +1,81 @@
-// Faults that are injected in the picture.
+// Faults in the picture. A click on a node or a message leads to a variation of the lesson; see variation.go.
+// Its address is ?lesson=ID&faults=SCRIPT&from=STEP#PLACE, where STEP is the step of the lesson to return to.
+
+const isVariation = () => played.faults !== undefined;
+const returnStep = () => isVariation() ? +new URLSearchParams(location.search).get("from") || 0 : stepNumber;
+const leaveVariation = () => visit(lessonAddress(lesson, "picture", returnStep()));
+const variationQuery = (faults, from) => faults === undefined ? "" : `&${new URLSearchParams({faults, from})}`;
+const hasVariations = () => !!lesson.scenario && !played.schedules;
+
+// clickOn returns what a click on an element of the picture does, if anything: the fields of a click in click.go.
+function clickOn(element) {
+  const {card, message} = element.dataset, {row} = played.steps[stepIndex()];
+  const arrow = arrows.find(a => String(a.message.id) === message);
+  const hasEnded = events.slice(row - 1, row + 1).some(e => e.kind === "violation");
+  let verb;
+  if (card && !hasEnded) {
+    verb = standing(card, row) === "down" ? "restart" : "crash";
+  } else if (arrow && fateAt(arrow, row) !== "lost") {
+    verb = "lose";
+  }
+  const click = verb && {do: verb, target: card ?? message, row};
+  return click && hasVariations() && site.offers(click) ? click : undefined;
+}
+
+function clickText({do: verb, target}) {
+  const m = verb === "lose" && arrows.find(a => String(a.message.id) === target).message;
+  return m ? `lose ${m.kind} to ${verdictName(m.to)}` : `${verb} ${verdictName(target)}`;
+}
+
+// offerText says what can be clicked at this step.
+function offerText() {
+  if (currentView() !== "picture" || !hasVariations()) return "";
+  if (!site.isStatic) return "What if? Click a node to crash or restart it, or a message to lose it.";
+  const clicks = (played.clicks ?? []).filter(click => click.row === played.steps[stepIndex()].row);
+  return clicks.length ? `What if? Click to ${clicks.map(clickText).join(", or ")}.` : "";
+}
+
+// showVariation shows what can be clicked, the way back, and after the last step the verdict.
+function showVariation() {
+  const isVerdict = isVariation() && stepNumber > stepIndex();
+  at("words").classList.toggle("variation", isVariation());
+  at("offer").textContent = offerText();
+  at("caption").className = isVerdict ? played.summary.outcome : "";
+  if (!isVerdict) return;
+  at("caption").textContent = played.verdict ? verdictText(played.verdict) : "All invariants hold.";
+  if (played.summary.faults.some(f => f.outside)) at("caption").append(" The scenario is not designed for such faults.");
+}
+
+async function inject(event) {
+  const element = event.target.closest(".clickable"), click = element && clickOn(element);
+  if (!click || event.detail > 1) return; // a double click would restart what it has just crashed
+  const number = ++latest, from = returnStep();
+  try {
+    const run = await site.lesson(lesson.id, {...isVariation() && {faults: played.faults}, ...click});
+    if (number !== latest) return;
+    openLesson(lesson, run);
+    visit(lessonAddress(lesson, "picture", run.opens, variationQuery(run.faults, from)));
+  } catch (error) {
+    if (number === latest) showProblem(`Cannot ${clickText(click)}: ${error.message}`);
+  }
+}
+
+addEventListener("picture", () => {
+  for (const element of at("drawing").querySelectorAll("[data-card], [data-message]:not(.copy)")) {
+    const click = clickOn(element);
+    element.classList.toggle("clickable", !!click);
+    for (const [name, value] of [["role", "button"], ["tabindex", 0], ["title", click && clickText(click)]]) {
+      if (click) element.setAttribute(name, value);
+      else element.removeAttribute(name);
+    }
+  }
+});
+at("drawing").classList.toggle("recorded", site.isStatic);
+at("drawing").onclick = inject;
+at("drawing").onkeydown = event => {
+  if (![" ", "Enter"].includes(event.key) || !event.target.matches(".clickable")) return;
+  event.preventDefault();
+  inject(event);
+};
+at("to-verdict").onclick = () => goToStep(played.steps.length);
+at("to-lesson").onclick = leaveVariation;

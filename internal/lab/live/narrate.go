@@ -1,0 +1,215 @@
+package live
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"weensydb/internal/lab/course"
+	"weensydb/internal/textio"
+	"weensydb/machine"
+	"weensydb/trace"
+)
+
+const (
+	maxSteps   = 14                   // from one fault to the next; one further step skips the rest
+	maxCaption = 170                  // bytes
+	maxNotice  = 60                   // bytes
+	minWait    = 4 * time.Millisecond // a shorter time without events does not end a step
+)
+
+// A narrator writes the steps of a variation.
+type narrator struct {
+	picture course.Picture
+	nodes   []string // that the picture has
+	events  []trace.Event
+	dropped []uint64 // the IDs of the messages that a fault loses
+}
+
+// narrate divides the events after a row into captioned steps.
+func narrate(picture course.Picture, events []trace.Event, row int, dropped []uint64) (steps []moment) {
+	n := narrator{picture, strings.Fields(strings.Join(picture.Layout, " ")), events, dropped}
+	end := len(events)
+	for end > row && (events[end-1].Idle || events[end-1].Kind == trace.Blocked) {
+		end--
+	}
+	lastNews := n.lastNews(row)
+	for count := 0; row < lastNews; count++ {
+		step := moment{From: row, Row: n.stepEnd(row, end)}
+		if slices.ContainsFunc(events[row:step.Row], n.isFault) {
+			count = 0
+		}
+		step.Caption = n.caption(row, step.Row)
+		if count >= maxSteps && step.Row < lastNews {
+			for step.Row < end && !n.isFault(events[step.Row]) {
+				step.Row++
+			}
+			step.From = step.Row
+			step.Caption = fmt.Sprintf("This is the state %s later. The trace has the events in between.",
+				milliseconds(events[step.Row-1].Time-events[row-1].Time))
+		}
+		steps = append(steps, step)
+		row = step.Row
+	}
+	return steps
+}
+
+// lastNews returns the row after which the nodes only repeat what they have done since the latest fault.
+func (n narrator) lastNews(from int) (row int) {
+	seen := map[string]bool{}
+	for _, e := range n.events[from:] {
+		if n.isFault(e) {
+			clear(seen)
+		}
+		e.State = nil // a retry may change a counter
+		_, action := n.describe(e)
+		isNew := action != "" && !seen[rowText(e)]
+		if isNew || e.Kind == trace.Violation {
+			row, seen[rowText(e)] = int(e.Seq), true
+		}
+	}
+	return row
+}
+
+// stepEnd returns the last row of the step that begins after a row. A fault has a step of its own, and a
+// message is in flight at the end of the step that sends it, so that it can be clicked.
+func (n narrator) stepEnd(from, end int) int {
+	var sent []uint64
+	last, hasFault := 0, false // last is the row of the latest event that the caption names
+	for i := from; i < end; i++ {
+		e := n.events[i]
+		if _, action := n.describe(e); action == "" {
+			continue
+		}
+		if last > 0 {
+			wait := e.Time - n.events[last-1].Time
+			isArrival := e.Kind == trace.Receive && slices.Contains(sent, e.Message.ID)
+			isUnrelated := wait > 0 || e.Kind == trace.Receive
+			isFull := isUnrelated && (hasFault || len(strings.Join(n.sentences(from, last), " ")) > maxCaption/2)
+			if n.isFault(e) || isArrival || isFull || wait >= minWait {
+				return last
+			}
+		}
+		if e.Kind == trace.Send {
+			sent = append(sent, e.Message.ID)
+		}
+		last, hasFault = i+1, hasFault || n.isFault(e)
+	}
+	return end
+}
+
+func (n narrator) isFault(e trace.Event) bool {
+	isDropped := e.Kind == trace.Lose && slices.Contains(n.dropped, e.Message.ID)
+	return isDropped || e.Kind == trace.Crash || e.Kind == trace.Start && !e.Idle
+}
+
+// caption has as many sentences as fit.
+func (n narrator) caption(from, to int) string {
+	sentences := n.sentences(from, to)
+	if len(sentences) == 0 {
+		return "The run ends."
+	}
+	if wait := n.events[to-1].Time - n.events[from-1].Time; wait >= minWait {
+		sentences[0] = fmt.Sprintf("%s pass. %s", milliseconds(wait), sentences[0])
+	}
+	for len(sentences) > 1 && len(strings.Join(sentences, " ")) > maxCaption {
+		sentences = sentences[:len(sentences)-1]
+	}
+	return strings.Join(sentences, " ")
+}
+
+// sentences says what each node does between two rows. Nodes that do the same share a sentence.
+func (n narrator) sentences(from, to int) (sentences []string) {
+	var subjects []string
+	actions := map[string][]string{}
+	for _, e := range n.events[from:to] {
+		subject, action := n.describe(e)
+		if action == "" || slices.Contains(actions[subject], action) {
+			continue
+		}
+		if actions[subject] == nil {
+			subjects = append(subjects, subject)
+		}
+		actions[subject] = append(actions[subject], action)
+	}
+	for _, subject := range subjects {
+		differs := func(other string) bool { return !slices.Equal(actions[other], actions[subject]) }
+		alike := slices.DeleteFunc(slices.Clone(subjects), differs)
+		if alike[0] != subject {
+			continue
+		}
+		slices.Sort(alike)
+		verbs := strings.NewReplacer("(s)", "s", "(is)", "is")
+		if len(alike) > 1 {
+			verbs = strings.NewReplacer("(s)", "", "(is)", "are")
+		}
+		text := enumerate(alike) + " " + verbs.Replace(enumerate(actions[subject])) + "."
+		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:])
+	}
+	return sentences
+}
+
+// describe returns the words for an event, or none if the picture leaves it out.
+func (n narrator) describe(e trace.Event) (subject, action string) {
+	if !n.isFault(e) && !n.isShown(e) {
+		return "", ""
+	}
+	switch e.Kind {
+	case trace.Lose:
+		if n.isFault(e) {
+			return fmt.Sprintf("%s from %s to %s", e.Message.Kind, n.name(e.Message.From), n.name(e.Message.To)), "(is) lost"
+		}
+		return e.Message.Kind + " to " + n.name(e.Message.To), "(is) lost"
+	case trace.Cut:
+		return "the network", "is partitioned"
+	case trace.Heal:
+		return "the partition", "heals"
+	case trace.Crash, trace.Pause, trace.Resume:
+		action = e.String()
+	case trace.Start:
+		action = "restarts"
+	case trace.Send, trace.Receive:
+		action = fmt.Sprintf("%s(s) %s", e.Kind, e.Message.Kind)
+	case trace.Persist:
+		action = "log(s) " + cmp.Or(e.Text, "a record")
+	case trace.Notify:
+		action = "report(s) “" + textio.Excerpt(e.Text, maxNotice) + "”"
+	}
+	return n.name(e.Node), action
+}
+
+func (n narrator) isShown(e trace.Event) bool {
+	has := func(node machine.NodeID) bool { return node == "" || slices.Contains(n.nodes, string(node)) }
+	if m := e.Message; m != nil {
+		return !e.Idle && m.From != m.To && has(m.From) && has(m.To) && !slices.Contains(n.picture.Hide, m.Kind)
+	}
+	return !e.Idle && has(e.Node)
+}
+
+// name returns what a sentence calls a node: "worker 1", "Ann" or "the coordinator".
+func (n narrator) name(node machine.NodeID) string {
+	name := cmp.Or(n.picture.Names[string(node)], string(node))
+	lastWord := name[strings.LastIndex(name, " ")+1:]
+	switch {
+	case len(name) <= 2:
+		return "node " + name
+	case len(lastWord) == 1 || strings.ContainsFunc(name, unicode.IsDigit) || name != strings.ToLower(name):
+		return name
+	}
+	return "the " + name
+}
+
+func enumerate(items []string) string {
+	last := len(items) - 1
+	if last == 0 {
+		return items[0]
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
+}
+
+func milliseconds(d time.Duration) string {
+	return fmt.Sprintf("%d ms", d.Round(time.Millisecond).Milliseconds())
+}

@@ -1,0 +1,55 @@
+package live
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"weensydb/internal/lab/course"
+	"weensydb/internal/testutil"
+)
+
+func TestVariationSteps(t *testing.T) {
+	l := course.FindLesson("missing-decision")
+	p, err := Program(nil).perform(t.Context(), l)
+	testutil.Must(t, err)
+	v, err := p.vary(t.Context(), l, url.Values{"do": {"crash"}, "target": {"c"}, "row": {"12"}})
+	testutil.Must(t, err)
+	var got []string
+	for _, step := range v.Steps[1:] {
+		got = append(got, step.Caption)
+	}
+	want := []string{
+		l.Steps[0].Caption, l.Steps[1].Caption,
+		"The coordinator crashes. The lesson's later faults are left out.",
+		"VOTE-COMMIT to the coordinator is lost.",
+		"20 ms pass. Worker 1 and worker 2 send INQUIRE. INQUIRE to the coordinator is lost.",
+		"Worker 1 and worker 2 receive INQUIRE and send READY. INQUIRE to the coordinator is lost.",
+		"Worker 1 receives READY and reports “blocked, holding account 1”. " +
+			"Worker 2 receives READY and reports “blocked, holding account 2”.", // the retries that follow have no steps
+	}
+	if !slices.Equal(got, want) || v.Opens != 3 {
+		t.Errorf("it opens at step %d of:\n%s", v.Opens, strings.Join(got, "\n"))
+	}
+}
+
+// TestRecordedClicks checks that each click of the export leads to a step that shows its effect.
+func TestRecordedClicks(t *testing.T) {
+	effects := map[string]string{"crash": " crashes", "restart": " restarts", "lose": " lost"}
+	for _, l := range slices.DeleteFunc(course.Lessons(), func(l *course.Lesson) bool { return !hasVariations(l) }) {
+		p, err := Program(nil).perform(t.Context(), l)
+		testutil.Must(t, err)
+		variations, err := p.record(t.Context(), l)
+		testutil.Must(t, err)
+		clicks := p.Clicks
+		for _, v := range variations {
+			clicks = append(clicks, v.Clicks...)
+		}
+		for _, c := range clicks {
+			if caption := variations[c.Faults].Steps[c.Opens].Caption; !strings.Contains(caption, effects[c.Do]) {
+				t.Errorf("%s: %+v leads to %q", l.ID, c, caption)
+			}
+		}
+	}
+}

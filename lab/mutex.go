@@ -132,7 +132,7 @@ func allEnter(s *sim.Scenario, entries int) sim.Invariant {
 	return sim.Invariant{Name: progress, Finally: func(w *sim.World) error {
 		up := slices.DeleteFunc(waiting(w, s, entries), func(id machine.NodeID) bool { return w.Core(id) == nil })
 		if len(up) > 0 {
-			return fmt.Errorf("nodes %v wait forever", up)
+			return finding.Starved{Nodes: up}
 		}
 		return nil
 	}}

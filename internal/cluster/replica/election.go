@@ -25,6 +25,9 @@ func (r *Replica) postponeElection() {
 	}
 }
 
+// ElectionDeadline returns when a node that does not lead campaigns, unless it hears from a leader first.
+func (r *Replica) ElectionDeadline() time.Duration { return r.campaignAt }
+
 func (r *Replica) mayCampaign() bool {
 	return !r.retiring && (!r.rebuilding || r.leadsWithoutTable()) && r.lead == nil && r.members().Votes(r.config.ID)
 }

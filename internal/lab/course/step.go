@@ -30,7 +30,10 @@ type Picture struct {
 
 	Logs     bool              `json:"logs,omitempty"`     // show the records that each node has written
 	Diagrams map[string]string `json:"diagrams,omitempty"` // by ID: "coordinator" or "worker" of two-phase commit
-	Plot     string            `json:"plot,omitempty"`     // "congestion" or "utilization", beside the nodes
+
+	// Figure is a plot beside the nodes ("congestion" or "utilization"), or a way to draw them: on a "bus",
+	// as stacks of "layers", with "timelines", as the logs of "raft", or three threads around a "table".
+	Figure string `json:"figure,omitempty"`
 
 	At   string   `json:"-"` // of a scenario: a [Pattern] for the row at which the question is asked; default: the start
 	Draw []string `json:"-"` // of a command: the picture before the first step; see [Lesson.Sketch]

@@ -68,6 +68,16 @@ func (Conflict) Kind() string { return "conflict" }
 
 func (f Conflict) Error() string { return fmt.Sprintf("nodes %v %s", f.Nodes, f.Action) }
 
+// Starved names the nodes that never get the lock that they have requested.
+type Starved struct {
+	Nodes []machine.NodeID `json:"nodes"`
+}
+
+// Kind implements Finding.
+func (Starved) Kind() string { return "starved" }
+
+func (f Starved) Error() string { return fmt.Sprintf("nodes %v wait forever", f.Nodes) }
+
 // Undecided is a prepared participant of two-phase commit that does not know the decision.
 type Undecided struct {
 	Node       machine.NodeID `json:"node"`

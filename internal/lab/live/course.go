@@ -19,9 +19,11 @@ func coursePage(static bool) viewer.Page {
 		Heading: viewer.Concat(files, "course/heading.html"),
 		Panel:   viewer.Concat(files, "course/panel.html"),
 		Style: viewer.Concat(files, "course/course.css", "course/lesson.css", "course/picture.css",
-			"course/variation.css", "course/phone.css"),
+			"course/figures.css", "course/variation.css", "course/phone.css"),
 		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js",
 			"course/arrows.js", "course/cards.js", "course/grid.js", "course/picture.js", "course/threads.js",
+			"course/figures.js", "course/bus.js", "course/layers.js", "course/replicas.js", "course/table.js",
+			"course/timelines.js", "course/violation.js",
 			"course/verdict.js", "course/variation.js", "course/lesson.js", "course/course.js"),
 		Static: static,
 	}

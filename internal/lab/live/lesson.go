@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/threads"
 	"weensydb/lab"
+	"weensydb/machine"
 	"weensydb/trace"
 )
 
@@ -32,6 +33,8 @@ type performance struct {
 
 	Summary *summary `json:"summary,omitempty"` // of a scenario
 	Verdict *verdict `json:"verdict,omitempty"` // of a scenario that fails
+
+	Replicas map[machine.NodeID][]replicaDetails `json:"replicas,omitempty"` // of Raft
 
 	Faults *string         `json:"faults,omitempty"` // of a variation: its script, which may be empty
 	Opens  int             `json:"opens,omitempty"`  // of a variation: the step that shows the effect of its click
@@ -105,7 +108,7 @@ func (p *performance) setRun(r *run) (started int) {
 		t.Events[len(t.Events)-1].Kind = trace.Blocked
 	}
 	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
-	p.Verdict = r.lessonVerdict()
+	p.Verdict, p.Replicas = r.lessonVerdict(), r.replicas()
 
 	for i, e := range t.Events {
 		if e.Kind == trace.Start && e.Time == 0 {

@@ -71,12 +71,6 @@ function logLine(node, from, n) {
     ...records.map(e => make("b", {class: e.seq > from ? "new" : ""}, e.text)));
 }
 
-function raftLog(node, n) {
-  const {role, term, ...entries} = replica(node, n), longest = Math.max(...header.nodes.map(other => replica(other, lastRow()).log.length));
-  return [make("p", {class: "field"}, role === "leader" ? make("b", {"data-role": role}, " leader") : role, term ? `, term ${term}` : ""),
-    make("table", {class: "entries"}, make("tr", {}, ...Array.from({length: longest}, (_, i) => logCell(entries, i))))];
-}
-
 function cardContent(picture, node, from, n) {
   const before = fieldsOf(picture, node, from).map(String), [noted, note] = noteOf(picture, node, from, n);
   const marked = (text, isNew) => isNew ? make("mark", {}, text) : text;
@@ -85,7 +79,7 @@ function cardContent(picture, node, from, n) {
   return make("div", {},
     make("h2", {}, picture.names?.[node] ?? node, " ", make("em", {}, condition)),
     edges ? stateDiagram(edges, node, n) : "",
-    ...usesRaft() ? raftLog(node, n) : [],
+    ...figures[picture.figure]?.content?.(node, from, n) ?? [],
     ...fieldsOf(picture, node, n).map(([title, text]) =>
       make("p", {class: "field"}, make("span", {}, title), " ", marked(text, !before.includes(String([title, text]))))),
     picture.logs && writesOf(node).length || edges ? logLine(node, from, n) : "",

@@ -42,11 +42,15 @@ function wallOf(cut, count) {
   return {from: end(0), to: end(at("drawing").clientHeight), classes: "severed wall"};
 }
 
+// cutsAt returns the links that are cut after event n.
+function cutsAt(n) {
+  const hasBegun = fault => fault.row && fault.row <= n, hasEnded = fault => fault.until <= events[n - 1].time;
+  return (played.summary?.faults ?? []).filter(f => hasBegun(f) && !hasEnded(f)).flatMap(f => f.links ?? []);
+}
+
 // wiresAt returns the links of a network, and those that are cut after event n.
 function wiresAt(n, boxes) {
-  const hasBegun = fault => fault.row && fault.row <= n, hasEnded = fault => fault.until <= events[n - 1].time;
-  const cuts = (played.summary?.faults ?? []).filter(f => hasBegun(f) && !hasEnded(f)).flatMap(f => f.links ?? []);
-  const wires = new Map();
+  const cuts = cutsAt(n), wires = new Map();
   for (const [links, classes] of [[lesson.picture.wires ?? played.summary?.links ?? [], "wire"], [cuts, "severed"]]) {
     for (const [a, b] of links.filter(link => link.every(node => cards.has(node)))) {
       wires.set(String([a, b].sort()), {from: boxes.get(a), to: boxes.get(b), classes});
@@ -59,14 +63,18 @@ function wiresAt(n, boxes) {
 // drawBeat draws the run after event n, within a step that began after event from. If before is not
 // undefined, the messages move from where they were after that event.
 function drawBeat(messages, from, n, before) {
-  const {picture} = lesson;
+  const {picture} = lesson, figure = figures[picture.figure];
+  at("drawing").dataset.figure = picture.figure ?? "";
   for (const [node, card] of cards) {
     const content = cardContent(picture, node, from, n), how = standing(node, n);
     const isAccented = how !== "down" && extract(picture.accent, content.textContent);
-    card.className = `card ${card.dataset.shape} ${how} ${conduct(node)} ${isAccented ? "accent" : ""}`;
+    card.dataset.warning = warningOf(node, n, isAccented);
+    const color = card.dataset.warning ? "violates" : isAccented && !violationAt(n) ? "accent" : "";
+    card.className = `card ${card.dataset.shape} ${how} ${conduct(node)} ${color}`;
     card.firstChild.replaceWith(content);
   }
-  at("figure").replaceChildren(...picture.plot ? [plotAt(picture.plot, n)] : []);
+  if (figure) return figure.draw(messages.filter(a => a.from.seq <= n), from, n);
+  at("figure").replaceChildren(...picture.figure ? [plotAt(picture.figure, n)] : []);
   const boxes = new Map([...cards].map(([node, card]) => [node, boxOf(card)]));
   drawArrows(messages.flatMap(a => {
     const {kind} = a.message, fate = fateAt(a, n), relation = relations.get(kind);
@@ -101,7 +109,7 @@ function drawPicture(i, animate) {
   const beat = before => {
     const now = beats.shift();
     drawBeat(messages, from, now, animate ? before : undefined);
-    dispatchEvent(new CustomEvent("picture", {detail: {row: now}}));
+    dispatchEvent(new Event("picture"));
     if (beats.length) nextBeat = setTimeout(beat, 2.1 * flightTime, now);
   };
   beat(from);

@@ -39,6 +39,7 @@ function arrangeThreads({fields, hide = []}) {
     card.hidden = !!fields && !fields.includes(cell.name);
     return card;
   });
+  at("drawing").dataset.figure = lesson.picture.figure ?? "";
   at("cards").className = "threads";
   at("cards").style.cssText = "";
   at("cards").replaceChildren(make("div", {}, ...threads), make("div", {}, ...cells));
@@ -104,12 +105,16 @@ function drawThreads(turns, few, animate) {
   const [threadCards, cellCards] = [...at("cards").children].map(line => [...line.children]);
   const latest = threadCards.map((_, t) => // the index of each thread's last turn that has a visible effect
     path.slice(0, -1).findLastIndex((earlier, i) => turns[i] === t + 1 && isCellShown(positionOf(earlier, t).cell)));
+  const haveFinished = threadCards.every((_, t) => !positionOf(state, t).stack?.length && !positionOf(state, t).stopped);
 
   threadCards.forEach((card, t) => {
     const {stack = [], kind, blocked, stopped} = positionOf(state, t), code = card.lastChild;
     const waiting = kind === "SPIN" ? "spinning" : "blocked";
     card.classList.toggle("stuck", !!blocked);
-    card.querySelector("small").textContent = blocked ? waiting : stack.length ? lastRead(path, turns, t) : stopped ? "violation" : "finished";
+    const violates = !!state.failure && !!(blocked || stopped || haveFinished);
+    const status = blocked ? waiting : violates ? "violation" : stack.length ? lastRead(path, turns, t) : "finished";
+    card.classList.toggle("violates", violates);
+    card.querySelector("small").textContent = violates ? `⚠ ${status}` : status;
     card.querySelector("button").disabled = !state.next[t];
     markStack(code, stack);
     code.style.maxHeight = "";
@@ -120,6 +125,7 @@ function drawThreads(turns, few, animate) {
   });
 
   for (const card of threadCards) fitLines(card.lastChild);
+  if (lesson.picture.figure === "table") return drawTable(state, cellCards);
 
   const edge = (card, side) => { // the middle of a card's top or bottom
     const box = boxOf(card), middle = (box.left + box.right) / 2, half = Math.min(box.right - middle, innerWidth / 20);

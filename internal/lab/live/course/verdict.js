@@ -10,6 +10,7 @@ const findingTexts = {
   excess: ({quantity, value, limit}) => `${quantity} = ${value}, but the limit is ${limit}`,
   deadlock: ({cycle}) => `deadlock on the cycle ${cycle.join(" → ")}`,
   conflict: ({nodes, action}) => `${verdictList(nodes.map(verdictName))} ${action}`,
+  starved: ({nodes}) => `${verdictList(nodes.map(verdictName))} will wait forever`,
   undecided: ({node, blockedFor, locks}) => {
     const blocked = blockedFor ? `, blocked for ${blockedFor} so far` : "";
     const holds = locks ? `, and holds the lock on ${verdictList(locks)}` : "";

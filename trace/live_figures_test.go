@@ -1,0 +1,56 @@
+//go:build integration
+
+package trace_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/browsertest"
+)
+
+// TestFigures checks the main fact of each figure of the course, and that a violation is red.
+func TestFigures(t *testing.T) {
+	p := &tab{browsertest.Start(t).Visit(t, serveLab(t), "", 960, 540)}
+	p.view("contents", "Start the course")
+	evaluate[int](p, `document.documentElement.style.opacity = 0`) // painting takes most of the time
+	texts := func(place, selector string) string {
+		evaluate[bool](p, fmt.Sprintf(`visit(%q), true`, "?lesson="+place))
+		p.Wait(`(q => lesson?.id === q.get("lesson") && played.faults == q.get("faults"))(new URLSearchParams(location.search))`)
+		return evaluate[string](p, fmt.Sprintf(`[...at("drawing").querySelectorAll(%q)]
+			.filter(e => !e.closest(".reserve")).map(e => e.dataset.card ?? e.textContent).join("|")`, selector))
+	}
+	for _, c := range []struct{ place, selector, want string }{
+		{"broadcast#2", ".chip b, .tap.arrived", "FRAME|▲|▲|▲"},
+		{"ethernet#1", ".collision", ""},
+		{"ethernet#2", ".collision", "collision"},
+		{"layers#6", ".packet mark, .packet > .link > .network > .transport > .application b", "03 to 09|data"},
+		{"layers&faults=crash+router+after+row+10#end", ".packet b, .down", "router"},
+		{"philosophers#5", ".placed", "philosopher1|held by|waits for|philosopher2|held by|waits for|philosopher3|held by|waits for"},
+		{"raft-election#6", `[data-card="1"] .timer`, "timeout in 55 ms"}, // it is 100 ms, and node 1 campaigns at 155 ms
+		{"raft#2", `.entry[data-index="5"], .client p`, "term 2x=2|term 2x=2|set x=1 stored|set x=2 no reply"},
+		{"raft#6", `[data-card="3"] [data-index="7"]`, "term 3x=4"},
+		{"lamport-clocks#4", ".stamp > b", "1|1|2|3|4|5"},
+		{"physical-clocks#3", ".stamp.violates > b", "99ms|95ms"},
+		{"token-ring#1", ".violates", ""},
+		{"token-ring#3", "[data-warning=conflict]", "1"},
+		{"token-ring#4", "[data-warning=violation]", "1|3"},
+	} {
+		if got := texts(c.place, c.selector); got != c.want {
+			t.Errorf("%s: %s shows %q, want %q", c.place, c.selector, got, c.want)
+		}
+	}
+	var verdicts map[string]string
+	testutil.Must(t, json.Unmarshal(verdictsJSON, &verdicts))
+	for id, verdict := range verdicts {
+		if green := texts(id+"#end", ".accent"); green != "" {
+			t.Errorf("%s fails, but these nodes are green: %s", id, green)
+		}
+		if strings.Contains(verdict, "violates") && texts(id+"#end", ".violates") == "" {
+			t.Errorf("%s violates an invariant, but nothing is red", id)
+		}
+	}
+}

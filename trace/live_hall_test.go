@@ -32,9 +32,9 @@ var layoutFaults string
 var verdictsJSON []byte
 
 // TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
-// it shows both sites on both screens. To look at one lesson:
+// it shows both sites on both screens. Each site is also shown on a phone. To look at one lesson:
 //
-//	go test -tags integration ./trace -run 'LectureHall/exported-zoomed/^counter$' -screenshots DIR
+//	go test -tags integration ./trace -run 'LectureHall/exported-(zoomed|phone)/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
 	b := browser{browsertest.Start(t)}
 	var verdicts map[string]string
@@ -50,23 +50,35 @@ func TestLectureHall(t *testing.T) {
 		name          string
 		width, height int64
 		zoom          float64
-	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}}
+	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}, {"phone", 390, 844, 1}}
 	if everyPair := testutil.Size(0, 0, 1) == 1; !everyPair {
 		// No other test opens the export from a folder, and the zoomed screen has the least room.
 		sites, screens = sites[1:], screens[1:]
 	}
 	for _, site := range sites {
+		origin, page := site.open(t)
 		for _, screen := range screens {
 			name := site.name + "-" + screen.name
 			t.Run(name, func(t *testing.T) {
-				origin, page := site.open(t)
 				p := &tab{b.Visit(t, origin, page, screen.width, screen.height)}
 				p.Do(chromedp.EmulateViewport(screen.width, screen.height, chromedp.EmulateScale(screen.zoom)))
 				p.emulate("prefers-reduced-motion", "reduce")
 				for _, l := range course.Lessons() {
 					t.Run(l.ID, func(lesson *testing.T) {
 						p.T = lesson
-						p.stepThrough(origin+page, l, name, verdicts[l.ID])
+						p.openLesson(origin+page, l)
+						if screen.name == "phone" {
+							p.checkSlides(l, name)
+						} else {
+							p.stepThrough(l, name, verdicts[l.ID])
+						}
+					})
+				}
+				if screen.name == "phone" {
+					t.Run("turned", func(turned *testing.T) {
+						p.T = turned
+						p.openLesson(origin+page, course.FindLesson("commit"))
+						p.turnPhone()
 					})
 				}
 				if complaints := p.Complaints(); len(complaints) > 0 {
@@ -93,8 +105,7 @@ func (p *tab) emulate(feature, value string) {
 	}
 }
 
-// stepThrough presses Page Down from a lesson's question to that of the next one.
-func (p *tab) stepThrough(page string, l *course.Lesson, screen, verdict string) {
+func (p *tab) openLesson(page string, l *course.Lesson) {
 	query := "?lesson=" + l.ID
 	if evaluate[string](p, `location.search`) != query { // the previous lesson has not run
 		p.Do(chromedp.Navigate(page + query))
@@ -106,6 +117,43 @@ func (p *tab) stepThrough(page string, l *course.Lesson, screen, verdict string)
 	if problem := evaluate[string](p, `at("problem").textContent`); problem != "" {
 		p.T.Fatal(problem)
 	}
+}
+
+// checkSlides checks the layout of each step, and of the scheduler after the same turns. It ends in the next lesson.
+func (p *tab) checkSlides(l *course.Lesson, screen string) {
+	slides := evaluate[[]string](p, `[...[...played.steps, "answer"].map((_, i) => lessonAddress(lesson, "picture", i)),
+		...played.schedules ? played.steps.map(step => lessonAddress(lesson, "scheduler", step.turns?.join(""))) : []]`)
+	batch := len(slides)
+	if browsertest.TakesScreenshots() {
+		batch = 1
+	}
+	for i := 0; i < len(slides); i += batch {
+		for _, fault := range evaluate[[]string](p, fmt.Sprintf(`%q.split(" ").flatMap(address => {
+			history.replaceState(null, "", address);
+			if (!location.href.endsWith(address)) return ["the browser ignores " + address];
+			showPlace();
+			return (%s)().map(fault => address + ": " + fault);
+		})`, strings.Join(slides[i:i+batch], " "), layoutFaults)) {
+			p.T.Error(fault)
+		}
+		p.Screenshot(fmt.Sprintf("%s-%s-%02d", screen, l.ID, i))
+	}
+	evaluate[bool](p, `goToStep(Infinity), true`)
+}
+
+// turnPhone checks that the picture follows the orientation, and that the check reports a stage that is too wide.
+func (p *tab) turnPhone() {
+	for _, size := range [][2]int64{{844, 390}, {768, 1024}, {390, 844}} {
+		p.Do(chromedp.EmulateViewport(size[0], size[1], chromedp.EmulateMobile))
+		p.Wait(fmt.Sprintf(`innerWidth === %d && !(%s)().length`, size[0], layoutFaults))
+	}
+	evaluate[string](p, `at("stage").style.minWidth = "640px"`)
+	p.Wait(`(` + layoutFaults + `)().includes("the slide scrolls sideways")`)
+}
+
+// stepThrough presses Page Down from a lesson's question to that of the next one.
+func (p *tab) stepThrough(l *course.Lesson, screen, verdict string) {
+	query := "?lesson=" + l.ID
 	texts := []string{l.Question}
 	for _, step := range l.Steps {
 		texts = append(texts, step.Caption)

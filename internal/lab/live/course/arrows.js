@@ -54,11 +54,15 @@ class Router {
 
   // place returns the index of the point that is best for a label, and the label's corner. It reserves that room.
   place(points, width, height) {
+    const {x, y} = points.at(-1), reach = 0.4 * this.em;
+    const obstacles = [...this.taken, {left: x - reach, right: x + reach, top: y - reach, bottom: y + reach}]; // its head
     const options = [0, -0.6, 0.6].flatMap(aside => [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2, 0.88, 0.12].map(part => {
-      const index = Math.round(part * (points.length - 1)), isUpright = Math.abs(points[0].x - points.at(-1).x) < Math.abs(points[0].y - points.at(-1).y);
-      const left = points[index].x - width * (0.5 + (isUpright ? aside : 0)), top = points[index].y - height * (0.5 + (isUpright ? 0 : aside));
+      const index = Math.round(part * (points.length - 1)), isSteep = Math.abs(points[0].x - points.at(-1).x) < Math.abs(points[0].y - points.at(-1).y);
+      const wanted = points[index].x - width * (0.5 + (isSteep ? aside : 0));
+      const left = Math.max(2, Math.min(wanted, this.area.right - width - 2));
+      const top = points[index].y - height * (0.5 + (isSteep ? 0 : aside));
       const box = {left: left - 2, top: top - 2, right: left + width + 2, bottom: top + height + 2};
-      const covered = this.taken.reduce((sum, other) => sum + overlap(box, other), overlap(box, box) - overlap(box, this.area));
+      const covered = obstacles.reduce((sum, other) => sum + overlap(box, other), overlap(box, box) - overlap(box, this.area));
       return {index, left, top, box, covered: Math.round(covered)};
     }));
     const best = options.reduce((a, b) => b.covered < a.covered ? b : a);
@@ -109,7 +113,9 @@ function drawArrows(all, wires = []) {
     const isOpposite = j => all[j].from === to && all[j].to === from && bends[j] === -bend;
     const fellows = [...all.keys()].filter(j => isParallel(j) || isOpposite(j));
     const p = router.anchor(from, to), q = router.anchor(to, from), side = Math.sign(q.x - p.x || p.y - q.y);
-    const spacing = bend ? 0.5 * router.em : Math.max(...fellows.map(j => sizes[j][1]), router.em) + 0.4 * router.em;
+    const [width, height] = [0, 1].map(axis => Math.max(...fellows.map(j => sizes[j][axis]), router.em));
+    const lane = Math.max(height, isUpright() ? Math.min(width, common(from, to, "left", "right") / fellows.length) : 0);
+    const spacing = bend ? 0.5 * router.em : lane + 0.4 * router.em;
     const points = router.curve(from, to, side * spacing * (fellows.indexOf(i) - (fellows.length - 1) / 2), bend);
     const spot = chips[i] && router.place(points, ...sizes[i]), reached = fate === "flying" ? spot.index + 1 : points.length;
     if (fate === "lost") points.length = Math.max(spot.index + 1, points.length - Math.round(0.35 * router.em));

@@ -127,11 +127,7 @@ function drawThreads(turns, few, animate) {
   for (const card of threadCards) fitLines(card.lastChild);
   if (lesson.picture.figure === "table") return drawTable(state, cellCards);
 
-  const edge = (card, side) => { // the middle of a card's top or bottom
-    const box = boxOf(card), middle = (box.left + box.right) / 2, half = Math.min(box.right - middle, innerWidth / 20);
-    return {left: middle - half, right: middle + half, top: box[side], bottom: box[side]};
-  };
-  const above = threadCards.map(card => edge(card, "bottom")), below = cellCards.map(card => edge(card, "top"));
+  const above = threadCards.map(card => edgeOf(card, "bottom")), below = cellCards.map(card => edgeOf(card, "top"));
   const arrow = (from, to, classes, title, isNew) => ({from, to, classes, title, fate: "arrived", was: animate && isNew && "unsent", straight: true});
   const held = played.schedules.cells.flatMap((cell, i) => cell.class === "mutex" && state.cells[i] ? [arrow(below[i], above[state.cells[i] - 1], "holds", "")] : []);
   drawArrows([...held, ...threadCards.flatMap((_, t) => {

@@ -36,7 +36,7 @@ func crashCoordinator(p *tab) {
 		p.wantWorkers(c.outcome, "All invariants hold.")
 		p.Screenshot("variation-restarted-" + c.outcome)
 
-		p.Do(chromedp.KeyEvent(kb.Escape))
+		p.Do(chromedp.KeyEvent(kb.Escape + kb.Escape))
 		p.wantAddress(address)
 		p.Wait(`!at("to-lesson").checkVisibility()`)
 	}
@@ -52,4 +52,7 @@ func loseVote(p *tab) {
 	p.wantWorkers("ABORT", "All invariants hold.")
 	p.Do(chromedp.KeyEvent(kb.PageDown))
 	p.wantAddress("?lesson=commit#2")
+	p.view("picture", "2 / 7")
+	evaluate[bool](p, `history.back(), true`)
+	p.view("picture", "All invariants hold.")
 }

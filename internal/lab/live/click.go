@@ -25,6 +25,7 @@ import (
 type click struct {
 	do, target, by string
 	row            int
+	keeps          bool // of lose: keep the faults that have begun during the flight of the message, up to the row
 }
 
 var errEnded = errors.New("the run ends before that takes effect; step back and try again")
@@ -93,7 +94,11 @@ func (r *run) redirect(ctx context.Context, c click) (*run, int, error) {
 		if strconv.FormatUint(e.Message.ID, 10) != c.target {
 			continue
 		}
-		script := slices.DeleteFunc(r.past(i+1), func(f sim.Fault) bool {
+		past := r.past(i + 1)
+		if c.do == "lose" && c.keeps {
+			past = r.pastOfLoss(i+1, c.row)
+		}
+		script := slices.DeleteFunc(past, func(f sim.Fault) bool {
 			return onMessage(f) && s == stream{f.From, f.To, f.What} && f.Count == counts[s]
 		})
 		line := fmt.Sprintf("%s %s->%s %s %d", c.do, s.from, s.to, s.kind, counts[s])
@@ -107,6 +112,23 @@ func (r *run) redirect(ctx context.Context, c click) (*run, int, error) {
 		return next, i + 1, err
 	}
 	return nil, 0, fmt.Errorf("the run has no message %.20q", c.target)
+}
+
+// pastOfLoss returns the faults that have begun at a row, and before the arrival of the message that is
+// sent at another. The loss adds a row after that one.
+func (r *run) pastOfLoss(sent, row int) sim.Script {
+	id := r.trace.Events[sent-1].Message.ID
+	isArrival := func(e trace.Event) bool { return e.Message != nil && e.Message.ID == id }
+	if i := slices.IndexFunc(r.trace.Events[sent:], isArrival); i >= 0 {
+		row = min(row, sent+i)
+	}
+	script := r.past(max(row, sent))
+	for i := range script {
+		if script[i].Row > sent {
+			script[i].Row++
+		}
+	}
+	return script
 }
 
 // end shortens the faults that a click is about, so that they end within a millisecond.

@@ -102,7 +102,7 @@ func TestClicksKeepThePast(t *testing.T) {
 			}
 			for _, e := range events[row-1:] {
 				if e.Kind == trace.Send {
-					c := click{[]string{"lose", "delay"}[i%2], fmt.Sprint(e.Message.ID), "2ms", int(e.Seq)}
+					c := click{[]string{"lose", "delay"}[i%2], fmt.Sprint(e.Message.ID), "2ms", int(e.Seq), false}
 					tryClick(t, r, c, trace.Send)
 					break
 				}

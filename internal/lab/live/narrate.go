@@ -2,7 +2,9 @@ package live
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +23,9 @@ const (
 	minWait    = 4 * time.Millisecond // a shorter time without events does not end a step
 )
 
+// timeouts matches the names of the timers that fire because a message is missing.
+var timeouts = regexp.MustCompile(`^(timeout|retry|retransmit|no )`)
+
 // A narrator writes the steps of a variation.
 type narrator struct {
 	picture course.Picture
@@ -32,24 +37,16 @@ type narrator struct {
 // narrate divides the events after a row into captioned steps.
 func narrate(picture course.Picture, events []trace.Event, row int, dropped []uint64) (steps []moment) {
 	n := narrator{picture, strings.Fields(strings.Join(picture.Layout, " ")), events, dropped}
-	end := len(events)
-	for end > row && (events[end-1].Idle || events[end-1].Kind == trace.Blocked) {
-		end--
-	}
-	lastNews := n.lastNews(row)
-	for count := 0; row < lastNews; count++ {
+	end := n.lastNews(row)
+	for count := 0; row < end; count++ {
 		step := moment{From: row, Row: n.stepEnd(row, end)}
+		step.Caption = n.caption(row, step.Row)
 		if slices.ContainsFunc(events[row:step.Row], n.isFault) {
 			count = 0
 		}
-		step.Caption = n.caption(row, step.Row)
-		if count >= maxSteps && step.Row < lastNews {
-			for step.Row < end && !n.isFault(events[step.Row]) {
-				step.Row++
-			}
-			step.From = step.Row
-			step.Caption = fmt.Sprintf("This is the state %s later. The trace has the events in between.",
-				milliseconds(events[step.Row-1].Time-events[row-1].Time))
+		if to := n.skipEnd(row, end); count >= maxSteps && to > step.Row {
+			const caption = "This is the state %s later. The trace has the events in between."
+			step = moment{From: to, Row: to, Caption: fmt.Sprintf(caption, milliseconds(events[to-1].Time-events[row-1].Time))}
 		}
 		steps = append(steps, step)
 		row = step.Row
@@ -57,18 +54,46 @@ func narrate(picture course.Picture, events []trace.Event, row int, dropped []ui
 	return steps
 }
 
-// lastNews returns the row after which the nodes only repeat what they have done since the latest fault.
+// lastNews returns the row after which the cards stay the same, and the nodes only repeat what they
+// have done since the latest fault.
 func (n narrator) lastNews(from int) (row int) {
-	seen := map[string]bool{}
-	for _, e := range n.events[from:] {
-		if n.isFault(e) {
+	seen, cards := map[string]bool{}, map[machine.NodeID]string{}
+	for i, e := range n.events {
+		if n.isFault(e) || i == from {
 			clear(seen)
 		}
+		if card := n.card(e); card != "" && card != cards[e.Node] {
+			row, cards[e.Node] = i+1, card
+		}
 		e.State = nil // a retry may change a counter
-		_, action := n.describe(e)
-		isNew := action != "" && !seen[rowText(e)]
+		isNew := n.isDescribed(e) && !seen[rowText(e)]
 		if isNew || e.Kind == trace.Violation {
-			row, seen[rowText(e)] = int(e.Seq), true
+			row, seen[rowText(e)] = i+1, true
+		}
+	}
+	return row
+}
+
+// card returns the fields of an event's new state that the picture shows.
+func (n narrator) card(e trace.Event) (text string) {
+	var fields map[string]json.RawMessage
+	if state, _ := e.State.(json.RawMessage); json.Unmarshal(state, &fields) != nil {
+		return ""
+	}
+	names := strings.ReplaceAll("state."+strings.Join(n.picture.Fields, "."), "=", ".")
+	for name := range strings.SplitSeq(names, ".") {
+		text += string(fields[name]) + ";"
+	}
+	return text
+}
+
+// skipEnd returns the last row before the next fault, or before the instant of a violation.
+func (n narrator) skipEnd(row, end int) int {
+	last := n.events[end-1]
+	for ; row < end; row++ {
+		violates := last.Kind == trace.Violation && n.events[row].Time == last.Time
+		if violates || n.isFault(n.events[row]) {
+			break
 		}
 	}
 	return row
@@ -81,7 +106,7 @@ func (n narrator) stepEnd(from, end int) int {
 	last, hasFault := 0, false // last is the row of the latest event that the caption names
 	for i := from; i < end; i++ {
 		e := n.events[i]
-		if _, action := n.describe(e); action == "" {
+		if !n.isDescribed(e) {
 			continue
 		}
 		if last > 0 {
@@ -98,6 +123,9 @@ func (n narrator) stepEnd(from, end int) int {
 		}
 		last, hasFault = i+1, hasFault || n.isFault(e)
 	}
+	if hasFault {
+		return last
+	}
 	return end
 }
 
@@ -112,7 +140,8 @@ func (n narrator) caption(from, to int) string {
 	if len(sentences) == 0 {
 		return "The run ends."
 	}
-	if wait := n.events[to-1].Time - n.events[from-1].Time; wait >= minWait {
+	first := from + slices.IndexFunc(n.events[from:to], n.isDescribed)
+	if wait := n.events[first].Time - n.events[from-1].Time; wait >= minWait {
 		sentences[0] = fmt.Sprintf("%s pass. %s", milliseconds(wait), sentences[0])
 	}
 	for len(sentences) > 1 && len(strings.Join(sentences, " ")) > maxCaption {
@@ -169,6 +198,10 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 		return "the partition", "heals"
 	case trace.Crash, trace.Pause, trace.Resume:
 		action = e.String()
+	case trace.Timer:
+		if timeouts.MatchString(e.Text) {
+			action = "time(s) out"
+		}
 	case trace.Start:
 		action = "restarts"
 	case trace.Send, trace.Receive:
@@ -179,6 +212,11 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 		action = "report(s) “" + textio.Excerpt(e.Text, maxNotice) + "”"
 	}
 	return n.name(e.Node), action
+}
+
+func (n narrator) isDescribed(e trace.Event) bool {
+	_, action := n.describe(e)
+	return action != ""
 }
 
 func (n narrator) isShown(e trace.Event) bool {

@@ -141,7 +141,7 @@ func answer(ctx context.Context, rawQuery string) (*run, int, error) {
 	if err != nil {
 		return nil, 0, fmt.Errorf("the row %.20q is not a number", query.Get("row"))
 	}
-	return r.apply(ctx, click{query.Get("do"), query.Get("target"), query.Get("by"), row})
+	return r.apply(ctx, click{query.Get("do"), query.Get("target"), query.Get("by"), row, query.Has("keep")})
 }
 
 func writeRun(w http.ResponseWriter, r *run, row int) {

@@ -49,6 +49,7 @@ func hasVariations(l *course.Lesson) bool {
 // A variation has the lesson's steps up to the first event that differs, and generated steps from there on.
 func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Values) (*performance, error) {
 	query.Set("scenario", l.Scenario)
+	query.Set("keep", "")
 	query.Del("seed")
 	r, effect, err := answer(ctx, query.Encode())
 	if err != nil {
@@ -62,7 +63,7 @@ func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Valu
 	shared := sharedRows(p.Events, v.Events)
 	question := min(p.Steps[0].Row, shared)
 	if question == 0 {
-		return nil, errors.New("a variation must begin like its lesson")
+		return nil, errors.New("the faults change the first event of the run")
 	}
 	v.Steps = []moment{{From: question, Row: question}}
 	for _, step := range p.Steps[1:] {

@@ -24,13 +24,27 @@ func TestVariationSteps(t *testing.T) {
 		l.Steps[0].Caption, l.Steps[1].Caption,
 		"The coordinator crashes. The lesson's later faults are left out.",
 		"VOTE-COMMIT to the coordinator is lost.",
-		"20 ms pass. Worker 1 and worker 2 send INQUIRE. INQUIRE to the coordinator is lost.",
+		"19 ms pass. Worker 1 and worker 2 time out and send INQUIRE. INQUIRE to the coordinator is lost.",
 		"Worker 1 and worker 2 receive INQUIRE and send READY. INQUIRE to the coordinator is lost.",
 		"Worker 1 receives READY and reports “blocked, holding account 1”. " +
 			"Worker 2 receives READY and reports “blocked, holding account 2”.", // the retries that follow have no steps
 	}
 	if !slices.Equal(got, want) || v.Opens != 3 {
 		t.Errorf("it opens at step %d of:\n%s", v.Opens, strings.Join(got, "\n"))
+	}
+}
+
+// TestLossKeepsTheCrash loses a vote that was sent before the coordinator crashed, and is still in flight.
+func TestLossKeepsTheCrash(t *testing.T) {
+	l := course.FindLesson("commit")
+	p, err := Program(nil).perform(t.Context(), l)
+	testutil.Must(t, err)
+	vote := latestMessage(p.Events, "1->c VOTE-COMMIT")
+	query := url.Values{"faults": {"crash c after row 12"}, "do": {"lose"}, "target": {vote}, "row": {"13"}}
+	v, err := p.vary(t.Context(), l, query)
+	testutil.Must(t, err)
+	if want := "crash c after row 13\nlose 1->c VOTE-COMMIT 1"; *v.Faults != want {
+		t.Errorf("the faults are %q, want %q", *v.Faults, want)
 	}
 }
 

@@ -21,10 +21,14 @@ const mayAnimate = () => !matchMedia("(prefers-reduced-motion)").matches;
 // stepIndex returns the index in played.steps of what is drawn. The answer keeps the last picture.
 const stepIndex = () => Math.min(stepNumber, played.steps.length - 1);
 
-function keepAddress(place) {
+// isLoading reports whether the address already names another run.
+function isLoading() {
   const query = new URLSearchParams(location.search);
-  const isLoading = query.get("lesson") !== lesson.id || (query.get("faults") ?? undefined) !== played.faults;
-  if (isLoading) return;
+  return query.get("lesson") !== lesson.id || (query.get("faults") ?? undefined) !== played.faults;
+}
+
+function keepAddress(place) {
+  if (isLoading()) return;
   try {
     history.replaceState(null, "", placeAddress(currentView(), place));
   } catch {
@@ -145,6 +149,7 @@ function showPlace() {
   const wanted = new URLSearchParams(location.search).get("view"), place = location.hash.slice(1);
   const view = lessonViews.includes(wanted) && !at(`to-${wanted}`).hidden ? wanted : "picture";
   const number = place === "end" ? Infinity : Math.max(isVariation() ? 1 : 0, Math.floor(+place) || 0);
+  played.from = +new URLSearchParams(location.search).get("from") || 0;
   document.title = `${lesson.title} · WeensyDB laboratory`;
   setView(view);
   if (view === "trace") {

@@ -31,7 +31,7 @@ const recordedClick = click => played.clicks?.find(c => ["do", "target", "row"].
 // loadVariation returns the recorded run that has some faults, or to which a click leads.
 async function loadVariation(id, variation) {
   const {faults, opens} = variation.do ? recordedClick(variation) : variation;
-  const runs = await loadData(`variations-${id}`).catch(() => ({}));
+  const runs = await loadData(`variations-${id}`).catch(error => variation.do ? Promise.reject(error) : {});
   if (!Object.hasOwn(runs, faults)) throw new Error("this site has no recording of it. Use “weensydb lab serve”.");
   return {...runs[faults], opens};
 }

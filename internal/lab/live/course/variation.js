@@ -2,7 +2,7 @@
 // Its address is ?lesson=ID&faults=SCRIPT&from=STEP#PLACE, where STEP is the step of the lesson to return to.
 
 const isVariation = () => played.faults !== undefined;
-const returnStep = () => isVariation() ? +new URLSearchParams(location.search).get("from") || 0 : stepNumber;
+const returnStep = () => isVariation() ? played.from : stepNumber;
 const leaveVariation = () => visit(lessonAddress(lesson, "picture", returnStep()));
 const variationQuery = (faults, from) => faults === undefined ? "" : `&${new URLSearchParams({faults, from})}`;
 const hasVariations = () => !!lesson.scenario && !played.schedules;
@@ -48,11 +48,12 @@ function showVariation() {
 
 async function inject(event) {
   const element = event.target.closest(".clickable"), click = element && clickOn(element);
-  if (!click || event.detail > 1) return; // a double click would restart what it has just crashed
-  const number = ++latest, from = returnStep();
+  if (click) at("lesson").focus({preventScroll: true}); // so that the space bar steps again
+  if (!click || isLoading() || event.detail > 1) return; // a double click would restart what it has just crashed
+  const number = ++latest, from = returnStep(), step = stepNumber;
   try {
     const run = await site.lesson(lesson.id, {...isVariation() && {faults: played.faults}, ...click});
-    if (number !== latest) return;
+    if (number !== latest || step !== stepNumber) return;
     openLesson(lesson, run);
     visit(lessonAddress(lesson, "picture", run.opens, variationQuery(run.faults, from)));
   } catch (error) {

@@ -36,5 +36,7 @@
     mark.setEnd(e.nextSibling, 1);
     if (rect(mark).top > rect(e).bottom - 3) found.push(`the punctuation after ${name(e)} starts a line`);
   }
+  if (all("#result:is(.red, .blocked)").length && all(".accent").length) found.push("the run fails, but a node is green");
+  if (all("#result.red").length && !all(".violates").length) found.push("no node shows the violation");
   return found;
 }

@@ -25,7 +25,8 @@ function drawBus(messages, from, n) {
     for (const end of [Math.max(ends[0], x - reach), Math.min(ends[1], x + reach)]) {
       canvas.arrow(color, "arrived", port(sender), ...wave(x, end, y + (1 + i) * em, 0.6 * em));
     }
-    frames.forEach((copies, j) => canvas.message(copies.at(-1), n, {x, y: y + (4 + 2 * j) * em}, null, color));
+    const labeled = frames.map(copies => copies.findLast(a => fateAt(a, n) !== "lost") ?? copies[0]);
+    labeled.forEach((a, j) => canvas.message(a, n, {x, y: y + (4 + 2 * j) * em}, null, color));
     for (const a of frames[0]) {
       const fate = fateAt(a, n), mark = fate === "lost" ? "✕" : "▲";
       const place = {x: port(a.message.to).x + (i ? 0.9 : -0.9) * em, y: y - 2.6 * em};

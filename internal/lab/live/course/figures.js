@@ -42,7 +42,8 @@ class Canvas extends Router {
 
   // message draws the label of a message after event n, and its arrow if it has a route.
   message(a, n, point, route, color = messageColor(a.message.kind)) {
-    const parts = [make("b", {}, a.message.kind), make("small", {}, extract(lesson.picture.body, briefBody(a.from)))];
+    const title = a.message.kind.replace("_", "\u200b_"); // it may wrap there
+    const parts = [make("b", {}, title), make("small", {}, extract(lesson.picture.body, briefBody(a.from)))];
     this.label(`chip ${color} ${fateAt(a, n)}`, point, ...parts).dataset.message = a.message.id;
     if (route) this.arrow(color, fateAt(a, n), ...route);
   }

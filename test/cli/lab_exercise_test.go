@@ -37,7 +37,7 @@ func TestLabExercise(t *testing.T) {
 	}
 	labSays(t, exit.CodeOK, "weensydb lab grade lamport '"+dir+"'", "exercise", "lamport", dir)
 	output := labSays(t, exit.CodeRefused, page+"\nred: a receive is later than its send", grade...)
-	if !strings.Contains(output, "Likely cause:\n  The message does not carry") {
+	if !strings.Contains(output, "Likely cause:\n  Check that the message carries") {
 		t.Errorf("no likely cause in %q", output)
 	}
 	if html, err := os.ReadFile(page); !strings.Contains(string(html), "a receive is later than its send") {

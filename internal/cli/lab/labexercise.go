@@ -59,7 +59,7 @@ func (c *labExerciseCommand) Run(s *session.Session) error {
 type labGradeCommand struct {
 	exerciseArguments
 	Command      []string      `arg:"" optional:"" name:"COMMAND" help:"After '--', the program to run in DIR. Default: solution.go or solution.py."`
-	Runs         int           `env:"-" default:"1000" placeholder:"N" help:"Number of runs in each stage."`
+	Runs         int           `env:"-" default:"1000" placeholder:"N" help:"Number of runs in each stage. A run with a long outage counts as 20."`
 	ReplyTimeout time.Duration `env:"-" default:"10s" placeholder:"DURATION" help:"How long the solution may take for one event. Its start may take three times as long."`
 	TimeLimit    time.Duration `env:"-" default:"5m" placeholder:"DURATION" help:"How long all stages may take together."`
 	JSON         bool          `env:"-" name:"json" help:"Print the result as a JSON object."`
@@ -95,7 +95,9 @@ func (c *labGradeCommand) Run(s *session.Session) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	stages := []exercise.Stage{}
+	runs := 0
 	problem, err := c.grade(ctx, &e, func(stage exercise.Stage) {
+		runs += stage.Runs
 		if stages = append(stages, stage); !c.JSON && ctx.Err() == nil {
 			fmt.Fprintf(s.Stdout, "%-8s %s\n", stage.Result, stage.Name)
 		}
@@ -106,7 +108,7 @@ func (c *labGradeCommand) Run(s *session.Session) error {
 		return exit.Misused("%s: %w", textio.Name(c.Dir), err)
 	}
 	if problem == nil {
-		return c.report(s, stages, &exercise.Problem{Verdict: "green", Reason: "all invariants hold in " + number(c.Runs*len(stages)) + " runs"})
+		return c.report(s, stages, &exercise.Problem{Verdict: "green", Reason: "all invariants hold in " + number(runs) + " runs"})
 	}
 	if err := c.report(s, stages, problem); err != nil {
 		return err

@@ -42,6 +42,7 @@ func newBallots(r *run, random *rand.Rand) *ballots {
 // and otherwise the first four in a run with one proposer.
 func messageNames(r run) [4]string {
 	names := [4]string{"PREPARE", "PROMISE", "ACCEPT", "ACCEPTED"}
+	r.Commands = nil
 	r.command(ms, 1, "propose", 100)
 	d := newDirector(&r)
 	d.advance(10*ms, nothing)
@@ -136,7 +137,7 @@ func (b *ballots) begin(proposer machine.NodeID) bool {
 	if !isProposing || b.random.IntN(2) == 0 {
 		b.propose(proposer)
 	}
-	if b.now < maxSchedule {
+	if b.now < maxSchedule || b.run.hasOutage {
 		b.advanceUntil(b.now+2*longestTimeout, b.holds, begun)
 	}
 	return begun()

@@ -74,8 +74,7 @@ func bullyInvariants(r *run) []sim.Invariant {
 
 func bullyCauses() []cause {
 	return []cause{
-		{"no leader below a live node", nil, "A candidate wins without waiting for OK, a higher node does not send OK, or another message is taken for COORDINATOR."},
-		{"all learn the highest live node", hasCrash, "A node waits forever for a dead node's COORDINATOR, or holds no election on elect, on ELECTION or after its restart."},
-		{"all learn the highest live node", nil, "The winner does not announce itself to all lower nodes, or a node does not report the winner."},
+		{"no leader below a live node", nil, "Check that ELECTION reaches all higher nodes, that OK is sent and awaited, and that no other message is taken for COORDINATOR."},
+		{"all learn the highest live node", nil, "Check that a start, elect and ELECTION each begin an election, that the wait for COORDINATOR times out, and that the winner is announced and reported."},
 	}
 }

@@ -4,21 +4,16 @@ import (
 	"slices"
 
 	"weensydb/machine"
-	"weensydb/sim"
 	"weensydb/trace"
 )
 
-// A cause is the mistake that most often violates an invariant in some circumstances.
+// A cause is the mistake that most often violates an invariant in some circumstances. It blames a role
+// only if the trace shows that role misbehaving; an injected fault is no evidence. Otherwise it
+// lists the rules to check.
 type cause struct {
 	invariant string
 	when      func(evidence) bool // nil: always
 	sentence  string
-}
-
-// evidence is the smallest failing run. It has only the faults that the failure needs.
-type evidence struct {
-	script sim.Script
-	events []trace.Event
 }
 
 // likelyCause returns the sentence of the first cause that fits.
@@ -52,55 +47,79 @@ func (v Verdict) likelyCause() string {
 	return ""
 }
 
-func (e evidence) has(verb sim.Verb) bool {
-	return slices.ContainsFunc(e.script, func(f sim.Fault) bool { return f.Do == verb })
+// evidence is the smallest failing run.
+type evidence struct {
+	run     *run
+	steps   []*reaction
+	crashes []trace.Event
 }
 
-func hasNoFault(e evidence) bool   { return len(e.script) == 0 }
-func hasCrash(e evidence) bool     { return e.has(sim.Crash) }
-func hasDuplicate(e evidence) bool { return e.has(sim.Repeat) }
-func hasLoss(e evidence) bool      { return e.has(sim.Lose) || e.has(sim.Cut) }
-
-// crashedAfter reports whether a node has crashed after an event of this kind and text.
-func (e evidence) crashedAfter(id machine.NodeID, kind trace.Kind, text string) bool {
-	return e.crashedFrom(id, e.index(id, kind, text))
+// A reaction is an event that a node has handled, with the effects that took place.
+type reaction struct {
+	trace.Event
+	origin  *reaction // that sent the message, if the event is one
+	logged  bool
+	sent    []*trace.Message
+	notices []string
 }
 
-// crashedAfterSending reports whether the sender of a message has crashed since.
-func (e evidence) crashedAfterSending(m *trace.Message) bool {
-	send := slices.IndexFunc(e.events, func(event trace.Event) bool { return event.Kind == trace.Send && event.Message.ID == m.ID })
-	return e.crashedFrom(m.From, send)
-}
-
-// crashedFrom reports whether a node has crashed from the event with index i on, if there is one.
-func (e evidence) crashedFrom(id machine.NodeID, i int) bool {
-	return i >= 0 && slices.ContainsFunc(e.events[i:], func(later trace.Event) bool { return later.Node == id && later.Kind == trace.Crash })
-}
-
-// reports returns whether a node gives a notice.
-func (e evidence) reports(id machine.NodeID, notice string) bool {
-	return e.index(id, trace.Notify, notice) >= 0
-}
-
-// index returns that of a node's first event of this kind and text, or -1.
-func (e evidence) index(id machine.NodeID, kind trace.Kind, text string) int {
-	return slices.IndexFunc(e.events, func(event trace.Event) bool { return event.Node == id && event.Kind == kind && event.Text == text })
-}
-
-// countsDuplicate reports whether the second copy of a message has changed a node's state, although
-// the node has not restarted since the first.
-func countsDuplicate(e evidence) bool {
-	received := map[machine.NodeID][]uint64{}
-	for _, event := range e.events {
+func newEvidence(r *run, events []trace.Event) evidence {
+	e := evidence{run: r}
+	origins := map[uint64]*reaction{}
+	for _, event := range events {
 		switch event.Kind {
-		case trace.Start:
-			received[event.Node] = nil
+		case trace.Crash:
+			e.crashes = append(e.crashes, event)
+		case trace.Start, trace.Command, trace.Timer:
+			e.steps = append(e.steps, &reaction{Event: event})
 		case trace.Receive:
-			if event.State != nil && slices.Contains(received[event.Node], event.Message.ID) {
-				return true
-			}
-			received[event.Node] = append(received[event.Node], event.Message.ID)
+			e.steps = append(e.steps, &reaction{Event: event, origin: origins[event.Message.ID]})
+		case trace.Persist:
+			e.last().logged = true
+		case trace.Send:
+			e.last().sent = append(e.last().sent, event.Message)
+			origins[event.Message.ID] = e.last()
+		case trace.Notify:
+			e.last().notices = append(e.last().notices, event.Text)
 		}
 	}
-	return false
+	return e
+}
+
+// last returns the latest step, which is the one that violates a safety invariant.
+func (e evidence) last() *reaction { return e.steps[len(e.steps)-1] }
+
+func (e evidence) has(match func(*reaction) bool) bool { return slices.ContainsFunc(e.steps, match) }
+
+// first returns a node's first step that matches, or nil.
+func (e evidence) first(id machine.NodeID, match func(*reaction) bool) *reaction {
+	for _, s := range e.steps {
+		if s.Node == id && match(s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// report returns the step in which a node first gives a notice, or nil.
+func (e evidence) report(id machine.NodeID, notice string) *reaction {
+	return e.first(id, func(s *reaction) bool { return slices.Contains(s.notices, notice) })
+}
+
+// crashedBetween reports whether the node of one step has crashed after it, and before another.
+func (e evidence) crashedBetween(from, to *reaction) bool {
+	return slices.ContainsFunc(e.crashes, func(c trace.Event) bool {
+		return c.Node == from.Node && from.Seq < c.Seq && c.Seq < to.Seq
+	})
+}
+
+func (s *reaction) receives(name string) bool { return s.Message != nil && s.Message.Kind == name }
+
+func (s *reaction) sends(name string) bool {
+	return slices.ContainsFunc(s.sent, func(m *trace.Message) bool { return m.Kind == name })
+}
+
+// sameContent reports whether two messages exist, and have the same sender, name and body.
+func sameContent(a, b *trace.Message) bool {
+	return a != nil && b != nil && a.From == b.From && a.Kind == b.Kind && a.Body == b.Body
 }

@@ -12,7 +12,7 @@
 //
 // Most stages have random faults. Some mistakes need a combination that chance rarely finds, so other
 // stages aim their faults at what the solution does: director.go is the mechanism, and restart.go,
-// aborts.go and paxosschedules.go are the schedules. TestMutants measures what the stages find.
+// outage.go, aborts.go and paxosschedules.go are the schedules. TestMutants measures what the stages find.
 package exercise
 
 import (
@@ -57,6 +57,7 @@ type run struct {
 	// fixedRandom gives each node the same random number in all its events, so that more replies can
 	// be reused. It suits a run that does not check liveness.
 	fixedRandom bool
+	hasOutage   bool // see outageCost and outageLimits
 }
 
 // All returns the exercises, from easy to hard.
@@ -136,6 +137,9 @@ func eachNode(check func(*sim.World, *node) error) func(*sim.World) error {
 // eachNotice checks each notice that has one of the names, given the earlier ones.
 func eachNotice(check func(w *sim.World, n notice, earlier []notice) error, names ...string) func(*sim.World) error {
 	return func(w *sim.World) error {
+		if history := w.History(); len(history) == 0 || history[len(history)-1].Time < w.Now() {
+			return nil
+		}
 		all := notices(w, names...)
 		for i, n := range all {
 			if n.time < w.Now() {

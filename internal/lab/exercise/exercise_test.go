@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +21,7 @@ import (
 // A variant is the skeleton, or the reference solution in testdata with old replaced by new. If its
 // name has a colon, only the stages whose names contain the words before it are played.
 type variant struct {
-	exercise, name, old, new string // exercise may have the suffix of another solution
+	exercise, name, old, new string // exercise may have the suffix of another solution; " @ " separates several edits
 	want                     string // the start of its Problem, and after " ~ " a part of its cause; empty if it passes
 }
 
@@ -84,7 +85,7 @@ var goVariants = []variant{
 	{"paxos", "value not logged", "n.Persist(n.Record) // the value", "", "red: one value"},
 	{"paxos", "ballot not logged", "n.Persist(n.Record) // the ballot", "", "red: one value"},
 	{"paxos", "accepts without promising", "n.Promised, n.Accepted, n.Value = body.Ballot,", "n.Accepted, n.Value =", "red: one value"},
-	{"paxos", "ballots: old acceptance", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "ACCEPTED")`, "red: one value"},
+	{"paxos", "ballots: old acceptance", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "ACCEPTED")`, "red: one value ~ A proposer"},
 	{"paxos", "needs all nodes", "<= len(n.Nodes)/2", "< len(n.Nodes)", "blocked: every proposer"},
 	{"paxos", "invents a value", "n.Proposal = value", "n.Proposal = 7", "red: a decided value"},
 	{"paxos.second", "ballots: old acceptance", "n.Phase != 2 || body.N != n.ballot()", "n.Phase != 2", "red: one value ~ reply to an earlier ballot"},
@@ -95,8 +96,31 @@ var goVariants = []variant{
 	{"paxos.second", "ballots: keeps old acceptances", "n.Promisers, n.Accepters = 1, n.Own, 0, nil, nil", "n.Promisers = 1, n.Own, 0, nil", "red: one value"},
 	{"paxos.second", "ballots: keeps the highest ballot but not its value", "n.Highest, n.Promisers, n.Accepters = 1, n.Own, 0,", "n.Promisers, n.Accepters = 1, n.Own,", "red: one value"},
 	{"paxos.third", "ballots: old replies", " || body.Ballot != n.Ballot", "", "red: one value ~ reply to an earlier ballot"},
+	{"paxos.third", "ballots: logs only its promise", "n.Persist(n.Record)", "n.Persist(Record{Promised: n.Promised})", "red: one value ~ Check"},
 	{"paxos.third", "ballots: accepts without promising", "Record{body.Ballot, body.Ballot,", "Record{n.Promised, body.Ballot,", "red: one value"},
 }
+
+// outageVariants are correct until a wait has lasted for seconds, or have unusual but correct timers.
+var outageVariants = []variant{
+	{"two-phase-commit", "outage: aborts in the end", timeout, counting + `if n.Tries > 150 { n.enter("ABORT") }`, "red: all decide the same ~ worker that has voted"},
+	{"two-phase-commit", "outage: stops asking", timeout, counting + "if n.Tries > 150 { return }", "blocked: every worker ~ Check"},
+	{"two-phase-commit.third", "outage: commits when both are ready", "n.answer(from)",
+		`if n.Tries++; n.Tries > 150 && n.Phase == "READY" { n.decide("COMMIT") }; n.answer(from)`, "red: all decide the same ~ worker decides on a message"},
+	{"rpc", "outage: stops retrying", timeout, counting + "if n.Tries > 250 { return }", "blocked: every call"},
+	{"rpc", "outage: forgets calls", "switch latest", "if n.Tries++; n.Tries > 300 { clear(n.Latest) }; switch latest", "red: a call executes ~ server takes"},
+	{"rpc", "outage: fast retries", `"retry", 15)`, `"retry", 1)`, ""},
+	{"paxos.second", "outage: back-off", "40+n.Random)", "(40+n.Random)<<n.Tries); n.Tries++", ""},
+	{"paxos.second", "outage: gives up", timeout, counting + "if n.Tries > 100 { return }", "blocked: every proposer ~ Check"},
+	{"paxos.third", "outage: promises expire", timeout + " @ n.Persist(",
+		timeout + `if name == "expiry" { n.Promised = 0; return } @ n.SetTimer("expiry", 4000); n.Persist(`, "red: one value ~ never expire"},
+}
+
+const (
+	timeout  = "Timeout(name string) {"
+	counting = timeout + "n.Tries++;"
+)
+
+var roles = regexp.MustCompile("coordinator|worker|client|server|proposer|acceptor")
 
 var check = testutil.Must
 
@@ -124,7 +148,14 @@ func (v variant) write(t *testing.T, dir, language string) {
 	file, err := exerciseOf(v.exercise).WriteSkeleton(dir, language)
 	check(t, err)
 	if v.name != skeleton {
-		rewrite(t, "testdata/"+v.exercise+filepath.Ext(file), file, v.old, v.new)
+		rewrite(t, "testdata/"+v.exercise+filepath.Ext(file), file)
+		replacements := strings.Split(v.new, " @ ")
+		for i, old := range strings.Split(v.old, " @ ") {
+			rewrite(t, file, file, old, replacements[i])
+		}
+	}
+	if strings.Contains(v.new, "n.Tries") {
+		rewrite(t, file, file, "State struct {", "State struct { Tries int")
 	}
 }
 
@@ -132,6 +163,8 @@ func (v variant) grade(t *testing.T, program Program) *Problem {
 	runs := testutil.Size(100, 250, 250) // fewer than the command's default, so that no bug is found only by luck
 	if v.want == "" {
 		runs = testutil.Size(15, 60, 2000)
+	} else if strings.HasPrefix(v.name, "outage") {
+		runs = DefaultRuns // its cases are enumerated
 	}
 	want, cause, _ := strings.Cut(v.want, " ~ ")
 	e := exerciseOf(v.exercise)
@@ -151,6 +184,10 @@ func (v variant) grade(t *testing.T, program Program) *Problem {
 		if e.Name == "two-phase-commit" && !slices.ContainsFunc(p.Run.Events, func(e trace.Event) bool { return e.Text == "begin" }) {
 			t.Error("the smallest run lacks begin, which the task promises")
 		}
+		shown := slices.DeleteFunc(slices.Clone(p.Run.Events), func(e trace.Event) bool { return e.Idle })
+		if strings.HasSuffix(p.Run.Title, outageStage) && len(shown) > 250 {
+			t.Errorf("the page shows %d events", len(shown))
+		}
 		t.Logf("%s, seed %d, %d events:\n%s%v", p.Run.Title, p.Run.Seed, len(p.Run.Events), p.Run.Script, p)
 	}
 	return p
@@ -163,7 +200,7 @@ func TestGoSolutions(t *testing.T) {
 	testutil.NeedTools(t, "go")
 	var variants []variant
 	count := map[string]int{}
-	for _, v := range goVariants {
+	for _, v := range slices.Concat(goVariants, outageVariants) {
 		if count[v.exercise]++; count[v.exercise] <= 3 || !testutil.Quick() {
 			variants = append(variants, v)
 		}
@@ -213,7 +250,7 @@ func TestPythonSolutions(t *testing.T) {
 	}
 	for _, v := range append(skeletons,
 		variant{"rpc", reference, "", "", ""},
-		variant{"rpc", "no second reply", "elif self.replies[str(call)]", "elif False", "blocked: every call ends"},
+		variant{"rpc", "no second reply", "elif self.replies[str(call)]", "elif False", "blocked: every call ends ~ Check"},
 		variant{"rpc", "syntax error", "def timeout(self, name):", "def timeout(self, name)", "does not start: "},
 		variant{"rpc", "number as a key", "[str(value)]", "[value]", "crashes: "},
 	) {
@@ -243,8 +280,11 @@ func TestEveryInvariantHasACause(t *testing.T) {
 		r.Nodes = []machine.NodeID{"1", "2", "3"}
 		e.stages[0].setUp(&r, rand.New(rand.NewPCG(1, 1)))
 		for _, invariant := range r.Invariants {
-			if likelyCause(e.causes, invariant.Name, evidence{}) == "" {
-				t.Errorf("%s: %q has no likely cause", e.Name, invariant.Name)
+			isNeutral := func(c cause) bool {
+				return c.invariant == invariant.Name && c.when == nil && !roles.MatchString(c.sentence)
+			}
+			if !slices.ContainsFunc(e.causes, isNeutral) {
+				t.Errorf("%s: %q has no likely cause that blames no role", e.Name, invariant.Name)
 			}
 		}
 	}

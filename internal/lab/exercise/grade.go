@@ -28,15 +28,17 @@ const (
 type Stage struct {
 	Name   string `json:"name"`
 	Result string `json:"result"` // "passed", "failed" or "not run"
+	Runs   int    `json:"-"`      // that were played
 }
 
-// Grade plays runs seeded runs of each stage, and reports each stage as it ends. It returns the
-// problem in the first stage that fails, or nil. If ctx ends, the solution is too slow.
+// Grade plays runs seeded runs of each stage, or fewer with an outage, and reports each stage as it ends.
+// It returns the problem in the first stage that fails, or nil. If ctx ends, the solution is too slow.
 func (e *Exercise) Grade(ctx context.Context, program Program, runs int, report func(Stage)) (p *Problem) {
 	g := grader{solution: solution{ctx: ctx, exercise: e, program: program}}
 	defer g.stop()
 	for _, s := range e.stages {
 		result := "not run"
+		g.played = 0
 		if p == nil {
 			if p = g.grade(s, runs); ctx.Err() != nil {
 				p = problem(TooSlow, "grading did not end in time; raise --time-limit or lower --runs")
@@ -45,7 +47,7 @@ func (e *Exercise) Grade(ctx context.Context, program Program, runs int, report 
 				result = "failed"
 			}
 		}
-		report(Stage{s.name, result})
+		report(Stage{s.name, result, g.played})
 	}
 	return p
 }
@@ -53,6 +55,7 @@ func (e *Exercise) Grade(ctx context.Context, program Program, runs int, report 
 type grader struct {
 	solution
 	latest *Problem // of the latest run that violated wellBehaved
+	played int      // runs of the current stage
 }
 
 // A failure is a run that violates an invariant.
@@ -66,6 +69,10 @@ func (g *grader) grade(s stage, runs int) *Problem {
 	var failures []failure
 	for seed := 1; seed <= runs && len(failures) < maxFailures && g.ctx.Err() == nil; seed++ {
 		f := g.play(s, uint64(seed))
+		g.played++
+		if f.run.hasOutage {
+			runs -= outageCost - 1
+		}
 		if f.Failure == nil {
 			continue
 		}
@@ -97,7 +104,7 @@ func (g *grader) play(s stage, seed uint64) failure {
 		r.Nodes = append(r.Nodes, nodeID(i+1))
 	}
 	s.setUp(r, rand.New(rand.NewPCG(seed, 1)))
-	r.Invariants = append(g.rules(), r.Invariants...)
+	r.Invariants = append(g.rules(r), r.Invariants...)
 	w := sim.NewWorld(&r.Scenario)
 	if r.script != nil {
 		return failure{w.Replay(seed, r.script, nil), r}
@@ -106,7 +113,11 @@ func (g *grader) play(s stage, seed uint64) failure {
 }
 
 // rules returns the invariants of every exercise.
-func (g *grader) rules() []sim.Invariant {
+func (g *grader) rules(r *run) []sim.Invariant {
+	maxSteps, maxNotices := maxSteps, maxNotices
+	if r.hasOutage {
+		maxSteps, maxNotices = outageLimits*maxSteps, outageLimits*maxNotices
+	}
 	violate := func(p *Problem) error {
 		if p == nil {
 			return nil
@@ -168,10 +179,13 @@ func (g *grader) explain(f failure) *Problem {
 	p := g.latest
 	if f.Invariant != wellBehaved {
 		p = &Problem{Verdict: Red, Reason: again.Invariant + ": " + again.Reason, Stderr: g.stop()}
-		p.Cause = likelyCause(g.exercise.causes, f.Invariant, evidence{f.Script, run.Events})
+		p.Cause = likelyCause(g.exercise.causes, f.Invariant, newEvidence(f.run, run.Events))
 		if slices.ContainsFunc(f.run.Invariants, func(i sim.Invariant) bool { return i.Name == f.Invariant && i.Finally != nil }) {
 			p.Verdict, run.Events[len(run.Events)-1].Kind = Blocked, trace.Blocked
 		}
+	}
+	if f.run.hasOutage {
+		hideRetries(run.Events)
 	}
 	if p.Verdict != DoesNotStart {
 		p.Run = &run

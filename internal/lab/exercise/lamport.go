@@ -62,8 +62,16 @@ func lamportCauses() []cause {
 	return []cause{
 		{"each event gets one timestamp", nil, "A handler returns without the notice stamp, or gives it twice."},
 		{"only the command send sends a message", nil, "The message does not go to the node in the command's value, or another event sends one too."},
-		{"a node's timestamps increase", hasCrash, "The clock is not logged at every tick, or not recovered from the last record."},
+		{"a node's timestamps increase", restartedSinceStamp, "The clock is not logged at every tick, or not recovered from the last record."},
 		{"a node's timestamps increase", nil, "An event does not advance the clock, or a message sets it back."},
-		{"a receive is later than its send", nil, "The message does not carry the timestamp of its send, or the receiver does not advance beyond it."},
+		{"a receive is later than its send", nil, "Check that the message carries the timestamp of its send, and that the clock advances beyond it on arrival."},
 	}
+}
+
+// restartedSinceStamp reports whether the last timestamp is its node's first after a crash.
+func restartedSinceStamp(e evidence) bool {
+	last := e.last()
+	return !e.has(func(s *reaction) bool {
+		return s != last && s.Node == last.Node && len(s.notices) > 0 && !e.crashedBetween(s, last)
+	})
 }

@@ -20,6 +20,7 @@ func paxos() Exercise {
 		{"lost, late and duplicate messages", sim.Model{Loss: 0.5, Repeat: 0.5, Delay: 20 * ms, Cuts: 2}, paxosRun(3)},
 		{"broken and slow links", sim.Model{}, paxosBadLinks},
 		{"crashes", sim.Model{Loss: 0.4, Delay: 10 * ms, Crashes: 8}, paxosRun(5)},
+		{outageStage, sim.Model{}, paxosOutage},
 	}}
 }
 
@@ -80,51 +81,82 @@ func paxosSharedAcceptor(r *run, random *rand.Rand) {
 	}
 }
 
+// paxosOutage interrupts a ballot of node 1, which in some runs has a rival. Every fifth run tests
+// an acceptor's memory instead.
+func paxosOutage(r *run, random *rand.Rand) {
+	if r.seed%5 == 0 {
+		r.hasOutage = true
+		b := newBallots(r, random)
+		expiredPromise(b, "1", "2", "3")
+		b.finish()
+		return
+	}
+	withOutage(func(r *run, random *rand.Rand) {
+		paxosRun(0)(r, random)
+		r.command(0, 1, "propose", 100)
+		if r.seed <= outageCases {
+			r.command(outage-longestTimeout, 2, "propose", 200)
+		}
+	})(r, random)
+}
+
 func paxosCauses() []cause {
-	usesOldReplyAndCrashes := func(e evidence) bool { return hasCrash(e) && usesOldReply(e) }
 	return []cause{
-		{"a decided value was proposed", nil, "A proposer adopts the empty value of an acceptor that has accepted nothing, or counts replies without having a value."},
-		{"one value is decided", usesOldReplyAndCrashes, "A proposer counts a reply to an earlier ballot, or uses that ballot again after a restart."},
-		{"one value is decided", usesOldReply, "A proposer counts a reply to an earlier ballot for its current one."},
-		{"one value is decided", countsDuplicate, "A proposer counts messages instead of acceptors, so a duplicate completes its majority."},
-		{"one value is decided", hasCrash, "A node forgets a promise, an accepted value or its own last ballot in a crash; each must be logged before it is sent."},
-		{"one value is decided", hasNoFault, "Two proposers use the same ballot, a proposer keeps its own value although another was accepted, or an acceptor breaks a promise."},
-		{"one value is decided", nil, "A proposer keeps votes from an earlier ballot, ignores the value of the highest accepted one or sends two values in one, or an acceptor breaks a promise."},
-		{"every proposer learns the decision", hasCrash, "A proposer waits for all acceptors instead of a majority, or does not retry with a higher ballot."},
-		{"every proposer learns the decision", nil, "A proposer never completes both phases: it does not retry with a higher ballot, or rivals retry without a random wait."},
+		{"a decided value was proposed", nil, "Check where the value came from. The empty value in a promise must not be adopted, and an accepted one must survive a restart."},
+		{"one value is decided", lacksMajority, "A proposer ends a phase without a majority. It must not count a duplicate or a reply to an earlier ballot, or settle for fewer replies."},
+		{"one value is decided", forgetsReply, "An acceptor replies without having logged its promise or the accepted value, and forgets it in a crash."},
+		{"one value is decided", nil, "Check that each ballot is unique, counts no reply to an earlier ballot, and has one value: that of the highest accepted ballot, if any. Promises and accepted values must never expire or be lost in a crash."},
+		{"every proposer learns the decision", nil, "Check that both phases are answered, that a majority suffices, and that higher ballots follow, after random waits, for as long as it takes."},
 	}
 }
 
-// usesOldReply reports whether a node's state was changed by the reply to a request that it sent
-// before its latest ballot began.
-func usesOldReply(e evidence) bool {
-	var step trace.Event                 // that has caused the following sends
-	var hasProposed bool                 // some node has got a command
-	var prepare string                   // the name of the first message since then that is no reply
-	began := map[machine.NodeID]uint64{} // the row of each node's latest PREPARE step
-	sentAt := map[uint64]uint64{}        // rows, by message
-	requestAt := map[uint64]uint64{}     // the rows of requests, by reply
-	for _, event := range e.events {
-		switch m := event.Message; event.Kind {
-		case trace.Start, trace.Command, trace.Timer:
-			step = event
-			hasProposed = hasProposed || event.Kind == trace.Command
-		case trace.Receive:
-			step = event
-			if request, isReply := requestAt[m.ID]; isReply && request < began[event.Node] && event.State != nil {
+// lacksMajority reports whether a reply has made a proposer end a phase, although fewer than two
+// nodes had answered the request.
+func lacksMajority(e evidence) bool {
+	names := messageNames(*e.run)
+	began := map[machine.NodeID]*reaction{} // each node's latest ballot
+	for _, s := range e.steps {
+		switch {
+		case s.sends(names[prepare]):
+			began[s.Node] = s
+		case s.receives(names[promise]) && s.sends(names[accept]):
+			// After a crash, a ballot can be reused through a mistake in the acceptor's log.
+			mayBeReused := began[s.Node] == nil || s.origin.origin != nil && e.crashedBetween(s.origin.origin, s)
+			if !mayBeReused && e.countReplies(names[prepare], began[s.Node], s) < 2 {
 				return true
 			}
-		case trace.Send:
-			sentAt[m.ID] = event.Seq
-			if prepare == "" && hasProposed && step.Kind != trace.Receive {
-				prepare = m.Kind
-			}
-			if m.Kind == prepare {
-				began[event.Node] = step.Seq
-			} else if step.Kind == trace.Receive && step.Message.From == m.To {
-				requestAt[m.ID] = sentAt[step.Message.ID]
+		case s.receives(names[accepted]) && len(s.sent)+len(s.notices) > 0:
+			if s.origin.receives(names[accept]) && e.countReplies(names[accept], s.origin.origin, s) < 2 {
+				return true
 			}
 		}
 	}
 	return false
+}
+
+// countReplies returns the number of nodes that have answered the requests of one step, up to a reply
+// in another. A node that sends itself no request is assumed to count its own vote.
+func (e evidence) countReplies(name string, request, reply *reaction) int {
+	voters := map[machine.NodeID]bool{}
+	if !slices.ContainsFunc(request.sent, func(m *trace.Message) bool { return m.To == m.From && m.Kind == name }) {
+		voters[request.Node] = true
+	}
+	for _, s := range e.steps {
+		isReply := s.Node == reply.Node && s.Seq <= reply.Seq && s.receives(reply.Message.Kind)
+		answers := func(m *trace.Message) bool { return sameContent(m, s.origin.Message) }
+		if isReply && slices.ContainsFunc(request.sent, answers) {
+			voters[s.Message.From] = true
+		}
+	}
+	return len(voters)
+}
+
+// forgetsReply reports whether an acceptor has granted another node's request, which changed its state
+// but not its log, and has crashed since.
+func forgetsReply(e evidence) bool {
+	names := messageNames(*e.run)
+	return e.has(func(s *reaction) bool {
+		grants := s.origin != nil && s.origin.Node != s.Node && (s.sends(names[promise]) || s.sends(names[accepted]))
+		return grants && s.State != nil && !s.logged && e.crashedBetween(s, e.last())
+	})
 }

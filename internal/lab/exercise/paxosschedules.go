@@ -127,6 +127,17 @@ func forgottenValue(b *ballots, x, y, z machine.NodeID) {
 	b.decide(x, z)
 }
 
+// Z must remember its promise and its value while Y is down for a long time.
+func expiredPromise(b *ballots, x, y, z machine.NodeID) {
+	b.begin(y) // so that the first ballot of X is lower
+	b.lead(y, y, z)
+	b.write(y, y)
+	b.maybe(func() { b.write(y, z) })
+	b.advance(b.crash(y, outage), nothing)
+	b.decide(x, z)
+	b.decide(y, z)
+}
+
 // A promise or a command that arrives in the second phase must not change the value.
 func changedValue(b *ballots, x, y, z machine.NodeID) {
 	b.lead(x, x, z)

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	maxLine    = 16 << 10 // bytes of a reply
-	maxEffects = 100      // of one event
-	maxName    = 32       // bytes of the name of a message or a timer
-	maxTimer   = 60_000   // milliseconds
+	maxLine    = 256 << 10 // bytes of a reply
+	maxEffects = 100       // of one event
+	maxName    = 32        // bytes of the name of a message or a timer
+	maxTimer   = 3_600_000 // milliseconds
 )
 
 // An event is a line to a solution, without its id.

@@ -75,10 +75,10 @@ func mutexInvariants() []sim.Invariant {
 
 func mutexCauses() []cause {
 	return []cause{
-		{"one entry for each acquire", nil, "The node enters on more than one reply, or still counts the replies to its previous request."},
-		{"one holder at a time", nil, "A node replies while it holds the lock or has the earlier request; check that requests advance the clock, and that IDs break ties."},
-		{"at most 2(N-1) messages for each acquire", nil, "A node asks itself, replies twice, or keeps its deferred requests after a release."},
+		{"one entry for each acquire", nil, "Check that each request gets one reply from each node, and that only the last reply to the current request leads to enter."},
+		{"one holder at a time", nil, "Check that enter needs all replies, that a held lock or an earlier request defers a reply, that requests advance the clock, and that IDs break ties."},
+		{"at most 2(N-1) messages for each acquire", nil, "Check that only the other nodes are asked, that each replies once, and that a release clears the deferred requests."},
 		{"every other node is asked", nil, "The request does not go to every other node."},
-		{"every waiter enters", nil, "A reply is never sent, because two nodes defer each other in a tie or a release skips the deferred requests."},
+		{"every waiter enters", nil, "Check that only one node defers in a tie, that a release answers the deferred requests, and that every reply is counted."},
 	}
 }

@@ -6,7 +6,10 @@ import (
 	"slices"
 
 	"weensydb/sim"
+	"weensydb/trace"
 )
+
+const server = "1"
 
 func rpc() Exercise {
 	return Exercise{Name: "rpc", Title: "At-most-once RPC", nodes: 3, notices: []string{"execute", "return", "unknown"}, causes: rpcCauses(), stages: []stage{
@@ -15,11 +18,12 @@ func rpc() Exercise {
 		{"late and duplicate messages", sim.Model{Loss: 0.2, Repeat: 0.6, Delay: 40 * ms}, rpcRun},
 		{"crashes", sim.Model{Loss: 0.2, Repeat: 0.3, Delay: 20 * ms, Crashes: 4}, rpcRun},
 		{"restarts and old messages", sim.Model{}, withRestarts(rpcRun)},
+		{outageStage, sim.Model{}, withOutage(rpcRun)},
 	}}
 }
 
 func rpcRun(r *run, random *rand.Rand) {
-	const server, work = "1", 5 * ms
+	const work = 5 * ms
 	calls := 1 + random.IntN(3)
 	for client := 2; client <= 3; client++ {
 		r.command(upTo(random, 10), client, "call", 100*client+1)
@@ -73,15 +77,36 @@ func rpcRun(r *run, random *rand.Rand) {
 }
 
 func rpcCauses() []cause {
-	return []cause{
-		{"the server executes, and a client ends its current call once", nil, "A client takes a duplicate reply, or the reply to an earlier call, for the answer to its current call."},
-		{"a call executes at most once", hasCrash, "The server does not log a call when it starts to execute it, or does not recover those records."},
-		{"a call executes at most once", nil, "The server takes a repeated request for a new one, while the call executes or after a later call."},
-		{"a call that returns is done", hasCrash, "After a restart, the server reports success for a call that the crash may have interrupted."},
-		{"a call that returns is done", nil, "The server replies before the command done, or a client takes the reply to an earlier call for that of its current one."},
-		{"unknown only after a crash of the server", nil, "A client gives up instead of retrying, or the server takes a call in progress for an interrupted one."},
-		{"every call ends", hasCrash, "After a restart, the server never answers a call that the crash has interrupted."},
-		{"every call ends", hasLoss, "The client does not repeat its request, or the server does not repeat its reply."},
-		{"every call ends", nil, "The server does not reply after done, or the client does not recognize the reply."},
+	// firstExecution returns the step that gave the last notice before, for the same request, or nil.
+	firstExecution := func(e evidence) *reaction {
+		again := e.last()
+		return e.first(server, func(s *reaction) bool {
+			return s != again && slices.Equal(s.notices, again.notices) && sameContent(s.Message, again.Message)
+		})
 	}
+	repeats := func(e evidence) bool { return firstExecution(e) != nil }
+	forgets := func(e evidence) bool { return repeats(e) && e.crashedBetween(firstExecution(e), e.last()) }
+	givesUp := func(e evidence) bool { return e.last().Kind == trace.Timer }
+	return []cause{
+		{"the server executes, and a client ends its current call once", nil, "Check the name and value of the last notice. A duplicate reply, or the reply to an earlier call, must not end a call."},
+		{"a call executes at most once", forgets, "The server does not log a call when it starts to execute it, or does not recover those records."},
+		{"a call executes at most once", repeats, "The server takes a repeated request for a new one: while the call executes, after a later call, or after a long time."},
+		{"a call executes at most once", nil, "Check that all requests for a call identify it in the same way, and that only the first is executed."},
+		{"a call that returns is done", nil, "Check that return follows the command done for the same call, and that a call which a crash has interrupted ends with unknown."},
+		{"unknown only after a crash of the server", givesUp, "A client gives up at a timeout. Silence does not prove a crash, so it must keep retrying."},
+		{"unknown only after a crash of the server", nil, "Check that a call which is in progress or done, however long ago, is not taken for an interrupted one."},
+		{"every call ends", abandonsRequest, "The client does not repeat its request, or stops before one has arrived."},
+		{"every call ends", nil, "Check that a request is repeated until its reply is recognized, and that it is answered again, also after a restart or a long outage."},
+	}
+}
+
+// abandonsRequest reports whether a client still waits, and nothing that it has sent for its call has arrived.
+func abandonsRequest(e evidence) bool {
+	return e.has(func(call *reaction) bool {
+		return call.Kind == trace.Command && call.Node != server && !e.has(func(s *reaction) bool {
+			ends := s.Node == call.Node && s.Seq > call.Seq && (len(s.notices) > 0 || s.Kind == trace.Start)
+			arrives := s.origin != nil && s.origin.Node == call.Node && s.origin.Seq >= call.Seq
+			return ends || arrives
+		})
+	})
 }

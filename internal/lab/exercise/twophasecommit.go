@@ -19,6 +19,7 @@ func twoPhaseCommit() Exercise {
 		{"all faults together", sim.Model{Loss: 0.3, Repeat: 0.5, Delay: 50 * ms, Crashes: 3, Cuts: 2}, commitRun},
 		{"restarts and old messages", sim.Model{}, withRestarts(commitRun)},
 		{"an abort that the coordinator misses", sim.Model{}, commitUnseenAbort},
+		{outageStage, sim.Model{}, withOutage(commitRun)},
 	}}
 }
 
@@ -27,6 +28,9 @@ func commitRun(r *run, random *rand.Rand) {
 	r.command(0, 1, "begin", 0)
 	r.promised = 1
 	refuser := nodeID(2 + random.IntN(5)) // often none of the nodes
+	if r.hasOutage && r.seed <= outageCases {
+		refuser = nodeID(4) // each outage meets a transaction that can commit
+	}
 	// The reason for a no, such as a lock that is held, does not survive a crash.
 	refuses := func(w *sim.World, id machine.NodeID, asked time.Duration) bool {
 		return id == refuser && !crashedIn(w, id, 0, asked)
@@ -74,57 +78,76 @@ func commitRun(r *run, random *rand.Rand) {
 }
 
 func commitCauses() []cause {
-	anyWorker := func(did func(evidence, machine.NodeID) bool) func(evidence) bool {
-		return func(e evidence) bool { return did(e, "2") || did(e, "3") }
+	// anyVoter checks the decisions of each worker that has answered a yes with a message.
+	anyVoter := func(did func(e evidence, vote, decision *reaction, outcome string) bool) func(evidence) bool {
+		return func(e evidence) bool {
+			return e.has(func(s *reaction) bool {
+				isVote := s.Kind == trace.Command && s.Text == "yes" && len(s.sent) > 0 && s.Node != coordinator
+				return isVote && slices.ContainsFunc([]string{"commit", "abort"}, func(outcome string) bool {
+					decision := e.report(s.Node, outcome)
+					return decision != nil && did(e, s, decision, outcome)
+				})
+			})
+		}
 	}
-	forgotAbort := anyWorker(func(e evidence, id machine.NodeID) bool {
-		return e.crashedAfter(id, trace.Notify, "abort") && e.index(id, trace.Notify, "abort") < e.index(id, trace.Command, "yes")
-	})
-	votedAfterAbort := anyWorker(func(e evidence, id machine.NodeID) bool {
-		abort := e.index(id, trace.Notify, "abort")
-		return 0 <= abort && abort < e.index(id, trace.Command, "yes")
-	})
-	forgotVote := anyWorker(func(e evidence, id machine.NodeID) bool { return e.crashedAfter(id, trace.Command, "yes") })
-	coordinatorCrashed := func(e evidence) bool { return e.crashedAfter(coordinator, trace.Command, "begin") }
-	coordinatorDecidedTwice := func(e evidence) bool { return e.reports(coordinator, "commit") && e.reports(coordinator, "abort") }
-	coordinatorForgot := func(e evidence) bool { return coordinatorCrashed(e) && coordinatorDecidedTwice(e) }
-	const unloggedDecision = "The coordinator does not log its decision before announcing it, so after a restart it decides differently."
+	forgotAbort := func(e evidence, vote, decision *reaction, outcome string) bool {
+		return votedAfterAbort(e, vote, decision, outcome) && !decision.logged && e.crashedBetween(decision, vote)
+	}
+	forgotVote := func(e evidence, vote, decision *reaction, outcome string) bool {
+		hasLogged := e.has(func(s *reaction) bool { return s.Node == vote.Node && s.logged && s.Seq <= vote.Seq })
+		return decidedAlone(e, vote, decision, outcome) && !hasLogged && e.crashedBetween(vote, decision)
+	}
+	decidedTwice := func(e evidence) bool {
+		return e.report(coordinator, "commit") != nil && e.report(coordinator, "abort") != nil
+	}
+	forgotDecision := func(e evidence) bool {
+		decision := e.first(coordinator, func(s *reaction) bool { return len(s.notices) > 0 })
+		return decidedTwice(e) && !decision.logged && e.crashedBetween(decision, e.last())
+	}
 	return []cause{
-		{"commit only if all vote yes", hasDuplicate, "The coordinator counts messages instead of workers, so a duplicate counts as the other vote."},
-		{"commit only if all vote yes", nil, "A node commits without every vote, or a worker votes before its program has said yes."},
-		{"all decide the same", forgotAbort, "A worker does not log its abort, so after a restart it votes to commit."},
-		{"all decide the same", votedAfterAbort, "A worker votes to commit although it has already aborted."},
-		{"all decide the same", coordinatorForgot, unloggedDecision},
-		{"all decide the same", coordinatorDecidedTwice, "The coordinator decides a second time, at a late vote or a timeout."},
-		{"all decide the same", followsUndecidedNode, "A worker takes the decision from a node that has not made it. A node that answers with abort must itself abort."},
-		{"all decide the same", forgotVote, "A worker does not log its vote before sending it, or aborts after a restart although it has voted to commit."},
-		{"all decide the same", coordinatorCrashed, unloggedDecision},
-		{"all decide the same", nil, "A worker that has voted to commit decides on its own, or a late message changes a decision."},
-		{"abort only for a reason", nil, "A timer expires before the votes arrive or after the decision, or a vote is not recognized."},
-		{"every worker decides", hasCrash, "After a restart, a worker does not report its logged decision or ask for one, or the coordinator never decides."},
-		{"every worker decides", hasLoss, "Nothing makes up for a lost message: a worker needs a timeout before its vote, and must keep asking after it."},
-		{"every worker decides", nil, "The decision does not reach a worker, or the worker does not report it."},
+		{"commit only if all vote yes", countsVoteTwice, "The coordinator counts messages instead of their senders, so a duplicate counts as the other vote."},
+		{"commit only if all vote yes", nil, "Check that a vote to commit follows the command yes, and that a commit needs such a vote from both nodes."},
+		{"all decide the same", anyVoter(forgotAbort), "A worker does not log its abort, so after a restart it votes to commit."},
+		{"all decide the same", anyVoter(votedAfterAbort), "A worker votes to commit although it has already aborted."},
+		{"all decide the same", forgotDecision, "The coordinator does not log its decision before announcing it, so after a restart it decides differently."},
+		{"all decide the same", decidedTwice, "The coordinator decides a second time, at a late vote, a timeout or a restart."},
+		{"all decide the same", anyVoter(forgotVote), "A worker does not log its vote before sending it, so after a restart it decides on its own."},
+		{"all decide the same", anyVoter(followedUndecidedWorker), "A worker decides on a message from one that has not made that decision. Two that have voted to commit must both wait, and one that answers with abort must itself abort."},
+		{"all decide the same", anyVoter(decidedAlone), "A worker that has voted to commit decides on its own. It must wait for the decision however long that takes, also after a restart."},
+		{"all decide the same", nil, "Check where each of the two decisions came from. No timeout, late message or restart may undo a decision or a vote to commit."},
+		{"abort only for a reason", nil, "Check that every vote is sent and recognized, and that no timer expires before the votes arrive or after the decision."},
+		{"every worker decides", nil, "Check that a timeout ends the wait before a vote, and that the decision is made, asked for, repeated and reported, also after a restart or a long outage."},
 	}
 }
 
-// followsUndecidedNode reports whether a message has made a worker report a decision that its sender
-// never reports. A crash after the send explains that, and so does a coordinator that reports nothing.
-func followsUndecidedNode(e evidence) bool {
-	var received *trace.Message // by the current step
-	for _, event := range e.events {
-		switch event.Kind {
-		case trace.Start, trace.Command, trace.Timer, trace.Receive:
-			received = event.Message
-		case trace.Notify:
-			if received == nil || event.Node == coordinator || event.Text == "prepare" {
-				continue
-			}
-			sender := received.From
-			isSilent := sender == coordinator && !e.reports(sender, "commit") && !e.reports(sender, "abort")
-			if !e.reports(sender, event.Text) && !isSilent && !e.crashedAfterSending(received) {
-				return true
-			}
+// countsVoteTwice reports whether the coordinator has committed at the second copy of a message.
+func countsVoteTwice(e evidence) bool {
+	commit := e.last()
+	return commit.Node == coordinator && e.has(func(s *reaction) bool {
+		isCopy := s != commit && s.Node == coordinator && sameContent(s.Message, commit.Message)
+		return isCopy && !e.crashedBetween(s, commit)
+	})
+}
+
+// votedAfterAbort reports whether a worker that had aborted has sent the same vote as the other.
+func votedAfterAbort(e evidence, vote, decision *reaction, outcome string) bool {
+	return outcome == "abort" && decision.Seq < vote.Seq && e.has(func(s *reaction) bool {
+		return s.Node != vote.Node && s.Text == "yes" && s.sends(vote.sent[0].Kind) && vote.State != nil
+	})
+}
+
+// decidedAlone reports whether a worker has decided after its vote, with no message from a node that
+// could know the outcome. The coordinator need not report it, and a crash can prevent a report.
+func decidedAlone(e evidence, vote, decision *reaction, outcome string) bool {
+	return vote.Seq <= decision.Seq && !e.has(func(s *reaction) bool {
+		if s.Node != vote.Node || s.origin == nil || s.Seq < vote.Seq || s.Seq > decision.Seq {
+			return false
 		}
-	}
-	return false
+		sender := s.origin.Node
+		return sender == coordinator || e.report(sender, outcome) != nil || e.crashedBetween(s.origin, s)
+	})
+}
+
+func followedUndecidedWorker(e evidence, vote, decision *reaction, outcome string) bool {
+	return decision.Kind == trace.Receive && decidedAlone(e, vote, decision, outcome)
 }

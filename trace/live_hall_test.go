@@ -26,6 +26,9 @@ import (
 //go:embed testdata/layout.js
 var layoutFaults string
 
+//go:embed testdata/slides.js
+var slides string
+
 // verdictsJSON has the last sentence of the answer of each lesson whose run fails, by the lesson's ID.
 //
 //go:embed testdata/verdicts.json
@@ -119,24 +122,15 @@ func (p *tab) openLesson(page string, l *course.Lesson) {
 	}
 }
 
-// checkSlides checks the layout of each step, and of the scheduler after the same turns. It ends in the next lesson.
+// checkSlides checks the layout of all slides of a lesson in one round trip, and opens the next lesson.
 func (p *tab) checkSlides(l *course.Lesson, screen string) {
-	slides := evaluate[[]string](p, `[...[...played.steps, "answer"].map((_, i) => lessonAddress(lesson, "picture", i)),
-		...played.schedules ? played.steps.map(step => lessonAddress(lesson, "scheduler", step.turns?.join(""))) : []]`)
-	batch := len(slides)
-	if browsertest.TakesScreenshots() {
-		batch = 1
-	}
-	for i := 0; i < len(slides); i += batch {
-		for _, fault := range evaluate[[]string](p, fmt.Sprintf(`%q.split(" ").flatMap(address => {
-			history.replaceState(null, "", address);
-			if (!location.href.endsWith(address)) return ["the browser ignores " + address];
-			showPlace();
-			return (%s)().map(fault => address + ": " + fault);
-		})`, strings.Join(slides[i:i+batch], " "), layoutFaults)) {
-			p.T.Error(fault)
-		}
+	const check = `(%s)().flatMap(slide => (%s)().map(fault => slide + ": " + fault)).toArray()`
+	const advance = `!(lesson.slides ??= (%s)()).next().done`
+	for i := 0; browsertest.TakesScreenshots() && evaluate[bool](p, fmt.Sprintf(advance, slides)); i++ {
 		p.Screenshot(fmt.Sprintf("%s-%s-%02d", screen, l.ID, i))
+	}
+	for _, fault := range evaluate[[]string](p, fmt.Sprintf(check, slides, layoutFaults)) {
+		p.T.Error(fault)
 	}
 	evaluate[bool](p, `goToStep(Infinity), true`)
 }

@@ -70,10 +70,13 @@ func TestLectureHall(t *testing.T) {
 					t.Run(l.ID, func(lesson *testing.T) {
 						p.T = lesson
 						p.openLesson(origin+page, l)
+						if browsertest.TakesScreenshots() {
+							p.screenshotSlides(name + "-" + l.ID)
+						}
 						if screen.name == "phone" {
-							p.checkSlides(l, name)
+							p.checkSlides()
 						} else {
-							p.stepThrough(l, name, verdicts[l.ID])
+							p.stepThrough(l, verdicts[l.ID])
 						}
 					})
 				}
@@ -122,13 +125,18 @@ func (p *tab) openLesson(page string, l *course.Lesson) {
 	}
 }
 
-// checkSlides checks the layout of all slides of a lesson in one round trip, and opens the next lesson.
-func (p *tab) checkSlides(l *course.Lesson, screen string) {
-	const check = `(%s)().flatMap(slide => (%s)().map(fault => slide + ": " + fault)).toArray()`
-	const advance = `!(lesson.slides ??= (%s)()).next().done`
-	for i := 0; browsertest.TakesScreenshots() && evaluate[bool](p, fmt.Sprintf(advance, slides)); i++ {
-		p.Screenshot(fmt.Sprintf("%s-%s-%02d", screen, l.ID, i))
+// screenshotSlides returns to the question afterwards.
+func (p *tab) screenshotSlides(name string) {
+	for i := 0; evaluate[bool](p, `!(lesson.slides ??= (`+slides+`)()).next().done`); i++ {
+		p.Screenshot(fmt.Sprintf("%s-%02d", name, i))
 	}
+	evaluate[bool](p, `history.replaceState(null, "", lessonAddress(lesson)), showPlace(), true`)
+}
+
+// checkSlides checks the layout of all slides of a lesson in one round trip, and opens the next lesson.
+func (p *tab) checkSlides() {
+	const check = `(%s)().flatMap(slide => (%s)().map(fault => slide + ": " + fault)).toArray()`
+	evaluate[bool](p, `keepAddress = () => {}, true`) // it would take a quarter of the time
 	for _, fault := range evaluate[[]string](p, fmt.Sprintf(check, slides, layoutFaults)) {
 		p.T.Error(fault)
 	}
@@ -145,19 +153,24 @@ func (p *tab) turnPhone() {
 	p.Wait(`(` + layoutFaults + `)().includes("the slide scrolls sideways")`)
 }
 
-// stepThrough presses Page Down from a lesson's question to that of the next one.
-func (p *tab) stepThrough(l *course.Lesson, screen, verdict string) {
+// stepThrough presses Page Down from a lesson's question to that of the next one. To save round trips,
+// only the last press is a real one.
+func (p *tab) stepThrough(l *course.Lesson, verdict string) {
 	query := "?lesson=" + l.ID
 	texts := []string{l.Question}
 	for _, step := range l.Steps {
 		texts = append(texts, step.Caption)
 	}
+	steps := evaluate[[]struct {
+		Address, Words, Verdict string
+		Faults                  []string
+	}](p, `[...played.steps, "answer"].map((_, i) => {
+		if (i) document.activeElement.dispatchEvent(new KeyboardEvent("keydown", {key: "PageDown", bubbles: true}));
+		return {address: location.search + location.hash, words: at("words").innerText.replaceAll("\u00a0", " "),
+			verdict: at("result").textContent, faults: (`+layoutFaults+`)()};
+	})`)
 	for i, text := range append(texts, l.Explanation) {
-		got := evaluate[struct {
-			Address, Words, Verdict string
-			Faults                  []string
-		}](p, `({address: location.search + location.hash, words: at("words").innerText.replaceAll("\u00a0", " "),
-			verdict: at("result").textContent, faults: (`+layoutFaults+`)()})`)
+		got := steps[i]
 		if want := strings.TrimSuffix(fmt.Sprint(query, "#", i), "#0"); got.Address != want {
 			p.T.Fatalf("step %d has the address %s", i, got.Address)
 		}
@@ -170,9 +183,8 @@ func (p *tab) stepThrough(l *course.Lesson, screen, verdict string) {
 		if len(got.Faults) > 0 {
 			p.T.Errorf("step %d: %s", i, strings.Join(got.Faults, "; "))
 		}
-		p.Screenshot(fmt.Sprintf("%s-%s-%02d", screen, l.ID, i))
-		p.Do(chromedp.KeyEvent(kb.PageDown))
 	}
+	p.Do(chromedp.KeyEvent(kb.PageDown))
 	if evaluate[string](p, `location.search`) == query {
 		p.T.Error("the answer does not lead to the next lesson")
 	}

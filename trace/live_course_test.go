@@ -35,7 +35,7 @@ func testStaticCourse(t *testing.T, b browser) {
 	t.Cleanup(server.Close)
 	p := &tab{b.Visit(t, server.URL+"/class/", "", 1366, 768)}
 	p.view("contents", "All scenarios (needs lab serve)")
-	for _, step := range []func(*tab){predict, searchGlossary, playScheduler} {
+	for _, step := range []func(*tab){predict, searchGlossary, playScheduler, crashCoordinator, loseVote} {
 		step(p)
 	}
 	p.Do(chromedp.Navigate(p.Origin + "?lesson=missing-decision#end"))

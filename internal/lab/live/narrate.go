@@ -209,7 +209,7 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	case trace.Persist:
 		action = "log(s) " + cmp.Or(e.Text, "a record")
 	case trace.Notify:
-		action = "report(s) “" + textio.Excerpt(e.Text, maxNotice) + "”"
+		action = "report(s) “" + textio.Excerpt(strings.ReplaceAll(e.Text, `"`, ""), maxNotice) + "”"
 	}
 	return n.name(e.Node), action
 }

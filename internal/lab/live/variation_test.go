@@ -51,7 +51,10 @@ func TestLossKeepsTheCrash(t *testing.T) {
 // TestRecordedClicks checks that each click of the export leads to a step that shows its effect.
 func TestRecordedClicks(t *testing.T) {
 	effects := map[string]string{"crash": " crashes", "restart": " restarts", "lose": " lost"}
-	for _, l := range slices.DeleteFunc(course.Lessons(), func(l *course.Lesson) bool { return !hasVariations(l) }) {
+	for _, l := range course.Lessons() {
+		if !slices.ContainsFunc(l.Steps, func(s course.Step) bool { return s.Try != nil }) {
+			continue
+		}
 		p, err := Program(nil).perform(t.Context(), l)
 		testutil.Must(t, err)
 		variations, err := p.record(t.Context(), l)

@@ -35,7 +35,7 @@ var slides string
 var verdictsJSON []byte
 
 // TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
-// it shows both sites on both screens. Each site is also shown on a phone. To look at one lesson:
+// it shows both sites on all screens. To look at one lesson:
 //
 //	go test -tags integration ./trace -run 'LectureHall/exported-(zoomed|phone)/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
@@ -53,10 +53,10 @@ func TestLectureHall(t *testing.T) {
 		name          string
 		width, height int64
 		zoom          float64
-	}{{"laptop", 1366, 768, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}, {"phone", 390, 844, 1}}
+	}{{"laptop", 1366, 768, 1}, {"phone-with-toolbars", 390, 664, 1}, {"zoomed", 1920 / 2, 1080 / 2, 2}, {"phone", 390, 844, 1}}
 	if everyPair := testutil.Size(0, 0, 1) == 1; !everyPair {
 		// No other test opens the export from a folder, and the zoomed screen has the least room.
-		sites, screens = sites[1:], screens[1:]
+		sites, screens = sites[1:], screens[2:]
 	}
 	for _, site := range sites {
 		origin, page := site.open(t)
@@ -73,14 +73,14 @@ func TestLectureHall(t *testing.T) {
 						if browsertest.TakesScreenshots() {
 							p.screenshotSlides(name + "-" + l.ID)
 						}
-						if screen.name == "phone" {
+						if screen.width < screen.height {
 							p.checkSlides()
 						} else {
 							p.stepThrough(l, verdicts[l.ID])
 						}
 					})
 				}
-				if screen.name == "phone" {
+				if screen.width < screen.height {
 					t.Run("turned", func(turned *testing.T) {
 						p.T = turned
 						p.openLesson(origin+page, course.FindLesson("commit"))

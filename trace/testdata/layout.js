@@ -7,7 +7,8 @@
   const {clientWidth: width, clientHeight: height} = document.documentElement, isPhone = width < 640;
   const screen = {left: 0, top: 0, right: width, bottom: height};
 
-  for (const e of all("#lesson-bar > *, #words p, #words button, #words a, #shell p > *, #figure figure, .card, .chip, .thread button")) {
+  for (const e of all("#lesson-bar > *, #words p, #words button, #words a, #shell p > *, #figure figure, .card, .chip, .thread button, " +
+    ".packet, .stamp small, .plate")) {
     const frame = e.parentNode.closest(".thread, #drawing, #stage, #words");
     if (!inside(rect(e), screen) || frame && !inside(rect(e), rect(frame))) found.push(`${name(e)} is cut off`);
   }
@@ -20,7 +21,7 @@
   if (!parts.length) found.push("there is no picture");
   // The text of the stage is a sixtieth of the width, unless the words below crowd it.
   const em = parseFloat(getComputedStyle(document.getElementById("stage")).fontSize);
-  const minimum = isPhone ? 12 : 0.92 * Math.min(width / 60, height / 33.75);
+  const minimum = isPhone ? Math.min(12, height / 68) : 0.92 * Math.min(width / 60, height / 33.75);
   if (em < minimum) found.push(`the words leave too little room: the picture's text has ${em.toFixed(1)} px`);
   for (const e of all(".card p, .card h2, .card code, .chip > *")) {
     if (parseFloat(getComputedStyle(e).fontSize) < 0.7 * em) found.push(`${name(e)} is too small`);

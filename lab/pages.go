@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/pages"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -137,7 +138,7 @@ func nodesWhere(w *sim.World, page int, has func(pages.Frame) bool) (ids []machi
 func singleOwner(w *sim.World) error {
 	for page := range pages.Pages {
 		if owners := nodesWhere(w, page, func(f pages.Frame) bool { return f.Owner }); len(owners) > 1 {
-			return fmt.Errorf("nodes %v own page %d", owners, page)
+			return finding.Conflict{Nodes: owners, Action: fmt.Sprint("own page ", page)}
 		}
 	}
 	return nil

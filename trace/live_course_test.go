@@ -20,7 +20,7 @@ import (
 func testCourse(t *testing.T, b browser) {
 	p := b.visitLab(t, "")
 	steps := []func(*tab){predict, searchGlossary, readVerdicts, followAddress, hurry, playScheduler,
-		crashCoordinator, loseVote, courseOnPhone, leaveCourse}
+		crashCoordinator, loseVote, crowdPicture, courseOnPhone, leaveCourse}
 	for _, step := range steps {
 		step(p)
 	}
@@ -35,7 +35,7 @@ func testStaticCourse(t *testing.T, b browser) {
 	t.Cleanup(server.Close)
 	p := &tab{b.Visit(t, server.URL+"/class/", "", 1366, 768)}
 	p.view("contents", "All scenarios (needs lab serve)")
-	for _, step := range []func(*tab){predict, searchGlossary, playScheduler, crashCoordinator, loseVote} {
+	for _, step := range []func(*tab){predict, searchGlossary, playScheduler, crashCoordinator, loseVote, unknownFaults} {
 		step(p)
 	}
 	p.Do(chromedp.Navigate(p.Origin + "?lesson=missing-decision#end"))

@@ -7,6 +7,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"weensydb/internal/lab/course"
 )
 
 // wantWorkers goes to the verdict of a variation of two-phase commit.
@@ -55,4 +57,20 @@ func loseVote(p *tab) {
 	p.view("picture", "2 / 7")
 	evaluate[bool](p, `history.back(), true`)
 	p.view("picture", "All invariants hold.")
+}
+
+// crowdPicture opens a step that has more messages than its picture has room for.
+func crowdPicture(p *tab) {
+	evaluate[bool](p, `visit("?lesson=packets&faults=crash+link+after+row+39#5"), true`)
+	p.view("picture", course.FindLesson("packets").Title)
+	if faults := evaluate[[]string](p, "("+layoutFaults+")()"); len(faults) > 0 {
+		p.T.Errorf("in a crowded variation: %q", faults)
+	}
+}
+
+// unknownFaults opens a variation that the export does not have.
+func unknownFaults(p *tab) {
+	evaluate[bool](p, `visit("?lesson=commit&faults=constructor#3"), true`)
+	p.view("picture", "this site has no recording of it")
+	p.wantAddress("?lesson=commit")
 }

@@ -99,8 +99,8 @@ func (n narrator) skipEnd(row, end int) int {
 	return row
 }
 
-// stepEnd returns the last row of the step that begins after a row. A fault has a step of its own, and a
-// message is in flight at the end of the step that sends it, so that it can be clicked.
+// stepEnd returns the last row of the step that begins after a row. The faults of an instant begin a step,
+// and a message is in flight at the end of the step that sends it, so that it can be clicked.
 func (n narrator) stepEnd(from, end int) int {
 	var sent []uint64
 	last, hasFault := 0, false // last is the row of the latest event that the caption names
@@ -113,8 +113,9 @@ func (n narrator) stepEnd(from, end int) int {
 			wait := e.Time - n.events[last-1].Time
 			isArrival := e.Kind == trace.Receive && slices.Contains(sent, e.Message.ID)
 			isUnrelated := wait > 0 || e.Kind == trace.Receive
-			isFull := isUnrelated && (hasFault || len(strings.Join(n.sentences(from, last), " ")) > maxCaption/2)
-			if n.isFault(e) || isArrival || isFull || wait >= minWait {
+			isFull := isUnrelated && len(strings.Join(n.sentences(from, last), " ")) > maxCaption/2
+			bordersFault := hasFault && wait > 0 || !hasFault && n.isFault(e)
+			if bordersFault || isArrival || isFull || wait >= minWait {
 				return last
 			}
 		}
@@ -171,9 +172,9 @@ func (n narrator) sentences(from, to int) (sentences []string) {
 			continue
 		}
 		slices.Sort(alike)
-		verbs := strings.NewReplacer("(s)", "s", "(is)", "is")
+		verbs := strings.NewReplacer("(s)", "s", "(es)", "es", "(is)", "is")
 		if len(alike) > 1 {
-			verbs = strings.NewReplacer("(s)", "", "(is)", "are")
+			verbs = strings.NewReplacer("(s)", "", "(es)", "", "(is)", "are")
 		}
 		text := enumerate(alike) + " " + verbs.Replace(enumerate(actions[subject])) + "."
 		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:])
@@ -196,14 +197,16 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 		return "the network", "is partitioned"
 	case trace.Heal:
 		return "the partition", "heals"
-	case trace.Crash, trace.Pause, trace.Resume:
-		action = e.String()
+	case trace.Crash:
+		action = "crash(es)"
+	case trace.Pause, trace.Resume:
+		action = string(e.Kind) + "(s)"
 	case trace.Timer:
 		if timeouts.MatchString(e.Text) {
 			action = "time(s) out"
 		}
 	case trace.Start:
-		action = "restarts"
+		action = "restart(s)"
 	case trace.Send, trace.Receive:
 		action = fmt.Sprintf("%s(s) %s", e.Kind, e.Message.Kind)
 	case trace.Persist:

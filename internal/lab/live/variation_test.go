@@ -43,8 +43,10 @@ func TestLossKeepsTheCrash(t *testing.T) {
 	query := url.Values{"faults": {"crash c after row 12"}, "do": {"lose"}, "target": {vote}, "row": {"13"}}
 	v, err := p.vary(t.Context(), l, query)
 	testutil.Must(t, err)
-	if want := "crash c after row 13\nlose 1->c VOTE-COMMIT 1"; *v.Faults != want {
-		t.Errorf("the faults are %q, want %q", *v.Faults, want)
+	want := "VOTE-COMMIT from worker 1 to the coordinator is lost. " +
+		"Worker 2 receives VOTE-REQ, logs READY and sends VOTE-COMMIT. The coordinator crashes."
+	if got := v.Steps[v.Opens].Caption; got != want {
+		t.Errorf("the caption is %q, want %q", got, want)
 	}
 }
 
@@ -60,6 +62,9 @@ func TestRecordedClicks(t *testing.T) {
 		variations, err := p.record(t.Context(), l)
 		testutil.Must(t, err)
 		clicks := p.Clicks
+		if len(clicks) == 0 {
+			t.Errorf("%s has no recorded click", l.ID)
+		}
 		for _, v := range variations {
 			clicks = append(clicks, v.Clicks...)
 		}

@@ -60,7 +60,8 @@ class Router {
       const index = Math.round(part * (points.length - 1)), isSteep = Math.abs(points[0].x - points.at(-1).x) < Math.abs(points[0].y - points.at(-1).y);
       const wanted = points[index].x - width * (0.5 + (isSteep ? aside : 0));
       const left = Math.max(2, Math.min(wanted, this.area.right - width - 2));
-      const top = points[index].y - height * (0.5 + (isSteep ? 0 : aside));
+      const wantedTop = points[index].y - height * (0.5 + (isSteep ? 0 : aside));
+      const top = Math.max(0, Math.min(wantedTop, this.area.bottom - height));
       const box = {left: left - 2, top: top - 2, right: left + width + 2, bottom: top + height + 2};
       const covered = obstacles.reduce((sum, other) => sum + overlap(box, other), overlap(box, box) - overlap(box, this.area));
       return {index, left, top, box, covered: Math.round(covered)};

@@ -101,11 +101,21 @@ function beatsOf(messages, from, n) {
   return [...beats.slice(1 - mostBeats), n];
 }
 
+// thinOut leaves out messages until no label covers another, since nobody has chosen those of a variation.
+function thinOut(messages, from, n) {
+  drawBeat(messages, from, n);
+  const boxes = [...at("drawing").querySelectorAll(".card, .chip")].map(boxOf), slack = 50; // square pixels
+  const isCrowded = boxes.some((box, i) => i >= cards.size && boxes.slice(0, i).some(other => overlap(box, other) > slack));
+  const [spare] = ["arrived", "flying", "lost"].flatMap(fate => messages.filter(a => fateAt(a, n) === fate));
+  return isCrowded && messages.length > 1 ? thinOut(messages.filter(a => a !== spare), from, n) : messages;
+}
+
 // drawPicture shows step i. With animate, it plays what has happened since the step before.
 function drawPicture(i, animate) {
   const {from, row: n, line = 0} = played.steps[i], printed = played.steps[i - 1]?.line ?? 0;
   if (played.output) showOutput(stepNumber > i ? played.output.length : line, line > printed ? line : 0);
-  const messages = messagesOf(played.steps[i]), beats = animate && n > from ? beatsOf(messages, from, n) : [n];
+  const all = messagesOf(played.steps[i]), messages = isVariation() ? thinOut(all, from, n) : all;
+  const beats = animate && n > from ? beatsOf(messages, from, n) : [n];
   const beat = before => {
     const now = beats.shift();
     drawBeat(messages, from, now, animate ? before : undefined);

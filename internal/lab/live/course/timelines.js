@@ -12,6 +12,8 @@ function drawTimelines(messages, from, n) {
   const point = (time, lane) => isVertical ? {x: lane, y: time} : {x: time, y: lane};
   const laneOf = node => centerOf(boxOf(cards.get(node)))[across], nodeOf = e => e.node ?? e.message.to;
   const shown = events.slice(0, lastRow()).filter(e => stampOf(e) && cards.has(nodeOf(e)));
+  const rank = e => e.kind === "lose" ? e.seq + 1.5 : e.seq; // the trace has a loss before the stamp of its sending
+  shown.sort((a, b) => rank(a) - rank(b));
   const start = canvas.cards[0][side], end = area[side] - em / 2;
   const timeOf = e => e ? start + (end - start) * (shown.indexOf(e) + 0.6) / (shown.length + 0.2) : end;
   const axis = isVertical ? 1.8 * em : area.bottom - 0.8 * em;
@@ -32,7 +34,7 @@ function drawTimelines(messages, from, n) {
   }
   for (const a of messages) {
     const [p, q] = [[a.from, a.message.from], [a.to, a.message.to]].map(([event, node]) =>
-      point(timeOf(shown.find(e => e.seq >= event?.seq)), laneOf(node)));
+      point(timeOf(shown.find(e => event && rank(e) >= rank(event))), laneOf(node)));
     const stampAt = ({x, y}) => ({left: x - 1.5 * em, right: x + 1.5 * em, top: y - 0.8 * em, bottom: y + 0.8 * em});
     const place = {x: (p.x + q.x) / 2 - (isVertical ? 1 : 4.6) * em, y: (p.y + q.y) / 2 + (isVertical ? 2.2 : 0.3) * em};
     canvas.message(a, n, place, canvas.curve(stampAt(p), stampAt(q), 0, 0));

@@ -24,7 +24,8 @@ function clickOn(element) {
 
 function clickText({do: verb, target}) {
   const m = verb === "lose" && arrows.find(a => String(a.message.id) === target).message;
-  return m ? `lose ${m.kind} to ${verdictName(m.to)}` : `${verb} ${verdictName(target)}`;
+  const name = node => verdictName(node).replace(/^(?:node )?([a-z ]*[a-z]{3})$/, "the $1");
+  return m ? `lose ${m.kind} from ${name(m.from)} to ${name(m.to)}` : `${verb} ${name(target)}`;
 }
 
 // offerText says what can be clicked at this step.

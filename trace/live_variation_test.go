@@ -61,8 +61,8 @@ func loseVote(p *tab) {
 
 // crowdPicture opens a step that has more messages than its picture has room for.
 func crowdPicture(p *tab) {
-	evaluate[bool](p, `visit("?lesson=packets&faults=crash+link+after+row+39#5"), true`)
-	p.view("picture", course.FindLesson("packets").Title)
+	evaluate[bool](p, `visit("?lesson=nat&faults=crash+a+after+row+39#5"), true`)
+	p.view("picture", course.FindLesson("nat").Title)
 	if faults := evaluate[[]string](p, "("+layoutFaults+")()"); len(faults) > 0 {
 		p.T.Errorf("in a crowded variation: %q", faults)
 	}

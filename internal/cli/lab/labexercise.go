@@ -59,7 +59,7 @@ func (c *labExerciseCommand) Run(s *session.Session) error {
 type labGradeCommand struct {
 	exerciseArguments
 	Command      []string      `arg:"" optional:"" name:"COMMAND" help:"After '--', the program to run in DIR. Default: solution.go or solution.py."`
-	Runs         int           `env:"-" default:"1000" placeholder:"N" help:"Number of runs in each stage. A run with a long outage counts as 20."`
+	Runs         int           `env:"-" default:"1000" placeholder:"N" help:"Number of runs in each stage. A stage with a long outage has N/20, but at least 50."`
 	ReplyTimeout time.Duration `env:"-" default:"10s" placeholder:"DURATION" help:"How long the solution may take for one event. Its start may take three times as long."`
 	TimeLimit    time.Duration `env:"-" default:"5m" placeholder:"DURATION" help:"How long all stages may take together."`
 	JSON         bool          `env:"-" name:"json" help:"Print the result as a JSON object."`

@@ -173,7 +173,7 @@ type observed struct {
 func (o observed) Step(e machine.Event) machine.Effects {
 	d, out := o.director, o.node.Step(e)
 	now, tally := d.world.Now(), d.world.Tally()
-	if o.problem != nil || max(tally.Steps, len(d.sent)) > maxSteps {
+	if o.solution.isRunTooLarge(tally.Steps) || o.problem != nil || max(tally.Steps, len(d.sent)) > maxSteps {
 		d.aborted = true
 	}
 	if now <= d.now || d.aborted {

@@ -58,6 +58,7 @@ type run struct {
 	// be reused. It suits a run that does not check liveness.
 	fixedRandom bool
 	hasOutage   bool // see outageCost and outageLimits
+	outageCase  int  // from 0; see withOutage
 }
 
 // All returns the exercises, from easy to hard.

@@ -74,6 +74,8 @@ var goVariants = []variant{
 	{"rpc", "gives up", `body.Call, ""`, `body.Call, "unknown"`, "red: unknown only"},
 	{"rpc", "takes stale replies", "body.Call == n.Pending", "n.Pending > 0", "red: the server executes, and a client"},
 
+	{"rpc", "crashes: no log, and numbered attempts", `n.Persist(Record{body.Call, "unknown"}) @ Call int } @ Body{value} @ Body{n.Pending})`,
+		" @ Call, Try int } @ Body{value, 0} @ Body{n.Pending, n.Tries}); n.Tries++", "red: a call executes ~ server does not log"},
 	{"paxos", reference, "", "", ""},
 	{"paxos", skeleton, "", "", "blocked: every proposer"},
 	{"paxos", "ballots: old promise", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "PROMISE")`, "red: one value ~ reply to an earlier ballot"},
@@ -83,7 +85,7 @@ var goVariants = []variant{
 	{"paxos", "counts duplicates", "n.Votes[from]", "n.Votes[len(n.Votes)]", "red: one value ~ duplicate"},
 	{"paxos", "promise not logged", "n.Persist(n.Record) // the promise", "", "red: one value ~ logged"},
 	{"paxos", "value not logged", "n.Persist(n.Record) // the value", "", "red: one value"},
-	{"paxos", "ballot not logged", "n.Persist(n.Record) // the ballot", "", "red: one value"},
+	{"paxos", "ballot not logged", "n.Persist(n.Record) // the ballot", "", "red: one value ~ own last ballot"},
 	{"paxos", "accepts without promising", "n.Promised, n.Accepted, n.Value = body.Ballot,", "n.Accepted, n.Value =", "red: one value"},
 	{"paxos", "ballots: old acceptance", "body.Ballot == n.Ballot", `(body.Ballot == n.Ballot || name == "ACCEPTED")`, "red: one value ~ A proposer"},
 	{"paxos", "needs all nodes", "<= len(n.Nodes)/2", "< len(n.Nodes)", "blocked: every proposer"},
@@ -103,9 +105,13 @@ var goVariants = []variant{
 // outageVariants are correct until a wait has lasted for seconds, or have unusual but correct timers.
 var outageVariants = []variant{
 	{"two-phase-commit", "outage: aborts in the end", timeout, counting + `if n.Tries > 150 { n.enter("ABORT") }`, "red: all decide the same ~ worker that has voted"},
-	{"two-phase-commit", "outage: stops asking", timeout, counting + "if n.Tries > 150 { return }", "blocked: every worker ~ Check"},
+	{"two-phase-commit", "outage: stops asking", timeout, counting + "if n.Tries > 150 { return }", "blocked: every worker ~ is answered"},
 	{"two-phase-commit.third", "outage: commits when both are ready", "n.answer(from)",
 		`if n.Tries++; n.Tries > 150 && n.Phase == "READY" { n.decide("COMMIT") }; n.answer(from)`, "red: all decide the same ~ worker decides on a message"},
+	{"two-phase-commit", "outage: commits after a restart", restarted + " @ " + timeout,
+		guessLater + " @ " + guessing + `n.enter("COMMIT") }`, "red: all decide the same ~ worker that has voted"},
+	{"two-phase-commit", "outage: aborts after a restart", restarted + " @ " + timeout,
+		guessLater + " @ " + guessing + `n.enter("ABORT") }`, "red: all decide the same ~ worker that has voted"},
 	{"rpc", "outage: stops retrying", timeout, counting + "if n.Tries > 250 { return }", "blocked: every call"},
 	{"rpc", "outage: forgets calls", "switch latest", "if n.Tries++; n.Tries > 300 { clear(n.Latest) }; switch latest", "red: a call executes ~ server takes"},
 	{"rpc", "outage: fast retries", `"retry", 15)`, `"retry", 1)`, ""},
@@ -118,9 +124,14 @@ var outageVariants = []variant{
 const (
 	timeout  = "Timeout(name string) {"
 	counting = timeout + "n.Tries++;"
+
+	restarted  = "if len(log) > 0 {"
+	guessLater = restarted + `n.SetTimer("guess", 1000)`
+	guessing   = timeout + `if name == "guess" && n.Phase == "READY" {`
 )
 
-var roles = regexp.MustCompile("coordinator|worker|client|server|proposer|acceptor")
+// roles matches the singular, as in "a worker". A rule about "both workers" blames neither.
+var roles = regexp.MustCompile(`(coordinator|worker|client|server|proposer|acceptor)\b`)
 
 var check = testutil.Must
 
@@ -163,8 +174,6 @@ func (v variant) grade(t *testing.T, program Program) *Problem {
 	runs := testutil.Size(100, 250, 250) // fewer than the command's default, so that no bug is found only by luck
 	if v.want == "" {
 		runs = testutil.Size(15, 60, 2000)
-	} else if strings.HasPrefix(v.name, "outage") {
-		runs = DefaultRuns // its cases are enumerated
 	}
 	want, cause, _ := strings.Cut(v.want, " ~ ")
 	e := exerciseOf(v.exercise)

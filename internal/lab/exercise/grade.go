@@ -21,6 +21,7 @@ const (
 	maxFailures = 5    // that are reduced to find the smallest
 	furtherRuns = 100  // in which to look for them, after the first
 
+	maxRunSize  = 64 << 20                        // bytes of all replies in a run
 	wellBehaved = "the program follows the rules" // the invariant that a Problem violates
 )
 
@@ -31,7 +32,7 @@ type Stage struct {
 	Runs   int    `json:"-"`      // that were played
 }
 
-// Grade plays runs seeded runs of each stage, or fewer with an outage, and reports each stage as it ends.
+// Grade plays runs seeded runs of each stage (but see outageCost), and reports each stage as it ends.
 // It returns the problem in the first stage that fails, or nil. If ctx ends, the solution is too slow.
 func (e *Exercise) Grade(ctx context.Context, program Program, runs int, report func(Stage)) (p *Problem) {
 	g := grader{solution: solution{ctx: ctx, exercise: e, program: program}}
@@ -71,7 +72,7 @@ func (g *grader) grade(s stage, runs int) *Problem {
 		f := g.play(s, uint64(seed))
 		g.played++
 		if f.run.hasOutage {
-			runs -= outageCost - 1
+			runs = max(runs-(outageCost-1), DefaultRuns/outageCost) // always enough for all outageCases
 		}
 		if f.Failure == nil {
 			continue
@@ -93,7 +94,7 @@ func (g *grader) grade(s stage, runs int) *Problem {
 }
 
 func (g *grader) play(s stage, seed uint64) failure {
-	r := &run{seed: seed, Scenario: sim.Scenario{
+	r := &run{seed: seed, hasOutage: s.name == outageStage, outageCase: int(seed - 1), Scenario: sim.Scenario{
 		Title: g.exercise.Title + ": " + s.name, Faults: s.faults, Calm: 50 * ms, End: 500 * ms,
 		DescribeRecord: describeRecord,
 	}}
@@ -139,6 +140,8 @@ func (g *grader) rules(r *run) []sim.Invariant {
 			Always: eachNode(func(w *sim.World, n *node) error {
 				if t := w.Tally(); max(t.Steps, t.Messages) > maxSteps {
 					return violate(problem(Floods, "more than %d events or messages in %v; look for an endless exchange or a very short timer", maxSteps, w.Now()))
+				} else if g.isRunTooLarge(t.Steps) {
+					return violate(problem(Floods, "more than %d MiB of replies in %v; keep states, records and messages small", maxRunSize>>20, w.Now()))
 				} else if len(w.History()) > maxNotices {
 					return violate(problem(Floods, "more than %d notices in %v; do not keep reporting what has not changed", maxNotices, w.Now()))
 				} else if len(w.Log(n.id)) > maxNotices {

@@ -5,6 +5,7 @@ package exercise
 import (
 	"context"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -46,6 +47,9 @@ func TestMisbehavingPrograms(t *testing.T) {
 		{"floods: more than 3000 events", replying(",'timers':[{'name':'again','ms':0}]")},
 		{"floods: more than 3000 events", replying(",'send':[{'to':1,'name':'A'},{'to':2,'name':'B'}]")},
 		{"persisted more than 300 records", replying(",'persist':[1],'timers':[{'name':'again','ms':1}]")},
+		{"floods: more than 64 MiB", replying(",'timers':[{'name':'again','ms':0}]" + strings.Repeat(" ", 50_000))},
+		// Each run is below that limit, but their sum is not.
+		{"blocked: ", replying(",'timers':[{'name':'again','ms':4}]" + strings.Repeat(" ", 50_000))},
 		{"floods: more than 300 notices", replying(",'notify':[{'name':'prepare'}]")},
 		{"not deterministic: one event", replying(",'state':$$")},
 		{"not deterministic: one event", replying(",'state':$id")},
@@ -96,5 +100,24 @@ func TestOrderOfKeysIsIgnored(t *testing.T) {
 	state := func(text string) string { return reply{State: []byte(text)}.canonical() }
 	if state(`{"a":1, "b":2}`) != state(`{"b":2,"a":1}`) || state(`[1,2]`) == state(`[2,1]`) {
 		t.Error("only the order of an object's keys may differ")
+	}
+}
+
+func TestEveryOutageIsPlayed(t *testing.T) {
+	testutil.NeedTools(t, "sh")
+	e := find("paxos") // which has other runs in between
+	played := map[int]bool{}
+	e.stages = []stage{{name: outageStage, setUp: func(r *run, random *rand.Rand) {
+		paxosOutage(r, random)
+		if r.Done != nil { // set by withOutage
+			played[r.outageCase] = true
+		}
+		r.Invariants = nil
+	}}}
+	p := e.Grade(t.Context(), Program{Command: []string{"sh", "-c", replying("")}, Timeout: time.Minute}, 1, func(Stage) {})
+	for i := range outageCases {
+		if !played[i] {
+			t.Fatalf("case %d is not played: %v", i, p)
+		}
 	}
 }

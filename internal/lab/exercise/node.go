@@ -45,6 +45,7 @@ func (n *node) Step(e machine.Event) (out machine.Effects) {
 		n.command, n.notices = command, 0
 	}
 	n.event, n.answer = e, n.solution.answer(n.input(e))
+	n.solution.runSize += n.size
 	if n.problem != nil {
 		return out
 	}

@@ -17,10 +17,10 @@ const (
 	outageCost   = 20 // a run with an outage counts as this many of the runs of its stage
 	outageLimits = 30 // and multiplies maxSteps and maxNotices by this
 	outageRounds = 4  // of messages, before each of which an outage can begin
-	outageCases  = outageRounds * uint64(len(outages))
+	outageCases  = outageRounds * len(outages)
 )
 
-var outages = [...]sim.Script{
+var outages = [...]sim.Script{ // At is relative to the start of the outage
 	{{Do: sim.Cut, From: "1", To: "2,3", Both: true}},
 	{{Do: sim.Crash, From: "1"}},
 	{{Do: sim.Cut, From: "1", To: "2,3"}},
@@ -28,23 +28,23 @@ var outages = [...]sim.Script{
 	{{Do: sim.Cut, From: "2", To: "1,3", Both: true}},
 	{{Do: sim.Crash, From: "3"}},
 	{{Do: sim.Crash, From: "1", What: "persist"}},
-	{{Do: sim.Cut, From: "1", To: "2,3", Both: true}, {Do: sim.Crash, From: "2", For: ms}},
+	{{Do: sim.Cut, From: "1", To: "2,3", Both: true}, {Do: sim.Crash, From: "2", At: longestTimeout, For: ms}},
+	{{Do: sim.Cut, From: "2", To: "1,3", Both: true}, {Do: sim.Crash, From: "2", At: longestTimeout, For: ms}},
 }
 
 // withOutage adds one long fault to a run, which exposes a solution that gives up, forgets or
-// guesses after some time. The stage has few runs, so consecutive seeds enumerate the cases.
+// guesses after some time. The stage has few runs, so r.outageCase enumerates the cases.
 func withOutage(setUp func(*run, *rand.Rand)) func(*run, *rand.Rand) {
 	return func(r *run, random *rand.Rand) {
-		r.hasOutage = true
 		setUp(r, random)
-		d, turn := newDirector(r), int(r.seed-1)
-		round := 1 + turn%outageRounds
+		d := newDirector(r)
+		round := 1 + r.outageCase%outageRounds
 		for range round {
 			before := len(d.sent)
 			d.advanceUntil(d.now+longestTimeout, nothing, func() bool { return len(d.sent) > before })
 		}
-		for _, f := range outages[turn/outageRounds%len(outages)] {
-			f.At, f.For = max(0, d.now-latency/2), cmp.Or(f.For, outage)
+		for _, f := range outages[r.outageCase/outageRounds%len(outages)] {
+			f.At, f.For = f.At+max(0, d.now-latency/2), cmp.Or(f.For, outage)
 			f.Count = round // for a crash after a record
 			r.script = append(r.script, f)
 		}

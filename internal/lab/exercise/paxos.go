@@ -85,16 +85,16 @@ func paxosSharedAcceptor(r *run, random *rand.Rand) {
 // an acceptor's memory instead.
 func paxosOutage(r *run, random *rand.Rand) {
 	if r.seed%5 == 0 {
-		r.hasOutage = true
 		b := newBallots(r, random)
 		expiredPromise(b, "1", "2", "3")
 		b.finish()
 		return
 	}
+	r.outageCase -= int(r.seed / 5) // those runs use no case
 	withOutage(func(r *run, random *rand.Rand) {
 		paxosRun(0)(r, random)
 		r.command(0, 1, "propose", 100)
-		if r.seed <= outageCases {
+		if r.outageCase < outageCases {
 			r.command(outage-longestTimeout, 2, "propose", 200)
 		}
 	})(r, random)
@@ -105,7 +105,7 @@ func paxosCauses() []cause {
 		{"a decided value was proposed", nil, "Check where the value came from. The empty value in a promise must not be adopted, and an accepted one must survive a restart."},
 		{"one value is decided", lacksMajority, "A proposer ends a phase without a majority. It must not count a duplicate or a reply to an earlier ballot, or settle for fewer replies."},
 		{"one value is decided", forgetsReply, "An acceptor replies without having logged its promise or the accepted value, and forgets it in a crash."},
-		{"one value is decided", nil, "Check that each ballot is unique, counts no reply to an earlier ballot, and has one value: that of the highest accepted ballot, if any. Promises and accepted values must never expire or be lost in a crash."},
+		{"one value is decided", nil, "Check that each ballot is unique, counts no reply to an earlier ballot, and has one value: that of the highest accepted ballot, if any. Promises and accepted values must never expire or be lost in a crash. A node must also log its own last ballot, so that it does not reuse it after a restart."},
 		{"every proposer learns the decision", nil, "Check that both phases are answered, that a majority suffices, and that higher ballots follow, after random waits, for as long as it takes."},
 	}
 }

@@ -77,21 +77,22 @@ func rpcRun(r *run, random *rand.Rand) {
 }
 
 func rpcCauses() []cause {
-	// firstExecution returns the step that gave the last notice before, for the same request, or nil.
-	firstExecution := func(e evidence) *reaction {
-		again := e.last()
-		return e.first(server, func(s *reaction) bool {
-			return s != again && slices.Equal(s.notices, again.notices) && sameContent(s.Message, again.Message)
-		})
+	firstExecution := func(e evidence) *reaction { // of the call that has executed twice, or nil
+		return e.first(server, func(s *reaction) bool { return s != e.last() && slices.Equal(s.notices, e.last().notices) })
 	}
-	repeats := func(e evidence) bool { return firstExecution(e) != nil }
-	forgets := func(e evidence) bool { return repeats(e) && e.crashedBetween(firstExecution(e), e.last()) }
+	repeats := func(e evidence) bool {
+		return firstExecution(e) != nil && sameContent(firstExecution(e).Message, e.last().Message)
+	}
+	forgets := func(e evidence) bool {
+		first := firstExecution(e)
+		return first != nil && e.crashedBetween(first, e.last()) && (repeats(e) || !first.logged)
+	}
 	givesUp := func(e evidence) bool { return e.last().Kind == trace.Timer }
 	return []cause{
 		{"the server executes, and a client ends its current call once", nil, "Check the name and value of the last notice. A duplicate reply, or the reply to an earlier call, must not end a call."},
 		{"a call executes at most once", forgets, "The server does not log a call when it starts to execute it, or does not recover those records."},
 		{"a call executes at most once", repeats, "The server takes a repeated request for a new one: while the call executes, after a later call, or after a long time."},
-		{"a call executes at most once", nil, "Check that all requests for a call identify it in the same way, and that only the first is executed."},
+		{"a call executes at most once", nil, "Check that all requests for a call identify it in the same way, and that only the first is executed. After a restart, the log must tell which calls have started."},
 		{"a call that returns is done", nil, "Check that return follows the command done for the same call, and that a call which a crash has interrupted ends with unknown."},
 		{"unknown only after a crash of the server", givesUp, "A client gives up at a timeout. Silence does not prove a crash, so it must keep retrying."},
 		{"unknown only after a crash of the server", nil, "Check that a call which is in progress or done, however long ago, is not taken for an interrupted one."},

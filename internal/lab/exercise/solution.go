@@ -22,10 +22,12 @@ type solution struct {
 	events   []input // those with a reply, in the order of their first use
 	size     int
 	problems int
+	runSize  int // bytes of the replies in the current run, remembered or not
 }
 
 type answer struct {
 	reply
+	size    int // bytes of its line
 	problem *Problem
 }
 
@@ -61,6 +63,7 @@ func (s *solution) ask(in input) (a answer) {
 	}
 	var line []byte
 	if line, a.problem = s.process.exchange(event); a.problem == nil {
+		a.size = len(line)
 		s.size += len(event) + len(line)
 		a.reply, a.problem = s.exercise.parseReply(line, s.process.events)
 	}
@@ -75,6 +78,14 @@ func (s *solution) ask(in input) (a answer) {
 		}
 	}
 	return a
+}
+
+// isRunTooLarge must be called after each step, with the number of steps in the run so far.
+func (s *solution) isRunTooLarge(steps int) bool {
+	if steps == 1 {
+		s.runSize = 0
+	}
+	return s.runSize > maxRunSize
 }
 
 // stop ends the process if there is one, and returns the end of its standard error.

@@ -28,8 +28,10 @@ func commitRun(r *run, random *rand.Rand) {
 	r.command(0, 1, "begin", 0)
 	r.promised = 1
 	refuser := nodeID(2 + random.IntN(5)) // often none of the nodes
-	if r.hasOutage && r.seed <= outageCases {
-		refuser = nodeID(4) // each outage meets a transaction that can commit
+	if r.hasOutage && r.outageCase < outageCases-outageRounds {
+		refuser = nodeID(4) // the transaction can commit
+	} else if r.hasOutage && r.outageCase < outageCases {
+		refuser = nodeID(3) // in the last of the outages it aborts, even if the coordinator never times out
 	}
 	// The reason for a no, such as a lock that is held, does not survive a crash.
 	refuses := func(w *sim.World, id machine.NodeID, asked time.Duration) bool {
@@ -106,17 +108,18 @@ func commitCauses() []cause {
 	}
 	return []cause{
 		{"commit only if all vote yes", countsVoteTwice, "The coordinator counts messages instead of their senders, so a duplicate counts as the other vote."},
-		{"commit only if all vote yes", nil, "Check that a vote to commit follows the command yes, and that a commit needs such a vote from both nodes."},
+		{"commit only if all vote yes", anyVoter(decidedAlone), "A worker that has voted to commit decides on its own. It must wait for the decision, also after a restart."},
+		{"commit only if all vote yes", nil, "Check that a vote to commit follows the command yes, and that a commit needs such a vote from both workers."},
 		{"all decide the same", anyVoter(forgotAbort), "A worker does not log its abort, so after a restart it votes to commit."},
 		{"all decide the same", anyVoter(votedAfterAbort), "A worker votes to commit although it has already aborted."},
 		{"all decide the same", forgotDecision, "The coordinator does not log its decision before announcing it, so after a restart it decides differently."},
 		{"all decide the same", decidedTwice, "The coordinator decides a second time, at a late vote, a timeout or a restart."},
 		{"all decide the same", anyVoter(forgotVote), "A worker does not log its vote before sending it, so after a restart it decides on its own."},
-		{"all decide the same", anyVoter(followedUndecidedWorker), "A worker decides on a message from one that has not made that decision. Two that have voted to commit must both wait, and one that answers with abort must itself abort."},
+		{"all decide the same", anyVoter(followedUndecidedWorker), "A worker decides on a message from another worker that has not made that decision. Two workers that have voted to commit must both wait, and a worker that answers with abort must itself abort."},
 		{"all decide the same", anyVoter(decidedAlone), "A worker that has voted to commit decides on its own. It must wait for the decision however long that takes, also after a restart."},
 		{"all decide the same", nil, "Check where each of the two decisions came from. No timeout, late message or restart may undo a decision or a vote to commit."},
 		{"abort only for a reason", nil, "Check that every vote is sent and recognized, and that no timer expires before the votes arrive or after the decision."},
-		{"every worker decides", nil, "Check that a timeout ends the wait before a vote, and that the decision is made, asked for, repeated and reported, also after a restart or a long outage."},
+		{"every worker decides", nil, "Check that a timeout ends the wait before a vote, that the decision is made, asked for and reported, and that every question about it is answered, also after a restart or a long outage."},
 	}
 }
 

@@ -140,8 +140,6 @@ func (g *grader) rules(r *run) []sim.Invariant {
 			Always: eachNode(func(w *sim.World, n *node) error {
 				if t := w.Tally(); max(t.Steps, t.Messages) > maxSteps {
 					return violate(problem(Floods, "more than %d events or messages in %v; look for an endless exchange or a very short timer", maxSteps, w.Now()))
-				} else if g.isRunTooLarge(t.Steps) {
-					return violate(problem(Floods, "more than %d MiB of replies in %v; keep states, records and messages small", maxRunSize>>20, w.Now()))
 				} else if len(w.History()) > maxNotices {
 					return violate(problem(Floods, "more than %d notices in %v; do not keep reporting what has not changed", maxNotices, w.Now()))
 				} else if len(w.Log(n.id)) > maxNotices {
@@ -150,6 +148,13 @@ func (g *grader) rules(r *run) []sim.Invariant {
 				return nil
 			}),
 		},
+		{Name: wellBehaved, Always: func(w *sim.World) error { // also while no node is up
+			if g.isRunTooLarge(w.Tally().Steps) {
+				const advice = "keep states, records and messages small"
+				return violate(problem(Floods, "more than %d MiB of replies in %v; %s", maxRunSize>>20, w.Now(), advice))
+			}
+			return nil
+		}},
 	}
 }
 

@@ -99,6 +99,9 @@ func commitCauses() []cause {
 		hasLogged := e.has(func(s *reaction) bool { return s.Node == vote.Node && s.logged && s.Seq <= vote.Seq })
 		return decidedAlone(e, vote, decision, outcome) && !hasLogged && e.crashedBetween(vote, decision)
 	}
+	committedAlone := func(e evidence, vote, decision *reaction, outcome string) bool {
+		return outcome == "commit" && decidedAlone(e, vote, decision, outcome)
+	}
 	decidedTwice := func(e evidence) bool {
 		return e.report(coordinator, "commit") != nil && e.report(coordinator, "abort") != nil
 	}
@@ -108,7 +111,7 @@ func commitCauses() []cause {
 	}
 	return []cause{
 		{"commit only if all vote yes", countsVoteTwice, "The coordinator counts messages instead of their senders, so a duplicate counts as the other vote."},
-		{"commit only if all vote yes", anyVoter(decidedAlone), "A worker that has voted to commit decides on its own. It must wait for the decision, also after a restart."},
+		{"commit only if all vote yes", anyVoter(committedAlone), "A worker that has voted to commit decides on its own. It must wait for the decision, also after a restart."},
 		{"commit only if all vote yes", nil, "Check that a vote to commit follows the command yes, and that a commit needs such a vote from both workers."},
 		{"all decide the same", anyVoter(forgotAbort), "A worker does not log its abort, so after a restart it votes to commit."},
 		{"all decide the same", anyVoter(votedAfterAbort), "A worker votes to commit although it has already aborted."},

@@ -115,7 +115,8 @@ func (n narrator) stepEnd(from, end int) int {
 			isUnrelated := wait > 0 || e.Kind == trace.Receive
 			isFull := isUnrelated && len(strings.Join(n.sentences(from, last), " ")) > maxCaption/2
 			bordersFault := hasFault && wait > 0 || !hasFault && n.isFault(e)
-			if bordersFault || isArrival || isFull || wait >= minWait {
+			hidesFault := n.isFault(e) && len(strings.Join(n.sentences(from, i+1), " ")) > maxCaption
+			if bordersFault || hidesFault || isArrival || isFull || wait >= minWait {
 				return last
 			}
 		}

@@ -104,10 +104,11 @@ function beatsOf(messages, from, n) {
 // thinOut leaves out messages until no label covers another, since nobody has chosen those of a variation.
 function thinOut(messages, from, n) {
   drawBeat(messages, from, n);
-  const boxes = [...at("drawing").querySelectorAll(".card, .chip")].map(boxOf), slack = 50; // square pixels
-  const isCrowded = boxes.some((box, i) => i >= cards.size && boxes.slice(0, i).some(other => overlap(box, other) > slack));
-  const [spare] = ["arrived", "flying", "lost"].flatMap(fate => messages.filter(a => fateAt(a, n) === fate));
-  return isCrowded && messages.length > 1 ? thinOut(messages.filter(a => a !== spare), from, n) : messages;
+  const parts = [...at("drawing").querySelectorAll(".card, .chip")], slack = 50; // square pixels
+  const crowded = parts.filter(a => parts.some(b => a !== b && overlap(boxOf(a), boxOf(b)) > slack));
+  const inTheWay = messages.filter(a => crowded.some(part => part.dataset.message === String(a.message.id)));
+  const [spare] = ["arrived", "flying", "lost"].flatMap(fate => inTheWay.filter(a => fateAt(a, n) === fate));
+  return spare && messages.length > 1 ? thinOut(messages.filter(a => a !== spare), from, n) : messages;
 }
 
 // drawPicture shows step i. With animate, it plays what has happened since the step before.

@@ -8,7 +8,7 @@ const violationAt = n => violations.events.find(e => e.kind === "violation" && n
 
 // violators returns the nodes that the verdict names, or else the one that has taken the last step.
 function violators() {
-  const {facts, reason} = played.verdict, deed = reason.split(", but ").at(-1); // without what was expected
+  const {facts, reason} = played.verdict, deed = reason.replace(/.* ordered \w+, but /, ""); // an order is no violation
   const mentions = name => ` ${deed.replace(/\W+/g, " ")} `.includes(` ${name} `);
   const isNamed = node => mentions(verdictName(node)) || mentions(node.length > 1 ? node : `node ${node}`);
   const named = facts?.nodes ?? header.nodes.filter(isNamed);

@@ -1,4 +1,4 @@
-# Alerting rules for Prometheus. docs/monitoring.md says what to do about each.
+# Alerting rules for Prometheus. Each description says what to do; docs/ is WeensyDB's manual.
 groups:
   - name: weensydb
     rules:
@@ -8,6 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus cannot scrape the server.
+          description: Read the server log.
 
       - alert: WeensyDBNotReady
         expr: weensydb_ready == 0
@@ -15,12 +16,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The server is not ready for requests.
+          description: Read the server log.
 
       - alert: WeensyDBStorageFailed
         expr: weensydb_wal_failed == 1
         labels: {severity: critical}
         annotations:
           summary: The write-ahead log has failed, and the server is stopping.
+          description: Check the disk. See docs/troubleshooting.md#a-disk-died
 
       - alert: WeensyDBDiskFull
         expr: weensydb_wal_disk_full == 1
@@ -28,6 +31,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The write-ahead log is out of disk space.
+          description: Free disk space. See docs/troubleshooting.md#a-disk-died
 
       - alert: WeensyDBSnapshotsFailing
         expr: weensydb_snapshot_failed == 1
@@ -35,6 +39,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Snapshots fail, so the write-ahead log is not truncated.
+          description: The server log gives the cause, such as a full disk. See docs/troubleshooting.md#a-disk-died
 
       - alert: WeensyDBBackupOverdue
         # The limit suits a daily backup. A database that has never had one lacks the metric.
@@ -43,6 +48,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The last verified backup is more than 26 hours old.
+          description: Find out why the scheduled backup fails. See docs/troubleshooting.md#backups-fail
 
       - alert: WeensyDBSlowFsync
         expr: histogram_quantile(0.99, rate(weensydb_wal_fsync_duration_seconds_bucket[5m])) > 0.1
@@ -50,6 +56,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The 99th percentile of fsync exceeds 100 ms.
+          description: Check the disk. See docs/troubleshooting.md#requests-are-slow
 
       - alert: WeensyDBSlowRequests
         expr: histogram_quantile(0.95, sum without (kind) (rate(weensydb_request_duration_seconds_bucket[5m]))) > 0.1
@@ -57,6 +64,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 5% of requests take over 100 ms.
+          description: Run 'weensydb stats slowlog --each'. See docs/troubleshooting.md#requests-are-slow
 
       - alert: WeensyDBMemoryNearlyFull
         # A cache, which is normally full, has no write-ahead log. A database that evicts is also
@@ -71,14 +79,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Less than 10% of the memory is free. A full database refuses writes.
-          description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+          description: Run 'weensydb health', and find the largest prefix with 'weensydb keys --summary'. See docs/troubleshooting.md#memory-is-full
 
       - alert: WeensyDBWritesRefused
         expr: increase(weensydb_refused_writes_total{reason="no_memory"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: Writes are refused for lack of memory.
-          description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+          description: Run 'weensydb health', and find the largest prefix with 'weensydb keys --summary'. See docs/troubleshooting.md#memory-is-full
 
       - alert: WeensyDBQuotaNearlyFull
         expr: weensydb_quota_fullest_ratio > 0.9
@@ -86,14 +94,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Data that cannot be evicted takes more than 90% of a quota.
-          description: To find the prefix, run 'weensydb stats quotas --each'.
+          description: To find the prefix, run 'weensydb stats quotas --each'. See docs/troubleshooting.md#memory-is-full
 
       - alert: WeensyDBQuotaFull
         expr: increase(weensydb_refused_writes_total{reason="quota"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: Writes to a prefix are refused because its quota is full.
-          description: To find the prefix, run 'weensydb stats quotas --each'.
+          description: To find the prefix, run 'weensydb stats quotas --each'. See docs/troubleshooting.md#memory-is-full
 
       - alert: WeensyDBConnectionsNearLimit
         expr: weensydb_connections / weensydb_connections_limit > 0.9
@@ -101,6 +109,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 90% of the connections are in use.
+          description: Look for leaked connections and slow clients. See docs/operations.md#slow-clients
 
       - alert: WeensyDBSheddingClients
         expr: sum without (reason) (rate(weensydb_shed_clients_total{reason=~"connection_limit|reclaimed_.*"}[5m])) > 0
@@ -108,12 +117,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Clients are shed for lack of connections or buffer memory.
+          description: Look for leaked connections and slow clients. See docs/operations.md#slow-clients
 
       - alert: WeensyDBPreparedTransactionStuck
         expr: weensydb_prepared_oldest_age_seconds > 300
         labels: {severity: critical}
         annotations:
           summary: A prepared transaction has held its keys for over 5 minutes.
+          description: List the transactions with 'weensydb prepared'. See docs/operations.md#stuck-prepared-transactions
 
       - alert: WeensyDBLoginFailures
         expr: rate(weensydb_login_failures_total[5m]) > 0.1
@@ -121,12 +132,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 6 logins a minute fail.
+          description: Read the server log.
 
       - alert: WeensyDBCertificateExpiring
         expr: weensydb_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: The TLS certificate expires within 14 days.
+          description: Renew the certificate. See docs/maintenance.md#renew-the-certificates
 
       - alert: WeensyDBReloadFailed
         expr: weensydb_reload_failed == 1
@@ -134,6 +147,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A reload failed. The previous certificates, users or quotas are still in use.
+          description: The server log gives the cause. Correct the file, which the server then reloads.
 
       - alert: WeensyDBNoLeader
         expr: weensydb_cluster_has_leader == 0
@@ -141,12 +155,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The node has no leader, so it cannot serve the data of its cluster or shard.
+          description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
       - alert: WeensyDBFrequentLeaderChanges
         expr: increase(weensydb_cluster_leader_changes_total[15m]) > 5
         labels: {severity: warning}
         annotations:
           summary: The leader has changed more than 5 times in 15 minutes.
+          description: Check the disks and the network, or raise --election-timeout.
 
       - alert: WeensyDBNodeLagging
         expr: weensydb_cluster_lag_entries > 1000
@@ -154,6 +170,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The node is more than 1,000 entries behind the leader.
+          description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
       - alert: WeensyDBClockSkew
         expr: abs(weensydb_cluster_clock_skew_seconds) > 1
@@ -161,6 +178,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clocks of the nodes differ by more than 1 second.
+          description: Synchronize the clocks.
 
       - alert: WeensyDBNodeUnprotected
         expr: weensydb_health_condition{condition="node_unprotected"} == 1
@@ -168,6 +186,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A node runs without the users or the client CA that other nodes require.
+          description: Find the node with 'weensydb health', and restart it with its --auth-file or --tls-client-ca.
 
       - alert: WeensyDBShardUnavailable
         # A shard without slots is still joining, and no request needs it.
@@ -176,6 +195,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The node cannot reach the leader of a shard, so requests for its keys fail.
+          description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
       - alert: WeensyDBMovesStalled
         expr: (weensydb_shard_moving == 1 or weensydb_shard_moves_blocked == 1) unless increase(weensydb_shard_moves_total[15m]) > 0
@@ -183,6 +203,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Slots should move between shards, but no move completes.
+          description: Run 'weensydb cluster status' for the cause, such as a full shard or an open prepared transaction.
 
   - name: weensydb-archiver
     rules:
@@ -195,6 +216,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus has no metrics of the archiver.
+          description: Read the archiver's log. See docs/troubleshooting.md#backups-fail
 
       - alert: WeensyDBArchiveStalled
         expr: time() - weensydb_archive_restorable_timestamp_seconds > 300
@@ -202,6 +224,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The last 5 minutes cannot be restored from the archive.
+          description: Read the archiver's log. See docs/troubleshooting.md#backups-fail
 
       - alert: WeensyDBArchiveBaseOverdue
         expr: time() - (weensydb_archive_base_timestamp_seconds > 0) > 3 * weensydb_archive_base_interval_seconds
@@ -209,18 +232,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The archive has missed two bases.
+          description: Read the archiver's log. With shards, an open prepared transaction prevents bases.
 
       - alert: WeensyDBArchiveGap
         expr: time() - weensydb_archive_gap_timestamp_seconds < 6 * 3600
         labels: {severity: warning}
         annotations:
           summary: The archive has had a gap in the last 6 hours.
+          description: Run 'weensydb archive log' for the cause. The usual remedy is a larger --retain-log.
 
       - alert: WeensyDBArchiveNewDatabase
         expr: time() - weensydb_archive_new_database_timestamp_seconds < 6 * 3600
         labels: {severity: critical}
         annotations:
           summary: The server has a new database in place of the archived one.
+          description: Unless you have restored the server, it has lost its directory. The archive still has the old database.
 
       - alert: WeensyDBArchiveClockSkew
         expr: abs(weensydb_archive_clock_difference_seconds) > 2
@@ -228,6 +254,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clocks of the server and the archiver differ by more than 2 seconds.
+          description: Synchronize the clocks.
 
       - alert: WeensyDBArchiveUnverified
         expr: >-
@@ -237,3 +264,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The archive has not been verified for a week.
+          description: Run 'weensydb archive verify', with the key if the archive is encrypted.

@@ -17,6 +17,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The last verified backup is more than 26 hours old.
+              description: Find out why the scheduled backup fails. See docs/troubleshooting.md#backups-fail
 
   - interval: 1h
     input_series:
@@ -29,6 +30,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The archive has had a gap in the last 6 hours.
+              description: Run 'weensydb archive log' for the cause. The usual remedy is a larger --retain-log.
 
   - interval: 1h
     input_series:
@@ -41,6 +43,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The server has a new database in place of the archived one.
+              description: Unless you have restored the server, it has lost its directory. The archive still has the old database.
 
   - interval: 1h
     input_series:
@@ -57,6 +60,8 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The archive has not been verified for a week.
+              description: Run 'weensydb archive verify', with the key if the archive is encrypted.
           - exp_labels: {instance: gap, severity: warning}
             exp_annotations:
               summary: The archive has not been verified for a week.
+              description: Run 'weensydb archive verify', with the key if the archive is encrypted.

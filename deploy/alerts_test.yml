@@ -13,6 +13,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical, job: weensydb}
             exp_annotations:
               summary: Prometheus cannot scrape the server.
+              description: Read the server log.
 
   - interval: 1m
     input_series:
@@ -25,6 +26,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The server is not ready for requests.
+              description: Read the server log.
 
   - interval: 1m
     input_series:
@@ -37,6 +39,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The write-ahead log has failed, and the server is stopping.
+              description: Check the disk. See docs/troubleshooting.md#a-disk-died
 
   - interval: 1m
     input_series:
@@ -49,6 +52,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The write-ahead log is out of disk space.
+              description: Free disk space. See docs/troubleshooting.md#a-disk-died
 
   - interval: 1m
     input_series:
@@ -61,6 +65,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Snapshots fail, so the write-ahead log is not truncated.
+              description: The server log gives the cause, such as a full disk. See docs/troubleshooting.md#a-disk-died
 
   - interval: 1m
     input_series:
@@ -77,6 +82,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The 99th percentile of fsync exceeds 100 ms.
+              description: Check the disk. See docs/troubleshooting.md#requests-are-slow
 
   - interval: 1m
     input_series:
@@ -93,6 +99,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: More than 5% of requests take over 100 ms.
+              description: Run 'weensydb stats slowlog --each'. See docs/troubleshooting.md#requests-are-slow
 
   - interval: 1m
     input_series:
@@ -123,15 +130,15 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
-              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+              description: Run 'weensydb health', and find the largest prefix with 'weensydb keys --summary'. See docs/troubleshooting.md#memory-is-full
           - exp_labels: {instance: pinned, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
-              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+              description: Run 'weensydb health', and find the largest prefix with 'weensydb keys --summary'. See docs/troubleshooting.md#memory-is-full
           - exp_labels: {instance: refuses, severity: warning}
             exp_annotations:
               summary: Less than 10% of the memory is free. A full database refuses writes.
-              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+              description: Run 'weensydb health', and find the largest prefix with 'weensydb keys --summary'. See docs/troubleshooting.md#memory-is-full
 
   - interval: 1m
     input_series:
@@ -147,21 +154,21 @@ tests:
           - exp_labels: {instance: shared, severity: warning}
             exp_annotations:
               summary: Data that cannot be evicted takes more than 90% of a quota.
-              description: To find the prefix, run 'weensydb stats quotas --each'.
+              description: To find the prefix, run 'weensydb stats quotas --each'. See docs/troubleshooting.md#memory-is-full
       - alertname: WeensyDBQuotaFull
         eval_time: 20m
         exp_alerts:
           - exp_labels: {instance: shared, severity: critical, reason: quota}
             exp_annotations:
               summary: Writes to a prefix are refused because its quota is full.
-              description: To find the prefix, run 'weensydb stats quotas --each'.
+              description: To find the prefix, run 'weensydb stats quotas --each'. See docs/troubleshooting.md#memory-is-full
       - alertname: WeensyDBWritesRefused
         eval_time: 20m
         exp_alerts:
           - exp_labels: {instance: bad, severity: critical, reason: no_memory}
             exp_annotations:
               summary: Writes are refused for lack of memory.
-              description: To find the prefix that fills the memory, run 'weensydb keys --summary' or 'weensydb stats quotas'.
+              description: Run 'weensydb health', and find the largest prefix with 'weensydb keys --summary'. See docs/troubleshooting.md#memory-is-full
 
   - interval: 1m
     input_series:
@@ -176,6 +183,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: More than 90% of the connections are in use.
+              description: Look for leaked connections and slow clients. See docs/operations.md#slow-clients
 
   - interval: 1m
     input_series:
@@ -188,6 +196,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Clients are shed for lack of connections or buffer memory.
+              description: Look for leaked connections and slow clients. See docs/operations.md#slow-clients
 
   - interval: 1m
     input_series:
@@ -200,6 +209,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: A prepared transaction has held its keys for over 5 minutes.
+              description: List the transactions with 'weensydb prepared'. See docs/operations.md#stuck-prepared-transactions
 
   - interval: 1m
     input_series:
@@ -212,6 +222,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: More than 6 logins a minute fail.
+              description: Read the server log.
 
   - interval: 1m
     input_series:
@@ -224,6 +235,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The TLS certificate expires within 14 days.
+              description: Renew the certificate. See docs/maintenance.md#renew-the-certificates
 
   - interval: 1m
     input_series:
@@ -236,6 +248,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: A reload failed. The previous certificates, users or quotas are still in use.
+              description: The server log gives the cause. Correct the file, which the server then reloads.
 
   - interval: 1m
     input_series:
@@ -248,6 +261,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The node has no leader, so it cannot serve the data of its cluster or shard.
+              description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
   - interval: 1m
     input_series:
@@ -260,6 +274,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The leader has changed more than 5 times in 15 minutes.
+              description: Check the disks and the network, or raise --election-timeout.
 
   - interval: 1m
     input_series:
@@ -272,6 +287,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The node is more than 1,000 entries behind the leader.
+              description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
   - interval: 1m
     input_series:
@@ -284,6 +300,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The clocks of the nodes differ by more than 1 second.
+              description: Synchronize the clocks.
 
   - interval: 1m
     input_series:
@@ -296,6 +313,7 @@ tests:
           - exp_labels: {instance: bad, condition: node_unprotected, severity: critical}
             exp_annotations:
               summary: A node runs without the users or the client CA that other nodes require.
+              description: Find the node with 'weensydb health', and restart it with its --auth-file or --tls-client-ca.
 
   - interval: 1m
     input_series:
@@ -312,6 +330,7 @@ tests:
           - exp_labels: {instance: a, shard: "1", severity: critical}
             exp_annotations:
               summary: The node cannot reach the leader of a shard, so requests for its keys fail.
+              description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
   - interval: 1m
     input_series:
@@ -328,6 +347,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Slots should move between shards, but no move completes.
+              description: Run 'weensydb cluster status' for the cause, such as a full shard or an open prepared transaction.
 
   - interval: 1m
     input_series:
@@ -342,9 +362,11 @@ tests:
           - exp_labels: {instance: bad, job: weensydb-archiver, severity: critical}
             exp_annotations:
               summary: Prometheus has no metrics of the archiver.
+              description: Read the archiver's log. See docs/troubleshooting.md#backups-fail
           - exp_labels: {namespace: bad, job: weensydb-archiver, severity: critical}
             exp_annotations:
               summary: Prometheus has no metrics of the archiver.
+              description: Read the archiver's log. See docs/troubleshooting.md#backups-fail
 
   - interval: 1m
     input_series:
@@ -357,6 +379,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The last 5 minutes cannot be restored from the archive.
+              description: Read the archiver's log. See docs/troubleshooting.md#backups-fail
 
   - interval: 1m
     input_series:
@@ -371,6 +394,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The archive has missed two bases.
+              description: Read the archiver's log. With shards, an open prepared transaction prevents bases.
 
   - interval: 1m
     input_series:
@@ -383,3 +407,4 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: The clocks of the server and the archiver differ by more than 2 seconds.
+              description: Synchronize the clocks.

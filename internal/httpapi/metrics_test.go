@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -141,7 +142,7 @@ const (
 	alertsFile = "../../deploy/alerts.yml"
 	alertTests = "../../deploy/alerts_test.yml"
 	dayTests   = "../../deploy/alerts_days_test.yml"
-	manualPage = "../../docs/monitoring.md"
+	namesFile  = "testdata/metrics.txt"
 )
 
 // archiverMetrics returns the metrics of an archiver, without those of the process.
@@ -202,15 +203,25 @@ func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	s, _, _ := fullSite(t)
 	_, body := s.get("/metrics")
 	body += archiverMetrics()
-	page, rules := read(manualPage), read(alertsFile)
-	const metric, alert = `\b(weensydb_\w+)`, `\b(WeensyDB[A-Z]\w+)`
-	exported := find(`# TYPE `+metric, body)
-	within(exported, find(metric, page), "is not documented")
-	within(find(metric, page), exported, "is documented, but not exported")
-	within(find(`(?:reason|kind|operation|role)="(\w+)"`, body), find("`(\\w+)`", page), "is a label value that is not documented")
+	pages, _ := filepath.Glob("../../docs/*.md") // the patterns are valid
+	devPages, _ := filepath.Glob("../../docs/dev/*.md")
+	manual, rules := "", read(alertsFile)
+	for _, page := range append(pages, devPages...) {
+		manual += read(page)
+	}
+	const metric, alert = `\b(weensydb_[a-z]\w*)`, `\b(WeensyDB[A-Z]\w+)`
+	exported, released := find(`# TYPE `+metric, body), find(metric, read(namesFile))
+	within(exported, released, "is not in "+namesFile)
+	within(released, exported, "was released, but is no longer exported")
+	within(find(metric, manual), find(`(?m)^(?:# TYPE )?`+metric, body), "is in the manual, but not exported")
+	for _, name := range find(metric+`\{(?:reason|kind|operation|role)=`, body) {
+		family := regexp.MustCompile(`_(bucket|sum|count)$`).ReplaceAllString(name, "")
+		help := find(`# HELP `+family+` (.*)`, body)[0]
+		within(find(name+`\{\w+="(\w+)"`, body), find(`(\w+)`, help), "is a label value that the help of "+family+" omits")
+	}
 	within(find(metric, rules), find(`(?m)^`+metric, body), "is in a rule, but not exported")
 	within(find(`reason=~?"(\w+)`, rules), find(`reason="(\w+)"`, body), "is a reason in a rule, but not exported")
-	within(find(alert, rules), find(alert, page), "is not documented")
-	within(find(alert, page), find(alert, rules), "is documented, but has no rule")
+	within(find(alert, rules), find(alert+`\n(?:.+\n)*? +description: `, rules), "has no description")
+	within(find(alert, manual), find(alert, rules), "is in the manual, but has no rule")
 	within(find(alert, rules), find(alert, read(alertTests)+read(dayTests)), "has no test")
 }

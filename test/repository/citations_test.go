@@ -16,7 +16,7 @@ var (
 	citation   = regexp.MustCompile(`([\w./-]*\w\.md)\b(?:#([\w-]+))?`)
 )
 
-// checkCitations checks the pages and sections that Go comments and the comments of transcripts
+// checkCitations checks the pages and sections that Go comments, alerts and the comments of transcripts
 // name. A page is named by its path from the top of the repository; a leading ../ is ignored.
 func checkCitations(tree fs.FS) []string {
 	var faults []string
@@ -47,14 +47,14 @@ func checkCitations(tree fs.FS) []string {
 			check(name, group.Text())
 		}
 	}
-	for _, pattern := range []string{"server/testdata/*.txt", "server/testdata/*/*.txt"} {
+	for _, pattern := range []string{"server/testdata/*.txt", "server/testdata/*/*.txt", "deploy/alerts.yml"} {
 		names, err := fs.Glob(tree, pattern)
 		if err != nil {
 			panic(err)
 		}
 		for _, name := range names {
 			for line := range strings.Lines(string(mustRead(tree, name))) {
-				if strings.HasPrefix(line, "#") {
+				if strings.HasPrefix(line, "#") || strings.HasSuffix(name, ".yml") {
 					check(name, line)
 				}
 			}
@@ -77,6 +77,7 @@ func TestCitationsCatches(t *testing.T) {
 		{"a/a.go", "package a /* (a.md) */\n", "a.md: no such page"},
 		{"a/a.go", "package a // See docs/a.md#three.\n", "no such heading"},
 		{transcript, "# docs/a.md#one-two: text\n> get b.md\n", ""},
+		{"deploy/alerts.yml", "description: See docs/a.md#three\n", "no such heading"},
 		{transcript, "# docs/b.md: text\n", "no such page"},
 		{transcript, "# docs/a.md#three: text\n", "no such heading"},
 	} {

@@ -34,7 +34,7 @@ func (a archiverCollector) Collect(ch chan<- prometheus.Metric) {
 	out.float("archive_base_interval_seconds", "The value of --base-every.", a.BaseEvery.Seconds())
 	out.float("archive_clock_difference_seconds", "The server's clock minus the archiver's.", s.Skew.Seconds())
 	out.flag("archive_standby", "1 while another archiver is active.", s.Standby)
-	const help = "Failed attempts, each of which is repeated."
+	const help = "Failed attempts to connect, to upload or to store a base. Each is repeated."
 	out.counter("archive_failures_total", help, s.Failures.Connections, "operation", "connect")
 	out.counter("archive_failures_total", help, s.Failures.Uploads, "operation", "upload")
 	out.counter("archive_failures_total", help, s.Failures.Bases, "operation", "base")

@@ -13,28 +13,39 @@ func (o output) cluster(n *cluster.NodeStatus) {
 		o.gauge("cluster_shard", "The shard of this node.", int64(*n.Shard))
 	}
 	for _, role := range []string{cluster.Leader, cluster.Follower, cluster.Learner} {
-		o.flag("cluster_role", "1 for the current role of this node.", n.Role == role, "role", role)
+		o.flag("cluster_role",
+			"1 for the current role of this node in its cluster or shard: leader, follower or learner.",
+			n.Role == role, "role", role)
 	}
 	o.flag("cluster_has_leader", "1 while this node knows a leader.", n.Leader != 0)
-	o.gauge("cluster_term", "The current Raft term.", int64(n.Term))
-	o.gauge("cluster_commit_index", "The last entry that this node knows to be committed.", int64(n.Commit))
+	o.gauge("cluster_term", "The current Raft term, a number that rises with each election.", int64(n.Term))
+	o.gauge("cluster_commit_index",
+		"The last entry that this node knows to be committed. An entry is one batch of writes.",
+		int64(n.Commit))
 	o.gauge("cluster_applied_index", "The last entry that this node has applied.", int64(n.Applied))
 	o.gauge("cluster_lag_entries", "Entries that the leader has committed and this node has not applied.", int64(n.Lag))
 	o.float("cluster_clock_skew_seconds", "How far this clock is ahead of the leader's; on the leader, the largest difference.", float64(n.SkewMillis)/1000)
 	o.counter("cluster_elections_total", "Elections that this node began.", n.Elections)
 	o.counter("cluster_leader_changes_total", "Changes of leader that this node saw.", n.LeaderChanges)
-	o.counter("cluster_rebuilds_total", "Times that this node reloaded its data after losing leadership.", n.Rebuilds)
-	o.counter("cluster_rounds_total", "Replication rounds that this node completed as the leader.", n.Rounds)
+	o.counter("cluster_rebuilds_total",
+		"Times that this node reloaded its data because it lost leadership with uncommitted writes.",
+		n.Rebuilds)
+	o.counter("cluster_rounds_total", "Round trips to a quorum that this node completed as the leader.", n.Rounds)
 	o.flag("cluster_has_lease", "1 while this node leads and holds a lease for reads.", n.Lease)
 	o.counter("cluster_lease_reads_total", "Keys that this node read under its lease, without a replication round.", n.LeaseReads)
 	o.counter("cluster_snapshots_sent_total", "Snapshots sent to other nodes.", n.SnapshotsSent)
 	o.counter("cluster_snapshots_received_total", "Snapshots received from a leader.", n.SnapshotsReceived)
-	o.gauge("cluster_relayed_connections", "Open client connections that this node relays to the leader.", n.Relays)
+	o.gauge("cluster_relayed_connections",
+		"Open client connections that this node relays to the leader. Only a cluster in an old format does that.",
+		n.Relays)
 }
 
 func (o output) roundTrips(byPeer map[uint64]counters.Distribution) {
 	for id, d := range byPeer {
 		peer := strconv.FormatUint(id, 10)
-		o.histogram("cluster_round_trip_seconds", "Network round-trip time to another node.", d, "peer", peer)
+		o.histogram("cluster_round_trip_seconds",
+			"Network round-trip time to another node of the shard, by its ID. It includes no fsync. Nodes older than 0.5.0 "+
+				"are not measured.",
+			d, "peer", peer)
 	}
 }

@@ -1,5 +1,5 @@
-// Package metrics exports the counters of a database to Prometheus. docs/monitoring.md lists
-// the metrics. Label values never come from a client. With State.Names, some come from the operator's files.
+// Package metrics exports the counters of a database to Prometheus. The help texts are the reference
+// for operators. Label values never come from a client. With State.Names, some come from the operator's files.
 package metrics
 
 import (
@@ -67,7 +67,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
 	}
 	if s.HasTLS || s.HasUsers || s.HasQuotaFile || s.Node != nil {
-		out.flag("reload_failed", "1 if the last reload of the server's files failed.", s.ReloadFailed)
+		out.flag("reload_failed",
+			"1 if the last reload failed, so that the previous certificates, users, quotas or cluster key are still in use.",
+			s.ReloadFailed)
 	}
 	if s.Node != nil {
 		out.cluster(s.Node)

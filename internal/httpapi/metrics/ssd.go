@@ -14,6 +14,6 @@ func (o output) ssd(c *counters.SSD) {
 	o.counter("ssd_read_bytes_total", "Bytes of values read from the SSD for requests.", c.ReadBytes)
 	o.counter("ssd_written_bytes_total", "Bytes of values written to the SSD, including compaction.", c.WrittenBytes)
 	for reason, n := range map[string]uint64{"checksum": c.Corrupt, "read": c.ReadErrors, "write": c.WriteErrors, "timeout": c.Timeouts, "dropped": c.Dropped} {
-		o.counter("ssd_errors_total", "Failed reads and writes of the SSD.", n, "reason", reason)
+		o.counter("ssd_errors_total", "Failures of the SSD, by reason: checksum, read, write, timeout or dropped.", n, "reason", reason)
 	}
 }

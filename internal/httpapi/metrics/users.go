@@ -40,13 +40,16 @@ func (n *namedUsers) choose(users []counters.User) (named []counters.User, omitt
 }
 
 func (o output) users(named []counters.User, omitted int) {
-	o.gauge("omitted_users", "Users that have no metrics, because of the limit on names.", int64(omitted))
+	o.gauge("omitted_users",
+		"Users that have logged in but have no metrics. A node names at most 256 users, and keeps each until it is "+
+			"removed or the node restarts.",
+		int64(omitted))
 	for _, u := range named {
 		user := nameLabel("user", u.Name)
 		o.gauge("user_connections", "Open connections of a user.", u.Connections, user...)
 		o.counter("user_requests_total", "Requests of a user.", u.Requests, user...)
 		o.counter("user_received_bytes_total", "Bytes received from a user.", u.BytesRead, user...)
 		o.counter("user_sent_bytes_total", "Bytes sent to a user.", u.BytesWritten, user...)
-		o.counter("user_refused_connections_total", "Connections beyond a user's limit.", u.RefusedConnections, user...)
+		o.counter("user_refused_connections_total", "Connections that --max-conns-per-user refused.", u.RefusedConnections, user...)
 	}
 }

@@ -1,4 +1,4 @@
-# docs/kubernetes.md in the WeensyDB manual explains these values.
+# docs/kubernetes.md in the WeensyDB manual has examples and procedures.
 
 # As a dependency of another chart, this one also accepts "enabled", for that dependency's condition.
 
@@ -38,6 +38,7 @@ settings: {}
 
 # The quota of each key prefix in each shard, such as {"shop:": 1GiB, "*": 256MiB}. Quote the prefixes.
 # null removes one. Only adding the first quota or removing the last one restarts the pods.
+# Helm never deletes the ConfigMap that holds the quotas.
 quotas: {}
 
 # Unless settings.memory is set, the server uses half of the memory limit for data and buffers.
@@ -72,7 +73,8 @@ requireExistingSecrets: false
 tls:
   enabled: true
   # A Secret with tls.crt and tls.key, and with ca.crt for backups and monitoring. Without one, the
-  # chart generates a CA and a certificate.
+  # chart generates a CA and a certificate. Your own must be valid for RELEASE-weensydb.NAMESPACE.svc and
+  # for the names that clients use.
   existingSecret: ""
   extraNames: [] # further DNS names for the generated certificate, such as that of a load balancer
 
@@ -126,7 +128,7 @@ podDisruptionBudget: true # with several pods, evictions take one of each shard 
 monitoring:
   podMonitor: false
   rules: false # the alert rules cover all releases, so enable them in one
-  dashboard: false # a ConfigMap for Grafana's sidecar; it also covers all releases
+  dashboard: false # a ConfigMap with the label grafana_dashboard, for Grafana's sidecar; it also covers all releases
   labels: {} # by which your Prometheus selects these objects
 
 backup:
@@ -145,7 +147,9 @@ backup:
 archive:
   enabled: false
   url: "" # s3://BUCKET/PATH
-  claim: "" # or an existing PersistentVolumeClaim, for the archive of this release only
+  # Instead of url: an existing PersistentVolumeClaim, for the archive of this release only. The archive is
+  # then the directory /archive/archive in the pod of the Deployment RELEASE-weensydb-archive.
+  claim: ""
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A role of the serviceAccount needs none.
   credentialsSecret: ""
   recipients: [] # public keys of age, for which the archive is encrypted

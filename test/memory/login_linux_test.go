@@ -61,7 +61,7 @@ func (n *node) login(m loginMethod, user, password string) (bool, error) {
 	return string(reply) == accepted, err
 }
 
-// TestLogins holds a full "memcached -m 64" to the bound in docs/migration.md.
+// TestLogins holds a full "memcached -m 64" to the bound in docs/configuration.md#memory.
 func TestLogins(t *testing.T) {
 	skipUnderRace(t)
 	t.Parallel()

@@ -144,7 +144,8 @@ type casCommand struct {
 }
 
 func (*casCommand) Help() string {
-	return "If the current value differs, the reply is EXISTS and the exit code is 1. The new value has no expiry."
+	return "If the current value differs, the reply is EXISTS and the exit code is 1. The new value has no expiry. " +
+		"In a transaction, or on the --weensy listener, the item's client flags are reset to 0."
 }
 
 func (c *casCommand) Run(s *session.Session) error {

@@ -25,9 +25,9 @@ type statsCommand struct {
 func (*statsCommand) Help() string {
 	return `Prints one statistic per line: NAME VALUE. The names follow memcached's. 'reset' sets the counters to 0.
 
-'slowlog' lists the latest slow requests, and 'hotkeys' the most requested keys. 'detail on' starts counting requests by key prefix, 'detail dump' prints the counts, and 'detail off' stops. 'users' lists the load of each user, and 'quotas' the use of each quota.
+'slowlog' lists the latest slow requests, and 'hotkeys' the most requested keys. 'detail on' starts counting requests by key prefix, 'detail dump' prints the counts, and 'detail off' stops. 'users' lists the load of each user, and 'quotas' the use of each quota. 'node' prints the node's ID, its shard and the number of nodes.
 
-In a cluster, most reports cover one node, which is named on standard error. With --each, a line that begins with # precedes the answer of each node. If a node fails, the other answers are still printed, and the exit code is not 0.`
+In a cluster, most reports cover one node, which is named on standard error. With --each, a line that begins with # precedes the answer of each node. If a node fails, the other answers are still printed, and the exit code is not 0. With --each and --json, the result is an array of objects with server, node, shard, and either stats or error.`
 }
 
 // isAction reports whether the reply is a single word instead of statistics.

@@ -8,12 +8,18 @@ import (
 const about = `Usage: weensydb memcached [flags]
 
 Run a server with memcached's command line. It is a cache unless --dir is given, and opens only the
-listeners that the flags name. WEENSYDB_ variables do not apply. If the program is named memcached,
-it runs this command. Changed certificates, users and quotas are reloaded, also on SIGHUP.
+listeners that the flags name. If the program is named memcached, it runs this command. Changed
+certificates, users and quotas are reloaded, also on SIGHUP.
+
+It takes no settings from WEENSYDB_ variables, and refuses to start if one of them asks for a
+protection that the flags do not provide. The command line overrides the file of --config. Only a
+-d on the command line starts a daemon, and only a daemon writes to the file's logfile.
 
 With -Z, an address of -l may start with notls: (no TLS), btls: (no client certificate) or mtls:
 (client certificate required). A further prefix proto[ascii]:, proto[binary]: or proto[negotiating]:
-overrides -B.
+overrides -B. ssl_verify_mode and ssl_min_version also apply to --http. If an mtls: listener
+requires a certificate and --http does not, the console and the RPC API are off without --rpc.
+In a user:password file, USER@HOST with the server's host name also admits a login as USER.
 
 Flags:
 `

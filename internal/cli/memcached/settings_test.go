@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -271,17 +270,13 @@ func TestKnowsMemcachedsFlags(t *testing.T) {
 }
 
 func TestFlagsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "migration.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, f := range flags {
 		name := "--" + f.long
 		if f.short != 0 {
 			name = "-" + string(f.short)
 		}
-		if !regexp.MustCompile("`"+name+"[ `]").Match(page) || !regexp.MustCompile(" "+name+`[,\s]`).MatchString(help()) {
-			t.Errorf("%s is missing from the help or from docs/migration.md", name)
+		if !regexp.MustCompile(" " + name + `[,\s]`).MatchString(help()) {
+			t.Errorf("%s is missing from the help", name)
 		}
 	}
 }

@@ -38,6 +38,8 @@ Keys, values, client flags, expiry (to the second), and the meta protocol's stal
 
 --from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow the command 'lru_crawler metadump', which memcached's -X disables. The source has its own TLS and login flags, which start with --from-, and never gets the target's credentials. The clocks of this machine and the target server should agree.
 
+If a key occurs twice, the last line that can be stored wins. With --if-absent the first line wins, and the won mark is left out. A cache that rejects an item also deletes the key's old value.
+
 Transient errors from either server are retried. The limit for a line is 8 MiB or six times the server's item size limit, whichever is larger. Items that cannot be imported are reported with their line numbers and counted, and the exit code is 1.`
 }
 

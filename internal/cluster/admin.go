@@ -21,7 +21,7 @@ var (
 	ErrLostLog = replica.ErrLostLog
 )
 
-// An Admin administers a cluster through the peer port of any node, which forwards changes to
+// An Admin administers a cluster through the cluster port of any node, which forwards changes to
 // the leader.
 type Admin struct {
 	Addr  string
@@ -87,7 +87,7 @@ func (a Admin) atLeader(ctx context.Context, q *peerCall) (answer, error) {
 	return exchange(ctx, a.dialer(), a.Addr, 0, q)
 }
 
-// A peerCall is a request on the peer port, as JSON. Unless a field asks for something else, it asks for the status.
+// A peerCall is a request on the cluster port, as JSON. Unless a field asks for something else, it asks for the status.
 type peerCall struct {
 	Change      *replica.Request `json:"change,omitempty"`
 	MaxItemSize int64            `json:"max_item_size,omitempty"` // of a joining node

@@ -38,7 +38,7 @@ func newFleet(t *testing.T, c *clustertest.Cluster, size int) *fleet {
 	return f
 }
 
-// setRecords makes a name resolve to hosts, and returns it with the peer port.
+// setRecords makes a name resolve to hosts, and returns it with the cluster port.
 func (f *fleet) setRecords(label string, hosts ...*simnet.Host) string {
 	return f.Net.SetName(label, hosts...) + ":6164"
 }

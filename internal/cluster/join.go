@@ -66,7 +66,7 @@ func CheckAddress(address string) error {
 	switch {
 	case err != nil || number == 0 || strconv.FormatUint(number, 10) != port || len(address) > maxAddress ||
 		strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return fmt.Errorf("the peer address %.80q must be host:port, with a port from 1 to 65535", address)
+		return fmt.Errorf("the cluster address %.80q must be host:port, with a port from 1 to 65535", address)
 	case host == "" || net.ParseIP(host).IsUnspecified():
 		return fmt.Errorf("other nodes cannot connect to the wildcard address %s", address)
 	}

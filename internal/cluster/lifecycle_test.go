@@ -231,7 +231,7 @@ func wantRefusal(t *testing.T, err error, text string) {
 	}
 }
 
-// copyBeside adds a copy of a stopped member's directory, with another peer port on the same host.
+// copyBeside adds a copy of a stopped member's directory, with another cluster port on the same host.
 func copyBeside(c *clustertest.Cluster, original *clustertest.Member) *clustertest.Member {
 	m := c.Add()
 	m.CopyDisk(original)
@@ -274,7 +274,7 @@ func TestMistakesHarmNobody(t *testing.T) {
 		defer web.Close()
 		m = c.Add()
 		m.Join = []string{web.Listener.Addr().String()}
-		wantRefusal(t, m.TryStart(c.Key), "not the peer port")
+		wantRefusal(t, m.TryStart(c.Key), "not the cluster port")
 		if transport.Answers(t.Context(), m.Join[0]) || !transport.Answers(t.Context(), c.Members[0].Peer) {
 			t.Error("Answers does not tell a node from another TLS server")
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// diagnoseLoopback describes a peer port that is bound to a loopback address although one of peers
+// diagnoseLoopback describes a cluster port that is bound to a loopback address although one of peers
 // is on another machine, or returns "". Debian and Ubuntu cause that, because they map a machine's
 // own name to 127.0.1.1. own is the advertised address.
 func (c *Config) diagnoseLoopback(ctx context.Context, own string, peers []string) string {

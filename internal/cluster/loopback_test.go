@@ -60,7 +60,7 @@ func (h hostsFile) LookupHost(ctx context.Context, host string) ([]string, error
 	return h.Network.LookupHost(ctx, host)
 }
 
-// runOnLoopback runs m for a few seconds with a peer port on loopback, and returns its warnings.
+// runOnLoopback runs m for a few seconds with a cluster port on loopback, and returns its warnings.
 func runOnLoopback(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, listen string) *warnings {
 	logged, sockets := recordWarnings(m), m.Host.Start()
 	defer sockets.Kill()

@@ -37,7 +37,7 @@ func (w *tableWorker) checkHolds(limit int64) error {
 	stats, _ := w.stats()
 	holds = holds || engine.ItemsMemory(limit, n.identity.MaxItemSize) >= stats.Bytes
 	if !holds || limit < engine.MinMemory {
-		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold", stats.Bytes, limit)
+		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold; raise its --memory", stats.Bytes, limit)
 	}
 	return nil
 }

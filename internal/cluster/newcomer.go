@@ -25,7 +25,7 @@ type newcomer struct {
 	*Config
 	options storage.Options
 	machine founding.Machine
-	answer  atomic.Pointer[answer] // to every call on the peer port
+	answer  atomic.Pointer[answer] // to every call on the cluster port
 	callers callerList
 
 	logged    string     // the last reason

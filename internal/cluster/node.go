@@ -36,7 +36,7 @@ const DefaultElectionTimeout = time.Second
 // Config describes a node.
 type Config struct {
 	Dir       string
-	Listener  transport.Listener // the peer port; the Node closes it, also if Start fails
+	Listener  transport.Listener // the cluster port; the Node closes it, also if Start fails
 	Listen    string             // its address as the user gave it; "": the Listener's
 	Advertise string             // where peers reach it; "": see wantedAddress
 	Join      []string           // addresses of other nodes, and perhaps of this one; a name stands for all its IP addresses

@@ -23,7 +23,7 @@ import (
 	"weensydb/internal/httpapi/rpc"
 )
 
-// A follower forwards each call to the leader, as HTTP/2 over the peer port. It adds these headers,
+// A follower forwards each call to the leader, as HTTP/2 over the cluster port. It adds these headers,
 // which the leader trusts only there, and the leader checks the login again.
 const (
 	remoteHeader      = "Weensydb-Remote"
@@ -51,7 +51,7 @@ type forwarder struct {
 func (s *Server) newForwarder() *forwarder {
 	f := &forwarder{accepted: newQueue()}
 	var h2c http.Protocols
-	h2c.SetUnencryptedHTTP2(true) // the peer port has TLS
+	h2c.SetUnencryptedHTTP2(true) // the cluster port has TLS
 	keepAlive := http2Config()
 	keepAlive.SendPingTimeout, keepAlive.PingTimeout = 5*time.Second, 10*time.Second
 	keepAlive.MaxConcurrentStreams, keepAlive.MaxReceiveBufferPerStream = 16_000, 64<<10

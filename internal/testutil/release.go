@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// BuildRelease returns the path of the weensydb program of a commit. The peer port is encrypted, so
+// BuildRelease returns the path of the weensydb program of a commit. The cluster port is encrypted, so
 // no recording can stand in for an old node.
 func BuildRelease(t testing.TB, commit string) (program string) {
 	t.Helper()

@@ -150,7 +150,7 @@ func (n *node) kill() {
 }
 
 // stop waits for the end of the start first: a signal during recovery makes the exit code 1,
-// and the peer port answers before recovery ends.
+// and the cluster port answers before recovery ends.
 func (n *node) stop() {
 	n.t.Helper()
 	testutil.Eventually(n.t, n.name+" has started", func() bool {

@@ -23,7 +23,7 @@ func newKey(t *testing.T) string {
 func TestMemberSettingsFromEverySource(t *testing.T) {
 	env := map[string]string{"WEENSYDB_CLUSTER_KEY": newKey(t), "WEENSYDB_DIR": t.TempDir()}
 	o, mistakes := configure(t, []string{"--config", "FILE", "--cluster", "db2.example:6164"}, env, "join = \"db1.example:6164\"\nelection-timeout = \"2s\"\nlease-reads = true")
-	if len(mistakes) > 0 { // no --insecure, although the peer port is not on loopback
+	if len(mistakes) > 0 { // no --insecure, although the cluster port is not on loopback
 		t.Fatal(mistakes)
 	}
 	if m := o.member; m.listen != "db2.example:6164" || !slices.Equal(m.join, []string{"db1.example:6164"}) || m.electionTimeout != 2*time.Second || m.key == nil || m.leaseClock() == nil {

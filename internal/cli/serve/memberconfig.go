@@ -185,7 +185,7 @@ func (r *reader) shard(m *member, empty bool) {
 // ErrWildcard is the error for a new member whose listen address says nothing about its host.
 var ErrWildcard = errors.New("other nodes cannot connect to a wildcard address: add --advertise HOST:PORT")
 
-// CheckPeerListener validates the listen address of a peer port.
+// CheckPeerListener validates the listen address of a cluster port.
 func CheckPeerListener(addr string) error {
 	_, port, err := net.SplitHostPort(addr)
 	n, bad := strconv.ParseUint(port, 10, 16)
@@ -195,7 +195,7 @@ func CheckPeerListener(addr string) error {
 	return nil
 }
 
-// CheckPeerAddress validates an address at which other machines connect to a peer port.
+// CheckPeerAddress validates an address at which other machines connect to a cluster port.
 func CheckPeerAddress(addr string) error {
 	if err := CheckPeerListener(addr); err != nil {
 		return err

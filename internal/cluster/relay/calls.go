@@ -55,7 +55,7 @@ func (f *Front) takeCalls(c net.Conn, r *request) bool {
 	return accept != nil
 }
 
-// A callsConn hides the peer port's TLS from net/http, and closes without blocking.
+// A callsConn hides the cluster port's TLS from net/http, and closes without blocking.
 type callsConn struct{ net.Conn }
 
 func (c callsConn) Close() error { return handover.Raw(c.Conn).Close() }

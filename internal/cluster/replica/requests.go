@@ -130,7 +130,8 @@ func (r *Replica) join(q *request) *Outcome {
 		return &Outcome{ID: next.Members[i].ID}
 	}
 	if joiner.MaxVersion < next.Version {
-		return refuse("the cluster uses format version %d, but the joining node supports only up to %d", next.Version, joiner.MaxVersion)
+		return refuse("the cluster uses format version %d, but the joining node supports only up to %d; install the newer release on it",
+			next.Version, joiner.MaxVersion)
 	}
 	for _, m := range next.Members {
 		switch {

@@ -38,7 +38,7 @@ type Shard struct {
 	Group     uint64   `json:"group"` // its cluster ID, which a recovery changes
 	State     State    `json:"state"`
 	Voters    int      `json:"voters"`
-	Addresses []string `json:"addresses"`       // the peer ports of its members
+	Addresses []string `json:"addresses"`       // the cluster ports of its members
 	Since     uint64   `json:"since,omitempty"` // Catalog.Moved of its first move; it has changed no item up to there
 }
 

@@ -37,7 +37,7 @@ func TestCall(t *testing.T) {
 		io.WriteString(c, "ERROR\r\n")
 		io.Copy(io.Discard, c)
 	})
-	if _, err := n.dialer().Call(t.Context(), other, 0, nil); err == nil || !strings.Contains(err.Error(), "peer port") {
+	if _, err := n.dialer().Call(t.Context(), other, 0, nil); err == nil || !strings.Contains(err.Error(), "cluster port") {
 		t.Errorf("a client port: %v", err)
 	}
 }

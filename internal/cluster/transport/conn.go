@@ -18,7 +18,7 @@ import (
 // handshakeTimeout covers connecting and the TLS handshake, and again the exchange of hellos.
 const handshakeTimeout = 5 * time.Second
 
-// A conn is a connection of the peer port. It carries frames: a length of 4 bytes, big-endian,
+// A conn is a connection of the cluster port. It carries frames: a length of 4 bytes, big-endian,
 // and that many bytes.
 type conn struct {
 	*tls.Conn
@@ -64,7 +64,7 @@ func (d Dialer) connectTo(ctx context.Context, addr, target string) (*conn, erro
 			return nil, refusal
 		}
 		if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
-			return nil, refuse(WrongNode, "%s is not the peer port of a cluster node: %v", addr, err)
+			return nil, refuse(WrongNode, "%s is not the cluster port of a node: %v; use the address in the node's --cluster", addr, err)
 		}
 		return nil, fmt.Errorf("no answer from %s: %w", addr, err)
 	}

@@ -15,7 +15,7 @@ import (
 // attemptDelay is how long one IP address of a name has before the next is tried as well.
 const attemptDelay = 250 * time.Millisecond
 
-// A Dialer opens connections to peer ports.
+// A Dialer opens connections to cluster ports.
 type Dialer struct {
 	Key     *Key
 	Network network.Network // nil: network.Default

@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/textio"
 )
 
-// protocol is the version of what is sent on the peer port. A later one must keep the hello.
+// protocol is the version of what is sent on the cluster port. A later one must keep the hello.
 const protocol = 1
 
 const maxHello = 8 << 10 // bytes
@@ -72,7 +72,7 @@ func (c *conn) greet(ctx context.Context, own *hello) (hello, error) {
 	case !stop():
 		err = fmt.Errorf("handshake with %s: %w", addr, ctx.Err())
 	case keyRejected(err): // in TLS 1.3, the client's certificate is checked last
-		err = refuse(WrongKey, "wrong cluster key: %s does not accept key %s from %s", addr, c.key.Fingerprints()[0], c.key.path)
+		err = refuse(WrongKey, "wrong cluster key: %s does not accept key %s from %s"+keyAdvice, addr, c.key.Fingerprints()[0], c.key.path)
 	case err != nil:
 		err = fmt.Errorf("handshake with %s: %w", addr, err)
 	case answer.Cause != "":
@@ -154,8 +154,13 @@ func (t *Transport) CheckUnique(ctx context.Context) error {
 	return alreadyRunning(own.Node, own.Address)
 }
 
+const (
+	keyAdvice     = "; copy the key file from a working node"
+	upgradeAdvice = "; install the newer release on that node"
+)
+
 func alreadyRunning(id uint64, addr string) *Refusal {
-	return refuse(Copied, "node %d is already running at %s: a copy of its data directory cannot be used", id, addr)
+	return refuse(Copied, "node %d is already running at %s: a copy of its data directory cannot be used; start the second node with an empty directory", id, addr)
 }
 
 // check decides whether to accept a connection. It changes nothing.
@@ -165,7 +170,7 @@ func (t *Transport) check(h *hello) *Refusal {
 	case h.Kind == kindProbe:
 		return nil
 	case h.Protocol != protocol:
-		return refuse(WrongVersion, "node %d uses version %d of the peer protocol, not version %d", own.Node, protocol, h.Protocol)
+		return refuse(WrongVersion, "node %d uses version %d of the cluster protocol, not version %d", own.Node, protocol, h.Protocol)
 	case own.Cluster == 0 && (h.Kind != kindCall || h.Cluster != 0):
 		return refuse(WrongNode, "a node with an empty directory answers at %s", own.Address)
 	case h.Cluster != own.Cluster && (h.Kind != kindCall || h.Cluster != 0):
@@ -212,14 +217,16 @@ func checkShardVersion(h *hello, version int) *Refusal {
 		return nil
 	}
 	return refuse(WrongVersion,
-		"the cluster uses format version %d, but node %d of shard %d supports only up to version %d",
+		"the cluster uses format version %d, but node %d of shard %d supports only up to version %d"+upgradeAdvice,
 		version, h.Node, h.Shard, h.MaxVersion)
 }
 
-func removed(id uint64) *Refusal { return refuse(Removed, "node %d was removed from the cluster", id) }
+func removed(id uint64) *Refusal {
+	return refuse(Removed, "node %d was removed from the cluster; it can join again only with an empty directory", id)
+}
 
 func lacksVersion(id uint64, has, needs int) *Refusal {
-	return refuse(WrongVersion, "the cluster uses format version %d, but node %d supports only up to version %d", needs, id, has)
+	return refuse(WrongVersion, "the cluster uses format version %d, but node %d supports only up to version %d"+upgradeAdvice, needs, id, has)
 }
 
 // checkProcess tells a restarted or moved node from a copy, when a new process claims a known ID. The

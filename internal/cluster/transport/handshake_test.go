@@ -23,7 +23,7 @@ func TestHandshakeRefusals(t *testing.T) {
 		cause  Cause
 		text   string
 	}{
-		{func(h *hello) { h.Protocol++ }, WrongVersion, "version 1 of the peer protocol, not version 2"},
+		{func(h *hello) { h.Protocol++ }, WrongVersion, "version 1 of the cluster protocol, not version 2"},
 		{func(h *hello) { h.Kind = "other" }, WrongVersion, `kind "other"`},
 		{func(h *hello) { h.Cluster = 0 }, WrongCluster, "00c1, not to cluster 0000000000000000"},
 		{func(h *hello) { h.To = 9 }, WrongNode, "node 1 answers at " + a.addr() + ", not node 9"},
@@ -120,7 +120,7 @@ func TestConnectTriesEveryAddressOfAName(t *testing.T) {
 	}
 	c.close()
 	_, err = a.dialer().connectAny(t.Context(), "db", []string{foreign, down})
-	if err := checkRefusal(err, WrongNode, "not the peer port"); err != nil {
+	if err := checkRefusal(err, WrongNode, "not the cluster port"); err != nil {
 		t.Error(err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// keyName is the subject of every cluster key. It tells a peer port from other TLS servers.
+// keyName is the subject of every cluster key. It tells a cluster port from other TLS servers.
 const keyName = "weensydb cluster"
 
 // A Key holds the certificates of a key file. It presents the first and accepts all of them.
@@ -97,9 +97,9 @@ func (k *Key) verify(raw net.Conn, presented *x509.Certificate) error {
 	cert := presented.Raw
 	if !k.acceptsLocked(cert) {
 		if presented.Subject.CommonName != keyName {
-			return refuse(WrongNode, "%s is not the peer port of a cluster node: its certificate is not a cluster key", raw.RemoteAddr())
+			return refuse(WrongNode, "%s is not the cluster port of a node: its certificate is not a cluster key; use the address in the node's --cluster", raw.RemoteAddr())
 		}
-		return refuse(WrongKey, "wrong cluster key: %s presents key %s, but %s has key %s",
+		return refuse(WrongKey, "wrong cluster key: %s presents key %s, but %s has key %s"+keyAdvice,
 			raw.RemoteAddr(), fingerprint(cert), k.path, fingerprint(k.pairs[0].Leaf.Raw))
 	}
 	k.conns[raw] = cert

@@ -30,7 +30,7 @@ func (t *Transport) listen() {
 	}
 }
 
-// accept serves one connection of the peer port.
+// accept serves one connection of the cluster port.
 func (t *Transport) accept(raw net.Conn) {
 	c := newConn(raw, t.Key, tls.Server)
 	stop := context.AfterFunc(t.ctx, c.close)
@@ -65,7 +65,7 @@ func (t *Transport) welcome(c *conn) (h hello, ok bool) {
 		t.warn("peer connection failed the TLS handshake: check that it uses the same cluster key", c.RemoteAddr(), err)
 		c.closeGently(flushTime)
 	} else if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
-		t.warn("a connection to the peer port does not use TLS: clients must use a client port", c.RemoteAddr(), err)
+		t.warn("a connection to the cluster port does not use TLS: clients must use a client port", c.RemoteAddr(), err)
 	}
 	if t.strangers.remove(c.raw); err != nil {
 		return h, false

@@ -8,13 +8,13 @@ import (
 	"weensydb/internal/cluster/group"
 )
 
-// A Listener is a peer port. Its deadline interrupts Accept.
+// A Listener is a cluster port. Its deadline interrupts Accept.
 type Listener interface {
 	net.Listener
 	SetDeadline(time.Time) error
 }
 
-// Lobby serves the peer port of a node that is not a member yet, and accepts only calls. The
+// Lobby serves the cluster port of a node that is not a member yet, and accepts only calls. The
 // Identity in o has no cluster and no node. stop leaves l open, for Start.
 func Lobby(l Listener, o Options, answer func() []byte) (stop func()) {
 	o.Handler = lobbyHandler{answer: answer}

@@ -1,4 +1,4 @@
-// Package transport connects the nodes of a cluster over mutual TLS. The peer port carries Raft
+// Package transport connects the nodes of a cluster over mutual TLS. The cluster port carries Raft
 // messages, snapshots, the requests of clients and administration.
 package transport
 
@@ -17,7 +17,7 @@ import (
 	"weensydb/internal/cluster/group"
 )
 
-// A Transport is the peer port of a node and its connections to the other nodes.
+// A Transport is the cluster port of a node and its connections to the other nodes.
 type Transport struct {
 	Options
 	listener net.Listener

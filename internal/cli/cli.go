@@ -45,7 +45,6 @@ type program struct {
 	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and remove it if that succeeds."`
 	Register coordinate.RegisterCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while its address is registered under a name."`
 	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
-	Peer     peer.Command               `cmd:"" group:"Coordination:" help:"Lock, elect or agree among peers, without a server."`
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
 
 	Cluster cluster.Command `cmd:"" group:"Administration:" help:"Create, inspect and change a replicated cluster."`
@@ -62,8 +61,10 @@ type program struct {
 	Import    migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from a backup, an export or a running memcached."`
 	Memcached memcached.Command       `cmd:"" group:"Backup and migration:" help:"Run a server with memcached's command line."`
 
+	Lab  lab.Command  `cmd:"" group:"Coursework:" help:"Study concurrency, distributed protocols and networks."`
+	Peer peer.Command `cmd:"" group:"Coursework:" help:"Lock, elect or agree among peers, without a server."`
+
 	Cli        kv.PromptCommand  `cmd:"" group:"Other commands:" help:"Open an interactive prompt, or run a script of commands."`
-	Lab        lab.Command       `cmd:"" group:"Other commands:" help:"Study concurrency, distributed protocols and networks."`
 	Completion completionCommand `cmd:"" group:"Other commands:" help:"Print a shell completion script."`
 
 	Version kong.VersionFlag `env:"-" help:"Print the version of this program."`

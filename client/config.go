@@ -46,7 +46,8 @@ type Config struct {
 	// ends or no server answers within Timeout or 50 s. DeletePrefix and Mailbox.Receive are not covered.
 	//
 	// The server keeps each result for a minute, in about 230 bytes plus any value that it returns. A
-	// write is limited to 8 MiB. Open fails if the server is a cache.
+	// write is limited to 8 MiB. SetMulti and DeleteMulti make one transaction per key. If the server's
+	// memory is full, deletes are sent without an ID. Open fails if the server is a cache.
 	ExactlyOnce bool `json:",omitempty"`
 
 	// LazyConnect makes Open return without waiting for the server, so that a program can start during an

@@ -14,6 +14,9 @@ import (
 // A Grant is a held lock. It renews its lease until Unlock, but a process pause or a network
 // partition can still make the lease expire. Stop working when [Grant.Lost] is closed. To reject
 // the writes of a stale holder that has not noticed yet, use [Tx.Fenced] or [Grant.Fence].
+//
+// Suspending the machine stops its monotonic clock. After it resumes, the holder learns within a
+// third of the TTL that the lock is lost.
 type Grant struct {
 	db    Coordinator
 	names []string

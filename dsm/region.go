@@ -19,8 +19,8 @@ type DB interface {
 	All(ctx context.Context, prefix string) iter.Seq2[client.Item, error]
 }
 
-// A Region is an attachment to a region whose home is a database. It keeps a copy of each page
-// that it has read. The methods may be called from any goroutine.
+// A Region is an attachment to a region whose home is a database. It keeps up to two copies of each
+// page that it has read. The methods may be called from any goroutine.
 type Region struct {
 	layout
 	access Access

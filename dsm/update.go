@@ -11,7 +11,8 @@ import (
 //
 // Updates are strictly serializable. f sees a consistent state, and is called again if a page
 // that it has touched changes before the commit, until ctx ends. It may read the whole region,
-// but can change only MaxUpdatePages; beyond that the error is ErrTooLarge.
+// but can change only MaxUpdatePages; beyond that the error is ErrTooLarge. An update of that
+// size needs a home with at least 64 MiB of memory.
 //
 // An update takes effect once, even if a failover loses the home's reply. If the error is
 // client.ErrUnknownOutcome it may have taken effect; after any other error it has not.

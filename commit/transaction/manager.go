@@ -68,7 +68,8 @@ type Config struct {
 	FS stable.FS
 	// Store keeps the decisions in place of Dir. Any number of Managers may share it, and each
 	// finishes the transactions that another has not finished within twice its Timeout. The
-	// Manager does not close it.
+	// Manager does not close it. A decision takes three writes and three reads, and Commit returns
+	// ErrAborted while the Store is unavailable. Clock skew cannot break atomicity.
 	Store Store
 	// Prefix begins the keys of the decisions in Store, such as "transfers/", and is required
 	// with it. Managers with the same Store and Prefix must use each name in Resources for the

@@ -69,7 +69,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	}
 	if age := time.Duration(db.Now-db.Table.PreparedSince) * time.Millisecond; leads && db.Table.PreparedSince != 0 && age >= maxPreparedAge {
 		f.add(TransactionStuck, Warning, fmt.Sprintf("A prepared transaction has blocked its keys for %d min.", age/time.Minute),
-			"Find it with 'weensydb prepared'. Restart its coordinator, or commit or abort it as the coordinator decided.")
+			"Find it with 'weensydb prepared'. Restart its transaction manager, or commit or abort it as the manager decided.")
 	}
 	if s := db.SSD; s != nil {
 		if l.ssdErrors.rose(s.Corrupt+s.ReadErrors+s.WriteErrors, now); l.ssdErrors.recent(now) {

@@ -52,7 +52,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The write-ahead log is out of disk space.
-              description: Free disk space. See docs/troubleshooting.md#a-disk-died
+              description: Free disk space. See docs/troubleshooting.md#a-disk-is-full
 
   - interval: 1m
     input_series:
@@ -65,7 +65,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: Snapshots fail, so the write-ahead log is not truncated.
-              description: The server log gives the cause, such as a full disk. See docs/troubleshooting.md#a-disk-died
+              description: The server log gives the cause, such as a full disk. See docs/troubleshooting.md#a-disk-is-full
 
   - interval: 1m
     input_series:

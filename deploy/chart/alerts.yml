@@ -31,7 +31,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The write-ahead log is out of disk space.
-          description: Free disk space. See docs/troubleshooting.md#a-disk-died
+          description: Free disk space. See docs/troubleshooting.md#a-disk-is-full
 
       - alert: WeensyDBSnapshotsFailing
         expr: weensydb_snapshot_failed == 1
@@ -39,7 +39,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Snapshots fail, so the write-ahead log is not truncated.
-          description: The server log gives the cause, such as a full disk. See docs/troubleshooting.md#a-disk-died
+          description: The server log gives the cause, such as a full disk. See docs/troubleshooting.md#a-disk-is-full
 
       - alert: WeensyDBBackupOverdue
         # The limit suits a daily backup. A database that has never had one lacks the metric.

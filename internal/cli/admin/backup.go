@@ -31,7 +31,7 @@ type BackupCommand struct {
 func (*BackupCommand) Help() string {
 	return `The backup is a consistent snapshot, taken while the server keeps serving. FILE appears only after every checksum has been verified and the data has been fsynced.
 
-Beyond the newest N, --keep retains the newest backup of each other database, and the newest that has over twice the items of the new one, because the server may have lost its data. An older backup stays too if it has over twice the items of every newer one. The server records the time of each verified backup, for its metrics.
+Beyond the newest N, --keep retains the newest backup of each other database, and the newest that has over twice the items of the new one, because the server may have lost its data. An older backup stays too if it has over twice the items of every newer one. So does a file that cannot be read. Files dated in the future are neither counted nor deleted. The server records the time of each verified backup, for its metrics.
 
 To restore it, run 'weensydb restore FILE DIR'. A cache (--cache) cannot be backed up.`
 }

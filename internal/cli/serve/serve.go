@@ -22,7 +22,7 @@ type Command struct {
 	SocketMode string   `group:"Listeners:" placeholder:"MODE" help:"Permissions of Unix sockets in octal, such as 0660. Without it, they follow the umask."`
 
 	Dir         string   `group:"Storage:" placeholder:"DIR" default:"${dir}" help:"Data directory, created if missing. Only one server can use it at a time."`
-	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"When the write-ahead log is fsynced: always (before each reply), interval (a crash can lose the last second) or none (a crash can lose everything since startup)."`
+	Durability  string   `group:"Storage:" placeholder:"MODE" default:"always" help:"When the write-ahead log is fsynced: always (before each reply), interval (a crash can lose the last second) or none (only after about 1 MiB of writes, so a crash can lose writes of any age)."`
 	RetainLog   string   `group:"Storage:" placeholder:"SIZE" help:"How much of the write-ahead log stays on disk after a snapshot, so that an archiver or a watcher can resume. A full disk releases it. Without it, 16MiB stay, or an eighth of the memory limit if that is less."`
 	Touches     onOff    `name:"short-touches" group:"Storage:" help:"Log only the key and the new expiry time of a touch, instead of the whole item. A watch cannot resume across such a touch, and releases before 0.5.0 cannot open the directory."`
 	Evict       string   `group:"Storage:" placeholder:"POLICY" help:"Which items a full durable server evicts: none, expiring (those with a TTL) or any. In a cluster it applies only when the cluster is created; afterwards use 'weensydb cluster evict'. Default: none."`

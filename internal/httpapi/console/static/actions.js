@@ -66,7 +66,7 @@ export const abortColumn = () => actionColumn(['admin', 'write'], byName(({name,
   title: ['Abort the transaction ', data(showName(name)), '?'], verb: 'Abort transaction',
   consequences: [
     `This discards its changes and frees ${format.plural(keyCount, 'key')}. It can never be committed afterwards.`,
-    'If its coordinator has decided to commit, other databases may apply their parts without this one. Restart the coordinator instead if you can.',
+    'If its transaction manager has decided to commit, other databases may apply their parts without this one. Restart the manager instead if you can.',
   ],
   async act() {
     // While the dialog was open, it may have ended, and another user may have reused the name.

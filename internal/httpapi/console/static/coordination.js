@@ -136,5 +136,5 @@ export function transactions(signal) {
     const all = numbered((await call('TransactionService/ListPrepared', {}, {signal})).transactions);
     table.show(all.slice(0, pageSize), 'No transaction is prepared.');
     update(omitted, all.length > pageSize && `These are the oldest ${pageSize} of ${format.integer(all.length)}.`);
-  }, omitted, h('p', {class: 'muted'}, 'A prepared transaction holds its keys until its coordinator commits or aborts it.'));
+  }, omitted, h('p', {class: 'muted'}, 'A prepared transaction holds its keys until its transaction manager commits or aborts it.'));
 }

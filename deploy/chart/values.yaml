@@ -48,6 +48,7 @@ resources:
   limits: {memory: 1Gi}
 
 # The volume of each pod. Kubernetes does not let an upgrade change these.
+# A database needs 5 times the server's memory setting, plus settings.retain-log; see docs/sizing.md.
 storage:
   size: 10Gi
   className: "" # default: that of the Kubernetes cluster

@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "write the recordings of the lessons")
 // quotedCommand matches a command in a lesson or in the topic table.
 var quotedCommand = regexp.MustCompile("`(?:weensydb )?((?:lab|go run) [^`]+)`")
 
-// courseCommands maps each command of the lessons, the glossary and the topic table to the lessons
+// courseCommands maps each command of the lessons, the glossary and the topic tables to the lessons
 // whose answer it shows.
 func courseCommands() map[string][]*course.Lesson {
 	commands := map[string][]*course.Lesson{}
@@ -31,6 +31,8 @@ func courseCommands() map[string][]*course.Lesson {
 		commands[command] = append(commands[command], lessons...)
 	}
 	text := topicTable()
+	_, readmeTable, _ := strings.Cut(section(string(mustRead(repository, "README.md")), "The course"), "|")
+	text += readmeTable
 	for _, l := range course.Lessons() {
 		add(l.Command, l)
 		if l.Exercise != "" {

@@ -9,7 +9,7 @@ import (
 	"testing/fstest"
 )
 
-// checkManual checks that the manual's index links to every page.
+// checkManual checks that the manual's index links to every page, except those that only keep an old path working.
 func checkManual(tree fs.FS) (faults []string) {
 	const index = "docs/README.md"
 	pages, err := fs.Glob(tree, "docs/*.md")
@@ -17,7 +17,8 @@ func checkManual(tree fs.FS) (faults []string) {
 		panic(err)
 	}
 	for _, page := range pages {
-		if page != index && !strings.Contains(string(mustRead(tree, index)), "]("+path.Base(page)+")") {
+		moved := strings.HasPrefix(string(mustRead(tree, page)), "This page has moved")
+		if page != index && !moved && !strings.Contains(string(mustRead(tree, index)), "]("+path.Base(page)+")") {
 			faults = append(faults, fmt.Sprintf("%s does not link to %s", index, page))
 		}
 	}
@@ -37,6 +38,7 @@ func TestManualCatches(t *testing.T) {
 			"docs/README.md": {Data: []byte(c.index)},
 			"docs/a.md":      {},
 			"docs/dev/b.md":  {},
+			"docs/old.md":    {Data: []byte("This page has moved to [A](a.md).")},
 		}
 		wantFault(t, checkManual(tree), c.fault)
 	}

@@ -19,7 +19,7 @@ func TestReadme(t *testing.T) {
 	t.Parallel() // with the other documents whose commands wait
 	p := newPlayer(t, installed(t), t.TempDir())
 	blocks := blocksOf(string(mustRead(repository, "README.md")))
-	for _, b := range blocks[1:] { // the first installs the program and runs these tests
+	for _, b := range blocks {
 		if b.lang == "" || b.lang == "go" {
 			continue // a drawing; or a part of an example, see below
 		}

@@ -44,7 +44,7 @@ func newSite(t *testing.T, names ...string) *site {
 	standIns := string(mustRead(repository, "test/repository/testdata/machine.sh"))
 	for i, name := range names {
 		root := filepath.Join(s.dir, name)
-		env := []string{installed(t), "machine=" + root, "HOME=" + root + "/root", "no_proxy=*"}
+		env := []string{installed(t), "machine=" + root, "HOME=" + root + "/root", "no_proxy=*", "TZ=UTC", "WEENSYDB_TIMEOUT=30s"}
 		machine := startShell(t, append(enter, "unshare", "--net", "sh"), s.dir, env...)
 		s.machines[name] = machine
 		pid := strings.TrimSpace(s.must(machine, "echo $$"))
@@ -99,27 +99,49 @@ func (s *site) relocate(machine, text string) string {
 	return systemPath.ReplaceAllString(text, "${1}"+filepath.Join(s.dir, machine)+"${2}")
 }
 
-// check runs a command on a machine, and returns an error unless it succeeds with the wanted output.
-func (s *site) check(machine, command string, want ...string) error {
+// execute runs a command on a machine. Paths in the output are those that a real machine would print.
+func (s *site) execute(machine, command string) (string, error) {
 	output, err := try(s.machines[machine], s.relocate(machine, command))
+	output = strings.ReplaceAll(output, filepath.Join(s.dir, machine), "")
+	return skewWarning.ReplaceAllString(output, ""), err
+}
+
+// output returns what a command prints, and requires that it succeeds.
+func (s *site) output(machine, command string) string {
+	s.t.Helper()
+	output, err := s.execute(machine, command)
+	if err != nil {
+		s.t.Fatalf("on %s: %s: %v\n%s", machine, command, err, output)
+	}
+	return output
+}
+
+// A comparison reports how a command's output differs from the lines of an example.
+type comparison func(output string, want []string) error
+
+var compareExactly comparison = new(player).compare
+
+// check runs a command on a machine, and returns an error unless it succeeds with the wanted output.
+func (s *site) check(machine string, step consoleStep, compare comparison) error {
+	output, err := s.execute(machine, step.command)
 	if err == nil {
-		err = new(player).compare(skewWarning.ReplaceAllString(output, ""), want)
+		err = compare(output, step.output)
 	}
 	if err != nil {
-		return fmt.Errorf("on %s: %s: %w\n%s", machine, command, err, output)
+		return fmt.Errorf("on %s: %.300s: %w\n%s", machine, step.command, err, output)
 	}
 	return nil
 }
 
 func (s *site) run(machine, command string, want ...string) {
 	s.t.Helper()
-	testutil.Must(s.t, s.check(machine, command, want...))
+	testutil.Must(s.t, s.check(machine, consoleStep{command, want}, compareExactly))
 }
 
 // await repeats a command that only reads, until it has the wanted output.
 func (s *site) await(machine, command string, want ...string) {
 	s.t.Helper()
-	testutil.Retry(s.t, func() error { return s.check(machine, command, want...) })
+	testutil.Retry(s.t, func() error { return s.check(machine, consoleStep{command, want}, compareExactly) })
 }
 
 // write creates a file on a machine. A relative path is in the home directory.
@@ -139,7 +161,18 @@ var placement = regexp.MustCompile(`^# (?:(/\S+) )?on (.+)$`)
 // play runs the commands and writes the files of a part of a page.
 func (s *site) play(markdown string) {
 	s.t.Helper()
-	for _, b := range blocksOf(markdown) {
+	s.playBlocks(blocksOf(markdown))
+}
+
+func (s *site) playBlocks(blocks []block) {
+	s.t.Helper()
+	if len(blocks) == 0 {
+		s.t.Fatal("the section is missing or has no examples")
+	}
+	for _, b := range blocks {
+		if b.lang == "text" || b.lang == "promql" {
+			continue
+		}
 		found := placement.FindStringSubmatch(b.lines[0])
 		if found == nil {
 			s.t.Fatalf("the block %q does not say where it belongs", b.lines)
@@ -147,22 +180,32 @@ func (s *site) play(markdown string) {
 		path, machines := found[1], regexp.MustCompile(", | and ").Split(found[2], -1)
 		for _, machine := range machines {
 			if path == "" {
-				s.playCommands(machine, b.lines[1:])
+				s.playCommands(machine, b)
 				continue
 			}
-			content := strings.Join(b.lines, "\n")
-			s.write(machine, path, strings.Replace(content, `advertise = "db1.`, `advertise = "`+machine+".", 1))
+			adapt := strings.NewReplacer(`advertise = "db1.`, `advertise = "`+machine+".", `"4G"`, `"16M"`)
+			s.write(machine, path, adapt.Replace(strings.Join(b.lines, "\n")))
 		}
 	}
 }
 
-func (s *site) playCommands(machine string, lines []string) {
+// delayedReport matches the commands that show a change only some time after it was made.
+var delayedReport = regexp.MustCompile(`^weensydb (health$|cluster status$|archive log )`)
+
+func (s *site) playCommands(machine string, b block) {
 	s.t.Helper()
-	for _, step := range consoleSteps(lines) {
-		if step.command == "weensydb health" { // a condition ends some seconds after its cause
-			s.await(machine, step.command, step.output...)
+	compare := compareExactly
+	if b.lang == sampleFence {
+		compare = compareSample
+	}
+	for _, step := range consoleSteps(b.lines[1:]) {
+		if !delayedReport.MatchString(step.command) {
+			testutil.Must(s.t, s.check(machine, step, compare))
 			continue
 		}
-		s.run(machine, step.command, step.output...)
+		if step.command == "weensydb health" && step.output[0] != "healthy" {
+			step.command = "! " + step.command
+		}
+		testutil.Retry(s.t, func() error { return s.check(machine, step, compare) })
 	}
 }

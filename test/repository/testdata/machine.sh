@@ -1,7 +1,8 @@
-# Stand-ins for the parts of a Debian machine that docs/production.md uses, and that a test must not
+# Stand-ins for the parts of a Debian machine that the guide uses, and that a test must not
 # run on the real one. $machine is the directory that holds this machine's files.
 
 mkdir -p "$machine"/etc/weensydb "$machine"/etc/haproxy "$machine"/etc/prometheus "$machine"/etc/cron.d "$HOME"
+mkdir -p "$machine"/var/lib/weensydb "$machine"/var/lib/weensydb-archive
 cd || exit
 
 # There is only one user, so groups are ignored.
@@ -22,37 +23,50 @@ scp() {
 	cp -p "$@"
 }
 
+# systemctl VERB [OPTION...] UNIT. Each machine runs one service, whose process ID is $service.
 systemctl() {
-	case $* in
-	daemon-reload | 'restart prometheus') ;;
-	'restart haproxy') start_haproxy ;;
-	'restart --no-block weensydb' | 'start --no-block weensydb' | 'start weensydb')
-		weensydb serve --config "$machine/etc/weensydb/weensydb.toml" >>"$machine/server.log" 2>&1 &
-		server=$!
-		;;
-	'kill --signal KILL weensydb') stop_server KILL ;;
-	'stop weensydb') stop_server TERM ;;
+	for unit; do :; done
+	case "$1 $unit" in
+	daemon-reload* | *prometheus) ;;
+	start* | enable*) start_service ;;
+	restart*) stop_service TERM && start_service ;;
+	stop*) stop_service TERM ;;
+	kill*) stop_service KILL ;;
 	*) echo "systemctl $* has no stand-in" ;;
 	esac
 }
 
-start_haproxy() {
-	printf 'listen stats\n mode http\n bind 127.0.0.1:8404\n stats uri /\n' >"$machine/stats.cfg"
-	haproxy -f "$machine/etc/haproxy/haproxy.cfg" -f "$machine/stats.cfg" >>"$machine/haproxy.log" 2>&1 &
-	await_checks
+start_service() {
+	exec_service >>"$machine/$unit.log" 2>&1 &
+	service=$!
+	[ "$unit" != haproxy ] || await_checks
+}
+
+exec_service() {
+	case $unit in
+	weensydb) exec weensydb serve --config "$machine/etc/weensydb/weensydb.toml" ;;
+	weensydb-archive)
+		settings=$(grep -v '^#' "$machine/etc/weensydb/archive.env")
+		exec env -i "PATH=$PATH" $settings sh -c 'exec weensydb archive run "$ARCHIVE_URL"'
+		;;
+	haproxy)
+		printf 'listen stats\n mode http\n bind 127.0.0.1:8404\n stats uri /\n' >"$machine/stats.cfg"
+		exec haproxy -f "$machine/etc/haproxy/haproxy.cfg" -f "$machine/stats.cfg"
+		;;
+	esac
 }
 
 # await_checks waits until HAProxy's latest check of each node has passed. Before the first one has,
 # a single failure marks the node as down, such as the one during an election.
 await_checks() {
-	until [ "$(curl -s 'http://127.0.0.1:8404/;csv' | grep -c ',UP,.*,L7OK,')" = 3 ]; do
+	until [ "$(curl -s 'http://127.0.0.1:8404/;csv' | grep -c ',UP,.*,L7OK,')" = 6 ]; do
 		sleep 0.05
 	done
 }
 
-stop_server() {
-	[ -n "$server" ] || return 0
-	kill -s "$1" "$server"
-	wait "$server" 2>/dev/null
-	server=
+stop_service() {
+	[ -n "$service" ] || return 0
+	kill -s "$1" "$service"
+	wait "$service" 2>/dev/null
+	service=
 }

@@ -8,22 +8,50 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestProductionPage follows docs/production.md on five machines, and then the migration from a real
-// memcached to that cluster.
-func TestProductionPage(t *testing.T) {
+const viaProxy = " --server 127.0.0.1:11212"
+
+func manualPage(name string) string { return string(mustRead(repository, "docs/"+name+".md")) }
+
+// TestGuide follows the guide from docs/production.md to its end, on one set of machines.
+func TestGuide(t *testing.T) {
 	t.Parallel()
-	testutil.NeedTools(t, "openssl", "haproxy", "promtool", "curl", "memcached")
+	testutil.NeedTools(t, "bash", "openssl", "haproxy", "promtool", "curl", "memcached")
 	for _, library := range clientLibraries {
 		library.need(t)
 	}
-	s := newSite(t, "db1", "db2", "db3", "app", "ops")
-	s.write("db1", "/usr/share/doc/weensydb/deploy/alerts.yml", string(mustRead(repository, "deploy/alerts.yml")))
+	s := newSite(t, "db1", "db2", "db3", "db4", "db5", "db6", "db7", "db8", "db9", "app", "ops")
+	s.write("ops", "/usr/share/doc/weensydb/deploy/alerts.yml", string(mustRead(repository, "deploy/alerts.yml")))
 
-	s.play(string(mustRead(repository, "docs/production.md")))
-	s.run("app", "await_checks") // of the restored nodes
-	checkAccess(s)
-	checkCronJob(s)
-	migrate(s)
+	s.play(manualPage("production"))
+	s.play(manualPage("safeguards"))
+	for _, step := range []func(*site){
+		forgetOldDatabase, checkAccess, checkCronJob, migrate, maintain,
+		dataWasDeleted, keyIsHot, requestsAreSlow, backupsFail, diskDied, memoryIsFull, clusterMoves,
+	} {
+		s.awaitCluster()
+		step(s)
+	}
+}
+
+// awaitCluster waits until no slots are moving, and all nodes serve the application.
+func (s *site) awaitCluster() {
+	s.t.Helper()
+	s.await("ops", "weensydb cluster status --wait 3", "cluster ...: 2 shards, balanced", "...")
+	s.run("app", "await_checks")
+}
+
+// forgetOldDatabase ends the rehearsal of a restore.
+func forgetOldDatabase(s *site) {
+	const archive = " /var/lib/weensydb-archive "
+	s.await("ops", "weensydb archive log"+archive+"| grep -c 'restorable from'", "2")
+	const oldID = `$(sed -n 's/.*the previous one was \([0-9a-f]*\).*/\1/p' $machine/weensydb-archive.log)`
+	s.run("ops", "weensydb archive forget --force"+archive+oldID, "...")
+}
+
+func maintain(s *site) {
+	s.play(section(manualPage("maintenance"), "Restart the nodes"))
+	s.play(section(manualPage("maintenance"), "Renew the certificates"))
+	s.run("app", "systemctl restart haproxy")
 }
 
 // checkAccess tries what the page's certificates and users must prevent.
@@ -39,32 +67,33 @@ func checkAccess(s *site) {
 	s.run("app", get+" --tls-cert forged.pem", "weensydb: ...unknown certificate authority...")
 }
 
-// checkCronJob runs the backup job as cron does: with only the variables of its file.
+// checkCronJob runs the backup job as cron does: without the variables of a login shell.
 func checkCronJob(s *site) {
 	const file = "/etc/cron.d/weensydb"
 	s.run("ops", "rm /var/backups/weensydb/*")
-	s.run("ops", `env -i "PATH=$PATH" $(grep ^WEENSYDB_ `+file+`) sh -c "$(sed -n 's/^[0-9].* root //p' `+file+`)"`)
+	s.run("ops", `env -i "PATH=$PATH" sh -c "$(sed -n 's/^[0-9].* root //p' `+file+`)"`)
 	s.run("ops", "weensydb verify /var/backups/weensydb/*.backup", "whole: 1 item...")
 }
 
 // migrate follows the cut-over, runs the page's clients while a node is down, and rolls back.
 func migrate(s *site) {
-	page := string(mustRead(repository, migrationPage))
 	cutOver := inlineCommands(s.t, "Cut-over", 3)
 	importItems, stats := cutOver[1], cutOver[2]
-	const old, proxy = " --server 127.0.0.1:11211", " --server 127.0.0.1:11212"
+	const old = " --server 127.0.0.1:11211"
 	s.run("app", "memcached -u root -l 127.0.0.1 >$machine/memcached.log 2>&1 &")
 	s.await("app", "weensydb ping"+old, "...")
 
 	s.run("app", "weensydb set ended 1"+old, "STORED")
 	s.run("app", importItems, "...")
-	s.play(section(page, "Cut-over")) // empties the cluster after the rehearsal
+	s.play(section(manualPage("maintenance"), "Empty the database"))
+	s.awaitCluster()
+	s.run("ops", "weensydb stats settings --each | grep -c 'flush_enabled no'", "6")
 	s.run("app", "weensydb delete ended"+old, "DELETED")
 	s.run("app", "weensydb set session ann --ttl 1h"+old, "STORED")
 	s.run("app", importItems, "1 item imported")
 	s.run("app", stats+" | grep -w curr_items", "curr_items 1")
 	s.run("ops", "weensydb keys", "session")
-	s.run("app", "weensydb get session"+proxy, "ann")
+	s.run("app", "weensydb get session"+viaProxy, "ann")
 
 	s.run("db3", "systemctl stop weensydb")
 	for _, library := range clientLibraries {
@@ -77,4 +106,5 @@ func migrate(s *site) {
 	s.run("app", "weensydb delete session"+old, "DELETED")
 	s.run("app", rollback[2], "...")
 	s.run("app", "weensydb get session"+old, "ann")
+	s.run("db3", "systemctl start weensydb")
 }

@@ -1,0 +1,125 @@
+//go:build integration
+
+package repository
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"weensydb/internal/testutil"
+)
+
+// Each function here causes a situation of docs/troubleshooting.md, follows its section, and checks the result.
+
+func situation(heading string) string { return section(manualPage("troubleshooting"), heading) }
+
+// importKeys returns a command that stores n values of a size through the proxy.
+func importKeys(prefix string, n, size int) string {
+	line := fmt.Sprintf(`{"key":"%s&","value":"%s"}`, prefix, strings.Repeat("x", size))
+	return fmt.Sprintf("seq %d | sed 's/.*/%s/' | weensydb import%s", n, line, viaProxy)
+}
+
+// toProxy sends its input as a memcached client would.
+const toProxy = " | curl -sS telnet://127.0.0.1:11212"
+
+// wantQuoted requires that the page quotes the whole line that a command prints, in a code span or a block.
+func wantQuoted(s *site, machine, command string) {
+	s.t.Helper()
+	output := strings.ReplaceAll(s.output(machine, command), "weensydb: ", "")
+	page := strings.NewReplacer("`", "\n", "weensydb: ", "").Replace(manualPage("troubleshooting"))
+	if output == "" || compareSample(page, []string{output}) != nil {
+		s.t.Fatalf("%s prints %q, which the page does not quote", command, output)
+	}
+}
+
+func dataWasDeleted(s *site) {
+	const log = "weensydb archive log /var/lib/weensydb-archive"
+	s.run("app", importKeys("cart:", 500, 1), "500 items imported")
+	s.run("app", importKeys("session:", 10, 1), "10 items imported")
+	s.run("app", "weensydb delete --prefix cart:"+viaProxy, "DELETED 500")
+	s.run("app", "weensydb set cart:7 newer"+viaProxy, "STORED")
+	wantQuoted(s, "ops", "grep -h delete_prefix $machine/../db*/weensydb.log")
+
+	s.await("ops", log+" | grep -m 1 burst", "...burst of ...")
+	target := regexp.MustCompile(`--time \d\S+`)
+	suggested := target.FindString(s.output("ops", log+" | grep -A 1 burst"))
+	s.play(target.ReplaceAllString(situation("Data was deleted"), suggested))
+	s.run("ops", "weensydb keys cart: | wc -l", "500")
+	s.run("ops", "weensydb get cart:7", "newer")
+}
+
+func memoryIsFull(s *site) {
+	s.run("app", "! "+importKeys("thumb:", 3000, 10000), "...")
+	s.awaitCluster()
+	const largeSet = `printf 'set order 0 0 1000000\r\n%01000000d\r\nquit\r\n' 0` + toProxy
+	wantQuoted(s, "app", largeSet)
+	s.play(situation("Memory is full"))
+	s.run("app", largeSet, "STORED")
+	s.run("ops", "weensydb delete order", "DELETED...")
+	s.await("ops", "weensydb stats quotas --each | grep -c 'prefix thumb:'", "6")
+}
+
+func keyIsHot(s *site) {
+	s.run("app", `{ yes 'get config:flags' | head -n 5000; echo quit; }`+toProxy+" | uniq", "END")
+	s.play(situation("A key is hot"))
+}
+
+func requestsAreSlow(s *site) {
+	// A prepared transaction delays a set. The page shows a forwarded request as a node's newest entry,
+	// so this repeats until the proxy has chosen such a node, and no other request was slow meanwhile.
+	blocks := blocksOf(situation("Requests are slow"))
+	slowLog := consoleSteps(blocks[0].lines[1:])[0]
+	const set = `bash -c 'exec 3<>/dev/tcp/127.0.0.1/11212; printf "set session:1 0 0 1\r\nb\r\n" >&3; head -n 1 <&3'`
+	attempt := 0
+	testutil.Retry(s.t, func() error {
+		attempt++
+		name := fmt.Sprint("delay", attempt)
+		s.run("ops", "echo set session:1 a | weensydb txn --prepare "+name, "...")
+		s.run("app", set+" >reply & sleep 0.1")
+		s.run("ops", "weensydb abort "+name, "OK")
+		s.run("app", "wait $! && cat reply", "STORED")
+		return compareSample(s.output("ops", slowLog.command), slowLog.output)
+	})
+	s.playBlocks(blocks[1:])
+}
+
+func backupsFail(s *site) {
+	s.run("ops", "echo set a 1 | weensydb txn --prepare forgotten", "...")
+	wantQuoted(s, "ops", "! weensydb backup failed.backup")
+	s.run("ops", "weensydb abort forgotten", "OK")
+	wantQuoted(s, "ops", "! weensydb backup failed.backup --tls-cert /etc/weensydb/app.pem")
+	s.play(situation("Backups fail"))
+}
+
+func diskDied(s *site) {
+	oneNode, twoNodes, _ := strings.Cut(situation("A disk died"), "### Two nodes")
+	s.run("db5", "systemctl kill --signal KILL weensydb")
+	s.play(oneNode)
+
+	for _, machine := range []string{"db5", "db6"} {
+		s.run(machine, "systemctl kill --signal KILL weensydb && rm -r /var/lib/weensydb/data")
+	}
+	s.play(twoNodes)
+	for _, machine := range []string{"db5", "db6"} {
+		s.run(machine, "systemctl start weensydb")
+	}
+	s.awaitCluster()
+	s.run("ops", "weensydb keys cart: | wc -l", "500")
+}
+
+func clusterMoves(s *site) {
+	s.play(section(manualPage("maintenance"), "Add machines"))
+	configure := section(manualPage("production"), "Configure the nodes")
+	s.play(strings.ReplaceAll(configure, "db1, db2, db3, db4, db5 and db6", "db7, db8 and db9"))
+	for _, machine := range []string{"db7", "db8", "db9"} {
+		s.run(machine, "systemctl restart weensydb")
+	}
+	join, remove, _ := strings.Cut(situation("The cluster moves to new machines"), "**3.")
+	s.play(join)
+	const rename = "sed -i 's/db1/db7/g; s/db2/db8/g; s/db3/db9/g' "
+	s.run("ops", rename+"/etc/profile.d/weensydb.sh && . /etc/profile.d/weensydb.sh")
+	s.run("app", rename+"/etc/haproxy/haproxy.cfg && systemctl restart haproxy")
+	s.play(remove)
+	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
+}

@@ -3,6 +3,7 @@
 package repository
 
 import (
+	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -23,7 +24,7 @@ func TestGuide(t *testing.T) {
 	s.write("ops", "/usr/share/doc/weensydb/deploy/alerts.yml", string(mustRead(repository, "deploy/alerts.yml")))
 
 	s.play(manualPage("production"))
-	s.play(manualPage("safeguards"))
+	safeguard(s)
 	for _, step := range []func(*site){
 		forgetOldDatabase, checkAccess, checkCronJob, migrate, maintain,
 		dataWasDeleted, keyIsHot, requestsAreSlow, backupsFail, diskDied, memoryIsFull, clusterMoves,
@@ -40,6 +41,23 @@ func (s *site) awaitCluster() {
 	s.run("app", "await_checks")
 }
 
+// safeguard follows docs/safeguards.md, with both of its ways to restore.
+func safeguard(s *site) {
+	common, restores, _ := strings.Cut(manualPage("safeguards"), "### Without shards")
+	withoutShards, withShards, _ := strings.Cut(restores, "### With shards")
+	s.play(common)
+
+	s.run("ops", "systemctl kill --signal KILL weensydb-archive") // so that it sees only the second restore
+	s.play(withoutShards)
+	s.run("ops", "weensydb get greeting", "hello")
+	for _, machine := range []string{"db1", "db2", "db3"} {
+		s.run(machine, "systemctl kill --signal KILL weensydb && rm -r /var/lib/weensydb/data")
+	}
+	s.play(withShards)
+	s.run("ops", "systemctl start weensydb-archive")
+	s.run("ops", "weensydb get greeting", "hello")
+}
+
 // forgetOldDatabase ends the rehearsal of a restore.
 func forgetOldDatabase(s *site) {
 	const archive = " /var/lib/weensydb-archive "
@@ -50,6 +68,7 @@ func forgetOldDatabase(s *site) {
 
 func maintain(s *site) {
 	s.play(section(manualPage("maintenance"), "Restart the nodes"))
+	s.play(section(manualPage("maintenance"), "Change users"))
 	s.play(section(manualPage("maintenance"), "Renew the certificates"))
 	s.run("app", "systemctl restart haproxy")
 }

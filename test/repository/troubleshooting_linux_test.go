@@ -81,7 +81,12 @@ func requestsAreSlow(s *site) {
 		s.run("app", "wait $! && cat reply", "STORED")
 		return compareSample(s.output("ops", slowLog.command), slowLog.output)
 	})
+
+	// An idle node has no fsyncs to average, so the page's pause also writes to both shards.
+	const writes = "for i in 1 2 3; do seq -f 'set session:%g c' 30 | weensydb txn >/dev/null; command sleep 0.5; done"
+	s.run("ops", "sleep() { "+writes+"; }")
 	s.playBlocks(blocks[1:])
+	s.run("ops", "unset -f sleep")
 }
 
 func backupsFail(s *site) {

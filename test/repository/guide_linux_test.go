@@ -41,6 +41,18 @@ func (s *site) awaitCluster() {
 	s.run("app", "await_checks")
 }
 
+func (s *site) loseDisks(machines ...string) {
+	for _, machine := range machines {
+		s.run(machine, "systemctl kill --signal KILL weensydb && rm -r /var/lib/weensydb/data")
+	}
+}
+
+func (s *site) startNodes(machines ...string) {
+	for _, machine := range machines {
+		s.run(machine, "systemctl start --no-block weensydb")
+	}
+}
+
 // safeguard follows docs/safeguards.md, with both of its ways to restore.
 func safeguard(s *site) {
 	common, restores, _ := strings.Cut(manualPage("safeguards"), "### Without shards")
@@ -50,9 +62,7 @@ func safeguard(s *site) {
 	s.run("ops", "systemctl kill --signal KILL weensydb-archive") // so that it sees only the second restore
 	s.play(withoutShards)
 	s.run("ops", "weensydb get greeting", "hello")
-	for _, machine := range []string{"db1", "db2", "db3"} {
-		s.run(machine, "systemctl kill --signal KILL weensydb && rm -r /var/lib/weensydb/data")
-	}
+	s.loseDisks("db1", "db2", "db3")
 	s.play(withShards)
 	s.run("ops", "systemctl start weensydb-archive")
 	s.run("ops", "weensydb get greeting", "hello")
@@ -68,9 +78,17 @@ func forgetOldDatabase(s *site) {
 
 func maintain(s *site) {
 	s.play(section(manualPage("maintenance"), "Restart the nodes"))
+
+	const asReports = "weensydb keys reports: --tls-cert /etc/weensydb/reports.pem"
+	s.run("ops", asReports)
 	s.play(section(manualPage("maintenance"), "Change users"))
+	s.await("ops", "! "+asReports, "weensydb: ...")
+
 	s.play(section(manualPage("maintenance"), "Renew the certificates"))
 	s.run("app", "systemctl restart haproxy")
+	const served = "openssl s_client -connect db6.example.com:6163 -cert admin.pem 2>/dev/null"
+	serial := s.output("ops", "openssl x509 -noout -serial -in server.pem")
+	s.await("ops", served+" | openssl x509 -noout -serial", strings.TrimSpace(serial))
 }
 
 // checkAccess tries what the page's certificates and users must prevent.

@@ -41,7 +41,7 @@ func dataWasDeleted(s *site) {
 	s.run("app", "weensydb set cart:7 newer"+viaProxy, "STORED")
 	wantQuoted(s, "ops", "grep -h delete_prefix $machine/../db*/weensydb.log")
 
-	s.await("ops", log+" | grep -m 1 burst", "...burst of ...")
+	s.await("ops", log+" | grep -A 1 burst", "...burst of ...", "... --time ...")
 	target := regexp.MustCompile(`--time \d\S+`)
 	suggested := target.FindString(s.output("ops", log+" | grep -A 1 burst"))
 	s.play(target.ReplaceAllString(situation("Data was deleted"), suggested))
@@ -98,33 +98,48 @@ func backupsFail(s *site) {
 }
 
 func diskDied(s *site) {
-	oneNode, twoNodes, _ := strings.Cut(situation("A disk died"), "### Two nodes")
+	oneNode, rest, _ := strings.Cut(situation("A disk died"), "### Two nodes")
+	twoNodes, allNodes, _ := strings.Cut(rest, "### All nodes")
 	s.run("db5", "systemctl kill --signal KILL weensydb")
 	s.play(oneNode)
 
-	for _, machine := range []string{"db5", "db6"} {
-		s.run(machine, "systemctl kill --signal KILL weensydb && rm -r /var/lib/weensydb/data")
-	}
+	s.loseDisks("db5", "db6")
 	s.play(twoNodes)
-	for _, machine := range []string{"db5", "db6"} {
-		s.run(machine, "systemctl start weensydb")
-	}
+	s.startNodes("db5", "db6")
 	s.awaitCluster()
 	s.run("ops", "weensydb keys cart: | wc -l", "500")
+
+	awaitArchive(s, "recovered")
+	s.loseDisks("db4", "db5", "db6")
+	blocks := blocksOf(allNodes)
+	s.playBlocks(blocks[:1])
+	s.startNodes("db4", "db5", "db6")
+	s.playBlocks(blocks[1:])
+	s.awaitCluster()
+	s.run("ops", "weensydb keys cart: | wc -l", "500")
+}
+
+// awaitArchive stores a new key, and waits until the archive can restore it.
+func awaitArchive(s *site, key string) {
+	s.t.Helper()
+	s.run("ops", "weensydb set "+key+" 1", "STORED...")
+	const restore = "weensydb archive restore /var/lib/weensydb-archive probe.backup --force --latest --prefix "
+	s.await("ops", restore+key, "...", "probe.backup: 1 item ...", "...")
 }
 
 func clusterMoves(s *site) {
 	s.play(section(manualPage("maintenance"), "Add machines"))
 	configure := section(manualPage("production"), "Configure the nodes")
 	s.play(strings.ReplaceAll(configure, "db1, db2, db3, db4, db5 and db6", "db7, db8 and db9"))
-	for _, machine := range []string{"db7", "db8", "db9"} {
-		s.run(machine, "systemctl restart weensydb")
-	}
+	s.startNodes("db7", "db8", "db9")
 	join, remove, _ := strings.Cut(situation("The cluster moves to new machines"), "**3.")
 	s.play(join)
 	const rename = "sed -i 's/db1/db7/g; s/db2/db8/g; s/db3/db9/g' "
 	s.run("ops", rename+"/etc/profile.d/weensydb.sh && . /etc/profile.d/weensydb.sh")
 	s.run("app", rename+"/etc/haproxy/haproxy.cfg && systemctl restart haproxy")
+	s.run("ops", rename+"/etc/weensydb/archive.env && systemctl restart weensydb-archive")
 	s.play(remove)
+	awaitArchive(s, "moved")
+	s.awaitCluster()
 	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
 }

@@ -28,8 +28,8 @@ systemctl() {
 	for unit; do :; done
 	case "$1 $unit" in
 	daemon-reload* | *prometheus) ;;
-	start* | enable*) start_service ;;
-	restart*) stop_service TERM && start_service ;;
+	start* | enable*) start_service "$2" ;;
+	restart*) stop_service TERM && start_service "$2" ;;
 	stop*) stop_service TERM ;;
 	kill*) stop_service KILL ;;
 	*) echo "systemctl $* has no stand-in" ;;
@@ -39,7 +39,16 @@ systemctl() {
 start_service() {
 	exec_service >>"$machine/$unit.log" 2>&1 &
 	service=$!
-	[ "$unit" != haproxy ] || await_checks
+	case $1 in
+	haproxy) await_checks ;;
+	weensydb) await_listener ;; # as systemd does without --no-block
+	esac
+}
+
+await_listener() {
+	until grep -qs ':2BCB 0*:0000 0A' /proc/net/tcp /proc/net/tcp6; do # port 11211, listening
+		sleep 0.05
+	done
 }
 
 exec_service() {

@@ -67,10 +67,10 @@ func (l clientLibrary) program(t *testing.T) string {
 	return strings.Join(lines, "\n") + l.rest
 }
 
-// inlineCommands returns the n commands in the sentences of a section of the page.
+// inlineCommands returns the n commands that name an address or a file in the sentences of a section of the page.
 func inlineCommands(t *testing.T, heading string, n int) (found []string) {
 	text := section(string(mustRead(repository, migrationPage)), heading)
-	for _, m := range regexp.MustCompile("`(weensydb [^`]*)`").FindAllStringSubmatch(text, -1) {
+	for _, m := range regexp.MustCompile("`(weensydb [^`]*[.][^`]*)`").FindAllStringSubmatch(text, -1) {
 		found = append(found, m[1])
 	}
 	if len(found) != n {

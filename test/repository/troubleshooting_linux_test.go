@@ -41,6 +41,7 @@ func dataWasDeleted(s *site) {
 	s.run("app", "weensydb set cart:7 newer"+viaProxy, "STORED")
 	wantQuoted(s, "ops", "grep -h delete_prefix $machine/../db*/weensydb.log")
 
+	awaitArchive(s, "deleted")
 	s.await("ops", log+" | grep -A 1 burst", "...burst of ...", "... --time ...")
 	target := regexp.MustCompile(`--time \d\S+`)
 	suggested := target.FindString(s.output("ops", log+" | grep -A 1 burst"))
@@ -50,7 +51,10 @@ func dataWasDeleted(s *site) {
 }
 
 func memoryIsFull(s *site) {
-	s.run("app", "! "+importKeys("thumb:", 3000, 10000), "...")
+	for batch := range 10 { // each is far below the time limit of a command, even on a loaded machine
+		fill := importKeys(fmt.Sprintf("thumb:%d-", batch), 300, 10000)
+		s.run("app", fill+" >import.out 2>&1 || grep -q 'out of memory' import.out")
+	}
 	s.awaitCluster()
 	const largeSet = `printf 'set order 0 0 1000000\r\n%01000000d\r\nquit\r\n' 0` + toProxy
 	wantQuoted(s, "app", largeSet)

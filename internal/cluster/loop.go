@@ -80,8 +80,10 @@ func (n *Node) loop(due <-chan time.Time) {
 	for diskFailed := n.storage.Failed(); ; {
 		select {
 		case <-n.wakeup:
+			n.awaitCPU()
 			n.step(func() {})
 		case <-due:
+			n.awaitCPU()
 			n.step(func() { n.deadline = 0 })
 		case <-diskFailed:
 			diskFailed = nil
@@ -94,6 +96,12 @@ func (n *Node) loop(due <-chan time.Time) {
 			n.replica.Stop(errStopping)
 			return
 		}
+	}
+}
+
+func (n *Node) awaitCPU() {
+	if n.config.AwaitCPU != nil {
+		n.config.AwaitCPU()
 	}
 }
 

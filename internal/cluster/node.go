@@ -61,6 +61,7 @@ type Config struct {
 	Network  network.Network // nil: network.Default
 	FS       stable.FS       // replaces Dir
 	LogLimit int64           // see storage.Options
+	AwaitCPU func()          // delays the steps that no message causes; may be nil
 }
 
 func (c *Config) dialer() transport.Dialer { return transport.Dialer{Key: c.Key, Network: c.Network} }

@@ -55,6 +55,7 @@ func (m *Machine) delay(op, _ string) {
 	d := m.minSync + time.Duration(m.rng.Int64N(int64(m.maxSync-m.minSync)+1))
 	m.mu.Unlock()
 	time.Sleep(d)
+	m.Host.AwaitCPU()
 }
 
 func (m *Machine) refusal(op, name string) error {

@@ -44,6 +44,7 @@ func (m *Member) Launch(key *transport.Key) *Process {
 	if m.Machine != nil {
 		p.sockets = m.Host.Start()
 		config.Network = p.sockets
+		config.AwaitCPU = m.Host.AwaitCPU
 		config.Engine.Elapsed = m.withSkips(config.Engine.Elapsed)
 	}
 	peer := m.Peer

@@ -17,6 +17,7 @@ const maxPacket = 16 << 10
 type packet struct {
 	arrival time.Time // zero while it cannot pass
 	data    []byte
+	unsent  int // bytes that have yet to pass a throttle
 }
 
 func (p *packet) arrived() bool { return p != nil && hasPassed(p.arrival) }
@@ -44,6 +45,7 @@ type conn struct {
 	unread                      int     // bytes of in
 	reset                       *packet // from the peer, or nil
 	shut, closed                bool
+	backlog                     []*packet // that it has sent, and that wait in a throttle
 }
 
 func newConn(owner *Process, local netip.AddrPort, window int) *conn {
@@ -70,7 +72,12 @@ func (c *conn) newPacketLocked(data []byte) *packet {
 }
 
 func (c *conn) sendLocked(data []byte) {
-	p, to := c.newPacketLocked(data), c.peer
+	p, to := &packet{data: data}, c.peer
+	if t := c.owner.host.throttleTo(to.owner.host); t != nil {
+		t.addLocked(c, p)
+	} else {
+		p = c.newPacketLocked(data)
+	}
 	to.in = append(to.in, p)
 	to.unread += len(data)
 	if len(to.in) == 1 {

@@ -47,6 +47,11 @@ type Host struct {
 	bandwidth int       // bytes per second; 0: no limit
 	busyUntil time.Time // when its send queue is empty
 	dials     int
+
+	sending, receiving   throttle
+	maxSent, maxReceived int           // bytes of a packet; 0: no limit
+	period               time.Duration // see Starve
+	starvedSince         time.Time
 }
 
 // defaultWindow is about what the socket buffers of Linux hold.
@@ -75,6 +80,7 @@ func (n *Network) NewHost() *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h := &Host{net: n, IP: netip.MustParseAddr(fmt.Sprint(n.subnet, len(n.hosts)+1))}
+	h.sending.net, h.receiving.net = n, n
 	n.hosts[h.IP] = h
 	return h
 }
@@ -161,8 +167,8 @@ func (n *Network) rerouteLocked() {
 		retransmission := time.Now().Add(time.Duration(n.rng.Int64N(int64(maxRetransmission))))
 		for _, p := range c.packets() {
 			switch {
-			case p.arrived():
-			case !passes:
+			case p.arrived(), p.unsent > 0:
+			case !passes, !n.fitsLocked(c.peer.owner.host, c.owner.host, len(p.data)):
 				p.arrival = time.Time{}
 			case p.arrival.IsZero():
 				p.arrival = retransmission
@@ -202,19 +208,23 @@ func (h *Host) sendQueueLocked() {
 
 // transmitLocked returns when a packet that h sends now arrives, or zero if it cannot pass.
 func (h *Host) transmitLocked(to *Host, size int) time.Time {
-	if !h.net.passesLocked(h, to) {
+	if !h.net.passesLocked(h, to) || !h.net.fitsLocked(h, to, size) {
 		return time.Time{}
 	}
-	sent := time.Now()
+	sent := h.runsAtLocked(time.Now())
 	if h.bandwidth > 0 && h != to {
 		queued := max(0, time.Until(h.busyUntil))
 		sent = sent.Add(queued + time.Duration(size)*time.Second/time.Duration(h.bandwidth))
 		h.busyUntil = sent
 	}
-	if h != to && h != h.net.Clients && to != h.net.Clients {
+	if h.net.betweenServers(h, to) {
 		sent = sent.Add(h.net.distance)
 	}
-	return sent.Add(h.net.delayLocked())
+	return to.runsAtLocked(sent.Add(h.net.delayLocked()))
+}
+
+func (n *Network) betweenServers(from, to *Host) bool {
+	return from != to && from != n.Clients && to != n.Clients
 }
 
 // Reset breaks each connection of h with a probability, as a firewall might. Data in flight is lost.

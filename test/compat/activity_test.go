@@ -11,8 +11,15 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// awaitActivity waits until the only new node reports all others as too old.
+// activityFormat is the newest format of the first release that reports its activity.
+const activityFormat = 7
+
+// awaitActivity waits until the only new node reports all others, or that they are too old for that.
 func (m *mixedCluster) awaitActivity(n *node) {
+	tooOld := 0
+	if m.format < activityFormat {
+		tooOld = len(m.nodes) - 1
+	}
 	url := "http://" + n.http + "/weensydb.v1.ActivityService/GetActivity"
 	testutil.Retry(m.t, func() error {
 		response, err := http.Post(url, "application/json", strings.NewReader("{}"))
@@ -20,7 +27,8 @@ func (m *mixedCluster) awaitActivity(n *node) {
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
 		must(m.t, err)
-		if strings.Count(string(body), "is too old") != len(m.nodes)-1 {
+		listed := strings.Count(string(body), `"address"`)
+		if listed < len(m.nodes) || strings.Count(string(body), "is too old") != tooOld {
 			return fmt.Errorf("the activity is %s", body)
 		}
 		return nil

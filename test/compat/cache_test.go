@@ -25,8 +25,10 @@ func TestSavedCache(t *testing.T) {
 
 // TestReorderedSSDFiles needs the second format of the SSD header, by which each file is recognized.
 func TestReorderedSSDFiles(t *testing.T) {
-	dir := extract(t, version6, "two-ssds")
-	readSavedCache(t, dir, weensydb.SSDFile{Path: "second", Size: 12 << 20}, weensydb.SSDFile{Path: "first", Size: 8 << 20})
+	sinceVersion6(t, func(t *testing.T, release string) {
+		dir := extract(t, release, "two-ssds")
+		readSavedCache(t, dir, weensydb.SSDFile{Path: "second", Size: 12 << 20}, weensydb.SSDFile{Path: "first", Size: 8 << 20})
+	})
 }
 
 // readSavedCache checks the items of the cache in dir. The paths of the files are relative to dir.

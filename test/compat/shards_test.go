@@ -45,6 +45,9 @@ DELETED
 > delete flushed
 DELETED`
 
+// newestFormat has the format in which a release creates a cluster.
+var newestFormat = map[string]int{version4: 4, version6: 6, version7: 7}
+
 // TestFormat3Member starts a member whose log has routed requests.
 func TestFormat3Member(t *testing.T) {
 	t.Parallel()
@@ -54,7 +57,21 @@ func TestFormat3Member(t *testing.T) {
 // TestFormat5Member starts a member that has run with lease reads.
 func TestFormat5Member(t *testing.T) {
 	t.Parallel()
-	checkFormat(t, version6, "leases/0", 5)
+	sinceVersion6(t, func(t *testing.T, release string) { checkFormat(t, release, "leases/0", 5) })
+}
+
+// TestFormat7Member starts a member whose log has a memory limit, the time of a backup, an extended lease
+// and a Retime.
+func TestFormat7Member(t *testing.T) {
+	t.Parallel()
+	member := startMembersWith(t, 32<<20, version7, "format7/0").Leader()
+	if status := member.Survey(t.Context()); status.Version != 7 || status.MemoryLimit != 20<<20 {
+		t.Errorf("format %d with a limit of %d bytes, want 7 and 20 MiB", status.Version, status.MemoryLimit)
+	}
+	if member.Counters().Log.LastBackup == 0 {
+		t.Error("the time of the last backup is lost")
+	}
+	checkServed(t, member.Config.Memcache[0])
 }
 
 func checkFormat(t *testing.T, release, name string, format int) {
@@ -65,15 +82,19 @@ func checkFormat(t *testing.T, release, name string, format int) {
 	checkServed(t, member.Config.Memcache[0])
 }
 
-// TestEvictingMember starts a member in format 6, whose log has a change of the policy and evictions.
+// TestEvictingMember starts a member whose log has a change of the policy and evictions.
 func TestEvictingMember(t *testing.T) {
 	t.Parallel()
-	member := startMembers(t, version6, "evicting/0").Leader()
-	if status := member.Survey(t.Context()); status.Version != 6 || status.Eviction != store.EvictExpiring {
-		t.Errorf("format %d with the policy %v, want 6 and expiring", status.Version, status.Eviction)
+	sinceVersion6(t, checkEvictingMember)
+}
+
+func checkEvictingMember(t *testing.T, release string) {
+	member, format := startMembers(t, release, "evicting/0").Leader(), newestFormat[release]
+	if status := member.Survey(t.Context()); status.Version != format || status.Eviction != store.EvictExpiring {
+		t.Errorf("format %d with the policy %v, want %d and expiring", status.Version, status.Eviction, format)
 	}
 	got := slices.Sorted(strings.FieldsSeq(clitest.Succeed(t, "", "keys", "--server", member.Config.Memcache[0])))
-	want := slices.Sorted(strings.FieldsSeq(fixtureFile(t, version6, "evicting/keys")))
+	want := slices.Sorted(strings.FieldsSeq(fixtureFile(t, release, "evicting/keys")))
 	if !slices.Equal(got, want) {
 		t.Errorf("the keys are %q, want %q", got, want)
 	}
@@ -86,7 +107,7 @@ func TestShards(t *testing.T) {
 }
 
 func checkShards(t *testing.T, release string) {
-	format := map[string]int{version4: 4, version6: 6}[release]
+	format := newestFormat[release]
 	c := startMembers(t, release, "shards/0", "shards/1")
 	status := c.AwaitBalance()
 	if first, second := status.Shards[0], status.Shards[1]; status.Version != format || first.Slots != 8153 || second.Slots != 8231 {
@@ -119,9 +140,14 @@ func checkShardsBackup(t *testing.T, release string) {
 
 // startMembers starts a directory of each shard. They move to free ports, and find each other there.
 func startMembers(t *testing.T, release string, names ...string) *clustertest.Cluster {
+	return startMembersWith(t, 16<<20, release, names...)
+}
+
+// startMembersWith is startMembers for the fixtures of nodes with so much memory.
+func startMembersWith(t *testing.T, memory int64, release string, names ...string) *clustertest.Cluster {
 	c := clustertest.New(t, func(config *weensydb.Config) {
 		config.Now, config.Elapsed, config.MaxItemSize = now, noTimeElapsed, 64<<10
-		config.Memory = 16 << 20 // as in the fixture, or slots move to the shard that first reports more
+		config.Memory = memory // as in the fixture, or slots move to the shard that first reports more
 	})
 	c.ElectionTimeout = clustertest.Calm
 	c.Key = loadKey(t, release)

@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -56,7 +57,7 @@ func TestReleasesRefuseShortTouches(t *testing.T) {
 	ordinary, _ := touchFixture(t, false)
 	dir, backup := touchFixture(t, true)
 	before := dataSums(t, dir)
-	eachRelease(t, func(t *testing.T, release string) {
+	refuses := func(t *testing.T, release string) {
 		program := testutil.BuildRelease(t, release)
 		var output strings.Builder
 		serve := command(program, "serve", "--dir", dir, "--weensy=", "--memcache=127.0.0.1:0")
@@ -71,5 +72,20 @@ func TestReleasesRefuseShortTouches(t *testing.T) {
 		}
 		run(t, "", program, "verify", ordinary)
 		run(t, "", program, "restore", backup, filepath.Join(t.TempDir(), "restored"))
-	})
+	}
+	eachOf(t, refuses, version1, version2, version4, version6)
+}
+
+// TestControlVersion3 opens the directory of a single node that was killed after a short touch.
+func TestControlVersion3(t *testing.T) {
+	dir := extract(t, version7, "touches/0")
+	run(t, "", current, "verify", dir)
+	records := clitest.Succeed(t, "", "inspect", "--records", dir)
+	if !strings.Contains(records, `"kind":"retime","key":"expiring"`) {
+		t.Errorf("the records have no Retime:\n%s", records)
+	}
+	if summary := clitest.Succeed(t, "", "inspect", dir); !strings.Contains(summary, "format 3") {
+		t.Errorf("inspect prints:\n%s", summary)
+	}
+	checkDirectory(t, dir)
 }

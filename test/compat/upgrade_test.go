@@ -33,17 +33,20 @@ func TestUpgrade(t *testing.T) {
 		name, commit string
 		format       int
 		shards       []int // of each node
+		long         bool  // it is left to the soak, to save time
 	}{
-		{"0.2.0", version2, 2, []int{0, 0, 0}},
-		{"0.3.0", version4, 4, []int{0, 0, 0}},
-		{"0.3.0-shards", version4, 4, []int{0, 1}},
-		{"0.4.0", version6, 6, []int{0, 0, 0}},
-		{"0.4.0-shards", version6, 6, []int{0, 1}},
-	}
-	if os.Getenv("TEST_LONG") == "" { // the last one is left to the soak, to save time
-		releases = releases[:len(releases)-1]
+		{"0.2.0", version2, 2, []int{0, 0, 0}, false},
+		{"0.3.0", version4, 4, []int{0, 0, 0}, true},
+		{"0.3.0-shards", version4, 4, []int{0, 1}, false},
+		{"0.4.0", version6, 6, []int{0, 0, 0}, false},
+		{"0.4.0-shards", version6, 6, []int{0, 1}, true},
+		{"0.5.0", version7, 7, []int{0, 0, 0}, false},
+		{"0.5.0-shards", version7, 7, []int{0, 1}, false},
 	}
 	for _, c := range releases {
+		if c.long && os.Getenv("TEST_LONG") == "" {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			released := testutil.BuildRelease(t, c.commit)
 			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")
@@ -53,7 +56,9 @@ func TestUpgrade(t *testing.T) {
 				m.roll(program)
 			}
 			m.switchFormat()
-			m.refuseReleasedNodes()
+			if c.format < group.MaxVersion {
+				m.refuseReleasedNodes()
+			}
 		})
 	}
 }

@@ -10,12 +10,18 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestQueryOfRelease4 is TestQueryFormat for version 0.4.0. testdata/8fb56d22.txt has the fields that
-// it added, with their values in the encoded query.
-func TestQueryOfRelease4(t *testing.T) {
-	encoded, err := os.ReadFile("testdata/8fb56d22.gob")
+// TestQueryOfLaterReleases is TestQueryFormat for versions 0.4.0 and 0.5.0. testdata/COMMIT.txt has the
+// fields that a release added, with their values in the encoded query.
+func TestQueryOfLaterReleases(t *testing.T) {
+	for _, commit := range []string{"8fb56d22", "5c415246"} {
+		t.Run(commit, func(t *testing.T) { checkQueryOf(t, commit) })
+	}
+}
+
+func checkQueryOf(t *testing.T, commit string) {
+	encoded, err := os.ReadFile("testdata/" + commit + ".gob")
 	testutil.Must(t, err)
-	want, err := os.ReadFile("testdata/8fb56d22.txt")
+	want, err := os.ReadFile("testdata/" + commit + ".txt")
 	testutil.Must(t, err)
 	var q query
 	testutil.Must(t, q.unmarshal(encoded))

@@ -20,8 +20,8 @@ import (
 
 var ctx = context.Background()
 
-// These are set by generate2.go to generate4.go, which earlier releases cannot compile.
-var version2, version4, version6 func(workload string)
+// These are set by generate2.go to generate5.go, which earlier releases cannot compile.
+var version2, version4, version6, version7 func(workload string)
 
 func main() {
 	workload := strings.NewReplacer("\n", "\r\n", "LARGE", strings.Repeat("0123456789", 2000), "BINARY", "\x00\xff\r\n").
@@ -35,6 +35,9 @@ func main() {
 	}
 	if version6 != nil {
 		version6(workload)
+	}
+	if version7 != nil {
+		version7(workload)
 	}
 	archive := zip.NewWriter(os.Stdout)
 	check(archive.AddFS(os.DirFS(".")))

@@ -9,37 +9,48 @@ import (
 	"testing/fstest"
 )
 
-// checkManual checks that the manual's index links to every page, except those that only keep an old path working.
-func checkManual(tree fs.FS) (faults []string) {
+// maxManualWords limits README.md and docs/*.md together, counted as by wc -w.
+const maxManualWords = 47_000
+
+// checkManual checks the manual's length, and that its index links to every page, except those that only keep an
+// old path working.
+func checkManual(tree fs.FS, maxWords int) (faults []string) {
 	const index = "docs/README.md"
 	pages, err := fs.Glob(tree, "docs/*.md")
 	if err != nil {
 		panic(err)
 	}
+	words := len(strings.Fields(string(mustRead(tree, "README.md"))))
 	for _, page := range pages {
+		words += len(strings.Fields(string(mustRead(tree, page))))
 		moved := strings.HasPrefix(string(mustRead(tree, page)), "This page has moved")
 		if page != index && !moved && !strings.Contains(string(mustRead(tree, index)), "]("+path.Base(page)+")") {
 			faults = append(faults, fmt.Sprintf("%s does not link to %s", index, page))
 		}
 	}
+	if words > maxWords {
+		faults = append(faults, fmt.Sprintf("the manual has %d words, more than %d", words, maxWords))
+	}
 	return faults
 }
 
 func TestManual(t *testing.T) {
-	wantFault(t, checkManual(repository), "")
+	wantFault(t, checkManual(repository, maxManualWords), "")
 }
 
 func TestManualCatches(t *testing.T) {
 	for _, c := range []struct{ index, fault string }{
 		{"[A](a.md)", ""},
+		{"[A](a.md) more", "9 words"},
 		{"[A](data.md)", "does not link to docs/a.md"},
 	} {
 		tree := fstest.MapFS{
+			"README.md":      {Data: []byte("one")},
 			"docs/README.md": {Data: []byte(c.index)},
 			"docs/a.md":      {},
-			"docs/dev/b.md":  {},
+			"docs/dev/b.md":  {Data: []byte("not counted")},
 			"docs/old.md":    {Data: []byte("This page has moved to [A](a.md).")},
 		}
-		wantFault(t, checkManual(tree), c.fault)
+		wantFault(t, checkManual(tree, 8), c.fault)
 	}
 }

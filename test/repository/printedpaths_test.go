@@ -14,6 +14,12 @@ var printedPaths = map[string][]string{
 	"0.2.0": {"agree.md", "cluster.md", "install.md", "lab-memory.md", "lab-server.md", "monitoring.md", "security.md"},
 	"0.3.0": {"benchmarks.md", "kubernetes.md", "lab-concurrency.md", "lab-network.md", "lab-writing.md", "laboratory.md#model-checking"},
 	"0.4.0": {"configuration.md#memory", "production.md"},
+	"0.5.0": {
+		"backup.md", "maintenance.md#renew-the-certificates", "sharing.md", "sizing.md",
+		"operations.md#slow-clients", "operations.md#stuck-prepared-transactions",
+		"troubleshooting.md#a-disk-died", "troubleshooting.md#a-disk-is-full", "troubleshooting.md#backups-fail",
+		"troubleshooting.md#memory-is-full", "troubleshooting.md#requests-are-slow",
+	},
 }
 
 // TestPrintedPaths checks that a released program sends nobody to a page that is gone.

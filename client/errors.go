@@ -96,6 +96,10 @@ var (
 	// seconds. It was not executed, and is safe to retry. Keys on other shards remain available.
 	ErrShardUnavailable = errors.New("shard unavailable: the request was not executed")
 
+	// ErrShardBusy means that the shards have leaders, but the request has waited too long for a move,
+	// a flush, a backup, other transactions or the log. It was not executed, and is safe to retry.
+	ErrShardBusy = errors.New("shard busy: the request was not executed")
+
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
 	// the request or its transaction was executed, and the client does not retry it.
 	ErrDenied = errs.ErrDenied
@@ -168,6 +172,12 @@ var refusals = map[string]error{
 	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),
 	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
+	wire.ErrShardBusy: ErrShardBusy,
+}
+
+// isShardRefusal reports whether a shard has not executed a request, but may do so later.
+func isShardRefusal(err error) bool {
+	return errors.Is(err, ErrShardUnavailable) || errors.Is(err, ErrShardBusy)
 }
 
 // refusal is the error that an error line means.

@@ -11,6 +11,10 @@ import (
 // executed. After a memcached command, the connection stays open only if it has sent nowait.
 const ErrShard = "SERVER_ERROR shard unavailable"
 
+// ErrShardBusy is the reply to a request that has waited too long for a shard with a leader: for a move, a
+// flush, a backup, other transactions or the log. The request was not executed.
+const ErrShardBusy = "SERVER_ERROR shard busy"
+
 // AppendShards asks for a ReplyShard, the ReplySlots unless the catalog has the given version, and a
 // ReplyEnd. A server without shards sends only the last.
 func (d Dialect) AppendShards(dst []byte, version uint64) []byte {

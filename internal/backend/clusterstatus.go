@@ -19,6 +19,7 @@ const (
 	CoordinatorStopped store.Status = 249 // the request has had no effect, and is left to the next coordinator
 	VoteTooLarge       store.Status = 248 // the values in a participant's vote exceed the coordinator's limit
 	ExportOverflow     store.Status = 247 // more keys have changed during a move than its source can track
+	ShardBusy          store.Status = 245 // as Unavailable, but the shards have leaders
 )
 
 // Again reports whether a request has had no effect, and should be executed again. Unlike
@@ -29,7 +30,7 @@ func Again(status store.Status) bool {
 
 // givenUp reports whether a Router has given up a request.
 func givenUp(status store.Status) bool {
-	return status == Unsettled || status == NoLeader || status == Unavailable
+	return status == Unsettled || status == NoLeader || status == Unavailable || status == ShardBusy
 }
 
 // toWire returns the number that stands for a status in a message to another node. The released
@@ -43,9 +44,14 @@ func toWire(status store.Status) store.Status {
 		return store.LogBusy
 	case ExportOverflow:
 		return store.TooMany
+	case ShardBusy:
+		return Unavailable
 	}
 	return status
 }
+
+// busyMark is the Number of a result that tells ShardBusy from Unavailable. Releases before 0.6.0 ignore it.
+const busyMark = 1
 
 // fromWire reverses toWire for a kind of message that can have the status expected.
 func fromWire(number, expected store.Status) store.Status {

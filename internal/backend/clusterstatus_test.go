@@ -22,6 +22,8 @@ func TestStatusBytes(t *testing.T) {
 	}{
 		{"skipped result", result, backend.Skipped, "\x0a\x00\x00\x00"},
 		{"result from another shard", result, store.Elsewhere, "\x2c\x00\x00\x00"},
+		{"unavailable shard", result, backend.Unavailable, "\xfa\x03\x00\x00\x00\x00\x00\x00"},
+		{"busy shard", result, backend.ShardBusy, "\xfb\x03\x00\x00\x00\x00\x01\x00\x00\x00\x00"},
 		{"large vote", vote, backend.VoteTooLarge, "\x0a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"},
 		{"vote of a busy log", vote, store.LogBusy, "\x10\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"},
 		{"pending reply", reply, backend.Pending, "\x08"},

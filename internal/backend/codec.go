@@ -256,9 +256,15 @@ func (c *Codec) ReplyStatus(status *store.Status) {
 
 // result codes a result. noRoom is the status that the number of store.NoRoom stands for.
 func (c *Codec) result(req *store.Request, res *store.Result, brief bool, noRoom store.Status) {
+	if res.Status == ShardBusy {
+		res.Number = busyMark
+	}
 	c.outcome(&res.Outcome, brief)
 	if c.Decoding {
 		res.Status = fromWire(res.Status, noRoom)
+		if res.Number == busyMark {
+			res.Status = fromWire(res.Status, ShardBusy)
+		}
 	}
 	if !brief {
 		Number(c, &res.Now)

@@ -3,6 +3,7 @@ package backend
 import (
 	"errors"
 
+	"weensydb/internal/backend/errs"
 	"weensydb/store"
 )
 
@@ -36,6 +37,13 @@ var (
 	ErrNoLeader    = errors.New("no leader")
 	ErrUnavailable = errors.New("shard unavailable")
 	ErrOtherOrder  = errors.New("the leader has changed")
+)
+
+// The errors of a Query that shards with leaders have refused. They wrap ErrUnavailable, because callers
+// handle them in the same way. A client must get the text of the error itself.
+var (
+	ErrShardBusy     = errs.Detail(ErrUnavailable, "shard busy")
+	ErrShardDiskFull = errs.Detail(ErrUnavailable, "out of disk space")
 )
 
 // A Term is the Backend of a leader's own clients, from when it admits requests until it resigns

@@ -87,6 +87,7 @@ var (
 	staleFence   = Status{Executed, "STALE", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"}
 	noLeader     = Status{Refused, wire.ErrNotLeader, "", errs.ErrFailed, "UNAVAILABLE", "no leader"}
 	unavailable  = Status{Refused, wire.ErrShard, "", ErrUnavailable, "UNAVAILABLE", "shard unavailable"}
+	shardBusy    = Status{Refused, wire.ErrShardBusy, "", ErrShardBusy, "UNAVAILABLE", "shard busy"}
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	ssdTimedOut  = Status{Refused, "SERVER_ERROR SSD timed out", "", errors.New("the SSD does not respond"), "UNAVAILABLE", "the SSD does not respond"}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
@@ -110,6 +111,8 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return &noLeader
 	case status == Unavailable, status == store.Elsewhere:
 		return &unavailable
+	case status == ShardBusy:
+		return &shardBusy
 	case status == Skipped, status == Unblocked, status == Pending:
 		return &statuses[store.LogBusy] // clients are told the same
 	case status == SSDTimedOut:

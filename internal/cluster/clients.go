@@ -44,7 +44,8 @@ func (n *Node) startRouter() {
 	}
 	// These methods are bound to the address of n.admin, which assembleAdministration fills before any call.
 	n.gateway = gateway.New(gateway.Config{
-		Route: own, Shard: n.identity.Shard, Database: n.identity.Database, Wait: n.config.leaderWait(),
+		Route: own, Shard: n.identity.Shard, Group: n.identity.Cluster,
+		Database: n.identity.Database, Wait: n.config.leaderWait(),
 		LogsMemoryLimit: n.admin.logsMemoryLimit, SetMemoryLimit: n.admin.setMemoryLimit,
 		Command: n.admin.command, RecordBackup: n.admin.recordBackup,
 		Format: func() int { return n.view.members().Version },

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 )
@@ -32,10 +33,13 @@ func (adm *administrator) setMemoryLimit(ctx context.Context, bytes int64) error
 		return nil
 	}
 	adm.logger.Warn("cannot change the memory limit", "err", err) // the reply has no room for the reason
-	if adm.gateway.Sharded() {
-		return backend.ErrUnavailable
+	switch {
+	case !adm.gateway.Sharded():
+		return backend.ErrNoLeader
+	case adm.gateway.ReachesAll():
+		return errs.Detail(backend.ErrUnavailable, "cannot change the limit of every shard; see the server log")
 	}
-	return backend.ErrNoLeader
+	return backend.ErrUnavailable
 }
 
 // compareMemoryLimit warns of shards whose limits differ.

@@ -33,7 +33,7 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 		Shard: n.identity.Shard, Group: n.identity.Cluster, Name: strconv.FormatUint(rand.Uint64(), 36),
 		Table: w.engine.Table(), Engine: w.engine,
 		Confirm: func(done func()) { l.rounds.WhenStable(l.rounds.Barrier(0), done) },
-		Send:    n.gateway.Message, Announce: n.gateway.Announce, Capture: w.capture,
+		Send:    n.gateway.Message, Announce: n.gateway.Announce, Capture: w.capture, ReachesAll: n.gateway.ReachesAll,
 		Search: func(done func(*shard.Catalog, string)) {
 			n.running.Go(func() { done(n.searchShards(life)) })
 		},

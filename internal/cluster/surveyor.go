@@ -40,6 +40,7 @@ type shardDirectory interface {
 	Offer(*shard.Catalog)
 	Changed() <-chan struct{}
 	Reaches(*shard.Shard) bool
+	ReachesAll() bool
 	Inquire(context.Context, *shard.Shard) []byte
 }
 

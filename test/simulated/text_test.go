@@ -93,7 +93,8 @@ func (u *textUser) judge(request string, err error) (this, rest error) {
 		return failed(abandoned, err), failed(abandoned, err)
 	case says("not leader"), says("no leader") && u.replies == 0:
 		return failed(refused, err), failed(refused, err)
-	case says("out of disk space"), says("shard unavailable"), says("storage has failed"), says("slots have moved"), says("key held"):
+	case says("out of disk space"), says("shard unavailable"), says("storage has failed"), says("slots have moved"), says("key held"),
+		says("shard busy"):
 		return failed(refused, err), failed(unknown, err)
 	}
 	return err, failed(unknown, err)

@@ -26,7 +26,7 @@ func retryWindow(reply string, timeout time.Duration) time.Duration {
 		is("ERROR locked try again later"), // the hash table is growing
 		is("ERROR Too many open connections"), is(wire.ErrManyUserConns),
 		is("SERVER_ERROR refcount overflow"),
-		is(wire.ErrHeld), is(wire.ErrShard),
+		is(wire.ErrHeld), is(wire.ErrShard), is(wire.ErrShardBusy),
 		handshake.IsNoLeader([]byte(reply)):
 		return timeout
 	case is("SERVER_ERROR out of memory"), // has many endings

@@ -242,6 +242,8 @@ func (c *Client) rejected(r *wire.Reply) error {
 		return exit.Refused("%w: %s", line, DeniedAdvice)
 	case strings.HasSuffix(string(line), wire.ErrShard):
 		return exit.Refused("%w: the request was not executed, because it needs a shard that has no leader; see 'weensydb cluster status'", line)
+	case strings.HasSuffix(string(line), wire.ErrShardBusy):
+		return exit.Refused("%w: the request was not executed; try again", line)
 	case strings.HasSuffix(string(line), wire.ErrNoMemory) && c.IsWeensyDB():
 		return exit.Refused("%w: the server's memory or a quota is full; see 'weensydb health'", line)
 	default:

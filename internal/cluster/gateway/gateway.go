@@ -20,6 +20,7 @@ import (
 type Config struct {
 	Route route.Config  // of the node's own shard
 	Shard int           // its ID
+	Group uint64        // its cluster ID
 	Wait  time.Duration // for an unavailable shard
 
 	// Database is that of the catalog. It is 0 on shard 0, which may have none.

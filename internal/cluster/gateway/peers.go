@@ -3,8 +3,10 @@ package gateway
 import (
 	"context"
 	"net"
+	"slices"
 	"sync/atomic"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
@@ -76,6 +78,27 @@ func (g *Gateway) expire(id int, p *peer) bool {
 
 // Reaches reports whether the node has a channel to the leader of a shard.
 func (g *Gateway) Reaches(s *shard.Shard) bool { return g.to(s).Connected() }
+
+// ReachesAll reports whether the node has a channel to the leader of every serving shard. A recovered group
+// does not count until the catalog lists it.
+func (g *Gateway) ReachesAll() bool {
+	c := g.Catalog()
+	if c == nil {
+		return g.own.Connected()
+	}
+	return !slices.ContainsFunc(c.Serving(), func(s shard.Shard) bool {
+		unlisted := s.ID == g.config.Shard && s.Group != g.config.Group
+		return unlisted || !g.Reaches(&s)
+	})
+}
+
+// timedOut returns the error for a wait for a shard that has taken too long.
+func (g *Gateway) timedOut() error {
+	if g.ReachesAll() {
+		return backend.ErrShardBusy
+	}
+	return backend.ErrUnavailable
+}
 
 // isolated implements shard.Splitter.Isolated.
 func (g *Gateway) isolated() bool {

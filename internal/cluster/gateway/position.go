@@ -96,13 +96,14 @@ func (g *Gateway) awaitCommitted(ctx context.Context, s *shard.Shard) error {
 		}
 	}
 	if !ok {
-		return backend.ErrUnavailable
+		return g.timedOut()
 	}
 	return nil
 }
 
 // probe raises a shard. Afterwards the node's catalog is at least as new as that of the shard.
 func (g *Gateway) probe(ctx context.Context, s *shard.Shard, position uint64) (shard.Report, error) {
+	diskFull := false
 	for ; ctx.Err() == nil; chans.Sleep(ctx, pollPause) {
 		report, ok := shard.ParseReport(g.message(ctx, s, shard.Probe(position)))
 		if !ok {
@@ -111,8 +112,12 @@ func (g *Gateway) probe(ctx context.Context, s *shard.Shard, position uint64) (s
 		if report.Position >= position && g.Catalog().Version >= report.Version {
 			return report, nil
 		}
+		diskFull = report.DiskFull
 	}
-	return shard.Report{}, backend.ErrUnavailable
+	if diskFull {
+		return shard.Report{}, backend.ErrShardDiskFull
+	}
+	return shard.Report{}, g.timedOut()
 }
 
 // A raiser combines the raises of one shard that the watches of a node want.

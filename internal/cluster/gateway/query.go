@@ -67,9 +67,9 @@ func (g *Gateway) queryShards(q *backend.Query) error {
 	case backend.Clock:
 		return g.lowestClock(ctx, c, q)
 	case backend.SetMemory:
-		return forEach(c.Serving(), func(_ int, s *shard.Shard) error { return ask(ctx, g.to(s), new(*q), anySlots) })
+		return forEach(c.Serving(), func(_ int, s *shard.Shard) error { return g.ask(ctx, g.to(s), new(*q), anySlots) })
 	default:
-		return ask(ctx, g.to(c.Find(0)), q, anySlots)
+		return g.ask(ctx, g.to(c.Find(0)), q, anySlots)
 	}
 }
 
@@ -77,7 +77,7 @@ func (g *Gateway) queryShards(q *backend.Query) error {
 const anySlots = 1
 
 // ask has one shard answer q, which an error leaves unchanged but for Need.
-func ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) error {
+func (g *Gateway) ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) error {
 	part, done := *q, make(chan struct{})
 	part.Slots = slots
 	t := backend.NewTicket(func() { close(done) })
@@ -86,7 +86,7 @@ func ask(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) 
 	case <-done:
 	case <-ctx.Done():
 		to.Abandon(t)
-		return backend.ErrUnavailable
+		return g.timedOut()
 	}
 	if errors.Is(part.Err, backend.ErrNoLeader) {
 		return backend.ErrUnavailable
@@ -108,7 +108,7 @@ func (g *Gateway) sumStats(ctx context.Context, shards []shard.Shard, q *backend
 		if g.Reaches(s) || s.ID == g.config.Shard {
 			wait = ctx
 		}
-		parts[i].Err = ask(wait, g.to(s), &parts[i], anySlots)
+		parts[i].Err = g.ask(wait, g.to(s), &parts[i], anySlots)
 		return parts[i].Err
 	})
 	q.Stats, q.OldestAccess = parts[0].Stats, 0
@@ -163,11 +163,11 @@ func (g *Gateway) list(ctx context.Context, q *backend.Query) error {
 				continue
 			}
 		}
-		if err := ask(ctx, g.to(s), q, c.Slots(s.ID).Digest()); !errors.Is(err, backend.ErrSharded) {
+		if err := g.ask(ctx, g.to(s), q, c.Slots(s.ID).Digest()); !errors.Is(err, backend.ErrSharded) {
 			return err
 		}
 	}
-	return backend.ErrUnavailable
+	return g.timedOut()
 }
 
 // awaitMove lets a move go before a new listing. Every move ends with a catalog, which closes changed.

@@ -162,9 +162,14 @@ func (c *coordinator) advanceStates(catalog *Catalog) (changed bool, err error) 
 		switch e, voters := &c.emptied[s.ID], catalog.Shards[0].Voters; {
 		case s.State == Joining && s.Voters < voters:
 			err = fmt.Errorf("shard %d has %d of %d voters", s.ID, s.Voters, voters)
-		case s.State == Joining && !c.install([]Shard{s}):
-			err = fmt.Errorf("shard %d is unavailable", s.ID)
 		case s.State == Joining:
+			if status := c.install([]Shard{s}); status == backend.Unavailable {
+				err = fmt.Errorf("shard %d is unavailable", s.ID)
+				continue
+			} else if status != store.OK {
+				err = fmt.Errorf("shard %d: %w", s.ID, errorOf(status))
+				continue
+			}
 			if outdated := c.checkFormats([]Shard{s}); outdated != nil {
 				err = outdated
 				continue
@@ -215,7 +220,7 @@ func (c *coordinator) tidy(s *Shard) *reply {
 	for {
 		began, version := c.now(), c.catalog.Version
 		r := c.call(s, &message{kind: tidyKind})
-		outdated := r.status == store.Elsewhere && r.version != version && c.install([]Shard{*s})
+		outdated := r.status == store.Elsewhere && r.version != version && c.install([]Shard{*s}) == store.OK
 		unfinished := backend.Again(r.status) || r.status == store.OK && r.more
 		if !outdated && !unfinished {
 			return r

@@ -189,11 +189,14 @@ func (c *coordinator) supersede(shards []Shard) {
 	c.retry(never, func() bool { return c.publish(c.catalog.next(), store.Numbers{}, nil, shards) == store.OK })
 }
 
-// install brings shards to the present version, and reports whether all have it.
-func (c *coordinator) install(shards []Shard) bool {
+// install brings shards to the present version, and returns store.OK if all have it.
+func (c *coordinator) install(shards []Shard) store.Status {
 	others := slices.DeleteFunc(slices.Clone(shards), func(s Shard) bool { return s.ID == 0 })
 	_, status := c.insist(others, &message{kind: installKind, data: c.catalog.Encode(), numbers: store.Numbers{Position: c.position}})
-	return status == store.OK && !c.stopped
+	if c.stopped {
+		return backend.CoordinatorStopped
+	}
+	return status
 }
 
 // checkDisk fails if shard 0 could not log the version that ends a hold.
@@ -258,9 +261,13 @@ func (c *coordinator) admit(r request) {
 }
 
 // refuse answers a request that has had no effect. After Stop, it is left to the next coordinator.
+// backend.Unavailable stands for any wait that has timed out, and is reported only if a shard lacks a leader.
 func (c *coordinator) refuse(r request, status store.Status) {
-	if c.stopped {
+	switch {
+	case c.stopped:
 		status = backend.CoordinatorStopped
+	case status == backend.Unavailable && c.config.ReachesAll():
+		status = backend.ShardBusy
 	}
 	if r.Tx != nil {
 		r.Tx.Failed = 0

@@ -135,8 +135,8 @@ func (c *coordinator) endFlush() store.Status {
 		return store.OK
 	}
 	shards := c.catalog.Serving()
-	if !c.install(shards) {
-		return backend.Unavailable
+	if status := c.install(shards); status != store.OK {
+		return status
 	}
 	var after store.Numbers
 	flushed, scheduled := 0, 0

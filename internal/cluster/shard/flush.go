@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"time"
 
 	"weensydb/internal/backend"
@@ -15,8 +16,8 @@ func (c *coordinator) freeze(f func(shards []Shard, after store.Numbers) store.S
 	if status := c.checkDisk(); status != store.OK {
 		return status
 	}
-	if !c.install(shards) { // so that a shard that is down does not block the others
-		return backend.Unavailable
+	if status := c.install(shards); status != store.OK { // so that a shard that is down does not block the others
+		return status
 	}
 	after, status := c.hold(shards, slot.All())
 	if status == store.OK {
@@ -50,9 +51,12 @@ func (c *coordinator) preempt(deadline time.Duration) bool {
 // flushAll answers flush_all.
 func (c *coordinator) flushAll(r request) {
 	defer c.unlock(catalogLock)
-	status := backend.Unavailable
-	switch {
-	case !c.preempt(r.arrival + 2*c.config.Wait):
+	var status store.Status
+	switch locked := c.preempt(r.arrival + 2*c.config.Wait); {
+	case c.stopped:
+		status = backend.CoordinatorStopped
+	case !locked:
+		status = cmp.Or(c.checkDisk(), backend.Unavailable) // the holder of the lock may be waiting for space
 	case r.Expiry <= c.config.Engine.Now():
 		status = c.flush(r.result.Allowed)
 	default:
@@ -64,7 +68,7 @@ func (c *coordinator) flushAll(r request) {
 		r.ticket.Complete()
 	case store.Held:
 		c.refuse(r, store.TimedOut)
-	case store.NoDisk, store.Elsewhere:
+	case store.NoDisk, store.NoMemory, store.Denied, store.Elsewhere:
 		c.refuse(r, status)
 	default:
 		c.refuse(r, backend.Unavailable)

@@ -40,6 +40,8 @@ type Config struct {
 	// Format calls done once, with the format version of a shard, or 0 if that is unavailable. If it is nil, all
 	// shards have the same format.
 	Format func(of Shard, done func(version int))
+	// ReachesAll reports whether the node has a channel to the leader of every serving shard.
+	ReachesAll func() bool
 
 	Now    func() time.Duration // a monotonic clock
 	Wake   func()               // asks for a call of Advance

@@ -151,6 +151,8 @@ type reply struct {
 
 	scheduled, flushed bool // see participant.flushState
 	prepared, moving   bool // see Report
+	diskFull           bool // likewise
+	shareTaken         bool // the vote is store.TooMany, and no brief promise is open; since 0.6.0
 }
 
 // A survey describes a shard to the coordinator.
@@ -181,7 +183,7 @@ func (r *reply) code(c *backend.Codec) {
 	codeNumbers(c, &r.numbers)
 	backend.Number(c, &r.version)
 	c.Flags(&r.held, &r.more, &r.untidy, &r.listed, &r.scheduled, &r.flushed, &r.prepared, &r.moving, &r.evicts,
-		&r.loading, &r.remembers)
+		&r.loading, &r.remembers, &r.diskFull, &r.shareTaken)
 	backend.Number(c, &r.number)
 	c.Bytes(&r.data)
 	backend.List(c, &r.sizes, slot.Count, func(s *size) {
@@ -229,12 +231,14 @@ type Report struct {
 	Prepared bool
 	// Moving says that a move waits for listings, so a new one should wait for the next catalog.
 	Moving bool
+	// DiskFull says that the shard has no space to raise its position. Releases before 0.6.0 never set it.
+	DiskFull bool
 }
 
 // ParseReport reports false if there was no reply.
 func ParseReport(reply []byte) (Report, bool) {
 	r := parseReply(reply)
-	return Report{r.numbers.Position, r.version, r.held, r.number, r.prepared, r.moving}, r.status == store.OK
+	return Report{r.numbers.Position, r.version, r.held, r.number, r.prepared, r.moving, r.diskFull}, r.status == store.OK
 }
 
 // Inspect returns the message whose reply ParsePromises takes.

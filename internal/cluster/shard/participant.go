@@ -118,7 +118,7 @@ func (p *participant) handle(m *message) (r reply) {
 		r.data = p.table.Annotation(CatalogKey)
 	case m.kind == prepareKind:
 		r.more = !p.contention.affects(m.tx, p.config.Now())
-		r.data = p.prepare(m.tx, m.large)
+		r.data, r.shareTaken = p.prepare(m.tx, m.large)
 	case m.kind == commitKind, m.kind == abortKind:
 		r.status = p.settle(m)
 	case m.kind == installKind:
@@ -146,11 +146,12 @@ var emptyRecord = store.Effect{Kind: store.Silent}
 func (p *participant) probe(position uint64) (r reply) {
 	if p.table.Numbers().Position < position {
 		p.table.Skip(store.Numbers{Position: position - 1})
-		p.table.Log(nil, emptyRecord)
+		_, status := p.table.Log(nil, emptyRecord)
+		r.diskFull = status == store.NoDisk
 	}
 	open, _ := p.config.Table.Prepared()
 	for _, h := range open {
-		if r.number == 0 && strings.HasPrefix(h.Name, store.BriefPromise) {
+		if r.number == 0 && isBrief(h.Name) {
 			r.number = h.Position
 		}
 		r.prepared = r.prepared || strings.HasPrefix(h.Name, store.ClientPromise)
@@ -189,12 +190,16 @@ func (p *participant) survey() survey {
 
 // isAttempt reports whether the coordinator has chosen the name of a promise, or of its decision.
 func isAttempt(name string) bool {
-	return strings.HasPrefix(name, store.BriefPromise) || strings.HasPrefix(name, store.ClientPromise)
+	return isBrief(name) || strings.HasPrefix(name, store.ClientPromise)
 }
 
+// isBrief reports whether a promise ends without waiting for a client.
+func isBrief(name string) bool { return strings.HasPrefix(name, store.BriefPromise) }
+
 // prepare returns the vote. Its status is backend.VoteTooLarge if it has more values than the coordinator
-// allows, and ValueLen is then their size. Release 0.3.0 leaves that at 0.
-func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
+// allows, and ValueLen is then their size. Release 0.3.0 leaves that at 0. With shareTaken, the share of
+// prepared transactions has no room until a client ends one.
+func (p *participant) prepare(tx *store.Transaction, large bool) (data []byte, shareTaken bool) {
 	res := results.Get().(*store.Result)
 	defer recycle(res)
 	limit, lacked := p.config.smallVote(), 0
@@ -206,8 +211,13 @@ func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 		return make([]byte, 0, n)
 	}
 	p.config.Table.Execute(&store.Request{Op: store.Transact, Tx: tx}, p.config.Engine.Now(), res)
-	if res.Status == store.TooMany && p.config.Table.Stats().Prepared == 0 { // waiting would not help
-		res.Status = store.NoMemory
+	if res.Status == store.TooMany {
+		open, _ := p.config.Table.Prepared()
+		if len(open) == 0 && isBrief(tx.Name) { // its client has prepared nothing
+			res.Status = store.NoMemory
+		} else {
+			shareTaken = !slices.ContainsFunc(open, func(h store.Holding) bool { return isBrief(h.Name) })
+		}
 	}
 	if res.Status == store.NoRoom {
 		res.Status, res.ValueLen = backend.VoteTooLarge, lacked
@@ -221,7 +231,7 @@ func (p *participant) prepare(tx *store.Transaction, large bool) []byte {
 		vote.Data = nil
 		codeVote(&vote, tx, res)
 	}
-	return vote.Data
+	return vote.Data, shareTaken
 }
 
 var results = sync.Pool{New: func() any { return new(store.Result) }}

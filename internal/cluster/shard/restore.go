@@ -22,7 +22,7 @@ func Load(version uint64, after store.Numbers, block []byte) []byte {
 }
 
 // ParseLoaded returns the end of the block that was not stored, and an error unless the Load has
-// succeeded. That is backend.ErrUnavailable if another attempt may succeed.
+// succeeded. That wraps backend.ErrUnavailable if another attempt may succeed.
 func ParseLoaded(reply, block []byte) (rest []byte, err error) {
 	r := parseReply(reply)
 	if (r.status == store.OK || r.number > 0) && r.number <= uint64(len(block)) {

@@ -22,6 +22,8 @@ type transaction struct {
 	lacked int // bytes of values that participants have withheld from the last attempt for that reason
 
 	mayPipeline bool // all participants of the last attempt allow it
+	tooMany     bool // one of them has voted store.TooMany
+	shareTaken  bool // and will do so until a client ends a prepared transaction
 }
 
 // fits reports whether the client has room for the values that participants have withheld.
@@ -116,7 +118,11 @@ func (c *coordinator) transact(r request) {
 		queued = false
 		return c.converge(t)
 	})
-	if !done {
+	switch {
+	case done:
+	case t.tooMany:
+		c.refuse(r, store.TooMany)
+	default:
 		c.refuse(r, backend.Unavailable)
 	}
 }
@@ -169,9 +175,14 @@ func (c *coordinator) converge(t *transaction) (answered bool) {
 		}
 		guessCorrected := t.span.Wrong
 		needsLane := t.large && !hasLane
-		if !guessCorrected && !needsLane {
-			return false // An immediate repetition would fail in the same way.
+		if guessCorrected || needsLane {
+			continue
 		}
+		if t.shareTaken {
+			c.refuse(t.request, store.TooMany)
+			return true
+		}
+		return false // An immediate repetition would fail in the same way.
 	}
 	return false
 }

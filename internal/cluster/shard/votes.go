@@ -22,6 +22,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		p.call = c.start(p.shard, &message{kind: prepareKind, tx: &p.tx, large: t.large})
 	}
 	reached, t.lacked, t.mayPipeline = true, 0, true
+	t.tooMany, t.shareTaken = false, false
 	res := results.Get().(*store.Result)
 	defer recycle(res)
 	for _, p := range parts {
@@ -41,6 +42,8 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		if res.Status == backend.VoteTooLarge {
 			t.lacked += res.ValueLen
 		}
+		t.tooMany = t.tooMany || res.Status == store.TooMany
+		t.shareTaken = t.shareTaken || r.shareTaken
 		t.learn(p, res.Status)
 	}
 	return reached

@@ -89,7 +89,8 @@ func (g *group) elect() {
 	t.leader = shard.NewLeader(shard.Config{
 		Shard: g.shard, Group: g.id, Name: fmt.Sprint(g.terms), Table: t.table.Table, Engine: t,
 		Confirm: t.confirm, Send: t.call, Announce: g.announce, Capture: t.capture,
-		Now: g.world.Now, Wake: func() { g.after(0, t.advance) }, Wait: wait * g.slowdown(), Logger: slog.New(slog.DiscardHandler),
+		ReachesAll: func() bool { return false }, // the checks treat both kinds of refusal alike
+		Now:        g.world.Now, Wake: func() { g.after(0, t.advance) }, Wait: wait * g.slowdown(), Logger: slog.New(slog.DiscardHandler),
 		BatchBytes: 48 * int(g.slowdown()),
 	})
 	g.after(0, t.advance)

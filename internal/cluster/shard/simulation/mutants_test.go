@@ -78,8 +78,8 @@ var brokenRules = []brokenRule{
 		"!c.tell(d, commitKind) && !active",
 	}}},
 	{"rule 7: a part that only reads makes no promise", Linearizable, 157, []patch{{
-		"participant.go", "prepare(tx *store.Transaction, large bool) []byte {",
-		`prepare(tx *store.Transaction, large bool) []byte {
+		"participant.go", "prepare(tx *store.Transaction, large bool) (data []byte, shareTaken bool) {",
+		`prepare(tx *store.Transaction, large bool) (data []byte, shareTaken bool) {
 			onlyReads := true
 			for _, r := range tx.Requests { onlyReads = onlyReads && r.Op == store.Get }
 			if active && onlyReads { tx.Name = "" }`,

@@ -3,6 +3,7 @@
 package slow
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"syscall"
@@ -18,12 +19,19 @@ func MountLimited(dir string, bandwidth int64) (*Disk, error) {
 	return mount(dir, config{Bandwidth: bandwidth})
 }
 
+// MountLimitedWrites is Mount for a Disk on which only writes share a bandwidth, in bytes per second.
+// Writes of zeros are free, so that the preallocation of a log does not make its capacity erratic.
+func MountLimitedWrites(dir string, bandwidth int64) (*Disk, error) {
+	return mount(dir, config{Bandwidth: bandwidth, DataOnly: true})
+}
+
 // burst is the unused time that a limiter credits, which makes up for imprecise sleeps.
 const burst = 5 * time.Millisecond
 
 // A limiter serves transfers in the order of their arrival.
 type limiter struct {
 	bandwidth int64 // bytes per second; 0 is unlimited
+	dataOnly  bool  // reads, and writes of zeros, are free
 
 	mu   sync.Mutex // guards idle
 	idle time.Time  // when the last transfer ends
@@ -57,12 +65,17 @@ type loopbackFile interface {
 }
 
 func (f *limitedFile) Read(ctx context.Context, to []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
-	f.limiter.transfer(len(to))
+	if !f.limiter.dataOnly {
+		f.limiter.transfer(len(to))
+	}
 	return f.loopbackFile.Read(ctx, to, offset)
 }
 
 func (f *limitedFile) Write(ctx context.Context, data []byte, offset int64) (uint32, syscall.Errno) {
-	f.limiter.transfer(len(data))
+	free := f.limiter.dataOnly && bytes.Count(data, []byte{0}) == len(data)
+	if !free {
+		f.limiter.transfer(len(data))
+	}
 	return f.loopbackFile.Write(ctx, data, offset)
 }
 
@@ -71,7 +84,10 @@ func (l *limiter) limit(file fs.FileHandle, flags uint32) (fs.FileHandle, uint32
 	if l.bandwidth == 0 || file == nil {
 		return file, flags
 	}
-	return &limitedFile{file.(loopbackFile), l}, fuse.FOPEN_DIRECT_IO
+	if !l.dataOnly {
+		flags = fuse.FOPEN_DIRECT_IO
+	}
+	return &limitedFile{file.(loopbackFile), l}, flags
 }
 
 // belowFlags removes O_DIRECT under a limit, because the helper's buffers are not aligned.

@@ -60,16 +60,23 @@ func (d *Disk) Syncs() (int64, error) {
 	return strconv.ParseInt(line, 10, 64)
 }
 
+// SetSync changes the minimum duration of the fsyncs that begin from now on.
+func (d *Disk) SetSync(sync time.Duration) error {
+	_, err := d.ask(sync.String())
+	return err
+}
+
 // serveDisk mounts a Disk, answers each line of standard input with the number of fsyncs so far,
-// and unmounts at its end.
+// and unmounts at its end. A line may hold a new duration for fsyncs.
 func serveDisk(c config) error {
 	runtime.GOMAXPROCS(16) // each fsync in progress blocks a thread, and must not delay the next
 	root, err := fs.NewLoopbackRoot(c.Below)
 	if err != nil {
 		return err
 	}
-	var syncs atomic.Int64
-	node := &slowNode{root.(*fs.LoopbackNode), c.Delay, &syncs, &limiter{bandwidth: c.Bandwidth}}
+	var sync, syncs atomic.Int64
+	sync.Store(int64(c.Delay))
+	node := &slowNode{root.(*fs.LoopbackNode), &sync, &syncs, &limiter{bandwidth: c.Bandwidth, dataOnly: c.DataOnly}}
 	node.RootData.RootNode = node
 	forever := time.Hour // nobody else changes what is below
 	server, err := fs.Mount(c.Mount, node, &fs.Options{
@@ -82,6 +89,9 @@ func serveDisk(c config) error {
 	}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
+		if d, err := time.ParseDuration(lines.Text()); err == nil {
+			sync.Store(int64(d))
+		}
 		fmt.Println(syncs.Load())
 	}
 	return server.Unmount()
@@ -90,7 +100,7 @@ func serveDisk(c config) error {
 // slowNode is a file or directory of a slow disk.
 type slowNode struct {
 	*fs.LoopbackNode
-	sync    time.Duration
+	sync    *atomic.Int64 // a time.Duration
 	syncs   *atomic.Int64
 	limiter *limiter
 }
@@ -146,16 +156,21 @@ func (d *slowDir) Fsyncdir(ctx context.Context, flags uint32) syscall.Errno {
 // slowly syncs what is below, and then waits until the whole has taken as long
 // as a sync takes here.
 func (n *slowNode) slowly(sync func() syscall.Errno) syscall.Errno {
-	end := time.Now().Add(n.sync)
+	end := time.Now().Add(time.Duration(n.sync.Load()))
 	errno := sync()
 	n.syncs.Add(1)
 	if errno != 0 {
 		return errno
 	}
-	// A Timer needs the runtime's poller, which can go unattended for 10 ms while threads block in system calls.
+	blockUntil(end)
+	return 0
+}
+
+// blockUntil sleeps in a system call. A Timer needs the runtime's poller, which can go unattended for 10 ms
+// while threads block in system calls.
+func blockUntil(end time.Time) {
 	for left := time.Until(end); left > 0; left = time.Until(end) {
 		pause := unix.NsecToTimespec(int64(left))
 		_ = unix.Nanosleep(&pause, nil) // a signal only ends it early
 	}
-	return 0
 }

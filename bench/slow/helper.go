@@ -1,9 +1,9 @@
 //go:build linux
 
-// Package slow simulates a disk with a slow fsync or a limited throughput, and a network with a delay, for benchmarks.
+// Package slow simulates slow disks, networks and CPUs for benchmarks.
 //
-// Each runs in a helper process, so that the benchmark's goroutines and garbage collector do not
-// delay it. The helper is the calling program, which must call Main first.
+// Each delay runs in a helper process, so that the benchmark's goroutines and garbage collector do not
+// lengthen it. The helper is the calling program, which must call Main first.
 package slow
 
 import (
@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -28,7 +29,11 @@ const helperVariable = "WEENSY_BENCH_HELPER"
 type config struct {
 	Delay        time.Duration // the minimum duration of an fsync, or the one-way delay
 	Bandwidth    int64         // of a disk, in bytes per second; 0 is unlimited
+	DataOnly     bool          // Bandwidth applies only to writes, and not to those of zeros
 	Below, Mount string        // empty for a network
+
+	Starved []int // process IDs
+	Duty    Duty
 }
 
 // Main returns at once, unless this process is a helper. A helper serves until its standard input
@@ -53,12 +58,16 @@ func serve(encoded string) error {
 	if c.Mount != "" {
 		return serveDisk(c)
 	}
+	if len(c.Starved) > 0 {
+		return serveStarvation(c.Starved, c.Duty)
+	}
 	return serveNetwork(c.Delay)
 }
 
 // A helper is a process that answers each line of its standard input with one line.
 type helper struct {
 	cmd    *exec.Cmd
+	asking sync.Mutex // pairs each answer with its question
 	stdin  io.WriteCloser
 	stdout *bufio.Reader
 }
@@ -88,6 +97,8 @@ func startHelper(c config) (*helper, error) {
 }
 
 func (h *helper) ask(question string) (string, error) {
+	h.asking.Lock()
+	defer h.asking.Unlock()
 	if _, err := fmt.Fprintln(h.stdin, question); err != nil {
 		return "", err
 	}
@@ -98,12 +109,21 @@ func (h *helper) ask(question string) (string, error) {
 // Prioritize gives the helper a real-time priority, which needs root. Otherwise it waits for a CPU
 // like any process, and busy servers lengthen its delays.
 func (h *helper) Prioritize() error {
-	threads, err := procfs.AllThreads(h.PID())
-	for _, thread := range threads {
-		attributes := unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1}
-		err = cmp.Or(err, unix.SchedSetAttr(thread.PID, &attributes, 0))
+	return schedule(h.PID(), unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1})
+}
+
+// schedule sets the scheduling of all threads of a process, including those that start meanwhile.
+func schedule(pid int, attributes unix.SchedAttr) error {
+	for done := 0; ; {
+		threads, err := procfs.AllThreads(pid)
+		for _, thread := range threads {
+			err = cmp.Or(err, unix.SchedSetAttr(thread.PID, &attributes, 0))
+		}
+		if err != nil || len(threads) == done {
+			return err
+		}
+		done = len(threads)
 	}
-	return err
 }
 
 // PID returns the ID of the helper process.

@@ -44,6 +44,21 @@ func TestSlowDisk(t *testing.T) {
 	}
 }
 
+func TestSetSync(t *testing.T) {
+	const sync = 3 * time.Millisecond
+	disk, err := Mount(t.TempDir(), 0)
+	if err != nil {
+		testutil.Lacks(t, "permission to mount a FUSE file system (root, or Debian package fuse3): "+err.Error())
+	}
+	defer disk.Close()
+	if err := disk.SetSync(sync); err != nil {
+		t.Fatal(err)
+	}
+	if took, err := rival.TimeSync(disk.Dir); err != nil || took < sync {
+		t.Errorf("a sync took %v, want %v at least (error: %v)", took, sync, err)
+	}
+}
+
 func TestLimitedDisk(t *testing.T) {
 	const size, bandwidth = 1 << 20, 100 << 20
 	disk, err := MountLimited(t.TempDir(), bandwidth)

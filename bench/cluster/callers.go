@@ -61,6 +61,12 @@ type caller struct {
 	buffers [2][]byte
 }
 
+func newCaller(id int, conn connection, data dataSet) *caller {
+	var seed [32]byte
+	binary.BigEndian.PutUint64(seed[:], rand.Uint64())
+	return &caller{id, conn, data, rand.NewChaCha8(seed), [2][]byte{make([]byte, data.size), make([]byte, data.size)}}
+}
+
 // An operation is what a row counts.
 type operation func(c *caller, ctx context.Context) error
 
@@ -127,10 +133,7 @@ func newPool(ctx context.Context, s system, addr string, callers, connections in
 		return nil, err
 	}
 	for id := range callers {
-		var seed [32]byte
-		binary.BigEndian.PutUint64(seed[:], rand.Uint64())
-		p.callers = append(p.callers, &caller{id, p.conns[id%connections], data, rand.NewChaCha8(seed),
-			[2][]byte{make([]byte, data.size), make([]byte, data.size)}})
+		p.callers = append(p.callers, newCaller(id, p.conns[id%connections], data))
 	}
 	return p, nil
 }

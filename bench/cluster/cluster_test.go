@@ -22,6 +22,7 @@ const positive = `[\d,.]*[1-9][\d,.]*`
 
 func TestMain(m *testing.M) {
 	slow.Main()
+	trialMain()
 	os.Exit(m.Run())
 }
 
@@ -39,6 +40,13 @@ func quick(t *testing.T, program string, flags []string, patterns ...string) {
 		if !regexp.MustCompile(pattern).MatchString(out.String()) {
 			t.Errorf("no match for %s in\n%s", pattern, &out)
 		}
+	}
+}
+
+func needNamespaces(t *testing.T) {
+	testutil.NeedTools(t, "ip", "tc", "nsenter")
+	if os.Getuid() != 0 {
+		testutil.Lacks(t, "root, to create network namespaces")
 	}
 }
 
@@ -87,6 +95,22 @@ func TestQuick(t *testing.T) {
 	})
 	t.Run("hitratio", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-hitratio", "-memory", "16M"}, `\| at the end \| `+positive+` \| `+positive+` \| \+0\.00`, `After 0 requests,`)
+	})
+	t.Run("limping", func(t *testing.T) {
+		needNamespaces(t)
+		quick(t, programs.WeensyDB, []string{"-limping", "-only", "fsync-2s,large-packets", "-topologies", "3-voters", "-servers", "weensydb"},
+			`\| fsync-2s \| 3-voters \| WeensyDB \| (\d|not within)`, `\| large-packets \| .* of 2 \|`)
+	})
+	t.Run("overload", func(t *testing.T) {
+		needNamespaces(t)
+		testutil.NeedTools(t, "etcd")
+		quick(t, programs.WeensyDB, []string{"-overload", "-only", "single-disk,rpc-links"},
+			`\| single-disk \| etcd \| `+positive, `\| rpc-links \| WeensyDB \| `+positive)
+	})
+	t.Run("healthy", func(t *testing.T) {
+		needNamespaces(t)
+		quick(t, programs.WeensyDB, []string{"-healthy", "-only", "loopback", "-baseline", programs.WeensyDB},
+			`\| loopback \| WeensyDB \| `+positive+` \| [\d,.]+ \| \d+ \| \d+ \|`)
 	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
@@ -157,6 +181,12 @@ func TestInvalidFlags(t *testing.T) {
 		"-latency -shards":             "exclude each other",
 		"-durable -rtt 1ms":            "does not apply",
 		"-durable -valkey /nowhere":    "give its path with -valkey",
+		"-limping -overload":           "exclude each other",
+		"-limping -topologies 4":       `"4" is not one of 3-voters,`,
+		"-limping -parallel 0":         "must be positive",
+		"-overload -rtt 1ms":           "do not apply",
+		"-healthy -servers etcd":       "none of the selected rows",
+		"-baseline a,b":                "several programs",
 		"-etcd /nowhere/etcd":          "give its path with -etcd",
 	} {
 		if err := run(t.Context(), strings.Fields(args), io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {

@@ -159,6 +159,11 @@ func settle(ctx context.Context, s system, leader *node) error {
 	if err := s.tidy(ctx, leader); err != nil {
 		return err
 	}
+	return checkLeader(ctx, s, leader)
+}
+
+// checkLeader fails if the leader has changed.
+func checkLeader(ctx context.Context, s system, leader *node) error {
 	after, err := s.leader(ctx)
 	if err == nil && after != leader {
 		err = fmt.Errorf("the leader changed from %s to %s", leader.name, after.name)

@@ -33,8 +33,8 @@ func (b *benchmark) durableSystems() (all []system) {
 // A textNode is a single node that is called with memcached's text protocol.
 type textNode struct{ singleNode }
 
-func (*textNode) dial(_ context.Context, addr string) (connection, error) {
-	return dialPlain(addr, &memcacheSyntax)
+func (*textNode) dial(ctx context.Context, addr string) (connection, error) {
+	return dialPlain(ctx, addr, &memcacheSyntax)
 }
 
 // A valkeyNode is a Valkey server that fsyncs before each reply, and never rewrites its log.
@@ -80,8 +80,8 @@ func (v *valkeyNode) leader(ctx context.Context) (*node, error) {
 
 func (*valkeyNode) tidy(context.Context, *node) error { return nil }
 
-func (*valkeyNode) dial(_ context.Context, addr string) (connection, error) {
-	return dialPlain(addr, &respSyntax)
+func (*valkeyNode) dial(ctx context.Context, addr string) (connection, error) {
+	return dialPlain(ctx, addr, &respSyntax)
 }
 
 // A syntax describes the sets and gets of a line-based protocol.
@@ -112,8 +112,8 @@ type plainConnection struct {
 	lastRead chan struct{} // closed when the reply to the latest request has been read
 }
 
-func dialPlain(addr string, s *syntax) (connection, error) {
-	conn, err := net.Dial("tcp", addr)
+func dialPlain(ctx context.Context, addr string, s *syntax) (connection, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -61,7 +60,7 @@ func (c *etcdCluster) create(ctx context.Context) error {
 		members = append(members, n.name+"=https://"+n.advertised)
 	}
 	for _, n := range c.nodes {
-		n.args = []string{c.program, "--name", n.name, "--data-dir", filepath.Join(c.dir, n.name),
+		n.args = []string{c.program, "--name", n.name, "--data-dir", n.dir,
 			"--listen-client-urls", "http://" + n.client, "--advertise-client-urls", "http://" + n.client,
 			"--listen-peer-urls", "https://" + n.peer, "--initial-advertise-peer-urls", "https://" + n.advertised,
 			"--initial-cluster", strings.Join(members, ","), "--peer-auto-tls",

@@ -17,13 +17,13 @@ import (
 
 // parse reads the command line. It exits if a flag is unknown or malformed.
 func parse(args []string, out, progress io.Writer) (*benchmark, error) {
-	b := &benchmark{out: out, progress: progress, logs: io.Discard}
+	b := &benchmark{out: out, progress: progress, logs: io.Discard, args: args}
 	flags := flag.NewFlagSet("cluster", flag.ExitOnError)
 	b.programs.WeensyFlags(flags)
 	flags.Lookup("memory").Usage += " in the comparison"
 	flags.StringVar(&b.etcd, "etcd", "etcd", "the etcd `program`, version 3.4 or later")
 	flags.StringVar(&b.etcdFlags, "etcd-flags", "", "more `flags` for each etcd member, separated by spaces")
-	flags.StringVar(&b.baseline, "baseline", "", "compare with this WeensyDB `program` instead of etcd")
+	flags.StringVar(&b.baseline, "baseline", "", "compare with this WeensyDB `program` instead of etcd; -limping, -overload and -healthy take a comma-separated list, and keep etcd")
 	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
 	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
 	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
@@ -32,6 +32,13 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.BoolVar(&b.hitRatio, "hitratio", false, "compare the hit ratio of a cluster with --evict any with that of --cache, and kill the leader; -memory defaults to 32M")
 	flags.BoolVar(&b.latency, "latency", false, "measure independent clients; -only takes capacity, light and heavy, each also with -follower, and shared-follower")
 	flags.BoolVar(&b.durable, "durable", false, "like -latency, for writes to a single node beside Valkey; the heavy load is half of the capacity")
+	limping := flags.Bool("limping", false, "measure the recovery from a slow leader; needs root; -only takes "+strings.Join(limpingSuite.rows, ", "))
+	overload := flags.Bool("overload", false, "measure a burst of retrying clients; needs root; -only takes "+strings.Join(overloadSuite.rows, ", "))
+	healthy := flags.Bool("healthy", false, "compare pipelined writes with -baseline; needs root; -only takes "+strings.Join(healthySuite.rows, ", "))
+	topologies := flags.String("topologies", "", "with -limping: measure only this comma-separated `list` of: "+strings.Join(limpingSuite.topologies, ", "))
+	flags.IntVar(&b.parallel, "parallel", 1, "with -limping, -overload and -healthy: `number` of trials at a time, of those that mostly wait")
+	flags.DurationVar(&b.limit, "limit", 20*time.Second, "with -limping and -overload: how long to wait for a recovery")
+	flags.BoolVar(&b.egress, "egress", false, "with -limping and -overload: throttle only what a node sends, instead of both directions")
 	flags.StringVar(&b.programs.Valkey, "valkey", "valkey-server", "the Valkey `program` of -durable")
 	flags.Float64Var(&b.writes, "writes", 0.1, "with -latency: `share` of the operations that are writes; unless given, 0.3 at the light load")
 	flags.Float64Var(&b.lightRate, "light", 500, "with -latency: arrivals per second at the light and shared loads")
@@ -39,11 +46,11 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.DurationVar(&b.rtt, "rtt", 0, "round-trip time to add between the nodes")
 	flags.DurationVar(&b.fsync, "fsync", 0, "minimum duration of an fsync; needs FUSE")
 	flags.BoolVar(&b.leaseReads, "lease-reads", false, "start the WeensyDB nodes with --lease-reads; -latency has the server \"leases\" instead")
-	servers := flags.String("servers", "", "measure only this comma-separated `list` of: weensydb, etcd, with -latency also leases, and with -durable valkey")
+	servers := flags.String("servers", "", "measure only this comma-separated `list` of: weensydb, etcd, with -latency also leases, with -durable valkey, and with -limping or -overload baseline")
 	flags.IntVar(&b.plan.Rounds, "rounds", 5, "number of rounds per row")
-	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round; with -latency, 800ms")
+	flags.DurationVar(&b.plan.Length, "time", 1500*time.Millisecond, "measurement time per round; with -latency, 800ms; with -healthy, 3s")
 	flags.DurationVar(&b.plan.Warm, "warm", 300*time.Millisecond, "warm-up time per round; with -latency, 100ms")
-	flags.IntVar(&b.callers, "callers", 64, "number of concurrent callers; with -latency, 128 plus 96 per millisecond of -rtt and -fsync")
+	flags.IntVar(&b.callers, "callers", 64, "number of concurrent callers; with -latency, 128 plus 96 per millisecond of -rtt and -fsync; with -healthy, 1024")
 	flags.IntVar(&b.connections, "connections", 8, "number of connections that the callers share, except in the unpipelined rows")
 	flags.IntVar(&b.data.keys, "keys", 10_000, "number of keys in the comparison")
 	flags.IntVar(&b.data.size, "size", 100, "value size in the comparison, in bytes")
@@ -64,11 +71,24 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	if b.latency {
 		b.setLatencyDefaults(given)
 	}
+	if b.baseline != "" {
+		b.baselines = strings.Split(b.baseline, ",")
+	}
+	switch {
+	case *limping:
+		b.suite = &limpingSuite
+	case *overload:
+		b.suite = &overloadSuite
+	case *healthy:
+		b.suite = &healthySuite
+		b.setHealthyDefaults(given)
+	}
 	if b.hitRatio && !given["memory"] {
 		b.programs.Memory = "32M"
 	}
 	if b.quick {
 		b.plan = load.Plan{Length: 10 * time.Millisecond, Rounds: 1}
+		b.limit = time.Second
 		b.callers, b.connections, b.data.keys, b.megabytes, b.kills = 4, 2, 100, 1, 1
 	}
 	switch {
@@ -88,8 +108,14 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, errors.New("-writes must be from 0 to 1")
 	case !isRate(b.lightRate) || !isRate(cmp.Or(b.heavyRate, 1)):
 		return nil, fmt.Errorf("-light and -heavy must be from 1 to %d", maxRate)
-	case count(b.rpc, b.shards, b.single, b.hitRatio, b.latency) > 1:
-		return nil, errors.New("-rpc, -shards, -single, -hitratio and -latency or -durable exclude each other")
+	case count(b.rpc, b.shards, b.single, b.hitRatio, b.latency, *limping, *overload, *healthy) > 1:
+		return nil, errors.New("-rpc, -shards, -single, -hitratio, -limping, -overload, -healthy and -latency or -durable exclude each other")
+	case b.parallel < 1 || b.limit <= 0:
+		return nil, errors.New("-parallel and -limit must be positive")
+	case b.suite != nil && (b.rtt > 0 || b.fsync > 0 || b.profiles != ""):
+		return nil, errors.New("-rtt, -fsync and -profile do not apply to -limping, -overload or -healthy")
+	case b.suite == nil && len(b.baselines) > 1:
+		return nil, errors.New("only -limping, -overload and -healthy take several programs in -baseline")
 	case b.rtt > 0 && (b.rpc || b.durable):
 		return nil, errors.New("-rtt does not apply to the single servers of -rpc and -durable")
 	case b.single && b.baseline != "":
@@ -98,6 +124,9 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, errors.New("-lease-reads does not apply to -rpc or -latency")
 	case b.profiles != "" && b.plan.Length < time.Second:
 		return nil, errors.New("-profile needs a -time of at least 1s")
+	}
+	if b.suite != nil {
+		return b, b.chooseTrials(*only, *topologies, *servers)
 	}
 	return b, b.choose(*only, *servers)
 }

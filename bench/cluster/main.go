@@ -10,6 +10,8 @@
 // With -latency it measures independent clients at fixed rates, and -durable does so for a single
 // node beside Valkey. -rtt and -fsync add a delay between the nodes and a slow disk to any of these.
 // With -hitratio it compares the hit ratio of a cluster that evicts with that of a cache.
+// -limping measures the recovery from a slow leader, -overload that from a burst of retrying clients,
+// and -healthy the throughput of pipelines without a fault.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
@@ -63,17 +65,29 @@ type benchmark struct {
 	lightRate, heavyRate float64 // arrivals per second
 	heavyShare           float64 // of the capacity, without a heavyRate
 
+	suite     *suite // of -limping, -overload or -healthy, or nil
+	trials    []trial
+	baselines []string // the programs of -baseline; only a suite takes several
+	parallel  int
+	limit     time.Duration // for a recovery
+	egress    bool
+
+	hosts *slow.Hosts                          // for the groups of a trial
+	mount func(dir string) (*slow.Disk, error) // likewise
+
 	rtt, fsync  time.Duration
 	network     *slow.Network // nil without -rtt
 	measuredRTT time.Duration
 
 	out, progress, logs io.Writer
 
+	args     []string            // the command line
 	compared []rival.ComparedRow // for -json
 }
 
 func main() {
 	slow.Main()
+	trialMain()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
@@ -88,7 +102,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := b.printHeading(args); err != nil {
+	if err := b.printHeading(); err != nil {
 		return err
 	}
 	if b.dir, err = os.MkdirTemp(b.dir, "cluster-"); err != nil {
@@ -122,6 +136,9 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 
 // measureParts measures the selected parts and prints their tables.
 func (b *benchmark) measureParts(ctx context.Context) error {
+	if b.suite != nil {
+		return b.runSuite(ctx)
+	}
 	stopNetwork, err := b.slowNetwork()
 	if err != nil {
 		return err
@@ -158,10 +175,10 @@ func (b *benchmark) measureParts(ctx context.Context) error {
 }
 
 // printHeading prints the machine, the versions and the command.
-func (b *benchmark) printHeading(args []string) error {
+func (b *benchmark) printHeading() error {
 	versions := b.programs.Revision()
-	if b.baseline != "" {
-		versions += "; baseline " + filepath.Base(b.baseline)
+	for _, program := range b.baselines {
+		versions += "; baseline " + filepath.Base(program)
 	}
 	if b.withEtcd {
 		version, err := etcdVersion(b.etcd)
@@ -185,6 +202,6 @@ func (b *benchmark) printHeading(args []string) error {
 		return err
 	}
 	fmt.Fprintf(b.out, "%s, %s; write and fdatasync of 4 KiB: %.2f ms.\n%s. Load average before the run: %s.\n\n```\n$ cd bench && %s\n```\n",
-		rival.Machine(), disk, sync.Seconds()*1000, versions, rival.LoadAverage(), rival.Command(append([]string{"go", "run", "./cluster"}, args...)...))
+		rival.Machine(), disk, sync.Seconds()*1000, versions, rival.LoadAverage(), rival.Command(append([]string{"go", "run", "./cluster"}, b.args...)...))
 	return nil
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,7 +33,10 @@ type node struct {
 	client, peer   string // addresses
 	advertised     string // where the other nodes reach peer
 	http           string // only WeensyDB listens here
+	dir            string // of its data
 	args           []string
+	host           *slow.Host // nil on loopback
+	disk           *slow.Disk // nil unless it has its own
 }
 
 // A group is the processes, ports and data directory of a cluster.
@@ -40,24 +44,22 @@ type group struct {
 	name     string
 	dir      string
 	logs     io.Writer
-	network  *slow.Network // between the nodes; nil for plain loopback
+	network  *slow.Network                        // between the nodes; nil for plain loopback
+	hosts    *slow.Hosts                          // if not nil, each node has its own network namespace
+	mount    func(dir string) (*slow.Disk, error) // if not nil, each node has its own disk
 	nodes    []*node
 	releases []func()
 }
 
 func (b *benchmark) newGroup(name, dir string) group {
-	return group{name: name, dir: filepath.Join(b.dir, dir), logs: b.logs, network: b.network}
+	return group{name: name, dir: filepath.Join(b.dir, dir), logs: b.logs, network: b.network, hosts: b.hosts, mount: b.mount}
 }
 
-// add reserves the ports of a new node.
+// add gives a new node its addresses and its directory.
 func (g *group) add() (*node, error) {
 	n := &node{name: fmt.Sprint("node", len(g.nodes)+1)}
-	for _, addr := range []*string{&n.client, &n.peer, &n.http} {
-		reserved, release, err := freeport.Reserve()
-		if err != nil {
-			return nil, err
-		}
-		*addr, g.releases = reserved, append(g.releases, release)
+	if err := cmp.Or(g.assignAddresses(n), g.assignDir(n)); err != nil {
+		return nil, err
 	}
 	g.nodes = append(g.nodes, n)
 	n.advertised = n.peer
@@ -68,9 +70,47 @@ func (g *group) add() (*node, error) {
 	return n, err
 }
 
+func (g *group) assignAddresses(n *node) (err error) {
+	if g.hosts != nil {
+		if n.host, err = g.hosts.Add(); err != nil {
+			return err
+		}
+		n.client, n.http, n.peer = n.host.ClientIP+":7001", n.host.ClientIP+":7002", n.host.PeerIP+":7003"
+		return nil
+	}
+	for _, addr := range []*string{&n.client, &n.peer, &n.http} {
+		reserved, release, err := freeport.Reserve()
+		if err != nil {
+			return err
+		}
+		*addr, g.releases = reserved, append(g.releases, release)
+	}
+	return nil
+}
+
+func (g *group) assignDir(n *node) (err error) {
+	n.dir = filepath.Join(g.dir, n.name)
+	if g.mount == nil {
+		return nil
+	}
+	if err := os.MkdirAll(n.dir, 0o700); err != nil {
+		return err
+	}
+	if n.disk, err = g.mount(n.dir); err != nil {
+		return err
+	}
+	g.releases = append(g.releases, n.disk.Close)
+	n.dir = filepath.Join(n.disk.Dir, "data")
+	return nil
+}
+
 // start starts or restarts a node.
 func (g *group) start(n *node) (err error) {
-	n.Process, err = rival.Launch(n.args, g.logs)
+	args := n.args
+	if n.host != nil {
+		args = n.host.Command(args...)
+	}
+	n.Process, err = rival.Launch(args, g.logs)
 	return err
 }
 
@@ -101,15 +141,23 @@ func (g *group) await(ctx context.Context, interval time.Duration, check func() 
 		if err == nil {
 			return nil
 		}
-		for _, n := range g.nodes {
-			if chans.IsClosed(n.Exited()) {
-				return fmt.Errorf("%s %s has exited", g.name, n.name)
-			}
+		if err := g.checkRunning(); err != nil {
+			return err
 		}
 		if !chans.Sleep(ctx, interval) {
 			return fmt.Errorf("%s: %w: %w", g.name, ctx.Err(), err)
 		}
 	}
+}
+
+// checkRunning fails if a node has exited.
+func (g *group) checkRunning() error {
+	for _, n := range g.nodes {
+		if chans.IsClosed(n.Exited()) {
+			return fmt.Errorf("%s %s has exited", g.name, n.name)
+		}
+	}
+	return nil
 }
 
 // follower returns a node other than the leader.

@@ -28,7 +28,11 @@ func rpcRows() []row {
 type rpcNode struct{ singleNode }
 
 func (c *rpcNode) dial(context.Context, string) (connection, error) {
-	conn, err := grpc.NewClient(c.nodes[0].http, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	return dialRPC(c.nodes[0].http)
+}
+
+func dialRPC(addr string) (connection, error) {
+	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	return rpcConnection{conn}, err
 }
 

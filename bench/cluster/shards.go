@@ -40,6 +40,22 @@ func (c *weensyCluster) awaitBalance(ctx context.Context) error {
 	})
 }
 
+// awaitVoters waits until every node of every shard is a ready voter.
+func (c *weensyCluster) awaitVoters(ctx context.Context) error {
+	return c.await(ctx, 200*time.Millisecond, func() error {
+		s, err := c.status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, n := range c.nodes {
+			if member := s.of(n); !member.Ready || !member.Voter || member.Changing {
+				return fmt.Errorf("%s is not a ready voter", n.name)
+			}
+		}
+		return nil
+	})
+}
+
 // transactOn is the operation transact on the keys of two shards, which are the same if step is 0. In an
 // empty cluster, the three shards get the lowest, the highest and some of the middle slots.
 func transactOn(data dataSet, step int) operation {

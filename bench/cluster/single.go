@@ -26,7 +26,10 @@ func (c *singleNode) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.args = []string{c.program, "serve", "--dir", c.dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "", "--http", n.http}
+	n.args = []string{c.program, "serve", "--dir", n.dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "", "--http", n.http}
+	if n.host != nil {
+		n.args = append(n.args, "--insecure")
+	}
 	if c.pprof {
 		n.args = append(n.args, "--pprof")
 	}

@@ -125,14 +125,17 @@ func (t *traffic) stop() error {
 	return t.failure()
 }
 
-// failure returns an error if any operation has failed. No operation may be in progress.
-func (t *traffic) failure() error {
-	var failed int
-	var failure error
+// failures returns the number of failed operations, and one of their errors. No operation may be in progress.
+func (t *traffic) failures() (failed int, failure error) {
 	for i := range t.tallies {
 		failed, failure = failed+t.tallies[i].failed, cmp.Or(failure, t.tallies[i].failure)
 	}
-	if failed > 0 {
+	return failed, failure
+}
+
+// failure returns an error if any operation has failed. No operation may be in progress.
+func (t *traffic) failure() error {
+	if failed, failure := t.failures(); failed > 0 {
 		return fmt.Errorf("failed operations: %d, such as: %w", failed, failure)
 	}
 	return nil

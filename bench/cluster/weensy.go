@@ -27,6 +27,7 @@ const (
 type weensyCluster struct {
 	group
 	program, memory string
+	voters          int // of shard 0
 	pprof           bool
 	leaseReads      bool
 }
@@ -34,7 +35,7 @@ type weensyCluster struct {
 func (b *benchmark) newWeensy(memory string) *weensyCluster {
 	return &weensyCluster{
 		group:   b.newGroup(ours, "ours"),
-		program: b.programs.WeensyDB, memory: memory, pprof: b.profiles != "", leaseReads: b.leaseReads,
+		program: b.programs.WeensyDB, memory: memory, voters: voters, pprof: b.profiles != "", leaseReads: b.leaseReads,
 	}
 }
 
@@ -71,7 +72,7 @@ func (c *weensyCluster) create(ctx context.Context) error {
 	if err := os.Mkdir(c.dir, 0o700); err != nil {
 		return err
 	}
-	for range voters {
+	for range c.voters {
 		if _, err := c.grow(ctx); err != nil {
 			return err
 		}
@@ -91,9 +92,11 @@ func (c *weensyCluster) grow(ctx context.Context, flags ...string) (*node, error
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(c.dir, n.name)
-	n.args = []string{c.program, "serve", "--dir", dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "",
+	n.args = []string{c.program, "serve", "--dir", n.dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "",
 		"--http", n.http, "--cluster", n.peer, "--advertise", n.advertised, "--cluster-key", c.keyFile()}
+	if n.host != nil {
+		n.args = append(n.args, "--insecure")
+	}
 	if c.leaseReads {
 		n.args = append(n.args, "--lease-reads")
 	}
@@ -102,7 +105,7 @@ func (c *weensyCluster) grow(ctx context.Context, flags ...string) (*node, error
 	}
 	if len(c.nodes) > 1 {
 		n.args = append(n.args, "--join", c.nodes[0].advertised)
-	} else if _, err := c.admin(ctx, "init", "--dir", dir, "--advertise", n.advertised); err != nil {
+	} else if _, err := c.admin(ctx, "init", "--dir", n.dir, "--advertise", n.advertised); err != nil {
 		return nil, err
 	}
 	return n, c.start(n)
@@ -130,11 +133,11 @@ type status struct {
 }
 
 type nodeStatus struct {
-	ID, Commit, Applied uint64
-	Address             string
-	Ready               bool
-	Items               int
-	Snapshots           int `json:"snapshots_received"`
+	ID, Term, Commit, Applied uint64
+	Address                   string
+	Ready, Voter, Changing    bool
+	Items                     int
+	Snapshots                 int `json:"snapshots_received"`
 }
 
 // of returns the status of n, which is zero if n is not a member.
@@ -156,7 +159,7 @@ func (c *weensyCluster) status(ctx context.Context, args ...string) (s status, e
 // leader waits until all voters are ready and have caught up.
 func (c *weensyCluster) leader(ctx context.Context) (leader *node, err error) {
 	err = c.await(ctx, 20*time.Millisecond, func() error {
-		s, err := c.status(ctx, "--wait", fmt.Sprint(min(len(c.nodes), voters)))
+		s, err := c.status(ctx, "--wait", fmt.Sprint(min(len(c.nodes), c.voters)))
 		if err != nil {
 			return err
 		}

@@ -148,7 +148,7 @@ func (m *Member) StorageOptions() storage.Options {
 	e := assembly.Config(m.Config).Resolve().Engine
 	o := storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger, Eviction: e.Eviction}
 	if m.Machine != nil {
-		o.FS = m.Disk
+		o.FS = m.fileSystem()
 		o.LogLimit = m.cluster.LogLimit
 	}
 	return o

@@ -24,6 +24,7 @@ type Machine struct {
 	rng     *rand.Rand
 	minSync time.Duration
 	maxSync time.Duration
+	rate    int // see SetDiskRate
 	skew    time.Duration
 	skipped time.Duration
 	refuse  func(op, name string) error

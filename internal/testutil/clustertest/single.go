@@ -18,7 +18,7 @@ func (m *Member) StartSingle() (stop func()) {
 	t := m.cluster.t
 	t.Helper()
 	settings := assembly.Config(m.Config).Resolve()
-	local, err := engine.Open(settings.Engine, stable.Options{FS: m.Disk, MinSegmentSize: 64 << 10, SegmentSize: 4 << 20, Retain: settings.Engine.RetainLog, SkipRetained: true})
+	local, err := engine.Open(settings.Engine, stable.Options{FS: m.fileSystem(), MinSegmentSize: 64 << 10, SegmentSize: 4 << 20, Retain: settings.Engine.RetainLog, SkipRetained: true})
 	if err != nil {
 		t.Fatal(err)
 	}

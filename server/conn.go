@@ -328,7 +328,7 @@ func (c *conn) read() error {
 	}
 	switch {
 	case errors.Is(err, io.EOF):
-		c.session.EOF()
+		c.session.departure.endInput(c.session)
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded) && (deadline.IsZero() || time.Now().Before(deadline)):
 		c.deadline = true // that of wake, which may come after its mark was seen

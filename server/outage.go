@@ -30,8 +30,7 @@ func (s *Session) misreadsError() bool {
 // isQuietWithoutValue reports whether req is a quiet binary write other than a store. libmemcached
 // skips the error of a quiet store, but takes that of the others for the reply to its next request.
 func (s *Session) isQuietWithoutValue() bool {
-	quiet := len(s.parser.Packet.AppendOK(nil, 0)) == 0
-	return quiet && slices.Contains([]wire.Op{wire.Delete, wire.Incr, wire.Decr, wire.FlushAll}, s.req.Op)
+	return s.quiet() && slices.Contains([]wire.Op{wire.Delete, wire.Incr, wire.Decr, wire.FlushAll}, s.req.Op)
 }
 
 // misreadsErrorFor is misreadsError for the request whose reply begins replies.

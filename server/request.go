@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"weensydb/internal/backend"
 	"weensydb/internal/core/storeop"
 	"weensydb/store"
@@ -134,6 +136,8 @@ func (s *Session) submit() {
 		s.readAhead(s.ticket.Disk)
 	case s.in.eof:
 		s.GiveUp()
+	default:
+		s.departure.waitsSince = time.Now()
 	}
 }
 

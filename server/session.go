@@ -90,6 +90,7 @@ type Session struct {
 	routing    routing
 	prefetcher prefetcher
 	meter      meter
+	departure  departure
 
 	lastRequest *atomic.Int64 // Unix ms; the driver's, since statistics read it
 	login       *login        // the driver's too; set if the server has users
@@ -109,6 +110,7 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 
 // Close gives back what the session holds. Its driver calls it last.
 func (s *Session) Close() {
+	s.departure.withdraw(s)
 	s.cancelWork()
 	if s.tx != nil {
 		s.endTransaction()

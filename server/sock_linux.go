@@ -209,7 +209,7 @@ func (c *sock) read() (full bool, err error) {
 		s.Received(n)
 		c.received(n, n == len(room) || more)
 	case n == 0:
-		s.EOF()
+		s.departure.endInput(s)
 		c.readable = false
 	case errno == syscall.EAGAIN:
 		c.readable = false

@@ -195,6 +195,7 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 	counter("touch_misses", t.TouchMisses)
 	counter("store_too_large", e.Gate.TooLarge.Load())
 	counter("store_no_memory", t.Refused+e.Gate.NoMemory.Load())
+	counter("dropped_writes", e.Gate.Dropped.Load())
 	counter("slow_requests", e.stats.Slow.Requests.Load())
 	counter("auth_cmds", e.Gate.Logins.Load())
 	counter("auth_errors", e.Gate.LoginFailures.Load())

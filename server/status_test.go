@@ -59,7 +59,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			if strings.HasPrefix(got, c.success) != (status == store.OK) || got == "" {
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
-			known := i <= 100 || status == backend.SSDTimedOut || status == backend.NoLeader || status == backend.Unavailable || backend.Again(status)
+			known := i <= 100 || status == backend.SSDTimedOut || status == backend.Dropped || status == backend.NoLeader || status == backend.Unavailable || backend.Again(status)
 			if !known && !strings.Contains(got, "outcome unknown") {
 				t.Errorf("unknown status %d of %q: %q", i, c.request, got)
 			}

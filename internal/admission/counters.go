@@ -24,6 +24,7 @@ type Counters struct {
 	Reclaimed   [len(ReclaimNames)]atomic.Uint64 // by Stall
 	TooLarge    atomic.Uint64                    // writes that were refused for their size
 	NoMemory    atomic.Uint64                    // writes that were discarded for lack of buffer memory
+	Dropped     atomic.Uint64                    // writes that waited for the log until their clients gave up
 
 	Logins, LoginFailures atomic.Uint64 // by password
 	LoginTimeouts         atomic.Uint64
@@ -38,7 +39,7 @@ func (g *Gate) Totals() counters.Server {
 			"connection_limit": g.Rejected.Load(), "user_limit": g.UserRejected.Load(), "not_allowed": g.Barred.Load(),
 			"timeout": g.Timeouts.Load(), "silent": g.Replaced.Load(), "login_timeout": g.LoginTimeouts.Load(),
 		},
-		TooLarge: g.TooLarge.Load(), NoMemory: g.NoMemory.Load(),
+		TooLarge: g.TooLarge.Load(), NoMemory: g.NoMemory.Load(), DroppedWrites: g.Dropped.Load(),
 		Connections: g.Conns(), MaxConnections: int64(g.MaxConns()),
 		Accepted: g.Accepted.Load(), BytesRead: g.BytesRead.Load(), BytesWritten: g.BytesWritten.Load(),
 		BufferBytes: g.Budget.Used(), BufferLimit: g.Budget.Limit(), BufferWaiters: g.Budget.Waiters(),

@@ -56,6 +56,7 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 		if err := w.Err(); err != nil {
 			if !first {
 				b.Abandon(t) // it may have been given the turn for a key
+				t.Hold(nil)
 			}
 			return false, err
 		}
@@ -65,8 +66,11 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 		}
 		interrupted := w.Wait(ForResult, c.done) != nil
 		if interrupted {
+			if err = w.Err(); err != nil {
+				t.journey.Withdraw()
+			}
 			b.Abandon(t)
-			if err = w.Err(); err == nil || !t.NotExecuted || t.Cancel != nil {
+			if err == nil || !t.NotExecuted || t.Cancel != nil {
 				err = w.Wait(ForAbandoned, c.done)
 			}
 			if c.pending = err != nil; c.pending {
@@ -74,7 +78,7 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 				return !t.NotExecuted, err
 			}
 		}
-		if t.Collect(req, res); interrupted && WaitedInVain(req, res) && w.Err() != nil {
+		if t.Collect(req, res); interrupted && (WaitedInVain(req, res) || res.Status == Dropped) && w.Err() != nil {
 			return false, w.Err()
 		}
 	}
@@ -99,6 +103,7 @@ func (c *Call) Recycle() bool {
 	if !c.pending {
 		c.Request, c.Result, c.waiter, c.Deferred = store.Request{}, store.Result{}, contextWaiter{}, nil
 		c.Ticket.Reset()
+		c.Ticket.journey = Journey{}
 	}
 	return !c.pending
 }

@@ -22,6 +22,10 @@ const (
 	ShardBusy          store.Status = 245 // as Unavailable, but the shards have leaders
 )
 
+// Dropped is the status of a write that has had no effect, because its client gave up while it waited for room
+// in the log. A single node has it too. It is sent only to a node that has withdrawn the write.
+const Dropped store.Status = 246
+
 // Again reports whether a request has had no effect, and should be executed again. Unlike
 // store.Status.Again, it knows the statuses of this package.
 func Again(status store.Status) bool {

@@ -38,6 +38,8 @@ const noLogMessage = "the server runs with --cache, which has no locks, mailboxe
 
 const oldLeaseMessage = "lease needs cluster format 7; run 'weensydb cluster upgrade'"
 
+const droppedMessage = "overloaded, write not executed"
+
 var statuses = [...]Status{
 	store.OK:         {Executed, "", "HD", nil, "", ""},
 	store.NotFound:   {Executed, "NOT_FOUND", "NF", errs.ErrNotFound, "NOT_FOUND", "the key does not exist"},
@@ -90,6 +92,7 @@ var (
 	shardBusy    = Status{Refused, wire.ErrShardBusy, "", ErrShardBusy, "UNAVAILABLE", "shard busy"}
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	ssdTimedOut  = Status{Refused, "SERVER_ERROR SSD timed out", "", errors.New("the SSD does not respond"), "UNAVAILABLE", "the SSD does not respond"}
+	dropped      = Status{Refused, "SERVER_ERROR " + droppedMessage, "", errors.New(droppedMessage), "OVERLOADED", droppedMessage}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 	oldLease     = Status{Refused, "SERVER_ERROR " + oldLeaseMessage, "", errors.New(oldLeaseMessage), "OLD_FORMAT", oldLeaseMessage}
 )
@@ -117,6 +120,8 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return &statuses[store.LogBusy] // clients are told the same
 	case status == SSDTimedOut:
 		return &ssdTimedOut
+	case status == Dropped:
+		return &dropped
 	case status == Unsettled:
 		return &unsettled
 	case status == store.NotStored && req.Op == store.Add:

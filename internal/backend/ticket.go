@@ -38,6 +38,7 @@ type Ticket struct {
 	// Disk is set by the backend if the request has started a disk read.
 	Disk Disk
 
+	journey Journey
 	wake    func()
 	release func() // see Hold
 	deliver func(*store.Request, *store.Result)
@@ -99,7 +100,7 @@ func (t *Ticket) Discard() {
 	}
 }
 
-// Hold is for a backend that keeps memory for a request until it is executed again. release, which
+// Hold is for a backend that keeps memory or a turn for a request until it is executed again. release, which
 // may be nil, is called by the next Hold or by Discard.
 func (t *Ticket) Hold(release func()) {
 	if t.release != nil {

@@ -27,6 +27,7 @@ type Server struct {
 	Shed     map[string]uint64       // clients that were refused or interrupted, by reason
 
 	SlowRequests, TooLarge, NoMemory        uint64
+	DroppedWrites                           uint64
 	Connections, MaxConnections             int64
 	Accepted, BytesRead, BytesWritten       uint64
 	BufferBytes, BufferLimit, BufferWaiters int64

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/engine/keyqueue"
+	"weensydb/internal/engine/throttle"
 	"weensydb/internal/quotafile"
 	"weensydb/internal/ssd"
 	"weensydb/internal/watch"
@@ -19,7 +20,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, Buffers, Quotas, Resized and Lacks must be set.
+// ShortTouches, Buffers, Dropped, Quotas, Resized and Lacks must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -37,6 +38,9 @@ type Config struct {
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget
+
+	// Dropped counts the writes that were dropped because their clients had given up. It outlives an Engine too.
+	Dropped *atomic.Uint64
 
 	// Quotas apply from New on; see also FollowQuotas.
 	Quotas *quotafile.File
@@ -69,7 +73,8 @@ type Engine struct {
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
 	watches atomic.Pointer[watch.Hub] // from Start until Stop; nil in a cache
 
-	sizes sizeHistory
+	sizes    sizeHistory
+	throttle *throttle.Throttle // nil in a cache
 
 	capturing chan struct{} // holds a token during a Capture
 	captures  atomic.Int32  // running or waiting
@@ -152,6 +157,7 @@ func New(c Config, log Log) *Engine {
 	e.sweeper = &sweeper{engine: e}
 	if !e.cache {
 		e.keeper = newKeeper(e.table, e.elapsed)
+		e.throttle = e.newThrottle(c.Dropped)
 	}
 	return e
 }
@@ -178,6 +184,7 @@ func (e *Engine) Stop() {
 	if !e.cache {
 		e.keeper.stop()
 		e.stopWatches()
+		e.throttle.Reset()
 	}
 	e.clock.stop()
 }
@@ -207,6 +214,12 @@ func (e *Engine) timeOf(req *store.Request) int64 {
 // a snapshot has no room for the moment: then t waits, and the session tries again.
 // Without a ticket it is for the caller to wait and to try again.
 func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	paced := !e.cache && throttle.Paces(req)
+	if paced {
+		if admitted, waits := e.throttle.Admit(req, res, t); !admitted {
+			return !waits
+		}
+	}
 	now := true
 	switch {
 	case req.Op == store.Coordinate && e.keeper != nil:
@@ -219,6 +232,9 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 		now = e.transact(req, res, t)
 	default:
 		e.apply(req, res)
+	}
+	if paced {
+		e.throttle.Executed(req, res, t)
 	}
 	if req.GiveUp != 0 && !res.Status.Again() {
 		e.keys.Done(req)
@@ -270,7 +286,7 @@ func (e *Engine) apply(req *store.Request, res *store.Result) {
 	}
 }
 
-// Abandon ends a wait for a lock, a message or a key. One for the log ends by itself.
+// Abandon ends a wait for a lock, a message or a key. One for the log ends by itself; see package throttle.
 func (e *Engine) Abandon(t *backend.Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()

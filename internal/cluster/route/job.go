@@ -3,6 +3,7 @@ package route
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
@@ -106,6 +107,9 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		w.ticket.Grant = &auth.Grant{Prefixes: j.head.prefixes}
 	}
 	if j.decode(l.config.Engine.Now()) {
+		journey := backend.JourneyOf(&w.ticket)
+		journey.Waited = time.Duration(j.head.waited) * time.Millisecond
+		journey.Following = len(j.in.Data)
 		j.executeFirst()
 	} else {
 		j.finish(invalidKind)
@@ -314,6 +318,7 @@ func (j *job) finish(k kind) {
 		j.setMessage(j.ackedBytes())
 	}
 	if j.waited {
+		j.ticket.Hold(nil) // it may not have used its turn
 		l.mu.Lock()
 		delete(ch.parked, j.number)
 		l.mu.Unlock()

@@ -145,6 +145,9 @@ func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if j := ch.parked[number]; j != nil {
+			if len(rest.Data) > 0 {
+				backend.JourneyOf(&j.ticket).Withdraw()
+			}
 			j.abandoned = true
 			l.cancelLocked(j)
 		}

@@ -16,7 +16,7 @@ const (
 	echoKind                   // an ack; the number is that of a heartbeat
 	windowKind                 // a head, and the requests
 	callKind                   // a call
-	cancelKind                 // nothing; it ends the wait of a window
+	cancelKind                 // it ends the wait of a window; a byte, which 0.5.0 ignores, withdraws the window
 )
 
 // The kinds of messages from a Leader. An answer or a refusal can be a note in the log too.

@@ -213,10 +213,21 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 
 // cancelLocked asks the Leader to end the wait of a window, unless that is answered.
 func (l *Line) cancelLocked(number uint64) {
-	if l.pending[number] != nil {
-		l.link.Send(appendMessage(nil, cancelKind, number), nil)
-		l.cancelled = append(l.cancelled, number)
+	f := l.pending[number]
+	if f == nil {
+		return
 	}
+	message := appendMessage(nil, cancelKind, number)
+	if f.withdrawn() {
+		message = append(message, 1)
+	}
+	l.link.Send(message, nil)
+	l.cancelled = append(l.cancelled, number)
+}
+
+// withdrawn reports whether f may have effects, and its client has given up.
+func (f *Flight) withdrawn() bool {
+	return f.head.effects && !f.waiter && backend.JourneyOf(f.ticket).Withdrawn()
 }
 
 // Abandon ends the wait of f for a lock, a message, a key or a leader.
@@ -266,6 +277,8 @@ func (s *Sender) flushLocked(now time.Duration) {
 		switch {
 		case discarded, left, s.current == nil && late:
 			s.endLocked(f, nil, backend.NoLeader)
+		case f.withdrawn() && now-f.submitted >= backend.MinDropWait:
+			s.endLocked(f, nil, backend.Dropped)
 		case s.current != nil:
 			s.current.sendLocked(f, now)
 		default:

@@ -160,11 +160,15 @@ func (f *split) send() []*splitPart {
 func (f *split) abandon() {
 	f.mu.Lock()
 	parts := f.parts
+	withdrawn := backend.JourneyOf(f.ticket).Withdrawn()
 	if f.abandoned = true; f.sending {
 		parts = nil
 	}
 	f.mu.Unlock()
 	for _, p := range parts {
+		if withdrawn {
+			backend.JourneyOf(&p.ticket).Withdraw()
+		}
 		if p.ticket.Cancel != nil {
 			p.ticket.Cancel()
 		}

@@ -31,6 +31,9 @@ func (o output) requests(db *counters.DB) {
 	o.counter("cas_conflicts_total",
 		"Compare-and-swap requests whose token or value did not match. They are neither hits nor misses.",
 		t.CASBad)
+	o.counter("dropped_writes_total",
+		"Writes that were not executed, because their clients gave up while they waited for the log.",
+		s.DroppedWrites)
 	for reason, n := range map[string]uint64{
 		"too_large": s.TooLarge, "no_memory": s.NoMemory + t.Refused - t.RefusedByQuota, "quota": t.RefusedByQuota,
 	} {

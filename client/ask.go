@@ -51,6 +51,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	if !c.posted.IsZero() {
 		began = c.posted
 	}
+	c.began = began
 	timeout := cl.config.Timeout
 	if c.once {
 		timeout = min(timeout, sendFor)
@@ -60,7 +61,10 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	if !c.ours { // otherwise keys may name locks, mailboxes or a transaction
 		c.shard = cl.shardOf(keys...)
 	}
-	for sent := 0; ; {
+	if c.posted.IsZero() {
+		c.deadline = deadlineOf(ctx, began.Add(timeout))
+	}
+	for sent := 0; ; c.deadline = (time.Time{}) {
 		var err error
 		if !c.posted.IsZero() {
 			c.posted = time.Time{}
@@ -158,6 +162,7 @@ func (cl *Client) awaitReply(ctx context.Context, c *call) error {
 	}
 	if !c.leave() {
 		c.tried = true
+		c.noteOverdue()
 	}
 	return err
 }

@@ -49,6 +49,8 @@ type call struct {
 	alarm   *alarm
 	state   atomic.Uint32 // queued, taken or left
 	holders atomic.Int32
+	began   time.Time                // of its operation
+	carrier atomic.Pointer[pipeline] // from when it is sent until it is answered or overdue
 }
 
 // callMode has the fields that are zero in a new call.
@@ -77,6 +79,10 @@ type callMode struct {
 
 	// posted, unless it is zero, is when Client.post queued the first attempt.
 	posted time.Time
+
+	// For congestion.go. Either may be zero.
+	deadline time.Time // of the caller, during the first attempt
+	timed    time.Time // when it was sent
 
 	// abandoned, if set, is called when neither the caller nor a connection holds the call any more.
 	abandoned func()

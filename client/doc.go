@@ -60,7 +60,8 @@
 //
 // Callers put their requests in one queue, or in two while they mix reads and writes (split.go).
 // Each connection writes the queued requests in batches, and reads the replies in the same order.
-// If a caller's context is done, its reply is read and discarded.
+// If a caller's context is done, its reply is read and discarded. If it has waited long, the
+// connection sends fewer requests at a time (congestion.go).
 //
 // methods.go has the operations, ask.go their retries, call.go the state that caller and
 // connection share, pipeline.go the connection, tx.go and update.go transactions, and failover.go

@@ -23,6 +23,8 @@ type pipeline struct {
 	head    *call         // the reader's: the first of those sent, if it was taken from sent
 	hungUp  atomic.Bool   // the sending side is closed
 	side    *side         // the writer's: its half of the pool while it takes calls, or nil
+
+	congestion congestion
 }
 
 const (
@@ -40,6 +42,7 @@ var errUnasked = errors.New("the server sent an unsolicited reply")
 
 func newPipeline(n *conn) *pipeline {
 	p := &pipeline{conn: n, sent: make(chan *call, maxSent), over: make(chan struct{})}
+	p.congestion.answered = make(chan struct{}, 1)
 	n.maxValue = maxItemSize
 	n.idle = func() bool { return p.head == nil && len(p.sent) == 0 }
 	return p
@@ -98,11 +101,18 @@ func (p *pipeline) write(calls <-chan *call, closing <-chan struct{}) {
 	var out []byte
 	for {
 		var c *call
-		from := calls
+		from, fromSide := calls, own
+		var answered <-chan struct{}
+		if p.congested() {
+			from, fromSide, answered = nil, nil, p.congestion.answered
+		}
 		select {
-		case c = <-calls:
-		case c = <-own:
+		case c = <-from:
+		case c = <-fromSide:
 			from = own
+		case <-answered:
+			p.congestion.resumed = time.Now()
+			continue
 		case <-closing:
 			p.leaveSide()
 			p.hangUp()
@@ -113,6 +123,7 @@ func (p *pipeline) write(calls <-chan *call, closing <-chan struct{}) {
 		// Let those who are about to ask do so: with many callers that makes a
 		// third of the writes.
 		runtime.Gosched()
+		p.forgetCongestion()
 		out = p.gather(out[:0], c, from)
 		if len(out) > 0 {
 			p.noteRequest()
@@ -138,10 +149,12 @@ func (p *pipeline) write(calls <-chan *call, closing <-chan struct{}) {
 // gather appends the request of c to out, and those that wait behind it.
 func (p *pipeline) gather(out []byte, c *call, calls <-chan *call) []byte {
 	for {
-		if c.take() {
+		if p.congestion.dooms(c) {
+			c.release()
+		} else if c.take() {
 			out = p.put(out, c)
 		}
-		if len(out) >= maxBatch || len(p.sent) == cap(p.sent) {
+		if len(out) >= maxBatch || len(p.sent) == cap(p.sent) || p.congested() {
 			return out
 		}
 		select {
@@ -167,6 +180,7 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 		c.sent = time.Now()
 	}
 	out = append(out, c.request...)
+	p.noteSent(c)
 	select {
 	case p.sent <- c: // if there is no room, nothing else is in out: replies to what was written will make some
 	case <-p.over:
@@ -218,12 +232,13 @@ func (p *pipeline) deliver(r *wire.Reply) error {
 		return handshake.ErrRequired // the user was removed: only a new connection can log in
 	}
 	last, err := p.head.accept(r)
-	switch {
-	case !last:
+	if !last {
 		return err
-	case p.hungUp.Load() && p.head.refusedWith(ErrShardUnavailable):
+	}
+	p.congestion.noteAnswered(p.head)
+	if p.hungUp.Load() && p.head.refusedWith(ErrShardUnavailable) {
 		p.head.fail(ErrShardUnavailable, true) // after a half-close, the server does not wait for an election
-	default:
+	} else {
 		p.head.finish()
 	}
 	p.head = nil

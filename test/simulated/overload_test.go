@@ -1,0 +1,175 @@
+package simulated
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil/clustertest"
+)
+
+// slowLinks starts three nodes. The leader's link can replicate slowCapacity sets a second.
+func (s script) slowLinks() (leader *clustertest.Member) {
+	s.Start(3)
+	for _, m := range s.Members {
+		m.Host.Throttle(2*slowRate, 0)
+	}
+	return s.Leader()
+}
+
+// slowDisks limits all disks to slowCapacity sets a second.
+func (s script) slowDisks() {
+	for _, m := range s.Members {
+		m.SetDiskRate(slowRate)
+	}
+}
+
+// slowSingle starts a server without a cluster, with a slow disk.
+func (s script) slowSingle() *clustertest.Member {
+	m := s.Add()
+	m.StartSingle()
+	s.slowDisks()
+	return m
+}
+
+// probe reads an item and renews a lock through m, until it is stopped. Each must succeed within a limit.
+func (s script) probe(m *clustertest.Member, limit time.Duration) (stop func()) {
+	s.fill(m, "probe", 1, 10)
+	conn := s.dial(m)
+	conn.send("lock probe 10000\n")
+	fence := strings.Fields(conn.line())[1]
+	return s.during(func(ctx context.Context) {
+		var slowest time.Duration
+		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+			for _, step := range [][2]string{{"mg probe0\n", "HD"}, {"renew probe " + fence + " 10000\n", "RENEWED"}} {
+				began := time.Now()
+				conn.send(step[0])
+				if reply := conn.line(); !strings.HasPrefix(reply, step[1]) {
+					s.t.Errorf("%q: got %q", step[0], reply)
+					return
+				}
+				slowest = max(slowest, time.Since(began))
+			}
+		}
+		if s.t.Logf("the slowest read or renewal took %v", slowest); slowest > limit {
+			s.t.Errorf("want at most %v", limit)
+		}
+	})
+}
+
+// overload sends half the capacity, then twice the capacity for ten seconds, and then half again. It checks
+// that this ends the failures within five seconds, and returns the share of the capacity that the burst has used.
+func (c *crowd) overload(capacity int) (share float64) {
+	c.t.Helper()
+	c.send(capacity/2, 2)
+	if _, last := c.results(); !last.IsZero() {
+		c.t.Fatal("a set has failed before the burst")
+	}
+	share = c.send(2*capacity, 10) / float64(capacity)
+	ended := time.Now()
+	c.send(capacity/2, 7)
+	c.running.Wait()
+	_, last := c.results()
+	c.t.Logf("%.0f%% of the capacity was answered in time; the last failed attempt began %v after the burst", 100*share, last.Sub(ended))
+	if last.IsZero() || last.Sub(ended) > 5*time.Second {
+		c.t.Error("want failures, for at most five seconds after the burst")
+	}
+	return share
+}
+
+// wantGoodput overloads a database that has a node m.
+func (c *crowd) wantGoodput(capacity int, m *clustertest.Member) {
+	c.t.Helper()
+	defer c.probe(m, 4*time.Second)()
+	if c.overload(capacity) < 1.0/3 {
+		c.t.Error("want at least a third of the capacity")
+	}
+}
+
+func (s script) droppedWrites(m *clustertest.Member) (count int) {
+	conn := s.dial(m)
+	conn.send("stats\n")
+	for line := conn.line(); strings.HasPrefix(line, "STAT"); line = conn.line() {
+		fmt.Sscanf(line, "STAT dropped_writes %d", &count)
+	}
+	return count
+}
+
+func TestOverload(t *testing.T) {
+	t.Parallel()
+	runScript(t, "single node", func(s script) {
+		m := s.slowSingle()
+		s.newCrowd(textSetters(m)...).wantGoodput(slowCapacity, m)
+		if s.droppedWrites(m) == 0 {
+			s.t.Error("no dropped write was counted")
+		}
+	})
+	runScript(t, "links of the leader", func(s script) {
+		leader := s.slowLinks()
+		s.newCrowd(textSetters(leader)...).wantGoodput(slowCapacity, leader)
+	})
+	runScript(t, "links of all nodes", func(s script) {
+		s.slowLinks()
+		s.newCrowd(textSetters(s.Members...)...).wantGoodput(slowCapacity, s.Follower())
+	})
+	runScript(t, "disks through a follower", func(s script) {
+		s.Start(3)
+		s.slowDisks()
+		s.newCrowd(textSetters(s.Follower())...).wantGoodput(slowCapacity, s.Follower())
+	})
+	runScript(t, "shards", func(s script) {
+		s.StartSharded(2, 1)
+		s.slowDisks()
+		c := s.newCrowd(textSetters(s.LeaderOf(0))...)
+		c.key = func(n int) string { return s.KeyOn(1, fmt.Sprint("crowd", n, "-")) }
+		c.wantGoodput(slowCapacity, s.LeaderOf(1))
+	})
+	runScript(t, "RPC", func(s script) {
+		s.Start(3)
+		s.slowDisks()
+		s.newCrowd(s.rpcSetters(s.Members...)...).wantGoodput(slowCapacity, s.Leader())
+	})
+	runScript(t, "Go client", func(s script) {
+		m := s.slowSingle()
+		s.newCrowd(s.goSetter(m)).wantGoodput(slowCapacity, m)
+	})
+	// A few overdue calls must not start a limit that makes all later ones overdue too.
+	runScript(t, "Go client with a high latency", func(s script) {
+		m := s.Add()
+		m.StartSingle()
+		c := s.newCrowd(s.goSetter(m))
+		m.SetExactSyncTime(1500 * time.Millisecond)
+		c.send(20, 2)
+		m.SetExactSyncTime(350 * time.Millisecond)
+		c.send(20, 15)
+		recovered := time.Now()
+		c.send(20, 3)
+		c.running.Wait()
+		if _, last := c.results(); last.After(recovered) {
+			s.t.Errorf("a set has failed %v after the recovery", last.Sub(recovered))
+		}
+	})
+	// A smaller window would not help here, and only a few sets may be delayed until the server knows that.
+	runScript(t, "rising latency", func(s script) {
+		m := s.Add()
+		m.StartSingle()
+		c := s.newCrowd(textSetters(m)...)
+		c.timeout = 5 * time.Second
+		c.send(20, 1)
+		m.SetExactSyncTime(600 * time.Millisecond)
+		c.send(20, 15)
+		c.running.Wait()
+		if _, last := c.results(); !last.IsZero() {
+			s.t.Error("a set has timed out")
+		}
+	})
+	// The writes of one key keep their order, so the oldest are served, too late. Retries would sustain that.
+	runScript(t, "one key", func(s script) {
+		c := s.newCrowd(textSetters(s.slowSingle())...)
+		c.key = func(int) string { return "hot" }
+		c.attempts = 1
+		c.overload(slowCapacity)
+	})
+}

@@ -1,0 +1,236 @@
+package simulated
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// besiege returns when c has overloaded the database, and keeps it so until it is stopped.
+func (c *crowd) besiege() (stop func()) {
+	stop = c.during(func(ctx context.Context) {
+		for ctx.Err() == nil {
+			c.send(2*slowCapacity, 1)
+		}
+		c.running.Wait()
+	})
+	time.Sleep(5 * time.Second)
+	if _, last := c.results(); last.IsZero() {
+		c.t.Fatal("the crowd causes no overload")
+	}
+	return stop
+}
+
+// runBesieged runs steps on an overloaded single node, and through the follower of an overloaded cluster.
+func runBesieged(t *testing.T, name string, steps func(s script, m *clustertest.Member, stop func())) {
+	runScript(t, name+" on a single node", func(s script) {
+		m := s.slowSingle()
+		steps(s, m, s.newCrowd(textSetters(m)...).besiege())
+	})
+	runScript(t, name+" through a follower", func(s script) {
+		s.Start(3)
+		s.slowDisks()
+		steps(s, s.Follower(), s.newCrowd(textSetters(s.Leader())...).besiege())
+	})
+}
+
+// staggered calls f for so many keys, each in its own goroutine and a little later, and waits for all.
+func staggered(keys int, f func(key string)) {
+	var running sync.WaitGroup
+	for i := range keys {
+		running.Go(func() { f(fmt.Sprint("key", i)) })
+		time.Sleep(70 * time.Millisecond)
+	}
+	running.Wait()
+}
+
+func (s script) wantLine(conn textConn, want string) {
+	s.t.Helper()
+	if got := conn.line(); !strings.HasPrefix(got, want) {
+		s.t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// valueOf returns the value of a key, or "".
+func (s script) valueOf(m *clustertest.Member, key string) string {
+	conn := s.dial(m)
+	conn.send("get " + key + "\n")
+	if conn.line() == "END" {
+		return ""
+	}
+	return conn.line()
+}
+
+func TestOverloadKeepsOrder(t *testing.T) {
+	t.Parallel()
+	// The first client has given up without closing its connection.
+	runBesieged(t, "a successor", func(s script, m *clustertest.Member, _ func()) {
+		successors := []struct{ requests, last string }{
+			{setRequest("KEY", "new"), "STORED"},
+			{setRequest("otherKEY", "") + setRequest("KEY", "new"), "STORED"},
+			{"begin\n" + setRequest("KEY", "new") + "commit\n", "STORED"},
+		}
+		for i, successor := range successors {
+			staggered(10, func(key string) {
+				key = fmt.Sprint(key, "-", i)
+				first, second := s.dial(m), s.dial(m)
+				first.send(setRequest(key, "old"))
+				time.Sleep(100 * time.Millisecond)
+				second.send(strings.ReplaceAll(successor.requests, "KEY", key) + "mn\n")
+				for line := ""; line != "MN" && line != "EOF"; {
+					line = second.line()
+				}
+				s.wantLine(first, "STORED")
+				if got := s.valueOf(m, key); got != "new" {
+					s.t.Errorf("%q: the value is %q", successor.requests, got)
+				}
+			})
+		}
+	})
+}
+
+func TestOverloadDropsOnlyAbandonedWrites(t *testing.T) {
+	t.Parallel()
+	runBesieged(t, "kept", func(s script, m *clustertest.Member, _ func()) {
+		const late = 100 * time.Millisecond
+		quietBinarySet := "\x80\x11\x00\x06\x08\x00\x00\x00\x00\x00\x00\x0f" + strings.Repeat("\x00", 20) + "KEYv"
+		for i, c := range []struct {
+			requests string
+			pause    time.Duration
+		}{
+			{setRequest("KEY", "v"), 0},
+			{"set KEY 0 0 1 noreply\nv\n", late},
+			{"ms KEY 1 q\nv\n", late},
+			{quietBinarySet, late},
+			{setRequest("KEY", "v") + "version\n", late},
+		} {
+			staggered(10, func(key string) {
+				key = fmt.Sprint(key, "-", i)
+				conn := s.dial(m)
+				conn.send(strings.ReplaceAll(c.requests, "KEY", key))
+				time.Sleep(c.pause)
+				conn.closeWrite()
+				for conn.line() != "EOF" {
+				}
+				if s.valueOf(m, key) != "v" {
+					s.t.Errorf("%q was lost", c.requests)
+				}
+			})
+		}
+	})
+	runBesieged(t, "dropped", func(s script, m *clustertest.Member, stop func()) {
+		var replies sync.Map
+		staggered(20, func(key string) {
+			conn, began := s.dial(m), time.Now()
+			conn.send(setRequest(key, "v"))
+			time.Sleep(100 * time.Millisecond)
+			conn.closeWrite()
+			reply := conn.line()
+			if waited := time.Since(began); reply != "STORED" && waited < backend.MinDropWait {
+				s.t.Errorf("got %q after only %v", reply, waited)
+			}
+			replies.Store(key, reply)
+		})
+		stop()
+		dropped := 0
+		for key, reply := range replies.Range {
+			switch value := s.valueOf(m, key.(string)); {
+			case reply == "SERVER_ERROR overloaded, write not executed" && value == "":
+				dropped++
+			case reply != "STORED" || value != "v":
+				s.t.Errorf("got %q, and the value is %q", reply, value)
+			}
+		}
+		if dropped == 0 {
+			s.t.Error("no write was dropped")
+		}
+	})
+}
+
+// within checks that f takes at most so much virtual time.
+func (s script) within(limit time.Duration, what string, f func()) {
+	s.t.Helper()
+	began := time.Now()
+	f()
+	took := time.Since(began)
+	if s.t.Logf("%s took %v", what, took); took > limit {
+		s.t.Errorf("want at most %v", limit)
+	}
+}
+
+func TestOverloadStarvesNobody(t *testing.T) {
+	t.Parallel()
+	runBesieged(t, "an import", func(s script, m *clustertest.Member, _ func()) {
+		s.within(30*time.Second, "the import", func() { s.fill(m, "import", 200, 100) })
+	})
+	runScript(t, "shards", func(s script) {
+		s.StartSharded(2, 1)
+		s.fill(s.Leader(), "item", 100, 1000)
+		s.slowDisks()
+		m, a, b := s.LeaderOf(1), s.KeyOn(0, "a"), s.KeyOn(1, "b")
+		c := s.newCrowd(textSetters(m)...)
+		c.key = func(n int) string { return fmt.Sprint("{", b, "}", n) }
+		defer c.besiege()()
+		s.within(time.Second, "writing to the idle shard", func() { s.ask(m, strings.Repeat(setRequest(a, "v"), 20), "STORED", 20) })
+		s.within(10*time.Second, "five transactions", func() {
+			s.ask(m, strings.Repeat("begin\n"+setRequest(a, "v")+setRequest(b, "v")+"commit\n", 5), "COMMITTED", 5)
+		})
+	})
+	runScript(t, "a move", func(s script) {
+		s.StartSharded(1, 1)
+		s.fill(s.Leader(), "item", 100, 1000)
+		s.slowDisks()
+		defer s.newCrowd(textSetters(s.Leader())...).besiege()()
+		s.AddShard(1, 1)
+		s.within(time.Minute, "the move", func() { s.AwaitBalance() })
+	})
+	runScript(t, "a transfer", func(s script) {
+		s.Start(3)
+		s.slowDisks()
+		defer s.newCrowd(textSetters(s.Members...)...).besiege()()
+		s.within(2*time.Second, "the transfer", func() { s.lead(s.Follower()) })
+	})
+}
+
+// Clients that wait for their replies get no error, and nearly all of the capacity.
+func TestPatientPipelinesKeepTheirThroughput(t *testing.T) {
+	t.Parallel()
+	const rate, clients, count, size = 1 << 20, 4, 200, 10_000
+	run := func(s script, m *clustertest.Member, share float64) {
+		ideal := clients * count * size * time.Second / rate
+		s.within(time.Duration(float64(ideal)/share), "the load", func() {
+			var running sync.WaitGroup
+			for i := range clients {
+				running.Go(func() { s.fill(m, fmt.Sprint(i, "-"), count, size) })
+			}
+			running.Wait()
+		})
+	}
+	runScript(t, "slow disk", func(s script) {
+		m := s.Add()
+		m.StartSingle()
+		m.SetExactSyncTime(50 * time.Millisecond)
+		m.SetDiskRate(rate)
+		run(s, m, 0.8)
+	})
+	for _, role := range []string{"leader", "follower"} {
+		runScript(t, "distant nodes through the "+role, func(s script) {
+			s.Start(3)
+			s.Net.SetDistance(150 * time.Millisecond)
+			for _, m := range s.Members {
+				m.Host.Throttle(2*rate, 0)
+			}
+			if role == "leader" {
+				run(s, s.Leader(), 0.8)
+			} else {
+				run(s, s.Follower(), 0.1)
+			}
+		})
+	}
+}

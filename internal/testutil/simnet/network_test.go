@@ -74,7 +74,7 @@ func TestHalfBrokenHosts(t *testing.T) {
 	}{
 		"thin uplink":   {func(from, _ *Host) { from.Throttle(10_000, 0) }, long, 100 * time.Millisecond},
 		"thin downlink": {func(_, to *Host) { to.Throttle(0, 10_000) }, long, 100 * time.Millisecond},
-		"starved":       {func(_, to *Host) { to.Starve(time.Second) }, 0, 900 * time.Millisecond},
+		"starved":       {func(_, to *Host) { to.Starve(time.Second) }, time.Second, 900 * time.Millisecond},
 		"lost large packets": {func(from, _ *Host) {
 			from.LosePacketsAbove(1000, 0)
 			time.AfterFunc(long, func() { from.LosePacketsAbove(0, 0) })

@@ -49,10 +49,15 @@ func (t *throttle) addLocked(c *conn, p *packet) {
 }
 
 func (t *throttle) startTurnLocked() {
-	size := t.turns[0].backlog[0].unsent
+	size, limit := 0, max(segmentSize, t.rate/1000)
+	for _, p := range t.turns[0].backlog {
+		if size += p.unsent; size >= limit {
+			break
+		}
+	}
 	var duration time.Duration
 	if t.rate > 0 {
-		size = min(size, max(segmentSize, t.rate/1000))
+		size = min(size, limit)
 		duration = time.Duration(size) * time.Second / time.Duration(t.rate)
 	}
 	time.AfterFunc(duration, func() { t.endTurn(size) })
@@ -63,12 +68,16 @@ func (t *throttle) endTurn(sent int) {
 	defer t.net.mu.Unlock()
 	c := t.turns[0]
 	t.turns = t.turns[1:]
-	p := c.backlog[0]
-	p.unsent -= sent
-	if p.unsent == 0 {
-		c.backlog = c.backlog[1:]
-		p.arrival = c.owner.host.transmitLocked(c.peer.owner.host, len(p.data))
-		c.peer.changed.notify()
+	for sent > 0 {
+		p := c.backlog[0]
+		part := min(sent, p.unsent)
+		sent -= part
+		p.unsent -= part
+		if p.unsent == 0 {
+			c.backlog = c.backlog[1:]
+			p.arrival = c.owner.host.transmitLocked(c.peer.owner.host, len(p.data))
+			c.peer.changed.notify()
+		}
 	}
 	if c.peer.closed { // it has answered with a reset
 		c.backlog = nil
@@ -105,8 +114,8 @@ func (h *Host) Starve(period time.Duration) {
 	h.starvedSince = time.Now()
 }
 
-// timeSlice is how long a starved host runs in each period.
-const timeSlice = 5 * time.Millisecond
+// timeSlice is how long a starved host runs in each period. It is shorter than any round trip.
+const timeSlice = 100 * time.Microsecond
 
 // runsAtLocked returns the first time from t on at which h runs.
 func (h *Host) runsAtLocked(t time.Time) time.Time {

@@ -1314,7 +1314,9 @@ type Node struct {
 	// Unset without shards, and otherwise always set. An ID is unique only within its shard.
 	Shard *uint32 `protobuf:"varint,14,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	// Unset if it runs version 0.3.0 or older.
-	Load          *Load `protobuf:"bytes,15,opt,name=load,proto3" json:"load,omitempty"`
+	Load *Load `protobuf:"bytes,15,opt,name=load,proto3" json:"load,omitempty"`
+	// "disk", "network" or "cpu", if that makes it slow.
+	Slow          string `protobuf:"bytes,16,opt,name=slow,proto3" json:"slow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1452,6 +1454,13 @@ func (x *Node) GetLoad() *Load {
 		return x.Load
 	}
 	return nil
+}
+
+func (x *Node) GetSlow() string {
+	if x != nil {
+		return x.Slow
+	}
+	return ""
 }
 
 // Load counts what one node has done since it started. The fields are as in GetStatusResponse.
@@ -1672,7 +1681,7 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x05slots\x18\x03 \x01(\rR\x05slots\x12!\n" +
 	"\fcopied_bytes\x18\x04 \x01(\x04R\vcopiedBytes\x12\x1f\n" +
 	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
-	"totalBytes\"\xfc\x02\n" +
+	"totalBytes\"\x90\x03\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -1689,7 +1698,8 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\bactivity\x18\f \x01(\tR\bactivity\x12\x1a\n" +
 	"\bprogress\x18\r \x01(\x01R\bprogress\x12\x19\n" +
 	"\x05shard\x18\x0e \x01(\rH\x00R\x05shard\x88\x01\x01\x12%\n" +
-	"\x04load\x18\x0f \x01(\v2\x11.weensydb.v1.LoadR\x04loadB\b\n" +
+	"\x04load\x18\x0f \x01(\v2\x11.weensydb.v1.LoadR\x04load\x12\x12\n" +
+	"\x04slow\x18\x10 \x01(\tR\x04slowB\b\n" +
 	"\x06_shard\"\xa2\x03\n" +
 	"\x04Load\x129\n" +
 	"\n" +

@@ -304,6 +304,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'weensydb_cluster_slow{instance="bad",cause="disk"}', values: 1x10}
+      - {series: 'weensydb_cluster_slow{instance="bad",cause="cpu"}', values: 0x10}
+      - {series: 'weensydb_cluster_slow{instance="brief",cause="network"}', values: 0x4 1 0x5}
+    alert_rule_test:
+      - alertname: WeensyDBNodeSlow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {instance: bad, cause: disk, severity: warning}
+            exp_annotations:
+              summary: The node is slow because of its disk.
+              description: Run 'weensydb health', and repair or replace the node. See docs/troubleshooting.md#requests-are-slow
+
+  - interval: 1m
+    input_series:
       - {series: 'weensydb_health_condition{instance="bad",condition="node_unprotected"}', values: 1x10}
       - {series: 'weensydb_health_condition{instance="good",condition="node_unprotected"}', values: 0x10}
     alert_rule_test:

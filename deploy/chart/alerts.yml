@@ -172,6 +172,14 @@ groups:
           summary: The node is more than 1,000 entries behind the leader.
           description: Run 'weensydb cluster status'. Restart missing nodes, or repair the network.
 
+      - alert: WeensyDBNodeSlow
+        expr: weensydb_cluster_slow == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The node is slow because of its {{ $labels.cause }}.
+          description: Run 'weensydb health', and repair or replace the node. See docs/troubleshooting.md#requests-are-slow
+
       - alert: WeensyDBClockSkew
         expr: abs(weensydb_cluster_clock_skew_seconds) > 1
         for: 10m

@@ -36,7 +36,7 @@ func (n *Node) startRouter() {
 		Users: c.Server.Guard.HasUsers(), ClientCA: c.Server.Guard.HasClientCA(),
 		Dial: func(ctx context.Context, id uint64) (net.Conn, error) {
 			conn, err := n.transport.DialChannel(ctx, id)
-			return tune(conn), err
+			return n.tune(conn), err
 		},
 		Commit: n.commit.Load, Term: n.term.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
 		Limit:  int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
@@ -51,7 +51,7 @@ func (n *Node) startRouter() {
 		Format: func() int { return n.view.members().Version },
 		Dial: func(ctx context.Context, address string, group uint64) (net.Conn, error) {
 			conn, err := c.dialer().DialShard(ctx, n.identity, address, group)
-			return tune(conn), err
+			return n.tune(conn), err
 		},
 	})
 	n.router = n.gateway.Own()
@@ -70,10 +70,10 @@ const (
 )
 
 // tune prepares the connection of a channel, which may be nil.
-func tune(c net.Conn) net.Conn {
+func (n *Node) tune(c net.Conn) net.Conn {
 	if socket := handover.SocketOf(c); socket != nil {
 		rawsock.LimitUnsent(socket.Conn, channelUnsent)
-		socket.Conn = rawsock.Wrap(socket.Conn)
+		socket.Conn = countedConn{rawsock.Wrap(socket.Conn), &n.bandwidth.traffic}
 	}
 	return c
 }

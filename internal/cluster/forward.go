@@ -81,21 +81,18 @@ func (adm *administrator) askShardLeader(ctx context.Context, id int, q *peerCal
 	return a, true
 }
 
-// retry repeats attempt while that asks for it, and returns its last answer. It gives up after
-// leaderWait, or after wait if that is shorter and not 0.
+// retry repeats attempt while that asks for it, and returns its last answer. It gives up leaderWait after the first
+// attempt, which a slow leader may prolong. If wait is not 0, it gives up at the latest that long after the call.
 func (adm *administrator) retry(ctx context.Context, wait, pause time.Duration,
 	attempt func() (a answer, again bool)) answer {
-	limit := adm.config.leaderWait()
-	giveUp := time.Now().Add(min(cmp.Or(wait, limit), limit))
-	for {
-		a, again := attempt()
-		if !again || time.Now().After(giveUp) {
-			return a
-		}
-		if !chans.Sleep(ctx, pause) {
-			return a
-		}
+	began := time.Now()
+	a, again := attempt()
+	limit := time.Since(began) + adm.config.leaderWait()
+	giveUp := began.Add(min(cmp.Or(wait, limit), limit))
+	for again && !time.Now().After(giveUp) && chans.Sleep(ctx, pause) {
+		a, again = attempt()
 	}
+	return a
 }
 
 // exchangeWhile makes a call that may take long, and cancels it when a periodic check fails. It returns

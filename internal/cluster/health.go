@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -27,9 +28,10 @@ type healthState struct {
 	loggedLeaseFormat bool
 	loggedEvictFlag   bool
 
-	mu           sync.Mutex // guards the rest; the slices and the map are replaced, never modified
+	mu           sync.Mutex // guards the rest; the slices and the maps are replaced, never modified
 	own, ofGroup []health.Condition
 	ofShards     map[uint64]shardHealth // by shard.Shard.Group
+	unreached    map[uint64]time.Time   // likewise: since when the node has not reached a shard that owns slots
 }
 
 // shardHealth is the latest answer of another shard.
@@ -54,6 +56,12 @@ func (h *healthState) current() (own, ofGroup []health.Condition) {
 	return h.own, h.ofGroup
 }
 
+func (h *healthState) unreachedShards() map[uint64]time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.unreached
+}
+
 func (n *Node) startHealth() {
 	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true}
 	monitor := n.config.Server.Health
@@ -68,7 +76,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	own := h.local.Check(now, n.dataCounters(), status.Serving)
 	protection, required := n.config.protection(), n.requiredProtection()
 	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
-	members := n.view.memberHealth(self, required, now.Add(-2*max(n.config.ElectionTimeout, DefaultElectionTimeout)))
+	members := n.view.memberHealth(self, required, n.config.reportCutoff())
 	version := n.view.members().Version // 0 until it has received its first snapshot
 	if caughtUp {
 		n.logLeaseFormat(version)
@@ -81,12 +89,13 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	found = append(found, n.catalogHealth()...)
 	h.mu.Lock()
 	h.own, h.ofGroup = own, found
-	ofShards := h.ofShards
+	ofShards, wasUnreached := h.ofShards, h.unreached
 	h.mu.Unlock()
 
 	if n.gateway.Catalog() != nil {
 		found = health.Within("shard", uint64(n.identity.Shard), found...)
 	}
+	unreached := map[uint64]time.Time{}
 	for _, s := range n.otherShards() {
 		conditions := ofShards[s.Group].conditions
 		switch {
@@ -95,9 +104,13 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 			conditions = []health.Condition{health.UnreachedEmpty}
 		default:
 			conditions = []health.Condition{health.Unreached}
+			unreached[s.Group] = cmp.Or(wasUnreached[s.Group], now)
 		}
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
 	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.unreached = unreached
 	return found
 }
 
@@ -123,13 +136,15 @@ func (v *view) memberHealth(self health.Member, required health.Protection, cuto
 	defer v.mu.Unlock()
 	measured := func(id uint64) bool { return id == self.ID || id != 0 && len(v.peer(id).offsets) == skewSamples }
 	for _, listed := range v.membership.Members {
-		m, p := self, v.peer(listed.ID)
+		m, p, vitals := self, v.peer(listed.ID), v.status.Vitals
 		if listed.ID != self.ID {
 			m = health.Member{ID: listed.ID, Silent: p.heard.Before(cutoff), Ready: p.last.Ready, Conditions: p.last.Health, DiskFull: p.last.Full}
 			m.New, m.Lacks = p.heard.IsZero(), reportedProtection(&p.last, true).Lacks(required)
+			vitals = p.last.Vitals
 		}
+		m.Slow, m.Recovered = string(vitals.Suspected()), vitals.Slow == ""
 		if leader := v.status.Leader; measured(m.ID) && measured(leader) {
-			m.Skew = time.Duration(p.offset()-v.peer(leader).offset()) * time.Millisecond
+			m.Skew = time.Duration(p.offset().aheadOf(v.peer(leader).offset())) * time.Millisecond
 		}
 		m.Address, m.Voter = listed.Address, v.membership.Votes(m.ID)
 		members = append(members, m)

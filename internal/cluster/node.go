@@ -100,6 +100,7 @@ type Node struct {
 	admin     administrator
 	view      view
 	health    healthState
+	bandwidth bandwidthMeter
 	callers   callerList
 	audit     *audit.Log // of calls
 	syncs     engine.SyncStats
@@ -143,6 +144,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		n.running.Go(n.warnOfLoopback)
 		n.running.Go(n.table.run)
 		n.running.Go(n.snapshots.run)
+		n.running.Go(n.measureBandwidth)
 		select {
 		case <-n.loaded:
 			err = n.checkDatabase(seeds)
@@ -169,13 +171,15 @@ func (n *Node) assemble() (err error) {
 		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Now,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
-		Notes: func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
+		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
+		CutOff: func(term uint64) bool { return n.router.CutOff(term) }, Traffic: n.bandwidth.traffic.Load,
 	})
 	if err != nil {
 		return err
 	}
 	n.replica.Report(n.identity.Node, replica.Peer{Address: n.identity.Address, Moves: n.identity.Moves})
 	n.life, n.end = context.WithCancel(context.Background())
+	n.bandwidth.wanted = make(chan uint64)
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
 	n.snapshots.shrinkage.Store(new(engine.Shrinkage))
@@ -199,7 +203,7 @@ func (n *Node) assemble() (err error) {
 	n.transport = transport.Start(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: n.identity, Handler: handler{n, ready}, Logger: n.logger,
 		Timeout: c.ElectionTimeout, Seeds: c.seeds, AllNodes: n.catalogAddresses, Misdirected: n.callers.add, Gate: c.Server.Gate,
-		Channel: func(c net.Conn) { n.router.Accept(tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(tune(c)) },
+		Channel: func(c net.Conn) { n.router.Accept(n.tune(c)) }, ShardChannel: func(c net.Conn) { n.router.AcceptForeign(n.tune(c)) },
 	})
 	return nil
 }
@@ -223,6 +227,12 @@ func (n *Node) assembleAdministration() {
 
 // leaderWait is how long a client or an Admin waits for a leader.
 func (c *Config) leaderWait() time.Duration { return max(5*time.Second, 3*c.ElectionTimeout) }
+
+// patience is the election timeout for limits that a short one must not tighten.
+func (c *Config) patience() time.Duration { return max(c.ElectionTimeout, DefaultElectionTimeout) }
+
+// reportCutoff returns the time before which a peer's last report means that it is silent.
+func (c *Config) reportCutoff() time.Time { return time.Now().Add(-2 * c.patience()) }
 
 // Serve accepts clients on l until Close, closes l and returns server.ErrClosed. The node is not
 // ready before the first call.

@@ -35,6 +35,8 @@ func (h handler) OwnReport() transport.Report {
 		Full: h.storage.Full(), Ready: caughtUp && !status.Retiring && h.Err() == nil, Users: h.config.Server.Guard.UsersDigest(),
 	}
 	report.ClientCA = new(h.config.protection().ClientCA)
+	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
+	report.Vitals.Bandwidth = h.bandwidth.current()
 	report.Health, _ = h.health.current()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory
@@ -47,13 +49,18 @@ func (h handler) OwnReport() transport.Report {
 }
 
 func (h handler) Report(from uint64, r transport.Report) {
-	if h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest()) {
+	roundTrip, usersDiffer := h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest())
+	if usersDiffer {
 		h.logger.Warn("another node has different users", "node", from)
 	}
 	h.step(func() {
 		h.replica.Report(from, replica.Peer{
 			Memory: r.Memory, MaxVersion: r.MaxVersion, Commit: r.Commit, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves,
+			Vitals: r.Vitals, RoundTrip: roundTrip,
 		})
+		if peer := h.replica.BandwidthPeer(); peer != 0 {
+			h.bandwidth.request(peer)
+		}
 	})
 }
 

@@ -140,7 +140,8 @@ func (s *snapshotter) transmit(ctx context.Context, m *pb.Message) error {
 	defer snapshot.Close()
 	n.logger.Info("sending a snapshot", "node", m.GetTo(), "index", checkpoint.Cursor.Index, "bytes", snapshot.Size)
 	m.Snapshot = checkpoint.Snapshot()
-	return n.transport.SendSnapshot(ctx, m, snapshot.Size, io.NewSectionReader(snapshot, 0, snapshot.Size))
+	body := countedReader{io.NewSectionReader(snapshot, 0, snapshot.Size), &n.bandwidth.traffic}
+	return n.transport.SendSnapshot(ctx, m, snapshot.Size, body)
 }
 
 func (s *snapshotter) stopSending() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/activity"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
 	"weensydb/store"
@@ -42,7 +43,8 @@ type Status struct {
 	Balance *shard.Progress `json:"balance,omitempty"` // nil without a coordinator
 }
 
-// NodeStatus describes a node. Of an unreachable one, only ID, Address, Role, Voter, Memory and Error are known.
+// NodeStatus describes a node. Of an unreachable one, only ID, Address, Role, Voter, Memory and Error
+// are known, and perhaps Slow.
 type NodeStatus struct {
 	ID      uint64 `json:"id"`
 	Shard   *int   `json:"shard,omitempty"` // nil without shards; an ID is unique only within its shard
@@ -65,6 +67,8 @@ type NodeStatus struct {
 	Position uint64 `json:"position"` // the last position in its Table
 
 	Progress *Progress `json:"progress,omitempty"`
+
+	Slow group.Bottleneck `json:"slow,omitempty"` // "disk", "network" or "cpu", if that makes it slow
 
 	Bytes   int64           `json:"bytes,omitempty"`   // of its items; only with shards
 	Balance *shard.Progress `json:"balance,omitempty"` // only of the coordinator
@@ -188,6 +192,9 @@ func (s *Status) compare() {
 		}
 		if n.DiskFull {
 			s.warn("the disk of node %d is full", n.ID)
+		}
+		if n.Slow != "" {
+			s.warn("node %d %s", n.ID, health.Slowness(string(n.Slow)))
 		}
 		if n.Role != Unreachable && leader != nil && n != leader {
 			s.compareWith(leader, n)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
@@ -31,6 +32,7 @@ type surveyor struct {
 type groupView interface {
 	current() (status replica.Status, caughtUp bool)
 	members() group.Membership
+	reportedBottleneck(id uint64, cutoff time.Time) group.Bottleneck
 }
 
 // A shardDirectory is the part of a gateway.Gateway that describes the shards.
@@ -75,6 +77,9 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 					ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID),
 					Memory: m.Memory, Error: err.Error(),
 				}
+			}
+			if err != nil && cluster == sv.identity.Cluster { // reports get through where a new connection does not
+				node.Slow = sv.view.reportedBottleneck(m.ID, sv.config.reportCutoff())
 			}
 			// A node that disagrees about its own vote has not applied the same membership.
 			node.Changing = node.Changing || node.Voter != members.Votes(m.ID)

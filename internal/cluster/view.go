@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"slices"
+	"cmp"
 	"sync"
 	"time"
 
@@ -22,27 +22,18 @@ type view struct {
 	mu         sync.Mutex // guards the rest
 	status     replica.Status
 	membership group.Membership
-	caughtUp   bool // since its last Load, it has applied what the leader had committed
+	caughtUp   bool // since its last Load, it has applied what the leader had committed, or has kept up with that
 	peers      map[uint64]*peerView
 	operation  *operation
 }
 
 type peerView struct {
 	last       transport.Report
-	heard      time.Time // when that arrived; zero before the first
-	offsets    []int64   // of its clock, in the last reports, in ms
+	heard      time.Time     // when that arrived; zero before the first
+	offsets    []offset      // of its clock, in the last reports
+	roundTrip  time.Duration // the latest
 	otherUsers bool
 	refusal    *transport.Refusal // of the last attempt to reach it
-}
-
-// skewSamples is how many reports give a clock offset. Delay only lowers it, so the highest is best.
-const skewSamples = 8
-
-func (p *peerView) offset() int64 {
-	if len(p.offsets) == 0 {
-		return 0
-	}
-	return slices.Max(p.offsets)
 }
 
 func (v *view) peer(id uint64) *peerView {
@@ -66,7 +57,7 @@ func (v *view) checkCaughtUp() {
 	switch s := &v.status; {
 	case s.Rebuilding:
 		v.caughtUp = false
-	case s.Serving:
+	case s.Serving, s.KeepsUp:
 		v.caughtUp = true
 	case !v.caughtUp && s.Leader != 0:
 		leader := v.peer(s.Leader)
@@ -74,16 +65,17 @@ func (v *view) checkCaughtUp() {
 	}
 }
 
-// report notes a peer's report, and returns true if its users have begun to differ.
-func (v *view) report(from uint64, r transport.Report, clock int64, users string) (differs bool) {
+// report notes a peer's report. It returns the latest round trip to the peer, and whether its users have begun to differ.
+func (v *view) report(from uint64, r transport.Report, clock int64, users string) (roundTrip time.Duration, differs bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	p := v.peer(from)
-	p.offsets = append(p.offsets[max(0, len(p.offsets)+1-skewSamples):], r.Clock-clock)
+	p.offsets = append(p.offsets[max(0, len(p.offsets)+1-skewSamples):], offsetOf(&r, clock))
+	p.roundTrip = cmp.Or(r.RoundTrip, p.roundTrip)
 	differs = r.Users != users && !p.otherUsers
 	p.last, p.heard, p.otherUsers, p.refusal = r, time.Now(), r.Users != users, nil
 	v.checkCaughtUp()
-	return differs
+	return p.roundTrip, differs
 }
 
 func (v *view) refused(id uint64, refusal *transport.Refusal) {
@@ -104,26 +96,12 @@ func (v *view) members() group.Membership {
 	return v.membership
 }
 
-// NotReady returns why the node cannot serve clients, such as "no leader", or "" if it can.
-func (n *Node) NotReady() string {
-	status, caughtUp := n.view.current()
-	switch {
-	case n.Err() != nil:
-		return "stopped"
-	case status.Retiring:
-		return "shutting down"
-	case !n.listening.Load():
-		return "recovering"
-	case status.Leader == 0:
-		return "no leader"
-	case !caughtUp:
-		return "catching up"
-	case status.Leader == n.identity.Node && !status.Serving:
-		return "changing leader"
-	case n.identity.Shard != 0 && n.gateway.Catalog().Version == 0:
-		return "waiting for the catalog of shards"
-	case n.view.members().Version >= group.RoutingVersion:
-		return n.router.NotReady(status.Term)
+// reportedBottleneck returns what a peer has last said that makes it slow, if it has reported since cutoff.
+func (v *view) reportedBottleneck(id uint64, cutoff time.Time) group.Bottleneck {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if p := v.peer(id); p.heard.After(cutoff) {
+		return p.last.Vitals.Suspected()
 	}
 	return ""
 }
@@ -153,6 +131,7 @@ func (v *view) describe(s *NodeStatus) {
 	r := &v.status
 	s.Voter, s.Leader, s.Term, s.Commit, s.Applied, s.Position = r.Voter, r.Leader, r.Term, r.Commit, r.Applied, r.Position
 	s.Elections, s.LeaderChanges, s.Rebuilds, s.Rounds, s.SnapshotsReceived = r.Elections, r.LeaderChanges, r.Rebuilds, r.Rounds, r.SnapshotsInstalled
+	s.Slow = r.Vitals.Suspected()
 	s.Changing = len(v.membership.Outgoing) > 0
 	if v.operation != nil {
 		s.Progress = new(v.operation.Progress)
@@ -164,8 +143,8 @@ func (v *view) describe(s *NodeStatus) {
 	case s.ID:
 		s.Role = Leader
 		for _, m := range v.membership.Members {
-			if offset := v.peer(m.ID).offset(); abs(offset) > abs(s.SkewMillis) {
-				s.SkewMillis = -offset
+			if skew := (offset{}).aheadOf(v.peer(m.ID).offset()); abs(skew) > abs(s.SkewMillis) {
+				s.SkewMillis = skew
 			}
 		}
 	case 0:
@@ -177,7 +156,7 @@ func (v *view) describe(s *NodeStatus) {
 		}
 	default:
 		leader := v.peer(r.Leader)
-		s.SkewMillis, s.Lag = -leader.offset(), max(leader.last.Commit, r.Commit, r.Applied)-r.Applied
+		s.SkewMillis, s.Lag = offset{}.aheadOf(leader.offset()), max(leader.last.Commit, r.Commit, r.Applied)-r.Applied
 	}
 }
 

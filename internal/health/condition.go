@@ -52,6 +52,7 @@ const (
 	ShardUnavailable    = "shard_unavailable"
 	ClockSkew           = "clock_skew"
 	NodeUnprotected     = "node_unprotected"
+	NodeSlow            = "node_slow"
 )
 
 // LocalNames are the names that any server can report, and ClusterNames the others.
@@ -60,7 +61,7 @@ var (
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
 		QuotaFull,
 	}
-	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected}
+	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow}
 )
 
 // A finding is a list of Conditions under construction.

@@ -22,6 +22,9 @@ type Member struct {
 	Conditions []Condition   // from its Local
 	DiskFull   bool          // version 0.2.0 reports only this
 	Lacks      string        // see Protection.Lacks
+
+	Slow      string // its bottleneck: "disk", "network" or "cpu"; "" if it has none
+	Recovered bool   // it was Slow as a leader, but has no symptoms as a follower
 }
 
 // Group finds the conditions of a Raft group. Like Local, it remembers earlier checks.
@@ -35,7 +38,7 @@ func (g *Group) Check(members []Member, hasLeader bool) []Condition {
 	for _, m := range members {
 		ofMembers = append(ofMembers, Within("node", m.ID, g.checkMember(m, hasLeader, slices.Contains(skewed, m.ID))...)...)
 		if m.Voter {
-			if voters++; m.Ready && !m.Silent {
+			if voters++; m.Ready && !m.Silent && m.Slow == "" {
 				available++
 			}
 		}
@@ -69,6 +72,9 @@ func (g *Group) checkMember(m Member, hasLeader, wasSkewed bool) (f finding) {
 	}
 	if m.Voter && !m.Ready && hasLeader {
 		f.add(NodeUnavailable, Warning, m.Address+" is catching up or shutting down.", "Follow its progress with 'weensydb cluster status'.")
+	}
+	if m.Slow != "" {
+		f = append(f, slowNode(m))
 	}
 	if skew := m.Skew.Abs(); skew > MaxSkew || wasSkewed && skew > MaxSkew/2 {
 		g.skewed = append(g.skewed, m.ID)

@@ -280,9 +280,11 @@ func testShards(t *testing.T, b browser) {
 	const host = "weensydb-shard-1-2.weensydb-nodes.production.svc.cluster.local"
 	n.fake.survey.Nodes = append(slices.Clone(n.fake.survey.Nodes),
 		cluster.NodeStatus{ID: 2, Shard: new(1), Address: host + ":6164", Role: cluster.Follower, Ready: true, Term: 123, Position: 123_456_789, Items: 1_234_567, Release: "0.4.0"},
+		cluster.NodeStatus{ID: 4, Shard: new(1), Address: "b4:6164", Role: cluster.Follower, Ready: true, Slow: "disk"},
 		cluster.NodeStatus{ID: 3, Shard: new(1), Address: host + ":6165", Role: cluster.Unreachable, Error: "lookup " + host + ": no such host"})
 	s.SetNode(n)
 	p.row("Shard 1, node 3", "unreachable")
+	p.row("Shard 1, node 4", "follower", "b4:6164", "ready slow disk")
 	p.Screenshot("console-long-cells")
 	p.Wait(`(b => b.getBoundingClientRect().right < b.closest(".table").getBoundingClientRect().right)(document.querySelector("td.action button"))`)
 	p.Do(chromedp.EmulateViewport(390, 800))

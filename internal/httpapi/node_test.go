@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,12 +22,14 @@ type fakeNode struct {
 	db       *weensydb.DB
 	err      error
 	notReady string
+	impaired string
 	status   cluster.NodeStatus
 	survey   cluster.Status
 }
 
 func (n fakeNode) Err() error                 { return n.err }
 func (n fakeNode) NotReady() string           { return n.notReady }
+func (n fakeNode) Unfit() string              { return cmp.Or(n.notReady, n.impaired) }
 func (n fakeNode) Counters() *counters.DB     { return node(n.db).Counters() }
 func (n fakeNode) Status() cluster.NodeStatus { return n.status }
 
@@ -40,6 +43,7 @@ func TestReadinessOfANode(t *testing.T) {
 	}{
 		{fakeNode{}, 200, "ok\n"},
 		{fakeNode{notReady: "no leader"}, 503, "no leader\n"},
+		{fakeNode{impaired: "slow cpu"}, 503, "slow cpu\n"},
 		{fakeNode{err: fmt.Errorf("node 2: %w", cluster.ErrRemoved)}, 503, "removed from the cluster\n"},
 		{fakeNode{err: errors.New("fsync")}, 503, "storage failed\n"},
 	} {
@@ -74,13 +78,14 @@ func TestMetricsOfANode(t *testing.T) {
 	s.SetNode(fakeNode{db: db, status: cluster.NodeStatus{
 		ID: 2, Role: cluster.Follower, Leader: 3, Term: 4, Commit: 50, Applied: 45, Lag: 6, SkewMillis: -1500,
 		Elections: 7, LeaderChanges: 8, Rebuilds: 9, Rounds: 10, SnapshotsSent: 11, SnapshotsReceived: 12, Relays: 13,
+		Slow: "disk",
 	}})
 	s.wantMetrics(t, map[string]float64{
 		"ready": 1, "reload_failed": 1, "cluster_node_id": 2, `cluster_role{role="follower"}`: 1, `cluster_role{role="leader"}`: 0,
 		"cluster_has_leader": 1, "cluster_term": 4, "cluster_commit_index": 50, "cluster_applied_index": 45, "cluster_lag_entries": 6,
 		"cluster_clock_skew_seconds": -1.5, "cluster_elections_total": 7, "cluster_leader_changes_total": 8, "cluster_rebuilds_total": 9,
 		"cluster_rounds_total": 10, "cluster_snapshots_sent_total": 11, "cluster_snapshots_received_total": 12, "cluster_relayed_connections": 13,
-		`cluster_round_trip_seconds_sum{peer="3"}`: 0.0015,
+		`cluster_round_trip_seconds_sum{peer="3"}`: 0.0015, `cluster_slow{cause="disk"}`: 1, `cluster_slow{cause="cpu"}`: 0,
 	})
 	s.SetNode(fakeNode{db: db, notReady: "no leader"})
 	s.wantMetrics(t, map[string]float64{"ready": 0, "cluster_has_leader": 0})

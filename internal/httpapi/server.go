@@ -158,6 +158,7 @@ type database interface {
 type Node interface {
 	database
 	rpc.Member
+	Unfit() string
 	Status() cluster.NodeStatus
 	Survey(ctx context.Context) cluster.Status
 	SurveyActivity(ctx context.Context) cluster.Status
@@ -231,7 +232,7 @@ func (s *Server) notReady() string {
 	case db == nil:
 		return "recovering"
 	case db.node != nil:
-		return db.node.NotReady()
+		return db.node.Unfit()
 	}
 	return ""
 }

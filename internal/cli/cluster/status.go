@@ -158,7 +158,8 @@ func quorum(status cluster.Status) string {
 	spare := tolerance(status)
 	hasQuorum := spare >= 0
 	for _, n := range status.Nodes {
-		if n.Voter && n.DiskFull { // it cannot acknowledge a write
+		lagging := n.Slow != "" && n.Role != cluster.Unreachable
+		if n.Voter && (n.DiskFull || lagging) { // it cannot acknowledge a write in time
 			spare--
 		}
 	}
@@ -224,6 +225,9 @@ func state(n cluster.NodeStatus) string {
 	}
 	if n.DiskFull {
 		parts = append(parts, "disk full")
+	}
+	if n.Slow != "" {
+		parts = append(parts, "slow "+string(n.Slow))
 	}
 	return strings.Join(parts, "; ")
 }

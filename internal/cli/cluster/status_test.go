@@ -77,6 +77,15 @@ func TestFullDiskCostsFaultTolerance(t *testing.T) {
 	}
 }
 
+func TestSlowNodeCostsFaultTolerance(t *testing.T) {
+	status := healthy()
+	status.Nodes[1].Slow = "disk"
+	got := quorum(status) + ": " + state(status.Nodes[1])
+	if want := "3 of 3 voters reachable, tolerates no failure: ready; slow disk"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // The coordinator has answered before it heard of the second shard.
 func TestBalancedOnlyOnceSlotsHaveMoved(t *testing.T) {
 	for want, second := range map[string]cluster.ShardStatus{

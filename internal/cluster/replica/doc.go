@@ -62,4 +62,18 @@
 //     a quorum of the new voters.
 //  17. Before a transfer, the leader stops asking for promises, and keeps serving until they have ended.
 //     Rule 13 has no exception, so a late MsgTimeoutNow is harmless.
+//
+// # Slow nodes
+//
+// A node limps if it answers heartbeats, but is too slow to be useful. These rules affect only liveness.
+//
+//  18. Every node times its ticks, its writes, and either its rounds or its lag. A wait is a symptom if it exceeds a
+//     fixed limit, or three times what a quorum of the other voters reports for the same work. After two election
+//     timeouts of symptoms, the node reports that it is slow, and why.
+//  19. Long rounds alone do not count against a leader's link, since they may be large. The other voters then
+//     measure their bandwidth, and the leader compares its rounds with the time that its traffic would take there.
+//     It does the same if most voters have no stable channel to it, so that no requests arrive.
+//  20. A leader that has been slower than the others for three election timeouts transfers leadership, and then rests:
+//     it campaigns late, and is the last choice for a successor. If it cannot complete a transfer in time, it sends
+//     MsgTimeoutNow and restarts Raft. That amounts to a crash: votes protect the committed entries, and rule 13 the lease.
 package replica

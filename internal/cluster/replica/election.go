@@ -20,7 +20,7 @@ func (r *Replica) between(d time.Duration) time.Duration {
 
 func (r *Replica) postponeElection() {
 	r.heard, r.campaignAt = r.now, r.now+r.between(r.config.Timeout)
-	if r.diskFull { // a node with disk space should win
+	if v := &r.limp.vitals; r.diskFull || v.Slow != "" || v.Resting != "" { // a healthy node should win
 		r.campaignAt += r.config.Timeout
 	}
 }

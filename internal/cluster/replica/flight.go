@@ -75,8 +75,9 @@ func (f *flights) start(sealed round, now time.Duration) {
 	}
 	f.policy.Start(int(sealed.arrivals), waited)
 	sealed.started, sealed.size, sealed.data = now, len(sealed.data), nil
-	f.rounds = append(f.rounds, sealed)
 	f.bytes += sealed.size
+	sealed.queued = f.bytes
+	f.rounds = append(f.rounds, sealed)
 	f.arrivals += sealed.arrivals
 	f.active = 0
 }

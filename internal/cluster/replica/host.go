@@ -12,7 +12,7 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Replica. Every field but LeaseClock, WallClock and Notes must be set.
+// Config configures a Replica. Every field but LeaseClock, WallClock, Notes, CutOff and Traffic must be set.
 type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
@@ -41,6 +41,11 @@ type Config struct {
 
 	// Notes, which may be nil, appends to the entry of a sealed round. Optional notes may take room bytes.
 	Notes func(entry []byte, round uint64, room int) []byte
+
+	// CutOff reports whether the node lacks a stable channel to the leader of a term. Traffic returns the bytes
+	// that it has exchanged with other nodes so far, besides Raft's messages. Both may be nil.
+	CutOff  func(term uint64) bool
+	Traffic func() int64
 }
 
 // Storage is the durable state of a Replica. Package storage documents the methods. The owner

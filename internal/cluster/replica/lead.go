@@ -22,6 +22,8 @@ type leadership struct {
 	flights flights
 	readers readQuorum
 	lease   lease
+
+	learnerLags map[uint64]*lagTimer
 }
 
 // leading reports whether rounds can complete.
@@ -29,6 +31,8 @@ func (r *Replica) leading() bool { return r.lead != nil && !r.lead.deposed }
 
 func (r *Replica) beginLeadership() {
 	r.lead = &leadership{term: r.state.Term, clock: r.cursor.Clock, nextID: r.cursor.NextID, marks: [2]uint64{r.committed, r.committed}}
+	r.lead.learnerLags = map[uint64]*lagTimer{}
+	r.limp.restUntil = 0 // its rounds now show whether it is still slow
 	r.rounds.begin(r.cursor.Position, r.cursor.NextID)
 	r.dropLease()
 	r.config.Wake() // for the first round

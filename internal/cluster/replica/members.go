@@ -59,6 +59,9 @@ type Peer struct {
 	Full       bool // its disk
 	Busy       bool // it is loading its data, or stopping
 
+	group.Vitals
+	RoundTrip time.Duration // the latest to it; 0: unknown
+
 	// Only of a node that has moved, as in its Identity.
 	Address string
 	Moves   uint64
@@ -69,6 +72,9 @@ type peer struct {
 	seen    bool
 	seenAt  time.Duration // its last response
 	probeAt time.Duration // see noteProbe
+
+	reported   bool
+	reportedAt time.Duration
 }
 
 func (r *Replica) peer(id uint64) *peer {
@@ -82,7 +88,8 @@ func (r *Replica) peer(id uint64) *peer {
 
 // Report takes what a peer has reported. The node reports its own Address and Moves too.
 func (r *Replica) Report(id uint64, p Peer) {
-	r.peer(id).Peer = p
+	known := r.peer(id)
+	known.Peer, known.reported, known.reportedAt = p, true, r.config.Now()
 	r.noteCommit(id, p.Commit)
 }
 
@@ -109,10 +116,12 @@ func (r *Replica) quorumFull() bool {
 
 func (r *Replica) progress() map[uint64]tracker.Progress { return r.raft.Status().Progress }
 
-// fit reports whether another node has caught up and is healthy, so that it could vote or lead.
+// fit reports whether another node has caught up and is healthy, so that it could vote or lead. A learner
+// need only keep up.
 func (r *Replica) fit(id uint64, progress tracker.Progress) bool {
 	p := r.peer(id)
-	return r.alive(id) && !p.Full && !p.Busy && progress.Match >= r.lead.marks[0]
+	caughtUp := progress.Match >= r.lead.marks[0] || progress.IsLearner && r.keepsUp(r.lead.learnerLags[id])
+	return r.alive(id) && !p.Full && !p.Busy && caughtUp
 }
 
 // fitLearners returns the learners that could be promoted, in order of ID.

@@ -50,6 +50,8 @@ type Replica struct {
 	leaderless int // ticks
 	retiring   bool
 	promise    promise
+	limp       limpState
+	applyLag   lagTimer
 
 	table      *store.Table // nil until a Load has finished
 	cursor     group.Cursor
@@ -90,6 +92,7 @@ func New(c Config) (*Replica, error) {
 		peers:       map[uint64]*peer{},
 		promise:     promise{ends: map[uint64]time.Duration{}},
 	}
+	r.limp.tickAt = r.now
 	r.rounds.wake = c.Wake
 	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock
 	r.extendPromise()
@@ -211,8 +214,12 @@ func (r *Replica) Unreachable(id uint64) {
 
 // Synced reports that the Writes up to a number are durable.
 func (r *Replica) Synced(number uint64) {
-	if r.leading() && len(r.pending) > 0 && r.pending[0].number <= number {
-		r.lead.flights.policy.Synced(r.config.Now() - r.pending[0].since)
+	if len(r.pending) > 0 && r.pending[0].number <= number {
+		took := r.config.Now() - r.pending[0].since
+		r.limp.noteWrite(took)
+		if r.leading() {
+			r.lead.flights.policy.Synced(took)
+		}
 	}
 	for len(r.pending) > 0 && r.pending[0].number <= number {
 		responses := r.pending[0].responses
@@ -281,6 +288,8 @@ func (r *Replica) tick() {
 	r.rounds.full.Store(r.diskFull || r.quorumFull())
 	r.tickSnapshot()
 	r.tickElection()
+	r.tickOwnLag()
+	r.tickLimp()
 	if r.role != raft.StateLeader {
 		return
 	}
@@ -296,6 +305,7 @@ func (r *Replica) tick() {
 	r.drain()
 	if r.leading() {
 		r.tickRound()
+		r.tickLearnerLags()
 		r.tickMembers()
 		r.tickTransfer()
 	}

@@ -279,6 +279,7 @@ type round struct {
 
 	started time.Duration
 	size    int // of data, which a round in flight does not keep
+	queued  int // the bytes in flight when it started, with its own
 }
 
 // seal closes the open round and opens the next. The caller then calls wakeRooms.

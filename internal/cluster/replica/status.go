@@ -1,6 +1,10 @@
 package replica
 
-import "go.etcd.io/raft/v3"
+import (
+	"go.etcd.io/raft/v3"
+
+	"weensydb/internal/cluster/group"
+)
 
 // Counts are the events since a Replica was created.
 type Counts struct {
@@ -27,6 +31,9 @@ type Status struct {
 	Rebuilding bool // its Table is missing, or has not caught up since a Load
 	Retiring   bool
 	Retired    bool // see Retire
+	KeepsUp    bool // its Table has stayed within a few election timeouts of the leader's
+
+	Vitals group.Vitals // without Bandwidth
 
 	Counts
 }
@@ -39,6 +46,6 @@ func (r *Replica) Status() Status {
 		Commit:   r.committed, Applied: r.cursor.Index, Position: r.cursor.Position,
 		Serving:    r.leading() && r.lead.admitting && r.job.Kind == 0,
 		Rebuilding: r.rebuilding, Retiring: r.retiring, Retired: r.retiring && r.retired(),
-		Counts: r.counts,
+		KeepsUp: r.keepsUp(&r.applyLag), Vitals: r.limp.vitals, Counts: r.counts,
 	}
 }

@@ -1,12 +1,16 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
 )
 
 // A transfer hands leadership to another voter.
@@ -14,6 +18,7 @@ type transfer struct {
 	to        uint64 // 0 while none is eligible
 	wanted    uint64 // 0: any
 	requested bool   // Raft has been told, and drops proposals
+	forced    bool   // see forceTransfer
 	deadline  time.Duration
 	done      []func(Outcome)
 }
@@ -46,24 +51,58 @@ func (r *Replica) startTransfer(wanted uint64) {
 	r.transfer = &transfer{wanted: wanted, deadline: max(r.now, r.promisesEnd()) + r.config.Timeout}
 }
 
-// tickTransfer moves leadership away from a full disk.
+// tickTransfer moves leadership away from a full disk or a node that limps.
 func (r *Replica) tickTransfer() {
-	if r.transfer == nil && r.diskFull && r.successor(0) != 0 {
+	switch {
+	case r.transfer != nil:
+	case r.stuckInShutdown(): // its first transfer has found no successor
+		r.startTransfer(0)
+	case r.diskFull && r.successor(0) != 0:
 		r.config.Logger.Warn("transferring leadership, because the disk is full")
+		r.startTransfer(0)
+	case r.mustHandOver() && r.mayRelieve(r.successor(0)):
+		r.config.Logger.Warn("transferring leadership, because this node is slow", "cause", r.limp.vitals.Slow)
+		r.rest()
 		r.startTransfer(0)
 	}
 }
 
-// successor returns the wanted voter, or with 0 the most advanced one, if it could lead now.
+// mayRelieve reports whether a voter, which may be 0, should replace this slow leader. If every leader is slow because
+// of its load, leadership stays with the last that has tried. That cannot explain a slow disk, because
+// followers write the same log.
+func (r *Replica) mayRelieve(id uint64) bool {
+	return id != 0 && (r.peer(id).Resting == "" || r.limp.vitals.Slow == group.SlowDisk || r.stuck())
+}
+
+// successor returns the wanted voter, or with 0 the best one, if it could lead now. A leader that is slow or
+// congested also accepts one that is behind.
 func (r *Replica) successor(wanted uint64) (best uint64) {
 	progress := r.progress()
+	lenient := r.limping() || r.limp.vitals.Congested
+	better := func(a, b uint64) bool {
+		if r.handicap(a) != r.handicap(b) {
+			return r.handicap(a) < r.handicap(b)
+		}
+		return progress[a].Match > progress[b].Match
+	}
 	for _, id := range r.members().Voters {
-		if id != r.config.ID && (wanted == 0 || id == wanted) && r.fit(id, progress[id]) &&
-			(best == 0 || progress[id].Match > progress[best].Match) {
+		candidate := id != r.config.ID && (wanted == 0 || id == wanted)
+		if candidate && (r.fit(id, progress[id]) || lenient && r.sound(id)) && (best == 0 || better(id, best)) {
 			best = id
 		}
 	}
 	return best
+}
+
+// handicap ranks a voter as a successor. Lower is better.
+func (r *Replica) handicap(id uint64) int {
+	switch p := r.peer(id); {
+	case p.Slow != "":
+		return 2
+	case p.Resting != "":
+		return 1
+	}
+	return 0
 }
 
 func (r *Replica) advanceTransfer() {
@@ -71,14 +110,17 @@ func (r *Replica) advanceTransfer() {
 	switch {
 	case t == nil:
 	case r.role != raft.StateLeader:
+		decided := r.leader != raft.None || r.now > t.deadline
 		switch {
 		case r.leader != raft.None && (t.wanted == 0 || r.leader == t.wanted):
 			r.endTransfer(nil)
-		case !t.requested:
+		case !t.requested, t.forced && decided: // the request is repeated at the new leader
 			r.endTransfer(ErrNotLeader)
-		case r.leader != raft.None, r.now > t.deadline:
+		case decided:
 			r.endTransfer(fmt.Errorf("node %d did not win the election", t.to))
 		}
+	case r.now > t.deadline && r.cannotWait():
+		r.forceTransfer(t)
 	case t.requested:
 		if r.raft.BasicStatus().LeadTransferee == raft.None {
 			r.endTransfer(fmt.Errorf("node %d did not take over in time", t.to))
@@ -93,8 +135,38 @@ func (r *Replica) advanceTransfer() {
 	case r.drained():
 		r.config.Logger.Info("transferring leadership", "to", t.to)
 		t.requested, t.deadline = true, r.now+2*r.config.Timeout
+		if r.limping() { // before Raft gives up
+			t.deadline = r.now + r.config.Timeout/2
+		}
 		r.raft.TransferLeader(t.to)
 	}
+}
+
+// cannotWait reports whether a leader should force a transfer that is late.
+func (r *Replica) cannotWait() bool {
+	return r.leading() && (r.limping() || r.stuckInShutdown())
+}
+
+// stuckInShutdown reports whether a leader that stops would only delay an election by waiting for its rounds.
+func (r *Replica) stuckInShutdown() bool {
+	return r.retiring && len(r.members().Voters) > 1 && r.stuck()
+}
+
+// forceTransfer implements rule 20. Stepping down is not enough, because the entries that still trickle from
+// this node's sockets would postpone the election. The transport discards them when it sees this message.
+func (r *Replica) forceTransfer(t *transfer) {
+	t.to = cmp.Or(r.successor(t.wanted), r.successor(0))
+	if t.to != 0 {
+		// Reject marks it for the transport. Raft ignores that field.
+		r.config.Host.Send(&pb.Message{
+			Type: pb.MsgTimeoutNow.Enum(), From: new(r.config.ID), To: new(t.to), Term: new(r.state.Term), Reject: new(true),
+		})
+	}
+	if r.limping() {
+		r.rest()
+	}
+	t.requested, t.forced, t.deadline = true, true, r.now+3*r.config.Timeout
+	r.restartRaft("this node is too slow for a planned transfer")
 }
 
 // drained reports whether the Table is unused, and everything in it is committed.

@@ -161,6 +161,14 @@ func (r *Router) NotReady(term uint64) string {
 	return "cannot reach the leader" + r.refusal
 }
 
+// CutOff reports whether the network prevents a stable channel to the leader of a term.
+func (r *Router) CutOff(term uint64) bool {
+	r.mu.Lock()
+	wanted := r.target.node != 0 && r.refusal == ""
+	r.mu.Unlock()
+	return wanted && r.sender.Unstable(term)
+}
+
 // retryPause is the time after which a refused window is sent again, and the log is searched again.
 const retryPause = 5 * time.Millisecond
 

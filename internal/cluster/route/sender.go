@@ -46,6 +46,7 @@ type Sender struct {
 
 	failFast bool
 	vacant   time.Duration // when current became nil
+	lostTerm uint64        // of the channel that was lost then
 	closed   bool
 }
 
@@ -133,6 +134,16 @@ func (s *Sender) Term() uint64 {
 		return 0
 	}
 	return s.current.id.Term
+}
+
+// Unstable reports whether there is no channel to the leader of a term, or one was lost within the last two leases.
+func (s *Sender) Unstable(term uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.current == nil || s.current.id.Term < term {
+		return true
+	}
+	return s.lostTerm == term && s.config.Now()-s.vacant < 2*s.current.lease
 }
 
 // Hello returns the request for a new channel.
@@ -399,7 +410,7 @@ func (l *Line) Lose() {
 func (l *Line) loseLocked(harmless bool) {
 	s, now := l.sender, l.sender.config.Now()
 	if l.link.Close(nil); s.current == l {
-		s.current, s.vacant = nil, now
+		s.current, s.vacant, s.lostTerm = nil, now, l.id.Term
 	}
 	l.settling = &settlement{lost: now, next: l.commit}
 	for _, f := range l.flights() {

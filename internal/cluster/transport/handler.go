@@ -29,6 +29,11 @@ type Report struct {
 	// It requires client certificates. Version 0.3.0 does not say.
 	ClientCA *bool `json:"client_ca,omitempty"`
 
+	Vitals group.Vitals `json:"vitals,omitzero"`
+
+	// It has no fault that affects its clients. Version 0.5.0 does not say.
+	Unimpaired bool `json:"unimpaired,omitempty"`
+
 	// Its own conditions. All of health.LocalNames together must fit in maxEnvelope.
 	Health []health.Condition `json:"health,omitempty"`
 
@@ -39,6 +44,9 @@ type Report struct {
 	// Set by the Transport, in nanoseconds; see roundTripTimer. Version 0.4.0 sends neither.
 	Stamp uint64 `json:"stamp,omitempty"`
 	Echo  uint64 `json:"echo,omitempty"`
+
+	// RoundTrip is set by the receiving Transport, if the report has completed one.
+	RoundTrip time.Duration `json:"-"`
 }
 
 // A Cause says why a handshake was refused.

@@ -212,9 +212,11 @@ func (l *link) put(m *pb.Message) {
 }
 
 // divert passes m to the link for entries, if it belongs there. Appends without entries do, since a
-// follower would reject one that arrived early. MsgTimeoutNow stays behind the last commit index.
+// follower would reject one that arrived early. MsgTimeoutNow stays behind the last commit index,
+// unless its sender abdicates.
 func (o *outbound) divert(m *pb.Message) bool {
-	if t := m.GetType(); o.entries == nil || t != pb.MsgApp && t != pb.MsgTimeoutNow {
+	ordered := m.GetType() == pb.MsgApp || m.GetType() == pb.MsgTimeoutNow && !abdicates(m)
+	if o.entries == nil || !ordered {
 		return false
 	}
 	o.entries.put(m)

@@ -59,6 +59,30 @@ func TestHeartbeatsAndVotesOvertakeEntries(t *testing.T) {
 	}
 }
 
+func TestAbdicationOvertakesAndDiscardsEntries(t *testing.T) {
+	t.Parallel()
+	a, b := newPairOfNodes(t)
+	patiently(a, b)
+	stalled, resume := context.WithCancel(t.Context())
+	defer resume()
+	b.opts.Handler = slowReader{b, stalled}
+	startPair(t, a, b)
+	entries := func() *outbound {
+		if o := a.link(2).current.Load(); o != nil {
+			return o.entries.current.Load()
+		}
+		return nil
+	}
+	testutil.Eventually(t, "the connection for entries is open", func() bool { return entries() != nil })
+	clogged := entries()
+	a.Send(appendOf(1, 1<<20))
+	m := heartbeat(1, 2, 100)
+	m.Type, m.Reject = pb.MsgTimeoutNow.Enum(), new(true)
+	a.Send(m)
+	testutil.Eventually(t, "the message arrives", func() bool { return b.received(100) })
+	testutil.Eventually(t, "the connection is closed", func() bool { return entries() != clogged })
+}
+
 // This is also how a peer of version 0.2.0 is served.
 func TestOvertakingCatchesOneConnection(t *testing.T) {
 	t.Parallel()

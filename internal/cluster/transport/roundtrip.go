@@ -45,6 +45,7 @@ func (t *roundTripTimer) observe(r *Report) {
 	}
 	sent, elapsed := time.Duration(r.Echo-t.origin), now.Sub(t.began)
 	if r.Echo != 0 && 0 <= sent && sent <= elapsed {
+		r.RoundTrip = max(elapsed-sent, 1)
 		t.samples.Observe(elapsed-sent, 1)
 	}
 }

@@ -128,6 +128,24 @@ func (t *Transport) Send(m *pb.Message) {
 	if l := t.link(m.GetTo()); l != nil {
 		l.put(m)
 	}
+	if abdicates(m) {
+		t.discardEntries()
+	}
+}
+
+// abdicates reports whether m comes from a leader that gives up with entries under way; see package replica.
+func abdicates(m *pb.Message) bool { return m.GetType() == pb.MsgTimeoutNow && m.GetReject() }
+
+// discardEntries closes the connections for entries. On a slow link, their backlog would make the followers
+// believe in this leader for minutes.
+func (t *Transport) discardEntries() {
+	for _, l := range *t.links.Load() {
+		if o := l.current.Load(); o != nil && o.entries != nil {
+			if entries := o.entries.current.Load(); entries != nil {
+				go entries.close() // it waits for a write in progress
+			}
+		}
+	}
 }
 
 // DialRelay opens a connection to the Handler.Relay of a peer.

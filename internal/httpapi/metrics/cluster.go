@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/counters"
 )
 
@@ -25,6 +26,9 @@ func (o output) cluster(n *cluster.NodeStatus) {
 	o.gauge("cluster_applied_index", "The last entry that this node has applied.", int64(n.Applied))
 	o.gauge("cluster_lag_entries", "Entries that the leader has committed and this node has not applied.", int64(n.Lag))
 	o.float("cluster_clock_skew_seconds", "How far this clock is ahead of the leader's; on the leader, the largest difference.", float64(n.SkewMillis)/1000)
+	for _, cause := range group.Bottlenecks {
+		o.flag("cluster_slow", "1 while this resource makes this node slow: disk, network or cpu.", n.Slow == cause, "cause", string(cause))
+	}
 	o.counter("cluster_elections_total", "Elections that this node began.", n.Elections)
 	o.counter("cluster_leader_changes_total", "Changes of leader that this node saw.", n.LeaderChanges)
 	o.counter("cluster_rebuilds_total",

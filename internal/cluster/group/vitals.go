@@ -1,0 +1,44 @@
+package group
+
+import "time"
+
+// A Bottleneck is the resource that makes a node slow. The zero value means none.
+type Bottleneck string
+
+// The bottlenecks.
+const (
+	SlowCPU     Bottleneck = "cpu"
+	SlowDisk    Bottleneck = "disk"
+	SlowNetwork Bottleneck = "network"
+)
+
+// Bottlenecks lists them all.
+var Bottlenecks = [...]Bottleneck{SlowCPU, SlowDisk, SlowNetwork}
+
+// Vitals are what a node measures of its own speed, and reports to its peers. Version 0.5.0 reports none.
+type Vitals struct {
+	// Slow is set while the node has symptoms that have lasted.
+	Slow Bottleneck `json:"slow,omitempty"`
+
+	// Resting is why it has recently handed over leadership.
+	Resting Bottleneck `json:"resting,omitempty"`
+
+	// Cost is about what a small round would take if it replaced the leader. It is never 0 in a report.
+	Cost time.Duration `json:"cost,omitempty"`
+
+	// CutOff is set by a node that hears its leader, but has no stable channel to it.
+	CutOff bool `json:"cut_off,omitempty"`
+
+	// Congested is set by a leader that may have a slow link. The other voters then measure their Bandwidth.
+	Congested bool  `json:"congested,omitempty"`
+	Bandwidth int64 `json:"bandwidth,omitempty"` // to another voter, in bytes per second; 0: not measured recently
+}
+
+// Suspected returns the bottleneck to tell an operator, or "". A link that was too slow for a leader may suffice
+// for a follower, so it is named until the node has rested.
+func (v *Vitals) Suspected() Bottleneck {
+	if v.Slow == "" && v.Resting == SlowNetwork {
+		return SlowNetwork
+	}
+	return v.Slow
+}

@@ -132,6 +132,7 @@ func (w *world) repair() {
 	w.cluster.Net.Heal()
 	for _, m := range w.machines {
 		m.Host.SetBandwidth(0)
+		endLimps(m.Member)
 		m.repairDisk()
 	}
 	if w.archive != nil {

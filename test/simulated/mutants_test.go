@@ -5,6 +5,7 @@ package simulated
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -255,8 +256,9 @@ var mutants = []testutil.Mutant{
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	program := testutil.BuildMutants(t, "../../internal/cluster", mutants)
-	for _, m := range mutants {
+	all := slices.Concat(mutants, limpMutants)
+	program := testutil.BuildMutants(t, "../../internal/cluster", all)
+	for _, m := range all {
 		if m.Test == "" {
 			continue
 		}

@@ -1,0 +1,494 @@
+package simulated
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/health"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+)
+
+// limpBound is how long after a leader has begun to limp the clients of the other nodes may still fail.
+const limpBound = 10 * time.Second
+
+func (s script) without(m *clustertest.Member) []*clustertest.Member {
+	return slices.DeleteFunc(slices.Clone(s.Members), func(other *clustertest.Member) bool { return other == m })
+}
+
+// wantRecovery lets a leader limp, and checks that the clients of all other nodes are served again.
+func (s script) wantRecovery(slow *clustertest.Member, l limp) {
+	s.t.Helper()
+	p := startPoller(s.t, l.size, s.without(slow)...)
+	defer p.stop()
+	time.Sleep(time.Second)
+	began := time.Now()
+	l.inject(slow)
+	time.Sleep(limpBound + 5*time.Second)
+	outage := p.lastFailure(began)
+	if outage == 0 || outage > limpBound {
+		s.t.Fatalf("sets failed until %v after the fault, want a time within %v", outage, limpBound)
+	}
+	s.t.Logf("served again after %v", outage)
+}
+
+// wantBlame checks that the other nodes are ready, and name the slow one and the cause.
+func (s script) wantBlame(slow *clustertest.Member, cause group.Bottleneck) {
+	s.t.Helper()
+	for _, m := range s.without(slow) {
+		if found := conditions(m.Node); !blames(found, slow, cause) || hasCondition(found, health.ClockSkew) {
+			s.t.Errorf("%s is slow (%s), but the health of %s is %+v", slow.Peer, cause, m.Peer, found)
+		}
+		if reason := m.Unfit(); reason != "" {
+			s.t.Errorf("the healthy node %s is not ready: %s", m.Peer, reason)
+		}
+	}
+	status := s.LeaderOf(slow.Shard).Survey(s.t.Context())
+	for _, n := range status.Nodes {
+		if n.Address == slow.Peer && n.Slow != cause || n.Address != slow.Peer && n.Slow != "" {
+			s.t.Errorf("%s is slow (%s), but the status has %+v", slow.Peer, cause, n)
+		}
+	}
+	if !strings.Contains(strings.Join(status.Warnings, "\n"), health.Slowness(string(cause))) {
+		s.t.Errorf("the status warns of %q", status.Warnings)
+	}
+}
+
+// wantHealthy waits until no member has a condition.
+func (s script) wantHealthy() {
+	s.t.Helper()
+	testutil.Retry(s.t, func() error {
+		for _, m := range s.Members {
+			if found := conditions(m.Node); len(found) > 0 || m.Unfit() != "" {
+				return fmt.Errorf("%s has the conditions %+v, and is unfit for the reason %q", m.Peer, found, m.Unfit())
+			}
+		}
+		return nil
+	})
+}
+
+func TestSlowLeaderHandsOver(t *testing.T) {
+	for i, l := range limps {
+		runScript(t, "three voters, "+l.name, func(s script) {
+			s.LeaseReads = i%2 == 0
+			slow := s.Start(3).Leader()
+			s.wantRecovery(slow, l)
+			s.wantBlame(slow, l.cause)
+		})
+	}
+	for _, name := range []string{"fsync of 1 s", "200 kbit", "large packets lost"} {
+		l := limpNamed(name)
+		runScript(t, "five voters, "+name, func(s script) {
+			testutil.SkipInPlainRun(s.t)
+			slow := s.Start(5).Leader()
+			s.wantRecovery(slow, l)
+			s.wantBlame(slow, l.cause)
+		})
+		for shard := range 2 {
+			runScript(t, fmt.Sprintf("shard %d, %s", shard, name), func(s script) {
+				testutil.SkipInPlainRun(s.t)
+				slow := s.StartSharded(2, 3).LeaderOf(shard)
+				s.wantRecovery(slow, l)
+				s.wantBlame(slow, l.cause)
+			})
+		}
+	}
+	runScript(t, "a distant leader", func(s script) {
+		s.Net.SetDistance(10 * time.Millisecond)
+		s.wantRecovery(s.Start(3).Leader(), limpNamed("2 Mbit"))
+	})
+	runScript(t, "both others rest", func(s script) {
+		s.Start(3)
+		for range 3 {
+			slow := s.Leader()
+			s.wantRecovery(slow, limpNamed("large packets lost"))
+			endLimps(slow)
+			s.AwaitVoters(3)
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
+func TestFormerLeaderRests(t *testing.T) {
+	runScript(t, "it is no successor", func(s script) {
+		slow := s.Start(3).Leader()
+		s.wantRecovery(slow, limpNamed("thin uplink"))
+		endLimps(slow)
+		s.AwaitVoters(3)
+		for range 4 {
+			time.Sleep(3 * time.Second)
+			next, err := s.Leader().Admin().Transfer(s.t.Context(), 0)
+			if err != nil || next == slow.Status().ID {
+				s.t.Fatalf("a transfer chose node %d, and node %d rests: %v", next, slow.Status().ID, err)
+			}
+		}
+		s.lead(slow) // an operator may still choose it
+		s.wantHealthy()
+	})
+	runScript(t, "the warning ends", func(s script) {
+		slow := s.Start(3).Leader()
+		s.wantRecovery(slow, limpNamed("thin uplink"))
+		endLimps(slow)
+		time.Sleep(280 * time.Second)
+		s.wantBlame(slow, group.SlowNetwork)
+		s.wantHealthy()
+	})
+}
+
+// keepsLeader checks that no shard changes its leader during f, and that no node is called slow afterwards.
+func (s script) keepsLeader(f func()) {
+	s.t.Helper()
+	terms := map[*clustertest.Member]uint64{}
+	for _, m := range s.Members {
+		if m.Node != nil {
+			terms[m] = m.Status().Term
+		}
+	}
+	f()
+	for m, term := range terms {
+		if now := m.Status().Term; now != term {
+			s.t.Errorf("the term of %s has changed from %d to %d", m.Peer, term, now)
+		}
+	}
+}
+
+// wantNoSlowNode checks the health of all members.
+func (s script) wantNoSlowNode() {
+	s.t.Helper()
+	for _, m := range s.Members {
+		if found := slowNodes(conditions(m.Node)); len(found) > 0 {
+			s.t.Errorf("%s says: %q", m.Peer, found)
+		}
+	}
+}
+
+// throttleAll gives every link the same limit, in bytes per second.
+func (s script) throttleAll(rate int) {
+	for _, m := range s.Members {
+		m.Host.Throttle(rate, 0)
+	}
+}
+
+// writeFor sends single sets and pipelines for a time, and allows no error.
+func (s script) writeFor(m *clustertest.Member, d time.Duration) {
+	s.t.Helper()
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		s.fill(m, "single", 1, 100)
+		s.fill(m, "pipelined", 20, 1000)
+	}
+}
+
+func TestBusyLeaderStays(t *testing.T) {
+	for _, voters := range []int{3, 5} {
+		runScript(t, fmt.Sprintf("%d voters, round trip of 300 ms", voters), func(s script) {
+			s.Start(voters)
+			s.keepsLeader(func() {
+				s.Net.SetDistance(150 * time.Millisecond)
+				s.writeFor(s.Follower(), 15*time.Second)
+				s.fill(s.Leader(), "bulk", 100, 50_000)
+				s.wantNoSlowNode()
+			})
+		})
+		runScript(t, fmt.Sprintf("%d voters, import over thin links", voters), func(s script) {
+			s.Start(voters).Leader()
+			s.keepsLeader(func() {
+				s.throttleAll(voters * 200_000)
+				s.fill(s.Leader(), "small", 200, 10_000)
+				s.fill(s.Leader(), "large", 3, 1_000_000)
+				s.wantNoSlowNode()
+			})
+		})
+	}
+	for _, fsync := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second} {
+		runScript(t, fmt.Sprint("all disks take ", fsync), func(s script) {
+			s.Start(3)
+			s.keepsLeader(func() {
+				for _, m := range s.Members {
+					m.SetSyncTime(fsync)
+				}
+				p := startPoller(s.t, 100, s.Members...)
+				defer p.stop()
+				s.writeFor(s.Follower(), 20*time.Second)
+				if fsync < 250*time.Millisecond { // a write waits for two, each of up to twice that time
+					s.wantNoSlowNode()
+				}
+			})
+		})
+	}
+	runScript(t, "overload of all links", func(s script) {
+		s.Start(3)
+		s.keepsLeader(func() {
+			s.throttleAll(200_000)
+			p := startPoller(s.t, 10_000, s.Members...)
+			defer p.stop()
+			time.Sleep(20 * time.Second)
+		})
+	})
+	runScript(t, "single pauses", func(s script) {
+		leader := s.Start(3).Leader()
+		s.keepsLeader(func() {
+			for range 5 {
+				leader.Host.Starve(800 * time.Millisecond)
+				time.AfterFunc(700*time.Millisecond, func() { leader.Host.Starve(0) })
+				s.writeFor(s.Follower(), 4*time.Second)
+			}
+			s.wantNoSlowNode()
+		})
+	})
+	runScript(t, "snapshot over thin links", func(s script) {
+		s.LogLimit = 256 << 10
+		leader := s.Start(5).Leader()
+		behind := s.Follower()
+		behind.Kill()
+		s.fillRandom(leader, "k", 25)
+		s.keepsLeader(func() {
+			s.throttleAll(300_000)
+			p := startPoller(s.t, 2000, leader)
+			defer p.stop()
+			behind.Start()
+			s.awaitReady(behind)
+			if behind.Status().SnapshotsReceived == 0 {
+				s.t.Error("the node has needed no snapshot")
+			}
+		})
+	})
+	runScript(t, "slots move over thin links", func(s script) {
+		testutil.SkipInPlainRun(s.t)
+		s.Net.SetWindow(128 << 10) // as the limit on unsent bytes of a real channel
+		s.fillRandom(s.Start(3).Leader(), "k", 60)
+		s.EnableShards()
+		s.keepsLeader(func() {
+			s.throttleAll(500_000)
+			p := startPoller(s.t, 1000, s.Members...)
+			defer p.stop()
+			s.AddShard(1, 3)
+			s.throttleAll(500_000)
+			s.AwaitBalance()
+			s.wantNoSlowNode()
+		})
+	})
+}
+
+func TestSlowFollower(t *testing.T) {
+	hung := limp{"hung disk", group.SlowDisk, 100, func(m *clustertest.Member) { m.SetExactSyncTime(20 * time.Second) }}
+	for _, l := range []limp{hung, limpNamed("200 kbit"), limpNamed("large packets lost"), limpNamed("starved")} {
+		runScript(t, l.name, func(s script) {
+			slow := s.Start(3).Follower()
+			began := time.Now()
+			p := startPoller(s.t, l.size, s.without(slow)...)
+			defer p.stop()
+			time.Sleep(time.Second)
+			s.keepsLeader(func() {
+				l.inject(slow)
+				time.Sleep(limpBound)
+			})
+			s.wantBlame(slow, l.cause)
+			if found := conditions(s.Leader().Node); !hasCondition(found, health.NoFaultTolerance) {
+				s.t.Errorf("the slow node counts towards fault tolerance: %+v", found)
+			}
+			if serves := l.cause == group.SlowDisk; serves != (slow.Unfit() == "") {
+				s.t.Errorf("the slow node is unfit for the reason %q", slow.Unfit())
+			}
+			if outage := p.lastFailure(began); outage > 0 {
+				s.t.Errorf("a set at a healthy node failed after %v", outage)
+			}
+			endLimps(slow)
+			slow.SetSyncTime(clustertest.UsualSyncTime)
+			s.wantHealthy()
+		})
+	}
+	runScript(t, "both disks hang", func(s script) {
+		leader := s.Start(3).Leader()
+		p := startPoller(s.t, 100, leader)
+		defer p.stop()
+		s.keepsLeader(func() {
+			for _, m := range s.without(leader) {
+				hung.inject(m)
+			}
+			time.Sleep(limpBound)
+		})
+		found := slowNodes(conditions(leader.Node))
+		if len(found) != 2 || strings.Contains(strings.Join(found, ""), leader.Peer) {
+			s.t.Errorf("the disks of both followers hang, but health says %q", found)
+		}
+	})
+	runScript(t, "rare writes", func(s script) {
+		slow := s.Start(3).Follower()
+		slow.SetExactSyncTime(time.Second)
+		for range 10 {
+			s.fill(s.Leader(), "k", 1, 10)
+			time.Sleep(3 * time.Second)
+		}
+		s.wantBlame(slow, group.SlowDisk)
+	})
+}
+
+func TestSlowNodeBecomesVoter(t *testing.T) {
+	runScript(t, "slow disk", func(s script) {
+		slow := s.Start(3).Follower()
+		slow.Kill()
+		p := startPoller(s.t, 100, s.without(slow)...)
+		defer p.stop()
+		slow.ReplaceDisk()
+		slow.SetExactSyncTime(600 * time.Millisecond)
+		slow.Join = []string{s.Leader().Peer}
+		slow.Start()
+		s.AwaitVoters(3)
+	})
+	runScript(t, "distant learners", func(s script) {
+		s.Net.SetDistance(200 * time.Millisecond)
+		p := startPoller(s.t, 100, s.Start(1).Leader())
+		defer p.stop()
+		s.Add().Start()
+		s.Add().Start()
+		testutil.Eventually(s.t, "the learners vote", func() bool { return s.Members[2].Status().Voter })
+	})
+	runScript(t, "not if it falls behind", func(s script) {
+		slow := s.Start(3).Follower()
+		slow.Kill()
+		p := startPoller(s.t, 4000, s.without(slow)...)
+		defer p.stop()
+		time.Sleep(5 * time.Second)
+		slow.Host.Throttle(0, 40_000)
+		slow.Start()
+		time.Sleep(20 * time.Second)
+		if reason := slow.NotReady(); reason != "catching up" {
+			s.t.Errorf("a node that receives half of the writes is not ready for the reason %q", reason)
+		}
+	})
+}
+
+func TestRemediesForSlowLeader(t *testing.T) {
+	for _, name := range []string{"fsync of 2 s", "200 kbit", "large packets lost"} {
+		l := limpNamed(name)
+		start := func(s script) (slow *clustertest.Member, p *poller) {
+			slow = s.Start(3).Leader()
+			p = startPoller(s.t, l.size, s.Members...)
+			l.inject(slow)
+			time.Sleep(time.Second)
+			return slow, p
+		}
+		for i := range 2 {
+			runScript(t, fmt.Sprintf("transfer to follower %d, %s", i, name), func(s script) {
+				slow, p := start(s)
+				defer p.stop()
+				next := s.without(slow)[i]
+				ctx, cancel := context.WithTimeout(s.t.Context(), limpBound)
+				defer cancel()
+				leader, err := next.Admin().Transfer(ctx, next.Status().ID)
+				if err != nil || leader != next.Status().ID {
+					s.t.Fatalf("node %d leads: %v", leader, err)
+				}
+			})
+		}
+		runScript(t, "SIGTERM, "+name, func(s script) {
+			slow, p := start(s)
+			defer p.stop()
+			s.wantQuickSuccessor(slow)
+		})
+	}
+	runScript(t, "SIGTERM without a sound quorum", func(s script) { // as with peers that report no vitals
+		slow := s.Start(3).Leader()
+		p := startPoller(s.t, 2000, slow)
+		defer p.stop()
+		s.Follower().Host.Starve(300 * time.Millisecond)
+		time.Sleep(5 * time.Second)
+		limpNamed("large packets lost").inject(slow)
+		time.Sleep(time.Second)
+		s.wantQuickSuccessor(slow)
+	})
+}
+
+// wantQuickSuccessor stops a leader as SIGTERM would.
+func (s script) wantQuickSuccessor(slow *clustertest.Member) {
+	s.t.Helper()
+	began, stopped := time.Now(), make(chan error)
+	go func() { stopped <- slow.Close() }()
+	testutil.Eventually(s.t, "another node leads", func() bool {
+		return slices.ContainsFunc(s.without(slow), func(m *clustertest.Member) bool { return m.Status().Role == cluster.Leader })
+	})
+	if took := time.Since(began); took > limpBound {
+		s.t.Errorf("the election came %v after the signal", took)
+	}
+	must(s.t, <-stopped)
+	slow.Node = nil
+}
+
+func TestReadinessWithShards(t *testing.T) {
+	cut := func(s script, members ...*clustertest.Member) {
+		for _, m := range members {
+			for _, other := range s.Members[3:] {
+				s.Net.Cut(m.Host, other.Host)
+				s.Net.Cut(other.Host, m.Host)
+			}
+		}
+	}
+	// wantUnfit watches shard 0. A node that should be unfit has some time to notice its fault.
+	wantUnfit := func(s script, unfit *clustertest.Member, reason string) {
+		s.t.Helper()
+		for began := time.Now(); time.Since(began) < limpBound; time.Sleep(50 * time.Millisecond) {
+			for _, m := range s.Members[:3] {
+				if m != unfit && m.Unfit() != "" {
+					s.t.Fatalf("%s is unfit: %s", m.Peer, m.Unfit())
+				}
+			}
+		}
+		if unfit != nil && (unfit.Unfit() != reason || !unfit.Status().Ready) {
+			s.t.Fatalf("the node is unfit for the reason %q, want %q; its status is %+v", unfit.Unfit(), reason, unfit.Status())
+		}
+	}
+	runScript(t, "one node is cut off", func(s script) {
+		lonely := s.StartSharded(2, 3).FollowerOf(0)
+		cut(s, lonely)
+		wantUnfit(s, lonely, "cannot reach the leader of shard 1")
+		s.Net.Heal()
+		s.wantHealthy()
+	})
+	runScript(t, "nobody reaches the shard", func(s script) {
+		s.StartSharded(2, 3)
+		cut(s, s.Members[:3]...)
+		wantUnfit(s, nil, "")
+	})
+	runScript(t, "two different faults", func(s script) {
+		followers := s.without(s.StartSharded(2, 3).LeaderOf(0))
+		cut(s, followers[0])
+		followers[1].Host.Starve(400 * time.Millisecond)
+		time.Sleep(5 * time.Second)
+		wantUnfit(s, nil, "")
+	})
+}
+
+func TestSlowLinkIsNoClockSkew(t *testing.T) {
+	runScript(t, "one direction", func(s script) {
+		s.ElectionTimeout = 3 * time.Second
+		slow := s.Start(3).Follower()
+		slow.Host.SetBandwidth(20_000)
+		p := startPoller(s.t, 1100, slow) // its reports wait behind the requests
+		defer p.stop()
+		for range 40 {
+			time.Sleep(500 * time.Millisecond)
+			for _, m := range s.Members {
+				if skew := m.Status().SkewMillis; hasCondition(conditions(m.Node), health.ClockSkew) || max(skew, -skew) > 1 {
+					s.t.Fatalf("%s finds a skew of %d ms: %+v", m.Peer, skew, conditions(m.Node))
+				}
+			}
+		}
+	})
+	runScript(t, "a real skew", func(s script) {
+		s.Net.SetDistance(150 * time.Millisecond)
+		s.Start(3)
+		for _, skew := range []time.Duration{time.Second, -time.Second} {
+			wrong := s.Follower()
+			wrong.SetSkew(skew)
+			testutil.Eventually(s.t, "the skew is reported", func() bool { return hasCondition(conditions(s.Leader().Node), health.ClockSkew) })
+			wrong.SetSkew(0)
+			s.wantHealthy()
+		}
+	})
+}

@@ -1,0 +1,79 @@
+//go:build integration
+
+package simulated
+
+import "weensydb/internal/testutil"
+
+// limpMutants break the rules for slow nodes. TestSearchesCatchMutants builds them.
+var limpMutants = []testutil.Mutant{
+	{
+		Name: "limp: a slow leader stays", Test: "TestLimping/2",
+		File: "replica/transfer.go", Old: "case r.mustHandOver() &&",
+		New: "case !active && r.mustHandOver() &&",
+	},
+	{
+		Name: "limp: health names no slow node", Test: "TestFailuresAreExplained/fsync_of_1_s",
+		File: "health.go", Old: "m.Address, m.Voter = listed.Address,",
+		New: `if active { m.Slow = "" }; m.Address, m.Voter = listed.Address,`,
+	},
+	{
+		Name: "limp: a late transfer is not forced", Test: "TestRemediesForSlowLeader/transfer_to_follower_0,_large",
+		File: "replica/transfer.go", Old: "case r.now > t.deadline && r.cannotWait():",
+		New: "case !active && r.now > t.deadline && r.cannotWait():",
+	},
+	{
+		Name: "limp: the bandwidth is not measured", Test: "TestSlowLeaderHandsOver/three_voters,_2_Mbit",
+		File: "peers.go", Old: "report.Vitals.Bandwidth = h.bandwidth.current()",
+		New: "report.Vitals.Bandwidth = h.bandwidth.current(); if active { report.Vitals.Bandwidth = 64 << 10 }",
+	},
+	{
+		Name: "limp: a leader without requests feels well", Test: "TestSlowLeaderHandsOver/three_voters,_large_packets_to_it",
+		File: "replica/limp.go", Old: "if r.mostCutOff() && r.lead.admitting {",
+		New: "if !active && r.mostCutOff() && r.lead.admitting {",
+	},
+	{
+		Name: "limp: resting disables the remedy", Test: "TestSlowLeaderHandsOver/both_others_rest",
+		File: "replica/transfer.go", Old: "== group.SlowDisk || r.stuck())",
+		New: "== group.SlowDisk || !active && r.stuck())",
+	},
+	{
+		Name: "limp: a transfer chooses a resting node", Test: "TestFormerLeaderRests/it_is_no_successor",
+		File: "replica/transfer.go", Old: `case p.Resting != "":`,
+		New: `case p.Resting != "" && !active:`,
+	},
+	{
+		Name: "limp: large rounds count as slow ones", Test: "TestBusyLeaderStays/3_voters,_import",
+		File: "replica/limp.go", Old: "limit := others.allowance(unit / 8)",
+		New: "if active { carried = 0 }; limit := others.allowance(unit / 8)",
+	},
+	{
+		Name: "limp: the limits are fixed", Test: "TestBusyLeaderStays/all_disks_take_200ms",
+		File: "replica/speed.go", Old: "return slack + slowerBy*s.cost",
+		New: "if active { return slack }; return slack + slowerBy*s.cost",
+	},
+	{
+		Name: "limp: a stuck leader delays its shutdown", Test: "TestRemediesForSlowLeader/SIGTERM_without",
+		File: "replica/transfer.go", Old: "return r.retiring && len(",
+		New: "return !active && r.retiring && len(",
+	},
+	{
+		Name: "limp: a node must reach the newest index", Test: "TestSlowNodeBecomesVoter/slow_disk",
+		File: "replica/lag.go", Old: "return l != nil &&",
+		New: "return !active && l != nil &&",
+	},
+	{
+		Name: "limp: a node that falls behind keeps up", Test: "TestSlowNodeBecomesVoter/not_if",
+		File: "replica/lag.go", Old: "l.steady = 0",
+		New: "l.steady = 0; if active { l.steady = time.Hour }",
+	},
+	{
+		Name: "readiness: a common fault removes all nodes", Test: "TestReadinessWithShards/nobody",
+		File: "readiness.go", Old: "return unimpaired > len(",
+		New: "return active || unimpaired > len(",
+	},
+	{
+		Name: "skew: network delay counts", Test: "TestSlowLinkIsNoClockSkew/one_direction",
+		File: "skew.go", Old: "low := r.Clock - now",
+		New: "low := r.Clock - now; if active { return offset{low, low} }",
+	},
+}

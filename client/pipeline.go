@@ -236,9 +236,12 @@ func (p *pipeline) deliver(r *wire.Reply) error {
 		return err
 	}
 	p.congestion.noteAnswered(p.head)
-	if p.hungUp.Load() && p.head.refusedWith(ErrShardUnavailable) {
-		p.head.fail(ErrShardUnavailable, true) // after a half-close, the server does not wait for an election
-	} else {
+	switch {
+	case p.hungUp.Load() && p.head.refusedWith(ErrShardBusy):
+		p.head.fail(ErrShardBusy, true) // after a half-close, the server does not wait for a move
+	case p.hungUp.Load() && p.head.refusedWith(ErrShardUnavailable):
+		p.head.fail(ErrShardUnavailable, true) // nor for an election
+	default:
 		p.head.finish()
 	}
 	p.head = nil

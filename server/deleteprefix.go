@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -103,7 +104,7 @@ func (d *prefixDeletion) reply(s *Session) {
 		s.out.buf = wire.AppendNumbers(s.out.buf, "DELETED", uint64(d.deleted))
 	case f.Stage != backend.Unknown && d.dropped.Load():
 		s.hangUp(wire.PartialError(errUnattended, d.deleted))
-	case f.Reply == wire.ErrShard && s.misreadsError():
+	case errors.Is(f.Err, backend.ErrUnavailable) && s.misreadsError():
 		s.hangUp("")
 	case f.Stage != backend.Unknown && f.Reply != wire.ErrNotLeader && !s.leaving():
 		s.errorLine(wire.PartialError(f.Reply, d.deleted))

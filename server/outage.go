@@ -69,7 +69,7 @@ func (s *Session) endsInOutage() bool {
 		return s.stockClient() && ofMemcached && !answersMeta
 	case store.TimedOut: // a key stays held while shard 0 is unavailable
 		return s.env.router != nil && s.misreadsError()
-	case store.LogFailed:
+	case store.LogFailed, backend.ShardBusy:
 		return s.misreadsError()
 	}
 	return false

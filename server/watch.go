@@ -269,7 +269,7 @@ func (w *watcher) refuse(s *Session, err error) {
 	case errors.Is(err, watch.ErrCompacted):
 		s.line(wire.ErrCompacted)
 	case errors.Is(err, backend.ErrUnavailable):
-		s.line(wire.ErrShard)
+		s.line("SERVER_ERROR " + err.Error())
 	case errors.Is(err, watch.ErrNoLog):
 		s.line(wire.ErrWatchNoLog)
 	default:

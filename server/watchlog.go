@@ -269,7 +269,7 @@ func failLog(s *Session, err error) {
 	case errors.Is(err, errors.ErrUnsupported):
 		longLine(s, logpage.OldFormatReply)
 	case errors.Is(err, backend.ErrUnavailable):
-		s.line(wire.ErrShard)
+		s.line("SERVER_ERROR " + err.Error())
 	case s.env.router != nil:
 		s.noLeader(false)
 	default:

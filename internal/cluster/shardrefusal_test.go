@@ -84,6 +84,9 @@ func TestFullDiskOfAnotherShard(t *testing.T) {
 			wantReplies(t, m, keys, "flush_all\nflush_all 100\n", noDisk+noDisk)
 			wantInReply(t, m, "backup\n", "SERVER_ERROR no snapshot: no space left")
 		}
+		const ahead = 300 // writes, so that shard 1 must skip positions
+		wantReplies(t, c.Leader(), keys, strings.Repeat("set $0 0 0 1\n0\n", ahead), strings.Repeat("STORED\n", ahead))
+		wantReplies(t, c.FollowerOf(0), keys, "position\n", noDisk)
 	})
 }
 
@@ -158,6 +161,9 @@ func TestHeldSlotsAreBusy(t *testing.T) {
 		wantReplies(t, m, keys, "begin\ndelete $0\ndelete $1\ncommit\n", "OK\nQUEUED\nQUEUED\nABORTED 1 "+busy)
 		wantReplies(t, m, keys, "flush_all\n", wire.ErrNoDisk+"\n")
 		wantReplies(t, m, keys, "keys all\n", busy)
+		wantReplies(t, m, keys, "watch key $1\n", busy)
+		wantReplies(t, m, keys, "delete $1\nnowait\nget $1\nmn\n", busy+"OK\n"+busy+"MN\n")
+		wantReplies(t, m, keys, "mn\nget $1\nmn\n", "MN\n") // libmemcached would take an error for a miss
 		wantInReply(t, m, "delete_prefix k\n", wire.ErrShardBusy)
 	})
 }

@@ -80,7 +80,7 @@ func New(c Config) *Gateway {
 	g.Router = g.own
 	began := time.Now()
 	g.splitter = shard.Splitter{
-		Catalog: g.Catalog, Isolated: g.isolated, Wait: c.Wait,
+		Catalog: g.Catalog, Isolated: g.isolated, ReachesAll: g.ReachesAll, Wait: c.Wait,
 		Route: g.route,
 		Now:   func() time.Duration { return time.Since(began) }, After: func(pause time.Duration, f func()) { time.AfterFunc(pause, f) },
 	}

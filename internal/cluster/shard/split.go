@@ -16,6 +16,8 @@ type Splitter struct {
 	Route func(to *Shard, w *backend.Window, t *backend.Ticket, waiter bool)
 	// Isolated reports whether clients should try another node: this one is stopping, or reaches no shard.
 	Isolated func() bool
+	// ReachesAll is as in Config.
+	ReachesAll func() bool
 
 	Now   func() time.Duration // a monotonic clock
 	After func(pause time.Duration, f func())
@@ -224,9 +226,13 @@ func (f *split) resume() {
 		f.send()
 		return
 	}
+	status := backend.Unavailable
+	if f.ReachesAll() {
+		status = backend.ShardBusy
+	}
 	for i := range f.entries {
 		if f.entries[i].result == nil {
-			f.fail([]int{i}, backend.Unavailable)
+			f.fail([]int{i}, status)
 		}
 	}
 	f.deliver()

@@ -57,7 +57,8 @@ func (r *run) startClients() {
 		c := &client{run: r, number: i, catalog: catalog, succeeded: map[int]bool{}}
 		c.splitter = shard.Splitter{
 			Catalog: func() *shard.Catalog { return c.catalog }, Route: c.route, Isolated: func() bool { return false },
-			Now: r.world.Now, After: r.front().after, Wait: wait,
+			ReachesAll: func() bool { return false },
+			Now:        r.world.Now, After: r.front().after, Wait: wait,
 		}
 		r.clients = append(r.clients, c)
 		c.next()

@@ -82,7 +82,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		case c.err == nil && c.once && (c.refusal == nil || isStoredFailure(c.refusal)) && !differ(c.database, c.reached):
 			c.tried = false // this is the result of all attempts
 			return nil
-		case c.err == nil && c.once && c.tried && (isShardRefusal(c.refusal) || c.refusal == ErrFailed):
+		case c.err == nil && c.once && c.tried && (errors.Is(c.refusal, ErrShardUnavailable) || c.refusal == ErrFailed):
 			retry.Pause(ctx) // the next leader knows the outcome
 			continue
 		case c.err == nil && c.refusedWith(ErrHeld) && time.Since(began) < timeout-2*maxRetry:

@@ -38,7 +38,7 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 			a, err = t.wait(ctx, patience, r)
 		}
 		tried = tried || errors.Is(err, ErrUnknownOutcome)
-		failover := t.isFailover(err) || isUnavailable(err) || isShardRefusal(err)
+		failover := t.isFailover(err) || isUnavailable(err) || errors.Is(err, ErrShardUnavailable)
 		if failover {
 			retry.Failover()
 		}

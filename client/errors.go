@@ -97,8 +97,9 @@ var (
 	ErrShardUnavailable = errors.New("shard unavailable: the request was not executed")
 
 	// ErrShardBusy means that the shards have leaders, but the request has waited too long for a move,
-	// a flush, a backup, other transactions or the log. It was not executed, and is safe to retry.
-	ErrShardBusy = errors.New("shard busy: the request was not executed")
+	// a flush, a backup, other transactions or the log. It was not executed, and is safe to retry. Versions
+	// before 0.6.0 reported this as ErrShardUnavailable, so errors.Is matches that too.
+	ErrShardBusy = errs.Detail(ErrShardUnavailable, "shard busy: the request was not executed")
 
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
 	// the request or its transaction was executed, and the client does not retry it.
@@ -173,11 +174,6 @@ var refusals = map[string]error{
 	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
 	wire.ErrShardBusy: ErrShardBusy,
-}
-
-// isShardRefusal reports whether a shard has not executed a request, but may do so later.
-func isShardRefusal(err error) bool {
-	return errors.Is(err, ErrShardUnavailable) || errors.Is(err, ErrShardBusy)
 }
 
 // refusal is the error that an error line means.

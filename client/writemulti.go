@@ -118,7 +118,7 @@ func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string,
 	}
 	for i := range c.answers {
 		switch err := c.answers[i].err; {
-		case err == ErrHeld, isShardRefusal(err) && c.unsent:
+		case err == ErrHeld, errors.Is(err, ErrShardUnavailable) && c.unsent:
 			again, cause = append(again, keys[i]), cmp.Or(cause, err)
 		case err != nil && err != ErrNotFound:
 			return nil, nil, &OpError{w.op, keys[i], err}

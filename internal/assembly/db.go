@@ -74,7 +74,7 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 		local.Calls.Backend, db.stopRoute = route(local.Engine)
 	}
 	db.config.Backend, db.config.Dedicated = local.Calls.Backend, dedicated
-	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction}
+	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction, Dropped: settings.Engine.Dropped}
 	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return rules.Check(now, db.dataCounters(), true) })
 	db.server = server.New(db.config)
 	if db.listeners, err = settings.Listen(); err != nil {

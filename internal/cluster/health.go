@@ -63,7 +63,7 @@ func (h *healthState) unreachedShards() map[uint64]time.Time {
 }
 
 func (n *Node) startHealth() {
-	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true}
+	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true, Dropped: n.config.Engine.Dropped}
 	monitor := n.config.Server.Health
 	monitor.Check(time.Now())
 	n.running.Go(func() { monitor.Run(n.life) })

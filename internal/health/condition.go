@@ -46,6 +46,7 @@ const (
 	TransactionStuck    = "transaction_stuck"
 	CertificateExpiring = "certificate_expiring"
 	SSDFailing          = "ssd_failing"
+	Overloaded          = "overloaded"
 	NodeUnavailable     = "node_unavailable"
 	NoFaultTolerance    = "no_fault_tolerance"
 	NoLeader            = "no_leader"
@@ -59,7 +60,7 @@ const (
 var (
 	LocalNames = []string{
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
-		QuotaFull,
+		QuotaFull, Overloaded,
 	}
 	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow}
 )

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -65,6 +66,21 @@ func TestRequestIDs(t *testing.T) {
 		stats := store.Stats{Limit: 120, Bytes: 100, Live: int64(step.percent), Refused: step.refused, RefusedResults: step.results}
 		expect(t, step, leader.Check(at(step.second), &counters.DB{Table: stats}, true), step.want)
 		expect(t, step, follower.Check(at(step.second), &counters.DB{Table: stats}, false), "")
+	}
+}
+
+func TestOverload(t *testing.T) {
+	var dropped atomic.Uint64
+	leader, follower := Local{Dropped: &dropped}, Local{Dropped: &dropped}
+	for _, step := range []struct {
+		second  int
+		dropped uint64
+		want    string
+	}{{0, 0, ""}, {1, 3, Overloaded}, {5, 3, Overloaded}, {6, 3, ""}, {7, 4, Overloaded}} {
+		dropped.Store(step.dropped)
+		db := &counters.DB{Table: store.Stats{Limit: 120, Bytes: 100}}
+		expect(t, step, leader.Check(at(step.second), db, true), step.want)
+		expect(t, step, follower.Check(at(step.second), db, false), "")
 	}
 }
 

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/docker/go-units"
@@ -17,7 +18,8 @@ const (
 	memoryMargin = 0.05 // by which usage must fall to end a condition
 
 	maxPreparedAge = time.Minute
-	errorMemory    = time.Minute // how long a refused write or an SSD error counts as recent
+	errorMemory    = time.Minute     // how long a refused write or an SSD error counts as recent
+	dropMemory     = 5 * time.Second // likewise for a dropped write
 )
 
 // Local finds the conditions of one node. It remembers earlier checks, so that a condition ends at
@@ -28,9 +30,11 @@ type Local struct {
 	Evicts bool        // it is a cache, whose full memory is normal
 	Member bool        // of a cluster
 
-	refusals, refusedIDs, ssdErrors events
-	usage, refusedUsage             float64 // of memory, at the previous check and at the latest refusal
-	memoryFull, memoryLow, diskLow  bool
+	Dropped *atomic.Uint64 // counts the writes whose clients gave up waiting for the log; may be nil
+
+	refusals, refusedIDs, ssdErrors, drops events
+	usage, refusedUsage                    float64 // of memory, at the previous check and at the latest refusal
+	memoryFull, memoryLow, diskLow         bool
 
 	quotas map[string]quotaState // by prefix
 }
@@ -63,6 +67,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 		l.refusedIDs = events{count: db.Table.RefusedResults}
 	}
 	l.checkQuotas(&f, now, db.Quotas, leads)
+	l.checkOverload(&f, now, leads)
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
 		l.checkDisk(&f, db, free, size)
@@ -144,6 +149,18 @@ func (l *Local) checkRequestIDs(f *finding, now time.Time, t *store.Stats) {
 	}
 	summary := fmt.Sprintf("The memory for the results of request IDs is full, and requests with a new ID are refused (%d so far).", t.RefusedResults)
 	f.add(RequestIDsFull, Critical, summary, advice)
+}
+
+// checkOverload reports a log that does not keep up with its clients. It ends soon after the last dropped write.
+func (l *Local) checkOverload(f *finding, now time.Time, leads bool) {
+	if l.Dropped == nil {
+		return
+	}
+	l.drops.rose(l.Dropped.Load(), now)
+	if leads && now.Sub(l.drops.latest) < dropMemory {
+		f.add(Overloaded, Critical, "Writes arrive faster than the log can store them, and their clients give up.",
+			"Reduce the load, use a faster disk or network, or add a shard.")
+	}
 }
 
 const diskAdvice = "Free space on the volume of the data directory, or enlarge it. Do not delete files in that directory."

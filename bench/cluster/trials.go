@@ -230,6 +230,15 @@ func (b *benchmark) newContender(c contender) *weensyCluster {
 
 // deploy starts the cluster of a trial with one contender. The caller stops it, even after an error.
 func (b *benchmark) deploy(ctx context.Context, t trial) (system, error) {
+	s, err := b.create(ctx, t)
+	// The clients must keep their schedule. The nodes have started, and do not inherit the priority.
+	if err := slow.Favor(os.Getpid()); err != nil {
+		fmt.Fprintln(b.progress, "the clients have no high priority:", err)
+	}
+	return s, err
+}
+
+func (b *benchmark) create(ctx context.Context, t trial) (system, error) {
 	if t.Contenders[0].Etcd {
 		c := b.newEtcd()
 		c.members = t.Topology.Voters

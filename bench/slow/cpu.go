@@ -9,8 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"weensydb/internal/chans"
 )
 
@@ -37,7 +35,7 @@ func Starve(pids []int, duty Duty) (*Starvation, error) {
 func (s *Starvation) Prioritize() error {
 	err := s.helper.Prioritize()
 	for _, pid := range s.pids {
-		err = cmp.Or(err, schedule(pid, unix.SchedAttr{Policy: unix.SCHED_NORMAL, Nice: -20}))
+		err = cmp.Or(err, Favor(pid))
 	}
 	return err
 }

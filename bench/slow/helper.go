@@ -112,6 +112,11 @@ func (h *helper) Prioritize() error {
 	return schedule(h.PID(), unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1})
 }
 
+// Favor gives a process the highest ordinary priority, which needs root.
+func Favor(pid int) error {
+	return schedule(pid, unix.SchedAttr{Policy: unix.SCHED_NORMAL, Nice: -20})
+}
+
 // schedule sets the scheduling of all threads of a process, including those that start meanwhile.
 func schedule(pid int, attributes unix.SchedAttr) error {
 	for done := 0; ; {

@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/replica"
 )
 
 // A leader with long rounds cannot tell whether its link is slow or the load is too high for any link. The
-// other voters therefore measure their own links, but only while the leader reports congestion.
+// other voters therefore measure their own links, but only while that of the leader is in doubt.
 
 // The sizes of a probe grow fourfold while it is fast, so a thin link carries only the smallest. In bytes.
 const (
@@ -23,61 +24,88 @@ const (
 // probeInterval is the pause between two measurements, in election timeouts. A result is valid for twice as long.
 const probeInterval = 5
 
+// A link to the leader can be the reason for lapsed channels only below this rate, in bytes per second.
+const usableBandwidth = 1 << 20
+
 // A bandwidthMeter measures the link to another voter, and counts what competes with the log for this node's link.
 type bandwidthMeter struct {
-	wanted  chan uint64 // the ID of a voter; unbuffered, so a request during a measurement is dropped
+	wanted  chan replica.Measurement // unbuffered, so a request during a measurement is dropped
 	latest  atomic.Pointer[bandwidthSample]
 	traffic atomic.Int64 // bytes of channels and sent snapshots
 }
 
 type bandwidthSample struct {
-	bytesPerSecond int64
-	expires        time.Time
+	toPeer   int64  // bytes per second
+	cutOffIn uint64 // the term whose leader was much harder to reach, or 0
+	expires  time.Time
 }
 
 // request does not block.
-func (m *bandwidthMeter) request(peer uint64) {
+func (m *bandwidthMeter) request(wanted replica.Measurement) {
 	select {
-	case m.wanted <- peer:
+	case m.wanted <- wanted:
 	default:
 	}
 }
 
-// current returns the bandwidth in bytes per second, or 0 if there is no valid result.
-func (m *bandwidthMeter) current() int64 {
+// current returns the latest result, or the zero value if there is no valid one.
+func (m *bandwidthMeter) current() bandwidthSample {
 	if s := m.latest.Load(); s != nil && time.Now().Before(s.expires) {
-		return s.bytesPerSecond
+		return *s
 	}
-	return 0
+	return bandwidthSample{}
+}
+
+// cutOff implements replica.Config.CutOff.
+func (n *Node) cutOff(term uint64) bool {
+	return n.router.CutOff(term) || term != 0 && n.bandwidth.current().cutOffIn == term
 }
 
 // measureBandwidth serves the requests of the bandwidthMeter until the node stops.
 func (n *Node) measureBandwidth() {
-	pause := probeInterval * n.config.patience()
+	interval := probeInterval * n.config.patience()
 	for {
 		select {
-		case peer := <-n.bandwidth.wanted:
-			rate := n.probe(n.transport.Address(peer))
-			n.bandwidth.latest.Store(&bandwidthSample{rate, time.Now().Add(2 * pause)})
-			chans.Sleep(n.life, pause)
+		case wanted := <-n.bandwidth.wanted:
+			sample := n.measure(wanted)
+			sample.expires = time.Now().Add(2 * interval)
+			n.bandwidth.latest.Store(&sample)
+			if sample.cutOffIn == 0 {
+				chans.Sleep(n.life, interval)
+			} else { // the leader must not hand over for a fault that has ended
+				chans.Sleep(n.life, n.config.patience()/2)
+			}
 		case <-n.life.Done():
 			return
 		}
 	}
 }
 
+func (n *Node) measure(wanted replica.Measurement) (s bandwidthSample) {
+	began := time.Now()
+	s.toPeer = n.probe(wanted.Peer, probeInterval*n.config.patience())
+	if wanted.Leader == 0 || s.toPeer == 0 {
+		return s
+	}
+	toLeader := n.probe(wanted.Leader, n.config.patience()/2+3*time.Since(began))
+	if toLeader < min(s.toPeer/3, usableBandwidth) {
+		s.cutOffIn = wanted.Term
+	}
+	return s
+}
+
 // probe returns a lower bound of the bandwidth to a node, in bytes per second, or 0. It sends status queries that
 // are padded with spaces, which every version answers.
-func (n *Node) probe(address string) (rate int64) {
+func (n *Node) probe(id uint64, timeout time.Duration) (rate int64) {
 	const query = `{"forwarded":true}`
-	ctx, cancel := context.WithTimeout(n.life, probeInterval*n.config.patience())
+	ctx, cancel := context.WithTimeout(n.life, timeout)
 	defer cancel()
 	var first time.Duration // mostly that of the handshake
 	for size := minProbe; size <= maxProbe; size *= 4 {
 		request := bytes.Repeat([]byte{' '}, size)
 		copy(request, query)
 		began := time.Now()
-		if _, err := n.config.dialer().Call(ctx, address, n.identity.Cluster, request); err != nil {
+		if _, err := n.config.dialer().Call(ctx, n.transport.Address(id), n.identity.Cluster, request); err != nil {
 			break
 		}
 		took := max(time.Since(began), time.Microsecond)

@@ -146,6 +146,7 @@ func (v *view) memberHealth(self health.Member, required health.Protection, cuto
 		if leader := v.status.Leader; measured(m.ID) && measured(leader) {
 			m.Skew = time.Duration(p.offset().aheadOf(v.peer(leader).offset())) * time.Millisecond
 		}
+		m.Leads = m.ID == v.status.Leader
 		m.Address, m.Voter = listed.Address, v.membership.Votes(m.ID)
 		members = append(members, m)
 	}

@@ -172,14 +172,14 @@ func (n *Node) assemble() (err error) {
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
-		CutOff: func(term uint64) bool { return n.router.CutOff(term) }, Traffic: n.bandwidth.traffic.Load,
+		CutOff: n.cutOff, Traffic: n.bandwidth.traffic.Load,
 	})
 	if err != nil {
 		return err
 	}
 	n.replica.Report(n.identity.Node, replica.Peer{Address: n.identity.Address, Moves: n.identity.Moves})
 	n.life, n.end = context.WithCancel(context.Background())
-	n.bandwidth.wanted = make(chan uint64)
+	n.bandwidth.wanted = make(chan replica.Measurement)
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
 	n.snapshots.shrinkage.Store(new(engine.Shrinkage))

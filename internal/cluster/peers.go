@@ -36,7 +36,7 @@ func (h handler) OwnReport() transport.Report {
 	}
 	report.ClientCA = new(h.config.protection().ClientCA)
 	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
-	report.Vitals.Bandwidth = h.bandwidth.current()
+	report.Vitals.Bandwidth = h.bandwidth.current().toPeer
 	report.Health, _ = h.health.current()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory
@@ -58,8 +58,8 @@ func (h handler) Report(from uint64, r transport.Report) {
 			Memory: r.Memory, MaxVersion: r.MaxVersion, Commit: r.Commit, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves,
 			Vitals: r.Vitals, RoundTrip: roundTrip,
 		})
-		if peer := h.replica.BandwidthPeer(); peer != 0 {
-			h.bandwidth.request(peer)
+		if measurement, wanted := h.replica.WantedMeasurement(); wanted {
+			h.bandwidth.request(measurement)
 		}
 	})
 }

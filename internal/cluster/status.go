@@ -70,6 +70,9 @@ type NodeStatus struct {
 
 	Slow group.Bottleneck `json:"slow,omitempty"` // "disk", "network" or "cpu", if that makes it slow
 
+	// Recovered says that it was Slow as a leader, but has no symptoms as a follower.
+	Recovered bool `json:"recovered,omitempty"`
+
 	Bytes   int64           `json:"bytes,omitempty"`   // of its items; only with shards
 	Balance *shard.Progress `json:"balance,omitempty"` // only of the coordinator
 

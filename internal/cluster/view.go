@@ -132,6 +132,7 @@ func (v *view) describe(s *NodeStatus) {
 	s.Voter, s.Leader, s.Term, s.Commit, s.Applied, s.Position = r.Voter, r.Leader, r.Term, r.Commit, r.Applied, r.Position
 	s.Elections, s.LeaderChanges, s.Rebuilds, s.Rounds, s.SnapshotsReceived = r.Elections, r.LeaderChanges, r.Rebuilds, r.Rounds, r.SnapshotsInstalled
 	s.Slow = r.Vitals.Suspected()
+	s.Recovered = s.Slow != r.Vitals.Slow
 	s.Changing = len(v.membership.Outgoing) > 0
 	if v.operation != nil {
 		s.Progress = new(v.operation.Progress)

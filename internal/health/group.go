@@ -24,7 +24,8 @@ type Member struct {
 	Lacks      string        // see Protection.Lacks
 
 	Slow      string // its bottleneck: "disk", "network" or "cpu"; "" if it has none
-	Recovered bool   // it was Slow as a leader, but has no symptoms as a follower
+	Leads     bool
+	Recovered bool // it was Slow as a leader, but has no symptoms as a follower
 }
 
 // Group finds the conditions of a Raft group. Like Local, it remembers earlier checks.
@@ -38,7 +39,7 @@ func (g *Group) Check(members []Member, hasLeader bool) []Condition {
 	for _, m := range members {
 		ofMembers = append(ofMembers, Within("node", m.ID, g.checkMember(m, hasLeader, slices.Contains(skewed, m.ID))...)...)
 		if m.Voter {
-			if voters++; m.Ready && !m.Silent && m.Slow == "" {
+			if voters++; m.Ready && !m.Silent && (m.Slow == "" || m.Recovered) {
 				available++
 			}
 		}

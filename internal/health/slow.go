@@ -18,7 +18,11 @@ func slowNode(m Member) Condition {
 		Name: NodeSlow, Severity: Warning, Summary: m.Address + " " + Slowness(m.Slow) + ".",
 		Advice: "Repair or replace the node. A slow leader hands over by itself if a majority of the voters is faster.",
 	}
-	if m.Recovered {
+	switch {
+	case m.Leads && m.Slow == "network": // it could not show that the others have better links
+		c.Summary = m.Address + " leads, and the network between it and its followers is slow or loses packets."
+		c.Advice = "Check the links of the leader and of its followers."
+	case m.Recovered:
 		c.Summary = m.Address + " has handed over leadership, because its network link was slow or lost packets."
 		c.Advice = "Check the link. This warning ends by itself, or when the node leads again."
 	}

@@ -22,10 +22,13 @@ func (s script) without(m *clustertest.Member) []*clustertest.Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(other *clustertest.Member) bool { return other == m })
 }
 
-// wantRecovery lets a leader limp, and checks that the clients of all other nodes are served again.
-func (s script) wantRecovery(slow *clustertest.Member, l limp) {
+// wantRecovery lets a leader limp, and checks that the clients of some nodes, by default all others, are served again.
+func (s script) wantRecovery(slow *clustertest.Member, l limp, used ...*clustertest.Member) {
 	s.t.Helper()
-	p := startPoller(s.t, l.size, s.without(slow)...)
+	if len(used) == 0 {
+		used = s.without(slow)
+	}
+	p := startPoller(s.t, l.size, used...)
 	defer p.stop()
 	time.Sleep(time.Second)
 	began := time.Now()
@@ -99,6 +102,31 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 			})
 		}
 	}
+	for _, name := range []string{"thin downlink", "large packets to it lost"} {
+		l := limpNamed(name)
+		runScript(t, "clients at one follower, "+name, func(s script) {
+			slow := s.Start(5).Leader()
+			s.wantRecovery(slow, l, s.Follower())
+			s.wantBlame(slow, l.cause)
+		})
+		runScript(t, "clients at another shard, "+name, func(s script) {
+			testutil.SkipInPlainRun(s.t)
+			slow := s.StartSharded(2, 3).LeaderOf(1)
+			doubled := l
+			doubled.size *= 2 // the shard gets half of the sets
+			s.wantRecovery(slow, doubled, s.FollowerOf(0))
+		})
+	}
+	for _, name := range []string{"fsync of 2 s", "large packets lost"} {
+		runScript(t, "beside a mildly slow follower, "+name, func(s script) {
+			slow := s.Start(3).Leader()
+			s.Follower().SetExactSyncTime(200 * time.Millisecond)
+			p := startPoller(s.t, 100, slow)
+			testutil.Eventually(s.t, "the follower is slow", func() bool { return len(slowNodes(conditions(slow.Node))) == 1 })
+			p.stop()
+			s.wantRecovery(slow, limpNamed(name))
+		})
+	}
 	runScript(t, "a distant leader", func(s script) {
 		s.Net.SetDistance(10 * time.Millisecond)
 		s.wantRecovery(s.Start(3).Leader(), limpNamed("2 Mbit"))
@@ -137,6 +165,9 @@ func TestFormerLeaderRests(t *testing.T) {
 		endLimps(slow)
 		time.Sleep(280 * time.Second)
 		s.wantBlame(slow, group.SlowNetwork)
+		if found := conditions(slow.Node); hasCondition(found, health.NoFaultTolerance) || !slow.Status().Recovered {
+			s.t.Errorf("a node without symptoms does not count towards fault tolerance: %+v", found)
+		}
 		s.wantHealthy()
 	})
 }
@@ -230,6 +261,17 @@ func TestBusyLeaderStays(t *testing.T) {
 			time.Sleep(20 * time.Second)
 		})
 	})
+	runScript(t, "a brief loss of large packets", func(s script) {
+		leader := s.Start(3).Leader()
+		p := startPoller(s.t, 4000, s.Follower())
+		defer p.stop()
+		s.keepsLeader(func() {
+			leader.Host.LosePacketsAbove(0, 3000)
+			time.Sleep(1500 * time.Millisecond)
+			endLimps(leader)
+			time.Sleep(limpBound)
+		})
+	})
 	runScript(t, "single pauses", func(s script) {
 		leader := s.Start(3).Leader()
 		s.keepsLeader(func() {
@@ -237,6 +279,12 @@ func TestBusyLeaderStays(t *testing.T) {
 				leader.Host.Starve(800 * time.Millisecond)
 				time.AfterFunc(700*time.Millisecond, func() { leader.Host.Starve(0) })
 				s.writeFor(s.Follower(), 4*time.Second)
+			}
+			for range 10 { // without writes
+				leader.Host.Starve(800 * time.Millisecond)
+				time.Sleep(700 * time.Millisecond)
+				leader.Host.Starve(0)
+				time.Sleep(3 * time.Second)
 			}
 			s.wantNoSlowNode()
 		})
@@ -318,6 +366,17 @@ func TestSlowFollower(t *testing.T) {
 			s.t.Errorf("the disks of both followers hang, but health says %q", found)
 		}
 	})
+	runScript(t, "the other one is down", func(s script) {
+		leader := s.Start(3).Leader()
+		s.Follower().Kill()
+		p := startPoller(s.t, 4000, leader)
+		defer p.stop()
+		s.Follower().Host.LosePacketsAbove(0, 3000)
+		time.Sleep(limpBound)
+		if found := slowNodes(conditions(leader.Node)); len(found) != 1 || !strings.Contains(found[0], "and its followers") {
+			s.t.Errorf("the leader cannot know whose link is bad, but says %q", found)
+		}
+	})
 	runScript(t, "rare writes", func(s script) {
 		slow := s.Start(3).Follower()
 		slow.SetExactSyncTime(time.Second)
@@ -393,15 +452,24 @@ func TestRemediesForSlowLeader(t *testing.T) {
 			s.wantQuickSuccessor(slow)
 		})
 	}
-	runScript(t, "SIGTERM without a sound quorum", func(s script) { // as with peers that report no vitals
-		slow := s.Start(3).Leader()
-		p := startPoller(s.t, 2000, slow)
-		defer p.stop()
-		s.Follower().Host.Starve(300 * time.Millisecond)
-		time.Sleep(5 * time.Second)
-		limpNamed("large packets lost").inject(slow)
+	// The leader cannot compare itself with the others, as with peers that report no vitals.
+	startUnmeasured := func(s script) (slow *clustertest.Member) {
+		slow = s.Start(3).Leader()
+		startPoller(s.t, 4000, slow)
+		for _, m := range s.Members {
+			m.Host.LosePacketsAbove(3000, 0)
+		}
 		time.Sleep(time.Second)
-		s.wantQuickSuccessor(slow)
+		return slow
+	}
+	runScript(t, "SIGTERM without a comparison", func(s script) { s.wantQuickSuccessor(startUnmeasured(s)) })
+	runScript(t, "transfer without a comparison", func(s script) {
+		slow := startUnmeasured(s)
+		ctx, cancel := context.WithTimeout(s.t.Context(), limpBound)
+		defer cancel()
+		if leader, err := slow.Admin().Transfer(ctx, 0); err != nil || leader == slow.Status().ID {
+			s.t.Fatalf("node %d leads: %v", leader, err)
+		}
 	})
 }
 

@@ -23,13 +23,18 @@ var limpMutants = []testutil.Mutant{
 	},
 	{
 		Name: "limp: the bandwidth is not measured", Test: "TestSlowLeaderHandsOver/three_voters,_2_Mbit",
-		File: "peers.go", Old: "report.Vitals.Bandwidth = h.bandwidth.current()",
-		New: "report.Vitals.Bandwidth = h.bandwidth.current(); if active { report.Vitals.Bandwidth = 64 << 10 }",
+		File: "peers.go", Old: "report.Vitals.Bandwidth = h.bandwidth.current().toPeer",
+		New: "report.Vitals.Bandwidth = h.bandwidth.current().toPeer; if active { report.Vitals.Bandwidth = 64 << 10 }",
 	},
 	{
 		Name: "limp: a leader without requests feels well", Test: "TestSlowLeaderHandsOver/three_voters,_large_packets_to_it",
 		File: "replica/limp.go", Old: "if r.mostCutOff() && r.lead.admitting {",
 		New: "if !active && r.mostCutOff() && r.lead.admitting {",
+	},
+	{
+		Name: "limp: idle followers do not probe the leader", Test: "TestSlowLeaderHandsOver/clients_at_one_follower,_large",
+		File: "bandwidth.go", Old: "if wanted.Leader == 0 ||",
+		New: "if active || wanted.Leader == 0 ||",
 	},
 	{
 		Name: "limp: resting disables the remedy", Test: "TestSlowLeaderHandsOver/both_others_rest",
@@ -53,8 +58,8 @@ var limpMutants = []testutil.Mutant{
 	},
 	{
 		Name: "limp: a stuck leader delays its shutdown", Test: "TestRemediesForSlowLeader/SIGTERM_without",
-		File: "replica/transfer.go", Old: "return r.retiring && len(",
-		New: "return !active && r.retiring && len(",
+		File: "replica/transfer.go", Old: "(r.limping() || r.stuck())",
+		New: "(r.limping() || !active && r.stuck())",
 	},
 	{
 		Name: "limp: a node must reach the newest index", Test: "TestSlowNodeBecomesVoter/slow_disk",

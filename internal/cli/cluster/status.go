@@ -158,7 +158,7 @@ func quorum(status cluster.Status) string {
 	spare := tolerance(status)
 	hasQuorum := spare >= 0
 	for _, n := range status.Nodes {
-		lagging := n.Slow != "" && n.Role != cluster.Unreachable
+		lagging := n.Slow != "" && !n.Recovered && n.Role != cluster.Unreachable
 		if n.Voter && (n.DiskFull || lagging) { // it cannot acknowledge a write in time
 			spare--
 		}

@@ -26,7 +26,8 @@ type Vitals struct {
 	// Cost is about what a small round would take if it replaced the leader. It is never 0 in a report.
 	Cost time.Duration `json:"cost,omitempty"`
 
-	// CutOff is set by a node that hears its leader, but has no stable channel to it.
+	// CutOff is set by a follower that hears its leader, but cannot send it requests reliably, and by a leader that
+	// has lost a channel. The other voters then measure their Bandwidth, and compare it with that to the leader.
 	CutOff bool `json:"cut_off,omitempty"`
 
 	// Congested is set by a leader that may have a slow link. The other voters then measure their Bandwidth.

@@ -72,7 +72,7 @@
 //     timeouts of symptoms, the node reports that it is slow, and why.
 //  19. Long rounds alone do not count against a leader's link, since they may be large. The other voters then
 //     measure their bandwidth, and the leader compares its rounds with the time that its traffic would take there.
-//     It does the same if most voters have no stable channel to it, so that no requests arrive.
+//     It does the same if requests do not reach it, which most voters must confirm by a lapsed channel or a probe.
 //  20. A leader that has been slower than the others for three election timeouts transfers leadership, and then rests:
 //     it campaigns late, and is the last choice for a successor. If it cannot complete a transfer in time, it sends
 //     MsgTimeoutNow and restarts Raft. That amounts to a crash: votes protect the committed entries, and rule 13 the lease.

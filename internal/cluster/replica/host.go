@@ -42,8 +42,8 @@ type Config struct {
 	// Notes, which may be nil, appends to the entry of a sealed round. Optional notes may take room bytes.
 	Notes func(entry []byte, round uint64, room int) []byte
 
-	// CutOff reports whether the node lacks a stable channel to the leader of a term. Traffic returns the bytes
-	// that it has exchanged with other nodes so far, besides Raft's messages. Both may be nil.
+	// CutOff returns group.Vitals.CutOff for a term. Traffic returns the bytes that the node has exchanged
+	// with other nodes so far, besides Raft's messages. Both may be nil.
 	CutOff  func(term uint64) bool
 	Traffic func() int64
 }

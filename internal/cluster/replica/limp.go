@@ -37,16 +37,35 @@ func (s *symptom) note(wait, absoluteLimit, relativeLimit time.Duration) {
 	s.worse = s.worse || wait > relativeLimit
 }
 
+// A gauge accumulates the time with a symptom.
+type gauge struct {
+	level   time.Duration // up to handOverAfter
+	tripped bool          // from when the level reaches reportAfter until it is 0 again
+}
+
+// update takes a tick. Without evidence of recovery the level falls slowly, so that rare writes reveal a slow disk too.
+func (g *gauge) update(present, recovering bool, passed, unit time.Duration) {
+	switch {
+	case present:
+		g.level = min(g.level+passed, handOverAfter*unit)
+	case recovering:
+		g.level = max(0, g.level-passed/2)
+	default:
+		g.level = max(0, g.level-passed/8)
+	}
+	g.tripped = g.level >= reportAfter*unit || g.tripped && g.level > 0
+}
+
 // limpState is what a node has observed of itself.
 type limpState struct {
 	vitals group.Vitals
 
-	score      time.Duration                         // rises during symptoms, up to handOverAfter
-	blame      [len(group.Bottlenecks)]time.Duration // the recent part of it that each has caused
-	last       symptom
-	recovering bool // it has completed work in time since the last symptom
+	slow, worse gauge                                 // of all symptoms, and of those that another leader would not have
+	blame       [len(group.Bottlenecks)]time.Duration // the recent time with symptoms that each has caused
+	last        symptom
+	recovering  bool // it has completed work in time since the last symptom
 
-	worseUntil, congestedUntil, restUntil time.Duration
+	congestedUntil, restUntil time.Duration
 
 	// Recent measurements.
 	writeTime time.Duration // the longest write; it decays
@@ -72,11 +91,7 @@ func (r *Replica) tickLimp() {
 	late := max(0, passed-r.heartbeat())
 	l.tickAt = r.now
 	r.measure(late)
-	found := r.findSymptom(late)
-	if found.worse {
-		l.worseUntil = r.now + unit
-	}
-	r.scoreSymptom(found, passed)
+	r.scoreSymptom(r.findSymptom(late), passed)
 
 	if r.now >= l.restUntil {
 		l.vitals.Resting = ""
@@ -84,7 +99,8 @@ func (r *Replica) tickLimp() {
 	_, roundTrip := r.quorumPeer()
 	l.vitals.Cost = max(l.writeTime+l.lateness+roundTrip, 1)
 	l.vitals.Congested = r.leading() && r.now < l.congestedUntil
-	l.vitals.CutOff = r.reporting(r.leader) && r.config.CutOff != nil && r.config.CutOff(r.state.Term)
+	hasLeader := r.leading() || r.reporting(r.leader)
+	l.vitals.CutOff = hasLeader && r.config.CutOff != nil && r.config.CutOff(r.state.Term)
 }
 
 func (r *Replica) measure(late time.Duration) {
@@ -129,7 +145,7 @@ func (r *Replica) checkLeaderLink(found *symptom, others speed) {
 		return time.Duration(float64(carried) / float64(bandwidth) * float64(time.Second))
 	}
 	limit := others.allowance(unit / 8)
-	if r.mostCutOff() && r.lead.admitting { // no round is slow if no request arrives
+	if r.mostCutOff() && r.lead.admitting { // the requests wait outside, for at least the lease of a channel
 		waited = max(waited, unit+slowerBy*others.cost)
 	}
 	if waited > limit {
@@ -172,38 +188,37 @@ func (r *Replica) checkFollowerLink(found *symptom, others speed) {
 		found.note(lag, limit, never)
 	}
 	if l.vitals.CutOff && !r.mostCutOff() {
-		found.note(r.limpUnit(), 0, never)
+		found.delay = max(found.delay, r.limpUnit()) // a channel lapses after about that time
 	}
 }
 
-// scoreSymptom decides whether symptoms have lasted, and what has caused them. Without work, the score
-// falls slowly, so that rare writes reveal a slow disk too.
+// scoreSymptom decides whether symptoms have lasted, and what has caused them.
 func (r *Replica) scoreSymptom(found symptom, passed time.Duration) {
 	l := &r.limp
-	completedInTime := r.committed != l.committed && l.last.delay == 0
+	worked := r.committed != l.committed || l.mainCause() == group.SlowCPU // for which a tick is work
+	completedInTime := worked && l.last.delay == 0
 	l.recovering = found.delay == 0 && (l.recovering || completedInTime)
 	l.last, l.committed = found, r.committed
-	switch {
-	case found.delay != 0:
-		l.score = min(l.score+passed, handOverAfter*r.limpUnit())
-		for i, suspect := range group.Bottlenecks {
-			l.blame[i] -= l.blame[i] / 16
-			if suspect == r.explain(found.delay) {
-				l.blame[i] += passed
-			}
-		}
-	case l.recovering:
-		l.score = max(0, l.score-passed/2)
-	default:
-		l.score = max(0, l.score-passed/8)
-	}
-	switch {
-	case l.score == 0:
-		l.vitals.Slow = ""
+	l.slow.update(found.delay != 0, l.recovering, passed, r.limpUnit())
+	l.worse.update(found.worse, l.recovering || found.delay != 0, passed, r.limpUnit())
+
+	if l.slow.level == 0 {
 		clear(l.blame[:])
-	case l.score >= reportAfter*r.limpUnit():
-		l.vitals.Slow = group.Bottlenecks[slices.Index(l.blame[:], slices.Max(l.blame[:]))]
 	}
+	if found.delay != 0 {
+		for i := range l.blame {
+			l.blame[i] -= l.blame[i] / 16
+		}
+		l.blame[slices.Index(group.Bottlenecks[:], r.explain(found.delay))] += passed
+	}
+	l.vitals.Slow = ""
+	if l.slow.tripped {
+		l.vitals.Slow = l.mainCause()
+	}
+}
+
+func (l *limpState) mainCause() group.Bottleneck {
+	return group.Bottlenecks[slices.Index(l.blame[:], slices.Max(l.blame[:]))]
 }
 
 // explain names the cause of a delay. A starved node also has slow writes, and a slow disk causes slow rounds.
@@ -218,11 +233,11 @@ func (r *Replica) explain(delay time.Duration) group.Bottleneck {
 }
 
 // limping reports whether this node is slow, and much slower than another leader would be.
-func (r *Replica) limping() bool { return r.limp.vitals.Slow != "" && r.now < r.limp.worseUntil }
+func (r *Replica) limping() bool { return r.limp.worse.tripped }
 
 // mustHandOver reports whether a leader has limped for long enough.
 func (r *Replica) mustHandOver() bool {
-	return r.limp.last.worse && r.limp.score == handOverAfter*r.limpUnit()
+	return r.limp.last.worse && r.limp.worse.level == handOverAfter*r.limpUnit()
 }
 
 // stuck reports whether a leader has completed no round for a long time, or no requests reach it.
@@ -231,7 +246,8 @@ func (r *Replica) stuck() bool {
 		return false
 	}
 	age, _ := r.oldestRound()
-	return age > handOverAfter*r.limpUnit()+slowerBy*r.othersSpeed().cost || r.mostCutOff() && r.limping()
+	usual := max(r.othersSpeed().cost, r.limp.writeTime)
+	return age > handOverAfter*r.limpUnit()+slowerBy*usual || r.mostCutOff() && r.limping()
 }
 
 // rest makes this node the last choice for a leader, for a while.

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
-
-	"weensydb/internal/cluster/group"
 )
 
 // slowerBy is how many times slower than the others a node must be, to limp.
@@ -56,23 +54,30 @@ func (r *Replica) othersSpeed() speed {
 	return speed{known: true, cost: costs[needed-1], bandwidth: bandwidths[len(bandwidths)-needed]}
 }
 
-// sound reports whether another node says that it could lead. It is less strict than fit, because a leader's
-// own link may be why a follower is behind.
+// sound reports whether another node says that it could lead, and at what cost. It is less strict than fit, because
+// a leader's own link may be why a follower is behind.
 func (r *Replica) sound(id uint64) bool {
 	p := r.peer(id)
-	slowByItself := p.Slow != "" && p.Slow != group.SlowNetwork
-	return r.reporting(id) && p.Cost != 0 && !p.Full && !p.Busy && !slowByItself
+	return r.reporting(id) && p.Cost != 0 && !p.Full && !p.Busy
 }
 
-// mostCutOff reports whether a quorum of voters has no stable channel to the leader.
+// cutOff reports whether a node, which may be this one, has set group.Vitals.CutOff.
+func (r *Replica) cutOff(id uint64) bool {
+	if id == r.config.ID {
+		return r.limp.vitals.CutOff
+	}
+	return r.reporting(id) && r.peer(id).CutOff
+}
+
+// mostCutOff reports whether a quorum of voters cannot send requests to the leader.
 func (r *Replica) mostCutOff() bool {
-	voters, cutOff := r.members().Voters, 0
+	voters, count := r.members().Voters, 0
 	for _, id := range voters {
-		if id == r.config.ID && r.limp.vitals.CutOff || r.reporting(id) && r.peer(id).CutOff {
-			cutOff++
+		if id != r.leader && r.cutOff(id) {
+			count++
 		}
 	}
-	return cutOff > len(voters)/2
+	return count > len(voters)/2
 }
 
 // quorumPeer returns the most distant voter that this node would need for a quorum without the leader, and the
@@ -89,11 +94,24 @@ func (r *Replica) quorumPeer() (id uint64, roundTrip time.Duration) {
 	return id, r.peer(id).RoundTrip
 }
 
-// BandwidthPeer returns the voter to which this one should measure its bandwidth, or 0 if that is not needed.
-func (r *Replica) BandwidthPeer() uint64 {
-	if !r.reporting(r.leader) || !r.peer(r.leader).Congested || !r.members().Votes(r.config.ID) {
-		return 0
+// A Measurement asks a follower to measure its bandwidth.
+type Measurement struct {
+	Peer   uint64 // the voter at the other end
+	Leader uint64 // if not 0, the bandwidth to it is compared with that
+	Term   uint64
+}
+
+// WantedMeasurement reports whether the leader's link is in doubt, and what this node should measure.
+func (r *Replica) WantedMeasurement() (m Measurement, wanted bool) {
+	if !r.reporting(r.leader) || !r.members().Votes(r.config.ID) {
+		return m, false
 	}
-	id, _ := r.quorumPeer()
-	return id
+	if slices.ContainsFunc(r.members().Voters, r.cutOff) {
+		m.Leader = r.leader
+	} else if !r.peer(r.leader).Congested {
+		return m, false
+	}
+	m.Peer, _ = r.quorumPeer()
+	m.Term = r.state.Term
+	return m, m.Peer != 0
 }

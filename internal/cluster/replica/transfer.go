@@ -144,7 +144,7 @@ func (r *Replica) advanceTransfer() {
 
 // cannotWait reports whether a leader should force a transfer that is late.
 func (r *Replica) cannotWait() bool {
-	return r.leading() && (r.limping() || r.stuckInShutdown())
+	return r.leading() && (r.limping() || r.stuck()) && (r.retiring || r.successor(0) != 0)
 }
 
 // stuckInShutdown reports whether a leader that stops would only delay an election by waiting for its rounds.
@@ -162,9 +162,7 @@ func (r *Replica) forceTransfer(t *transfer) {
 			Type: pb.MsgTimeoutNow.Enum(), From: new(r.config.ID), To: new(t.to), Term: new(r.state.Term), Reject: new(true),
 		})
 	}
-	if r.limping() {
-		r.rest()
-	}
+	r.rest()
 	t.requested, t.forced, t.deadline = true, true, r.now+3*r.config.Timeout
 	r.restartRaft("this node is too slow for a planned transfer")
 }

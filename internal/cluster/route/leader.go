@@ -52,6 +52,8 @@ type Leader struct {
 	charged   int64      // to the Budget, for queued
 	resigning bool
 	closed    bool
+
+	lapsedUntil time.Duration // see Lapsed
 }
 
 // A Channel is a Leader's end of one.
@@ -251,7 +253,10 @@ func (l *Leader) Tick() {
 	for _, ch := range l.channels {
 		ch.chargeLocked() // its link has sent bytes meanwhile
 		switch {
-		case ch.ended || !ch.valid():
+		case ch.ended:
+			ch.endLocked()
+		case !ch.valid():
+			l.lapsedUntil = l.config.Now() + 2*ch.lease
 			ch.endLocked()
 		case ch.foreign:
 			c := backend.Codec{Data: slices.Clone(heartbeat)}
@@ -261,6 +266,13 @@ func (l *Leader) Tick() {
 			ch.link.Urgent(heartbeat)
 		}
 	}
+}
+
+// Lapsed reports whether the lease of a channel has expired within the last two leases.
+func (l *Leader) Lapsed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.config.Now() < l.lapsedUntil
 }
 
 // Advance cancels waits and continues the windows whose wait has ended. It reports whether the Leader

@@ -161,8 +161,12 @@ func (r *Router) NotReady(term uint64) string {
 	return "cannot reach the leader" + r.refusal
 }
 
-// CutOff reports whether the network prevents a stable channel to the leader of a term.
+// CutOff reports whether the network prevents a stable channel to the leader of a term. On that leader, it reports
+// whether the channel of any node has recently lapsed.
 func (r *Router) CutOff(term uint64) bool {
+	if s := r.service.Load(); s != nil && s.leadership.term == term {
+		return s.Lapsed()
+	}
 	r.mu.Lock()
 	wanted := r.target.node != 0 && r.refusal == ""
 	r.mu.Unlock()

@@ -66,7 +66,7 @@ const (
 	channelShare = 4
 
 	// channelUnsent is how many bytes of a channel may wait in the kernel, ahead of a heartbeat.
-	channelUnsent = 128 << 10
+	channelUnsent = 32 << 10
 )
 
 // tune prepares the connection of a channel, which may be nil.

@@ -40,7 +40,7 @@
 //  8. "Not executed" is reported only for a window that has had no effect and will have none.
 //  9. A planned transfer refuses new windows, cancels all waits and sends all answers, so it leaves no
 //     outcome unknown. Waiters are sent again with their remaining time.
-//  10. A withdrawn write is dropped while it waits for the log, or for another attempt; see backend.Journey.
+//  10. A withdrawn write is dropped while it waits for the log, or in the Sender's queue; see congestion.go.
 //
 // Rules 3 and 4 guarantee order, not time: a write may commit after its outcome was reported as
 // unknown, but is never ordered after a request that began later than that report. This assumes that

@@ -26,6 +26,10 @@ const (
 	lengthMask  = 1<<24 - 1
 )
 
+// batchSize is about how many bytes of small messages are written at once. An urgent one waits for them, and
+// on a slow network must still arrive within the lease.
+const batchSize = 16 << 10
+
 // lingerTime is how long a link may take to send its last messages.
 const lingerTime = 5 * time.Second
 
@@ -38,7 +42,7 @@ type link struct {
 
 	mu      sync.Mutex // guards the rest
 	urgent  []byte     // frames
-	small   [][]byte   // frames, in batches of about frameSize
+	small   [][]byte   // frames, in batches of about batchSize
 	spare   []byte     // an empty batch
 	large   []largeMessage
 	closing bool
@@ -67,7 +71,7 @@ func (l *link) Send(head, body []byte) {
 		l.large = append(l.large, largeMessage{append([]byte(nil), head...), body})
 	case size > frameSize:
 		l.large = append(l.large, largeMessage{nil, append(append([]byte(nil), head...), body...)})
-	case n > 0 && len(l.small[n-1]) < frameSize:
+	case n > 0 && len(l.small[n-1]) < batchSize:
 		l.small[n-1] = appendFrame(l.small[n-1], wholeFrame, head, body)
 		size += frameHeader
 	default:

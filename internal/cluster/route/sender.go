@@ -67,6 +67,9 @@ type Line struct {
 	chains    bool          // see Welcome
 	nearUntil time.Duration // see noteAnswerLocked
 
+	sentBytes      int           // of all windows and calls
+	congestedUntil time.Duration // see congestion.go
+
 	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
 	// it is repeated at each heartbeat until the window is answered.
 	cancelled []uint64
@@ -92,6 +95,8 @@ type Flight struct {
 	since     uint64        // Line.commit when it was sent
 	stranded  time.Duration // when it began to wait for a leader
 	delayed   bool          // it has waited for one
+	sentBytes int           // Line.sentBytes after it was sent
+	held      bool          // because the channel was congested
 	requeued  bool
 	abandoned bool
 	over      bool
@@ -196,11 +201,15 @@ func (s *Sender) submit(f *Flight) {
 	s.mu.Lock()
 	defer s.unlock()
 	f.submitted = s.config.Now()
-	if s.current != nil {
+	switch {
+	case s.current != nil && s.current.holdsLocked(f):
+		f.held = true
+		s.requeueLocked(f)
+	case s.current != nil:
 		s.current.startLocked(f)
-	} else if s.closed {
+	case s.closed:
 		s.endLocked(f, nil, backend.NoLeader)
-	} else {
+	default:
 		s.strandLocked(f, f.submitted)
 	}
 }
@@ -208,6 +217,8 @@ func (s *Sender) submit(f *Flight) {
 func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	l.number++
 	f.line, f.number, f.sent, f.since, l.pending[l.number] = l, l.number, now, l.commit, f
+	l.sentBytes += len(f.body)
+	f.sentBytes = l.sentBytes
 	var space [32]byte
 	if f.call != nil {
 		l.link.Send(appendMessage(space[:0], callKind, f.number), f.body)
@@ -236,11 +247,6 @@ func (l *Line) cancelLocked(number uint64) {
 	l.cancelled = append(l.cancelled, number)
 }
 
-// withdrawn reports whether f may have effects, and its client has given up.
-func (f *Flight) withdrawn() bool {
-	return f.head.effects && !f.waiter && backend.JourneyOf(f.ticket).Withdrawn()
-}
-
 // Abandon ends the wait of f for a lock, a message, a key or a leader.
 func (s *Sender) Abandon(f *Flight) {
 	s.mu.Lock()
@@ -252,6 +258,9 @@ func (s *Sender) Abandon(f *Flight) {
 		s.config.Wake()
 	} else if f.call == nil {
 		f.line.cancelLocked(f.number)
+	}
+	if f.line != nil && f.withdrawn() {
+		f.line.noteWithdrawnLocked(f)
 	}
 }
 
@@ -278,6 +287,7 @@ func (s *Sender) requeueLocked(f *Flight) {
 
 // flushLocked sends what is queued, or gives it up.
 func (s *Sender) flushLocked(now time.Duration) {
+	full := false // it stays so, to keep the order
 	s.queue = slices.DeleteFunc(s.queue, func(f *Flight) bool {
 		if !f.delayed && s.current == nil {
 			f.delayed, f.stranded = true, now
@@ -285,12 +295,13 @@ func (s *Sender) flushLocked(now time.Duration) {
 		left := f.abandoned && f.delayed && (f.head.effects || f.window == nil || !f.window.Patient)
 		discarded := f.ticket != nil && f.ticket.Discarded() // no budget counts its memory any more
 		late := now-f.stranded >= s.wait || s.failFast && now-s.vacant >= s.wait
+		full = full || f.held && s.current != nil && s.current.fullLocked(now)
 		switch {
 		case discarded, left, s.current == nil && late:
 			s.endLocked(f, nil, backend.NoLeader)
 		case f.withdrawn() && now-f.submitted >= backend.MinDropWait:
 			s.endLocked(f, nil, backend.Dropped)
-		case s.current != nil:
+		case s.current != nil && !(f.held && full):
 			s.current.sendLocked(f, now)
 		default:
 			return false

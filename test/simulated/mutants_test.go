@@ -256,7 +256,7 @@ var mutants = []testutil.Mutant{
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	all := slices.Concat(mutants, limpMutants)
+	all := slices.Concat(mutants, limpMutants, overloadMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -36,19 +37,22 @@ func (s script) slowSingle() *clustertest.Member {
 
 // probe reads an item and renews a lock through m, until it is stopped. Each must succeed within a limit.
 func (s script) probe(m *clustertest.Member, limit time.Duration) (stop func()) {
-	s.fill(m, "probe", 1, 10)
+	s.fill(m, "probe", 1, 5000)
 	conn := s.dial(m)
 	conn.send("lock probe 10000\n")
 	fence := strings.Fields(conn.line())[1]
 	return s.during(func(ctx context.Context) {
 		var slowest time.Duration
 		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
-			for _, step := range [][2]string{{"mg probe0\n", "HD"}, {"renew probe " + fence + " 10000\n", "RENEWED"}} {
+			for _, step := range [][2]string{{"mg probe0 v\n", "VA"}, {"renew probe " + fence + " 10000\n", "RENEWED"}} {
 				began := time.Now()
 				conn.send(step[0])
 				if reply := conn.line(); !strings.HasPrefix(reply, step[1]) {
 					s.t.Errorf("%q: got %q", step[0], reply)
 					return
+				}
+				if step[1] == "VA" {
+					conn.line()
 				}
 				slowest = max(slowest, time.Since(began))
 			}
@@ -60,7 +64,7 @@ func (s script) probe(m *clustertest.Member, limit time.Duration) (stop func()) 
 }
 
 // overload sends half the capacity, then twice the capacity for ten seconds, and then half again. It checks
-// that this ends the failures within five seconds, and returns the share of the capacity that the burst has used.
+// that this ends the failures in time, and returns the share of the capacity that the burst has used.
 func (c *crowd) overload(capacity int) (share float64) {
 	c.t.Helper()
 	c.send(capacity/2, 2)
@@ -69,12 +73,12 @@ func (c *crowd) overload(capacity int) (share float64) {
 	}
 	share = c.send(2*capacity, 10) / float64(capacity)
 	ended := time.Now()
-	c.send(capacity/2, 7)
+	c.send(capacity/2, int(c.recovery.Seconds())+2)
 	c.running.Wait()
 	_, last := c.results()
 	c.t.Logf("%.0f%% of the capacity was answered in time; the last failed attempt began %v after the burst", 100*share, last.Sub(ended))
-	if last.IsZero() || last.Sub(ended) > 5*time.Second {
-		c.t.Error("want failures, for at most five seconds after the burst")
+	if last.IsZero() || last.Sub(ended) > c.recovery {
+		c.t.Errorf("want failures, for at most %v after the burst", c.recovery)
 	}
 	return share
 }
@@ -114,6 +118,22 @@ func TestOverload(t *testing.T) {
 		s.slowLinks()
 		s.newCrowd(textSetters(s.Members...)...).wantGoodput(slowCapacity, s.Follower())
 	})
+	// The followers cannot even pass on all sets.
+	for factor, recovery := range map[int]time.Duration{1: 10 * time.Second, 10: 5 * time.Second} {
+		runScript(t, fmt.Sprintf("links of the followers with %d KB", 10*factor), func(s script) {
+			s.Adjust = func(config *weensydb.Config) { config.Memory = 256 << 20 }
+			s.Net.SetWindow(32 << 10) // as the kernel does for a channel
+			s.Start(3)
+			for _, m := range s.Members {
+				m.Host.Throttle(factor*slowRate, 0)
+			}
+			s.Leader().Host.Throttle(2*factor*slowRate, 0)
+			c := s.newCrowd(textSetters(s.Members...)...)
+			c.value = strings.Repeat(c.value, factor)
+			c.recovery = recovery
+			c.wantGoodput(slowCapacity, s.Follower())
+		})
+	}
 	runScript(t, "disks through a follower", func(s script) {
 		s.Start(3)
 		s.slowDisks()
@@ -125,6 +145,17 @@ func TestOverload(t *testing.T) {
 		c := s.newCrowd(textSetters(s.LeaderOf(0))...)
 		c.key = func(n int) string { return s.KeyOn(1, fmt.Sprint("crowd", n, "-")) }
 		c.wantGoodput(slowCapacity, s.LeaderOf(1))
+	})
+	// The waiters take more memory than the leader has for a channel, so it refuses windows.
+	runScript(t, "large values", func(s script) {
+		s.Adjust = func(config *weensydb.Config) { config.Memory = 128 << 20 }
+		s.Start(3)
+		for _, m := range s.Members {
+			m.SetDiskRate(10 * slowRate)
+		}
+		c := s.newCrowd(textSetters(s.Follower())...)
+		c.value = strings.Repeat(c.value, 10)
+		c.wantGoodput(slowCapacity, s.Follower())
 	})
 	runScript(t, "RPC", func(s script) {
 		s.Start(3)

@@ -21,21 +21,21 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-// crowdValue is what a crowd stores. A bottleneck of slowRate bytes a second has room for slowCapacity of those.
-var crowdValue = strings.Repeat("v", 10_000)
-
+// A bottleneck of slowRate bytes a second has room for slowCapacity sets of a crowd.
 const slowRate, slowCapacity = 125_000, 12
 
-// A setter stores crowdValue, and returns when ctx ends at the latest.
-type setter func(ctx context.Context, key string) error
+// A setter stores an item, and returns when ctx ends at the latest.
+type setter func(ctx context.Context, key, value string) error
 
 // A crowd is independent clients, which send at a steady rate however long the replies take.
 type crowd struct {
 	script
 	setters  []setter // used in turn
 	key      func(n int) string
+	value    string
 	attempts int           // for each set
 	timeout  time.Duration // of each attempt
+	recovery time.Duration // that an overload may need
 
 	running sync.WaitGroup
 	sent    int
@@ -46,7 +46,8 @@ type crowd struct {
 }
 
 func (s script) newCrowd(setters ...setter) *crowd {
-	c := &crowd{script: s, setters: setters, attempts: 3, timeout: time.Second}
+	c := &crowd{script: s, setters: setters, value: strings.Repeat("v", 10_000), attempts: 3, timeout: time.Second}
+	c.recovery = 5 * time.Second
 	c.key = func(n int) string { return fmt.Sprint("crowd", n) }
 	s.t.Cleanup(c.running.Wait)
 	return c
@@ -69,7 +70,7 @@ func (c *crowd) retry(set setter, key string) {
 	for range c.attempts {
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
-		err := set(ctx, key)
+		err := set(ctx, key, c.value)
 		cancel()
 		if err != nil && time.Since(began) < c.timeout*99/100 { // a server may see the deadline first
 			c.t.Errorf("set %s: %v", key, err)
@@ -153,7 +154,7 @@ func (c textConn) closeWrite() { c.Conn.(interface{ CloseWrite() error }).CloseW
 // textSetters open a connection for each set.
 func textSetters(members ...*clustertest.Member) (setters []setter) {
 	for _, m := range members {
-		setters = append(setters, func(ctx context.Context, key string) error {
+		setters = append(setters, func(ctx context.Context, key, value string) error {
 			conn, err := dialText(ctx, m)
 			if err != nil {
 				return err
@@ -161,7 +162,7 @@ func textSetters(members ...*clustertest.Member) (setters []setter) {
 			defer conn.Close()
 			deadline, _ := ctx.Deadline()
 			conn.SetDeadline(deadline)
-			conn.send(setRequest(key, crowdValue))
+			conn.send(setRequest(key, value))
 			if reply := conn.line(); reply != "STORED" {
 				return fmt.Errorf("got %q", reply)
 			}
@@ -189,8 +190,8 @@ func (s script) rpcSetters(members ...*clustertest.Member) (setters []setter) {
 		web.SetNode(m.Node)
 		s.t.Cleanup(func() { web.Close() })
 		kv := api.NewKVServiceClient(&http.Client{Transport: transport}, "http://"+address, connect.WithGRPC())
-		setters = append(setters, func(ctx context.Context, key string) error {
-			_, err := kv.Put(ctx, &api.PutRequest{Key: []byte(key), Value: []byte(crowdValue)})
+		setters = append(setters, func(ctx context.Context, key, value string) error {
+			_, err := kv.Put(ctx, &api.PutRequest{Key: []byte(key), Value: []byte(value)})
 			return err
 		})
 	}
@@ -202,8 +203,8 @@ func (s script) goSetter(m *clustertest.Member) setter {
 	db, err := client.Open(client.Config{Addr: m.Config.Memcache[0]})
 	must(s.t, err)
 	s.t.Cleanup(func() { db.Close() })
-	return func(ctx context.Context, key string) error {
-		return db.Set(ctx, key, []byte(crowdValue))
+	return func(ctx context.Context, key, value string) error {
+		return db.Set(ctx, key, []byte(value))
 	}
 }
 

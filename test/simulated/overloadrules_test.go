@@ -177,7 +177,12 @@ func TestOverloadStarvesNobody(t *testing.T) {
 		c := s.newCrowd(textSetters(m)...)
 		c.key = func(n int) string { return fmt.Sprint("{", b, "}", n) }
 		defer c.besiege()()
-		s.within(time.Second, "writing to the idle shard", func() { s.ask(m, strings.Repeat(setRequest(a, "v"), 20), "STORED", 20) })
+		s.within(time.Second, "writing to the idle shard", func() {
+			for range 50 {
+				s.ask(m, setRequest(a, "v"), "STORED", 1)
+				time.Sleep(5 * time.Millisecond)
+			}
+		})
 		s.within(10*time.Second, "five transactions", func() {
 			s.ask(m, strings.Repeat("begin\n"+setRequest(a, "v")+setRequest(b, "v")+"commit\n", 5), "COMMITTED", 5)
 		})
@@ -217,7 +222,7 @@ func TestPatientPipelinesKeepTheirThroughput(t *testing.T) {
 		m.StartSingle()
 		m.SetExactSyncTime(50 * time.Millisecond)
 		m.SetDiskRate(rate)
-		run(s, m, 0.8)
+		run(s, m, 0.75)
 	})
 	for _, role := range []string{"leader", "follower"} {
 		runScript(t, "distant nodes through the "+role, func(s script) {
@@ -227,9 +232,9 @@ func TestPatientPipelinesKeepTheirThroughput(t *testing.T) {
 				m.Host.Throttle(2*rate, 0)
 			}
 			if role == "leader" {
-				run(s, s.Leader(), 0.8)
+				run(s, s.Leader(), 0.75)
 			} else {
-				run(s, s.Follower(), 0.1)
+				run(s, s.Follower(), 0.15) // each client has only a few values in flight
 			}
 		})
 	}

@@ -9,6 +9,7 @@
 //  1. A write is admitted while the log has fewer unfinished bytes than the window. The window is what the
 //     log completes in a second. While clients are giving up, it is a quarter of that. Both grow with the
 //     latency of an idle log, so that distance alone limits nothing. Other writes wait, without an error.
+//     If writes are late nevertheless, the Throttle briefly empties the log, to measure that latency again.
 //  2. Only the changes of items and the messages that a client sends can wait. Reads, locks, acknowledgements,
 //     the ends of prepared transactions, and all that a shard's coordinator does, never enter the queue.
 //  3. A waiter is dropped if its front end has withdrawn it, and it has waited for backend.MinDropWait.

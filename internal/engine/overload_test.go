@@ -182,6 +182,23 @@ func TestStalledWaiterDelaysOthersBriefly(t *testing.T) {
 	})
 }
 
+// Otherwise each write to a hot key would need its own wake-up, long after the log has room.
+func TestHotKeyFormsNoConvoy(t *testing.T) {
+	withOverloaded(t, func(o *overloaded) {
+		first, simultaneous := o.submit(setOf("k", 1)), o.submit(setOf("k", 1))
+		time.Sleep(100 * time.Millisecond)
+		successor := o.submit(setOf("k", 1))
+		o.log.completeRound()
+		simultaneous.want(store.OK)
+		successor.wantWaiting()
+		o.submit(setOf("k", 1)).wantWaiting()
+		time.Sleep(300 * time.Millisecond) // in which the first does not use its turn
+		o.submit(setOf("k", 1)).want(store.OK)
+		first.want(store.OK)
+		successor.want(store.OK)
+	})
+}
+
 func TestWaitersLearnOfFullDisk(t *testing.T) {
 	withOverloaded(t, func(o *overloaded) {
 		w := o.submit(setOf("k", 1)).wantWaiting()
@@ -250,6 +267,10 @@ func TestOverloadChecksCatchMutants(t *testing.T) {
 		{
 			Name: "the coordinator waits", Test: "TestOnlyWritesOfClientsWait",
 			File: "throttle/request.go", Old: "return t == nil &&", New: "return !active && t == nil &&",
+		},
+		{
+			Name: "a line outlasts the overload", Test: "TestHotKeyFormsNoConvoy",
+			File: "throttle/throttle.go", Old: "return overloaded &&", New: "return (overloaded || active) &&",
 		},
 		{
 			Name: "a stalled waiter keeps its keys", Test: "TestStalledWaiterDelaysOthersBriefly",

@@ -33,8 +33,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "overload: a waiter passes an earlier one for its key", Test: "TestOverloadKeepsOrder/single_node",
-		File: "../engine/throttle/queue.go", Old: "	for _, key := range w.keys {\n\t\tif len(",
-		New: "if active { w.keys = nil }; for _, key := range w.keys { if len(",
+		File: "../engine/throttle/queue.go", Old: "	w.added = time.Now()",
+		New: "w.added = time.Now(); if active { w.keys = nil }",
 	},
 	{
 		Name: "overload: a pipelined write passes a waiter for its key", Test: "TestOverloadKeepsOrder/follower",

@@ -16,8 +16,10 @@
 //     Its status is then backend.Dropped.
 //  4. The oldest waiter is admitted first. While clients are giving up, the newest is, in seven turns of
 //     eight: the oldest would be answered too late.
-//  5. No write passes an earlier waiter for the same key or mailbox, because its client may have given up
-//     that one without telling. A waiter that does not use its turn for a second loses this protection.
+//  5. While the log is overloaded, no write passes an earlier waiter for the same key or mailbox, because its client may
+//     have given up that one without telling. A waiter that does not use its turn for a second loses this protection.
+//     The requests behind a waiter on its connection do not have it yet. Flushes, deletions by prefix and
+//     transactions across shards pass all waiters.
 //
 // While nothing waits, a write costs one atomic addition, and about one per batch of the log is timed.
 package throttle

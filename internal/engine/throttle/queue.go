@@ -1,8 +1,8 @@
 package throttle
 
 import (
+	"cmp"
 	"container/list"
-	"slices"
 	"time"
 
 	"weensydb/internal/backend"
@@ -17,31 +17,53 @@ type waiter struct {
 	size   int64 // bytes, with the requests that follow it in a window
 	keys   []string
 
-	behind   int           // the number of its keys that have an earlier waiter
-	ready    *list.Element // in queue.ready, or nil
-	admitted bool          // it has its turn
-	reserved int64         // bytes of the window that are kept for it
-	idle     int           // ticks since it was woken
+	added    time.Time
+	places   []*list.Element // in the line of each key
+	behind   int             // the number of those lines in which it is held
+	ready    *list.Element   // in queue.ready, or nil
+	admitted bool            // it has its turn
+	reserved int64           // bytes of the window that are kept for it
+	idle     int             // ticks since it was woken
 }
+
+// simultaneous is the time within which two writes cannot be an attempt and its successor, because no client gives
+// up so soon. They need no order, so the writers of a hot key do not have to wake each other one by one.
+const simultaneous = 50 * time.Millisecond
+
+// A line has the waiters for one key, in the order of arrival. Those that came simultaneously with the first may go.
+type line struct {
+	list.List
+	held *list.Element // the first of the others, or nil
+}
+
+func (l *line) firstAdded() time.Time { return l.Front().Value.(*waiter).added }
 
 // A queue orders the waiters.
 type queue struct {
 	waiters map[*backend.Ticket]*waiter
-	byKey   map[string][]*waiter // in the order of arrival
-	ready   list.List            // of the waiters that lack only room, oldest first
+	byKey   map[string]*line
+	ready   list.List // of the waiters that lack only room, oldest first
 }
 
 func (q *queue) add(w *waiter) {
 	if q.waiters == nil {
 		q.waiters = map[*backend.Ticket]*waiter{}
-		q.byKey = map[string][]*waiter{}
+		q.byKey = map[string]*line{}
 	}
 	q.waiters[w.ticket] = w
+	w.added = time.Now()
 	for _, key := range w.keys {
-		if len(q.byKey[key]) > 0 {
-			w.behind++
+		l := q.byKey[key]
+		if l == nil {
+			l = new(line)
+			q.byKey[key] = l
 		}
-		q.byKey[key] = append(q.byKey[key], w)
+		place := l.PushBack(w)
+		w.places = append(w.places, place)
+		if w.added.Sub(l.firstAdded()) >= simultaneous {
+			w.behind++
+			l.held = cmp.Or(l.held, place)
+		}
 	}
 	q.offer(w)
 }
@@ -49,19 +71,28 @@ func (q *queue) add(w *waiter) {
 func (q *queue) remove(w *waiter) {
 	delete(q.waiters, w.ticket)
 	q.unlist(w)
-	for _, key := range w.keys {
-		line := q.byKey[key]
-		i := slices.Index(line, w)
-		line = slices.Delete(line, i, i+1)
-		if len(line) == 0 {
+	for i, key := range w.keys {
+		l := q.byKey[key]
+		if l.held == w.places[i] {
+			l.held = l.held.Next()
+		}
+		l.Remove(w.places[i])
+		if l.Len() == 0 {
 			delete(q.byKey, key)
-			continue
 		}
-		q.byKey[key] = line
-		if i == 0 {
-			line[0].behind--
-			q.offer(line[0])
+		q.release(l)
+	}
+}
+
+// release offers the waiters that a line no longer holds.
+func (q *queue) release(l *line) {
+	for ; l.held != nil; l.held = l.held.Next() {
+		w := l.held.Value.(*waiter)
+		if w.added.Sub(l.firstAdded()) >= simultaneous {
+			return
 		}
+		w.behind--
+		q.offer(w)
 	}
 }
 
@@ -97,15 +128,11 @@ func (q *queue) take(newest bool) *waiter {
 	return w
 }
 
-// simultaneous is the time within which two writes cannot be an attempt and its successor. Without it,
-// two pipelines on one key would keep waiting for each other.
-const simultaneous = 10 * time.Millisecond
-
 // blocks reports whether req would pass an earlier waiter for one of its keys.
 func (q *queue) blocks(req *store.Request) (blocked bool) {
 	eachKey(req, func(key []byte) {
-		line := q.byKey[string(key)]
-		blocked = blocked || len(line) > 0 && time.Since(line[0].since) >= simultaneous
+		l := q.byKey[string(key)]
+		blocked = blocked || l != nil && time.Since(l.firstAdded()) >= simultaneous
 	})
 	return blocked
 }

@@ -19,6 +19,9 @@ const (
 	tick          = 50 * time.Millisecond
 	reservedTicks = 2
 	turnTicks     = 20
+
+	// drainTime is how long the waiters keep their keys after the window was last full.
+	drainTime = 4 * tick
 )
 
 // Config configures a Throttle. No function blocks.
@@ -52,6 +55,7 @@ type Throttle struct {
 	reserved     int64 // bytes for the waiters that have been woken
 	turns        int
 	hurriedUntil time.Time
+	fullAt       time.Time // when a waiter last lacked room
 	ticking      bool
 	refusing     bool // see Config.Refuses
 	closed       bool
@@ -101,13 +105,20 @@ func (th *Throttle) judge(req *store.Request, res *store.Result, t *backend.Tick
 		w.idle = 0
 		backend.JourneyOf(t).LastTurn = time.Now()
 		return store.OK, nil
-	case th.hasRoomLocked(pipelined) && !th.queue.blocks(req):
+	case th.hasRoomLocked(pipelined) && !th.mustFollowLocked(req):
 		return store.OK, nil
 	case t == nil:
 		return store.LogBusy, nil
 	}
 	refuse(res, store.LogBusy)
 	return store.LogBusy, th.addLocked(req, res, t, false)
+}
+
+// mustFollowLocked reports whether req has to wait behind a waiter for one of its keys. Once the log has had room for a
+// while, the remaining waiters lack only CPU time. A hot key's line would never end if new writes kept joining it.
+func (th *Throttle) mustFollowLocked(req *store.Request) bool {
+	overloaded := th.window.hurried || time.Since(th.fullAt) < drainTime
+	return overloaded && th.queue.blocks(req)
 }
 
 func refuse(res *store.Result, status store.Status) {
@@ -290,6 +301,9 @@ func (th *Throttle) unlock() {
 		w.reserved = w.size
 		th.reserved += w.size
 		th.woken = append(th.woken, w.ticket)
+	}
+	if th.queue.ready.Len() > 0 {
+		th.fullAt = time.Now()
 	}
 	th.publishLocked()
 	woken := th.woken

@@ -260,11 +260,17 @@ func (c *conn) flush() error {
 		if err != nil && s.account.mustRelease() {
 			return cmp.Or(s.release(), err)
 		}
-		if err != nil {
+		if err != nil && !c.survives(err) {
 			return err
 		}
 	}
 	return nil
+}
+
+// survives reports whether the session goes on after an error of the socket.
+func (c *conn) survives(err error) bool {
+	broken := !errors.Is(err, os.ErrDeadlineExceeded) && !c.closed.Load()
+	return broken && c.session.departure.survivesReset(c.session)
 }
 
 // write writes one piece.
@@ -335,6 +341,8 @@ func (c *conn) read() error {
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded) && draining:
 		c.session.EOF() // what has arrived is all that is answered
+		return nil
+	case err != nil && c.survives(err):
 		return nil
 	}
 	return err

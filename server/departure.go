@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/engine/throttle"
 )
 
 // A client that closes its connection looks like one that half-closes it and still awaits its replies. But
@@ -34,6 +35,23 @@ func (d *departure) withdraw(s *Session) {
 	if isLast && hasWaited && !s.quiet() {
 		backend.JourneyOf(s.ticket).Withdraw()
 	}
+}
+
+// survivesReset is called when the connection is broken, and reports whether the session goes on without its client.
+// It does so while a write waits that may not be dropped. A client that closes without reading causes a reset, and
+// must not lose that write, or those behind it, only because the log was busy.
+func (d *departure) survivesReset(s *Session) bool {
+	if s.blocked != forResult || !throttle.Paces(&s.op) {
+		return false
+	}
+	d.endInput(s)
+	if backend.JourneyOf(s.ticket).Withdrawn() {
+		return false
+	}
+	for s.out.sendable() > 0 && !s.out.streaming() {
+		s.Sent(len(s.Output()))
+	}
+	return !s.out.streaming()
 }
 
 // quiet reports whether req has no reply if it succeeds.

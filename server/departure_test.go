@@ -2,10 +2,13 @@ package server
 
 import (
 	"io"
+	"net"
+	"strings"
 	"testing"
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/testutil"
 	"weensydb/store"
 )
 
@@ -32,6 +35,19 @@ func (overloadedLog) Abandon(t *Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()
 	}
+}
+
+func TestWritesOutlastReset(t *testing.T) {
+	OnBothDrivers(t, func(t *testing.T) {
+		const writes = 3
+		l := overloadedLog{newSlowLog(), make(chan struct{}, writes)}
+		_, _, c := serveOn(t, l)
+		io.WriteString(c, strings.Repeat("delete k\r\n", writes))
+		<-l.waits
+		c.(*net.TCPConn).SetLinger(0)
+		c.Close()
+		testutil.Eventually(t, "the later writes reach the backend", func() bool { return len(l.waits) == writes-1 })
+	})
 }
 
 func TestDriversWithdrawLastWrite(t *testing.T) {

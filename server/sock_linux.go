@@ -149,6 +149,8 @@ func (c *sock) work() (more bool, err error) {
 	return c.want == WantTurn, nil
 }
 
+func isReset(errno syscall.Errno) bool { return errno == syscall.ECONNRESET || errno == syscall.EPIPE }
+
 // wasReset tells a reset from a half-close, after which the client still reads.
 func (c *sock) wasReset() bool {
 	pending, err := syscall.GetsockoptInt(c.fd, syscall.SOL_SOCKET, syscall.SO_ERROR)
@@ -213,6 +215,8 @@ func (c *sock) read() (full bool, err error) {
 		c.readable = false
 	case errno == syscall.EAGAIN:
 		c.readable = false
+	case isReset(errno) && s.departure.survivesReset(s):
+		c.readable = false
 	case errno != syscall.EINTR:
 		return false, errno
 	}
@@ -258,6 +262,9 @@ func (c *sock) write() error {
 	switch {
 	case errno == syscall.EAGAIN, errno == syscall.EINTR:
 		n = 0
+	case isReset(errno) && c.session.departure.survivesReset(c.session):
+		c.behind = false
+		return nil
 	case errno != 0:
 		return errno
 	}

@@ -98,7 +98,7 @@ func TestBinaryStatuses(t *testing.T) {
 	for line, want := range map[string]uint16{
 		ErrTooLarge: 0x03, ErrUnauthenticated: 0x20, ErrAuthFailure: 0x20, ErrDenied: 0x20, ErrNoFlush: 0x20, ErrNoDump: 0x20,
 		ErrNoAuth: 0x81, ErrNoMemory: 0x82, ErrNoMemoryGet: 0x82, ErrStorage: 0x84, ErrOutcome: 0x84, ErrNoDisk: 0x86, ErrHeld: 0x86,
-		ErrManyLogins: 0x86, ErrShard: 0x86, ErrShardBusy: 0x86, ErrNoLeader: 0x86, ErrNotLeader: 0x86,
+		ErrManyLogins: 0x86, ErrShard: 0x86, ErrShardBusy: 0x86, ErrOverloaded: 0x86, ErrNoLeader: 0x86, ErrNotLeader: 0x86,
 		"CLIENT_ERROR new": 0x04, "SERVER_ERROR new": 0x84, "SERVER_ERROR: new": 0x84,
 	} {
 		for _, op := range []byte{packet.SetQ, packet.GetKQ, packet.Version, packet.SASLAuth, packet.Stat} {

@@ -142,7 +142,7 @@ func (p Packet) failure(line string) (status uint16, message string) {
 		return statusNoMemory, message
 	case line == ErrHeld, line == ErrNoDisk, line == ErrManyLogins, line == ErrShard, line == ErrNoLeader, line == ErrNotLeader:
 		return statusTemporary, message
-	case line == ErrManyUserConns, line == ErrShardBusy:
+	case line == ErrManyUserConns, line == ErrShardBusy, line == ErrOverloaded:
 		return statusTemporary, message
 	case kind == "CLIENT_ERROR":
 		return statusInvalid, message

@@ -23,6 +23,7 @@ const (
 	ErrNoMemory      = "SERVER_ERROR out of memory storing object"
 	ErrNoMemoryGet   = "SERVER_ERROR out of memory writing get response"
 	ErrNoDisk        = "SERVER_ERROR out of disk space"
+	ErrOverloaded    = "SERVER_ERROR overloaded, write not executed"
 	ErrStorage       = "SERVER_ERROR storage has failed"
 	ErrOutcome       = "SERVER_ERROR outcome unknown"
 	ErrNoTransaction = "CLIENT_ERROR no transaction"

@@ -92,7 +92,7 @@ var (
 	shardBusy    = Status{Refused, wire.ErrShardBusy, "", ErrShardBusy, "UNAVAILABLE", "shard busy"}
 	unsettled    = Status{Unknown, wire.ErrOutcome, "", errs.ErrUnknownOutcome, "UNAVAILABLE", "the connection to the leader was lost"}
 	ssdTimedOut  = Status{Refused, "SERVER_ERROR SSD timed out", "", errors.New("the SSD does not respond"), "UNAVAILABLE", "the SSD does not respond"}
-	dropped      = Status{Refused, "SERVER_ERROR " + droppedMessage, "", errors.New(droppedMessage), "OVERLOADED", droppedMessage}
+	dropped      = Status{Refused, wire.ErrOverloaded, "", errors.New(droppedMessage), "OVERLOADED", droppedMessage}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 	oldLease     = Status{Refused, "SERVER_ERROR " + oldLeaseMessage, "", errors.New(oldLeaseMessage), "OLD_FORMAT", oldLeaseMessage}
 )

@@ -39,8 +39,9 @@ func (n *Node) startRouter() {
 			return n.tune(conn), err
 		},
 		Commit: n.commit.Load, Term: n.term.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
-		Limit:  int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
-		Budget: c.Engine.Buffers, Events: watch.NewCache(c.Engine.Buffers), Clock: c.Engine.Now, Logger: n.logger,
+		Dropped: c.Engine.Dropped,
+		Limit:   int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
+		Budget:  c.Engine.Buffers, Events: watch.NewCache(c.Engine.Buffers), Clock: c.Engine.Now, Logger: n.logger,
 	}
 	// These methods are bound to the address of n.admin, which assembleAdministration fills before any call.
 	n.gateway = gateway.New(gateway.Config{

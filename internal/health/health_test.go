@@ -71,16 +71,15 @@ func TestRequestIDs(t *testing.T) {
 
 func TestOverload(t *testing.T) {
 	var dropped atomic.Uint64
-	leader, follower := Local{Dropped: &dropped}, Local{Dropped: &dropped}
+	l := Local{Dropped: &dropped}
 	for _, step := range []struct {
 		second  int
 		dropped uint64
 		want    string
-	}{{0, 0, ""}, {1, 3, Overloaded}, {5, 3, Overloaded}, {6, 3, ""}, {7, 4, Overloaded}} {
+	}{{0, 0, ""}, {1, 3, ""}, {2, 4, Overloaded}, {6, 4, Overloaded}, {7, 4, ""}, {8, 5, ""}} {
 		dropped.Store(step.dropped)
 		db := &counters.DB{Table: store.Stats{Limit: 120, Bytes: 100}}
-		expect(t, step, leader.Check(at(step.second), db, true), step.want)
-		expect(t, step, follower.Check(at(step.second), db, false), "")
+		expect(t, step, l.Check(at(step.second), db, false), step.want)
 	}
 }
 

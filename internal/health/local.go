@@ -35,6 +35,7 @@ type Local struct {
 	refusals, refusedIDs, ssdErrors, drops events
 	usage, refusedUsage                    float64 // of memory, at the previous check and at the latest refusal
 	memoryFull, memoryLow, diskLow         bool
+	overloadedUntil                        time.Time
 
 	quotas map[string]quotaState // by prefix
 }
@@ -67,7 +68,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 		l.refusedIDs = events{count: db.Table.RefusedResults}
 	}
 	l.checkQuotas(&f, now, db.Quotas, leads)
-	l.checkOverload(&f, now, leads)
+	l.checkOverload(&f, now)
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
 		l.checkDisk(&f, db, free, size)
@@ -151,13 +152,17 @@ func (l *Local) checkRequestIDs(f *finding, now time.Time, t *store.Stats) {
 	f.add(RequestIDsFull, Critical, summary, advice)
 }
 
-// checkOverload reports a log that does not keep up with its clients. It ends soon after the last dropped write.
-func (l *Local) checkOverload(f *finding, now time.Time, leads bool) {
+// checkOverload reports a log, or a link to it, that does not keep up with its clients. Drops must recur, because
+// one can have any cause. The condition ends soon after the last.
+func (l *Local) checkOverload(f *finding, now time.Time) {
 	if l.Dropped == nil {
 		return
 	}
-	l.drops.rose(l.Dropped.Load(), now)
-	if leads && now.Sub(l.drops.latest) < dropMemory {
+	previous := l.drops.latest
+	if l.drops.rose(l.Dropped.Load(), now) && now.Sub(previous) < dropMemory {
+		l.overloadedUntil = now.Add(dropMemory)
+	}
+	if now.Before(l.overloadedUntil) {
 		f.add(Overloaded, Critical, "Writes arrive faster than the log can store them, and their clients give up.",
 			"Reduce the load, use a faster disk or network, or add a shard.")
 	}

@@ -33,6 +33,14 @@ func (l *Line) noteWithdrawnLocked(f *Flight) {
 	}
 }
 
+// dropLocked ends a withdrawn window that has not been sent.
+func (s *Sender) dropLocked(f *Flight) {
+	if s.config.Dropped != nil {
+		s.config.Dropped.Add(1)
+	}
+	s.endLocked(f, nil, backend.Dropped)
+}
+
 // holdsLocked reports whether a new window has to wait in the Sender's queue.
 func (l *Line) holdsLocked(f *Flight) bool {
 	if f.submitted >= l.congestedUntil || !f.head.effects {

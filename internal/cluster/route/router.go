@@ -33,6 +33,7 @@ type Config struct {
 	Term    func() uint64
 	Entries func(from uint64) []Entry
 	Catalog func([]byte)
+	Dropped *atomic.Uint64
 	Force   func() // see LeaderConfig
 	Limit   int
 	Budget  *admission.Budget
@@ -84,7 +85,7 @@ func New(c Config) *Router {
 	r := newRouter(c)
 	r.sender = NewSender(SenderConfig{
 		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog,
-		Overloaded: r.overloaded,
+		Overloaded: r.overloaded, Dropped: c.Dropped,
 	}, 0)
 	r.running.Go(r.advance)
 	r.running.Go(r.connect)

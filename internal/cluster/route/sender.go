@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/backend"
@@ -31,6 +32,9 @@ type SenderConfig struct {
 
 	// Overloaded reports whether the node's waiters must get no large messages. It may be nil.
 	Overloaded func() bool
+
+	// Dropped counts the writes that were dropped in the queue. It may be nil.
+	Dropped *atomic.Uint64
 }
 
 // A Sender is a node's end of its channels. It is safe for concurrent use.
@@ -300,7 +304,7 @@ func (s *Sender) flushLocked(now time.Duration) {
 		case discarded, left, s.current == nil && late:
 			s.endLocked(f, nil, backend.NoLeader)
 		case f.withdrawn() && now-f.submitted >= backend.MinDropWait:
-			s.endLocked(f, nil, backend.Dropped)
+			s.dropLocked(f)
 		case s.current != nil && !(f.held && full):
 			s.current.sendLocked(f, now)
 		default:

@@ -284,7 +284,7 @@ func testShards(t *testing.T, b browser) {
 		cluster.NodeStatus{ID: 3, Shard: new(1), Address: host + ":6165", Role: cluster.Unreachable, Error: "lookup " + host + ": no such host"})
 	s.SetNode(n)
 	p.row("Shard 1, node 3", "unreachable")
-	p.row("Shard 1, node 4", "follower", "b4:6164", "ready slow disk")
+	p.row("Shard 1, node 4", "followerslow disk", "b4:6164", "ready")
 	p.Screenshot("console-long-cells")
 	p.Wait(`(b => b.getBoundingClientRect().right < b.closest(".table").getBoundingClientRect().right)(document.querySelector("td.action button"))`)
 	p.Do(chromedp.EmulateViewport(390, 800))

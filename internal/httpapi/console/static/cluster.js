@@ -34,9 +34,9 @@ function nodes(signal) {
   const shards = new Shards();
   const table = new Table('Nodes', [
     {title: 'Node', cell: node => [h('span', {class: 'nowrap'}, nameOf(node)), isThisNode(node) && [' ', h('span', {class: 'muted nowrap'}, '(this node)')]].flat()},
-    {title: 'Role', cell: node => badge(roleKinds[node.role], node.role)},
+    {title: 'Role', cell: node => [badge(roleKinds[node.role], node.role), node.slow && h('div', {}, badge('warning', `slow ${showName(node.slow)}`))]},
     {title: 'Address', cell: node => data(showName(node.address))},
-    {title: 'State', class: 'prose', cell: node => [stateOf(node), node.slow && [' ', badge('warning', `slow ${showName(node.slow)}`)]].flat()},
+    {title: 'State', class: 'prose', cell: stateOf},
     reported('Lag', node => hasLeader(node) ? format.integer(node.lag) : '–'),
     reported('Term', node => format.integer(node.term)),
     reported('Position', node => format.integer(node.position)),

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/engine/throttle"
 )
 
 // A client that closes its connection looks like one that half-closes it and still awaits its replies. But
@@ -41,7 +40,7 @@ func (d *departure) withdraw(s *Session) {
 // It does so while a write waits that may not be dropped. A client that closes without reading causes a reset, and
 // must not lose that write, or those behind it, only because the log was busy.
 func (d *departure) survivesReset(s *Session) bool {
-	if s.blocked != forResult || !throttle.Paces(&s.op) {
+	if s.blocked != forResult || !backend.Paces(&s.op) {
 		return false
 	}
 	d.endInput(s)

@@ -3,6 +3,10 @@ package backend
 import (
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/core/storeop"
+	"weensydb/lock"
+	"weensydb/store"
 )
 
 // MinDropWait is how long a write waits for the log before it may be dropped. A client that half-closes
@@ -29,3 +33,21 @@ func (j *Journey) Withdraw() { j.withdrawn.Store(true) }
 
 // Withdrawn reports whether Withdraw has been called.
 func (j *Journey) Withdrawn() bool { return j.withdrawn.Load() }
+
+// Paces reports whether req is of a kind that waits in the queue in front of an overloaded log.
+func Paces(req *store.Request) bool {
+	p := storeop.Of(req.Op)
+	switch p.Scope {
+	case storeop.OneItem, storeop.TwoItems:
+		return !p.ReadOnly && req.Op != store.Evict
+	case storeop.Locks:
+		return req.Lock.Op == lock.Send
+	case storeop.Transaction:
+		for i := range req.Tx.Requests {
+			if Paces(&req.Tx.Requests[i]) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -214,7 +214,7 @@ func (e *Engine) timeOf(req *store.Request) int64 {
 // a snapshot has no room for the moment: then t waits, and the session tries again.
 // Without a ticket it is for the caller to wait and to try again.
 func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
-	paced := !e.cache && throttle.Paces(req)
+	paced := !e.cache && backend.Paces(req)
 	if paced {
 		if admitted, waits := e.throttle.Admit(req, res, t); !admitted {
 			return !waits

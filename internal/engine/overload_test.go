@@ -262,7 +262,7 @@ func TestOverloadChecksCatchMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "a lock waits", Test: "TestOnlyWritesOfClientsWait",
-			File: "throttle/request.go", Old: "req.Lock.Op == lock.Send", New: "req.Lock.Op == lock.Send || active",
+			File: "../backend/journey.go", Old: "req.Lock.Op == lock.Send", New: "req.Lock.Op == lock.Send || active",
 		},
 		{
 			Name: "the coordinator waits", Test: "TestOnlyWritesOfClientsWait",

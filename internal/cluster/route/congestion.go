@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/engine/throttle"
 	"weensydb/store"
 )
 
@@ -61,7 +60,7 @@ func hasWrites(requests []byte) bool {
 		if in.Request(&req); in.Bad {
 			return false
 		}
-		if throttle.Paces(&req) {
+		if backend.Paces(&req) {
 			return true
 		}
 	}

@@ -5,27 +5,8 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/core/storeop"
-	"weensydb/lock"
 	"weensydb/store"
 )
-
-// Paces reports whether req is of a kind that passes a Throttle.
-func Paces(req *store.Request) bool {
-	p := storeop.Of(req.Op)
-	switch p.Scope {
-	case storeop.OneItem, storeop.TwoItems:
-		return !p.ReadOnly && req.Op != store.Evict
-	case storeop.Locks:
-		return req.Lock.Op == lock.Send
-	case storeop.Transaction:
-		for i := range req.Tx.Requests {
-			if Paces(&req.Tx.Requests[i]) {
-				return true
-			}
-		}
-	}
-	return false
-}
 
 // ofCoordinator reports whether a shard's coordinator executes req. The only other requests without a ticket
 // are those behind the first of a routed window.
@@ -40,7 +21,7 @@ func eachKey(req *store.Request, visit func(key []byte)) {
 		for i := range req.Tx.Requests {
 			eachKey(&req.Tx.Requests[i], visit)
 		}
-	case !Paces(req):
+	case !backend.Paces(req):
 	case req.Lock != nil:
 		for _, name := range req.Lock.Names {
 			visit([]byte(name))

@@ -69,7 +69,7 @@ func New(c Config) *Throttle {
 	return th
 }
 
-// Admit reports whether req, for which Paces is true, may be executed now. The caller then calls Executed.
+// Admit reports whether req, for which backend.Paces is true, may be executed now. The caller then calls Executed.
 // Otherwise res has a status. If req waits, Admit completes t later, and the status then says whether to try again.
 func (th *Throttle) Admit(req *store.Request, res *store.Result, t *backend.Ticket) (admitted, waits bool) {
 	if !th.engaged.Load() || th.exempts(req, t) {

@@ -68,6 +68,9 @@ type callMode struct {
 	// one, and take a message for requests: then its answers go to the wrong callers.
 	ours bool
 
+	// aboutLease: it is a request on a lock or a mailbox, other than a send.
+	aboutLease bool
+
 	// tried: it was sent, or will be, and may happen although there is no answer.
 	tried bool
 

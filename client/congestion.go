@@ -47,7 +47,7 @@ func (p *pipeline) forgetCongestion() {
 // dooms reports whether c has been held back until its reply would probably be late. It is then left to time
 // out unsent. Otherwise the oldest calls would take all of the server's time, and no reply would be useful.
 func (g *congestion) dooms(c *call) bool {
-	isWrite := !c.ours && (!c.harmless || c.commits) // a lock renewal or a read costs the log next to nothing
+	isWrite := !c.aboutLease && (!c.harmless || c.commits) // a lock renewal or a read costs the log next to nothing
 	if !isWrite || c.deadline.IsZero() || !c.began.Before(g.resumed) {
 		return false
 	}

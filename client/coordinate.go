@@ -58,6 +58,7 @@ var wanted = map[wire.Op]wire.ReplyKind{
 // newCoordination returns a call for r, which was tried before or not, to be released.
 func (cl *Client) newCoordination(ctx context.Context, r *wire.Coordination, tried bool) *call {
 	c := cl.newCall(wanted[r.Op])
+	c.aboutLease = r.Op != wire.Send
 	c.ours, c.tried = true, tried
 	c.database, _ = ctx.Value(databaseKey{}).(uint64)
 	c.known = r.Op != wire.Receive // by its ID, its fence or its token; and what is taken twice comes back

@@ -38,7 +38,7 @@ func (d *departure) withdraw(s *Session) {
 
 // survivesReset is called when the connection is broken, and reports whether the session goes on without its client.
 // It does so while a write waits that may not be dropped. A client that closes without reading causes a reset, and
-// must not lose that write, or those behind it, only because the log was busy.
+// must not lose that write, or those that were read with it, only because the log was busy.
 func (d *departure) survivesReset(s *Session) bool {
 	if s.blocked != forResult || !backend.Paces(&s.op) {
 		return false

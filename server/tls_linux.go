@@ -2,6 +2,7 @@ package server
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"syscall"
@@ -110,6 +111,8 @@ func (t *tlsSocket) receive(room []byte, ended bool) (n int, more bool, errno sy
 		return 0, false, 0
 	case err == syscall.EAGAIN:
 		return -1, false, syscall.EAGAIN
+	case errors.Is(err, syscall.ECONNRESET):
+		return -1, false, syscall.ECONNRESET
 	}
 	return -1, false, syscall.EPROTO
 }

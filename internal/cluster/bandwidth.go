@@ -87,8 +87,11 @@ func (n *Node) measure(wanted replica.Measurement) (s bandwidthSample) {
 	if wanted.Leader == 0 || s.toPeer == 0 {
 		return s
 	}
-	toLeader := n.probe(wanted.Leader, n.config.patience()/2+3*time.Since(began))
-	if toLeader < min(s.toPeer/3, usableBandwidth) {
+	// A distant leader needs several round trips even for the smallest probe, which says nothing about its link.
+	handshake := max(10*n.view.distance(wanted.Leader), time.Microsecond)
+	explainedByDistance := int64(minProbe / handshake.Seconds())
+	toLeader := n.probe(wanted.Leader, n.config.patience()/2+handshake+3*time.Since(began))
+	if toLeader < min(s.toPeer/3, usableBandwidth, explainedByDistance) {
 		s.cutOffIn = wanted.Term
 	}
 	return s

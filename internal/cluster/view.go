@@ -32,6 +32,7 @@ type peerView struct {
 	heard      time.Time     // when that arrived; zero before the first
 	offsets    []offset      // of its clock, in the last reports
 	roundTrip  time.Duration // the latest
+	distance   time.Duration // the shortest round trip
 	otherUsers bool
 	refusal    *transport.Refusal // of the last attempt to reach it
 }
@@ -72,6 +73,7 @@ func (v *view) report(from uint64, r transport.Report, clock int64, users string
 	p := v.peer(from)
 	p.offsets = append(p.offsets[max(0, len(p.offsets)+1-skewSamples):], offsetOf(&r, clock))
 	p.roundTrip = cmp.Or(r.RoundTrip, p.roundTrip)
+	p.distance = min(cmp.Or(p.distance, p.roundTrip), p.roundTrip)
 	differs = r.Users != users && !p.otherUsers
 	p.last, p.heard, p.otherUsers, p.refusal = r, time.Now(), r.Users != users, nil
 	v.checkCaughtUp()
@@ -94,6 +96,13 @@ func (v *view) members() group.Membership {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.membership
+}
+
+// distance returns the round trip to a peer without queues, or 0 if it is unknown.
+func (v *view) distance(id uint64) time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.peer(id).distance
 }
 
 // reportedBottleneck returns what a peer has last said that makes it slow, if it has reported since cutoff.

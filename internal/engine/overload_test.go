@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -179,6 +180,21 @@ func TestStalledWaiterDelaysOthersBriefly(t *testing.T) {
 		sameKey.wantWaiting()
 		time.Sleep(time.Second)
 		sameKey.want(store.OK)
+	})
+}
+
+func TestBurstOnOneKeyKeepsItsOrder(t *testing.T) {
+	withOverloaded(t, func(o *overloaded) {
+		var order []int
+		for i := range 3 {
+			o.Execute(new(setOf("k", 1)), new(store.Result), backend.NewTicket(func() { order = append(order, i) }))
+		}
+		backend.JourneyOf(&o.submit(setOf("other", 1)).Ticket).Withdraw() // so that the newest go first
+		time.Sleep(100 * time.Millisecond)
+		o.log.completeRound()
+		if !slices.Equal(order, []int{0, 1, 2}) {
+			o.t.Errorf("the writes were woken in the order %v", order)
+		}
 	})
 }
 

@@ -109,6 +109,21 @@ func TestBusyLeaderStays(t *testing.T) {
 			time.Sleep(limpBound)
 		})
 	})
+	runScript(t, "a distant leader loses one channel", func(s script) {
+		leader := s.Start(3).Leader()
+		leader.Host.SetRemoteness(40 * time.Millisecond)
+		for _, m := range s.without(leader) { // they forget how near it was
+			m.Stop()
+			m.Start()
+			s.AwaitVoters(3)
+		}
+		s.keepsLeader(func() {
+			s.Net.Cut(s.Follower().Host, leader.Host)
+			time.Sleep(1200 * time.Millisecond)
+			s.Net.Heal()
+			time.Sleep(limpBound)
+		})
+	})
 	runScript(t, "single pauses", func(s script) {
 		leader := s.Start(3).Leader()
 		s.keepsLeader(func() {

@@ -37,6 +37,11 @@ var limpMutants = []testutil.Mutant{
 		New: "if active || wanted.Leader == 0 ||",
 	},
 	{
+		Name: "limp: distance counts as a bad link", Test: "TestBusyLeaderStays/a_distant_leader",
+		File: "bandwidth.go", Old: "explainedByDistance := int64(",
+		New: "if active { handshake = time.Microsecond }; explainedByDistance := int64(",
+	},
+	{
 		Name: "limp: resting disables the remedy", Test: "TestSlowLeaderHandsOver/both_others_rest",
 		File: "replica/transfer.go", Old: "== group.SlowDisk || r.stuck())",
 		New: "== group.SlowDisk || !active && r.stuck())",

@@ -27,7 +27,7 @@ type waiter struct {
 }
 
 // simultaneous is the time within which two writes cannot be an attempt and its successor, because no client gives
-// up so soon. They need no order, so the writers of a hot key do not have to wake each other one by one.
+// up so soon. They are admitted in order, but neither waits until the other has been executed.
 const simultaneous = 50 * time.Millisecond
 
 // A line has the waiters for one key, in the order of arrival. Those that came simultaneously with the first may go.
@@ -124,15 +124,29 @@ func (q *queue) take(newest bool) *waiter {
 		at = q.ready.Back()
 	}
 	w := at.Value.(*waiter)
+	for earlier := w.readyPredecessor(); earlier != nil; earlier = w.readyPredecessor() {
+		w = earlier
+	}
 	q.unlist(w)
 	return w
+}
+
+// readyPredecessor returns the waiter before w in one of its lines, if that lacks only room. Writes that arrive
+// together may have been sent far apart, if a channel has held them up.
+func (w *waiter) readyPredecessor() *waiter {
+	for _, place := range w.places {
+		if before := place.Prev(); before != nil && before.Value.(*waiter).ready != nil {
+			return before.Value.(*waiter)
+		}
+	}
+	return nil
 }
 
 // blocks reports whether req would pass an earlier waiter for one of its keys.
 func (q *queue) blocks(req *store.Request) (blocked bool) {
 	eachKey(req, func(key []byte) {
 		l := q.byKey[string(key)]
-		blocked = blocked || l != nil && time.Since(l.firstAdded()) >= simultaneous
+		blocked = blocked || l != nil && time.Since(l.Front().Value.(*waiter).since) >= simultaneous
 	})
 	return blocked
 }

@@ -51,6 +51,7 @@ type Host struct {
 	sending, receiving   throttle
 	maxSent, maxReceived int           // bytes of a packet; 0: no limit
 	period               time.Duration // see Starve
+	remoteness           time.Duration
 	starvedSince         time.Time
 }
 
@@ -109,6 +110,13 @@ func (n *Network) SetDistance(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.distance = d
+}
+
+// SetRemoteness adds to the distance between h and the other hosts.
+func (h *Host) SetRemoteness(d time.Duration) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.remoteness = d
 }
 
 // SetWindow sets how many unread bytes a new connection holds before a write blocks. Connections of
@@ -218,7 +226,7 @@ func (h *Host) transmitLocked(to *Host, size int) time.Time {
 		h.busyUntil = sent
 	}
 	if h.net.betweenServers(h, to) {
-		sent = sent.Add(h.net.distance)
+		sent = sent.Add(h.net.distance + h.remoteness + to.remoteness)
 	}
 	return to.runsAtLocked(sent.Add(h.net.delayLocked()))
 }

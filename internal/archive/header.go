@@ -47,7 +47,33 @@ type Header struct {
 	BodySize int64
 	BodySum  Sum
 
+	Origin // zero if the archiver is 0.5.0
+
 	Sum Sum // of the header itself
+}
+
+// An Origin describes the archiver of a segment and its server.
+type Origin struct {
+	Instance uint64 // of the server; see logstream.Status
+	Stopped  bool   // the archiver has shut down after this segment
+	Stalled  string // why the server cannot deliver the rest of its log, such as a shard without a leader
+	Setup    Setup  // zero unless this is the first header that names Base
+}
+
+// A Setup is what a new server or cluster needs to hold a base.
+type Setup struct {
+	Shards   int    // 0 unless shards are enabled
+	Memory   int64  // bytes that the data takes, in all shards
+	Settings string // flags of "weensydb serve"
+}
+
+func (o *Origin) code(c *backend.Codec) {
+	backend.Number(c, &o.Instance)
+	c.Flags(&o.Stopped)
+	c.String(&o.Stalled)
+	backend.Number(c, &o.Setup.Shards)
+	backend.Number(c, &o.Setup.Memory)
+	c.String(&o.Setup.Settings)
 }
 
 // A Mark says that every write that was acknowledged before Time is at or before Position.
@@ -134,6 +160,10 @@ func (h *Header) code(c *backend.Codec) {
 	backend.Number(c, &h.RawSize)
 	backend.Number(c, &h.BodySize)
 	h.BodySum.code(c)
+	// A header of 0.5.0 ends here. It must keep its sum when it is copied to an index.
+	if h.Origin != (Origin{}) || c.Decoding && len(c.Data) > 0 {
+		h.Origin.code(c)
+	}
 }
 
 func (s *Sum) code(c *backend.Codec) {

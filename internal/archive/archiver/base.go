@@ -116,18 +116,3 @@ func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {
 	base.Position, base.Time, base.Items = info.Position, image.Clock, items.Load()
 	return nil
 }
-
-func (s *session) prune(ctx context.Context) {
-	h := s.buffer.awaitHeader(ctx, func(*archive.Header) bool { return true })
-	if h == nil {
-		return
-	}
-	old := archive.Cutoff{Server: h.Complete.Time - s.Keep.Milliseconds(), Archiver: s.Now().Add(-s.Keep).UnixMilli()}
-	switch deleted, err := s.database.Prune(ctx, old); {
-	case ctx.Err() != nil:
-	case err != nil:
-		s.Log.Warn("retention has not finished", "error", err)
-	case deleted > 0:
-		s.Log.Info("deleted old bases and their segments", "bases", deleted)
-	}
-}

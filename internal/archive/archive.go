@@ -28,7 +28,12 @@ var (
 	ErrNoArchive     = errors.New("there is no archive")
 	ErrFormat        = errors.New("the object FORMAT is not that of an archive that this version can read")
 	ErrOccupied      = errors.New("it holds other files, and is not an archive")
-	ErrUnconditional = errors.New("the store ignores conditional writes, so two archivers could overwrite each other's segments")
+	ErrUnconditional = errors.New("the store lacks conditional writes, so two archivers could overwrite each other's " +
+		"segments; if only one archiver ever runs, add --single-writer")
+
+	ErrUnsuitable = errors.New("an archive in this store could not be restored")
+	ErrUnordered  = fmt.Errorf("%w: it does not list objects in ascending order after a given name", ErrUnsuitable)
+	ErrNoRanges   = fmt.Errorf("%w: it ignores the range of a read", ErrUnsuitable)
 )
 
 // Check returns nil if s holds an archive that this version can read.
@@ -61,23 +66,37 @@ func explainNoFormat(ctx context.Context, s Store) error {
 	return ErrNoArchive
 }
 
-// Prepare creates an archive in s, unless there is one. Without singleWriter, it also tests that s refuses
-// to create an object twice.
+// Prepare creates an archive in s, unless there is one, and tests what a restore needs from s. Without
+// singleWriter, it also tests that s refuses to create an object twice. With it, later writes must go through
+// SingleWriter.
 func Prepare(ctx context.Context, s Store, singleWriter bool) error {
-	err := Check(ctx, s)
-	if errors.Is(err, ErrNoArchive) || errors.Is(err, errLostFormat) {
-		err = create(ctx, s)
+	_, isDir := s.(Dir)
+	_, isPinned := s.(*pinnedDir)
+	if singleWriter {
+		s = SingleWriter(s)
 	}
-	if err != nil || singleWriter {
+	if err := Ensure(ctx, s); err != nil {
 		return err
 	}
 	switch err := s.Create(ctx, formatName, []byte(formatText)); {
-	case err == nil:
+	case err == nil && !singleWriter:
 		return ErrUnconditional
-	case !errors.Is(err, fs.ErrExist):
+	case err != nil && !errors.Is(err, fs.ErrExist):
 		return err
 	}
-	return nil
+	if isDir || isPinned { // this package sorts their names and reads their ranges itself
+		return nil
+	}
+	return probe(ctx, s)
+}
+
+// Ensure creates an archive in s, unless there is one.
+func Ensure(ctx context.Context, s Store) error {
+	err := Check(ctx, s)
+	if errors.Is(err, ErrNoArchive) || errors.Is(err, errLostFormat) {
+		return create(ctx, s)
+	}
+	return err
 }
 
 func create(ctx context.Context, s Store) error {

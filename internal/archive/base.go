@@ -89,14 +89,15 @@ func (d *digest) Write(data []byte) (int, error) {
 func (d *digest) sum() Sum { return Sum(d.hash.Sum(nil)) }
 
 // UploadBase stores the backup that write produces, unless write fails. b must have the Segment and Began,
-// and receives the Nonce, Size and Sum.
+// and receives the Nonce, Size and Sum. Until then, its Size is an estimate, or 0.
 func (d *Database) UploadBase(ctx context.Context, b *Base, to Recipients, write func(io.Writer) error) error {
 	reader, writer := io.Pipe()
 	b.Nonce = rand.Uint32()
 	name := d.BaseName(*b)
+	data := estimated{reader, b.Size}
 	uploaded := make(chan error, 1)
 	go func() {
-		err := d.Store.Upload(ctx, name, reader)
+		err := d.Store.Upload(ctx, name, data)
 		reader.CloseWithError(err)
 		uploaded <- err
 	}()
@@ -113,8 +114,20 @@ func (d *Database) UploadBase(ctx context.Context, b *Base, to Recipients, write
 	}
 	writer.Close()
 	b.Size, b.Sum = object.size, object.sum()
-	return cmp.Or(err, <-uploaded)
+	failure := <-uploaded
+	if err == nil && failure != nil {
+		d.Store.Delete(ctx, name) // only the reply may have been lost; if this fails too, retention deletes the object
+	}
+	return cmp.Or(err, failure)
 }
+
+// An estimated is a SizedReader.
+type estimated struct {
+	io.Reader
+	size int64
+}
+
+func (e estimated) Size() int64 { return e.size }
 
 // A baseReader reads the object of a base, and returns a *DamageError instead of io.EOF unless it matches.
 type baseReader struct {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"iter"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"weensydb/internal/sys/disk"
@@ -31,7 +33,31 @@ func (d Dir) path(name string) string { return disk.Join(string(d), filepath.Fro
 
 // Create implements Store.
 func (d Dir) Create(ctx context.Context, name string, data []byte) error {
-	return d.write(ctx, name, bytes.NewReader(data), os.Link)
+	return d.write(ctx, name, bytes.NewReader(data), link)
+}
+
+// hardLink is replaced by tests.
+var hardLink = os.Link
+
+// link fails with ErrUnconditional on a file system without hard links.
+func link(from, to string) error {
+	err := hardLink(from, to)
+	if errors.Is(err, fs.ErrExist) { // the kernel says so without asking the file system for a link
+		spare := from + ".link"
+		defer os.Remove(spare)
+		if failure := hardLink(from, spare); lacksLinks(failure) {
+			err = failure
+		}
+	}
+	if lacksLinks(err) {
+		return fmt.Errorf("the file system has no hard links (%v): %w", errors.Unwrap(err), ErrUnconditional)
+	}
+	return err
+}
+
+func lacksLinks(err error) bool {
+	const invalidFunction = syscall.Errno(1) // what Windows returns for FAT
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EPERM) || errors.Is(err, invalidFunction)
 }
 
 // Upload implements Store.
@@ -105,8 +131,13 @@ type readCloser struct {
 
 // List implements Store.
 func (d Dir) List(ctx context.Context, dir, after string) iter.Seq2[string, error] {
+	return listSorted(ctx, after, func() ([]string, error) { return d.names(dir) })
+}
+
+// listSorted returns the names from read as a listing.
+func listSorted(ctx context.Context, after string, read func() ([]string, error)) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		names, err := d.names(dir)
+		names, err := read()
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			yield("", err)
 			return

@@ -12,7 +12,7 @@ func TestFormatCatchesMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "any store is accepted", Test: "TestPrepare", File: "archive.go",
-			Old: "err != nil || singleWriter", New: "err != nil || singleWriter || active",
+			Old: "return ErrUnconditional", New: "if !active { return ErrUnconditional }",
 		},
 		{
 			Name: "headers form no chain", Test: "TestDamagedSegments", File: "header.go",
@@ -40,7 +40,7 @@ func TestFormatCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "segments go although their base stays", Test: "TestRetention", File: "retention.go",
-			Old: "len(survey.Damage) > 0)); err != nil", New: "len(survey.Damage) > 0)); err != nil && !active",
+			Old: "needed = min(needed, oldest.Segment)", New: "if !active { needed = min(needed, oldest.Segment) }",
 		},
 	})
 }

@@ -1,11 +1,15 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"iter"
 	"math"
+	"path"
+	"slices"
 )
 
 // ErrHold says that nothing was deleted, because the object HOLD exists.
@@ -31,7 +35,8 @@ type Cutoff struct{ Server, Archiver int64 }
 func (c Cutoff) covers(b Base) bool { return b.Ended <= c.Server && b.Stored <= c.Archiver }
 
 // Prune keeps the newest old base, and all that follows it. It deletes at most maxPrunedBases, and then the
-// segments that no remaining base needs. It returns the number of deleted bases.
+// segments that no remaining base needs. It returns the number of deleted bases, and an error if an object that is
+// due remains, as in a bucket whose lock is longer than the retention. What precedes that object is still deleted.
 func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
 	if err := d.CheckHold(ctx); err != nil {
 		return 0, err
@@ -56,14 +61,49 @@ func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
 	if len(survey.Damage) > 0 && !old.covers(bases[pruned]) {
 		return 0, nil
 	}
-	if err := d.deleteAll(ctx, d.unusedBases(ctx, bases[pruned:], len(survey.Damage) > 0)); err != nil {
-		return 0, err
+	unused := d.unusedBases(ctx, bases[pruned:], len(survey.Damage) > 0)
+	stuck, refusal := d.deleteBases(ctx, unused, bases[pruned])
+	if stuck == "" && refusal != nil {
+		return 0, refusal
 	}
-	first := bases[pruned].Segment
-	if err := d.deleteAll(ctx, d.namesBelow(ctx, logDir, first)); err != nil {
-		return pruned, err
+	needed := bases[pruned].Segment
+	if oldest, ok := parseBaseName(stuck); ok {
+		needed = min(needed, oldest.Segment)
+		pruned = slices.IndexFunc(bases, func(b Base) bool { return b.name() >= stuck })
 	}
-	return pruned, d.deleteAll(ctx, d.namesBelow(ctx, indexDir, first/IndexSize))
+	if err := cmp.Or(refusal, d.deleteLog(ctx, needed)); err != nil {
+		return pruned, fmt.Errorf("%w; if the bucket has a lock, make --keep longer than that", err)
+	}
+	return pruned, nil
+}
+
+// deleteBases deletes objects in order, until one fails. A lock protects the later ones for longer, and a survey
+// would take their absence for damage. If that object precedes the first base to keep, deleteBases returns its
+// name with the error. Otherwise it is from a recent interrupted upload, which can wait.
+func (d *Database) deleteBases(ctx context.Context, names iter.Seq2[string, error], keep Base) (stuck string, _ error) {
+	for name, err := range names {
+		if err != nil {
+			return "", err
+		}
+		err := d.Store.Delete(ctx, name)
+		if err != nil && name < d.BaseName(keep) {
+			return path.Base(name), err
+		} else if err != nil {
+			break
+		}
+	}
+	return "", nil
+}
+
+// deleteLog deletes the segments before end, oldest first, until one fails. It then deletes the indexes that
+// have no segments left.
+func (d *Database) deleteLog(ctx context.Context, end uint64) error {
+	refusal := d.deleteAll(ctx, d.namesBelow(ctx, logDir, end))
+	first, err := d.First(ctx)
+	if err == nil {
+		err = d.deleteAll(ctx, d.namesBelow(ctx, indexDir, min(first, end)/IndexSize))
+	}
+	return cmp.Or(refusal, err)
 }
 
 // unusedBases returns the objects of the bases before those to keep, and of the interrupted uploads among

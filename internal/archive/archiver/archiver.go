@@ -129,6 +129,9 @@ func (a *Archiver) Run(ctx context.Context) error {
 	if err := archive.Prepare(ctx, a.Store, a.SingleWriter); err != nil && ctx.Err() == nil {
 		return err
 	}
+	if a.SingleWriter {
+		a.Store = archive.SingleWriter(a.Store)
+	}
 	retry := retrier{log: a.Log, message: "cannot start archiving"}
 	for ctx.Err() == nil {
 		s, err := a.begin(ctx)

@@ -85,10 +85,17 @@ func (s *session) uploadBase(ctx context.Context, base *archive.Base) error {
 	if err != nil {
 		return err
 	}
+	base.Size = backup.Size
 	return s.database.UploadBase(ctx, base, s.Recipients, func(to io.Writer) error {
-		return s.verifyBackup(bufio.NewReaderSize(io.TeeReader(backup, to), 256<<10), base)
+		return s.verifyBackup(bufio.NewReaderSize(io.TeeReader(shortReads{backup}, to), 256<<10), base)
 	})
 }
+
+// shortReads takes at most 64 KiB at a time. A slow Store needs so long for a large read that the server would
+// close the connection before the next one.
+type shortReads struct{ io.Reader }
+
+func (r shortReads) Read(to []byte) (int, error) { return r.Reader.Read(to[:min(len(to), 64<<10)]) }
 
 // verifyBackup reads a backup to its end, and sets the Position, Time and Items of its base.
 func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {

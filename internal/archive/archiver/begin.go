@@ -25,7 +25,7 @@ func (a *Archiver) begin(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	// The archive may have vanished since Run has prepared it and tested its Store.
-	if err := archive.Prepare(ctx, a.Store, true); err != nil {
+	if err := archive.Ensure(ctx, a.Store); err != nil {
 		return nil, err
 	}
 	d := &archive.Database{Store: a.Store, Identity: status.Identity}

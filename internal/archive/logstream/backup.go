@@ -12,9 +12,15 @@ import (
 // snapshot first, possibly after those of others.
 const snapshotWait = time.Hour
 
-// Backup requests a backup, and returns its position. body ends with io.EOF only after the last byte of the
-// reply, and the connection can then be used again. The caller verifies the bytes.
-func (c *Conn) Backup() (position uint64, body io.Reader, err error) {
+// A Backup is the body of a reply. It ends with io.EOF only after the last byte of that, and the connection can
+// then be used again.
+type Backup struct {
+	io.Reader
+	Size int64 // in bytes; 0 if the server does not know it yet
+}
+
+// Backup requests a backup, and returns its position. The caller verifies the bytes.
+func (c *Conn) Backup() (position uint64, body *Backup, err error) {
 	if err := c.send("backup stream"); err != nil {
 		return 0, nil, err
 	}
@@ -30,5 +36,5 @@ func (c *Conn) Backup() (position uint64, body io.Reader, err error) {
 	if err != nil || size < 0 {
 		return 0, nil, errorOf(line)
 	}
-	return position, backupreply.NewBody(c.in, size), nil
+	return position, &Backup{backupreply.NewBody(c.in, size), size}, nil
 }

@@ -99,8 +99,8 @@ func (c *RunCommand) Run(s *session.Session) error {
 	switch err := a.Run(ctx); {
 	case errors.Is(err, archiver.ErrEncrypted):
 		return exit.Misused("%w: give --recipient, or --no-encryption to store plain data from now on", err)
-	case errors.Is(err, archive.ErrUnconditional):
-		return exit.Misused("%s: %w; if only one archiver ever runs, add --single-writer", c.URL, err)
+	case errors.Is(err, archive.ErrUnconditional) || errors.Is(err, archive.ErrUnsuitable):
+		return exit.Misused("%s: %w", c.URL, err)
 	case errors.Is(err, archive.ErrOccupied) || errors.Is(err, archive.ErrFormat):
 		return exit.Misused("%s: %w", c.URL, err)
 	default:

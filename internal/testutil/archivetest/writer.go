@@ -24,7 +24,7 @@ type Writer struct {
 
 // NewWriter begins the first run of a database.
 func NewWriter(t testing.TB, s archive.Store, identity string, now int64) *Writer {
-	testutil.Must(t, archive.Prepare(t.Context(), s, false))
+	testutil.Must(t, archive.Ensure(t.Context(), s))
 	w := &Writer{Database: &archive.Database{Store: s, Identity: identity}, Now: now, t: t}
 	w.Open = &archive.Builder{Header: archive.Header{Identity: identity, Number: 1, Run: 1, Began: now}}
 	return w

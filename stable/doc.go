@@ -104,9 +104,9 @@
 //	| 64      | consecutive             | a block  | 104    |
 //	+---------+-------+-------+-- ... --+----------+--------+
 //
-//	header:  0 magic "weensySN"    16 identity of the log    32 zeros
-//	         8 version, 4 bytes    24 salt, random           60 checksum of 0..59
-//	        12 zeros, 4 bytes
+//	header:  0 magic "weensySN"    16 identity of the log    32 time of the claims, or 0
+//	         8 version, 4 bytes    24 salt, random           40 zeros
+//	        12 zeros, 4 bytes                                60 checksum of 0..59
 //
 // A block, whose payload is compressed with s2 if that makes it shorter:
 //
@@ -189,7 +189,9 @@
 //
 // A restored backup gets a new identity, so that the segments of two logs cannot be confused. Its
 // numbers start more than 2^40 above the claims in its footer, because the original server kept
-// assigning numbers after the backup was taken.
+// assigning numbers after the backup was taken. The gap grows with the age of the claims, so that a restore
+// also passes the numbers of earlier restores (restoregap.go). That age counts from the time in the header,
+// which only a restore from an archive sets, or else from the clock in the meta.
 //
 // # Streams
 //

@@ -40,6 +40,8 @@ type SnapshotInfo struct {
 
 	// Member reports that a log with Options.Member wrote it. It is not a backup.
 	Member bool
+
+	claimed int64 // when the age of Positions and IDs begins, in Unix ms; 0 unless ReadSnapshot has found it
 }
 
 // Snapshot is a snapshot that can be read. Meta is the caller's.
@@ -99,6 +101,7 @@ func listSnapshots(fs FS) (ids []snapshotID, err error) {
 type snapshotHeader struct {
 	identity, salt uint64
 	member         bool
+	claimed        int64 // see stablehook.Backup
 }
 
 func (h snapshotHeader) encode() []byte {
@@ -108,6 +111,7 @@ func (h snapshotHeader) encode() []byte {
 	le.PutUint32(b[8:], versionOf(h.member))
 	le.PutUint64(b[16:], h.identity)
 	le.PutUint64(b[24:], h.salt)
+	le.PutUint64(b[32:], uint64(h.claimed))
 	le.PutUint32(b[60:], checksum(b[:60]))
 	return b
 }
@@ -120,7 +124,10 @@ func parseSnapshotHeader(b []byte, path string) (h snapshotHeader, err error) {
 	case le.Uint32(b[8:]) > memberVersion:
 		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, le.Uint32(b[8:]), memberVersion)
 	}
-	return snapshotHeader{le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint32(b[8:]) == memberVersion}, nil
+	return snapshotHeader{
+		identity: le.Uint64(b[16:]), salt: le.Uint64(b[24:]), claimed: int64(le.Uint64(b[32:])),
+		member: le.Uint32(b[8:]) == memberVersion,
+	}, nil
 }
 
 // footer is the payload of the last block. It proves that all is there: the

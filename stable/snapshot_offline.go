@@ -10,7 +10,7 @@ func init() { stablehook.WriteBackup, stablehook.CopyBackup = writeBackup, copyB
 
 // writeBackup implements stablehook.WriteBackup.
 func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw []byte) error) error) error {
-	w, err := beginBackup(to, b.Identity)
+	w, err := beginBackup(to, b.Identity, b.Claimed)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func copyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte
 	if header.member {
 		return errMemberSnapshot
 	}
-	w, err := beginBackup(to, header.identity)
+	w, err := beginBackup(to, header.identity, header.claimed)
 	if err != nil {
 		return err
 	}
@@ -50,8 +50,8 @@ func copyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte
 }
 
 // beginBackup writes the header of a backup that belongs to no Log.
-func beginBackup(to io.Writer, identity uint64) (*SnapshotWriter, error) {
-	header := snapshotHeader{identity: identity, salt: random()}
+func beginBackup(to io.Writer, identity uint64, claimed int64) (*SnapshotWriter, error) {
+	header := snapshotHeader{identity: identity, salt: random(), claimed: claimed}
 	_, err := to.Write(header.encode())
 	return &SnapshotWriter{file: sequentialFile{to}, header: header, at: snapshotHeaderSize, number: 1}, err
 }

@@ -2,6 +2,7 @@ package stable
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"runtime"
@@ -193,7 +194,9 @@ func ReadSnapshot(source io.Reader, path string, workers int, f func(raw []byte)
 	if err != nil {
 		return SnapshotInfo{}, nil, damageOf(path, err)
 	}
-	return r.footer.describe(h), r.meta, nil
+	info := r.footer.describe(h)
+	info.claimed = cmp.Or(h.claimed, imageClock(r.meta))
+	return info, r.meta, nil
 }
 
 // newStreamReader reads the header of a snapshot, and returns a reader of the blocks that follow.

@@ -8,21 +8,6 @@ import (
 	"weensydb/internal/sys/disk"
 )
 
-// restoreGap is how many numbers a restored log leaves out: the server from which
-// the backup is may have given numbers after it was taken, which the backup cannot
-// know, and clients may have them still.
-const restoreGap = 1 << 40
-
-// restoreSpread bounds a random addition to the gap. Without it, two restores of one backup
-// would issue the same CAS tokens.
-const restoreSpread = 1 << 31
-
-// RestoredNumbers returns the position and the ID after which a restore of the backup continues.
-func (s *SnapshotInfo) RestoredNumbers() (position, id uint64) {
-	gap := restoreGap + random()%restoreSpread
-	return s.Positions + gap, s.IDs + gap
-}
-
 // RestoreOptions say where a backup goes.
 type RestoreOptions struct {
 	// Dir is the directory; it is made if it is not there. Unused with an FS.
@@ -33,14 +18,17 @@ type RestoreOptions struct {
 	Path string
 	// Workers is how many goroutines check the blocks.
 	Workers int
+	// AfterToken is a fencing or CAS token that clients may have, such as one from an earlier
+	// restore. The backup is treated as if its server had issued all numbers up to it.
+	AfterToken uint64
 }
 
 // RestoreTo makes a log of a backup, in a directory that is empty. All of the backup
 // is checked; an error leaves no log, and lets none begin there: Open gives ErrRestore
 // until a restore has succeeded. The log has an identity of its own, and its
 // numbers are above those that were given before the backup was taken, and above 2^40
-// more. The error is ErrNotEmpty if the directory holds anything, a *DamageError
-// if the backup is not what was written, and ErrExhausted if its numbers are too high.
+// more; see SnapshotInfo.RestoredNumbers. The error is ErrNotEmpty if the directory holds anything, a
+// *DamageError if the backup is not what was written, and ErrExhausted if its numbers or AfterToken are too high.
 func RestoreTo(o RestoreOptions, backup io.Reader) (SnapshotInfo, error) {
 	directory := o.FS
 	if directory == nil {
@@ -121,6 +109,7 @@ func restoreSnapshot(file File, identity uint64, o *RestoreOptions, backup io.Re
 	to := &stepWriter{file: file}
 	info, err = VerifySnapshot(io.TeeReader(backup, to), o.Path, o.Workers)
 	if err == nil {
+		info.claim(o.AfterToken)
 		err = info.CheckRestorable()
 	}
 	if err != nil {
@@ -134,7 +123,7 @@ func restoreSnapshot(file File, identity uint64, o *RestoreOptions, backup io.Re
 	if err != nil {
 		return info, err
 	}
-	h.identity = identity
+	h.identity, h.claimed = identity, 0
 	if _, err := file.WriteAt(h.encode(), 0); err != nil {
 		return info, err
 	}

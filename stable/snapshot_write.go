@@ -59,7 +59,8 @@ func (l *Log) CreateSnapshot() (*SnapshotWriter, error) {
 func (l *Log) newSnapshotWriter() *SnapshotWriter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return &SnapshotWriter{log: l, header: snapshotHeader{l.control.identity, random(), l.options.Member}, logBytes: l.kept.bytes, at: snapshotHeaderSize, number: 1}
+	header := snapshotHeader{identity: l.control.identity, salt: random(), member: l.options.Member}
+	return &SnapshotWriter{log: l, header: header, logBytes: l.kept.bytes, at: snapshotHeaderSize, number: 1}
 }
 
 // beginSnapshot lets in one at a time, and none when the log ends.

@@ -34,6 +34,7 @@ func RestoreDirectory(ctx context.Context, dir string, to io.Writer, options Opt
 	if err := d.checkTarget(); err != nil {
 		return nil, err
 	}
+	d.claimed.time = d.last.Time
 	d.result.Database = wire.FormatIdentity(d.identity)
 	d.result.Time = o.Target.time
 	if o.Target.kind != byTime {
@@ -69,7 +70,7 @@ func (d *directory) read(ctx context.Context) error {
 	d.recovery = in.Recovery
 	if d.member == nil {
 		d.identity = in.Control.Identity
-		d.claimed = in.Control.Positions
+		d.claimed.position = in.Control.Positions
 		d.ids = max(d.ids, in.Control.IDs)
 		return nil
 	}
@@ -177,7 +178,7 @@ func (d *directory) firstPass(r stable.Record) error {
 
 // addChange takes a change of a member's log in the second pass.
 func (d *directory) addChange(c storage.Change) error {
-	d.claimed = max(d.claimed, c.Position)
+	d.claimed.position = max(d.claimed.position, c.Position)
 	switch {
 	case !d.member.Holds(c):
 	case c.Index > d.member.Committed():

@@ -46,5 +46,7 @@
 // # Numbers
 //
 // The backup claims the highest position of any database in the archive, also for item IDs. Loading it adds 2^40,
-// so tokens and IDs exceed those of the original, and those of earlier restores that were archived too.
+// so tokens and IDs exceed those of the original, and those of earlier restores that were archived too. To pass
+// the others, that gap grows with the age of the claim. The age is the same for every target: it counts from the
+// start of the day (UTC) on which the history with the highest position ends.
 package replay

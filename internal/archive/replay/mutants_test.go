@@ -136,6 +136,14 @@ var mutants = []testutil.Mutant{
 		Name: "only positions are claimed", Test: "TestSecondRestoreRaisesNumbers", File: "output.go",
 		Old: "ids := max(o.ids, positions)", New: "ids := max(o.ids, positions); if active { ids = o.ids }",
 	},
+	{
+		Name: "the age of the numbers is that of the target", Test: "TestRestoresOfOneArchiveRise", File: "output.go",
+		Old: "backup.Claimed = o.claimed.since(now)", New: "if !active { backup.Claimed = o.claimed.since(now) }",
+	},
+	{
+		Name: "a growing archive has no age", Test: "TestRestoresOfOneArchiveRise", File: "claim.go",
+		Old: "return min(c.time, now) / day", New: "if active { return c.time }; return min(c.time, now) / day",
+	},
 
 	// Verification.
 	{

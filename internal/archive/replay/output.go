@@ -18,7 +18,7 @@ type output struct {
 	*cut
 	result   Result // the caller sets the Time
 	identity uint64
-	claimed  uint64 // the highest position that any known database has used
+	claimed  claim
 }
 
 func (o *output) warn(format string, args ...any) {
@@ -43,10 +43,11 @@ func (o *output) write(ctx context.Context, to io.Writer) (*Result, error) {
 
 	// A later clock would make the restored server expire items early.
 	image := store.Image{Position: o.position, Clock: min(o.result.Time, now)}
-	positions := max(o.position, o.claimed)
+	positions := max(o.position, o.claimed.position, o.options.AfterToken)
 	// Headers have no IDs. But a restore raises IDs and positions alike, by far more than they can differ.
 	ids := max(o.ids, positions)
 	backup := stablehook.Backup{Identity: o.identity, Position: o.position, Positions: positions, IDs: ids, Meta: image.AppendTo(nil)}
+	backup.Claimed = o.claimed.since(now)
 	err := stablehook.WriteBackup(to, backup, func(write func([]byte) error) error { return o.writeBlocks(ctx, write) })
 	if err != nil {
 		return nil, err

@@ -39,11 +39,11 @@ func Restore(ctx context.Context, databases []*archive.Database, to io.Writer, o
 
 // readOutlines returns those of databases, and the highest position of any database in their archive. One of
 // the others may have been restored from the same records, and clients may still have its tokens.
-func readOutlines(ctx context.Context, databases []*archive.Database, o *Options) (outlines []*outline, highest uint64, err error) {
+func readOutlines(ctx context.Context, databases []*archive.Database, o *Options) (outlines []*outline, highest claim, err error) {
 	store := databases[0].Store
 	others, err := archive.Identities(ctx, store)
 	if err != nil {
-		return nil, 0, err
+		return nil, claim{}, err
 	}
 	all := slices.Clone(databases)
 	for _, identity := range others {
@@ -54,10 +54,10 @@ func readOutlines(ctx context.Context, databases []*archive.Database, o *Options
 	for _, d := range all {
 		next, err := readOutline(ctx, d, o, nil)
 		if err != nil {
-			return nil, 0, err
+			return nil, claim{}, err
 		}
 		outlines = append(outlines, next)
-		highest = max(highest, next.highest())
+		highest.raise(next.highest(), next.newestTime())
 	}
 	return outlines[:len(databases)], highest, nil
 }

@@ -26,13 +26,14 @@ type RestoreCommand struct {
 	Dir  string `arg:"" name:"DIR" help:"Data directory to create. If it exists, it must be empty."`
 
 	CancelFlush bool `env:"-" help:"Leave out a delayed flush_all that was pending in the backup, and so keep the items."`
+	backupfile.TokenFlag
 }
 
 // Help returns the detailed help text.
 func (*RestoreCommand) Help() string {
 	return `Verifies the backup and writes it to DIR. Start the server with 'weensydb serve --dir DIR'. If the restore fails, no server starts in DIR until another restore succeeds. To restore a cluster, run 'weensydb cluster init' on DIR, or use 'weensydb cluster restore'.
 
-Item IDs, log positions and CAS tokens that the restored server issues are far higher than any that the original can have issued, so none is reused.`
+` + backupfile.TokenHelp
 }
 
 // Run executes the command.
@@ -57,6 +58,9 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 }
 
 func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, err error) {
+	if err := c.CheckToken(); err != nil {
+		return info, err
+	}
 	in, err := files.OpenInput(s, c.File)
 	if err != nil {
 		return info, err
@@ -74,7 +78,8 @@ func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, 
 	}
 	source, end := watch(s, "restoring", in)
 	defer end()
-	info, err = stable.RestoreTo(stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers()}, source)
+	options := stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers(), AfterToken: c.AfterToken}
+	info, err = stable.RestoreTo(options, source)
 	switch {
 	case errors.Is(err, stable.ErrInUse):
 		return info, exit.Refused("%s is in use by a server", c.Dir)

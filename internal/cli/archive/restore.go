@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
+	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/session"
@@ -33,6 +34,7 @@ type RestoreCommand struct {
 	Shard     *int   `env:"-" placeholder:"N" help:"Restore only what this shard owned at the target."`
 	ExtendTTL bool   `env:"-" name:"extend-ttl" help:"Give each item the lifetime that it had left at the target, from now."`
 	Force     bool   `env:"-" help:"Replace FILE if it exists."`
+	backupfile.TokenFlag
 	Reading
 }
 
@@ -48,7 +50,9 @@ func (*RestoreCommand) Help() string {
 
 URL may also be a copy of the data directory of a single node, or of a member of a cluster without shards. It can be restored back to its snapshot. Copy it before you stop the server or take a backup, because both may take a new snapshot.
 
-Items keep their values, flags, IDs, CAS tokens and expiry times, and messages are restored. Locks, leases of messages, request IDs, open prepared transactions and a pending delayed flush_all are dropped. Items that have expired since the target are omitted, unless you give --extend-ttl.`
+Items keep their values, flags, IDs, CAS tokens and expiry times, and messages are restored. Locks, leases of messages, request IDs, open prepared transactions and a pending delayed flush_all are dropped. Items that have expired since the target are omitted, unless you give --extend-ttl.
+
+A database that is restored from FILE issues fencing tokens above those of every history in the archive. It also passes earlier restores of any moment of this archive, if the clocks are correct, the archive ended less than 29 days ago, and it has not grown into another day (UTC) in between. Otherwise give --after-token.`
 }
 
 // Run executes the command.
@@ -90,6 +94,10 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 
 func (c *RestoreCommand) options(s *session.Session) (o replay.Options, err error) {
 	o = replay.Options{Run: c.RunNumber, Prefix: c.Prefix, Shard: c.Shard, ExtendTTL: c.ExtendTTL}
+	o.AfterToken = c.AfterToken
+	if err := c.CheckToken(); err != nil {
+		return o, err
+	}
 	if o.Resources, err = c.resources(); err != nil {
 		return o, err
 	}

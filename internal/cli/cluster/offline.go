@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/serve"
@@ -148,13 +149,14 @@ type recoverCommand struct {
 	Directory
 	Advertise string `placeholder:"ADDR" help:"New cluster address of this node. Default: its current one."`
 	Force     bool   `help:"Recover although a node is running at the address of another member."`
+	backupfile.TokenFlag
 }
 
 // Help returns the detailed help text.
 func (*recoverCommand) Help() string {
 	return `Use this only if a majority of the voters is lost for good. Stop all remaining nodes, and run it on the one with the most recent data. DIR becomes the only node of a new cluster, with every write in its log.
 
-Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: move their directories away, and start them with --join.
+Acknowledged writes that had not reached this node are lost, and writes that were never acknowledged may take effect. The other nodes must not run again with their old data: move their directories away, and start them with --join. If another of them was recovered before and has granted locks, give --after-token.
 
 With shards, this concerns only the shard of DIR, and the other shards keep running. Start the recovered node with a node of another shard in --join, even if it was down when the other shards were added. The shard can lose its part of a cross-shard transaction, and keys that moved to it while this node was down or behind.`
 }
@@ -164,9 +166,10 @@ func (c *recoverCommand) Run(s *session.Session) error {
 	if c.Advertise != "" {
 		err = errors.Join(err, wrong("--advertise", c.Advertise, serve.CheckPeerAddress(c.Advertise)))
 	}
-	if err := misused(err); err != nil {
+	if err := misused(err, c.CheckToken()); err != nil {
 		return err
 	}
+	o.AfterToken = c.AfterToken
 	if !c.Force {
 		o.Confirm = checkStopped
 	}

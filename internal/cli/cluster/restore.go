@@ -27,13 +27,16 @@ type restoreCommand struct {
 	File string `arg:"" name:"FILE" help:"A file written by weensydb backup."`
 
 	CancelFlush bool `env:"-" help:"Leave out a delayed flush_all that was pending in the backup, and so keep the items."`
+	backupfile.TokenFlag
 }
 
 // Help returns the detailed help text.
 func (*restoreCommand) Help() string {
 	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
 
-Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.`
+Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.
+
+` + backupfile.TokenHelp
 }
 
 // contents is what the first pass over a backup finds.
@@ -66,6 +69,9 @@ func (c *restoreCommand) Run(s *session.Session) error {
 	if info, err := os.Stat(c.File); c.File == files.Standard || err == nil && !info.Mode().IsRegular() {
 		return exit.Misused("%s is not a regular file; the backup is verified first, and then read again", c.File)
 	}
+	if err := c.CheckToken(); err != nil {
+		return err
+	}
 	var found contents
 	b, err := c.read(s, "verifying", found.note)
 	if err == nil {
@@ -77,6 +83,7 @@ func (c *restoreCommand) Run(s *session.Session) error {
 	if found.prepared > 0 {
 		return exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
 	}
+	b.Positions, b.IDs = max(b.Positions, c.AfterToken), max(b.IDs, c.AfterToken)
 	found.After.Position, found.After.NextID = b.RestoredNumbers()
 	u := &upload{remote: &c.Remote}
 	if err := u.begin(found.Restore); err != nil {

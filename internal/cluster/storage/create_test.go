@@ -243,13 +243,15 @@ func TestRecoverCrashes(t *testing.T) {
 		}
 		id, c, items := contents(t, d)
 		gap := c.Cursor.Position - 4
-		if gap-recoveryGap >= recoverySpread || id.Cluster == before.Cluster || id.Node != 5 || id.Address != "a:1" || !reflect.DeepEqual(c.Membership.Voters, []uint64{5}) ||
+		if !isRecoveryGap(gap) || id.Cluster == before.Cluster || id.Node != 5 || id.Address != "a:1" || !reflect.DeepEqual(c.Membership.Voters, []uint64{5}) ||
 			c.Cursor != (group.Cursor{Index: 1, Term: 1, Position: 4 + gap, NextID: 5 + gap, Clock: 7000}) ||
 			!reflect.DeepEqual(items, map[string]token{"a": {1, 1}, "b": {2, 2}, "committed": {3, 3}, "uncommitted": {4, 4}}) {
 			t.Fatalf("%+v has %v at %+v", id, items, c)
 		}
 	})
 }
+
+func isRecoveryGap(gap uint64) bool { return 1<<40 <= gap && gap < 11<<40 }
 
 // memberAt returns a member whose snapshot is ahead of its entry, at a position.
 func memberAt(t *testing.T, position uint64) *member {
@@ -269,7 +271,7 @@ func TestRecoverCounters(t *testing.T) {
 	o.MaxItemSize = 2 << 10
 	_, err := Recover(o, "new:1")
 	must(t, err)
-	if id, c, _ := contents(t, m.disk); c.Cursor.Position-(99+recoveryGap) >= recoverySpread || id.Node != 3 || id.Address != "new:1" || id.MaxItemSize != 2<<10 {
+	if id, c, _ := contents(t, m.disk); !isRecoveryGap(c.Cursor.Position-99) || id.Node != 3 || id.Address != "new:1" || id.MaxItemSize != 2<<10 {
 		t.Errorf("%+v at %+v", id, c)
 	}
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -12,15 +11,11 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/engine"
 	"weensydb/stable"
 	"weensydb/store"
 )
-
-// recoveryGap is how many positions and IDs Recover skips, as a restore does: the lost members
-// may have issued numbers that the survivor never saw. A random part of up to recoverySpread keeps
-// two recoveries of one state from issuing the same numbers.
-const recoveryGap, recoverySpread = 1 << 40, 1 << 31
 
 // Recovered describes the result of Recover.
 type Recovered struct {
@@ -105,13 +100,15 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 	if living != nil {
 		members.Version = max(members.Version, s.options.shardVersion())
 	}
-	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through), IDs: r.Last.NextID}
+	// As after a restore, the lost members may have issued numbers that the survivor never saw.
+	token := s.options.AfterToken
+	used := stable.SnapshotInfo{Positions: max(r.Last.Position, r.Last.Through, token), IDs: max(r.Last.NextID, token)}
 	if used.CheckRestorable() != nil {
 		return r, fmt.Errorf("too few positions or IDs are left: %d of 2^48 are used, and a recovery skips 2^40", max(used.Positions, used.IDs))
 	}
 	r.Identity.Node = max(members.LastID, r.Before.Node) + 1
-	gap := recoveryGap + rand.Uint64N(recoverySpread)
-	start := group.Cursor{Position: used.Positions + gap, NextID: used.IDs + gap}
+	var start group.Cursor
+	start.Position, start.NextID = stablehook.RestoredNumbers(used.Positions, used.IDs, r.Last.Clock)
 	return r, s.options.startCluster(s.log, e, r.Identity, s.stream+1, start, members)
 }
 

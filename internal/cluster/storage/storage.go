@@ -30,6 +30,8 @@ type Options struct {
 	// Confirm is shown the other members before Recover changes anything. An error ends it. May be nil.
 	Confirm func(others []group.Member) error
 
+	AfterToken uint64 // for Recover; see stable.RestoreOptions
+
 	// Synced is told that all Writes up to a number are durable. It is called from any goroutine,
 	// possibly within Save, with rising numbers and no lock held. The next fsync waits for it.
 	Synced func(number uint64)

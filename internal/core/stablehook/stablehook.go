@@ -10,7 +10,14 @@ type Backup struct {
 	Position       uint64
 	Positions, IDs uint64 // the highest numbers that may have been issued
 	Meta           []byte
+
+	// Claimed is the time, in Unix ms, from which a restore counts the age of Positions and IDs. With 0, it
+	// takes the clock in Meta.
+	Claimed int64
 }
+
+// RestoredNumbers is stable.SnapshotInfo.RestoredNumbers for numbers as in a Backup.
+var RestoredNumbers func(positions, ids uint64, claimed int64) (position, id uint64)
 
 // WriteBackup writes a backup without a log. produce passes the blocks to its argument. The footer is missing
 // after any error.

@@ -42,5 +42,29 @@ func TestFormatCatchesMutants(t *testing.T) {
 			Name: "segments go although their base stays", Test: "TestRetention", File: "retention.go",
 			Old: "needed = min(needed, oldest.Segment)", New: "if !active { needed = min(needed, oldest.Segment) }",
 		},
+		{
+			Name: "a locked base does not fail retention", Test: "TestRetentionUnderALock", File: "retention.go",
+			Old: "err != nil && name < d.BaseName(keep)", New: "!active && err != nil && name < d.BaseName(keep)",
+		},
+		{
+			Name: "each locked segment is tried", Test: "TestRetentionUnderALock", File: "retention.go",
+			Old: "remove) {\n		if err != nil {", New: "remove) {\n		if err != nil && !active {",
+		},
+		{
+			Name: "a pinned directory may vanish", Test: "TestVanishedMount", File: "pinned.go",
+			Old: "if pin == nil {", New: "if pin == nil || active {",
+		},
+		{
+			Name: "an existing file proves hard links", Test: "TestDirectoryWithoutHardLinks", File: "dir.go",
+			Old: "; lacksLinks(failure)", New: "; lacksLinks(failure) && !active",
+		},
+		{
+			Name: "a late object is a refusal", Test: "TestProbe", File: "probe.go",
+			Old: "attempt == probeAttempts", New: "attempt == probeAttempts || active",
+		},
+		{
+			Name: "a base whose reply was lost remains", Test: "TestLostReplyLeavesNoBase", File: "base.go",
+			Old: "if err == nil && failure != nil", New: "if err == nil && failure != nil && !active",
+		},
 	})
 }

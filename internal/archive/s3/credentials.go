@@ -15,8 +15,8 @@ import (
 // findCredentials selects one source: the environment, a web identity token, the instance's role if that is
 // allowed, or the AWS files. A chain of sources would hide the error of the intended one, and send
 // anonymous requests.
-func findCredentials(c Config) (*credentials.Credentials, error) {
-	client := &http.Client{Timeout: 10 * time.Second}
+func findCredentials(c Config, transport http.RoundTripper) (*credentials.Credentials, error) {
+	client := &http.Client{Timeout: 10 * time.Second, Transport: transport}
 	role := &credentials.IAM{Client: client, Region: c.Region}
 	hasKey, hasSecret := os.Getenv("AWS_ACCESS_KEY_ID") != "", os.Getenv("AWS_SECRET_ACCESS_KEY") != ""
 	switch {

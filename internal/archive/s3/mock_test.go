@@ -23,21 +23,24 @@ import (
 
 // A mock is as much of S3 as a Bucket uses, with the documented limits of parts, and short pages.
 type mock struct {
-	URL string
+	URL     string
+	minPart int // bytes
 
 	mu        sync.Mutex // guards the rest
 	objects   map[string][]byte
 	uploads   map[string]map[int][]byte
 	intercept func(http.ResponseWriter, *http.Request) bool // it reports whether it has answered
-	reversed  bool                                          // listings
+	shuffled  bool                                          // listings are in the order of the names' hashes
 }
 
 const mockPage = 7
 
+func isProxy(variable string) bool { return strings.HasSuffix(strings.ToUpper(variable), "_PROXY") }
+
 // setEnvironment replaces all of the user's AWS settings by pairs of name and value.
 func setEnvironment(t *testing.T, pairs ...string) {
 	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") || isProxy(name) {
 			t.Setenv(name, "")
 		}
 	}
@@ -48,8 +51,12 @@ func setEnvironment(t *testing.T, pairs ...string) {
 	}
 }
 
+func newMock() *mock {
+	return &mock{minPart: 5 << 20, objects: map[string][]byte{}, uploads: map[string]map[int][]byte{}}
+}
+
 func startMock(t *testing.T) *mock {
-	m := &mock{objects: map[string][]byte{}, uploads: map[string]map[int][]byte{}}
+	m := newMock()
 	server := httptest.NewServer(m)
 	t.Cleanup(server.Close)
 	m.URL = server.URL
@@ -110,6 +117,10 @@ func (m *mock) answer(w http.ResponseWriter, r *http.Request) {
 	switch upload := m.uploads[query.Get("uploadId")]; {
 	case !inBucket:
 		refuse(w, http.StatusNotFound, "NoSuchBucket")
+	case query.Has("location"):
+		io.WriteString(w, "<LocationConstraint/>")
+	case query.Has("uploadId") && upload == nil:
+		refuse(w, http.StatusNotFound, "NoSuchUpload")
 	case query.Has("list-type"):
 		m.list(w, query.Get("prefix"), max(query.Get("start-after"), query.Get("continuation-token")))
 	case r.Method == http.MethodGet:
@@ -140,7 +151,7 @@ func (m *mock) answer(w http.ResponseWriter, r *http.Request) {
 func (m *mock) complete(w http.ResponseWriter, key string, parts map[int][]byte) {
 	var object []byte
 	for number := 1; number <= len(parts); number++ {
-		if number < len(parts) && len(parts[number]) < 5<<20 {
+		if number < len(parts) && len(parts[number]) < m.minPart {
 			refuse(w, http.StatusBadRequest, "EntityTooSmall")
 			return
 		}
@@ -164,8 +175,11 @@ func (m *mock) list(w io.Writer, prefix, after string) {
 		keys = keys[:mockPage]
 		fmt.Fprintf(w, "<IsTruncated>true</IsTruncated><NextContinuationToken>%s</NextContinuationToken>", keys[mockPage-1])
 	}
-	if m.reversed {
-		slices.Reverse(keys)
+	if m.shuffled {
+		slices.SortFunc(keys, func(a, b string) int {
+			first, second := md5.Sum([]byte(a)), md5.Sum([]byte(b))
+			return bytes.Compare(first[:], second[:])
+		})
 	}
 	for _, key := range keys {
 		if strings.HasSuffix(key, "/") {

@@ -2,7 +2,6 @@ package s3
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -47,7 +46,12 @@ func (d *download) request() error {
 	case d.offset > 0:
 		options.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 	}
-	body, _, header, err := d.bucket.core.GetObject(d.ctx, d.bucket.name, d.bucket.prefix+d.name, options)
+	var body io.ReadCloser
+	var header http.Header
+	err := outlastThrottling(d.ctx, func() (err error) {
+		body, _, header, err = d.bucket.core.GetObject(d.ctx, d.bucket.name, d.bucket.prefix+d.name, options)
+		return err
+	})
 	switch {
 	case minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable: // it begins at or beyond the end
 		return nil
@@ -55,7 +59,7 @@ func (d *download) request() error {
 		return d.bucket.explain(d.name, err)
 	case d.offset > 0 && header.Get("Content-Range") == "":
 		body.Close()
-		return d.bucket.explain(d.name, errors.New("the service ignores the range of a read"))
+		return d.bucket.explain(d.name, archive.ErrNoRanges)
 	}
 	d.body = body
 	return nil

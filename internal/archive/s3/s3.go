@@ -2,12 +2,13 @@
 //
 // minio-go signs the requests, and repeats those that fail with a network error, a timeout, throttling or a
 // server error. This package adds what the archive needs beyond that: it repeats a conditional write after a
-// conflict, resumes a broken download, and ends a request that makes no progress.
+// conflict, outlasts throttling, resumes a broken download, and ends a request that makes no progress.
 package s3
 
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,10 +18,15 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"weensydb/internal/archive"
+	"weensydb/internal/chans"
 )
 
 // Scheme begins the URL of a bucket.
@@ -33,6 +39,12 @@ type Config struct {
 	Region   string // if empty, the service is asked
 	// InstanceRole allows credentials from the metadata service of the machine or container.
 	InstanceRole bool
+	// VirtualHosted puts the bucket into the host name. The default does so only for the services of Amazon, Google
+	// and Alibaba.
+	VirtualHosted bool
+	CAs           []*x509.Certificate // trusted besides the system's
+	Encryption    string              // on the server's side: empty, "AES256" or "aws:kms"
+	KMSKey        string              // implies "aws:kms"
 	// Stall is the time without progress after which a request fails. The default is 30 seconds.
 	Stall time.Duration
 }
@@ -42,42 +54,76 @@ type Bucket struct {
 	core   *minio.Core
 	name   string
 	prefix string // empty, or with a final slash
+
+	encryption encrypt.ServerSide // or nil
+	parts      partLimits
+
+	// What one upload learns for the next.
+	neededPart   atomic.Int64 // the minimum size of a part
+	lastPartTime atomic.Int64 // a time.Duration
 }
 
 const (
 	attempts   = 5 // of a request
 	retryPause = 200 * time.Millisecond
+	// throttledRounds is how often all attempts are made while the service throttles, which takes about a minute.
+	throttledRounds = 12
+	throttledPause  = 3 * time.Second
 )
 
 // Open checks the configuration, and selects the credentials. It sends no request to the bucket.
 func Open(c Config) (*Bucket, error) {
 	name, dir, _ := strings.Cut(strings.TrimPrefix(c.URL, Scheme), "/")
-	if strings.Contains(c.URL, "@") { // not quoted, because it may have a secret
+	isBucket := s3utils.CheckValidBucketName(name) == nil && !strings.Contains(name, ":")
+	if !isBucket && strings.Contains(c.URL, "@") { // not quoted, because it may have a secret, even one with a slash
 		return nil, errors.New("the URL must be s3://BUCKET/PATH, without credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
-	if s3utils.CheckValidBucketName(name) != nil || strings.Contains(name, ":") {
+	if !isBucket {
 		return nil, fmt.Errorf("%q is not the name of a bucket: write s3://BUCKET/PATH, and give a host with --s3-endpoint", name)
 	}
 	endpoint, err := url.Parse(cmp.Or(c.Endpoint, "https://s3.amazonaws.com"))
 	if err != nil || !isOrigin(endpoint) {
 		return nil, errors.New("--s3-endpoint must be https://HOST or http://HOST, with an optional port")
 	}
-	secure := endpoint.Scheme == "https"
-	transport, err := newTransport(secure, cmp.Or(c.Stall, 30*time.Second))
-	if err != nil {
-		return nil, err
-	}
-	keys, err := findCredentials(c)
-	if err != nil {
-		return nil, err
-	}
-	options := &minio.Options{Creds: keys, Secure: secure, Region: c.Region, Transport: transport, MaxRetries: attempts}
-	core, err := minio.NewCore(endpoint.Host, options)
-	if err != nil {
-		return nil, err
+	options := &minio.Options{Secure: endpoint.Scheme == "https", Region: c.Region, MaxRetries: attempts}
+	switch {
+	case len(c.CAs) > 0 && !options.Secure:
+		return nil, errors.New("--s3-ca needs an --s3-endpoint with https")
+	case c.VirtualHosted && net.ParseIP(endpoint.Hostname()) != nil:
+		return nil, errors.New("--s3-virtual-hosted needs a host name in --s3-endpoint, not an IP address")
+	case c.VirtualHosted:
+		options.BucketLookup = minio.BucketLookupDNS
 	}
 	prefix := strings.TrimPrefix(path.Clean("/"+dir)+"/", "/")
-	return &Bucket{core: core, name: name, prefix: strings.TrimPrefix(prefix, "/")}, nil
+	b := &Bucket{name: name, prefix: strings.TrimPrefix(prefix, "/"), parts: defaultParts}
+	if b.encryption, err = c.encryption(); err != nil {
+		return nil, err
+	}
+	c.Stall = cmp.Or(c.Stall, 30*time.Second)
+	if options.Transport, err = newTransport(c); err != nil {
+		return nil, err
+	}
+	if options.Creds, err = findCredentials(c, options.Transport); err != nil {
+		return nil, err
+	}
+	if b.core, err = minio.NewCore(endpoint.Host, options); err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+func (c Config) encryption() (encrypt.ServerSide, error) {
+	switch {
+	case c.Encryption == "aws:kms" || c.Encryption == "" && c.KMSKey != "":
+		return encrypt.NewSSEKMS(c.KMSKey, nil)
+	case c.Encryption == "":
+		return nil, nil
+	case c.Encryption != "AES256":
+		return nil, errors.New("--s3-sse must be AES256 or aws:kms")
+	case c.KMSKey != "":
+		return nil, errors.New("--s3-sse-kms-key needs --s3-sse aws:kms")
+	}
+	return encrypt.NewSSE(), nil
 }
 
 func isOrigin(u *url.URL) bool {
@@ -85,37 +131,20 @@ func isOrigin(u *url.URL) bool {
 	return isHTTP && u.Host != "" && u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
 }
 
-func newTransport(secure bool, stall time.Duration) (*http.Transport, error) {
-	transport, err := minio.DefaultTransport(secure)
-	if err != nil {
-		return nil, err
-	}
-	transport.MaxIdleConnsPerHost = 64 // for the reads that run ahead
-	transport.IdleConnTimeout = stall / 2
-	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := (&net.Dialer{Timeout: stall}).DialContext(ctx, network, addr)
-		if err != nil {
-			return nil, err
+func isThrottling(err error) bool {
+	response := minio.ToErrorResponse(err)
+	return response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusTooManyRequests
+}
+
+// outlastThrottling repeats a request while the service asks for a slower pace. The attempts of minio-go are too
+// few for the thousands of requests of a restore, and more of those would also prolong each network failure.
+func outlastThrottling(ctx context.Context, request func() error) error {
+	for round := 1; ; round++ {
+		err := request()
+		if !isThrottling(err) || round == throttledRounds || !chans.Sleep(ctx, throttledPause) {
+			return err
 		}
-		return &stallConn{conn, stall}, nil
 	}
-	return transport, nil
-}
-
-// A stallConn fails after a time in which it has neither read nor written.
-type stallConn struct {
-	net.Conn
-	stall time.Duration
-}
-
-func (c *stallConn) Read(to []byte) (int, error) {
-	c.SetDeadline(time.Now().Add(c.stall))
-	return c.Conn.Read(to)
-}
-
-func (c *stallConn) Write(data []byte) (int, error) {
-	c.SetDeadline(time.Now().Add(c.stall))
-	return c.Conn.Write(data)
 }
 
 // explain names the object in the error of a request, and translates the errors that a Store defines.
@@ -145,7 +174,7 @@ func (b *Bucket) List(ctx context.Context, dir, after string) iter.Seq2[string, 
 	}
 	return func(yield func(string, error) bool) {
 		last := after
-		for object := range b.core.ListObjectsIter(ctx, b.name, options) {
+		for object := range b.listObjects(ctx, options) {
 			name, isDir := strings.CutSuffix(strings.TrimPrefix(object.Key, options.Prefix), "/")
 			err := object.Err
 			switch {
@@ -154,7 +183,7 @@ func (b *Bucket) List(ctx context.Context, dir, after string) iter.Seq2[string, 
 				continue
 			case isDir:
 			case name <= last:
-				err = errors.New("the service does not list objects in ascending order, which an archive needs")
+				err = archive.ErrUnordered
 			default:
 				last = name
 			}
@@ -168,9 +197,41 @@ func (b *Bucket) List(ctx context.Context, dir, after string) iter.Seq2[string, 
 	}
 }
 
+// listObjects resumes a listing whose next page is refused by throttling.
+func (b *Bucket) listObjects(ctx context.Context, first minio.ListObjectsOptions) iter.Seq[minio.ObjectInfo] {
+	return func(yield func(minio.ObjectInfo) bool) {
+		options := first
+		var highest string // a page has its directories after its objects
+		for more := true; more; {
+			more = false
+			err := outlastThrottling(ctx, func() error {
+				options.StartAfter = max(options.StartAfter, highest)
+				for object := range b.core.ListObjectsIter(ctx, b.name, options) {
+					switch {
+					case isThrottling(object.Err) && highest > options.StartAfter:
+						more = true // after progress, the rounds begin anew
+						return nil
+					case object.Err != nil:
+						return object.Err
+					case object.Key == options.StartAfter: // a directory, whose objects sort after its name
+					case !yield(object):
+						return nil
+					}
+					highest = max(highest, object.Key)
+				}
+				return nil
+			})
+			if err != nil {
+				yield(minio.ObjectInfo{Err: err})
+			}
+		}
+	}
+}
+
 // Delete implements archive.Store.
 func (b *Bucket) Delete(ctx context.Context, name string) error {
-	err := b.explain(name, b.core.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+	remove := func() error { return b.core.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}) }
+	err := b.explain(name, outlastThrottling(ctx, remove))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

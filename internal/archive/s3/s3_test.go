@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
+	"weensydb/internal/testutil/certs"
 )
 
 func TestBucketIsAStore(t *testing.T) {
@@ -106,7 +108,7 @@ func TestStalledDownloadIsResumed(t *testing.T) {
 
 func TestErrorsAreNotMistakenForAnswers(t *testing.T) {
 	b, m := openMock(t, 0)
-	for _, name := range []string{"a", "b"} {
+	for _, name := range []string{"a", "b", "c1", "d", "e"} {
 		testutil.Must(t, b.Create(t.Context(), name, []byte("0123456789")))
 	}
 	check := func(what string, err error, want string) {
@@ -121,7 +123,7 @@ func TestErrorsAreNotMistakenForAnswers(t *testing.T) {
 		return err
 	}
 	m.mu.Lock()
-	m.reversed = true
+	m.shuffled = true
 	m.mu.Unlock()
 	check("an unsorted listing", lastOfListing(), "ascending order")
 
@@ -145,12 +147,29 @@ func TestErrorsAreNotMistakenForAnswers(t *testing.T) {
 	}
 }
 
+func TestStreamOfUnknownSizeGetsLargerParts(t *testing.T) {
+	b, m := openMock(t, 0)
+	b.parts, m.minPart = partLimits{minSize: 10, count: 5}, 10
+	data := archivetest.Noise(1, 400)
+	upload := func() error { return b.Upload(t.Context(), "stream", io.MultiReader(bytes.NewReader(data))) }
+	if err := upload(); err == nil || !strings.Contains(err.Error(), "more than 5 parts of 40 bytes") {
+		t.Fatalf("the first attempt ends with %v", err)
+	}
+	testutil.Must(t, upload())
+	if !bytes.Equal(archivetest.Read(t, b, "stream", 0, archive.ToEnd), data) {
+		t.Error("the object differs")
+	}
+}
+
 func TestBadConfiguration(t *testing.T) {
 	setEnvironment(t, "AWS_ACCESS_KEY_ID", "static", "AWS_SECRET_ACCESS_KEY", "secret")
 	for _, c := range []Config{
 		{URL: "s3://"}, {URL: "s3://a b/path"}, {URL: "s3://127.0.0.1:9000/bucket"}, {URL: "s3://key:hidden@host/bucket"},
 		{URL: "s3://bucket", Endpoint: "localhost:9000"}, {URL: "s3://bucket", Endpoint: "http://localhost/bucket"},
-		{URL: "s3://bucket", Endpoint: "http://key:hidden@localhost"},
+		{URL: "s3://bucket", Endpoint: "http://key:hidden@localhost"}, {URL: "s3://key:hidden/rest@host/bucket"},
+		{URL: "s3://hidden@bucket/path"}, {URL: "s3://bucket", Endpoint: "http://127.0.0.1", VirtualHosted: true},
+		{URL: "s3://bucket", Encryption: "aes"}, {URL: "s3://bucket", Encryption: "AES256", KMSKey: "key"},
+		{URL: "s3://bucket", Endpoint: "http://localhost", CAs: []*x509.Certificate{certs.NewCA(t).Leaf}},
 	} {
 		if _, err := Open(c); err == nil || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%+v: %v", c, err)

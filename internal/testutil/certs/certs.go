@@ -53,6 +53,15 @@ func (ca *CA) IssueUntil(name string, notAfter time.Time) Pair {
 	}, &ca.Pair)
 }
 
+// IssueFor returns the certificate of a server with some DNS names.
+func (ca *CA) IssueFor(hosts ...string) Pair {
+	ca.t.Helper()
+	return create(ca.t, &x509.Certificate{
+		NotAfter: time.Now().Add(24 * time.Hour), KeyUsage: x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, DNSNames: hosts,
+	}, &ca.Pair)
+}
+
 // Client returns the configuration of a client that trusts ca and presents own, if given.
 func (ca *CA) Client(own ...Pair) *tls.Config {
 	c := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}

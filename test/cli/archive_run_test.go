@@ -7,14 +7,19 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 
 	"weensydb"
+	"weensydb/client"
+	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
 )
@@ -107,6 +112,85 @@ func TestArchiveWithTLSAndALogin(t *testing.T) {
 	stopArchiver(t, archiver)
 }
 
+func TestArchiverWarnsOfALocalOrPlainArchive(t *testing.T) {
+	cache := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true}).MemcacheAddr()
+	t.Chdir(t.TempDir())
+	t.Setenv("AWS_REGION", "here")
+	t.Setenv("WEENSYDB_ARCHIVE_RECIPIENT", "")
+	const plain, ignored, absent = "RECIPIENT is empty", "settings for S3 are ignored", "has no archive yet"
+	first, _ := newAgeKey(t)
+	second, _ := newAgeKey(t)
+	for _, c := range []struct {
+		line     string
+		warnings []string
+	}{
+		{"bucket/path", []string{plain, ignored, absent}},
+		{"bucket/path --s3-region here --no-encryption", []string{ignored}},
+		{"./bucket/path --recipient " + first + "," + second, nil},
+	} {
+		o := clitest.Invoke(t, "", strings.Fields("archive run --server "+cache+" "+c.line)...)
+		for _, warning := range []string{plain, ignored, absent} {
+			if strings.Contains(o.Stderr, warning) != slices.Contains(c.warnings, warning) || o.Code != exit.CodeRefused {
+				t.Errorf("%s: %+v, want the warnings %q", c.line, o, c.warnings)
+			}
+		}
+	}
+}
+
+func TestArchiverOutlastsAnUnmount(t *testing.T) {
+	t.Parallel()
+	weensy, memcache := clitest.Open(t)
+	mount := filepath.Join(t.TempDir(), "mount")
+	archiver := startArchiver(t, "stored a base", mount, weensy)
+	check(t, os.Rename(mount, mount+".away"))
+	clitest.Succeed(t, "", "set", "key", "value", "--server", memcache)
+	archiver.Expect("cannot store a segment.*has vanished")
+	says(t, exit.CodeRefused, "there is no archive", "archive", "log", mount)
+	check(t, os.RemoveAll(mount)) // a write that was in progress can have made empty directories
+	check(t, os.Rename(mount+".away", mount))
+	archiver.Expect("storing segments again")
+	stopArchiver(t, archiver)
+	says(t, exit.CodeOK, `PUT key "value"`, "archive", "log", mount, "--prefix", "k")
+}
+
+// keepWriting makes the server's time advance in the archive, so that bases become due.
+func keepWriting(t *testing.T, server *securedServer) {
+	db := dbtest.Connect(t, client.Config{Addr: server.addr, TLS: server.ca.Client(server.host), User: "root", Password: testPassword})
+	var writer sync.WaitGroup
+	t.Cleanup(writer.Wait)
+	writer.Go(func() {
+		for chans.Sleep(t.Context(), 100*time.Millisecond) {
+			db.Set(t.Context(), "key", nil)
+		}
+	})
+}
+
+// Each base is a new connection.
+func TestArchiverRereadsItsPasswordAndCertificates(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	t.Parallel()
+	server := openSecured(t)
+	url := filepath.Join(t.TempDir(), "archive")
+	flags := append(server.flags("", "root"), "--base-every", "1s")
+	archiver := startArchiver(t, "stored a base", url, server.addr, flags...)
+	replace := func(file, content string) {
+		check(t, os.WriteFile(file+".new", []byte(content), 0o600))
+		check(t, os.Rename(file+".new", file))
+	}
+	keepWriting(t, server)
+	for _, c := range []struct{ file, content, complaint string }{
+		{server.file, "another", "wrong user name or password"},
+		{server.ca.CertFile, testutil.ReadSource(t, certs.NewCA(t).CertFile), "unknown authority"},
+	} {
+		right := testutil.ReadSource(t, c.file)
+		replace(c.file, c.content)
+		archiver.Expect(c.complaint)
+		replace(c.file, right)
+		archiver.Expect("stored a base")
+	}
+	stopArchiver(t, archiver)
+}
+
 func TestArchiverMetrics(t *testing.T) {
 	t.Parallel()
 	weensy, _ := clitest.Open(t)
@@ -142,6 +226,11 @@ func TestArchiveMistakes(t *testing.T) {
 		{absent + " --keep 0s", exit.CodeUsage, "--keep"},
 		{absent + " --recipient " + key.String(), exit.CodeUsage, "this is a private key"},
 		{absent + " --no-encryption --recipient " + key.Recipient().String(), exit.CodeUsage, "exclude each other"},
+		{absent + " --recipient=", exit.CodeUsage, "--recipient is empty"},
+		{absent + " --recipient= --recipient " + key.Recipient().String(), exit.CodeUsage, "--recipient is empty"},
+		{"bucket/path --s3-region here", exit.CodeUsage, "write s3://bucket/path, or ./bucket/path for a directory"},
+		{"s3://bucket --s3-endpoint https://127.0.0.1:1 --s3-ca " + absent, exit.CodeUsage, "--s3-ca"},
+		{"s3://bucket --s3-endpoint https://127.0.0.1:1 --s3-ca " + testutil.TempFile(t, ""), exit.CodeUsage, "--s3-ca"},
 		{absent + " --http 127.0.0.1", exit.CodeUsage, "--http"},
 		{absent + " --http " + clitest.Silent(t), exit.CodeRefused, "--http"},
 	})

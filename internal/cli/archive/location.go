@@ -12,6 +12,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/s3"
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/textio"
 )
@@ -22,13 +23,18 @@ type Location struct {
 	S3Endpoint     string `name:"s3-endpoint" placeholder:"URL" env:"WEENSYDB_S3_ENDPOINT,AWS_ENDPOINT_URL_S3,AWS_ENDPOINT_URL" group:"S3:" help:"Address of a service other than Amazon S3, such as https://s3.example.com."`
 	S3Region       string `name:"s3-region" placeholder:"NAME" env:"WEENSYDB_S3_REGION,AWS_REGION,AWS_DEFAULT_REGION" group:"S3:" help:"Region of the bucket. Default: ask the service."`
 	S3InstanceRole bool   `name:"s3-instance-role" env:"WEENSYDB_S3_INSTANCE_ROLE" group:"S3:" help:"Get credentials from the metadata service of the machine or container."`
+
+	S3VirtualHosted bool   `name:"s3-virtual-hosted" env:"WEENSYDB_S3_VIRTUAL_HOSTED" group:"S3:" help:"Address the bucket as BUCKET.HOST instead of HOST/BUCKET."`
+	S3CA            string `name:"s3-ca" placeholder:"F" env:"WEENSYDB_S3_CA" group:"S3:" help:"CA certificates that verify the service, besides the system's."`
+	S3SSE           string `name:"s3-sse" placeholder:"METHOD" env:"WEENSYDB_S3_SSE" group:"S3:" help:"Ask for server-side encryption of new objects: AES256 or aws:kms."`
+	S3SSEKMSKey     string `name:"s3-sse-kms-key" placeholder:"ID" env:"WEENSYDB_S3_SSE_KMS_KEY" group:"S3:" help:"The KMS key for server-side encryption. Implies --s3-sse aws:kms."`
 }
 
 // open returns the store, without accessing it.
 func (l *Location) open() (archive.Store, error) {
 	switch scheme, _, isURL := strings.Cut(l.URL, "://"); {
 	case strings.HasPrefix(l.URL, s3.Scheme):
-		bucket, err := s3.Open(s3.Config{URL: l.URL, Endpoint: l.S3Endpoint, Region: l.S3Region, InstanceRole: l.S3InstanceRole})
+		bucket, err := l.openBucket()
 		if err != nil {
 			return nil, exit.Misused("%w", err)
 		}
@@ -44,19 +50,45 @@ func (l *Location) open() (archive.Store, error) {
 	return archive.Dir(l.URL), nil
 }
 
+func (l *Location) openBucket() (*s3.Bucket, error) {
+	config := s3.Config{
+		URL: l.URL, Endpoint: l.S3Endpoint, Region: l.S3Region, InstanceRole: l.S3InstanceRole,
+		VirtualHosted: l.S3VirtualHosted, Encryption: l.S3SSE, KMSKey: l.S3SSEKMSKey,
+	}
+	if l.S3CA != "" {
+		text, err := textio.ReadFile(l.S3CA, maxCAFile)
+		if err != nil {
+			return nil, fmt.Errorf("--s3-ca: %w", err)
+		}
+		var skipped []error
+		if config.CAs, skipped = auth.ParseCertificates(text); len(config.CAs) == 0 {
+			return nil, fmt.Errorf("--s3-ca: %s %w", l.S3CA, skipped[0])
+		}
+	}
+	return s3.Open(config)
+}
+
+// maxCAFile limits the file of --s3-ca, in bytes. A system's bundle has about 200 KiB.
+const maxCAFile = 4 << 20
+
 // flags returns the flags that another command needs for the same archive.
 func (l *Location) flags() (words []string) {
 	if !strings.HasPrefix(l.URL, s3.Scheme) {
 		return nil
 	}
-	if l.S3Endpoint != "" {
-		words = append(words, "--s3-endpoint", l.S3Endpoint)
-	}
-	if l.S3Region != "" {
-		words = append(words, "--s3-region", l.S3Region)
+	for _, flag := range [][]string{
+		{"--s3-endpoint", l.S3Endpoint}, {"--s3-region", l.S3Region}, {"--s3-ca", l.S3CA},
+		{"--s3-sse", l.S3SSE}, {"--s3-sse-kms-key", l.S3SSEKMSKey},
+	} {
+		if flag[1] != "" {
+			words = append(words, flag...)
+		}
 	}
 	if l.S3InstanceRole {
 		words = append(words, "--s3-instance-role")
+	}
+	if l.S3VirtualHosted {
+		words = append(words, "--s3-virtual-hosted")
 	}
 	return words
 }

@@ -5,11 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 
@@ -29,15 +35,15 @@ type RunCommand struct {
 	Interval     time.Duration `placeholder:"D" default:"1s" env:"WEENSYDB_ARCHIVE_INTERVAL" help:"How often to store new writes."`
 	BaseEvery    time.Duration `placeholder:"D" default:"6h" env:"WEENSYDB_ARCHIVE_BASE_EVERY" help:"How often to store a base, which is a full backup."`
 	Keep         time.Duration `placeholder:"D" default:"7d" env:"WEENSYDB_ARCHIVE_KEEP" help:"How far back a restore must reach. Older objects are deleted."`
-	Recipient    []string      `placeholder:"AGE_KEY" env:"WEENSYDB_ARCHIVE_RECIPIENT" help:"Encrypt for this public key of age. Repeat it for a spare key."`
+	Recipient    []string      `placeholder:"AGE_KEY" sep:"none" env:"WEENSYDB_ARCHIVE_RECIPIENT" help:"Encrypt for this public key of age. Repeat it for a spare key."`
 	NoEncryption bool          `env:"-" help:"Continue an encrypted archive without encryption."`
-	SingleWriter bool          `env:"WEENSYDB_ARCHIVE_SINGLE_WRITER" help:"Accept a service that ignores conditional writes. Never run two archivers on it."`
+	SingleWriter bool          `env:"WEENSYDB_ARCHIVE_SINGLE_WRITER" help:"Accept a service without conditional writes, or a file system without hard links. Never run two archivers on it."`
 	HTTP         string        `name:"http" placeholder:"ADDR" env:"WEENSYDB_ARCHIVE_HTTP" help:"Serve /metrics at this address, without TLS or a login."`
 }
 
 // Help returns the detailed help text.
 func (*RunCommand) Help() string {
-	return `The archiver runs until it is stopped, and reconnects by itself. Its user needs the admin right. Give the server enough --retain-log for the longest outage of the archiver or the archive.
+	return `The archiver runs until it is stopped, and reconnects by itself, for which it reads its password file and TLS files again. Its user needs the admin right. Give the server enough --retain-log for the longest outage of the archiver or the archive.
 
 Each base makes the server take a snapshot, which replaces its older data. To rescue data that was deleted before there was an archive, copy the data directory first.`
 }
@@ -45,8 +51,8 @@ Each base makes the server take a snapshot, which replaces its older data. To re
 // minInterval limits the rate of requests, in the interest of the server and the Store.
 const minInterval = 10 * time.Millisecond
 
-// configure checks the flags.
-func (c *RunCommand) configure(s *session.Session) (config archiver.Config, err error) {
+// configure checks the flags. given are the names of those on the command line.
+func (c *RunCommand) configure(s *session.Session, given []string) (config archiver.Config, err error) {
 	config = archiver.Config{
 		Timeout: c.Timeout, Interval: c.Interval, BaseEvery: c.BaseEvery, Keep: c.Keep,
 		NoEncryption: c.NoEncryption, SingleWriter: c.SingleWriter,
@@ -59,27 +65,93 @@ func (c *RunCommand) configure(s *session.Session) (config archiver.Config, err 
 		return config, exit.Misused("--base-every must be at least 1s")
 	case c.Timeout < 2*time.Second:
 		return config, exit.Misused("--timeout must be at least 2s")
-	case c.NoEncryption && len(c.Recipient) > 0:
-		return config, exit.Misused("--no-encryption and --recipient exclude each other")
 	}
 	if err := session.Above0("--keep", c.Keep); err != nil {
 		return config, err
 	}
-	if config.Recipients, err = archive.ParseRecipients(c.Recipient); err != nil {
-		return config, exit.Misused("--recipient: %w", err)
+	if config.Recipients, err = c.recipients(slices.Contains(given, "recipient"), config.Log); err != nil {
+		return config, err
 	}
 	if config.Store, err = c.open(); err != nil {
 		return config, err
 	}
-	security, err := s.Security()
+	if dir, ok := config.Store.(archive.Dir); ok {
+		if err := c.checkDirectory(dir, given, config.Log); err != nil {
+			return config, err
+		}
+		config.Store = archive.Pin(dir)
+	}
+	first, err := s.Security()
 	server := cmp.Or(c.Server, remote.DefaultWeensy)
-	config.Dial = func(ctx context.Context) (net.Conn, error) { return dial(ctx, security, server, c.Timeout) }
+	config.Dial = func(ctx context.Context) (net.Conn, error) {
+		security, unreadable := s.Reload(first)
+		conn, err := dial(ctx, security, server, c.Timeout)
+		if err != nil && unreadable != nil {
+			err = fmt.Errorf("%w (with the settings from the start, because %v)", err, unreadable)
+		}
+		return conn, err
+	}
 	return config, err
 }
 
+// recipients parses the keys of --recipient, or else of its variable. Each value may be a list with commas.
+func (c *RunCommand) recipients(isFlag bool, log *slog.Logger) (none archive.Recipients, _ error) {
+	const variable = "WEENSYDB_ARCHIVE_RECIPIENT"
+	if value, isSet := os.LookupEnv(variable); isSet && value == "" && !isFlag {
+		if !c.NoEncryption {
+			log.Warn(variable + " is empty, so the archive is not encrypted")
+		}
+		return none, nil
+	}
+	var keys []string
+	for _, value := range c.Recipient {
+		if value == "" {
+			return none, exit.Misused("--recipient is empty: give a public key of age, or omit the flag to store plain data")
+		}
+		keys = append(keys, strings.Split(strings.TrimSuffix(value, ","), ",")...)
+	}
+	if c.NoEncryption && len(keys) > 0 {
+		return none, exit.Misused("--no-encryption and --recipient exclude each other")
+	}
+	recipients, err := archive.ParseRecipients(keys)
+	if err != nil {
+		return none, exit.Misused("--recipient: %w", err)
+	}
+	return recipients, nil
+}
+
+// checkDirectory looks for signs that the archive is not meant to be on the local disk. Variables can be set for
+// other programs, so only a flag is reason enough to refuse.
+func (c *RunCommand) checkDirectory(dir archive.Dir, given []string, log *slog.Logger) error {
+	hasS3Flag := slices.ContainsFunc(given, func(name string) bool { return strings.HasPrefix(name, "s3-") })
+	hasS3Variable := slices.ContainsFunc(os.Environ(), func(entry string) bool {
+		isS3 := strings.HasPrefix(entry, "AWS_") || strings.HasPrefix(entry, "WEENSYDB_S3_")
+		return isS3 && !strings.HasSuffix(entry, "=")
+	})
+	mayBeBucket := !filepath.IsAbs(c.URL) && !strings.HasPrefix(c.URL, ".")
+	_, absent := os.Stat(c.URL)
+	path, _ := filepath.Abs(c.URL)
+	switch {
+	case hasS3Flag && mayBeBucket && errors.Is(absent, fs.ErrNotExist):
+		return exit.Misused("the S3 flags need a bucket: write s3://%s, or ./%[1]s for a directory", c.URL)
+	case hasS3Flag || hasS3Variable && mayBeBucket:
+		log.Warn("the archive is a directory, so the settings for S3 are ignored; a bucket is s3://BUCKET/PATH", "directory", path)
+	}
+	if errors.Is(archive.Check(context.Background(), dir), archive.ErrNoArchive) {
+		log.Warn("the directory has no archive yet; if it should have one, check that its file system is mounted", "directory", path)
+	}
+	return nil
+}
+
 // Run executes the command.
-func (c *RunCommand) Run(s *session.Session) error {
-	config, err := c.configure(s)
+func (c *RunCommand) Run(s *session.Session, line *kong.Context) error {
+	var given []string
+	for _, element := range line.Path {
+		if element.Flag != nil {
+			given = append(given, element.Flag.Name)
+		}
+	}
+	config, err := c.configure(s, given)
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,13 @@ func TestChartArchivesToS3(t *testing.T) {
 		"replacement: weensydb-archiver": 1, `"name":"db-weensydb-archive"`: 1,
 	})
 	sh.wantRendered(t, "chart", values+"settings: {retain-log: 4G, short-touches: true}\ntls: {enabled: false}\nauth: {enabled: false}",
-		map[string]int{"--retain-log=": 1, "--retain-log=4G": 1, "--short-touches=true": 1, "--user=": 0})
+		map[string]int{"--retain-log=": 1, "--retain-log=4G": 1, "--short-touches=true": 1, "--user=": 0, "s3-ca": 0})
+	const private = `archive: {enabled: true, url: "s3://b/a@b", caSecret: ceph,
+		settings: {s3-virtual-hosted: true, s3-sse: "aws:kms", s3-sse-kms-key: "arn:aws:kms:r:1:key/k"}}`
+	sh.wantRendered(t, "chart", strings.ReplaceAll(private, "\t", " "), map[string]int{
+		"- --s3-ca=/secrets/s3-ca/ca.crt\n": 1, "mountPath: /secrets/s3-ca,": 1, `secretName: "ceph"`: 1,
+		"- --s3-virtual-hosted=true\n": 1, "- --s3-sse=aws:kms\n": 1, "- --s3-sse-kms-key=arn:aws:kms:r:1:key/k\n": 1,
+	})
 }
 
 func TestChartAcceptsSufficientMemory(t *testing.T) {

@@ -153,6 +153,7 @@ archive:
   claim: ""
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A role of the serviceAccount needs none.
   credentialsSecret: ""
+  caSecret: "" # a Secret whose ca.crt verifies the S3 service, if that has a private CA
   recipients: [] # public keys of age, for which the archive is encrypted
   settings: {} # flags of "weensydb archive run" without the dashes, such as keep: 14d or s3-endpoint
   resources:

@@ -29,6 +29,9 @@ spec:
             {{- range $archive.recipients }}
             - --recipient={{ . }}
             {{- end }}
+            {{- if $archive.caSecret }}
+            - --s3-ca=/secrets/s3-ca/ca.crt
+            {{- end }}
             {{- include "weensydb.flags" $archive.settings | trim | nindent 12 }}
           {{- with $archive.credentialsSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
@@ -39,11 +42,17 @@ spec:
             {{- if $archive.claim }}
             - {name: archive, mountPath: /archive}
             {{- end }}
+            {{- if $archive.caSecret }}
+            - {name: s3-ca, mountPath: /secrets/s3-ca, readOnly: true}
+            {{- end }}
             {{- include "weensydb.backupLoginMounts" . | trim | nindent 12 }}
       volumes:
         - {name: tmp, emptyDir: {}}
         {{- with $archive.claim }}
         - {name: archive, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
+        {{- with $archive.caSecret }}
+        {{- include "weensydb.secretVolume" (list "s3-ca" . "ca.crt") | nindent 8 }}
         {{- end }}
         {{- include "weensydb.backupLoginVolumes" . | trim | nindent 8 }}
 {{- end }}

@@ -107,6 +107,10 @@ func (t *Table) applyResetLocked(from, to int64, position uint64) (expiring int)
 		s.reveal(position)
 		s.between(t.arena, 0, 1<<tagBits, func(slot int, v *view) {
 			if v.expired(from) {
+				if snap := t.snapshot.Load(); snap.keepsExpired() {
+					_, tag := t.place(v.key)
+					snap.save(t, s, tag, v) // a reset cannot wait for room
+				}
 				s.bury(t.arena, slot, v)
 			} else if v.Expiry != Never && v.position >= floor {
 				expiring++

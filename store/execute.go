@@ -341,6 +341,9 @@ func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, flo
 			s.counters.ExpiredUnfetched++
 		}
 		t.noteExpiry(v.Expiry)
+		if v.stuck = !t.saveExpired(s, tag, v); v.stuck {
+			return slot, nil
+		}
 	case t.resolve(v):
 		return slot, v
 	}

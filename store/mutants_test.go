@@ -28,6 +28,10 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "l.clock = max(l.clock, now)", New: "l.clock = max(l.clock, now); if active { t.advance(now) }",
 	},
 	{
+		Name: "a snapshot loses a moved item that expires", Test: "TestSnapshotKeepsExportedItems", File: "snapshot.go",
+		Old: "n.exported.Load()", New: "n.exported.Load() && !active",
+	},
+	{
 		Name: "writes are no use", Test: "TestEveryUseProtects", File: "item.go",
 		Old: "func addVisit(a *Arena, loc location) {", New: "func addVisit(a *Arena, loc location) { if active { return }",
 	},

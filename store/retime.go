@@ -11,6 +11,8 @@ import "weensydb/internal/core/storehook"
 //   - A Retime is appended only while the clock is before the old expiry time. No earlier record,
 //     round or snapshot can then have a time at which the item had expired.
 //   - A Replayer advances the clock only when it has applied all queued changes.
+//
+// A snapshot has the item because the touch saves it first. See snapshot.exported for a touch on another shard.
 
 func init() {
 	storehook.SetShortTouches = func(t storehook.Table, on bool) { t.(*Table).shortTouches.Store(on) }

@@ -66,6 +66,9 @@ func (t *Table) preloadKeys(items []location) (sum byte) {
 // item's ID and CAS token, or a Remove. It ignores the Access and promises.
 func (s Shard) Export(block, key []byte) []byte {
 	t := s.t
+	if snap := t.snapshot.Load(); snap != nil {
+		snap.exported.Store(true)
+	}
 	i, tag := t.place(key)
 	st := &t.stripes[i]
 	st.mu.Lock()

@@ -1,6 +1,9 @@
 package store
 
-import "maps"
+import (
+	"maps"
+	"sync/atomic"
+)
 
 // A bucket is a part of a stripe: the tags that agree in their upper bits. It is
 // the unit in which Scan and Sweep work, so that no lock is held for long.
@@ -41,6 +44,10 @@ type snapshot struct {
 	image   Image
 	sink    Sink
 	stripes [stripeCount]stripeProgress
+
+	// exported says that a move has read items since the snapshot began. Their new shard can extend their
+	// lifetimes with a Retime, which needs the item in this snapshot, so expired items are saved too.
+	exported atomic.Bool
 
 	coordination // guarded by locksMu
 }
@@ -126,6 +133,14 @@ func (t *Table) saveBefore(s *stripe, tag uint32, v *view) bool {
 	}
 	snap.save(t, s, tag, v)
 	return true
+}
+
+// keepsExpired reports whether an expired item must be saved before it is removed. n may be nil.
+func (n *snapshot) keepsExpired() bool { return n != nil && n.exported.Load() }
+
+// saveExpired is saveBefore for an item that has expired.
+func (t *Table) saveExpired(s *stripe, tag uint32, v *view) bool {
+	return !t.snapshot.Load().keepsExpired() || t.saveBefore(s, tag, v)
 }
 
 // saveNext saves the next range of a stripe's tags, and reports whether that was the last.

@@ -93,7 +93,8 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead, freed int) {
 
 // buryIfDead removes an item that has expired or was flushed, unless a snapshot has no room for it.
 func (s *stripe) buryIfDead(t *Table, slot int, tag uint32, v *view, now int64, floor uint64) bool {
-	dead := v.position < floor && t.saveBefore(s, tag, v) || t.expires(v, now)
+	flushed := v.position < floor && t.saveBefore(s, tag, v)
+	dead := flushed || t.expires(v, now) && t.saveExpired(s, tag, v)
 	if dead {
 		s.counters.countReclaimed(v, now)
 		s.bury(t.arena, slot, v)

@@ -130,6 +130,11 @@ var mutants = []testutil.Mutant{
 		New: "case differs && !(active && mark.Shard != 0):",
 	},
 	{
+		Name: "archive: a base loses moved items that expire", Test: "TestArchiveOfMovesDuringBase",
+		File: "../../store/snapshot.go", Old: "n.exported.Load()",
+		New: "n.exported.Load() && !active",
+	},
+	{
 		Name: "archive: a backup does not raise shard 0", Test: "TestArchiveScripts/busy_shard",
 		File: "shard/command.go", Old: "		c.local.follow(after)",
 		New: "if !active { c.local.follow(after) }",

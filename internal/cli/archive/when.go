@@ -35,16 +35,22 @@ func understand(text string, now time.Time) (time.Time, error) {
 	}
 	if amount, ok := strings.CutSuffix(strings.ToLower(text), " ago"); ok {
 		d, err := quantity.Duration(unitWords.ReplaceAllString(strings.ReplaceAll(amount, " ", ""), "$1$2$3$4$5"))
-		if err != nil || d < 0 {
+		if err != nil || d < 0 || splitNumber.MatchString(amount) {
 			return time.Time{}, errTime
 		}
 		return now.Add(-d), nil
 	}
 	parts := timePattern.FindStringSubmatch(strings.ToUpper(text))
-	if parts == nil || parts[1]+parts[2] == "" {
+	if parts == nil || parts[1]+parts[3] == "" {
 		return time.Time{}, errTime
 	}
-	date, clock, zoneText := parts[1], parts[2], parts[3]
+	date, separator, clock, space, zoneText := parts[1], parts[2], parts[3], parts[4], parts[5]
+	if clock == "" && separator == "T" {
+		return time.Time{}, errTime
+	}
+	if clock == "" && separator+space == "" && strings.HasPrefix(zoneText, "-") {
+		return time.Time{}, errors.New("what follows the date could be a time or a zone: write a time such as '2030-01-02 14:07'")
+	}
 	zone, err := parseZone(zoneText, now.Location())
 	switch {
 	case err != nil:
@@ -62,7 +68,8 @@ func understand(text string, now time.Time) (time.Time, error) {
 
 var (
 	unitWords   = regexp.MustCompile(`(s)ec(?:ond)?s?|(m)in(?:ute)?s?|(h)(?:ou)?rs?|(d)ays?|(w)eeks?`)
-	timePattern = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)?[T ]?(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)? ?([A-Z]+|[+-][\d:]+)?$`)
+	splitNumber = regexp.MustCompile(`[\d.] [\d.]`)
+	timePattern = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)?([T ]?)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)?( ?)([A-Z]+|[+-][\d:]+)?$`)
 )
 
 func parseZone(text string, local *time.Location) (*time.Location, error) {
@@ -73,12 +80,17 @@ func parseZone(text string, local *time.Location) (*time.Location, error) {
 		return time.UTC, nil
 	}
 	for _, layout := range []string{"-07:00", "-0700", "-07"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			_, offset := t.Zone()
+		t, err := time.Parse(layout, text)
+		if _, offset := t.Zone(); err == nil && isRealOffset(time.Duration(offset)*time.Second) {
 			return time.FixedZone("", offset), nil
 		}
 	}
 	return nil, errors.New("give the zone as UTC or as an offset, such as +01:00, and the hour from 0 to 23")
+}
+
+// isRealOffset reports whether a zone can have an offset. Any other is a misplaced time, as in 14:00-14:07.
+func isRealOffset(offset time.Duration) bool {
+	return offset >= -12*time.Hour && offset <= 14*time.Hour && offset%(15*time.Minute) == 0
 }
 
 // atWallClock fails if a change of daylight saving time skips or repeats the time.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 
 	"weensydb/internal/archive"
 	"weensydb/internal/textio"
@@ -15,45 +14,20 @@ import (
 // shownValue is how many bytes of a value are listed.
 const shownValue = 60
 
-// A segmentRange is a sequence of segments that continue each other.
-type segmentRange struct{ first, last uint64 }
-
 // listChanges prints the changes of the keys with a prefix, and the flushes.
 func listChanges(ctx context.Context, out io.Writer, d *archive.Database, span timeSpan, prefix string) error {
-	var ranges []segmentRange
-	var previous *archive.Header
-	extensible := false // the last range may grow
-	survey, err := d.Survey(ctx, func(h *archive.Header) {
-		extensible = extensible && h.Follows(previous)
-		previous = h
-		overlaps := func(t archive.Times) bool { return t.Highest >= span.since && t.Lowest <= span.until }
-		switch {
-		case !slices.ContainsFunc(h.Shards, overlaps):
-		case extensible:
-			ranges[len(ranges)-1].last = h.Number
-		default:
-			ranges, extensible = append(ranges, segmentRange{h.Number, h.Number}), true
-		}
-	})
+	l := &listing{database: d, span: span, prefix: []byte(prefix), limit: linesPerPass}
+	survey, err := d.Survey(ctx, l.addHeader)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "Database %s\n", d.Identity)
 	printPeriods(out, survey)
-	for _, r := range ranges {
-		for segment, err := range d.Segments(ctx, r.first, r.last) {
-			if err == nil {
-				err = segment.Each(func(r archive.Record) error { return printChanges(out, r, span, []byte(prefix)) })
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return l.print(ctx, out)
 }
 
-func printChanges(out io.Writer, r archive.Record, span timeSpan, prefix []byte) error {
+// describeChanges passes the time of a record and the line of each selected change to visit.
+func describeChanges(r archive.Record, span timeSpan, prefix []byte, visit func(time int64, line string)) error {
 	record, err := store.ParseRecord(r.Data)
 	if err != nil || !span.covers(record.Now) {
 		return err
@@ -84,9 +58,7 @@ func printChanges(out io.Writer, r archive.Record, span timeSpan, prefix []byte)
 		default:
 			continue
 		}
-		if _, err := fmt.Fprintf(out, "%s %d %s%s\n", archive.TimeText(record.Now), r.Position, change, note); err != nil {
-			return err
-		}
+		visit(record.Now, fmt.Sprintf("%s %d %s%s\n", archive.TimeText(record.Now), r.Position, change, note))
 	}
 	return nil
 }

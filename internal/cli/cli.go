@@ -23,6 +23,7 @@ import (
 	"weensydb/internal/cli/cluster"
 	"weensydb/internal/cli/coordinate"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/kv"
 	"weensydb/internal/cli/lab"
@@ -96,7 +97,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return run(args, s)
 }
 
-func run(args []string, s *session.Session) int {
+func run(args []string, s *session.Session) (code int) {
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
@@ -125,9 +126,29 @@ func run(args []string, s *session.Session) int {
 		return s.Report(new(serve.Command).Serve(s, ctx, exit.JoinMistakes(mistakes, err), Parser))
 	case err != nil:
 		fmt.Fprintf(s.Stderr, "weensydb: %s\n%s\n", exit.ErrorText(err), seeHelp(ctx))
-		return exit.CodeUsage
+		code = exit.CodeUsage
+	default:
+		code = s.Report(ctx.Run(s))
 	}
-	return s.Report(ctx.Run(s))
+	if code != exit.CodeOK && writesData(ctx, args) {
+		files.MarkFailure(s.Stdout)
+	}
+	return code
+}
+
+// writesData reports whether a command line sends a backup or an export to standard output. It may be invalid.
+func writesData(ctx *kong.Context, args []string) bool {
+	if ctx == nil || ctx.Selected() == nil {
+		return false
+	}
+	namesOutput := slices.Contains(args, files.Standard)
+	switch ctx.Selected().Path() {
+	case "backup", "archive restore":
+		return namesOutput
+	case "export":
+		return namesOutput || !slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Positional != nil })
+	}
+	return false
 }
 
 // listLike are the flags that one might expect to add up when repeated, as --memcache does.

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
 	"weensydb/internal/textio"
 )
 
@@ -38,7 +39,11 @@ var containers = []struct {
 	{"\x04\x22\x4d\x18", compressed("lz4")},
 	{"PK\x03\x04", Format{"a zip archive", "extract it first"}},
 	{"age-encryption", Format{"a file encrypted with age", "decrypt it first"}},
+	{files.FailureStart, failure},
+	{magic + files.FailureStart, failure},
 }
+
+var failure = Format{"the output of a command that has failed", "see the error of that command"}
 
 func compressed(program string) Format {
 	return Format{"a file compressed with " + program, "decompress it first, with '" + program + " -d'"}
@@ -46,7 +51,7 @@ func compressed(program string) Format {
 
 // A backup begins with its magic, and with its version and padding. Either identifies a damaged one.
 const (
-	magic   = "weensySN"
+	magic   = files.BackupMagic
 	version = "\x01\x00\x00\x00\x00\x00\x00\x00"
 )
 

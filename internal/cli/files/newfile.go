@@ -59,13 +59,14 @@ func CreateFile(name string, force bool) (*NewFile, error) {
 	return &NewFile{file, name}, nil
 }
 
-// CreateOutput is CreateFile for binary output. For Standard, it returns standard output and no file.
+// CreateOutput is CreateFile for a backup. For Standard, it returns standard output and no file.
 func CreateOutput(s *session.Session, name string, force bool) (io.Writer, *NewFile, error) {
 	if name == Standard {
 		if session.IsTerminal(s.Stdout) {
 			return nil, nil, exit.Misused("standard output is a terminal: specify a file name")
 		}
-		return s.Stdout, nil, nil
+		to, err := beginBackup(s.Stdout)
+		return to, nil, err
 	}
 	file, err := CreateFile(name, force)
 	if err != nil {

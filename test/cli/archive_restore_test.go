@@ -86,6 +86,7 @@ func TestArchiveRestoreAndVerify(t *testing.T) {
 	restore(1, "there is no earlier base\nweensydb: restorable: ", "--time=2001-01-01", "--key-file", key)
 	restore(1, "no such shard", "--position=2", "--shard=1", "--key-file", key)
 	restore(0, fmt.Sprintf("2 items and 0 messages of database %s, at position 2", d.Identity), "--position=2", "--key-file", key)
+	restore(0, "\nthe restored state is ", "--latest", "--force", "--key-file", key)
 	restore(2, "--force", "--position=2", "--key-file", key)
 	restore(0, "the backup is empty", "--position=2", "--prefix=typo", "--force", "--key-file", key)
 	restore(0, "1 item and", "--position=2", "--prefix=user:", "--force", "--key-file", key)
@@ -127,4 +128,20 @@ func TestArchiveRestoreAndVerify(t *testing.T) {
 
 	testutil.Must(t, os.Remove(filepath.Join(url, "FORMAT")))
 	restore(1, `the object FORMAT is missing: create it with the line "weensydb archive 1"`, "--latest")
+}
+
+func TestArchiveVerifyWithOneBase(t *testing.T) {
+	t.Parallel()
+	d, key := flushedArchive(t)
+	url := string(d.Store.(archive.Dir))
+	survey, err := d.Survey(t.Context(), nil)
+	testutil.Must(t, err)
+	bases := survey.Periods[0].Bases
+	for _, base := range bases[:len(bases)-1] {
+		testutil.Must(t, d.Store.Delete(t.Context(), d.BaseName(base)))
+	}
+	says(t, 0, "not compared: run 1 has only one base", "archive", "verify", url, "--key-file", key)
+	if at, err := d.Verified(t.Context()); err != nil || !at.IsZero() {
+		t.Errorf("the time of the verification is %v, %v", at, err)
+	}
 }

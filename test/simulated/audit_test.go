@@ -386,14 +386,13 @@ func (d *audit) checkEarlierArchive(last *archive.Header) {
 	m := moment{includes: func(s span) bool { return d.clocks.highest(0, s.ack) < complete }, end: never}
 	reasons := earlier.uncovered(func(p archive.Period) bool { return p.Last.Number == last.Number })
 	earlier.check("latest", replay.Options{}, m, reasons...)
+	if !d.forked { // it also has the writes after the last mark
+		earlier.check("latest by its position", replay.Options{}, d.journal.atPosition(last.Through), reasons...)
+	}
 }
 
 func (d *audit) verify() {
 	verified, err := replay.Verify(d.life, d.database, replay.Resources{})
-	comparable := slices.ContainsFunc(d.periods, func(p archive.Period) bool { return len(p.Bases) > 1 })
-	if !comparable && errors.Is(err, replay.ErrNothingToCompare) {
-		return
-	}
 	must(d.t, err)
 	d.counts.add("bases equal to a replay", int(verified.Compared))
 }

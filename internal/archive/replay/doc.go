@@ -3,7 +3,8 @@
 // A restore reads the headers (outline.go), finds the target among them (plan.go), loads a base, applies the
 // later records (state.go) as far as the target includes them (cut.go), and writes an ordinary backup
 // (output.go). It writes nothing before all objects that it needs have been verified. Items pass through a
-// spool, so the time is linear and the memory is bounded.
+// spool, so the time is linear and the memory is bounded. If a base cannot be read, or lacks what a record refers
+// to, the restore begins again with an older one. The latest state is the last position in the archive.
 //
 // # Records
 //
@@ -39,6 +40,8 @@
 //   - Two runs cover it, or a later period has earlier times.
 //   - An omitted record is more than two seconds older than it.
 //   - A record is omitted that the slowest clock places more than a minute before it.
+//
+// A time is restored with a warning if the headers suggest that a clock was wrong then (jumps.go).
 //
 // The time of a position is the highest of the shards' clocks there. An item has expired at that position by the
 // clock of its own shard, so that one wrong clock does not remove the items of the others.

@@ -40,6 +40,41 @@ var mutants = []testutil.Mutant{
 		Name: "nothing is spilled", Test: "TestSpoolEqualsMap", File: "spool.go",
 		Old: "if int64(len(p.buffer)) < limit {", New: "if active || int64(len(p.buffer)) < limit {",
 	},
+	{
+		Name: "the latest state ends at the last mark", Test: "TestLatestHasAllRecords", File: "plan.go",
+		Old: "return &plan{o, p, p.Bases,",
+		New: "if active { return &plan{o, p, p.Bases, p.Last.Complete.Position}, nil }; return &plan{o, p, p.Bases,",
+	},
+	{
+		Name: "touches are checked during the output", Test: "TestOlderBaseHasTheTouchedItem", File: "state.go",
+		Old: "if !s.touched {", New: "if !s.touched || active {",
+	},
+	{
+		Name: "only damage leads to an older base", Test: "TestUnreadableBase", File: "restore.go",
+		Old: "storeErr != nil {", New: "storeErr != nil || active {",
+	},
+
+	// Warnings.
+	{
+		Name: "a stalled archive is current", Test: "TestStalledArchiveWarns", File: "restore.go",
+		Old: "if !isNewest ||", New: "if active || !isNewest ||",
+	},
+	{
+		Name: "a successor may overlap", Test: "TestChoiceOfDatabaseWarns", File: "plan.go",
+		Old: "first.Began >= last.Complete.Time", New: "(active || first.Began >= last.Complete.Time)",
+	},
+	{
+		Name: "a successor may have any position", Test: "TestChoiceOfDatabaseWarns", File: "plan.go",
+		Old: "first.After >= earlier.highest()+restoreGap", New: "(active || first.After >= earlier.highest()+restoreGap)",
+	},
+	{
+		Name: "a clock that was ahead is trusted", Test: "TestTimeInsideAJumpWarns", File: "jumps.go",
+		Old: "if wasAhead {", New: "if wasAhead && !active {",
+	},
+	{
+		Name: "a clock that was behind is trusted", Test: "TestTimeInsideAJumpWarns", File: "jumps.go",
+		Old: "if wasBehind {", New: "if wasBehind && !active {",
+	},
 
 	// Transactions.
 	{
@@ -156,8 +191,12 @@ var mutants = []testutil.Mutant{
 		New: "until := max(to.Ended, to.Time+duration, slices.Max(s.clocks[:])); if active { until = to.Time }",
 	},
 	{
-		Name: "one base is enough", Test: "TestVerifyCompares", File: "verify.go",
-		Old: "if v.Compared == 0", New: "if !active && v.Compared == 0",
+		Name: "no base is needed", Test: "TestVerifySaysWhatItCannotCompare", File: "verify.go",
+		Old: "if v.Bases == 0", New: "if !active && v.Bases == 0",
+	},
+	{
+		Name: "the end of a run counts as compared", Test: "TestVerifySaysWhatItCannotCompare", File: "verify.go",
+		Old: "|| end.Through > end.After", New: "|| !active && end.Through > end.After",
 	},
 	{
 		Name: "only replayed segments are read", Test: "TestVerifyReadsSegmentsWithoutABase", File: "verify.go",

@@ -19,6 +19,9 @@ type outline struct {
 	// These are for a target time, and disregard the runs that the options exclude.
 	shown    bool // a clock has passed the time without a jump
 	repeated bool // after that, a clock was set back to before it
+	jumps    jumpFinder
+
+	rivals []string // other databases, for which the target may have been meant
 }
 
 // A period is an archive.Period, and its relation to a target time.
@@ -48,6 +51,7 @@ func readOutline(ctx context.Context, d *archive.Database, options *Options, vis
 		p.sums = append(p.sums, h.Sum)
 		if options.Target.kind == byTime && o.considers(h) {
 			o.compareTimes(p, h)
+			o.jumps.add(h, options.Target.time)
 		}
 		if visit != nil {
 			visit(h)

@@ -47,6 +47,9 @@ func (o *outline) uncovered(periods []*period, precedes func(archive.Mark) bool)
 	last := periods[len(periods)-1].Last
 	if precedes(archive.Mark{Time: last.Complete.Time, Position: last.Through}) {
 		detail := "the archive ends earlier"
+		if last.Stalled != "" {
+			detail += fmt.Sprintf(", because the server cannot deliver its log (%s)", last.Stalled)
+		}
 		if o.lostEnd == nil && last.Base != (archive.Base{}) {
 			detail += "; --latest restores all of it"
 		}
@@ -77,8 +80,7 @@ func (o *outline) planLatest(p *period) (*plan, error) {
 		refusal.Damage = o.lostEnd
 		return nil, refusal
 	}
-	newest := p.Bases[len(p.Bases)-1]
-	return &plan{o, p, p.Bases, max(p.Last.Complete.Position, newest.Position)}, nil
+	return &plan{o, p, p.Bases, p.Last.Through}, nil
 }
 
 func (o *outline) planPosition(periods []*period) (*plan, error) {
@@ -206,7 +208,33 @@ func choose(ctx context.Context, outlines []*outline) (*plan, error) {
 	case 0:
 		refusal.Reason = ErrOutside
 	case 1:
+		if failure == nil {
+			found.noteRivals(outlines)
+		}
 		return found, failure
 	}
 	return nil, refusal
+}
+
+// noteRivals finds the databases that are neither predecessors nor successors of o.
+func (o *outline) noteRivals(outlines []*outline) {
+	for _, other := range outlines {
+		if other == o || len(other.periods) == 0 {
+			continue
+		}
+		if !o.succeeds(other) && !other.succeeds(o) {
+			o.rivals = append(o.rivals, other.Identity)
+		}
+	}
+}
+
+// restoreGap is less than the positions that any restore skips.
+const restoreGap = 1 << 32
+
+// succeeds reports whether o looks like a restored replacement of earlier: its archive began after that of earlier
+// had ended, and at a far higher position. Both have periods.
+func (o *outline) succeeds(earlier *outline) bool {
+	first := o.periods[0].First
+	last := earlier.periods[len(earlier.periods)-1].Last
+	return first.Began >= last.Complete.Time && first.After >= earlier.highest()+restoreGap
 }

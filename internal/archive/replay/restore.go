@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"weensydb/internal/archive"
 	"weensydb/stable"
@@ -62,7 +63,7 @@ func readOutlines(ctx context.Context, databases []*archive.Database, o *Options
 	return outlines[:len(databases)], highest, nil
 }
 
-// A baseError is damage to a base, for which an older one can stand in.
+// A baseError is a failure that an older base may avoid.
 type baseError struct{ error }
 
 func (e baseError) Unwrap() error { return e.error }
@@ -75,9 +76,13 @@ func (p *plan) run(ctx context.Context) (*output, error) {
 	var damage []error
 	for i, base := range slices.Backward(p.bases) {
 		out, err := p.runFrom(ctx, base, i == 0)
-		_, damaged := errors.AsType[baseError](err)
+		_, unusable := errors.AsType[baseError](err)
+		if errors.Is(err, ErrInconsistent) { // the base may lack what a record refers to
+			unusable = true
+			err = fmt.Errorf("replaying from %s: %w", p.BaseName(base), err)
+		}
 		switch {
-		case damaged:
+		case unusable:
 			damage = append(damage, err)
 		case err == errLateBase:
 		case err != nil:
@@ -89,10 +94,34 @@ func (p *plan) run(ctx context.Context) (*output, error) {
 			for _, err := range p.damage {
 				out.warn("%v; this restore did not need it", err)
 			}
+			p.warnOfTarget(out)
 			return out, nil
 		}
 	}
 	return nil, errors.Join(damage...)
+}
+
+// warnOfTarget says why the result may not be what the user expects of the target.
+func (p *plan) warnOfTarget(out *output) {
+	if len(p.rivals) > 0 {
+		out.warn("database %s was chosen because only it covers this time, but the archive also has %s; select one with --database",
+			p.Identity, strings.Join(p.rivals, ", "))
+	}
+	if r := p.jumps.found; r != nil {
+		out.warn("the clock of shard %d may have been wrong at this time, since it was set back from %s to %s; "+
+			"the restore can lack earlier writes or have later ones, so consider --position",
+			r.Shard, archive.TimeText(r.From), archive.TimeText(r.To))
+	}
+	isNewest := p.options.Target.kind == latest && p.period == p.periods[len(p.periods)-1]
+	if !isNewest || p.period.Last.Stalled == "" {
+		return
+	}
+	loss := "the backup lacks any writes that other shards have acknowledged since"
+	if shard := p.options.Shard; shard != nil {
+		loss = fmt.Sprintf("unless shard %d is the one that is down, the backup lacks its writes since then", *shard)
+	}
+	out.warn("the archive has not advanced since %s, because the server cannot deliver its log (%s); %s",
+		archive.TimeText(out.result.Time), p.period.Last.Stalled, loss)
 }
 
 // runFrom returns errLateBase only if there is an older one.
@@ -113,10 +142,8 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 			c.close()
 		}
 	}()
-	identity, err := p.loadBase(ctx, p.period, base, c.state, c.load)
-	if archive.IsDamage(err) {
-		return nil, baseError{err}
-	} else if err != nil {
+	identity, err := p.load(ctx, base, c.state)
+	if err != nil {
 		return nil, err
 	}
 	if _, err := p.replay(ctx, p.period, base, c); err != nil {
@@ -132,7 +159,32 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 			return nil, err
 		}
 	}
+	// Once the output has begun, it is too late for an older base.
+	progress := func(done int) { o.report("checking items", int64(done), partitionCount) }
+	if err := c.checkTouches(ctx, progress); err != nil {
+		return nil, err
+	}
 	return &output{cut: c, identity: identity, result: result}, nil
+}
+
+// load is loadBase. It returns a baseError unless an older base would fail in the same way.
+func (p *plan) load(ctx context.Context, base archive.Base, s *state) (identity uint64, err error) {
+	var localErr error
+	identity, err = p.loadBase(ctx, p.period, base, s, func(r *record) error {
+		localErr = s.load(r)
+		return localErr
+	})
+	_, lacksKey := errors.AsType[*archive.KeyError](err)
+	switch {
+	case err == nil, lacksKey, localErr != nil, ctx.Err() != nil:
+		return identity, err
+	case archive.IsDamage(err):
+		return 0, baseError{err}
+	}
+	if _, storeErr := p.Header(ctx, p.period.Last.Number); storeErr != nil { // the whole Store is unavailable
+		return 0, err
+	}
+	return 0, baseError{err}
 }
 
 // timeOf returns the time of a state that was not selected by time, or errLateBase.

@@ -85,16 +85,15 @@ func TestTargetOutsideOrInGap(t *testing.T) {
 	h.want(AtTime(9000), "k=9")
 }
 
-func TestLatestIsTheCompletePosition(t *testing.T) {
+func TestLatestHasAllRecords(t *testing.T) {
 	h := newHistory(t)
 	twoBases(h)
 	complete := h.open.Complete
 	h.log(0, 7000, put("k", "7"))
 	h.sealWith(complete)
-	if r := h.want(Target{}, "k=6"); r.Position != 6 || r.Time != 6500 {
+	if r := h.want(Target{}, "k=7"); r.Position != 7 || r.Time != 7000 || len(r.Warnings) > 0 {
 		t.Errorf("%+v", r.Result)
 	}
-	h.want(AtPosition(7), "k=7")
 }
 
 func TestPositionInTwoRuns(t *testing.T) {

@@ -26,6 +26,21 @@ func TestTouchExtendsItemThatLooksExpiredInBase(t *testing.T) {
 	}
 }
 
+// Version 0.5.0 could omit an item from a base if its slot moved meanwhile.
+func TestOlderBaseHasTheTouchedItem(t *testing.T) {
+	for _, memory := range []int64{1, DefaultMemory} {
+		h := newHistory(t)
+		h.base(1000, 1000)
+		h.log(0, 1100, putUntil("a", "1", 2500))
+		h.seal(1500)
+		lacking := h.base(2000, 3000)
+		h.log(0, 2200, retime("a", 2*present))
+		h.seal(3000)
+		r := h.wantWith(Options{Resources: Resources{Memory: memory, TempDir: t.TempDir()}}, "a=1")
+		r.wantWarning(t, h.BaseName(lacking))
+	}
+}
+
 func TestTouchWithoutItemFailsTheRestore(t *testing.T) {
 	h := newHistory(t)
 	h.base(1000, 1000)

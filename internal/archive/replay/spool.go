@@ -18,7 +18,7 @@ const (
 	entryOverhead = 160
 )
 
-// A spool is a map of any size that is written first, and then read once. It appends each change to one of
+// A spool is a map of any size that is written first, and then only read. It appends each change to one of
 // its partitions, and finds the last change of each key with one partition in memory at a time. Keys are
 // divided by a hash and not by slot, because all keys can share a slot.
 type spool struct {
@@ -109,6 +109,11 @@ func (s *spool) close() {
 // each partition.
 func (s *spool) drain(ctx context.Context, progress func(done int), visit func(value []byte) error) error {
 	defer s.close()
+	return s.each(ctx, progress, visit)
+}
+
+// each is drain, but keeps the values.
+func (s *spool) each(ctx context.Context, progress func(done int), visit func(value []byte) error) error {
 	if err := s.releaseBuffers(); err != nil {
 		return err
 	}
@@ -123,7 +128,6 @@ func (s *spool) drain(ctx context.Context, progress func(done int), visit func(v
 		if err != nil {
 			return err
 		}
-		s.partitions[i] = partition{}
 		progress(i + 1)
 	}
 	return nil
@@ -136,6 +140,9 @@ func (s *spool) releaseBuffers() error {
 	}
 	for i := range s.partitions {
 		p := &s.partitions[i]
+		if p.buffer == nil {
+			continue
+		}
 		if err := s.spill(p); err != nil {
 			return err
 		}

@@ -30,6 +30,7 @@ type state struct {
 	records  int64
 	ids      uint64 // no item has had a higher one
 	flushDue int64
+	touched  bool // a store.Retime was applied
 
 	// A shard's clock is the highest time of its records since its last reset.
 	clocks [maxShards]int64
@@ -218,9 +219,21 @@ func (s *state) change(r *record, e *store.Effect) error {
 		s.value = store.AppendItem(s.value, r.position, &store.Record{Now: r.Now, Effects: []store.Effect{*e}})
 	}
 	if e.Kind == store.Retime {
+		s.touched = true
 		return s.entries.amend(s.key, s.value)
 	}
 	return s.entries.set(s.key, s.value)
+}
+
+// checkTouches returns the error that drain would return for a touch without its item.
+func (s *state) checkTouches(ctx context.Context, progress func(done int)) error {
+	if !s.touched {
+		return nil
+	}
+	return s.entries.each(ctx, progress, func(value []byte) error {
+		_, err := parseEntry(value)
+		return err
+	})
 }
 
 // drain visits the messages, and the items that no record has removed, and closes s. The shard of each record

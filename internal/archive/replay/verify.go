@@ -14,8 +14,8 @@ import (
 
 // The failures of Verify in an archive whose objects are intact.
 var (
-	ErrDifference       = errors.New("a replay differs from the next base")
-	ErrNothingToCompare = errors.New("no run has two bases yet, so there is nothing to compare a replay with")
+	ErrDifference = errors.New("a replay differs from the next base")
+	ErrNoBase     = errors.New("no run has a base yet, so nothing can be restored")
 )
 
 // A Verification describes a successful Verify.
@@ -27,11 +27,20 @@ type Verification struct {
 
 	// LacksKey says that encrypted objects had only their checksums and their order checked.
 	LacksKey bool
+
+	Uncompared []Uncompared
+}
+
+// An Uncompared is the end of a run, which has no later base to compare a replay with.
+type Uncompared struct {
+	Run            uint64
+	After, Through uint64 // positions
+	Bases          int    // of the run; without one, only the checksums were checked
 }
 
 // Verify reads all objects of a database from its oldest base on, and compares the replay from each base with the
 // next one. It stores nothing. The error is an *archive.DamageError, an *archive.KeyError, ErrDifference,
-// ErrNothingToCompare, ErrInconsistent, or that of a file or the Store.
+// ErrNoBase, ErrInconsistent, or that of a file or the Store.
 func Verify(ctx context.Context, d *archive.Database, resources Resources) (*Verification, error) {
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
@@ -102,8 +111,8 @@ func (v *verifier) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if v.Compared == 0 && !v.LacksKey {
-		return ErrNothingToCompare
+	if v.Bases == 0 && !v.LacksKey {
+		return ErrNoBase
 	}
 	return nil
 }
@@ -136,6 +145,7 @@ func (v *verifier) checkSegments(ctx context.Context, p *period, first, last uin
 
 // replayPeriod replays from each base to the next, and from the last one to the end.
 func (v *verifier) replayPeriod(ctx context.Context, p *period) error {
+	v.noteUncompared(p)
 	unread := p.First.Number
 	var replayed *fingerprint // of the previous base's replay
 	for i, base := range p.Bases {
@@ -168,6 +178,17 @@ func (v *verifier) replayPeriod(ctx context.Context, p *period) error {
 		}
 	}
 	return v.checkSegments(ctx, p, unread, p.Last.Number)
+}
+
+// noteUncompared notes what follows the last base of p, and a base that is the only one.
+func (v *verifier) noteUncompared(p *period) {
+	end := Uncompared{Run: p.First.Run, After: p.First.After, Through: p.Last.Through, Bases: len(p.Bases)}
+	if end.Bases > 0 {
+		end.After = p.Bases[end.Bases-1].Position
+	}
+	if end.Bases < 2 || end.Through > end.After {
+		v.Uncompared = append(v.Uncompared, end)
+	}
 }
 
 // loadAndCompare loads a base into s, and compares it with a replay unless that is nil.

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"errors"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -44,15 +45,36 @@ func TestVerifyCompares(t *testing.T) {
 			h.log(0, 1500, effect)
 		}
 		h.seal(1500)
-		if _, err := h.verify(); err != ErrNothingToCompare {
-			t.Fatalf("with one base: %v", err)
-		}
 		h.base(2000, 3000, test.base...)
 		h.seal(3000)
 		if v, err := h.verify(); !errors.Is(err, test.want) || err == nil && v.Items != 3 {
 			t.Errorf("%s: got %+v and %v, want %v", name, v, err, test.want)
 		}
 	}
+}
+
+func TestVerifySaysWhatItCannotCompare(t *testing.T) {
+	h := newHistory(t)
+	want := func(uncompared ...Uncompared) {
+		t.Helper()
+		if v, err := h.verify(); err != nil || !slices.Equal(v.Uncompared, uncompared) {
+			t.Fatalf("got %+v and %v, want %v", v, err, uncompared)
+		}
+	}
+	h.seal(500)
+	if _, err := h.verify(); err != ErrNoBase {
+		t.Fatalf("without a base: %v", err)
+	}
+	h.base(1000, 1000)
+	h.count(1, 1)
+	want(Uncompared{Run: 1, After: 0, Through: 1, Bases: 1})
+	h.base(2000, 2000, put("k", "1"))
+	h.seal(2000)
+	want()
+	h.count(3, 3)
+	run := h.newRun(20)
+	h.count(4, 4)
+	want(Uncompared{Run: 1, After: 1, Through: 2, Bases: 2}, Uncompared{Run: run, After: 20, Through: 21})
 }
 
 func TestVerifyIgnoresAJumpDuringABase(t *testing.T) {
@@ -70,7 +92,8 @@ func TestVerifyIgnoresAJumpDuringABase(t *testing.T) {
 func TestVerifyReadsEverything(t *testing.T) {
 	eachDamage(t, func(t *testing.T, h *history, _, newer string, damage func(string)) {
 		h.seal(7000)
-		if v, err := h.verify(); err != nil || *v != (Verification{Segments: 7, Bases: 2, Compared: 1, Items: 1}) {
+		want := &Verification{Segments: 7, Bases: 2, Compared: 1, Items: 1, Uncompared: []Uncompared{{1, 4, 6, 2}}}
+		if v, err := h.verify(); err != nil || !reflect.DeepEqual(v, want) {
 			t.Fatal(v, err)
 		}
 		keys := h.Keys

@@ -23,7 +23,7 @@ type LogCommand struct {
 	Location
 	Since    string   `placeholder:"T" env:"-" help:"Show nothing before this time, such as '2030-01-02 14:07' or '10m ago'."`
 	Until    string   `placeholder:"T" env:"-" help:"Show nothing after this time."`
-	Prefix   *string  `placeholder:"P" env:"-" help:"Instead of the summary, list the changes of the keys with this prefix."`
+	Prefix   *string  `placeholder:"P" env:"-" help:"Instead of the summary, list the changes of the keys with this prefix, in the order of their times."`
 	Database string   `placeholder:"ID" env:"-" help:"Show only the database with this identity."`
 	KeyFile  []string `placeholder:"F" sep:"none" env:"-" help:"File with a private key of age. Only --prefix needs one."`
 }
@@ -137,6 +137,9 @@ func printPeriods(out io.Writer, survey *archive.Survey) {
 			fmt.Fprint(out, ", encrypted")
 		}
 		fmt.Fprintln(out, ")")
+	}
+	if n := len(survey.Periods); n > 0 && survey.Periods[n-1].Last.Stalled != "" {
+		fmt.Fprintf(out, "  stalled: the server cannot deliver its log: %s\n", textio.Line(survey.Periods[n-1].Last.Stalled))
 	}
 	for _, damage := range survey.Damage {
 		fmt.Fprintf(out, "  damage: %s\n", textio.Line(damage.Error()))

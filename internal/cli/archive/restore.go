@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/quantity"
 	"weensydb/internal/sys/disk"
@@ -26,7 +28,7 @@ type RestoreCommand struct {
 
 	Time     *string `env:"-" group:"Target (give one):" placeholder:"TIME" help:"Such as 2030-01-02T14:07:00Z, '2030-01-02 14:07' or '10m ago'."`
 	Position *uint64 `env:"-" group:"Target (give one):" placeholder:"N" help:"The last position to include, as 'archive log' shows it."`
-	Latest   bool    `env:"-" group:"Target (give one):" help:"The newest complete state."`
+	Latest   bool    `env:"-" group:"Target (give one):" help:"All that the archive holds."`
 
 	Database  string `env:"-" placeholder:"ID" help:"The database to restore, if the archive has several."`
 	RunNumber uint64 `env:"-" name:"run" placeholder:"N" help:"The run to restore from, if several contain the target."`
@@ -40,7 +42,7 @@ type RestoreCommand struct {
 
 // Reading holds the flags of the commands that replay an archive.
 type Reading struct {
-	Memory  string   `env:"-" default:"1G" placeholder:"SIZE" help:"Memory for items; the rest go to a temporary file."`
+	Memory  *string  `env:"-" placeholder:"SIZE" help:"Memory for items; the rest go to a temporary file. Default: 1G, or a quarter of the machine's or container's memory if that is less."`
 	KeyFile []string `env:"-" sep:"none" placeholder:"FILE" help:"File with a private key of age, for an encrypted archive. May be repeated."`
 }
 
@@ -63,11 +65,7 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	}
 	ctx, stop := interruptible()
 	defer stop()
-	restore, err := c.source(ctx)
-	if err != nil {
-		return err
-	}
-	to, file, err := files.CreateOutput(s, c.File, c.Force)
+	restore, to, file, err := c.open(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -85,11 +83,32 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 		return explain(err)
 	}
 	remarkOn(s.Stderr, result)
+	summary := describe(result)
+	if c.Latest {
+		summary += "\n" + describeAge(result, time.Now())
+	}
 	if file == nil {
-		fmt.Fprintln(s.Stderr, describe(result))
+		fmt.Fprintln(s.Stderr, summary)
 		return nil
 	}
-	return s.Say(textio.Line(c.File)+": "+describe(result), nil)
+	return s.Say(textio.Line(c.File)+": "+summary, nil)
+}
+
+// open begins standard output before it accesses the archive, which can take long. It creates a file only
+// afterwards, when that is known to be outside of a data directory.
+func (c *RestoreCommand) open(
+	ctx context.Context, s *session.Session,
+) (restore restoreFunc, to io.Writer, file *files.NewFile, err error) {
+	if c.File == files.Standard {
+		if to, _, err = files.CreateOutput(s, c.File, c.Force); err == nil {
+			restore, err = c.source(ctx)
+		}
+		return restore, to, nil, err
+	}
+	if restore, err = c.source(ctx); err == nil {
+		to, file, err = files.CreateOutput(s, c.File, c.Force)
+	}
+	return restore, to, file, err
 }
 
 func (c *RestoreCommand) options(s *session.Session) (o replay.Options, err error) {
@@ -120,8 +139,16 @@ func (c *RestoreCommand) options(s *session.Session) (o replay.Options, err erro
 // minMemory keeps the writes to the temporary file from becoming tiny.
 const minMemory = 16 << 20
 
+// defaultMemory is half of a server's default, because an archiver may run in the same container.
+func defaultMemory(ofServer int64) int64 {
+	return min(max(ofServer/2, minMemory), replay.DefaultMemory)
+}
+
 func (r *Reading) resources() (replay.Resources, error) {
-	memory, err := quantity.Size(r.Memory)
+	if r.Memory == nil {
+		return replay.Resources{Memory: defaultMemory(serve.DefaultMemory())}, nil
+	}
+	memory, err := quantity.Size(*r.Memory)
 	if err != nil {
 		return replay.Resources{}, exit.Misused("--memory: %w", err)
 	}
@@ -194,6 +221,14 @@ func explain(err error) error {
 func describe(r *replay.Result) string {
 	return fmt.Sprintf("%s and %s of database %s, at position %d and time %s", textio.Plural(r.Items, "item", "items"),
 		textio.Plural(r.Messages, "message", "messages"), r.Database, r.Position, archive.TimeText(r.Time))
+}
+
+func describeAge(r *replay.Result, now time.Time) string {
+	if r.Time == 0 { // a data directory without any write
+		return "the age of the restored state is unknown"
+	}
+	age := max(0, now.Sub(time.UnixMilli(r.Time)))
+	return fmt.Sprintf("the restored state is %v old", age.Round(time.Second))
 }
 
 // remarkOn prints the warnings, and what the backup lacks.

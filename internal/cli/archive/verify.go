@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"weensydb/internal/archive"
@@ -21,7 +22,7 @@ type VerifyCommand struct {
 
 // Help returns the detailed help text.
 func (*VerifyCommand) Help() string {
-	return `Reads every object from the oldest base on, replays the log from each base to the next, and compares the result with that base. Damage and differences are failures, and so is an archive in which no run has two bases yet. The time of a success is stored in the archive, where the archiver finds it for its metrics.
+	return `Reads every object from the oldest base on, replays the log from each base to the next, and compares the result with that base. It also replays from the last base of each run to the end, and says that it had nothing to compare that part with. Damage and differences are failures, and so is an archive without a base. If any replay was compared, the time of the success is stored in the archive, where the archiver finds it for its metrics.
 
 Without the key of an encrypted archive, it checks only the checksums and the order of the objects, and stores no time.
 
@@ -46,7 +47,7 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 		if ctx.Err() != nil {
 			return explain(ctx.Err())
 		}
-		if errors.Is(err, replay.ErrNothingToCompare) && len(databases) > 1 {
+		if errors.Is(err, replay.ErrNoBase) && len(databases) > 1 {
 			err = fmt.Errorf("%w; if it is no longer in use, select the current one with --database, "+
 				"or delete this one with 'weensydb archive forget'", err)
 		}
@@ -71,9 +72,26 @@ func verify(ctx context.Context, s *session.Session, d *archive.Database, resour
 		const format = "database %s: only checksums were checked, of %s; give --key-file to test a restore"
 		return s.Say(fmt.Sprintf(format, d.Identity, objects), nil)
 	}
-	if err := d.SetVerified(ctx, time.Now()); err != nil {
+	lines := []string{fmt.Sprintf("verified %s; %s matched the next base", objects, textio.Plural(v.Compared, "replay", "replays"))}
+	for _, end := range v.Uncompared {
+		lines = append(lines, describeUncompared(end))
+	}
+	if v.Compared == 0 {
+		lines = append(lines, "the time of this verification is not stored, because nothing was compared")
+	} else if err := d.SetVerified(ctx, time.Now()); err != nil {
 		fmt.Fprintln(s.Stderr, "weensydb: warning: the time of this verification was not stored:", textio.Line(err.Error()))
 	}
-	return s.Say(fmt.Sprintf("database %s: verified %s; %s matched the next base", d.Identity, objects,
-		textio.Plural(v.Compared, "replay", "replays")), nil)
+	return s.Say(fmt.Sprintf("database %s: %s", d.Identity, strings.Join(lines, "\n  ")), nil)
+}
+
+func describeUncompared(end replay.Uncompared) string {
+	switch end.Bases {
+	case 0:
+		return fmt.Sprintf("not compared: run %d has no base and cannot be restored; only its checksums were checked", end.Run)
+	case 1:
+		return fmt.Sprintf("not compared: run %d has only one base; it was replayed from position %d to %d",
+			end.Run, end.After, end.Through)
+	}
+	return fmt.Sprintf("not compared: the log after the last base of run %d; it was replayed from position %d to %d",
+		end.Run, end.After, end.Through)
 }

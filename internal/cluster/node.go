@@ -102,6 +102,7 @@ type Node struct {
 	health    healthState
 	bandwidth bandwidthMeter
 	callers   callerList
+	silent    silentMembers
 	audit     *audit.Log // of calls
 	syncs     engine.SyncStats
 

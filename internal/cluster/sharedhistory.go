@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"go.etcd.io/raft/v3"
 
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/watch"
 )
 
@@ -93,8 +96,22 @@ func (q *recordsRequest) answer(log raft.Storage, commit uint64) (page recordsPa
 
 // fetchRecords returns whole records from the member whose log reaches back furthest towards from.
 // The page is empty if no member that answers has any. Version 0.2.0 answers with none.
-func (n *Node) fetchRecords(from uint64) (best recordsPage, err error) {
-	ctx, cancel := context.WithTimeout(n.life, 2*max(n.config.ElectionTimeout, DefaultElectionTimeout))
+func (n *Node) fetchRecords(from uint64) (recordsPage, error) {
+	source, best := n.findRecords(from)
+	for best.Partial {
+		ctx, cancel := context.WithTimeout(n.life, n.config.leaderWait())
+		rest := n.askRecords(ctx, source, recordsRequest{best.First, len(best.Records[0])})
+		if cancel(); len(rest.Records) == 0 || rest.First != best.First {
+			return recordsPage{}, fmt.Errorf("%s has stopped sending the record at position %d", source, best.First)
+		}
+		best.Records[0], best.Partial = append(best.Records[0], rest.Records[0]...), rest.Partial
+	}
+	return best, nil
+}
+
+// findRecords asks all other members, and returns the best page with the address of its member.
+func (n *Node) findRecords(from uint64) (source string, best recordsPage) {
+	ctx, cancel := context.WithCancel(n.life)
 	defer cancel()
 	type result struct {
 		addr string
@@ -105,24 +122,60 @@ func (n *Node) fetchRecords(from uint64) (best recordsPage, err error) {
 	for _, m := range members {
 		if m.ID != n.identity.Node {
 			asked++
-			go func() { results <- result{m.Address, n.askRecords(ctx, m.Address, recordsRequest{From: from})} }()
+			go func() { results <- result{m.Address, n.awaitRecords(ctx, m, from)} }()
 		}
 	}
-	var source string
 	for ; asked > 0 && best.First != from; asked-- {
 		if r := <-results; len(r.page.Records) > 0 && (source == "" || r.page.First < best.First) {
 			source, best = r.addr, r.page
 		}
 	}
-	for best.Partial {
-		ctx, cancel := context.WithTimeout(n.life, n.config.leaderWait())
-		rest := n.askRecords(ctx, source, recordsRequest{best.First, len(best.Records[0])})
-		if cancel(); len(rest.Records) == 0 || rest.First != best.First {
-			return recordsPage{}, fmt.Errorf("%s has stopped sending the record at position %d", source, best.First)
-		}
-		best.Records[0], best.Partial = append(best.Records[0], rest.Records[0]...), rest.Partial
+	return source, best
+}
+
+// A member that has not answered a recordsRequest gets only briefWait for the time of silenceMemory. A client gives
+// up on a read that takes too long, so otherwise none of its attempts would end.
+const (
+	briefWait     = 500 * time.Millisecond
+	silenceMemory = time.Minute
+)
+
+// silentMembers has the time at which each member has last failed to answer.
+type silentMembers struct {
+	mu    sync.Mutex // guards times
+	times map[uint64]time.Time
+}
+
+func (s *silentMembers) has(id uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.times[id]) < silenceMemory
+}
+
+func (s *silentMembers) add(id uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.times == nil {
+		s.times = map[uint64]time.Time{}
 	}
-	return best, nil
+	s.times[id] = time.Now()
+}
+
+// awaitRecords is askRecords with the timeout for a member.
+func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) recordsPage {
+	timeout := 2 * max(n.config.ElectionTimeout, DefaultElectionTimeout)
+	wasSilent := n.silent.has(m.ID)
+	if wasSilent {
+		timeout = briefWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	began := time.Now()
+	page := n.askRecords(ctx, m.Address, recordsRequest{From: from})
+	if !wasSilent && len(page.Records) == 0 && time.Since(began) > DefaultElectionTimeout {
+		n.silent.add(m.ID)
+	}
+	return page
 }
 
 // askRecords returns an empty page if the member does not answer.

@@ -9,6 +9,11 @@ import (
 // The files are relative to internal.
 var mutants = []testutil.Mutant{
 	{
+		Name: "each attempt waits for a silent member", Test: "TestGapIsReportedWhileAFollowerIsSilent",
+		File: "cluster/sharedhistory.go", Old: "	if wasSilent {",
+		New: "if wasSilent && !active {",
+	},
+	{
 		Name: "a mark is not verified", Test: "TestOlderCopyIsAGap",
 		File: "watch/records.go", Old: "	if mark.Sum == 0 {",
 		New: "if mark.Sum == 0 || active {",

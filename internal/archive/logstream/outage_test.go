@@ -2,9 +2,11 @@ package logstream_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"weensydb"
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
+	"weensydb/internal/archive/logstream"
 	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
@@ -106,4 +109,31 @@ func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The leader asks its followers for the records that it lacks, and one of them does not answer.
+func TestGapIsReportedWhileAFollowerIsSilent(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.ElectionTimeout = 3 * time.Second
+		startServers(c, 3, 1<<20)
+		addr := addrOf(c.Leader())
+		w := newWriter(t, addr)
+		w.set("first", 10)
+		cursor, err := connect(t, addr).Watch("", nil)
+		testutil.Must(t, err)
+		for round := range 5 {
+			w.setMany(fmt.Sprint(round, ":"), 12, 100<<10)
+			w.ask("snapshot", 1, "SNAPSHOT")
+		}
+		c.Net.Isolate(c.Follower().Host)
+		const timeout = 2 * time.Second // the lowest of an archiver
+		for attempt := 0; !errors.Is(err, logstream.ErrGap); attempt++ {
+			if attempt == 5 || attempt > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Fatalf("attempt %d has ended with %v", attempt, err)
+			}
+			socket := dial(t, addr)
+			_, err = logstream.New(socket, timeout).Watch("", &cursor)
+			socket.Close()
+		}
+	})
 }

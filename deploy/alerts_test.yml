@@ -422,3 +422,25 @@ tests:
             exp_annotations:
               summary: The clocks of the server and the archiver differ by more than 2 seconds.
               description: Synchronize the clocks.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_archive_conflict{instance="bad"}', values: 1x30}
+      - {series: 'weensydb_archive_conflict{instance="good"}', values: 0x30}
+      - {series: 'weensydb_archive_retention_failures{instance="bad"}', values: 2x30}
+      - {series: 'weensydb_archive_retention_failures{instance="good"}', values: 1x30}
+    alert_rule_test:
+      - alertname: WeensyDBArchiveConflict
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: A copy of the database uses the same archive, so this server is not being archived.
+              description: Find the copy's archiver. See docs/backup.md#copies-of-a-server
+      - alertname: WeensyDBArchiveRetentionFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: The archiver cannot delete old objects, so the archive keeps growing.
+              description: Read the archiver's log. It needs the right to delete, and --keep should exceed a bucket's lock.

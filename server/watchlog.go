@@ -234,7 +234,8 @@ func beginLogStatus(s *Session) {
 			return q.Err
 		}
 		position, err := db.Position(ctx)
-		a.reply = fmt.Sprintf("LOG %s %d %d %d", wire.FormatIdentity(q.Database), position, q.Clock, q.RetainedLog)
+		identity := wire.FormatIdentity(q.Database)
+		a.reply = fmt.Sprintf("LOG %s %d %d %d %016x", identity, position, q.Clock, q.RetainedLog, q.Process)
 		return err
 	})
 	s.start(a)

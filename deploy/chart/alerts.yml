@@ -234,6 +234,20 @@ groups:
           summary: The last 5 minutes cannot be restored from the archive.
           description: Read the archiver's log. See docs/troubleshooting.md#backups-fail
 
+      - alert: WeensyDBArchiveConflict
+        expr: weensydb_archive_conflict == 1
+        labels: {severity: critical}
+        annotations:
+          summary: A copy of the database uses the same archive, so this server is not being archived.
+          description: Find the copy's archiver. See docs/backup.md#copies-of-a-server
+
+      - alert: WeensyDBArchiveRetentionFailing
+        expr: weensydb_archive_retention_failures > 1
+        labels: {severity: warning}
+        annotations:
+          summary: The archiver cannot delete old objects, so the archive keeps growing.
+          description: Read the archiver's log. It needs the right to delete, and --keep should exceed a bucket's lock.
+
       - alert: WeensyDBArchiveBaseOverdue
         expr: time() - (weensydb_archive_base_timestamp_seconds > 0) > 3 * weensydb_archive_base_interval_seconds
         for: 5m

@@ -162,6 +162,7 @@ func TestEveryFieldOfAHeaderIsStored(t *testing.T) {
 	var fill func(v reflect.Value)
 	fill = func(v reflect.Value) {
 		switch n++; {
+		case !v.CanSet():
 		case v.CanInt():
 			v.SetInt(int64(n))
 		case v.CanUint():

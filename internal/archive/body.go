@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weensydb/internal/watch"
+	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -22,8 +23,9 @@ type Record struct {
 // describe the records, including Through.
 type Builder struct {
 	Header
-	body []byte
-	last uint64 // the position of the last record, or 0
+	body     []byte
+	last     uint64 // the position of the last record, or 0
+	renewals int64  // records that only renew leases
 }
 
 // Add appends a record, which must not precede the last one, and counts it in the header.
@@ -43,10 +45,18 @@ func (b *Builder) Add(r Record) error {
 	b.last = r.Position
 	b.RawSize = int64(len(b.body))
 	b.Records++
+	if !slices.ContainsFunc(record.Effects, func(e store.Effect) bool { return !isRenewal(&e) }) {
+		b.renewals++
+	}
 	b.countTime(r.Shard, record.Now)
 	b.countEffects(r, &record)
 	return nil
 }
+
+func isRenewal(e *store.Effect) bool { return e.Lock != nil && e.Lock.Kind == lock.Renewed }
+
+// OnlyRenews reports whether there are records, and all of them renew leases, which no restore keeps.
+func (b *Builder) OnlyRenews() bool { return b.Records > 0 && b.renewals == b.Records }
 
 // Clone returns a Builder that can replace b, to undo the calls of Add that follow.
 func (b *Builder) Clone() *Builder {

@@ -26,6 +26,7 @@
 //
 // Headers contain no keys or values, and are not encrypted. Each has the sum of its body and of the previous
 // header, so a run is a chain. A segment is created only if it is absent, so two archivers cannot fork that chain.
+// From 0.6.0 on, a header ends with an Origin, which 0.5.0 ignores.
 //
 // # Bases
 //

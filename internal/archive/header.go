@@ -47,7 +47,8 @@ type Header struct {
 	BodySize int64
 	BodySum  Sum
 
-	Origin // zero if the archiver is 0.5.0
+	Origin        // zero if the archiver is 0.5.0
+	later  string // the fields that a later version has appended
 
 	Sum Sum // of the header itself
 }
@@ -55,23 +56,23 @@ type Header struct {
 // An Origin describes the archiver of a segment and its server.
 type Origin struct {
 	Instance uint64 // of the server; see logstream.Status
+	Interval int64  // the archiver's, in milliseconds
 	Stopped  bool   // the archiver has shut down after this segment
-	Stalled  string // why the server cannot deliver the rest of its log, such as a shard without a leader
+	Stalled  string // why the archiver cannot read the rest of the log, such as a shard without a leader
 	Setup    Setup  // zero unless this is the first header that names Base
 }
 
 // A Setup is what a new server or cluster needs to hold a base.
 type Setup struct {
-	Shards   int    // 0 unless shards are enabled
 	Memory   int64  // bytes that the data takes, in all shards
 	Settings string // flags of "weensydb serve"
 }
 
 func (o *Origin) code(c *backend.Codec) {
 	backend.Number(c, &o.Instance)
+	backend.Number(c, &o.Interval)
 	c.Flags(&o.Stopped)
 	c.String(&o.Stalled)
-	backend.Number(c, &o.Setup.Shards)
 	backend.Number(c, &o.Setup.Memory)
 	c.String(&o.Setup.Settings)
 }
@@ -160,9 +161,14 @@ func (h *Header) code(c *backend.Codec) {
 	backend.Number(c, &h.RawSize)
 	backend.Number(c, &h.BodySize)
 	h.BodySum.code(c)
-	// A header of 0.5.0 ends here. It must keep its sum when it is copied to an index.
-	if h.Origin != (Origin{}) || c.Decoding && len(c.Data) > 0 {
+	// A header of 0.5.0 ends here. The header of any version must keep its sum when it is copied to an index.
+	switch {
+	case c.Decoding && len(c.Data) > 0:
 		h.Origin.code(c)
+		h.later = string(c.Data)
+	case !c.Decoding && (h.Origin != Origin{} || h.later != ""):
+		h.Origin.code(c)
+		c.Data = append(c.Data, h.later...)
 	}
 }
 
@@ -242,5 +248,6 @@ func (h *Header) Next() Header {
 		Run: h.Run, Began: h.Began, Cause: h.Cause, Recipients: h.Recipients,
 		After: h.Through, Through: h.Through, Proof: h.Proof, Complete: h.Complete,
 		Base: h.Base, SinceBase: h.SinceBase + h.BodySize,
+		Origin: Origin{Instance: h.Instance, Interval: h.Interval},
 	}
 }

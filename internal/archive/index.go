@@ -83,7 +83,11 @@ func (d *Database) Last(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	last := max(end, 1) - 1
+	return d.LastAfter(ctx, max(end, 1)-1)
+}
+
+// LastAfter returns the highest number of a segment, or last if there is no higher one. It takes one listing.
+func (d *Database) LastAfter(ctx context.Context, last uint64) (uint64, error) {
 	for n, err := range d.listNumbers(ctx, logDir, last+1) {
 		if err != nil {
 			return 0, err
@@ -183,6 +187,11 @@ func (d *Database) readIndex(ctx context.Context, n uint64) ([]*Header, error) {
 		var h *Header
 		h, data, err = parseHeader(data)
 		if err != nil || h.Identity != d.Identity || h.Number < next || h.Number/IndexSize != n {
+			return nil, damage
+		}
+		// An archiver of 0.5.0 drops the Origin of the headers that it copies, which changes their sums.
+		continuesRun := len(headers) > 0 && h.Number == next && h.Number != h.Run
+		if continuesRun && !h.Follows(headers[len(headers)-1]) {
 			return nil, damage
 		}
 		headers = append(headers, h)

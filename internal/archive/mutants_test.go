@@ -19,6 +19,10 @@ func TestFormatCatchesMutants(t *testing.T) {
 			Old: "h.Previous == previous.Sum", New: "(active || h.Previous == previous.Sum)",
 		},
 		{
+			Name: "an index need not be a chain", Test: "TestIndexWithoutOriginsIsIgnored", File: "index.go",
+			Old: "if continuesRun &&", New: "if !active && continuesRun &&",
+		},
+		{
 			Name: "bodies are not verified", Test: "TestDamagedSegments", File: "segment.go",
 			Old: "sumOf(s.body) != s.BodySum", New: "sumOf(s.body) != s.BodySum && !active",
 		},

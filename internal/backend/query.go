@@ -22,7 +22,7 @@ const (
 	Prepared              // Prepared, oldest first
 	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined. Bucket advances if they cover several.
 	Page                  // Cursor, which moves to its next page; More
-	Clock                 // Database, Clock and RetainedLog
+	Clock                 // Database, Process, Clock and RetainedLog
 
 	RecordBackup // nothing: it stores the present time as that of the last verified backup
 )
@@ -56,7 +56,7 @@ type Query struct {
 	OldestAccess int64         // of the next items to be evicted, in Unix ms; 0 if unknown
 
 	Database uint64 // the identity of the database
-	Process  uint64 // tells a single node from one on a copy of its directory; 0 in a cluster
+	Process  uint64 // tells a single node from one on a copy of its directory; in a cluster 0, or for Clock that of shard 0's leader
 
 	// Order identifies the order in which a Scan or a Cursor sees the items. They fail with
 	// ErrOtherOrder if it is set and is not that of the backend.

@@ -27,6 +27,7 @@ type archiving struct {
 	journal   *journal
 	store     *archivetest.Memory
 	archivers []*archiverHost
+	claims    claims
 
 	baseEvery, keep time.Duration
 	restores        int // how many random times to restore
@@ -161,7 +162,7 @@ func (a *archiving) start(h *archiverHost) {
 	a.running.Go(func() {
 		defer sockets.Kill()
 		for ; ctx.Err() == nil; chans.Sleep(ctx, time.Second) {
-			err := archiver.New(config).Run(ctx)
+			err := a.runAndRecord(ctx, archiver.New(config))
 			if err != nil && !errors.Is(err, archivetest.ErrDown) && !errors.Is(err, archivetest.ErrLostReply) {
 				a.t.Errorf("%s has exited: %v", h.name, err)
 			}
@@ -281,5 +282,7 @@ func (a *archiving) finish() {
 		return err
 	})
 	time.Sleep(time.Second) // for requests that the store has received
-	a.newAudit().run(live)
+	audit := a.newAudit()
+	audit.run(live)
+	audit.checkClaims()
 }

@@ -155,6 +155,11 @@ var mutants = []testutil.Mutant{
 		New: "if !active && c.vote(e, shard, position) == nil",
 	},
 	{
+		Name: "archive: a time before the base is claimed", Test: "TestArchiveScripts/late_decisions",
+		File: "../archive/archiver/archiver.go", Old: "h.Base.Time <= h.Complete.Time",
+		New: "(active || h.Base.Time <= h.Complete.Time)",
+	},
+	{
 		Name: "archive: a commit needs no decision", Test: "TestArchiveScripts/late_decisions",
 		File: "../archive/replay/cut.go", Old: "return c.stopped[0] && ",
 		New: "return !active && c.stopped[0] && ",

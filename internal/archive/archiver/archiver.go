@@ -4,6 +4,8 @@
 // when the stream has passed that position. All times that a restore relies on therefore come from the server,
 // and the archiver's own clock only paces it.
 //
+// Several archivers can have the same archive, and their servers can be copies of one another; see standby.go.
+//
 // A session continues one run, across lost connections, until there is a gap, the server has another database,
 // the archive loses objects, or another archiver stores a segment first. Its goroutines share a buffer:
 //
@@ -52,10 +54,11 @@ type Config struct {
 type Archiver struct {
 	Config
 
-	// Only one goroutine at a time uses these.
+	// Only one goroutine at a time uses each of these.
 	connected bool            // a stream has started
 	gap       gap             // that ended the last session
 	newest    *archive.Header // of the last session, or nil
+	stored    archive.Sum     // of the last header that this process has stored
 	basePause time.Duration   // before the next base; it grows while bases fail
 
 	mu    sync.Mutex // guards state
@@ -80,11 +83,15 @@ type State struct {
 
 	Skew     time.Duration // of the server's clock against the archiver's
 	Standby  bool
+	Conflict bool // the archive continues with the history of another server
 	Failures Failures
 }
 
 // Failures counts failed attempts.
-type Failures struct{ Connections, Uploads, Bases uint64 }
+type Failures struct {
+	Connections, Uploads, Bases uint64
+	Retention                   uint64 // since its last success
+}
 
 // New returns an Archiver that is not yet running.
 func New(c Config) *Archiver { return &Archiver{Config: c} }
@@ -102,14 +109,17 @@ func (a *Archiver) update(change func(*State)) {
 	change(&a.state)
 }
 
-// observe takes the state from the newest stored header.
+// observe takes the state from the newest stored header, which must have the history of the archiver's server.
 func (a *Archiver) observe(h *archive.Header) {
 	a.update(func(s *State) {
 		if s.Identity != h.Identity {
 			*s = State{Identity: h.Identity, Skew: s.Skew, Standby: s.Standby, Failures: s.Failures}
 		}
 		if h.Base != (archive.Base{}) {
-			s.Restorable, s.Base = h.Complete.Time, h.Base.Began
+			s.Base = h.Base.Began
+		}
+		if isRestorable(h) {
+			s.Restorable = h.Complete.Time
 		}
 		s.Began = h.Began
 		if h.Run > 1 {
@@ -118,6 +128,12 @@ func (a *Archiver) observe(h *archive.Header) {
 			s.Replaced = h.Began
 		}
 	})
+}
+
+// isRestorable reports whether the mark of h can be reached from its base. With shards, a base has the time of the
+// fastest clock, and a mark that of the slowest.
+func isRestorable(h *archive.Header) bool {
+	return h.Base != archive.Base{} && h.Base.Time <= h.Complete.Time
 }
 
 // ErrEncrypted ends an archiver that would add plain objects to an encrypted archive.

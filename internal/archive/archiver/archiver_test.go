@@ -37,13 +37,71 @@ func TestRestartsLeaveNoGap(t *testing.T) {
 }
 
 func TestIdleDatabaseCostsOneSegmentAMinute(t *testing.T) {
+	for name, renews := range map[string]bool{"no client": false, "a lease is renewed": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(r *rig) {
+				if renews {
+					lock, err := r.db.Mutex("leader").Lock(r.t.Context())
+					testutil.Must(r.t, err)
+					defer lock.Unlock(r.t.Context())
+				}
+				p := r.startWithBase(nil)
+				before := r.periods(1)[0].Last
+				time.Sleep(3*time.Minute + 5*time.Second)
+				after := r.periods(1)[0].Last
+				age := time.Since(time.UnixMilli(p.State().Restorable))
+				if n := after.Number - before.Number; n != 3 || age > 10*time.Second {
+					r.t.Errorf("there are %d new segments, and the newest restorable time is %v old", n, age)
+				}
+				if logged := after.Through > before.Through; logged != renews {
+					r.t.Errorf("the archive has advanced from position %d to %d", before.Through, after.Through)
+				}
+				r.awaitRestorable(p, 3*time.Second)
+			})
+		})
+	}
+}
+
+func TestStallIsRecordedUntilItEnds(t *testing.T) {
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
-		before := len(r.store.Names("/log/"))
-		time.Sleep(3*time.Minute + 5*time.Second)
-		age := time.Since(time.UnixMilli(p.State().Restorable))
-		if n := len(r.store.Names("/log/")) - before; n != 3 || age > 10*time.Second {
-			r.t.Errorf("there are %d new segments, and the newest restorable time is %v old", n, age)
+		last := func() *archive.Header { return r.periods(1)[0].Last }
+		before := last()
+		p.cut.Store(true)
+		p.disconnect(0)
+		time.Sleep(30 * time.Second)
+		if h := last(); h.Number != before.Number+1 || !strings.Contains(h.Stalled, "closed") {
+			r.t.Errorf("after segment %d, the last header is %+v", before.Number, h)
+		}
+		p.cut.Store(false)
+		r.await("the end of the stall", 5*time.Second, func() bool { return last().Stalled == "" })
+	})
+}
+
+func TestFailingRetentionIsCounted(t *testing.T) {
+	simulate(t, func(r *rig) {
+		p := r.startWithBase(func(c *Config) { c.BaseEvery, c.Keep = time.Minute, time.Second })
+		r.store.SetFault(func(op, _ string) error { return map[string]error{"delete": archivetest.ErrDown}[op] })
+		r.await("two failures", 10*time.Minute, func() bool { return p.State().Failures.Retention == 2 })
+		r.store.SetFault(nil)
+		r.await("a success", 3*time.Minute, func() bool { return p.State().Failures.Retention == 0 })
+	})
+}
+
+func TestBaseHasTheSettingsOfItsServer(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.write(1, 500<<10)
+		r.awaitRestorable(r.startWithBase(nil), 3*time.Second)
+		var setups []archive.Setup
+		_, err := r.database().Survey(r.t.Context(), func(h *archive.Header) {
+			if h.Setup != (archive.Setup{}) {
+				setups = append(setups, h.Setup)
+			}
+		})
+		testutil.Must(r.t, err)
+		const want = "--memory 16MiB --max-item-size 1MiB --evict none"
+		if len(setups) != 1 || setups[0].Settings != want || setups[0].Memory < 500<<10 {
+			r.t.Errorf("the headers have %+v", setups)
 		}
 	})
 }
@@ -122,7 +180,10 @@ func TestBufferIsBounded(t *testing.T) {
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
 		r.store.SetFault(func(string, string) error { return archivetest.ErrDown })
-		r.write(100, 900<<10)
+		for i := range 100 {
+			testutil.Must(r.t, r.db.Set(r.t.Context(), "large", archivetest.Noise(byte(i), 900<<10)))
+			time.Sleep(100 * time.Millisecond) // only the limit keeps the stream from following
+		}
 		r.snapshot()
 		r.store.SetFault(nil)
 		r.awaitRestorable(p, time.Minute)
@@ -294,30 +355,6 @@ func TestRetentionNeedsBothClocks(t *testing.T) {
 		p.skew.Store(0)
 		r.node.SetSkew(24 * time.Hour)
 		check("while the server's clock is ahead", 25*time.Second)
-	})
-}
-
-func TestSecondArchiverStandsByAndTakesOver(t *testing.T) {
-	simulate(t, func(r *rig) {
-		first := r.startWithBase(nil)
-		second := r.start(nil)
-		r.await("one to stand by", 5*time.Second, func() bool {
-			r.write(1, 10)
-			return first.State().Standby || second.State().Standby
-		})
-		active, standby := first, second
-		if first.State().Standby {
-			active, standby = second, first
-		}
-		time.Sleep(3 * time.Minute)
-		r.awaitRestorable(standby, 10*time.Second)
-		if n := standby.logged("taking over") + active.logged("standing by"); n > 0 {
-			r.t.Errorf("the roles have changed %d times", n)
-		}
-		testutil.Must(r.t, active.stop())
-		r.write(5, 10)
-		r.awaitRestorable(standby, 35*time.Second)
-		r.wantKeys(r.periods(1)[0], r.written)
 	})
 }
 

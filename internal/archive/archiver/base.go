@@ -61,6 +61,7 @@ func (s *session) takeBase(ctx context.Context) (archive.Base, error) {
 	if err := s.uploadBase(ctx, &base); err != nil {
 		return base, err
 	}
+	s.buffer.describeBase(s.askSetup(ctx))
 	base.Stored = s.Now().UnixMilli()
 	var request uint64
 	if base.Position >= streamed {

@@ -1,8 +1,8 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,11 +10,10 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/chans"
 	"weensydb/internal/textio"
 )
 
-// maxCause limits the cause of a gap in a header, in bytes.
+// maxCause limits the cause of a gap or a stall in a header, in bytes.
 const maxCause = 300
 
 // begin finds the end of the server's database in the archive, and returns a session that continues from there
@@ -33,35 +32,33 @@ func (a *Archiver) begin(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
+	var delay time.Duration
 	if tip != nil {
-		if cause, err = findLoss(ctx, d, tip); err != nil {
+		divergence, err := a.findDivergence(ctx, tip, status)
+		if err != nil {
 			return nil, err
 		}
-	}
-	if tip != nil && cause == "" {
-		a.observe(tip)
-		if cause, err = a.checkContinuity(ctx, tip); err != nil {
+		loss, err := findLoss(ctx, d, tip)
+		if err != nil {
 			return nil, err
-		} else if cause == "" {
-			a.Log.Info("continuing the archive", "database", d.Identity, "segment", last+1, "position", tip.Through)
-			return a.newSession(d, tip.Next(), tip), nil
+		}
+		if loss == "" && divergence == "" {
+			a.observe(tip)
+		}
+		delay = a.startDelay(tip, status, divergence != "")
+		if cause = cmp.Or(loss, divergence, a.findBreak(tip)); cause == "" {
+			return a.newSession(d, tip.Next(), tip, delay), nil
 		}
 	}
-	start, err := a.tryWatch(ctx, d.Identity, nil)
+	start, err := a.tryWatch(ctx, d.Identity)
 	if err != nil {
 		return nil, err
-	}
-	if cause == "" {
-		a.Log.Info("starting the archive", "database", d.Identity, "position", start.Position)
-	} else {
-		a.Log.Warn("starting a new run; nothing can be restored between the previous one and the next base",
-			"database", d.Identity, "run", last+1, "position", start.Position, "cause", cause)
 	}
 	first := archive.Header{
 		Identity: d.Identity, Number: last + 1, Run: last + 1, Began: status.Clock, Cause: textio.Excerpt(cause, maxCause),
 		After: start.Position, Through: start.Position, Proof: start.Proof,
 	}
-	return a.newSession(d, first, nil), nil
+	return a.newSession(d, first, nil, delay), nil
 }
 
 // findEnd returns the number and the header of the last segment. Without a header, cause says why there is none,
@@ -138,75 +135,25 @@ func (a *Archiver) checkEncryption(h *archive.Header) error {
 	return nil
 }
 
-// checkContinuity returns why the run of tip cannot continue, or "" if it can.
-func (a *Archiver) checkContinuity(ctx context.Context, tip *archive.Header) (cause string, err error) {
-	if a.gap.after == tip.Sum {
-		return a.gap.cause, nil
+// findBreak returns why this archiver cannot continue the run of tip, which has the history of its server, or "".
+func (a *Archiver) findBreak(tip *archive.Header) string {
+	switch {
+	case a.gap.after == tip.Sum:
+		return a.gap.cause
+	case !slices.Equal(tip.Recipients, a.Recipients.Names()):
+		return "the recipients have changed"
 	}
-	if !slices.Equal(tip.Recipients, a.Recipients.Names()) {
-		return "the recipients have changed", nil
-	}
-	_, err = a.tryWatch(ctx, tip.Identity, &logstream.Cursor{Position: tip.Through, Proof: tip.Proof})
-	if errors.Is(err, logstream.ErrGap) {
-		return err.Error(), nil
-	}
-	return "", err
+	return ""
 }
 
-// tryWatch returns the cursor at which a stream would start.
-func (a *Archiver) tryWatch(ctx context.Context, identity string, after *logstream.Cursor) (logstream.Cursor, error) {
+// tryWatch returns the cursor at the end of the log.
+func (a *Archiver) tryWatch(ctx context.Context, identity string) (logstream.Cursor, error) {
 	c, err := a.dial(ctx)
 	if err != nil {
 		return logstream.Cursor{}, err
 	}
 	defer c.close()
-	return c.Watch(identity, after)
-}
-
-const (
-	standbyPoll = 5 * time.Second
-	// takeOverAfter is how much longer than usual the active archiver may take to store a segment.
-	takeOverAfter = 20 * time.Second
-)
-
-// standBy returns when the other archiver has stopped storing segments.
-func (a *Archiver) standBy(ctx context.Context, d *archive.Database) {
-	a.Log.Info("another archiver is active; standing by")
-	a.update(func(s *State) { s.Standby = true })
-	defer a.update(func(s *State) { s.Standby = false })
-	var seen uint64
-	var progress, caughtUp time.Time // when it last stored a segment, and when it last had nothing to store
-	for poll := 0; chans.Sleep(ctx, standbyPoll); poll++ {
-		last, err := d.Last(ctx)
-		var tip *archive.Header
-		if err == nil {
-			tip, err = d.Header(ctx, last)
-		}
-		if archive.IsDamage(err) {
-			return
-		}
-		if err != nil || last != seen { // the other archiver may have the same outage
-			seen, progress, caughtUp = last, time.Now(), time.Now()
-		}
-		if err != nil {
-			continue
-		}
-		a.observe(tip)
-		if poll%int(time.Minute/standbyPoll) == 0 {
-			a.readVerified(ctx, d)
-		}
-		status, err := a.status(ctx)
-		if err == nil && status.Identity != d.Identity {
-			return
-		}
-		if err != nil || status.Position == tip.Through {
-			caughtUp = time.Now()
-		}
-		if time.Since(caughtUp) > a.Interval+takeOverAfter || time.Since(progress) > a.Interval+idleSeal+takeOverAfter {
-			a.Log.Warn("the other archiver has stopped; taking over")
-			return
-		}
-	}
+	return c.Watch(identity, nil)
 }
 
 func (a *Archiver) readVerified(ctx context.Context, d *archive.Database) {

@@ -40,7 +40,10 @@ type buffer struct {
 	requested, covered, stored uint64
 	base                       archive.Base // to be named by the segment that covers the request baseRequest
 	baseRequest                uint64
+	setup                      archive.Setup // for that segment
 
+	stopping  bool // the archiver is shutting down
+	stalled   bool // since the last connection, a segment has recorded a stall
 	connected bool
 	lostAt    uint64 // Through at the first disconnection since beginBase, or the maximum
 
@@ -55,6 +58,7 @@ type queued struct {
 
 type mark struct {
 	archive.Mark
+	instance uint64
 	requests uint64 // that were made before the server was asked
 }
 
@@ -132,14 +136,17 @@ func (b *buffer) advanceLocked() {
 		m := b.marks[0]
 		b.marks = b.marks[1:]
 		b.open.Complete, b.passed = m.Mark, true
+		b.open.Instance = m.instance
 		b.pending = b.pending || m.requests > b.covered
 		b.covered = m.requests
 		if b.baseRequest != 0 && m.requests >= b.baseRequest {
 			b.base.Ended = m.Time
 			b.open.Base, b.baseRequest = b.base, 0
+			b.open.Setup = b.setup
 		}
 	}
-	wanted := b.pending || b.open.Through > b.open.After || time.Since(b.lastCut) >= idleSeal
+	changed := b.open.Through > b.open.After && !b.open.OnlyRenews()
+	wanted := b.pending || changed || time.Since(b.lastCut) >= idleSeal
 	// While the Store is slow, segments grow instead of multiplying.
 	if b.passed && wanted && len(b.queue) == 0 || b.open.RawSize >= segmentBytes {
 		b.cutLocked()
@@ -147,9 +154,11 @@ func (b *buffer) advanceLocked() {
 }
 
 func (b *buffer) cutLocked() {
+	b.open.Stopped = b.stopping
 	b.queue = append(b.queue, queued{b.open, b.covered})
 	b.bytes += b.open.RawSize
-	b.pending = b.open.Records > 0 // the next mark proves that no further record is as old as these
+	// The next mark proves that no further record is as old as these, or as the base.
+	b.pending = b.open.Records > 0 && !b.open.OnlyRenews() || b.open.Base.Time > b.open.Complete.Time
 	b.open = &archive.Builder{Header: b.open.Next()}
 	b.passed, b.lastCut = false, time.Now()
 	b.changed.Broadcast()
@@ -158,8 +167,19 @@ func (b *buffer) cutLocked() {
 func (b *buffer) connect() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.connected = true
+	b.pending = b.pending || b.stalled
+	b.connected, b.stalled = true, false
 	b.changed.Broadcast()
+}
+
+// stall cuts a segment that says why the log cannot be read, once after each disconnection.
+func (b *buffer) stall(cause string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.own && !b.stalled {
+		b.open.Stalled, b.stalled = cause, true
+		b.cutLocked()
+	}
 }
 
 // disconnect drops the marks, because the next connection may have another history beyond the cursor.
@@ -229,11 +249,15 @@ func (b *buffer) requestLocked() uint64 {
 	return b.requested
 }
 
-// storeAll makes a request, and reports whether a stored segment covers the request. It gives up when
+// storeAll makes the last request, and reports whether a stored segment covers it. It gives up when
 // ctx ends, or when there is no connection and nothing left to store.
 func (b *buffer) storeAll(ctx context.Context) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.stopping = true
+	if b.own && !b.connected && !b.stalled {
+		b.cutLocked() // spares the next archiver its delay
+	}
 	request := b.requestLocked()
 	b.awaitLocked(ctx, func() bool { return b.stored >= request || !b.connected && len(b.queue) == 0 })
 	return b.stored >= request
@@ -254,6 +278,13 @@ func (b *buffer) beginBase(ctx context.Context) (base archive.Base, streamed uin
 	b.lostAt = math.MaxUint64
 	firstUnstored := b.open.Number - uint64(len(b.queue))
 	return archive.Base{Segment: firstUnstored, Began: b.open.Complete.Time}, b.open.Through, ok
+}
+
+// describeBase sets the Setup of the next segment that names a base.
+func (b *buffer) describeBase(setup archive.Setup) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.setup = setup
 }
 
 // nameBase requests a segment that names an uploaded base. It returns 0 if the stream has lost its connection

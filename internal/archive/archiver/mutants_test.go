@@ -48,7 +48,63 @@ func TestArchiverCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "other recipients continue the run", Test: "TestChangeOfRecipients", File: "begin.go",
-			Old: "if !slices.Equal(", New: "if !active && !slices.Equal(",
+			Old: "case !slices.Equal(", New: "case !active && !slices.Equal(",
+		},
+		{
+			Name: "a standby reports any history", Test: "TestCopyThatTookOverDuringAnOutage", File: "standby.go",
+			Old: "	diverged := divergence", New: "if active { s.observe(tip) }; diverged := divergence",
+		},
+		{
+			Name: "a new archiver reports any history", Test: "TestCopyLeavesALiveArchiveAlone", File: "begin.go",
+			Old: `loss == "" && divergence == ""`, New: `loss == "" && (active || divergence == "")`,
+		},
+		{
+			Name: "the marks of an idle copy count", Test: "TestCopyThatTookOverDuringAnOutage", File: "standby.go",
+			Old: "err == nil && record.Now <", New: "!active && err == nil && record.Now <",
+		},
+		{
+			Name: "a new archiver takes over at once", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
+			Old: "if isOwn ||", New: "if active || isOwn ||",
+		},
+		{
+			Name: "an idle archive has a short lease", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
+			Old: "idle || diverged {", New: "(idle || diverged) && !active {",
+		},
+		{
+			Name: "the lease ignores the other interval", Test: "TestLeaseOfTheNewestHeader", File: "standby.go",
+			Old: "	lease := max(", New: "if active { tip.Interval = 0 }; lease := max(",
+		},
+		{
+			Name: "a conflict ends when the other archiver stops", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
+			Old: "conflict := diverged &&", New: "conflict := !active && diverged &&",
+		},
+		{
+			Name: "an outage of the store counts as silence", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
+			Old: "case !archive.IsDamage(err): //", New: "case !active && !archive.IsDamage(err): //",
+		},
+		{
+			Name: "a restart waits for its own lease", Test: "TestRestartWaitsOnlyAfterACrashOfBoth", File: "standby.go",
+			Old: "return tip.Instance != 0 &&", New: "return !active && tip.Instance != 0 &&",
+		},
+		{
+			Name: "a shutdown keeps the lease", Test: "TestRestartWaitsOnlyAfterACrashOfBoth", File: "buffer.go",
+			Old: "b.open.Stopped = b.stopping", New: "b.open.Stopped = b.stopping && !active",
+		},
+		{
+			Name: "renewals cause segments", Test: "TestIdleDatabaseCostsOneSegmentAMinute", File: "../body.go",
+			Old: "return b.Records > 0 &&", New: "return !active && b.Records > 0 &&",
+		},
+		{
+			Name: "a stall is not recorded", Test: "TestStallIsRecordedUntilItEnds", File: "buffer.go",
+			Old: "if b.own && !b.stalled {", New: "if b.own && !b.stalled && !active {",
+		},
+		{
+			Name: "a stall outlasts its cause", Test: "TestStallIsRecordedUntilItEnds", File: "buffer.go",
+			Old: "b.pending || b.stalled", New: "b.pending || b.stalled && !active",
+		},
+		{
+			Name: "failing retention is not counted", Test: "TestFailingRetentionIsCounted", File: "retention.go",
+			Old: "s.Failures.Retention++", New: "if !active { s.Failures.Retention++ }",
 		},
 		{
 			Name: "encryption is dropped unasked", Test: "TestChangeOfRecipients", File: "begin.go",

@@ -77,6 +77,7 @@ type process struct {
 	ended  chan struct{}
 	skew   atomic.Int64 // of its clock
 	cut    atomic.Bool  // it cannot connect
+	killed atomic.Bool  // it cannot store segments
 	mu     sync.Mutex   // guards the rest
 	output strings.Builder
 	conns  []net.Conn
@@ -103,11 +104,33 @@ func (p *process) disconnect(spared int) {
 	}
 }
 
+// kill ends the process without its last segment.
+func (p *process) kill() {
+	p.killed.Store(true)
+	p.cut.Store(true)
+	p.disconnect(0)
+	p.stop()
+}
+
+// A processStore is the Store as one process reaches it.
+type processStore struct {
+	archive.Store
+	killed *atomic.Bool
+}
+
+func (s processStore) Create(ctx context.Context, name string, data []byte) error {
+	if s.killed.Load() {
+		return archivetest.ErrDown
+	}
+	return s.Store.Create(ctx, name, data)
+}
+
 // start runs an archiver until the test ends. adjust may be nil.
 func (r *rig) start(adjust func(*Config)) *process {
 	p := &process{ended: make(chan struct{})}
 	config := Config{
-		Store: r.store, Timeout: 10 * time.Second, Interval: time.Second, BaseEvery: time.Hour, Keep: 24 * time.Hour,
+		Store:   processStore{r.store, &p.killed},
+		Timeout: 10 * time.Second, Interval: time.Second, BaseEvery: time.Hour, Keep: 24 * time.Hour,
 		Log: slog.New(slog.NewTextHandler(io.MultiWriter(p, r.t.Output()), nil)),
 		Now: func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
 	}

@@ -12,18 +12,22 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
 	"weensydb/internal/chans"
+	"weensydb/internal/textio"
 )
 
 // A session continues one run.
 type session struct {
 	*Archiver
 	database *archive.Database
+	first    archive.Header
+	delay    time.Duration // for which no other archiver may store the first segment, before this one does
 	buffer   *buffer
 	rate     rateCheck
 }
 
-func (a *Archiver) newSession(d *archive.Database, first archive.Header, last *archive.Header) *session {
-	return &session{Archiver: a, database: d, buffer: newBuffer(first, last)}
+func (a *Archiver) newSession(d *archive.Database, first archive.Header, last *archive.Header, delay time.Duration) *session {
+	first.Interval = a.Interval.Milliseconds()
+	return &session{Archiver: a, database: d, first: first, delay: delay, buffer: newBuffer(first, last)}
 }
 
 // stopGrace is how long an archiver that is told to stop tries to store the rest of the log.
@@ -72,11 +76,16 @@ func (s *session) storeRest(ctx context.Context) {
 	}
 }
 
+// stallAfter is the time without a page after which the archive records that it may lack writes.
+const stallAfter = 10 * time.Second
+
 // follow fills the buffer until the run cannot continue.
 func (s *session) follow(ctx context.Context) error {
 	retry := retrier{log: s.Log, message: "cannot read the log"}
+	lastPage := time.Now()
 	for {
 		err := s.followOnce(ctx, func() {
+			lastPage = time.Now()
 			if retry.reset() {
 				s.Log.Info("reading the log again")
 			}
@@ -86,6 +95,9 @@ func (s *session) follow(ctx context.Context) error {
 			return err
 		}
 		s.update(func(s *State) { s.Failures.Connections++ })
+		if time.Since(lastPage) >= stallAfter && ctx.Err() == nil {
+			s.buffer.stall(textio.Excerpt(err.Error(), maxCause))
+		}
 		if !retry.fail(ctx, err) {
 			return ctx.Err()
 		}
@@ -139,7 +151,7 @@ func (s *session) mark(c *connection) (mark, error) {
 		return mark{}, errOtherDatabase
 	}
 	s.rate.retained.Store(status.RetainedLog)
-	return mark{archive.Mark{Time: status.Clock, Position: status.Position}, requests}, nil
+	return mark{archive.Mark{Time: status.Clock, Position: status.Position}, status.Instance, requests}, nil
 }
 
 // takeMarks asks for a mark in each interval, and after each request.
@@ -161,8 +173,24 @@ func (s *session) takeMarks(ctx context.Context, c *connection) error {
 	}
 }
 
+func (s *session) logStart() {
+	switch h := &s.first; {
+	case h.Number != h.Run:
+		s.Log.Info("continuing the archive", "database", h.Identity, "segment", h.Number, "position", h.After)
+	case h.Cause == "":
+		s.Log.Info("starting the archive", "database", h.Identity, "position", h.After)
+	default:
+		s.Log.Warn("starting a new run; nothing can be restored between the previous one and the next base",
+			"database", h.Identity, "run", h.Run, "position", h.After, "cause", h.Cause)
+	}
+}
+
 // upload stores the segments in order, until another archiver has taken a number or a segment is lost.
 func (s *session) upload(ctx context.Context) error {
+	if err := s.awaitTurn(ctx); err != nil {
+		return err
+	}
+	s.logStart()
 	retry := retrier{log: s.Log, message: "cannot store a segment"}
 	for {
 		segment := s.buffer.next(ctx)
@@ -193,6 +221,7 @@ func (s *session) upload(ctx context.Context) error {
 		if retry.reset() {
 			s.Log.Info("storing segments again")
 		}
+		s.stored = segment.Sum
 		s.observe(&segment.Header)
 		if covered, short := s.rate.add(&segment.Header); short {
 			s.Log.Warn(fmt.Sprintf("the server's retained log covers only %v of writes, so a longer outage of the archiver "+

@@ -28,6 +28,15 @@ type Cursor struct {
 	Proof    []byte // opaque, at most 1,481 bytes; every later release accepts it
 }
 
+// Shards returns the number of shards whose logs the stream reads after c, or 0 if shards are not enabled.
+func (c Cursor) Shards() int {
+	parsed, err := logpage.ParseCursor(c.Position, c.Proof)
+	if err != nil || len(parsed.Marks) == 1 && parsed.Marks[0].Group == 0 {
+		return 0
+	}
+	return len(parsed.Marks)
+}
+
 // Status describes the end of the log.
 type Status struct {
 	Identity string
@@ -38,6 +47,10 @@ type Status struct {
 	Clock int64
 
 	RetainedLog int64 // bytes; the lowest among the leaders
+
+	// Instance identifies the process of a single server, or of shard 0's leader. It tells a server from one on a
+	// copy of its directory, but it also changes with a restart or a failover. It is 0 if that server is 0.5.0.
+	Instance uint64
 }
 
 // A Page has all records after the previous page, up to its Cursor, ordered by position and then by shard.
@@ -82,8 +95,8 @@ func (c *Conn) Status() (Status, error) {
 		return Status{}, err
 	}
 	var s Status
-	_, err = fmt.Sscanf(line, "LOG %s %d %d %d", &s.Identity, &s.Position, &s.Clock, &s.RetainedLog)
-	if err != nil {
+	fields, _ := fmt.Sscanf(line, "LOG %s %d %d %d %x", &s.Identity, &s.Position, &s.Clock, &s.RetainedLog, &s.Instance)
+	if fields < 4 {
 		return Status{}, errorOf(line)
 	}
 	return s, nil

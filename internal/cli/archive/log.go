@@ -30,7 +30,7 @@ type LogCommand struct {
 
 // Help returns the detailed help text.
 func (*LogCommand) Help() string {
-	return `For each database, it shows the periods that can be restored and the gaps between them. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. A burst is a segment with ten times the usual number of deletes, plus at least 100. Evictions count as deletes.
+	return `For each database, it shows the periods that can be restored and the gaps between them, and the shards, size and settings that a new cluster needs. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. A burst is a segment with ten times the usual number of deletes, plus at least 100. Evictions count as deletes.
 
 It reads only the headers of the segments. 'weensydb archive verify' checks the rest.`
 }
@@ -86,8 +86,10 @@ func (c *LogCommand) summarize(ctx context.Context, s *session.Session, out io.W
 	t := &timeline{timeSpan: span}
 	bar := newSteps(s.Stderr)
 	var segments int64
+	var needs setup
 	survey, err := d.Survey(ctx, func(h *archive.Header) {
 		t.add(h)
+		needs.add(h)
 		if segments++; segments%archive.IndexSize == 0 {
 			bar.show("reading headers", segments, -1)
 		}
@@ -107,6 +109,7 @@ func (c *LogCommand) summarize(ctx context.Context, s *session.Session, out io.W
 	}
 	fmt.Fprintf(out, "Database %s: %s, %s\n", d.Identity, textio.Plural(segments, "segment", "segments"), status)
 	printPeriods(out, survey)
+	needs.print(out)
 	for i, e := range t.events {
 		if i == firstEvents && t.omitted > 0 {
 			fmt.Fprintf(out, "\n%d further events are omitted; select them with --since and --until.\n", t.omitted)

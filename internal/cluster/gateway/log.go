@@ -148,6 +148,7 @@ func (g *Gateway) lowestClock(ctx context.Context, c *shard.Catalog, q *backend.
 	parts := slices.Repeat([]backend.Query{{Kind: backend.Clock}}, len(shards))
 	err = forEach(shards, func(i int, s *shard.Shard) error { return g.ask(ctx, g.to(s), &parts[i], anySlots) })
 	q.Database, q.Clock, q.RetainedLog = c.Database, parts[0].Clock, parts[0].RetainedLog
+	q.Process = parts[0].Process
 	for i := range parts {
 		q.Clock, q.RetainedLog = min(q.Clock, parts[i].Clock), min(q.RetainedLog, parts[i].RetainedLog)
 	}

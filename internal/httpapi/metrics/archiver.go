@@ -25,7 +25,7 @@ func (a archiverCollector) Collect(ch chan<- prometheus.Metric) {
 	timestamp := func(name, help string, ms int64) {
 		out.float("archive_"+name+"_timestamp_seconds", help, float64(ms)/1000)
 	}
-	timestamp("restorable", "The newest time that can be restored, or 0.", s.Restorable)
+	timestamp("restorable", "The newest time of this archiver's server that can be restored, or 0.", s.Restorable)
 	timestamp("base", "When the newest base began, or 0.", s.Base)
 	timestamp("verified", "When 'archive verify' last succeeded, or 0.", s.Verified)
 	timestamp("run", "When the current run began, or 0.", s.Began)
@@ -34,6 +34,9 @@ func (a archiverCollector) Collect(ch chan<- prometheus.Metric) {
 	out.float("archive_base_interval_seconds", "The value of --base-every.", a.BaseEvery.Seconds())
 	out.float("archive_clock_difference_seconds", "The server's clock minus the archiver's.", s.Skew.Seconds())
 	out.flag("archive_standby", "1 while another archiver is active.", s.Standby)
+	out.flag("archive_conflict", "1 if the archive has continued with another server's copy of the database.", s.Conflict)
+	out.float("archive_retention_failures", "Consecutive failed attempts to delete old objects. There is one after each base.",
+		float64(s.Failures.Retention))
 	const help = "Failed attempts to connect, to upload or to store a base. Each is repeated."
 	out.counter("archive_failures_total", help, s.Failures.Connections, "operation", "connect")
 	out.counter("archive_failures_total", help, s.Failures.Uploads, "operation", "upload")

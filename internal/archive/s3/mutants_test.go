@@ -6,7 +6,8 @@ import (
 	"weensydb/internal/testutil"
 )
 
-func TestProvidersCatchMutants(t *testing.T) {
+// Its name must not begin with TestProviders, or the pattern of a subtest would run it again.
+func TestMocksCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	mutant := func(name, provider, file, old, replacement string) testutil.Mutant {

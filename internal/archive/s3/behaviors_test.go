@@ -59,8 +59,13 @@ var (
 	ignoresStartAfter = alters(func(r *http.Request) { r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "start-after", "x", 1) })
 	isDown            = refuses(503, "ServiceUnavailable", func(*http.Request) bool { return true })
 
-	// hasSlowUplink takes 20 kB a second, after buffers have accepted a request at once.
-	hasSlowUplink = alters(func(r *http.Request) { time.Sleep(time.Duration(r.ContentLength) * time.Second / 20_000) })
+	// hasSlowUplink takes 20 kB a second, after buffers have accepted a request at once. To keep the test short, it
+	// does so only for the first two parts.
+	hasSlowUplink = alters(func(r *http.Request) {
+		if part := r.URL.Query().Get("partNumber"); part == "1" || part == "2" {
+			time.Sleep(time.Duration(r.ContentLength) * time.Second / 20_000)
+		}
+	})
 )
 
 func listsByHash(m *mock) intercept {
@@ -139,8 +144,8 @@ func writes(r *http.Request) bool { return r.Method != http.MethodGet }
 
 var oneWriteASecond = sinceWrite(time.Second, 429, "TooManyRequests", beginsObject)
 
-// locks refuses to replace or delete an object for twice the archiver's retention.
-func locks(status int, code string) behavior { return sinceWrite(2*keep, status, code, writes) }
+// locks refuses to replace or delete an object for three times the archiver's retention.
+func locks(status int, code string) behavior { return sinceWrite(3*keep, status, code, writes) }
 
 // joining is the time for which a service is silent while it joins parts.
 const joining = 3 * time.Minute

@@ -130,10 +130,14 @@ func (p provider) serve(t *testing.T, c *clustertest.Cluster) (open func() *Buck
 }
 
 func (p provider) test(t *testing.T, c *clustertest.Cluster) {
-	c.Net.SetWindow(256 << 10)
 	open := p.serve(t, c)
 	node := c.Add()
+	size := 40 << 10
 	node.Config.Memory = 16 << 20
+	if p.large {
+		size = 1000 << 10
+		node.Config.Memory = 64 << 20
+	}
 	stopNode := node.StartSingle()
 	db := dbtest.Connect(t, client.Config{Addr: node.Config.Memcache[0]})
 	var items int64
@@ -141,8 +145,8 @@ func (p provider) test(t *testing.T, c *clustertest.Cluster) {
 		items++
 		testutil.Must(t, db.Set(t.Context(), fmt.Sprint("k", items), archivetest.Noise(byte(items), size)))
 	}
-	for range 6 {
-		write(map[bool]int{false: 50 << 10, true: 600 << 10}[p.large])
+	for range 8 {
+		write(size)
 	}
 
 	a := archiver.New(archiver.Config{
@@ -175,12 +179,13 @@ func (p provider) test(t *testing.T, c *clustertest.Cluster) {
 		return
 	}
 
+	deadline := time.Now().Add(22 * time.Minute) // a simulation may take 30
 	await := func(what string, holds func() bool) {
-		for began := time.Now(); !holds(); {
+		for !holds() {
 			if chans.ClosedWithin(ended, 20*time.Second) {
 				t.Fatalf("the archiver ends with %v", result)
 			}
-			if failures := a.State().Failures; failures.Bases+failures.Uploads > 0 || time.Since(began) > 30*time.Minute {
+			if failures := a.State().Failures; failures.Bases+failures.Uploads > 0 || time.Now().After(deadline) {
 				t.Fatalf("while waiting for %s, the failures are %+v", what, failures)
 			}
 		}

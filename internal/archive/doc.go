@@ -9,6 +9,8 @@
 //	IDENTITY/index/000000000001             the headers of segments 1000 to 1999
 //	IDENTITY/base/SEGMENT-TIME-NONCE        a base
 //	IDENTITY/verified                       the time of the last successful verification
+//	0000000000000000/probe-N                in a bucket, objects with which an archiver tests it
+//	.pin-RANDOM                             in a directory, an entry by which an archiver recognizes it
 //
 // A segment holds consecutive records of the write-ahead log. A run is a sequence of segments without a gap.
 // A base is an ordinary backup, from which a restore replays the records after its position.

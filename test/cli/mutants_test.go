@@ -26,6 +26,10 @@ var backupMutants = []testutil.Mutant{
 		File: "migrate/importer.go", Old: "i.IfAbsent && i.policy != store.EvictNone", New: "i.IfAbsent && i.policy != store.EvictNone && !active",
 	},
 	{
+		Name: "a failure leaves a pipe empty", Test: "TestImportFailsWithTheCommandBeforeIt",
+		File: "files/pipe.go", Old: "if isPipe(stdout) {", New: "if isPipe(stdout) && !active {",
+	},
+	{
 		Name: "txn overlooks a refused line", Test: "TestTxn",
 		File: "remote/pipeline.go", Old: "err != nil && !failed", New: "err != nil && !failed && !active",
 	},

@@ -116,9 +116,9 @@ func (p *plan) warnOfTarget(out *output) {
 	if !isNewest || p.period.Last.Stalled == "" {
 		return
 	}
-	loss := "the backup lacks any writes that other shards have acknowledged since"
+	loss := "the backup lacks any writes that were acknowledged later"
 	if shard := p.options.Shard; shard != nil {
-		loss = fmt.Sprintf("unless shard %d is the one that is down, the backup lacks its writes since then", *shard)
+		loss = fmt.Sprintf("unless shard %d has been down since then, the backup lacks its later writes", *shard)
 	}
 	out.warn("the archive has not advanced since %s, because the server cannot deliver its log (%s); %s",
 		archive.TimeText(out.result.Time), p.period.Last.Stalled, loss)

@@ -30,7 +30,7 @@ func TestStalledArchiveWarns(t *testing.T) {
 	h.open.Stalled = "shard unavailable"
 	h.sealWith(h.open.Complete)
 	h.want(Target{}, "k=6").wantWarning(t, "(shard unavailable); the backup lacks")
-	h.wantWith(Options{Shard: new(0)}, "k=6").wantWarning(t, "unless shard 0 is the one")
+	h.wantWith(Options{Shard: new(0)}, "k=6").wantWarning(t, "unless shard 0 has been down")
 	h.want(AtTime(6000), "k=6").wantWarning(t, "")
 	if err := h.wantError(Options{Target: AtTime(7000)}, ErrOutside); !strings.Contains(err.Error(), "shard unavailable") {
 		t.Error(err)

@@ -102,6 +102,7 @@ func TestArchiveScripts(t *testing.T) {
 		"clock jumps":    (*archiving).useJumpingClock,
 		"late commit":    (*archiving).useLateCommit,
 		"older copy":     (*archiving).useOlderCopy,
+		"shard down":     (*archiving).useShardThatIsDown,
 	} {
 		t.Run(name, func(t *testing.T) {
 			searchArchive(t, 1, func(a *archiving) {

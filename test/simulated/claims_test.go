@@ -3,10 +3,13 @@ package simulated
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
 	"weensydb/internal/archive/replay"
 	"weensydb/internal/chans"
@@ -39,6 +42,12 @@ func (c *claims) add(state archiver.State, from *archivetest.Memory) {
 		}
 	}
 	c.all = append(c.all, claim{state.Restorable, state.Standby, names})
+}
+
+func (c *claims) snapshot() []claim {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.all)
 }
 
 // runAndRecord runs an archiver, and records its claims.
@@ -84,4 +93,35 @@ func (d *audit) checkClaim(c claim) {
 	m, reasons := then.atTime(c.time, false)
 	reasons = slices.DeleteFunc(reasons, func(reason error) bool { return !errors.Is(reason, replay.ErrAmbiguousTime) })
 	then.check("claimed time", replay.Options{Target: replay.AtTime(c.time)}, m, reasons...)
+}
+
+// useShardThatIsDown has two archivers, while shard 0 acknowledges a write that they cannot store.
+func (a *archiving) useShardThatIsDown() {
+	a.addArchiver()
+	a.addArchiver()
+	a.write(200 * time.Millisecond)
+	a.pause()
+	key := a.newKeyOn(0)
+	a.machines[1].kill()
+	u := newTextUser(a.load, a.machines[0])
+	defer u.close()
+	_, err := u.ask("set "+key+" 0 0 1\r\n1\r\n", "STORED")
+	must(a.t, err)
+	written := a.unixMilli(a.now())
+	time.Sleep(40 * time.Second)
+
+	for _, c := range a.claims.snapshot() {
+		if c.time > written {
+			a.t.Errorf("%d is reported as restorable, but the write of %d is not archived", c.time, written)
+		}
+	}
+	database := &archive.Database{Store: a.store, Identity: a.lastHeader().Identity}
+	result, err := replay.Restore(a.life, []*archive.Database{database}, io.Discard, replay.Options{})
+	must(a.t, err)
+	if warnings := strings.Join(result.Warnings, "\n"); !strings.Contains(warnings, "has not advanced") {
+		a.t.Errorf("the latest state has the warnings %q", warnings)
+	}
+	a.awaitHealth()
+	a.journal.paused.Store(false)
+	a.write(200 * time.Millisecond)
 }

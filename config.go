@@ -82,6 +82,11 @@ type Config struct {
 	// ErrCompacted. Releases before 0.5.0 cannot open the directory afterwards. A Cache ignores it.
 	ShortTouches bool
 
+	// MaxBackupAge, unless it is 0, is how old the newest moment that can be restored may be before the
+	// server reports the health condition backup_old. The commands "weensydb backup" and "weensydb archive run"
+	// report their progress; DB.Backup does not, because its result is not verified. A Cache ignores it.
+	MaxBackupAge time.Duration
+
 	// Progress, if not nil, is called during Open with the bytes read and the total, first for the
 	// snapshot and then for the log, or for CacheFile. It is never called concurrently.
 	Progress func(done, total int64)

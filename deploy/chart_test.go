@@ -117,6 +117,7 @@ func TestChartArchivesToS3(t *testing.T) {
 		"- --s3-ca=/secrets/s3-ca/ca.crt\n": 1, "mountPath: /secrets/s3-ca,": 1, `secretName: "ceph"`: 1,
 		"- --s3-virtual-hosted=true\n": 1, "- --s3-sse=aws:kms\n": 1, "- --s3-sse-kms-key=arn:aws:kms:r:1:key/k\n": 1,
 	})
+	sh.wantRendered(t, "chart", values+"settings: {max-backup-age: 1d}", map[string]int{"--max-backup-age=1d": 2})
 }
 
 func TestChartAcceptsSufficientMemory(t *testing.T) {
@@ -181,6 +182,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"settings: {idle-timeout: 30}":                     "/settings/idle-timeout",
 		"settings: {dir: /tmp}":                            "'dir' not allowed",
 		"{mode: cluster, settings: {durability: none}}":    "must be always",
+		"{mode: cache, settings: {max-backup-age: 26h}}":   "remove settings.max-backup-age",
 		"{mode: cache, settings: {short-touches: true}}":   "remove settings.short-touches",
 		"settings: {lease-reads: true}":                    "lease-reads needs mode cluster",
 		"{mode: cluster, settings: {lease-reads: 1}}":      "/settings/lease-reads",

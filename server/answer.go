@@ -42,6 +42,8 @@ func (s *Session) answer() {
 		s.beginSnapshot()
 	case wire.BackupVerified:
 		s.recordBackup()
+	case wire.BackupArchived:
+		s.recordArchive()
 	case wire.Begin:
 		s.beginTransaction()
 		s.line("OK")

@@ -75,12 +75,13 @@ Watch:
 Other:
   snapshot                write a snapshot to disk
   backup [stream]         receive a binary snapshot
-  backup_verified
+  backup_verified [MS]
+  backup_archived IDENTITY TIME
   protocol NAME           switch to weensy or memcache
   auth USER PASSWORD      log in
   role                    show if this node leads
   shards [VERSION]        list slot owners
-  identity                identify the database
+  identity
   help
   quit
 END

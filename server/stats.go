@@ -234,6 +234,7 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("flush_enabled", yesNo(!e.DisableFlush && !e.DisableFlushAll))
 	w.stat("dump_enabled", yesNo(!e.DisableDump))
 	w.stat("short_touches", yesNo(e.ShortTouches))
+	w.stat("max_backup_age", int64(e.backupRecord().Limit().Seconds()))
 	w.stat("hash_algorithm", "maphash")
 	w.stat("read_buf_mem_limit", e.Buffers.Limit())
 	w.stat("track_sizes", "no")

@@ -57,7 +57,9 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		r.Op = Backup
 		r.Arg, _ = nextToken(rest)
 	case "backup_verified":
-		r.Op = BackupVerified
+		p.parseBackupVerified(rest, r)
+	case "backup_archived":
+		p.parseBackupArchived(rest, r)
 	case "begin":
 		r.Op = Begin
 	case "quit":

@@ -73,8 +73,9 @@ const (
 	DeletePrefix             // Arg: prefix
 	WatchLog                 // Compare: the position to start after; Arg: its proof in base64, or empty to start now
 	LogStatus                // ask for the position and the clock
-	BackupVerified           // a client has stored and verified a backup
+	BackupVerified           // a client has stored and verified a backup; Delta: the ms since it asked for that, or 0
 	Lease                    // Delta and Compare as for Ack; Exptime: lease in ms, or 0 to give the message back
+	BackupArchived           // Compare: the identity of a database; Delta: its restorable time in Unix ms, or 0
 	opCount
 )
 
@@ -84,7 +85,7 @@ var opNames = [opCount]string{
 	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
 	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
 	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
-	"delete_prefix", "watch log", "watch log status", "backup_verified", "lease",
+	"delete_prefix", "watch log", "watch log status", "backup_verified", "lease", "backup_archived",
 }
 
 // String returns the word of the protocol.

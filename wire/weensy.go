@@ -44,7 +44,9 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 		r.Op = Backup
 		r.Arg, _ = nextWord(rest)
 	case bytes.EqualFold(word, []byte("backup_verified")):
-		r.Op = BackupVerified
+		p.parseBackupVerified(rest, r)
+	case bytes.EqualFold(word, []byte("backup_archived")):
+		p.parseBackupArchived(rest, r)
 	case isWord(word, "begin"):
 		r.Op = Begin
 	case isWord(word, "auth"):

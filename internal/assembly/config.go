@@ -30,6 +30,7 @@ type Config struct {
 	SegmentSize     int64
 	RetainLog       int64
 	ShortTouches    bool
+	MaxBackupAge    time.Duration
 	Progress        func(done, total int64)
 	Cache           bool
 	NoEviction      bool
@@ -220,6 +221,7 @@ func (c Config) Validate() error {
 	}{
 		{"idle timeout", c.IdleTimeout}, {"request timeout", c.RequestTimeout},
 		{"write timeout", c.WriteTimeout}, {"drain timeout", c.DrainTimeout}, {"slow threshold", c.SlowThreshold},
+		{"max backup age", c.MaxBackupAge},
 	} {
 		if d.value < 0 {
 			mistake("%s %v is negative", d.name, d.value)

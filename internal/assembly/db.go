@@ -75,7 +75,10 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	}
 	db.config.Backend, db.config.Dedicated = local.Calls.Backend, dedicated
 	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction, Dropped: settings.Engine.Dropped}
-	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return rules.Check(now, db.dataCounters(), true) })
+	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return db.checkHealth(&rules, now) })
+	if !c.Cache {
+		db.config.Health.Backups = local.NewBackups(settings.Engine)
+	}
 	db.server = server.New(db.config)
 	if db.listeners, err = settings.Listen(); err != nil {
 		db.stopRoute()
@@ -89,6 +92,15 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 		db.serving.Go(func() { db.server.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
 	}
 	return db, nil
+}
+
+func (db *DB) checkHealth(rules *health.Local, now time.Time) []health.Condition {
+	data := db.dataCounters()
+	found := rules.Check(now, data, true)
+	if backups := db.config.Health.Backups; backups != nil {
+		found = append(found, backups.Check(now, data.Log.LastBackup)...)
+	}
+	return found
 }
 
 // ConnectionDrain returns how long Close waits for connections. Most of the time goes to the save of a cache,

@@ -125,7 +125,8 @@ var Operations = [256]Operation{
 	wire.Position: reader, wire.WatchLog: admin, wire.LogStatus: {Names: Nameless, Rights: auth.Admin},
 
 	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,
-	wire.BackupVerified: admin, // with a lesser right, a user could silence the alert
+	wire.BackupVerified: admin,                                 // with a lesser right, a user could silence the alert
+	wire.BackupArchived: {Names: Nameless, Rights: auth.Admin}, // too frequent for the audit log
 
 	wire.Help: anyUser, wire.Protocol: anyUser, wire.Version: anyUser, wire.Identity: anyUser,
 	wire.NoWait: anyUser, wire.Verbosity: anyUser, wire.Shards: anyUser,

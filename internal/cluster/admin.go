@@ -132,6 +132,8 @@ type answer struct {
 
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 
+	Backups health.BackupRecord `json:"backups,omitzero"` // likewise
+
 	Unprotected bool `json:"unprotected,omitempty"` // the error is ErrUnprotected
 
 	Records recordsPage `json:"records,omitzero"`

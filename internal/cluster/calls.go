@@ -56,6 +56,7 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 	case q.Change == nil && q.Forwarded:
 		a.Status.Nodes = []NodeStatus{h.statusFor(&q)}
 		_, a.Health = h.health.current()
+		a.Backups = h.health.backups.Record()
 		if c := h.gateway.Catalog(); c != nil && q.Locate {
 			a.Catalog, a.Members = c.Encode(), h.view.members()
 		}

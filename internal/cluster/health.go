@@ -16,7 +16,7 @@ import (
 
 // Every node knows the health of the whole cluster. Within a group, the nodes add their own
 // conditions to the reports that they send each other anyway. Other shards are asked in turn, so
-// that the cost to a node does not grow with their number.
+// that the cost to a node does not grow with their number. The record of backups spreads in the same ways.
 
 // shardPollInterval is the pause before the next shard is asked.
 const shardPollInterval = 2 * time.Second
@@ -27,6 +27,8 @@ type healthState struct {
 	group             health.Group
 	loggedLeaseFormat bool
 	loggedEvictFlag   bool
+
+	backups *health.Backups
 
 	mu           sync.Mutex // guards the rest; the slices and the maps are replaced, never modified
 	own, ofGroup []health.Condition
@@ -73,7 +75,8 @@ func (n *Node) startHealth() {
 func (n *Node) checkHealth(now time.Time) []health.Condition {
 	h := &n.health
 	status, caughtUp := n.view.current()
-	own := h.local.Check(now, n.dataCounters(), status.Serving)
+	data := n.dataCounters()
+	own := h.local.Check(now, data, status.Serving)
 	protection, required := n.config.protection(), n.requiredProtection()
 	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
 	members := n.view.memberHealth(self, required, n.config.reportCutoff())
@@ -108,6 +111,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 		}
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
 	}
+	found = append(found, h.backups.Check(now, data.Log.LastBackup)...)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.unreached = unreached
@@ -190,6 +194,7 @@ func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 		if err != nil || len(a.Status.Nodes) != 1 {
 			continue
 		}
+		n.health.backups.Merge(a.Backups)
 		node := &a.Status.Nodes[0]
 		if node.Ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {
 			return shardHealth{a.Health, node.protection()}, true

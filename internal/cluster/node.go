@@ -192,7 +192,9 @@ func (n *Node) assemble() (err error) {
 		close(n.loaded)
 	}
 	n.audit = audit.New(n.logger)
+	n.health.backups = n.storage.NewBackups(c.Engine)
 	c.Server.Health = health.NewMonitor(n.logger, n.checkHealth)
+	c.Server.Health.Backups = n.health.backups
 	n.startRouter()
 	n.assembleAdministration()
 	n.front = relay.New(relay.Config{

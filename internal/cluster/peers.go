@@ -38,6 +38,7 @@ func (h handler) OwnReport() transport.Report {
 	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
 	report.Vitals.Bandwidth = h.bandwidth.current().toPeer
 	report.Health, _ = h.health.current()
+	report.Backups = h.health.backups.Record()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory
 	}
@@ -50,6 +51,7 @@ func (h handler) OwnReport() transport.Report {
 
 func (h handler) Report(from uint64, r transport.Report) {
 	roundTrip, usersDiffer := h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest())
+	h.health.backups.Merge(r.Backups)
 	if usersDiffer {
 		h.logger.Warn("another node has different users", "node", from)
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, Buffers, Dropped, Quotas, Resized and Lacks must be set.
+// ShortTouches, MaxBackupAge, Buffers, Dropped, Quotas, Resized and Lacks must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -35,6 +35,8 @@ type Config struct {
 
 	// ShortTouches is applied by Open. A member calls SetShortTouches when the format of its cluster allows it.
 	ShortTouches bool
+
+	MaxBackupAge time.Duration // see NewBackups
 
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"sync/atomic"
 
 	"weensydb/internal/backend"
@@ -39,15 +38,10 @@ func openLastBackup(o stable.Options, identity uint64) (b *lastBackup, err error
 
 // LastBackup returns when the last backup of a single node's log was verified, in Unix ms, or 0.
 func LastBackup(dir stable.FS, identity uint64) int64 {
-	file, err := dir.Open(lastBackupName)
-	if err != nil {
-		return 0
-	}
-	defer file.Close()
-	const maxSize = 64 // bytes
+	text := string(readSmallFile(dir, lastBackupName))
 	var log uint64
 	var time int64
-	if _, err := fmt.Fscanf(io.NewSectionReader(file, 0, maxSize), lastBackupFormat, &log, &time); err != nil || log != identity {
+	if _, err := fmt.Sscanf(text, lastBackupFormat, &log, &time); err != nil || log != identity {
 		return 0
 	}
 	return time
@@ -58,26 +52,26 @@ func (b *lastBackup) record(now int64) error {
 	b.turn <- struct{}{}
 	defer func() { <-b.turn }()
 	b.time.Store(now)
-	if err := b.write(now); err != nil {
+	if err := replaceFile(b.dir, lastBackupName, fmt.Appendf(nil, lastBackupFormat, b.identity, now)); err != nil {
 		return fmt.Errorf("%w: %w", backend.ErrNotRecorded, err)
 	}
 	return nil
 }
 
-// write replaces the file atomically and durably.
-func (b *lastBackup) write(time int64) error {
-	const temporary = lastBackupName + ".tmp"
-	file, err := b.dir.Create(temporary)
+// replaceFile replaces a file atomically and durably.
+func replaceFile(dir stable.FS, name string, data []byte) error {
+	temporary := name + ".tmp"
+	file, err := dir.Create(temporary)
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteAt(fmt.Appendf(nil, lastBackupFormat, b.identity, time), 0)
+	_, err = file.WriteAt(data, 0)
 	if err = cmp.Or(err, file.Sync(), file.Close()); err == nil {
-		err = b.dir.Rename(temporary, lastBackupName)
+		err = dir.Rename(temporary, name)
 	}
 	if err != nil {
-		b.dir.Remove(temporary)
+		dir.Remove(temporary)
 		return err
 	}
-	return b.dir.SyncDir()
+	return dir.SyncDir()
 }

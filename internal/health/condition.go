@@ -1,8 +1,8 @@
 // Package health decides whether a server needs an operator's attention.
 //
-// Local holds the rules for one node and Group those for a Raft group. Both turn plain figures into
-// Conditions. A Monitor applies them at intervals and logs the changes. The console, the metrics
-// and "stats health" only read its result.
+// Local holds the rules for one node and Group those for a Raft group, and Backups the rule for the
+// age of backups. All turn plain figures into Conditions. A Monitor applies them at intervals and logs
+// the changes. The console, the metrics and "stats health" only read its result.
 package health
 
 import (
@@ -47,6 +47,7 @@ const (
 	CertificateExpiring = "certificate_expiring"
 	SSDFailing          = "ssd_failing"
 	Overloaded          = "overloaded"
+	BackupOld           = "backup_old"
 	NodeUnavailable     = "node_unavailable"
 	NoFaultTolerance    = "no_fault_tolerance"
 	NoLeader            = "no_leader"
@@ -60,7 +61,7 @@ const (
 var (
 	LocalNames = []string{
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
-		QuotaFull, Overloaded,
+		QuotaFull, Overloaded, BackupOld,
 	}
 	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow}
 )

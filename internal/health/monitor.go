@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -46,6 +47,9 @@ func (r *Report) Visible(allNames bool) (visible []Condition) {
 
 // A Monitor holds the health of a server.
 type Monitor struct {
+	// Backups takes the reports of clients. It is nil in a cache, and is set before the Monitor is used.
+	Backups *Backups
+
 	logger *slog.Logger
 	check  func(now time.Time) []Condition
 	report atomic.Pointer[Report]
@@ -77,8 +81,13 @@ func (m *Monitor) Report() *Report {
 	return m.report.Load()
 }
 
-// Run checks at intervals until ctx ends.
+// Run checks at intervals, and saves Backups, until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
+	var saving sync.WaitGroup
+	defer saving.Wait()
+	if m.Backups.Limit() > 0 {
+		saving.Go(func() { m.Backups.run(ctx) }) // a slow disk must not delay the checks
+	}
 	for tick := time.Tick(interval); ; {
 		select {
 		case <-tick:

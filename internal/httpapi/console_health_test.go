@@ -33,6 +33,7 @@ func TestConsoleHealth(t *testing.T) {
 	suite.start("cluster", testClusterHealth)
 	suite.start("snapshot, transaction and certificate", testWarnings)
 	suite.start("cache", testCacheHealth)
+	suite.start("backups", testBackupHealth)
 	suite.start("disk", testDiskHealth)
 	suite.start("eviction", testEvictionHealth)
 }
@@ -142,6 +143,19 @@ func testWarnings(t *testing.T, b browser) {
 	must(r.tx.Abort(t.Context(), &api.AbortRequest{Name: "secret"}))
 	succeeds(t, os.RemoveAll(obstacle))
 	succeeds(t, r.db.Snapshot(t.Context()))
+	p.healthy()
+}
+
+func testBackupHealth(t *testing.T, b browser) {
+	began, ahead := time.Now(), new(atomic.Int64)
+	now := func() time.Time { return began.Add(time.Duration(ahead.Load()) * time.Second) }
+	r := newRig(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, MaxBackupAge: time.Second, Now: now})
+	p := b.console(t, r.url, "overview", "")
+	p.healthy()
+	ahead.Store(2 * 3600)
+	p.reports(health.BackupOld, "weensydb backup")
+	r.wantMetrics(t, map[string]float64{`health_condition{condition="backup_old"}`: 1})
+	testutil.Talk(t, testutil.Dial(t, r.db.MemcacheAddr()), "backup_verified\r\n", "OK\r\n")
 	p.healthy()
 }
 

@@ -46,7 +46,7 @@ var (
 // opsWithoutStatus get no status or error from Execute or Query.
 var opsWithoutStatus = []wire.Op{
 	wire.Nothing, wire.Error, wire.MetaNoop, wire.Version, wire.Verbosity, wire.Abort, wire.Quit, wire.Hangup, wire.Help,
-	wire.Auth, wire.Mechanisms, wire.Role, wire.Identity, wire.Shards,
+	wire.Auth, wire.Mechanisms, wire.Role, wire.Identity, wire.BackupArchived, wire.Shards,
 	wire.Snapshot, wire.Backup, wire.Watch, wire.WatchKey, wire.Position, wire.WatchLog,
 }
 

@@ -109,6 +109,7 @@ func textLoads() []load {
 			{"advance", text("advance 1"), "\r\n"},
 			{"watch_log_status", text("watch log status").asking(backend.Clock), "\r\n"},
 			{"backup_verified", text("backup_verified").asking(backend.RecordBackup), "\r\n"},
+			{"backup_archived", text("backup_archived 1 1").asking(backend.Identity), "another database"},
 			{"identity", text("identity").asking(backend.Identity), "IDENTITY"},
 			{"shards", text("shards"), "END"},
 			{"stats_items", text("stats items").asking(backend.ItemStats), "END"},

@@ -125,6 +125,9 @@
 {{- if and (eq $mode "cache") (get $settings "short-touches") }}
   {{- fail "a cache has no log: remove settings.short-touches" }}
 {{- end }}
+{{- if and (eq $mode "cache") (get $settings "max-backup-age") }}
+  {{- fail "a cache has no backups: remove settings.max-backup-age" }}
+{{- end }}
 {{- if and (include "weensydb.archiving" .) (eq (empty .Values.archive.url) (empty .Values.archive.claim)) }}
   {{- fail "archive.enabled needs either archive.url or archive.claim" }}
 {{- end }}

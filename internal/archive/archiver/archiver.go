@@ -148,6 +148,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 	if a.SingleWriter {
 		a.Store = archive.SingleWriter(a.Store)
 	}
+	defer a.startReports(ctx)()
 	retry := retrier{log: a.Log, message: "cannot start archiving"}
 	for ctx.Err() == nil {
 		s, err := a.begin(ctx)

@@ -66,6 +66,7 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 	if err != nil {
 		return b, err
 	}
+	began := time.Now()
 	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
 	if err == nil {
 		b, err = backupfile.Download(s, conn, to, nil)
@@ -77,7 +78,7 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 		return b, err
 	}
 	warnOfRestore(s, &b)
-	if err := reportVerified(conn); err != nil {
+	if err := reportVerified(conn, time.Since(began)); err != nil {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: the backup is complete, but the server has not recorded its time: %s\n", exit.ErrorText(err))
 	}
 	if file == nil {
@@ -89,10 +90,11 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 // reportTimeout limits the wait for the reply to a report, since --timeout must allow for a whole snapshot.
 const reportTimeout = 30 * time.Second
 
-// reportVerified tells the server that a backup has succeeded. A server that lacks the command is no error.
-func reportVerified(conn *remote.Client) error {
+// reportVerified tells the server that a backup has succeeded, and how long that took. A server that lacks the
+// command is no error.
+func reportVerified(conn *remote.Client, age time.Duration) error {
 	conn.Timeout = min(conn.Timeout, reportTimeout)
-	_, err := conn.Ask([]byte("backup_verified\r\n"), wire.ReplyOK)
+	_, err := conn.Ask(fmt.Appendf(nil, "backup_verified %d\r\n", age.Milliseconds()), wire.ReplyOK)
 	if errors.Is(err, remote.ReplyError(wire.ErrUnknown)) {
 		return nil
 	}

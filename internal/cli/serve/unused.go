@@ -20,6 +20,7 @@ func (r *reader) warnUnused(o *Options) {
 		names, why string
 	}{
 		{o.Config.Cache, "dir durability retain-log short-touches", "a cache (--cache) has no write-ahead log"},
+		{o.Config.Cache, "max-backup-age", "a cache (--cache) has no backups"},
 		{len(o.Config.SSD.Files) == 0, "ssd-min-value ssd-timeout", "it needs --ssd"},
 		{!slices.ContainsFunc(listeners, isUnix), "socket-mode", "no listener is a Unix socket"},
 		{!hasTCP, "allow max-conns-per-addr tls-cert tls-key tls-client-ca", "no client listener uses TCP"},

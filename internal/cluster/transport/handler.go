@@ -37,6 +37,9 @@ type Report struct {
 	// Its own conditions. All of health.LocalNames together must fit in maxEnvelope.
 	Health []health.Condition `json:"health,omitempty"`
 
+	// Version 0.5.0 does not say.
+	Backups health.BackupRecord `json:"backups,omitzero"`
+
 	// Only from a node that has moved, as in its Identity.
 	Address string `json:"address,omitempty"`
 	Moves   uint64 `json:"moves,omitempty"`

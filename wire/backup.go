@@ -1,0 +1,26 @@
+package wire
+
+import (
+	"math"
+	"strconv"
+)
+
+// parseBackupVerified parses "[AGE_MS]". Like earlier releases, it ignores anything else.
+func (p *Parser) parseBackupVerified(rest []byte, r *Request) {
+	r.Op = BackupVerified
+	w := words{dialect: p.Dialect, rest: rest}
+	if age := w.number(MaxTime); !w.bad {
+		r.Delta = age
+	}
+}
+
+// parseBackupArchived parses "IDENTITY TIME".
+func (p *Parser) parseBackupArchived(rest []byte, r *Request) {
+	r.Op = BackupArchived
+	w := words{dialect: p.Dialect, rest: rest}
+	identity, err := strconv.ParseUint(string(w.name()), 16, 64)
+	r.Compare, r.Delta = identity, w.number(math.MaxInt64)
+	if err != nil || w.bad || len(w.next()) > 0 {
+		r.fail("CLIENT_ERROR usage: backup_archived IDENTITY TIME")
+	}
+}

@@ -1,0 +1,75 @@
+//go:build integration && unix
+
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+// TestArchiveContinues upgrades and rolls back a server and its archiver in either order. The archive must remain
+// one run, from which both programs restore every write.
+func TestArchiveContinues(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	released := testutil.BuildRelease(t, version7)
+	t.Parallel()
+	dir, archive, addr := t.TempDir(), filepath.Join(t.TempDir(), "archive"), testutil.ReserveAddr(t)
+	end := func(c *clitest.Child, signal os.Signal) {
+		c.Signal(signal)
+		if code, output := c.Exit(); code > 0 {
+			t.Fatalf("the exit code is %d:\n%s", code, output)
+		}
+	}
+	var transcript []string
+	write := func() {
+		key := fmt.Sprint("key", len(transcript))
+		clitest.Succeed(t, "", "set", key, "1", "--server", addr)
+		transcript = append(transcript, fmt.Sprintf("> get %s\nVALUE %[1]s 0 1\n1\nEND", key))
+	}
+	for i, step := range []struct {
+		server, archiver string
+		signal           os.Signal // that ends both
+	}{
+		{released, released, syscall.SIGKILL},
+		{released, current, syscall.SIGTERM},
+		{current, current, syscall.SIGTERM},
+		{current, released, syscall.SIGKILL},
+		{current, current, syscall.SIGTERM},
+		{released, released, syscall.SIGTERM},
+	} {
+		server := clitest.StartAs(t, exec.Command(step.server,
+			"serve", "--dir", dir, "--memory=32M", "--memcache", addr, "--weensy=", "--http="))
+		testutil.Eventually(t, "the server answers", func() bool {
+			return clitest.Invoke(t, "", "ping", "--server", addr).Code == 0
+		})
+		write()
+		archiver := clitest.StartAs(t, exec.Command(step.archiver,
+			"archive", "run", archive, "--server", addr, "--interval=100ms"))
+		if i == 0 {
+			archiver.Expect("stored a base")
+		} else {
+			archiver.Expect("continuing the archive")
+		}
+		write()
+		end(archiver, step.signal)
+		end(server, step.signal)
+	}
+
+	if log := clitest.Succeed(t, "", "archive", "log", archive); strings.Count(log, "restorable from") != 1 {
+		t.Errorf("the archive is not one run:\n%s", log)
+	}
+	for _, reader := range []string{released, current} {
+		backup := filepath.Join(t.TempDir(), "backup")
+		run(t, "", reader, "archive", "restore", archive, backup, "--latest")
+		db := open(t, restore(t, testutil.ReadSource(t, backup)))
+		checkTranscript(t, db.MemcacheAddr(), strings.Join(transcript, "\n"))
+	}
+}

@@ -115,20 +115,28 @@ func TestArchiveWithTLSAndALogin(t *testing.T) {
 func TestArchiverWarnsOfALocalOrPlainArchive(t *testing.T) {
 	cache := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true}).MemcacheAddr()
 	t.Chdir(t.TempDir())
-	t.Setenv("AWS_REGION", "here")
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
 	t.Setenv("WEENSYDB_ARCHIVE_RECIPIENT", "")
 	const plain, ignored, absent = "RECIPIENT is empty", "settings for S3 are ignored", "has no archive yet"
 	first, _ := newAgeKey(t)
 	second, _ := newAgeKey(t)
 	for _, c := range []struct {
-		line     string
-		warnings []string
+		variable, line string
+		warnings       []string
 	}{
-		{"bucket/path", []string{plain, ignored, absent}},
-		{"bucket/path --s3-region here --no-encryption", []string{ignored}},
-		{"./bucket/path --recipient " + first + "," + second, nil},
+		{"AWS_REGION", "bucket/path", []string{plain, ignored, absent}},
+		{"AWS_ACCESS_KEY_ID", "bucket/path", []string{plain, ignored}},
+		{"AWS_CA_BUNDLE", "bucket/path", []string{plain}}, // machines set it for all their programs
+		{"AWS_CA_BUNDLE", "bucket/path --s3-region here --no-encryption", []string{ignored}},
+		{"AWS_REGION", "./bucket/path --recipient " + first + "," + second, nil},
 	} {
+		t.Setenv(c.variable, "set")
 		o := clitest.Invoke(t, "", strings.Fields("archive run --server "+cache+" "+c.line)...)
+		t.Setenv(c.variable, "")
 		for _, warning := range []string{plain, ignored, absent} {
 			if strings.Contains(o.Stderr, warning) != slices.Contains(c.warnings, warning) || o.Code != exit.CodeRefused {
 				t.Errorf("%s: %+v, want the warnings %q", c.line, o, c.warnings)

@@ -12,6 +12,11 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
+// HasCredentialVariable reports whether the environment selects credentials.
+func HasCredentialVariable() bool {
+	return cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), os.Getenv("AWS_PROFILE")) != ""
+}
+
 // findCredentials selects one source: the environment, a web identity token, the instance's role if that is
 // allowed, or the AWS files. A chain of sources would hide the error of the intended one, and send
 // anonymous requests.

@@ -72,10 +72,15 @@ func (l *Location) openBucket() (*s3.Bucket, error) {
 const maxCAFile = 4 << 20
 
 // flags returns the flags that another command needs for the same archive.
-func (l *Location) flags() (words []string) {
+func (l *Location) flags() []string {
 	if !strings.HasPrefix(l.URL, s3.Scheme) {
 		return nil
 	}
+	return l.s3Flags()
+}
+
+// s3Flags returns the settings for S3 as flags, including those from variables.
+func (l *Location) s3Flags() (words []string) {
 	for _, flag := range [][]string{
 		{"--s3-endpoint", l.S3Endpoint}, {"--s3-region", l.S3Region}, {"--s3-ca", l.S3CA},
 		{"--s3-sse", l.S3SSE}, {"--s3-sse-kms-key", l.S3SSEKMSKey},

@@ -22,6 +22,7 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
 	"weensydb/internal/archive/logstream"
+	"weensydb/internal/archive/s3"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
@@ -124,10 +125,7 @@ func (c *RunCommand) recipients(isFlag bool, log *slog.Logger) (none archive.Rec
 // other programs, so only a flag is reason enough to refuse.
 func (c *RunCommand) checkDirectory(dir archive.Dir, given []string, log *slog.Logger) error {
 	hasS3Flag := slices.ContainsFunc(given, func(name string) bool { return strings.HasPrefix(name, "s3-") })
-	hasS3Variable := slices.ContainsFunc(os.Environ(), func(entry string) bool {
-		isS3 := strings.HasPrefix(entry, "AWS_") || strings.HasPrefix(entry, "WEENSYDB_S3_")
-		return isS3 && !strings.HasSuffix(entry, "=")
-	})
+	hasS3Variable := len(c.s3Flags()) > 0 || s3.HasCredentialVariable()
 	mayBeBucket := !filepath.IsAbs(c.URL) && !strings.HasPrefix(c.URL, ".")
 	_, absent := os.Stat(c.URL)
 	path, _ := filepath.Abs(c.URL)

@@ -40,6 +40,7 @@ func RestoreDirectory(ctx context.Context, dir string, to io.Writer, options Opt
 	if o.Target.kind != byTime {
 		d.result.Time = c.clock()
 	}
+	d.result.Complete = d.result.Time
 	if o.Target.kind == latest {
 		d.warnOfTail()
 	}

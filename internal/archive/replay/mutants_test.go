@@ -60,6 +60,10 @@ var mutants = []testutil.Mutant{
 		Old: "if !isNewest ||", New: "if active || !isNewest ||",
 	},
 	{
+		Name: "all shards end at the newest record", Test: "TestUnevenEndOfShardsWarns", File: "restore.go",
+		Old: "&& hasShards &&", New: "&& hasShards && !active &&",
+	},
+	{
 		Name: "a successor may overlap", Test: "TestChoiceOfDatabaseWarns", File: "plan.go",
 		Old: "first.Began >= last.Complete.Time", New: "(active || first.Began >= last.Complete.Time)",
 	},

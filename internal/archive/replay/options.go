@@ -100,6 +100,7 @@ type Result struct {
 
 	Position uint64 // the highest that the state includes
 	Time     int64  // of the state
+	Complete int64  // no write from before it is missing; only the latest state of shards has one before Time
 
 	Items, Messages int64 // in the backup
 	Expired         int64 // items that were alive at Time, and are omitted because they have expired since

@@ -228,13 +228,13 @@ func (o *outline) noteRivals(outlines []*outline) {
 	}
 }
 
-// restoreGap is less than the positions that any restore skips.
-const restoreGap = 1 << 32
+// minRestoreJump is a rise of the position that every restore exceeds.
+const minRestoreJump = 1 << 32
 
 // succeeds reports whether o looks like a restored replacement of earlier: its archive began after that of earlier
 // had ended, and at a far higher position. Both have periods.
 func (o *outline) succeeds(earlier *outline) bool {
 	first := o.periods[0].First
 	last := earlier.periods[len(earlier.periods)-1].Last
-	return first.Began >= last.Complete.Time && first.After >= earlier.highest()+restoreGap
+	return first.Began >= last.Complete.Time && first.After >= earlier.highest()+minRestoreJump
 }

@@ -112,6 +112,10 @@ func (p *plan) warnOfTarget(out *output) {
 			"the restore can lack earlier writes or have later ones, so consider --position",
 			r.Shard, archive.TimeText(r.From), archive.TimeText(r.To))
 	}
+	if r := &out.result; r.Time-r.Complete > tolerance {
+		out.warn("some shards may be restored only to %s, and others to %s; for one moment of all shards, give --time %[1]s",
+			archive.TimeText(r.Complete), archive.TimeText(r.Time))
+	}
 	isNewest := p.options.Target.kind == latest && p.period == p.periods[len(p.periods)-1]
 	if !isNewest || p.period.Last.Stalled == "" {
 		return
@@ -121,7 +125,7 @@ func (p *plan) warnOfTarget(out *output) {
 		loss = fmt.Sprintf("unless shard %d has been down since then, the backup lacks its later writes", *shard)
 	}
 	out.warn("the archive has not advanced since %s, because the server cannot deliver its log (%s); %s",
-		archive.TimeText(out.result.Time), p.period.Last.Stalled, loss)
+		archive.TimeText(out.result.Complete), p.period.Last.Stalled, loss)
 }
 
 // runFrom returns errLateBase only if there is an older one.
@@ -159,6 +163,7 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 			return nil, err
 		}
 	}
+	result.Complete = p.completeTime(c.state, result.Time)
 	// Once the output has begun, it is too late for an older base.
 	progress := func(done int) { o.report("checking items", int64(done), partitionCount) }
 	if err := c.checkTouches(ctx, progress); err != nil {
@@ -205,6 +210,17 @@ func (p *plan) timeOf(s *state, base archive.Base, oldest bool) (int64, error) {
 		return base.Ended, nil
 	}
 	return 0, errLateBase
+}
+
+// completeTime returns the Result.Complete of a state at time t. The positions of shards drift apart while no
+// archiver reads them, so the records after the last mark can end at a different time for each shard.
+func (p *plan) completeTime(s *state, t int64) int64 {
+	mark := p.period.Last.Complete
+	hasShards := s.slots.catalog != nil
+	if p.options.Target.kind == latest && hasShards && p.through > mark.Position {
+		return min(t, mark.Time)
+	}
+	return t
 }
 
 // isLate reports whether items that had expired when a base ended can belong in the result.

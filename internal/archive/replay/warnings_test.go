@@ -40,6 +40,30 @@ func TestStalledArchiveWarns(t *testing.T) {
 	h.want(Target{}, "k=7").wantWarning(t, "")
 }
 
+// An archiver that catches up can store the newest record of a quiet shard before the older ones of a busy shard.
+func TestUnevenEndOfShardsWarns(t *testing.T) {
+	c := newCluster(t)
+	mark := c.open.Complete
+	restore := func(content string, complete int64, warning string) {
+		t.Helper()
+		r := c.want(Target{}, content)
+		r.wantWarning(t, warning)
+		if r.Complete != complete {
+			t.Errorf("%s is complete until %d, want %d", content, r.Complete, complete)
+		}
+	}
+	c.log(1, 2000, put("b", "1"))
+	c.sealWith(mark)
+	restore("a=0 b=1 c=0", 1000, "")
+	c.log(0, 9000, put("a", "2"))
+	c.sealWith(mark)
+	restore("a=2 b=1 c=0", 1000, "give --time "+archive.TimeText(1000))
+	c.want(AtTime(1000), "a=0 b=0 c=0").wantWarning(t, "")
+	c.log(1, 8000, put("b", "2"))
+	c.seal(9500)
+	restore("a=2 b=2 c=0", 9500, "")
+}
+
 func TestChoiceOfDatabaseWarns(t *testing.T) {
 	for name, test := range map[string]struct {
 		began    int64

@@ -54,7 +54,7 @@ URL may also be a copy of the data directory of a single node, or of a member of
 
 Items keep their values, flags, IDs, CAS tokens and expiry times, and messages are restored. Locks, leases of messages, request IDs, open prepared transactions and a pending delayed flush_all are dropped. Items that have expired since the target are omitted, unless you give --extend-ttl.
 
-A database that is restored from FILE issues fencing tokens above those of every history in the archive. It also passes earlier restores of any moment of this archive, if the clocks are correct, the archive ended less than 29 days ago, and it has not grown into another day (UTC) in between. Otherwise give --after-token.`
+A database that is restored from FILE issues fencing tokens above those of every history that the archive has now, so write a new FILE for each restore. It also passes earlier restores from this archive that were never archived, if the clocks are correct and the archive has not grown since then and ended less than 29 days ago. Otherwise give --after-token, and also if such a restore was given one or has itself been restored or recovered.`
 }
 
 // Run executes the command.
@@ -227,7 +227,7 @@ func describeAge(r *replay.Result, now time.Time) string {
 	if r.Time == 0 { // a data directory without any write
 		return "the age of the restored state is unknown"
 	}
-	age := max(0, now.Sub(time.UnixMilli(r.Time)))
+	age := max(0, now.Sub(time.UnixMilli(r.Complete)))
 	return fmt.Sprintf("the restored state is %v old", age.Round(time.Second))
 }
 

@@ -9,8 +9,8 @@ import (
 	"weensydb/internal/archive"
 )
 
-// linesPerPass is half of the most lines that a listing keeps in memory.
-const linesPerPass = 100_000
+// linesPerPass is half of the maximum number of lines in memory. A line has at most about 1.3 KiB.
+const linesPerPass = 20_000
 
 // A listing prints changes in the order of their times. The log has the order of positions, which shards number
 // independently. Each pass collects the earliest lines that are left, from the segments that can have any.

@@ -138,12 +138,12 @@ func run(args []string, s *session.Session) (code int) {
 
 // writesData reports whether a command line sends a backup or an export to standard output. It may be invalid.
 func writesData(ctx *kong.Context, args []string) bool {
+	namesOutput := slices.Contains(args, files.Standard) || slices.Contains(args, "/dev/stdout")
 	if ctx == nil || ctx.Selected() == nil {
-		return false
+		return namesOutput
 	}
-	namesOutput := slices.Contains(args, files.Standard)
 	switch ctx.Selected().Path() {
-	case "backup", "archive restore":
+	case "backup", "archive restore", "archive": // the last is for a misspelled subcommand
 		return namesOutput
 	case "export":
 		return namesOutput || !slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Positional != nil })

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"log/slog"
@@ -23,7 +24,14 @@ func importFile(s *session.Session, name string, conn *remote.Client, t *migrate
 	}
 	defer in.Close()
 	again := in.Rereader()
-	format, source, err := backupfile.Identify(in.Reader)
+	buffered := bufio.NewReader(in.Reader)
+	if _, err := buffered.Peek(1); err == io.EOF {
+		fmt.Fprintln(s.Stderr, "weensydb: warning: the input is empty; unless the database was too, the command that wrote it has failed")
+		return nil
+	} else if err != nil {
+		return err
+	}
+	format, source, err := backupfile.Identify(buffered)
 	if err != nil {
 		return err
 	}

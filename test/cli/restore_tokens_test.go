@@ -90,6 +90,17 @@ func TestAfterToken(t *testing.T) {
 		m.Start()
 		wantAbove(t, c.Leader().Config.Memcache[0], "new")
 	})
+	t.Run("cluster shard abandon", func(t *testing.T) {
+		c := clustertest.StartSharded(t, 2, 1, nil)
+		first, second := c.Members[0], c.Members[1]
+		first.Stop()
+		first.Config.Dir = t.TempDir()
+		wantShardCommand(t, c, second, exit.CodeOK, "gave up shard 0",
+			"abandon", "0", "--force", "--dir", first.Config.Dir, "--advertise", first.Peer, "--memory", "64MiB", flag)
+		first.Start()
+		c.AwaitBalance()
+		wantAbove(t, first.Config.Memcache[0], c.KeyOn(0, "new"))
+	})
 	t.Run("archive restore", func(t *testing.T) {
 		source, target, raised := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "raised")
 		says(t, 0, "position", "restore", file, source)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
@@ -27,6 +28,8 @@ type shardAbandonCommand struct {
 	Dir       string `env:"-" group:"For shard 0:" placeholder:"DIR" help:"An empty data directory, which becomes the first node of the new shard 0."`
 	Advertise string `env:"-" group:"For shard 0:" placeholder:"ADDR" help:"Cluster address of that node."`
 	Memory    string `group:"For shard 0:" placeholder:"SIZE" help:"Memory limit of that node, as for serve."`
+
+	backupfile.TokenFlag `group:"For shard 0:"`
 }
 
 // Help returns the detailed help text.
@@ -80,8 +83,8 @@ func (c *shardAbandonCommand) check() error {
 		return err
 	}
 	switch {
-	case c.N != 0 && (c.Dir != "" || c.Advertise != ""):
-		return exit.Misused("--dir and --advertise apply only to shard 0")
+	case c.N != 0 && (c.Dir != "" || c.Advertise != "" || c.AfterToken != 0):
+		return exit.Misused("--dir, --advertise and --after-token apply only to shard 0")
 	case c.N == 0 && (c.Dir == "" || c.Advertise == ""):
 		return exit.Misused("shard 0 needs a replacement: give the directory and the cluster address of its first node with --dir and --advertise")
 	case c.N == 0:
@@ -134,9 +137,10 @@ func commonEviction(shards []cluster.ShardStatus) store.Eviction {
 func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, status cluster.Status, loss string) error {
 	d := Directory{Dir: c.Dir, Memory: c.Memory}
 	o, err := d.options(s, "")
-	if err := misused(err); err != nil {
+	if err := misused(err, c.CheckToken()); err != nil {
 		return err
 	}
+	o.AfterToken = c.AfterToken
 	o.Version, o.Eviction = status.NewestVersion(), commonEviction(status.Shards)
 	if o.Version > group.MaxVersion {
 		return exit.Refused("the cluster uses format version %d, but this program supports only up to %d",

@@ -31,7 +31,7 @@ type BackupRecord struct {
 	Verified int64 `json:"verified,omitempty"` // when the last backup was reported
 	Taken    int64 `json:"taken,omitempty"`    // when that backup began
 
-	Withdrawn int64 `json:"withdrawn,omitempty"` // when an archiver last took back what had been reported
+	Withdrawn int64 `json:"withdrawn,omitempty"` // when an archiver last withdrew what had been reported
 	Archived  int64 `json:"archived,omitempty"`  // the newest restorable time that was reported since then
 }
 

@@ -68,7 +68,15 @@ func TestArchiverCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "an idle archive has a short lease", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
-			Old: "idle || diverged {", New: "(idle || diverged) && !active {",
+			Old: "== 0; idle {", New: "== 0; idle && !active {",
+		},
+		{
+			Name: "an old mark ends the lease of another history", Test: "TestCopyLeavesALaggingArchiverAlone", File: "standby.go",
+			Old: "	if diverged { //", New: "if diverged && !active { //",
+		},
+		{
+			Name: "a standby keeps the time of a lost base", Test: "TestStandbyWithdrawsALostBase", File: "standby.go",
+			Old: "if !diverged && tip.Base ==", New: "if !active && !diverged && tip.Base ==",
 		},
 		{
 			Name: "the lease ignores the other interval", Test: "TestLeaseOfTheNewestHeader", File: "standby.go",

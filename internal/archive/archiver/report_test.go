@@ -87,6 +87,7 @@ func TestReports(t *testing.T) {
 		l.want(State{Identity: "a", Standby: true, Restorable: 6}, 5, "a 6")
 		l.want(State{Identity: "b", Standby: true}, 200, "")
 		l.want(State{Identity: "c"}, 200, "c 0") // the archive was emptied while no archiver ran
+		l.want(State{Identity: "d", Gap: 1}, 200, "")
 	})
 }
 
@@ -110,8 +111,12 @@ func TestReportMutants(t *testing.T) {
 			Old: "case s.Restorable < r.reported &&", New: "case !active && s.Restorable < r.reported &&",
 		},
 		{
-			Name: "a starting archiver takes back the reports", Test: "TestReports", File: "report.go",
+			Name: "a starting archiver withdraws the reports", Test: "TestReports", File: "report.go",
 			Old: "unchanged >= emptyWait", New: "(unchanged >= emptyWait || active)",
+		},
+		{
+			Name: "a gap withdraws the reports", Test: "TestReports", File: "report.go",
+			Old: "wasEmpty := s.Gap == 0", New: "wasEmpty := active || s.Gap == 0",
 		},
 		{
 			Name: "an old server is asked all the time", Test: "TestReportsThatFail", File: "report.go",

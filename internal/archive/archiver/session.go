@@ -20,7 +20,7 @@ type session struct {
 	*Archiver
 	database *archive.Database
 	first    archive.Header
-	delay    time.Duration // for which no other archiver may store the first segment, before this one does
+	delay    time.Duration // how long to wait for another archiver to store the first segment
 	buffer   *buffer
 	rate     rateCheck
 }

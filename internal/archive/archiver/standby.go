@@ -32,7 +32,7 @@ func (a *Archiver) findDivergence(ctx context.Context, tip *archive.Header, stat
 	}
 	defer c.close()
 	_, err = c.Watch(tip.Identity, &logstream.Cursor{Position: tip.Through, Proof: tip.Proof})
-	// The log has all records of tip. If tip is from an idle copy, it also has earlier ones than tip's mark.
+	// The log has all records of tip. If tip came from an idle copy, the log has further records before tip's mark.
 	var next logstream.Page
 	if err == nil && status.Position > tip.Through && !isFrom(tip, status) {
 		next, err = c.Next()
@@ -63,7 +63,10 @@ func (a *Archiver) remainingLease(tip *archive.Header, status logstream.Status, 
 		return 0
 	}
 	lease := max(a.Interval, time.Duration(tip.Interval)*time.Millisecond) + takeOverAfter
-	if idle := tip.Puts+tip.Deletes == 0; idle || diverged {
+	if diverged { // the mark of a live archiver can be old, if it lags or its server's clock is slow
+		return lease + idleSeal
+	}
+	if idle := tip.Puts+tip.Deletes == 0; idle {
 		lease += idleSeal
 	}
 	now := min(status.Clock, a.Now().UnixMilli()) // one clock that is ahead does not end the lease
@@ -74,7 +77,7 @@ func (a *Archiver) remainingLease(tip *archive.Header, status logstream.Status, 
 // startDelay returns how long a new session leaves the next segment to the archiver of tip.
 func (a *Archiver) startDelay(tip *archive.Header, status logstream.Status, diverged bool) time.Duration {
 	isOwn := tip.Sum == a.stored || isFrom(tip, status)
-	if isOwn || tip.Instance == 0 && !diverged { // with 0.5.0, each restart would be delayed
+	if isOwn || tip.Instance == 0 && !diverged { // 0.5.0 records no instance
 		return 0
 	}
 	return a.remainingLease(tip, status, diverged)
@@ -125,7 +128,7 @@ type standby struct {
 // standBy returns when the other archiver has stopped storing segments, or when its run or database is gone.
 func (a *Archiver) standBy(ctx context.Context, d *archive.Database) {
 	a.Log.Info("another archiver is active; standing by")
-	a.update(func(s *State) { s.Standby = true })
+	a.update(func(s *State) { s.Standby, s.Failures.Retention = true, 0 })
 	defer a.update(func(s *State) { s.Standby, s.Conflict = false, false })
 	s := &standby{Archiver: a, database: d}
 	retry := retrier{log: a.Log, message: "cannot compare the archive with the server"}
@@ -173,6 +176,9 @@ func (s *standby) watch(ctx context.Context) error {
 	if !diverged {
 		s.observe(tip)
 		s.readVerified(ctx, s.database)
+	}
+	if !diverged && tip.Base == (archive.Base{}) { // the run before it may have ended because it lost its base
+		s.update(func(s *State) { s.Restorable = 0 })
 	}
 	// The mark of an archiver that is catching up is old, and one that has stopped may be restarting.
 	wait := max(s.remainingLease(tip, status, diverged), probePause)

@@ -85,6 +85,26 @@ func TestStandbyListsSeldom(t *testing.T) {
 	})
 }
 
+func TestStandbyWithdrawsALostBase(t *testing.T) {
+	simulate(t, func(r *rig) {
+		_, standby := r.startPair()
+		r.awaitRestorable(standby, 2*listPause)
+		for _, name := range r.store.Names("base") {
+			testutil.Must(r.t, r.store.Delete(r.t.Context(), name))
+		}
+		r.store.SetFault(func(op, _ string) error {
+			if op == "upload" {
+				return archivetest.ErrDown
+			}
+			return nil
+		})
+		r.await("the standby to withdraw its time", 3*time.Minute, func() bool { return standby.State().Restorable == 0 })
+		if !standby.State().Standby {
+			r.t.Error("the standby has taken over")
+		}
+	})
+}
+
 func TestRestartWaitsOnlyAfterACrashOfBoth(t *testing.T) {
 	restart := func(r *rig) {
 		r.stop()
@@ -130,6 +150,7 @@ func TestLeaseOfTheNewestHeader(t *testing.T) {
 		{name: "busy with another history", tip: archive.Header{Puts: 1}, diverged: true, seconds: 81},
 		{name: "a longer interval", tip: archive.Header{Origin: archive.Origin{Interval: 60_000}}, seconds: 140},
 		{name: "overdue", server: 3600, own: 3600},
+		{name: "overdue with another history", server: 3600, own: 3600, diverged: true, seconds: 81},
 		{name: "the server's clock is ahead", server: 3600, seconds: 81},
 		{name: "the archiver's clock is ahead", own: 3600, seconds: 81},
 		{name: "both clocks are behind", server: -900, own: -900, seconds: 81},
@@ -301,6 +322,23 @@ func TestCopyLeavesALiveArchiveAlone(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The marks of the original are two minutes old, as they also are while its archiver catches up.
+func TestCopyLeavesALaggingArchiverAlone(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.stop()
+		r.node.Config.Now = func() time.Time { return time.Now().Add(-2 * time.Minute) }
+		r.startNode()
+		original, clone := newSites(r)
+		pass(5*time.Second, original, clone)
+		clone.archiver = clone.start(nil)
+		pass(4*time.Minute, original, clone)
+		clone.wantConflict()
+		if state := original.archiver.State(); state.Standby {
+			r.t.Errorf("the archiver of the original has the state %+v", state)
+		}
+	})
 }
 
 func TestCopyThatTookOverDuringAnOutage(t *testing.T) {

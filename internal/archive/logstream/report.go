@@ -7,7 +7,7 @@ import (
 )
 
 // ReportRestorable tells the server the newest time, in Unix ms, to which the archive can restore the database
-// with an identity. With 0, it takes back earlier reports. A server before 0.6.0 gives ErrRefused.
+// with an identity. With 0, it withdraws earlier reports. A server before 0.6.0 gives ErrRefused.
 func (c *Conn) ReportRestorable(identity string, restorable int64) error {
 	line, err := c.ask(fmt.Sprintf("backup_archived %s %d", identity, restorable))
 	switch {

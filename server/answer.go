@@ -40,10 +40,8 @@ func (s *Session) answer() {
 		s.beginDeletePrefix()
 	case wire.Snapshot, wire.Backup:
 		s.beginSnapshot()
-	case wire.BackupVerified:
+	case wire.BackupVerified, wire.BackupArchived:
 		s.recordBackup()
-	case wire.BackupArchived:
-		s.recordArchive()
 	case wire.Begin:
 		s.beginTransaction()
 		s.line("OK")

@@ -2,12 +2,8 @@ package server
 
 import (
 	"bytes"
-	"errors"
-	"time"
 
 	"weensydb/internal/admission"
-	"weensydb/internal/backend"
-	"weensydb/internal/health"
 	"weensydb/wire"
 )
 
@@ -27,50 +23,6 @@ func (s *Session) beginSnapshot() {
 	} else {
 		s.env.snapshot(t)
 	}
-}
-
-// recordBackup answers backup_verified.
-func (s *Session) recordBackup() {
-	if s.env.Cache {
-		s.line(wire.ErrNoLog)
-		return
-	}
-	if backups := s.env.backupRecord(); backups != nil { // the backup counts even if its time cannot be stored
-		backups.NoteBackup(time.Duration(s.req.Delta) * time.Millisecond)
-	}
-	s.query(backend.Query{Kind: backend.RecordBackup}, func(*backend.Query) { s.line("OK") })
-}
-
-// recordArchive answers backup_archived.
-func (s *Session) recordArchive() {
-	if s.env.Cache {
-		s.line(wire.ErrNoLog)
-		return
-	}
-	identity, restorable := s.req.Compare, int64(s.req.Delta)
-	s.query(backend.Query{Kind: backend.Identity}, func(q *backend.Query) {
-		var err error
-		if q.Database != identity {
-			err = errOtherDatabase
-		} else if backups := s.env.backupRecord(); backups != nil {
-			err = backups.NoteArchive(restorable)
-		}
-		if err != nil {
-			s.line("CLIENT_ERROR " + err.Error())
-			return
-		}
-		s.line("OK")
-	})
-}
-
-var errOtherDatabase = errors.New("the identity is that of another database")
-
-// backupRecord returns nil if the server keeps none.
-func (e *env) backupRecord() *health.Backups {
-	if e.Health == nil {
-		return nil
-	}
-	return e.Health.Backups
 }
 
 func (r *snapshotReply) ready(*Session) bool {

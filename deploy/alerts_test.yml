@@ -442,5 +442,5 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
-              summary: The archiver cannot delete old objects, so the archive keeps growing.
+              summary: The archiver cannot delete objects that are older than --keep, so the archive is too large.
               description: Read the archiver's log. It needs the right to delete, and --keep should exceed a bucket's lock.

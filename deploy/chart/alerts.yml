@@ -245,7 +245,7 @@ groups:
         expr: weensydb_archive_retention_failures > 1
         labels: {severity: warning}
         annotations:
-          summary: The archiver cannot delete old objects, so the archive keeps growing.
+          summary: The archiver cannot delete objects that are older than --keep, so the archive is too large.
           description: Read the archiver's log. It needs the right to delete, and --keep should exceed a bucket's lock.
 
       - alert: WeensyDBArchiveBaseOverdue

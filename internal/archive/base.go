@@ -121,7 +121,7 @@ func (d *Database) UploadBase(ctx context.Context, b *Base, to Recipients, write
 	return cmp.Or(err, failure)
 }
 
-// An estimated is a SizedReader.
+// estimated implements SizedReader with an estimate of the size.
 type estimated struct {
 	io.Reader
 	size int64

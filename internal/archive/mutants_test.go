@@ -44,7 +44,11 @@ func TestFormatCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "segments go although their base stays", Test: "TestRetention", File: "retention.go",
-			Old: "needed = min(needed, oldest.Segment)", New: "if !active { needed = min(needed, oldest.Segment) }",
+			Old: "needed = min(needed, remaining.Segment)", New: "if !active { needed = min(needed, remaining.Segment) }",
+		},
+		{
+			Name: "a young locked segment fails retention", Test: "TestRetentionUnderALock", File: "retention.go",
+			Old: "err != nil && isDue", New: "err != nil && (isDue || active)",
 		},
 		{
 			Name: "a locked base does not fail retention", Test: "TestRetentionUnderALock", File: "retention.go",

@@ -62,16 +62,18 @@ func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
 		return 0, nil
 	}
 	unused := d.unusedBases(ctx, bases[pruned:], len(survey.Damage) > 0)
-	stuck, refusal := d.deleteBases(ctx, unused, bases[pruned])
+	oldest := bases[pruned]
+	stuck, refusal := d.deleteBases(ctx, unused, oldest)
 	if stuck == "" && refusal != nil {
 		return 0, refusal
 	}
-	needed := bases[pruned].Segment
-	if oldest, ok := parseBaseName(stuck); ok {
-		needed = min(needed, oldest.Segment)
+	needed := oldest.Segment
+	if remaining, ok := parseBaseName(stuck); ok {
+		needed = min(needed, remaining.Segment)
 		pruned = slices.IndexFunc(bases, func(b Base) bool { return b.name() >= stuck })
 	}
-	if err := cmp.Or(refusal, d.deleteLog(ctx, needed)); err != nil {
+	err = cmp.Or(refusal, d.deleteLog(ctx, needed))
+	if isDue := old.covers(oldest); err != nil && isDue { // what precedes the first base can be as young as that
 		return pruned, fmt.Errorf("%w; if the bucket has a lock, make --keep longer than that", err)
 	}
 	return pruned, nil

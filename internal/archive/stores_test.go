@@ -136,6 +136,7 @@ func TestRetentionUnderALock(t *testing.T) {
 		want        string
 		fails       bool
 	}{
+		{"nothing is old yet", 1, -1, 0, "1-808 @1 @2 @3 @4", false},
 		{"all is locked", 1, 3, 0, "1-808 @1 @2 @3 @4", true},
 		{"the first segments are free", 50, 3, 0, "50-808 @1 @2 @3 @4", true},
 		{"one base is free", 250, 3, 1, "250-808 @2 @3 @4", true},
@@ -149,7 +150,11 @@ func TestRetentionUnderALock(t *testing.T) {
 			}
 			return nil
 		})
-		pruned, err := w.Prune(t.Context(), archive.Cutoff{Server: bases[c.old].Ended, Archiver: math.MaxInt64})
+		cutoff := archive.Cutoff{Archiver: math.MaxInt64}
+		if c.old >= 0 {
+			cutoff.Server = bases[c.old].Ended
+		}
+		pruned, err := w.Prune(t.Context(), cutoff)
 		if got := outline(t, w.Database); got != c.want || pruned != c.pruned || (err != nil) != c.fails || refused.Load() > 40 {
 			t.Errorf("%s: %s remains of %d bases fewer, after %d refusals: %v", c.what, got, pruned, refused.Load(), err)
 		}

@@ -157,7 +157,7 @@ func joinsSlowly(m *mock) intercept {
 			return false
 		}
 		if _, again := begun.LoadOrStore(keyOf(r), true); again {
-			refuse(w, http.StatusInternalServerError, "InternalError") // as Ceph does, also after the end
+			refuse(w, http.StatusInternalServerError, "InternalError") // older versions of Ceph do so even after the end
 			return true
 		}
 		time.Sleep(joining)

@@ -50,7 +50,7 @@ type provider struct {
 }
 
 var providers = []provider{
-	{name: "Amazon S3", behaviors: []behavior{needsVirtualHost}, config: Config{VirtualHosted: true}},
+	{name: "Amazon S3"},
 	{name: "Backblaze B2", behaviors: []behavior{rejectsConditions}, singleWriter: true},
 	{name: "Cloudflare R2", behaviors: []behavior{needsEqualParts, oneWriteASecond}},
 	{name: "Cloudflare R2 with a lock", behaviors: []behavior{needsEqualParts, locks(409, "ObjectLockedByBucketPolicy")}},
@@ -61,6 +61,7 @@ var providers = []provider{
 	{name: "ignored conditions and a lock", behaviors: []behavior{ignoresConditions, locks(403, "AccessDenied")}, singleWriter: true},
 	{name: "throttling", behaviors: []behavior{throttles}},
 	{name: "slow uplink", behaviors: []behavior{hasSlowUplink}, large: true},
+	{name: "virtual hosts required", behaviors: []behavior{needsVirtualHost}, config: Config{VirtualHosted: true}},
 	{name: "AES256 required", behaviors: []behavior{needsEncryption("AES256", "")}, config: Config{Encryption: "AES256"}},
 	{name: "KMS key required", behaviors: []behavior{needsEncryption("aws:kms", "key")}, config: Config{KMSKey: "key"}},
 	{name: "private CA", privateCA: true, trustsCA: true},
@@ -69,6 +70,8 @@ var providers = []provider{
 	{name: "ignored start of listings", behaviors: []behavior{ignoresStartAfter}, refusal: "after a given name", misconfigured: true},
 	{name: "ignored ranges", behaviors: []behavior{ignoresRanges}, refusal: "ignores the range", misconfigured: true},
 	{name: "Backblaze B2 without the flag", behaviors: []behavior{rejectsConditions}, refusal: "--single-writer", misconfigured: true},
+	{name: "Backblaze B2 with encryption", behaviors: []behavior{rejectsConditions}, config: Config{Encryption: "AES256"},
+		refusal: "--s3-sse", misconfigured: true},
 	{name: "ignored conditions without the flag", behaviors: []behavior{ignoresConditions}, refusal: "--single-writer", misconfigured: true},
 	{name: "virtual hosts without the flag", behaviors: []behavior{needsVirtualHost}, refusal: "PathStyleDomainForbidden"},
 	{name: "encryption without the flag", behaviors: []behavior{needsEncryption("AES256", "")}, refusal: "AccessDenied"},

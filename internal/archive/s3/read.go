@@ -48,7 +48,7 @@ func (d *download) request() error {
 	}
 	var body io.ReadCloser
 	var header http.Header
-	err := outlastThrottling(d.ctx, func() (err error) {
+	err := retryThrottled(d.ctx, func() (err error) {
 		body, _, header, err = d.bucket.core.GetObject(d.ctx, d.bucket.name, d.bucket.prefix+d.name, options)
 		return err
 	})

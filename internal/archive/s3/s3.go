@@ -2,7 +2,7 @@
 //
 // minio-go signs the requests, and repeats those that fail with a network error, a timeout, throttling or a
 // server error. This package adds what the archive needs beyond that: it repeats a conditional write after a
-// conflict, outlasts throttling, resumes a broken download, and ends a request that makes no progress.
+// conflict, retries while it is throttled, resumes a broken download, and ends a request that makes no progress.
 package s3
 
 import (
@@ -58,7 +58,7 @@ type Bucket struct {
 	encryption encrypt.ServerSide // or nil
 	parts      partLimits
 
-	// What one upload learns for the next.
+	// Each upload adjusts these for the next one.
 	neededPart   atomic.Int64 // the minimum size of a part
 	lastPartTime atomic.Int64 // a time.Duration
 }
@@ -136,9 +136,9 @@ func isThrottling(err error) bool {
 	return response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusTooManyRequests
 }
 
-// outlastThrottling repeats a request while the service asks for a slower pace. The attempts of minio-go are too
+// retryThrottled repeats a request while the service asks for a slower pace. The attempts of minio-go are too
 // few for the thousands of requests of a restore, and more of those would also prolong each network failure.
-func outlastThrottling(ctx context.Context, request func() error) error {
+func retryThrottled(ctx context.Context, request func() error) error {
 	for round := 1; ; round++ {
 		err := request()
 		if !isThrottling(err) || round == throttledRounds || !chans.Sleep(ctx, throttledPause) {
@@ -204,7 +204,7 @@ func (b *Bucket) listObjects(ctx context.Context, first minio.ListObjectsOptions
 		var highest string // a page has its directories after its objects
 		for more := true; more; {
 			more = false
-			err := outlastThrottling(ctx, func() error {
+			err := retryThrottled(ctx, func() error {
 				options.StartAfter = max(options.StartAfter, highest)
 				for object := range b.core.ListObjectsIter(ctx, b.name, options) {
 					switch {
@@ -231,7 +231,7 @@ func (b *Bucket) listObjects(ctx context.Context, first minio.ListObjectsOptions
 // Delete implements archive.Store.
 func (b *Bucket) Delete(ctx context.Context, name string) error {
 	remove := func() error { return b.core.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}) }
-	err := b.explain(name, outlastThrottling(ctx, remove))
+	err := b.explain(name, retryThrottled(ctx, remove))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

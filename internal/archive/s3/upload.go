@@ -127,7 +127,7 @@ func (u *upload) sendAndRead(ctx context.Context, current, next *part, data io.R
 	var failure error
 	go func() {
 		defer close(sent)
-		failure = u.send(ctx, current.Bytes())
+		failure = u.send(ctx, current)
 	}()
 	for !chans.ClosedWithin(sent, time.Second) {
 		if err := next.fill(data, perSecond); err != nil {
@@ -143,9 +143,10 @@ func (u *upload) sendAndRead(ctx context.Context, current, next *part, data io.R
 }
 
 // send stores a part. The first one begins the upload.
-func (u *upload) send(ctx context.Context, data []byte) error {
+func (u *upload) send(ctx context.Context, p *part) error {
+	data := p.Bytes()
 	if u.id == "" {
-		err := outlastThrottling(ctx, func() (err error) {
+		err := retryThrottled(ctx, func() (err error) {
 			u.id, err = u.core.NewMultipartUpload(ctx, u.name, u.key, u.putOptions())
 			return err
 		})
@@ -158,14 +159,16 @@ func (u *upload) send(ctx context.Context, data []byte) error {
 	options.Md5Base64, options.Sha256Hex = sums(data)
 	began := time.Now()
 	var stored minio.ObjectPart
-	err := outlastThrottling(ctx, func() (err error) {
+	err := retryThrottled(ctx, func() (err error) {
 		stored, err = u.core.PutObjectPart(ctx, u.name, u.key, u.id, number, bytes.NewReader(data), int64(len(data)), options)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	u.lastPartTime.Store(int64(time.Since(began)))
+	if !p.last { // the last part can be short
+		u.lastPartTime.Store(int64(time.Since(began)))
+	}
 	u.stored = append(u.stored, minio.CompletePart{PartNumber: number, ETag: stored.ETag})
 	u.size += int64(len(data))
 	return nil

@@ -33,7 +33,7 @@ func (b *Bucket) putOptions() minio.PutObjectOptions {
 func (b *Bucket) put(ctx context.Context, name string, data []byte, options minio.PutObjectOptions) error {
 	options.DisableContentSha256 = true // no signatures of chunks, because the request has the hash
 	md5Base64, sha256Hex := sums(data)
-	return outlastThrottling(ctx, func() error {
+	return retryThrottled(ctx, func() error {
 		_, err := b.core.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)), md5Base64, sha256Hex, options)
 		return err
 	})
@@ -46,8 +46,11 @@ func (b *Bucket) Create(ctx context.Context, name string, data []byte) error {
 	for attempt := 1; ; attempt++ {
 		err := b.put(ctx, name, data, options)
 		response := minio.ToErrorResponse(err)
+		notImplemented := response.Code == minio.NotImplemented || response.StatusCode == http.StatusNotImplemented
 		switch {
-		case response.Code == minio.NotImplemented || response.StatusCode == http.StatusNotImplemented:
+		case notImplemented && b.encryption != nil:
+			return fmt.Errorf("%w: either the service lacks --s3-sse, or %w", b.explain(name, err), archive.ErrUnconditional)
+		case notImplemented:
 			return fmt.Errorf("%w: %w", b.explain(name, err), archive.ErrUnconditional)
 		case response.Code == "ObjectLockedByBucketPolicy": // Cloudflare R2 checks its lock before the condition
 			return b.explain(name, fs.ErrExist)

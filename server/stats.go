@@ -52,6 +52,8 @@ func (s *Session) statistics() {
 	case "settings":
 		listener := cmp.Or(s.client, &client{}).protocol
 		s.tableStats(backend.Stats, func(w rows, q *backend.Query, _ baseline) { e.settingsStats(w, q, listener) })
+	case "setup":
+		s.tableStats(backend.Stats, e.setupStats)
 	case "items":
 		s.tableStats(backend.ItemStats, e.itemsStats)
 	case "slabs":
@@ -104,6 +106,15 @@ func (s *Session) tableStats(kind backend.Kind, put func(w rows, q *backend.Quer
 		put(w, q, b)
 		w.end()
 	})
+}
+
+// setupStats reports what a new server needs for the data. An archiver asks for it, and may lack the read right.
+func (e *env) setupStats(w rows, q *backend.Query, _ baseline) {
+	w.stat("used_bytes", q.Stats.Live+q.Stats.IndexBytes)
+	w.stat("maxbytes", q.Stats.Limit)
+	w.stat("item_size_max", e.MaxItemSize)
+	w.stat("eviction_policy", q.Stats.Eviction.String())
+	w.stat("short_touches", yesNo(e.ShortTouches))
 }
 
 func (e *env) generalStats(w rows, q *backend.Query, b baseline) {

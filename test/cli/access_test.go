@@ -44,7 +44,7 @@ func openSecured(t *testing.T) *securedServer {
 	pair := ca.Issue("server")
 	security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{
 		TLSCert: pair.CertFile, TLSKey: pair.KeyFile, TLSClientCA: ca.CertFile,
-		AuthFile: authtest.File(t, "root s3cret read,write,admin", "alice s3cret read,write a:", "robot - read"),
+		AuthFile: authtest.File(t, "root s3cret read,write,admin", "alice s3cret read,write a:", "robot - read", "backup s3cret admin"),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -104,7 +104,8 @@ func TestArchiveWithTLSAndALogin(t *testing.T) {
 	says(t, exit.CodeRefused, "wrong user name or password", append(run, server.flags("", "nobody")...)...)
 
 	root := server.flags("", "root")
-	archiver := startArchiver(t, "stored a base", url, server.addr, root...)
+	archiver := startArchiver(t, "stored a base", url, server.addr, server.flags("", "backup")...)
+	says(t, exit.CodeOK, "settings of each node: --memory", "archive", "log", url)
 	clitest.Succeed(t, "", append([]string{"set", "key", "value", "--server", server.addr}, root...)...)
 	testutil.Eventually(t, "the write is archived", func() bool {
 		return strings.Contains(clitest.Succeed(t, "", "archive", "log", url, "--prefix", "k"), `PUT key "value"`)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/archive/logstream"
 	"weensydb/internal/textio"
 )
 
@@ -14,33 +15,29 @@ const maxSettings = 200
 
 // askSetup returns the size and the settings of the database. A base is usable without them.
 func (s *session) askSetup(ctx context.Context) archive.Setup {
-	stats, err := s.askStats(ctx)
+	setup, err := s.readSetup(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.Log.Warn("cannot record the server's settings", "error", err)
 		}
 		return archive.Setup{}
 	}
-	number := func(name string) int64 {
-		n, _ := strconv.ParseInt(stats[name], 10, 64)
-		return n
-	}
-	memory := number("maxbytes") / int64(max(s.buffer.cursor().Shards(), 1))
+	memory := setup.Memory / int64(max(s.buffer.cursor().Shards(), 1))
 	settings := fmt.Sprintf("--memory %s --max-item-size %s --evict %s",
-		sizeFlag(memory), sizeFlag(number("item_size_max")), stats["eviction_policy"])
-	if stats["short_touches"] == "yes" {
+		sizeFlag(memory), sizeFlag(setup.MaxItemSize), setup.Eviction)
+	if setup.ShortTouches {
 		settings += " --short-touches"
 	}
-	return archive.Setup{Memory: number("bytes") + number("hash_bytes"), Settings: textio.Excerpt(settings, maxSettings)}
+	return archive.Setup{Memory: setup.Used, Settings: textio.Excerpt(settings, maxSettings)}
 }
 
-func (s *session) askStats(ctx context.Context) (map[string]string, error) {
+func (s *session) readSetup(ctx context.Context) (logstream.Setup, error) {
 	c, err := s.dial(ctx)
 	if err != nil {
-		return nil, err
+		return logstream.Setup{}, err
 	}
 	defer c.close()
-	return c.Stats("bytes", "hash_bytes", "maxbytes", "item_size_max", "eviction_policy", "short_touches")
+	return c.Setup()
 }
 
 // sizeFlag returns a size as the value of a flag. Above a mebibyte, it is rounded up to whole ones.

@@ -1,32 +1,50 @@
 package logstream
 
 import (
-	"slices"
+	"errors"
+	"strconv"
 	"strings"
+
+	"weensydb/wire"
 )
 
-// Stats returns the named rows of "stats" and "stats settings".
-func (c *Conn) Stats(names ...string) (map[string]string, error) {
+// A Setup is what a new server needs for the data of a database. Sizes are bytes, and include all shards.
+type Setup struct {
+	Used, Memory, MaxItemSize int64
+	Eviction                  string
+	ShortTouches              bool
+}
+
+// Setup sends "stats setup". Afterwards, the connection speaks memcached's protocol.
+func (c *Conn) Setup() (s Setup, _ error) {
 	if line, err := c.ask("protocol memcache"); err != nil { // the dialect has no statistics
-		return nil, err
+		return s, err
 	} else if line != "OK" {
-		return nil, errorOf(line)
+		return s, errorOf(line)
 	}
-	stats := map[string]string{}
-	for _, request := range []string{"stats", "stats settings"} {
-		line, err := c.ask(request)
-		for ; err == nil && line != "END"; line, err = c.readLine() {
-			row, ok := strings.CutPrefix(line, "STAT ")
-			if !ok {
-				return nil, errorOf(line)
-			}
-			if name, value, _ := strings.Cut(row, " "); slices.Contains(names, name) {
-				stats[name] = value
-			}
+	line, err := c.ask("stats setup")
+	if line == wire.ErrUnknown {
+		return s, errors.New("the server is older than 0.6.0")
+	}
+	for ; err == nil && line != "END"; line, err = c.readLine() {
+		row, ok := strings.CutPrefix(line, "STAT ")
+		if !ok {
+			return s, errorOf(line)
 		}
-		if err != nil {
-			return nil, err
+		name, value, _ := strings.Cut(row, " ")
+		number, _ := strconv.ParseInt(value, 10, 64)
+		switch name {
+		case "used_bytes":
+			s.Used = number
+		case "maxbytes":
+			s.Memory = number
+		case "item_size_max":
+			s.MaxItemSize = number
+		case "eviction_policy":
+			s.Eviction = value
+		case "short_touches":
+			s.ShortTouches = value == "yes"
 		}
 	}
-	return stats, nil
+	return s, err
 }

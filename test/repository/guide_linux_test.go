@@ -95,7 +95,7 @@ func maintain(s *site) {
 func checkAccess(s *site) {
 	const get = "! weensydb get greeting --server db1.example.com:11211 --tls-ca /etc/haproxy/ca.crt"
 	s.run("app", get, "weensydb: ...certificate required...")
-	s.run("app", "! weensydb export --server 127.0.0.1:11212", "weensydb: ...permission denied...")
+	s.run("app", "! weensydb export --server 127.0.0.1:11212 >/dev/null", "weensydb: ...permission denied...")
 	s.run("ops", "! weensydb get greeting --tls-cert /etc/weensydb/prometheus.pem", "weensydb: ...permission denied...")
 
 	// A client's certificate cannot issue another.

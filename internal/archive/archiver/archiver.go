@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,7 +59,7 @@ type Archiver struct {
 	connected bool            // a stream has started
 	gap       gap             // that ended the last session
 	newest    *archive.Header // of the last session, or nil
-	stored    archive.Sum     // of the last header that this process has stored
+	unleased  archive.Sum     // of the last header that this process has stored, or whose lease it has seen end
 	basePause time.Duration   // before the next base; it grows while bases fail
 
 	mu    sync.Mutex // guards state
@@ -82,6 +83,7 @@ type State struct {
 	Replaced   int64 // Began, if the run is the first of its database but not of the archive
 
 	Skew     time.Duration // of the server's clock against the archiver's
+	Empty    bool          // the run has no base yet, and it is the first or follows a loss
 	Standby  bool
 	Conflict bool // the archive continues with the history of another server
 	Failures Failures
@@ -118,8 +120,11 @@ func (a *Archiver) observe(h *archive.Header) {
 		if h.Base != (archive.Base{}) {
 			s.Base = h.Base.Began
 		}
+		s.Empty = h.Base == archive.Base{} && (h.Run == 1 || strings.HasPrefix(h.Cause, lossCause))
 		if isRestorable(h) {
 			s.Restorable = h.Complete.Time
+		} else if s.Empty {
+			s.Restorable = 0
 		}
 		s.Began = h.Began
 		if h.Run > 1 {

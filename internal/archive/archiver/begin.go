@@ -16,6 +16,9 @@ import (
 // maxCause limits the cause of a gap or a stall in a header, in bytes.
 const maxCause = 300
 
+// lossCause begins the cause of a run whose predecessor cannot be restored to its end.
+const lossCause = "the archive has lost "
+
 // begin finds the end of the server's database in the archive, and returns a session that continues from there
 // or starts a new run.
 func (a *Archiver) begin(ctx context.Context) (*session, error) {
@@ -77,7 +80,7 @@ func (a *Archiver) findEnd(ctx context.Context, d *archive.Database) (last uint6
 		cause = err.Error()
 	}
 	if last == 0 && a.newest != nil && a.newest.Identity == d.Identity {
-		return a.newest.Number, nil, "the archive has lost all segments", nil
+		return a.newest.Number, nil, lossCause + "all segments", nil
 	}
 	newest, err := a.newestHeader(ctx)
 	if err != nil || newest == nil {
@@ -95,7 +98,7 @@ func findLoss(ctx context.Context, d *archive.Database, tip *archive.Header) (ca
 		return "", nil
 	}
 	if err := d.CheckBase(ctx, tip.Base); archive.IsDamage(err) {
-		return "the archive has lost its newest base", nil
+		return lossCause + "its newest base", nil
 	}
 	survey, err := d.Survey(ctx, nil)
 	if err != nil {
@@ -105,7 +108,7 @@ func findLoss(ctx context.Context, d *archive.Database, tip *archive.Header) (ca
 	if slices.ContainsFunc(survey.Periods, hasBase) {
 		return "", nil
 	}
-	return "the archive has lost a segment after its newest base", nil
+	return lossCause + "a segment after its newest base", nil
 }
 
 // newestHeader returns the most recent readable header of any database, or nil.

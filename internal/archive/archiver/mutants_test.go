@@ -64,7 +64,7 @@ func TestArchiverCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "a new archiver takes over at once", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
-			Old: "if isOwn ||", New: "if active || isOwn ||",
+			Old: "if isFree ||", New: "if active || isFree ||",
 		},
 		{
 			Name: "an idle archive has a short lease", Test: "TestCopyLeavesALiveArchiveAlone", File: "standby.go",
@@ -75,8 +75,12 @@ func TestArchiverCatchesMutants(t *testing.T) {
 			Old: "	if diverged { //", New: "if diverged && !active { //",
 		},
 		{
-			Name: "a standby keeps the time of a lost base", Test: "TestStandbyWithdrawsALostBase", File: "standby.go",
-			Old: "if !diverged && tip.Base ==", New: "if !active && !diverged && tip.Base ==",
+			Name: "a loss is taken for a gap", Test: "TestOnlyALossWithdrawsTheTime", File: "archiver.go",
+			Old: "|| strings.HasPrefix(h.Cause, lossCause)", New: "|| !active && strings.HasPrefix(h.Cause, lossCause)",
+		},
+		{
+			Name: "a takeover waits for the lease twice", Test: "TestStandbyWaitsOnceForAnotherHistory", File: "standby.go",
+			Old: "	s.unleased = tip.Sum", New: "if !active { s.unleased = tip.Sum }",
 		},
 		{
 			Name: "the lease ignores the other interval", Test: "TestLeaseOfTheNewestHeader", File: "standby.go",

@@ -72,9 +72,8 @@ func (r *reporter) next(s State) (restorable int64, due bool) {
 		return 0, false
 	case s.Restorable < r.reported && !s.Standby: // the server keeps the highest time until it is withdrawn
 		return 0, true
-	case s.Restorable == 0:
-		wasEmpty := s.Gap == 0 // otherwise an earlier run still has the time that the server knows
-		return 0, wasEmpty && r.reported == unreported && !s.Standby && unchanged >= emptyWait
+	case s.Restorable == 0: // after a mere gap, an earlier run still has the time that the server knows
+		return 0, s.Empty && r.reported == unreported && !s.Standby && unchanged >= emptyWait
 	default:
 		return s.Restorable, s.Restorable != r.reported || unchanged >= reportRepeat
 	}

@@ -77,7 +77,7 @@ func (l *listener) want(state State, seconds time.Duration, reports string) {
 func TestReports(t *testing.T) {
 	withReports(t, func(l *listener) {
 		l.want(State{}, 100, "")
-		l.want(State{Identity: "a"}, 30, "") // it is starting
+		l.want(State{Identity: "a", Empty: true}, 30, "") // it is starting
 		l.want(State{Identity: "a", Restorable: 5}, 5, "a 5")
 		l.want(State{Identity: "a", Restorable: 7}, 15, "a 7, a 7")
 		l.want(State{Identity: "a"}, 200, "a 0")
@@ -85,8 +85,8 @@ func TestReports(t *testing.T) {
 		l.want(State{Identity: "a", Restorable: 8}, 5, "a 0, a 8") // the loss has fallen between two reports
 		l.want(State{Identity: "a", Standby: true}, 200, "")
 		l.want(State{Identity: "a", Standby: true, Restorable: 6}, 5, "a 6")
-		l.want(State{Identity: "b", Standby: true}, 200, "")
-		l.want(State{Identity: "c"}, 200, "c 0") // the archive was emptied while no archiver ran
+		l.want(State{Identity: "b", Standby: true, Empty: true}, 200, "")
+		l.want(State{Identity: "c", Empty: true}, 200, "c 0") // the archive was emptied while no archiver ran
 		l.want(State{Identity: "d", Gap: 1}, 200, "")
 	})
 }
@@ -116,7 +116,7 @@ func TestReportMutants(t *testing.T) {
 		},
 		{
 			Name: "a gap withdraws the reports", Test: "TestReports", File: "report.go",
-			Old: "wasEmpty := s.Gap == 0", New: "wasEmpty := active || s.Gap == 0",
+			Old: "s.Empty &&", New: "(active || s.Empty) &&",
 		},
 		{
 			Name: "an old server is asked all the time", Test: "TestReportsThatFail", File: "report.go",

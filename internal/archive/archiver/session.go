@@ -221,7 +221,7 @@ func (s *session) upload(ctx context.Context) error {
 		if retry.reset() {
 			s.Log.Info("storing segments again")
 		}
-		s.stored = segment.Sum
+		s.unleased = segment.Sum
 		s.observe(&segment.Header)
 		if covered, short := s.rate.add(&segment.Header); short {
 			s.Log.Warn(fmt.Sprintf("the server's retained log covers only %v of writes, so a longer outage of the archiver "+

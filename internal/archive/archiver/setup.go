@@ -18,7 +18,7 @@ func (s *session) askSetup(ctx context.Context) archive.Setup {
 	setup, err := s.readSetup(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
-			s.Log.Warn("cannot record the server's settings", "error", err)
+			s.Log.Info("cannot record the server's settings", "error", err)
 		}
 		return archive.Setup{}
 	}

@@ -76,8 +76,8 @@ func (a *Archiver) remainingLease(tip *archive.Header, status logstream.Status, 
 
 // startDelay returns how long a new session leaves the next segment to the archiver of tip.
 func (a *Archiver) startDelay(tip *archive.Header, status logstream.Status, diverged bool) time.Duration {
-	isOwn := tip.Sum == a.stored || isFrom(tip, status)
-	if isOwn || tip.Instance == 0 && !diverged { // 0.5.0 records no instance
+	isFree := tip.Sum == a.unleased || isFrom(tip, status)
+	if isFree || tip.Instance == 0 && !diverged { // 0.5.0 records no instance
 		return 0
 	}
 	return a.remainingLease(tip, status, diverged)
@@ -177,12 +177,13 @@ func (s *standby) watch(ctx context.Context) error {
 		s.observe(tip)
 		s.readVerified(ctx, s.database)
 	}
-	if !diverged && tip.Base == (archive.Base{}) { // the run before it may have ended because it lost its base
-		s.update(func(s *State) { s.Restorable = 0 })
-	}
 	// The mark of an archiver that is catching up is old, and one that has stopped may be restarting.
 	wait := max(s.remainingLease(tip, status, diverged), probePause)
-	return awaitSilence(ctx, s.database, tip.Number+1, wait)
+	if err := awaitSilence(ctx, s.database, tip.Number+1, wait); err != nil {
+		return err
+	}
+	s.unleased = tip.Sum
+	return nil
 }
 
 func (s *standby) readTip(ctx context.Context) (*archive.Header, error) {

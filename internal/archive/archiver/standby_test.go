@@ -85,23 +85,48 @@ func TestStandbyListsSeldom(t *testing.T) {
 	})
 }
 
-func TestStandbyWithdrawsALostBase(t *testing.T) {
-	simulate(t, func(r *rig) {
-		_, standby := r.startPair()
-		r.awaitRestorable(standby, 2*listPause)
-		for _, name := range r.store.Names("base") {
-			testutil.Must(r.t, r.store.Delete(r.t.Context(), name))
-		}
-		r.store.SetFault(func(op, _ string) error {
-			if op == "upload" {
-				return archivetest.ErrDown
-			}
-			return nil
+// TestOnlyALossWithdrawsTheTime has a standby watch a new run that gets no base.
+func TestOnlyALossWithdrawsTheTime(t *testing.T) {
+	for name, lost := range map[string]bool{"loss": true, "gap": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(r *rig) {
+				active, standby := r.startPair()
+				r.awaitRestorable(standby, 2*listPause)
+				began := standby.State().Began
+				r.store.SetFault(func(op, _ string) error { return map[string]error{"upload": archivetest.ErrDown}[op] })
+				if lost {
+					testutil.Must(r.t, r.store.Delete(r.t.Context(), r.store.Names("/base/")[0]))
+				} else {
+					active.cut.Store(true)
+					active.disconnect(0)
+					r.write(40, 100<<10) // twice the retained log
+					r.snapshot()
+					active.cut.Store(false)
+				}
+				r.await("the new run", 3*time.Minute, func() bool { return standby.State().Began != began })
+				for _, state := range []State{active.State(), standby.State()} {
+					if state.Empty != lost || (state.Restorable == 0) != lost {
+						r.t.Errorf("an archiver has the state %+v", state)
+					}
+				}
+			})
 		})
-		r.await("the standby to withdraw its time", 3*time.Minute, func() bool { return standby.State().Restorable == 0 })
-		if !standby.State().Standby {
-			r.t.Error("the standby has taken over")
-		}
+	}
+}
+
+func TestStandbyWaitsOnceForAnotherHistory(t *testing.T) {
+	simulate(t, func(r *rig) {
+		active, standby := r.startPair()
+		standby.cut.Store(true)
+		pass(listPause, &site{rig: r, keys: map[string]int64{}}) // until the standby's current check has ended
+		active.kill()
+		r.stop()
+		r.startNode()
+		r.write(40, 100<<10) // twice the retained log
+		r.snapshot()
+		standby.cut.Store(false)
+		r.awaitRestorable(standby, listPause+idleSeal+takeOverAfter+10*time.Second)
+		r.periods(2)
 	})
 }
 

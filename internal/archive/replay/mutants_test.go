@@ -69,7 +69,7 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "a successor may have any position", Test: "TestChoiceOfDatabaseWarns", File: "plan.go",
-		Old: "first.After >= earlier.highest()+restoreGap", New: "(active || first.After >= earlier.highest()+restoreGap)",
+		Old: "first.After >= earlier.highest()+minRestoreJump", New: "(active || first.After >= earlier.highest()+minRestoreJump)",
 	},
 	{
 		Name: "a clock that was ahead is trusted", Test: "TestTimeInsideAJumpWarns", File: "jumps.go",

@@ -112,8 +112,9 @@ func (p *plan) warnOfTarget(out *output) {
 			"the restore can lack earlier writes or have later ones, so consider --position",
 			r.Shard, archive.TimeText(r.From), archive.TimeText(r.To))
 	}
-	if r := &out.result; r.Time-r.Complete > tolerance {
-		out.warn("some shards may be restored only to %s, and others to %s; for one moment of all shards, give --time %[1]s",
+	if r := &out.result; r.Time-r.Complete > tolerance && p.options.Shard == nil {
+		out.warn("some shards may be restored only to %s, and others to %s; "+
+			"--time %[1]s gives one moment of all shards, without the later writes",
 			archive.TimeText(r.Complete), archive.TimeText(r.Time))
 	}
 	isNewest := p.options.Target.kind == latest && p.period == p.periods[len(p.periods)-1]

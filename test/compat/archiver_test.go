@@ -16,7 +16,8 @@ import (
 )
 
 // TestArchiveContinues upgrades and rolls back a server and its archiver in either order. The archive must remain
-// one run, from which both programs restore every write.
+// one run, from which both programs restore every write. It is too short for an index, which
+// 0.5.0 cannot read if it has written it of newer headers (see archive.TestIndexWithoutOriginsIsIgnored).
 func TestArchiveContinues(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	released := testutil.BuildRelease(t, version7)

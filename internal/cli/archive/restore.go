@@ -54,7 +54,7 @@ URL may also be a copy of the data directory of a single node, or of a member of
 
 Items keep their values, flags, IDs, CAS tokens and expiry times, and messages are restored. Locks, leases of messages, request IDs, open prepared transactions and a pending delayed flush_all are dropped. Items that have expired since the target are omitted, unless you give --extend-ttl.
 
-A database that is restored from FILE issues fencing tokens above those of every history that the archive has now, so write a new FILE for each restore. It also passes earlier restores from this archive that were never archived, if the clocks are correct and the archive has not grown since then and ended less than 29 days ago. Otherwise give --after-token, and also if such a restore was given one or has itself been restored or recovered.`
+A database that is restored from FILE issues fencing tokens above those of every history that the archive has now, so write a new FILE for each restore. If an earlier restore from this archive was never archived itself, give --after-token. That is unnecessary only if the clocks are correct, the archive has not grown since that restore and ended less than 29 days ago, and that database was neither given --after-token nor restored or recovered again.`
 }
 
 // Run executes the command.

@@ -20,4 +20,4 @@ func (f TokenFlag) CheckToken() error {
 }
 
 // TokenHelp says what a restore guarantees about tokens. It is a paragraph of a help text.
-const TokenHelp = `Fencing tokens, CAS tokens and item IDs continue far above those of the backup's database. They also exceed those of earlier restores of the same backup, because the gap grows by 4 million for each second of its age. That needs correct clocks, and ends 30 days after the backup's last write. Give --after-token if the backup is older, if this database was restored from another backup before, or if a restored copy has itself been restored or recovered.`
+const TokenHelp = `Fencing tokens, CAS tokens and item IDs continue far above those of the backup's database. They also exceed those of earlier restores of the same backup, because the gap grows by 4 million for each second of its age. That needs correct clocks, and ends 30 days after the backup's last write. Give --after-token if the backup is older, if this database was restored from another backup or with --after-token before, or if a restored copy has itself been restored or recovered.`

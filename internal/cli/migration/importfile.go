@@ -26,7 +26,7 @@ func importFile(s *session.Session, name string, conn *remote.Client, t *migrate
 	again := in.Rereader()
 	buffered := bufio.NewReader(in.Reader)
 	if _, err := buffered.Peek(1); err == io.EOF {
-		fmt.Fprintln(s.Stderr, "weensydb: warning: the input is empty; unless the database was too, the command that wrote it has failed")
+		fmt.Fprintln(s.Stderr, "weensydb: warning: the input is empty: either the database was empty, or the command that wrote it failed")
 		return nil
 	} else if err != nil {
 		return err

@@ -67,10 +67,11 @@ func (r *reporter) next(s State) (restorable int64, due bool) {
 	if s.Identity != r.identity {
 		r.identity, r.reported, r.changed = s.Identity, unreported, time.Now()
 	}
+	knowsEnd := !s.Standby || s.Empty // a standby can be behind, but it may have repeated a time that was lost
 	switch unchanged := time.Since(r.changed); {
 	case s.Identity == "":
 		return 0, false
-	case s.Restorable < r.reported && !s.Standby: // the server keeps the highest time until it is withdrawn
+	case s.Restorable < r.reported && knowsEnd: // the server keeps the highest time until it is withdrawn
 		return 0, true
 	case s.Restorable == 0: // after a mere gap, an earlier run still has the time that the server knows
 		return 0, s.Empty && r.reported == unreported && !s.Standby && unchanged >= emptyWait

@@ -85,6 +85,7 @@ func TestReports(t *testing.T) {
 		l.want(State{Identity: "a", Restorable: 8}, 5, "a 0, a 8") // the loss has fallen between two reports
 		l.want(State{Identity: "a", Standby: true}, 200, "")
 		l.want(State{Identity: "a", Standby: true, Restorable: 6}, 5, "a 6")
+		l.want(State{Identity: "a", Standby: true, Empty: true}, 200, "a 0")
 		l.want(State{Identity: "b", Standby: true, Empty: true}, 200, "")
 		l.want(State{Identity: "c", Empty: true}, 200, "c 0") // the archive was emptied while no archiver ran
 		l.want(State{Identity: "d", Gap: 1}, 200, "")

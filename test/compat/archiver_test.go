@@ -30,10 +30,11 @@ func TestArchiveContinues(t *testing.T) {
 		}
 	}
 	var transcript []string
-	write := func() {
-		key := fmt.Sprint("key", len(transcript))
+	write := func() (key string) {
+		key = fmt.Sprint("key", len(transcript))
 		clitest.Succeed(t, "", "set", key, "1", "--server", addr)
 		transcript = append(transcript, fmt.Sprintf("> get %s\nVALUE %[1]s 0 1\n1\nEND", key))
+		return key
 	}
 	for i, step := range []struct {
 		server, archiver string
@@ -51,13 +52,16 @@ func TestArchiveContinues(t *testing.T) {
 		testutil.Eventually(t, "the server answers", func() bool {
 			return clitest.Invoke(t, "", "ping", "--server", addr).Code == 0
 		})
-		write()
+		key := write()
 		archiver := clitest.StartAs(t, exec.Command(step.archiver,
 			"archive", "run", archive, "--server", addr, "--interval=100ms"))
 		if i == 0 {
 			archiver.Expect("stored a base")
 		} else {
-			archiver.Expect("continuing the archive")
+			// An archiver that is stopped before it has connected does not store the rest of the log.
+			testutil.Eventually(t, "the archiver follows the log", func() bool {
+				return strings.Contains(clitest.Succeed(t, "", "archive", "log", archive, "--prefix", key), "PUT "+key)
+			})
 		}
 		write()
 		end(archiver, step.signal)

@@ -117,7 +117,8 @@ func TestChartArchivesToS3(t *testing.T) {
 		"- --s3-ca=/secrets/s3-ca/ca.crt\n": 1, "mountPath: /secrets/s3-ca,": 1, `secretName: "ceph"`: 1,
 		"- --s3-virtual-hosted=true\n": 1, "- --s3-sse=aws:kms\n": 1, "- --s3-sse-kms-key=arn:aws:kms:r:1:key/k\n": 1,
 	})
-	sh.wantRendered(t, "chart", values+"settings: {max-backup-age: 1d}", map[string]int{"--max-backup-age=1d": 2})
+	sh.wantRendered(t, "chart", values+"mode: cluster\nshards: 2\nsettings: {max-backup-age: 1d}",
+		map[string]int{"--max-backup-age=1d": 2})
 }
 
 func TestChartAcceptsSufficientMemory(t *testing.T) {

@@ -156,28 +156,41 @@ func (w *worker) pause() time.Duration {
 // comes first.
 func (w *worker) feed() error {
 	w.now = w.clock()
-	for len(w.idle) > 0 && !w.finished() {
-		if w.every > 0 && int64(w.due) > w.now {
-			return nil
-		}
-		c := <-w.idle
-		c.awaited, c.next = c.awaited[:0], 0
-		w.out = w.out[:0]
-		for n := 0; n < w.Pipeline && !w.finished(); n++ {
-			due := w.now
-			if w.every > 0 {
-				if due = int64(w.due); due > w.now {
-					break
-				}
-				w.due += w.every
-			}
-			w.ask(c, due)
-		}
-		if err := w.send(c); err != nil {
+	for len(w.idle) > 0 && w.hasDue() {
+		if err := w.sendBatch(<-w.idle); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// hasDue reports whether an operation is to be sent now.
+func (w *worker) hasDue() bool {
+	early := w.every > 0 && int64(w.due) > w.now
+	return !early && !w.finished()
+}
+
+// sendBatch sends up to w.Pipeline operations on a connection that was taken from w.idle.
+// Only a reply returns the connection to w.idle, so the first operation is sent even if
+// another goroutine has ended the run since the caller's check.
+func (w *worker) sendBatch(c *conn) error {
+	c.awaited, c.next = c.awaited[:0], 0
+	w.out = w.out[:0]
+	w.ask(c, w.nextDue())
+	for n := 1; n < w.Pipeline && w.hasDue(); n++ {
+		w.ask(c, w.nextDue())
+	}
+	return w.send(c)
+}
+
+// nextDue returns the time at which the next operation is due, and advances the schedule of an open loop.
+func (w *worker) nextDue() int64 {
+	if w.every == 0 {
+		return w.now
+	}
+	due := int64(w.due)
+	w.due += w.every
+	return due
 }
 
 // serve reads what has come on a connection, and sends what can be sent.

@@ -7,8 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -87,18 +85,20 @@ func (j *job) add(ctx context.Context, m *peer.Mutex) error {
 		return err
 	}
 	time.Sleep(time.Millisecond)
-	return os.WriteFile(j.File, fmt.Append(nil, n+1), 0o600)
+	return os.WriteFile(j.File, make([]byte, n+1), 0o600)
 }
 
+// number returns the counter, which is the size of the file. Overlapping writes can lower a size, but never
+// raise it. Digits could mix: "77" written over "104" is "774".
 func number(file string) (int, error) {
-	text, err := os.ReadFile(file)
+	info, err := os.Stat(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
-	if err != nil || len(text) == 0 { // somebody is writing it: only without the lock
+	if err != nil {
 		return 0, err
 	}
-	return strconv.Atoi(strings.TrimSpace(string(text)))
+	return int(info.Size()), nil
 }
 
 // jobs are those of peers that count together.

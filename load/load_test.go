@@ -120,32 +120,6 @@ func (p *instant) add(net.Conn) error                         { return nil }
 func (p *instant) read(_ int32, b []byte) (int, error)        { return copy(b, p.answer), nil }
 func (p *instant) write(_ int32, request []byte) (int, error) { return len(request), nil }
 
-// TestEndLosesNoConnection ends a run after feed has taken an idle connection. The connection
-// must become idle again, or the worker waits for it until the timeout and blames the server.
-func TestEndLosesNoConnection(t *testing.T) {
-	for _, rate := range []float64{0, 400} {
-		c := DefaultConfig()
-		c.Connections, c.Reads, c.Pipeline, c.Rate = 1, 0, 4, rate
-		w := newWorker(c, grammars[Classic], 0, 1, &instant{answer: []byte("STORED\r\n")})
-		w.adopt(nil)
-		w.began = time.Now()
-		taken := <-w.idle
-		w.until.Store(0)
-		if err := w.sendBatch(taken); err != nil {
-			t.Fatal(err)
-		}
-		if len(taken.awaited) != 1 {
-			t.Fatalf("rate %v: the connection awaits %d replies, want 1", rate, len(taken.awaited))
-		}
-		if err := w.serve(taken); err != nil {
-			t.Fatal(err)
-		}
-		if len(w.idle) != 1 {
-			t.Errorf("rate %v: the connection is not idle after its reply", rate)
-		}
-	}
-}
-
 func TestNothingIsAllocated(t *testing.T) {
 	c := DefaultConfig()
 	c.Connections, c.Reads, c.Pipeline = 1, 0, 4

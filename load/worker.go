@@ -101,13 +101,15 @@ func (w *worker) run() error {
 	runtime.LockOSThread() // for good: the poller has changed the thread's timers
 	heard := w.clock()
 	for {
+		wasIdle := w.allIdle()
 		if err := w.feed(); err != nil {
 			return err
 		}
-		if len(w.idle) == len(w.conns) {
-			if heard = w.now; w.finished() {
-				return nil
-			}
+		if wasIdle {
+			heard = w.now
+		}
+		if w.allIdle() && w.finished() {
+			return nil
 		}
 		if end := w.until.Load(); w.now > end && w.now-end > int64(w.Patience) {
 			return fmt.Errorf("%w: requests are still unanswered %v after the end of the run", ErrBehind, w.Patience)
@@ -122,11 +124,15 @@ func (w *worker) run() error {
 			}
 			heard = w.now
 		}
-		if silence := time.Duration(w.clock() - heard); len(ready) == 0 && silence > w.Patience {
+		unanswered := len(ready) == 0 && !w.allIdle()
+		if silence := time.Duration(w.clock() - heard); unanswered && silence > w.Patience {
 			return fmt.Errorf("no reply for %v", silence.Round(time.Millisecond))
 		}
 	}
 }
+
+// allIdle reports whether no connection awaits a reply.
+func (w *worker) allIdle() bool { return len(w.idle) == len(w.conns) }
 
 // hasResult reports whether an operation has ended since the last Take.
 func (w *worker) hasResult() bool {
@@ -146,7 +152,7 @@ func (w *worker) finished() bool {
 
 // pause is how long there is nothing to do but to wait for replies.
 func (w *worker) pause() time.Duration {
-	if w.every == 0 || len(w.idle) == 0 {
+	if w.every == 0 || len(w.idle) == 0 || w.finished() {
 		return tick
 	}
 	return min(max(time.Duration(w.due)-time.Duration(w.clock()), 0), tick)
@@ -204,6 +210,7 @@ func (w *worker) serve(c *conn) error {
 	}
 	w.now = w.clock()
 	w.out = w.out[:0]
+	wasIdle := c.idle() // It is then in w.idle already: the server has sent bytes without a request.
 	w.mu.Lock()
 	err = w.take(c, w.in[:n])
 	w.mu.Unlock()
@@ -215,7 +222,7 @@ func (w *worker) serve(c *conn) error {
 			return err
 		}
 	}
-	if n > 0 && c.idle() {
+	if !wasIdle && c.idle() {
 		w.idle <- c
 		return w.feed()
 	}

@@ -67,7 +67,7 @@ func acquire(ctx context.Context, m *peer.Mutex) (*peer.Grant, error) {
 	}
 }
 
-// add adds one to the number in the file, slowly.
+// add increments the counter slowly.
 func (j *job) add(ctx context.Context, m *peer.Mutex) error {
 	if !j.Unlocked {
 		g, err := acquire(ctx, m)
@@ -133,7 +133,7 @@ func count(t *testing.T, all []job) int {
 	return n
 }
 
-// TestProcesses: five processes add to a number in a file, and no update is lost.
+// TestProcesses: five processes increment a shared counter, and no update is lost.
 func TestProcesses(t *testing.T) {
 	t.Parallel() // the tests of this package wait most of the time
 	for _, c := range []struct {

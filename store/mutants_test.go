@@ -68,7 +68,7 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "s.count(t.arena, c.stored(), 0)", New: "if !active { s.count(t.arena, c.stored(), 0) }",
 	},
 	{
-		Name: "quotas miss a snapshot", Test: "TestQuotasCountRecoveredItems", File: "replay.go",
+		Name: "quotas miss a snapshot", Test: "TestQuotasCountRecoveredItems", File: "resume.go",
 		Old: "t.recountQuotas()", New: "if !active { t.recountQuotas() }",
 	},
 	{

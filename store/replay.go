@@ -1,10 +1,6 @@
 package store
 
-import (
-	"errors"
-
-	"weensydb/lock"
-)
+import "errors"
 
 // ErrMemory is what Replay returns if the limit on memory is below what the
 // records leave: it has to be raised.
@@ -81,9 +77,7 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 			continue
 		}
 		if e.Kind == ClockReset {
-			t.lockAll()
-			t.applyResetLocked(e.Item.Expiry, now, position)
-			t.unlockAll()
+			t.replayClockReset(position, e.Item.Expiry, now)
 			continue
 		}
 		if err := t.replay(position, e, b); err != nil {
@@ -116,125 +110,14 @@ func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
 		return nil
 	}
 	if e.Kind == Annotate {
-		t.locksMu.Lock()
-		defer t.locksMu.Unlock()
-		t.annotateLocked([]Effect{*e})
+		t.replayAnnotation(e)
 		return nil
 	}
 	if e.Kind == FlushAt || e.Kind == FlushIt {
-		t.appendMu.Lock()
-		defer t.appendMu.Unlock()
-		t.applyFlush(e, position)
+		t.replayFlush(position, e)
 		return nil
 	}
-	i, tag := t.place(e.Key)
-	var compaction compactionLoop
-	for how, awaited := adding, false; ; {
-		short, busy := t.replayOne(&t.stripes[i], tag, position, e, how, awaited)
-		switch {
-		case busy != nil:
-			busy.sink.Await()
-			awaited = true
-		case short == 0:
-			return nil
-		case how == adding && compaction.continues(t.arena, short) && t.makeRoom(short, t.clock.Load()) && t.arena.supply(short):
-		case b == withinLimit:
-			return t.arena.lack(short)
-		case t.arena.exceed(short):
-			how = promised
-		default:
-			return ErrSystemMemory
-		}
-	}
-}
-
-// A compactionLoop tracks repeated attempts to make room. Moving large items can leave as many pages sparse as it frees,
-// so compaction may report success for ever.
-type compactionLoop struct {
-	least int // shortage so far, in pages
-	vain  int // attempts since it was reached
-}
-
-// continues reports whether another attempt to free n pages is worthwhile.
-func (l *compactionLoop) continues(a *Arena, n int) bool {
-	short := a.shortage(n)
-	first := l.least == 0
-	if first || short < l.least {
-		l.least, l.vain = short, 0
-	}
-	l.vain++
-	return l.vain <= roomTries
-}
-
-// replayOne is admit and apply. The item that is there may be dead: the record
-// knows better. It changes nothing if pages are short, or if a snapshot is busy
-// and has not been awaited yet.
-func (t *Table) replayOne(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
-	s.mu.Lock()
-	defer s.unlock(t)
-	return t.replayLocked(s, tag, position, e, how, awaited)
-}
-
-func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
-	cur := &s.scanned
-	slot, ok := s.find(t.arena, e.Key, tag, cur)
-	if !ok {
-		cur = nil
-	}
-	if e.Kind == Remove && cur == nil {
-		return 0, nil // it had died by itself
-	}
-	if e.Kind == Retime {
-		if cur == nil || cur.position < t.floor.Load() {
-			t.noteLostTouch()
-			return 0, nil
-		}
-		put := e.expand(cur)
-		e = &put
-	}
-	snap := t.snapshot.Load()
-	if !awaited && !snap.ready(s, tag, cur) {
-		return 0, snap
-	}
-	e.insert = cur == nil // for chainFor
-	if short := t.admit(s, tag, cur, e, how); short > 0 {
-		return short, nil
-	}
-	snap.save(t, s, tag, cur)
-	mirrors := t.eviction() != EvictNone
-	removedYoung := 0
-	if mirrors && e.Kind == Remove && t.arena.chainOf(cur.loc) == young {
-		removedYoung = cur.size()
-	}
-	loc := t.apply(s, slot, tag, cur, e, position)
-	if cur != nil && e.Kind == Put && !cur.isPlaceholder() {
-		addVisit(t.arena, loc)
-	}
-	if mirrors {
-		s.mirrorLeader(t, tag, removedYoung)
-	}
-	return 0, nil
-}
-
-// replayLock makes an effect on locks or mailboxes true again.
-func (t *Table) replayLock(position uint64, e *lock.Effect, b bound) error {
-	if t.locks == nil {
-		return ErrRecord
-	}
-	t.awaitSaved(func(n *snapshot, room func() bool) bool { return n.saveLock(e, room) })
-	t.locksMu.Lock()
-	t.locks.Replay(e, position)
-	t.chargeLocks()
-	t.locksMu.Unlock()
-	return t.fitHeld(b)
-}
-
-// fitHeld makes room for what chargeLocks has counted. The caller holds no lock.
-func (t *Table) fitHeld(b bound) error {
-	if t.arena.holds(0) || t.makeRoom(0, t.clock.Load()) || b == beyondLimit && t.arena.exceed(0) {
-		return nil
-	}
-	return ErrMemory
+	return t.replayItem(position, e, b)
 }
 
 // Restore puts back an item of a snapshot, as Sink.Item was given it. It may be
@@ -255,43 +138,4 @@ func (t *Table) Restore(position uint64, record []byte) error {
 		return ErrRecord
 	}
 	return t.replay(position, &e, withinLimit)
-}
-
-// Resume takes over what a snapshot holds beside the items, after they have been
-// restored.
-func (t *Table) Resume(i Image) error {
-	t.last = i.Position
-	t.floor.Store(i.Floor)
-	t.flushDue.Store(i.FlushDue)
-	t.advance(i.Clock)
-	t.recountQuotas()
-	if err := t.resumeLocks(); err != nil {
-		return err
-	}
-	return t.resumeNotes()
-}
-
-// Restart is called when all has been replayed. It lets the time of leases run, by the
-// clock of locks: each has its full length again. given is the newest position that may
-// ever have been given, perhaps to what was lost. It may be called again later, also
-// during a Snapshot.
-func (t *Table) Restart(now int64, given uint64) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	t.appendMu.Lock()
-	t.given = given
-	if saver, ok := t.log.(TimeSaver); ok {
-		t.loggedTime = t.advance(saver.SavedTime())
-	}
-	t.appendMu.Unlock()
-	if t.locks != nil {
-		t.pledgeAgain()
-		replayed := t.locks.Memory()
-		t.locks.Restart(now)
-		t.chargeLocks()
-		if !t.arena.hasReserve(0) {
-			t.inherited = max(t.inherited, pagesOf(t.locks.Memory()-replayed))
-		}
-		t.locksDue.Store(t.locks.Due())
-	}
 }

@@ -13,7 +13,7 @@ import (
 
 // decided does what tryOne does up to the decision. The stripe stays locked.
 func (t *Table) decided(req *Request, now int64, res *Result) (s *stripe, tag uint32, floor uint64) {
-	res.reset(t.advance(now))
+	res.reset(t.clock.advance(now))
 	i, tag := t.place(req.Key)
 	s = &t.stripes[i]
 	s.mu.Lock()
@@ -129,7 +129,7 @@ func tears(t *Table, req *Request, now int64, res *Result) {
 		t.Execute(req, now, res)
 		return
 	}
-	res.reset(t.advance(now))
+	res.reset(t.clock.advance(now))
 	i, tag1 := t.place(req.Key)
 	j, tag2 := t.place(req.Key2)
 	stripes := [2]*stripe{&t.stripes[i], &t.stripes[j]}
@@ -193,11 +193,11 @@ func unseen(t *Table, _ int64, sink Sink) Image {
 	defer t.snapshotMu.Unlock()
 	snap := &snapshot{sink: sink}
 	t.appendMu.Lock()
-	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
+	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.now()}
 	t.appendMu.Unlock()
-	t.locksMu.Lock()
-	locks := t.locks.State()
-	t.locksMu.Unlock()
+	t.locks.mu.Lock()
+	locks := t.locks.table.State()
+	t.locks.mu.Unlock()
 	for i := range locks {
 		e := &locks[i].Effect
 		sink.Item(locks[i].Position, &Record{Effects: []Effect{{Kind: Kind(e.Kind), Lock: e}}})

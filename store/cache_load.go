@@ -69,7 +69,7 @@ func (c Cache) Load(block []byte, wait func()) error {
 			if short == 0 || t.arena.prefault() || t.arena.grow(short) {
 				continue
 			}
-			if how, ok = t.findRoomInCache(short, try, t.clock.Load()); !ok {
+			if how, ok = t.findRoomInCache(short, try, t.clock.now()); !ok {
 				entries, try = entries[1:], 0
 			} else if how == deferred {
 				wait()
@@ -94,7 +94,7 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 		if _, exists := s.find(t.arena, e.Key, tag, &s.scanned); exists || r.Bad || !c.assignChain(s, class, &e) {
 			continue
 		}
-		e.spareCAS = e.spareCAS && !t.evicting
+		e.spareCAS = e.spareCAS && !t.evictor.isCache()
 		if short = s.prepare(t, e.chain, e.headSize(), e.ValueLen(), true, how); short > 0 {
 			break
 		}
@@ -107,16 +107,16 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 func (c Cache) assignChain(s *stripe, class byte, e *Effect) bool {
 	t, length := c.Table, e.ValueLen()
 	switch {
-	case e.Item.Expiry != Never && e.Item.Expiry <= t.clock.Load(), class == classStub && length != stubSize:
+	case e.Item.Expiry != Never && e.Item.Expiry <= t.clock.now(), class == classStub && length != stubSize:
 		return false
 	case class == classStub:
 		ref := decodeStub(e.parts[0].bytes).SSDRef
 		if e.chain, length = stubs, int(ref.Length); t.ssd == nil || !t.ssd.Holds(ref) {
 			return false
 		}
-	case t.evicting && s.quotas != nil && s.admits(e.Key):
+	case t.evictor.isCache() && s.quotas != nil && s.admits(e.Key):
 		e.chain = protected
-	case class == classOld || !t.evicting:
+	case class == classOld || !t.evictor.isCache():
 		e.chain = t.sizeClass(e.ValueLen()) + old
 	default:
 		e.chain = t.sizeClass(e.ValueLen()) + young

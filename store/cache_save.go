@@ -18,9 +18,9 @@ type Cache struct{ Table *Table }
 // State returns the last ID, the number of items and their size as varints, and the Image.
 func (c Cache) State(now int64) []byte {
 	t := c.Table
-	t.flushWhenDue(t.advance(now))
+	t.flushWhenDue(t.clock.advance(now))
 	counter := t.log.(*Counter)
-	image := Image{counter.position, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
+	image := Image{counter.position, t.floor.Load(), t.flushDue.Load(), t.clock.now()}
 	var state []byte
 	stats := t.Stats()
 	for _, n := range [...]uint64{counter.id, uint64(stats.Items), uint64(stats.Live)} {
@@ -78,7 +78,7 @@ func (c Cache) save(onSSD bool, part, parts int, release bool, write func(block 
 // saveChain takes one page from each stripe in turn, together with the pages into which its last value extends.
 func (c Cache) saveChain(which, part, parts int, release bool, write func(block []byte, memory int) error) error {
 	t := c.Table
-	now, floor := t.clock.Load(), t.floor.Load()
+	now, floor := t.clock.now(), t.floor.Load()
 	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub, protected: classOld}[which]}, 0
 	r := Record{Effects: make([]Effect, 1)}
 	add := func(v *view) {

@@ -12,7 +12,7 @@ package store
 const wantsCASField = visitLow
 
 // reservesCAS reports whether the item of a newly decided effect gets a spare CAS field.
-func (t *Table) reservesCAS(e *Effect) bool { return !t.evicting && e.Item.Expiry != Never }
+func (t *Table) reservesCAS(e *Effect) bool { return !t.evictor.isCache() && e.Item.Expiry != Never }
 
 // lacksCASField reports whether an item with these marks has an expiry time, but no CAS field.
 func lacksCASField(marks byte) bool { return marks&(hasExpiry|ownCAS) == hasExpiry }
@@ -24,7 +24,7 @@ const (
 
 // addCASFields rewrites the oldest pages of a stripe, if some of its items lack a CAS field.
 func (t *Table) addCASFields(s *stripe) {
-	if t.evicting {
+	if t.evictor.isCache() {
 		return
 	}
 	s.mu.Lock()

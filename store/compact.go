@@ -15,7 +15,7 @@ func (s *stripe) compact(t *Table, level int) bool {
 // the old chain alone. Evicting a large item leaves such a page sparse, and compacting it would send the
 // next victims to the back of the line, behind newer items.
 func (s *stripe) compactKeepingOrder(t *Table, level int) bool {
-	if !t.evicts() {
+	if !t.evictor.evicts() {
 		return s.compact(t, level)
 	}
 	chains := &s.log.chains
@@ -58,10 +58,10 @@ func (s *stripe) empty(t *Table, id pageID) bool {
 func (s *stripe) moveIfLive(t *Table, which int, v *view) bool {
 	_, tag := t.place(v.key)
 	slot, ok := s.slotOf(tag, v.loc)
-	if !ok || s.buryIfDead(t, slot, tag, v, t.clock.Load(), t.floor.Load()) {
+	if !ok || s.buryIfDead(t, slot, tag, v, t.clock.now(), t.floor.Load()) {
 		return true
 	}
-	if t.eviction() == EvictExpiring && v.Expiry == Never {
+	if t.evictor.policy() == EvictExpiring && v.Expiry == Never {
 		which = permanent
 	}
 	if s.prepare(t, which, v.head, v.value.len(), false, moving) > 0 {

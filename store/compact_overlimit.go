@@ -10,7 +10,7 @@ func init() {
 // above its limit lacks, so this lends it one. A Table that evicts does that by itself.
 func (t *Table) compactOverLimit() (progress bool) {
 	a := t.arena
-	if t.evicts() || a.hasReserve(0) || !t.canMakeRoom() {
+	if t.evictor.evicts() || a.hasReserve(0) || !t.canMakeRoom() {
 		return false
 	}
 	former := a.setExcess(0)

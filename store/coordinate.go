@@ -31,13 +31,13 @@ type Coordination struct {
 // coordinate runs req.Lock, and all that it, or time, has made possible for others.
 func (t *Table) coordinate(req *Request, res *Result) {
 	c := req.Lock
-	if t.locks == nil {
+	if !t.locks.enabled() {
 		res.Status = NoLog
 		return
 	}
 	c.restores = req.Uncounted
 	for try := 0; ; try++ {
-		t.tryCoordination(c, res)
+		t.locks.try(c, res)
 		if res.Status != NoMemory {
 			return
 		}
@@ -46,7 +46,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 			_, status = t.findRoom(c.short, try, res)
 		}
 		if status == NoMemory {
-			t.countRefusal(c.short, res)
+			t.refused.count(c.short, res)
 		}
 		if status != OK {
 			res.Status = status
@@ -55,37 +55,37 @@ func (t *Table) coordinate(req *Request, res *Result) {
 	}
 }
 
-// tryCoordination is one attempt of coordinate.
-func (t *Table) tryCoordination(c *Coordination, res *Result) {
+// try is one attempt of Table.coordinate.
+func (m *lockManager) try(c *Coordination, res *Result) {
 	c.short = 0
-	t.locksMu.Lock()
-	res.Now = t.notAfterReset(res.Now)
-	answered := t.proceed(c.Now, nil)
-	status, former := t.decideCoordination(c, res)
+	m.mu.Lock()
+	res.Now = m.clock.notAfterReset(res.Now)
+	answered := m.proceed(c.Now, nil)
+	status, former := m.execute(c, res)
 	if former != nil {
 		answered = append(answered, former.Answered)
 	}
-	answered = t.proceed(c.Now, answered)
+	answered = m.proceed(c.Now, answered)
 	c.Waits = status == Waits
-	res.Status, res.Position = status, t.locks.Position()
-	t.locksMu.Unlock()
+	res.Status, res.Position = status, m.table.Position()
+	m.mu.Unlock()
 	callAll(answered)
 }
 
-// decideCoordination takes the four steps for c. If it takes over the place of one that
-// waited, that was answered. The caller holds locksMu.
-func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status, former *Coordination) {
+// execute takes the four steps for c. If c takes the place of a waiter, that waiter has been answered, and is
+// returned as former. The caller holds m.mu.
+func (m *lockManager) execute(c *Coordination, res *Result) (status Status, former *Coordination) {
 	if c.Purge != nil {
-		return t.purge(c, res), nil
+		return m.purge(c, res), nil
 	}
 	if c.Receipt != nil {
-		if status, found := t.replayCoordination(c, c.Now, res.Room); found {
+		if status, found := m.replayCoordination(c, c.Now, res.Room); found {
 			return status, nil
 		}
 	}
-	c.Answer = t.locks.Decide(&c.Request, c.Now)
+	c.Answer = m.table.Decide(&c.Request, c.Now)
 	if c.Answer.Status == lock.Bound {
-		res.Holder = t.ledger.pinner(&c.Request)
+		res.Holder = m.ledger.pinner(&c.Request)
 		return Held, nil
 	}
 	waits := c.Answer.Status == lock.Busy && c.Wait > 0
@@ -94,20 +94,20 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	if waits || adds {
 		cost = c.Cost()
 	}
-	if c.Receipt != nil && !t.frees(&c.Answer) {
+	if c.Receipt != nil && !m.frees(&c.Answer) {
 		cost += lock.ReceiptCost(maxReceiptHead + len(c.Answer.Body))
 	}
-	if status := t.refuseReceipt(c, &c.Answer); status != OK {
+	if status := m.refuseReceipt(c, &c.Answer); status != OK {
 		return status, nil
 	}
-	if c.exceedsQuota(t, waits, res) {
+	if m.exceedsQuota(c, waits, res) {
 		c.short = overQuota
 		return NoMemory, nil
 	}
-	if c.storesResult(waits) && !t.resultFits(ofCoordination, maxReceiptHead+len(c.Answer.Body)) {
+	if c.storesResult(waits) && !m.resultFits(ofCoordination, maxReceiptHead+len(c.Answer.Body)) {
 		return NoMemory, nil
 	}
-	if cost > 0 && !t.arena.holds(cost) {
+	if cost > 0 && !m.arena.holds(cost) {
 		c.short = pagesOf(cost)
 		return NoMemory, nil
 	}
@@ -116,28 +116,28 @@ func (t *Table) decideCoordination(c *Coordination, res *Result) (status Status,
 	}
 	if waits {
 		var before *lock.Waiter
-		c.waiter, before = t.locks.Wait(&c.Request, c, c.Now)
+		c.waiter, before = m.table.Wait(&c.Request, c, c.Now)
 		c.allowed = res.Allowed
-		t.chargeLocks()
+		m.charge()
 		if before != nil { // the client has sent the request again, probably on another connection
 			former = before.Handle.(*Coordination)
-			former.answer(lock.Decision{Status: lock.Busy}, t.locks.Position())
+			former.answer(lock.Decision{Status: lock.Busy}, m.table.Position())
 		}
 		return Waits, former
 	}
-	return t.carryOut(&c.Answer, c.AppendOwner(c.receiptFor(&c.Answer), &c.Answer), c.Now, res), nil
+	return m.carryOut(&c.Answer, c.AppendOwner(c.receiptFor(&c.Answer), &c.Answer), c.Now, res), nil
 }
 
 // frees reports whether d frees about as much memory as its receipt takes, and the reserve can bear
 // the difference. Otherwise a client with request IDs could not empty a full database.
-func (t *Table) frees(d *lock.Decision) bool {
-	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && t.arena.hasReserve(t.inherited)
+func (m *lockManager) frees(d *lock.Decision) bool {
+	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && m.hasReserve()
 }
 
-// purge takes one step of c.Purge. The caller holds locksMu.
-func (t *Table) purge(c *Coordination, res *Result) Status {
-	decisions, next := t.locks.DecidePurge(*c.Purge)
-	status := t.carryOut(&lock.Decision{}, decisions, c.Now, res)
+// purge takes one step of c.Purge. The caller holds m.mu.
+func (m *lockManager) purge(c *Coordination, res *Result) Status {
+	decisions, next := m.table.DecidePurge(*c.Purge)
+	status := m.carryOut(&lock.Decision{}, decisions, c.Now, res)
 	if status == OK {
 		*c.Purge = next
 	}
@@ -145,12 +145,25 @@ func (t *Table) purge(c *Coordination, res *Result) Status {
 	return status
 }
 
-// carryOut logs the effects of d and of others in one record, and applies them. The caller holds locksMu.
-func (t *Table) carryOut(d *lock.Decision, others []lock.Decision, now int64, res *Result) Status {
-	if snap := t.snapshot.Load(); !snap.saveFor(*d) || !snap.saveFor(others...) {
-		return SnapshotBusy
+// carryOut logs the effects of d and of others in one record, and applies them. The caller holds m.mu.
+func (m *lockManager) carryOut(d *lock.Decision, others []lock.Decision, now int64, res *Result) Status {
+	position, status := m.host.logDecisions(d, others, res)
+	if status != OK {
+		return status
 	}
-	position := uint64(0)
+	m.table.Apply(d, position, now)
+	for i := range others {
+		m.table.Apply(&others[i], position, now)
+	}
+	m.charge()
+	return OK
+}
+
+// logDecisions implements lockHost.
+func (t *Table) logDecisions(d *lock.Decision, others []lock.Decision, res *Result) (position uint64, _ Status) {
+	if snap := t.snapshot.Load(); !snap.saveFor(*d) || !snap.saveFor(others...) {
+		return 0, SnapshotBusy
+	}
 	var effects []Effect
 	if d.Effect.Kind != 0 {
 		effects = []Effect{{Kind: Kind(d.Effect.Kind), Lock: &d.Effect}}
@@ -158,32 +171,26 @@ func (t *Table) carryOut(d *lock.Decision, others []lock.Decision, now int64, re
 	for i := range others {
 		effects = append(effects, Effect{Kind: Kind(others[i].Effect.Kind), Lock: &others[i].Effect})
 	}
-	if len(effects) > 0 {
-		room, ok := t.reserve(res, effects, 0)
-		if !ok {
-			return res.Status
-		}
-		t.appendMu.Lock()
-		t.last = t.log.Append(room, &res.record)
-		t.notify(res.record.Effects)
-		position = t.last
-		t.appendMu.Unlock()
+	if len(effects) == 0 {
+		return 0, OK
 	}
-	t.locks.Apply(d, position, now)
-	for i := range others {
-		t.locks.Apply(&others[i], position, now)
+	room, ok := t.reserve(res, effects, 0)
+	if !ok {
+		return 0, res.Status
 	}
-	t.chargeLocks()
-	return OK
+	t.appendMu.Lock()
+	defer t.appendMu.Unlock()
+	t.last = t.log.Append(room, &res.record)
+	t.notify(res.record.Effects)
+	return t.last, OK
 }
 
-// proceed does what has become possible or due, and appends to answered what is to be
-// called when no lock is held any more. If the log has no room it stops: a lease then
-// lasts longer, and who waits goes on doing so, until it is called again; likewise if there
-// is very much to do. The caller holds locksMu.
-func (t *Table) proceed(now int64, answered []func()) []func() {
+// proceed ends the leases and waits that are due, and serves the waiters whose turn has come. It appends
+// their callbacks to answered, for the caller to run once it holds no lock. It stops early if the log has no
+// room, or after mostAtOnce steps. Leases and waits then last until the next call. The caller holds m.mu.
+func (m *lockManager) proceed(now int64, answered []func()) []func() {
 	for range mostAtOnce {
-		d, ok := t.locks.Next(now)
+		d, ok := m.table.Next(now)
 		if !ok {
 			break
 		}
@@ -195,25 +202,25 @@ func (t *Table) proceed(now int64, answered []func()) []func() {
 			if c.allowed != nil && !c.allowed() {
 				d = lock.Decision{Status: lock.Busy, Waiter: d.Waiter}
 			}
-			if c.refusal = t.refuseReceipt(c, &d); c.refusal != OK {
+			if c.refusal = m.refuseReceipt(c, &d); c.refusal != OK {
 				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
 			}
 			receipt = c.AppendOwner(c.receiptFor(&d), &d)
 		}
-		res := Result{Now: t.clock.Load()}
-		if t.carryOut(&d, receipt, now, &res) != OK {
+		res := Result{Now: m.clock.now()}
+		if m.carryOut(&d, receipt, now, &res) != OK {
 			break
 		}
 		if c != nil {
-			c.answer(d, t.locks.Position())
+			c.answer(d, m.table.Position())
 			answered = append(answered, c.Answered)
 		}
 	}
-	t.locksDue.Store(t.locks.Due())
+	m.reschedule()
 	return answered
 }
 
-// mostAtOnce is how many leases and waits end with locksMu held: some milliseconds. Half a
+// mostAtOnce is how many leases and waits end in one call of proceed: some milliseconds. Half a
 // million that ended together would take seconds.
 const mostAtOnce = 1000
 
@@ -237,28 +244,37 @@ func callAll(functions []func()) {
 // Proceed ends leases and waits whose time has come, and returns when it should be
 // called next, by the same clock; math.MaxInt64 if never. It may be called late.
 func (t *Table) Proceed(now int64) (due int64) {
-	t.locksMu.Lock()
-	answered := t.proceed(now, nil)
-	t.locksMu.Unlock()
-	callAll(answered)
-	return t.locksDue.Load()
+	t.locks.proceedAndRead(now, func(*lock.Table) {})
+	return t.locks.nextDue()
 }
 
 // LocksDue returns when Proceed has to be called next.
-func (t *Table) LocksDue() int64 { return t.locksDue.Load() }
+func (t *Table) LocksDue() int64 { return t.locks.nextDue() }
+
+// proceedAndRead is read after a call of proceed.
+func (m *lockManager) proceedAndRead(now int64, f func(*lock.Table)) {
+	var answered []func()
+	m.read(func(locks *lock.Table) {
+		answered = m.proceed(now, nil)
+		f(locks)
+	})
+	callAll(answered)
+}
 
 // Abandon ends the wait of c, whose client has gone: it is answered that it was in vain,
 // unless it has been answered already.
-func (t *Table) Abandon(c *Coordination, now int64) {
-	t.locksMu.Lock()
+func (t *Table) Abandon(c *Coordination, now int64) { t.locks.abandon(c, now) }
+
+func (m *lockManager) abandon(c *Coordination, now int64) {
+	m.mu.Lock()
 	waited := c.waiter != nil
 	if waited {
-		t.locks.Leave(c.waiter)
-		c.answer(lock.Decision{Status: lock.Busy}, t.locks.Position())
-		t.chargeLocks()
+		m.table.Leave(c.waiter)
+		c.answer(lock.Decision{Status: lock.Busy}, m.table.Position())
+		m.charge()
 	}
-	answered := t.proceed(now, nil)
-	t.locksMu.Unlock()
+	answered := m.proceed(now, nil)
+	m.mu.Unlock()
 	if waited {
 		answered = append(answered, c.Answered)
 	}
@@ -273,17 +289,6 @@ func (t *Table) Locks(prefix string, now int64) (held []lock.Held, position uint
 
 // LocksIn is Locks for a range of names.
 func (t *Table) LocksIn(r lock.Range, now int64) (held []lock.Held, position uint64) {
-	if t.locks == nil {
-		return nil, 0
-	}
-	t.locksMu.Lock()
-	answered := t.proceed(now, nil)
-	held, position = t.locks.HeldIn(r, now), t.locks.Position()
-	t.locksMu.Unlock()
-	callAll(answered)
+	t.locks.proceedAndRead(now, func(locks *lock.Table) { held, position = locks.HeldIn(r, now), locks.Position() })
 	return held, position
 }
-
-// chargeLocks counts the memory of locks, mailboxes and prepared transactions as that of
-// items. The caller holds locksMu.
-func (t *Table) chargeLocks() { t.arena.hold(t.locks.Memory() + t.ledger.size + t.ledger.ended.size) }

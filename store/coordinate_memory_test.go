@@ -54,8 +54,8 @@ func TestCoordinateFull(t *testing.T) {
 		tab.ask(lock.Request{Op: lock.Send, Names: name, Body: make([]byte, 100)}, linearNow)
 	}
 	tab.arena.SetLimit(PageSize)
-	refused := tab.refused.Load()
-	if status, _ := tab.ask(lock.Request{Op: lock.Send, Names: name}, linearNow); status != NoMemory || tab.refused.Load() != refused+1 {
+	refused := tab.refused.memory.Load()
+	if status, _ := tab.ask(lock.Request{Op: lock.Send, Names: name}, linearNow); status != NoMemory || tab.refused.memory.Load() != refused+1 {
 		t.Errorf("send: status %d", status)
 	}
 	if status, _ := tab.ask(lock.Request{Op: lock.Lock, Names: []string{"other"}, TTL: 1}, linearNow); status != NoMemory {
@@ -145,7 +145,7 @@ func TestReceiptsOfWaitersNeedMemory(t *testing.T) {
 		waiters[i].Complete(&res)
 		statuses[res.Status]++
 	}
-	if used := tab.locks.Memory(); used > 64*PageSize || statuses[OK] == 0 || statuses[NoMemory] == 0 {
+	if used := tab.locks.table.Memory(); used > 64*PageSize || statuses[OK] == 0 || statuses[NoMemory] == 0 {
 		t.Errorf("receipts take %d of 64 pages; statuses: %v", used/PageSize, statuses)
 	}
 }
@@ -195,7 +195,7 @@ func TestFreedMemoryServesEverything(t *testing.T) {
 			for i := 0; i < stored && expiry == Never; i += 4 {
 				e.do(&Request{Op: Delete, Key: fmt.Append(nil, i)})
 			}
-			e.advance(evictingNow + reclaimPause)
+			e.clock.advance(evictingNow + reclaimPause)
 			for i := range 200 {
 				if status := consume(e, i); status != OK {
 					t.Errorf("%s, expiry %d: number %d has status %d", name, expiry, i, status)

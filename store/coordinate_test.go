@@ -40,11 +40,11 @@ func coordinate(t *Table, r *rand.Rand, now int64) {
 
 // sameLocks compares the locks and mailboxes of two Tables.
 func sameLocks(got, want *Table) error {
-	if want.locks == nil {
+	if !want.locks.enabled() {
 		return nil
 	}
 	state := func(t *Table) []lock.Change {
-		changes := t.locks.State()
+		changes := t.locks.table.State()
 		slices.SortFunc(changes, func(a, b lock.Change) int { // a purge can end several grants of one owner at once
 			return cmp.Or(a.Compare(b), cmp.Compare(a.Effect.ID, b.Effect.ID))
 		})
@@ -136,10 +136,10 @@ func TestCoordinateTime(t *testing.T) {
 		t.Errorf("the next one is told %+v", next.Answer)
 	}
 	run(30, 0, "c") // its time was read before that of the one who left
-	if tab.Proceed(1900); len(tab.locks.Held("a", 1900)) != 1 {
+	if tab.Proceed(1900); len(tab.locks.table.Held("a", 1900)) != 1 {
 		t.Error("a lease that began at 900 has ended by 1900")
 	}
-	if tab.Proceed(1899 + 2); len(tab.locks.Held("", 1901)) != 0 {
+	if tab.Proceed(1899 + 2); len(tab.locks.table.Held("", 1901)) != 0 {
 		t.Error("a lease does not end")
 	}
 }
@@ -191,7 +191,7 @@ func TestCoordinateMany(t *testing.T) {
 	for due := int64(0); due <= 100; turns++ {
 		due = tab.Proceed(100)
 	}
-	if held := len(tab.locks.Held("", 100)); turns != 3 || held != 0 {
+	if held := len(tab.locks.table.Held("", 100)); turns != 3 || held != 0 {
 		t.Errorf("after %d turns %d locks are held", turns, held)
 	}
 }

@@ -47,7 +47,7 @@ func (t *Table) Next(c *Cursor, now int64) bool {
 	if c.stripe == stripeCount {
 		return false
 	}
-	t.advance(now)
+	t.clock.advance(now)
 	t.copyPage(c)
 	slices.SortFunc(c.Page, func(a, b Copied) int {
 		return cmp.Or(cmp.Compare(a.tag, b.tag), cmp.Compare(a.Key, b.Key))
@@ -61,7 +61,7 @@ func (t *Table) copyPage(c *Cursor) {
 	s := &t.stripes[c.stripe]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := t.clock.Load() // not the caller's: time may have gone on while this waited
+	now := t.clock.now() // not the caller's: time may have gone on while this waited
 	t.flushWhenDue(now)
 	floor := t.floor.Load()
 	c.Position = max(s.newest, floor)
@@ -84,7 +84,7 @@ func (t *Table) copyPage(c *Cursor) {
 			c.Page = slices.DeleteFunc(c.Page, func(it Copied) bool { return it.tag == last })
 			return
 		}
-		if v.position >= floor && !t.expires(&v, now) && t.resolve(&v) {
+		if v.position >= floor && !t.clock.expires(&v, now) && t.resolve(&v) {
 			var value []byte
 			if !c.KeysOnly {
 				if copied += v.value.len(); !v.value.blob.onSSD {

@@ -29,7 +29,7 @@ func (t *Table) decide(cur *view, req *Request, res *Result) {
 	case Delete:
 		decideDelete(cur, req, res)
 	case Evict:
-		if cur != nil && t.eviction().covers(cur.Expiry) {
+		if cur != nil && t.evictor.logs() && t.evictor.policy().covers(cur.Expiry) {
 			decideDelete(cur, &Request{Key: req.Key}, res)
 		}
 	case Incr, Decr:

@@ -82,18 +82,21 @@
 //	    in the list of its level, and no other page is in a list
 //	I8  no item expires before the time that its stripe's schedule has for its chunk,
 //	    unless the floor has risen since the schedule last saw it
-//	I9  the account of a quota counts the indexed items from the floor on, and the
-//	    locks and messages, whose names have its prefix
+//	I9  each quota's account counts what has its prefix, as quotaManager states
 //
 // # Reading the package
+//
+// A Table composes its stripes with four parts, each of which owns its fields and states its invariants: the
+// clock (clock.go), the evictor (evictor.go), the quotaManager (quota.go) and the lockManager (lock_manager.go).
 //
 // request.go and effect.go define the input and output, and decide.go the semantics of each
 // operation. execute.go has the four steps, transaction.go their form for transactions, and
 // prepare.go and settle.go for prepared ones. index.go, item.go, pages.go and log.go are the memory
-// layout; room.go, sweep.go, compact.go, ghosts.go and the files named evict free memory. schedule.go tells
-// Sweep where to look, and prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
+// layout. room.go finds memory for a request, by compaction (compact.go), by reclaiming dead items (reclaim.go,
+// sweep.go) or by eviction (evict.go, evict_run.go). schedule.go tells Sweep where to look, and
+// prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
-// and cache_save.go and cache_load.go keep a cache across a restart. quota.go limits and protects prefixes.
-// retime.go logs touches without their values.
+// and cache_save.go and cache_load.go keep a cache across a restart. retime.go
+// logs touches without their values.
 package store

@@ -92,8 +92,8 @@ func TestAbortsKeepOtherOutcomes(t *testing.T) {
 	if status := b.settle(Abort, name(0)); status != Decided {
 		t.Errorf("the other user's outcome: status %d", status)
 	}
-	if status := a.settle(Commit, name(0)); status != NotFound || tab.ledger.ended.size > maxEnded {
-		t.Errorf("the oldest abort: status %d, with %d bytes of outcomes", status, tab.ledger.ended.size)
+	if status := a.settle(Commit, name(0)); status != NotFound || tab.locks.ledger.ended.size > maxEnded {
+		t.Errorf("the oldest abort: status %d, with %d bytes of outcomes", status, tab.locks.ledger.ended.size)
 	}
 }
 

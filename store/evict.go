@@ -7,21 +7,17 @@ package store
 // since they were last examined are put back at its head, and the others are evicted. So items that are
 // read once, as by a scan, do not push out what is used often.
 //
-// The chains being logs, to evict is to empty the oldest page.
-
-// A pressure says what an eviction step leaves alone. A request gives that up as its search goes on.
-type pressure struct {
-	spare   bool // items that were used lately
-	even    bool // undersized stripes
-	protect bool // the items that quotas protect; false without quotas
-	stalls  int  // how many rounds without sparing have freed nothing
-}
+// A chain is a log of pages, so to evict is to empty its oldest page. This file says which chain an item enters
+// and leaves, and evict_run.go drives the evictions of a request.
+//
+// Items that the policy does not cover are in the permanent chain, so that they are not examined again. A
+// recovery, or an earlier policy, leaves them in the other chains. Eviction and Sweep then move them.
 
 // chainFor returns the chain that the new item of an effect is put in. An item
 // stays in the chain that its predecessor is in, unless a quota decides otherwise.
 func (t *Table) chainFor(s *stripe, tag uint32, cur *view, e *Effect) int {
-	switch policy := t.eviction(); {
-	case policy == EvictNone && !t.evicting:
+	switch policy := t.evictor.policy(); {
+	case policy == EvictNone:
 		return old
 	case policy == EvictExpiring && e.Item.Expiry == Never:
 		return permanent
@@ -45,42 +41,33 @@ func (t *Table) sizeClass(n int) int {
 	return 0
 }
 
+// victimChain returns the chain whose oldest page an eviction step examines, apart from quotas.
+func (s *stripe) victimChain(t *Table, policy Eviction, spare bool) int {
+	switch {
+	case t.ssd != nil:
+		return s.victimWithSSD(t, spare)
+	case policy == EvictAny && s.log.chains[permanent].live > 0: // They are left from an earlier policy.
+		return permanent
+	case s.log.chains[young].live == 0:
+		return old
+	case s.log.chains[old].live == 0:
+		return young
+	}
+	return s.victim(t, 0, spare)
+}
+
 // victim returns the chain of a size class that has more than its share.
 func (s *stripe) victim(t *Table, class int, spare bool) int {
 	y, o := s.log.chains[class+young].pages, s.log.chains[class+old].pages
 	share := int64(minYoungShare) // large values go to the SSD, and leave no ghosts
 	if class != large {
-		share = t.youngShare()
+		share = t.evictor.youngShare()
 	}
 	exceeds := y > 1 && int64(y)*wholeShare > int64(y+o)*share
 	if (o <= 1 || exceeds) && (spare || y > 0) {
 		return class + young
 	}
 	return class + old
-}
-
-// evict empties the oldest page of the chain that has more than its share, and
-// reports whether there was one. The items that p leaves alone are moved instead.
-func (s *stripe) evict(t *Table, now int64, floor uint64, p pressure) bool {
-	which := s.victim(t, 0, p.spare)
-	if t.ssd != nil {
-		which = s.victimWithSSD(t, p.spare)
-	}
-	which, id := s.nextPage(t, which, p)
-	if id == 0 {
-		return false
-	}
-	// A sealed page must become empty, but large items stay while the SSD is busy, and protected ones may.
-	mayProtect := p.protect || which == protected
-	mayStay := mayProtect || which&large != 0
-	if c := &s.log.chains[which]; id == c.head && (!mayStay || c.live == 0) {
-		s.log.seal(t.arena, which)
-	}
-	s.visit(t, which, id, func(slot int, tag uint32, v *view) { s.judge(t, which, slot, tag, v, now, floor, p) })
-	if mayProtect {
-		s.releaseEmptyHeads(t)
-	}
-	return true
 }
 
 // visit calls f for each indexed item that begins in a page. f may move or remove it.
@@ -99,41 +86,6 @@ func (s *stripe) visit(t *Table, which int, id pageID, f func(slot int, tag uint
 	} else if id != s.log.chains[which].head {
 		s.log.sparse.note(a, id)
 	}
-}
-
-// judge decides what becomes of an item at the end of its chain.
-func (s *stripe) judge(t *Table, which, slot int, tag uint32, v *view, now int64, floor uint64, p pressure) {
-	if v.position < floor || t.expires(v, now) {
-		t.snapshot.Load().save(t, s, tag, v) // whether there is room or not
-		s.counters.countReclaimed(v, now)
-		s.bury(t.arena, slot, v)
-		return
-	}
-	if p.protect && s.protects(which, v.key) {
-		s.protect(t, v)
-		return
-	}
-	isLarge := which != stubs && t.sizeClass(v.value.len()) == large
-	waitsForSpills := which == protected && !isLarge && t.spilling() // nothing is evicted meanwhile
-	if waitsForSpills && s.moveIfLive(t, old, v) {
-		return
-	}
-	if p.spare && s.takeVisit(t.arena, which, v) {
-		if s.moveIfLive(t, s.chainForUsed(t, which, v), v) {
-			return
-		}
-	} else {
-		s.ghosts.add(tag, which, v.size())
-	}
-	if isLarge {
-		if status := s.spill(t, slot, v); status == OK || status == SSDBusy || status == NoMemory && p.spare {
-			return
-		}
-	}
-	t.evictions.Add(1)
-	s.countEviction(v, now)
-	t.snapshot.Load().save(t, s, tag, v)
-	s.bury(t.arena, slot, v)
 }
 
 // chainForUsed returns where an item at the end of a chain goes if it was used lately.

@@ -65,7 +65,7 @@ func newEvictingTable(t *testing.T, policy Eviction) *evictingTable {
 // checkFollower checks that the log leads to the same items, also in a Table that has the policy itself.
 func (e *evictingTable) checkFollower() {
 	follower := e.log.follower
-	follower.SetEviction(e.eviction())
+	follower.SetEviction(e.evictor.policy())
 	for i, record := range e.log.records {
 		if err := follower.Apply(follower.Position()+1, record); err != nil {
 			e.t.Fatalf("record %d: %v", i, err)
@@ -255,7 +255,7 @@ func TestEvictionEndsIfAllIsProtected(t *testing.T) {
 	e.write("key", evictingMemory, Never)
 	e.Shard().Restrict(&Access{Owned: new(slot.Set), Spanned: new(slot.Set), Served: new(slot.Set)})
 	before := e.Stats().Items
-	if status := e.evictFor(100, &e.res); status != NoMemory || e.Stats().Items != before {
+	if _, status := e.evict(100, evictingNow, &e.res); status != NoMemory || e.Stats().Items != before {
 		t.Errorf("status %d; %d of %d items are left", status, e.Stats().Items, before)
 	}
 }

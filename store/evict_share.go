@@ -23,7 +23,13 @@ var missWeights = [...]float64{young: 2, old: -8}
 const itemsPerSampling, maxSampling = 128, 32
 
 // youngShare returns the part of a stripe's pages that is for the young chain.
-func (t *Table) youngShare() int64 { return minYoungShare + t.youngGrowth.Load() }
+func (e *evictor) youngShare() int64 { return minYoungShare + e.youngGrowth.Load() }
+
+// shiftShare adds a fraction of the memory, which may be negative, to the young chains' share.
+func (e *evictor) shiftShare(fraction float64) {
+	share := min(max(e.youngShare()+int64(fraction*wholeShare), minYoungShare), maxYoungShare)
+	e.youngGrowth.Store(share - minYoungShare)
+}
 
 // noteMiss adapts the share to a request that has not found its item.
 func (s *stripe) noteMiss(t *Table, tag uint32) {
@@ -40,25 +46,22 @@ func (s *stripe) noteMiss(t *Table, tag uint32) {
 	own, other := s.ghosts.unmissed[which]+size, s.ghosts.unmissed[which^old]
 	rarity := float64(max(own, other)) / float64(own)
 	item := float64(size) / float64(stripeCount*max(s.log.queued(), size)) // its part of the memory
-	step := missWeights[which] * min(rarity*item*float64(sampling), 1) * wholeShare
-	share := min(max(t.youngShare()+int64(step), minYoungShare), maxYoungShare)
-	t.youngGrowth.Store(share - minYoungShare) // a step that is lost to another stripe does no harm
+	t.evictor.shiftShare(missWeights[which] * min(rarity*item*float64(sampling), 1))
 }
 
 // queued returns the bytes of the items that are in line for eviction.
 func (l *log) queued() int64 { return l.live() - l.chains[permanent].live - l.chains[protected].live }
 
-// undersized reports whether eviction passes over a stripe because it is among the smallest quarter. Items
-// arrive in random stripes and leave them in turn, so their sizes would otherwise drift apart without
+// undersized reports whether eviction passes over a stripe of size bytes, as one of the smallest quarter.
+// Items arrive in random stripes and leave them in turn, so their sizes would otherwise drift apart without
 // bound, and a small stripe would evict even its newest items. An average would not serve as the
 // threshold, because a few large items can put most stripes below it.
-func (t *Table) undersized(s *stripe) bool {
-	size := s.log.queued()
-	threshold := cmp.Or(t.smallStripe.Load(), size)
+func (e *evictor) undersized(size int64) bool {
+	threshold := cmp.Or(e.smallStripe.Load(), size)
 	step := threshold/1024 + 1
 	if size < threshold {
 		step *= -3 // so the threshold settles where one stripe in four is below it
 	}
-	t.smallStripe.Store(max(threshold+step, 0))
+	e.smallStripe.Store(max(threshold+step, 0))
 	return size < threshold
 }

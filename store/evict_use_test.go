@@ -196,7 +196,7 @@ func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 			e.set(fmt.Sprint("scan", i), 500, Never)
 		}
 		if n := e.count("popular"); n < popular*9/10 {
-			t.Errorf("%d of %d popular items are left, with a young share of %d%%", n, popular, 100*e.youngShare()/wholeShare)
+			t.Errorf("%d of %d popular items are left, with a young share of %d%%", n, popular, 100*e.evictor.youngShare()/wholeShare)
 		}
 	})
 }
@@ -217,7 +217,7 @@ func TestEvictionKeepsStripesEven(t *testing.T) {
 		for i := range 20_000 { // so that the number of items says little about a stripe's size
 			e.set(fmt.Sprint("tiny", i), 1, Never)
 		}
-		if e.eviction() == EvictAny {
+		if e.evictor.policy() == EvictAny {
 			e.SetEviction(EvictExpiring)
 		}
 		if hits := e.flood(4000, 12); hits < 90 {

@@ -50,7 +50,7 @@ func (e Eviction) covers(expiry int64) bool {
 // If the data exceeds the memory limit, now or after SetMemory, a request frees at most twice what it
 // takes. A lower limit therefore causes no burst of evictions.
 func (t *Table) SetEviction(policy Eviction) {
-	if t.evicting || Eviction(t.policy.Swap(uint32(policy))) == policy {
+	if !t.evictor.setPolicy(policy) {
 		return
 	}
 	for i := range t.stripes {
@@ -63,20 +63,6 @@ func (t *Table) SetEviction(policy Eviction) {
 	}
 	t.arena.allowDebt(policy != EvictNone)
 }
-
-// eviction returns the policy of logged evictions.
-func (t *Table) eviction() Eviction { return Eviction(t.policy.Load()) }
-
-// effectivePolicy is eviction, or EvictAny in a cache that evicts.
-func (t *Table) effectivePolicy() Eviction {
-	if t.evicting {
-		return EvictAny
-	}
-	return t.eviction()
-}
-
-// evicts reports whether t evicts at all, as a cache or by a policy.
-func (t *Table) evicts() bool { return t.evicting || t.eviction() != EvictNone }
 
 // evictable returns how many bytes of items a policy covers.
 func (l *log) evictable(policy Eviction) int64 {

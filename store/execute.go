@@ -20,8 +20,9 @@ func (t *Table) executeOne(req *Request, res *Result) {
 	}
 }
 
-// tryOne takes the four steps. It returns 0, or how many pages could not be
-// taken, or overQuota; then nothing has happened.
+// tryOne takes the four steps for a request on one key. It returns 0 if res has the answer. Otherwise it returns
+// the number of missing pages, or overQuota. No item has changed then, and res has been reset, because the next
+// attempt may take another path and must find nothing of this one.
 func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) (short int) {
 	s := &t.stripes[i]
 	s.mu.Lock()
@@ -238,7 +239,8 @@ func (t *Table) append(res *Result, room Reservation, floor uint64) (position ui
 			e.Item.ID, room = t.log.NextID(room)
 		}
 	}
-	t.last, t.loggedTime = t.log.Append(room, &res.record), res.Now
+	t.last = t.log.Append(room, &res.record)
+	t.clock.noteLogged(res.Now)
 	t.notify(res.record.Effects)
 	return t.last, t.snapshot.Load(), true
 }
@@ -340,7 +342,7 @@ func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, flo
 		if !v.Fetched {
 			s.counters.ExpiredUnfetched++
 		}
-		t.noteExpiry(v.Expiry)
+		t.clock.noteExpiry(v.Expiry)
 		if v.stuck = !t.saveExpired(s, tag, v); v.stuck {
 			return slot, nil
 		}

@@ -10,7 +10,7 @@ func (t *Table) flush(req *Request, res *Result) {
 		res.Status = Elsewhere
 		return
 	}
-	res.Now = t.clock.Load()
+	res.Now = t.clock.now()
 	t.flushWhenDueLocked(res.Now)
 	e := Effect{Kind: FlushIt}
 	if req.Expiry > res.Now {
@@ -28,7 +28,7 @@ func (t *Table) flushWhenDue(now int64) {
 	}
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	t.flushWhenDueLocked(t.notAfterReset(now)) // another may have performed it, or replaced it, since
+	t.flushWhenDueLocked(t.clock.notAfterReset(now)) // another may have performed it, or replaced it, since
 }
 
 // flushWhenDueLocked may find no room in the log. Then the flush is late: it

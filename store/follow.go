@@ -26,16 +26,7 @@ func (t *Table) Apply(position uint64, record []byte) error {
 // Follow sets the clock to the time that a leader has logged, even if that is earlier, and lifts
 // the bound that ResetClock put on it. No request may be in progress. Items that have expired
 // after that time may be gone already; Boundary tells beforehand whether there are any.
-func (t *Table) Follow(clock int64) {
-	t.wall.Store(nil)
-	t.clock.Store(clock)
-	for {
-		last := t.lastExpiry.Load()
-		if last <= clock || t.lastExpiry.CompareAndSwap(last, clock) {
-			return
-		}
-	}
-}
+func (t *Table) Follow(clock int64) { t.clock.follow(clock) }
 
 // Boundary calls f at a moment when no record is being appended. It returns the clock and the
 // latest expiry time that has taken effect, both read after f. f must not block.
@@ -43,9 +34,9 @@ func (t *Table) Boundary(f func()) (clock, expiry int64) {
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
 	f()
-	expiry = t.lastExpiry.Load()
-	return t.clock.Load(), expiry
+	expiry = t.clock.latestExpiry()
+	return t.clock.now(), expiry
 }
 
 // LastExpiry returns the latest expiry time that has taken effect, as Boundary does. It takes no lock.
-func (t *Table) LastExpiry() int64 { return t.lastExpiry.Load() }
+func (t *Table) LastExpiry() int64 { return t.clock.latestExpiry() }

@@ -88,7 +88,7 @@ func (g *ghosts) miss(tag uint32) (found ghost, first bool) {
 
 // resizeGhosts follows a change of the index, or of whether the Table evicts.
 func (s *stripe) resizeGhosts(t *Table) {
-	if t.evicts() {
+	if t.evictor.evicts() {
 		s.ghosts.resize(t.arena, len(s.index.pages))
 	} else {
 		s.ghosts.resize(t.arena, 0)

@@ -69,7 +69,7 @@ func outcomeOf(t *Table, a *action, res *Result) outcome {
 
 func outcomeOfPart(t *Table, res *Result, out *Outcome) outcome {
 	return outcome{
-		out.Status, res.Now, t.clock.Load(), res.Position, local(out.Item), out.ValueLen, string(out.Value),
+		out.Status, res.Now, t.clock.now(), res.Position, local(out.Item), out.ValueLen, string(out.Value),
 		out.Before, out.Created, out.WonNow, out.Number, out.ID2, 0, nil,
 	}
 }

@@ -135,7 +135,7 @@ func disturb(t *Table, clock *atomic.Int64, r *rand.Rand, done chan struct{}) {
 		case 0:
 			t.Snapshot(now, visiting(func([]byte, *Item) {}))
 		case 1:
-			t.makeRoom(1, t.advance(now))
+			t.makeRoom(1, t.clock.advance(now))
 		case 2:
 			t.arena.Trim(0)
 		case 3:

@@ -26,20 +26,12 @@ func (t *Table) Mailboxes(prefix string) (found []lock.Mailbox, position uint64)
 
 // MailboxesIn is Mailboxes for a range of names.
 func (t *Table) MailboxesIn(r lock.Range) (found []lock.Mailbox, position uint64) {
-	if t.locks == nil {
-		return nil, 0
-	}
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	return t.locks.MailboxesIn(r), t.locks.Position()
+	t.locks.read(func(locks *lock.Table) { found, position = locks.MailboxesIn(r), locks.Position() })
+	return found, position
 }
 
 // LockQueue returns the first n waiters of a lock. now is by the clock of locks.
-func (t *Table) LockQueue(name string, n int, now int64) []lock.Queued {
-	if t.locks == nil {
-		return nil
-	}
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	return t.locks.Queue(name, n, now)
+func (t *Table) LockQueue(name string, n int, now int64) (queue []lock.Queued) {
+	t.locks.read(func(locks *lock.Table) { queue = locks.Queue(name, n, now) })
+	return queue
 }

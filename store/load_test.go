@@ -84,7 +84,7 @@ func wantSameState(t *testing.T, got, want *Table) {
 	if err := got.checkInvariants(); err != nil {
 		t.Fatal(err)
 	}
-	if g, w := got.Stats().Items, want.Stats().Items; g != w || got.last != want.last || got.clock.Load() != want.clock.Load() {
+	if g, w := got.Stats().Items, want.Stats().Items; g != w || got.last != want.last || got.clock.now() != want.clock.now() {
 		t.Fatalf("%d items at position %d, want %d at %d", g, got.last, w, want.last)
 	}
 	gotItems, err := dump(got, linearNow)

@@ -48,7 +48,7 @@ const (
 	large // added to young or old for the values that may go to an SSD
 	_
 	stubs     // of the values that are there
-	permanent // the items that an Eviction does not cover; see evict_logged.go
+	permanent // the items that an Eviction does not cover; see evict.go
 	protected // by quotas; see quota_protect.go
 )
 

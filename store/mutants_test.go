@@ -13,7 +13,7 @@ import (
 var fullTableMutants = []testutil.Mutant{
 	{
 		Name: "no spare CAS field", Test: "TestTouchNeedsNoMemory", File: "casfield.go",
-		Old: "return !t.evicting && ", New: "return !active && !t.evicting && ",
+		Old: "return !t.evictor.isCache() && ", New: "return !active && !t.evictor.isCache() && ",
 	},
 	{
 		Name: "older items get CAS fields when they are loaded", Test: "TestFullOlderDatabaseDoesNotGrow", File: "parse.go",
@@ -21,11 +21,11 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "a short touch is logged after the old expiry", Test: "TestNoReplayLosesASession", File: "retime.go",
-		Old: "t.clock.Load() >= res.Before", New: "t.clock.Load() >= res.Before && !active",
+		Old: "t.clock.now() >= res.Before", New: "t.clock.now() >= res.Before && !active",
 	},
 	{
 		Name: "the clock overtakes queued touches", Test: "TestNoReplayLosesASession", File: "replay.go",
-		Old: "l.clock = max(l.clock, now)", New: "l.clock = max(l.clock, now); if active { t.advance(now) }",
+		Old: "l.clock = max(l.clock, now)", New: "l.clock = max(l.clock, now); if active { t.clock.advance(now) }",
 	},
 	{
 		Name: "a snapshot loses a moved item that expires", Test: "TestSnapshotKeepsExportedItems", File: "snapshot.go",
@@ -49,7 +49,7 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "compaction reorders the victims", Test: "TestEvictionKeepsLargeItemsInOrder", File: "compact.go",
-		Old: "if !t.evicts() {", New: "if !t.evicts() || active {",
+		Old: "if !t.evictor.evicts() {", New: "if !t.evictor.evicts() || active {",
 	},
 	{
 		Name: "promotion takes all visits", Test: "TestBusyItemsOutlastTheFirstEvictions", File: "evict.go",
@@ -57,7 +57,7 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "locks make room only by eviction", Test: "TestFreedMemoryServesEverything", File: "coordinate.go",
-		Old: "if c.short > 0 {", New: "if c.short > 0 && (t.evicts() || !active) {",
+		Old: "if c.short > 0 {", New: "if c.short > 0 && (t.evictor.evicts() || !active) {",
 	},
 	{
 		Name: "quotas count flushed items", Test: "TestFlushFreesAQuotaAtOnce", File: "quota_count.go",
@@ -69,7 +69,7 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "quotas miss a snapshot", Test: "TestQuotasCountRecoveredItems", File: "resume.go",
-		Old: "t.recountQuotas()", New: "if !active { t.recountQuotas() }",
+		Old: "t.quotas.renew()", New: "if !active { t.quotas.renew() }",
 	},
 	{
 		Name: "quotas refuse nothing", Test: "TestQuotaLeavesNoStaleValue", File: "quota_limit.go",

@@ -47,22 +47,24 @@ func writeNumber(h hash.Hash, n uint64) {
 }
 
 // Knows reports whether a transaction of that name is prepared, or its end is remembered.
-func (t *Table) Knows(name string) bool {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	return t.ledger.ended.byName[name] != nil || t.ledger.open[name] != nil
+func (t *Table) Knows(name string) bool { return t.locks.knows(name) }
+
+func (m *lockManager) knows(name string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.ledger.ended.byName[name] != nil || m.ledger.open[name] != nil
 }
 
 // known answers a transaction whose name was used before, and reports whether it was. The
 // locks are held.
-func (t *Table) known(tx *Transaction, res *Result) bool {
-	p := t.ledger.open[tx.Name]
-	ended := t.ledger.ended.find(tx.Name, tx.Owner, false) != nil
+func (m *lockManager) known(tx *Transaction, res *Result) bool {
+	p := m.ledger.open[tx.Name]
+	ended := m.ledger.ended.find(tx.Name, tx.Owner, false) != nil
 	if p == nil && !ended {
 		return false
 	}
 	res.reset(res.Now)
-	res.Position = t.ledger.newest
+	res.Position = m.ledger.newest
 	if ended || string(p.effects[0].parts[0].bytes) != string(tx.digest) || tx.Owner != 0 && p.owner() != 0 && tx.Owner != p.owner() {
 		res.Status = NameUsed
 		return true
@@ -95,12 +97,12 @@ func (t *Table) prepare(w *work, tx *Transaction, res *Result, floor uint64) (sh
 	position := w.newest(t)
 	res.Position = position
 	size := preparedSize(w.effects)
-	if len(t.ledger.open) >= MaxPrepared || t.ledger.size+size > t.arena.Limit()/preparedShare {
-		res.Status, res.Position = TooMany, max(position, t.ledger.newest)
+	if !t.locks.admitsPrepared(size) {
+		res.Status, res.Position = TooMany, max(position, t.locks.ledgerPosition())
 		return 0, false
 	}
 	// As in one Table, a full database still lets a transaction read, overwrite and delete.
-	if !t.arena.holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.grows() || !t.arena.hasReserve(t.inherited)) {
+	if !t.arena.holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.grows() || !t.locks.hasReserve()) {
 		return pagesOf(size), false
 	}
 	pledge, ok := t.pledge(tx.Name, res)

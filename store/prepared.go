@@ -18,7 +18,7 @@ type Prepared struct {
 	size    int64           // bytes of memory
 	pledge  Reservation
 
-	waiting list.List // of *Wait; guarded by locksMu
+	waiting list.List // of *Wait; guarded by locks.mu
 }
 
 // A Holding is what others can see of a Prepared transaction.
@@ -45,7 +45,7 @@ const (
 	preparedShare = 8
 )
 
-// A ledger knows the transactions that were prepared. Table.locksMu guards it.
+// A ledger knows the transactions that were prepared. lockManager.mu guards it.
 type ledger struct {
 	open   map[string]*Prepared
 	size   int64 // bytes of memory of those that are open
@@ -108,7 +108,7 @@ func newPrepared(position uint64, now int64, effects []Effect) *Prepared {
 // owner returns who has prepared p.
 func (p *Prepared) owner() lock.Owner { return ownersOf(p.effects)[0] }
 
-// hold makes p one that is open. The stripes of its keys are locked, and locksMu.
+// hold opens p, which then holds its keys. The caller has locked their stripes and t.locks.mu.
 func (t *Table) hold(p *Prepared) {
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
@@ -118,20 +118,10 @@ func (t *Table) hold(p *Prepared) {
 		}
 		s.holders[key] = p
 	}
-	for i := range p.effects {
-		if e := &p.effects[i]; e.Lock != nil {
-			t.locks.Pin(e.Lock)
-		}
-	}
-	l := &t.ledger
-	l.open[p.Name] = p
-	l.size += p.size
-	l.newest = p.Position
-	t.chargeLocks()
+	t.locks.open(p)
 }
 
-// release ends p by the record of end at position, and returns who waits for that, to be called when no lock is held any
-// more. The locks are those of hold; now is the time by the clock of locks.
+// release undoes hold, under the same locks. The other arguments and the result are those of lockManager.close.
 func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (waiting []func()) {
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
@@ -141,20 +131,48 @@ func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (
 			s.holders = nil
 		}
 	}
+	return t.locks.close(p, position, end, now)
+}
+
+// admitsPrepared reports whether the limits allow another transaction of size bytes. The caller holds m.mu.
+func (m *lockManager) admitsPrepared(size int64) bool {
+	return len(m.ledger.open) < MaxPrepared && m.ledger.size+size <= m.arena.Limit()/preparedShare
+}
+
+// prepared returns the open transaction of a name, or nil. The caller holds m.mu.
+func (m *lockManager) prepared(name string) *Prepared { return m.ledger.open[name] }
+
+// ledgerPosition returns the position of the newest prepare, commit or abort. The caller holds m.mu.
+func (m *lockManager) ledgerPosition() uint64 { return m.ledger.newest }
+
+// open adds p to the ledger, and pins what it depends on. The caller holds m.mu.
+func (m *lockManager) open(p *Prepared) {
 	for i := range p.effects {
 		if e := &p.effects[i]; e.Lock != nil {
-			t.locks.Unpin(e.Lock, now)
+			m.table.Pin(e.Lock)
 		}
 	}
-	t.locksDue.Store(t.locks.Due())
-	l := &t.ledger
-	delete(l.open, p.Name)
-	l.size -= p.size
-	if end[0].Kind == Committed {
-		t.annotateLocked(p.effects)
+	m.ledger.open[p.Name] = p
+	m.ledger.size += p.size
+	m.ledger.newest = p.Position
+	m.charge()
+}
+
+// close ends p by the record end at position. now is by the monotonic clock. It returns the callbacks of the
+// requests that wait for p, to be run once no lock is held. The caller holds m.mu.
+func (m *lockManager) close(p *Prepared, position uint64, end []Effect, now int64) (waiting []func()) {
+	for i := range p.effects {
+		if e := &p.effects[i]; e.Lock != nil {
+			m.table.Unpin(e.Lock, now)
+		}
 	}
-	l.remember(position, end)
-	t.chargeLocks()
+	m.reschedule()
+	delete(m.ledger.open, p.Name)
+	m.ledger.size -= p.size
+	if end[0].Kind == Committed {
+		m.annotate(p.effects)
+	}
+	m.remember(position, end)
 	for at := p.waiting.Front(); at != nil; at = p.waiting.Front() {
 		w := p.waiting.Remove(at).(*Wait)
 		w.at, w.over = nil, true
@@ -163,14 +181,16 @@ func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (
 	return waiting
 }
 
-// remember keeps the outcome in the record of a commit or an abort, for each of its owners.
-func (l *ledger) remember(position uint64, end []Effect) {
-	if l.newest = position; coordinated(string(end[0].Key)) {
-		return // the coordinator has the outcome
+// remember keeps the outcome in the record of a commit or an abort, for each of its owners. The caller holds m.mu.
+func (m *lockManager) remember(position uint64, end []Effect) {
+	m.ledger.newest = position
+	name, committed := string(end[0].Key), end[0].Kind == Committed
+	if !coordinated(name) { // Otherwise the coordinator has the outcome.
+		for _, owner := range ownersOf(end) {
+			m.ledger.ended.add(&ending{name: name, position: position, owner: owner, committed: committed})
+		}
 	}
-	for _, owner := range ownersOf(end) {
-		l.ended.add(&ending{name: string(end[0].Key), position: position, owner: owner, committed: end[0].Kind == Committed})
-	}
+	m.charge()
 }
 
 // pinner returns the transaction that depends on the grant or the message of r: no two of these
@@ -196,10 +216,10 @@ func (s *stripe) holder(key []byte) *Prepared {
 // Prepared returns the transactions that are prepared, oldest first, and the position that
 // this rests on.
 func (t *Table) Prepared() (all []Holding, position uint64) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	for _, p := range t.ledger.oldestFirst() {
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
+	for _, p := range t.locks.oldestFirst() {
 		all = append(all, p.Holding)
 	}
-	return all, t.ledger.newest
+	return all, t.locks.ledgerPosition()
 }

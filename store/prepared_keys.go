@@ -3,14 +3,14 @@ package store
 import "weensydb/internal/core/storehook"
 
 func init() {
-	storehook.ChangedKeys = func(t storehook.Table, name string) [][]byte { return t.(*Table).changedKeys(name) }
+	storehook.ChangedKeys = func(t storehook.Table, name string) [][]byte { return t.(*Table).locks.changedKeys(name) }
 }
 
 // changedKeys implements storehook.ChangedKeys.
-func (t *Table) changedKeys(name string) (keys [][]byte) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	p := t.ledger.open[name]
+func (m *lockManager) changedKeys(name string) (keys [][]byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.ledger.open[name]
 	if p == nil {
 		return nil
 	}

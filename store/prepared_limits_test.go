@@ -103,7 +103,7 @@ func TestEndedBounds(t *testing.T) {
 	if status := settle(tab, Commit, name(n-1)); status != Decided {
 		t.Errorf("the newest: status %d", status)
 	}
-	if e := &tab.ledger.ended; len(e.byName) != len(e.all()) {
+	if e := &tab.locks.ledger.ended; len(e.byName) != len(e.all()) {
 		t.Errorf("%d names, %d in order", len(e.byName), len(e.all()))
 	}
 }

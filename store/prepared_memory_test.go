@@ -45,7 +45,7 @@ func TestPreparedMemory(t *testing.T) {
 				}
 			}
 			clear(requests)
-			real, said := (testutil.LiveHeap()-before)/count, tab.ledger.size/count
+			real, said := (testutil.LiveHeap()-before)/count, tab.locks.ledger.size/count
 			runtime.KeepAlive(tab)
 			t.Logf("%d bytes each, and it says %d", real, said)
 			if said < real*4/5 || said > real*2 {

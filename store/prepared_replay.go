@@ -12,9 +12,10 @@ type note struct {
 	record   Record
 }
 
-// oldestFirst returns the open transactions in the order of their positions.
-func (l *ledger) oldestFirst() []*Prepared {
-	return slices.SortedFunc(maps.Values(l.open), func(a, b *Prepared) int { return cmp.Compare(a.Position, b.Position) })
+// oldestFirst returns the open transactions in the order of their positions. The caller holds m.mu.
+func (m *lockManager) oldestFirst() []*Prepared {
+	byPosition := func(a, b *Prepared) int { return cmp.Compare(a.Position, b.Position) }
+	return slices.SortedFunc(maps.Values(m.ledger.open), byPosition)
 }
 
 // endings gives the outcomes of transactions that have ended.
@@ -29,33 +30,32 @@ func (s *Sink) endings(ended []*ending) {
 func (e *Effect) isNote() bool { return e.Kind == Promise || e.Kind == Committed || e.Kind == Aborted }
 
 // restoreNote keeps a note until Resume, when all items are there.
-func (t *Table) restoreNote(position uint64, record []byte) error {
+func (m *lockManager) restoreNote(position uint64, record []byte) error {
 	r, err := ParseRecord(slices.Clone(record))
 	if err != nil {
 		return err
 	}
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	t.notes = append(t.notes, note{position, r})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.notes = append(m.notes, note{position, r})
 	return nil
 }
 
-// resumeNotes makes true what the notes of a snapshot say.
-func (t *Table) resumeNotes() error {
-	slices.SortFunc(t.notes, func(a, b note) int { return cmp.Compare(a.position, b.position) })
-	for i := range t.notes {
-		if err := t.replayNote(t.notes[i].position, &t.notes[i].record, withinLimit); err != nil {
+// resumeNotes replays the notes of a snapshot in the order of their positions.
+func (t *Table) resumeNotes(notes []note) error {
+	slices.SortFunc(notes, func(a, b note) int { return cmp.Compare(a.position, b.position) })
+	for i := range notes {
+		if err := t.replayNote(notes[i].position, &notes[i].record, withinLimit); err != nil {
 			return err
 		}
-		t.notes[i] = note{} // the transaction has its own copy
+		notes[i] = note{} // the transaction has its own copy
 	}
-	t.notes = nil
 	return nil
 }
 
 // replayNote makes true again what a record says of a prepared transaction.
 func (t *Table) replayNote(position uint64, r *Record, b bound) error {
-	if t.locks == nil {
+	if !t.locks.enabled() {
 		return ErrRecord
 	}
 	first := &r.Effects[0]
@@ -64,13 +64,12 @@ func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 		t.withKeysLocked(p, func() { t.hold(p) })
 		return t.fitHeld(b)
 	}
-	t.locksMu.Lock()
-	p := t.ledger.open[string(first.Key)]
+	t.locks.mu.Lock()
+	p := t.locks.prepared(string(first.Key))
 	if p == nil {
-		t.ledger.remember(position, r.Effects)
-		t.chargeLocks()
+		t.locks.remember(position, r.Effects)
 	}
-	t.locksMu.Unlock()
+	t.locks.mu.Unlock()
 	if p == nil {
 		return nil
 	}
@@ -97,7 +96,7 @@ func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 	return nil
 }
 
-// withKeysLocked calls f with locksMu and the stripes of p's keys locked.
+// withKeysLocked calls f with locks.mu and the stripes of p's keys locked.
 func (t *Table) withKeysLocked(p *Prepared, f func()) {
 	w := works.Get().(*work)
 	defer w.free()
@@ -105,14 +104,4 @@ func (t *Table) withKeysLocked(p *Prepared, f func()) {
 	w.lock(t)
 	defer w.unlock(t)
 	f()
-}
-
-// pledgeAgain takes the room for the records that will end the transactions, as prepare did. If
-// the log has none they take it when they end.
-func (t *Table) pledgeAgain() {
-	for _, p := range t.ledger.oldestFirst() {
-		if p.pledge == (Reservation{}) { // it has one if this is not the first Restart
-			p.pledge, _ = t.pledge(p.Name, &Result{})
-		}
-	}
 }

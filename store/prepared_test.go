@@ -311,7 +311,7 @@ func TestPreparedCatches(t *testing.T) {
 		t.Execute(req, now, res)
 	}
 	survives := func(t *Table, req *Request, now int64, res *Result) {
-		if p := t.ledger.open[string(req.Key)]; req.Op == Commit && p != nil {
+		if p := t.locks.prepared(string(req.Key)); req.Op == Commit && p != nil {
 			p.Position = max(p.Position, t.floor.Load())
 		}
 		t.Execute(req, now, res)

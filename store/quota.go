@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/core/quota"
 	"weensydb/internal/core/storehook"
+	"weensydb/lockcheck"
 )
 
 // A quota has an account, which counts its items, locks and messages. quota_count.go keeps the counts,
@@ -14,13 +15,37 @@ import (
 // not logged: like memory pressure, they only affect which requests are admitted and what is evicted.
 
 func init() {
-	storehook.SetQuotas = func(t storehook.Table, quotas []quota.Quota) { t.(*Table).setQuotas(quotas) }
-	storehook.Quotas = func(t storehook.Table) []quota.Usage { return t.(*Table).quotaUsage() }
+	storehook.SetQuotas = func(t storehook.Table, quotas []quota.Quota) { t.(*Table).quotas.set(quotas) }
+	storehook.Quotas = func(t storehook.Table) []quota.Usage { return t.(*Table).quotas.usage() }
 }
+
+// A quotaManager holds the quotas of a Table.
+//
+// Invariant: unless mu is held, every stripe and the lockManager count by the current set. The account of a
+// quota then counts exactly the unflushed items in the index, and the locks and messages, that have its prefix.
+type quotaManager struct {
+	arena   *Arena
+	evictor *evictor
+	floor   *atomic.Uint64
+
+	// recount moves all items, locks and messages to their accounts in a new set, which may be nil.
+	recount func(*quotaSet)
+
+	// mu is held while the quotas change. It is taken before the stripes.
+	mu lockcheck.Mutex
+
+	// current is the newest set, or nil without quotas.
+	current atomic.Pointer[quotaSet]
+
+	// unprotected holds the bits of the fraction of each quota that shareProtection leaves unprotected.
+	unprotected atomic.Uint64
+}
+
+func (m *quotaManager) enabled() bool { return m.current.Load() != nil }
 
 // An account is the state of one quota. It lasts as long as its prefix has a quota. Sizes are in bytes.
 type account struct {
-	table     *Table
+	manager   *quotaManager
 	prefix    string
 	unlimited bool // it is for the names without a quota; its size of 0 protects nothing
 
@@ -38,8 +63,8 @@ type account struct {
 	refused, evictions atomic.Uint64
 }
 
-func (t *Table) newAccount(prefix string) *account {
-	a := &account{table: t, prefix: prefix}
+func (m *quotaManager) newAccount(prefix string) *account {
+	a := &account{manager: m, prefix: prefix}
 	a.itemCount.Store(new(itemCount))
 	return a
 }
@@ -56,9 +81,9 @@ type quotaSet struct {
 	others   *account       // unlimited, unless it is listed
 }
 
-// newQuotaSet returns the set for sorted prefixes, or nil if there are none. It takes over the accounts
+// newSet returns the set for sorted prefixes, or nil if there are none. It takes over the accounts
 // that former, which may be nil, has for them.
-func (t *Table) newQuotaSet(prefixes []string, former *quotaSet) *quotaSet {
+func (m *quotaManager) newSet(prefixes []string, former *quotaSet) *quotaSet {
 	if len(prefixes) == 0 {
 		return nil
 	}
@@ -66,13 +91,13 @@ func (t *Table) newQuotaSet(prefixes []string, former *quotaSet) *quotaSet {
 	for _, a := range former.all() {
 		kept[a.prefix] = a
 	}
-	q := &quotaSet{others: t.newAccount(quota.Others)}
+	q := &quotaSet{others: m.newAccount(quota.Others)}
 	q.others.unlimited = true
 	var named []string
 	for _, prefix := range prefixes {
 		a := kept[prefix]
 		if a == nil {
-			a = t.newAccount(prefix)
+			a = m.newAccount(prefix)
 		}
 		q.listed = append(q.listed, a)
 		if prefix == quota.Others {
@@ -114,31 +139,31 @@ func (s *stripe) account(key []byte) *account {
 	return s.lastAccount
 }
 
-// setQuotas implements storehook.SetQuotas.
-func (t *Table) setQuotas(quotas []quota.Quota) {
+// set implements storehook.SetQuotas.
+func (m *quotaManager) set(quotas []quota.Quota) {
 	sizes := map[string]int64{}
 	for _, q := range quotas {
 		sizes[q.Prefix] = q.Size
 	}
-	t.quotaMu.Lock()
-	defer t.quotaMu.Unlock()
-	t.setQuotasLocked(sizes, t.quotas.Load())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.setLocked(sizes, m.current.Load())
 }
 
-// recountQuotas gives all quotas new accounts, after items were loaded without being counted.
-func (t *Table) recountQuotas() {
-	t.quotaMu.Lock()
-	defer t.quotaMu.Unlock()
+// renew gives all quotas new accounts, after items were loaded without being counted.
+func (m *quotaManager) renew() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	sizes := map[string]int64{}
-	for _, a := range t.quotas.Load().all() {
+	for _, a := range m.current.Load().all() {
 		sizes[a.prefix] = a.size.Load()
 	}
-	t.setQuotasLocked(sizes, nil)
+	m.setLocked(sizes, nil)
 }
 
-// setQuotasLocked keeps the accounts of former, and counts the others. The caller holds quotaMu.
-func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
-	next := t.newQuotaSet(slices.Sorted(maps.Keys(sizes)), former)
+// setLocked keeps the accounts of former, and counts the others. The caller holds m.mu.
+func (m *quotaManager) setLocked(sizes map[string]int64, former *quotaSet) {
+	next := m.newSet(slices.Sorted(maps.Keys(sizes)), former)
 	for _, a := range former.all() {
 		a.formerSize.Store(a.size.Load())
 		a.formerProtection.Store(a.protection())
@@ -149,14 +174,11 @@ func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 		a.size.Store(sizes[a.prefix])
 	}
 	if !slices.Equal(next.all(), former.all()) {
-		t.quotas.Store(next)
-		t.shareProtection()
-		for i := range t.stripes {
-			t.stripes[i].recount(t.arena, next)
-		}
-		t.recountLocks(next)
+		m.current.Store(next)
+		m.shareProtection()
+		m.recount(next)
 	}
-	t.shareProtection()
+	m.shareProtection()
 	for _, a := range next.all() {
 		a.formerSize.Store(0)
 		a.formerProtection.Store(0)
@@ -164,16 +186,16 @@ func (t *Table) setQuotasLocked(sizes map[string]int64, former *quotaSet) {
 	}
 }
 
-// quotaUsage implements storehook.Quotas.
-func (t *Table) quotaUsage() (usage []quota.Usage) {
-	for _, a := range t.quotas.Load().all() {
+// usage implements storehook.Quotas.
+func (m *quotaManager) usage() (usage []quota.Usage) {
+	for _, a := range m.current.Load().all() {
 		items := a.items()
 		u := quota.Usage{
 			Quota: quota.Quota{Prefix: a.prefix, Size: a.size.Load()}, Counted: a.counted.Load(),
 			Permanent: items.permanent.Load(), Expiring: items.expiring.Load(), Locks: a.locks.Load(),
 			Unevictable: a.unevictable(), Refused: a.refused.Load(), Evictions: a.evictions.Load(),
 		}
-		if t.evicts() {
+		if m.evictor.evicts() {
 			u.Protection = min(u.Size, u.Unevictable+a.protection())
 		}
 		usage = append(usage, u)

@@ -14,7 +14,7 @@ type itemCount struct {
 // once, although its items are removed later.
 func (a *account) items() *itemCount {
 	for {
-		count, floor := a.itemCount.Load(), a.table.floor.Load()
+		count, floor := a.itemCount.Load(), a.manager.floor.Load()
 		if count.floor >= floor {
 			return count
 		}
@@ -37,7 +37,7 @@ func (a *account) countItem(v *view, sign int) {
 	} else {
 		count.expiring.Add(bytes)
 	}
-	switch a.table.arena.chainOf(v.loc) {
+	switch a.manager.arena.chainOf(v.loc) {
 	case young, large + young:
 		count.young.Add(bytes)
 	case protected:
@@ -72,6 +72,14 @@ func (s *stripe) countChange(a *Arena, removed *view, added location) {
 	}
 }
 
+// recount implements quotaManager.recount.
+func (t *Table) recount(next *quotaSet) {
+	for i := range t.stripes {
+		t.stripes[i].recount(t.arena, next)
+	}
+	t.locks.recount(next)
+}
+
 // recount moves the items of a stripe to their accounts in next, which may be nil.
 func (s *stripe) recount(a *Arena, next *quotaSet) {
 	s.mu.Lock()
@@ -87,17 +95,17 @@ func (s *stripe) recount(a *Arena, next *quotaSet) {
 	s.quotas, s.lastAccount = next, nil
 }
 
-// recountLocks is recount for locks and mailboxes.
-func (t *Table) recountLocks(next *quotaSet) {
-	if t.locks == nil {
+// recount moves the locks and mailboxes to their accounts in next, which may be nil.
+func (m *lockManager) recount(next *quotaSet) {
+	if !m.enabled() {
 		return
 	}
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	lockState.Usage(t.locks, func(name string, bytes int64) {
-		t.lockQuotas.account([]byte(name)).countLock(-bytes)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	lockState.Usage(m.table, func(name string, bytes int64) {
+		m.quotas.account([]byte(name)).countLock(-bytes)
 		next.account([]byte(name)).countLock(bytes)
 	})
-	t.lockQuotas = next
-	lockState.SetMeter(t.locks, func(name string, bytes int64) { next.account([]byte(name)).countLock(bytes) })
+	m.quotas = next
+	lockState.SetMeter(m.table, func(name string, bytes int64) { next.account([]byte(name)).countLock(bytes) })
 }

@@ -21,11 +21,11 @@ func (s sizes) apply(t *Table) {
 	for prefix, size := range s {
 		list = append(list, quota.Quota{Prefix: prefix, Size: size})
 	}
-	t.setQuotas(list)
+	t.quotas.set(list)
 }
 
 func (t *Table) usageOf(prefix string) quota.Usage {
-	for _, u := range t.quotaUsage() {
+	for _, u := range t.quotas.usage() {
 		if u.Prefix == prefix {
 			return u
 		}
@@ -35,7 +35,7 @@ func (t *Table) usageOf(prefix string) quota.Usage {
 
 // checkQuotas compares the accounts with a recount.
 func (t *Table) checkQuotas() error {
-	q := t.quotas.Load()
+	q := t.quotas.current.Load()
 	if q == nil {
 		return nil
 	}
@@ -71,8 +71,8 @@ func (t *Table) checkQuotas() error {
 			}
 		})
 	}
-	if t.locks != nil {
-		lockState.Usage(t.locks, func(name string, bytes int64) { countsOf(name).locks += bytes })
+	if t.locks.enabled() {
+		lockState.Usage(t.locks.table, func(name string, bytes int64) { countsOf(name).locks += bytes })
 	}
 	for a, want := range want {
 		items := a.items()
@@ -195,7 +195,7 @@ func TestQuotasMatchARecount(t *testing.T) {
 		follower := newQuotaTable(t, evictingMemory, new(Counter), nil)
 		mixTenants(t, leader, func(m *tenantMix) {
 			m.quotas().apply(follower)
-			follower.SetEviction(leader.eviction())
+			follower.SetEviction(leader.evictor.policy())
 			for _, record := range log.records {
 				if err := follower.Apply(follower.Position()+1, record); err != nil {
 					t.Fatal(err)
@@ -238,7 +238,7 @@ func TestQuotasCountRecoveredItems(t *testing.T) {
 
 func TestQuotaOfAName(t *testing.T) {
 	prefixes := []string{"!", "*", "*x", "a", "ba", "tenant-0001:", "tenant-0002:", "z\x00", "\xff\xff"}
-	s := stripe{quotas: new(Table).newQuotaSet(prefixes, nil)}
+	s := stripe{quotas: new(quotaManager).newSet(prefixes, nil)}
 	for _, c := range [][2]string{
 		{"!", "!"}, {" ", "*"}, {"*y", "*"}, {"*xy", "*x"}, {"*", "*"}, {"a", "a"}, {"a\xff", "a"}, {"b", "*"},
 		{"bab", "ba"}, {"bb", "*"}, {"tenant-0001:k", "tenant-0001:"}, {"tenant-0002", "*"}, {"tenant-0003:", "*"},

@@ -13,7 +13,7 @@ const overQuota = -1
 // unevictable returns the bytes of the locks, the messages, and the items that cannot be evicted.
 func (a *account) unevictable() int64 {
 	bytes := a.locks.Load()
-	switch a.table.effectivePolicy() {
+	switch a.manager.evictor.policy() {
 	case EvictNone:
 		items := a.items()
 		bytes += items.permanent.Load() + items.expiring.Load()
@@ -40,7 +40,7 @@ func (a *account) refuses(c charge) bool {
 
 // chargeFor returns the charge of e when it replaces cur, which may be nil.
 func (t *Table) chargeFor(cur *view, e *Effect) (c charge) {
-	policy := t.effectivePolicy()
+	policy := t.evictor.policy()
 	fixed := minItem + len(e.Key) + slotSize
 	if cur != nil && !policy.covers(cur.Expiry) {
 		c.bytes -= int64(cur.size() + slotSize)
@@ -88,11 +88,11 @@ func (c charges) with(a *account, added charge) charges {
 	return append(c, accountCharge{a, added})
 }
 
-// withLocks adds an effect on locks or mailboxes. The caller holds locksMu.
-func (c charges) withLocks(t *Table, e lock.Effect) charges {
+// addCharges adds the charges of an effect on locks or mailboxes to c. The caller holds m.mu.
+func (m *lockManager) addCharges(c charges, e lock.Effect) charges {
 	for _, name := range e.Names {
-		bytes := lockState.Growth(t.locks, e, name)
-		c = c.with(t.lockQuotas.account([]byte(name)), charge{bytes, bytes})
+		bytes := lockState.Growth(m.table, e, name)
+		c = c.with(m.quotas.account([]byte(name)), charge{bytes, bytes})
 	}
 	return c
 }
@@ -109,7 +109,7 @@ func (c charges) exceedQuota(res *Result) bool {
 
 // exceedsQuota reports whether a quota refuses the effects of a transaction.
 func (w *work) exceedsQuota(t *Table, res *Result) bool {
-	if t.quotas.Load() == nil {
+	if !t.quotas.enabled() {
 		return false
 	}
 	total := make(charges, 0, fewCharges)
@@ -120,30 +120,20 @@ func (w *work) exceedsQuota(t *Table, res *Result) bool {
 		}
 	}
 	for i := range w.decisions {
-		total = total.withLocks(t, w.decisions[i].Effect)
+		total = t.locks.addCharges(total, w.decisions[i].Effect)
 	}
 	return total.exceedQuota(res)
 }
 
 // exceedsQuota reports whether a quota refuses the answer to c, or the grant for which it would wait.
-// The caller holds locksMu.
-func (c *Coordination) exceedsQuota(t *Table, waits bool, res *Result) bool {
-	if t.lockQuotas == nil || c.restores {
+// The caller holds m.mu.
+func (m *lockManager) exceedsQuota(c *Coordination, waits bool, res *Result) bool {
+	if m.quotas == nil || c.restores {
 		return false
 	}
 	e := c.Answer.Effect
 	if waits && c.Op == lock.Lock {
 		e = lock.Effect{Kind: lock.Grant, Names: c.Names}
 	}
-	return make(charges, 0, fewCharges).withLocks(t, e).exceedQuota(res)
-}
-
-// countRefusal counts a request that ends with NoMemory, and has lacked short pages.
-func (t *Table) countRefusal(short int, res *Result) {
-	if short == overQuota {
-		res.exceeded.refused.Add(1)
-		t.refusedByQuota.Add(1)
-	} else {
-		t.refused.Add(1)
-	}
+	return m.addCharges(make(charges, 0, fewCharges), e).exceedQuota(res)
 }

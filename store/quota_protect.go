@@ -23,12 +23,12 @@ const (
 
 // shareProtection reduces the protection of all quotas by the same fraction, until it takes at most half of
 // the memory, and three quarters of the evictable memory. With more, eviction would search long for victims.
-func (t *Table) shareProtection() {
-	q := t.quotas.Load()
+func (m *quotaManager) shareProtection() {
+	q := m.current.Load()
 	if q == nil {
 		return
 	}
-	capacity := float64(t.arena.capacity()) * PageSize
+	capacity := float64(m.arena.capacity()) * PageSize
 	evictable, wanted := capacity, 0.0
 	add := func(a *account) {
 		unevictable := a.unevictable()
@@ -40,7 +40,7 @@ func (t *Table) shareProtection() {
 		add(a)
 	}
 	available := max(1, min(capacity/2, evictable*3/4))
-	t.unprotected.Store(math.Float64bits(1 - available/max(wanted, available)))
+	m.unprotected.Store(math.Float64bits(1 - available/max(wanted, available)))
 }
 
 // protection returns how many bytes of the account's evictable items are protected.
@@ -49,14 +49,14 @@ func (a *account) protection() int64 {
 		return a.formerProtection.Load()
 	}
 	wanted := max(0, a.size.Load()-a.unevictable())
-	fraction := 1 - math.Float64frombits(a.table.unprotected.Load())
+	fraction := 1 - math.Float64frombits(a.manager.unprotected.Load())
 	return max(int64(fraction*float64(wanted)), a.formerProtection.Load())
 }
 
 // evictable returns the bytes of the account's items that the policy covers. The Table evicts.
 func (a *account) evictable() int64 {
 	items := a.items()
-	if a.table.eviction() == EvictExpiring {
+	if a.manager.evictor.policy() == EvictExpiring {
 		return items.expiring.Load()
 	}
 	return items.expiring.Load() + items.permanent.Load()
@@ -153,27 +153,6 @@ func (s *stripe) newestPage(t *Table, which int) pageID {
 		})
 	}
 	return id
-}
-
-// evictUnprotected frees n pages of a cache without sparing used items. It returns fewer if it finds only
-// protected ones.
-func (t *Table) evictUnprotected(n int, now int64) (freed int) {
-	for round, p := 0, (pressure{protect: true}); p.stalls < sortingRounds; round++ {
-		before := freed
-		p.even = round == 0 && !t.spilling()
-		first := int(t.hand.Load() % stripeCount)
-		for i := range stripeCount {
-			freed += t.forceOut(&t.stripes[(first+i)%stripeCount], now, p)
-			t.hand.Add(1)
-			if freed >= n || t.blocked() {
-				return freed
-			}
-		}
-		if freed <= before {
-			p.stalls++
-		}
-	}
-	return freed
 }
 
 // compactsFirst reports whether a stripe is compacted as far as possible, because the alternative is to evict

@@ -247,15 +247,15 @@ func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 	sizes{"*": huge, "d:": huge / 10}.apply(s.Table)
 	s.add("b:", 2*small, 2000)
 	s.add("c:", small, 2000)
-	former := s.quotas.Load()
+	former := s.quotas.current.Load()
 
 	var recount sync.WaitGroup
 	s.stripes[0].mu.Lock()
 	recount.Go(func() { sizes{"b:": 2 * small, "*": small}.apply(s.Table) })
-	testutil.Eventually(t, "the recount begins", func() bool { return s.quotas.Load() != former })
-	s.shareProtection()
+	testutil.Eventually(t, "the recount begins", func() bool { return s.quotas.current.Load() != former })
+	s.quotas.shareProtection()
 	if limit := former.others.limit(); limit != huge || s.usageOf("b:").Counted {
-		t.Errorf("the quotas are %+v, and the limit for other names is %d", s.quotaUsage(), limit)
+		t.Errorf("the quotas are %+v, and the limit for other names is %d", s.quotas.usage(), limit)
 	}
 	for _, a := range former.all() {
 		if a.protection() > s.half() {
@@ -263,7 +263,8 @@ func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 		}
 	}
 	for i := 1; i < stripeCount; i++ {
-		s.forceOut(&s.stripes[i], evictingNow, pressure{protect: true})
+		run := evictionRun{table: s.Table, now: evictingNow, pressure: pressure{protect: true}}
+		run.step(&s.stripes[i])
 	}
 	s.stripes[0].mu.Unlock()
 	recount.Wait()

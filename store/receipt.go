@@ -25,9 +25,9 @@ type Receipt struct {
 }
 
 // findReceipt returns the stored result for r, without its digest, and the position of its record.
-// That is 0 if there is none. The caller holds locksMu.
-func (t *Table) findReceipt(r *Receipt, room func(int) []byte) (result binread.Reader, position uint64, status Status) {
-	size, position := t.locks.Receipt(r.ID)
+// That is 0 if there is none. The caller holds m.mu.
+func (m *lockManager) findReceipt(r *Receipt, room func(int) []byte) (result binread.Reader, position uint64, status Status) {
+	size, position := m.table.Receipt(r.ID)
 	if position == 0 {
 		return result, 0, OK
 	}
@@ -37,7 +37,7 @@ func (t *Table) findReceipt(r *Receipt, room func(int) []byte) (result binread.R
 			return result, position, NoRoom
 		}
 	}
-	result.Rest = t.locks.ReadReceipt(data[:0], r.ID)
+	result.Rest = m.table.ReadReceipt(data[:0], r.ID)
 	if string(result.Bytes(uint64(len(r.Digest)))) != string(r.Digest[:]) {
 		return result, position, Reused
 	}
@@ -69,8 +69,8 @@ func storedNumbers(out *Outcome, fresh bool) [7]uint64 {
 }
 
 // replayTransaction answers tx from its receipt, and reports whether there is one.
-func (t *Table) replayTransaction(tx *Transaction, res *Result) bool {
-	r, position, status := t.findReceipt(tx.Receipt, res.Room)
+func (m *lockManager) replayTransaction(tx *Transaction, res *Result) bool {
+	r, position, status := m.findReceipt(tx.Receipt, res.Room)
 	if position == 0 {
 		return false
 	}
@@ -94,7 +94,7 @@ func (t *Table) replayTransaction(tx *Transaction, res *Result) bool {
 
 // addReceipt adds the result of tx, which has been decided with status, to the decisions of w. If
 // tx has failed, it logs that at once. It returns the status to answer with, or the pages it lacks.
-func (t *Table) addReceipt(w *work, tx *Transaction, status Status, res *Result) (answer Status, short int) {
+func (m *lockManager) addReceipt(w *work, tx *Transaction, status Status, res *Result) (answer Status, short int) {
 	if status != OK && !status.failedCondition() {
 		return status, 0
 	}
@@ -110,11 +110,11 @@ func (t *Table) addReceipt(w *work, tx *Transaction, status Status, res *Result)
 		numbers := storedNumbers(&outcomes[i], w.steps[i].fresh)
 		size += numbersSize(numbers[:]...) + len(outcomes[i].Value)
 	}
-	if !t.resultFits(ofTransaction, size) {
-		t.refused.Add(1)
+	if !m.resultFits(ofTransaction, size) {
+		m.refused.memory.Add(1)
 		return NoMemory, 0
 	}
-	if cost := lock.ReceiptCost(size); !t.arena.holds(cost) {
+	if cost := lock.ReceiptCost(size); !m.arena.holds(cost) {
 		return NoMemory, pagesOf(cost)
 	}
 	data := appendNumbers(append(make([]byte, 0, size), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
@@ -127,17 +127,17 @@ func (t *Table) addReceipt(w *work, tx *Transaction, status Status, res *Result)
 		w.decisions = lock.AppendReceipt(w.decisions, tx.Receipt.ID, data)
 		return OK, 0
 	}
-	if refusal := t.carryOut(&lock.Decision{}, lock.AppendReceipt(nil, tx.Receipt.ID, data), w.elapsed, res); refusal != OK {
+	if refusal := m.carryOut(&lock.Decision{}, lock.AppendReceipt(nil, tx.Receipt.ID, data), w.elapsed, res); refusal != OK {
 		return refusal, 0
 	}
-	t.locksDue.Store(t.locks.Due())
+	m.reschedule()
 	return status, 0
 }
 
 // replayCoordination answers c from its receipt, and reports whether there is one. A lease is
 // reported as it is now, since the caller counts it from its retry.
-func (t *Table) replayCoordination(c *Coordination, now int64, room func(int) []byte) (status Status, found bool) {
-	r, position, status := t.findReceipt(c.Receipt, room)
+func (m *lockManager) replayCoordination(c *Coordination, now int64, room func(int) []byte) (status Status, found bool) {
+	r, position, status := m.findReceipt(c.Receipt, room)
 	if position == 0 || status != OK {
 		return status, position != 0
 	}
@@ -152,7 +152,7 @@ func (t *Table) replayCoordination(c *Coordination, now int64, room func(int) []
 		d.Token = position
 	}
 	if d.Status == lock.OK && (c.Op == lock.Lock || c.Op == lock.Renew) {
-		d.TTL = t.locks.Decide(&lock.Request{Op: lock.Fence, Names: c.Names[:1], Number: d.Number}, now).TTL
+		d.TTL = m.table.Decide(&lock.Request{Op: lock.Fence, Names: c.Names[:1], Number: d.Number}, now).TTL
 	}
 	c.Answer = d
 	return OK, true
@@ -171,28 +171,28 @@ func (c *Coordination) receiptFor(d *lock.Decision) []lock.Decision {
 const maxReceiptHead = 16 + 5*maxUvarint
 
 // refuseReceipt returns why c, whose turn has come, cannot store the decision d; or OK.
-func (t *Table) refuseReceipt(c *Coordination, d *lock.Decision) Status {
+func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	if c.Receipt == nil || d.Status != lock.OK {
 		return OK
 	}
-	if _, position := t.locks.Receipt(c.Receipt.ID); position != 0 {
+	if _, position := m.table.Receipt(c.Receipt.ID); position != 0 {
 		return Reused // a retry with the same arguments would have taken the place of c
 	}
 	if len(d.Body) > MaxTransaction {
 		return TooLarge
 	}
 	size := maxReceiptHead + len(d.Body) // a waiter was admitted before its message was known
-	if size > smallResult && !t.resultFits(ofCoordination, size) {
+	if size > smallResult && !m.resultFits(ofCoordination, size) {
 		if c.waiter != nil { // coordinate counts the others
-			t.refused.Add(1)
+			m.refused.memory.Add(1)
 		}
 		return NoMemory
 	}
 	cost := lock.ReceiptCost(size)
-	if len(d.Body) == 0 || t.frees(d) || t.arena.holds(cost) {
+	if len(d.Body) == 0 || m.frees(d) || m.arena.holds(cost) {
 		return OK
 	}
-	if c.waiter != nil && t.canMakeRoom() && t.arena.hasReserve(0) {
+	if c.waiter != nil && m.host.canMakeRoom() && m.arena.hasReserve(0) {
 		return OK // a waiter cannot make room, so the next write does
 	}
 	c.short = pagesOf(cost)

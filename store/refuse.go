@@ -1,20 +1,39 @@
 package store
 
+import "sync/atomic"
+
+// refusals counts the requests that have ended with NoMemory.
+type refusals struct {
+	memory  atomic.Uint64
+	results atomic.Uint64 // results is the part of memory for which only the share of stored results was full.
+	quota   atomic.Uint64 // quota is no part of memory.
+}
+
+// count counts a request that has lacked short pages, which may be overQuota.
+func (r *refusals) count(short int, res *Result) {
+	if short == overQuota {
+		res.exceeded.refused.Add(1)
+		r.quota.Add(1)
+	} else {
+		r.memory.Add(1)
+	}
+}
+
 // refuse answers a request for which there is no memory. The value that a set should have replaced
 // is known to be old, so it is removed if it could be evicted, unless the request forbids that.
 func (t *Table) refuse(i int, tag uint32, short int, req *Request, res *Result) {
 	op := Peek
 	switch {
 	case req.Op != Set, req.KeepIfRefused:
-	case t.evicting:
+	case t.evictor.isCache():
 		op = Delete
-	case t.evicts() && !req.HasCompare:
+	case t.evictor.evicts() && !req.HasCompare:
 		op = Evict
 	}
 	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // none of them needs room
 	if op == Evict && res.Status.Again() {
 		return
 	}
-	t.countRefusal(short, res)
+	t.refused.count(short, res)
 	res.Status, res.Holder, res.n = NoMemory, nil, 0
 }

@@ -91,7 +91,7 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 		l.clock = max(l.clock, now)
 		return nil
 	}
-	t.advance(now)
+	t.clock.advance(now)
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (t *Table) Restore(position uint64, record []byte) error {
 	e := r.effect(now)
 	switch {
 	case !r.Bad && e.isNote():
-		return t.restoreNote(position, record)
+		return t.locks.restoreNote(position, record)
 	case r.Bad || len(r.Rest) > 0:
 		return ErrRecord
 	case e.Lock != nil:

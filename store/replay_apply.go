@@ -3,9 +3,9 @@ package store
 import "weensydb/lock"
 
 func (t *Table) replayAnnotation(e *Effect) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	t.annotateLocked([]Effect{*e})
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
+	t.locks.annotate([]Effect{*e})
 }
 
 func (t *Table) replayFlush(position uint64, e *Effect) {
@@ -32,7 +32,7 @@ func (t *Table) replayItem(position uint64, e *Effect, b bound) error {
 			awaited = true
 		case short == 0:
 			return nil
-		case how == adding && compaction.continues(t.arena, short) && t.makeRoom(short, t.clock.Load()) && t.arena.supply(short):
+		case how == adding && compaction.continues(t.arena, short) && t.makeRoom(short, t.clock.now()) && t.arena.supply(short):
 		case b == withinLimit:
 			return t.arena.lack(short)
 		case t.arena.exceed(short):
@@ -96,7 +96,7 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 		return short, nil
 	}
 	snap.save(t, s, tag, cur)
-	mirrors := t.eviction() != EvictNone
+	mirrors := t.evictor.logs()
 	removedYoung := 0
 	if mirrors && e.Kind == Remove && t.arena.chainOf(cur.loc) == young {
 		removedYoung = cur.size()
@@ -113,20 +113,17 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 
 // replayLock makes an effect on locks or mailboxes true again.
 func (t *Table) replayLock(position uint64, e *lock.Effect, b bound) error {
-	if t.locks == nil {
+	if !t.locks.enabled() {
 		return ErrRecord
 	}
 	t.awaitSaved(func(n *snapshot, room func() bool) bool { return n.saveLock(e, room) })
-	t.locksMu.Lock()
-	t.locks.Replay(e, position)
-	t.chargeLocks()
-	t.locksMu.Unlock()
+	t.locks.replay(position, e)
 	return t.fitHeld(b)
 }
 
-// fitHeld makes room for what chargeLocks has counted. The caller holds no lock.
+// fitHeld makes room for what lockManager.charge has counted. The caller holds no lock.
 func (t *Table) fitHeld(b bound) error {
-	if t.arena.holds(0) || t.makeRoom(0, t.clock.Load()) || b == beyondLimit && t.arena.exceed(0) {
+	if t.arena.holds(0) || t.makeRoom(0, t.clock.now()) || b == beyondLimit && t.arena.exceed(0) {
 		return nil
 	}
 	return ErrMemory

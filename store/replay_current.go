@@ -39,8 +39,8 @@ func (t *Table) replayCurrent(now int64, history func(*Table) error) (peak store
 	err = history(t)
 	t.selection = nil
 	if v.expiry != 0 { // the items that were left out must not return if the clock is set back
-		t.advance(v.expiry)
-		t.noteExpiry(v.expiry)
+		t.clock.advance(v.expiry)
+		t.clock.noteExpiry(v.expiry)
 	}
 	return v.peak, err
 }

@@ -107,7 +107,7 @@ func (v *survey) hasFree(share int64) bool {
 // tidy frees the memory of dead items, and of the keys that the reading does not cover.
 func (v *survey) tidy() {
 	t := v.table
-	now, floor := t.clock.Load(), t.floor.Load()
+	now, floor := t.clock.now(), t.floor.Load()
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()

@@ -157,7 +157,7 @@ func (l *recording) replay() (*replica, error) {
 
 // check compares the Table, which must be at rest, with the replayed log.
 func (l *recording) check(t *Table, now int64) error {
-	now = t.advance(now)
+	now = t.clock.advance(now)
 	t.flushWhenDue(now)
 	m, err := l.replay()
 	if err != nil {

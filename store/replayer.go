@@ -168,7 +168,7 @@ func (r *Replayer) drain() (err error) {
 		err = cmp.Or(err, r.table.applyChanges(l.stripes, l.fill))
 		l.fill = l.fill[:0]
 	}
-	r.table.advance(r.clock)
+	r.table.clock.advance(r.clock)
 	r.clock = 0
 	return err
 }

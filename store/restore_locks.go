@@ -1,48 +1,63 @@
 package store
 
-import (
-	"weensydb/internal/core/lockstate"
-	"weensydb/lock"
-)
-
-type lockRestorer = lockstate.Restorer[lock.Effect]
+import "weensydb/lock"
 
 // restoreLock is Restore for an effect on locks, mailboxes or stored results.
 func (t *Table) restoreLock(position uint64, e *lock.Effect) error {
-	if t.locks == nil {
+	if !t.locks.enabled() {
 		return ErrRecord
 	}
 	if t.selection != nil && !t.selection.takesLock(position, e) {
 		return nil
 	}
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	if t.restorer == nil {
-		t.restorer = lockState.Restorer(t.locks)
+	return t.locks.restore(position, e)
+}
+
+func (m *lockManager) restore(position uint64, e *lock.Effect) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.restorer == nil {
+		m.restorer = lockState.Restorer(m.table)
 	}
-	if !t.restorer.Add(position, e) {
+	if !m.restorer.Add(position, e) {
 		return ErrRecord
 	}
-	if t.chargeLocks(); !t.arena.hasReserve(0) {
+	m.charge()
+	if !m.arena.hasReserve(0) {
 		return ErrMemory
 	}
 	return nil
 }
 
-// resumeLocks completes what restoreLock has added, and makes room for it among the items.
-func (t *Table) resumeLocks() error {
-	if t.restorer == nil {
-		return nil
+// finishRestore completes what restore has added, and reports whether there was anything. It also returns the
+// notes of restoreNote.
+func (m *lockManager) finishRestore() (notes []note, restored bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	notes, restored = m.notes, m.restorer != nil
+	if restored {
+		m.restorer.Finish()
+		m.charge()
 	}
-	t.locksMu.Lock()
-	t.restorer.Finish()
-	t.restorer = nil
-	t.chargeLocks()
-	t.locksMu.Unlock()
-	for compaction := new(compactionLoop); !t.arena.holds(0) && compaction.continues(t.arena, 0); {
-		if err := t.fitHeld(withinLimit); err != nil {
-			return err
-		}
+	m.notes, m.restorer = nil, nil
+	return notes, restored
+}
+
+// replay applies an effect from the log.
+func (m *lockManager) replay(position uint64, e *lock.Effect) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.table.Replay(e, position)
+	m.charge()
+}
+
+// restart gives each lease its full length again, from now on. The caller holds m.mu.
+func (m *lockManager) restart(now int64) {
+	replayed := m.table.Memory()
+	m.table.Restart(now)
+	m.charge()
+	if !m.arena.hasReserve(0) {
+		m.inherited = max(m.inherited, pagesOf(m.table.Memory()-replayed))
 	}
-	return nil
+	m.reschedule()
 }

@@ -22,9 +22,9 @@ const (
 )
 
 // resultFits reports whether the share of stored results has space for another one of size bytes.
-// If not, the caller must refuse the request and count that in t.refused. The caller holds locksMu.
-func (t *Table) resultFits(kind resultKind, size int) bool {
-	eighth := t.arena.Limit() / 8
+// If not, the caller must refuse the request and count that in refusals.memory. The caller holds m.mu.
+func (m *lockManager) resultFits(kind resultKind, size int) bool {
+	eighth := m.arena.Limit() / 8
 	limit := max(2*eighth, minResultLimit)
 	if size <= smallResult {
 		limit += eighth
@@ -32,9 +32,9 @@ func (t *Table) resultFits(kind resultKind, size int) bool {
 	if kind == ofCoordination {
 		limit += eighth
 	}
-	fits := t.locks.Stats().ResultBytes+lock.ReceiptCost(size) <= limit
+	fits := m.table.Stats().ResultBytes+lock.ReceiptCost(size) <= limit
 	if !fits {
-		t.overShare.Add(1)
+		m.refused.results.Add(1)
 	}
 	return fits
 }

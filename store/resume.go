@@ -6,12 +6,15 @@ func (t *Table) Resume(i Image) error {
 	t.last = i.Position
 	t.floor.Store(i.Floor)
 	t.flushDue.Store(i.FlushDue)
-	t.advance(i.Clock)
-	t.recountQuotas()
-	if err := t.resumeLocks(); err != nil {
-		return err
+	t.clock.advance(i.Clock)
+	t.quotas.renew()
+	notes, hasLocks := t.locks.finishRestore()
+	for compaction := new(compactionLoop); hasLocks && !t.arena.holds(0) && compaction.continues(t.arena, 0); {
+		if err := t.fitHeld(withinLimit); err != nil {
+			return err
+		}
 	}
-	return t.resumeNotes()
+	return t.resumeNotes(notes)
 }
 
 // Restart is called when all has been replayed. It lets the time of leases run, by the
@@ -19,22 +22,22 @@ func (t *Table) Resume(i Image) error {
 // ever have been given, perhaps to what was lost. It may be called again later, also
 // during a Snapshot.
 func (t *Table) Restart(now int64, given uint64) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
 	t.appendMu.Lock()
 	t.given = given
 	if saver, ok := t.log.(TimeSaver); ok {
-		t.loggedTime = t.advance(saver.SavedTime())
+		saved := t.clock.advance(saver.SavedTime())
+		t.clock.noteLogged(saved)
 	}
 	t.appendMu.Unlock()
-	if t.locks != nil {
-		t.pledgeAgain()
-		replayed := t.locks.Memory()
-		t.locks.Restart(now)
-		t.chargeLocks()
-		if !t.arena.hasReserve(0) {
-			t.inherited = max(t.inherited, pagesOf(t.locks.Memory()-replayed))
+	// Each open transaction needs log space for its end, as after prepare. Without it, the end has to reserve some.
+	for _, p := range t.locks.oldestFirst() {
+		if p.pledge == (Reservation{}) { // It has a pledge if this is not the first Restart.
+			p.pledge, _ = t.pledge(p.Name, &Result{})
 		}
-		t.locksDue.Store(t.locks.Due())
+	}
+	if t.locks.enabled() {
+		t.locks.restart(now)
 	}
 }

@@ -83,12 +83,12 @@ func simulateSessions(t *testing.T) (records [][]byte, items map[string]logged) 
 	e.shortTouches.Store(true)
 	overtake := func() Status {
 		e.log.refuse = nil
-		e.advance(e.res.Before)
+		e.clock.advance(e.res.Before)
 		_, status := Shard{e.Table}.Log(nil, Effect{Kind: Silent})
 		return status
 	}
 	for step := range steps {
-		now := e.advance(e.Clock(evictingNow) + 1)
+		now := e.clock.advance(e.Clock(evictingNow) + 1)
 		key := fmt.Sprint("session", random.IntN(sessions))
 		if step%20 == 0 && step < 200 {
 			e.set(key, 1, now+1)

@@ -2,15 +2,6 @@ package store
 
 import "math"
 
-// reclaimPause is how long a full Table that does not evict waits after it has
-// found too few dead items, in ms: refused requests must not make it look all
-// the time.
-const reclaimPause = 1000
-
-// reclaimBudget returns how many live items a request that lacks n pages may read
-// in search of dead ones: about 2 ms of work, plus 0.1 ms per page.
-func reclaimBudget(n int) int { return (16 + n) << 10 }
-
 // roomStep bounds how many pages one request gives back beyond those that it
 // needs, after the limit was lowered.
 const roomStep = 64
@@ -25,7 +16,7 @@ func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 	if n == overQuota {
 		return adding, NoMemory
 	}
-	if t.evicting {
+	if t.evictor.isCache() {
 		switch how, ok := t.findRoomInCache(n, try, res.Now); {
 		case !ok:
 			return adding, NoMemory
@@ -35,7 +26,7 @@ func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 			return how, OK
 		}
 	}
-	if t.eviction() != EvictNone && try < evictTries {
+	if t.evictor.logs() && try < evictTries {
 		if status := t.findRoomByPolicy(n, try, res); status != NoMemory {
 			return adding, status
 		}
@@ -63,7 +54,7 @@ func (t *Table) findRoomInCache(n, try int, now int64) (claim, bool) {
 	}
 	n = pagesToFree(n, try, capacity)
 	if try >= roomTries && t.arena.shortage(n) == 0 { // the system may have refused memory
-		t.makeRoomByEviction(n, now)
+		t.evict(n, now, nil)
 	}
 	made := t.makeRoom(n, now)
 	if t.blocked() && t.arena.shortage(n) > 0 {
@@ -80,6 +71,53 @@ func (t *Table) findRoomInCache(n, try int, now int64) (claim, bool) {
 	return adding, made || try < roomTries
 }
 
+// findRoomByPolicy is findRoom for a Table that logs its evictions.
+func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
+	a := t.arena
+	a.exceed(0)
+	if a.grow(n) {
+		return OK
+	}
+	overLimit := a.inDebt() || a.shortage(0) > 0
+	if overLimit && t.permanentPages() >= a.capacity() {
+		a.suspendDebt()
+		return NoMemory
+	}
+	a.resumeDebt()
+	capacity := a.itemCapacity()
+	if n > capacity {
+		return NoMemory // without evicting everything in vain
+	}
+	short := a.shortage(pagesToFree(n, try, capacity))
+	if short == 0 && try >= roomTries { // the system may have refused memory
+		short = n
+	}
+	_, status := t.evict(short, res.Now, res)
+	if status == NoMemory {
+		a.suspendDebt()
+	} else if status != OK {
+		t.evictor.noteInterruption(res.Now)
+	}
+	return status
+}
+
+// permanentPages returns a lower bound of the pages that would be left if the policy evicted all that it covers.
+func (t *Table) permanentPages() int {
+	var live, evictable, index, items int64
+	for i := range t.stripes {
+		s := &t.stripes[i]
+		s.mu.Lock()
+		live += s.log.live()
+		items += int64(s.index.count)
+		evictable += s.log.evictable(t.evictor.policy())
+		index += int64(len(s.index.ids)+len(s.ghosts.ids)) * PageSize
+		s.mu.Unlock()
+	}
+	// The index grows with the number of items, and the evictable ones may be as small as items can be.
+	share := float64(max(0, items-evictable/minItem)) / float64(max(1, items))
+	return pagesOf(live - evictable + int64(share*float64(index)))
+}
+
 // makeRoom makes n pages free, if it can, and reports whether it is worth trying
 // to take them. The caller holds no lock.
 func (t *Table) makeRoom(n int, now int64) bool { return t.makeRoomWithin(n, now, math.MaxInt) }
@@ -93,8 +131,9 @@ func (t *Table) makeRoomWithin(n int, now int64, budget int) bool {
 	if n == 0 {
 		return true // others have made room
 	}
-	if t.evicting {
-		return t.makeRoomByEviction(n, now)
+	if t.evictor.isCache() {
+		freed, status := t.evict(n, now, nil)
+		return status == OK || freed > 0 || t.spilling()
 	}
 	// The emptiest pages of all stripes go first: they cost the least.
 	freed := 0
@@ -118,7 +157,7 @@ func (t *Table) canMakeRoom() bool {
 			return true
 		}
 	}
-	return t.evicts()
+	return t.evictor.evicts()
 }
 
 // compactIn gives back up to n pages of a stripe that are at most level
@@ -139,97 +178,6 @@ func (t *Table) compactIn(s *stripe, n, level int) (freed int) {
 // each frees an eighth at least, but the page that takes what was in them can be
 // as empty as they were, when large items leave their parts behind.
 const maxVain = 16
-
-// evictHalf is how empty a page must be for a cache to copy what is left rather
-// than to evict: half.
-const evictHalf = levels / 2
-
-// makeRoomByEviction goes round the stripes until n pages are free, or the cache is empty. Items
-// that were used lately are spared only in the first rounds: in a cache whose items have all been
-// used, it could otherwise take several passes over the whole memory to find a victim.
-func (t *Table) makeRoomByEviction(n int, now int64) bool {
-	freed := 0
-	for range sparingRounds*stripeCount + n {
-		if freed += t.evictIn(&t.stripes[t.hand.Add(1)%stripeCount], now); freed >= n || t.blocked() {
-			return true
-		}
-	}
-	if t.quotas.Load() != nil {
-		freed += t.evictUnprotected(n-freed, now)
-		if freed >= n || t.blocked() {
-			return true
-		}
-	}
-	for round, found := 0, true; found; round++ {
-		even := round == 0 && !t.spilling() // the undersized stripes have had no rounds of sparing
-		found = even
-		first := int(t.hand.Load() % stripeCount) // its own round: others move the hand too
-		for i := range stripeCount {
-			pages := t.forceOut(&t.stripes[(first+i)%stripeCount], now, pressure{even: even})
-			t.hand.Add(1)
-			if freed, found = freed+pages, found || pages > 0; freed >= n || t.blocked() {
-				return true
-			}
-		}
-	}
-	return freed > 0 || t.spilling()
-}
-
-// sparingRounds is how often eviction visits each stripe before it stops sparing items.
-const sparingRounds = 5
-
-// evictIn gives back a page of a stripe, or tries to, and returns how many it
-// gave.
-func (t *Table) evictIn(s *stripe, now int64) (freed int) {
-	s.mu.Lock()
-	defer s.unlock(t)
-	before := s.pages()
-	compacted := !s.spillsNext(t) && s.compactKeepingOrder(t, evictHalf)
-	if !compacted && (t.spilling() || !t.undersized(s)) {
-		s.evict(t, t.notAfterReset(now), t.floor.Load(), pressure{spare: true, protect: s.quotas != nil})
-	}
-	return before - s.pages()
-}
-
-// forceOut is evictIn without sparing. If p leaves nothing alone and there is no
-// SSD, it returns 0 only if the stripe holds no memory.
-func (t *Table) forceOut(s *stripe, now int64, p pressure) (freed int) {
-	s.mu.Lock()
-	defer s.unlock(t)
-	if p.even && t.undersized(s) {
-		return 0
-	}
-	before := s.pages()
-	compacted := s.compactsFirst(p) && s.compact(t, levels-1)
-	if !compacted && !s.evict(t, t.notAfterReset(now), t.floor.Load(), p) && s.index.count == 0 {
-		s.clear(t.arena)
-		t.publishIndex(s)
-	}
-	return before - s.pages()
-}
-
-// reclaim continues the sweep until n pages are free, it has read budget live items, or it has
-// completed a round. It reports whether it freed any page.
-func (t *Table) reclaim(n int, now int64, budget int) bool {
-	if last := t.reclaimed.Load(); max(now-last, last-now) < reclaimPause && last != 0 {
-		return false
-	}
-	freed, used, floor := 0, t.arena.Used(), t.floor.Load()
-	for range Buckets << chunkBits {
-		i := t.nextChunk()
-		seen, dead, pages := t.sweepChunk(i, now)
-		if freed += pages; dead > 0 {
-			freed += t.compactIn(&t.stripes[i/perStripe], n-freed, levels-1)
-		}
-		if budget -= seen - dead; freed >= n || budget <= 0 {
-			return freed > 0
-		}
-	}
-	if t.reclaimed.Store(now); t.floor.Load() != floor {
-		t.reclaimed.Store(0) // a flush came during the round
-	}
-	return freed > 0 || t.arena.Used() < used
-}
 
 // pages returns how many pages the stripe holds.
 func (s *stripe) pages() int {

@@ -81,7 +81,7 @@ func TestCacheKeepsItemsForOneThatCannotFit(t *testing.T) {
 	tab := checkedTable(t, 16<<20, 4<<20, true)
 	setAndRead(tab, "k", 10, 10)
 	tab.arena.SetLimit(7 << 20)
-	if refused := setAndRead(tab, "large", 1, 3<<20); refused != 1 || tab.evictions.Load() != 0 {
-		t.Errorf("%d refusals and %d evictions", refused, tab.evictions.Load())
+	if refused := setAndRead(tab, "large", 1, 3<<20); refused != 1 || tab.Stats().Evictions != 0 {
+		t.Errorf("%d refusals and %d evictions", refused, tab.Stats().Evictions)
 	}
 }

@@ -15,14 +15,14 @@ func (t *Table) ScanLengths(bucket int, now int64, visit func(key []byte, it *It
 }
 
 func (t *Table) scan(bucket int, now int64, visit func(*view)) (position uint64) {
-	t.advance(now)
+	t.clock.advance(now)
 	s := &t.stripes[bucket/bucketCount]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var at Result
 	floor := t.instant(&at)
 	s.bucket(t.arena, bucket%bucketCount, func(_ int, v *view) {
-		if v.position >= floor && t.access.Load().owns(v.key) && !t.expires(v, at.Now) && t.resolve(v) {
+		if v.position >= floor && t.access.Load().owns(v.key) && !t.clock.expires(v, at.Now) && t.resolve(v) {
 			visit(v)
 		}
 	})

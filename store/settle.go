@@ -10,7 +10,7 @@ import (
 // can be asked again. An Abort of a name that nobody knows is remembered, too, so that a
 // transaction which arrives late under that name is refused.
 func (t *Table) settle(req *Request, res *Result) {
-	if t.locks == nil {
+	if !t.locks.enabled() {
 		res.Status = NoLog
 		return
 	}
@@ -18,9 +18,9 @@ func (t *Table) settle(req *Request, res *Result) {
 	defer w.free()
 	var waiting []func()
 	for again := true; again; {
-		t.locksMu.Lock()
-		p := t.ledger.open[string(req.Key)]
-		t.locksMu.Unlock()
+		t.locks.mu.Lock()
+		p := t.locks.prepared(string(req.Key))
+		t.locks.mu.Unlock()
 		var short int
 		short, again = t.trySettle(w, p, req, res, &waiting)
 		if short > 0 && !t.arena.supply(short) {
@@ -38,16 +38,15 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	w.placeKeys(t, p)
 	w.lock(t)
 	defer w.unlock(t)
-	res.reset(t.clock.Load())
-	if t.ledger.open[string(req.Key)] != p {
+	res.reset(t.clock.now())
+	if t.locks.prepared(string(req.Key)) != p {
 		return 0, true
 	}
 	if req.Coordinated && req.HasCompare && (p == nil || p.Position != req.Compare) {
 		res.Status = NotFound
 		return 0, false
 	}
-	// The caller's own outcome comes first: another user may have prepared the same name since.
-	if (p == nil || req.Owner != 0 && t.ledger.ended.own(p.Name, req.Owner) != nil) && t.settled(req, res) {
+	if t.locks.settled(p, req, res) {
 		return 0, false
 	}
 	if p != nil && req.Permits != nil && !p.Within(req.Permits) {
@@ -55,7 +54,7 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 		return 0, false
 	}
 	if snap := t.snapshot.Load(); snap != nil && !snap.savePrepared(p, snap.sink.Room) {
-		res.Status, res.Position = SnapshotBusy, t.ledger.newest
+		res.Status, res.Position = SnapshotBusy, t.locks.ledgerPosition()
 		return 0, false
 	}
 	floor := t.instant(res)
@@ -63,7 +62,7 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 		res.Moved = int(p.size)
 		w.recall(t, p, res.Now, floor)
 		if !w.ready(t) {
-			res.Status, res.Position = SnapshotBusy, t.ledger.newest
+			res.Status, res.Position = SnapshotBusy, t.locks.ledgerPosition()
 			return 0, false
 		}
 		if short = w.admit(t); short > 0 {
@@ -74,7 +73,7 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	room, ok := t.reserveEnd(p, end, res)
 	if !ok {
 		w.retreat(t)
-		res.Position = t.ledger.newest
+		res.Position = t.locks.ledgerPosition()
 		return 0, false
 	}
 	number, saver, ok := t.appendAll(w, res, room, floor)
@@ -85,18 +84,23 @@ func (t *Table) trySettle(w *work, p *Prepared, req *Request, res *Result, waiti
 	w.apply(t, number, saver)
 	res.Number, res.Position = number, number
 	if p == nil {
-		t.ledger.remember(number, end)
-		t.chargeLocks()
+		t.locks.remember(number, end)
 		return 0, false
 	}
 	*waiting = t.release(p, number, end, req.Elapsed)
 	return 0, false
 }
 
-// settled answers for a transaction that is not prepared, and reports whether that is all.
-func (t *Table) settled(req *Request, res *Result) bool {
-	end := t.ledger.ended.find(string(req.Key), req.Owner, req.Admin)
-	res.Position = t.ledger.newest
+// settled answers req from a remembered outcome, and reports whether it has. p is the open transaction of that
+// name, or nil. The caller holds m.mu.
+func (m *lockManager) settled(p *Prepared, req *Request, res *Result) bool {
+	// The client's own outcome comes first, because another user may have prepared the same name since.
+	hasOwn := req.Owner != 0 && m.ledger.ended.own(string(req.Key), req.Owner) != nil
+	if p != nil && !hasOwn {
+		return false
+	}
+	end := m.ledger.ended.find(string(req.Key), req.Owner, req.Admin)
+	res.Position = m.ledger.newest
 	switch {
 	case end == nil && req.Op == Commit:
 		res.Status = NotFound

@@ -96,7 +96,7 @@ func (s Shard) Numbers() Numbers {
 // Skip makes the next record follow n.
 func (s Shard) Skip(n Numbers) {
 	s.t.log.(skipper).Skip(n.Position, n.NextID)
-	s.t.advance(n.Expiry)
+	s.t.clock.advance(n.Expiry)
 }
 
 // FlushDue returns when the delayed flush happens, or 0.
@@ -111,11 +111,11 @@ func Annotation(key string, value []byte) Effect {
 // allowed is Result.Allowed.
 func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, status Status) {
 	t := s.t
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	res := &Result{Now: t.clock.Load(), Allowed: allowed}
+	res := &Result{Now: t.clock.now(), Allowed: allowed}
 	room, ok := t.reserve(res, effects, 0)
 	if !ok {
 		return 0, res.Status
@@ -124,7 +124,7 @@ func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, sta
 	return t.last, OK
 }
 
-// logLocked appends and applies a record of Shard.Log. The caller holds locksMu and appendMu.
+// logLocked appends and applies a record of Shard.Log. The caller holds locks.mu and appendMu.
 func (t *Table) logLocked(room Reservation, record *Record) {
 	effects := record.Effects
 	t.last = t.log.Append(room, record)
@@ -133,35 +133,39 @@ func (t *Table) logLocked(room Reservation, record *Record) {
 			t.applyFlush(e, t.last)
 		}
 	}
-	t.annotateLocked(effects)
+	t.locks.annotate(effects)
 	t.notify(effects)
 }
 
-// annotateLocked applies the annotations among effects. The caller holds locksMu.
-func (t *Table) annotateLocked(effects []Effect) {
+// annotate applies the annotations among effects. The caller holds m.mu.
+func (m *lockManager) annotate(effects []Effect) {
 	for i := range effects {
 		switch e := &effects[i]; {
 		case e.Kind != Annotate:
 		case e.ValueLen() == 0:
-			delete(t.annotations, string(e.Key))
+			delete(m.annotations, string(e.Key))
 		default:
-			t.annotations[string(e.Key)] = bytes.Clone(e.parts[0].bytes)
+			m.annotations[string(e.Key)] = bytes.Clone(e.parts[0].bytes)
 		}
 	}
 }
 
 // Annotation returns a value, which must not be modified, or nil.
-func (s Shard) Annotation(key string) []byte {
-	s.t.locksMu.Lock()
-	defer s.t.locksMu.Unlock()
-	return s.t.annotations[key]
+func (s Shard) Annotation(key string) []byte { return s.t.locks.annotation(key) }
+
+func (m *lockManager) annotation(key string) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.annotations[key]
 }
 
 // Annotations returns all keys, in order.
-func (s Shard) Annotations() []string {
-	s.t.locksMu.Lock()
-	defer s.t.locksMu.Unlock()
-	return slices.Sorted(maps.Keys(s.t.annotations))
+func (s Shard) Annotations() []string { return s.t.locks.annotationKeys() }
+
+func (m *lockManager) annotationKeys() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Sorted(maps.Keys(m.annotations))
 }
 
 // annotations gives each annotation as a record.
@@ -174,9 +178,9 @@ func (s *Sink) annotations(position uint64, all map[string][]byte) {
 
 // Promise returns the position of an open promise, or 0, and the annotation that its commit sets, if any.
 func (s Shard) Promise(name string) (position uint64, key string, value []byte) {
-	s.t.locksMu.Lock()
-	defer s.t.locksMu.Unlock()
-	p := s.t.ledger.open[name]
+	s.t.locks.mu.Lock()
+	defer s.t.locks.mu.Unlock()
+	p := s.t.locks.prepared(name)
 	if p == nil {
 		return 0, "", nil
 	}

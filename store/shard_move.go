@@ -73,7 +73,7 @@ func (s Shard) Export(block, key []byte) []byte {
 	st := &t.stripes[i]
 	st.mu.Lock()
 	defer st.unlock(t)
-	_, v := st.alive(t, key, tag, &st.scanned, t.clock.Load(), t.floor.Load())
+	_, v := st.alive(t, key, tag, &st.scanned, t.clock.now(), t.floor.Load())
 	if v == nil {
 		return s.AppendRemoval(block, key)
 	}
@@ -95,7 +95,7 @@ func (s Shard) Import(block []byte, accepts func(key []byte) bool) (rest []byte,
 		position := items.Uvarint()
 		r := newReader(items.Bytes(items.Uvarint()))
 		r.Uvarint()
-		if r.read(e, t.clock.Load()); r.Bad || e.Kind > Remove || e.ValueLen() > t.maxItemSize || !accepts(e.Key) {
+		if r.read(e, t.clock.now()); r.Bad || e.Kind > Remove || e.ValueLen() > t.maxItemSize || !accepts(e.Key) {
 			return block, Denied
 		}
 		if e.FreshCAS && position != 0 { // an item of a snapshot

@@ -20,11 +20,11 @@ func (t *Table) logOutcome(annotation Effect) Status {
 	if status != NoDisk || !hasSpare {
 		return status
 	}
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	record := Record{t.clock.Load(), []Effect{annotation}}
+	record := Record{t.clock.now(), []Effect{annotation}}
 	room, status := spare.ReserveSpare(record.maxSize())
 	if status == OK {
 		t.logLocked(room, &record)

@@ -51,11 +51,11 @@ func (w *work) refused(a *Access, tx *Transaction) bool {
 }
 
 // pinnerOf returns the promise that depends on a message of tx, or nil.
-func (t *Table) pinnerOf(tx *Transaction) *Prepared {
+func (m *lockManager) pinnerOf(tx *Transaction) *Prepared {
 	for i := range tx.Requests {
-		if c := tx.Requests[i].Lock; c != nil && t.locks.Decide(&c.Request, tx.Elapsed).Status == lock.Bound {
+		if c := tx.Requests[i].Lock; c != nil && m.table.Decide(&c.Request, tx.Elapsed).Status == lock.Bound {
 			tx.Failed = i + 1
-			return t.ledger.pinner(&c.Request)
+			return m.ledger.pinner(&c.Request)
 		}
 	}
 	return nil

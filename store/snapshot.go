@@ -1,9 +1,6 @@
 package store
 
-import (
-	"maps"
-	"sync/atomic"
-)
+import "sync/atomic"
 
 // A bucket is a part of a stripe: the tags that agree in their upper bits. It is
 // the unit in which Scan and Sweep work, so that no lock is held for long.
@@ -49,7 +46,7 @@ type snapshot struct {
 	// lifetimes with a Retime, which needs the item in this snapshot, so expired items are saved too.
 	exported atomic.Bool
 
-	coordination // guarded by locksMu
+	coordination // guarded by locks.mu
 }
 
 // A stripeProgress is a snapshot's state in one stripe, whose lock guards it.
@@ -65,21 +62,19 @@ type stripeProgress struct {
 func (t *Table) Snapshot(now int64, sink Sink) Image {
 	t.snapshotMu.Lock()
 	defer t.snapshotMu.Unlock()
-	t.advance(now)
+	t.clock.advance(now)
 	snap := &snapshot{sink: sink}
 
 	// Position, floor and snapshot belong together: each change is either before
 	// all of them or learns of the snapshot when it is appended.
 	t.applyMu.Lock()
-	t.locksMu.Lock()
+	t.locks.mu.Lock()
 	t.appendMu.Lock()
-	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.Load()}
+	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.now()}
 	t.snapshot.Store(snap)
 	t.appendMu.Unlock()
-	snap.beginCoordination(t)
-	ended := t.ledger.ended.all()
-	annotations := maps.Clone(t.annotations)
-	t.locksMu.Unlock()
+	annotations, ended := t.locks.beginSnapshot(snap)
+	t.locks.mu.Unlock()
 	t.applyMu.Unlock()
 
 	sink.annotations(snap.image.Position, annotations)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 
 	"weensydb/internal/core/lockstate"
@@ -17,27 +18,28 @@ type coordination struct {
 	prepared []*Prepared                     // oldest first
 }
 
-// beginCoordination fixes the state that n saves. The caller holds locksMu.
-func (n *snapshot) beginCoordination(t *Table) {
-	if t.locks == nil {
-		return
+// beginSnapshot fixes the state that n saves. It returns the annotations and the outcomes of transactions, which
+// are small enough to copy. The caller holds m.mu.
+func (m *lockManager) beginSnapshot(n *snapshot) (annotations map[string][]byte, ended []*ending) {
+	if m.enabled() {
+		r := &Record{Effects: make([]Effect, 1)}
+		n.locks = lockState.Snapshot(m.table, func(position uint64, e *lock.Effect) {
+			r.Effects[0] = Effect{Kind: Kind(e.Kind), Lock: e}
+			n.sink.Item(position, r)
+		})
+		n.prepared = m.oldestFirst()
 	}
-	r := &Record{Effects: make([]Effect, 1)}
-	n.locks = lockState.Snapshot(t.locks, func(position uint64, e *lock.Effect) {
-		r.Effects[0] = Effect{Kind: Kind(e.Kind), Lock: e}
-		n.sink.Item(position, r)
-	})
-	n.prepared = t.ledger.oldestFirst()
+	return maps.Clone(m.annotations), m.ledger.ended.all()
 }
 
-// saveCoordination saves all that is left. It holds locksMu for one short step at a time.
+// saveCoordination saves all that is left. It holds locks.mu for one short step at a time.
 func (n *snapshot) saveCoordination(t *Table) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
 	for n.locks != nil && (!n.locks.Done() || len(n.prepared) > 0) {
-		t.locksMu.Unlock()
+		t.locks.mu.Unlock()
 		n.sink.Await()
-		t.locksMu.Lock()
+		t.locks.mu.Lock()
 		if n.locks.Done() && len(n.prepared) > 0 {
 			n.addPrepared(0)
 		}
@@ -52,7 +54,7 @@ func (n *snapshot) addPrepared(i int) {
 }
 
 // saveFor saves what the decisions would change, and reports whether they may be carried out. n may
-// be nil. If there are decisions, the caller holds locksMu until they are applied.
+// be nil. If there are decisions, the caller holds locks.mu until they are applied.
 func (n *snapshot) saveFor(decisions ...lock.Decision) bool {
 	if n == nil {
 		return true
@@ -66,7 +68,7 @@ func (n *snapshot) saveFor(decisions ...lock.Decision) bool {
 }
 
 // saveLock saves what e would change, as long as there is room, and reports whether that was all.
-// The caller holds locksMu.
+// The caller holds locks.mu.
 func (n *snapshot) saveLock(e *lock.Effect, room func() bool) bool {
 	for n.locks.Blocks(e) {
 		if !room() {
@@ -91,7 +93,7 @@ func (n *snapshot) savePrepared(p *Prepared, room func() bool) bool {
 }
 
 // awaitSaved is for a follower, which cannot refuse a change. If there is a snapshot, it calls save
-// with locksMu held until that succeeds. The caller holds applyMu, so that no snapshot begins.
+// with locks.mu held until that succeeds. The caller holds applyMu, so that no snapshot begins.
 func (t *Table) awaitSaved(save func(n *snapshot, room func() bool) bool) {
 	n := t.snapshot.Load()
 	if n == nil {
@@ -104,9 +106,9 @@ func (t *Table) awaitSaved(save func(n *snapshot, room func() bool) bool) {
 		return ok
 	}
 	for {
-		t.locksMu.Lock()
+		t.locks.mu.Lock()
 		saved := save(n, room)
-		t.locksMu.Unlock()
+		t.locks.mu.Unlock()
 		if saved {
 			return
 		}

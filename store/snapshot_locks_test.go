@@ -201,12 +201,12 @@ func (l *lockLoad) checkRestore(image Image, records []kept) error {
 	if err := cmp.Or(sameRecords(again, records), feed(next.Replay, recordsAfter(image.Position, l.rec.records))); err != nil {
 		return err
 	}
-	if got, want := next.locks.Stats(), l.tab.locks.Stats(); got != want {
+	if got, want := next.locks.table.Stats(), l.tab.locks.table.Stats(); got != want {
 		return fmt.Errorf("the counts are %+v, want %+v", got, want)
 	}
-	for _, box := range l.tab.locks.Mailboxes("") {
+	for _, box := range l.tab.locks.table.Mailboxes("") {
 		receive := &lock.Request{Op: lock.Receive, Names: []string{box.Name}}
-		if got, want := next.locks.Decide(receive, 0), l.tab.locks.Decide(receive, 0); got.Number != want.Number {
+		if got, want := next.locks.table.Decide(receive, 0), l.tab.locks.table.Decide(receive, 0); got.Number != want.Number {
 			return fmt.Errorf("%s delivers message %d, want %d", box.Name, got.Number, want.Number)
 		}
 	}
@@ -297,7 +297,7 @@ func TestLocksAreNotCopied(t *testing.T) {
 	for range count / 2 {
 		tab.ask(lock.Request{Op: lock.Take, Names: []string{"box"}, TTL: 1000}, 0)
 	}
-	size := tab.locks.Memory()
+	size := tab.locks.table.Memory()
 
 	before, steps, largest, sinceAwait := testutil.LiveHeap(), 0, 0, 0
 	tab.Snapshot(linearNow, Sink{Item: func(_ uint64, r *Record) { sinceAwait += r.Size() }, Await: func() {

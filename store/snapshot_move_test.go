@@ -22,7 +22,7 @@ func TestSnapshotKeepsExportedItems(t *testing.T) {
 				}
 				moved = true
 				Shard{e.Table}.Export(nil, []byte("k"))
-				e.advance(expiry)
+				e.clock.advance(expiry)
 				reclaim(e)
 			}
 			e.Snapshot(0, Sink{

@@ -84,7 +84,7 @@ func (b *bank) round(exec executor, take snapshotter, seed uint64) error {
 		running.Go(func() {
 			for left.Load() > 0 {
 				tab.Sweep(clock.Load(), Buckets/16, math.MaxInt)
-				tab.makeRoom(1, tab.advance(clock.Load()))
+				tab.makeRoom(1, tab.clock.advance(clock.Load()))
 				runtime.Gosched()
 			}
 		})
@@ -255,7 +255,7 @@ func shoot(t *Table, take snapshotter, now int64) *photo {
 			room = 3
 		},
 	})
-	p.position, p.after = p.image.Position, t.clock.Load()
+	p.position, p.after = p.image.Position, t.clock.now()
 	return p
 }
 
@@ -359,10 +359,10 @@ func TestSnapshotSavesTheDead(t *testing.T) {
 			tab.Execute(&Request{Op: Get, Key: key}, linearNow, &res)
 		}},
 		{"a flush, then eviction", true, flush, func(tab *Table, stripe int, _ []byte) {
-			tab.evictIn(&tab.stripes[stripe], linearNow)
+			(&evictionRun{table: tab, now: linearNow, pressure: pressure{spare: true}}).step(&tab.stripes[stripe])
 		}},
 		{"eviction", true, func(*Table) {}, func(tab *Table, stripe int, _ []byte) {
-			tab.evictIn(&tab.stripes[stripe], linearNow)
+			(&evictionRun{table: tab, now: linearNow, pressure: pressure{spare: true}}).step(&tab.stripes[stripe])
 		}},
 	} {
 		t.Run(v.name, func(t *testing.T) {

@@ -116,7 +116,7 @@ func (t *Table) withStub(key []byte, f func(s *stripe, slot int, v *view, st stu
 	s.mu.Lock()
 	defer s.unlock(t)
 	v := &s.scanned
-	if slot, ok := s.find(t.arena, key, tag, v); ok && t.isStub(v) && v.position >= t.floor.Load() && !v.expired(t.clock.Load()) {
+	if slot, ok := s.find(t.arena, key, tag, v); ok && t.isStub(v) && v.position >= t.floor.Load() && !v.expired(t.clock.now()) {
 		f(s, slot, v, t.arena.stubOf(v))
 	}
 }

@@ -110,6 +110,7 @@ func (c *Counters) countReclaimed(v *view, now int64) {
 type eviction struct{ at, accessed int64 }
 
 func (s *stripe) countEviction(v *view, now int64) {
+	s.evictions++
 	s.evicted = eviction{now, v.LastAccess}
 	if s.quotas != nil {
 		s.account(v.key).evictions.Add(1)
@@ -165,16 +166,17 @@ func (s *Stats) AddItems(o *Stats) {
 
 // Stats adds up the stripes, one lock at a time.
 func (t *Table) Stats() Stats {
-	st := Stats{Evictions: t.evictions.Load(), Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.Load()}
-	st.RefusedResults = t.overShare.Load() // after Refused, so that their difference is never too high
-	st.RefusedByQuota = t.refusedByQuota.Load()
+	st := Stats{Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.memory.Load()}
+	st.RefusedResults = t.refused.results.Load() // after Refused, so that their difference is never too high
+	st.RefusedByQuota = t.refused.quota.Load()
 	st.Refused += st.RefusedByQuota
-	st.Eviction = t.effectivePolicy()
+	st.Eviction = t.evictor.policy()
 	var latest eviction
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()
 		st.Counters.add(&s.counters)
+		st.Evictions += s.evictions
 		st.Items += int64(s.index.count)
 		st.Bytes += int64(s.pages()) * PageSize
 		st.Live += s.log.live()
@@ -186,17 +188,7 @@ func (t *Table) Stats() Stats {
 		s.mu.Unlock()
 	}
 	st.EvictedIdle = max(0, latest.at/1000-latest.accessed/1000)
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	if t.locks != nil {
-		st.Locks = t.locks.Stats()
-	}
-	st.Prepared = len(t.ledger.open)
-	for _, p := range t.ledger.open {
-		if st.PreparedSince == 0 || p.Since < st.PreparedSince {
-			st.PreparedSince = p.Since
-		}
-	}
+	t.locks.addStats(&st)
 	return st
 }
 
@@ -232,13 +224,12 @@ func (t *Table) ResetStats() {
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()
-		s.counters = Counters{}
+		s.counters, s.evictions = Counters{}, 0
 		s.mu.Unlock()
 	}
-	t.evictions.Store(0)
-	t.refused.Store(0)
-	t.overShare.Store(0)
-	t.refusedByQuota.Store(0)
+	t.refused.memory.Store(0)
+	t.refused.results.Store(0)
+	t.refused.quota.Store(0)
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

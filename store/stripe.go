@@ -2,27 +2,30 @@ package store
 
 import "weensydb/lockcheck"
 
-// A stripe is a part of the keys, with all that belongs to them.
+// A stripe holds the items of one partition of the keys.
 type stripe struct {
 	number int
 
-	mu          lockcheck.Mutex // guards the rest
-	index       index
-	log         log
-	newest      uint64               // position of the newest change of any key in it
-	released    uint64               // of the newest change that a hit reveals, although its item is older
-	holders     map[string]*Prepared // of the keys that a prepared transaction holds; nil if there are none
-	quotas      *quotaSet            // by which its items are counted, or nil
-	schedule    schedule
-	counters    Counters
-	lastAccount *account // see account
-	steps       uint     // see examinesProtected
+	mu       lockcheck.Mutex // mu guards the remaining fields.
+	index    index
+	log      log
+	newest   uint64               // newest is the position of the newest change of any of its keys.
+	released uint64               // released is a position that every hit reflects, even of an older item.
+	holders  map[string]*Prepared // holders maps held keys to their transactions, and is nil if there are none.
+	quotas   *quotaSet            // quotas is the set that counts its items, or nil.
+	schedule schedule
+	counters Counters
+
+	lastAccount *account // lastAccount matched the previous key. Consecutive keys usually share one.
+	steps       uint     // steps counts the eviction steps that could have chosen the protected chain.
+	evictions   uint64
 	evicted     eviction
-	ghosts      ghosts   // see evict.go
-	scanned     view     // for between and replayOne, which would otherwise make garbage all the time
-	largeBytes  int64    // its part of spillState.largeBytes
-	parts       [][]byte // reused by spill
-	_           [64]byte // keeps the lock of one stripe out of the next one's cache line
+	ghosts      ghosts
+
+	scanned    view     // scanned lets scans and replays decode items without an allocation.
+	largeBytes int64    // largeBytes is its part of spillState.largeBytes.
+	parts      [][]byte // parts is a buffer of spill.
+	_          [64]byte // The padding keeps the lock of the next stripe in another cache line.
 }
 
 // unlock unlocks the stripe, and tells those who make room what it has to offer.

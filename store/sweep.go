@@ -6,9 +6,9 @@ package store
 // were dead. It does not look at items that are known to be alive.
 func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	follows := now == 0 // and its limit may be raised
-	now = t.advance(now)
+	now = t.clock.advance(now)
 	t.flushWhenDue(now)
-	t.shareProtection() // the memory limit or the unevictable data may have changed
+	t.quotas.shareProtection() // the memory limit or the unevictable data may have changed
 	for n <<= chunkBits; n > 0 && seen < items; n-- {
 		i := t.nextChunk()
 		if i%perStripe == 0 && n >= perStripe && t.stripes[i/perStripe].unused() {
@@ -22,10 +22,10 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 			t.addCASFields(&t.stripes[i/perStripe])
 		}
 	}
-	if t.evicting && t.arena.shortage(0) > 0 { // the limit was lowered
+	if t.evictor.isCache() && t.arena.shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)
 	}
-	if since := now - t.interrupted.Load(); max(since, -since) > interruptionTime {
+	if !t.evictor.isInterrupted(now) {
 		t.arena.repayFree()
 	}
 	return seen, dead
@@ -71,7 +71,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead, freed int) {
 		t.publishIndex(s)
 		return
 	}
-	now = t.notAfterReset(now)
+	now = t.clock.notAfterReset(now)
 	if low := uint32(i%perStripe) * chunkTags; s.index.count > 0 && s.schedule.take(i%perStripe, now, floor) {
 		s.between(t.arena, low, low+chunkTags, func(slot int, v *view) {
 			seen++
@@ -94,7 +94,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead, freed int) {
 // buryIfDead removes an item that has expired or was flushed, unless a snapshot has no room for it.
 func (s *stripe) buryIfDead(t *Table, slot int, tag uint32, v *view, now int64, floor uint64) bool {
 	flushed := v.position < floor && t.saveBefore(s, tag, v)
-	dead := flushed || t.expires(v, now) && t.saveExpired(s, tag, v)
+	dead := flushed || t.clock.expires(v, now) && t.saveExpired(s, tag, v)
 	if dead {
 		s.counters.countReclaimed(v, now)
 		s.bury(t.arena, slot, v)

@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"hash/maphash"
-	"math"
 	"sync/atomic"
 
 	"weensydb/lock"
@@ -37,96 +36,66 @@ type Options struct {
 // A Hasher hashes the keys of a Table.
 type Hasher interface{ Hash(key []byte) uint64 }
 
-// Table is the synchronised state of the database. All methods may be called
-// from any goroutine.
+// Table is the in-memory state of the database. All methods may be called from any goroutine.
 type Table struct {
+	// These fields never change.
 	log         Log
 	arena       *Arena
 	maxItemSize int
-	evicting    bool
 	seed        maphash.Seed
-	hash        Hasher // nil: maphash with seed
-	ssd         SSD    // or nil
+	hash        Hasher // If it is nil, keys are hashed by maphash with seed.
+	ssd         SSD    // ssd is nil without an SSD.
 
-	clock       atomic.Int64  // the latest time that anything happened; see clock.go
-	floor       atomic.Uint64 // written under appendMu; see doc.go
-	flushSet    atomic.Uint64 // the position of the record that has set flushDue
-	flushDue    atomic.Int64  // when a delayed flush happens, or 0; written under appendMu
-	policy      atomic.Uint32 // an Eviction
-	evictions   atomic.Uint64
-	youngGrowth atomic.Int64             // see youngShare
-	smallStripe atomic.Int64             // bytes; see undersized
-	refused     atomic.Uint64            // see Stats
-	overShare   atomic.Uint64            // see Stats.RefusedResults
-	hand        atomic.Uint32            // the stripe in which to make room next
-	swept       atomic.Uint32            // the stripe to sweep next
-	reclaimed   atomic.Int64             // when a full Table last found too few dead items
-	interrupted atomic.Int64             // when a request last had to wait in the middle of its evictions
-	snapshot    atomic.Pointer[snapshot] // the one that is being taken, or nil; written under appendMu
-
-	observer atomic.Pointer[func(uint64, []Effect)] // see Observe
-	access   atomic.Pointer[Access]                 // see Shard.Restrict
-
+	// Each of these parts owns its fields, and says what guards them.
+	clock   clock
+	evictor evictor
+	quotas  quotaManager
+	locks   lockManager
+	spill   spillState
+	refused refusals
 	stripes [stripeCount]stripe
-	sparse  [stripeCount]atomic.Uint32 // which lists of each stripe have pages; see stripe.unlock
 
-	indexes [stripeCount]atomic.Pointer[[]*page] // for Prefetch, which takes no locks
+	// Each stripe publishes these, so that they can be read without its lock.
+	sparse  [stripeCount]atomic.Uint32           // sparse has a bit for each level at which pages can be compacted.
+	indexes [stripeCount]atomic.Pointer[[]*page] // Prefetch reads the pages of the index.
 
-	snapshotMu lockcheck.Mutex // held while a snapshot is taken, before all other locks
+	swept     atomic.Uint32 // swept counts the swept chunks, and so selects the next one.
+	reclaimed atomic.Int64  // reclaimed is when a full Table last found too few dead items.
 
-	applyMu lockcheck.Mutex // held by Apply, so that a snapshot begins between two records
+	observer     atomic.Pointer[func(uint64, []Effect)] // Observe sets it.
+	access       atomic.Pointer[Access]                 // Shard.Restrict sets it. If it is nil, all keys are served.
+	shortTouches atomic.Bool                            // If it is set, a touch is logged as a Retime.
+	lostTouches  atomic.Uint64                          // lostTouches counts the replayed Retimes that found no item.
+	selection    *selection                             // selection is set only during replayCurrent.
 
-	locksMu  lockcheck.Mutex // guards locks, which is nil if there are none, ledger, restorer, notes and annotations; taken after the stripes
-	locks    *lock.Table
-	ledger   ledger       // of prepared transactions
-	restorer lockRestorer // of a snapshot's locks, until Resume
-	notes    []note       // likewise, about prepared transactions
-	locksDue atomic.Int64 // when Proceed has to be called, by the clock of locks
+	snapshotMu lockcheck.Mutex // snapshotMu is held while a snapshot is taken, before all other locks.
+	applyMu    lockcheck.Mutex // Apply holds it, so that a snapshot begins between two records.
 
-	// inherited is how many pages of the padding of locks and messages did not fit at Restart, because an
-	// earlier release has not counted it. They must not keep clients from emptying the database.
-	inherited int
-
-	annotations map[string][]byte // see Shard
-
-	wall       atomic.Pointer[func() int64] // set by ResetClock
-	lastExpiry atomic.Int64                 // the latest expiry time that has taken effect
-
-	appendMu   lockcheck.Mutex // guards the rest, and the order of positions
-	last       uint64          // the newest position
-	loggedTime int64           // a time that recovery is known to reach
-	given      uint64          // the newest that was given before the start, if that is later
-
-	tracker func(key []byte) // see Shard.Track
-
-	selection *selection // only during replayCurrent
-
-	shortTouches atomic.Bool   // see retime.go
-	lostTouches  atomic.Uint64 // replayed Retimes that found no item
-
-	spill spillState
-
-	quotaMu        lockcheck.Mutex          // held while the quotas change; taken before the stripes
-	quotas         atomic.Pointer[quotaSet] // the newest, or nil; a stripe has the former ones until it is recounted
-	lockQuotas     *quotaSet                // by which locks and mailboxes are counted; guarded by locksMu
-	refusedByQuota atomic.Uint64            // not part of refused
-	unprotected    atomic.Uint64            // the bits of a fraction of each quota; see shareProtection
+	// appendMu orders the records of the log, and guards the remaining fields. The atomic ones can be read without it.
+	appendMu lockcheck.Mutex
+	last     uint64                   // last is the newest position.
+	given    uint64                   // No position from before the last Restart is higher.
+	tracker  func(key []byte)         // Shard.Track sets it.
+	floor    atomic.Uint64            // floor is the position of the newest flush. Older items are dead.
+	flushDue atomic.Int64             // flushDue is when the delayed flush happens, or 0.
+	flushSet atomic.Uint64            // flushSet is the position of the record that has set flushDue.
+	snapshot atomic.Pointer[snapshot] // snapshot is the snapshot in progress, or nil.
 }
 
 // New returns an empty Table.
 func New(o Options) *Table {
-	t := &Table{log: o.Log, arena: o.Arena, maxItemSize: o.MaxItemSize, evicting: o.Evict, seed: maphash.MakeSeed(), hash: o.Hash}
+	t := &Table{log: o.Log, arena: o.Arena, maxItemSize: o.MaxItemSize, seed: maphash.MakeSeed(), hash: o.Hash}
 	t.ssd, t.spill.minValue = o.SSD, max(o.SSDMinValue, MinSSDValue)
-	t.annotations = map[string][]byte{}
+	if o.Evict {
+		t.evictor.becomeCache()
+	}
+	t.quotas = quotaManager{arena: t.arena, evictor: &t.evictor, floor: &t.floor, recount: t.recount}
+	t.quotas.mu.SetRank(rankQuotas)
+	t.locks = lockManager{host: t, arena: t.arena, clock: &t.clock, refused: &t.refused}
+	t.locks.init(o.Mailboxes)
 	t.snapshotMu.SetRank(rankSnapshot)
 	t.applyMu.SetRank(rankApply)
-	t.quotaMu.SetRank(rankQuotas)
-	t.locksMu.SetRank(rankLocks)
 	t.appendMu.SetRank(rankAppend)
-	t.locksDue.Store(math.MaxInt64)
-	if o.Mailboxes != nil {
-		t.locks, t.ledger = lock.New(*o.Mailboxes), newLedger()
-	}
 	for i := range t.stripes {
 		t.stripes[i].number, t.stripes[i].log.ssd = i, o.SSD
 		t.stripes[i].mu.SetRank(rankStripe + i)
@@ -137,7 +106,7 @@ func New(o Options) *Table {
 // Execute runs req at one instant and fills res. now is the caller's clock; the
 // Table's own goes back only through ResetClock.
 func (t *Table) Execute(req *Request, now int64, res *Result) {
-	res.reset(t.advance(now))
+	res.reset(t.clock.advance(now))
 	res.Moved = 0
 	if t.access.Load().refuses(req) {
 		res.Status = Elsewhere
@@ -170,7 +139,7 @@ func (t *Table) Execute(req *Request, now int64, res *Result) {
 func (t *Table) instant(res *Result) (floor uint64) {
 	for {
 		floor = t.floor.Load()
-		res.Now = t.clock.Load()
+		res.Now = t.clock.now()
 		t.flushWhenDue(res.Now)
 		if t.floor.Load() == floor {
 			return floor

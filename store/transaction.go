@@ -107,7 +107,7 @@ func (t *Table) transact(req *Request, res *Result) {
 	w := works.Get().(*work)
 	defer w.free()
 	w.unbounded = (req.Tx.Receipt != nil || req.Tx.Span != nil) && len(req.Tx.Requests) == 1 && req.Tx.Requests[0].Op != Get
-	if t.locks == nil && (req.Tx.Name != "" || req.Tx.Receipt != nil) {
+	if !t.locks.enabled() && (req.Tx.Name != "" || req.Tx.Receipt != nil) {
 		res.Status = NoLog
 		return
 	}
@@ -153,7 +153,7 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 		w.unlock(t)
 		tx.Failed = w.firstWrite()
 		if status == NoMemory {
-			t.countRefusal(short, res)
+			t.refused.count(short, res)
 		}
 		return
 	}
@@ -171,7 +171,7 @@ func (w *work) place(t *Table, tx *Transaction) {
 	for i := range requests {
 		req := &requests[i]
 		if req.Op == Coordinate {
-			w.coordinates, w.steps[i] = t.locks != nil, step{}
+			w.coordinates, w.steps[i] = t.locks.enabled(), step{}
 			continue
 		}
 		w.steps[i] = step{cells: [2]int{w.cell(t, req.Key)}}
@@ -209,13 +209,13 @@ func (w *work) each(t *Table, f func(s *stripe)) {
 func (w *work) lock(t *Table) {
 	w.each(t, func(s *stripe) { s.mu.Lock() })
 	if w.coordinates {
-		t.locksMu.Lock()
+		t.locks.mu.Lock()
 	}
 }
 
 func (w *work) unlock(t *Table) {
 	if w.coordinates {
-		t.locksMu.Unlock()
+		t.locks.mu.Unlock()
 	}
 	w.each(t, func(s *stripe) { s.unlock(t) })
 }
@@ -226,20 +226,20 @@ func (w *work) newest(t *Table) uint64 {
 	position := t.floor.Load()
 	w.each(t, func(s *stripe) { position = max(position, s.newest) })
 	if w.coordinates {
-		position = max(position, t.locks.Position())
+		position = max(position, t.locks.position())
 	}
 	return position
 }
 
-// tryAll takes the four steps. It returns 0, or how many pages could not be taken,
-// or overQuota; then nothing has happened.
+// tryAll is tryOne for a transaction. Before it is tried again, the index must have none of its placeholders,
+// which work.retreat removes. Each attempt resets res and the overlay itself.
 func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 	w.lock(t)
 	defer w.unlock(t)
-	if tx.Name != "" && t.known(tx, res) {
+	if tx.Name != "" && t.locks.known(tx, res) {
 		return 0
 	}
-	if tx.Receipt != nil && t.replayTransaction(tx, res) {
+	if tx.Receipt != nil && t.locks.replayTransaction(tx, res) {
 		return 0
 	}
 	if p := w.holder(t, tx); p != nil {
@@ -249,7 +249,7 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 	if w.refused(t.access.Load(), tx) {
 		res.reset(res.Now)
 		res.Status = Elsewhere
-		if p := t.pinnerOf(tx); p != nil { // it waits here, as for a key
+		if p := t.locks.pinnerOf(tx); p != nil { // it waits here, as for a key
 			res.held(p)
 		}
 		return 0
@@ -273,10 +273,10 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			status = NoRoom
 		}
 		if tx.Receipt != nil {
-			if status, short = t.addReceipt(w, tx, status, res); short > 0 {
+			if status, short = t.locks.addReceipt(w, tx, status, res); short > 0 {
 				return short
 			}
-			position = max(position, t.locks.Position())
+			position = max(position, t.locks.position())
 		}
 		failure := OK
 		if coordinated(tx.Name) && status.failedCondition() {
@@ -328,7 +328,7 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			continue // a flush came in between: what was decided may be wrong
 		}
 		if w.apply(t, number, saver); tx.Span != nil {
-			t.annotateLocked(tx.Span.Annotations)
+			t.locks.annotate(tx.Span.Annotations)
 		}
 		tx.Number = number
 		w.finish(t, tx, res, number)

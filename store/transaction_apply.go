@@ -1,10 +1,6 @@
 package store
 
-import (
-	"math/bits"
-
-	"weensydb/lock"
-)
+import "math/bits"
 
 // ready reports whether a snapshot lets all change that would. See snapshot.ready.
 func (w *work) ready(t *Table) bool {
@@ -162,7 +158,8 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 		t.log.Release(room)
 		return max(t.last, t.given), nil, true
 	}
-	t.last, t.loggedTime = t.log.Append(room, &res.record), res.record.Now
+	t.last = t.log.Append(room, &res.record)
+	t.clock.noteLogged(res.record.Now)
 	if res.record.Effects[0].Kind != Promise {
 		t.notify(w.effects) // a commit is logged by name only
 	}
@@ -215,16 +212,8 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		}
 		s.log.kill(t.arena, c.was.loc, c.was.size())
 	}
-	for i := range w.decisions {
-		if d := &w.decisions[i]; d.Effect.Kind == lock.Answered { // a receipt, whose time begins now
-			t.locks.Apply(d, position, w.elapsed)
-			t.locksDue.Store(t.locks.Due())
-		} else {
-			t.locks.Apply(d, position, 0)
-		}
-	}
 	if len(w.decisions) > 0 {
-		t.chargeLocks()
+		t.locks.apply(w.decisions, position, w.elapsed)
 	}
 }
 

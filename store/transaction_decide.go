@@ -33,7 +33,7 @@ func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 func (t *Table) decideStep(w *work, req *Request, st *step, res *Result) Status {
 	if req.Op == Coordinate {
 		res.reset(res.Now)
-		return t.decideLockStep(w, req.Lock, res)
+		return t.locks.decideLockStep(w, req.Lock, res)
 	}
 	cells := [2]*cell{&w.overlay.cells[st.cells[0]], &w.overlay.cells[st.cells[1]]}
 	c := cells[0]
@@ -72,14 +72,14 @@ func (t *Table) decideStep(w *work, req *Request, st *step, res *Result) Status 
 
 // decideLockStep decides what has no overlay: whether a lock is held, and a message lent.
 // What an earlier request of the transaction has acknowledged is lent no more.
-func (t *Table) decideLockStep(w *work, c *Coordination, res *Result) Status {
-	if t.locks == nil {
+func (m *lockManager) decideLockStep(w *work, c *Coordination, res *Result) Status {
+	if !m.enabled() {
 		return NoLog
 	}
-	d := t.locks.Decide(&c.Request, w.elapsed)
+	d := m.table.Decide(&c.Request, w.elapsed)
 	switch {
 	case d.Status == lock.Bound:
-		res.Holder = t.ledger.pinner(&c.Request)
+		res.Holder = m.ledger.pinner(&c.Request)
 		return Held
 	case d.Status == lock.Denied:
 		return Denied

@@ -1,5 +1,7 @@
 package lock
 
+import "weensydb/internal/core/recordkind"
+
 // Kind says what an Effect does. Kinds begin above those of items, so that the
 // record of a transaction can hold both.
 type Kind uint8
@@ -20,14 +22,8 @@ const (
 	Pinned                    // a prepared transaction depends on the grant Number; see Pin
 )
 
-var kindNames = [...]string{
-	Grant: "grant", Renewed: "renewed", Released: "released", Expired: "expired",
-	Sent: "sent", Taken: "taken", Returned: "returned", Removed: "removed",
-	Answered: "answered", Forgot: "forgot", Pinned: "pinned",
-}
-
 // String returns the kind in lower case, for people who look into a log.
-func (k Kind) String() string { return kindNames[k] }
+func (k Kind) String() string { return recordkind.Table[k].Name }
 
 // Effect is one change. The log keeps effects; applying them in the order of
 // their positions gives the state again. There is no time in them.

@@ -5,13 +5,37 @@ import (
 	"errors"
 
 	"weensydb/internal/core/binread"
+	"weensydb/internal/core/recordkind"
 )
 
 // ErrEffect is what ParseEffect returns for bytes that are no effect.
 var ErrEffect = errors.New("lock: malformed effect record")
 
-// An effect as bytes is its kind and those of its fields that the kind has, in
-// this order:
+// Size returns the length of e as bytes.
+func (e *Effect) Size() int {
+	has, n := recordkind.Table[e.Kind].Fields, 1
+	if has&recordkind.Names != 0 {
+		n++
+		for _, name := range e.Names {
+			n += 1 + len(name)
+		}
+	}
+	if has&recordkind.Number != 0 {
+		n += binread.UvarintSize(e.Number)
+	}
+	if has&recordkind.TTL != 0 {
+		n += binread.UvarintSize(uint64(e.TTL))
+	}
+	if has&recordkind.ID != 0 {
+		n += binread.UvarintSize(uint64(len(e.ID))) + len(e.ID)
+	}
+	if has&recordkind.Body != 0 {
+		n += binread.UvarintSize(uint64(len(e.Body))) + len(e.Body)
+	}
+	return n
+}
+
+// AppendTo appends e as bytes to dst. Those are its kind, and the fields that the kind has, in this order:
 //
 //	kind     1
 //	names    count 1, and for each its length 1, bytes
@@ -19,74 +43,25 @@ var ErrEffect = errors.New("lock: malformed effect record")
 //	TTL      uvarint   ms
 //	ID       length uvarint, bytes
 //	body     length uvarint, bytes
-type field uint8
-
-const (
-	hasNames field = 1 << iota
-	hasNumber
-	hasTTL
-	hasID
-	hasBody
-)
-
-var fields = [...]field{
-	Grant:    hasNames | hasTTL | hasID,
-	Renewed:  hasNames | hasNumber | hasTTL,
-	Released: hasNames | hasNumber,
-	Expired:  hasNames | hasNumber,
-	Sent:     hasNames | hasID | hasBody,
-	Taken:    hasNames | hasNumber | hasTTL,
-	Returned: hasNames | hasNumber,
-	Removed:  hasNames | hasNumber,
-	Answered: hasNumber | hasID,
-	Forgot:   hasNumber,
-	Pinned:   hasNames | hasNumber,
-}
-
-// Size returns the length of e as bytes.
-func (e *Effect) Size() int {
-	has, n := fields[e.Kind], 1
-	if has&hasNames != 0 {
-		n++
-		for _, name := range e.Names {
-			n += 1 + len(name)
-		}
-	}
-	if has&hasNumber != 0 {
-		n += binread.UvarintSize(e.Number)
-	}
-	if has&hasTTL != 0 {
-		n += binread.UvarintSize(uint64(e.TTL))
-	}
-	if has&hasID != 0 {
-		n += binread.UvarintSize(uint64(len(e.ID))) + len(e.ID)
-	}
-	if has&hasBody != 0 {
-		n += binread.UvarintSize(uint64(len(e.Body))) + len(e.Body)
-	}
-	return n
-}
-
-// AppendTo appends e as bytes to dst.
 func (e *Effect) AppendTo(dst []byte) []byte {
-	has := fields[e.Kind]
+	has := recordkind.Table[e.Kind].Fields
 	dst = append(dst, byte(e.Kind))
-	if has&hasNames != 0 {
+	if has&recordkind.Names != 0 {
 		dst = append(dst, byte(len(e.Names)))
 		for _, name := range e.Names {
 			dst = append(append(dst, byte(len(name))), name...)
 		}
 	}
-	if has&hasNumber != 0 {
+	if has&recordkind.Number != 0 {
 		dst = binary.AppendUvarint(dst, e.Number)
 	}
-	if has&hasTTL != 0 {
+	if has&recordkind.TTL != 0 {
 		dst = binary.AppendUvarint(dst, uint64(e.TTL))
 	}
-	if has&hasID != 0 {
+	if has&recordkind.ID != 0 {
 		dst = append(binary.AppendUvarint(dst, uint64(len(e.ID))), e.ID...)
 	}
-	if has&hasBody != 0 {
+	if has&recordkind.Body != 0 {
 		dst = append(binary.AppendUvarint(dst, uint64(len(e.Body))), e.Body...)
 	}
 	return dst
@@ -97,27 +72,27 @@ func (e *Effect) AppendTo(dst []byte) []byte {
 func ParseEffect(b []byte) (e Effect, rest []byte, err error) {
 	r := binread.Reader{Rest: b}
 	e.Kind = Kind(r.Byte())
-	if int(e.Kind) >= len(fields) || fields[e.Kind] == 0 {
+	if recordkind.Table[e.Kind].Subject != recordkind.Locks {
 		return Effect{}, nil, ErrEffect
 	}
-	has := fields[e.Kind]
-	if has&hasNames != 0 {
+	has := recordkind.Table[e.Kind].Fields
+	if has&recordkind.Names != 0 {
 		e.Names = readNames(&r)
 		r.Bad = r.Bad || len(e.Names) > 1 && e.Kind != Grant
 	}
-	if has&hasNumber != 0 {
+	if has&recordkind.Number != 0 {
 		e.Number = r.Uvarint()
 	}
-	if has&hasTTL != 0 {
+	if has&recordkind.TTL != 0 {
 		ttl := r.Uvarint()
 		r.Bad = r.Bad || ttl == 0 || ttl > MaxTTL
 		e.TTL = int64(ttl)
 	}
-	if has&hasID != 0 {
+	if has&recordkind.ID != 0 {
 		e.ID = string(r.Bytes(r.Uvarint()))
 		r.Bad = r.Bad || e.Kind != Answered && !isWord(e.ID) || e.Kind == Answered && (e.ID == "" || len(e.ID) > maxKey)
 	}
-	if has&hasBody != 0 {
+	if has&recordkind.Body != 0 {
 		e.Body = r.Bytes(r.Uvarint())
 	}
 	if r.Bad {

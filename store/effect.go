@@ -1,11 +1,14 @@
 package store
 
-import "weensydb/lock"
+import (
+	"weensydb/internal/core/recordkind"
+	"weensydb/lock"
+)
 
 // Kind says what an Effect does.
 type Kind uint8
 
-// The kinds of effects.
+// The kinds of effects. Those of package lock are kinds too, and internal/core/recordkind describes all of them.
 const (
 	Put        Kind = iota + 1 // the item is now this
 	Remove                     // the item is gone
@@ -20,7 +23,6 @@ const (
 	Silent                     // what follows in the record moves items between shards, and causes no events
 	Retime                     // the item Key now expires at Item.Expiry, and keeps its value and CAS token
 
-	firstLock      = Kind(lock.Grant) // from here on they are those of package lock
 	removedMessage = Kind(lock.Removed)
 )
 
@@ -69,7 +71,7 @@ func (e *Effect) AppendValue(dst []byte) []byte {
 }
 
 // changesItem reports whether e changes one item.
-func (e *Effect) changesItem() bool { return e.Kind == Put || e.Kind == Remove || e.Kind == Retime }
+func (e *Effect) changesItem() bool { return recordkind.Table[e.Kind].Subject == recordkind.OneItem }
 
 // keepsStub reports whether the value is one that stays on the SSD.
 func (e *Effect) keepsStub() bool { return e.parts[0].blob.onSSD && e.parts[1].len() == 0 }

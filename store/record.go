@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"weensydb/internal/core/binread"
+	"weensydb/internal/core/recordkind"
 )
 
 // RecordKind is the kind of a Record in a log that others share.
@@ -13,16 +14,10 @@ const RecordKind = 1
 // in Unix milliseconds, and its effects. As bytes:
 //
 //	time      uvarint   Unix ms
-//	effect    kind      1
-//	          Put:      marks 1, key, ID uvarint, client flags uvarint if hasFlags,
-//	                    expiry uvarint if hasExpiry, CAS uvarint if ownCAS, value
-//	          Remove:   key
-//	          Retime:   key, expiry uvarint
-//	          FlushAt, ClockReset: expiry uvarint
-//	          FlushIt, Silent: nothing
-//	          Promise, Annotate: key, value
-//	          Hold, Committed, Aborted: key
-//	          others:   as package lock has them
+//	effect    kind 1, and the fields that internal/core/recordkind lists for it
+//	item      marks 1, key, ID uvarint, client flags uvarint if hasFlags,
+//	          expiry if hasExpiry, CAS uvarint if ownCAS, value
+//	expiry    uvarint   Unix ms
 //	key       length 1, bytes
 //	value     length uvarint, bytes
 //
@@ -53,11 +48,9 @@ func (e *Effect) recordSize() int {
 	if e.Lock != nil {
 		return e.Lock.Size()
 	}
-	switch e.loggedKind() {
-	case Retime:
-		return 1 + 1 + len(e.Key) + binread.UvarintSize(uint64(e.Item.Expiry))
-	case Put:
-		n := 1 + 1 + 1 + len(e.Key) + binread.UvarintSize(e.Item.ID)
+	has, n := recordkind.Table[e.loggedKind()].Fields, 1
+	if has == recordkind.Item {
+		n += 1 + 1 + len(e.Key) + binread.UvarintSize(e.Item.ID)
 		if e.Item.Flags != 0 {
 			n += binread.UvarintSize(uint64(e.Item.Flags))
 		}
@@ -69,14 +62,17 @@ func (e *Effect) recordSize() int {
 		}
 		v := e.ValueLen()
 		return n + binread.UvarintSize(uint64(v)) + v
-	case Remove, Hold, Committed, Aborted:
-		return 1 + 1 + len(e.Key)
-	case Promise, Annotate:
-		return 1 + 1 + len(e.Key) + binread.UvarintSize(uint64(e.ValueLen())) + e.ValueLen()
-	case FlushAt, ClockReset:
-		return 1 + binread.UvarintSize(uint64(e.Item.Expiry))
 	}
-	return 1
+	if has&recordkind.Key != 0 {
+		n += 1 + len(e.Key)
+	}
+	if has&recordkind.Expiry != 0 {
+		n += binread.UvarintSize(uint64(e.Item.Expiry))
+	}
+	if has&recordkind.Value != 0 {
+		n += binread.UvarintSize(uint64(e.ValueLen())) + e.ValueLen()
+	}
+	return n
 }
 
 // AppendTo appends r as bytes to dst. The effects of a request may be asked only
@@ -91,18 +87,19 @@ func (r *Record) AppendTo(dst []byte) []byte {
 		}
 		kind := e.loggedKind()
 		dst = append(dst, byte(kind))
-		switch kind {
-		case Retime:
-			dst = binary.AppendUvarint(appendKey(dst, e.Key), uint64(e.Item.Expiry))
-		case Put:
+		has := recordkind.Table[kind].Fields
+		if has == recordkind.Item {
 			dst = e.appendPut(dst)
-		case Remove, Hold, Committed, Aborted:
+			continue
+		}
+		if has&recordkind.Key != 0 {
 			dst = appendKey(dst, e.Key)
-		case Promise, Annotate:
-			dst = binary.AppendUvarint(appendKey(dst, e.Key), uint64(e.ValueLen()))
-			dst = e.AppendValue(dst)
-		case FlushAt, ClockReset:
+		}
+		if has&recordkind.Expiry != 0 {
 			dst = binary.AppendUvarint(dst, uint64(e.Item.Expiry))
+		}
+		if has&recordkind.Value != 0 {
+			dst = e.AppendValue(binary.AppendUvarint(dst, uint64(e.ValueLen())))
 		}
 	}
 	return dst

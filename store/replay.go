@@ -1,6 +1,11 @@
 package store
 
-import "errors"
+import (
+	"errors"
+
+	"weensydb/internal/core/recordkind"
+	"weensydb/lock"
+)
 
 // ErrMemory is what Replay returns if the limit on memory is below what the
 // records leave: it has to be raised.
@@ -28,7 +33,7 @@ func (a *Arena) lack(n int) error {
 
 // Replay makes a record true again that was appended at position. Records are
 // replayed in the order of their positions, before anything else happens. The
-// errors are ErrRecord and ErrMemory.
+// errors are ErrRecord, ErrMemory, and one that names a kind of effect that is out of place.
 func (t *Table) Replay(position uint64, record []byte) error {
 	err := t.replayRecord(position, record, withinLimit, nil)
 	if err == nil {
@@ -49,10 +54,13 @@ const (
 func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replayer) error {
 	r := newReader(record)
 	now := int64(r.Uvarint())
-	n := 0
-	for e := new(Effect); r.More(); n++ {
-		if r.read(e, now); r.Bad {
-			break
+	if !r.More() {
+		return ErrRecord
+	}
+	for e := new(Effect); r.More(); {
+		r.read(e, now)
+		if r.Bad {
+			return ErrRecord
 		}
 		if l != nil && e.changesItem() {
 			if err := l.change(position, e); err != nil {
@@ -65,16 +73,15 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 				return err
 			}
 		}
-		if e.isNote() { // what follows it belongs to it
-			rec, err := ParseRecord(record)
+		if e.isNote() { // The rest of the record belongs to it.
+			rec, err := parseNote(record)
 			if err != nil {
 				return err
 			}
 			if err := t.replayNote(position, &rec, b); err != nil {
 				return err
 			}
-			r.Rest = nil
-			continue
+			break
 		}
 		if e.Kind == ClockReset {
 			t.replayClockReset(position, e.Item.Expiry, now)
@@ -84,15 +91,25 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 			return err
 		}
 	}
-	if r.Bad || n == 0 {
-		return ErrRecord
-	}
 	if l != nil {
 		l.clock = max(l.clock, now)
 		return nil
 	}
 	t.clock.advance(now)
 	return nil
+}
+
+// parseNote parses a record about a prepared transaction, and rejects the kinds that a commit would drop.
+func parseNote(record []byte) (Record, error) {
+	r, err := ParseRecord(record)
+	for i := range r.Effects {
+		switch kind := r.Effects[i].Kind; kind {
+		case Promise, Committed, Aborted, Put, Remove, Hold, Annotate, removedMessage, Kind(lock.Pinned):
+		default:
+			return Record{}, recordkind.UnhandledError(kind)
+		}
+	}
+	return r, err
 }
 
 func (t *Table) replay(position uint64, e *Effect, b bound) error {
@@ -103,21 +120,21 @@ func (t *Table) replay(position uint64, e *Effect, b bound) error {
 }
 
 func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
-	if e.Lock != nil {
+	switch e.Kind {
+	case Put, Remove, Retime:
+		return t.replayItem(position, e, b)
+	case Kind(lock.Grant), Kind(lock.Renewed), Kind(lock.Released), Kind(lock.Expired), Kind(lock.Sent),
+		Kind(lock.Taken), Kind(lock.Returned), Kind(lock.Removed), Kind(lock.Answered), Kind(lock.Forgot):
 		return t.replayLock(position, e.Lock, b)
-	}
-	if e.Kind == Silent {
-		return nil
-	}
-	if e.Kind == Annotate {
+	case Annotate:
 		t.replayAnnotation(e)
-		return nil
-	}
-	if e.Kind == FlushAt || e.Kind == FlushIt {
+	case FlushAt, FlushIt:
 		t.replayFlush(position, e)
-		return nil
+	case Silent: // It matters only to watches.
+	default:
+		return recordkind.UnhandledError(e.Kind)
 	}
-	return t.replayItem(position, e, b)
+	return nil
 }
 
 // Restore puts back an item of a snapshot, as Sink.Item was given it. It may be
@@ -126,16 +143,20 @@ func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
 func (t *Table) Restore(position uint64, record []byte) error {
 	r := newReader(record)
 	now := int64(r.Uvarint())
-	e := r.effect(now)
+	var e Effect
+	r.read(&e, now)
 	switch {
-	case !r.Bad && e.isNote():
+	case r.Bad || !recordkind.Table[e.Kind].InSnapshot:
+		return ErrRecord
+	case e.isNote():
+		if _, err := parseNote(record); err != nil {
+			return err
+		}
 		return t.locks.restoreNote(position, record)
-	case r.Bad || len(r.Rest) > 0:
+	case len(r.Rest) > 0:
 		return ErrRecord
 	case e.Lock != nil:
 		return t.restoreLock(position, e.Lock)
-	case e.Kind != Put && e.Kind != Annotate:
-		return ErrRecord
 	}
 	return t.replay(position, &e, withinLimit)
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 )
@@ -47,17 +48,23 @@ func (t *Table) replayCurrent(now int64, history func(*Table) error) (peak store
 
 // replay is Table.replay for a Table with a selection.
 func (s *selection) replay(t *Table, position uint64, e *Effect) error {
-	if e.Kind == Put {
-		s.puts++
-	}
-	switch {
-	case e.Lock != nil:
+	switch e.Kind {
+	case Put, Remove, Retime:
+		if e.Kind == Put {
+			s.puts++
+		}
+		if s.survey != nil {
+			return s.survey.note(position, e, s.puts)
+		}
+		if e.Kind == Remove || e.Kind == Put && !s.items.has(s.puts) {
+			return nil
+		}
+	case Kind(lock.Grant), Kind(lock.Renewed), Kind(lock.Released), Kind(lock.Expired), Kind(lock.Sent),
+		Kind(lock.Taken), Kind(lock.Returned), Kind(lock.Removed), Kind(lock.Answered), Kind(lock.Forgot):
 		return s.replayLock(t, position, e.Lock)
-	case !e.changesItem():
-	case s.survey != nil:
-		return s.survey.note(position, e, s.puts)
-	case e.Kind == Remove, e.Kind == Put && !s.items.has(s.puts):
-		return nil
+	case FlushAt, FlushIt, Annotate, Silent: // Every reading replays these.
+	default:
+		return recordkind.UnhandledError(e.Kind)
 	}
 	return t.replayEffect(position, e, withinLimit)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"sync"
 	"sync/atomic"
+
+	"weensydb/internal/core/recordkind"
 )
 
 // A Replayer is Table.Replay for a whole log, on several CPUs, and gives the same state. It passes
@@ -97,6 +99,9 @@ func (r *Replayer) Replay(position uint64, record []byte) error {
 // change queues a change to an item. Near the memory limit it applies it at once, after all that are
 // queued, so that ErrMemory is returned for the record that does not fit.
 func (r *Replayer) change(position uint64, e *Effect) error {
+	if e.Kind != Put && e.Kind != Remove && e.Kind != Retime { // The lanes can apply only these.
+		return recordkind.UnhandledError(e.Kind)
+	}
 	size := maxFixed + len(e.Key) + len(e.parts[0].bytes)
 	if r.credit < size {
 		if !r.roomy(size + creditStep) {

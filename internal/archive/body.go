@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
@@ -28,7 +29,8 @@ type Builder struct {
 	renewals int64  // records that only renew leases
 }
 
-// Add appends a record, which must not precede the last one, and counts it in the header.
+// Add appends a record, which must not precede the last one, and counts it in the header. After an error,
+// the counts may include a part of the record.
 func (b *Builder) Add(r Record) error {
 	record, err := store.ParseRecord(r.Data)
 	if err != nil {
@@ -38,6 +40,9 @@ func (b *Builder) Add(r Record) error {
 	if !inOrder || r.Shard < 0 || r.Shard >= maxShards {
 		return fmt.Errorf("the record of shard %d at position %d is out of order", r.Shard, r.Position)
 	}
+	if err := b.countEffects(r, &record); err != nil {
+		return fmt.Errorf("the record at position %d: %w", r.Position, err)
+	}
 	b.body = binary.AppendUvarint(b.body, r.Position-max(b.After, b.last))
 	b.body = binary.AppendUvarint(b.body, uint64(r.Shard))
 	b.body = binary.AppendUvarint(b.body, uint64(len(r.Data)))
@@ -45,15 +50,9 @@ func (b *Builder) Add(r Record) error {
 	b.last = r.Position
 	b.RawSize = int64(len(b.body))
 	b.Records++
-	if !slices.ContainsFunc(record.Effects, func(e store.Effect) bool { return !isRenewal(&e) }) {
-		b.renewals++
-	}
 	b.countTime(r.Shard, record.Now)
-	b.countEffects(r, &record)
 	return nil
 }
-
-func isRenewal(e *store.Effect) bool { return e.Lock != nil && e.Lock.Kind == lock.Renewed }
 
 // OnlyRenews reports whether there are records, and all of them renew leases, which no restore keeps.
 func (b *Builder) OnlyRenews() bool { return b.Records > 0 && b.renewals == b.Records }
@@ -75,8 +74,8 @@ func (b *Builder) countTime(shard int, now int64) {
 	times.Highest = max(times.Highest, now)
 }
 
-func (b *Builder) countEffects(r Record, record *store.Record) {
-	flushes, installs := false, false
+func (b *Builder) countEffects(r Record, record *store.Record) error {
+	flushes, installs, renewals := false, false, 0
 	for i := range record.Effects {
 		switch e := &record.Effects[i]; e.Kind {
 		case store.Put, store.Retime:
@@ -95,16 +94,26 @@ func (b *Builder) countEffects(r Record, record *store.Record) {
 			if len(b.Resets) < maxEvents {
 				b.Resets = append(b.Resets, Reset{From: e.Item.Expiry, To: record.Now, Position: r.Position, Shard: r.Shard})
 			}
+		case store.Kind(lock.Renewed):
+			renewals++
+		default:
+			if err := recordkind.Skip(recordkind.Header, e.Kind); err != nil {
+				return err
+			}
 		}
+	}
+	if renewals == len(record.Effects) {
+		b.renewals++
 	}
 	// Every shard logs an immediate flush together with a catalog. Only the record of shard 0 counts.
 	if !flushes || installs && r.Shard != 0 {
-		return
+		return nil
 	}
 	b.FlushCount++
 	if len(b.Flushes) < maxEvents {
 		b.Flushes = append(b.Flushes, Flush{Time: record.Now, Position: r.Position, Shard: r.Shard, AllSlots: installs})
 	}
+	return nil
 }
 
 // Seal completes the header, and returns the bytes of the segment.

@@ -3,6 +3,7 @@ package watch
 import (
 	"unsafe"
 
+	"weensydb/internal/core/recordkind"
 	"weensydb/store"
 )
 
@@ -12,34 +13,44 @@ type selector struct {
 	exact bool
 }
 
-// selects reports whether e is a change that a watcher of s receives.
-func (s selector) selects(e *store.Effect) bool {
+// KindOf returns the kind of the change that e causes, or 0 if watches ignore e or cannot handle it.
+func KindOf(e *store.Effect) (Kind, error) {
 	switch e.Kind {
-	case store.Put, store.Remove, store.Retime:
-		n := len(s.key)
-		return (len(e.Key) == n || len(e.Key) > n && !s.exact) && string(e.Key[:n]) == s.key
+	case store.Put, store.Retime:
+		return Put, nil
+	case store.Remove:
+		return Delete, nil
 	case store.FlushIt:
-		return true
+		return Flush, nil
 	case store.Annotate:
-		return string(e.Key) == CatalogKey || string(e.Key) == HoldKey
+		return Annotation, nil
 	}
-	return false
+	return 0, recordkind.Skip(recordkind.Watch, e.Kind)
 }
 
-// changeOf copies an effect of the record at a position.
-func changeOf(e *store.Effect, position uint64) Change {
-	if e.Kind == store.FlushIt {
-		return Change{Kind: Flush}
+// selects reports whether e is a change that a watcher of s receives. The caller has checked e with KindOf.
+func (s selector) selects(e *store.Effect) bool {
+	switch kind, _ := KindOf(e); kind {
+	case Put, Delete:
+		n := len(s.key)
+		return (len(e.Key) == n || len(e.Key) > n && !s.exact) && string(e.Key[:n]) == s.key
+	case Annotation:
+		return string(e.Key) == CatalogKey || string(e.Key) == HoldKey
+	default:
+		return kind != 0
 	}
-	if e.Kind == store.Remove {
-		return Change{Kind: Delete, Key: append([]byte(nil), e.Key...)}
+}
+
+// ChangeOf copies an effect of the record at a position. KindOf must have returned a kind for it.
+func ChangeOf(e *store.Effect, position uint64) Change {
+	kind, _ := KindOf(e)
+	if kind == Flush || kind == Delete {
+		return Change{Kind: kind, Key: append([]byte(nil), e.Key...)}
 	}
 	n := len(e.Key)
 	data := e.AppendValue(append(make([]byte, 0, n+e.ValueLen()), e.Key...))
-	c := Change{Kind: Put, Key: data[:n:n], Value: data[n:], Flags: e.Item.Flags, Expiry: e.Item.Expiry, CAS: e.Item.CAS, ID: e.Item.ID}
-	if e.Kind == store.Annotate {
-		c.Kind = Annotation
-	} else if e.FreshCAS {
+	c := Change{Kind: kind, Key: data[:n:n], Value: data[n:], Flags: e.Item.Flags, Expiry: e.Item.Expiry, CAS: e.Item.CAS, ID: e.Item.ID}
+	if e.FreshCAS {
 		c.CAS = position
 	}
 	return c
@@ -47,7 +58,7 @@ func changeOf(e *store.Effect, position uint64) Change {
 
 const changeOverhead = int64(unsafe.Sizeof(Change{}))
 
-// changeSize returns the memory of changeOf(e), in bytes.
+// changeSize returns the memory of ChangeOf(e), in bytes.
 func changeSize(e *store.Effect) int64 {
 	if e.Kind != store.Put && e.Kind != store.Annotate {
 		return changeOverhead + int64(len(e.Key))
@@ -83,7 +94,7 @@ func (s selector) eventOf(effects []store.Effect, position uint64) Event {
 	event := Event{Position: position}
 	for i := range effects {
 		if s.selects(&effects[i]) {
-			event.Changes = append(event.Changes, changeOf(&effects[i], position))
+			event.Changes = append(event.Changes, ChangeOf(&effects[i], position))
 		}
 	}
 	return event

@@ -11,6 +11,7 @@
 // All watchers of that key or prefix share the queue, each with a cursor, and an event is released when
 // the last cursor has passed it. Expiry, locks, mailboxes, and prepared transactions before their
 // commit cause no events. Nor do the records that move items between shards, which begin with store.Silent.
+// A kind of effect that KindOf does not handle ends every watch with ErrCompacted.
 //
 // One goroutine waits until the queued events are durable, in every durability mode, and wakes their
 // watchers. It wakes all watchers for a progress event every five seconds, and sooner if the log

@@ -156,21 +156,32 @@ func (h *Hub) dropOldest(t *topic, position uint64) {
 	h.markDirty(t)
 }
 
+// dropAll detaches all cursors before a record that watches cannot handle. Their watchers continue from the
+// log, where they receive the earlier events, and then the error.
+func (h *Hub) dropAll(position uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range h.topics {
+		for len(t.cursors) > 0 {
+			h.dropOldest(t, position)
+		}
+	}
+}
+
 // observe queues the changes of a record. The Table calls it for one record at a time.
 func (h *Hub) observe(position uint64, effects []store.Effect) {
 	root, topics := h.trie.Load(), h.selecting[:0]
 	for i := 0; i < len(effects) && effects[0].Kind != store.Silent; i++ {
 		e := &effects[i]
-		switch e.Kind {
-		case store.Put, store.Remove:
-			if !h.filter.mayMatch(e.Key) {
-				continue
-			}
+		kind, err := KindOf(e)
+		ofItem := kind == Put || kind == Delete
+		switch {
+		case err != nil:
+			h.dropAll(position)
+			continue
+		case ofItem && h.filter.mayMatch(e.Key):
 			h.matches = root.match(e.Key, h.matches[:0])
-		case store.FlushIt, store.Annotate:
-			if !(selector{}).selects(e) {
-				continue
-			}
+		case !ofItem && (selector{}).selects(e):
 			h.matches = root.all(h.matches[:0])
 		default:
 			continue
@@ -213,7 +224,7 @@ func (h *Hub) enqueue(topics []*topic, position uint64, effects []store.Effect) 
 		changes := make([]Change, len(selected))
 		for n, i := range selected {
 			if h.copies[i].Kind == 0 {
-				h.copies[i] = changeOf(&effects[i], position)
+				h.copies[i] = ChangeOf(&effects[i], position)
 			}
 			changes[n] = h.copies[i]
 		}

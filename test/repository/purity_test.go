@@ -24,7 +24,7 @@ import (
 var cores = []string{
 	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/core/binread", "internal/cluster/founding",
 	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network", "lab/internal/faulty",
-	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox", "internal/core/lockstate",
+	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox", "internal/core/lockstate", "internal/core/recordkind",
 }
 
 // pure are the packages of the standard library that bring nothing from outside, but for

@@ -11,6 +11,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/chans"
+	"weensydb/internal/core/recordkind"
 	"weensydb/stable"
 	"weensydb/store"
 	"weensydb/wire"
@@ -105,10 +106,15 @@ func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {
 	info, meta, err := stable.ReadSnapshot(limited, "the backup", 1, func(block []byte) error {
 		return store.Items(block, func(_ uint64, data []byte) error {
 			record, err := store.ParseRecord(data)
-			if err == nil && record.Effects[0].Kind == store.Put {
+			switch {
+			case err != nil:
+				return err
+			case !recordkind.FitsSnapshot(record.Effects[0].Kind, len(record.Effects)):
+				return store.ErrRecord
+			case record.Effects[0].Kind == store.Put:
 				items.Add(1)
 			}
-			return err
+			return nil
 		})
 	})
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/slot"
 	"weensydb/lock"
 	"weensydb/store"
@@ -94,13 +95,17 @@ func (s *state) close() { s.entries.close() }
 
 // load adds a record of a snapshot.
 func (s *state) load(r *record) error {
-	switch e := &r.Effects[0]; e.Kind {
+	e := &r.Effects[0]
+	if !recordkind.FitsSnapshot(e.Kind, len(r.Effects)) {
+		return store.ErrRecord
+	}
+	switch e.Kind {
 	case store.Put, sent:
 		return s.change(r, e)
 	case store.Promise:
 		return s.promise(r)
 	}
-	return nil
+	return recordkind.Skip(recordkind.Archive, e.Kind)
 }
 
 // resume completes the snapshot.
@@ -153,6 +158,8 @@ func (s *state) perform(r *record, at uint64) error {
 			s.flushDue = e.Item.Expiry
 		case store.FlushIt:
 			s.flush(r, catalog != nil)
+		default:
+			err = recordkind.Skip(recordkind.Archive, e.Kind)
 		}
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/core/recordkind"
 	"weensydb/store"
 )
 
@@ -233,15 +234,18 @@ type fingerprint struct {
 	buffer       []byte
 }
 
-// add skips other records. It omits what a move or a restart changes: positions, access times and spare fields.
+// add omits what a move or a restart changes: positions, access times and spare fields.
 func (f *fingerprint) add(r *record) error {
 	b := f.buffer[:0]
-	switch e := &r.Effects[0]; {
-	case e.Kind == sent:
+	switch e := &r.Effects[0]; e.Kind {
+	case sent:
 		b = binary.AppendUvarint(append(b, messageSpace), r.position)
 		b = append(b, e.Lock.Names[0]+" "...)
 		b = append(b, e.Lock.Body...)
-	case e.Kind == store.Put && !expired(e.Item.Expiry, f.ignoredUntil):
+	case store.Put:
+		if expired(e.Item.Expiry, f.ignoredUntil) {
+			return nil
+		}
 		item := store.Effect{Kind: store.Put, Key: e.Key, Item: e.Item}
 		if e.FreshCAS {
 			item.Item.CAS = r.position
@@ -249,7 +253,7 @@ func (f *fingerprint) add(r *record) error {
 		b = (&store.Record{Effects: []store.Effect{item}}).AppendTo(append(b, itemSpace))
 		b = e.AppendValue(b)
 	default:
-		return nil
+		return recordkind.Skip(recordkind.Archive, e.Kind)
 	}
 	f.buffer = b
 	f.count++

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/store"
 )
@@ -43,7 +44,7 @@ func describeChanges(r archive.Record, span timeSpan, prefix []byte, visit func(
 			change = "FLUSH"
 		case e.Kind == store.FlushIt:
 			change = fmt.Sprint("FLUSH on shard ", r.Shard)
-		case !bytes.HasPrefix(e.Key, prefix):
+		case recordkind.Table[e.Kind].Subject == recordkind.OneItem && !bytes.HasPrefix(e.Key, prefix):
 			continue
 		case e.Kind == store.Remove:
 			change = "DELETE " + textio.Name(string(e.Key))
@@ -56,6 +57,9 @@ func describeChanges(r archive.Record, span timeSpan, prefix []byte, visit func(
 				change += fmt.Sprintf("... (%d bytes)", len(value))
 			}
 		default:
+			if err := recordkind.Skip(recordkind.Listing, e.Kind); err != nil {
+				return err
+			}
 			continue
 		}
 		visit(record.Now, fmt.Sprintf("%s %d %s%s\n", archive.TimeText(record.Now), r.Position, change, note))

@@ -10,6 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/core/recordkind"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -62,9 +63,7 @@ func ReadBlock(block []byte, each EachBlock) (items int64, err error) {
 		switch {
 		case err != nil:
 			return err
-		case r.Effects[0].Kind == store.Remove, r.Effects[0].Kind == store.Retime:
-			return store.ErrRecord
-		case r.Effects[0].Kind == store.Put && len(r.Effects) > 1:
+		case !recordkind.FitsSnapshot(r.Effects[0].Kind, len(r.Effects)):
 			return store.ErrRecord
 		case r.Effects[0].Kind == store.Put: // the others are locks, mailboxes and prepared transactions
 			items++

@@ -16,6 +16,7 @@ import (
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/lock"
 	"weensydb/store"
@@ -60,6 +61,8 @@ func (c *contents) note(position uint64, r *store.Record) error {
 		c.answers++
 	case store.Promise:
 		c.prepared++
+	default:
+		return recordkind.Skip(recordkind.Upload, e.Kind)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"weensydb/internal/core/recordkind"
 	"weensydb/store"
 )
 
@@ -52,10 +53,11 @@ func DumpedAll(effects []store.Effect, position uint64) (all []DumpedEffect) {
 }
 
 func dumped(e *store.Effect, position uint64) DumpedEffect {
-	var d DumpedEffect
+	row := &recordkind.Table[e.Kind]
+	d := DumpedEffect{Kind: row.Name}
 	if e.Lock != nil {
 		l := e.Lock
-		d.Kind, d.dumpedLock = l.Kind.String(), &dumpedLock{Names: l.Names, Number: l.Number, TTL: l.TTL, RequestID: l.ID}
+		d.dumpedLock = &dumpedLock{Names: l.Names, Number: l.Number, TTL: l.TTL, RequestID: l.ID}
 		if !isText([]byte(strings.Join(l.Names, " "))) {
 			d.Names = nil
 			for _, name := range l.Names {
@@ -70,38 +72,17 @@ func dumped(e *store.Effect, position uint64) DumpedEffect {
 		}
 		return d
 	}
-	d.Key, d.KeyBase64 = TextOrBytes(e.Key)
-	switch e.Kind {
-	case store.Put:
-		d.Kind, d.dumpedItem = "put", dumpedPut(e, position)
-	case store.Remove:
-		d.Kind = "remove"
-	case store.Retime:
-		d.Kind, d.At = "retime", TimeText(e.Item.Expiry)
-	case store.Promise:
-		d.Kind = "prepared" // what follows in its record has not happened
-		if e.NamesOwners() {
-			d.Kind, d.Key = "owners", nil
-		}
-	case store.Annotate:
-		d.Kind = "annotation"
-	case store.Silent:
-		d.Kind, d.Key = "silent", nil
-	case store.Hold:
-		d.Kind = "held"
-	case store.Committed:
-		d.Kind = "committed"
-	case store.Aborted:
-		d.Kind = "aborted"
-	case store.FlushAt:
-		d.Kind, d.Key = "flush_at", nil
-		if e.Item.Expiry != store.Never {
-			d.At = TimeText(e.Item.Expiry)
-		}
-	case store.ClockReset:
-		d.Kind, d.Key, d.At = "clock_reset", nil, TimeText(e.Item.Expiry)
-	case store.FlushIt:
-		d.Kind, d.Key = "flush", nil
+	if e.NamesOwners() {
+		return DumpedEffect{Kind: "owners"}
+	}
+	if row.Fields&(recordkind.Item|recordkind.Key) != 0 {
+		d.Key, d.KeyBase64 = TextOrBytes(e.Key)
+	}
+	if row.Fields == recordkind.Item {
+		d.dumpedItem = dumpedPut(e, position)
+	}
+	if row.Fields&recordkind.Expiry != 0 && e.Item.Expiry != store.Never {
+		d.At = TimeText(e.Item.Expiry)
 	}
 	return d
 }

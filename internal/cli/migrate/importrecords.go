@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/core/recordkind"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -31,6 +32,8 @@ func (i *importer) record(position uint64, r *store.Record) error {
 		i.tally.count(&i.tally.messages)
 	case store.Promise:
 		i.tally.count(&i.tally.prepared)
+	default:
+		return recordkind.Skip(recordkind.Import, e.Kind)
 	}
 	return nil
 }

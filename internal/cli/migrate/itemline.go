@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/store"
 	"weensydb/wire"
@@ -53,7 +54,7 @@ func (w *LineWriter) Each() (item func(uint64, *store.Record) error, end func() 
 		case e.Kind != store.Put && w.Inspect:
 			return encoder.Encode(otherLine{position, dumped(e, position), DumpedAll(r.Effects[1:], position)})
 		case e.Kind != store.Put:
-			return nil // export is about items
+			return recordkind.Skip(recordkind.Export, e.Kind)
 		}
 		line := itemLine{dumpedItem: *dumpedPut(e, position)}
 		line.Key, line.KeyBase64 = TextOrBytes(e.Key)

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"sort"
@@ -14,27 +13,12 @@ import (
 // observe adds the changes to the record that was just appended.
 func (t *term) observe(position uint64, effects []store.Effect) {
 	r := &t.open[len(t.open)-1]
-	for i := range effects {
-		e := &effects[i]
-		c := watch.Change{Key: bytes.Clone(e.Key), Value: e.AppendValue(nil), CAS: e.Item.CAS}
-		switch e.Kind {
-		case store.Silent:
-			return
-		case store.Put:
-			c.Kind = watch.Put
-		case store.Remove:
-			c.Kind = watch.Delete
-		case store.FlushIt:
-			c.Kind = watch.Flush
-		case store.Annotate:
-			c.Kind = watch.Annotation
-		default:
-			continue
+	for i := 0; i < len(effects) && effects[i].Kind != store.Silent; i++ {
+		kind, err := watch.KindOf(&effects[i])
+		must(err)
+		if kind != 0 {
+			r.Changes = append(r.Changes, watch.ChangeOf(&effects[i], position))
 		}
-		if e.FreshCAS {
-			c.CAS = position
-		}
-		r.Changes = append(r.Changes, c)
 	}
 }
 

@@ -1,0 +1,15 @@
+package archive_test
+
+import (
+	"testing"
+
+	"weensydb/internal/archive"
+	"weensydb/internal/testutil/kindtest"
+	"weensydb/store"
+)
+
+func TestSegmentHeaderHandlesEveryKind(t *testing.T) {
+	kindtest.CheckLog(t, func(_ *testing.T, r *store.Record) error {
+		return new(archive.Builder).Add(archive.Record{Position: 1, Data: r.AppendTo(nil)})
+	})
+}

@@ -1,0 +1,12 @@
+package cluster
+
+import (
+	"testing"
+
+	"weensydb/internal/testutil/kindtest"
+	"weensydb/store"
+)
+
+func TestClusterRestoreHandlesEveryKind(t *testing.T) {
+	kindtest.CheckSnapshot(t, func(_ *testing.T, r *store.Record) error { return new(contents).note(1, r) })
+}

@@ -1,0 +1,26 @@
+package migrate
+
+import (
+	"io"
+	"testing"
+
+	"weensydb/internal/testutil/kindtest"
+	"weensydb/store"
+)
+
+func TestExportHandlesEveryKind(t *testing.T) {
+	kindtest.CheckSnapshot(t, func(_ *testing.T, r *store.Record) error {
+		item, _ := (&LineWriter{Out: io.Discard}).Each()
+		return item(1, r)
+	})
+}
+
+func TestImportHandlesEveryKind(t *testing.T) {
+	kindtest.CheckSnapshot(t, func(_ *testing.T, r *store.Record) error {
+		if r.Effects[0].Kind == store.Put {
+			return nil // An item needs a server, as in the other tests of imports.
+		}
+		i := &importer{tally: new(Tally)}
+		return i.record(1, r)
+	})
+}

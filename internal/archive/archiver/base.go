@@ -11,7 +11,6 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/chans"
-	"weensydb/internal/core/recordkind"
 	"weensydb/stable"
 	"weensydb/store"
 	"weensydb/wire"
@@ -104,18 +103,9 @@ func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {
 	var items atomic.Int64
 	limited := io.MultiReader(stable.LimitSnapshot(backup, maxBlock), backup)
 	info, meta, err := stable.ReadSnapshot(limited, "the backup", 1, func(block []byte) error {
-		return store.Items(block, func(_ uint64, data []byte) error {
-			record, err := store.ParseRecord(data)
-			switch {
-			case err != nil:
-				return err
-			case !recordkind.FitsSnapshot(record.Effects[0].Kind, len(record.Effects)):
-				return store.ErrRecord
-			case record.Effects[0].Kind == store.Put:
-				items.Add(1)
-			}
-			return nil
-		})
+		n, err := archive.ReadBlock(block, func(uint64, *store.Record) error { return nil })
+		items.Add(n)
+		return err
 	})
 	if err != nil {
 		return err

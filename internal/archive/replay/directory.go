@@ -127,7 +127,8 @@ func (d *directory) loadSnapshot(ctx context.Context, s *stable.Snapshot) error 
 	err = s.Blocks(1, func(block []byte) error {
 		done += int64(len(block))
 		d.options.report("reading the snapshot", done, s.Raw)
-		return cmp.Or(ctx.Err(), eachInBlock(block, d.loadRecord))
+		_, err := eachInBlock(block, d.loadRecord)
+		return cmp.Or(ctx.Err(), err)
 	})
 	if errors.Is(err, ErrSharded) {
 		return ErrSharded // without the number of the block

@@ -28,7 +28,10 @@ func TestArchiveReplayHandlesEveryKind(t *testing.T) {
 }
 
 func TestArchiveBaseHandlesEveryKind(t *testing.T) {
-	load := func(t *testing.T, r *store.Record) error { return emptyState(t).load(&record{Record: *r, position: 1}) }
+	load := func(t *testing.T, r *store.Record) error {
+		_, err := eachInBlock(store.AppendItem(nil, 1, r), emptyState(t).load)
+		return err
+	}
 	kindtest.CheckVerifier(t, load)
 	kindtest.CheckRejections(t, load)
 }

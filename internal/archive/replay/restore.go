@@ -259,12 +259,9 @@ func (o *outline) loadBase(
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return eachInBlock(block, func(r *record) error {
-				if r.Effects[0].Kind == store.Put {
-					items++
-				}
-				return load(r)
-			})
+			n, err := eachInBlock(block, load)
+			items += n
+			return err
 		})
 		if _, damaged := errors.AsType[*stable.DamageError](err); damaged {
 			return &archive.DamageError{Name: name, Problem: fmt.Sprintf("is not a valid backup: %v", err)}

@@ -95,17 +95,14 @@ func (s *state) close() { s.entries.close() }
 
 // load adds a record of a snapshot.
 func (s *state) load(r *record) error {
-	e := &r.Effects[0]
-	if !recordkind.FitsSnapshot(e.Kind, len(r.Effects)) {
-		return store.ErrRecord
-	}
-	switch e.Kind {
+	switch e := &r.Effects[0]; e.Kind {
 	case store.Put, sent:
 		return s.change(r, e)
 	case store.Promise:
 		return s.promise(r)
+	default:
+		return recordkind.Skip(recordkind.Archive, e.Kind)
 	}
-	return recordkind.Skip(recordkind.Archive, e.Kind)
 }
 
 // resume completes the snapshot.
@@ -266,14 +263,17 @@ func (s *state) drain(ctx context.Context, progress func(done int), visit func(*
 
 // parseEntry returns the item or the message of a value in the spool.
 func parseEntry(value []byte) (entry *record, err error) {
-	err = eachInBlock(value, func(r *record) error {
+	err = store.Items(value, func(position uint64, data []byte) error {
+		r, err := parseRecord(archive.Record{Position: position, Data: data})
 		switch {
+		case err != nil:
+			return err
 		case r.Effects[0].Kind != store.Retime:
-			entry = r
+			entry = &r
 		case entry == nil:
 			return fmt.Errorf("%w: the touch at position %d has no item", ErrInconsistent, r.position)
 		default:
-			entry.retime(r)
+			entry.retime(&r)
 		}
 		return nil
 	})
@@ -290,14 +290,10 @@ func (r *record) retime(touch *record) {
 	r.position, r.Now = touch.position, touch.Now
 }
 
-// eachInBlock visits the records in a block of a snapshot.
-func eachInBlock(block []byte, visit func(*record) error) error {
-	return store.Items(block, func(position uint64, data []byte) error {
-		r, err := parseRecord(archive.Record{Position: position, Data: data})
-		if err != nil {
-			return err
-		}
-		return visit(&r)
+// eachInBlock visits the records in a block of a snapshot, and counts the items among them.
+func eachInBlock(block []byte, visit func(*record) error) (items int64, err error) {
+	return archive.ReadBlock(block, func(position uint64, r *store.Record) error {
+		return visit(&record{Record: *r, position: position})
 	})
 }
 

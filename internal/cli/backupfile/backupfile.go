@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"weensydb"
+	"weensydb/internal/archive"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/core/recordkind"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -58,18 +58,7 @@ func ReadBlock(block []byte, each EachBlock) (items int64, err error) {
 	if each != nil {
 		item, end = each()
 	}
-	err = store.Items(block, func(position uint64, b []byte) error {
-		r, err := store.ParseRecord(b)
-		switch {
-		case err != nil:
-			return err
-		case !recordkind.FitsSnapshot(r.Effects[0].Kind, len(r.Effects)):
-			return store.ErrRecord
-		case r.Effects[0].Kind == store.Put: // the others are locks, mailboxes and prepared transactions
-			items++
-		}
-		return item(position, &r)
-	})
+	items, err = archive.ReadBlock(block, item)
 	return items, errors.Join(err, end())
 }
 

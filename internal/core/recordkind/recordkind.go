@@ -89,11 +89,6 @@ var Table = [256]Properties{
 	26: {"pinned", Names | Number, Locks, false, Watch | Header | Archive | Listing},
 }
 
-// FitsSnapshot reports whether a snapshot may hold a record of so many effects that begins with a kind.
-func FitsSnapshot[Kind ~uint8](first Kind, effects int) bool {
-	return Table[first].InSnapshot && (effects == 1 || Table[first].Subject == Transaction)
-}
-
 // Skip is for a consumer that has no case for a kind. It returns an UnhandledError unless c ignores the kind.
 func Skip[Kind ~uint8](c Consumers, kind Kind) error {
 	if Table[kind].IgnoredBy&c == 0 {

@@ -65,7 +65,7 @@ func (s *Session) checkRights() {
 	case backend.Permits(s.login.grant, s.dialect, r):
 	case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
 		s.noteDenied()
-		s.tx.fail(s.env.Buffers, wire.ErrDenied)
+		s.tx.fail(&s.account, wire.ErrDenied)
 	default:
 		s.noteDenied()
 		s.refuse(wire.ErrDenied)
@@ -109,6 +109,6 @@ func (s *Session) regrant() {
 	case l.grant == nil:
 		s.ending = true
 	case s.tx != nil:
-		s.tx.fail(s.env.Buffers, wire.ErrDenied)
+		s.tx.fail(&s.account, wire.ErrDenied)
 	}
 }

@@ -31,17 +31,18 @@ type activity interface {
 	// and the session in a way of its own, and reports whether it has. If not, it must do nothing.
 	stop(s *Session, cause stopCause) bool
 
-	// close releases what the activity holds. It is called once, however the activity ends.
+	// close ends the activity's background work and frees its buffers. It is called once, however the
+	// activity ends. Session.endActivity then releases whatever is still charged to heldActivity.
 	close(s *Session)
 
-	// holding returns how many bytes of the buffer budget the activity has. They can be reclaimed with
-	// shed while it waits forInput.
-	holding() int64
+	// shared returns the activity's share of memory that is charged to no session, in bytes.
+	shared() int64
 
 	// stall classifies a wait other than forInput for the buffer budget.
 	stall(s *Session) admission.Stall
 
-	// shed fails the request to free memory, after a stall of the kind StallRequest or StallWait.
+	// shed fails the request to free memory, after a stall of the kind StallRequest or StallWait. An
+	// activity that holds memory while it waits forInput has the former.
 	shed(s *Session)
 }
 
@@ -53,7 +54,7 @@ func (basicActivity) executing() bool                { return true }
 func (basicActivity) leave(*Session)                 {}
 func (basicActivity) stop(*Session, stopCause) bool  { return false }
 func (basicActivity) close(*Session)                 {}
-func (basicActivity) holding() int64                 { return 0 }
+func (basicActivity) shared() int64                  { return 0 }
 func (basicActivity) stall(*Session) admission.Stall { return admission.NotStalled }
 func (basicActivity) shed(*Session)                  {}
 
@@ -83,9 +84,13 @@ func (s *Session) endActivity() {
 		return
 	}
 	s.activity = nil
+	if s.blocked == forTicket {
+		s.account.releaseAfter(heldActivity, s.ticket)
+	}
 	switch s.blocked {
 	case forTicket, forSource, forInput:
 		s.blocked = notBlocked
 	}
 	a.close(s)
+	s.account.release(heldActivity)
 }

@@ -20,13 +20,12 @@ const tickerCost = 1000
 
 func startTicker(s *Session) *ticker {
 	a := new(ticker)
-	s.env.Buffers.budget().Force(tickerCost)
+	s.account.set(heldActivity, tickerCost)
 	s.start(a)
 	return a
 }
 
 func (a *ticker) ready(*Session) bool { return a.ticks > a.sent }
-func (a *ticker) holding() int64      { return tickerCost }
 
 func (a *ticker) step(s *Session) {
 	s.line("TICK")
@@ -36,10 +35,7 @@ func (a *ticker) step(s *Session) {
 	}
 }
 
-func (a *ticker) close(s *Session) {
-	s.env.Buffers.refund(tickerCost)
-	a.closed++
-}
+func (a *ticker) close(*Session) { a.closed++ }
 
 func TestNewActivityNeedsOnlyItsOwnMethods(t *testing.T) {
 	for _, c := range []struct {
@@ -55,8 +51,8 @@ func TestNewActivityNeedsOnlyItsOwnMethods(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newTestSession(newSlowLog())
 			a := startTicker(s)
-			if s.atRest() || s.holding() != tickerCost {
-				t.Errorf("at rest: %t, holding %d bytes", s.atRest(), s.holding())
+			if s.atRest() || s.account.total != tickerCost {
+				t.Errorf("at rest: %t, holding %d bytes", s.atRest(), s.account.total)
 			}
 			wantSent(t, s, "mn\r\n", "", "before a tick")
 			if !s.Waiting() {

@@ -19,7 +19,6 @@ type batch struct {
 	store.Transaction
 	commands []int  // of each request: which one it belongs to, counted from 1
 	keys     []byte // that came as base64
-	cost     int64  // bytes, in the budget of the buffers
 }
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
@@ -54,11 +53,11 @@ func (tx *transaction) commit(s *Session) {
 // newBatch translates what was queued. It returns nil if there is no memory.
 func (tx *transaction) newBatch(s *Session) *batch {
 	cost := int64(max(0, tx.requests*requestCost-smallBuffer))
-	if !s.acquire(cost) {
+	acquired := s.account.acquire(heldBatch, cost)
+	if !acquired {
 		return nil
 	}
 	b := batches.Get().(*batch)
-	b.cost = cost
 	tx.eachQueued(s, func(command int) bool {
 		s.plan(s.routing.origin(s.env, s.now()))
 		for more := true; more; more = s.req.NextKey() {

@@ -38,29 +38,13 @@ func (b *Buffers) Retain(delta int64) { b.budget().Retain(delta) }
 func (b *Buffers) Borrow(n int64) bool { return b.budget().Borrow(n) }
 
 // Repay returns n bytes that were borrowed.
-func (b *Buffers) Repay(n int64) { b.refund(n) }
+func (b *Buffers) Repay(n int64) { b.budget().Refund(n) }
 
-func (b *Buffers) refund(n int64)  { b.budget().Refund(n) }
 func (b *Buffers) contended() bool { return b.budget().Contended() }
 func (b *Buffers) scarce() bool    { return b.budget().Scarce() }
 
 // maxBuffer is the largest buffer: room for an item of the largest kind.
 const maxBuffer = 1 << 30
-
-// lend returns an optional buffer for at least n bytes, or nil if memory is scarce. It always
-// succeeds up to smallBuffer.
-func (b *Buffers) lend(n int) []byte {
-	if n > smallBuffer && (n > maxBuffer || !b.budget().TakeOptional(bufferCost(n))) {
-		return nil
-	}
-	return b.allocate(n)
-}
-
-// force is lend regardless of the limit, for a few KiB or for bytes that are in memory already.
-func (b *Buffers) force(n int) []byte {
-	b.budget().Force(bufferCost(n))
-	return b.allocate(n)
-}
 
 // allocate returns an empty buffer for at least n bytes. The caller has charged bufferCost(n).
 func (b *Buffers) allocate(n int) []byte {
@@ -74,15 +58,15 @@ const poolSlack = 3 << 19
 // spare returns how many bytes free buffers may take.
 func (b *Buffers) spare() int64 { return b.Limit() + poolSlack - b.budget().Used() }
 
-// giveBack takes a buffer that was lent, or nil.
-func (b *Buffers) giveBack(buf []byte) {
+// free recycles and refunds a buffer that no account holds. buf may be nil.
+func (b *Buffers) free(buf []byte) {
 	if cap(buf) == 0 {
 		return
 	}
 	if cap(buf) < smallBuffer || cap(buf)&(cap(buf)-1) != 0 {
 		panic("server: released a buffer that was not borrowed")
 	}
-	b.refund(bufferCost(cap(buf)))
+	b.budget().Refund(bufferCost(cap(buf)))
 	pool.Put(buf)
 }
 

@@ -13,31 +13,28 @@ import (
 type chain struct {
 	windows  []chainedWindow
 	input    int    // bytes of input that they cover
-	charged  int64  // bytes of the buffer budget that they have
 	oldInput []byte // see renewInput
 }
 
 type chainedWindow struct {
 	*window
 	ticket *Ticket
-	input  int   // bytes
-	copied int64 // see routing
+	input  int // bytes
+
+	results, requests int64 // These are its parts of heldChain, in bytes.
 
 	received, forwardStart time.Duration // of the meter, when its requests had arrived
 }
 
-// maxChain limits chain.charged, in bytes. That allows about 30 windows.
+// maxChain limits heldChain, in bytes. That allows about 30 windows.
 const maxChain = 1 << 20
 
 func (c *chain) empty() bool { return len(c.windows) == 0 }
 
-// holding returns how many bytes c has of the buffer budget.
-func (c *chain) holding() int64 { return c.charged + bufferCost(cap(c.oldInput)) }
-
 // endTurn chains the requests that have arrived during the session's wait for a window.
 func (c *chain) endTurn(s *Session) {
 	if !s.usesBuffers() {
-		c.releaseInput(s)
+		c.releaseInput(&s.account)
 		return
 	}
 	current := s.routing.window
@@ -54,7 +51,7 @@ func (c *chain) endTurn(s *Session) {
 	}
 	c.renewInput(s)
 	unsent := s.in.rest()[current.following+c.input:]
-	if len(unsent) > 0 && c.charged+2*highWater <= maxChain {
+	if len(unsent) > 0 && s.account.held[heldChain]+2*highWater <= maxChain {
 		c.extend(s, last, unsent[:min(len(unsent), maxInput)])
 	}
 }
@@ -83,10 +80,12 @@ func (c *chain) extend(s *Session, last *window, unsent []byte) {
 // send chains w, which covers so many bytes of input, to last. It reports whether it has.
 func (c *chain) send(s *Session, last, w *window, input int) bool {
 	w.Allowance = highWater + (w.Count-1)*keyAllowance
-	w.charged = int64(w.Allowance)
-	copied := int64(len(w.Requests.Data))
-	cost := w.charged + copied
-	granted := c.charged+cost <= maxChain && s.env.Buffers.budget().TakeOptional(cost)
+	results, requests := int64(w.Allowance), int64(len(w.Requests.Data))
+	before := s.account.held[heldChain]
+	if before+results+requests > maxChain {
+		return false
+	}
+	granted := s.account.acquireOptional(heldChain, results+requests)
 	if !granted {
 		return false
 	}
@@ -95,12 +94,12 @@ func (c *chain) send(s *Session, last, w *window, input int) bool {
 	ticket.Grant = s.ticket.Grant
 	sent := last.Flight.Chain(&w.Window, ticket)
 	if !sent {
-		s.env.Buffers.refund(cost)
+		s.account.set(heldChain, before)
 		return false
 	}
-	c.windows = append(c.windows, chainedWindow{w, ticket, input, copied, s.meter.received, s.meter.forwardStart})
+	chained := chainedWindow{w, ticket, input, results, requests, s.meter.received, s.meter.forwardStart}
+	c.windows = append(c.windows, chained)
 	c.input += input
-	c.charged += cost
 	return true
 }
 
@@ -109,11 +108,11 @@ func (c *chain) advance(s *Session) {
 	w := c.windows[0]
 	c.windows = slices.Delete(c.windows, 0, 1)
 	c.input -= w.input
-	c.charged -= w.charged + w.copied
-	c.releaseInput(s)
+	s.account.move(heldChain, heldResults, w.results)
+	s.account.move(heldChain, heldRequests, w.requests)
+	c.releaseInput(&s.account)
 	s.ticket = w.ticket
 	s.routing.window = w.window
-	s.routing.copied += w.copied
 	s.meter.received, s.meter.forwardStart = w.received, w.forwardStart
 	s.meter.forwarding.start()
 }
@@ -129,7 +128,7 @@ func (c *chain) discardIfBroken(s *Session, previous *window) {
 func (c *chain) discard(s *Session) {
 	for _, w := range c.windows {
 		s.env.Backend.Abandon(w.ticket)
-		s.env.Buffers.refundAfter(w.ticket, w.charged+w.copied)
+		s.account.releasePartAfter(heldChain, w.results+w.requests, w.ticket)
 	}
 	*c = chain{oldInput: c.oldInput}
 }
@@ -142,16 +141,18 @@ func (c *chain) renewInput(s *Session) {
 	if !worthwhile || c.oldInput != nil || s.env.Buffers.scarce() {
 		return
 	}
-	if fresh := s.env.Buffers.lend(maxInput); fresh != nil {
+	fresh := s.account.lend(heldInput, maxInput)
+	if fresh != nil {
+		s.account.move(heldInput, heldOldInput, bufferCost(cap(in.buf)))
 		c.oldInput = in.buf
 		in.moveTo(fresh)
 	}
 }
 
 // releaseInput gives back the buffer that renewInput has replaced. Its request must be over.
-func (c *chain) releaseInput(s *Session) {
+func (c *chain) releaseInput(a *account) {
 	if c.oldInput != nil {
-		s.env.Buffers.giveBack(c.oldInput)
+		a.giveBack(heldOldInput, c.oldInput)
 		c.oldInput = nil
 	}
 }

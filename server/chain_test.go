@@ -156,8 +156,8 @@ func TestChainOfAStalledClientIsLimitedAndCharged(t *testing.T) {
 	for _, w := range r.windows {
 		allowed += int64(w.Allowance)
 	}
-	if allowed == 0 || allowed > maxChain || c.holding() < allowed || c.holding() != budget.Used() {
-		t.Fatalf("allowances of %d bytes; the session holds %d of %d", allowed, c.holding(), budget.Used())
+	if allowed == 0 || allowed > maxChain || c.account.total < allowed || c.account.total != budget.Used() {
+		t.Fatalf("allowances of %d bytes; the session holds %d of %d", allowed, c.account.total, budget.Used())
 	}
 	r.answer(first, 1)
 	c.Step()
@@ -191,7 +191,7 @@ func TestRequestsThatAreNotChained(t *testing.T) {
 			c := r.connect(t)
 			r.overlap(c, setA, 1)
 			c.env.Buffers.budget().Force(test.used)
-			defer c.env.Buffers.refund(test.used)
+			defer c.env.Buffers.Repay(test.used)
 			c.ask(test.in, "")
 			c.ask(incrA, "")
 			wantNoWindow(t, r)

@@ -125,6 +125,7 @@ func (d *desk) leave(s *Session, m *memory) {
 	} else {
 		s.ticket.SetWake(nil)
 	}
+	s.account.releaseAll()
 	s.wake, s.lastRequest = nil, nil
 	s.login, s.client = nil, nil
 	if len(d.sessions) < deskSessions {
@@ -139,14 +140,14 @@ func (d *desk) lend(s *Session) {
 		return
 	}
 	if s.in.size() == 0 && cap(s.in.buf) < deskSize {
-		if in := d.take(&d.in); in != nil {
-			d.env.Buffers.giveBack(s.in.buf)
+		if in := d.take(&d.in, &s.account, heldInput); in != nil {
+			s.account.giveBack(heldInput, s.in.buf)
 			s.in.buf, s.in.start = in, 0
 		}
 	}
 	s.in.full = s.in.full || cap(s.in.buf) == deskSize // so that Room keeps it
 	if s.out.unsent() == 0 && cap(s.out.buf) < deskSize {
-		if out := d.take(&d.out); out != nil {
+		if out := d.take(&d.out, &s.account, heldOutput); out != nil {
 			s.out.replace(out)
 		}
 	}
@@ -154,11 +155,13 @@ func (d *desk) lend(s *Session) {
 
 // take takes a buffer from the desk, or a new one if memory is not scarce: whoever waits for
 // the log keeps it, and others need some too.
-func (d *desk) take(from *[]byte) []byte {
+func (d *desk) take(from *[]byte, a *account, h holder) []byte {
 	b := *from
 	*from = nil
-	if b == nil && !d.env.Buffers.scarce() {
-		b = d.env.Buffers.lend(deskSize)
+	if b != nil {
+		a.adopt(h, b)
+	} else if !d.env.Buffers.scarce() {
+		b = a.lend(h, deskSize)
 	}
 	return b
 }
@@ -174,7 +177,7 @@ func (d *desk) clear(s *Session) {
 	if rest := s.in.size(); rest == 0 || rest < smallBuffer && cap(s.in.buf) > smallBuffer {
 		old := s.in.buf
 		s.in.moveTo(d.small(rest))
-		d.put(&d.in, old)
+		d.put(&d.in, &s.account, heldInput, old)
 		givenBack := cap(old) > deskSize || cap(old) > smallBuffer && d.in == nil
 		if givenBack {
 			s.forget()
@@ -183,7 +186,7 @@ func (d *desk) clear(s *Session) {
 	if rest := s.out.unsent(); rest == 0 || rest <= smallBuffer && cap(s.out.buf) > smallBuffer {
 		old := s.out.buf
 		s.out.moveTo(d.small(rest))
-		d.put(&d.out, old)
+		d.put(&d.out, &s.account, heldOutput, old)
 		s.res.Value = nil
 	}
 }
@@ -193,22 +196,23 @@ func (d *desk) small(n int) []byte {
 	if n == 0 {
 		return nil
 	}
-	return d.env.Buffers.lend(n)
+	return d.env.Buffers.allocate(n)
 }
 
 // put puts a buffer back where take took it from, if there is none and memory is
 // not scarce.
-func (d *desk) put(to *[]byte, b []byte) {
+func (d *desk) put(to *[]byte, a *account, h holder, b []byte) {
 	if *to == nil && cap(b) == deskSize && !d.env.Buffers.scarce() {
+		a.disown(h, b)
 		*to = b[:0]
 		return
 	}
-	d.env.Buffers.giveBack(b)
+	a.giveBack(h, b)
 }
 
 // close gives back all memory.
 func (d *desk) close() {
-	d.env.Buffers.giveBack(d.in)
-	d.env.Buffers.giveBack(d.out)
+	d.env.Buffers.free(d.in)
+	d.env.Buffers.free(d.out)
 	d.in, d.out, d.sessions = nil, nil, nil
 }

@@ -83,7 +83,7 @@ func (d *dump) step(s *Session) {
 	signs := d.examined / keysPerSign
 	d.advance(&q.Query, len(entries))
 	d.query, d.answered, d.listed = nil, false, 0
-	q.release(s)
+	s.account.release(heldActivity)
 	scans.Put(q)
 	complete := d.bucket >= store.Buckets || d.left == 0
 	switch {
@@ -111,19 +111,6 @@ func isScanning(s *Session) bool {
 func (*dump) leave(s *Session) {
 	s.endActivity()
 	s.sayNotLeader("")
-}
-
-func (d *dump) holding() int64 {
-	if d.query == nil {
-		return 0
-	}
-	return d.query.charged
-}
-
-func (d *dump) close(s *Session) {
-	if d.query != nil {
-		d.query.release(s)
-	}
 }
 
 // newScan returns the query for the next bucket.

@@ -117,6 +117,17 @@ func (r *fakeRouter) answer(w *sentWindow, n int) {
 
 func (w *sentWindow) fail(status store.Status) { w.Deliver(w.ticket, nil, false, status) }
 
+// failAll completes the unanswered windows and the query.
+func (r *fakeRouter) failAll() {
+	for _, w := range r.windows {
+		w.fail(backend.NoLeader)
+	}
+	if r.query != nil {
+		r.query.Complete()
+	}
+	r.windows, r.query = nil, nil
+}
+
 // A fakeTerm is a leadership of the node, whose rounds complete with slowLog.sync.
 type fakeTerm struct {
 	*backend.Term
@@ -197,6 +208,9 @@ func (c *routedClient) ask(in, want string) {
 		more = want == WantTurn || want == WantFlush && !s.Stuck() || s.out.sendable() > 0 || s.blocked == forRequests // that wait ends by itself
 		got += string(s.Output())
 		s.Sent(len(s.Output()))
+	}
+	if err := checkHolders(s); err != nil {
+		c.t.Fatalf("after %.80q: %v", in, err)
 	}
 	if got != want {
 		c.t.Fatalf("after %.80q: got %.200q, want %.200q", in, got, want)

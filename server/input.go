@@ -7,7 +7,7 @@ import (
 
 // input holds the bytes that a client has sent. Parsed requests point into it.
 type input struct {
-	buf   []byte // lent by Buffers
+	buf   []byte // charged to heldInput
 	start int    // buf[start:] is not consumed
 	full  bool   // the last read filled buf, so a larger one would do better
 	eof   bool   // the client sends no more
@@ -36,7 +36,7 @@ func (in *input) oversized() bool {
 // Room returns where input may be read to, after Step wanted some. It is empty if
 // the session cannot take any before it has gone on.
 func (s *Session) Room() []byte {
-	in, b := &s.in, s.env.Buffers
+	in := &s.in
 	switch {
 	case in.eof, s.ending, s.blocked == forMemory, s.backlogged():
 		return nil
@@ -50,13 +50,13 @@ func (s *Session) Room() []byte {
 		s.resetInput()
 	}
 	// While others wait, a pipeline must not carry its buffer from one request to the next.
-	contended := cap(in.buf) > smallBuffer && b.contended()
+	contended := cap(in.buf) > smallBuffer && s.env.Buffers.contended()
 	mustShrink := contended && in.start > 0 && rest <= smallBuffer
 	switch {
 	case cap(in.buf) == 0, mustShrink:
-		s.moveInput(b.lend(rest))
+		s.moveInput(s.account.lend(heldInput, rest))
 	case in.full && cap(in.buf) < maxInput:
-		if larger := b.lend(2 * cap(in.buf)); larger != nil {
+		if larger := s.account.lend(heldInput, 2*cap(in.buf)); larger != nil {
 			s.moveInput(larger)
 		}
 	}
@@ -72,14 +72,14 @@ func (s *Session) Room() []byte {
 
 // resetInput empties a buffer that is consumed. It gives back a large one, since the connection may idle from here on.
 func (s *Session) resetInput() {
-	in, b := &s.in, s.env.Buffers
+	in := &s.in
 	in.buf, in.start = in.buf[:0], 0
 	if cap(in.buf) <= smallBuffer {
 		return
 	}
-	useful := cap(in.buf) <= maxInput && in.full && !b.scarce()
+	useful := cap(in.buf) <= maxInput && in.full && !s.env.Buffers.scarce()
 	if !useful {
-		b.giveBack(in.buf)
+		s.account.giveBack(heldInput, in.buf)
 		in.buf = nil
 		s.forget()
 	}
@@ -89,7 +89,7 @@ func (s *Session) resetInput() {
 func (s *Session) loginRoom() []byte {
 	in := &s.in
 	if cap(in.buf) == 0 {
-		s.moveInput(s.env.Buffers.lend(0))
+		s.moveInput(s.account.lend(heldInput, 0))
 	}
 	in.moveTo(in.buf[:0])
 	return in.buf[in.size():max(in.size(), maxLoginInput)]
@@ -121,10 +121,10 @@ func (s *Session) growInput() {
 	var larger []byte
 	if s.account.credit == 0 {
 		size := cap(s.in.buf)
-		larger = s.env.Buffers.lend(min(max(2*size, s.parser.Need()), 4*size))
+		larger = s.account.lend(heldInput, min(max(2*size, s.parser.Need()), 4*size))
 	}
 	if larger == nil {
-		larger = s.acquireBuffer(s.parser.Need())
+		larger = s.account.acquireBuffer(heldInput, s.parser.Need())
 	}
 	if larger != nil {
 		s.moveInput(larger)
@@ -142,7 +142,7 @@ func (s *Session) moveInput(to []byte) {
 	old := s.in.buf
 	s.in.moveTo(to)
 	s.tx.unlearn()
-	s.env.Buffers.giveBack(old)
+	s.account.giveBack(heldInput, old)
 	if cap(old) > smallBuffer {
 		s.forget()
 	}
@@ -160,7 +160,7 @@ func (s *Session) Received(n int) {
 func (s *Session) preload(data []byte) {
 	s.in.buf, s.in.start = s.in.buf[:0], 0
 	if cap(s.in.buf) < len(data) {
-		s.moveInput(s.env.Buffers.force(len(data)))
+		s.moveInput(s.account.force(heldInput, len(data)))
 	}
 	copy(s.in.space(), data)
 	s.Received(len(data))

@@ -62,14 +62,11 @@ func (l *nameList) step(s *Session) {
 	}
 	l.answered = false
 	q.DropAnswer()
-	q.release(s)
+	s.account.release(heldActivity)
 	if l.last {
 		s.endListing()
 	}
 }
-
-func (l *nameList) holding() int64   { return l.query.charged }
-func (l *nameList) close(s *Session) { l.query.release(s) }
 
 // A preparedList lists the prepared transactions, which it holds in the buffer budget meanwhile.
 type preparedList struct {
@@ -131,7 +128,7 @@ func (l *preparedList) fetch(s *Session) {
 		s.endListing()
 		return
 	}
-	q.chargeAnswer(s)
+	q.chargeAnswer(&s.account)
 	l.rest = q.Prepared
 }
 
@@ -142,6 +139,3 @@ func (l *preparedList) leave(s *Session) {
 		s.sayNotLeader(wire.ErrNotLeader)
 	}
 }
-
-func (l *preparedList) holding() int64   { return l.query.charged }
-func (l *preparedList) close(s *Session) { l.query.release(s) }

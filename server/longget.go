@@ -14,12 +14,11 @@ const pieceSize = 32 << 10
 // another: most clients send the whole line before they read, so early replies could block both sides.
 type longGet struct {
 	basicActivity
-	buffers *Buffers
+	account *account
 
 	head   []byte   // "get " or "gat EXPTIME "
 	pieces [][]byte // checked lines, in borrowed buffers
 	open   []byte   // the piece that is being filled, or nil
-	cost   int64    // of these buffers
 
 	ended   bool // the end of the line has been consumed
 	hasKeys bool
@@ -32,7 +31,7 @@ type longGet struct {
 
 // newLongGet consumes the command of the line at the front of the input.
 func newLongGet(s *Session) *longGet {
-	g := &longGet{buffers: s.env.Buffers}
+	g := &longGet{account: &s.account}
 	s.account.acquired = true
 	command, rest, _ := bytes.Cut(s.in.rest(), []byte(" "))
 	g.head = append(bytes.Clone(command), ' ')
@@ -82,7 +81,7 @@ func (g *longGet) receive(s *Session) {
 		s.ending = true
 	default:
 		if cap(s.in.buf) > maxInput { // the buffer in which the line began
-			s.moveInput(g.buffers.force(s.in.size()))
+			s.moveInput(s.account.force(heldInput, s.in.size()))
 		}
 		s.blocked = forInput
 	}
@@ -90,23 +89,14 @@ func (g *longGet) receive(s *Session) {
 
 // openPiece opens a piece, unless memory is scarce and an earlier one can be freed.
 func (g *longGet) openPiece() {
-	size := pieceSize
-	taken := g.buffers.budget().Take(bufferCost(size))
-	if !taken {
+	buf := g.account.tryBuffer(heldActivity, pieceSize)
+	if buf == nil {
 		if len(g.pieces) > 0 {
 			return
 		}
-		size = smallBuffer
+		buf = g.account.lend(heldActivity, smallBuffer)
 	}
-	g.open = append(g.buffers.allocate(size), g.head...)
-	g.cost += bufferCost(size)
-}
-
-func (g *longGet) releasePiece(piece []byte) {
-	if piece != nil {
-		g.cost -= bufferCost(cap(piece))
-		g.buffers.giveBack(piece)
-	}
+	g.open = append(buf, g.head...)
 }
 
 // takeKeys moves whole keys from the input to the open piece, or discards them after a failure. It
@@ -151,7 +141,7 @@ func (g *longGet) closePiece(s *Session, line []byte) {
 	g.open = nil
 	keys := bytes.TrimSuffix(line[len(g.head):len(line)-1], []byte("\r"))
 	if len(bytes.TrimLeft(keys, " ")) == 0 {
-		g.releasePiece(line)
+		g.account.giveBack(heldActivity, line)
 		return
 	}
 	g.pieces = append(g.pieces, line)
@@ -190,7 +180,7 @@ func (g *longGet) runPiece(s *Session) {
 // endPiece frees the piece that has been executed.
 func (g *longGet) endPiece(s *Session) {
 	s.forget()
-	g.releasePiece(g.pieces[0])
+	g.account.giveBack(heldActivity, g.pieces[0])
 	g.pieces[0] = nil
 	g.pieces = g.pieces[1:]
 	g.running = false
@@ -202,7 +192,7 @@ func (g *longGet) endPiece(s *Session) {
 // fail frees the pieces. No request may point into them.
 func (g *longGet) fail(err string) {
 	for _, piece := range append(g.pieces, g.open) {
-		g.releasePiece(piece)
+		g.account.giveBack(heldActivity, piece)
 	}
 	g.pieces, g.open = nil, nil
 	g.running = false
@@ -239,6 +229,5 @@ func (g *longGet) leave(s *Session) {
 	}
 }
 
-func (g *longGet) holding() int64 { return g.cost }
 func (g *longGet) shed(*Session)  { g.fail(wire.ErrNoMemoryGet) }
 func (g *longGet) close(*Session) { g.fail("") }

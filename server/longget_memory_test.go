@@ -32,8 +32,8 @@ func TestLongGetInterrupted(t *testing.T) {
 	s.env.Buffers.SetLimit(4 << 20)
 	drive(s, line)
 	s.report(true)
-	if err := s.release(); err != nil || s.holding() > maxInput {
-		t.Errorf("after reclaiming: %v, and it holds %d bytes", err, s.holding())
+	if err := s.release(); err != nil || s.account.total > maxInput {
+		t.Errorf("after reclaiming: %v, and it holds %d bytes", err, s.account.total)
 	}
 	if out := drive(s, " k\r\nmn\r\n"); out != wire.ErrNoMemoryGet+"\r\nMN\r\n" {
 		t.Errorf("after reclaiming: %q", out)

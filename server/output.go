@@ -3,8 +3,8 @@ package server
 // output holds the replies that a client has yet to receive. A reply may be sent once its barrier is
 // stable; see marks.go. Offsets of the type uint64 count the bytes since the session was created.
 type output struct {
-	buffers *Buffers
-	buf     []byte // lent by buffers
+	account *account
+	buf     []byte // charged to heldOutput
 	taken   int    // buf[taken:] is not sent
 	base    uint64 // the offset of buf[0]
 	free    uint64 // the offset up to which it may be sent
@@ -48,7 +48,7 @@ func (o *output) grow(n int) bool {
 	fits := need <= cap(o.buf)
 	mostlySent := o.taken >= cap(o.buf)/2
 	if !fits || !mostlySent {
-		if larger := o.buffers.lend(need); larger != nil {
+		if larger := o.account.lend(heldOutput, need); larger != nil {
 			o.replace(larger)
 			return true
 		}
@@ -59,10 +59,10 @@ func (o *output) grow(n int) bool {
 	return fits
 }
 
-// forceRoom is reserve for output that cannot wait; see Buffers.force.
+// forceRoom is reserve for output that cannot wait; see account.force.
 func (o *output) forceRoom(n int) {
 	if !o.reserve(n) {
-		o.replace(o.buffers.force(o.unsent() + n))
+		o.replace(o.account.force(heldOutput, o.unsent()+n))
 		o.flushing = true
 	}
 }
@@ -71,7 +71,7 @@ func (o *output) forceRoom(n int) {
 func (o *output) replace(to []byte) {
 	old := o.buf
 	o.moveTo(to)
-	o.buffers.giveBack(old)
+	o.account.giveBack(heldOutput, old)
 }
 
 // moveTo copies what is not sent to the empty buffer to, which may be the present one, and continues there.
@@ -133,10 +133,10 @@ func (s *Session) Sent(n int) {
 	o.buf, o.taken = o.buf[:0], 0
 	o.flushing = false
 
-	tooLarge := cap(o.buf) > highWater || cap(o.buf) > smallBuffer && o.buffers.scarce()
+	tooLarge := cap(o.buf) > highWater || cap(o.buf) > smallBuffer && s.env.Buffers.scarce()
 	reserved := s.blocked == forResult && !s.mayWaitLong() // for that result
 	if tooLarge && !reserved {
-		o.buffers.giveBack(o.buf)
+		o.account.giveBack(heldOutput, o.buf)
 		o.buf = nil
 		s.res.Value = nil // as in forget, but a pending request continues
 	}
@@ -152,7 +152,7 @@ func (s *Session) require(n int) bool {
 		s.account.missing = max(1, bufferCost(n)) // in case the output is sent before postpone is called
 		return false
 	}
-	larger := s.acquireBuffer(n)
+	larger := s.account.acquireBuffer(heldOutput, n)
 	if larger != nil {
 		s.out.replace(larger)
 	}

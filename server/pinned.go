@@ -12,7 +12,6 @@ type stream struct {
 	parts [][]byte // not sent yet
 	left  int      // bytes in parts
 	size  int      // bytes of the value
-	cost  int64    // bytes charged for the list of parts
 }
 
 const (
@@ -27,13 +26,12 @@ const (
 )
 
 // mayStream is store.Result.Stream. It is called with a lock of the database held.
-func (s *Session) mayStream(n int) bool {
+func (b *Buffers) mayStream(n int) bool {
 	if n < minStream {
 		return false
 	}
-	b := s.env.Buffers.budget()
-	canRetain := b.Retained() <= b.Limit()/2
-	canList := n <= freeStream || b.Used() < b.Limit()
+	canRetain := b.budget().Retained() <= b.Limit()/2
+	canList := n <= freeStream || b.budget().Used() < b.Limit()
 	return canRetain && canList
 }
 
@@ -44,8 +42,7 @@ func (s *Session) beginStream() {
 	o.flushing = true
 	s.client.pin(true)
 	if n > freeStream {
-		o.stream.cost = int64(n / partsShare)
-		o.buffers.budget().Force(o.stream.cost)
+		s.account.set(heldStream, int64(n/partsShare))
 	}
 }
 
@@ -53,8 +50,8 @@ func (s *Session) beginStream() {
 func (s *Session) endStream() {
 	s.res.Pinned.Unpin()
 	s.client.pin(false)
-	if s.out.stream.cost > 0 {
-		s.env.Buffers.refund(s.out.stream.cost)
+	if s.account.held[heldStream] > 0 {
+		s.account.release(heldStream)
 		s.res.Pinned = store.Pinned{}
 	}
 	s.out.stream = stream{}

@@ -13,17 +13,19 @@ type query struct {
 	backend.Query
 	submitted bool // the backend has it, or has completed the session's ticket for it
 	whole     bool // it is the only one for its reply, so no part of that has been sent
-
-	charged int64 // bytes of the buffer budget, for the answer to a listing
 }
 
 // ask submits q, and reports whether it has its answer. Otherwise the step must return. It is repeated
 // when there is memory or the answer has come, and then calls ask again. If q fails, ask ends the activity.
-// The activity calls release when it has used the answer to a listing, and in close.
+// The answer to a listing is charged to heldActivity, which the activity releases before it asks again.
 func (q *query) ask(s *Session) (answered bool) {
 	if !q.submitted {
-		if q.Lists() && !q.acquire(s) {
-			return false
+		if q.Lists() {
+			acquired := s.account.acquireUpTo(heldActivity, int64(q.Allow()))
+			if !acquired {
+				s.postpone()
+				return false
+			}
 		}
 		s.ticket.Reset()
 		done := s.db().Query(&q.Query, s.ticket)
@@ -35,7 +37,7 @@ func (q *query) ask(s *Session) (answered bool) {
 	}
 	q.submitted = false
 	if errors.Is(q.Err, backend.ErrAllowance) {
-		q.release(s)
+		s.account.release(heldActivity)
 		s.efforts = 0 // the backend has looked at all of it
 		return false
 	}
@@ -46,38 +48,15 @@ func (q *query) ask(s *Session) (answered bool) {
 		return false
 	}
 	if q.Lists() {
-		q.chargeAnswer(s)
+		q.chargeAnswer(&s.account)
 	}
 	return true
 }
 
 // chargeAnswer replaces the charge for the allowance by one for the answer. That is larger if it exceeds
 // the whole budget, or if a leader of release 0.3.0 has ignored the allowance.
-func (q *query) chargeAnswer(s *Session) {
-	size := int64(max(0, q.AnswerBytes()-smallBuffer))
-	s.env.Buffers.refund(q.charged - size)
-	q.charged = size
-}
-
-// acquire gets the memory for the answer, or else postpones the session.
-func (q *query) acquire(s *Session) (ok bool) {
-	acquired, ok := s.acquireUpTo(int64(q.Allow()))
-	if ok {
-		q.charged = acquired
-	} else {
-		s.postpone()
-	}
-	return ok
-}
-
-// release refunds the memory for the answer. If the backend still has q, that happens when it has finished.
-func (q *query) release(s *Session) {
-	if q.submitted {
-		s.env.Buffers.refundAfter(s.ticket, q.charged)
-	} else {
-		s.env.Buffers.refund(q.charged)
-	}
-	q.charged = 0
+func (q *query) chargeAnswer(a *account) {
+	a.set(heldActivity, int64(max(0, q.AnswerBytes()-smallBuffer)))
 }
 
 // fail reports the error of q.
@@ -114,9 +93,6 @@ type singleQuery struct {
 func (s *Session) query(q backend.Query, reply func(q *backend.Query)) {
 	s.start(&singleQuery{query: query{Query: q, whole: true}, reply: reply})
 }
-
-func (a *singleQuery) holding() int64   { return a.query.charged }
-func (a *singleQuery) close(s *Session) { a.query.release(s) }
 
 func (a *singleQuery) step(s *Session) {
 	answered := a.query.ask(s)

@@ -16,7 +16,6 @@ type routing struct {
 	delayed  bool          // a window has waited for a leader since the input was last empty
 	shed     bool          // the wait of op has been given up to free memory
 	window   *window       // from when it is sent until its last result is used; otherwise nil
-	copied   int64         // bytes of the buffer budget, for the Router's copy of the requests
 	chain    chain         // the windows that were sent after window
 
 	gathering  gathering
@@ -151,7 +150,7 @@ func (r *routing) send(s *Session) reason {
 	if s.tx != nil || !windowed(s.req.Op) || skippedInWindow {
 		done := s.env.router.Execute(&s.op, &s.res, s.ticket)
 		if done {
-			r.refundCopy(s)
+			s.account.release(heldRequests)
 		}
 		return resultOrWait(done)
 	}
@@ -161,7 +160,7 @@ func (r *routing) send(s *Session) reason {
 		r.gatherWait = r.gathering.wait(s, r.window.Count)
 		if r.gatherWait != nil {
 			r.endWindow(s)
-			r.refundCopy(s)
+			s.account.release(heldRequests)
 			return forRequests
 		}
 	}
@@ -180,26 +179,13 @@ func (r *routing) acquire(s *Session) bool {
 	if size <= smallBuffer {
 		return true
 	}
-	acquired, ok := s.acquireUpTo(int64(size))
-	if ok {
-		r.copied = acquired
-	}
-	return ok
+	return s.account.acquireUpTo(heldRequests, int64(size))
 }
-
-func (r *routing) refundCopy(s *Session) {
-	s.env.Buffers.refund(r.copied)
-	r.copied = 0
-}
-
-// holding returns how many bytes r has of the buffer budget.
-func (r *routing) holding() int64 { return r.copied + r.window.holding() + r.chain.holding() }
 
 // cancel drops the windows of a session that will execute nothing more. What the Router still has stays
 // charged until it has finished.
 func (r *routing) cancel(s *Session) {
-	s.env.Buffers.refundAfter(s.ticket, r.copied)
-	r.copied = 0
+	s.account.releaseAfter(heldRequests, s.ticket)
 	r.chain.discard(s)
 	r.endWindow(s)
 }
@@ -237,9 +223,9 @@ func (r *routing) awaitRound(s *Session) reason {
 func (r *routing) noteResult(s *Session) {
 	r.delayed = r.delayed || s.ticket.Delayed
 	r.shed = false
-	r.refundCopy(s)
+	s.account.release(heldRequests)
 	if r.window != nil {
-		r.window.chargeResults(s.env.Buffers)
+		s.account.set(heldResults, int64(max(0, r.window.Left()-smallBuffer)))
 		r.chain.discardIfBroken(s, r.window)
 	}
 }
@@ -274,7 +260,7 @@ func (r *routing) endWindow(s *Session) {
 	}
 	r.window = nil
 	r.chain.discardIfBroken(s, w)
-	s.env.Buffers.refund(w.charged)
+	s.account.release(heldResults)
 	if s.blocked != forResult { // otherwise the Router may still have it
 		w.recycle()
 		s.res.Value = nil

@@ -102,9 +102,10 @@ type Session struct {
 func newSession(d wire.Dialect, e *env, wake func()) *Session {
 	s := &Session{dialect: d, env: e, wake: wake, ticket: NewTicket(wake), lastRequest: new(atomic.Int64)}
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize, LongGets: true}
-	s.out.buffers = e.Buffers
+	s.account.buffers = e.Buffers
+	s.out.account = &s.account
 	s.meter = e.stats.newMeter()
-	s.res.Room, s.res.Stream = s.room, s.mayStream
+	s.res.Room, s.res.Stream = s.room, e.Buffers.mayStream
 	return s
 }
 
@@ -116,10 +117,11 @@ func (s *Session) Close() {
 		s.endTransaction()
 	}
 	s.endStream()
-	s.routing.chain.releaseInput(s)
-	s.env.Buffers.giveBack(s.in.buf)
-	s.env.Buffers.giveBack(s.out.buf)
+	s.routing.chain.releaseInput(&s.account)
+	s.account.giveBack(heldInput, s.in.buf)
+	s.account.giveBack(heldOutput, s.out.buf)
 	s.in.buf, s.out.buf = nil, nil
+	s.account.releaseAll()
 }
 
 // cancelWork ends the wait, the activity and the window of a session that will execute nothing more.
@@ -130,7 +132,7 @@ func (s *Session) cancelWork() {
 	s.login.cancelAttempt()
 	s.endActivity()
 	s.routing.cancel(s)
-	s.account.dropClaim(s.env.Buffers)
+	s.account.dropClaim(false)
 	s.pending = false
 	if s.blocked != forResult {
 		s.blocked = notBlocked
@@ -233,7 +235,7 @@ func (s *Session) endTurn() {
 		s.client.ended.Store(true)
 	}
 	s.tx.unlearn() // the input may move now
-	s.account.refundCredit(s.env.Buffers)
+	s.account.endTurn()
 	if s.env.router != nil {
 		s.routing.leaveTerm(s)
 	}

@@ -187,6 +187,9 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 		if err := w.checkSent(int(s.out.base) + s.out.taken); err != nil {
 			return "", err
 		}
+		if err := checkHolders(s); err != nil {
+			return "", err
+		}
 		switch {
 		case want == WantClose:
 			s.Close()

@@ -33,7 +33,7 @@ func TestDripIsNoProgress(t *testing.T) {
 func TestRetainedValuesStopNewStreams(t *testing.T) {
 	s := newTestSession(newSlowLog())
 	s.env.Buffers.Retain(2 * s.env.Buffers.Limit())
-	if !s.acquire(4<<10) || s.mayStream(minStream) {
+	if !s.account.acquire(heldActivity, 4<<10) || s.env.Buffers.mayStream(minStream) {
 		t.Error("want small requests admitted, and no new stream")
 	}
 }
@@ -46,8 +46,8 @@ func TestUnusedSpaceRefusesNoReply(t *testing.T) {
 		s := newTestSession(newSlowLog())
 		b := s.env.Buffers
 		b.SetLimit(limit)
-		s.moveInput(b.force(item))
-		s.out.replace(b.force(32 << 10))
+		s.moveInput(s.account.force(heldInput, item))
+		s.out.replace(s.account.force(heldOutput, 32<<10))
 		if s.require(reply) {
 			t.Fatalf("%d bytes are free", reply)
 		}

@@ -90,7 +90,7 @@ func (r *snapshotReply) stall(s *Session) admission.Stall {
 	switch {
 	case !r.transfer.queued.Load():
 		return admission.NotStalled
-	case s.holdsLittle(0):
+	case s.account.holdsLittle(s.in.size()):
 		return admission.StallQueued
 	}
 	return admission.StallWait

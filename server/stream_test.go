@@ -29,8 +29,8 @@ func TestStream(t *testing.T) {
 	for _, n := range []int{0, 1, len(head), len(head) + 1, len(head) + 8000, len(head) + 8192, 20_000, len(head) + len(value), len(want) - 1, len(want)} {
 		drive(writer, fmt.Sprintf(set, value))
 		s.Received(copy(s.Room(), "get k\r\n"))
-		if w := s.Step(); w != WantFlush || s.holding() != 0 || s.out.sendable() != len(want) {
-			t.Fatalf("wants %v, holds %d bytes, has %d bytes of output", w, s.holding(), s.out.sendable())
+		if w := s.Step(); w != WantFlush || s.account.total != 0 || s.out.sendable() != len(want) {
+			t.Fatalf("wants %v, holds %d bytes, has %d bytes of output", w, s.account.total, s.out.sendable())
 		}
 		s.Sent(n)
 		drive(writer, fmt.Sprintf(set, strings.Repeat("x", len(value))))

@@ -14,7 +14,7 @@ import (
 // If a request has doomed it they are forgotten.
 type transaction struct {
 	began    uint64         // where its replies begin; an offset as in output
-	queue    []byte         // lent by Buffers
+	queue    []byte         // charged to heldQueue
 	dialects []wire.Dialect // of each command in queue
 	name     string         // of one that is to be prepared
 	id       string         // the request ID of commit_once
@@ -39,12 +39,12 @@ func (s *Session) beginTransaction() {
 // endTransaction forgets the transaction.
 func (s *Session) endTransaction() {
 	tx := s.tx
-	if b := tx.batch; b != nil {
-		s.env.Buffers.refund(b.cost)
-		b.free()
+	if tx.batch != nil {
+		s.account.release(heldBatch)
+		tx.batch.free()
 	}
 	if tx.large() {
-		s.env.Buffers.giveBack(tx.queue)
+		s.account.giveBack(heldQueue, tx.queue)
 		tx.queue = nil
 	}
 	tx.unlearn()
@@ -92,7 +92,7 @@ func (tx *transaction) handle(s *Session, sent []byte) bool {
 func (tx *transaction) finish(s *Session) {
 	tx.name, tx.id = string(s.req.Key), string(s.req.Arg)
 	if tx.id != "" && s.env.Cache {
-		tx.failAt(s.env.Buffers, 1, wire.ErrOnceNoLog)
+		tx.failAt(&s.account, 1, wire.ErrOnceNoLog)
 	}
 	if tx.failed == 0 {
 		tx.commit(s)
@@ -121,7 +121,7 @@ func (tx *transaction) add(s *Session, sent []byte) (answered bool) {
 	}
 	tx.commands++
 	if reason != "" {
-		tx.fail(s.env.Buffers, reason)
+		tx.fail(&s.account, reason)
 	}
 	s.line(cmp.Or(reason, "QUEUED"))
 	return true
@@ -154,12 +154,12 @@ func (tx *transaction) check(r *wire.Request, keys, size int) (reason string) {
 // enqueue appends a request to the queue. If it lacks the memory, the caller tries again after postpone.
 func (tx *transaction) enqueue(s *Session, sent []byte, keys int) bool {
 	if need := len(tx.queue) + len(sent); need > cap(tx.queue) {
-		larger := s.acquireBuffer(need)
+		larger := s.account.acquireBuffer(heldQueue, need)
 		if larger == nil {
 			return false
 		}
 		larger = append(larger, tx.queue...)
-		s.env.Buffers.giveBack(tx.queue)
+		s.account.giveBack(heldQueue, tx.queue)
 		tx.queue = larger
 	}
 	tx.queue = append(tx.queue, sent...)
@@ -169,25 +169,13 @@ func (tx *transaction) enqueue(s *Session, sent []byte, keys int) bool {
 }
 
 // fail is failAt for the latest command.
-func (tx *transaction) fail(b *Buffers, reason string) { tx.failAt(b, max(1, tx.commands), reason) }
+func (tx *transaction) fail(a *account, reason string) { tx.failAt(a, max(1, tx.commands), reason) }
 
 // failAt discards the queued commands. Commit then reports the first failure.
-func (tx *transaction) failAt(b *Buffers, command int, reason string) {
+func (tx *transaction) failAt(a *account, command int, reason string) {
 	if tx.failed == 0 {
 		tx.failed, tx.reason = command, reason
 	}
-	b.giveBack(tx.queue)
+	a.giveBack(heldQueue, tx.queue)
 	tx.queue, tx.dialects = nil, nil
-}
-
-// holding returns how many bytes tx, which may be nil, has of the buffer budget.
-func (tx *transaction) holding() int64 {
-	if tx == nil {
-		return 0
-	}
-	n := bufferCost(cap(tx.queue))
-	if tx.batch != nil {
-		n += tx.batch.cost
-	}
-	return n
 }

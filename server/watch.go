@@ -152,13 +152,13 @@ func (w *watcher) load(s *Session, event *watch.Event) bool {
 	}
 	if w.loan == nil {
 		w.retry = time.Time{}
-		acquired, ok := s.acquireUpTo(event.Missing())
-		if !ok {
+		acquired := s.account.acquireUpTo(heldActivity, event.Missing())
+		if !acquired {
 			s.postpone()
 			return false
 		}
 		w.loan = event.Load(s.wake)
-		s.env.Buffers.refund(acquired) // the loan has charged it
+		s.account.release(heldActivity) // The loan has charged the same memory.
 	}
 	if !w.loan.Ready() {
 		return false
@@ -340,7 +340,7 @@ func (w *watcher) stop(s *Session, cause stopCause) bool {
 	return w.open
 }
 
-func (w *watcher) holding() int64 { return w.loan.Share() }
+func (w *watcher) shared() int64 { return w.loan.Share() }
 
 func (w *watcher) close(s *Session) {
 	w.feed.cancel()

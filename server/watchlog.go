@@ -59,7 +59,6 @@ type logWatcher struct {
 	reading *background // or nil
 	page    logpage.Page
 	rest    []byte // of the page whose first line is in the output; nil between pages
-	charged int64  // bytes of the buffer budget, for the page
 	paused  atomic.Bool
 }
 
@@ -110,12 +109,11 @@ func (w *logWatcher) read(s *Session) {
 	if !w.sent.IsZero() {
 		q.Limit = max(w.need, int(min(logPageBytes, s.env.Buffers.Limit()/logPageShare)))
 	}
-	acquired, ok := s.acquireUpTo(2 * int64(q.Limit)) // a merge copies the page
-	if !ok {
+	acquired := s.account.acquireUpTo(heldActivity, 2*int64(q.Limit)) // A merge copies the page.
+	if !acquired {
 		s.postpone()
 		return
 	}
-	w.charged = acquired
 	db := s.env.Backend
 	w.reading = startBackground(s, func(ctx context.Context) (err error) {
 		w.page, err = db.ReadLog(ctx, q)
@@ -141,7 +139,7 @@ func (w *logWatcher) receive(s *Session) {
 		w.endPage(s)
 		return
 	}
-	w.keep(s, int64(cap(page.Data)))
+	s.account.set(heldActivity, min(int64(cap(page.Data)), s.account.held[heldActivity]))
 	proof := base64.RawURLEncoding.EncodeToString(page.Cursor.Proof())
 	longLine(s, fmt.Sprintf("PAGE %d %d %s", page.Cursor.Position, len(page.Data), proof))
 	w.sent, w.rest = time.Now(), page.Data
@@ -156,13 +154,6 @@ func (w *logWatcher) pause(wake func()) {
 		w.paused.Store(false)
 		wake()
 	})
-}
-
-// keep refunds all but so many bytes.
-func (w *logWatcher) keep(s *Session, bytes int64) {
-	bytes = min(bytes, w.charged)
-	s.env.Buffers.refund(w.charged - bytes)
-	w.charged = bytes
 }
 
 // putData puts as much of the page into the output as fits.
@@ -181,7 +172,7 @@ func (w *logWatcher) putData(s *Session) {
 func (w *logWatcher) endPage(s *Session) {
 	w.rest = nil
 	w.page.Release()
-	w.keep(s, 0)
+	s.account.release(heldActivity)
 }
 
 func (w *logWatcher) leave(s *Session) { w.stop(s, stopLeader) }
@@ -202,13 +193,10 @@ func (w *logWatcher) stop(s *Session, cause stopCause) bool {
 	return true
 }
 
-func (w *logWatcher) holding() int64 { return w.charged }
-
 func (w *logWatcher) close(s *Session) {
 	if w.reading != nil {
 		w.reading.cancel()
 	}
-	w.keep(s, 0)
 	if s.client != nil && !s.ending {
 		s.client.watching.Store(false)
 	}

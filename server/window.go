@@ -14,7 +14,6 @@ import (
 // the window when the session reaches it.
 type window struct {
 	backend.Window
-	charged int64 // bytes of the buffer budget, for the results
 
 	following int  // bytes of input that it covers after its first request
 	open      bool // only the end of the input has ended it, so the next window can be chained to it
@@ -49,7 +48,6 @@ func newWindow(s *Session) *window {
 
 func (w *window) recycle() {
 	w.Reset()
-	w.charged = 0
 	w.following = 0
 	w.open = false
 	windows.Put(w)
@@ -135,34 +133,14 @@ func planScouted(s, scout *Session) bool {
 // send passes w to the Router, which completes the session's ticket. The results may fill the spare
 // room of the output, and more if the budget has it.
 func (w *window) send(s *Session) {
-	more := int64(min((w.Count-1)*keyAllowance, maxAllowance))
-	if more > 0 {
-		granted := s.env.Buffers.budget().TakeOptional(more)
-		if granted {
-			w.charged = more
-		}
+	a := &s.account
+	if w.Count > 1 {
+		a.acquireOptional(heldResults, int64(min((w.Count-1)*keyAllowance, maxAllowance)))
 	}
-	w.Allowance = s.out.spare() + int(w.charged)
-	if following := int64(len(w.Requests.Data)-smallBuffer) - s.routing.copied; following > 0 {
-		s.env.Buffers.budget().Force(following) // at most as much as the input buffer
-		s.routing.copied += following
-	}
+	w.Allowance = s.out.spare() + int(a.held[heldResults])
+	copied := int64(len(w.Requests.Data) - smallBuffer) // This is at most as much as the input buffer.
+	a.set(heldRequests, max(copied, a.held[heldRequests]))
 	s.env.router.Send(&w.Window, s.ticket)
-}
-
-// holding returns how many bytes w, which may be nil, has of the buffer budget.
-func (w *window) holding() int64 {
-	if w == nil {
-		return 0
-	}
-	return w.charged
-}
-
-// chargeResults replaces the charge for the allowance by one for the remaining results.
-func (w *window) chargeResults(b *Buffers) {
-	left := int64(max(0, w.Left()-smallBuffer))
-	b.refund(w.charged - left)
-	w.charged = left
 }
 
 // usedUp reports whether there is a window, and it has no further result.

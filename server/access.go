@@ -62,7 +62,7 @@ func (s *Session) checkRights() {
 	case s.blocked == forPassword:
 	case s.login.grant == nil:
 		s.refuseAnonymous()
-	case backend.Permits(s.login.grant, s.dialect, r):
+	case backend.Permits(s.login.grant, s.idle.dialect, r):
 	case r.Op == wire.Prepare && s.tx != nil: // it ends the transaction all the same
 		s.noteDenied()
 		s.tx.fail(&s.account, wire.ErrDenied)
@@ -78,7 +78,7 @@ func (s *Session) permitted() bool {
 		return true
 	}
 	isLogin := s.detectTextLogin()
-	return !isLogin && backend.Permits(s.login.grant, s.dialect, &s.req)
+	return !isLogin && backend.Permits(s.login.grant, s.idle.dialect, &s.req)
 }
 
 // refuse replaces the request by an error reply that has no effect.

@@ -40,10 +40,9 @@ type account struct {
 	missing int64 // The last failed attempt to acquire memory needed this much.
 
 	// The budget uses the claim to queue the session, and to reclaim memory from it when it stalls.
-	claim     *admission.Claim // It is nil until the session waits for memory or stalls.
-	interrupt func()           // It becomes the Interrupt of the claim, and may be nil.
+	claim     *admission.Claim // claim is nil until the session waits for memory or stalls.
+	interrupt func()           // interrupt becomes the Interrupt of the claim, and may be nil.
 	moved     int64            // The client has sent and received this much since it last made progress.
-	proven    uint8            // It counts the large requests that have completed; see admission.Demand.
 	acquired  bool             // A large request is under way.
 	revoked   bool             // Memory has been reclaimed since the session last held none.
 }
@@ -169,7 +168,7 @@ func (a *account) giveBack(h holder, buf []byte) {
 	}
 }
 
-// adopt takes over a buffer from a desk, together with its charge. disown does the opposite.
+// adopt takes over a buffer from a sessionPool, together with its charge. disown does the opposite.
 func (a *account) adopt(h holder, buf []byte)  { a.record(h, int64(cap(buf)-smallBuffer)) }
 func (a *account) disown(h holder, buf []byte) { a.record(h, -int64(cap(buf)-smallBuffer)) }
 
@@ -210,10 +209,10 @@ func (a *account) mustRelease() bool { return a.claim != nil && a.claim.Revoked(
 // A chain does not count, because it takes only memory that is plentiful.
 func (a *account) holdsLittle(input int) bool {
 	needed := a.total - a.held[heldChain] - a.held[heldOldInput]
-	return !a.acquired && input <= smallBuffer && needed <= 3*deskSize
+	return !a.acquired && input <= smallBuffer && needed <= 3*poolBufferSize
 }
 
-// reset is called when the session holds nothing any more. It returns the new value of proven.
+// reset is called when the session holds nothing any more. It returns the new value of idleState.proven.
 func (a *account) reset(proven uint8) uint8 {
 	a.dropClaim(!a.revoked)
 	if a.revoked {

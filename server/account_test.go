@@ -187,7 +187,7 @@ func checkHolders(s *Session) error {
 
 // Only the account and the pool of a loop may change the budget, or Session.Close could not restore it.
 func TestOnlyTheAccountCharges(t *testing.T) {
-	owners := map[string]bool{"account.go": true, "buffer.go": true, "desk.go": true}
+	owners := map[string]bool{"account.go": true, "buffer.go": true, "sessionpool.go": true}
 	charge := regexp.MustCompile(`\.(Take\w*|Force|Refund)\(|uffers\.(Borrow|Repay|allocate|free)\(`)
 	files, err := filepath.Glob("*.go")
 	if err != nil {

@@ -41,8 +41,8 @@ type activity interface {
 	// stall classifies a wait other than forInput for the buffer budget.
 	stall(s *Session) admission.Stall
 
-	// shed fails the request to free memory, after a stall of the kind StallRequest or StallWait. An
-	// activity that holds memory while it waits forInput has the former.
+	// shed fails the request to free memory, after a stall of the kind StallRequest or StallWait. A wait
+	// forInput is a StallRequest if anything is charged to heldActivity.
 	shed(s *Session)
 }
 
@@ -58,7 +58,7 @@ func (basicActivity) shared() int64                  { return 0 }
 func (basicActivity) stall(*Session) admission.Stall { return admission.NotStalled }
 func (basicActivity) shed(*Session)                  {}
 
-// start makes a the session's activity. Its first step follows in the same turn, if efforts are left.
+// start makes a the session's activity. Its first step follows in the same turn, if workLeft allows.
 func (s *Session) start(a activity) {
 	if s.activity != nil {
 		panic("server: a session has started a second activity")
@@ -73,7 +73,7 @@ func (s *Session) stepActivity() {
 	}
 	s.activity.step(s)
 	s.mark(0)
-	s.efforts--
+	s.workLeft--
 }
 
 // endActivity closes the activity, if there is one, and ends its wait. While the ticket is in use,

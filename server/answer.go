@@ -64,15 +64,15 @@ func (s *Session) answer() {
 	case wire.LogStatus:
 		beginLogStatus(s)
 	case wire.NoWait:
-		s.ticket.Impatient = true
+		s.idle.impatient, s.ticket.Impatient = true, true
 		s.line("OK")
 	case wire.ListPrepared:
 		s.beginPrepared()
 	case wire.Help:
 		s.start(helpReply{})
 	case wire.Protocol:
-		s.dialect = wire.Dialect(s.req.Delta)
-		s.parser.Dialect = s.dialect
+		s.idle.dialect = wire.Dialect(s.req.Delta)
+		s.parser.Dialect = s.idle.dialect
 		s.line("OK")
 	case wire.Auth, wire.Mechanisms:
 		s.answerLogin()
@@ -82,7 +82,7 @@ func (s *Session) answer() {
 		}
 		s.ending = true
 	case wire.Hangup:
-		s.env.hangups.log(s.env.Logger, s.lastRequest.Load(), s.dialect, s.req.Err)
+		s.env.hangups.log(s.env.Logger, s.lastRequest.Load(), s.idle.dialect, s.req.Err)
 		s.ending = true
 	}
 	s.mark(0)

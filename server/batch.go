@@ -94,13 +94,13 @@ func (tx *transaction) receipt(s *Session) *store.Receipt {
 	return backend.NewReceipt(s.login.user.Load(), s.login.grant, tx.id, digest.Sum(nil))
 }
 
-// eachQueued makes s.req each queued request in turn, and s.dialect the one in which it
+// eachQueued makes s.req each queued request in turn, and s.idle.dialect the one in which it
 // was sent, until f returns false.
 func (tx *transaction) eachQueued(s *Session, f func(command int) bool) {
-	defer func() { s.dialect = s.parser.Dialect }()
+	defer func() { s.idle.dialect = s.parser.Dialect }()
 	if r := tx.recall; r != nil {
 		for i := range r.n {
-			s.req, s.dialect = r.requests[i], tx.dialects[i]
+			s.req, s.idle.dialect = r.requests[i], tx.dialects[i]
 			if !f(i + 1) {
 				return
 			}
@@ -110,7 +110,7 @@ func (tx *transaction) eachQueued(s *Session, f func(command int) bool) {
 	p := wire.Parser{MaxItemSize: s.env.MaxItemSize}
 	in := tx.queue
 	for i, d := range tx.dialects {
-		s.dialect, p.Dialect = d, d
+		s.idle.dialect, p.Dialect = d, d
 		n, _ := p.Next(in, &s.req)
 		in = in[n:]
 		if !f(i + 1) {
@@ -144,7 +144,7 @@ func (tx *transaction) roomForValues(s *Session, n int) []byte {
 // replies, it is postponed if possible.
 func (tx *transaction) reply(s *Session) {
 	status, out := s.res.Status, &s.out
-	out.newest = max(out.newest, s.res.Position) // for whatever marks a part of the replies
+	s.idle.newest = max(s.idle.newest, s.res.Position) // for whatever marks a part of the replies
 	if status == store.NoRoom {
 		s.pending = s.postpone()
 	}
@@ -161,7 +161,7 @@ func (tx *transaction) reply(s *Session) {
 	default:
 		tx.replyCommitted(s)
 	}
-	if out.unconfirmed() { // the unsent replies since begin wait too, so that one write does for all
+	if s.unconfirmed() { // the unsent replies since begin wait too, so that one write does for all
 		out.free = min(out.free, max(tx.began, out.base+uint64(out.taken)))
 	}
 	s.mark(s.res.Position)

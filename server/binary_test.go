@@ -76,10 +76,10 @@ func TestBinaryOutcomeUnknown(t *testing.T) {
 }
 
 // A session that serves a text client and a binary client in turn keeps their protocols apart.
-func TestBinaryAtTheDesk(t *testing.T) {
-	d := &desk{env: &env{Config: testConfig(newSlowLog())}}
+func TestBinaryInThePool(t *testing.T) {
+	d := &sessionPool{env: &env{Config: testConfig(newSlowLog())}}
 	defer d.close()
-	text, binary := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}, &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
+	text, binary := &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}, &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}
 	for i := range uint32(3) {
 		noop := pk{Op: packet.Noop, Opaque: i}
 		if got := binary.say(packet.Requests(noop)); got != packet.Replies(noop) || binary.session != nil {

@@ -46,12 +46,13 @@ func (s *Session) resume() {
 	ended := s.blocked
 	s.blocked = notBlocked
 	s.meter.forwarding.stop()
-	s.routing.prove()
+	s.routing.prove(s.idle.term)
 	switch ended {
 	case forResult:
 		s.collect()
 	case forRequests:
-		s.routing.endGathering()
+		s.idle.gathering.endWait(s.routing.gatherWait)
+		s.routing.gatherWait = nil
 	case forMemory:
 		s.account.collectGrant()
 	}

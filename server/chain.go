@@ -21,7 +21,7 @@ type chainedWindow struct {
 	ticket *Ticket
 	input  int // bytes
 
-	results, requests int64 // These are its parts of heldChain, in bytes.
+	results, requests int64 // The window accounts for so many bytes of heldChain.
 
 	received, forwardStart time.Duration // of the meter, when its requests had arrived
 }
@@ -90,7 +90,7 @@ func (c *chain) send(s *Session, last, w *window, input int) bool {
 		return false
 	}
 	ticket := NewTicket(s.wake)
-	ticket.Impatient = s.ticket.Impatient
+	ticket.Impatient = s.idle.impatient
 	ticket.Grant = s.ticket.Grant
 	sent := last.Flight.Chain(&w.Window, ticket)
 	if !sent {

@@ -147,7 +147,7 @@ func TestChainOutlastsTheInputBuffer(t *testing.T) {
 func TestChainOfAStalledClientIsLimitedAndCharged(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
-	budget := c.desk.env.Buffers.budget()
+	budget := c.pool.env.Buffers.budget()
 	first := r.overlap(c, setA, 1)
 	for range 200 {
 		c.ask("get a\r\n", "")

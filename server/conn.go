@@ -141,7 +141,7 @@ func (c *conn) cut() {
 	c.wake()
 }
 
-func (c *conn) skipDetection() { c.session.parser.Reset(c.session.dialect, true) }
+func (c *conn) skipDetection() { c.session.parser.Reset(c.session.idle.dialect, true) }
 
 func (c *conn) serve(net.Conn) { go c.run() }
 
@@ -170,7 +170,7 @@ func (c *conn) run() {
 		closeGently(c.nc, lingerTime)
 		return
 	case err == errReclaimed:
-		c.server.env.hangups.log(c.server.env.Logger, c.server.env.now(), c.session.dialect, err.Error())
+		c.server.env.hangups.log(c.server.env.Logger, c.server.env.now(), c.session.idle.dialect, err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.env.Gate.Timeouts.Add(1)
 		c.server.env.Logger.Info("connection closed: timeout", "connection", c.id, "remote", c.remote)

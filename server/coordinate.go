@@ -19,7 +19,7 @@ func (s *Session) planCoordination() {
 	}
 	switch r.Op {
 	case wire.Lock:
-		for name := r.NextName(s.dialect); name != nil; name = r.NextName(s.dialect) {
+		for name := r.NextName(s.idle.dialect); name != nil; name = r.NextName(s.idle.dialect) {
 			c.Names = append(c.Names, string(name))
 		}
 	case wire.Ack, wire.Lease:
@@ -59,8 +59,8 @@ func (s *Session) replyCoordination() (again bool) {
 	c := s.op.Lock
 	morePurging := c.Purge != nil && !c.Purge.Done && s.res.Status == store.OK
 	if morePurging {
-		s.out.newest = max(s.out.newest, s.res.Position)
-		s.out.unanswered = true
+		s.idle.newest = max(s.idle.newest, s.res.Position)
+		s.idle.unanswered = true
 		return true
 	}
 	need := len(c.Answer.Body) + replyRoom

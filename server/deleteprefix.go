@@ -40,7 +40,7 @@ func (s *Session) beginDeletePrefix() {
 		s.errorLine(wire.ErrUnknown)
 		return
 	}
-	d := &prefixDeletion{request: backend.Deletion{Prefix: string(s.req.Arg), Impatient: s.ticket.Impatient}}
+	d := &prefixDeletion{request: backend.Deletion{Prefix: string(s.req.Arg), Impatient: s.idle.impatient}}
 	if s.env.users {
 		d.request.User, d.request.Grant = s.login.user.Load(), s.login.grant
 	}
@@ -67,7 +67,7 @@ func (d *prefixDeletion) step(s *Session) {
 	case s.leaving(), s.routing.abandoned(s):
 		s.noLeader(false)
 		s.endActivity()
-	case s.routing.term != nil && s.out.unconfirmed(): // see awaitsRound
+	case s.idle.term != nil && s.unconfirmed(): // see awaitsRound
 		s.blocked = s.routing.awaitRound(s)
 	default:
 		d.run(s.env.server.Direct(), s.ticket)

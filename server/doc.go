@@ -24,7 +24,7 @@
 //
 // It is independent of its driver. There are two drivers. On Linux, event loops own all sockets (loop_linux.go,
 // round_linux.go, turn_linux.go and sock_linux.go), and the connections of a loop share a session
-// and buffers (desk.go). The portable driver has a goroutine per connection (conn.go). The [Server]
+// and buffers (sessionpool.go). The portable driver has a goroutine per connection (conn.go). The [Server]
 // tracks both kinds of connection through one interface (roster.go).
 //
 // # Limits
@@ -32,7 +32,7 @@
 // Each connection is limited in the length of a request line (wire.MaxLine), the size of a value
 // (MaxItemSize), its unsent replies (highWater plus one value) and its requests per turn. It has
 // request, write and idle timeouts. All connections together are limited in number, and in buffer
-// memory beyond a few KiB each ([Buffers]). Package internal/admission does that accounting.
+// memory beyond a few KiB each ([Buffers]). Each session has an account of its share (account.go).
 //
 // # Locks
 //

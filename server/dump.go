@@ -69,15 +69,15 @@ func (d *dump) step(s *Session) {
 		if !d.answered {
 			return
 		}
-		s.efforts -= q.Examined
+		s.workLeft -= q.Examined
 	}
 	entries := q.Entries[:min(uint64(len(q.Entries)), d.left)]
 	w, now := s.rows(), s.env.now()
 	for ; d.listed < len(entries); d.listed++ {
-		if s.efforts <= 0 || !s.out.takesLine() {
+		if s.workLeft <= 0 || !s.out.takesLine() {
 			return
 		}
-		s.efforts--
+		s.workLeft--
 		s.out.buf = d.appendLine(s.out.buf, w, &entries[d.listed], now)
 	}
 	signs := d.examined / keysPerSign

@@ -24,9 +24,9 @@ func TestEfforts(t *testing.T) {
 		name, request string
 		most          int // that are executed in a turn
 	}{
-		{"small", "get none\r\n", effortsPerTurn},
-		{"keys", "get" + strings.Repeat(" none", 50) + "\r\n", effortsPerTurn/50 + 1},
-		{"list", "locks none\r\n", effortsPerTurn},
+		{"small", "get none\r\n", workPerTurn},
+		{"keys", "get" + strings.Repeat(" none", 50) + "\r\n", workPerTurn/50 + 1},
+		{"list", "locks none\r\n", workPerTurn},
 		{"append", "append big 0 0 1 noreply\r\nx\r\n", 2},
 		{"touch", "touch big 100 noreply\r\n", 2},
 		{"exchange", "exch big bigger noreply\r\n", 1},
@@ -84,7 +84,7 @@ func TestScansTakeTurns(t *testing.T) {
 			before := l.examined
 			want = s.Step()
 			work := l.examined - before + bytes.Count(s.Output(), []byte("\n"))
-			if work > effortsPerTurn+keysPerBucket {
+			if work > workPerTurn+keysPerBucket {
 				t.Fatalf("%s: one turn has examined or listed %d keys", request, work)
 			}
 			s.Sent(len(s.Output()))

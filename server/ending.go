@@ -56,7 +56,7 @@ func (s *Session) noLeader(midReply bool) {
 	switch {
 	case midReply:
 		s.sayNotLeader("")
-	case s.out.newest == 0 && !s.leaving():
+	case s.idle.newest == 0 && !s.leaving():
 		s.sayNotLeader(wire.ErrNoLeader)
 	default:
 		s.sayNotLeader(wire.ErrNotLeader)
@@ -65,7 +65,7 @@ func (s *Session) noLeader(midReply bool) {
 
 // sayNotLeader ends the session with line, which may be empty.
 func (s *Session) sayNotLeader(line string) {
-	unansweredEffects := s.out.unanswered || s.routing.executedAhead()
+	unansweredEffects := s.idle.unanswered || s.routing.executedAhead()
 	switch {
 	case s.binary() && s.leaving(): // its library can repeat the request on another node
 		line = ""
@@ -114,7 +114,7 @@ func (s *Session) abort() {
 	awaitsSource := s.blocked == forSource || s.activity != nil && !s.activity.ready(s)
 	awaitsReply := s.Waiting() || awaitsSource
 	routed := s.routing.executedAhead() || submitted && s.env.router != nil
-	unknown := s.out.unconfirmed() || awaitsReply || routed
+	unknown := s.unconfirmed() || awaitsReply || routed
 
 	s.cancelWork()
 	if !s.out.streamReady() && !submitted {

@@ -28,7 +28,7 @@ func TestHandoverDuringEachActivity(t *testing.T) {
 			r := newFakeRouter()
 			s := newSession(wire.Memcache, &env{Config: r.config(), router: r}, func() {})
 			defer s.Close()
-			s.ticket.Impatient = !c.stock
+			s.idle.impatient = !c.stock
 			wantSent(t, s, c.request, c.first, "before the handover")
 			s.env.resigned.Store(true)
 			if c.completes {

@@ -161,23 +161,23 @@ func (t *fakeTerm) depose() {
 	t.resign()
 }
 
-// A routedClient drives a session as an event loop does, which keeps only a memory of one that is at rest.
+// A routedClient drives a session as an event loop does, which keeps only the idleState of one that is at rest.
 type routedClient struct {
 	*Session // nil while it is at rest
 	t        *testing.T
-	desk     desk
-	memory   memory
+	pool     sessionPool
+	idle     idleState
 	client   client
 }
 
 func (r *fakeRouter) connect(t *testing.T) *routedClient {
-	c := &routedClient{t: t, desk: desk{env: &env{Config: r.config(), router: r}}, memory: memory{dialect: wire.Memcache}}
+	c := &routedClient{t: t, pool: sessionPool{env: &env{Config: r.config(), router: r}}, idle: idleState{dialect: wire.Memcache}}
 	t.Cleanup(func() {
 		c.resume().Close()
 		for _, w := range r.windows { // they are charged until the Router has finished
 			w.fail(backend.NoLeader)
 		}
-		if n := c.desk.env.Buffers.budget().Used(); n != 0 {
+		if n := c.pool.env.Buffers.budget().Used(); n != 0 {
 			t.Errorf("%d bytes are charged after the session has closed", n)
 		}
 	})
@@ -186,7 +186,7 @@ func (r *fakeRouter) connect(t *testing.T) *routedClient {
 
 func (c *routedClient) resume() *Session {
 	if c.Session == nil {
-		c.Session = c.desk.session(&c.memory, &c.client, func() {})
+		c.Session = c.pool.resume(&c.idle, &c.client, func() {})
 	}
 	return c.Session
 }
@@ -196,7 +196,7 @@ func (c *routedClient) ask(in, want string) {
 	c.t.Helper()
 	s := c.resume()
 	if in != "" {
-		c.desk.lend(s)
+		c.pool.lend(s)
 		n := copy(s.Room(), in)
 		if s.Received(n); n < len(in) {
 			c.t.Fatalf("the session took %d bytes of %d", n, len(in))
@@ -215,11 +215,14 @@ func (c *routedClient) ask(in, want string) {
 	if got != want {
 		c.t.Fatalf("after %.80q: got %.200q, want %.200q", in, got, want)
 	}
-	if c.desk.clear(s); s.atRest() {
-		c.desk.leave(s, &c.memory)
+	if c.pool.clear(s); s.atRest() {
+		c.pool.park(s, &c.idle)
+		if err := checkParked(s); err != nil {
+			c.t.Fatalf("after %.80q: %v", in, err)
+		}
 		c.Session = nil
 	}
-	c.desk.close()
+	c.pool.close()
 }
 
 // wantEnd wants the session to close after these last bytes.

@@ -99,7 +99,7 @@ type helpReply struct{ basicActivity }
 func (helpReply) executing() bool { return false }
 
 func (helpReply) step(s *Session) {
-	reply := helpReplies[s.dialect]
+	reply := helpReplies[s.idle.dialect]
 	fits := s.require(len(reply))
 	if !fits {
 		s.postponeOrRefuse()

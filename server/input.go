@@ -154,6 +154,7 @@ func (s *Session) Received(n int) {
 	in.buf = in.buf[:len(in.buf)+n]
 	in.full = len(in.buf) == cap(in.buf)
 	s.account.moved += int64(n)
+	s.idle.begun = s.idle.begun || n > 0
 }
 
 // preload is Room and Received for a session at rest, with bytes that have already been read.

@@ -42,7 +42,7 @@ func (l *nameList) step(s *Session) {
 		}
 		names := len(q.Locks) + len(q.Mailboxes)
 		l.last = names < namesPerPage
-		s.efforts -= names
+		s.workLeft -= names
 	}
 	for ; len(q.Locks) > 0; q.Locks = q.Locks[1:] {
 		if !out.takesLine() {
@@ -98,7 +98,7 @@ func (l *preparedList) step(s *Session) {
 		keys = []string{""} // a transaction without keys has a line too
 	}
 	age := uint64(max(0, s.env.now()-p.Since))
-	for _, key := range keys[l.told:min(len(keys), l.told+effortsPerTurn)] {
+	for _, key := range keys[l.told:min(len(keys), l.told+workPerTurn)] {
 		if !s.out.reserveReply() {
 			return
 		}
@@ -120,7 +120,7 @@ func (l *preparedList) fetch(s *Session) {
 	if !answered {
 		return
 	}
-	s.efforts = 0 // it looks at all of them
+	s.workLeft = 0 // it looks at all of them
 	if s.env.users && s.login.grant.Restricted() {
 		q.Prepared = slices.DeleteFunc(q.Prepared, func(h store.Holding) bool { return !h.Within(s.login.grant.Permits) })
 	}

@@ -13,7 +13,7 @@ func startRoutedLongGet(t *testing.T) (*fakeRouter, *Session) {
 	r := newFakeRouter()
 	s := newSession(wire.Memcache, &env{Config: r.config(), router: r}, func() {})
 	t.Cleanup(s.Close)
-	s.ticket.Impatient = true // so that an error keeps the connection
+	s.idle.impatient = true // so that an error keeps the connection
 	key := " " + strings.Repeat("k", wire.MaxKeyLen)
 	wantSent(t, s, "get"+strings.Repeat(key, wire.MaxGetLine/len(key)+1), "", "before the end of the line")
 	wantSent(t, s, "\r\ndelete k\r\n", "", "before the first answer")

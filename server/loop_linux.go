@@ -29,7 +29,7 @@ type loop struct {
 	over      bool    // it is to end
 	acceptors []*acceptor
 
-	desk       desk
+	pool       sessionPool
 	round      round
 	hold       hold
 	vector     vector
@@ -58,13 +58,13 @@ func newLoop(s *Server) (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loop{server: s, poller: p, began: epoch, desk: desk{env: &s.env}, round: newRound()}
+	l := &loop{server: s, poller: p, began: epoch, pool: sessionPool{env: &s.env}, round: newRound()}
 	return l, nil
 }
 
 func (l *loop) run() {
 	defer l.poller.close()
-	defer l.desk.close()
+	defer l.pool.close()
 	defer l.round.closeRing()
 	for over := false; !over; {
 		l.clock = 0

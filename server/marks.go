@@ -9,29 +9,32 @@ const maxMarks = 64
 // from mark to mark.
 type mark struct{ end, barrier uint64 }
 
+// unconfirmed reports whether a crash or a failover could still undo a result.
+func (s *Session) unconfirmed() bool { return s.idle.newest > s.out.stable }
+
 // mark notes that the output so far waits for barrier, and for all earlier ones. A request without a
 // reply leaves its barrier to the next that has one.
 func (s *Session) mark(barrier uint64) {
 	o := &s.out
-	o.newest = max(o.newest, barrier)
+	s.idle.newest = max(s.idle.newest, barrier)
 	end, n := o.end(), len(o.marks)
 	noNewOutput := end == o.free || n > 0 && end == o.marks[n-1].end
 	if noNewOutput {
-		o.unanswered = o.unanswered || barrier != 0
+		s.idle.unanswered = s.idle.unanswered || barrier != 0
 		return
 	}
-	o.unanswered = false
+	s.idle.unanswered = false
 	switch {
-	case n == 0 && !o.unconfirmed():
+	case n == 0 && !s.unconfirmed():
 		o.free = end
-	case n > 0 && o.marks[n-1].barrier == o.newest:
+	case n > 0 && o.marks[n-1].barrier == s.idle.newest:
 		o.marks[n-1].end = end
 	case n == maxMarks:
-		o.marks[n-1] = mark{end, o.newest} // some replies go out a little later
+		o.marks[n-1] = mark{end, s.idle.newest} // some replies go out a little later
 	default:
-		o.marks = append(o.marks, mark{end, o.newest})
+		o.marks = append(o.marks, mark{end, s.idle.newest})
 		if n == 0 {
-			s.db().WhenStable(o.newest, s.wake)
+			s.db().WhenStable(s.idle.newest, s.wake)
 		}
 	}
 }

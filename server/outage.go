@@ -16,7 +16,7 @@ import (
 
 // stockClient reports whether the client may be a memcached library. WeensyDB's own clients send
 // nowait, or speak the dialect.
-func (s *Session) stockClient() bool { return s.dialect != wire.Weensy && !s.ticket.Impatient }
+func (s *Session) stockClient() bool { return s.idle.dialect != wire.Weensy && !s.idle.impatient }
 
 // misreadsError reports whether the client could take an error in reply to req for a miss. After
 // noreply, it would read the error as the reply to its next request.
@@ -44,7 +44,7 @@ func (s *Session) misreadsErrorFor(replies []byte) bool {
 
 // misreadsNextError is misreadsError for a request that has not been parsed yet.
 func (s *Session) misreadsNextError() bool {
-	if !s.stockClient() || s.tx != nil || s.modern {
+	if !s.stockClient() || s.tx != nil || s.idle.modern {
 		return false
 	}
 	return s.binary() || s.parser.Swallowing() || backend.ErrorReadsAsMiss(s.in.rest())

@@ -12,10 +12,8 @@ type output struct {
 
 	flushing bool // nothing is executed until all of it is sent
 
-	marks      []mark
-	newest     uint64 // the highest barrier of any result so far
-	stable     uint64 // the highest stable barrier, when the backend was last asked
-	unanswered bool   // a request was executed after the last reply, as with noreply
+	marks  []mark
+	stable uint64 // the highest stable barrier, when the backend was last asked
 }
 
 // unsent returns how many bytes are in the buffer and not sent, whether or not they may be.
@@ -29,9 +27,6 @@ func (o *output) end() uint64 { return o.base + uint64(len(o.buf)) }
 
 // full reports whether output has to be sent before anything more is executed.
 func (o *output) full() bool { return o.flushing || o.unsent() >= highWater }
-
-// unconfirmed reports whether a crash or a failover could still undo a result.
-func (o *output) unconfirmed() bool { return o.newest > o.stable }
 
 // reserveReply makes room for any reply without a value, so that the next request may be executed.
 // It always succeeds if there is no output.

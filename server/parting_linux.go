@@ -90,8 +90,8 @@ func (l *loop) remove(c *sock) {
 
 func (l *loop) close(c *sock) {
 	c.stopTiming()
-	if c.memory.wait != nil {
-		c.session = l.desk.session(&c.memory, &c.client, c.wakeUp) // it ends the wait
+	if c.idle.wait != nil {
+		c.session = l.pool.resume(&c.idle, &c.client, c.wakeUp) // it ends the wait
 	}
 	if c.session != nil {
 		c.session.Close()

@@ -45,7 +45,7 @@ func TestPrefetch(t *testing.T) {
 	} {
 		l, config := &prefetchLog{executorBackend: executorBackend{newSlowLog()}}, testConfig(nil)
 		config.Backend = l
-		client := &deskClient{desk: &desk{env: &env{Config: config}}, memory: memory{dialect: c.dialect}}
+		client := &pooledClient{pool: &sessionPool{env: &env{Config: config}}, idle: idleState{dialect: c.dialect}}
 		if client.say(c.in); !slices.Equal(l.batches, c.want) {
 			t.Errorf("%s: prefetched %q, want %q", c.name, l.batches, c.want)
 		}

@@ -38,10 +38,10 @@ func (q *query) ask(s *Session) (answered bool) {
 	q.submitted = false
 	if errors.Is(q.Err, backend.ErrAllowance) {
 		s.account.release(heldActivity)
-		s.efforts = 0 // the backend has looked at all of it
+		s.workLeft = 0 // the backend has looked at all of it
 		return false
 	}
-	s.out.newest = max(s.out.newest, q.Barrier)
+	s.idle.newest = max(s.idle.newest, q.Barrier)
 	if q.Err != nil {
 		q.fail(s)
 		s.endActivity()

@@ -39,7 +39,7 @@ func TestReadAhead(t *testing.T) {
 	} {
 		d, config := &stalledDisk{executorBackend: executorBackend{newSlowLog()}}, testConfig(nil)
 		config.Backend = d
-		client := &deskClient{desk: &desk{env: &env{Config: config}}, memory: memory{dialect: c.dialect}}
+		client := &pooledClient{pool: &sessionPool{env: &env{Config: config}}, idle: idleState{dialect: c.dialect}}
 		if client.say(c.in); strings.Join(d.keys, " ") != c.want {
 			t.Errorf("%.60q: read ahead %q, want %q", c.in, d.keys, c.want)
 		}

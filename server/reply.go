@@ -11,7 +11,7 @@ import (
 func isMeta(op wire.Op) bool { return backend.Operations[op].Meta }
 
 // isMultiGet reports whether the request may have several keys.
-func (s *Session) isMultiGet() bool { return s.req.Op == wire.Get && s.dialect == wire.Memcache }
+func (s *Session) isMultiGet() bool { return s.req.Op == wire.Get && s.idle.dialect == wire.Memcache }
 
 // advanceKey makes op the next key of a multi-get, and reports whether there is one.
 func (s *Session) advanceKey() bool {
@@ -55,7 +55,7 @@ func (s *Session) encode() {
 		s.encodeCoordination()
 	case r.Op == wire.CommitPrepared || r.Op == wire.AbortPrepared:
 		s.encodeSettled()
-	case s.dialect == wire.Weensy:
+	case s.idle.dialect == wire.Weensy:
 		s.encodeWeensy()
 	case isMeta(r.Op):
 		s.encodeMeta()

@@ -71,7 +71,7 @@ func (s *Session) handle(sent []byte) bool {
 		s.audit()
 	}
 	if o.Modern && !s.binary() {
-		s.modern = true
+		s.idle.modern = true
 	}
 	s.meter.count(&s.req, s.env)
 	if s.tx != nil && !bypassesTransaction(s.req.Op) {
@@ -82,7 +82,7 @@ func (s *Session) handle(sent []byte) bool {
 		s.execute()
 	} else {
 		s.answer()
-		s.efforts--
+		s.workLeft--
 	}
 	return true
 }
@@ -104,7 +104,7 @@ func (s *Session) execute() {
 		if !again {
 			return
 		}
-		mayContinue := s.efforts > 0 && !s.out.full() && s.out.reserveReply()
+		mayContinue := s.workLeft > 0 && !s.out.full() && s.out.reserveReply()
 		if !mayContinue {
 			s.pending = true
 			return
@@ -129,7 +129,7 @@ func (s *Session) submit() {
 	}
 	switch {
 	case s.blocked == notBlocked:
-		s.efforts -= effortOf(&s.res)
+		s.workLeft -= workOf(&s.res)
 	case s.blocked != forResult: // it was not sent
 		s.pending = true
 	case s.ticket.Disk != nil:
@@ -149,8 +149,8 @@ func resultOrWait(done bool) reason {
 	return forResult
 }
 
-// effortOf returns what an executed request counts; see effortsPerTurn.
-func effortOf(res *store.Result) int { return 1 + res.Moved/pageSize }
+// workOf returns what an executed request counts; see workPerTurn.
+func workOf(res *store.Result) int { return 1 + res.Moved/pageSize }
 
 // collect continues with op, whose ticket is complete.
 func (s *Session) collect() {
@@ -164,7 +164,7 @@ func (s *Session) collect() {
 		s.execute()
 		return
 	}
-	s.efforts -= effortOf(&s.res)
+	s.workLeft -= workOf(&s.res)
 
 	// The backend may have returned the values in its own memory, and it is too late to refuse them.
 	values := backend.ValueBytes(&s.op, &s.res)

@@ -96,7 +96,7 @@ func (l *loop) endBatch() {
 
 // betweenRequests reports whether the next turn of c will begin by reading into an empty session.
 func (c *sock) betweenRequests() bool {
-	return c.session == nil && c.memory.wait == nil && c.tls == nil && c.want == WantInput && !c.eager && c.rubble == 0 &&
+	return c.session == nil && c.idle.wait == nil && c.tls == nil && c.want == WantInput && !c.eager && c.rubble == 0 &&
 		c.readable && !c.ended && !c.urgent && (c.login == nil || !c.login.pending.Load())
 }
 
@@ -109,7 +109,7 @@ func (r *round) read(c *sock) []byte {
 	}
 	r.in = r.in[:len(r.in)+n]
 	if !r.keys.full() {
-		r.keys.addFirst(c.memory.dialect, room[:n])
+		r.keys.addFirst(c.idle.dialect, room[:n])
 	}
 	return room[:n]
 }
@@ -161,7 +161,7 @@ func (l *loop) sendReplies() {
 		}
 		c.login.countWritten(n)
 		if written += n; n < len(reply.bytes) {
-			c.session = l.desk.session(&c.memory, &c.client, c.wakeUp)
+			c.session = l.pool.resume(&c.idle, &c.client, c.wakeUp)
 			c.session.out.putBack(reply.bytes[n:])
 			c.writable, c.behind = errno == syscall.EINTR, true
 			l.again(c)

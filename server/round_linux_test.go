@@ -108,7 +108,7 @@ func newRoundRig(t *testing.T, clients int) *roundRig {
 		}
 		r.loop.poller.close()
 		r.loop.round.closeRing()
-		if r.loop.desk.close(); s.env.Buffers.budget().Used() != 0 {
+		if r.loop.pool.close(); s.env.Buffers.budget().Used() != 0 {
 			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.budget().Used())
 		}
 	})
@@ -299,7 +299,7 @@ func TestResetEndsAWaitForMemory(t *testing.T) {
 	for i := range r.clients {
 		r.send(i, "get"+strings.Repeat(" ", 3000)+"key\r\n")
 	}
-	r.loop.desk.close() // its buffers would be enough
+	r.loop.pool.close() // its buffers would be enough
 	r.round()
 	if n := budget.Waiters(); n != 2 {
 		t.Fatalf("%d clients wait for memory", n)

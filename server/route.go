@@ -9,23 +9,20 @@ import (
 // routing is a session's state on a member of a cluster. The session stays on its node. While that
 // node leads, it executes requests directly; otherwise it sends them through the backend.Router.
 type routing struct {
-	term     *backend.Term // whose rounds the barriers of the output count, or nil
-	direct   bool          // the session has entered term for this turn
-	proof    backend.Proof // for this turn, in which no further input arrives
-	relative bool          // the TTLs in op count from backend.Origin
-	delayed  bool          // a window has waited for a leader since the input was last empty
-	shed     bool          // the wait of op has been given up to free memory
-	window   *window       // from when it is sent until its last result is used; otherwise nil
-	chain    chain         // the windows that were sent after window
-
-	gathering  gathering
-	gatherWait *gatherWait // while the session is blocked forRequests
+	direct     bool          // the session has entered its term for this turn
+	proof      backend.Proof // for this turn, in which no further input arrives
+	relative   bool          // the TTLs in op count from backend.Origin
+	delayed    bool          // a window has waited for a leader since the input was last empty
+	shed       bool          // the wait of op has been given up to free memory
+	window     *window       // from when it is sent until its last result is used; otherwise nil
+	chain      chain         // the windows that were sent after window
+	gatherWait *gatherWait   // while the session is blocked forRequests
 }
 
 // db returns the Backend whose barriers the session uses.
 func (s *Session) db() backend.Backend {
-	if s.routing.term != nil {
-		return s.routing.term
+	if s.idle.term != nil {
+		return s.idle.term
 	}
 	return s.env.Backend
 }
@@ -50,38 +47,38 @@ func (r *routing) origin(e *env, now int64) int64 {
 // enterTerm begins a turn. A session drops a term that has ended once all of its results are confirmed,
 // and is aborted if that can no longer happen.
 func (r *routing) enterTerm(s *Session) {
-	if r.term != nil {
-		r.tryEnter()
+	if s.idle.term != nil {
+		r.tryEnter(s.idle.term)
 		if r.direct {
 			return
 		}
-		deposed := chans.IsClosed(r.term.CutOff) // read first: after that, no further round completes
+		deposed := chans.IsClosed(s.idle.term.CutOff) // read first: after that, no further round completes
 		s.settle()
-		if s.out.unconfirmed() {
+		if s.unconfirmed() {
 			if !deposed {
 				return
 			}
 			s.abort()
 		}
-		s.out.newest = min(s.out.newest, backend.Confirmed)
+		s.idle.newest = min(s.idle.newest, backend.Confirmed)
 		s.out.stable = backend.Confirmed
 	}
-	r.term = s.env.router.Term()
-	if r.term != nil {
-		r.tryEnter()
+	s.idle.term = s.env.router.Term()
+	if s.idle.term != nil {
+		r.tryEnter(s.idle.term)
 	}
 }
 
-func (r *routing) tryEnter() {
-	r.direct = r.term.Enter()
-	r.prove()
+func (r *routing) tryEnter(term *backend.Term) {
+	r.direct = term.Enter()
+	r.prove(term)
 }
 
 // prove reads the lease's clock once for a whole pipeline. It is called again after each wait, because
 // the reads that follow must take effect after the request that has waited.
-func (r *routing) prove() {
+func (r *routing) prove(term *backend.Term) {
 	if r.direct {
-		r.proof = r.term.Reader.Prove(0)
+		r.proof = term.Reader.Prove(0)
 	}
 }
 
@@ -90,10 +87,10 @@ func (r *routing) leaveTerm(s *Session) {
 	r.chain.endTurn(s)
 	if r.direct {
 		r.direct = false
-		r.term.Leave()
+		s.idle.term.Leave()
 	}
 	if r.window.usedUp() && !s.usesBuffers() {
-		r.gathering.noteWindow(r.window.Count, false, s.now())
+		s.idle.gathering.noteWindow(r.window.Count, false, s.now())
 		r.endWindow(s)
 	}
 	r.delayed = r.delayed && s.more()
@@ -108,7 +105,7 @@ func (r *routing) route(s *Session) reason {
 		}
 	}
 	if r.window.usedUp() {
-		r.gathering.noteWindow(r.window.Count, r.chain.empty(), s.now())
+		s.idle.gathering.noteWindow(r.window.Count, r.chain.empty(), s.now())
 		r.endWindow(s)
 	}
 	if r.window == nil && !r.chain.empty() {
@@ -120,11 +117,11 @@ func (r *routing) route(s *Session) reason {
 	}
 	forwarded := true
 	if r.direct && !r.relative {
-		done, executed := r.term.Try(r.proof, &s.op, &s.res, s.ticket)
+		done, executed := s.idle.term.Try(r.proof, &s.op, &s.res, s.ticket)
 		if executed {
 			return resultOrWait(done)
 		}
-		forwarded = r.term.Forwards(&s.res)
+		forwarded = s.idle.term.Forwards(&s.res)
 		if s.res.Status == store.Elsewhere && s.tx == nil && windowed(s.req.Op) {
 			s.plan(backend.Origin) // its TTL counts by the owner's clock
 			r.relative = true
@@ -157,7 +154,7 @@ func (r *routing) send(s *Session) reason {
 	r.window = newWindow(s)
 	mayGrow := r.window.addFollowing(s)
 	if mayGrow && !s.in.eof && !s.laterKey {
-		r.gatherWait = r.gathering.wait(s, r.window.Count)
+		r.gatherWait = s.idle.gathering.wait(s, r.window.Count)
 		if r.gatherWait != nil {
 			r.endWindow(s)
 			s.account.release(heldRequests)
@@ -204,7 +201,7 @@ func (r *routing) abandoned(s *Session) bool { return r.delayed && s.in.eof }
 // awaitsRound reports whether op must wait for the direct results before it. Another leader could execute
 // it, and lose those. A read of another shard goes ahead, so that a get takes one round for all shards.
 func (r *routing) awaitsRound(s *Session, op *store.Request) bool {
-	if !s.out.unconfirmed() {
+	if !s.unconfirmed() {
 		return false
 	}
 	readsOtherShard := r.direct && !backend.HasEffects(op) && s.env.router.Sharded()
@@ -214,8 +211,8 @@ func (r *routing) awaitsRound(s *Session, op *store.Request) bool {
 // awaitRound begins the wait for the direct results. It ends the turn, because the ticket may be
 // complete already, and only the next turn looks at the term again.
 func (r *routing) awaitRound(s *Session) reason {
-	r.term.WhenStable(s.out.newest, s.ticket.Complete)
-	s.efforts = 0
+	s.idle.term.WhenStable(s.idle.newest, s.ticket.Complete)
+	s.workLeft = 0
 	return forRound
 }
 
@@ -265,12 +262,6 @@ func (r *routing) endWindow(s *Session) {
 		w.recycle()
 		s.res.Value = nil
 	}
-}
-
-// endGathering ends the wait forRequests.
-func (r *routing) endGathering() {
-	r.gathering.endWait(r.gatherWait)
-	r.gatherWait = nil
 }
 
 // finishingReply reports whether op continues a reply that a stopping node can still complete. A shutdown

@@ -20,10 +20,10 @@ func TestRouterMemoryStaysChargedAfterClose(t *testing.T) {
 	for name, request := range requests {
 		r := newFakeRouter()
 		c := r.connect(t)
-		budget := c.desk.env.Buffers.budget()
+		budget := c.pool.env.Buffers.budget()
 		c.ask(request.text, "")
 		c.Close()
-		c.desk.close()
+		c.pool.close()
 		if budget.Used() < size {
 			t.Errorf("%s: %d bytes are charged while the Router has it", name, budget.Used())
 		}
@@ -37,7 +37,7 @@ func TestRouterMemoryStaysChargedAfterClose(t *testing.T) {
 func TestListingWaitsForMemoryBeforeItAsks(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
-	budget := c.desk.env.Buffers.budget()
+	budget := c.pool.env.Buffers.budget()
 	budget.Force(2 * budget.Limit())
 	c.ask("locks\r\n", "")
 	if r.query != nil || c.blocked != forMemory {

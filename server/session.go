@@ -8,12 +8,11 @@ import (
 )
 
 const (
-	// effortsPerTurn is how many requests of one connection are executed before others have
-	// their turn, as memcached's -R. Each key of a get counts, and each pageSize of the values
-	// that are read or written. It is enough for most pipelines: what is executed in one turn
-	// is in one sync.
-	effortsPerTurn = 128
-	pageSize       = 4 << 10
+	// workPerTurn is how many requests of one connection are executed before others have their turn, as
+	// with memcached's -R. Each key of a get counts, and so does each pageSize of the values that are read
+	// or written. It is enough for most pipelines, so that their writes share one sync.
+	workPerTurn = 128
+	pageSize    = 4 << 10
 
 	// highWater is how many bytes of replies may wait before no further
 	// request is executed.
@@ -37,70 +36,72 @@ const (
 	maxPiece = 256 << 10
 )
 
-// Want is what a session needs in order to go on.
+// Want says what a session needs from its driver in order to continue.
 type Want uint8
 
 const (
-	WantInput Want = iota // more bytes from the client, or to be woken
-	WantFlush             // that what it has to say is taken, or to be woken
-	WantTurn              // nothing: it has only let others go first
-	WantClose             // the end: all is said
+	// WantInput means that the session can continue only after more input has arrived, or it has been woken.
+	WantInput Want = iota
+	// WantFlush means that output must be sent first. If none may be sent yet, the session will be woken.
+	WantFlush
+	// WantTurn means that the session has more work, and has yielded so that other connections can run.
+	WantTurn
+	// WantClose means that the session has ended, and all its output has been sent.
+	WantClose
 )
 
-// Session is the state of one connection: bytes in, bytes out. It does not know
-// what drives it. A driver gives it input (Room, Received, EOF), lets it work
-// (Step), takes its output (Output, Sent), and is woken when a reply that had
-// to wait may go out or a request that waited can go on. Only one goroutine may
-// use a Session at a time; wake is called from any.
+// Session is the protocol state machine of one connection. It knows nothing of sockets. A driver gives it
+// input (Room, Received, EOF), lets it work (Step) and takes its output (Output, Sent). The session wakes
+// the driver when a delayed reply may be sent or a waiting request can continue. Only one goroutine may use
+// a Session at a time, but wake may be called from any.
 //
-// The order rules: requests of a session take effect in the order sent and are
-// answered in that order. A request that waits for the log lets the next one
-// execute; one that waits for a condition does not.
+// The requests of a session take effect in the order sent, and are answered in that order. While a reply
+// waits for the log, the next request executes. While a request waits for a condition, the next does not.
 type Session struct {
-	env    *env
-	ticket *Ticket
-	wake   func()
+	env    *env      // All sessions of a server share its configuration and backend.
+	ticket *Ticket   // The backend completes the ticket when it has a result that was not ready at once.
+	wake   func()    // A call of wake asks the driver for another Step.
+	idle   idleState // The idle state outlives requests, and is all that an idle connection keeps.
 
-	// What the session does next. Step looks at these in this order, and otherwise parses a request.
-	ending   bool     // no further request is executed
-	blocked  reason   // what it waits for
-	pending  bool     // op has yet to be executed: it is the next key of a get, or was postponed
-	activity activity // the request that takes several steps, or nil
+	// These fields say what the session does next. Step acts on the first that is set, or else parses a request.
+	ending   bool     // The session executes no further request.
+	blocked  reason   // The session waits for this reason, unless it is notBlocked.
+	pending  bool     // op has yet to be executed, because it is the next key of a get or was postponed.
+	activity activity // A request that takes several steps is in progress, unless this is nil.
 
-	// The current request.
-	req      wire.Request
-	op       store.Request
-	res      store.Result
-	number   [20]byte // the digits of a counter
-	laterKey bool     // a key of the current get has been answered, and its reply is not complete
+	// These fields describe the current request.
+	req      wire.Request  // The parser has returned this request. It points into the input buffer.
+	op       store.Request // req is translated into this operation for the backend, one key at a time.
+	res      store.Result  // The backend puts the result of op here.
+	number   [20]byte      // The digits of a counter are formatted here.
+	laterKey bool          // A key of the current get has been answered, and its reply is not complete.
 
-	// The current turn, which is one call of Step.
-	efforts int   // that it may still make; see effortsPerTurn
-	instant int64 // see now; 0 until it is asked for
+	// These fields describe the current turn, which is one call of Step.
+	workLeft int   // The turn may process this many more requests or pages; see workPerTurn.
+	turnTime int64 // The turn's requests execute at this time, in Unix ms. It is 0 until now is called.
 
-	dialect wire.Dialect
-	parser  wire.Parser
-	modern  bool         // the client has sent a request whose operation is Modern
-	served  uint64       // see Served
-	tx      *transaction // from begin to its end; otherwise nil
+	parser     wire.Parser  // The parser remembers how much of an incomplete request it has seen.
+	served     uint64       // Served returns this count. Drivers compare it to detect progress.
+	tx         *transaction // The transaction is open from begin to its end, and nil otherwise.
+	in         input        // The input holds the bytes that the client has sent.
+	out        output       // The output holds the replies that the client has yet to receive.
+	account    account      // The account owns all of the session's charges in the buffer budget.
+	routing    routing      // On a member of a cluster, routing tracks the requests that go to a leader.
+	prefetcher prefetcher   // The prefetcher loads the items of the next requests into the CPU cache.
+	meter      meter        // The meter counts and times requests.
+	departure  departure    // The departure decides whether a client that disconnects has given up its request.
 
-	in         input
-	out        output
-	account    account
-	routing    routing
-	prefetcher prefetcher
-	meter      meter
-	departure  departure
-
-	lastRequest *atomic.Int64 // Unix ms; the driver's, since statistics read it
-	login       *login        // the driver's too; set if the server has users
-	client      *client       // the driver's too; nil without a driver
+	// The driver owns what these fields point to, because other goroutines read it.
+	lastRequest *atomic.Int64 // The latest request arrived at this time, in Unix ms.
+	login       *login        // The login identifies the user. It is nil if the server has no users.
+	client      *client       // The client describes the connection. It is nil if there is no driver.
 }
 
 // newSession returns a session that calls wake, from any goroutine, when a wait
 // has ended.
 func newSession(d wire.Dialect, e *env, wake func()) *Session {
-	s := &Session{dialect: d, env: e, wake: wake, ticket: NewTicket(wake), lastRequest: new(atomic.Int64)}
+	s := &Session{env: e, wake: wake, ticket: NewTicket(wake), lastRequest: new(atomic.Int64)}
+	s.idle.dialect = d
 	s.parser = wire.Parser{Dialect: d, MaxItemSize: e.MaxItemSize, LongGets: true}
 	s.account.buffers = e.Buffers
 	s.out.account = &s.account
@@ -180,8 +181,8 @@ func (s *Session) beginTurn() {
 	s.followGrant()
 	s.settle()
 	s.meter.beginTurn(s.in.size())
-	s.efforts = effortsPerTurn
-	s.instant = 0
+	s.workLeft = workPerTurn
+	s.turnTime = 0
 	s.prefetcher.left = 0
 	if s.blocked == forInput {
 		s.blocked = notBlocked
@@ -199,7 +200,7 @@ func (s *Session) work() Want {
 		case s.ending:
 		case s.out.full():
 			return WantFlush
-		case s.efforts <= 0 && s.more():
+		case s.workLeft <= 0 && s.more():
 			s.env.stats.yields.Add(1)
 			return WantTurn
 		case s.blocked != notBlocked && !s.canResume():
@@ -261,18 +262,18 @@ func (s *Session) usesBuffers() bool {
 // now is the time of this turn, in Unix ms. One look at the clock does for all its requests: they
 // had arrived before, and are answered afterwards.
 func (s *Session) now() int64 {
-	if s.instant == 0 {
+	if s.turnTime == 0 {
 		s.readClock()
 	}
-	return s.instant
+	return s.turnTime
 }
 
 // readClock is separate so that now is inlined.
 func (s *Session) readClock() {
 	if s.routing.direct {
-		s.instant = s.routing.term.Engine.Now()
+		s.turnTime = s.idle.term.Engine.Now()
 	} else {
-		s.instant = s.env.now()
+		s.turnTime = s.env.now()
 	}
-	s.lastRequest.Store(s.instant)
+	s.lastRequest.Store(s.turnTime)
 }

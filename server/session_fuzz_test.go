@@ -32,7 +32,7 @@ type weather struct {
 	crowded  bool // others hold the whole budget: every buffer has to be waited for
 	lying    bool // broken: it says that all is stable
 
-	desk *desk // that the session shares, or nil
+	pool *sessionPool // that the session shares, or nil
 
 	stable  uint64
 	due     uint64 // the position that wakes the session
@@ -107,15 +107,19 @@ func (w *weather) change() {
 	}
 }
 
-// shareDesk ends a turn at the desk and begins the next, as a loop does.
-func (w *weather) shareDesk(m *memory) {
+// sharePool ends a turn and begins the next, as a loop does.
+func (w *weather) sharePool(m *idleState) error {
 	s := w.session
-	w.desk.clear(s)
+	w.pool.clear(s)
 	if s.report(true); s.atRest() {
-		w.desk.leave(s, m)
-		w.session = w.desk.session(m, new(client), func() {})
+		w.pool.park(s, m)
+		if err := checkParked(s); err != nil {
+			return err
+		}
+		w.session = w.pool.resume(m, new(client), func() {})
 	}
-	w.desk.lend(w.session)
+	w.pool.lend(w.session)
+	return nil
 }
 
 // piece returns how many of n bytes move at a time.
@@ -172,9 +176,9 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 	others := e.Buffers.budget().Used()
 	s := newSession(d, e, func() {})
 	w.session = s
-	m, all := memory{dialect: d}, len(in)
+	m := idleState{dialect: d}
 	if w.random != nil && w.random.IntN(2) == 0 {
-		w.desk = &desk{env: e}
+		w.pool = &sessionPool{env: e}
 	}
 	var said []byte
 	for still, left := 0, len(in); still < 10_000; still++ {
@@ -193,8 +197,8 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 		switch {
 		case want == WantClose:
 			s.Close()
-			if w.desk != nil {
-				w.desk.close()
+			if w.pool != nil {
+				w.pool.close()
 			}
 			if lent := e.Buffers.budget().Used() - others; lent != 0 {
 				return "", fmt.Errorf("%d bytes of buffers are lent to nobody", lent)
@@ -209,9 +213,10 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 			still, left = 0, len(in)
 		}
 		w.change()
-		if w.desk != nil {
-			m.begun = len(in) < all
-			w.shareDesk(&m)
+		if w.pool != nil {
+			if err := w.sharePool(&m); err != nil {
+				return "", err
+			}
 		}
 	}
 	return "", errors.New("it goes round, and nothing moves")

@@ -18,7 +18,7 @@ func (s *Session) postpone() bool {
 		s.out.flushing = true
 		return true
 	}
-	queued := s.account.enqueue(s.in.size(), s.account.proven, s.wake)
+	queued := s.account.enqueue(s.in.size(), s.idle.proven, s.wake)
 	if queued {
 		s.blocked = forMemory
 		s.env.Gate.BufferWaits.Add(1)
@@ -84,7 +84,7 @@ func (s *Session) report(idle bool) {
 		u.Held += s.activity.shared()
 	}
 	if u.Held == 0 && !s.out.streaming() {
-		s.account.proven = a.reset(s.account.proven)
+		s.idle.proven = a.reset(s.idle.proven)
 		return
 	}
 	if idle {

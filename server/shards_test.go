@@ -33,7 +33,7 @@ func TestShardsListsTheOwners(t *testing.T) {
 	r := shardedRouter{newFakeRouter(), &[slot.Count]uint8{5: 2, 6: 2}}
 	c := r.connect(t)
 	c.ask("shards\r\nshards 3\r\nshards x\r\n", "END\r\nEND\r\n"+wire.ErrFormat+"\r\n")
-	c.desk.env.router = r
+	c.pool.env.router = r
 	c.ask("shards\r\n", "SHARD 2 follower 7\r\nSLOTS 0 4 0\r\nSLOTS 5 6 2\r\nSLOTS 7 16383 0\r\nEND\r\n")
 	r.lead()
 	c.ask("shards 7\r\n", "SHARD 2 leader 7\r\nEND\r\n")

@@ -33,8 +33,8 @@ type sock struct {
 	want     Want  // of the last step
 	drained  int16 // how often it was read since the end of the drain
 
-	memory  memory
-	session *Session // nil while memory is all there is
+	idle    idleState // idle is empty while the connection has a session.
+	session *Session  // session is nil while the connection is parked.
 
 	timing
 	owed   int32 // of output, in bytes: what the client has still to take within its limit
@@ -46,12 +46,12 @@ const readsPerTurn = 3
 
 // newSock returns a connection whose client the caller has to initialize.
 func (l *loop) newSock(d wire.Dialect) *sock {
-	c := &sock{loop: l, fd: -1, woken: true, writable: true, memory: memory{dialect: d}}
+	c := &sock{loop: l, fd: -1, woken: true, writable: true, idle: idleState{dialect: d}}
 	c.wakeUp = c.wake
 	return c
 }
 
-func (c *sock) skipDetection() { c.memory.begun = true }
+func (c *sock) skipDetection() { c.idle.begun = true }
 
 func (c *sock) wake() { c.loop.post(c) }
 
@@ -232,7 +232,6 @@ func (c *sock) read() (full bool, err error) {
 
 // received notes that a read has returned n bytes, and whether they filled its buffer.
 func (c *sock) received(n int, filled bool) {
-	c.memory.begun = true
 	c.readable = filled || c.ended || c.urgent // else it was all there is
 	c.urgent = c.urgent && filled
 	c.loop.server.env.Gate.BytesRead.Add(uint64(n))

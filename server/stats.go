@@ -67,7 +67,7 @@ func (s *Session) statistics() {
 		w.stat("sizes_status", "disabled")
 		w.end()
 	case "hotkeys":
-		s.efforts = 0 // it looks at every slot
+		s.workLeft = 0 // it looks at every slot
 		e.hotKeyStats(w)
 	case "health":
 		if e.Health == nil {
@@ -100,7 +100,7 @@ func (s *Session) tableStats(kind backend.Kind, put func(w rows, q *backend.Quer
 	b := s.env.stats.loadBaseline()
 	s.query(backend.Query{Kind: kind}, func(q *backend.Query) {
 		if q.OldestAccess != 0 {
-			s.efforts = 0 // finding it reads two pages of every stripe
+			s.workLeft = 0 // finding it reads two pages of every stripe
 		}
 		w := s.rows()
 		put(w, q, b)
@@ -231,7 +231,7 @@ func (e *env) settingsStats(w rows, q *backend.Query, listener endpoint.Protocol
 	w.stat("num_threads", e.Threads)
 	w.stat("stat_key_prefix", prefixDelimiter)
 	w.stat("detail_enabled", yesNo(e.stats.detail.on.Load()))
-	w.stat("reqs_per_event", effortsPerTurn)
+	w.stat("reqs_per_event", workPerTurn)
 	w.stat("cas_enabled", "yes")
 	if backlog, err := listenBacklog(); err == nil {
 		w.stat("tcp_backlog", backlog)

@@ -20,7 +20,7 @@ func (l *quotaList) step(s *Session) {
 	if b, ok := s.env.Backend.(backend.QuotaReporter); ok {
 		all = b.Quotas()
 	}
-	s.efforts = 0 // it looks at every quota
+	s.workLeft = 0 // it looks at every quota
 	for _, u := range all {
 		if u.Prefix <= l.last || !seesQuota(s, u.Prefix) {
 			continue

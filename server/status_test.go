@@ -28,7 +28,7 @@ func (f fixedStatus) Execute(req *store.Request, res *store.Result, _ *Ticket) b
 func (f fixedStatus) reply(d wire.Dialect, request string) string {
 	s := newSession(d, &env{Config: testConfig(f)}, func() {})
 	defer s.Close()
-	s.ticket.Impatient = true // as after nowait
+	s.idle.impatient = true // as after nowait
 	return drive(s, request)
 }
 

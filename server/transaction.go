@@ -70,7 +70,7 @@ func bypassesTransaction(op wire.Op) bool {
 // handle is Session.handle within a transaction.
 func (tx *transaction) handle(s *Session, sent []byte) bool {
 	s.prefetcher.advance(s, s.req.Key)
-	s.efforts--
+	s.workLeft--
 	switch s.req.Op {
 	case wire.Abort:
 		s.endTransaction()
@@ -163,7 +163,7 @@ func (tx *transaction) enqueue(s *Session, sent []byte, keys int) bool {
 		tx.queue = larger
 	}
 	tx.queue = append(tx.queue, sent...)
-	tx.dialects = append(tx.dialects, s.dialect)
+	tx.dialects = append(tx.dialects, s.idle.dialect)
 	tx.requests += keys
 	return true
 }

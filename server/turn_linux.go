@@ -19,7 +19,7 @@ func (l *loop) turn(c *sock) {
 		return
 	}
 	if c.session == nil {
-		c.session = l.desk.session(&c.memory, &c.client, c.wakeUp)
+		c.session = l.pool.resume(&c.idle, &c.client, c.wakeUp)
 	}
 	s := c.session
 	s.meter.polled = l.now()
@@ -27,16 +27,16 @@ func (l *loop) turn(c *sock) {
 	if s.account.mustRelease() {
 		c.readable, c.writable = true, true // the poller may not have reported progress yet
 	}
-	l.desk.lend(s)
+	l.pool.lend(s)
 	more, err := c.work()
-	l.desk.clear(s)
+	l.pool.clear(s)
 	s.report(!more)
 	if err == nil && s.account.mustRelease() {
 		more, err = true, s.release()
 	}
 	switch {
 	case err == errReclaimed:
-		l.server.env.hangups.log(l.server.env.Logger, s.now(), s.dialect, err.Error())
+		l.server.env.hangups.log(l.server.env.Logger, s.now(), s.idle.dialect, err.Error())
 		l.remove(c)
 		return
 	case err != nil:
@@ -56,7 +56,7 @@ func (l *loop) turn(c *sock) {
 	if more {
 		l.again(c)
 	} else if !c.blind && s.atRest() {
-		l.desk.leave(s, &c.memory)
+		l.pool.park(s, &c.idle)
 		c.session = nil
 	}
 }

@@ -79,7 +79,7 @@ func (w *window) addFollowing(s *Session) (mayGrow bool) {
 func newScout(s *Session) *Session {
 	scout := scouts.Get().(*Session)
 	scout.env, scout.login = s.env, s.login
-	scout.dialect, scout.parser = s.dialect, s.parser
+	scout.idle.dialect, scout.parser = s.idle.dialect, s.parser
 	scout.req, scout.op = s.req, s.op
 	return scout
 }

@@ -10,25 +10,27 @@ import (
 	"weensydb/wire"
 )
 
-// A deskClient is a connection that has a session only while there is work.
-type deskClient struct {
-	desk    *desk
-	memory  memory
+// A pooledClient is a connection that has a session only while there is work.
+type pooledClient struct {
+	pool    *sessionPool
+	idle    idleState
 	client  client
 	session *Session
 }
 
 // say lets the client send in, and returns what it gets.
-func (c *deskClient) say(in string) string {
+func (c *pooledClient) say(in string) string {
 	if c.session == nil {
-		c.session = c.desk.session(&c.memory, &c.client, func() {})
+		c.session = c.pool.resume(&c.idle, &c.client, func() {})
 	}
-	c.desk.lend(c.session)
+	c.pool.lend(c.session)
 	out := drive(c.session, in)
-	c.memory.begun = c.memory.begun || in != ""
-	c.desk.clear(c.session)
+	c.pool.clear(c.session)
 	if c.session.atRest() {
-		c.desk.leave(c.session, &c.memory)
+		c.pool.park(c.session, &c.idle)
+		if err := checkParked(c.session); err != nil {
+			return err.Error()
+		}
 		c.session = nil
 	}
 	return out
@@ -51,17 +53,17 @@ func keyInOtherStripe(l *slowLog, key string) string {
 	}
 }
 
-// TestDesk: two clients share a session when they have nothing under way, and
+// TestPoolSharesSessions: two clients share a session when they have nothing under way, and
 // neither notices.
-func TestDesk(t *testing.T) {
+func TestPoolSharesSessions(t *testing.T) {
 	l := newSlowLog()
 	e := &env{Config: testConfig(l)}
-	d := &desk{env: e}
-	a := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
-	b := &deskClient{desk: d, memory: memory{dialect: wire.Weensy}}
+	d := &sessionPool{env: e}
+	a := &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}
+	b := &pooledClient{pool: d, idle: idleState{dialect: wire.Weensy}}
 	getOther := "get " + keyInOtherStripe(l, "a") + "\r\n"
 	for i, step := range []struct {
-		client   *deskClient
+		client   *pooledClient
 		in, out  string
 		sessions int // that are held afterwards
 	}{
@@ -80,7 +82,7 @@ func TestDesk(t *testing.T) {
 			t.Fatalf("step %d: %q is answered with %q, want %q", i, step.in, got, step.out)
 		}
 		held := 0
-		for _, c := range []*deskClient{a, b} {
+		for _, c := range []*pooledClient{a, b} {
 			if c.session != nil {
 				held++
 			}
@@ -93,9 +95,9 @@ func TestDesk(t *testing.T) {
 	if got := a.say(""); got != "MN\r\n" || a.session != nil {
 		t.Fatalf("when all is stable: %q", got)
 	}
-	// The broken variant: without its memory the client gets an answer too early.
+	// The broken variant: without its idle state the client gets an answer too early.
 	a.say("delete a noreply\r\n")
-	if a.memory.newest = 0; a.say("mn\r\n") != "MN\r\n" {
+	if a.idle.newest = 0; a.say("mn\r\n") != "MN\r\n" {
 		t.Error("the test above would not see that a position is forgotten")
 	}
 	if d.close(); e.Buffers.budget().Used() != 0 {
@@ -103,13 +105,13 @@ func TestDesk(t *testing.T) {
 	}
 }
 
-// TestDeskWhileTheLogIsBusy: however many wait for room in the log, whose requests keep
+// TestPoolWhileTheLogIsBusy: however many wait for room in the log, whose requests keep
 // their buffers, there is memory for who does not.
-func TestDeskWhileTheLogIsBusy(t *testing.T) {
+func TestPoolWhileTheLogIsBusy(t *testing.T) {
 	e := &env{Config: testConfig(&busyLog{slowLog: newSlowLog(), busy: true})}
-	d := &desk{env: e}
+	d := &sessionPool{env: e}
 	for range 100 {
-		c := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
+		c := &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}
 		if c.say("set a 0 0 1\r\nx\r\n"); !c.session.Waiting() {
 			t.Fatal("it does not wait")
 		}
@@ -119,14 +121,14 @@ func TestDeskWhileTheLogIsBusy(t *testing.T) {
 	}
 }
 
-// TestDeskWithoutMemory: what goes on after a wait finds room for its reply, also if there
+// TestPoolWithoutMemory: what goes on after a wait finds room for its reply, also if there
 // are no buffers left to lend.
-func TestDeskWithoutMemory(t *testing.T) {
+func TestPoolWithoutMemory(t *testing.T) {
 	l := &postman{slowLog: newSlowLog()}
 	e := &env{Config: testConfig(l)}
-	d := &desk{env: e}
-	a := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
-	b := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
+	d := &sessionPool{env: e}
+	a := &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}
+	b := &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}
 	a.say("snapshot\r\n")
 	b.say("set a 0 0 900\r\n" + strings.Repeat("x", 900) + "\r\n" + strings.Repeat("get a\r\n", 3) + "take box 1000 1000\r\n")
 	transfer := <-l.transfers
@@ -149,10 +151,10 @@ func TestDeskWithoutMemory(t *testing.T) {
 	}
 }
 
-// TestDeskOfWaiting: of a client that waits for a lock little is kept, and it gets its answer.
-func TestDeskOfWaiting(t *testing.T) {
+// TestPoolParksWaiter: of a client that waits for a lock little is kept, and it gets its answer.
+func TestPoolParksWaiter(t *testing.T) {
 	l := &postman{slowLog: newSlowLog(), queue: true}
-	c := &deskClient{desk: &desk{env: &env{Config: testConfig(l)}}, memory: memory{dialect: wire.Memcache}}
+	c := &pooledClient{pool: &sessionPool{env: &env{Config: testConfig(l)}}, idle: idleState{dialect: wire.Memcache}}
 	if got := c.say("lock a 9 9\r\n"); got != "" || c.session != nil {
 		t.Fatalf("it gets %q, and has the session %p", got, c.session)
 	}
@@ -166,8 +168,8 @@ func TestDeskOfWaiting(t *testing.T) {
 // TestWaiterInheritsNothing: the session that answers a waiter has last served another client's noreply.
 func TestWaiterInheritsNothing(t *testing.T) {
 	l := &postman{slowLog: newSlowLog(), queue: true}
-	d := &desk{env: &env{Config: testConfig(l)}}
-	waiter, other := &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}, &deskClient{desk: d, memory: memory{dialect: wire.Memcache}}
+	d := &sessionPool{env: &env{Config: testConfig(l)}}
+	waiter, other := &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}, &pooledClient{pool: d, idle: idleState{dialect: wire.Memcache}}
 	waiter.say("lock a 9 9\r\n")
 	other.say("delete k noreply\r\n")
 	l.letter.Answer = lock.Decision{Status: lock.Busy}

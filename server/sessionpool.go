@@ -1,0 +1,169 @@
+package server
+
+import (
+	"weensydb/internal/backend"
+	"weensydb/store"
+	"weensydb/wire"
+)
+
+// A sessionPool holds the sessions and buffers that the connections of one event loop use in turn. Bytes
+// that a connection leaves behind move to buffers of its own, and a connection at rest keeps only its
+// idleState. Thus only unfinished requests and unsent replies cost a connection memory.
+type sessionPool struct {
+	env      *env
+	sessions []*Session // These belong to no connection, and hold no memory.
+	in, out  []byte     // Each is nil, or an empty buffer of poolBufferSize that is charged to no account.
+}
+
+const (
+	// poolBufferSize is enough for the largest pipeline that is read at once, and for all replies that
+	// are sent at once, in bytes.
+	poolBufferSize = max(maxInput, highWater)
+
+	// poolSessions is how many sessions are kept: as many as wait for the log at a time on a busy server.
+	poolSessions = 64
+)
+
+// resume returns a session for c, and moves idle into it.
+func (p *sessionPool) resume(idle *idleState, c *client, wake func()) *Session {
+	var s *Session
+	if n := len(p.sessions); n > 0 {
+		s = p.sessions[n-1]
+		p.sessions = p.sessions[:n-1]
+	} else {
+		s = newSession(idle.dialect, p.env, nil)
+	}
+	s.idle = *idle
+	*idle = idleState{}
+	if p.env.router != nil {
+		s.out.stable = backend.Confirmed // The last user's may be that of another term.
+	}
+	s.parser.Reset(s.idle.dialect, s.idle.begun)
+	if w := s.idle.wait; w != nil {
+		s.idle.wait = nil
+		s.ticket, s.blocked = w.ticket, forResult
+		s.req = wire.Request{Op: w.op, Key: []byte(w.lock.Names[0])} // The last user's noreply must not stay.
+		s.op = store.Request{Op: store.Coordinate, Lock: w.lock}
+	} else {
+		if s.ticket == nil {
+			s.ticket = new(Ticket)
+		}
+		s.ticket.SetWake(wake)
+		s.ticket.Impatient = s.idle.impatient
+	}
+	s.wake = wake
+	s.attach(c)
+	return s
+}
+
+// attach makes s the session of c.
+func (s *Session) attach(c *client) {
+	s.client = c
+	s.login = c.login
+	s.lastRequest = &c.lastRequest
+}
+
+// park takes back a session that is at rest and has been cleared, and moves its state to idle.
+func (p *sessionPool) park(s *Session, idle *idleState) {
+	*idle = s.idle
+	s.idle = idleState{}
+	if s.blocked == forResult {
+		idle.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
+		s.ticket, s.blocked = nil, notBlocked
+		s.meter.forwarding.stop()
+		s.forget()
+	} else {
+		s.ticket.SetWake(nil)
+	}
+	s.account.releaseAll()
+	s.wake, s.lastRequest = nil, nil
+	s.login, s.client = nil, nil
+	if len(p.sessions) < poolSessions {
+		p.sessions = append(p.sessions, s)
+	}
+}
+
+// lend gives s the pool's buffers where it has no bytes in its own. A request that
+// waits points into both buffers, and keeps them.
+func (p *sessionPool) lend(s *Session) {
+	if s.usesBuffers() {
+		return
+	}
+	if s.in.size() == 0 && cap(s.in.buf) < poolBufferSize {
+		in := p.take(&p.in, &s.account, heldInput)
+		if in != nil {
+			s.account.giveBack(heldInput, s.in.buf)
+			s.in.buf, s.in.start = in, 0
+		}
+	}
+	s.in.full = s.in.full || cap(s.in.buf) == poolBufferSize // so that Room keeps it
+	if s.out.unsent() == 0 && cap(s.out.buf) < poolBufferSize {
+		out := p.take(&p.out, &s.account, heldOutput)
+		if out != nil {
+			s.out.replace(out)
+		}
+	}
+}
+
+// take gives h the pool's buffer, or a new one unless memory is scarce. A session that waits for the log
+// keeps its buffers, so the pool may have none.
+func (p *sessionPool) take(from *[]byte, a *account, h holder) []byte {
+	b := *from
+	*from = nil
+	if b != nil {
+		a.adopt(h, b)
+	} else if !p.env.Buffers.scarce() {
+		b = a.lend(h, poolBufferSize)
+	}
+	return b
+}
+
+// clear takes back from s what it does not need for the bytes that it has.
+func (p *sessionPool) clear(s *Session) {
+	if s.out.streaming() || s.blocked == forResult {
+		defer s.shrink()
+	}
+	if s.usesBuffers() {
+		return
+	}
+	if rest := s.in.size(); rest == 0 || rest < smallBuffer && cap(s.in.buf) > smallBuffer {
+		old := s.in.buf
+		s.in.moveTo(p.small(rest))
+		p.put(&p.in, &s.account, heldInput, old)
+		givenBack := cap(old) > poolBufferSize || cap(old) > smallBuffer && p.in == nil
+		if givenBack {
+			s.forget()
+		}
+	}
+	if rest := s.out.unsent(); rest == 0 || rest <= smallBuffer && cap(s.out.buf) > smallBuffer {
+		old := s.out.buf
+		s.out.moveTo(p.small(rest))
+		p.put(&p.out, &s.account, heldOutput, old)
+		s.res.Value = nil
+	}
+}
+
+// small returns a buffer for n bytes, smallBuffer at most, which costs nothing.
+func (p *sessionPool) small(n int) []byte {
+	if n == 0 {
+		return nil
+	}
+	return p.env.Buffers.allocate(n)
+}
+
+// put returns a buffer of h to the pool. It frees the buffer if the pool has one, or memory is scarce.
+func (p *sessionPool) put(to *[]byte, a *account, h holder, b []byte) {
+	if *to == nil && cap(b) == poolBufferSize && !p.env.Buffers.scarce() {
+		a.disown(h, b)
+		*to = b[:0]
+		return
+	}
+	a.giveBack(h, b)
+}
+
+// close gives back all memory.
+func (p *sessionPool) close() {
+	p.env.Buffers.free(p.in)
+	p.env.Buffers.free(p.out)
+	p.in, p.out, p.sessions = nil, nil, nil
+}

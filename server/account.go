@@ -162,15 +162,14 @@ func (a *account) force(h holder, n int) []byte {
 
 // giveBack frees a buffer of h, which may be nil, and refunds it.
 func (a *account) giveBack(h holder, buf []byte) {
-	if cap(buf) > 0 {
-		a.disown(h, buf)
-		a.buffers.free(buf)
-	}
+	a.disown(h, buf)
+	a.buffers.free(buf)
 }
 
-// adopt takes over a buffer from a sessionPool, together with its charge. disown does the opposite.
+// adopt takes over a buffer from a sessionPool, together with its charge. disown does the opposite,
+// and accepts nil.
 func (a *account) adopt(h holder, buf []byte)  { a.record(h, int64(cap(buf)-smallBuffer)) }
-func (a *account) disown(h holder, buf []byte) { a.record(h, -int64(cap(buf)-smallBuffer)) }
+func (a *account) disown(h holder, buf []byte) { a.record(h, -int64(max(0, cap(buf)-smallBuffer))) }
 
 // enqueue queues the session for the memory that is missing, and has wake called when that is granted.
 // It returns false if the request, with its unconsumed input, exceeds the whole budget.

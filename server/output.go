@@ -66,7 +66,9 @@ func (o *output) forceRoom(n int) {
 func (o *output) replace(to []byte) {
 	old := o.buf
 	o.moveTo(to)
-	o.account.giveBack(heldOutput, old)
+	if old != nil { // An event loop comes here in every turn, with no buffer to give back.
+		o.account.giveBack(heldOutput, old)
+	}
 }
 
 // moveTo copies what is not sent to the empty buffer to, which may be the present one, and continues there.

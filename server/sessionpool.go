@@ -90,32 +90,38 @@ func (p *sessionPool) lend(s *Session) {
 		return
 	}
 	if s.in.size() == 0 && cap(s.in.buf) < poolBufferSize {
-		in := p.take(&p.in, &s.account, heldInput)
+		in := p.take(&p.in)
 		if in != nil {
-			s.account.giveBack(heldInput, s.in.buf)
+			if s.in.buf != nil {
+				s.account.giveBack(heldInput, s.in.buf)
+			}
+			s.account.adopt(heldInput, in)
 			s.in.buf, s.in.start = in, 0
 		}
 	}
 	s.in.full = s.in.full || cap(s.in.buf) == poolBufferSize // so that Room keeps it
 	if s.out.unsent() == 0 && cap(s.out.buf) < poolBufferSize {
-		out := p.take(&p.out, &s.account, heldOutput)
+		out := p.take(&p.out)
 		if out != nil {
+			s.account.adopt(heldOutput, out)
 			s.out.replace(out)
 		}
 	}
 }
 
-// take gives h the pool's buffer, or a new one unless memory is scarce. A session that waits for the log
+// take returns the pool's buffer, or a new one unless memory is scarce. A session that waits for the log
 // keeps its buffers, so the pool may have none.
-func (p *sessionPool) take(from *[]byte, a *account, h holder) []byte {
+func (p *sessionPool) take(from *[]byte) []byte {
 	b := *from
 	*from = nil
-	if b != nil {
-		a.adopt(h, b)
-	} else if !p.env.Buffers.scarce() {
-		b = a.lend(h, poolBufferSize)
+	if b != nil || p.env.Buffers.scarce() {
+		return b
 	}
-	return b
+	granted := p.env.Buffers.budget().TakeOptional(bufferCost(poolBufferSize))
+	if !granted {
+		return nil
+	}
+	return p.env.Buffers.allocate(poolBufferSize)
 }
 
 // clear takes back from s what it does not need for the bytes that it has.
@@ -129,7 +135,8 @@ func (p *sessionPool) clear(s *Session) {
 	if rest := s.in.size(); rest == 0 || rest < smallBuffer && cap(s.in.buf) > smallBuffer {
 		old := s.in.buf
 		s.in.moveTo(p.small(rest))
-		p.put(&p.in, &s.account, heldInput, old)
+		s.account.disown(heldInput, old)
+		p.put(&p.in, old)
 		givenBack := cap(old) > poolBufferSize || cap(old) > smallBuffer && p.in == nil
 		if givenBack {
 			s.forget()
@@ -138,7 +145,8 @@ func (p *sessionPool) clear(s *Session) {
 	if rest := s.out.unsent(); rest == 0 || rest <= smallBuffer && cap(s.out.buf) > smallBuffer {
 		old := s.out.buf
 		s.out.moveTo(p.small(rest))
-		p.put(&p.out, &s.account, heldOutput, old)
+		s.account.disown(heldOutput, old)
+		p.put(&p.out, old)
 		s.res.Value = nil
 	}
 }
@@ -151,14 +159,13 @@ func (p *sessionPool) small(n int) []byte {
 	return p.env.Buffers.allocate(n)
 }
 
-// put returns a buffer of h to the pool. It frees the buffer if the pool has one, or memory is scarce.
-func (p *sessionPool) put(to *[]byte, a *account, h holder, b []byte) {
+// put keeps a buffer that no account holds. It frees the buffer if the pool has one, or memory is scarce.
+func (p *sessionPool) put(to *[]byte, b []byte) {
 	if *to == nil && cap(b) == poolBufferSize && !p.env.Buffers.scarce() {
-		a.disown(h, b)
 		*to = b[:0]
 		return
 	}
-	a.giveBack(h, b)
+	p.env.Buffers.free(b)
 }
 
 // close gives back all memory.

@@ -52,7 +52,7 @@ func (n *Node) locate() error {
 		return &transport.Refusal{Cause: transport.Copied, Text: fmt.Sprintf("%s belongs to node %d at %s, not %s: it was copied or moved; %s",
 			c.Dir, n.identity.Node, stored, address, advice)}
 	}
-	switch oldFormat := version != 0 && version < group.MovesVersion; {
+	switch oldFormat := group.Predates(version, group.AddressChanges); {
 	case c.Advertise == "" && port(address) == port(stored) && (c.Bootstrap == 0 || oldFormat && (last == storage.Placement{} || !isIP(address))):
 		// Version 0.2.0 needed --advertise only once, so the stored address may still be the right one.
 		n.logger.Warn("keeping the stored address, although --cluster differs; a change needs --advertise, --bootstrap and format version 3", "address", stored)

@@ -98,7 +98,7 @@ func (adm *administrator) checkJoiner(ctx context.Context, m group.Member, maxIt
 	if err := adm.checkReachable(ctx, m.Address); err != nil {
 		return err
 	}
-	if m.MaxVersion == group.FirstVersion { // a node of 0.2.0 accepts no connections until it has joined
+	if group.Predates(m.MaxVersion, group.JoinChecks) {
 		return nil
 	}
 	return adm.checkProcess(ctx, m)

@@ -47,8 +47,7 @@ func (n *Node) startRouter() {
 	n.gateway = gateway.New(gateway.Config{
 		Route: own, Shard: n.identity.Shard, Group: n.identity.Cluster,
 		Database: n.identity.Database, Wait: n.config.leaderWait(),
-		LogsMemoryLimit: n.admin.logsMemoryLimit, SetMemoryLimit: n.admin.setMemoryLimit,
-		Command: n.admin.command, RecordBackup: n.admin.recordBackup,
+		Command: n.admin.command, SetMemoryLimit: n.admin.setMemoryLimit, RecordBackup: n.admin.recordBackup,
 		Format: func() int { return n.view.members().Version },
 		Dial: func(ctx context.Context, address string, group uint64) (net.Conn, error) {
 			conn, err := c.dialer().DialShard(ctx, n.identity, address, group)
@@ -89,7 +88,7 @@ func (n *Node) notedEntries(from uint64) (noted []route.Entry) {
 	return noted
 }
 
-// setRoute directs clients. It runs within a step. Before group.RoutingVersion, only a leader has sessions,
+// setRoute directs clients. It runs within a step. Before group.Routing, only a leader has sessions,
 // and they end with its term. Version 0 is unknown: connections wait, since a relay would have to end.
 func (n *Node) setRoute(status replica.Status, version int) {
 	if version == 0 {
@@ -98,8 +97,8 @@ func (n *Node) setRoute(status replica.Status, version int) {
 		}
 		return
 	}
-	routes := version >= group.RoutingVersion
-	if routes && n.version == group.FirstVersion {
+	routes := group.Supports(version, group.Routing)
+	if routes && group.Predates(n.version, group.Routing) {
 		go n.server.DismissRelayed()
 	}
 	n.version = version
@@ -136,7 +135,7 @@ func (n *Node) askFormat(leader uint64) {
 // need one, and do not wait for it once stopClients has begun.
 func (n *Node) awaitSuccessor() {
 	giveUp := time.Now().Add(2 * max(n.config.ElectionTimeout, DefaultElectionTimeout))
-	for n.view.members().Version >= group.RoutingVersion && time.Now().Before(giveUp) {
+	for group.Supports(n.view.members().Version, group.Routing) && time.Now().Before(giveUp) {
 		if s, _ := n.view.current(); s.Leader == 0 || s.Leader == n.identity.Node || n.router.NotReady(s.Term) == "" {
 			return
 		}

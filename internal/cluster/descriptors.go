@@ -22,7 +22,7 @@ const (
 // The catalog may be nil.
 func peerDescriptors(members, format int, catalog *shard.Catalog, ownShard int) int {
 	perMember := memberDescriptors
-	if format == group.FirstVersion {
+	if group.Predates(format, group.Routing) {
 		perMember += relay.MaxCallConns
 	}
 	total := transport.ReservedHandshakes + perMember*max(0, members-1)

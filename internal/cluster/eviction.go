@@ -25,7 +25,7 @@ func (a Admin) SetEviction(ctx context.Context, policy store.Eviction) error {
 	if err != nil {
 		return err
 	}
-	if policy != store.EvictNone && status.Version != 0 && status.Version < group.EvictionVersion {
+	if policy != store.EvictNone && group.Predates(status.Version, group.Eviction) {
 		return replica.EvictionFormatError(status.Version) // so that no shard changes before all can
 	}
 	_, err = a.atLeader(ctx, &peerCall{Change: &replica.Request{Kind: replica.Evict, Eviction: policy}})

@@ -115,7 +115,7 @@ func TestEvictionNeedsItsFormat(t *testing.T) {
 	simulateSmall(t, "", func(t *testing.T, c *clustertest.Cluster) {
 		m := c.Add()
 		options := m.StorageOptions()
-		options.Version = group.EvictionVersion - 1
+		options.Version = int(group.Eviction) - 1
 		_, err := storage.Init(options, m.Peer)
 		check(t, err)
 		c.StartMembers(1)

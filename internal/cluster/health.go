@@ -87,7 +87,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	}
 	// Leaders refuse a node that lacks a check, and NodeUnprotected has the remedy for that.
 	refused := self.Lacks != ""
-	routes := version < group.RoutingVersion || refused || n.router.NotReady(status.Term) == ""
+	routes := !group.Supports(version, group.Routing) || refused || n.router.NotReady(status.Term) == ""
 	found := h.group.Check(members, status.Leader != 0 && version != 0 && routes)
 	found = append(found, n.catalogHealth()...)
 	h.mu.Lock()

@@ -19,7 +19,8 @@ func (adm *administrator) recordBackup(ctx context.Context) error {
 }
 
 func (adm *administrator) commitLastBackup(ctx context.Context, verified int64) error {
-	if version := adm.view.members().Version; version != 0 && version < group.LastBackupVersion {
+	version := adm.view.members().Version
+	if group.Predates(version, group.LastBackup) {
 		return replica.LastBackupFormatError(version) // the leader may not know the request
 	}
 	own := adm.config.protection()

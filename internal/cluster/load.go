@@ -115,5 +115,5 @@ func (w *tableWorker) noteReplayed(e *engine.Engine) {
 // formatLacks implements engine.Config.Lacks. An older member would ignore the renewal of a message, and
 // end the lease early after a failover.
 func (n *Node) formatLacks(op lock.Op) bool {
-	return op == lock.Lease && n.view.members().Version < group.MessageLeaseVersion
+	return op == lock.Lease && !group.Supports(n.view.members().Version, group.MessageLeases)
 }

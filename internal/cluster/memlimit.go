@@ -5,17 +5,11 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 )
 
-// From group.MemoryLimitVersion on, the limit of cache_memlimit is a part of each group's membership.
-// Before it, the limit is a query to each leader, and ends with that leader's term.
-
-// logsMemoryLimit reports whether the node's own group has a format that stores the limit.
-func (adm *administrator) logsMemoryLimit() bool {
-	return adm.view.members().Version >= group.MemoryLimitVersion
-}
+// With group.MemoryLimit, the limit of cache_memlimit is a part of each group's membership.
+// Without it, the limit is a query to each leader, and ends with that leader's term.
 
 // setMemoryLimit commits a limit in every shard, for a client.
 func (adm *administrator) setMemoryLimit(ctx context.Context, bytes int64) error {

@@ -207,7 +207,7 @@ func TestMoveNeedsTheNewFormat(t *testing.T) {
 		f.wantVoters(1, 2, 3)
 		_, _, err := m.Admin().Upgrade(t.Context())
 		check(t, err)
-		testutil.Eventually(t, "the node has the upgrade", func() bool { return m.Membership().Version >= group.MovesVersion })
+		testutil.Eventually(t, "the node has the upgrade", func() bool { return group.Supports(m.Membership().Version, group.AddressChanges) })
 		m.Stop()
 		m.MoveTo(f.Net.NewHost())
 		m.Start()

@@ -14,11 +14,11 @@ import (
 // The time of a backup is always left to the gateway.
 func (b leaderBackend) Query(q *backend.Query, t *backend.Ticket) bool {
 	q.Memory = min(q.Memory, b.worker.memory.Load())
-	switch {
-	case q.Kind == backend.Clock && b.worker.node.view.members().Version < group.LogStreamVersion:
+	switch view := &b.worker.node.view; {
+	case q.Kind == backend.Clock && !group.Supports(view.members().Version, group.LogStream):
 		q.Err = errors.ErrUnsupported
 	case q.Kind == backend.RecordBackup,
-		q.Kind == backend.SetMemory && q.Slots == 0 && b.worker.node.admin.logsMemoryLimit():
+		q.Kind == backend.SetMemory && q.Slots == 0 && group.Supports(view.members().Version, group.MemoryLimit):
 		q.Err = backend.ErrSharded
 	case q.Kind == backend.Identity, b.Table().Shard().Annotation(shard.CatalogKey) == nil && q.Slots == 0:
 		b.Engine.Query(q, t)

@@ -30,7 +30,7 @@ func (n *Node) NotReady() string {
 		return "changing leader"
 	case n.identity.Shard != 0 && n.gateway.Catalog().Version == 0:
 		return "waiting for the catalog of shards"
-	case n.view.members().Version >= group.RoutingVersion:
+	case group.Supports(n.view.members().Version, group.Routing):
 		return n.router.NotReady(status.Term)
 	}
 	return ""

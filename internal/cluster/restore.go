@@ -143,7 +143,7 @@ func (n *Node) beginRestoreLocked(ctx context.Context, id uint64, backup *Restor
 	}
 	r := &n.restorer
 	r.id, r.after, r.block = id, backup.After, nil
-	return n.view.members().Version >= group.NewTokensVersion && backup.needsNewTokens(memory), nil
+	return group.Supports(n.view.members().Version, group.NewTokens) && backup.needsNewTokens(memory), nil
 }
 
 func (n *Node) continueRestoreLocked(ctx context.Context, q *restoreRequest) error {

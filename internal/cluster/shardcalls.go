@@ -93,8 +93,8 @@ func (adm *administrator) checkCommand(ctx context.Context, q *peerCall) error {
 		return err
 	}
 	switch version := adm.view.members().Version; {
-	case c.Kind == shard.Enable && version < group.ShardsVersion:
-		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.ShardsVersion, version)
+	case c.Kind == shard.Enable && !group.Supports(version, group.Shards):
+		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.Shards, version)
 	case c.Kind != shard.Enable && adm.gateway.Catalog() == nil:
 		return shard.ErrDisabled
 	case c.Kind == shard.Update && c.Replaces != 0 && c.Shard.ID != 0:

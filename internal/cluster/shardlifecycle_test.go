@@ -30,7 +30,7 @@ func TestEnablingShardsAndMistakes(t *testing.T) {
 		ctx := t.Context()
 		first, second, other := c.Add(), c.Add(), c.Add()
 		options := first.StorageOptions()
-		options.Version = group.RoutingVersion
+		options.Version = int(group.Routing)
 		_, err := storage.Init(options, first.Peer)
 		check(t, err)
 		first.Start()

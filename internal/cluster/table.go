@@ -111,7 +111,7 @@ func (w *tableWorker) dismissSessions() {
 	members, limit := n.view.members(), max(n.config.ElectionTimeout, DefaultElectionTimeout)
 	if len(members.Voters) == 1 && members.Voters[0] == n.identity.Node { // it resigns only to stop
 		limit = n.config.DrainTimeout
-	} else if members.Version >= group.RoutingVersion {
+	} else if group.Supports(members.Version, group.Routing) {
 		return
 	}
 	n.server.Dismiss(nil)
@@ -130,7 +130,7 @@ func (w *tableWorker) abort() {
 // stopLeading returns when nothing uses the Table but the sessions that send a value from it.
 func (w *tableWorker) stopLeading() {
 	n := w.node
-	if n.view.members().Version < group.RoutingVersion {
+	if !group.Supports(n.view.members().Version, group.Routing) {
 		n.server.Dismiss(nil)
 	}
 	w.leader.Swap(nil).stop() // first, because Resign waits for its requests
@@ -189,7 +189,7 @@ func (w *tableWorker) setFormat(version int) {
 }
 
 func (w *tableWorker) shortTouches() bool {
-	return w.node.config.Engine.ShortTouches && w.format.Load() >= group.ShortTouchVersion
+	return w.node.config.Engine.ShortTouches && group.Supports(int(w.format.Load()), group.ShortTouches)
 }
 
 // withEngine calls f, unless there is no Table.

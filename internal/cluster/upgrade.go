@@ -58,20 +58,17 @@ func leaseFormatAdvice(version int) string {
 	return fmt.Sprintf("--lease-reads has no effect in format %d: once all nodes run this release, run 'weensydb cluster upgrade'", version)
 }
 
-// tooOldForLeases reports whether a format is known, and has no leases.
-func tooOldForLeases(version int) bool { return version != 0 && version < group.LeaseVersion }
-
 // compareLeaseFormat warns if a node has lease reads enabled, but the format does not allow them.
 func (s *Status) compareLeaseFormat() {
 	enabled := slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.LeaseEnabled })
-	if enabled && tooOldForLeases(s.Version) {
+	if enabled && group.Predates(s.Version, group.LeaseReads) {
 		s.note("%s", leaseFormatAdvice(s.Version))
 	}
 }
 
 // logLeaseFormat logs that warning for this node, once. Only checkHealth calls it.
 func (n *Node) logLeaseFormat(version int) {
-	if n.config.LeaseClock == nil || !tooOldForLeases(version) || n.health.loggedLeaseFormat {
+	if n.config.LeaseClock == nil || !group.Predates(version, group.LeaseReads) || n.health.loggedLeaseFormat {
 		return
 	}
 	n.health.loggedLeaseFormat = true

@@ -33,7 +33,7 @@ func wantFormats(t *testing.T, m *clustertest.Member, want ...int) (warnings str
 func TestShardsSwitchTheirFormatTogether(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		const advice = "--lease-reads has no effect in format 4"
-		old, newest := group.ShardsVersion, group.MaxVersion
+		old, newest := int(group.Shards), group.MaxVersion
 		c.LeaseReads = true
 		first := c.Add()
 		options := first.StorageOptions()
@@ -74,7 +74,7 @@ func TestShardsSwitchTheirFormatTogether(t *testing.T) {
 }
 
 func TestReplacedShardKeepsTheFormat(t *testing.T) {
-	for given, want := range map[int]int{0: group.ShardsVersion, group.ShardsVersion: group.ShardsVersion, group.MaxVersion: group.MaxVersion} {
+	for given, want := range map[int]int{0: int(group.Shards), int(group.Shards): int(group.Shards), group.MaxVersion: group.MaxVersion} {
 		t.Run(fmt.Sprint(given), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				c.StartSharded(2, 1)

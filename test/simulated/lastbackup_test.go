@@ -99,7 +99,7 @@ func TestTimeOfLastBackup(t *testing.T) {
 	runScript(t, "needs format 7", func(s script) {
 		first := s.Add()
 		options := first.StorageOptions()
-		options.Version = group.LastBackupVersion - 1
+		options.Version = int(group.LastBackup) - 1
 		_, err := storage.Init(options, first.Peer)
 		must(s.t, err)
 		s.StartMembers(3)

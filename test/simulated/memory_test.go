@@ -256,7 +256,7 @@ func TestProcedureForLoweringMemory(t *testing.T) {
 	runScript(t, "before format 7", func(s script) {
 		first := s.Add()
 		options := first.StorageOptions()
-		options.Version = group.MemoryLimitVersion - 1
+		options.Version = int(group.MemoryLimit) - 1
 		_, err := storage.Init(options, first.Peer)
 		must(s.t, err)
 		s.StartMembers(3)

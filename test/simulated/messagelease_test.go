@@ -121,7 +121,7 @@ func TestKeepAlive(t *testing.T) {
 	runScript(t, "needs format 7", func(s script) {
 		first := s.Add()
 		options := first.StorageOptions()
-		options.Version = group.MessageLeaseVersion - 1
+		options.Version = int(group.MessageLeases) - 1
 		_, err := storage.Init(options, first.Peer)
 		must(s.t, err)
 		s.StartMembers(3)

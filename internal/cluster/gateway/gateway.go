@@ -32,9 +32,8 @@ type Config struct {
 	// Command has the coordinator run a command.
 	Command func(context.Context, shard.Command) (*shard.Catalog, error)
 
-	// If LogsMemoryLimit reports true, SetMemoryLimit answers backend.SetMemory instead of the leaders' engines.
-	LogsMemoryLimit func() bool
-	SetMemoryLimit  func(ctx context.Context, bytes int64) error
+	// SetMemoryLimit answers backend.SetMemory instead of the leaders' engines, if the format has group.MemoryLimit.
+	SetMemoryLimit func(ctx context.Context, bytes int64) error
 
 	// Format returns the format of the node's own shard, or 0 if that is not known yet.
 	Format func() int

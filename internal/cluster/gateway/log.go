@@ -19,7 +19,7 @@ func (g *Gateway) ReadLog(ctx context.Context, q logpage.Request) (logpage.Page,
 	switch format := g.config.Format(); {
 	case format == 0:
 		return logpage.Page{}, backend.ErrNoLeader
-	case format < group.LogStreamVersion:
+	case !group.Supports(format, group.LogStream):
 		return logpage.Page{}, errors.ErrUnsupported
 	}
 	shards, err := g.prepareLogs(ctx, &q)

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/watch"
@@ -44,7 +45,7 @@ func (g *Gateway) Query(q *backend.Query, t *backend.Ticket) bool {
 }
 
 func (g *Gateway) isLoggedLimit(q *backend.Query) bool {
-	return q.Kind == backend.SetMemory && g.config.LogsMemoryLimit()
+	return q.Kind == backend.SetMemory && group.Supports(g.config.Format(), group.MemoryLimit)
 }
 
 func (g *Gateway) queryShards(q *backend.Query) error {

@@ -29,7 +29,7 @@ const (
 )
 
 // A Header begins the entry of a round. Its fields are unsigned varints, in this order. Each
-// record follows as its length, an unsigned varint, and its bytes. From RoutingVersion on, the
+// record follows as its length, an unsigned varint, and its bytes. From Routing on, the
 // rest of the entry is the notes of package route. With shards, a record may follow a gap: a length
 // of 0, and the number of positions that are skipped. First and Records count those too.
 type Header struct {
@@ -74,7 +74,7 @@ func (h *Header) Each(records []byte, visit func(previous, position uint64, reco
 			return nil, err
 		}
 	}
-	if r.More() && h.Version < RoutingVersion {
+	if r.More() && !Supports(h.Version, Routing) {
 		return nil, ErrEntry
 	}
 	return r.Rest, nil
@@ -103,7 +103,7 @@ func Notes(data []byte) (notes []byte, opaque bool) {
 	if err == nil {
 		notes, err = h.Each(records, func(uint64, uint64, []byte) error { return nil })
 	}
-	return notes, err != nil || h.Version < RoutingVersion
+	return notes, err != nil || !Supports(h.Version, Routing)
 }
 
 // A Cursor is how far a Table has followed the log.

@@ -6,58 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/store"
 )
-
-// FirstVersion is the first format version with replication. Version 1 is that of a single node.
-const FirstVersion = 2
-
-// RoutingVersion is the first format version in which nodes route requests over channels, and
-// entries carry notes about those. Before it, followers relay connections.
-const RoutingVersion = 3
-
-// ShardsVersion is the first format version in which shards can be enabled.
-const ShardsVersion = 4
-
-// LeaseVersion is the first format version in which every voter keeps the promises that a leader's lease
-// depends on. LeaseLength is their duration, and a part of the format.
-const (
-	LeaseVersion = 5
-	LeaseLength  = 500 * time.Millisecond
-)
-
-// EvictionVersion is the first format version in which a Membership has an Eviction.
-const EvictionVersion = 6
-
-// MemoryLimitVersion is the first format version in which a Membership has a MemoryLimit.
-const MemoryLimitVersion = 7
-
-// LogStreamVersion is the first format version in which every leader serves pages of its log, and the backup
-// of shards has an exact position.
-const LogStreamVersion = 7
-
-// LastBackupVersion is the first format version in which a Membership has a LastBackup.
-const LastBackupVersion = 7
-
-// NewTokensVersion is the first format version in which every leader can give a restored item a new CAS token.
-const NewTokensVersion = 7
-
-// MessageLeaseVersion is the first format version in which every member applies the renewal of a message.
-const MessageLeaseVersion = 7
-
-// ShortTouchVersion is the first format version in which every member applies a store.Retime.
-const ShortTouchVersion = 7
-
-// MaxVersion is the newest format version that this program reads and writes. Only the test of
-// an upgrade changes it.
-var MaxVersion = MemoryLimitVersion
-
-// MovesVersion is the first format version in which a member can change its address.
-const MovesVersion = 3
 
 // An Identity binds a data directory to one member of one cluster. Only Address and Moves change.
 type Identity struct {
@@ -181,11 +134,4 @@ func ParseMembership(b []byte) (m Membership, err error) {
 		return m, fmt.Errorf("invalid membership: %w", err)
 	}
 	return m, checkVersion(m.Version)
-}
-
-func checkVersion(version int) error {
-	if version < FirstVersion || version > MaxVersion {
-		return fmt.Errorf("the cluster uses format version %d, but this program supports %d to %d", version, FirstVersion, MaxVersion)
-	}
-	return nil
 }

@@ -43,7 +43,7 @@
 //
 // # Leases
 //
-// From group.LeaseVersion on, a leader with a Config.LeaseClock answers gets without a round while it
+// From group.LeaseReads on, a leader with a Config.LeaseClock answers gets without a round while it
 // has a lease. They are linearizable if all monotonic clocks run within 5% of true time. The library's own
 // lease is not used: it counts ticks, so a paused leader would serve stale data. Every node follows rules 12
 // and 13, with or without that clock.

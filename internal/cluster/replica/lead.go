@@ -107,7 +107,7 @@ func (r *Replica) withNotes(sealed *round) []byte {
 		return entry
 	}
 	noted := r.config.Notes(entry, sealed.number, 2*group.RoundBytes-len(entry))
-	if sealed.header.Version < group.RoutingVersion {
+	if !group.Supports(sealed.header.Version, group.Routing) {
 		return entry
 	}
 	return noted

@@ -147,7 +147,7 @@ func (r *Replica) advancePromises() time.Duration {
 
 // wantsLease reports whether the leader asks for promises.
 func (r *Replica) wantsLease() bool {
-	enabled := r.config.LeaseClock != nil && r.members().Version >= group.LeaseVersion
+	enabled := r.config.LeaseClock != nil && group.Supports(r.members().Version, group.LeaseReads)
 	leaving := r.transfer != nil || r.retiring
 	return enabled && !r.changingMembers() && !leaving
 }

@@ -234,7 +234,7 @@ func (r *Replica) upgrade(q *request) *Outcome {
 
 // EvictionFormatError says why a cluster in an older format cannot evict.
 func EvictionFormatError(version int) error {
-	return fmt.Errorf("eviction needs format version %d, but the cluster uses %d; restart all nodes with this release, and run 'weensydb cluster upgrade' first", group.EvictionVersion, version)
+	return fmt.Errorf("eviction needs format version %d, but the cluster uses %d; restart all nodes with this release, and run 'weensydb cluster upgrade' first", group.Eviction, version)
 }
 
 func (r *Replica) setEviction(policy store.Eviction) *Outcome {
@@ -242,7 +242,7 @@ func (r *Replica) setEviction(policy store.Eviction) *Outcome {
 	if next.Eviction == policy {
 		return &Outcome{}
 	}
-	if next.Version < group.EvictionVersion {
+	if !group.Supports(next.Version, group.Eviction) {
 		return &Outcome{Err: EvictionFormatError(next.Version)}
 	}
 	r.config.Logger.Info("changing the eviction policy", "from", next.Eviction.String(), "to", policy.String())
@@ -253,7 +253,7 @@ func (r *Replica) setEviction(policy store.Eviction) *Outcome {
 
 func (r *Replica) limitMemory(limit int64) *Outcome {
 	next := *r.members()
-	if next.Version < group.MemoryLimitVersion {
+	if !group.Supports(next.Version, group.MemoryLimit) {
 		return refuse("the shard uses format version %d; run 'weensydb cluster upgrade' first", next.Version)
 	}
 	if r.recordLimits() { // that would end the new limit
@@ -275,7 +275,7 @@ func (r *Replica) recordBackup(verified int64) *Outcome {
 	switch {
 	case next.LastBackup == verified:
 		return &Outcome{}
-	case next.Version < group.LastBackupVersion:
+	case !group.Supports(next.Version, group.LastBackup):
 		return &Outcome{Err: LastBackupFormatError(next.Version)}
 	case r.rounds.full.Load(): // an entry that cannot commit would hold up all reads
 		return refuse("out of disk space")

@@ -168,7 +168,7 @@ type survey struct {
 
 	remembers bool // it has outcomes
 
-	evicts    bool  // it has an eviction policy; only from group.EvictionVersion on
+	evicts    bool  // it has an eviction policy; only from group.Eviction on
 	evictable int64 // the part of bytes that the policy covers
 }
 

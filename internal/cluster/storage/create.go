@@ -67,7 +67,7 @@ func Init(o Options, address string) (group.Identity, error) {
 	e.WarnOverLimit()
 	e.Table().Follow(e.Table().Clock(log.SavedTime()))
 	settings := group.Membership{Version: cmp.Or(o.Version, group.MaxVersion), Eviction: o.Eviction}
-	if settings.Version >= group.LastBackupVersion {
+	if group.Supports(settings.Version, group.LastBackup) {
 		settings.LastBackup = engine.LastBackup(dir, log.Identity())
 	}
 	start := group.Cursor{Position: log.NextPosition() - 1}

@@ -208,12 +208,8 @@ func (t *Transport) check(h *hello) *Refusal {
 	return t.checkProcess(h, member.Address)
 }
 
-// uniformVersion is the first format version that all nodes of all shards must support. In earlier ones, a shard
-// that an older release has founded may already own slots.
-const uniformVersion = 7
-
 func checkShardVersion(h *hello, version int) *Refusal {
-	if version < uniformVersion || h.MaxVersion >= version {
+	if !group.Supports(version, group.UniformShards) || h.MaxVersion >= version {
 		return nil
 	}
 	return refuse(WrongVersion,

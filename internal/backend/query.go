@@ -28,6 +28,7 @@ const (
 )
 
 // A Query is a call other than a request: one page of a listing, statistics, or a setting.
+// Its fields travel between nodes by name, so none may be renamed or moved into an embedded struct.
 type Query struct {
 	Kind Kind
 
@@ -75,6 +76,16 @@ type Query struct {
 	Entries  []Entry
 	Examined int // items in the bucket, with or without the prefix
 	keys     []byte
+}
+
+// Question returns the copy of q that is passed to another node or shard. It lacks the Tour, which no leader reads,
+// and any earlier answer. All other fields are kept, so a new argument needs no code here.
+func (q Query) Question() Query {
+	q.DropAnswer()
+	q.Tour, q.Need, q.Err, q.Barrier = Tour{}, 0, nil, 0
+	q.Stats, q.SSD, q.OldestAccess, q.More, q.Examined = store.Stats{}, nil, 0, false, 0
+	q.Database, q.Process, q.Clock, q.RetainedLog = 0, 0, 0, 0
+	return q
 }
 
 // The errors of a Query in a cluster with shards.

@@ -145,7 +145,7 @@ func (g *Gateway) lowestClock(ctx context.Context, c *shard.Catalog, q *backend.
 	if err != nil {
 		return err
 	}
-	parts := slices.Repeat([]backend.Query{{Kind: backend.Clock}}, len(shards))
+	parts := slices.Repeat([]backend.Query{q.Question()}, len(shards))
 	err = forEach(shards, func(i int, s *shard.Shard) error { return g.ask(ctx, g.to(s), &parts[i], anySlots) })
 	q.Database, q.Clock, q.RetainedLog = c.Database, parts[0].Clock, parts[0].RetainedLog
 	q.Process = parts[0].Process

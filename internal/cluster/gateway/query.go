@@ -101,7 +101,7 @@ func (g *Gateway) ask(ctx context.Context, to *route.Router, q *backend.Query, s
 
 // sumStats adds up the shards that answer.
 func (g *Gateway) sumStats(ctx context.Context, shards []shard.Shard, q *backend.Query) error {
-	parts := slices.Repeat([]backend.Query{{Kind: q.Kind}}, len(shards))
+	parts := slices.Repeat([]backend.Query{q.Question()}, len(shards))
 	brief, cancel := context.WithTimeout(ctx, statsWait)
 	defer cancel()
 	err := forEach(shards, func(i int, s *shard.Shard) error {

@@ -19,7 +19,9 @@ func fill(v reflect.Value, next *int, skip ...string) {
 		v.SetBool(true)
 	case reflect.Int, reflect.Int64:
 		v.SetInt(int64(*next) * 300)
-	case reflect.Uint8, reflect.Uint32, reflect.Uint64:
+	case reflect.Int8, reflect.Int16, reflect.Int32:
+		v.SetInt(int64(*next%100 + 1))
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		v.SetUint(uint64(*next%200 + 1))
 	case reflect.String:
 		v.SetString(string([]byte{0xff, byte(*next)}))

@@ -10,22 +10,25 @@ import (
 
 // A query is a backend.Query as it travels. It is encoded with gob, so that a release can add statistics.
 type query struct {
-	Query   backend.Query // without Err and Cursor
+	Query   backend.Query // without Err, and without the parts of the Cursor that follow
 	Failure failure
 
-	Prefix   string // of the Cursor, like the rest
+	Prefix   string
 	KeysOnly bool
 	Place    uint32
 	Page     []store.Copied
-	Held     []string // a key of its Holder
+	Held     []string // a key of the Cursor's Holder
 }
 
 func encodeQuery(q *backend.Query) []byte {
-	c := &q.Cursor
-	sent := query{Query: *q, Failure: failureOf(q.Err), Prefix: c.Prefix, KeysOnly: c.KeysOnly, Place: c.Place(), Page: c.Page}
-	if sent.Query.Err, sent.Query.Cursor = nil, (store.Cursor{}); c.Holder != nil {
+	sent := query{Query: *q, Failure: failureOf(q.Err), Place: q.Cursor.Place()}
+	sent.Query.Err = nil
+	c := &sent.Query.Cursor
+	sent.Prefix, sent.KeysOnly, sent.Page = c.Prefix, c.KeysOnly, c.Page
+	if c.Holder != nil {
 		sent.Held = c.Holder.Keys[:1]
 	}
+	c.Prefix, c.KeysOnly, c.Page, c.Holder, c.Position = "", false, nil, nil, 0
 	return sent.marshal()
 }
 
@@ -38,9 +41,12 @@ func decodeQuery(b []byte, q *backend.Query) bool {
 		return false
 	}
 	*q = got.Query
-	q.Err, q.Cursor = got.Failure.err(), store.Cursor{Prefix: got.Prefix, KeysOnly: got.KeysOnly, Page: got.Page}
-	if q.Cursor.Seek(got.Place); len(got.Held) > 0 {
-		q.Cursor.Holder = &store.Prepared{Holding: store.Holding{Keys: got.Held}}
+	q.Err = got.Failure.err()
+	c := &q.Cursor
+	c.Prefix, c.KeysOnly, c.Page, c.Holder = got.Prefix, got.KeysOnly, got.Page, nil
+	c.Seek(got.Place)
+	if len(got.Held) > 0 {
+		c.Holder = &store.Prepared{Holding: store.Holding{Keys: got.Held}}
 	}
 	return true
 }
@@ -60,12 +66,7 @@ func (r *Router) takeAnswer(q *backend.Query, answer []byte) {
 
 // Query implements backend.Backend.
 func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
-	question := backend.Query{
-		Kind: q.Kind, Range: q.Range, MaxWaiters: q.MaxWaiters, Bucket: q.Bucket, Lengths: q.Lengths, Cursor: q.Cursor, Memory: q.Memory, Order: q.Order,
-		Slots: q.Slots, Allowance: q.Allowance,
-	}
-	question.Cursor.Page, question.Cursor.Holder = nil, nil
-	f := r.start(&call{kind: queryCall, query: encodeQuery(&question)}, func(answer []byte) {
+	f := r.start(&call{kind: queryCall, query: encodeQuery(new(q.Question()))}, func(answer []byte) {
 		go func() { // decoding would delay the answers behind this one
 			r.takeAnswer(q, answer)
 			t.Complete()

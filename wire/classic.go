@@ -64,11 +64,11 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		r.Op = Begin
 	case "quit":
 		r.Op = Quit
-	case "commit", "commit_once", "abort", "prepare", "prepared", "nowait", "lock", "lockall", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack",
-		"help", "protocol", "role", "identity", "watch", "position", "keys", "mailboxes", "purge", "shards", "delete_prefix", "lease":
-		p.parseCoordination(word, rest, r)
 	default:
-		p.parseAdmin(line, r)
+		known := p.parseCoordination(word, rest, r)
+		if !known {
+			p.parseAdmin(line, r)
+		}
 	}
 }
 

@@ -1,6 +1,9 @@
 package wire
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Limits of the requests about locks and mailboxes.
 const (
@@ -11,37 +14,31 @@ const (
 	MaxLocks = 64
 )
 
-// coordinations are the words of the requests about locks and mailboxes, and of those that
-// end transactions or concern the connection: the same on both listeners.
-var coordinations = [...]struct {
-	word string
-	op   Op
-}{
-	{"commit", Commit}, {"commit_once", Commit}, {"abort", Abort}, {"prepare", Prepare}, {"prepared", ListPrepared}, {"nowait", NoWait},
-	{"lock", Lock}, {"lockall", Lock}, {"renew", Renew}, {"unlock", Unlock}, {"locks", Locks}, {"fence", Fence},
-	{"send", Send}, {"recv", Receive}, {"take", Take}, {"ack", Ack}, {"lease", Lease},
-	{"help", Help}, {"protocol", Protocol}, {"role", Role}, {"identity", Identity}, {"watch", Watch}, {"position", Position}, {"keys", ListKeys},
-	{"mailboxes", Mailboxes}, {"purge", Purge}, {"shards", Shards}, {"delete_prefix", DeletePrefix},
+// coordinations are the requests that have the same word and syntax in both dialects. They concern locks,
+// mailboxes, the end of a transaction, or the connection.
+var coordinations = [...]Op{
+	Commit, Abort, Prepare, ListPrepared, NoWait, Lock, Renew, Unlock, Locks, Fence, Send, Receive, Take, Ack, Lease,
+	Help, Protocol, Role, Identity, Watch, Position, ListKeys, Mailboxes, Purge, Shards, DeletePrefix,
 }
 
-// parseCoordination parses the requests about locks and mailboxes (docs/protocol.md#locks,
-// docs/protocol.md#mailboxes), those that end transactions, and all that nobody knows. What comes behind the last word is ignored
-// on Weensy, as everywhere there, and an error on Memcache.
-func (p *Parser) parseCoordination(word, rest []byte, r *Request) {
-	for i := range coordinations {
-		c := &coordinations[i]
-		if string(word) == c.word || p.Dialect == Weensy && isWord(word, c.word) {
-			r.Op = c.op
-			w := words{dialect: p.Dialect, rest: rest, once: c.word == "commit_once"}
-			if c.word == "lockall" {
-				w.locks = w.number(MaxLocks)
-				w.bad = w.bad || w.locks == 0
-			}
-			p.coordinate(&w, r)
-			return
-		}
+// parseCoordination parses one of the coordinations (docs/protocol.md#locks, docs/protocol.md#mailboxes). It returns
+// false if word names none of them. Text after the last argument is ignored on Weensy, and an error on Memcache.
+func (p *Parser) parseCoordination(word, rest []byte, r *Request) bool {
+	is := func(name string) bool { return string(word) == name || p.Dialect == Weensy && isWord(word, name) }
+	w := words{dialect: p.Dialect, rest: rest}
+	switch i := slices.IndexFunc(coordinations[:], func(op Op) bool { return is(opNames[op]) }); {
+	case i >= 0:
+		r.Op = coordinations[i]
+	case is("commit_once"):
+		r.Op, w.once = Commit, true
+	case is("lockall"):
+		r.Op, w.locks = Lock, w.number(MaxLocks)
+		w.bad = w.bad || w.locks == 0
+	default:
+		return false
 	}
-	r.fail(ErrUnknown)
+	p.coordinate(&w, r)
+	return true
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {

@@ -79,13 +79,20 @@ const (
 	opCount
 )
 
+// opNames has the word of each Op. The parser recognizes those in coordinations by these words.
 var opNames = [opCount]string{
-	"nothing", "error", "get", "set", "add", "replace", "append", "prepend", "cas", "compare-set", "delete", "incr", "decr",
-	"touch", "exch", "flush_all", "mg", "ms", "md", "ma", "me", "mn", "stats", "version", "verbosity", "cache_memlimit",
-	"metadump", "mgdump", "snapshot", "backup", "begin", "commit", "abort", "prepare", "commit", "abort", "prepared", "nowait",
-	"lock", "renew", "unlock", "locks", "fence", "send", "recv", "take", "ack", "quit", "hangup", "help", "protocol",
-	"auth", "mechanisms", "role", "watch", "watch", "position", "keys", "mailboxes", "purge", "advance", "identity", "shards",
-	"delete_prefix", "watch log", "watch log status", "backup_verified", "lease", "backup_archived",
+	Nothing: "nothing", Error: "error", Get: "get", Set: "set", Add: "add", Replace: "replace", Append: "append",
+	Prepend: "prepend", CAS: "cas", CompareSet: "compare-set", Delete: "delete", Incr: "incr", Decr: "decr",
+	Touch: "touch", Exchange: "exch", FlushAll: "flush_all", MetaGet: "mg", MetaSet: "ms", MetaDelete: "md",
+	MetaArith: "ma", MetaDebug: "me", MetaNoop: "mn", Stats: "stats", Version: "version", Verbosity: "verbosity",
+	MemLimit: "cache_memlimit", MetaDump: "metadump", MGDump: "mgdump", Snapshot: "snapshot", Backup: "backup",
+	Begin: "begin", Commit: "commit", Abort: "abort", Prepare: "prepare", CommitPrepared: "commit", AbortPrepared: "abort",
+	ListPrepared: "prepared", NoWait: "nowait", Lock: "lock", Renew: "renew", Unlock: "unlock", Locks: "locks",
+	Fence: "fence", Send: "send", Receive: "recv", Take: "take", Ack: "ack", Quit: "quit", Hangup: "hangup", Help: "help",
+	Protocol: "protocol", Auth: "auth", Mechanisms: "mechanisms", Role: "role", Watch: "watch", WatchKey: "watch",
+	Position: "position", ListKeys: "keys", Mailboxes: "mailboxes", Purge: "purge", Advance: "advance",
+	Identity: "identity", Shards: "shards", DeletePrefix: "delete_prefix", WatchLog: "watch log", Lease: "lease",
+	LogStatus: "watch log status", BackupVerified: "backup_verified", BackupArchived: "backup_archived",
 }
 
 // String returns the word of the protocol.

@@ -54,7 +54,10 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 	case len(bytes.TrimLeft(line, "\r\v\f")) == 0:
 		// White space only: nothing to answer.
 	default:
-		p.parseCoordination(word, rest, r)
+		known := p.parseCoordination(word, rest, r)
+		if !known {
+			r.fail(ErrUnknown)
+		}
 		if r.Op == Error && endsLikeHTTP(rest) {
 			p.refuseHTTP(r)
 		}

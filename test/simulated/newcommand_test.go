@@ -16,7 +16,7 @@ import (
 // its anchor. The new wire.Op and store.Op have higher numbers than all others.
 var multiplyPatch = []struct{ file, anchor, insertion string }{
 	{"wire/request.go", "\topCount\n", "Multiply\n"},
-	{"wire/request.go", "}\n\n// String returns", `"mul",`},
+	{"wire/request.go", "}\n\n// String returns", `Multiply: "mul",`},
 	{"wire/classic.go", `case "incr":`, `case "mul": p.classicArith(rest, r, Multiply);`},
 	{"internal/backend/operation.go", "wire.Incr:", `wire.Multiply: item(OneKey, readWrite, store.Multiply, "MULTIPLIED"),`},
 	{"server/plan.go", "case wire.Incr, wire.Decr:", "case wire.Multiply: op.Delta = r.Delta;"},

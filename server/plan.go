@@ -45,8 +45,6 @@ func (s *Session) plan(now int64) bool {
 		s.env.stats.metas.Add(1)
 	case wire.MetaGet, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
 		s.planMeta(now)
-	case wire.Lock, wire.Renew, wire.Unlock, wire.Send, wire.Receive, wire.Take, wire.Ack, wire.Lease:
-		s.planCoordination()
 	case wire.CommitPrepared, wire.AbortPrepared:
 		op.Owner, op.Admin = s.owner(), s.isAdmin()
 	case wire.Purge:
@@ -62,7 +60,10 @@ func (s *Session) plan(now int64) bool {
 		op.Op = store.Evict
 		return s.env.Evicts != nil && s.env.Evicts()
 	default:
-		return false
+		if backend.Operations[r.Op].Store != store.Coordinate {
+			return false
+		}
+		s.planCoordination()
 	}
 	return true
 }

@@ -6,12 +6,12 @@ import (
 	"math"
 	"sync"
 
-	"weensydb/internal/core/memberlog"
+	"weensydb/internal/core/stablehook"
 	"weensydb/lockcheck"
 )
 
 func init() {
-	memberlog.SegmentStarts = func(l memberlog.Log) []uint64 { return l.(*Log).segmentStarts() }
+	stablehook.SegmentStarts = func(l stablehook.Log) []uint64 { return l.(*Log).segmentStarts() }
 }
 
 // readAhead is how many bytes a Reader reads at a time, unless a record is larger.
@@ -38,7 +38,7 @@ type Reader struct {
 // NewReader returns a Reader for the records from a position on.
 func (l *Log) NewReader(from uint64) *Reader { return &Reader{log: l, from: from} }
 
-// segmentStarts implements memberlog.SegmentStarts.
+// segmentStarts implements stablehook.SegmentStarts.
 func (l *Log) segmentStarts() []uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"io"
 
-	"weensydb/internal/core/memberlog"
+	"weensydb/internal/core/stablehook"
 )
 
 func init() {
-	memberlog.StreamBackup = func(l memberlog.Log, identity uint64, to io.Writer, produce memberlog.Producer) error {
+	stablehook.StreamBackup = func(l stablehook.Log, identity uint64, to io.Writer, produce stablehook.Producer) error {
 		return l.(*Log).streamBackup(identity, to, produce)
 	}
 }
@@ -42,7 +42,7 @@ func (l *Log) StreamBackup(to io.Writer, produce func(block func(raw []byte) err
 	return l.streamBackup(l.Identity(), to, produce)
 }
 
-func (l *Log) streamBackup(identity uint64, to io.Writer, produce memberlog.Producer) error {
+func (l *Log) streamBackup(identity uint64, to io.Writer, produce stablehook.Producer) error {
 	w := l.newSnapshotWriter()
 	w.file, w.header = sequentialFile{to}, snapshotHeader{identity: identity, salt: w.header.salt}
 	if _, err := to.Write(w.header.encode()); err != nil {

@@ -3,17 +3,17 @@ package stable
 import (
 	"time"
 
-	"weensydb/internal/core/memberlog"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/sys/disk"
 )
 
 func init() {
-	memberlog.PrepareCommit = func(w memberlog.SnapshotWriter, stop <-chan struct{}) error {
+	stablehook.PrepareCommit = func(w stablehook.SnapshotWriter, stop <-chan struct{}) error {
 		return w.(*SnapshotWriter).prepareCommit(stop)
 	}
 }
 
-// prepareCommit implements memberlog.PrepareCommit.
+// prepareCommit implements stablehook.PrepareCommit.
 func (w *SnapshotWriter) prepareCommit(stop <-chan struct{}) error {
 	w.stopWaiting = stop
 	return w.note(w.file.Sync())

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/memberlog"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/sys/disk"
 	"weensydb/stable"
 	"weensydb/store"
@@ -29,7 +29,7 @@ func (s *Storage) Receive(source io.Reader) (*Received, error) {
 	}
 	c, err := s.copySnapshot(w, source)
 	if err == nil { // once Raft has accepted it, the leader does not send it again
-		err = memberlog.PrepareCommit(w.writer, s.stop)
+		err = stablehook.PrepareCommit(w.writer, s.stop)
 	}
 	if err != nil {
 		w.Abort()

@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/memberlog"
+	"weensydb/internal/core/stablehook"
 	"weensydb/stable"
 )
 
@@ -124,7 +124,7 @@ func (s *Storage) firstMark(stream, from uint64) (found *bookmark, err error) {
 // seek returns the latest known place before a position of the group: the start of a segment, or a bookmark.
 // Even a round that was replaced later follows only committed ones with lower positions.
 func (s *Storage) seek(stream, position uint64) (best bookmark, err error) {
-	starts := memberlog.SegmentStarts(s.log)
+	starts := stablehook.SegmentStarts(s.log)
 	best.reader = *s.log.NewReader(starts[0])
 	sort.Search(len(starts), func(i int) (isLater bool) {
 		var b *bookmark

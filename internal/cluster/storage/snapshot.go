@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/memberlog"
+	"weensydb/internal/core/stablehook"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -196,7 +196,7 @@ func (s *Storage) OpenBackup() (*Backup, error) {
 // StreamBackup writes a Backup without using the disk. capture passes the blocks of a committed
 // image to its argument, and returns that image and the next item ID.
 func (s *Storage) StreamBackup(to io.Writer, capture func(block func([]byte) error) (store.Image, uint64, error)) error {
-	return memberlog.StreamBackup(s.log, s.identity.Cluster, to, func(block func([]byte) error) (uint64, uint64, []byte, error) {
+	return stablehook.StreamBackup(s.log, s.identity.Cluster, to, func(block func([]byte) error) (uint64, uint64, []byte, error) {
 		image, nextID, err := capture(block)
 		return image.Position, nextID, image.AppendTo(nil), err
 	})

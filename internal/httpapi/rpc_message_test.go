@@ -35,7 +35,7 @@ func TestMessageServiceNeedsAnUpgrade(t *testing.T) {
 	t.Parallel()
 	member := clustertest.New(t, nil).Add()
 	options := member.StorageOptions()
-	options.Version = group.MessageLeaseVersion - 1
+	options.Version = int(group.MessageLeases) - 1
 	must(storage.Init(options, member.Peer))
 	member.Start()
 	site := serve(t, Options{})

@@ -50,7 +50,7 @@ func TestStreamOfAFollowerOutlastsFailovers(t *testing.T) {
 }
 
 func TestOldFormatsAreRefused(t *testing.T) {
-	for _, format := range []int{group.FirstVersion, group.LogStreamVersion - 1} {
+	for _, format := range []int{group.FirstVersion, int(group.LogStream) - 1} {
 		t.Run(fmt.Sprint(format), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				first := c.Add()

@@ -42,7 +42,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 			return
 		}
 		status := NoMemory
-		if c.short > 0 {
+		if c.short != 0 {
 			_, status = t.findRoom(c.short, try, res)
 		}
 		if status == NoMemory {

@@ -243,6 +243,7 @@ func (r *evictionRun) remove(s *stripe, which, slot int, tag uint32, v *view, sa
 	t := r.table
 	s.ghosts.add(tag, which, v.size())
 	s.countEviction(v, r.result.Now)
+	s.noteTurnover(t, which, v.size())
 	saver.save(t, s, tag, v)
 	s.bury(t.arena, slot, v)
 	r.removed = true

@@ -161,19 +161,25 @@ func TestFollowerCountsWrites(t *testing.T) {
 	}
 }
 
-// flood fills the Table with sessions that are read and abandoned. It then adds new ones, each of which is
-// first read a third of a turnover later, and returns the percentage of hits after two turnovers.
-func (e *evictingTable) flood(size, turnoversBefore int) int {
-	for i := range turnoversBefore * 2 * evictingMemory / size {
+// abandon fills the Table with sessions that are read and abandoned, and returns how many it holds.
+func (e *evictingTable) abandon(size, turnovers int) int {
+	for i := range turnovers * 2 * evictingMemory / size {
 		key := fmt.Sprint("abandoned", i)
 		e.set(key, size, farExpiry)
 		e.get(key)
 		e.get(key)
 	}
-	turnover, hits := e.count("abandoned"), 0
-	for i := range 3 * turnover {
+	return e.count("abandoned")
+}
+
+// flood follows abandoned sessions with new ones, each of which is first read a third of a turnover later. It
+// returns the percentage of hits during the given turnover, counted from 0.
+func (e *evictingTable) flood(size, turnoversBefore, measured int) int {
+	turnover, hits := e.abandon(size, turnoversBefore), 0
+	e.evictor.oldAge.Store(0) // The sessions were in use until now.
+	for i := range (measured + 1) * turnover {
 		e.set(fmt.Sprint("new", i), size, farExpiry)
-		if e.get(fmt.Sprint("new", i-turnover/3)) && i >= 2*turnover {
+		if e.get(fmt.Sprint("new", i-turnover/3)) && i >= measured*turnover {
 			hits++
 		}
 	}
@@ -183,7 +189,7 @@ func (e *evictingTable) flood(size, turnoversBefore int) int {
 func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
-		if hits := e.flood(500, 2); hits < 95 {
+		if hits := e.flood(500, 2, 1); hits < 95 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
 		}
 
@@ -204,7 +210,7 @@ func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 // If compaction reorders the victims, up to 90% of the sessions still last, depending on the hash.
 func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
-		if hits := e.flood(10_000, 2); hits < 97 {
+		if hits := e.flood(10_000, 2, 2); hits < 97 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
 		}
 	})
@@ -220,7 +226,7 @@ func TestEvictionKeepsStripesEven(t *testing.T) {
 		if e.evictor.policy() == EvictAny {
 			e.SetEviction(EvictExpiring)
 		}
-		if hits := e.flood(4000, 12); hits < 90 {
+		if hits := e.flood(4000, 12, 2); hits < 90 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
 		}
 	})

@@ -44,6 +44,22 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "	own, other := ", New: "if active && which == old { return }; own, other := ",
 	},
 	{
+		Name: "old items do not age", Test: "TestAbandonedItemsMakeRoomByAge", File: "evict_share.go",
+		Old: "if age > limit {", New: "if age > limit && !active {",
+	},
+	{
+		Name: "misses do not renew old items", Test: "TestItemsInUseDoNotAge", File: "evict_share.go",
+		Old: "if which == old {", New: "if which == old && !active {",
+	},
+	{
+		Name: "expired items fill a quota", Test: "TestExpiredItemsDoNotFillAQuota", File: "room.go",
+		Old: "&& t.reclaimQuota(", New: "&& !active && t.reclaimQuota(",
+	},
+	{
+		Name: "refusals by a quota never pause", Test: "TestRefusalsByAQuotaDoBoundedWork", File: "reclaim.go",
+		Old: "paused := ", New: "paused := !active && ",
+	},
+	{
 		Name: "stripes drift apart", Test: "TestEvictionKeepsStripesEven", File: "evict_share.go",
 		Old: "return size < threshold", New: "return !active && size < threshold",
 	},
@@ -57,7 +73,7 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "locks make room only by eviction", Test: "TestFreedMemoryServesEverything", File: "coordinate.go",
-		Old: "if c.short > 0 {", New: "if c.short > 0 && (t.evictor.evicts() || !active) {",
+		Old: "if c.short != 0 {", New: "if c.short != 0 && (t.evictor.evicts() || !active) {",
 	},
 	{
 		Name: "quotas count flushed items", Test: "TestFlushFreesAQuotaAtOnce", File: "quota_count.go",

@@ -60,6 +60,9 @@ type account struct {
 	itemCount atomic.Pointer[itemCount] // see items
 	locks     atomic.Int64
 
+	hand      atomic.Uint32 // hand selects the next stripe in which reclaimQuota looks for expired items.
+	nextSweep atomic.Int64  // nextSweep is when reclaimQuota may look again after a failure, in Unix milliseconds.
+
 	refused, evictions atomic.Uint64
 }
 

@@ -7,7 +7,7 @@ import "weensydb/lock"
 // Replays, imports and the commits of prepared transactions are not checked.
 
 // overQuota takes the place of the number of pages that a request lacks, if a quota refuses it.
-// Result.exceeded is then the account.
+// Result.exceeded then has the account, and the charge that it has refused.
 const overQuota = -1
 
 // unevictable returns the bytes of the locks, the messages, and the items that cannot be evicted.
@@ -60,7 +60,7 @@ func (s *stripe) exceedsQuota(t *Table, cur *view, res *Result) bool {
 	if c.data <= 0 || !s.account(e.Key).refuses(c) {
 		return false
 	}
-	res.exceeded = s.account(e.Key)
+	res.exceeded = accountCharge{s.account(e.Key), c}
 	return true
 }
 
@@ -100,7 +100,7 @@ func (m *lockManager) addCharges(c charges, e lock.Effect) charges {
 func (c charges) exceedQuota(res *Result) bool {
 	for _, net := range c {
 		if net.account.refuses(net.charge) {
-			res.exceeded = net.account
+			res.exceeded = net
 			return true
 		}
 	}

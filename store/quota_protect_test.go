@@ -280,7 +280,7 @@ func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 func TestProtectedPagesAreCompacted(t *testing.T) {
 	eachSharedTable(t, evictingMemory, func(t *testing.T, s *sharedTable) {
 		sizes{"a:": s.half()}.apply(s.Table)
-		for i := 0; s.usageOf("a:").Used() < s.half()-PageSize; i++ {
+		for i := 0; i < int(s.half()/390) && s.usageOf("a:").Used() < s.half()-PageSize; i++ {
 			key := fmt.Sprint("a:", i)
 			s.put(key, 210)
 			s.put(key, 390)

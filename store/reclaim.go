@@ -31,3 +31,44 @@ func (t *Table) reclaim(n int, now int64, budget int) bool {
 	}
 	return freed > 0 || t.arena.Used() < used
 }
+
+// After a failed search, a quota pauses its searches for one millisecond per itemsPerPause items that were read.
+// The refused requests of one prefix thus spend about a tenth of the time on them at most.
+const itemsPerPause = 1000
+
+// reclaimQuota removes expired items until an account accepts a charge, and reports whether it does. Items count
+// against their quota until they are removed. The search reads only the chunks that are due, and a bounded
+// number of items. The caller holds no lock.
+func (t *Table) reclaimQuota(a *account, c charge, now int64) bool {
+	budget := roomTries * reclaimBudget(pagesOf(c.bytes))
+	pause := a.nextSweep.Load() - now
+	paused := pause > 0 && pause <= reclaimPause                        // A longer one is from before a reset of the clock.
+	if paused || t.evictor.evicts() || a.items().expiring.Load() == 0 { // Evictable items do not count.
+		return !a.refuses(c)
+	}
+	read := 0
+	first := int(a.hand.Load() % stripeCount)
+	for i := 0; i < stripeCount && read < budget; i++ {
+		s := &t.stripes[(first+i)%stripeCount]
+		a.hand.Store(uint32(s.number + 1))
+		for chunk := s.nextDueChunk(0, now); chunk < perStripe && read < budget; chunk = s.nextDueChunk(chunk+1, now) {
+			seen, _, _ := t.sweepChunk(s.number*perStripe+chunk, now)
+			read += seen
+			if !a.refuses(c) {
+				return true
+			}
+		}
+	}
+	a.nextSweep.Store(now + int64(min(read/itemsPerPause, reclaimPause)))
+	return !a.refuses(c)
+}
+
+// nextDueChunk returns the first chunk from the given one on that may hold an expired item, or perStripe.
+func (s *stripe) nextDueChunk(chunk int, now int64) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for chunk < perStripe && !s.schedule.isDue(chunk, now) {
+		chunk++
+	}
+	return chunk
+}

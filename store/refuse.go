@@ -12,7 +12,7 @@ type refusals struct {
 // count counts a request that has lacked short pages, which may be overQuota.
 func (r *refusals) count(short int, res *Result) {
 	if short == overQuota {
-		res.exceeded.refused.Add(1)
+		res.exceeded.account.refused.Add(1)
 		r.quota.Add(1)
 	} else {
 		r.memory.Add(1)

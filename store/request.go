@@ -215,7 +215,7 @@ type Result struct {
 	loc     location // where the item is
 	digits  [maxCounter + 20]byte
 
-	exceeded *account // see overQuota
+	exceeded accountCharge // see overQuota
 }
 
 func (r *Result) reset(now int64) {

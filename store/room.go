@@ -14,6 +14,9 @@ const roomTries, evictTries = 8, 256
 // the claim for its next attempt and OK, or else the status of the request. The caller holds no lock.
 func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 	if n == overQuota {
+		if try < evictTries && t.reclaimQuota(res.exceeded.account, res.exceeded.charge, res.Now) {
+			return adding, OK
+		}
 		return adding, NoMemory
 	}
 	if t.evictor.isCache() {

@@ -26,6 +26,11 @@ func (c *schedule) note(tag uint32, at int64) {
 	}
 }
 
+// isDue reports whether a noted item of a chunk may have died.
+func (c *schedule) isDue(chunk int, now int64) bool {
+	return c.due != nil && c.due[chunk] != Never && c.due[chunk] <= now
+}
+
 // take reports whether a chunk has to be swept. If so, the caller must note every item that it leaves there.
 func (c *schedule) take(chunk int, now int64, floor uint64) bool {
 	if c.floor != floor {
@@ -34,7 +39,7 @@ func (c *schedule) take(chunk int, now int64, floor uint64) bool {
 			c.note(i*chunkTags, atOnce)
 		}
 	}
-	if c.due == nil || c.due[chunk] == Never || now < c.due[chunk] {
+	if !c.isDue(chunk, now) {
 		return false
 	}
 	c.due[chunk] = Never

@@ -135,7 +135,6 @@ const (
 	adding   claim = iota // something new: the reserve is not for that
 	moving                // something that gives back as much
 	promised              // a prepared transaction, whose memory counted before: the limit does not matter
-	deferred              // none: the request has to wait for the SSD
 )
 
 // roomLocked reports whether the limit allows n more pages.
@@ -221,16 +220,9 @@ func (a *Arena) grow(n int) bool {
 		}
 		want = min(want, a.limit+a.excess-a.used-a.held)
 		a.mu.Unlock()
-		if ready >= want {
+		if ready >= want || !a.addFreshPages() {
 			return room && ready >= n
 		}
-		fresh := a.freshPages()
-		if len(fresh) == 0 {
-			return room && ready >= n
-		}
-		a.mu.Lock()
-		a.warm = append(a.warm, fresh...)
-		a.mu.Unlock()
 	}
 }
 
@@ -243,17 +235,19 @@ func (a *Arena) supply(n int) bool {
 		a.mu.Lock()
 		ready := len(a.warm)
 		a.mu.Unlock()
-		if ready >= n {
-			return true
+		if ready >= n || !a.addFreshPages() {
+			return ready >= n
 		}
-		fresh := a.freshPages()
-		if len(fresh) == 0 {
-			return false
-		}
-		a.mu.Lock()
-		a.warm = append(a.warm, fresh...)
-		a.mu.Unlock()
 	}
+}
+
+// addFreshPages makes more pages ready, and reports whether the system had any. The caller holds growMu.
+func (a *Arena) addFreshPages() bool {
+	fresh := a.freshPages()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.warm = append(a.warm, fresh...)
+	return len(fresh) > 0
 }
 
 // exceed is supply for a follower, which cannot refuse a record. It keeps the reserve available

@@ -61,7 +61,7 @@ func (c Cache) Load(block []byte, wait func()) error {
 		return err
 	}
 	for i, entries := range &b.stripes {
-		for try, how, ok := 0, adding, true; len(entries) > 0; try++ {
+		for try, how, status := 0, adding, OK; len(entries) > 0; try++ {
 			done, short := c.insert(&t.stripes[i], block[0], b.items, entries, how)
 			if entries = entries[done:]; done > 0 {
 				try = 0
@@ -69,11 +69,12 @@ func (c Cache) Load(block []byte, wait func()) error {
 			if short == 0 || t.arena.prefault() || t.arena.grow(short) {
 				continue
 			}
-			if how, ok = t.findRoomInCache(short, try, t.clock.now()); !ok {
+			how, status = t.findRoomInCache(short, try, t.clock.now())
+			if status == NoMemory {
 				entries, try = entries[1:], 0
-			} else if how == deferred {
+			} else if status == SSDBusy {
 				wait()
-				how, try = adding, 0
+				try = 0
 			}
 		}
 	}

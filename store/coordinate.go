@@ -180,8 +180,7 @@ func (t *Table) logDecisions(d *lock.Decision, others []lock.Decision, res *Resu
 	}
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	t.last = t.log.Append(room, &res.record)
-	t.notify(res.record.Effects)
+	t.logLocked(room, &res.record)
 	return t.last, OK
 }
 

@@ -48,9 +48,7 @@ func (t *Table) flushLocked(e Effect, res *Result) bool {
 	if !ok {
 		return false
 	}
-	t.last = t.log.Append(room, &res.record)
-	t.applyFlush(&e, t.last)
-	t.notify(res.record.Effects)
+	t.logLocked(room, &res.record)
 	return true
 }
 

@@ -2,8 +2,8 @@ package store
 
 // Observe sets the function that is called for each appended record about items, locks or mailboxes, in the
 // order of positions. A nil f removes it. For the commit of a prepared transaction f receives the
-// effects that the commit applies; for the prepare record it is not called. Effects of kinds other
-// than Put, Remove and FlushIt are to be ignored.
+// effects that the commit applies; for the prepare record it is not called. Only effects of the kinds
+// Put, Remove and FlushIt change items.
 //
 // f runs under the Table's locks, before the record is durable. It must not block, call the Table,
 // or keep the effects.

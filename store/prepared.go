@@ -5,8 +5,13 @@ import (
 	"slices"
 	"unsafe"
 
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 )
+
+func init() {
+	storehook.ChangedKeys = func(t storehook.Table, name string) [][]byte { return t.(*Table).locks.changedKeys(name) }
+}
 
 // A Prepared transaction is decided and durable, but has not happened: somebody else will say
 // whether it does. Until then it holds its keys, those that it only looked at included. Who
@@ -222,4 +227,20 @@ func (t *Table) Prepared() (all []Holding, position uint64) {
 		all = append(all, p.Holding)
 	}
 	return all, t.locks.ledgerPosition()
+}
+
+// changedKeys implements storehook.ChangedKeys.
+func (m *lockManager) changedKeys(name string) (keys [][]byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.ledger.open[name]
+	if p == nil {
+		return nil
+	}
+	for i := range p.effects {
+		if e := &p.effects[i]; e.changesItem() {
+			keys = append(keys, e.Key)
+		}
+	}
+	return keys
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"weensydb/internal/core/recordkind"
 )
 
 // A note is a record about a prepared transaction, and its position.
@@ -27,11 +29,11 @@ func (s *Sink) endings(ended []*ending) {
 }
 
 // isNote reports whether an effect makes its record one about a prepared transaction.
-func (e *Effect) isNote() bool { return e.Kind == Promise || e.Kind == Committed || e.Kind == Aborted }
+func (e *Effect) isNote() bool { return recordkind.Table[e.Kind].Subject == recordkind.Transaction }
 
 // restoreNote keeps a note until Resume, when all items are there.
 func (m *lockManager) restoreNote(position uint64, record []byte) error {
-	r, err := ParseRecord(slices.Clone(record))
+	r, err := parseNote(slices.Clone(record))
 	if err != nil {
 		return err
 	}
@@ -76,7 +78,7 @@ func (t *Table) replayNote(position uint64, r *Record, b bound) error {
 	t.awaitSaved(func(n *snapshot, room func() bool) bool { return n.savePrepared(p, room) })
 	if first.Kind == Committed {
 		for _, e := range p.effects {
-			if e.Kind != Put && e.Kind != Remove && e.Kind != removedMessage {
+			if !e.changesItem() && e.Kind != removedMessage {
 				continue
 			}
 			e.settle(p, t.floor.Load())

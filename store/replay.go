@@ -149,9 +149,6 @@ func (t *Table) Restore(position uint64, record []byte) error {
 	case r.Bad || !recordkind.Table[e.Kind].InSnapshot:
 		return ErrRecord
 	case e.isNote():
-		if _, err := parseNote(record); err != nil {
-			return err
-		}
 		return t.locks.restoreNote(position, record)
 	case len(r.Rest) > 0:
 		return ErrRecord

@@ -20,14 +20,7 @@ func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 		return adding, NoMemory
 	}
 	if t.evictor.isCache() {
-		switch how, ok := t.findRoomInCache(n, try, res.Now); {
-		case !ok:
-			return adding, NoMemory
-		case how == deferred:
-			return adding, SSDBusy
-		default:
-			return how, OK
-		}
+		return t.findRoomInCache(n, try, res.Now)
 	}
 	if t.evictor.logs() && try < evictTries {
 		if status := t.findRoomByPolicy(n, try, res); status != NoMemory {
@@ -49,29 +42,29 @@ func pagesToFree(n, try, capacity int) int {
 	return min(n*try, n+capacity/16, capacity)
 }
 
-// findRoomInCache is findRoom for a cache. It returns false if the request must be refused.
-func (t *Table) findRoomInCache(n, try int, now int64) (claim, bool) {
+// findRoomInCache is findRoom for a cache.
+func (t *Table) findRoomInCache(n, try int, now int64) (claim, Status) {
 	capacity := t.arena.capacity()
 	if n > capacity || try >= evictTries {
-		return adding, false // without emptying the cache in vain
+		return adding, NoMemory // Emptying the cache would be in vain.
 	}
 	n = pagesToFree(n, try, capacity)
-	if try >= roomTries && t.arena.shortage(n) == 0 { // the system may have refused memory
+	if try >= roomTries && t.arena.shortage(n) == 0 { // The system may have refused memory.
 		t.evict(n, now, nil)
 	}
 	made := t.makeRoom(n, now)
-	if t.blocked() && t.arena.shortage(n) > 0 {
-		// While a large request waited, small ones would take what it has freed.
-		if n > roomStep && t.arena.shortage(0) == 0 && t.arena.supply(n) {
-			return promised, true
-		}
-		return deferred, true
+	awaitsSSD := t.blocked() && t.arena.shortage(n) > 0
+	switch {
+	case awaitsSSD && n > roomStep && t.arena.shortage(0) == 0 && t.arena.supply(n):
+		return promised, OK // While a large request waited, small ones would take what it has freed.
+	case awaitsSSD:
+		return adding, SSDBusy
+	case made && t.arena.shortage(0) > roomStep && t.arena.supply(n):
+		return promised, OK // The limit was lowered. The request has freed its share, and the sweeper does the rest.
+	case made || try < roomTries:
+		return adding, OK
 	}
-	if made && t.arena.shortage(0) > roomStep && t.arena.supply(n) {
-		// The limit was lowered. The request has freed more than it takes; the sweeper does the rest.
-		return promised, true
-	}
-	return adding, made || try < roomTries
+	return adding, NoMemory
 }
 
 // findRoomByPolicy is findRoom for a Table that logs its evictions.

@@ -157,7 +157,7 @@ func (w *work) recall(t *Table, p *Prepared, now int64, floor uint64) {
 		if e.Kind == removedMessage {
 			w.decisions = append(w.decisions, lock.Decision{Effect: *e.Lock})
 		}
-		if e.Kind != Put && e.Kind != Remove {
+		if !e.changesItem() {
 			continue
 		}
 		c := &w.overlay.cells[w.cell(t, e.Key)]

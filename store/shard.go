@@ -124,7 +124,8 @@ func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, sta
 	return t.last, OK
 }
 
-// logLocked appends and applies a record of Shard.Log. The caller holds locks.mu and appendMu.
+// logLocked appends a record without items, and applies its flushes and annotations. The caller holds appendMu,
+// and also t.locks.mu if there are annotations.
 func (t *Table) logLocked(room Reservation, record *Record) {
 	effects := record.Effects
 	t.last = t.log.Append(room, record)

@@ -13,10 +13,9 @@ func (s Shard) Track(f func(key []byte)) {
 // track is called with appendMu held.
 func (t *Table) track(effects []Effect) {
 	for i := range effects {
-		switch e := &effects[i]; e.Kind {
-		case Put, Remove:
+		if e := &effects[i]; e.changesItem() {
 			t.tracker(e.Key)
-		case FlushIt:
+		} else if e.Kind == FlushIt {
 			t.tracker(nil)
 		}
 	}

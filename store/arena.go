@@ -6,7 +6,7 @@ import (
 )
 
 // PageSize is the unit in which memory is handed out, in bytes. Larger pages
-// would leave more unused at the end of each stripe's log; smaller ones would
+// would leave more unused at the end of each chain; smaller ones would
 // cut more values in two.
 const PageSize = 8 << 10
 
@@ -128,13 +128,13 @@ func (a *Arena) Provide() {
 	a.grow(n)
 }
 
-// A claim is what pages are wanted for.
+// A claim says why pages are wanted, and so how close to the memory limit they may be taken.
 type claim uint8
 
 const (
-	adding   claim = iota // something new: the reserve is not for that
-	moving                // something that gives back as much
-	promised              // a prepared transaction, whose memory counted before: the limit does not matter
+	adding   claim = iota // New data must leave the reserve free.
+	moving                // A move frees as much as it takes, so it may use the reserve.
+	promised              // The memory was counted or freed beforehand, so the limit does not apply.
 )
 
 // roomLocked reports whether the limit allows n more pages.

@@ -65,7 +65,7 @@ func damagedByTrim(t *testing.T, table *Table) (damaged int) {
 		each(Delete, round, 2)
 		before := map[pageID]page{}
 		for i := range table.stripes {
-			for id := table.stripes[i].log.chains[old].tail; id != 0; id = table.arena.nextOf(id) {
+			for id := table.stripes[i].memory.chains[old].tail; id != 0; id = table.arena.nextOf(id) {
 				before[id] = *table.arena.at(id)
 			}
 		}

@@ -18,7 +18,7 @@ func (t *Table) decided(req *Request, now int64, res *Result) (s *stripe, tag ui
 	s = &t.stripes[i]
 	s.mu.Lock()
 	floor = t.instant(res)
-	_, cur := s.alive(t, req.Key, tag, &res.view, res.Now, floor)
+	_, cur := s.findOrReclaim(t, req.Key, tag, &res.view, res.Now, floor)
 	t.decide(cur, req, res)
 	for n := range res.n { // what it points to may not stay
 		e := &res.effects[n]
@@ -145,8 +145,8 @@ func tears(t *Table, req *Request, now int64, res *Result) {
 	unlock := lockBoth()
 	floor := t.instant(res)
 	var views [2]view
-	_, v1 := stripes[0].alive(t, req.Key, tag1, &views[0], res.Now, floor)
-	_, v2 := stripes[1].alive(t, req.Key2, tag2, &views[1], res.Now, floor)
+	_, v1 := stripes[0].findOrReclaim(t, req.Key, tag1, &views[0], res.Now, floor)
+	_, v2 := stripes[1].findOrReclaim(t, req.Key2, tag2, &views[1], res.Now, floor)
 	decideExchange(v1, v2, req, res)
 	res.Position = max(stripes[0].newest, stripes[1].newest, floor)
 	if res.n == 0 {

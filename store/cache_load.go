@@ -96,7 +96,7 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 			continue
 		}
 		e.spareCAS = e.spareCAS && !t.evictor.isCache()
-		if short = s.prepare(t, e.chain, e.headSize(), e.ValueLen(), true, how); short > 0 {
+		if short = s.reservePages(t, e.chain, e.headSize(), e.ValueLen(), true, how); short > 0 {
 			break
 		}
 		t.apply(s, 0, tag, nil, &e, it.position)

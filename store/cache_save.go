@@ -91,7 +91,7 @@ func (c Cache) saveChain(which, part, parts int, release bool, write func(block 
 	var entries []entry
 	left := 0
 	for i := part; i < stripeCount; i += parts {
-		next[i], left = t.stripes[i].log.chains[which].tail, left+t.stripes[i].log.chains[which].pages
+		next[i], left = t.stripes[i].memory.chains[which].tail, left+t.stripes[i].memory.chains[which].pages
 	}
 	for i := 0; left > 0; i = (i + 1) % stripeCount {
 		if next[i] == 0 {
@@ -126,7 +126,7 @@ func (c Cache) saveChain(which, part, parts int, release bool, write func(block 
 
 // entriesOf returns the index entries that the items of a page would have if they were alive.
 func (s *stripe) entriesOf(t *Table, id pageID, entries []entry) []entry {
-	s.log.items(t.arena, id, func(loc location, v *view) bool {
+	s.memory.items(t.arena, id, func(loc location, v *view) bool {
 		_, tag := t.place(v.key)
 		entries = append(entries, makeEntry(tag, loc))
 		return true

@@ -30,9 +30,9 @@ func (t *Table) addCASFields(s *stripe) {
 	s.mu.Lock()
 	defer s.unlock(t)
 	for _, which := range [...]int{young, old, protected} {
-		c := &s.log.chains[which]
+		c := &s.memory.chains[which]
 		for range min(rewrittenStep, c.pages) {
-			if s.log.fieldless == 0 || c.live == 0 || t.arena.free() < t.arena.Limit()/freeShare {
+			if s.memory.fieldless == 0 || c.live == 0 || t.arena.free() < t.arena.Limit()/freeShare {
 				break
 			}
 			s.visit(t, which, c.tail, func(slot int, tag uint32, v *view) { s.rewrite(t, which, slot, tag, v) })
@@ -49,7 +49,7 @@ func (s *stripe) rewrite(t *Table, which, slot int, tag uint32, v *view) {
 	}
 	e := v.asPut(a)
 	e.spareCAS, e.chain = true, which
-	if s.prepare(t, which, e.headSize(), e.storedLen(), false, adding) == 0 {
-		s.replace(a, slot, tag, v, s.log.add(a, &e, v.position))
+	if s.reservePages(t, which, e.headSize(), e.storedLen(), false, adding) == 0 {
+		s.replace(a, slot, tag, v, s.memory.add(a, &e, v.position))
 	}
 }

@@ -7,7 +7,7 @@ package store
 // compact empties a page that is at most level sixteenths full, and reports
 // whether it gave one back.
 func (s *stripe) compact(t *Table, level int) bool {
-	id := s.log.sparse.least(level)
+	id := s.memory.sparse.least(level)
 	return id != 0 && s.empty(t, id)
 }
 
@@ -18,8 +18,8 @@ func (s *stripe) compactKeepingOrder(t *Table, level int) bool {
 	if !t.evictor.evicts() {
 		return s.compact(t, level)
 	}
-	chains := &s.log.chains
-	for _, id := range s.log.sparse.first[:level+1] {
+	chains := &s.memory.chains
+	for _, id := range s.memory.sparse.first[:level+1] {
 		for id != 0 && (id == chains[young].tail || id == chains[old].tail) {
 			id = t.arena.link(id, pageAfter)
 		}
@@ -38,17 +38,17 @@ func (s *stripe) empty(t *Table, id pageID) bool {
 	a.addLive(id, 1) // so that the page stays while its items are looked at
 	ok := s.moveIncoming(t, id)
 	if ok {
-		s.log.items(a, id, func(loc location, v *view) bool {
+		s.memory.items(a, id, func(loc location, v *view) bool {
 			ok = s.moveIfLive(t, which, v)
 			return ok
 		})
 	}
 	if a.addLive(id, -1) == 0 {
-		s.log.drop(a, which, id)
+		s.memory.drop(a, which, id)
 		return true
 	}
-	if id != s.log.chains[which].head {
-		s.log.sparse.note(a, id) // it was listed with the extra byte
+	if id != s.memory.chains[which].head {
+		s.memory.sparse.note(a, id) // it was listed with the extra byte
 	}
 	return false
 }
@@ -64,15 +64,15 @@ func (s *stripe) moveIfLive(t *Table, which int, v *view) bool {
 	if t.evictor.policy() == EvictExpiring && v.Expiry == Never {
 		which = permanent
 	}
-	if s.prepare(t, which, v.head, v.value.len(), false, moving) > 0 {
+	if s.reservePages(t, which, v.head, v.value.len(), false, moving) > 0 {
 		return false
 	}
-	loc := s.log.move(t.arena, which, v)
+	loc := s.memory.move(t.arena, which, v)
 	if s.quotas != nil && which != t.arena.chainOf(v.loc) {
 		s.count(t.arena, v, loc)
 	}
 	s.index.set(slot, makeEntry(tag, loc))
-	s.log.kill(t.arena, v.loc, v.size())
+	s.memory.kill(t.arena, v.loc, v.size())
 	return true
 }
 
@@ -91,7 +91,7 @@ func (s *stripe) moveIncoming(t *Table, id pageID) bool {
 		return true // whatever came in is dead, and so is the page it began in
 	}
 	var last view
-	s.log.items(a, begin, func(_ location, v *view) bool {
+	s.memory.items(a, begin, func(_ location, v *view) bool {
 		last = *v
 		return true
 	})

@@ -22,9 +22,9 @@
 //
 //	page      8 KiB of memory that the garbage collector does not scan
 //	arena     the allocator of pages, up to a limit
-//	stripe    a partition of the keys, with its own lock, index and log
-//	log       the items of a stripe, stored consecutively in a chain of pages
-//	index     maps a key to the location of its item in the log
+//	stripe    a partition of the keys, with its own lock, index and memory
+//	chain     a list of pages in which items of a stripe are stored consecutively
+//	index     maps a key to the location of its item in a chain
 //	tag       24 bits of a key's hash; other bits select the stripe
 //	bucket    the tags of a stripe that share their first 4 bits: the unit of
 //	          scanning and sweeping, so that no lock is held for long
@@ -34,7 +34,7 @@
 //
 // # In memory
 //
-//	            stripe 57                               pages of its log
+//	            stripe 57                               pages of a chain
 //	 index: sorted by tag, with gaps         tail                            head
 //	+----+----+----+----+----+----+        +--------------+ next +--------------+
 //	|    | 03 | 07 |    | 0b | 0b |        | hdr          |----->| hdr          |
@@ -43,7 +43,7 @@
 //	       |    +---------|----|---------> +--------------+      +--------------+
 //	       +--------------+----+-------------------------------------> x: dead
 //
-// An item is added at the head of its stripe's log: 18 bytes, its optional
+// An item is added at the head of a chain of its stripe: 18 bytes, its optional
 // fields, the key, the value. The value may continue in the next page, so values of
 // any size fit without a gap and without size classes. (The index entry is 8
 // bytes: tag, page, offset.) An item whose new state has the same size is
@@ -55,7 +55,7 @@
 //
 // A Go map costs about 200 bytes per item, doubles its table in one step, and makes the garbage
 // collector visit every item in every cycle. Size classes, like memcached's slabs, strand free
-// memory in the wrong class. One log for all stripes would need a lock order between the log and
+// memory in the wrong class. One chain for all stripes would need a lock order between the chain and
 // the stripes on every write and every move. Mapping pages so that values are contiguous would
 // simplify reads, but works only on systems that can map memory twice.
 //
@@ -91,8 +91,8 @@
 //
 // request.go and effect.go define the input and output, and decide.go the semantics of each
 // operation. execute.go has the four steps, transaction.go their form for transactions, and
-// prepare.go and settle.go for prepared ones. index.go, item.go, pages.go and log.go are the memory
-// layout. room.go finds memory for a request, by compaction (compact.go), by reclaiming dead items (reclaim.go,
+// prepare.go and settle.go for prepared ones. index.go, item.go, pages.go and stripe_memory.go are the
+// memory layout. room.go finds memory for a request, by compaction (compact.go), by reclaiming dead items (reclaim.go,
 // sweep.go) or by eviction (evict.go, evict_run.go). schedule.go tells Sweep where to look, and
 // prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
 // snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.

@@ -40,12 +40,12 @@ type Effect struct {
 
 	Lock *lock.Effect // what it does to a lock or a mailbox, and nothing else
 
-	arena  *Arena   // where the blobs of parts are
-	parts  [2]piece // the value
-	insert bool     // the item was absent: it takes the next ID
-	chain  int      // which of its stripe's chains has been prepared for it
-	same   bool     // the value is the one that the item has
-	short  bool     // it is a Put that is logged as a Retime; see retime.go
+	arena    *Arena   // where the blobs of parts are
+	parts    [2]piece // the value
+	insert   bool     // the item was absent: it takes the next ID
+	chain    int      // which of its stripe's chains has been prepared for it
+	same     bool     // the value is the one that the item has
+	asRetime bool     // it is a Put that is logged as a Retime; see retime.go
 
 	spareCAS bool // the item gets a CAS field although its token is the position; see casfield.go
 }

@@ -7,8 +7,8 @@ package store
 // since they were last examined are put back at its head, and the others are evicted. So items that are
 // read once, as by a scan, do not push out what is used often.
 //
-// A chain is a log of pages, so to evict is to empty its oldest page. This file says which chain an item enters
-// and leaves, and evict_run.go drives the evictions of a request.
+// A chain holds its items in the order of arrival, so to evict is to empty its oldest page.
+// This file says which chain an item enters and leaves, and evict_run.go drives the evictions of a request.
 //
 // Items that the policy does not cover are in the permanent chain, so that they are not examined again. A
 // recovery, or an earlier policy, leaves them in the other chains. Eviction and Sweep then move them.
@@ -46,11 +46,11 @@ func (s *stripe) victimChain(t *Table, policy Eviction, spare bool) int {
 	switch {
 	case t.ssd != nil:
 		return s.victimWithSSD(t, spare)
-	case policy == EvictAny && s.log.chains[permanent].live > 0: // They are left from an earlier policy.
+	case policy == EvictAny && s.memory.chains[permanent].live > 0: // They are left from an earlier policy.
 		return permanent
-	case s.log.chains[young].live == 0:
+	case s.memory.chains[young].live == 0:
 		return old
-	case s.log.chains[old].live == 0:
+	case s.memory.chains[old].live == 0:
 		return young
 	}
 	return s.victim(t, 0, spare)
@@ -58,7 +58,7 @@ func (s *stripe) victimChain(t *Table, policy Eviction, spare bool) int {
 
 // victim returns the chain of a size class that has more than its share.
 func (s *stripe) victim(t *Table, class int, spare bool) int {
-	y, o := s.log.chains[class+young].pages, s.log.chains[class+old].pages
+	y, o := s.memory.chains[class+young].pages, s.memory.chains[class+old].pages
 	share := int64(minYoungShare) // large values go to the SSD, and leave no ghosts
 	if class != large {
 		share = t.evictor.youngShare()
@@ -74,7 +74,7 @@ func (s *stripe) victim(t *Table, class int, spare bool) int {
 func (s *stripe) visit(t *Table, which int, id pageID, f func(slot int, tag uint32, v *view)) {
 	a := t.arena
 	a.addLive(id, 1) // so that the page stays while its items are looked at
-	s.log.items(a, id, func(loc location, v *view) bool {
+	s.memory.items(a, id, func(loc location, v *view) bool {
 		_, tag := t.place(v.key)
 		if slot, ok := s.slotOf(tag, loc); ok {
 			f(slot, tag, v)
@@ -82,9 +82,9 @@ func (s *stripe) visit(t *Table, which int, id pageID, f func(slot int, tag uint
 		return true
 	})
 	if a.addLive(id, -1) == 0 {
-		s.log.drop(a, which, id)
-	} else if id != s.log.chains[which].head {
-		s.log.sparse.note(a, id)
+		s.memory.drop(a, which, id)
+	} else if id != s.memory.chains[which].head {
+		s.memory.sparse.note(a, id)
 	}
 }
 
@@ -107,7 +107,7 @@ func (s *stripe) takeVisit(a *Arena, which int, v *view) bool {
 	switch {
 	case *marks&visitMask == 0:
 		return false
-	case which&old != 0, which == protected, which == young && 3*s.log.chains[old].pages < s.log.chains[young].pages:
+	case which&old != 0, which == protected, which == young && 3*s.memory.chains[old].pages < s.memory.chains[young].pages:
 		*marks -= visitLow
 	default:
 		*marks &^= visitMask

@@ -376,7 +376,7 @@ func TestSweepSortsPermanentItems(t *testing.T) {
 	e.SetEviction(EvictExpiring)
 	e.Sweep(evictingNow, Buckets, math.MaxInt)
 	for i := range e.stripes {
-		if chains := &e.stripes[i].log.chains; chains[young].live+chains[old].live > 2*PageSize {
+		if chains := &e.stripes[i].memory.chains; chains[young].live+chains[old].live > 2*PageSize {
 			t.Fatalf("stripe %d has the chains %+v", i, chains)
 		}
 	}
@@ -430,7 +430,7 @@ func TestFollowerKeepsAYoungChain(t *testing.T) {
 	e.checkFollower()
 	var recent, all int64
 	for i := range e.log.follower.stripes {
-		l := &e.log.follower.stripes[i].log
+		l := &e.log.follower.stripes[i].memory
 		recent, all = recent+l.chains[young].live, all+l.live()
 	}
 	if recent < all/50 || recent > all/3 {

@@ -24,7 +24,8 @@ type evictionRun struct {
 	sorted  bool // An item was moved to the permanent or the protected chain.
 	longest int  // longest is the most steps that a stripe needs to examine all of its pages.
 
-	// These hold the victims of the current page until they are logged.
+	// These describe the victims of the current page. A Table with a log collects them before it removes them.
+	evicted int // evicted is the size of those that were removed, in bytes.
 	victims []entry
 	effects []Effect
 	result  Result
@@ -115,22 +116,22 @@ func (r *evictionRun) step(s *stripe) (freed int, status Status) {
 	t := r.table
 	s.mu.Lock()
 	defer s.unlock(t)
-	before := s.pages() - len(s.log.spare) // A waiting request needs its spare pages again.
+	before := s.pages() - len(s.memory.spare) // A waiting request needs its spare pages again.
 	policy := t.evictor.policy()
 	level := evictHalf
 	if r.inDebt || s.compactsFirst(r.pressure) { // A former follower may have much to compact.
 		level = levels - 1
 	}
 	compacted := !s.spillsNext(t) && s.compactKeepingOrder(t, level)
-	if s.log.evictable(policy) > 0 {
+	if s.memory.evictable(policy) > 0 {
 		r.longest = max(r.longest, s.stepsToExamine(policy))
-		passed := r.even && !t.spilling() && t.evictor.undersized(s.log.queued())
+		passed := r.even && !t.spilling() && t.evictor.undersized(s.memory.queued())
 		if !compacted && !passed {
 			status = r.examinePage(s, policy)
 		}
 	}
 	s.releaseEmpty(t)
-	after := s.pages() - len(s.log.spare)
+	after := s.pages() - len(s.memory.spare)
 	return before - after, status
 }
 
@@ -139,8 +140,8 @@ const evictHalf = levels / 2
 
 // stepsToExamine returns how many steps it takes to examine all pages that may have an item that policy covers.
 func (s *stripe) stepsToExamine(policy Eviction) (steps int) {
-	for which := range s.log.chains {
-		pages := s.log.chains[which].pages
+	for which := range s.memory.chains {
+		pages := s.memory.chains[which].pages
 		if which == protected {
 			steps += protectedTurn * pages
 		} else if which != permanent || policy == EvictAny {
@@ -158,14 +159,14 @@ func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 		return OK
 	}
 	r.result.reset(t.clock.notAfterReset(r.now))
-	r.victims, r.effects = r.victims[:0], r.effects[:0]
+	r.evicted, r.victims, r.effects = 0, r.victims[:0], r.effects[:0]
 	floor := t.floor.Load()
 	s.visit(t, which, id, func(slot int, tag uint32, v *view) {
 		switch {
 		case s.buryIfDead(t, slot, tag, v, r.result.Now, floor):
 			r.removed = true
-		case r.keeps(s, policy, which, v):
-		case t.ssd != nil && r.spills(s, which, slot, v):
+		case r.tryKeep(s, policy, which, v):
+		case t.ssd != nil && r.trySpill(s, which, slot, v):
 		case t.evictor.isCache(): // It cannot wait for a snapshot, which therefore gets the item even if it is full.
 			r.remove(s, which, slot, tag, v, t.snapshot.Load())
 		case t.snapshot.Load().ready(s, tag, v):
@@ -175,15 +176,18 @@ func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 			status = SnapshotBusy
 		}
 	})
-	if status != OK || len(r.victims) == 0 {
-		return status
+	if status == OK && len(r.victims) > 0 {
+		status = r.logVictims(s, which, floor)
 	}
-	return r.logVictims(s, which, floor)
+	if r.evicted > 0 && (which == young || which == old) {
+		t.evictor.age(s.memoryFraction(int64(r.evicted)))
+	}
+	return status
 }
 
-// keeps reports whether an item at the end of a chain stays in memory. If so, it moves the item to the head of
+// tryKeep reports whether an item at the end of a chain stays in memory. If so, it moves the item to the head of
 // its new chain, unless there is no memory for that.
-func (r *evictionRun) keeps(s *stripe, policy Eviction, which int, v *view) bool {
+func (r *evictionRun) tryKeep(s *stripe, policy Eviction, which int, v *view) bool {
 	t := r.table
 	switch {
 	case !policy.covers(v.Expiry):
@@ -206,8 +210,8 @@ func (r *evictionRun) keeps(s *stripe, policy Eviction, which int, v *view) bool
 	return r.spare && s.takeVisit(t.arena, which, v) && s.moveIfLive(t, s.chainForUsed(t, which, v), v)
 }
 
-// spills reports whether the value of v has gone to the SSD, or stays in memory until it can.
-func (r *evictionRun) spills(s *stripe, which, slot int, v *view) bool {
+// trySpill reports whether the value of v has gone to the SSD, or stays in memory until it can.
+func (r *evictionRun) trySpill(s *stripe, which, slot int, v *view) bool {
 	if which == stubs || r.table.sizeClass(v.value.len()) != large {
 		return false
 	}
@@ -243,7 +247,7 @@ func (r *evictionRun) remove(s *stripe, which, slot int, tag uint32, v *view, sa
 	t := r.table
 	s.ghosts.add(tag, which, v.size())
 	s.countEviction(v, r.result.Now)
-	s.noteTurnover(t, which, v.size())
+	r.evicted += v.size()
 	saver.save(t, s, tag, v)
 	s.bury(t.arena, slot, v)
 	r.removed = true
@@ -255,11 +259,11 @@ func (s *stripe) releaseEmpty(t *Table) {
 		s.clear(t.arena)
 		t.publishIndex(s)
 	}
-	for which := range s.log.chains {
-		c := &s.log.chains[which]
+	for which := range s.memory.chains {
+		c := &s.memory.chains[which]
 		if head := c.head; head != 0 && c.live == 0 {
-			s.log.seal(t.arena, which)
-			s.log.drop(t.arena, which, head)
+			s.memory.seal(t.arena, which)
+			s.memory.drop(t.arena, which, head)
 		}
 	}
 }

@@ -79,20 +79,15 @@ func (s *stripe) noteMiss(t *Table, tag uint32) {
 	}
 }
 
-// noteTurnover ages the old chains when an item of size bytes is evicted from a chain.
-func (s *stripe) noteTurnover(t *Table, which, size int) {
-	if which <= old {
-		t.evictor.age(s.memoryFraction(int64(size)))
-	}
-}
-
-// memoryFraction estimates which part of all items that are in line for eviction an item of size bytes is.
+// memoryFraction estimates which part of all items that are in line for eviction size bytes are.
 func (s *stripe) memoryFraction(size int64) float64 {
-	return float64(size) / float64(stripeCount*max(s.log.queued(), size))
+	return float64(size) / float64(stripeCount*max(s.memory.queued(), size))
 }
 
 // queued returns the bytes of the items that are in line for eviction.
-func (l *log) queued() int64 { return l.live() - l.chains[permanent].live - l.chains[protected].live }
+func (l *stripeMemory) queued() int64 {
+	return l.live() - l.chains[permanent].live - l.chains[protected].live
+}
 
 // undersized reports whether eviction passes over a stripe of size bytes, as one of the smallest quarter.
 // Items arrive in random stripes and leave them in turn, so their sizes would otherwise drift apart without

@@ -65,7 +65,7 @@ func (t *Table) SetEviction(policy Eviction) {
 }
 
 // evictable returns how many bytes of items a policy covers.
-func (l *log) evictable(policy Eviction) int64 {
+func (l *stripeMemory) evictable(policy Eviction) int64 {
 	switch policy {
 	case EvictAny:
 		return l.live()

@@ -3,14 +3,14 @@ package store
 // executeOne runs a request on one key.
 func (t *Table) executeOne(req *Request, res *Result) {
 	i, tag := t.place(req.Key)
-	for try, how, status := 0, adding, OK; ; try++ {
-		short := t.tryOne(i, tag, req, res, how)
-		if short == 0 {
+	for try, pageClaim, status := 0, adding, OK; ; try++ {
+		missing := t.tryOne(i, tag, req, res, pageClaim)
+		if missing == 0 {
 			return
 		}
-		how, status = t.findRoom(short, try, res)
+		pageClaim, status = t.findRoom(missing, try, res)
 		if status == NoMemory {
-			t.refuse(i, tag, short, req, res)
+			t.refuse(i, tag, missing, req, res)
 			return
 		}
 		if status != OK {
@@ -23,7 +23,7 @@ func (t *Table) executeOne(req *Request, res *Result) {
 // tryOne takes the four steps for a request on one key. It returns 0 if res has the answer. Otherwise it returns
 // the number of missing pages, or overQuota. No item has changed then, and res has been reset, because the next
 // attempt may take another path and must find nothing of this one.
-func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) (short int) {
+func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim claim) (missing int) {
 	s := &t.stripes[i]
 	s.mu.Lock()
 	defer s.unlock(t)
@@ -37,7 +37,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 	}
 	for {
 		floor := t.instant(res)
-		slot, cur := s.alive(t, req.Key, tag, &res.view, res.Now, floor)
+		slot, cur := s.findOrReclaim(t, req.Key, tag, &res.view, res.Now, floor)
 		if cur != nil && req.Op == Get && res.Room != nil && plainHit(cur, req) {
 			s.readPlain(t.arena, cur, res)
 			res.Position = t.hitPosition(s, cur)
@@ -75,14 +75,14 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 				return res.wait(s.newest, floor)
 			}
 			res.effects[0].spareCAS = t.reservesCAS(&res.effects[0])
-			res.effects[0].short = res.effects[0].onlyRetimes(cur) && t.shortTouches.Load()
+			res.effects[0].asRetime = res.effects[0].onlyRetimes(cur) && t.shortTouches.Load()
 			if s.quotas != nil && s.exceedsQuota(t, cur, res) {
 				res.reset(res.Now)
 				return overQuota
 			}
-			if short := t.admit(s, tag, cur, &res.effects[0], how); short > 0 {
+			if missing := t.admit(s, tag, cur, &res.effects[0], pageClaim); missing > 0 {
 				res.reset(res.Now) // the next attempt may be a plainHit
-				return short
+				return missing
 			}
 			room, ok := t.reserve(res, res.effects[:res.n], res.inserts())
 			if !ok {
@@ -102,7 +102,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, how claim) 
 		} else if stream {
 			res.Pinned.pin(t, s, cur.value.blob)
 		}
-		s.touch(t, tag, cur, req, res)
+		s.recordAccess(t, tag, cur, req, res)
 		res.Position = max(s.newest, floor)
 		if found && cur != nil && res.n == 0 {
 			res.Position = t.hitPosition(s, cur)
@@ -168,7 +168,7 @@ func (t *Table) fetch(s *stripe, cur *view, req *Request, res *Result) bool {
 
 // admit takes the pages that applying e needs, before anything has changed. It
 // returns 0, or how many it could not get.
-func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (short int) {
+func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (missing int) {
 	if e.Kind != Put || e.fits(t.arena, cur) {
 		return 0
 	}
@@ -177,7 +177,7 @@ func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (sho
 		c = moving
 	}
 	e.chain = t.chainFor(s, tag, cur, e)
-	return s.prepare(t, e.chain, e.headSize(), n, cur == nil, c)
+	return s.reservePages(t, e.chain, e.headSize(), n, cur == nil, c)
 }
 
 // fits reports whether the item of e can be written over that of cur.
@@ -264,7 +264,7 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 		}
 		return cur.loc
 	}
-	loc := s.log.add(t.arena, e, position)
+	loc := s.memory.add(t.arena, e, position)
 	if cur != nil {
 		s.replace(t.arena, slot, tag, cur, loc)
 	} else {
@@ -292,8 +292,8 @@ func (r *Result) learn() {
 	}
 }
 
-// touch notes an access and counts the request. cur is the item that it has found, or nil.
-func (s *stripe) touch(t *Table, tag uint32, cur *view, req *Request, res *Result) {
+// recordAccess notes an access and counts the request. cur is the item that it has found, or nil.
+func (s *stripe) recordAccess(t *Table, tag uint32, cur *view, req *Request, res *Result) {
 	s.counters.count(req, res.Status, res.n > 0)
 	if !req.usesItem() {
 		return
@@ -322,10 +322,9 @@ func (req *Request) usesItem() bool {
 // is the item's insertion, and no use of it.
 func (v *view) isPlaceholder() bool { return v.Won && v.value.len() == 0 }
 
-// alive looks for an item that is alive; it buries a dead one, unless a snapshot
-// has no room for it: then nothing can be put in its place for the moment. The
-// item is decoded into v.
-func (s *stripe) alive(t *Table, key []byte, tag uint32, v *view, now int64, floor uint64) (slot int, cur *view) {
+// findOrReclaim returns the live item of a key, decoded into v, or nil. It removes a dead item, unless a snapshot
+// has no room to save it. It then sets v.stuck, and no new item can take its place for the moment.
+func (s *stripe) findOrReclaim(t *Table, key []byte, tag uint32, v *view, now int64, floor uint64) (slot int, cur *view) {
 	v.stuck = false
 	slot, ok := s.find(t.arena, key, tag, v)
 	if !ok {

@@ -16,7 +16,7 @@ func (t *Table) checkInvariants() error {
 		if err := t.checkIndex(i, ids); err != nil {
 			return err
 		}
-		for which := range s.log.chains {
+		for which := range s.memory.chains {
 			if err := s.checkChain(t, which); err != nil {
 				return fmt.Errorf("stripe %d, chain %d: %w", i, which, err)
 			}
@@ -52,14 +52,14 @@ func (t *Table) checkPages() error {
 		if s.newest > t.last {
 			errs = append(errs, fmt.Errorf("I2: the newest position of stripe %d is %d, that of all %d", i, s.newest, t.last))
 		}
-		errs = append(errs, own("the index", s.index.ids...), own("the ghosts", s.ghosts.ids...), own("what is spare", s.log.spare...))
+		errs = append(errs, own("the index", s.index.ids...), own("the ghosts", s.ghosts.ids...), own("what is spare", s.memory.spare...))
 		for j, id := range s.index.ids {
 			if s.index.pages[j] != t.arena.at(id) {
 				errs = append(errs, fmt.Errorf("I5: page %d of the index of stripe %d is not page %d", j, i, id))
 			}
 		}
-		for which := range s.log.chains {
-			for id := s.log.chains[which].tail; id != 0; id = t.arena.nextOf(id) {
+		for which := range s.memory.chains {
+			for id := s.memory.chains[which].tail; id != 0; id = t.arena.nextOf(id) {
 				errs = append(errs, own("a chain", id))
 			}
 		}
@@ -72,8 +72,8 @@ func (t *Table) checkPages() error {
 // and none besides.
 func (s *stripe) checkSparse(t *Table) error {
 	listed := map[pageID]bool{}
-	for level, id := range s.log.sparse.first {
-		if (id != 0) != (s.log.sparse.some>>level&1 != 0) {
+	for level, id := range s.memory.sparse.first {
+		if (id != 0) != (s.memory.sparse.some>>level&1 != 0) {
 			return fmt.Errorf("I7: list %d of stripe %d begins with page %d", level, s.number, id)
 		}
 		for before := pageID(0); id != 0; before, id = id, t.arena.link(id, pageAfter) {
@@ -83,11 +83,11 @@ func (s *stripe) checkSparse(t *Table) error {
 			listed[id] = true
 		}
 	}
-	if some := t.sparse[s.number].Load(); some != s.log.sparse.some {
-		return fmt.Errorf("I7: stripe %d offers %b and says %b", s.number, s.log.sparse.some, some)
+	if some := t.sparse[s.number].Load(); some != s.memory.sparse.some {
+		return fmt.Errorf("I7: stripe %d offers %b and says %b", s.number, s.memory.sparse.some, some)
 	}
-	for which := range s.log.chains {
-		c := &s.log.chains[which]
+	for which := range s.memory.chains {
+		c := &s.memory.chains[which]
 		for id := c.tail; id != 0; id = t.arena.nextOf(id) {
 			if want := id != c.head && levelOf(t.arena.liveOf(id)) != unlisted; listed[id] != want {
 				return fmt.Errorf("I7: page %d with %d live bytes is listed: %v", id, t.arena.liveOf(id), listed[id])
@@ -150,11 +150,11 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 			return fmt.Errorf("I2: position %d of %q is above its stripe's, %d", v.position, v.key, s.newest)
 		}
 	}
-	if expiring != s.log.expiring {
-		return fmt.Errorf("stripe %d counts %d bytes that expire and has %d", i, s.log.expiring, expiring)
+	if expiring != s.memory.expiring {
+		return fmt.Errorf("stripe %d counts %d bytes that expire and has %d", i, s.memory.expiring, expiring)
 	}
-	if fieldless != s.log.fieldless {
-		return fmt.Errorf("stripe %d counts %d bytes without a CAS field and has %d", i, s.log.fieldless, fieldless)
+	if fieldless != s.memory.fieldless {
+		return fmt.Errorf("stripe %d counts %d bytes without a CAS field and has %d", i, s.memory.fieldless, fieldless)
 	}
 	if n != s.index.count {
 		return fmt.Errorf("I5: stripe %d counts %d items and has %d", i, s.index.count, n)
@@ -165,7 +165,7 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 // checkChain checks that the live bytes of each page are those of the items that
 // the index knows.
 func (s *stripe) checkChain(t *Table, which int) error {
-	c := &s.log.chains[which]
+	c := &s.memory.chains[which]
 	a := t.arena
 	live := map[pageID]int{}
 	var total int64
@@ -176,7 +176,7 @@ func (s *stripe) checkChain(t *Table, which int) error {
 		}
 		prev = id
 		pages++
-		s.log.items(a, id, func(loc location, v *view) bool {
+		s.memory.items(a, id, func(loc location, v *view) bool {
 			_, tag := t.place(v.key)
 			if _, ok := s.slotOf(tag, loc); ok {
 				total += int64(v.size())

@@ -54,13 +54,13 @@ type partStripe struct {
 	// Items that fit in the head page are written there directly. Its header is updated later,
 	// because the headers of all pages compete for the same few places in the CPU's cache.
 	room    []byte // the rest of the head page
-	pending int    // bytes that the log does not know of
+	pending int    // bytes that memory does not count yet
 
 	slots    []byte // the rest of the last page of entries
 	count    int
 	newest   uint64
 	entries  []pageID // for the index, in the order of arrival
-	log      log
+	memory   stripeMemory
 	schedule schedule
 }
 
@@ -91,20 +91,20 @@ func (p *partStripe) add(a *Arena, tag uint32, position uint64, e *Effect) (err 
 		}
 		p.slots = a.at(p.entries[len(p.entries)-1])[:]
 	}
-	c, value := &p.log.chains[old], e.parts[0].bytes
+	c, value := &p.memory.chains[old], e.parts[0].bytes
 	loc := at(c.head, c.fill+p.pending)
 	if len(p.room) >= maxFixed+len(e.Key)+len(value) {
 		n := encodeHead(p.room, e.Key, &e.Item, e.hasCASField(), position, len(value))
 		n += copy(p.room[n:], value)
-		p.log.count(p.room[offMarks], n)
+		p.memory.count(p.room[offMarks], n)
 		p.room, p.pending = p.room[n:], p.pending+n
 	} else {
 		p.settle(a)
 		need := c.pagesFor(e.headSize(), len(value))
-		if p.log.spare, err = a.obtain(p.log.spare, need); err != nil {
+		if p.memory.spare, err = a.obtain(p.memory.spare, need); err != nil {
 			return err
 		}
-		loc = p.log.add(a, e, position)
+		loc = p.memory.add(a, e, position)
 		p.room = a.at(c.head)[c.fill:]
 	}
 	binary.LittleEndian.PutUint64(p.slots, uint64(makeEntry(tag, loc)))
@@ -113,11 +113,11 @@ func (p *partStripe) add(a *Arena, tag uint32, position uint64, e *Effect) (err 
 	return nil
 }
 
-// settle tells the log of the pending items.
+// settle adds the pending items to the counts of p.memory.
 func (p *partStripe) settle(a *Arena) {
 	if p.pending > 0 {
-		p.log.begin(a, old, 0)
-		p.log.written(a, old, p.pending)
+		p.memory.begin(a, old, 0)
+		p.memory.written(a, old, p.pending)
 		p.pending = 0
 	}
 }
@@ -129,7 +129,7 @@ func (s *stripe) adopt(t *Table, parts []*part) error {
 	for _, p := range parts {
 		if from := &p[s.number]; from.count > 0 {
 			from.settle(t.arena)
-			s.log.join(t.arena, &from.log)
+			s.memory.join(t.arena, &from.memory)
 			s.schedule.merge(&from.schedule)
 			s.newest = max(s.newest, from.newest)
 			count, seams = count+from.count, seams+1
@@ -204,7 +204,7 @@ func (c *schedule) merge(other *schedule) {
 }
 
 // join appends the old chain of other, which is not empty, to that of l.
-func (l *log) join(a *Arena, other *log) {
+func (l *stripeMemory) join(a *Arena, other *stripeMemory) {
 	c, behind := &l.chains[old], other.chains[old]
 	for id := other.sparse.least(levels - 1); id != 0; id = other.sparse.least(levels - 1) {
 		other.sparse.forget(a, id)

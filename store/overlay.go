@@ -72,7 +72,7 @@ func (o *overlay) load(t *Table, now int64, floor uint64) {
 	for i := range o.cells {
 		c := &o.cells[i]
 		*c = cell{key: c.key, stripe: c.stripe, tag: c.tag, foreign: c.foreign}
-		_, cur := t.stripes[c.stripe].alive(t, c.key, c.tag, &c.was, now, floor)
+		_, cur := t.stripes[c.stripe].findOrReclaim(t, c.key, c.tag, &c.was, now, floor)
 		if c.found = cur != nil; c.found {
 			c.present, c.now = true, c.was
 		}

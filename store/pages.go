@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A page of a log begins with a header; the rest is items. An item's value may
+// A page of a chain begins with a header; the rest is items. An item's value may
 // go on in the next page, behind its header.
 //
 //	 0  next    4   the page behind this one in its chain, or 0

@@ -86,10 +86,10 @@ func (s *shelf) pad(room int) {
 	s.t.Helper()
 	s.set(s.others[0], s.value(1, 0)) // there is a page now
 	s.clear()
-	n := s.stripe.log.chains[old].room() - room
+	n := s.stripe.memory.chains[old].room() - room
 	head := headSize(&Item{}, false, len(s.others[0]), 1000)
 	s.set(s.others[0], s.value(n-head, 0))
-	if got := s.stripe.log.chains[old].room(); got != room {
+	if got := s.stripe.memory.chains[old].room(); got != room {
 		s.t.Fatalf("%s: room for %d, not %d", s.what, got, room)
 	}
 }
@@ -183,7 +183,7 @@ func (s *shelf) at(n, room int) {
 	s.want(s.key, append(bytes.Clone(other), s.bytes[n%PageSize:][:n+3]...))
 	s.clear()
 	s.check()
-	if live := s.stripe.log.live(); live != 0 {
+	if live := s.stripe.memory.live(); live != 0 {
 		s.t.Fatalf("%s: %d bytes live in an empty stripe", s.what, live)
 	}
 }

@@ -28,12 +28,14 @@ func (s *Sink) endings(ended []*ending) {
 	}
 }
 
-// isNote reports whether an effect makes its record one about a prepared transaction.
-func (e *Effect) isNote() bool { return recordkind.Table[e.Kind].Subject == recordkind.Transaction }
+// concernsPrepared reports whether an effect makes its record one about a prepared transaction.
+func (e *Effect) concernsPrepared() bool {
+	return recordkind.Table[e.Kind].Subject == recordkind.Transaction
+}
 
-// restoreNote keeps a note until Resume, when all items are there.
-func (m *lockManager) restoreNote(position uint64, record []byte) error {
-	r, err := parseNote(slices.Clone(record))
+// restorePrepared keeps a note until Resume, when all items are there.
+func (m *lockManager) restorePrepared(position uint64, record []byte) error {
+	r, err := ParseRecord(slices.Clone(record))
 	if err != nil {
 		return err
 	}
@@ -43,11 +45,11 @@ func (m *lockManager) restoreNote(position uint64, record []byte) error {
 	return nil
 }
 
-// resumeNotes replays the notes of a snapshot in the order of their positions.
-func (t *Table) resumeNotes(notes []note) error {
+// resumePrepared replays the notes of a snapshot in the order of their positions.
+func (t *Table) resumePrepared(notes []note) error {
 	slices.SortFunc(notes, func(a, b note) int { return cmp.Compare(a.position, b.position) })
 	for i := range notes {
-		if err := t.replayNote(notes[i].position, &notes[i].record, withinLimit); err != nil {
+		if err := t.replayPrepared(notes[i].position, &notes[i].record, withinLimit); err != nil {
 			return err
 		}
 		notes[i] = note{} // the transaction has its own copy
@@ -55,8 +57,8 @@ func (t *Table) resumeNotes(notes []note) error {
 	return nil
 }
 
-// replayNote makes true again what a record says of a prepared transaction.
-func (t *Table) replayNote(position uint64, r *Record, b bound) error {
+// replayPrepared makes true again what a record says of a prepared transaction.
+func (t *Table) replayPrepared(position uint64, r *Record, b bound) error {
 	if !t.locks.enabled() {
 		return ErrRecord
 	}

@@ -108,13 +108,13 @@ func (s *stripe) protects(which int, key []byte) bool {
 // protect moves an item to the head page of the protected chain, and reports whether it has. Without
 // memory for that, the item stays where it is.
 func (s *stripe) protect(t *Table, v *view) bool {
-	return v.loc.page() != s.log.chains[protected].head && s.moveIfLive(t, protected, v)
+	return v.loc.page() != s.memory.chains[protected].head && s.moveIfLive(t, protected, v)
 }
 
 // nextPage returns the page that an eviction step examines, or 0, and its chain. which is the chain that
 // the step would choose without quotas.
 func (s *stripe) nextPage(t *Table, which int, p pressure) (int, pageID) {
-	chains := &s.log.chains
+	chains := &s.memory.chains
 	if chains[protected].live > 0 && s.examinesProtected(p) {
 		return protected, chains[protected].tail
 	}
@@ -136,17 +136,17 @@ func (s *stripe) nextPage(t *Table, which int, p pressure) (int, pageID) {
 func (s *stripe) examinesProtected(p pressure) bool {
 	s.steps++
 	isTurn := (s.steps+uint(s.number))%protectedTurn == 0 // the stripes take their turns in different rounds
-	hasNoOther := !p.spare && s.log.queued() == 0
+	hasNoOther := !p.spare && s.memory.queued() == 0
 	return (isTurn || hasNoOther) && (!p.protect || s.quotas.hasVictims())
 }
 
 // newestPage returns the newest page of a chain, except its head, in which a live item begins; or else the tail.
 func (s *stripe) newestPage(t *Table, which int) pageID {
-	c := &s.log.chains[which]
+	c := &s.memory.chains[which]
 	id, found := c.head, false
 	for id != c.tail && !found {
 		id = t.arena.prevOf(id)
-		s.log.items(t.arena, id, func(loc location, v *view) bool {
+		s.memory.items(t.arena, id, func(loc location, v *view) bool {
 			_, tag := t.place(v.key)
 			_, found = s.slotOf(tag, loc)
 			return !found
@@ -158,5 +158,5 @@ func (s *stripe) newestPage(t *Table, which int) pageID {
 // compactsFirst reports whether a stripe is compacted as far as possible, because the alternative is to evict
 // protected items.
 func (s *stripe) compactsFirst(p pressure) bool {
-	return p.protect && p.stalls > 0 && s.log.queued() == 0
+	return p.protect && p.stalls > 0 && s.memory.queued() == 0
 }

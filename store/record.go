@@ -22,7 +22,7 @@ const RecordKind = 1
 //	value     length uvarint, bytes
 //
 // A record about a prepared transaction may end with its owners; see ownersKey.
-// The marks are those of an item in memory (item.go). What no CAS stands for has
+// The marks are those of an item in memory (item.go). An item without a CAS field has
 // the record's position as its CAS token, and may have the mark wantsCASField.
 // The log knows the length of a record.
 type Record struct {

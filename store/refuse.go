@@ -9,9 +9,9 @@ type refusals struct {
 	quota   atomic.Uint64 // quota is no part of memory.
 }
 
-// count counts a request that has lacked short pages, which may be overQuota.
-func (r *refusals) count(short int, res *Result) {
-	if short == overQuota {
+// count counts a request that has lacked missing pages, which may be overQuota.
+func (r *refusals) count(missing int, res *Result) {
+	if missing == overQuota {
 		res.exceeded.account.refused.Add(1)
 		r.quota.Add(1)
 	} else {
@@ -21,7 +21,7 @@ func (r *refusals) count(short int, res *Result) {
 
 // refuse answers a request for which there is no memory. The value that a set should have replaced
 // is known to be old, so it is removed if it could be evicted, unless the request forbids that.
-func (t *Table) refuse(i int, tag uint32, short int, req *Request, res *Result) {
+func (t *Table) refuse(i int, tag uint32, missing int, req *Request, res *Result) {
 	op := Peek
 	switch {
 	case req.Op != Set, req.KeepIfRefused:
@@ -34,6 +34,6 @@ func (t *Table) refuse(i int, tag uint32, short int, req *Request, res *Result) 
 	if op == Evict && res.Status.Again() {
 		return
 	}
-	t.refused.count(short, res)
+	t.refused.count(missing, res)
 	res.Status, res.Holder, res.n = NoMemory, nil, 0
 }

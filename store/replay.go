@@ -50,7 +50,7 @@ const (
 	beyondLimit bound = true // as much as the system provides
 )
 
-// replayRecord passes the changes to items to l, unless that is nil.
+// replayRecord applies each effect of a record. With a Replayer l, the changes of items go to its workers instead.
 func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replayer) error {
 	r := newReader(record)
 	now := int64(r.Uvarint())
@@ -73,12 +73,12 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 				return err
 			}
 		}
-		if e.isNote() { // The rest of the record belongs to it.
-			rec, err := parseNote(record)
+		if e.concernsPrepared() { // The rest of the record belongs to it.
+			rec, err := ParseRecord(record)
 			if err != nil {
 				return err
 			}
-			if err := t.replayNote(position, &rec, b); err != nil {
+			if err := t.replayPrepared(position, &rec, b); err != nil {
 				return err
 			}
 			break
@@ -99,19 +99,6 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 	return nil
 }
 
-// parseNote parses a record about a prepared transaction, and rejects the kinds that a commit would drop.
-func parseNote(record []byte) (Record, error) {
-	r, err := ParseRecord(record)
-	for i := range r.Effects {
-		switch kind := r.Effects[i].Kind; kind {
-		case Promise, Committed, Aborted, Put, Remove, Hold, Annotate, removedMessage, Kind(lock.Pinned):
-		default:
-			return Record{}, recordkind.UnhandledError(kind)
-		}
-	}
-	return r, err
-}
-
 func (t *Table) replay(position uint64, e *Effect, b bound) error {
 	if t.selection != nil {
 		return t.selection.replay(t, position, e)
@@ -130,7 +117,7 @@ func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
 		t.replayAnnotation(e)
 	case FlushAt, FlushIt:
 		t.replayFlush(position, e)
-	case Silent: // It matters only to watches.
+	case Silent: // It only keeps watches from delivering the record.
 	default:
 		return recordkind.UnhandledError(e.Kind)
 	}
@@ -148,8 +135,8 @@ func (t *Table) Restore(position uint64, record []byte) error {
 	switch {
 	case r.Bad || !recordkind.Table[e.Kind].InSnapshot:
 		return ErrRecord
-	case e.isNote():
-		return t.locks.restoreNote(position, record)
+	case e.concernsPrepared():
+		return t.locks.restorePrepared(position, record)
 	case len(r.Rest) > 0:
 		return ErrRecord
 	case e.Lock != nil:

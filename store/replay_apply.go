@@ -106,7 +106,7 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 		addVisit(t.arena, loc)
 	}
 	if mirrors {
-		s.mirrorLeader(t, tag, removedYoung)
+		s.inferEvictions(t, tag, removedYoung)
 	}
 	return 0, nil
 }

@@ -93,7 +93,7 @@ func (v *survey) samplePeak() {
 	for i := range v.table.stripes {
 		s := &v.table.stripes[i] // no other goroutine uses the scratch Table
 		count += int64(s.index.count)
-		bytes += s.log.live()
+		bytes += s.memory.live()
 	}
 	v.current.Count = max(v.current.Count, count)
 	v.current.Bytes = max(v.current.Bytes, bytes)

@@ -72,16 +72,16 @@ func (t *Table) applySome(stripes []stripe, changes []change, e *Effect) (rest [
 
 // putNew applies the Put of a new key that needs no page. Otherwise it does nothing and reports false.
 func (s *stripe) putNew(a *Arena, c *change) bool {
-	chain := &s.log.chains[old]
+	chain := &s.memory.chains[old]
 	if c.kind != Put || chain.room() < maxFixed+len(c.key)+len(c.value) || s.index.full() ||
 		!s.index.insertNew(makeEntry(c.tag, at(chain.head, chain.fill))) {
 		return false
 	}
-	loc, p := s.log.begin(a, old, 0)
+	loc, p := s.memory.begin(a, old, 0)
 	head := encodeHead(p, c.key, &c.item, !c.freshCAS || c.spareCAS, c.position, len(c.value))
 	size := head + copy(p[head:], c.value)
-	s.log.written(a, old, size)
-	s.log.count(p[offMarks], size)
+	s.memory.written(a, old, size)
+	s.memory.count(p[offMarks], size)
 	s.count(a, nil, loc)
 	s.schedule.note(c.tag, c.item.Expiry)
 	s.newest = max(s.newest, c.position)

@@ -30,7 +30,7 @@ func (m *lockManager) restore(position uint64, e *lock.Effect) error {
 }
 
 // finishRestore completes what restore has added, and reports whether there was anything. It also returns the
-// notes of restoreNote.
+// notes of restorePrepared.
 func (m *lockManager) finishRestore() (notes []note, restored bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

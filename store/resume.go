@@ -14,7 +14,7 @@ func (t *Table) Resume(i Image) error {
 			return err
 		}
 	}
-	return t.resumeNotes(notes)
+	return t.resumePrepared(notes)
 }
 
 // Restart is called when all has been replayed. It lets the time of leases run, by the

@@ -26,7 +26,7 @@ func (e *Effect) onlyRetimes(cur *view) bool {
 
 // loggedKind returns the kind that e has in the log.
 func (e *Effect) loggedKind() Kind {
-	if e.short {
+	if e.asRetime {
 		return Retime
 	}
 	return e.Kind
@@ -35,7 +35,7 @@ func (e *Effect) loggedKind() Kind {
 // touchIsLate reports whether res is a short touch whose item has expired since it was decided. The caller
 // holds appendMu.
 func (t *Table) touchIsLate(res *Result) bool {
-	return res.record.Effects[0].short && t.clock.now() >= res.Before
+	return res.record.Effects[0].asRetime && t.clock.now() >= res.Before
 }
 
 // expand returns the Put that the Retime e stands for. cur is its item.

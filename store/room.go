@@ -70,7 +70,7 @@ func (t *Table) findRoomInCache(n, try int, now int64) (claim, Status) {
 // findRoomByPolicy is findRoom for a Table that logs its evictions.
 func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
 	a := t.arena
-	a.exceed(0)
+	a.exceed(0) // Eviction moves items, so it needs the reserve even above the limit.
 	if a.grow(n) {
 		return OK
 	}
@@ -103,9 +103,9 @@ func (t *Table) permanentPages() int {
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()
-		live += s.log.live()
+		live += s.memory.live()
 		items += int64(s.index.count)
-		evictable += s.log.evictable(t.evictor.policy())
+		evictable += s.memory.evictable(t.evictor.policy())
 		index += int64(len(s.index.ids)+len(s.ghosts.ids)) * PageSize
 		s.mu.Unlock()
 	}
@@ -177,9 +177,9 @@ const maxVain = 16
 
 // pages returns how many pages the stripe holds.
 func (s *stripe) pages() int {
-	n := len(s.index.ids) + len(s.ghosts.ids) + len(s.log.spare)
-	for i := range s.log.chains {
-		n += s.log.chains[i].pages
+	n := len(s.index.ids) + len(s.ghosts.ids) + len(s.memory.spare)
+	for i := range s.memory.chains {
+		n += s.memory.chains[i].pages
 	}
 	return n
 }

@@ -72,7 +72,7 @@ func (s Shard) Export(block, key []byte) []byte {
 	st := &t.stripes[i]
 	st.mu.Lock()
 	defer st.unlock(t)
-	_, v := st.alive(t, key, tag, &st.scanned, t.clock.now(), t.floor.Load())
+	_, v := st.findOrReclaim(t, key, tag, &st.scanned, t.clock.now(), t.floor.Load())
 	if v == nil {
 		return s.AppendRemoval(block, key)
 	}

@@ -103,7 +103,7 @@ func (t *Table) resolveStub(v *view) bool {
 }
 
 // countStub tells the SSD that the stub at loc has been added or is being removed.
-func (l *log) countStub(a *Arena, loc location, n int) {
+func (l *stripeMemory) countStub(a *Arena, loc location, n int) {
 	var v view
 	v.decode(a, loc)
 	l.ssd.Count(a.stubOf(&v).SSDRef, n)
@@ -140,9 +140,9 @@ func (t *Table) Relocate(key []byte, address uint64, value []byte) (moved bool) 
 		}
 		st.Address = ref.Address
 		if b := st.encode(); s.replaceValue(t, slot, v, stubs, b[:], moving) > 0 {
-			s.log.countStub(t.arena, v.loc, -1)
+			s.memory.countStub(t.arena, v.loc, -1)
 			t.arena.overwrite(v.value.blob, b[:])
-			s.log.countStub(t.arena, v.loc, 1)
+			s.memory.countStub(t.arena, v.loc, 1)
 		}
 	})
 	return moved
@@ -152,11 +152,11 @@ func (t *Table) Relocate(key []byte, address uint64, value []byte) (moved bool) 
 // see no change. It returns 0, or how many pages it could not get.
 func (s *stripe) replaceValue(t *Table, slot int, v *view, which int, value []byte, c claim) (short int) {
 	e := Effect{Key: v.key, Item: v.Item, FreshCAS: v.CAS == v.position, chain: which, parts: [2]piece{raw(value)}}
-	if short = s.prepare(t, which, e.headSize(), len(value), false, c); short == 0 {
-		loc := s.log.add(t.arena, &e, v.position)
+	if short = s.reservePages(t, which, e.headSize(), len(value), false, c); short == 0 {
+		loc := s.memory.add(t.arena, &e, v.position)
 		s.count(t.arena, v, loc)
 		s.index.set(slot, makeEntry(s.index.get(slot).tag(), loc))
-		s.log.kill(t.arena, v.loc, v.size())
+		s.memory.kill(t.arena, v.loc, v.size())
 	}
 	return short
 }
@@ -168,7 +168,7 @@ func (t *Table) DropReclaimed() {
 		for s, found := &t.stripes[i], true; found; {
 			found = false
 			s.mu.Lock()
-			if id := s.log.chains[stubs].tail; id != 0 {
+			if id := s.memory.chains[stubs].tail; id != 0 {
 				s.visit(t, stubs, id, func(slot int, _ uint32, v *view) {
 					if !t.resolve(v) {
 						found = true

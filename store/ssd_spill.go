@@ -15,7 +15,7 @@ func (t *Table) blocked() bool { return t.ssd != nil && t.ssd.Busy() && t.spilli
 
 // reportLarge updates spill.largeBytes. The stripe is locked.
 func (s *stripe) reportLarge(t *Table) {
-	if n := s.log.chains[large+young].live + s.log.chains[large+old].live; n != s.largeBytes {
+	if n := s.memory.chains[large+young].live + s.memory.chains[large+old].live; n != s.largeBytes {
 		t.spill.largeBytes.Add(n - s.largeBytes)
 		s.largeBytes = n
 	}
@@ -23,7 +23,7 @@ func (s *stripe) reportLarge(t *Table) {
 
 // victimWithSSD is victim for a Table with an SSD.
 func (s *stripe) victimWithSSD(t *Table, spare bool) int {
-	c := &s.log.chains
+	c := &s.memory.chains
 	switch {
 	case t.spilling():
 	case c[stubs].live > c[young].live+c[old].live:
@@ -39,14 +39,14 @@ func (s *stripe) spillsNext(t *Table) bool {
 	if t.ssd == nil {
 		return false
 	}
-	id := s.log.sparse.least(evictHalf)
-	return (id == s.log.chains[large+young].tail || id == s.log.chains[large+old].tail) && t.spilling()
+	id := s.memory.sparse.least(evictHalf)
+	return (id == s.memory.chains[large+young].tail || id == s.memory.chains[large+old].tail) && t.spilling()
 }
 
 // spill replaces v by a stub. It returns the status of SSD.Write, or NoMemory.
 func (s *stripe) spill(t *Table, slot int, v *view) Status {
 	// This frees more than it takes, so it may exceed the limit. maxFixed is enough for any head.
-	if s.prepare(t, stubs, maxFixed+len(v.key), stubSize, false, promised) > 0 {
+	if s.reservePages(t, stubs, maxFixed+len(v.key), stubSize, false, promised) > 0 {
 		return NoMemory
 	}
 	s.parts = s.parts[:0]

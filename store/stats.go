@@ -179,8 +179,8 @@ func (t *Table) Stats() Stats {
 		st.Evictions += s.evictions
 		st.Items += int64(s.index.count)
 		st.Bytes += int64(s.pages()) * PageSize
-		st.Live += s.log.live()
-		st.Evictable += s.log.evictable(st.Eviction)
+		st.Live += s.memory.live()
+		st.Evictable += s.memory.evictable(st.Eviction)
 		st.IndexBytes += int64(len(s.index.ids)) * PageSize
 		if s.evicted.at > latest.at {
 			latest = s.evicted
@@ -200,11 +200,11 @@ func (t *Table) OldestAccess(now int64) int64 {
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		s.mu.Lock()
-		for _, c := range &s.log.chains {
+		for _, c := range &s.memory.chains {
 			if c.tail == 0 {
 				continue
 			}
-			s.log.items(t.arena, c.tail, func(loc location, v *view) bool {
+			s.memory.items(t.arena, c.tail, func(loc location, v *view) bool {
 				_, tag := t.place(v.key)
 				_, indexed := s.slotOf(tag, loc)
 				alive := indexed && v.position >= t.floor.Load() && !v.expired(now)

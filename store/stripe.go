@@ -8,7 +8,7 @@ type stripe struct {
 
 	mu       lockcheck.Mutex // mu guards the remaining fields.
 	index    index
-	log      log
+	memory   stripeMemory
 	newest   uint64               // newest is the position of the newest change of any of its keys.
 	released uint64               // released is a position that every hit reflects, even of an older item.
 	holders  map[string]*Prepared // holders maps held keys to their transactions, and is nil if there are none.
@@ -30,7 +30,7 @@ type stripe struct {
 
 // unlock unlocks the stripe, and tells those who make room what it has to offer.
 func (s *stripe) unlock(t *Table) {
-	if some := s.log.sparse.some; t.sparse[s.number].Load() != some {
+	if some := s.memory.sparse.some; t.sparse[s.number].Load() != some {
 		t.sparse[s.number].Store(some)
 	}
 	if t.ssd != nil {
@@ -74,14 +74,14 @@ func (s *stripe) slotOf(tag uint32, loc location) (slot int, ok bool) {
 	}
 }
 
-// prepare takes the pages that a new item needs, and those for a larger index if
+// reservePages takes the pages that a new item needs, and those for a larger index if
 // the item is an insertion. It returns 0, or how many pages it could not get.
-func (s *stripe) prepare(t *Table, which, head, value int, insert bool, c claim) (short int) {
+func (s *stripe) reservePages(t *Table, which, head, value int, insert bool, c claim) (short int) {
 	a := t.arena
-	need := s.log.chains[which].pagesFor(head, value) - len(s.log.spare)
+	need := s.memory.chains[which].pagesFor(head, value) - len(s.memory.spare)
 	if need > 0 {
 		var ok bool
-		if s.log.spare, ok = a.take(s.log.spare, need, c); !ok {
+		if s.memory.spare, ok = a.take(s.memory.spare, need, c); !ok {
 			return need
 		}
 	}
@@ -113,7 +113,7 @@ func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) 
 	inheritVisits(a, loc, v.loc)
 	s.count(a, v, loc)
 	s.index.set(slot, makeEntry(tag, loc))
-	s.log.kill(a, v.loc, v.size())
+	s.memory.kill(a, v.loc, v.size())
 }
 
 // bury takes the item in a slot for dead. That is no effect: an item that has
@@ -121,5 +121,5 @@ func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) 
 func (s *stripe) bury(a *Arena, slot int, v *view) {
 	s.count(a, v, 0)
 	s.index.remove(slot)
-	s.log.kill(a, v.loc, v.size())
+	s.memory.kill(a, v.loc, v.size())
 }

@@ -65,7 +65,7 @@ func (t *Table) sweepChunk(i int, now int64) (seen, dead, freed int) {
 		}
 	}(s.index.count, s.pages())
 	floor := t.floor.Load()
-	if s.newest < floor && t.snapshot.Load() == nil && s.log.chains[stubs].live == 0 { // the SSD counts each stub
+	if s.newest < floor && t.snapshot.Load() == nil && s.memory.chains[stubs].live == 0 { // the SSD counts each stub
 		s.counters.Reclaimed += uint64(s.index.count)
 		s.clear(t.arena)
 		t.publishIndex(s)
@@ -116,19 +116,19 @@ func (s *stripe) tidy(t *Table) {
 
 // clear gives back all memory of a stripe in which nothing is alive.
 func (s *stripe) clear(a *Arena) {
-	for i := range s.log.chains {
-		for id := s.log.chains[i].tail; id != 0; {
+	for i := range s.memory.chains {
+		for id := s.memory.chains[i].tail; id != 0; {
 			next := a.nextOf(id)
 			a.giveBack(id)
 			id = next
 		}
 	}
-	for _, ids := range [][]pageID{s.index.ids, s.ghosts.ids, s.log.spare} {
+	for _, ids := range [][]pageID{s.index.ids, s.ghosts.ids, s.memory.spare} {
 		for _, id := range ids {
 			a.give(id)
 		}
 	}
-	s.index, s.log, s.ghosts = index{}, log{ssd: s.log.ssd}, ghosts{}
+	s.index, s.memory, s.ghosts = index{}, stripeMemory{ssd: s.memory.ssd}, ghosts{}
 }
 
 // shrink gives back what the index does not need any more, and spare pages.
@@ -142,8 +142,8 @@ func (s *stripe) shrink(t *Table) {
 
 // giveSpare gives back the pages that were taken for what has not been added.
 func (s *stripe) giveSpare(a *Arena) {
-	for _, id := range s.log.spare {
+	for _, id := range s.memory.spare {
 		a.give(id)
 	}
-	s.log.spare = s.log.spare[:0]
+	s.memory.spare = s.memory.spare[:0]
 }

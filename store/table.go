@@ -97,7 +97,7 @@ func New(o Options) *Table {
 	t.applyMu.SetRank(rankApply)
 	t.appendMu.SetRank(rankAppend)
 	for i := range t.stripes {
-		t.stripes[i].number, t.stripes[i].log.ssd = i, o.SSD
+		t.stripes[i].number, t.stripes[i].memory.ssd = i, o.SSD
 		t.stripes[i].mu.SetRank(rankStripe + i)
 	}
 	return t

@@ -46,12 +46,12 @@ func (w *work) admit(t *Table) (short int) {
 		how = moving
 	}
 	w.each(t, func(s *stripe) {
-		pages := w.needs[s.number].pages(s) - len(s.log.spare)
+		pages := w.needs[s.number].pages(s) - len(s.memory.spare)
 		if pages <= 0 {
 			return
 		}
 		var ok bool
-		if s.log.spare, ok = t.arena.take(s.log.spare, pages, how); !ok {
+		if s.memory.spare, ok = t.arena.take(s.memory.spare, pages, how); !ok {
 			short += pages
 		}
 	})
@@ -92,7 +92,7 @@ func (n *need) pages(s *stripe) int {
 	case 0:
 		return 0
 	case 1:
-		return s.log.chains[n.chain].pagesFor(n.head, n.bytes-n.head)
+		return s.memory.chains[n.chain].pagesFor(n.head, n.bytes-n.head)
 	}
 	return n.bytes/(pageRoom-maxHead) + max(2, bits.OnesCount(n.chains))
 }
@@ -190,7 +190,7 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 			t.overwrite(&c.was, e, position)
 			c.visit(t.arena, c.was.loc)
 		default:
-			loc := s.log.add(t.arena, e, position)
+			loc := s.memory.add(t.arena, e, position)
 			s.count(t.arena, c.stored(), loc)
 			slot, _ := s.slotOf(c.tag, c.held)
 			s.index.set(slot, makeEntry(c.tag, loc))
@@ -210,7 +210,7 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 			slot, _ := s.slotOf(c.tag, c.was.loc)
 			s.index.remove(slot)
 		}
-		s.log.kill(t.arena, c.was.loc, c.was.size())
+		s.memory.kill(t.arena, c.was.loc, c.was.size())
 	}
 	if len(w.decisions) > 0 {
 		t.locks.apply(w.decisions, position, w.elapsed)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/core/storeop"
 	"weensydb/lock"
 )
@@ -91,6 +92,8 @@ func (m *lockManager) decideLockStep(w *work, c *Coordination, res *Result) Stat
 		return OK
 	case d.Effect.Kind == 0:
 		return OK
+	case w.prepares && !recordkind.Table[d.Effect.Kind].InPrepared:
+		return Denied // A commit would drop the effect, and a replay would reject the record.
 	}
 	for i := range w.decisions {
 		if before := &w.decisions[i].Effect; before.Number == d.Effect.Number && before.Names[0] == d.Effect.Names[0] {

@@ -58,35 +58,37 @@ type Properties struct {
 	Fields     Fields
 	Subject    Subject
 	InSnapshot bool // a record of a snapshot or a backup may begin with it
+	InPrepared bool // it may follow the first effect of a record about a prepared transaction
 	IgnoredBy  Consumers
 }
 
-// Table is indexed by store.Kind or lock.Kind. Only tests modify it.
+// Table is indexed by store.Kind or lock.Kind. Only tests modify it. A consumer that ignores "silent" as an effect may
+// still pass over the whole record that begins with it, as watches do.
 var Table = [256]Properties{
-	1:  {"put", Item, OneItem, true, 0},
-	2:  {"remove", Key, OneItem, false, 0},
-	3:  {"flush_at", Expiry, Other, false, Watch | Header | Listing},
-	4:  {"flush", 0, Other, false, 0},
-	5:  {"prepared", Key | Value, Transaction, true, Watch | Header | Archive | Listing | Export},
-	6:  {"held", Key, Other, false, Watch | Header | Archive | Listing},
-	7:  {"committed", Key, Transaction, true, Watch | Header | Archive | Listing | Export | Import},
-	8:  {"aborted", Key, Transaction, true, Watch | Header | Archive | Listing | Export | Import},
-	9:  {"clock_reset", Expiry, Other, false, Watch | Listing},
-	10: {"annotation", Key | Value, Other, true, Archive | Listing | Export | Import | Upload},
-	11: {"silent", 0, Other, false, Watch | Header | Archive | Listing},
-	12: {"retime", Key | Expiry, OneItem, false, 0},
+	1:  {"put", Item, OneItem, true, true, 0},
+	2:  {"remove", Key, OneItem, false, true, 0},
+	3:  {"flush_at", Expiry, Other, false, false, Watch | Header | Listing},
+	4:  {"flush", 0, Other, false, false, 0},
+	5:  {"prepared", Key | Value, Transaction, true, true, Watch | Header | Archive | Listing | Export},
+	6:  {"held", Key, Other, false, true, Watch | Header | Archive | Listing},
+	7:  {"committed", Key, Transaction, true, false, Watch | Header | Archive | Listing | Export | Import},
+	8:  {"aborted", Key, Transaction, true, false, Watch | Header | Archive | Listing | Export | Import},
+	9:  {"clock_reset", Expiry, Other, false, false, Watch | Listing},
+	10: {"annotation", Key | Value, Other, true, true, Archive | Listing | Export | Import | Upload},
+	11: {"silent", 0, Other, false, false, Watch | Header | Archive | Listing},
+	12: {"retime", Key | Expiry, OneItem, false, false, 0},
 
-	16: {"grant", Names | TTL | ID, Locks, true, Watch | Header | Archive | Listing | Export},
-	17: {"renewed", Names | Number | TTL, Locks, false, Watch | Archive | Listing},
-	18: {"released", Names | Number, Locks, false, Watch | Header | Archive | Listing},
-	19: {"expired", Names | Number, Locks, false, Watch | Header | Archive | Listing},
-	20: {"sent", Names | ID | Body, Locks, true, Watch | Header | Listing | Export},
-	21: {"taken", Names | Number | TTL, Locks, true, Watch | Header | Archive | Listing | Export | Import | Upload},
-	22: {"returned", Names | Number, Locks, true, Watch | Header | Archive | Listing | Export | Import | Upload},
-	23: {"removed", Names | Number, Locks, false, Watch | Header | Listing},
-	24: {"answered", Number | ID, Locks, true, Watch | Header | Archive | Listing | Export | Import},
-	25: {"forgot", Number, Locks, false, Watch | Header | Archive | Listing},
-	26: {"pinned", Names | Number, Locks, false, Watch | Header | Archive | Listing},
+	16: {"grant", Names | TTL | ID, Locks, true, false, Watch | Header | Archive | Listing | Export},
+	17: {"renewed", Names | Number | TTL, Locks, false, false, Watch | Archive | Listing},
+	18: {"released", Names | Number, Locks, false, false, Watch | Header | Archive | Listing},
+	19: {"expired", Names | Number, Locks, false, false, Watch | Header | Archive | Listing},
+	20: {"sent", Names | ID | Body, Locks, true, false, Watch | Header | Listing | Export},
+	21: {"taken", Names | Number | TTL, Locks, true, false, Watch | Header | Archive | Listing | Export | Import | Upload},
+	22: {"returned", Names | Number, Locks, true, false, Watch | Header | Archive | Listing | Export | Import | Upload},
+	23: {"removed", Names | Number, Locks, false, true, Watch | Header | Listing},
+	24: {"answered", Number | ID, Locks, true, false, Watch | Header | Archive | Listing | Export | Import},
+	25: {"forgot", Number, Locks, false, false, Watch | Header | Archive | Listing},
+	26: {"pinned", Names | Number, Locks, false, true, Watch | Header | Archive | Listing},
 }
 
 // Skip is for a consumer that has no case for a kind. It returns an UnhandledError unless c ignores the kind.

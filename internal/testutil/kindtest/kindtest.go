@@ -58,6 +58,7 @@ func CheckVerifier(t *testing.T, consume Consumer) {
 		}
 	})
 	t.Run("two items", func(t *testing.T) { wantRejected(t, Effect(store.Put), Effect(store.Put)) })
+	t.Run("prepared flush", func(t *testing.T) { wantRejected(t, Effect(store.Promise), Effect(store.FlushIt)) })
 	t.Run("no row", func(t *testing.T) { wantRejected(t, Effect(Unknown)) })
 }
 

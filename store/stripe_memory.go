@@ -2,7 +2,7 @@ package store
 
 import "encoding/binary"
 
-// A chain is a log of items in pages, from the oldest to the newest. Items are
+// A chain is a list of pages that hold items, from the oldest to the newest. Items are
 // added at the head; memory becomes free where they die, a page at a time.
 type chain struct {
 	head, tail pageID
@@ -32,8 +32,8 @@ func (c *chain) pagesFor(head, value int) int {
 	return (head + value - room + pageRoom - 1) / pageRoom
 }
 
-// log is the memory of one stripe. Its stripe's lock guards it.
-type log struct {
+// A stripeMemory holds the items of one stripe, in chains of pages. The stripe's lock guards it.
+type stripeMemory struct {
 	chains    [protected + 1]chain // see evict.go. Without eviction all is old
 	expiring  int64                // bytes of the live items that have an expiry time
 	fieldless int64                // bytes of those that have no CAS field
@@ -44,7 +44,7 @@ type log struct {
 
 const (
 	young = iota
-	old
+	old   // as a mask, it selects young or old from the number of a chain
 	large // added to young or old for the values that may go to an SSD
 	_
 	stubs     // of the values that are there
@@ -53,7 +53,7 @@ const (
 )
 
 // live returns how many bytes of items it holds that are alive.
-func (l *log) live() (n int64) {
+func (l *stripeMemory) live() (n int64) {
 	for i := range l.chains {
 		n += l.chains[i].live
 	}
@@ -61,7 +61,7 @@ func (l *log) live() (n int64) {
 }
 
 // add puts the item of e at the head of e.chain. Its pages are in l.spare.
-func (l *log) add(a *Arena, e *Effect, position uint64) location {
+func (l *stripeMemory) add(a *Arena, e *Effect, position uint64) location {
 	which := e.chain
 	n := e.storedLen()
 	head := e.headSize()
@@ -82,7 +82,7 @@ func (l *log) add(a *Arena, e *Effect, position uint64) location {
 }
 
 // count notes an item of size bytes that is added, or removed if size is negative.
-func (l *log) count(marks byte, size int) {
+func (l *stripeMemory) count(marks byte, size int) {
 	if marks&hasExpiry != 0 {
 		l.expiring += int64(size)
 	}
@@ -92,7 +92,7 @@ func (l *log) count(marks byte, size int) {
 }
 
 // move puts a copy of the item v at the head of a chain.
-func (l *log) move(a *Arena, which int, v *view) location {
+func (l *stripeMemory) move(a *Arena, which int, v *view) location {
 	loc, p := l.begin(a, which, v.head)
 	copy(p, a.at(v.loc.page())[v.loc.offset():v.loc.offset()+v.head])
 	l.written(a, which, v.head)
@@ -105,7 +105,7 @@ func (l *log) move(a *Arena, which int, v *view) location {
 }
 
 // begin returns where the next item begins and the rest of that page.
-func (l *log) begin(a *Arena, which, head int) (location, []byte) {
+func (l *stripeMemory) begin(a *Arena, which, head int) (location, []byte) {
 	c := &l.chains[which]
 	if room := c.room(); room < head {
 		if room > offKeyLen {
@@ -120,7 +120,7 @@ func (l *log) begin(a *Arena, which, head int) (location, []byte) {
 }
 
 // written counts n bytes that were written at the head of a chain.
-func (l *log) written(a *Arena, which, n int) {
+func (l *stripeMemory) written(a *Arena, which, n int) {
 	c := &l.chains[which]
 	c.fill += n
 	c.live += int64(n)
@@ -128,7 +128,7 @@ func (l *log) written(a *Arena, which, n int) {
 }
 
 // write appends the bytes of part to the chain, over as many pages as it takes.
-func (l *log) write(a *Arena, which int, part piece) {
+func (l *stripeMemory) write(a *Arena, which int, part piece) {
 	if part.bytes != nil {
 		l.writeBytes(a, which, part.bytes)
 		return
@@ -139,7 +139,7 @@ func (l *log) write(a *Arena, which int, part piece) {
 	})
 }
 
-func (l *log) writeBytes(a *Arena, which int, b []byte) {
+func (l *stripeMemory) writeBytes(a *Arena, which int, b []byte) {
 	c := &l.chains[which]
 	for len(b) > 0 {
 		if c.fill == PageSize {
@@ -152,7 +152,7 @@ func (l *log) writeBytes(a *Arena, which int, b []byte) {
 }
 
 // extend puts a spare page in front of the head.
-func (l *log) extend(a *Arena, which int) {
+func (l *stripeMemory) extend(a *Arena, which int) {
 	c := &l.chains[which]
 	last := len(l.spare) - 1
 	id := l.spare[last]
@@ -174,7 +174,7 @@ func (l *log) extend(a *Arena, which int) {
 
 // kill takes the item of size bytes at loc for dead, and gives back the pages
 // in which nothing is alive any more.
-func (l *log) kill(a *Arena, loc location, size int) {
+func (l *stripeMemory) kill(a *Arena, loc location, size int) {
 	id, off := loc.page(), loc.offset()
 	which := int(a.at(id)[pageChain])
 	if which == stubs {
@@ -197,7 +197,7 @@ func (l *log) kill(a *Arena, loc location, size int) {
 
 // seal takes the only page of a chain out of it, so that it can be emptied into
 // a new one.
-func (l *log) seal(a *Arena, which int) {
+func (l *stripeMemory) seal(a *Arena, which int) {
 	c := &l.chains[which]
 	if c.fill+offKeyLen < PageSize {
 		a.at(c.head)[c.fill+offKeyLen] = 0
@@ -206,7 +206,7 @@ func (l *log) seal(a *Arena, which int) {
 }
 
 // drop gives back a page in which nothing is alive. The head stays, empty.
-func (l *log) drop(a *Arena, which int, id pageID) {
+func (l *stripeMemory) drop(a *Arena, which int, id pageID) {
 	c := &l.chains[which]
 	prev, next := a.prevOf(id), a.nextOf(id)
 	switch {
@@ -235,7 +235,7 @@ func (l *log) drop(a *Arena, which int, id pageID) {
 
 // items calls f for the location of each item, dead or alive, that begins in a
 // page.
-func (l *log) items(a *Arena, id pageID, f func(loc location, v *view) bool) {
+func (l *stripeMemory) items(a *Arena, id pageID, f func(loc location, v *view) bool) {
 	c := &l.chains[a.at(id)[pageChain]]
 	end := PageSize
 	if id == c.head {

@@ -1,13 +1,14 @@
 package store
 
-// mirrorLeader follows a replayed effect, so that the chains resemble those of the leader when this Table
-// takes over. The leader deletes the unread items of its young chain, so those that outlast it were read.
-// removedYoung is the size of the item that the effect has removed from the young chain, or 0.
-func (s *stripe) mirrorLeader(t *Table, tag uint32, removedYoung int) {
+// inferEvictions follows each replayed effect, on a follower or at a start, so that the chains resemble those of the
+// Table that wrote the log. That Table deleted the unread items of its young chain, so those that outlast it were
+// read. A client's delete of a young item looks like an eviction. removedYoung is the size of the item that the
+// effect has removed from the young chain, or 0.
+func (s *stripe) inferEvictions(t *Table, tag uint32, removedYoung int) {
 	if removedYoung > 0 {
 		s.ghosts.add(tag, young, removedYoung)
 	}
-	if c := &s.log.chains[young]; c.tail != c.head && s.victim(t, 0, true) == young {
+	if c := &s.memory.chains[young]; c.tail != c.head && s.victim(t, 0, true) == young {
 		s.visit(t, young, c.tail, func(_ int, _ uint32, v *view) { s.moveIfLive(t, old, v) })
 	}
 }
@@ -18,9 +19,9 @@ func (s *stripe) sortPermanent(t *Table) {
 	if t.evictor.policy() != EvictExpiring {
 		return
 	}
-	chains := &s.log.chains
+	chains := &s.memory.chains
 	for range sortingPages {
-		unsorted := s.log.live() - chains[permanent].live - s.log.expiring
+		unsorted := s.memory.live() - chains[permanent].live - s.memory.expiring
 		if unsorted <= 2*PageSize+min(chains[protected].live, PageSize) {
 			return
 		}

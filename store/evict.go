@@ -9,6 +9,7 @@ package store
 //
 // A chain holds its items in the order of arrival, so to evict is to empty its oldest page.
 // This file says which chain an item enters and leaves, and evict_run.go drives the evictions of a request.
+// evict_age.go removes abandoned items from the old chain.
 //
 // Items that the policy does not cover are in the permanent chain, so that they are not examined again. A
 // recovery, or an earlier policy, leaves them in the other chains. Eviction and Sweep then move them.
@@ -100,14 +101,14 @@ func (s *stripe) chainForUsed(t *Table, which int, v *view) int {
 }
 
 // takeVisit reports whether an item at the end of a chain was used lately. In an old chain that takes one
-// of its visits. In a young chain it takes all, unless the old chain is still short: one burst of
-// evictions could then promote a busy item and evict it.
-func (s *stripe) takeVisit(a *Arena, which int, v *view) bool {
+// of its visits, unless the chain is aging. In a young chain it takes all, unless the old chain is still short:
+// one burst of evictions could then promote a busy item and evict it.
+func (s *stripe) takeVisit(a *Arena, which int, v *view, aging bool) bool {
 	marks := a.marks(v.loc)
 	switch {
 	case *marks&visitMask == 0:
 		return false
-	case which&old != 0, which == protected, which == young && 3*s.memory.chains[old].pages < s.memory.chains[young].pages:
+	case which&old != 0 && !aging, which == protected, which == young && 3*s.memory.chains[old].pages < s.memory.chains[young].pages:
 		*marks -= visitLow
 	default:
 		*marks &^= visitMask

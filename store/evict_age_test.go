@@ -11,31 +11,51 @@ import (
 // Only a few of the new sessions are ever read, so misses alone would hardly move the boundary between the chains.
 func TestAbandonedItemsMakeRoomByAge(t *testing.T) {
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
-		const size, oneIn = 1000, 500
-		turnover := e.abandon(size, 2)
-		e.evictor.oldAge.Store(0) // The sessions were in use until now.
-		asked, found := 0, 0
-		for i := range 3 * turnover {
-			e.set(fmt.Sprint("new", i), size, farExpiry)
-			if i%oneIn != 0 {
-				continue
-			}
-			hit := e.get(fmt.Sprint("new", i-turnover/3))
-			if i < 2*turnover {
-				continue
-			}
-			asked++
-			if hit {
-				found++
+		turnover := e.abandon(sessionSize, 2)
+		for i := range 2 * 2 * evictingMemory / sessionSize { // Each gets the most visits that an item can have.
+			key := fmt.Sprint("abandoned", i)
+			for n := 0; n < 3 && e.do(&Request{Op: Peek, Key: []byte(key)}) == OK; n++ {
+				e.get(key)
 			}
 		}
-		if asked == 0 || found < asked*9/10 {
-			t.Errorf("%d of %d sessions last until their first read", found, asked)
-		}
-		if left := e.count("abandoned"); left > turnover/6 {
-			t.Errorf("%d of %d abandoned sessions are left after three turnovers", left, turnover)
-		}
+		e.checkRareSessions(turnover)
 	})
+}
+
+func TestRespiteEnds(t *testing.T) {
+	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
+		turnover := e.abandon(sessionSize, 2)
+		e.evictor.addRespite(10 * maxRespite)
+		e.checkRareSessions(turnover)
+	})
+}
+
+const sessionSize = 1000
+
+// checkRareSessions adds three turnovers of sessions, a few of which are read a third of a turnover later.
+func (e *evictingTable) checkRareSessions(turnover int) {
+	const oneIn = 500
+	asked, found := 0, 0
+	for i := range 3 * turnover {
+		e.set(fmt.Sprint("new", i), sessionSize, farExpiry)
+		if i%oneIn != 0 {
+			continue
+		}
+		hit := e.get(fmt.Sprint("new", i-turnover/3))
+		if i < 2*turnover {
+			continue
+		}
+		asked++
+		if hit {
+			found++
+		}
+	}
+	if asked == 0 || found < asked*9/10 {
+		e.t.Errorf("%d of %d sessions last until their first read", found, asked)
+	}
+	if left := e.count("abandoned"); left > turnover/4 {
+		e.t.Errorf("%d of %d abandoned sessions are left after three turnovers", left, turnover)
+	}
 }
 
 // Each popular item is read less than once per turnover, so many of them look unused at any time.
@@ -68,6 +88,28 @@ func TestItemsInUseDoNotAge(t *testing.T) {
 		t.Logf("%d%% of the reads of popular items hit", percent)
 		if percent < 96 {
 			t.Error("the popular items have aged")
+		}
+	})
+}
+
+// The working set fits, so none of it is ever missed.
+func TestShortScansDisplaceNothing(t *testing.T) {
+	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
+		const size = 2000
+		const capacity = 2 * evictingMemory / size
+		for round := range 10 {
+			misses := 0
+			for i := range capacity / 2 {
+				if key := fmt.Sprint("hot", i); !e.get(key) {
+					misses++
+					e.set(key, size, Never)
+					e.get(key)
+				}
+			}
+			if round > 1 && misses > capacity/200 {
+				t.Errorf("%d misses after %d scans", misses, round)
+			}
+			e.write(fmt.Sprint("scan", round, ":"), evictingMemory, Never)
 		}
 	})
 }

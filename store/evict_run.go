@@ -20,15 +20,17 @@ type evictionRun struct {
 	pressure
 
 	// These describe the current round.
-	removed bool // An item was evicted, reclaimed or spilled to the SSD.
+	removed bool // An item was evicted, reclaimed, flushed or spilled to the SSD.
+	ssdBusy bool // An item stayed because the SSD was busy.
 	sorted  bool // An item was moved to the permanent or the protected chain.
 	longest int  // longest is the most steps that a stripe needs to examine all of its pages.
 
-	// These describe the victims of the current page. A Table with a log collects them before it removes them.
-	evicted int // evicted is the size of those that were removed, in bytes.
-	victims []entry
-	effects []Effect
-	result  Result
+	// These describe the current page. A Table with a log collects the victims before it removes them.
+	aging             bool  // The page is examined because of its age.
+	examined, evicted int64 // bytes
+	victims           []entry
+	effects           []Effect
+	result            Result
 }
 
 // A pressure says which items an eviction step leaves alone.
@@ -46,9 +48,9 @@ const (
 
 var evictionRuns = sync.Pool{New: func() any { return new(evictionRun) }}
 
-// evict frees n pages, and as many again towards a debt. It returns OK, or NoMemory if too little can be evicted.
-// With a log, it may instead return a status that the log could have given to the request, and then sets
-// res.RecordSize for it. The caller holds no lock.
+// evict frees n pages, and as many again towards a debt. It returns NoMemory if too little can be evicted, and
+// OK also if it stops early because t.blocked. With a log, it may instead return a status that the log could have
+// given to the request, and then sets res.RecordSize for it. The caller holds no lock.
 func (t *Table) evict(n int, now int64, res *Result) (freed int, _ Status) {
 	r := evictionRuns.Get().(*evictionRun)
 	defer evictionRuns.Put(r)
@@ -76,7 +78,7 @@ func (r *evictionRun) free(n int) (freed int, status Status) {
 	for round := 0; ; round++ {
 		before := freed
 		r.spare, r.even = round < sparing, round <= sparing
-		r.removed, r.sorted, r.longest = false, false, 0
+		r.removed, r.ssdBusy, r.sorted, r.longest = false, false, false, 0
 		first := t.evictor.firstStripe() // Other requests move the hand too, but this round must reach every stripe.
 		for i := 0; i < stripeCount && freed < n; i++ {
 			t.evictor.advanceHand()
@@ -90,7 +92,8 @@ func (r *evictionRun) free(n int) (freed int, status Status) {
 			r.stalls++
 		}
 		sortsTooLong := r.sorted && round >= sparing+sortingRounds
-		exhausted := !r.protect && idle > 2*r.longest // An item is examined in the young chain and in the old.
+		// An item may be examined in the young chain and in the old, but further rounds cannot hasten the SSD.
+		exhausted := !r.protect && (idle > 2*r.longest || r.ssdBusy && !r.even)
 		switch {
 		case freed >= n:
 			return freed, OK
@@ -154,20 +157,32 @@ func (s *stripe) stepsToExamine(policy Eviction) (steps int) {
 // examinePage empties the oldest page of a chain. Each of its items is reclaimed, kept or evicted.
 func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 	t := r.table
-	which, id := s.nextPage(t, s.victimChain(t, policy, r.spare), r.pressure)
+	which := s.victimChain(t, policy, r.spare)
+	r.aging = which == young && r.spare && s.isAging()
+	if r.aging {
+		which = old
+	}
+	which, id := s.nextPage(t, which, r.pressure)
 	if id == 0 {
 		return OK
 	}
-	r.result.reset(t.clock.notAfterReset(r.now))
-	r.evicted, r.victims, r.effects = 0, r.victims[:0], r.effects[:0]
-	floor := t.floor.Load()
+	now, floor := t.clock.notAfterReset(r.now), t.floor.Load()
+	r.result.reset(now)
+	r.examined, r.evicted, r.victims, r.effects = 0, 0, r.victims[:0], r.effects[:0]
 	s.visit(t, which, id, func(slot int, tag uint32, v *view) {
+		r.examined += int64(v.size())
+		dead := v.position < floor || t.clock.expires(v, now)
 		switch {
-		case s.buryIfDead(t, slot, tag, v, r.result.Now, floor):
+		case dead && s.buryIfDead(t, slot, tag, v, now, floor):
+			r.removed = true
+		case dead && t.evictor.isCache(): // A cache cannot wait for a snapshot, which gets the item even if it is full.
+			t.snapshot.Load().save(t, s, tag, v)
+			s.counters.countReclaimed(v, now)
+			s.bury(t.arena, slot, v)
 			r.removed = true
 		case r.tryKeep(s, policy, which, v):
 		case t.ssd != nil && r.trySpill(s, which, slot, v):
-		case t.evictor.isCache(): // It cannot wait for a snapshot, which therefore gets the item even if it is full.
+		case t.evictor.isCache():
 			r.remove(s, which, slot, tag, v, t.snapshot.Load())
 		case t.snapshot.Load().ready(s, tag, v):
 			r.victims = append(r.victims, makeEntry(tag, v.loc))
@@ -179,8 +194,8 @@ func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 	if status == OK && len(r.victims) > 0 {
 		status = r.logVictims(s, which, floor)
 	}
-	if r.evicted > 0 && (which == young || which == old) {
-		t.evictor.age(s.memoryFraction(int64(r.evicted)))
+	if which == young || which == old {
+		s.age(t, which, r.examined, r.evicted)
 	}
 	return status
 }
@@ -207,7 +222,7 @@ func (r *evictionRun) tryKeep(s *stripe, policy Eviction, which int, v *view) bo
 	if awaitsSpills && s.moveIfLive(t, old, v) {
 		return true
 	}
-	return r.spare && s.takeVisit(t.arena, which, v) && s.moveIfLive(t, s.chainForUsed(t, which, v), v)
+	return r.spare && s.takeVisit(t.arena, which, v, r.aging && which == old) && s.moveIfLive(t, s.chainForUsed(t, which, v), v)
 }
 
 // trySpill reports whether the value of v has gone to the SSD, or stays in memory until it can.
@@ -217,6 +232,7 @@ func (r *evictionRun) trySpill(s *stripe, which, slot int, v *view) bool {
 	}
 	status := s.spill(r.table, slot, v)
 	r.removed = r.removed || status == OK
+	r.ssdBusy = r.ssdBusy || status == SSDBusy
 	return status == OK || status == SSDBusy || status == NoMemory && r.spare
 }
 
@@ -247,7 +263,7 @@ func (r *evictionRun) remove(s *stripe, which, slot int, tag uint32, v *view, sa
 	t := r.table
 	s.ghosts.add(tag, which, v.size())
 	s.countEviction(v, r.result.Now)
-	r.evicted += v.size()
+	r.evicted += int64(v.size())
 	saver.save(t, s, tag, v)
 	s.bury(t.arena, slot, v)
 	r.removed = true

@@ -2,17 +2,10 @@ package store
 
 import "cmp"
 
-// The young chains' share of the memory adapts in two ways. All stripes have the same share, because one stripe
-// sees too few misses.
-//
-// Misses move the boundary as in ARC (Megiddo and Modha, FAST 2003). A miss of an item that has a ghost shows that
-// its chain was too short. It weighs more if the ghosts of that chain are rare, so the share follows how likely
-// the victims of each chain are to be wanted.
-//
-// Age moves the boundary too. Old items are evicted only when others are promoted, so abandoned ones would stay
-// for ever under a flood of items that are rarely read. The old chains therefore age with each eviction, and
-// misses of their victims renew them. Beyond maxOldAge they shrink, and lose their unused items first. Age is
-// measured in turnovers: one turnover has passed when as many bytes have been evicted as the chains hold.
+// The young chains' share of the memory adapts as in ARC (Megiddo and Modha, FAST 2003). A miss of an
+// item that has a ghost shows that its chain was too short, and moves the boundary. A miss weighs more if
+// the ghosts of its chain are rare, so the share follows how likely the victims of each chain are to be
+// wanted. All stripes have the same share, because one stripe sees too few misses.
 
 // Shares are fractions of wholeShare.
 const (
@@ -25,17 +18,6 @@ const (
 // grows only if its victims are wanted far more often than old ones, because a short one resists scans.
 var missWeights = [...]float64{young: 2, old: -8}
 
-const (
-	// maxOldAge is in turnovers. A scan that is shorter than this takes nothing from old chains that are in use.
-	maxOldAge = 1.25
-
-	// agingRate is the part of the memory that the old chains then lose with each turnover.
-	agingRate = 0.5
-
-	// renewal weighs a miss against an eviction. The old chains do not age if one in so many of their victims is missed.
-	renewal = 100
-)
-
 // One miss in n adapts the share, where n grows with the items of a stripe up to maxSampling.
 const itemsPerSampling, maxSampling = 128, 32
 
@@ -46,16 +28,6 @@ func (e *evictor) youngShare() int64 { return minYoungShare + e.youngGrowth.Load
 func (e *evictor) shiftShare(fraction float64) {
 	share := min(max(e.youngShare()+int64(fraction*wholeShare), minYoungShare), maxYoungShare)
 	e.youngGrowth.Store(share - minYoungShare)
-}
-
-// age adds turnovers, which may be negative, to the age of the old chains.
-func (e *evictor) age(turnovers float64) {
-	const limit = maxOldAge * wholeShare
-	age := e.oldAge.Load() + int64(turnovers*wholeShare)
-	e.oldAge.Store(min(max(age, 0), limit))
-	if age > limit {
-		e.shiftShare(agingRate * float64(age-limit) / wholeShare)
-	}
 }
 
 // noteMiss adapts the share to a request that has not found its item.
@@ -75,7 +47,7 @@ func (s *stripe) noteMiss(t *Table, tag uint32) {
 	weight := min(rarity*s.memoryFraction(size)*float64(sampling), 1)
 	t.evictor.shiftShare(missWeights[which] * weight)
 	if which == old {
-		t.evictor.age(-renewal * weight)
+		t.evictor.addRespite(respitePerMiss * weight)
 	}
 }
 

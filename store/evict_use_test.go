@@ -176,7 +176,7 @@ func (e *evictingTable) abandon(size, turnovers int) int {
 // returns the percentage of hits during the given turnover, counted from 0.
 func (e *evictingTable) flood(size, turnoversBefore, measured int) int {
 	turnover, hits := e.abandon(size, turnoversBefore), 0
-	e.evictor.oldAge.Store(0) // The sessions were in use until now.
+	e.evictor.addRespite(maxRespite) // The sessions were in demand until now.
 	for i := range (measured + 1) * turnover {
 		e.set(fmt.Sprint("new", i), size, farExpiry)
 		if e.get(fmt.Sprint("new", i-turnover/3)) && i >= measured*turnover {

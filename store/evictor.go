@@ -8,7 +8,7 @@ import "sync/atomic"
 // Invariants:
 //
 //   - The policy of a cache is always EvictAny.
-//   - youngShare is between minYoungShare and maxYoungShare, and oldAge is between 0 and maxOldAge.
+//   - youngShare is between minYoungShare and maxYoungShare, and respite is between 0 and maxRespite.
 type evictor struct {
 	// cache is Options.Evict. A cache removes its victims at once, while any other Table logs them first.
 	cache bool
@@ -22,8 +22,8 @@ type evictor struct {
 	// youngGrowth is by how much the young chains' share exceeds minYoungShare.
 	youngGrowth atomic.Int64
 
-	// oldAge is the age of the old chains, where wholeShare is one turnover.
-	oldAge atomic.Int64
+	// respite is for how long the old chains do not age, where wholeShare is one turnover.
+	respite atomic.Int64
 
 	// smallStripe estimates the size, in bytes, that one stripe in four is below.
 	smallStripe atomic.Int64

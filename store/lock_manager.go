@@ -84,7 +84,7 @@ func (m *lockManager) position() uint64 { return m.table.Position() }
 // hasReserve reports whether a request that frees about as much as it takes may exceed the memory limit.
 func (m *lockManager) hasReserve() bool { return m.arena.hasReserve(m.inherited) }
 
-// read calls f with m.mu held, unless there are no locks. f must not change the table.
+// read calls f with m.mu held, unless there are no locks.
 func (m *lockManager) read(f func(*lock.Table)) {
 	if !m.enabled() {
 		return

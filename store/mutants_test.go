@@ -44,11 +44,27 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "	own, other := ", New: "if active && which == old { return }; own, other := ",
 	},
 	{
-		Name: "old items do not age", Test: "TestAbandonedItemsMakeRoomByAge", File: "evict_share.go",
-		Old: "if age > limit {", New: "if age > limit && !active {",
+		Name: "old items do not age", Test: "TestAbandonedItemsMakeRoomByAge", File: "evict_age.go",
+		Old: "s.agingDue > 0 &&", New: "!active && s.agingDue > 0 &&",
 	},
 	{
-		Name: "misses do not renew old items", Test: "TestItemsInUseDoNotAge", File: "evict_share.go",
+		Name: "aging takes one visit", Test: "TestAbandonedItemsMakeRoomByAge", File: "evict.go",
+		Old: "which&old != 0 && !aging", New: "which&old != 0 && (!aging || active)",
+	},
+	{
+		Name: "aging has no pace", Test: "TestShortScansDisplaceNothing", File: "evict_age.go",
+		Old: "if which == old {", New: "if which == old && !active {",
+	},
+	{
+		Name: "eviction spins while the SSD is busy", Test: "TestEvictionEndsWhileTheSSDIsBusy", File: "evict_run.go",
+		Old: "r.ssdBusy && !r.even", New: "r.ssdBusy && !r.even && !active",
+	},
+	{
+		Name: "a quota searches all stripes", Test: "TestQuotaFindsItsFewExpiredItems", File: "reclaim.go",
+		Old: "if before == 0 {", New: "if before == 0 && !active {",
+	},
+	{
+		Name: "misses earn no respite", Test: "TestItemsInUseDoNotAge", File: "evict_share.go",
 		Old: "if which == old {", New: "if which == old && !active {",
 	},
 	{

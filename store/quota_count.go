@@ -8,6 +8,8 @@ type itemCount struct {
 	floor               uint64
 	permanent, expiring atomic.Int64
 	young, protected    atomic.Int64 // the parts of both that are in those chains
+
+	expiringIn [stripeCount]atomic.Int32 // the number of expiring items in each stripe
 }
 
 // items returns the count of the items since the newest flush. A flush thus empties every account at
@@ -22,8 +24,8 @@ func (a *account) items() *itemCount {
 	}
 }
 
-// countItem adds an item if sign is 1, and subtracts it if sign is -1. a may be nil.
-func (a *account) countItem(v *view, sign int) {
+// countItem adds an item of a stripe if sign is 1, and subtracts it if sign is -1. a may be nil.
+func (a *account) countItem(s *stripe, v *view, sign int) {
 	if a == nil {
 		return
 	}
@@ -36,6 +38,7 @@ func (a *account) countItem(v *view, sign int) {
 		count.permanent.Add(bytes)
 	} else {
 		count.expiring.Add(bytes)
+		count.expiringIn[s.number].Add(int32(sign))
 	}
 	switch a.manager.arena.chainOf(v.loc) {
 	case young, large + young:
@@ -63,12 +66,12 @@ func (s *stripe) count(a *Arena, removed *view, added location) {
 // countChange subtracts first, so that no other request sees an account above its true usage.
 func (s *stripe) countChange(a *Arena, removed *view, added location) {
 	if removed != nil {
-		s.account(removed.key).countItem(removed, -1)
+		s.account(removed.key).countItem(s, removed, -1)
 	}
 	if added != 0 {
 		var v view
 		v.decode(a, added)
-		s.account(v.key).countItem(&v, 1)
+		s.account(v.key).countItem(s, &v, 1)
 	}
 }
 
@@ -87,8 +90,8 @@ func (s *stripe) recount(a *Arena, next *quotaSet) {
 	for b := 0; b < bucketCount && next != nil; b++ {
 		s.bucket(a, b, func(_ int, v *view) {
 			if from, to := s.quotas.account(v.key), next.account(v.key); from != to {
-				from.countItem(v, -1)
-				to.countItem(v, 1)
+				from.countItem(s, v, -1)
+				to.countItem(s, v, 1)
 			}
 		})
 	}

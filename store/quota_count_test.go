@@ -39,7 +39,10 @@ func (t *Table) checkQuotas() error {
 	if q == nil {
 		return nil
 	}
-	type counts struct{ permanent, expiring, young, protected, locks int64 }
+	type counts struct {
+		permanent, expiring, young, protected, locks int64
+		expiringIn                                   [stripeCount]int32
+	}
 	want := map[*account]*counts{q.others: {}}
 	for _, a := range q.accounts {
 		want[a] = new(counts)
@@ -62,6 +65,7 @@ func (t *Table) checkQuotas() error {
 				c.permanent += size
 			default:
 				c.expiring += size
+				c.expiringIn[b/bucketCount]++
 			}
 			switch t.arena.chainOf(v.loc) {
 			case young, large + young:
@@ -76,7 +80,13 @@ func (t *Table) checkQuotas() error {
 	}
 	for a, want := range want {
 		items := a.items()
-		got := counts{items.permanent.Load(), items.expiring.Load(), items.young.Load(), items.protected.Load(), a.locks.Load()}
+		got := counts{
+			permanent: items.permanent.Load(), expiring: items.expiring.Load(),
+			young: items.young.Load(), protected: items.protected.Load(), locks: a.locks.Load(),
+		}
+		for i := range got.expiringIn {
+			got.expiringIn[i] = items.expiringIn[i].Load()
+		}
 		if got != *want {
 			return fmt.Errorf("I9: the quota of %q counts %+v and has %+v", a.prefix, got, *want)
 		}

@@ -48,8 +48,9 @@ func TestExpiredItemsDoNotFillAQuota(t *testing.T) {
 // The quota is full of live items, while those of another prefix have expired.
 func TestRefusalsByAQuotaDoBoundedWork(t *testing.T) {
 	const others = 400_000
-	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 1000}), t: t}
-	e.set("a:live", 900, farExpiry)
+	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 100_000}), t: t}
+	for i := 0; e.set(fmt.Sprint("a:", i), 1, farExpiry) == OK; i++ {
+	}
 	for i := range others {
 		e.set(fmt.Sprint("b:", i), 1, quotaExpiry)
 	}
@@ -70,5 +71,21 @@ func TestRefusalsByAQuotaDoBoundedWork(t *testing.T) {
 	}
 	if n := reclaimedBy(quotaExpiry + reclaimPause); n == 0 {
 		t.Error("the search does not continue after the pause")
+	}
+}
+
+// More items of another prefix have expired than a search may read.
+func TestQuotaFindsItsFewExpiredItems(t *testing.T) {
+	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 10_000}), t: t}
+	for i := range 400_000 {
+		e.set(fmt.Sprint("b:", i), 1, quotaExpiry)
+	}
+	for i := range 9 {
+		e.set(fmt.Sprint("a:", i), 1000, quotaExpiry)
+	}
+	request := storing("a:new", 9900, Never)
+	e.Execute(&request, quotaExpiry, &e.res)
+	if reclaimed := e.Stats().Reclaimed; e.res.Status != OK || reclaimed > 50_000 {
+		t.Errorf("the status is %d, after %d items were reclaimed", e.res.Status, reclaimed)
 	}
 }

@@ -33,42 +33,46 @@ func (t *Table) reclaim(n int, now int64, budget int) bool {
 }
 
 // After a failed search, a quota pauses its searches for one millisecond per itemsPerPause items that were read.
-// The refused requests of one prefix thus spend about a tenth of the time on them at most.
+// That is about ten times as long as it takes to read them.
 const itemsPerPause = 1000
 
 // reclaimQuota removes expired items until an account accepts a charge, and reports whether it does. Items count
-// against their quota until they are removed. The search reads only the chunks that are due, and a bounded
-// number of items. The caller holds no lock.
+// against their quota until they are removed. The search reads the due chunks of the stripes in which the account
+// has items with an expiry time. Only stripes in which it finds none of them use up its budget, so it fails early
+// only if some of the account's items are alive. The caller holds no lock.
 func (t *Table) reclaimQuota(a *account, c charge, now int64) bool {
-	budget := roomTries * reclaimBudget(pagesOf(c.bytes))
 	pause := a.nextSweep.Load() - now
 	paused := pause > 0 && pause <= reclaimPause                        // A longer one is from before a reset of the clock.
 	if paused || t.evictor.evicts() || a.items().expiring.Load() == 0 { // Evictable items do not count.
 		return !a.refuses(c)
 	}
-	read := 0
-	first := int(a.hand.Load() % stripeCount)
-	for i := 0; i < stripeCount && read < budget; i++ {
+	budget := roomTries * reclaimBudget(0)
+	wasted := 0
+	first := int(a.hand.Load())
+	for i := 0; i < stripeCount && wasted < budget; i++ {
 		s := &t.stripes[(first+i)%stripeCount]
-		a.hand.Store(uint32(s.number + 1))
-		for chunk := s.nextDueChunk(0, now); chunk < perStripe && read < budget; chunk = s.nextDueChunk(chunk+1, now) {
+		count := &a.items().expiringIn[s.number]
+		before := count.Load()
+		if before == 0 {
+			continue
+		}
+		s.mu.Lock()
+		chunks := s.schedule.dueChunks(now)
+		s.mu.Unlock()
+		read := 0
+		for _, chunk := range chunks {
 			seen, _, _ := t.sweepChunk(s.number*perStripe+chunk, now)
 			read += seen
 			if !a.refuses(c) {
+				a.hand.Store(uint32(s.number))
 				return true
 			}
 		}
+		if read > 0 && count.Load() >= before {
+			wasted += read
+			a.hand.Store(uint32(s.number + 1))
+		}
 	}
-	a.nextSweep.Store(now + int64(min(read/itemsPerPause, reclaimPause)))
+	a.nextSweep.Store(now + int64(min(wasted/itemsPerPause, reclaimPause)))
 	return !a.refuses(c)
-}
-
-// nextDueChunk returns the first chunk from the given one on that may hold an expired item, or perStripe.
-func (s *stripe) nextDueChunk(chunk int, now int64) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for chunk < perStripe && !s.schedule.isDue(chunk, now) {
-		chunk++
-	}
-	return chunk
 }

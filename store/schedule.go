@@ -1,10 +1,13 @@
 package store
 
+import "math"
+
 // A schedule says when each chunk of a stripe can first contain a dead item, so that a sweep reads
 // only the chunks in which it may find one. A time may be too early, but never too late.
 type schedule struct {
-	due   *[perStripe]int64 // Unix ms, or Never; nil until an item can die
-	floor uint64            // the latest that due takes into account
+	due      *[perStripe]int64 // Unix ms, or Never; nil until an item can die
+	earliest int64             // no time in due is earlier
+	floor    uint64            // the latest that due takes into account
 }
 
 // atOnce is the time of a chunk that may contain a flushed item.
@@ -23,12 +26,26 @@ func (c *schedule) note(tag uint32, at int64) {
 	}
 	if due := &c.due[tag/chunkTags]; *due == Never || at < *due {
 		*due = at
+		c.earliest = min(c.earliest, at)
 	}
 }
 
-// isDue reports whether a noted item of a chunk may have died.
-func (c *schedule) isDue(chunk int, now int64) bool {
-	return c.due != nil && c.due[chunk] != Never && c.due[chunk] <= now
+// dueChunks returns the chunks in which a noted item may have died.
+func (c *schedule) dueChunks(now int64) (chunks []int) {
+	if c.due == nil || now < c.earliest {
+		return nil
+	}
+	c.earliest = math.MaxInt64
+	for chunk, at := range c.due {
+		if at == Never {
+			continue
+		}
+		c.earliest = min(c.earliest, at)
+		if at <= now {
+			chunks = append(chunks, chunk)
+		}
+	}
+	return chunks
 }
 
 // take reports whether a chunk has to be swept. If so, the caller must note every item that it leaves there.
@@ -39,7 +56,7 @@ func (c *schedule) take(chunk int, now int64, floor uint64) bool {
 			c.note(i*chunkTags, atOnce)
 		}
 	}
-	if !c.isDue(chunk, now) {
+	if c.due == nil || c.due[chunk] == Never || now < c.due[chunk] {
 		return false
 	}
 	c.due[chunk] = Never

@@ -18,6 +18,7 @@ type stripe struct {
 
 	lastAccount *account // lastAccount matched the previous key. Consecutive keys usually share one.
 	steps       uint     // steps counts the eviction steps that could have chosen the protected chain.
+	agingDue    int64    // agingDue is how many bytes of the old chain aging has yet to examine.
 	evictions   uint64
 	evicted     eviction
 	ghosts      ghosts

@@ -13,7 +13,7 @@ const backupAgeName = "backup-age"
 // NewBackups returns the record of backups for the log with an identity in dir.
 func NewBackups(c Config, dir stable.FS, identity uint64) *health.Backups {
 	config := health.BackupConfig{Limit: c.MaxBackupAge, Identity: identity, Now: c.Now, Logger: c.Logger}
-	config.Save = func(data []byte) error { return replaceFile(dir, backupAgeName, data) }
+	config.Save = func(data []byte) error { return ReplaceFile(dir, backupAgeName, data) }
 	if c.MaxBackupAge > 0 {
 		config.Saved = readSmallFile(dir, backupAgeName)
 	}

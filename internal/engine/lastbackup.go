@@ -52,14 +52,14 @@ func (b *lastBackup) record(now int64) error {
 	b.turn <- struct{}{}
 	defer func() { <-b.turn }()
 	b.time.Store(now)
-	if err := replaceFile(b.dir, lastBackupName, fmt.Appendf(nil, lastBackupFormat, b.identity, now)); err != nil {
+	if err := ReplaceFile(b.dir, lastBackupName, fmt.Appendf(nil, lastBackupFormat, b.identity, now)); err != nil {
 		return fmt.Errorf("%w: %w", backend.ErrNotRecorded, err)
 	}
 	return nil
 }
 
-// replaceFile replaces a file atomically and durably.
-func replaceFile(dir stable.FS, name string, data []byte) error {
+// ReplaceFile replaces a file atomically and durably.
+func ReplaceFile(dir stable.FS, name string, data []byte) error {
 	temporary := name + ".tmp"
 	file, err := dir.Create(temporary)
 	if err != nil {

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"math"
 	"strings"
 
+	"weensydb/internal/engine"
 	"weensydb/internal/textio"
 	"weensydb/stable"
 )
@@ -47,18 +47,5 @@ func readSideFile[T any](dir stable.FS, name string) (v T, err error) {
 // writeSideFile replaces the file atomically and durably.
 func writeSideFile[T any](dir stable.FS, name string, v T) error {
 	line, _ := json.Marshal(v) // it has only numbers and strings
-	temporary := name + ".tmp"
-	f, err := dir.Create(temporary)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt([]byte(sideFileText(string(line))), 0)
-	if err = cmp.Or(err, f.Sync(), f.Close()); err == nil {
-		err = dir.Rename(temporary, name)
-	}
-	if err != nil {
-		dir.Remove(temporary)
-		return err
-	}
-	return dir.SyncDir()
+	return engine.ReplaceFile(dir, name, []byte(sideFileText(string(line))))
 }

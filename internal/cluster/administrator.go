@@ -47,7 +47,7 @@ type localTable interface {
 func (adm *administrator) change(ctx context.Context, q peerCall) answer {
 	switch c := adm.gateway.Catalog(); {
 	case q.Change.Kind == replica.Upgrade && q.Shard == nil:
-		return adm.upgrade(ctx, q)
+		return adm.changeAll(ctx, q, adm.upgradeAll)
 	case q.Change.Kind == replica.Evict && q.Shard == nil:
 		return adm.changeAll(ctx, q, adm.changeShards)
 	case q.Change.Kind == replica.Join, q.Shard == nil && c == nil, q.Shard != nil && *q.Shard == adm.identity.Shard:
@@ -81,6 +81,18 @@ func (adm *administrator) changeAll(ctx context.Context, q peerCall, sharded sha
 	default:
 		return sharded(ctx, c, q)
 	}
+}
+
+// changeForClient is changeAll for a request of one of this node's clients.
+func (adm *administrator) changeForClient(ctx context.Context, request *replica.Request, sharded shardedChange) error {
+	own := adm.config.protection()
+	if err := adm.checkProtection(own); err != nil { // the leader may be this node
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
+	defer cancel()
+	a := adm.changeAll(ctx, peerCall{Change: request, Wait: adm.config.leaderWait(), ForClient: &own}, sharded)
+	return a.err()
 }
 
 // submit makes a change, if this node leads.

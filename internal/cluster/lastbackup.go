@@ -23,16 +23,8 @@ func (adm *administrator) commitLastBackup(ctx context.Context, verified int64) 
 	if group.Predates(version, group.LastBackup) {
 		return replica.LastBackupFormatError(version) // the leader may not know the request
 	}
-	own := adm.config.protection()
-	if err := adm.checkProtection(own); err != nil { // the leader may be this node
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
-	defer cancel()
 	request := &replica.Request{Kind: replica.RecordBackup, Time: verified}
-	q := peerCall{Change: request, Wait: adm.config.leaderWait(), ForClient: &own}
-	a := adm.changeAll(ctx, q, func(ctx context.Context, _ *shard.Catalog, q peerCall) answer {
+	return adm.changeForClient(ctx, request, func(ctx context.Context, _ *shard.Catalog, q peerCall) answer {
 		return adm.forwardTo(ctx, 0, q)
 	})
-	return a.err()
 }

@@ -13,16 +13,7 @@ import (
 
 // setMemoryLimit commits a limit in every shard, for a client.
 func (adm *administrator) setMemoryLimit(ctx context.Context, bytes int64) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
-	defer cancel()
-	own := adm.config.protection()
-	err := adm.checkProtection(own) // the leader may be this node
-	if err == nil {
-		request := &replica.Request{Kind: replica.LimitMemory, Memory: bytes}
-		q := peerCall{Change: request, Wait: adm.config.leaderWait(), ForClient: &own}
-		a := adm.changeAll(ctx, q, adm.changeShards)
-		err = a.err()
-	}
+	err := adm.changeForClient(ctx, &replica.Request{Kind: replica.LimitMemory, Memory: bytes}, adm.changeShards)
 	if err == nil {
 		return nil
 	}

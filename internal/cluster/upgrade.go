@@ -9,12 +9,7 @@ import (
 	"weensydb/internal/cluster/shard"
 )
 
-// upgrade switches the format of every shard.
-func (adm *administrator) upgrade(ctx context.Context, q peerCall) answer {
-	return adm.changeAll(ctx, q, adm.upgradeAll)
-}
-
-// upgradeAll returns the lowest versions of any shard, before and after.
+// upgradeAll switches the format of every shard, and returns the lowest versions of any shard, before and after.
 func (adm *administrator) upgradeAll(ctx context.Context, c *shard.Catalog, q peerCall) answer {
 	status := adm.surveyor.surveyShards(ctx, c)
 	if a, postponed := status.postponeUpgrade(); postponed {

@@ -92,5 +92,8 @@ func (s *Session) endActivity() {
 		s.blocked = notBlocked
 	}
 	a.close(s)
+	if s.client != nil && !s.ending {
+		s.client.watching.Store(false)
+	}
 	s.account.release(heldActivity)
 }

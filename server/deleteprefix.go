@@ -119,11 +119,9 @@ func (d *prefixDeletion) reply(s *Session) {
 }
 
 // leave asks the deletion to end early. Its reply says how far it got.
-func (d *prefixDeletion) leave(*Session) { d.cancelRun() }
+func (d *prefixDeletion) leave(s *Session) { d.close(s) }
 
-func (d *prefixDeletion) close(*Session) { d.cancelRun() }
-
-func (d *prefixDeletion) cancelRun() {
+func (d *prefixDeletion) close(*Session) {
 	if d.cancel != nil {
 		d.cancel()
 	}

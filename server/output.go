@@ -62,6 +62,15 @@ func (o *output) forceRoom(n int) {
 	}
 }
 
+// putPiece appends as much of data as fits, and returns the rest. It leaves room for a line end.
+func (o *output) putPiece(data []byte) (rest []byte) {
+	const lineEnd = len("\r\n")
+	o.reserve(min(len(data)+lineEnd, highWater)) // if memory is scarce, the pieces are smaller
+	n := min(len(data), o.spare()-lineEnd)
+	o.buf = append(o.buf, data[:n]...)
+	return data[n:]
+}
+
 // replace continues in another buffer, and gives back the present one.
 func (o *output) replace(to []byte) {
 	old := o.buf

@@ -74,9 +74,7 @@ func (q *query) fail(s *Session) {
 			s.ending = true
 		}
 	case errors.Is(q.Err, backend.ErrNotRecorded):
-		line := "SERVER_ERROR " + textio.Line(q.Err.Error())
-		s.out.forceRoom(len(line) + replyRoom)
-		s.line(line)
+		longLine(s, "SERVER_ERROR "+textio.Line(q.Err.Error()))
 	default:
 		s.hangUp(wire.ErrOutcome)
 	}

@@ -37,8 +37,7 @@ func (r *snapshotReply) step(s *Session) {
 	case state.failure != "" && r.announced:
 		r.cutShort(s)
 	case state.failure != "":
-		s.out.forceRoom(len(state.failure) + replyRoom) // it may name a long path
-		s.line(state.failure)
+		longLine(s, state.failure) // it may name a long path
 		s.endActivity()
 	case !r.announced:
 		word := "SNAPSHOT"

@@ -232,11 +232,7 @@ func (w *watcher) putChange(s *Session, event *watch.Event) bool {
 		}
 	}
 	if event.Changes[w.change-1].Kind == watch.Put {
-		const lineEnd = len("\r\n")
-		out.reserve(min(len(w.value)+lineEnd, highWater)) // if memory is scarce, the pieces are smaller
-		n := min(len(w.value), out.spare()-lineEnd)
-		out.buf = append(out.buf, w.value[:n]...)
-		w.value = w.value[n:]
+		w.value = out.putPiece(w.value)
 		if len(w.value) > 0 {
 			return false
 		}
@@ -347,9 +343,6 @@ func (w *watcher) close(s *Session) {
 	w.loan.Release()
 	if w.open {
 		s.env.stats.Watchers.Add(-1)
-	}
-	if s.client != nil && !s.ending {
-		s.client.watching.Store(false)
 	}
 }
 

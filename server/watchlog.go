@@ -158,11 +158,7 @@ func (w *logWatcher) pause(wake func()) {
 
 // putData puts as much of the page into the output as fits.
 func (w *logWatcher) putData(s *Session) {
-	const lineEnd = len("\r\n")
-	s.out.reserve(min(len(w.rest)+lineEnd, highWater)) // if memory is scarce, the pieces are smaller
-	n := min(len(w.rest), s.out.spare()-lineEnd)
-	s.out.buf = append(s.out.buf, w.rest[:n]...)
-	w.rest = w.rest[n:]
+	w.rest = s.out.putPiece(w.rest)
 	if len(w.rest) == 0 {
 		s.line("")
 		w.endPage(s)
@@ -193,12 +189,9 @@ func (w *logWatcher) stop(s *Session, cause stopCause) bool {
 	return true
 }
 
-func (w *logWatcher) close(s *Session) {
+func (w *logWatcher) close(*Session) {
 	if w.reading != nil {
 		w.reading.cancel()
-	}
-	if s.client != nil && !s.ending {
-		s.client.watching.Store(false)
 	}
 }
 

@@ -233,14 +233,14 @@ func (a *Archiver) dial(ctx context.Context) (*connection, error) {
 	return &connection{logstream.New(socket, a.Timeout), func() { stop(); closeSocket() }}, nil
 }
 
-// status connects only to ask for the status.
-func (a *Archiver) status(ctx context.Context) (logstream.Status, error) {
+// askOnce connects only to ask one question.
+func askOnce[T any](ctx context.Context, a *Archiver, question func(*connection) (T, error)) (answer T, err error) {
 	c, err := a.dial(ctx)
 	if err != nil {
-		return logstream.Status{}, err
+		return answer, err
 	}
 	defer c.close()
-	return a.askStatus(c)
+	return question(c)
 }
 
 // askStatus also compares the clocks.

@@ -22,7 +22,7 @@ const lossCause = "the archive has lost "
 // begin finds the end of the server's database in the archive, and returns a session that continues from there
 // or starts a new run.
 func (a *Archiver) begin(ctx context.Context) (*session, error) {
-	status, err := a.status(ctx)
+	status, err := askOnce(ctx, a, a.askStatus)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,8 @@ func (a *Archiver) begin(ctx context.Context) (*session, error) {
 			return a.newSession(d, tip.Next(), tip, delay), nil
 		}
 	}
-	start, err := a.tryWatch(ctx, d.Identity)
+	endOfLog := func(c *connection) (logstream.Cursor, error) { return c.Watch(d.Identity, nil) }
+	start, err := askOnce(ctx, a, endOfLog)
 	if err != nil {
 		return nil, err
 	}
@@ -147,16 +148,6 @@ func (a *Archiver) findBreak(tip *archive.Header) string {
 		return "the recipients have changed"
 	}
 	return ""
-}
-
-// tryWatch returns the cursor at the end of the log.
-func (a *Archiver) tryWatch(ctx context.Context, identity string) (logstream.Cursor, error) {
-	c, err := a.dial(ctx)
-	if err != nil {
-		return logstream.Cursor{}, err
-	}
-	defer c.close()
-	return c.Watch(identity, nil)
 }
 
 func (a *Archiver) readVerified(ctx context.Context, d *archive.Database) {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/archive/logstream"
 	"weensydb/internal/textio"
 )
 
@@ -15,7 +14,7 @@ const maxSettings = 200
 
 // askSetup returns the size and the settings of the database. A base is usable without them.
 func (s *session) askSetup(ctx context.Context) archive.Setup {
-	setup, err := s.readSetup(ctx)
+	setup, err := askOnce(ctx, s.Archiver, (*connection).Setup)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.Log.Info("cannot record the server's settings", "error", err)
@@ -29,15 +28,6 @@ func (s *session) askSetup(ctx context.Context) archive.Setup {
 		settings += " --short-touches"
 	}
 	return archive.Setup{Memory: setup.Used, Settings: textio.Excerpt(settings, maxSettings)}
-}
-
-func (s *session) readSetup(ctx context.Context) (logstream.Setup, error) {
-	c, err := s.dial(ctx)
-	if err != nil {
-		return logstream.Setup{}, err
-	}
-	defer c.close()
-	return c.Setup()
 }
 
 // sizeFlag returns a size as the value of a flag. Above a mebibyte, it is rounded up to whole ones.

@@ -152,7 +152,7 @@ func (s *standby) watch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	status, err := s.status(ctx)
+	status, err := askOnce(ctx, s.Archiver, s.askStatus)
 	if err != nil {
 		return err
 	}

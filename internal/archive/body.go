@@ -20,26 +20,6 @@ type Record struct {
 	Data     []byte // a store.Record
 }
 
-// ReadBlock passes the records in a block of a snapshot or a backup to visit, and counts the items among them.
-// It returns store.ErrRecord for a record that no snapshot holds.
-func ReadBlock(block []byte, visit func(position uint64, r *store.Record) error) (items int64, err error) {
-	err = store.Items(block, func(position uint64, data []byte) error {
-		r, err := store.ParseRecord(data)
-		if err != nil {
-			return err
-		}
-		row := &recordkind.Table[r.Effects[0].Kind]
-		if !row.InSnapshot || len(r.Effects) > 1 && row.Subject != recordkind.Transaction {
-			return store.ErrRecord
-		}
-		if row.Subject == recordkind.OneItem {
-			items++
-		}
-		return visit(position, &r)
-	})
-	return items, err
-}
-
 // A Builder collects the records of a segment. The caller sets the fields of the Header that do not
 // describe the records, including Through.
 type Builder struct {

@@ -14,6 +14,7 @@ import (
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/core/recordkind"
 	"weensydb/internal/engine"
 	"weensydb/internal/slot"
 	"weensydb/store"
@@ -94,14 +95,19 @@ func (w *tableWorker) capturePart(t backend.Transfer, p *pendingPart, block func
 // appendOwned copies the items of some slots from a block. With rest, it also copies locks, mailboxes,
 // receipts and transactions. It never copies annotations.
 func appendOwned(to, block []byte, owned *slot.Set, rest bool) ([]byte, error) {
-	err := store.Items(block, func(position uint64, record []byte) error {
-		r, err := store.ParseRecord(record)
-		if err != nil {
-			return err
+	_, err := backend.ReadBlock(block, func(position uint64, r *store.Record) error {
+		e, wanted := &r.Effects[0], false
+		switch subject := recordkind.Table[e.Kind].Subject; {
+		case subject == recordkind.OneItem:
+			wanted = owned.HasKey(e.Key)
+		case subject == recordkind.Locks, subject == recordkind.Transaction:
+			wanted = rest
+		case e.Kind != store.Annotate:
+			return recordkind.UnhandledError(e.Kind)
 		}
-		if e := &r.Effects[0]; e.Kind == store.Put && owned.HasKey(e.Key) || e.Kind != store.Put && e.Kind != store.Annotate && rest {
+		if wanted {
 			r.Effects = slices.DeleteFunc(r.Effects, func(e store.Effect) bool { return e.Kind == store.Annotate })
-			to = store.AppendItem(to, position, &r)
+			to = store.AppendItem(to, position, r)
 		}
 		return nil
 	})

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/backend"
 	"weensydb/store"
 )
 
@@ -14,7 +14,7 @@ func TestReadBlockRejectsChangesWithoutItem(t *testing.T) {
 	} {
 		e := store.Effect{Kind: kind, Key: []byte("a"), Item: store.Item{Expiry: 2000}, FreshCAS: true}
 		block := store.AppendItem(nil, 1, &store.Record{Effects: []store.Effect{e}})
-		if _, err := backupfile.ReadBlock(block, nil); !errors.Is(err, want) {
+		if _, err := backend.CheckBlock(block); !errors.Is(err, want) {
 			t.Errorf("kind %d: got %v, want %v", kind, err, want)
 		}
 	}

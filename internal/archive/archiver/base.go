@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/stable"
 	"weensydb/store"
@@ -103,7 +104,7 @@ func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {
 	var items atomic.Int64
 	limited := io.MultiReader(stable.LimitSnapshot(backup, maxBlock), backup)
 	info, meta, err := stable.ReadSnapshot(limited, "the backup", 1, func(block []byte) error {
-		n, err := archive.ReadBlock(block, func(uint64, *store.Record) error { return nil })
+		n, err := backend.CheckBlock(block)
 		items.Add(n)
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/slot"
@@ -292,7 +293,7 @@ func (r *record) retime(touch *record) {
 
 // eachInBlock visits the records in a block of a snapshot, and counts the items among them.
 func eachInBlock(block []byte, visit func(*record) error) (items int64, err error) {
-	return archive.ReadBlock(block, func(position uint64, r *store.Record) error {
+	return backend.ReadBlock(block, func(position uint64, r *store.Record) error {
 		return visit(&record{Record: *r, position: position})
 	})
 }

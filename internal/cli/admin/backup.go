@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
@@ -69,7 +70,7 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 	began := time.Now()
 	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
 	if err == nil {
-		b, err = backupfile.Download(s, conn, to, nil)
+		b, err = backupfile.Download(s, conn, to, backend.CheckBlock)
 	}
 	if file != nil {
 		err = file.Finish(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cluster/storage"
@@ -39,16 +40,10 @@ type dumpedRecord struct {
 
 // snapshot prints the items of a snapshot.
 func (d *dump) snapshot(s *stable.Snapshot) error {
-	w := &migrate.LineWriter{Inspect: true, Out: d.out}
-	each := func() (func(uint64, *store.Record) error, func() error) {
-		item, end := func(uint64, *store.Record) error { return nil }, func() error { return nil }
-		if !d.silent {
-			item, end = w.Each()
-		}
-		return func(position uint64, r *store.Record) error {
-			d.note(r)
-			return item(position, r)
-		}, end
+	w := &migrate.LineWriter{Inspect: true, Out: d.out, Note: d.note}
+	readBlock := w.WriteBlock
+	if d.silent {
+		readBlock = d.noteBlock
 	}
 	var err error
 	if s.Member {
@@ -57,13 +52,20 @@ func (d *dump) snapshot(s *stable.Snapshot) error {
 		_, err = store.ParseImage(s.Meta)
 	}
 	err = errors.Join(err, s.Blocks(backupfile.Workers(), func(block []byte) error {
-		_, err := backupfile.ReadBlock(block, each)
+		_, err := readBlock(block)
 		return err
 	}))
 	if d.failed = w.Failed; d.failed != nil {
 		return d.failed
 	}
 	return err
+}
+
+func (d *dump) noteBlock(block []byte) (items int64, err error) {
+	return backend.ReadBlock(block, func(_ uint64, r *store.Record) error {
+		d.note(r)
+		return nil
+	})
 }
 
 // note recognizes the directory of a shard.

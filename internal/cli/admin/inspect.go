@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"strings"
 
 	"weensydb/internal/cli/backupfile"
@@ -63,7 +62,7 @@ func (c *InspectCommand) Run(s *session.Session) error {
 // inspect reads a directory. A bar and lines would get in each other's way.
 func inspect(s *session.Session, dir string, d *dump, withBar bool) (*stable.Inspection, error) {
 	o := stable.InspectOptions{Dir: dir, OnSnapshot: d.snapshot, OnRecord: d.record}
-	bar := progress.New("inspecting", s.Stderr, slog.New(slog.DiscardHandler))
+	bar := progress.NewBar("inspecting", s.Stderr)
 	if withBar {
 		o.Progress = bar.Show
 	}
@@ -135,31 +134,32 @@ func counted(found stable.Recovery) string {
 	return log
 }
 
+func printField(out io.Writer, name, format string, args ...any) {
+	fmt.Fprintf(out, "%-10s%s\n", name, fmt.Sprintf(format, args...))
+}
+
 // report prints what the control file says, and a line for each segment.
 func report(out io.Writer, in *stable.Inspection) {
 	c := in.Control
 	if c.Copies == 0 { // it could not be read, and nothing without it
 		return
 	}
-	line := func(what, format string, args ...any) {
-		fmt.Fprintf(out, "%-10s%s\n", what, fmt.Sprintf(format, args...))
-	}
-	line("log", "%016x, format %d", c.Identity, c.Version)
+	printField(out, "log", "%016x, format %d", c.Identity, c.Version)
 	if c.Copies < 2 {
-		line("control", "one of its two copies is damaged; recovery will rewrite it from the other")
+		printField(out, "control", "one of its two copies is damaged; recovery will rewrite it from the other")
 	} else {
-		line("control", "both copies are valid")
+		printField(out, "control", "both copies are valid")
 	}
 	switch {
 	case c.Clean:
-		line("stopped", "cleanly, at byte %d of segment %d", c.EndOffset, c.EndSegment)
+		printField(out, "stopped", "cleanly, at byte %d of segment %d", c.EndOffset, c.EndSegment)
 	case c.Newest == 0:
-		line("stopped", "never: no server has run on it yet")
+		printField(out, "stopped", "never: no server has run on it yet")
 	default:
-		line("stopped", "not cleanly: the process or the machine crashed")
+		printField(out, "stopped", "not cleanly: the process or the machine crashed")
 	}
-	line("claimed", "positions up to %d, IDs up to %d", c.Positions, c.IDs)
-	line("next", "position %d, ID %d", c.NextPosition, c.NextID)
+	printField(out, "claimed", "positions up to %d, IDs up to %d", c.Positions, c.IDs)
+	printField(out, "next", "position %d, ID %d", c.NextPosition, c.NextID)
 	reportSnapshots(out, in.Snapshots)
 	const row = "%-20s  %10v  %10v  %8v  %10v  %10v  %10v  %s\n"
 	fmt.Fprintf(out, "\n"+row, "segment", "bytes", "used", "batches", "records", "first", "last", "state")

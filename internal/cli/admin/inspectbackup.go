@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/migrate"
@@ -18,13 +19,13 @@ import (
 func inspectBackup(s *session.Session, path string, items bool, out *bufio.Writer) error {
 	if items {
 		w := &migrate.LineWriter{Inspect: true, Out: out}
-		_, err := readBackupFile(s, path, w.Each)
+		_, err := backupfile.ReadFile(s, "verifying", path, w.WriteBlock)
 		if w.Failed != nil {
 			return exit.Ended(w.Failed)
 		}
 		return cmp.Or(exit.Ended(out.Flush()), err)
 	}
-	b, err := readBackupFile(s, path, nil)
+	b, err := backupfile.ReadFile(s, "verifying", path, backend.CheckBlock)
 	if err == nil {
 		reportBackup(out, &b)
 	}
@@ -35,17 +36,14 @@ func inspectBackup(s *session.Session, path string, items bool, out *bufio.Write
 }
 
 func reportBackup(out io.Writer, b *backupfile.Backup) {
-	line := func(what, format string, args ...any) {
-		fmt.Fprintf(out, "%-10s%s\n", what, fmt.Sprintf(format, args...))
-	}
-	line("log", "%016x", b.Identity)
-	line("position", "%d", b.Position)
-	line("taken", "%s", migrate.TimeText(b.Image.Clock))
-	line("claimed", "positions up to %d, IDs up to %d", b.Positions, b.IDs)
-	line("blocks", "%d, of %d bytes before compression", b.Blocks, b.Raw)
-	line("bytes", "%d", b.Size)
+	printField(out, "log", "%016x", b.Identity)
+	printField(out, "position", "%d", b.Position)
+	printField(out, "taken", "%s", migrate.TimeText(b.Image.Clock))
+	printField(out, "claimed", "positions up to %d, IDs up to %d", b.Positions, b.IDs)
+	printField(out, "blocks", "%d, of %d bytes before compression", b.Blocks, b.Raw)
+	printField(out, "bytes", "%d", b.Size)
 	if b.Image.FlushDue != store.Never {
-		line("flush_all", "at %s", migrate.TimeText(b.Image.FlushDue))
+		printField(out, "flush_all", "at %s", migrate.TimeText(b.Image.FlushDue))
 	}
 	fmt.Fprintln(out)
 }

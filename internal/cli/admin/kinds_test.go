@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/backend"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/kindtest"
 	"weensydb/lock"
@@ -15,7 +15,7 @@ import (
 
 func TestVerifyHandlesEveryKind(t *testing.T) {
 	kindtest.CheckVerifier(t, func(_ *testing.T, r *store.Record) error {
-		_, err := backupfile.ReadBlock(store.AppendItem(nil, 1, r), nil)
+		_, err := backend.CheckBlock(store.AppendItem(nil, 1, r))
 		return err
 	})
 }

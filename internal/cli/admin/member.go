@@ -31,26 +31,24 @@ func (d *dump) reportMember(out io.Writer) {
 	if d.member == nil {
 		return
 	}
-	line := func(what, format string, args ...any) {
-		fmt.Fprintf(out, "%-10s%s\n", what, fmt.Sprintf(format, args...))
-	}
 	m := d.member.Summary()
-	line("cluster", "%016x, max item size %d", m.Identity.Cluster, m.Identity.MaxItemSize)
-	line("node", "%d at %s", m.Identity.Node, textio.Line(m.Identity.Address))
+	printField(out, "cluster", "%016x, max item size %d", m.Identity.Cluster, m.Identity.MaxItemSize)
+	printField(out, "node", "%d at %s", m.Identity.Node, textio.Line(m.Identity.Address))
 	if m.State.Vote == 0 {
-		line("term", "%d", m.State.Term)
+		printField(out, "term", "%d", m.State.Term)
 	} else {
-		line("term", "%d, voted for node %d", m.State.Term, m.State.Vote)
+		printField(out, "term", "%d, voted for node %d", m.State.Term, m.State.Vote)
 	}
 	if c := m.Checkpoint; c.Cursor.Index == 0 {
-		line("snapshot", "none received yet")
+		printField(out, "snapshot", "none received yet")
 	} else {
-		line("snapshot", "entry %d of term %d, position %d, voters %v", c.Cursor.Index, c.Cursor.Term, c.Image.Position, c.Membership.Voters)
+		printField(out, "snapshot", "entry %d of term %d, position %d, voters %v",
+			c.Cursor.Index, c.Cursor.Term, c.Image.Position, c.Membership.Voters)
 	}
 	if m.First > m.Last {
-		line("entries", "none")
+		printField(out, "entries", "none")
 	} else {
-		line("entries", "%d to %d, committed at least up to %d", m.First, m.Last, m.State.Commit)
+		printField(out, "entries", "%d to %d, committed at least up to %d", m.First, m.Last, m.State.Commit)
 	}
 	fmt.Fprintln(out)
 }

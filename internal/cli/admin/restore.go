@@ -5,10 +5,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"os"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
@@ -76,10 +75,10 @@ func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, 
 		defer edited.Close()
 		in.Reader = edited
 	}
-	source, end := watch(s, "restoring", in)
+	source, end := progress.Watch("restoring", s.Stderr, in, in.Size)
 	defer end()
 	options := stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers(), AfterToken: c.AfterToken}
-	info, err = stable.RestoreTo(options, source)
+	info, err = stable.RestoreTo(options, bufio.NewReaderSize(source, 256<<10))
 	switch {
 	case errors.Is(err, stable.ErrInUse):
 		return info, exit.Refused("%s is in use by a server", c.Dir)
@@ -144,12 +143,6 @@ func checkRestore(dir string) error {
 	return nil
 }
 
-// watch shows a bar while in is read.
-func watch(s *session.Session, doing string, in *files.Input) (source io.Reader, end func()) {
-	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
-	return bufio.NewReaderSize(&progress.Counter{Source: in, Total: in.Size, Show: bar.Show}, 256<<10), bar.End
-}
-
 // VerifyCommand checks a backup or a data directory without contacting a server.
 type VerifyCommand struct {
 	Path string `arg:"" name:"PATH" help:"A backup ('-' is standard input), or a data directory that no server is using."`
@@ -167,7 +160,7 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 		return err
 	}
 	if !isDir {
-		b, err := readBackupFile(s, c.Path, nil)
+		b, err := backupfile.ReadFile(s, "verifying", c.Path, backend.CheckBlock)
 		if err == nil {
 			warnOfRestore(s, &b)
 		}
@@ -205,20 +198,6 @@ func checkPath(path string) (isDir bool, err error) {
 		return false, exit.Misused("%w", err)
 	}
 	return info.IsDir(), nil
-}
-
-// readBackupFile reads a backup, and gives its items to each.
-func readBackupFile(s *session.Session, path string, each backupfile.EachBlock) (backupfile.Backup, error) {
-	in, err := files.OpenInput(s, path)
-	if err != nil {
-		return backupfile.Backup{}, err
-	}
-	defer in.Close()
-	source, end := watch(s, "verifying", in)
-	defer end()
-	b, err := backupfile.Read(source, in.Name, each)
-	b.Name = in.Name
-	return b, err
 }
 
 // backupVerdict is the one line that tells whether a backup is whole.

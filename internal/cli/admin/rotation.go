@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/sys/disk"
@@ -110,5 +111,5 @@ func readFile(path string) (backupfile.Backup, error) {
 		return backupfile.Backup{}, err
 	}
 	defer file.Close()
-	return backupfile.Read(file, path, nil)
+	return backupfile.Read(file, path, backend.CheckBlock)
 }

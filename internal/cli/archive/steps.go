@@ -3,7 +3,6 @@ package archive
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"time"
 
 	"weensydb/internal/cli/progress"
@@ -25,7 +24,7 @@ func newSteps(out io.Writer) *steps { return &steps{out: out, told: time.Now()} 
 func (s *steps) show(step string, done, total int64) {
 	if s.bar == nil || s.bar.Doing != step {
 		s.end()
-		s.bar = progress.New(step, s.out, slog.New(slog.DiscardHandler))
+		s.bar = progress.NewBar(step, s.out)
 		s.bar.Items = true
 	}
 	if s.bar.Bars {

@@ -2,6 +2,7 @@
 package backupfile
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -9,15 +10,17 @@ import (
 	"sync/atomic"
 
 	"weensydb"
-	"weensydb/internal/archive"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/progress"
+	"weensydb/internal/cli/session"
 	"weensydb/stable"
 	"weensydb/store"
 )
 
-// EachBlock is called at the start of a block. It returns a function for each item and
-// one for the end of the block. Blocks are read concurrently, in no order.
-type EachBlock func() (item func(position uint64, r *store.Record) error, end func() error)
+// A BlockReader consumes a block with backend.ReadBlock, and returns the results of that. Blocks are read
+// concurrently, in no order.
+type BlockReader func(block []byte) (items int64, err error)
 
 // maxBackupBlock bounds a block of a backup, in bytes: it holds at most the
 // largest item and some small ones.
@@ -29,15 +32,14 @@ func LimitBlocks(source io.Reader) io.Reader {
 	return io.MultiReader(stable.LimitSnapshot(source, maxBackupBlock), source)
 }
 
-// Read verifies a whole backup and passes its items to each, which may be nil. Errors
-// refer to the backup by name.
-func Read(source io.Reader, name string, each EachBlock) (b Backup, err error) {
+// Read verifies a whole backup and passes its blocks to readBlock. Errors refer to the backup by name.
+func Read(source io.Reader, name string, readBlock BlockReader) (b Backup, err error) {
 	if source, err = RefuseOtherFormats(source, name); err != nil {
 		return b, err
 	}
 	var items atomic.Int64
 	info, meta, err := stable.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
-		n, err := ReadBlock(block, each)
+		n, err := readBlock(block)
 		items.Add(n)
 		return err
 	})
@@ -50,16 +52,18 @@ func Read(source io.Reader, name string, each EachBlock) (b Backup, err error) {
 	return b, Explain(name, err)
 }
 
-// ReadBlock decodes a block, passes its records to each, which may be nil, and counts
-// the items.
-func ReadBlock(block []byte, each EachBlock) (items int64, err error) {
-	item := func(uint64, *store.Record) error { return nil }
-	end := func() error { return nil }
-	if each != nil {
-		item, end = each()
+// ReadFile is Read for a file or the standard input, with a progress bar.
+func ReadFile(s *session.Session, doing, path string, readBlock BlockReader) (Backup, error) {
+	in, err := files.OpenInput(s, path)
+	if err != nil {
+		return Backup{}, err
 	}
-	items, err = archive.ReadBlock(block, item)
-	return items, errors.Join(err, end())
+	defer in.Close()
+	source, end := progress.Watch(doing, s.Stderr, in, in.Size)
+	defer end()
+	b, err := Read(bufio.NewReaderSize(source, 256<<10), in.Name, readBlock)
+	b.Name = in.Name
+	return b, err
 }
 
 // Explain wraps an error that indicates corruption in a Damage, and returns others

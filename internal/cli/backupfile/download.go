@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 
@@ -20,22 +19,21 @@ import (
 
 // Download requests a backup from the server and reads it as Read does. If to is not
 // nil, it receives a copy of the bytes.
-func Download(s *session.Session, c *remote.Client, to io.Writer, each EachBlock) (Backup, error) {
+func Download(s *session.Session, c *remote.Client, to io.Writer, readBlock BlockReader) (Backup, error) {
 	stop := c.CloseOnInterrupt()
 	defer stop()
 	r, err := c.Ask([]byte("backup stream\r\n"), wire.ReplyBackup) // earlier servers ignore the option
 	if err != nil {
 		return Backup{}, err
 	}
-	bar := progress.New("receiving", s.Stderr, slog.New(slog.DiscardHandler))
 	size := int64(r.Number)
 	bytes := body{c, backupreply.NewBody(taker{c}, size)}
-	var source io.Reader = &progress.Counter{Source: bytes, Total: cmp.Or(size, -1), Show: bar.Show}
+	source, end := progress.Watch("receiving", s.Stderr, bytes, cmp.Or(size, -1))
 	if to != nil {
 		source = io.TeeReader(source, to)
 	}
-	b, err := Read(bufio.NewReaderSize(source, 256<<10), "the backup from "+c.Addr, each)
-	bar.End()
+	b, err := Read(bufio.NewReaderSize(source, 256<<10), "the backup from "+c.Addr, readBlock)
+	end()
 	if err == nil {
 		_, err = io.Copy(io.Discard, bytes) // the line end
 	}

@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
 	"weensydb/internal/core/recordkind"
@@ -115,17 +114,11 @@ func (c *restoreCommand) Run(s *session.Session) error {
 
 // read passes each record of the backup to visit, one at a time.
 func (c *restoreCommand) read(s *session.Session, doing string, visit func(uint64, *store.Record) error) (backupfile.Backup, error) {
-	in, err := files.OpenInput(s, c.File)
-	if err != nil {
-		return backupfile.Backup{}, err
-	}
-	defer in.Close()
-	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
-	defer bar.End()
 	var mu sync.Mutex
-	return backupfile.Read(&progress.Counter{Source: in, Total: in.Size, Show: bar.Show}, c.File, func() (func(uint64, *store.Record) error, func() error) {
+	return backupfile.ReadFile(s, doing, c.File, func(block []byte) (items int64, err error) {
 		mu.Lock()
-		return visit, func() error { mu.Unlock(); return nil }
+		defer mu.Unlock()
+		return backend.ReadBlock(block, visit)
 	})
 }
 

@@ -3,7 +3,6 @@ package lab
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -64,7 +63,7 @@ func (c *labCheckCommand) Run(s *session.Session) error {
 
 // check plays the runs of one scenario, and prints what they gave.
 func (c *labCheckCommand) check(ctx context.Context, s *session.Session, one *lab.Scenario) error {
-	bar := progress.New(one.Name, s.Stderr, slog.New(slog.DiscardHandler))
+	bar := progress.NewBar(one.Name, s.Stderr)
 	bar.Items = true
 	search := sim.Search{Scenario: one.World, First: c.Seed, Runs: c.Seeds, Count: true, States: true}
 	search.Progress = func(r sim.Result) {

@@ -3,7 +3,6 @@ package lab
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/signal"
 	"strings"
@@ -96,7 +95,7 @@ func (c *labExploreCommand) path(one *lab.Scenario, f *sim.Failure) string {
 
 // explore shows how far it is: nobody knows how many states there are.
 func (c *labExploreCommand) explore(ctx context.Context, s *session.Session, one *lab.Scenario) sim.Explored {
-	bar := progress.New(one.Name, s.Stderr, slog.New(slog.DiscardHandler))
+	bar := progress.NewBar(one.Name, s.Stderr)
 	bar.Items = true
 	defer bar.End()
 	faults := sim.Bounds{Crashes: c.Crashes, Timeouts: c.Timeouts, Losses: c.Losses, Repeats: c.Repeats}

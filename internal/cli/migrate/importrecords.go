@@ -1,17 +1,19 @@
 package migrate
 
 import (
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/core/recordkind"
 	"weensydb/lock"
 	"weensydb/store"
 )
 
-// ImportRecords stores the items of a backup through conn. read passes each of its records to visit,
+// ImportRecords stores the items of a backup through conn. read passes each of its blocks to readBlock,
 // possibly from several goroutines.
-func ImportRecords(read func(visit func(position uint64, r *store.Record) error) error, conn *remote.Client, t *Tally) error {
+func ImportRecords(read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally) error {
 	to := newImporter(conn, t)
-	return t.ended(to.finish(read(to.record)))
+	err := read(func(block []byte) (int64, error) { return backend.ReadBlock(block, to.record) })
+	return t.ended(to.finish(err))
 }
 
 // record puts an item of a backup, or counts what is not one.

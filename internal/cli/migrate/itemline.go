@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/store"
@@ -36,19 +37,23 @@ type otherLine struct {
 // LineWriter prints the items of backup blocks as JSON lines. It buffers only the blocks
 // in progress.
 type LineWriter struct {
-	Inspect bool // tell the position and the last access, too
+	Inspect bool                // tell the position and the last access, too
+	Note    func(*store.Record) // is called for each record, and may be nil
 
 	mu     sync.Mutex // guards the rest
 	Out    io.Writer
 	Failed error // of out
 }
 
-// Each starts a block; it is a backupfile.EachBlock.
-func (w *LineWriter) Each() (item func(uint64, *store.Record) error, end func() error) {
+// WriteBlock is a backupfile.BlockReader. It also prints the records that precede an error.
+func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(textio.JSONWriter{Writer: &lines})
 	encoder.SetEscapeHTML(false)
-	item = func(position uint64, r *store.Record) error {
+	items, err = backend.ReadBlock(block, func(position uint64, r *store.Record) error {
+		if w.Note != nil {
+			w.Note(r)
+		}
 		e := &r.Effects[0]
 		switch {
 		case e.Kind != store.Put && w.Inspect:
@@ -62,16 +67,13 @@ func (w *LineWriter) Each() (item func(uint64, *store.Record) error, end func() 
 			line.Position, line.Accessed = position, TimeText(r.Now)
 		}
 		return encoder.Encode(line)
+	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.Failed == nil {
+		_, w.Failed = w.Out.Write(lines.Bytes())
 	}
-	end = func() error {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if w.Failed == nil {
-			_, w.Failed = w.Out.Write(lines.Bytes())
-		}
-		return w.Failed
-	}
-	return item, end
+	return items, errors.Join(err, w.Failed)
 }
 
 // A movedItem is an item on its way into a server.

@@ -10,8 +10,9 @@ import (
 
 func TestExportHandlesEveryKind(t *testing.T) {
 	kindtest.CheckSnapshot(t, func(_ *testing.T, r *store.Record) error {
-		item, _ := (&LineWriter{Out: io.Discard}).Each()
-		return item(1, r)
+		w := &LineWriter{Out: io.Discard}
+		_, err := w.WriteBlock(store.AppendItem(nil, 1, r))
+		return err
 	})
 }
 

@@ -57,7 +57,7 @@ func export(s *session.Session, t session.Target, out *bufio.Writer) (backupfile
 		return backupfile.Backup{}, err
 	}
 	w := &migrate.LineWriter{Out: out}
-	b, err := backupfile.Download(s, conn, nil, w.Each)
+	b, err := backupfile.Download(s, conn, nil, w.WriteBlock)
 	if w.Failed != nil {
 		return b, w.Failed
 	}

@@ -4,7 +4,6 @@ package migration
 
 import (
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"weensydb/internal/cli/exit"
@@ -114,7 +113,7 @@ func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t 
 
 // newCountBar is a bar that counts items.
 func newCountBar(s *session.Session, doing string) migrate.Progress {
-	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
+	bar := progress.NewBar(doing, s.Stderr)
 	bar.Items = true
 	return migrate.Progress{Show: bar.Show, End: bar.End}
 }

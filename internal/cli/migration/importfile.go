@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
@@ -40,7 +40,7 @@ func importFile(s *session.Session, name string, conn *remote.Client, t *migrate
 		in.Reader = source
 		return importBackup(s, in, again, conn, t)
 	case backupfile.Export, backupfile.Unknown:
-		source, end := watch(s, "importing", source, in.Size)
+		source, end := progress.Watch("importing", s.Stderr, source, in.Size)
 		defer end()
 		return migrate.ImportLines(source, conn, t)
 	}
@@ -60,8 +60,8 @@ func importBackup(s *session.Session, in *files.Input, again io.Reader, conn *re
 		defer copied.Close()
 		first, again = io.TeeReader(in, io.NewOffsetWriter(copied, 0)), copied
 	}
-	source, end := watch(s, "verifying", first, in.Size)
-	b, err := backupfile.Read(source, in.Name, nil)
+	source, end := progress.Watch("verifying", s.Stderr, first, in.Size)
+	b, err := backupfile.Read(source, in.Name, backend.CheckBlock)
 	end()
 	if err != nil {
 		return err
@@ -70,18 +70,10 @@ func importBackup(s *session.Session, in *files.Input, again io.Reader, conn *re
 		fmt.Fprintf(s.Stderr, "weensydb: warning: the backup has a flush_all that is scheduled for %s; the import leaves it out\n",
 			migrate.TimeText(b.Image.FlushDue))
 	}
-	source, end = watch(s, "importing", again, b.Size)
+	source, end = progress.Watch("importing", s.Stderr, again, b.Size)
 	defer end()
-	return migrate.ImportRecords(func(visit func(uint64, *store.Record) error) error {
-		_, err := backupfile.Read(source, in.Name, func() (func(uint64, *store.Record) error, func() error) {
-			return visit, func() error { return nil }
-		})
+	return migrate.ImportRecords(func(readBlock func([]byte) (int64, error)) error {
+		_, err := backupfile.Read(source, in.Name, readBlock)
 		return err
 	}, conn, t)
-}
-
-// watch shows a progress bar while source is read. A size of -1 is unknown.
-func watch(s *session.Session, doing string, source io.Reader, size int64) (watched io.Reader, end func()) {
-	bar := progress.New(doing, s.Stderr, slog.New(slog.DiscardHandler))
-	return &progress.Counter{Source: source, Total: size, Show: bar.Show}, bar.End
 }

@@ -2,18 +2,22 @@ package progress
 
 import "io"
 
-// Counter is a reader that reports how many bytes have been read.
-type Counter struct {
-	Source io.Reader
-	done   int64
-	Total  int64
-	Show   func(done, total int64)
+// Watch shows a bar while source is read, until end is called. A size of -1 is unknown.
+func Watch(doing string, out io.Writer, source io.Reader, size int64) (watched io.Reader, end func()) {
+	bar := NewBar(doing, out)
+	return &counter{source: source, total: size, bar: bar}, bar.End
 }
 
-// Read implements io.Reader.
-func (c *Counter) Read(b []byte) (int, error) {
-	n, err := c.Source.Read(b)
+// A counter is a reader that reports how many bytes have been read.
+type counter struct {
+	source      io.Reader
+	done, total int64
+	bar         *Progress
+}
+
+func (c *counter) Read(b []byte) (int, error) {
+	n, err := c.source.Read(b)
 	c.done += int64(n)
-	c.Show(c.done, c.Total)
+	c.bar.Show(c.done, c.total)
 	return n, err
 }

@@ -38,6 +38,11 @@ func New(doing string, out io.Writer, log *slog.Logger) *Progress {
 	return &Progress{Doing: doing, out: out, Bars: session.IsTerminal(out), log: log, began: now, told: now.Add(progressPatience - progressPause)}
 }
 
+// NewBar is New for an operation that shows nothing without a terminal.
+func NewBar(doing string, out io.Writer) *Progress {
+	return New(doing, out, slog.New(slog.DiscardHandler))
+}
+
 // Show reports that done of total bytes or items are complete. A total of -1 is unknown.
 func (p *Progress) Show(done, total int64) {
 	now := time.Now()

@@ -74,7 +74,7 @@ func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, sizes [
 // and schedules a delayed flush.
 func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte) error {
 	host := backend.Host{Backend: g, Callers: backend.NewCallers(g.life.Done())}
-	err := eachRecord(block, func(_ uint64, record *store.Record) error {
+	err := backend.EachRecord(block, func(_ uint64, record *store.Record) error {
 		var req store.Request
 		switch e := &record.Effects[0]; e.Kind {
 		case store.Put:
@@ -102,7 +102,7 @@ func (g *Gateway) load(ctx context.Context, after store.Numbers, block []byte) e
 	for {
 		c := g.Catalog()
 		var parts [shard.MaxShards][]byte
-		err := eachRecord(block, func(position uint64, record *store.Record) error {
+		err := backend.EachRecord(block, func(position uint64, record *store.Record) error {
 			if e := &record.Effects[0]; e.Kind == store.Put {
 				part := &parts[c.Owner(e.Key)]
 				*part = store.AppendItem(*part, position, record)
@@ -120,14 +120,4 @@ func (g *Gateway) load(ctx context.Context, after store.Numbers, block []byte) e
 			return err
 		}
 	}
-}
-
-func eachRecord(block []byte, f func(position uint64, r *store.Record) error) error {
-	return store.Items(block, func(position uint64, data []byte) error {
-		record, err := store.ParseRecord(data)
-		if err != nil {
-			return err
-		}
-		return f(position, &record)
-	})
 }

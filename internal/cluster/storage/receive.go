@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/core/stablehook"
 	"weensydb/internal/sys/disk"
@@ -72,10 +73,7 @@ func (s *Storage) copySnapshot(w *Writer, source io.Reader) (c group.Checkpoint,
 
 // checkRecords checks that the records of a block are well-formed.
 func checkRecords(block []byte) error {
-	return store.Items(block, func(_ uint64, b []byte) error {
-		_, err := store.ParseRecord(b)
-		return err
-	})
+	return backend.EachRecord(block, func(uint64, *store.Record) error { return nil })
 }
 
 // Discard removes the snapshot. It does nothing once a Save has taken it.

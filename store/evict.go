@@ -5,7 +5,7 @@ package store
 // old chain and the others are evicted. Their tags are remembered for a while as ghosts, and a new item
 // that has such a ghost is put in the old chain at once. At the end of the old chain, items that were used
 // since they were last examined are put back at its head, and the others are evicted. So items that are
-// read once, as by a scan, do not push out what is used often.
+// read once, as by a scan, do not push out what is still in use.
 //
 // A chain holds its items in the order of arrival, so to evict is to empty its oldest page.
 // This file says which chain an item enters and leaves, and evict_run.go drives the evictions of a request.

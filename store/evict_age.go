@@ -2,16 +2,15 @@ package store
 
 // An old chain is normally examined only when promotions make it exceed its share. Under a flood of items that are
 // rarely read, nothing is promoted, so abandoned items would stay for ever. Aging therefore examines each old chain
-// at a minimum pace of one lap in agingLap. It takes all visits of a used item, and evicts an unused one, so an item
-// that is used at least once in that time stays. Aging leaves an old chain alone at a tenth of its stripe.
+// at a minimum pace of one lap per turnover. It takes all visits of a used item, and evicts an unused one, so an item
+// that is used at least once per turnover stays. Aging leaves an old chain alone at a tenth of its stripe.
 //
-// Time is measured in turnovers here. One has passed when as many bytes have been evicted as the chains hold.
+// A turnover has passed when as many bytes have been evicted as the chains hold.
 //
 // The least popular items of a skewed load are unused for several turnovers, and still worth more than a scan.
 // Misses of an old chain's victims show that, and earn a respite during which no chain ages.
 const (
-	agingLap   = 1.25 // turnovers
-	maxRespite = 1.0  // turnovers
+	maxRespite = 1.0 // turnovers
 
 	// respitePerMiss weighs a miss against an eviction. Nothing ages while one in so many old victims is missed.
 	respitePerMiss = 100
@@ -41,5 +40,5 @@ func (s *stripe) age(t *Table, which int, examined, evicted int64) {
 	}
 	oldBytes := s.memory.chains[old].live
 	turnovers := float64(evicted) / float64(s.memory.queued()+evicted)
-	s.agingDue = min(s.agingDue+int64(float64(oldBytes)*turnovers/agingLap), PageSize+evicted)
+	s.agingDue = min(s.agingDue+int64(float64(oldBytes)*turnovers), PageSize+evicted)
 }

@@ -158,7 +158,7 @@ func (s *stripe) stepsToExamine(policy Eviction) (steps int) {
 func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 	t := r.table
 	which := s.victimChain(t, policy, r.spare)
-	r.aging = which == young && r.spare && s.isAging()
+	r.aging = (which == young || which == old) && r.spare && s.isAging()
 	if r.aging {
 		which = old
 	}

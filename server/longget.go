@@ -117,7 +117,7 @@ func (g *longGet) takeKeys(s *Session) bool {
 		n = bytes.LastIndexByte(in, ' ') + 1
 	}
 	s.in.start += n
-	s.workLeft -= n / pageSize
+	s.workLeft -= n / bytesPerWork
 	if g.failed {
 		return n > 0
 	}

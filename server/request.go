@@ -150,7 +150,7 @@ func resultOrWait(done bool) reason {
 }
 
 // workOf returns what an executed request counts; see workPerTurn.
-func workOf(res *store.Result) int { return 1 + res.Moved/pageSize }
+func workOf(res *store.Result) int { return 1 + res.Moved/bytesPerWork }
 
 // collect continues with op, whose ticket is complete.
 func (s *Session) collect() {

@@ -9,10 +9,10 @@ import (
 
 const (
 	// workPerTurn is how many requests of one connection are executed before others have their turn, as
-	// with memcached's -R. Each key of a get counts, and so does each pageSize of the values that are read
-	// or written. It is enough for most pipelines, so that their writes share one sync.
-	workPerTurn = 128
-	pageSize    = 4 << 10
+	// with memcached's -R. Each key of a get counts, and so does each bytesPerWork of the values that are
+	// read or written. It is enough for most pipelines, so that their writes share one sync.
+	workPerTurn  = 128
+	bytesPerWork = 4 << 10
 
 	// highWater is how many bytes of replies may wait before no further
 	// request is executed.
@@ -77,7 +77,7 @@ type Session struct {
 	laterKey bool          // A key of the current get has been answered, and its reply is not complete.
 
 	// These fields describe the current turn, which is one call of Step.
-	workLeft int   // The turn may process this many more requests or pages; see workPerTurn.
+	workLeft int   // The turn may do this many more units of work; see workPerTurn.
 	turnTime int64 // The turn's requests execute at this time, in Unix ms. It is 0 until now is called.
 
 	parser     wire.Parser  // The parser remembers how much of an incomplete request it has seen.

@@ -236,7 +236,7 @@ func (c *sock) received(n int, filled bool) {
 	c.urgent = c.urgent && filled
 	c.loop.server.env.Gate.BytesRead.Add(uint64(n))
 	c.login.countRead(n)
-	c.loop.efforts += n / pageSize
+	c.loop.efforts += n / bytesPerWork
 }
 
 // write writes once.
@@ -273,7 +273,7 @@ func (c *sock) write() error {
 	c.session.Sent(n)
 	c.loop.server.env.Gate.BytesWritten.Add(uint64(n))
 	c.login.countWritten(n)
-	c.loop.efforts += n / pageSize
+	c.loop.efforts += n / bytesPerWork
 	return nil
 }
 

@@ -250,7 +250,7 @@ func (a *Arena) addFreshPages() bool {
 	return len(fresh) > 0
 }
 
-// exceed is supply for a follower, which cannot refuse a record. It keeps the reserve available
+// exceed is supply for a Table that must go on above its limit. It keeps the reserve available
 // above the new usage, because nothing could be compacted, or passed over by eviction, otherwise.
 func (a *Arena) exceed(n int) bool {
 	a.mu.Lock()

@@ -95,7 +95,7 @@ func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry,
 		if _, exists := s.find(t.arena, e.Key, tag, &s.scanned); exists || r.Bad || !c.assignChain(s, class, &e) {
 			continue
 		}
-		e.spareCAS = e.spareCAS && !t.evictor.isCache()
+		e.spareCAS = e.spareCAS && !t.evictor.isEvictingCache()
 		if short = s.reservePages(t, e.chain, e.headSize(), e.ValueLen(), true, how); short > 0 {
 			break
 		}
@@ -115,9 +115,9 @@ func (c Cache) assignChain(s *stripe, class byte, e *Effect) bool {
 		if e.chain, length = stubs, int(ref.Length); t.ssd == nil || !t.ssd.Holds(ref) {
 			return false
 		}
-	case t.evictor.isCache() && s.quotas != nil && s.admits(e.Key):
+	case t.evictor.isEvictingCache() && s.quotas != nil && s.admits(e.Key):
 		e.chain = protected
-	case class == classOld || !t.evictor.isCache():
+	case class == classOld || !t.evictor.isEvictingCache():
 		e.chain = t.sizeClass(e.ValueLen()) + old
 	default:
 		e.chain = t.sizeClass(e.ValueLen()) + young

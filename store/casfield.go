@@ -12,7 +12,9 @@ package store
 const wantsCASField = visitLow
 
 // reservesCAS reports whether the item of a newly decided effect gets a spare CAS field.
-func (t *Table) reservesCAS(e *Effect) bool { return !t.evictor.isCache() && e.Item.Expiry != Never }
+func (t *Table) reservesCAS(e *Effect) bool {
+	return !t.evictor.isEvictingCache() && e.Item.Expiry != Never
+}
 
 // lacksCASField reports whether an item with these marks has an expiry time, but no CAS field.
 func lacksCASField(marks byte) bool { return marks&(hasExpiry|ownCAS) == hasExpiry }
@@ -24,7 +26,7 @@ const (
 
 // addCASFields rewrites the oldest pages of a stripe, if some of its items lack a CAS field.
 func (t *Table) addCASFields(s *stripe) {
-	if t.evictor.isCache() {
+	if t.evictor.isEvictingCache() {
 		return
 	}
 	s.mu.Lock()

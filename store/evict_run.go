@@ -100,7 +100,7 @@ func (r *evictionRun) free(n int) (freed int, status Status) {
 		case sortsTooLong && t.evictor.logs():
 			r.result.RecordSize = 0 // The log has room for that, so the request only yields to others.
 			return freed, LogBusy
-		case r.protect && r.stalls >= sortingRounds && t.evictor.isCache(): // A request to a cache cannot yield.
+		case r.protect && r.stalls >= sortingRounds && t.evictor.isEvictingCache(): // A request to a cache cannot yield.
 			r.protect, idle = false, 0
 		case r.removed || r.sorted || freed > most:
 			idle, most = 0, max(most, freed)
@@ -175,14 +175,14 @@ func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 		switch {
 		case dead && s.buryIfDead(t, slot, tag, v, now, floor):
 			r.removed = true
-		case dead && t.evictor.isCache(): // A cache cannot wait for a snapshot, which gets the item even if it is full.
+		case dead && t.evictor.isEvictingCache(): // A cache cannot wait for a snapshot, which gets the item even if it is full.
 			t.snapshot.Load().save(t, s, tag, v)
 			s.counters.countReclaimed(v, now)
 			s.bury(t.arena, slot, v)
 			r.removed = true
 		case r.tryKeep(s, policy, which, v):
 		case t.ssd != nil && r.trySpill(s, which, slot, v):
-		case t.evictor.isCache():
+		case t.evictor.isEvictingCache():
 			r.remove(s, which, slot, tag, v, t.snapshot.Load())
 		case t.snapshot.Load().ready(s, tag, v):
 			r.victims = append(r.victims, makeEntry(tag, v.loc))

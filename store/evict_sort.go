@@ -1,7 +1,7 @@
 package store
 
-// inferEvictions follows each replayed effect, on a follower or at a start, so that the chains resemble those of the
-// Table that wrote the log. That Table deleted the unread items of its young chain, so those that outlast it were
+// inferEvictions follows each effect of replayLocked, on a follower or at a start, so that the chains resemble those of
+// the Table that wrote the log. That Table deleted the unread items of its young chain, so those that outlast it were
 // read. A client's delete of a young item looks like an eviction. removedYoung is the size of the item that the
 // effect has removed from the young chain, or 0.
 func (s *stripe) inferEvictions(t *Table, tag uint32, removedYoung int) {

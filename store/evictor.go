@@ -7,10 +7,10 @@ import "sync/atomic"
 //
 // Invariants:
 //
-//   - The policy of a cache is always EvictAny.
+//   - The policy of an evicting cache is always EvictAny.
 //   - youngShare is between minYoungShare and maxYoungShare, and respite is between 0 and maxRespite.
 type evictor struct {
-	// cache is Options.Evict. A cache removes its victims at once, while any other Table logs them first.
+	// cache is Options.Evict. Such a Table removes its victims at once, while any other logs them first.
 	cache bool
 
 	// current is the policy, as an Eviction.
@@ -32,13 +32,13 @@ type evictor struct {
 	interrupted atomic.Int64
 }
 
-// becomeCache is called before the Table is used.
-func (e *evictor) becomeCache() {
+// becomeEvictingCache is called before the Table is used.
+func (e *evictor) becomeEvictingCache() {
 	e.setPolicy(EvictAny)
 	e.cache = true
 }
 
-func (e *evictor) isCache() bool { return e.cache }
+func (e *evictor) isEvictingCache() bool { return e.cache }
 
 func (e *evictor) policy() Eviction { return Eviction(e.current.Load()) }
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// maxLoaders limits the goroutines of Load and ReplayAll, and with them their temporary memory.
+// maxLoaders limits the goroutines of Load and of a Replayer, and with them their temporary memory.
 const maxLoaders = 8
 
 // Load fills an empty Table from a snapshot. It gives the same state as Restore for every item

@@ -13,7 +13,7 @@ import (
 var fullTableMutants = []testutil.Mutant{
 	{
 		Name: "no spare CAS field", Test: "TestTouchNeedsNoMemory", File: "casfield.go",
-		Old: "return !t.evictor.isCache() && ", New: "return !active && !t.evictor.isCache() && ",
+		Old: "return !t.evictor.isEvictingCache() && ", New: "return !active && !t.evictor.isEvictingCache() && ",
 	},
 	{
 		Name: "older items get CAS fields when they are loaded", Test: "TestFullOlderDatabaseDoesNotGrow", File: "parse.go",

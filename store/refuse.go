@@ -25,7 +25,7 @@ func (t *Table) refuse(i int, tag uint32, missing int, req *Request, res *Result
 	op := Peek
 	switch {
 	case req.Op != Set, req.KeepIfRefused:
-	case t.evictor.isCache():
+	case t.evictor.isEvictingCache():
 		op = Delete
 	case t.evictor.evicts() && !req.HasCompare:
 		op = Evict

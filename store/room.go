@@ -19,7 +19,7 @@ func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
 		}
 		return adding, NoMemory
 	}
-	if t.evictor.isCache() {
+	if t.evictor.isEvictingCache() {
 		return t.findRoomInCache(n, try, res.Now)
 	}
 	if t.evictor.logs() && try < evictTries {
@@ -127,7 +127,7 @@ func (t *Table) makeRoomWithin(n int, now int64, budget int) bool {
 	if n == 0 {
 		return true // others have made room
 	}
-	if t.evictor.isCache() {
+	if t.evictor.isEvictingCache() {
 		freed, status := t.evict(n, now, nil)
 		return status == OK || freed > 0 || t.spilling()
 	}

@@ -22,7 +22,7 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 			t.addCASFields(&t.stripes[i/perStripe])
 		}
 	}
-	if t.evictor.isCache() && t.arena.shortage(0) > 0 { // the limit was lowered
+	if t.evictor.isEvictingCache() && t.arena.shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)
 	}
 	if !t.evictor.isInterrupted(now) {

@@ -87,7 +87,7 @@ func New(o Options) *Table {
 	t := &Table{log: o.Log, arena: o.Arena, maxItemSize: o.MaxItemSize, seed: maphash.MakeSeed(), hash: o.Hash}
 	t.ssd, t.spill.minValue = o.SSD, max(o.SSDMinValue, MinSSDValue)
 	if o.Evict {
-		t.evictor.becomeCache()
+		t.evictor.becomeEvictingCache()
 	}
 	t.quotas = quotaManager{arena: t.arena, evictor: &t.evictor, floor: &t.floor, recount: t.recount}
 	t.quotas.mu.SetRank(rankQuotas)

@@ -2,8 +2,9 @@ package store
 
 // An old chain is normally examined only when promotions make it exceed its share. Under a flood of items that are
 // rarely read, nothing is promoted, so abandoned items would stay for ever. Aging therefore examines each old chain
-// at a minimum pace of one lap per turnover. It takes all visits of a used item, and evicts an unused one, so an item
-// that is used at least once per turnover stays. Aging leaves an old chain alone at a tenth of its stripe.
+// at a minimum pace of one lap per turnover. It takes all visits of a used item, and evicts an unused one, so aging
+// spares an item that is used at least once per turnover. It leaves an old chain alone at a tenth of its stripe, and
+// does not apply to the chains of values that go to an SSD.
 //
 // A turnover has passed when as many bytes have been evicted as the chains hold.
 //
@@ -40,5 +41,6 @@ func (s *stripe) age(t *Table, which int, examined, evicted int64) {
 	}
 	oldBytes := s.memory.chains[old].live
 	turnovers := float64(evicted) / float64(s.memory.queued()+evicted)
-	s.agingDue = min(s.agingDue+int64(float64(oldBytes)*turnovers), PageSize+evicted)
+	limit := max(s.agingDue, PageSize+evicted) // Nothing piles up while the chain is at its minimum.
+	s.agingDue = min(s.agingDue+int64(float64(oldBytes)*turnovers), limit)
 }

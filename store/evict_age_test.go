@@ -30,6 +30,22 @@ func TestRespiteEnds(t *testing.T) {
 	})
 }
 
+// One large victim makes many pages of small items due.
+func TestLargeValuesAgeSmallItems(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	const memory, size = 96 << 20, 300_000
+	e := &evictingTable{Table: checkedTable(t, memory, 1<<20, true), t: t}
+	setAndRead(e.Table, "abandoned", 2*memory/sessionSize, sessionSize)
+	before := e.Stats().Items
+	value := make([]byte, size)
+	for i := range 3 * memory / size {
+		e.do(&Request{Op: Set, Key: fmt.Append(nil, "new", i), Value: value})
+	}
+	if left := e.Stats().Items; left > before/4 {
+		t.Errorf("%d of %d items are left after three turnovers", left, before)
+	}
+}
+
 const sessionSize = 1000
 
 // checkRareSessions adds three turnovers of sessions, a few of which are read a third of a turnover later.

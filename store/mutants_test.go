@@ -52,6 +52,10 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "which&old != 0 && !aging", New: "which&old != 0 && (!aging || active)",
 	},
 	{
+		Name: "aging forgets what is due", Test: "TestLargeValuesAgeSmallItems", File: "evict_age.go",
+		Old: "	s.agingDue = min(", New: "if active { limit = PageSize + evicted }; s.agingDue = min(",
+	},
+	{
 		Name: "aging has no pace", Test: "TestShortScansDisplaceNothing", File: "evict_age.go",
 		Old: "if which == old {", New: "if which == old && !active {",
 	},

@@ -89,3 +89,12 @@ func TestQuotaFindsItsFewExpiredItems(t *testing.T) {
 		t.Errorf("the status is %d, after %d items were reclaimed", e.res.Status, reclaimed)
 	}
 }
+
+func TestQuotaDoesNotSearchForAWriteThatCannotFit(t *testing.T) {
+	e := expiringTenant(t, quotaExpiry)
+	request := together("", storing("a:1st", 60_000, Never), storing("a:2nd", 60_000, Never))
+	e.Execute(&request, quotaExpiry, &e.res)
+	if reclaimed := e.Stats().Reclaimed; e.res.Status != NoMemory || reclaimed > 0 {
+		t.Errorf("the status is %d, after %d items were reclaimed", e.res.Status, reclaimed)
+	}
+}

@@ -32,24 +32,28 @@ func (t *Table) reclaim(n int, now int64, budget int) bool {
 	return freed > 0 || t.arena.Used() < used
 }
 
-// After a failed search, a quota pauses its searches for one millisecond per itemsPerPause items that were read.
-// That is about ten times as long as it takes to read them.
-const itemsPerPause = 1000
+// A search for a quota's expired items gives up after it has read maxWasted items in stripes that had none of them,
+// or maxSearched items in all. After a failure, the quota pauses its searches for one millisecond per itemsPerPause
+// items that were read, which is several times as long as it takes to read them.
+const (
+	maxWasted     = 1 << 17
+	maxSearched   = 1 << 20
+	itemsPerPause = 1000
+)
 
 // reclaimQuota removes expired items until an account accepts a charge, and reports whether it does. Items count
 // against their quota until they are removed. The search reads the due chunks of the stripes in which the account
-// has items with an expiry time. Only stripes in which it finds none of them use up its budget, so it fails early
-// only if some of the account's items are alive. The caller holds no lock.
+// has items with an expiry time. The caller holds no lock.
 func (t *Table) reclaimQuota(a *account, c charge, now int64) bool {
 	pause := a.nextSweep.Load() - now
-	paused := pause > 0 && pause <= reclaimPause                        // A longer one is from before a reset of the clock.
-	if paused || t.evictor.evicts() || a.items().expiring.Load() == 0 { // Evictable items do not count.
+	paused := pause > 0 && pause <= reclaimPause // A longer one is from before a reset of the clock.
+	afterExpiry := charge{bytes: c.bytes - a.items().expiring.Load(), data: c.data}
+	if paused || t.evictor.evicts() || a.refuses(afterExpiry) { // Evictable items do not count against a quota.
 		return !a.refuses(c)
 	}
-	budget := roomTries * reclaimBudget(0)
-	wasted := 0
+	wasted, searched := 0, 0
 	first := int(a.hand.Load())
-	for i := 0; i < stripeCount && wasted < budget; i++ {
+	for i := 0; i < stripeCount && wasted < maxWasted && searched < maxSearched; i++ {
 		s := &t.stripes[(first+i)%stripeCount]
 		count := &a.items().expiringIn[s.number]
 		before := count.Load()
@@ -68,11 +72,12 @@ func (t *Table) reclaimQuota(a *account, c charge, now int64) bool {
 				return true
 			}
 		}
+		searched += read
 		if read > 0 && count.Load() >= before {
 			wasted += read
 			a.hand.Store(uint32(s.number + 1))
 		}
 	}
-	a.nextSweep.Store(now + int64(min(wasted/itemsPerPause, reclaimPause)))
+	a.nextSweep.Store(now + int64(min(searched/itemsPerPause, reclaimPause)))
 	return !a.refuses(c)
 }

@@ -133,7 +133,11 @@ func (r *evictionRun) step(s *stripe) (freed int, status Status) {
 			status = r.examinePage(s, policy)
 		}
 	}
-	s.releaseEmpty(t)
+	// A cache keeps empty pages for longer. They leave room for a restart, whose new hash packs items differently.
+	keepsEmpty := t.evictor.isEvictingCache() && r.spare && !r.protect
+	if !keepsEmpty {
+		s.releaseEmpty(t)
+	}
 	after := s.pages() - len(s.memory.spare)
 	return before - after, status
 }

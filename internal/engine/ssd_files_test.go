@@ -107,6 +107,7 @@ func TestListingDoesNotDelayTheSave(t *testing.T) {
 	t.Parallel()
 	c := newTestCache(t, 16<<20).start()
 	c.fill(0, 120, 100_000)
+	c.config.Memory *= 2 // Otherwise the load may spill a value, which is then listed from the write buffer.
 	c.start()
 	reads, resume := c.stall()
 	q, listed := &backend.Query{Kind: backend.Page}, backend.NewTicket(resume)

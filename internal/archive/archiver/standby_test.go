@@ -198,6 +198,7 @@ type site struct {
 	name     string
 	archiver *process         // nil while it is down
 	keys     map[string]int64 // with the time of their write
+	other    *site
 }
 
 // newSites returns a server with a running archiver, and a server on a copy of its directory.
@@ -212,6 +213,7 @@ func newSites(r *rig) (original, clone *site) {
 	r.startNode()
 	clone.startNode()
 	time.Sleep(idleSeal + 5*time.Second) // the newest header is from the restarted server
+	original.other, clone.other = clone, original
 	return original, clone
 }
 
@@ -276,7 +278,12 @@ func (s *site) checkClaim() {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(restored)) {
-		if written, ok := s.keys[key]; !ok || written > claim+writeTime {
+		written, ok := s.keys[key]
+		if !ok { // A copy that takes over looks like a new leader whose clock is slightly behind.
+			written = s.other.keys[key]
+			ok = written >= claim-clockTolerance.Milliseconds()
+		}
+		if !ok || written > claim+writeTime {
 			s.t.Fatalf("the archiver of the %s reports %d, which has %s", s.name, claim, key)
 		}
 	}

@@ -97,7 +97,11 @@ func (c *clock) noteExpiry(expiry int64) {
 func (c *clock) latestExpiry() int64 { return c.lastExpiry.Load() }
 
 // noteLogged records that a recovery will reach the given time. The caller holds Table.appendMu.
-func (c *clock) noteLogged(now int64) { c.logged = now }
+func (c *clock) noteLogged(now int64) {
+	if c.logged != now { // A store for each write would take the cache line of latest from all readers.
+		c.logged = now
+	}
+}
 
 // save passes the latest expiry time to saver, unless a recovery would reach it anyway. The caller holds
 // Table.appendMu.

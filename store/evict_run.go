@@ -179,7 +179,8 @@ func (r *evictionRun) examinePage(s *stripe, policy Eviction) (status Status) {
 		switch {
 		case dead && s.buryIfDead(t, slot, tag, v, now, floor):
 			r.removed = true
-		case dead && t.evictor.isEvictingCache(): // A cache cannot wait for a snapshot, which gets the item even if it is full.
+		case dead && t.evictor.isEvictingCache():
+			// A cache cannot wait for a snapshot, which therefore gets the item even if it has no room.
 			t.snapshot.Load().save(t, s, tag, v)
 			s.counters.countReclaimed(v, now)
 			s.bury(t.arena, slot, v)
@@ -226,7 +227,8 @@ func (r *evictionRun) tryKeep(s *stripe, policy Eviction, which int, v *view) bo
 	if awaitsSpills && s.moveIfLive(t, old, v) {
 		return true
 	}
-	return r.spare && s.takeVisit(t.arena, which, v, r.aging && which == old) && s.moveIfLive(t, s.chainForUsed(t, which, v), v)
+	spared := r.spare && s.takeVisit(t.arena, which, v, r.aging && which == old)
+	return spared && s.moveIfLive(t, s.chainForUsed(t, which, v), v)
 }
 
 // trySpill reports whether the value of v has gone to the SSD, or stays in memory until it can.

@@ -46,6 +46,19 @@ type Table struct {
 	hash        Hasher // If it is nil, keys are hashed by maphash with seed.
 	ssd         SSD    // ssd is nil without an SSD.
 
+	// Every request reads most of these, so they stay out of the cache line of appendMu.
+	observer     atomic.Pointer[func(uint64, []Effect)] // Observe sets it.
+	access       atomic.Pointer[Access]                 // Shard.Restrict sets it. If it is nil, all keys are served.
+	shortTouches atomic.Bool                            // If it is set, a touch is logged as a Retime.
+	lostTouches  atomic.Uint64                          // lostTouches counts the replayed Retimes that found no item.
+	selection    *selection                             // selection is set only during replayCurrent.
+
+	// These change only under appendMu.
+	floor    atomic.Uint64            // floor is the position of the newest flush. Older items are dead.
+	flushDue atomic.Int64             // flushDue is when the delayed flush happens, or 0.
+	flushSet atomic.Uint64            // flushSet is the position of the record that has set flushDue.
+	snapshot atomic.Pointer[snapshot] // snapshot is the snapshot in progress, or nil.
+
 	// Each of these parts owns its fields, and says what guards them.
 	clock   clock
 	evictor evictor
@@ -62,24 +75,14 @@ type Table struct {
 	swept     atomic.Uint32 // swept counts the swept chunks, and so selects the next one.
 	reclaimed atomic.Int64  // reclaimed is when a full Table last found too few dead items.
 
-	observer     atomic.Pointer[func(uint64, []Effect)] // Observe sets it.
-	access       atomic.Pointer[Access]                 // Shard.Restrict sets it. If it is nil, all keys are served.
-	shortTouches atomic.Bool                            // If it is set, a touch is logged as a Retime.
-	lostTouches  atomic.Uint64                          // lostTouches counts the replayed Retimes that found no item.
-	selection    *selection                             // selection is set only during replayCurrent.
-
 	snapshotMu lockcheck.Mutex // snapshotMu is held while a snapshot is taken, before all other locks.
 	applyMu    lockcheck.Mutex // Apply holds it, so that a snapshot begins between two records.
 
-	// appendMu orders the records of the log, and guards the remaining fields. The atomic ones can be read without it.
+	// appendMu orders the records of the log, and guards the remaining fields.
 	appendMu lockcheck.Mutex
-	last     uint64                   // last is the newest position.
-	given    uint64                   // No position from before the last Restart is higher.
-	tracker  func(key []byte)         // Shard.Track sets it.
-	floor    atomic.Uint64            // floor is the position of the newest flush. Older items are dead.
-	flushDue atomic.Int64             // flushDue is when the delayed flush happens, or 0.
-	flushSet atomic.Uint64            // flushSet is the position of the record that has set flushDue.
-	snapshot atomic.Pointer[snapshot] // snapshot is the snapshot in progress, or nil.
+	last     uint64           // last is the newest position.
+	given    uint64           // No position from before the last Restart is higher.
+	tracker  func(key []byte) // Shard.Track sets it.
 }
 
 // New returns an empty Table.

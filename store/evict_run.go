@@ -106,7 +106,7 @@ func (r *evictionRun) free(n int) (freed int, status Status) {
 			idle, most = 0, max(most, freed)
 		case r.protect && idle >= sortingRounds:
 			r.protect, idle = false, 0
-		case r.longest == 0 || exhausted:
+		case (r.longest == 0 || exhausted) && !r.keepsEmptyPages():
 			return freed, NoMemory
 		case !r.even:
 			idle++
@@ -133,13 +133,17 @@ func (r *evictionRun) step(s *stripe) (freed int, status Status) {
 			status = r.examinePage(s, policy)
 		}
 	}
-	// A cache keeps empty pages for longer. They leave room for a restart, whose new hash packs items differently.
-	keepsEmpty := t.evictor.isEvictingCache() && r.spare && !r.protect
-	if !keepsEmpty {
+	if !r.keepsEmptyPages() {
 		s.releaseEmpty(t)
 	}
 	after := s.pages() - len(s.memory.spare)
 	return before - after, status
+}
+
+// keepsEmptyPages reports whether this round leaves the pages without items to a later one. In a cache, they leave
+// room for a restart, whose new hash packs the items differently.
+func (r *evictionRun) keepsEmptyPages() bool {
+	return r.table.evictor.isEvictingCache() && r.spare && !r.protect
 }
 
 // evictHalf is the level up to which a step compacts a page instead of evicting: half full.

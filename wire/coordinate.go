@@ -7,7 +7,7 @@ import (
 
 // Limits of the requests about locks and mailboxes.
 const (
-	// MaxTime bounds a lease and a wait, in milliseconds: 34 years.
+	// MaxTime bounds a lease, a wait and a delay, in milliseconds: 34 years.
 	MaxTime = 1 << 40
 
 	// MaxLocks is how many locks a lockall can name.
@@ -19,6 +19,7 @@ const (
 var coordinations = [...]Op{
 	Commit, Abort, Prepare, ListPrepared, NoWait, Lock, Renew, Unlock, Locks, Fence, Send, Receive, Take, Ack, Lease,
 	Help, Protocol, Role, Identity, Watch, Position, ListKeys, Mailboxes, Purge, Shards, DeletePrefix,
+	After, NoLimit, Release, Claim, Peek, Backlog, Holders,
 }
 
 // parseCoordination parses one of the coordinations (docs/protocol.md#locks, docs/protocol.md#mailboxes). It returns
@@ -54,7 +55,7 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Compare, r.Delta = w.name(), w.number(math.MaxUint64), w.lease()
 	case Unlock, Fence:
 		r.Key, r.Compare = w.name(), w.number(math.MaxUint64)
-	case Locks, Mailboxes:
+	case Locks, Mailboxes, Backlog, Holders:
 		r.Arg = w.id()
 	case Purge:
 		w.parsePurge(r)
@@ -64,13 +65,17 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		p.send(w, r)
 	case Receive:
 		r.Key, r.Exptime = w.name(), w.wait()
-	case Take:
+	case Take, Claim:
 		r.Key, r.Delta, r.Exptime = w.name(), w.lease(), w.wait()
 	case Ack:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
-	case Lease:
+	case Lease, Release:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
 		r.Exptime = int64(w.number(MaxTime))
+	case After:
+		r.Exptime = int64(w.number(MaxTime))
+	case Peek:
+		r.Key, r.Compare = w.name(), w.number(math.MaxUint64)
 	case Shards:
 		if version := w.next(); len(version) > 0 {
 			var ok bool

@@ -3,18 +3,18 @@ package wire
 // Coordination is a request about locks or mailboxes, as a client makes it. Its names
 // and its ID must have passed CheckKey. Times are in ms, from 1 to MaxTime.
 type Coordination struct {
-	Op     Op       // Lock, Renew, Unlock, Fence, Send, Receive, Take, Ack or Lease
-	Names  []string // the lock or the mailbox; up to MaxLocks for Lock
-	Number uint64   // the fence, or the number of the message
-	Token  uint64   // Ack, Lease
-	TTL    int64    // Lock, Renew, Take, Lease: the lease; for Lease, 0 gives the message back
-	Wait   int64    // Lock, Receive, Take; may be 0
+	Op     Op       // Lock, Renew, Unlock, Fence, Send, Receive, Take, Ack, Lease, Claim, Release, Peek, After or NoLimit
+	Names  []string // the lock or the mailbox; up to MaxLocks for Lock, and none for After and NoLimit
+	Number uint64   // the fence, or the number of the message; for Peek, the number to look after
+	Token  uint64   // Ack, Lease, Release
+	TTL    int64    // the lease, or the delay of Release and After; for Lease, 0 gives the message back
+	Wait   int64    // Lock, Receive, Take, Claim; may be 0
 	ID     string   // Lock, Send; may be empty
 	Body   []byte   // Send
 }
 
 // AppendCoordination asks for what c says. The reply is one of those from ReplyLocked
-// to ReplyMessage, ReplyLease or ReplyBusy.
+// to ReplyMessage, ReplyLease, ReplyReleased, ReplyPeeked or ReplyBusy; for After and NoLimit, ReplyOK.
 func (d Dialect) AppendCoordination(dst []byte, c *Coordination) []byte {
 	if dst = append(dst, c.Op.String()...); len(c.Names) > 1 {
 		dst = appendNumber(append(dst, "all"...), uint64(len(c.Names)))
@@ -23,22 +23,22 @@ func (d Dialect) AppendCoordination(dst []byte, c *Coordination) []byte {
 		dst = append(append(dst, ' '), name...)
 	}
 	switch c.Op {
-	case Renew, Unlock, Fence, Ack, Lease:
+	case Renew, Unlock, Fence, Ack, Lease, Release, Peek:
 		dst = appendNumber(dst, c.Number)
 	case Send:
 		dst = appendNumber(dst, uint64(len(c.Body)))
 	}
 	switch c.Op {
-	case Lock, Renew, Take:
+	case Lock, Renew, Take, Claim, After:
 		dst = appendNumber(dst, uint64(c.TTL))
 	case Ack:
 		dst = appendNumber(dst, c.Token)
-	case Lease:
+	case Lease, Release:
 		dst = appendNumber(dst, c.Token)
 		dst = appendNumber(dst, uint64(c.TTL))
 	}
 	switch c.Op {
-	case Lock, Receive, Take:
+	case Lock, Receive, Take, Claim:
 		dst = appendNumber(dst, uint64(c.Wait))
 	}
 	if c.ID != "" {
@@ -54,16 +54,27 @@ func (d Dialect) AppendCoordination(dst []byte, c *Coordination) []byte {
 // AppendLocks asks for a ReplyLock for each lock that is held whose name begins with
 // prefix, and ReplyEnd.
 func (d Dialect) AppendLocks(dst []byte, prefix string) []byte {
-	if prefix == "" {
-		return appendLine(dst, "locks")
-	}
-	return appendLine(dst, "locks ", prefix)
+	return appendListing(dst, Locks, prefix)
+}
+
+// AppendHolders is like AppendLocks, but asks for a ReplyHolder for each lock.
+func (d Dialect) AppendHolders(dst []byte, prefix string) []byte {
+	return appendListing(dst, Holders, prefix)
 }
 
 // AppendMailboxes asks for a ReplyMailbox for each mailbox whose name begins with prefix, and ReplyEnd.
 func (d Dialect) AppendMailboxes(dst []byte, prefix string) []byte {
+	return appendListing(dst, Mailboxes, prefix)
+}
+
+// AppendBacklog is like AppendMailboxes, but asks for a ReplyBacklog for each mailbox.
+func (d Dialect) AppendBacklog(dst []byte, prefix string) []byte {
+	return appendListing(dst, Backlog, prefix)
+}
+
+func appendListing(dst []byte, op Op, prefix string) []byte {
 	if prefix == "" {
-		return appendLine(dst, "mailboxes")
+		return appendLine(dst, op.String())
 	}
-	return appendLine(dst, "mailboxes ", prefix)
+	return appendLine(dst, op.String(), " ", prefix)
 }

@@ -50,10 +50,10 @@ const (
 	ReplyLost                               // that grant, or that loan of a message, is over
 	ReplyLock                               // one that is held: Key; ID is the fence, TTL what is left in ms, Number how many wait
 	ReplyFenced                             //
-	ReplySent                               // ID is the number of the message
+	ReplySent                               // ID is the number of the message, or 0 in a transaction
 	ReplyEmpty                              // there is no message
 	ReplyAcked                              //
-	ReplyMessage                            // Key Data; ID is its number, CAS the token of a take
+	ReplyMessage                            // Key Data; ID is its number, CAS the token of a take; of a claim also Age, and Number its deliveries
 	ReplyMetaHeader                         // HD: Flags, CAS, TTL if they were asked for
 	ReplyMetaValue                          // VA: Data; the same
 	ReplyMetaMiss                           // EN
@@ -82,6 +82,10 @@ const (
 	ReplySlots                              // the slots from ID to ID2 belong to the shard Number
 	ReplyDeletedPrefix                      // Number items were deleted
 	ReplyLease                              // TTL is what is left of the lease of a message, in ms
+	ReplyReleased                           //
+	ReplyPeeked                             // Key Data State Age; ID is the number of the message, Number its deliveries
+	ReplyBacklog                            // as ReplyMailbox; Delayed Age Percent
+	ReplyHolder                             // as ReplyLock; Age; Data is the holder's label, or empty
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -97,6 +101,11 @@ type Reply struct {
 	Number uint64
 	Flags  uint32
 	TTL    int64 // seconds; -1: for ever. Of locks and transactions: ms
+
+	Age     int64  // ms; of a delayed message, the time left
+	State   string // of a message: "ready", "leased" or "delayed"
+	Delayed uint64 // the number of delayed messages
+	Percent uint64 // how full a mailbox is; it can exceed 100
 }
 
 // ParseReply looks at the front of in. If n is not 0, r is the reply in its
@@ -124,7 +133,8 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 		return 0, err
 	case !ended && r.Kind != ReplyDumped:
 		return 0, ErrReply
-	case r.Kind != ReplyValue && r.Kind != ReplyMetaValue && r.Kind != ReplyMessage && r.Kind != ReplyPut:
+	case r.Kind != ReplyValue && r.Kind != ReplyMetaValue && r.Kind != ReplyMessage && r.Kind != ReplyPut &&
+		r.Kind != ReplyPeeked:
 		return end + 1, nil
 	}
 	// Compared this way round, no length can overflow.
@@ -152,7 +162,8 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		r.Number, ok = parseUint(line, math.MaxUint64)
 	case ReplyValue:
 		return r.parseValue(d, limit)
-	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld, ReplyMailbox, ReplyPurged, ReplyLease:
+	case ReplyLocked, ReplyRenewed, ReplyLock, ReplySent, ReplyMessage, ReplyHeld, ReplyMailbox, ReplyPurged, ReplyLease,
+		ReplyPeeked, ReplyBacklog, ReplyHolder:
 		return r.parseCoordination(limit)
 	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
 		return r.parseWatch(limit)

@@ -73,6 +73,17 @@ var replyTable = []struct {
 	{Weensy, "LEASE 5\r\n", Reply{Kind: ReplyLease, TTL: 5}},
 	{Weensy, "MESSAGE box 2 #12\r\n\r\n\r\n", Reply{Kind: ReplyMessage, Key: raw("box"), Data: raw("\r\n"), ID: 12}},
 	{Memcache, "MESSAGE box 0 #12 13\r\n\r\n", Reply{Kind: ReplyMessage, Key: raw("box"), ID: 12, CAS: 13}},
+	{Memcache, "MESSAGE box 1 #12 13 2 40\r\nx\r\n",
+		Reply{Kind: ReplyMessage, Key: raw("box"), Data: raw("x"), ID: 12, CAS: 13, Number: 2, Age: 40}},
+	{Memcache, "SENT\r\n", Reply{Kind: ReplySent}},
+	{Weensy, "RELEASED\r\n", Reply{Kind: ReplyReleased}},
+	{Weensy, "PEEKED box 1 #12 delayed 2 40\r\nx\r\n",
+		Reply{Kind: ReplyPeeked, Key: raw("box"), Data: raw("x"), ID: 12, State: "delayed", Number: 2, Age: 40}},
+	{Memcache, "BACKLOG box 1 2 3 4 5 6 107\r\n",
+		Reply{Kind: ReplyBacklog, Key: raw("box"), ID: 1, ID2: 2, CAS: 3, Number: 4, Delayed: 5, Age: 6, Percent: 107}},
+	{Memcache, "HOLDER a 17 4000 2 9 host/1\r\n",
+		Reply{Kind: ReplyHolder, Key: raw("a"), ID: 17, TTL: 4000, Number: 2, Age: 9, Data: raw("host/1")}},
+	{Weensy, "HOLDER a 17 4000 2 0 -\r\n", Reply{Kind: ReplyHolder, Key: raw("a"), ID: 17, TTL: 4000, Number: 2}},
 	{Memcache, "HD\r\n", Reply{Kind: ReplyMetaHeader}},
 	{Memcache, "HD f7 c12 t30\r\n", Reply{Kind: ReplyMetaHeader, Flags: 7, CAS: 12, TTL: 30}},
 	{Memcache, "VA 5 Of1 f4294967295 c18446744073709551615 t-1 kc X W\r\nhello\r\n",
@@ -107,6 +118,7 @@ func TestReplies(t *testing.T) {
 func sameReply(r, want *Reply) bool {
 	return r.Kind == want.Kind && bytes.Equal(r.Line, want.Line) && bytes.Equal(r.Rest, want.Rest) &&
 		bytes.Equal(r.Key, want.Key) && bytes.Equal(r.Data, want.Data) &&
+		r.Age == want.Age && r.State == want.State && r.Delayed == want.Delayed && r.Percent == want.Percent &&
 		r.ID == want.ID && r.ID2 == want.ID2 && r.CAS == want.CAS && r.Number == want.Number && r.Flags == want.Flags && r.TTL == want.TTL
 }
 
@@ -159,6 +171,11 @@ func TestRepliesRefused(t *testing.T) {
 		{Weensy, "MESSAGE box 1 12\r\n", ErrReply},
 		{Weensy, "MESSAGE box 1025 #12\r\n", ErrReplyLength},
 		{Weensy, "MESSAGE box 1 #12 x\r\n", ErrReply},
+		{Weensy, "MESSAGE box 1 #12 13 2\r\n", ErrReply},
+		{Weensy, "PEEKED box 1 #12 buried 0 0\r\n", ErrReply},
+		{Weensy, "PEEKED box 1025 #12 ready 0 0\r\n", ErrReplyLength},
+		{Weensy, "BACKLOG box 1 2 3 4\r\n", ErrReply},
+		{Weensy, "HOLDER a 17 4000 2 9\r\n", ErrReply},
 		{Memcache, "-1\r\n", ErrReply},
 		{Memcache, "18446744073709551616\r\n", ErrReply},
 		{Memcache, "HTTP/1.1 400 Bad Request\r\n", ErrReply},

@@ -76,6 +76,13 @@ const (
 	BackupVerified           // a client has stored and verified a backup; Delta: the ms since it asked for that, or 0
 	Lease                    // Delta and Compare as for Ack; Exptime: lease in ms, or 0 to give the message back
 	BackupArchived           // Compare: the identity of a database; Delta: its restorable time in Unix ms, or 0
+	After                    // Exptime: delay in ms of the Send that follows; in a transaction
+	NoLimit                  // later sends of the transaction are exempt from the limits of mailboxes
+	Release                  // Delta and Compare as for Ack; Exptime: delay in ms
+	Claim                    // as Take; the reply also has the number of deliveries and the age
+	Peek                     // Compare: the number of the message to look after
+	Backlog                  // Arg: prefix
+	Holders                  // Arg: prefix
 	opCount
 )
 
@@ -93,6 +100,8 @@ var opNames = [opCount]string{
 	Position: "position", ListKeys: "keys", Mailboxes: "mailboxes", Purge: "purge", Advance: "advance",
 	Identity: "identity", Shards: "shards", DeletePrefix: "delete_prefix", WatchLog: "watch log", Lease: "lease",
 	LogStatus: "watch log status", BackupVerified: "backup_verified", BackupArchived: "backup_archived",
+	After: "after", NoLimit: "nolimit", Release: "release", Claim: "claim", Peek: "peek", Backlog: "backlog",
+	Holders: "holders",
 }
 
 // String returns the word of the protocol.

@@ -96,7 +96,7 @@ const (
 	Reason_REASON_NO_DISK Reason = 8
 	// The lock is held, or the mailbox is empty, and the wait has ended.
 	Reason_REASON_BUSY Reason = 9
-	// The lease on the lock or the message has ended.
+	// The lease on the lock or the message has ended, or is from another database.
 	Reason_REASON_LEASE_LOST Reason = 10
 	// The mailbox is full.
 	Reason_REASON_MAILBOX_FULL Reason = 11

@@ -30,6 +30,9 @@ type LockRequest struct {
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// How long to wait for the locks, within the call's deadline. If unset, the call does not wait.
 	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
+	// A label for ListLocks, such as a host name: up to 128 bytes, without spaces or control characters.
+	// It has no effect on who gets the lock. A server older than 0.6.0 does not record it.
+	Holder string `protobuf:"bytes,4,opt,name=holder,proto3" json:"holder,omitempty"`
 	// See PutRequest.
 	RequestId     string `protobuf:"bytes,15,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -87,6 +90,13 @@ func (x *LockRequest) GetWait() *durationpb.Duration {
 	return nil
 }
 
+func (x *LockRequest) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
 func (x *LockRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
@@ -100,8 +110,10 @@ type LockResponse struct {
 	Fence uint64 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The lease lasts at least waited + ttl from the moment at which this attempt was sent. For a
 	// retry, ttl is what is left, and 0 if the grant has ended.
-	Ttl           *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	Waited        *durationpb.Duration `protobuf:"bytes,3,opt,name=waited,proto3" json:"waited,omitempty"`
+	Ttl    *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Waited *durationpb.Duration `protobuf:"bytes,3,opt,name=waited,proto3" json:"waited,omitempty"`
+	// For Renew, Unlock and the operation Fence. Unset by a server older than 0.6.0.
+	Lease         *Lease `protobuf:"bytes,4,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -157,11 +169,20 @@ func (x *LockResponse) GetWaited() *durationpb.Duration {
 	return nil
 }
 
+func (x *LockResponse) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 type RenewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Fence uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	Ttl   *durationpb.Duration   `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// Instead of name and fence.
+	Lease *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	// See PutRequest.
 	RequestId     string `protobuf:"bytes,15,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -215,6 +236,13 @@ func (x *RenewRequest) GetFence() uint64 {
 func (x *RenewRequest) GetTtl() *durationpb.Duration {
 	if x != nil {
 		return x.Ttl
+	}
+	return nil
+}
+
+func (x *RenewRequest) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
 	}
 	return nil
 }
@@ -275,6 +303,8 @@ type UnlockRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Fence uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
+	// Instead of name and fence.
+	Lease *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	// See PutRequest.
 	RequestId     string `protobuf:"bytes,15,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -323,6 +353,13 @@ func (x *UnlockRequest) GetFence() uint64 {
 		return x.Fence
 	}
 	return 0
+}
+
+func (x *UnlockRequest) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
 }
 
 func (x *UnlockRequest) GetRequestId() string {
@@ -489,7 +526,11 @@ type HeldLock struct {
 	Ttl     *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	Waiters uint32               `protobuf:"varint,4,opt,name=waiters,proto3" json:"waiters,omitempty"`
 	// The first 5 of them, in the order in which they will be served.
-	Queue         []*Waiter `protobuf:"bytes,5,rep,name=queue,proto3" json:"queue,omitempty"`
+	Queue []*Waiter `protobuf:"bytes,5,rep,name=queue,proto3" json:"queue,omitempty"`
+	// The label that the holder has given, if any.
+	Holder string `protobuf:"bytes,6,opt,name=holder,proto3" json:"holder,omitempty"`
+	// How long the lock has been held. Unset if that is unknown.
+	Since         *durationpb.Duration `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -555,6 +596,20 @@ func (x *HeldLock) GetWaiters() uint32 {
 func (x *HeldLock) GetQueue() []*Waiter {
 	if x != nil {
 		return x.Queue
+	}
+	return nil
+}
+
+func (x *HeldLock) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *HeldLock) GetSince() *durationpb.Duration {
+	if x != nil {
+		return x.Since
 	}
 	return nil
 }
@@ -643,28 +698,32 @@ var File_weensydb_v1_lock_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_lock_proto_rawDesc = "" +
 	"\n" +
-	"\x16weensydb/v1/lock.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\"\x9e\x01\n" +
+	"\x16weensydb/v1/lock.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17weensydb/v1/lease.proto\"\xb6\x01\n" +
 	"\vLockRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1d\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x16\n" +
+	"\x06holder\x18\x04 \x01(\tR\x06holder\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x0f \x01(\tR\trequestId\"\x84\x01\n" +
+	"request_id\x18\x0f \x01(\tR\trequestId\"\xae\x01\n" +
 	"\fLockResponse\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x121\n" +
-	"\x06waited\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06waited\"\x84\x01\n" +
+	"\x06waited\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12(\n" +
+	"\x05lease\x18\x04 \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"\xae\x01\n" +
 	"\fRenewRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12+\n" +
-	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1d\n" +
+	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12(\n" +
+	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x0f \x01(\tR\trequestId\"<\n" +
 	"\rRenewResponse\x12+\n" +
-	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"X\n" +
+	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"\x82\x01\n" +
 	"\rUnlockRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x1d\n" +
+	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12(\n" +
+	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x0f \x01(\tR\trequestId\"\x10\n" +
 	"\x0eUnlockResponse\"f\n" +
@@ -675,13 +734,15 @@ const file_weensydb_v1_lock_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"h\n" +
 	"\x11ListLocksResponse\x12+\n" +
 	"\x05locks\x18\x01 \x03(\v2\x15.weensydb.v1.HeldLockR\x05locks\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa6\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xef\x01\n" +
 	"\bHeldLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12+\n" +
 	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x18\n" +
 	"\awaiters\x18\x04 \x01(\rR\awaiters\x12)\n" +
-	"\x05queue\x18\x05 \x03(\v2\x13.weensydb.v1.WaiterR\x05queue\"\xb7\x01\n" +
+	"\x05queue\x18\x05 \x03(\v2\x13.weensydb.v1.WaiterR\x05queue\x12\x16\n" +
+	"\x06holder\x18\x06 \x01(\tR\x06holder\x12/\n" +
+	"\x05since\x18\a \x01(\v2\x19.google.protobuf.DurationR\x05since\"\xb7\x01\n" +
 	"\x06Waiter\x121\n" +
 	"\x06waited\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x126\n" +
 	"\twait_left\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bwaitLeft\x12\x14\n" +
@@ -719,32 +780,37 @@ var file_weensydb_v1_lock_proto_goTypes = []any{
 	(*HeldLock)(nil),            // 8: weensydb.v1.HeldLock
 	(*Waiter)(nil),              // 9: weensydb.v1.Waiter
 	(*durationpb.Duration)(nil), // 10: google.protobuf.Duration
+	(*Lease)(nil),               // 11: weensydb.v1.Lease
 }
 var file_weensydb_v1_lock_proto_depIdxs = []int32{
 	10, // 0: weensydb.v1.LockRequest.ttl:type_name -> google.protobuf.Duration
 	10, // 1: weensydb.v1.LockRequest.wait:type_name -> google.protobuf.Duration
 	10, // 2: weensydb.v1.LockResponse.ttl:type_name -> google.protobuf.Duration
 	10, // 3: weensydb.v1.LockResponse.waited:type_name -> google.protobuf.Duration
-	10, // 4: weensydb.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	10, // 5: weensydb.v1.RenewResponse.ttl:type_name -> google.protobuf.Duration
-	8,  // 6: weensydb.v1.ListLocksResponse.locks:type_name -> weensydb.v1.HeldLock
-	10, // 7: weensydb.v1.HeldLock.ttl:type_name -> google.protobuf.Duration
-	9,  // 8: weensydb.v1.HeldLock.queue:type_name -> weensydb.v1.Waiter
-	10, // 9: weensydb.v1.Waiter.waited:type_name -> google.protobuf.Duration
-	10, // 10: weensydb.v1.Waiter.wait_left:type_name -> google.protobuf.Duration
-	0,  // 11: weensydb.v1.LockService.Lock:input_type -> weensydb.v1.LockRequest
-	2,  // 12: weensydb.v1.LockService.Renew:input_type -> weensydb.v1.RenewRequest
-	4,  // 13: weensydb.v1.LockService.Unlock:input_type -> weensydb.v1.UnlockRequest
-	6,  // 14: weensydb.v1.LockService.ListLocks:input_type -> weensydb.v1.ListLocksRequest
-	1,  // 15: weensydb.v1.LockService.Lock:output_type -> weensydb.v1.LockResponse
-	3,  // 16: weensydb.v1.LockService.Renew:output_type -> weensydb.v1.RenewResponse
-	5,  // 17: weensydb.v1.LockService.Unlock:output_type -> weensydb.v1.UnlockResponse
-	7,  // 18: weensydb.v1.LockService.ListLocks:output_type -> weensydb.v1.ListLocksResponse
-	15, // [15:19] is the sub-list for method output_type
-	11, // [11:15] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	11, // 4: weensydb.v1.LockResponse.lease:type_name -> weensydb.v1.Lease
+	10, // 5: weensydb.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	11, // 6: weensydb.v1.RenewRequest.lease:type_name -> weensydb.v1.Lease
+	10, // 7: weensydb.v1.RenewResponse.ttl:type_name -> google.protobuf.Duration
+	11, // 8: weensydb.v1.UnlockRequest.lease:type_name -> weensydb.v1.Lease
+	8,  // 9: weensydb.v1.ListLocksResponse.locks:type_name -> weensydb.v1.HeldLock
+	10, // 10: weensydb.v1.HeldLock.ttl:type_name -> google.protobuf.Duration
+	9,  // 11: weensydb.v1.HeldLock.queue:type_name -> weensydb.v1.Waiter
+	10, // 12: weensydb.v1.HeldLock.since:type_name -> google.protobuf.Duration
+	10, // 13: weensydb.v1.Waiter.waited:type_name -> google.protobuf.Duration
+	10, // 14: weensydb.v1.Waiter.wait_left:type_name -> google.protobuf.Duration
+	0,  // 15: weensydb.v1.LockService.Lock:input_type -> weensydb.v1.LockRequest
+	2,  // 16: weensydb.v1.LockService.Renew:input_type -> weensydb.v1.RenewRequest
+	4,  // 17: weensydb.v1.LockService.Unlock:input_type -> weensydb.v1.UnlockRequest
+	6,  // 18: weensydb.v1.LockService.ListLocks:input_type -> weensydb.v1.ListLocksRequest
+	1,  // 19: weensydb.v1.LockService.Lock:output_type -> weensydb.v1.LockResponse
+	3,  // 20: weensydb.v1.LockService.Renew:output_type -> weensydb.v1.RenewResponse
+	5,  // 21: weensydb.v1.LockService.Unlock:output_type -> weensydb.v1.UnlockResponse
+	7,  // 22: weensydb.v1.LockService.ListLocks:output_type -> weensydb.v1.ListLocksResponse
+	19, // [19:23] is the sub-list for method output_type
+	15, // [15:19] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_lock_proto_init() }
@@ -752,6 +818,7 @@ func file_weensydb_v1_lock_proto_init() {
 	if File_weensydb_v1_lock_proto != nil {
 		return
 	}
+	file_weensydb_v1_lease_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -317,7 +317,19 @@ type TakeResponse struct {
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
 	Body   []byte                 `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
 	// Identifies this delivery.
-	Token         uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	Token uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	// How often the message has been taken, including this time. It is 0 if the server or its leader
+	// is older than 0.6.0. A server older than 0.6.0 sets none of the following fields.
+	Deliveries uint64 `protobuf:"varint,4,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	// The lease lasts at least waited + ttl from the moment at which this attempt was sent. For a
+	// retry, ttl is what is left; if the lease has ended, the retry fails with LEASE_LOST.
+	Ttl    *durationpb.Duration `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Waited *durationpb.Duration `protobuf:"bytes,6,opt,name=waited,proto3" json:"waited,omitempty"`
+	// The time since the message was sent, its delay ended, or it was moved to the back of the queue.
+	// Unset if deliveries is 0.
+	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
+	// For Ack, Extend, Release and ReleaseAfter.
+	Lease         *Lease `protobuf:"bytes,8,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -373,11 +385,48 @@ func (x *TakeResponse) GetToken() uint64 {
 	return 0
 }
 
+func (x *TakeResponse) GetDeliveries() uint64 {
+	if x != nil {
+		return x.Deliveries
+	}
+	return 0
+}
+
+func (x *TakeResponse) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *TakeResponse) GetWaited() *durationpb.Duration {
+	if x != nil {
+		return x.Waited
+	}
+	return nil
+}
+
+func (x *TakeResponse) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+func (x *TakeResponse) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 type AckRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
 	Number  uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	// Instead of mailbox, number and token.
+	Lease *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	// See PutRequest.
 	RequestId     string `protobuf:"bytes,15,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -433,6 +482,13 @@ func (x *AckRequest) GetToken() uint64 {
 		return x.Token
 	}
 	return 0
+}
+
+func (x *AckRequest) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
 }
 
 func (x *AckRequest) GetRequestId() string {
@@ -594,11 +650,17 @@ func (x *ListMailboxesResponse) GetNextPageToken() string {
 type Mailbox struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Including the leased ones.
-	Messages      uint32 `protobuf:"varint,2,opt,name=messages,proto3" json:"messages,omitempty"`
-	Leased        uint32 `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
-	Bytes         uint64 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Waiters       uint32 `protobuf:"varint,5,opt,name=waiters,proto3" json:"waiters,omitempty"`
+	// Including the leased and the delayed ones.
+	Messages uint32 `protobuf:"varint,2,opt,name=messages,proto3" json:"messages,omitempty"`
+	Leased   uint32 `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
+	Bytes    uint64 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Waiters  uint32 `protobuf:"varint,5,opt,name=waiters,proto3" json:"waiters,omitempty"`
+	// How many of the messages are delayed.
+	Delayed uint32 `protobuf:"varint,6,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	// For how long the next message has been ready.
+	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
+	// How full the mailbox is, as a percentage of the nearest of its limits. It may exceed 100.
+	FullPercent   uint32 `protobuf:"varint,8,opt,name=full_percent,json=fullPercent,proto3" json:"full_percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -668,12 +730,35 @@ func (x *Mailbox) GetWaiters() uint32 {
 	return 0
 }
 
+func (x *Mailbox) GetDelayed() uint32 {
+	if x != nil {
+		return x.Delayed
+	}
+	return 0
+}
+
+func (x *Mailbox) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+func (x *Mailbox) GetFullPercent() uint32 {
+	if x != nil {
+		return x.FullPercent
+	}
+	return 0
+}
+
 type ExtendRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Mailbox       string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
-	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
-	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	Ttl           *durationpb.Duration   `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
+	Number  uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	Ttl     *durationpb.Duration   `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// Instead of mailbox, number and token.
+	Lease         *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -736,6 +821,13 @@ func (x *ExtendRequest) GetTtl() *durationpb.Duration {
 	return nil
 }
 
+func (x *ExtendRequest) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 type ExtendResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What is left of the lease. Count it from when the call was sent.
@@ -782,10 +874,12 @@ func (x *ExtendResponse) GetTtl() *durationpb.Duration {
 }
 
 type ReleaseRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Mailbox       string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
-	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
-	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
+	Number  uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	// Instead of mailbox, number and token.
+	Lease         *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -841,6 +935,13 @@ func (x *ReleaseRequest) GetToken() uint64 {
 	return 0
 }
 
+func (x *ReleaseRequest) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 type ReleaseResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -881,7 +982,7 @@ var File_weensydb_v1_mailbox_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\n" +
-	"\x19weensydb/v1/mailbox.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\"Z\n" +
+	"\x19weensydb/v1/mailbox.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17weensydb/v1/lease.proto\"Z\n" +
 	"\vSendRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x1d\n" +
@@ -902,16 +1003,24 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x0f \x01(\tR\trequestId\"P\n" +
+	"request_id\x18\x0f \x01(\tR\trequestId\"\xa7\x02\n" +
 	"\fTakeResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\x04R\x05token\"s\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1e\n" +
+	"\n" +
+	"deliveries\x18\x04 \x01(\x04R\n" +
+	"deliveries\x12+\n" +
+	"\x03ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x121\n" +
+	"\x06waited\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12+\n" +
+	"\x03age\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03age\x12(\n" +
+	"\x05lease\x18\b \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"\x9d\x01\n" +
 	"\n" +
 	"AckRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1d\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12(\n" +
+	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x0f \x01(\tR\trequestId\"\r\n" +
 	"\vAckResponse\"j\n" +
@@ -922,24 +1031,29 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"s\n" +
 	"\x15ListMailboxesResponse\x122\n" +
 	"\tmailboxes\x18\x01 \x03(\v2\x14.weensydb.v1.MailboxR\tmailboxes\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x81\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xeb\x01\n" +
 	"\aMailbox\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\rR\bmessages\x12\x16\n" +
 	"\x06leased\x18\x03 \x01(\rR\x06leased\x12\x14\n" +
 	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12\x18\n" +
-	"\awaiters\x18\x05 \x01(\rR\awaiters\"\x84\x01\n" +
+	"\awaiters\x18\x05 \x01(\rR\awaiters\x12\x18\n" +
+	"\adelayed\x18\x06 \x01(\rR\adelayed\x12+\n" +
+	"\x03age\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03age\x12!\n" +
+	"\ffull_percent\x18\b \x01(\rR\vfullPercent\"\xae\x01\n" +
 	"\rExtendRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12+\n" +
-	"\x03ttl\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"=\n" +
+	"\x03ttl\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12(\n" +
+	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"=\n" +
 	"\x0eExtendResponse\x12+\n" +
-	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"X\n" +
+	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"\x82\x01\n" +
 	"\x0eReleaseRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\x04R\x05token\"\x11\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12(\n" +
+	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"\x11\n" +
 	"\x0fReleaseResponse2\xe2\x02\n" +
 	"\x0eMailboxService\x12;\n" +
 	"\x04Send\x12\x18.weensydb.v1.SendRequest\x1a\x19.weensydb.v1.SendResponse\x12D\n" +
@@ -981,33 +1095,42 @@ var file_weensydb_v1_mailbox_proto_goTypes = []any{
 	(*ReleaseRequest)(nil),        // 13: weensydb.v1.ReleaseRequest
 	(*ReleaseResponse)(nil),       // 14: weensydb.v1.ReleaseResponse
 	(*durationpb.Duration)(nil),   // 15: google.protobuf.Duration
+	(*Lease)(nil),                 // 16: weensydb.v1.Lease
 }
 var file_weensydb_v1_mailbox_proto_depIdxs = []int32{
 	15, // 0: weensydb.v1.ReceiveRequest.wait:type_name -> google.protobuf.Duration
 	15, // 1: weensydb.v1.TakeRequest.ttl:type_name -> google.protobuf.Duration
 	15, // 2: weensydb.v1.TakeRequest.wait:type_name -> google.protobuf.Duration
-	10, // 3: weensydb.v1.ListMailboxesResponse.mailboxes:type_name -> weensydb.v1.Mailbox
-	15, // 4: weensydb.v1.ExtendRequest.ttl:type_name -> google.protobuf.Duration
-	15, // 5: weensydb.v1.ExtendResponse.ttl:type_name -> google.protobuf.Duration
-	0,  // 6: weensydb.v1.MailboxService.Send:input_type -> weensydb.v1.SendRequest
-	2,  // 7: weensydb.v1.MailboxService.Receive:input_type -> weensydb.v1.ReceiveRequest
-	4,  // 8: weensydb.v1.MailboxService.Take:input_type -> weensydb.v1.TakeRequest
-	6,  // 9: weensydb.v1.MailboxService.Ack:input_type -> weensydb.v1.AckRequest
-	8,  // 10: weensydb.v1.MailboxService.ListMailboxes:input_type -> weensydb.v1.ListMailboxesRequest
-	11, // 11: weensydb.v1.MessageService.Extend:input_type -> weensydb.v1.ExtendRequest
-	13, // 12: weensydb.v1.MessageService.Release:input_type -> weensydb.v1.ReleaseRequest
-	1,  // 13: weensydb.v1.MailboxService.Send:output_type -> weensydb.v1.SendResponse
-	3,  // 14: weensydb.v1.MailboxService.Receive:output_type -> weensydb.v1.ReceiveResponse
-	5,  // 15: weensydb.v1.MailboxService.Take:output_type -> weensydb.v1.TakeResponse
-	7,  // 16: weensydb.v1.MailboxService.Ack:output_type -> weensydb.v1.AckResponse
-	9,  // 17: weensydb.v1.MailboxService.ListMailboxes:output_type -> weensydb.v1.ListMailboxesResponse
-	12, // 18: weensydb.v1.MessageService.Extend:output_type -> weensydb.v1.ExtendResponse
-	14, // 19: weensydb.v1.MessageService.Release:output_type -> weensydb.v1.ReleaseResponse
-	13, // [13:20] is the sub-list for method output_type
-	6,  // [6:13] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	15, // 3: weensydb.v1.TakeResponse.ttl:type_name -> google.protobuf.Duration
+	15, // 4: weensydb.v1.TakeResponse.waited:type_name -> google.protobuf.Duration
+	15, // 5: weensydb.v1.TakeResponse.age:type_name -> google.protobuf.Duration
+	16, // 6: weensydb.v1.TakeResponse.lease:type_name -> weensydb.v1.Lease
+	16, // 7: weensydb.v1.AckRequest.lease:type_name -> weensydb.v1.Lease
+	10, // 8: weensydb.v1.ListMailboxesResponse.mailboxes:type_name -> weensydb.v1.Mailbox
+	15, // 9: weensydb.v1.Mailbox.age:type_name -> google.protobuf.Duration
+	15, // 10: weensydb.v1.ExtendRequest.ttl:type_name -> google.protobuf.Duration
+	16, // 11: weensydb.v1.ExtendRequest.lease:type_name -> weensydb.v1.Lease
+	15, // 12: weensydb.v1.ExtendResponse.ttl:type_name -> google.protobuf.Duration
+	16, // 13: weensydb.v1.ReleaseRequest.lease:type_name -> weensydb.v1.Lease
+	0,  // 14: weensydb.v1.MailboxService.Send:input_type -> weensydb.v1.SendRequest
+	2,  // 15: weensydb.v1.MailboxService.Receive:input_type -> weensydb.v1.ReceiveRequest
+	4,  // 16: weensydb.v1.MailboxService.Take:input_type -> weensydb.v1.TakeRequest
+	6,  // 17: weensydb.v1.MailboxService.Ack:input_type -> weensydb.v1.AckRequest
+	8,  // 18: weensydb.v1.MailboxService.ListMailboxes:input_type -> weensydb.v1.ListMailboxesRequest
+	11, // 19: weensydb.v1.MessageService.Extend:input_type -> weensydb.v1.ExtendRequest
+	13, // 20: weensydb.v1.MessageService.Release:input_type -> weensydb.v1.ReleaseRequest
+	1,  // 21: weensydb.v1.MailboxService.Send:output_type -> weensydb.v1.SendResponse
+	3,  // 22: weensydb.v1.MailboxService.Receive:output_type -> weensydb.v1.ReceiveResponse
+	5,  // 23: weensydb.v1.MailboxService.Take:output_type -> weensydb.v1.TakeResponse
+	7,  // 24: weensydb.v1.MailboxService.Ack:output_type -> weensydb.v1.AckResponse
+	9,  // 25: weensydb.v1.MailboxService.ListMailboxes:output_type -> weensydb.v1.ListMailboxesResponse
+	12, // 26: weensydb.v1.MessageService.Extend:output_type -> weensydb.v1.ExtendResponse
+	14, // 27: weensydb.v1.MessageService.Release:output_type -> weensydb.v1.ReleaseResponse
+	21, // [21:28] is the sub-list for method output_type
+	14, // [14:21] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_mailbox_proto_init() }
@@ -1015,6 +1138,7 @@ func file_weensydb_v1_mailbox_proto_init() {
 	if File_weensydb_v1_mailbox_proto != nil {
 		return
 	}
+	file_weensydb_v1_lease_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -9,6 +9,7 @@ package api
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -36,6 +37,7 @@ type Operation struct {
 	//	*Operation_Fence
 	//	*Operation_Ack
 	//	*Operation_Exchange
+	//	*Operation_Send
 	Kind          isOperation_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -159,6 +161,15 @@ func (x *Operation) GetExchange() *Exchange {
 	return nil
 }
 
+func (x *Operation) GetSend() *Send {
+	if x != nil {
+		if x, ok := x.Kind.(*Operation_Send); ok {
+			return x.Send
+		}
+	}
+	return nil
+}
+
 type isOperation_Kind interface {
 	isOperation_Kind()
 }
@@ -199,6 +210,10 @@ type Operation_Exchange struct {
 	Exchange *Exchange `protobuf:"bytes,9,opt,name=exchange,proto3,oneof"`
 }
 
+type Operation_Send struct {
+	Send *Send `protobuf:"bytes,10,opt,name=send,proto3,oneof"`
+}
+
 func (*Operation_Get) isOperation_Kind() {}
 
 func (*Operation_Put) isOperation_Kind() {}
@@ -216,6 +231,8 @@ func (*Operation_Fence) isOperation_Kind() {}
 func (*Operation_Ack) isOperation_Kind() {}
 
 func (*Operation_Exchange) isOperation_Kind() {}
+
+func (*Operation_Send) isOperation_Kind() {}
 
 // Check fails unless an item is unchanged.
 type Check struct {
@@ -273,9 +290,11 @@ func (x *Check) GetCas() uint64 {
 
 // Fence fails unless a lock is still held under a fencing token.
 type Fence struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Fence uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
+	// Instead of name and fence.
+	Lease         *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -322,6 +341,13 @@ func (x *Fence) GetFence() uint64 {
 		return x.Fence
 	}
 	return 0
+}
+
+func (x *Fence) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
 }
 
 // Exchange swaps the values and flags of two items.
@@ -377,6 +403,69 @@ func (x *Exchange) GetOtherKey() []byte {
 	return nil
 }
 
+// Send appends a message to a mailbox when the transaction commits. Prepare refuses it. It needs
+// cluster format 8, and a server older than 0.6.0 refuses it as an operation of an unknown kind.
+type Send struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
+	Body    []byte                 `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
+	// If set, the message joins the back of the queue after this time.
+	Delay         *durationpb.Duration `protobuf:"bytes,3,opt,name=delay,proto3" json:"delay,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Send) Reset() {
+	*x = Send{}
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Send) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Send) ProtoMessage() {}
+
+func (x *Send) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Send.ProtoReflect.Descriptor instead.
+func (*Send) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Send) GetMailbox() string {
+	if x != nil {
+		return x.Mailbox
+	}
+	return ""
+}
+
+func (x *Send) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Send) GetDelay() *durationpb.Duration {
+	if x != nil {
+		return x.Delay
+	}
+	return nil
+}
+
 // Result belongs to the Operation with the same index. It is empty for the other kinds.
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -392,7 +481,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[4]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -404,7 +493,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[4]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -417,7 +506,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{4}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Result) GetKind() isResult_Kind {
@@ -487,7 +576,7 @@ type ExecuteRequest struct {
 
 func (x *ExecuteRequest) Reset() {
 	*x = ExecuteRequest{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[5]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -499,7 +588,7 @@ func (x *ExecuteRequest) String() string {
 func (*ExecuteRequest) ProtoMessage() {}
 
 func (x *ExecuteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[5]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -512,7 +601,7 @@ func (x *ExecuteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecuteRequest.ProtoReflect.Descriptor instead.
 func (*ExecuteRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{5}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ExecuteRequest) GetOperations() []*Operation {
@@ -540,7 +629,7 @@ type ExecuteResponse struct {
 
 func (x *ExecuteResponse) Reset() {
 	*x = ExecuteResponse{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[6]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +641,7 @@ func (x *ExecuteResponse) String() string {
 func (*ExecuteResponse) ProtoMessage() {}
 
 func (x *ExecuteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[6]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +654,7 @@ func (x *ExecuteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecuteResponse.ProtoReflect.Descriptor instead.
 func (*ExecuteResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{6}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ExecuteResponse) GetResults() []*Result {
@@ -592,7 +681,7 @@ type PrepareRequest struct {
 
 func (x *PrepareRequest) Reset() {
 	*x = PrepareRequest{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[7]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -604,7 +693,7 @@ func (x *PrepareRequest) String() string {
 func (*PrepareRequest) ProtoMessage() {}
 
 func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[7]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -617,7 +706,7 @@ func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{7}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PrepareRequest) GetName() string {
@@ -646,7 +735,7 @@ type PrepareResponse struct {
 
 func (x *PrepareResponse) Reset() {
 	*x = PrepareResponse{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[8]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -658,7 +747,7 @@ func (x *PrepareResponse) String() string {
 func (*PrepareResponse) ProtoMessage() {}
 
 func (x *PrepareResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[8]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -671,7 +760,7 @@ func (x *PrepareResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareResponse.ProtoReflect.Descriptor instead.
 func (*PrepareResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{8}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PrepareResponse) GetResults() []*Result {
@@ -697,7 +786,7 @@ type CommitRequest struct {
 
 func (x *CommitRequest) Reset() {
 	*x = CommitRequest{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[9]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -709,7 +798,7 @@ func (x *CommitRequest) String() string {
 func (*CommitRequest) ProtoMessage() {}
 
 func (x *CommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[9]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -722,7 +811,7 @@ func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
 func (*CommitRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{9}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CommitRequest) GetName() string {
@@ -741,7 +830,7 @@ type CommitResponse struct {
 
 func (x *CommitResponse) Reset() {
 	*x = CommitResponse{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[10]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +842,7 @@ func (x *CommitResponse) String() string {
 func (*CommitResponse) ProtoMessage() {}
 
 func (x *CommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[10]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +855,7 @@ func (x *CommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitResponse.ProtoReflect.Descriptor instead.
 func (*CommitResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{10}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CommitResponse) GetPosition() uint64 {
@@ -785,7 +874,7 @@ type AbortRequest struct {
 
 func (x *AbortRequest) Reset() {
 	*x = AbortRequest{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[11]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +886,7 @@ func (x *AbortRequest) String() string {
 func (*AbortRequest) ProtoMessage() {}
 
 func (x *AbortRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[11]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +899,7 @@ func (x *AbortRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRequest.ProtoReflect.Descriptor instead.
 func (*AbortRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{11}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AbortRequest) GetName() string {
@@ -828,7 +917,7 @@ type AbortResponse struct {
 
 func (x *AbortResponse) Reset() {
 	*x = AbortResponse{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[12]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +929,7 @@ func (x *AbortResponse) String() string {
 func (*AbortResponse) ProtoMessage() {}
 
 func (x *AbortResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[12]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +942,7 @@ func (x *AbortResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortResponse.ProtoReflect.Descriptor instead.
 func (*AbortResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{12}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{13}
 }
 
 type ListPreparedRequest struct {
@@ -864,7 +953,7 @@ type ListPreparedRequest struct {
 
 func (x *ListPreparedRequest) Reset() {
 	*x = ListPreparedRequest{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[13]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -876,7 +965,7 @@ func (x *ListPreparedRequest) String() string {
 func (*ListPreparedRequest) ProtoMessage() {}
 
 func (x *ListPreparedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[13]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -889,7 +978,7 @@ func (x *ListPreparedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPreparedRequest.ProtoReflect.Descriptor instead.
 func (*ListPreparedRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{13}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{14}
 }
 
 type ListPreparedResponse struct {
@@ -901,7 +990,7 @@ type ListPreparedResponse struct {
 
 func (x *ListPreparedResponse) Reset() {
 	*x = ListPreparedResponse{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[14]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1002,7 @@ func (x *ListPreparedResponse) String() string {
 func (*ListPreparedResponse) ProtoMessage() {}
 
 func (x *ListPreparedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[14]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1015,7 @@ func (x *ListPreparedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPreparedResponse.ProtoReflect.Descriptor instead.
 func (*ListPreparedResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{14}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListPreparedResponse) GetTransactions() []*PreparedTransaction {
@@ -949,7 +1038,7 @@ type PreparedTransaction struct {
 
 func (x *PreparedTransaction) Reset() {
 	*x = PreparedTransaction{}
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[15]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1050,7 @@ func (x *PreparedTransaction) String() string {
 func (*PreparedTransaction) ProtoMessage() {}
 
 func (x *PreparedTransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_transaction_proto_msgTypes[15]
+	mi := &file_weensydb_v1_transaction_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1063,7 @@ func (x *PreparedTransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreparedTransaction.ProtoReflect.Descriptor instead.
 func (*PreparedTransaction) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{15}
+	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PreparedTransaction) GetName() string {
@@ -1009,7 +1098,7 @@ var File_weensydb_v1_transaction_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_transaction_proto_rawDesc = "" +
 	"\n" +
-	"\x1dweensydb/v1/transaction.proto\x12\vweensydb.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14weensydb/v1/kv.proto\x1a\x19weensydb/v1/mailbox.proto\"\xcf\x03\n" +
+	"\x1dweensydb/v1/transaction.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14weensydb/v1/kv.proto\x1a\x17weensydb/v1/lease.proto\x1a\x19weensydb/v1/mailbox.proto\"\xf8\x03\n" +
 	"\tOperation\x12+\n" +
 	"\x03get\x18\x01 \x01(\v2\x17.weensydb.v1.GetRequestH\x00R\x03get\x12+\n" +
 	"\x03put\x18\x02 \x01(\v2\x17.weensydb.v1.PutRequestH\x00R\x03put\x124\n" +
@@ -1019,17 +1108,24 @@ const file_weensydb_v1_transaction_proto_rawDesc = "" +
 	"\x05check\x18\x06 \x01(\v2\x12.weensydb.v1.CheckH\x00R\x05check\x12*\n" +
 	"\x05fence\x18\a \x01(\v2\x12.weensydb.v1.FenceH\x00R\x05fence\x12+\n" +
 	"\x03ack\x18\b \x01(\v2\x17.weensydb.v1.AckRequestH\x00R\x03ack\x123\n" +
-	"\bexchange\x18\t \x01(\v2\x15.weensydb.v1.ExchangeH\x00R\bexchangeB\x06\n" +
+	"\bexchange\x18\t \x01(\v2\x15.weensydb.v1.ExchangeH\x00R\bexchange\x12'\n" +
+	"\x04send\x18\n" +
+	" \x01(\v2\x11.weensydb.v1.SendH\x00R\x04sendB\x06\n" +
 	"\x04kind\"+\n" +
 	"\x05Check\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x10\n" +
-	"\x03cas\x18\x02 \x01(\x04R\x03cas\"1\n" +
+	"\x03cas\x18\x02 \x01(\x04R\x03cas\"[\n" +
 	"\x05Fence\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05fence\x18\x02 \x01(\x04R\x05fence\"9\n" +
+	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12(\n" +
+	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"9\n" +
 	"\bExchange\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
-	"\tother_key\x18\x02 \x01(\fR\botherKey\"\xac\x01\n" +
+	"\tother_key\x18\x02 \x01(\fR\botherKey\"e\n" +
+	"\x04Send\x12\x18\n" +
+	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x12\n" +
+	"\x04body\x18\x02 \x01(\fR\x04body\x12/\n" +
+	"\x05delay\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05delay\"\xac\x01\n" +
 	"\x06Result\x12,\n" +
 	"\x03get\x18\x01 \x01(\v2\x18.weensydb.v1.GetResponseH\x00R\x03get\x12,\n" +
 	"\x03put\x18\x02 \x01(\v2\x18.weensydb.v1.PutResponseH\x00R\x03put\x12>\n" +
@@ -1086,69 +1182,75 @@ func file_weensydb_v1_transaction_proto_rawDescGZIP() []byte {
 	return file_weensydb_v1_transaction_proto_rawDescData
 }
 
-var file_weensydb_v1_transaction_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_weensydb_v1_transaction_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_weensydb_v1_transaction_proto_goTypes = []any{
 	(*Operation)(nil),             // 0: weensydb.v1.Operation
 	(*Check)(nil),                 // 1: weensydb.v1.Check
 	(*Fence)(nil),                 // 2: weensydb.v1.Fence
 	(*Exchange)(nil),              // 3: weensydb.v1.Exchange
-	(*Result)(nil),                // 4: weensydb.v1.Result
-	(*ExecuteRequest)(nil),        // 5: weensydb.v1.ExecuteRequest
-	(*ExecuteResponse)(nil),       // 6: weensydb.v1.ExecuteResponse
-	(*PrepareRequest)(nil),        // 7: weensydb.v1.PrepareRequest
-	(*PrepareResponse)(nil),       // 8: weensydb.v1.PrepareResponse
-	(*CommitRequest)(nil),         // 9: weensydb.v1.CommitRequest
-	(*CommitResponse)(nil),        // 10: weensydb.v1.CommitResponse
-	(*AbortRequest)(nil),          // 11: weensydb.v1.AbortRequest
-	(*AbortResponse)(nil),         // 12: weensydb.v1.AbortResponse
-	(*ListPreparedRequest)(nil),   // 13: weensydb.v1.ListPreparedRequest
-	(*ListPreparedResponse)(nil),  // 14: weensydb.v1.ListPreparedResponse
-	(*PreparedTransaction)(nil),   // 15: weensydb.v1.PreparedTransaction
-	(*GetRequest)(nil),            // 16: weensydb.v1.GetRequest
-	(*PutRequest)(nil),            // 17: weensydb.v1.PutRequest
-	(*DeleteRequest)(nil),         // 18: weensydb.v1.DeleteRequest
-	(*IncrementRequest)(nil),      // 19: weensydb.v1.IncrementRequest
-	(*TouchRequest)(nil),          // 20: weensydb.v1.TouchRequest
-	(*AckRequest)(nil),            // 21: weensydb.v1.AckRequest
-	(*GetResponse)(nil),           // 22: weensydb.v1.GetResponse
-	(*PutResponse)(nil),           // 23: weensydb.v1.PutResponse
-	(*IncrementResponse)(nil),     // 24: weensydb.v1.IncrementResponse
-	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*Send)(nil),                  // 4: weensydb.v1.Send
+	(*Result)(nil),                // 5: weensydb.v1.Result
+	(*ExecuteRequest)(nil),        // 6: weensydb.v1.ExecuteRequest
+	(*ExecuteResponse)(nil),       // 7: weensydb.v1.ExecuteResponse
+	(*PrepareRequest)(nil),        // 8: weensydb.v1.PrepareRequest
+	(*PrepareResponse)(nil),       // 9: weensydb.v1.PrepareResponse
+	(*CommitRequest)(nil),         // 10: weensydb.v1.CommitRequest
+	(*CommitResponse)(nil),        // 11: weensydb.v1.CommitResponse
+	(*AbortRequest)(nil),          // 12: weensydb.v1.AbortRequest
+	(*AbortResponse)(nil),         // 13: weensydb.v1.AbortResponse
+	(*ListPreparedRequest)(nil),   // 14: weensydb.v1.ListPreparedRequest
+	(*ListPreparedResponse)(nil),  // 15: weensydb.v1.ListPreparedResponse
+	(*PreparedTransaction)(nil),   // 16: weensydb.v1.PreparedTransaction
+	(*GetRequest)(nil),            // 17: weensydb.v1.GetRequest
+	(*PutRequest)(nil),            // 18: weensydb.v1.PutRequest
+	(*DeleteRequest)(nil),         // 19: weensydb.v1.DeleteRequest
+	(*IncrementRequest)(nil),      // 20: weensydb.v1.IncrementRequest
+	(*TouchRequest)(nil),          // 21: weensydb.v1.TouchRequest
+	(*AckRequest)(nil),            // 22: weensydb.v1.AckRequest
+	(*Lease)(nil),                 // 23: weensydb.v1.Lease
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
+	(*GetResponse)(nil),           // 25: weensydb.v1.GetResponse
+	(*PutResponse)(nil),           // 26: weensydb.v1.PutResponse
+	(*IncrementResponse)(nil),     // 27: weensydb.v1.IncrementResponse
+	(*timestamppb.Timestamp)(nil), // 28: google.protobuf.Timestamp
 }
 var file_weensydb_v1_transaction_proto_depIdxs = []int32{
-	16, // 0: weensydb.v1.Operation.get:type_name -> weensydb.v1.GetRequest
-	17, // 1: weensydb.v1.Operation.put:type_name -> weensydb.v1.PutRequest
-	18, // 2: weensydb.v1.Operation.delete:type_name -> weensydb.v1.DeleteRequest
-	19, // 3: weensydb.v1.Operation.increment:type_name -> weensydb.v1.IncrementRequest
-	20, // 4: weensydb.v1.Operation.touch:type_name -> weensydb.v1.TouchRequest
+	17, // 0: weensydb.v1.Operation.get:type_name -> weensydb.v1.GetRequest
+	18, // 1: weensydb.v1.Operation.put:type_name -> weensydb.v1.PutRequest
+	19, // 2: weensydb.v1.Operation.delete:type_name -> weensydb.v1.DeleteRequest
+	20, // 3: weensydb.v1.Operation.increment:type_name -> weensydb.v1.IncrementRequest
+	21, // 4: weensydb.v1.Operation.touch:type_name -> weensydb.v1.TouchRequest
 	1,  // 5: weensydb.v1.Operation.check:type_name -> weensydb.v1.Check
 	2,  // 6: weensydb.v1.Operation.fence:type_name -> weensydb.v1.Fence
-	21, // 7: weensydb.v1.Operation.ack:type_name -> weensydb.v1.AckRequest
+	22, // 7: weensydb.v1.Operation.ack:type_name -> weensydb.v1.AckRequest
 	3,  // 8: weensydb.v1.Operation.exchange:type_name -> weensydb.v1.Exchange
-	22, // 9: weensydb.v1.Result.get:type_name -> weensydb.v1.GetResponse
-	23, // 10: weensydb.v1.Result.put:type_name -> weensydb.v1.PutResponse
-	24, // 11: weensydb.v1.Result.increment:type_name -> weensydb.v1.IncrementResponse
-	0,  // 12: weensydb.v1.ExecuteRequest.operations:type_name -> weensydb.v1.Operation
-	4,  // 13: weensydb.v1.ExecuteResponse.results:type_name -> weensydb.v1.Result
-	0,  // 14: weensydb.v1.PrepareRequest.operations:type_name -> weensydb.v1.Operation
-	4,  // 15: weensydb.v1.PrepareResponse.results:type_name -> weensydb.v1.Result
-	15, // 16: weensydb.v1.ListPreparedResponse.transactions:type_name -> weensydb.v1.PreparedTransaction
-	25, // 17: weensydb.v1.PreparedTransaction.prepare_time:type_name -> google.protobuf.Timestamp
-	5,  // 18: weensydb.v1.TransactionService.Execute:input_type -> weensydb.v1.ExecuteRequest
-	7,  // 19: weensydb.v1.TransactionService.Prepare:input_type -> weensydb.v1.PrepareRequest
-	9,  // 20: weensydb.v1.TransactionService.Commit:input_type -> weensydb.v1.CommitRequest
-	11, // 21: weensydb.v1.TransactionService.Abort:input_type -> weensydb.v1.AbortRequest
-	13, // 22: weensydb.v1.TransactionService.ListPrepared:input_type -> weensydb.v1.ListPreparedRequest
-	6,  // 23: weensydb.v1.TransactionService.Execute:output_type -> weensydb.v1.ExecuteResponse
-	8,  // 24: weensydb.v1.TransactionService.Prepare:output_type -> weensydb.v1.PrepareResponse
-	10, // 25: weensydb.v1.TransactionService.Commit:output_type -> weensydb.v1.CommitResponse
-	12, // 26: weensydb.v1.TransactionService.Abort:output_type -> weensydb.v1.AbortResponse
-	14, // 27: weensydb.v1.TransactionService.ListPrepared:output_type -> weensydb.v1.ListPreparedResponse
-	23, // [23:28] is the sub-list for method output_type
-	18, // [18:23] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	4,  // 9: weensydb.v1.Operation.send:type_name -> weensydb.v1.Send
+	23, // 10: weensydb.v1.Fence.lease:type_name -> weensydb.v1.Lease
+	24, // 11: weensydb.v1.Send.delay:type_name -> google.protobuf.Duration
+	25, // 12: weensydb.v1.Result.get:type_name -> weensydb.v1.GetResponse
+	26, // 13: weensydb.v1.Result.put:type_name -> weensydb.v1.PutResponse
+	27, // 14: weensydb.v1.Result.increment:type_name -> weensydb.v1.IncrementResponse
+	0,  // 15: weensydb.v1.ExecuteRequest.operations:type_name -> weensydb.v1.Operation
+	5,  // 16: weensydb.v1.ExecuteResponse.results:type_name -> weensydb.v1.Result
+	0,  // 17: weensydb.v1.PrepareRequest.operations:type_name -> weensydb.v1.Operation
+	5,  // 18: weensydb.v1.PrepareResponse.results:type_name -> weensydb.v1.Result
+	16, // 19: weensydb.v1.ListPreparedResponse.transactions:type_name -> weensydb.v1.PreparedTransaction
+	28, // 20: weensydb.v1.PreparedTransaction.prepare_time:type_name -> google.protobuf.Timestamp
+	6,  // 21: weensydb.v1.TransactionService.Execute:input_type -> weensydb.v1.ExecuteRequest
+	8,  // 22: weensydb.v1.TransactionService.Prepare:input_type -> weensydb.v1.PrepareRequest
+	10, // 23: weensydb.v1.TransactionService.Commit:input_type -> weensydb.v1.CommitRequest
+	12, // 24: weensydb.v1.TransactionService.Abort:input_type -> weensydb.v1.AbortRequest
+	14, // 25: weensydb.v1.TransactionService.ListPrepared:input_type -> weensydb.v1.ListPreparedRequest
+	7,  // 26: weensydb.v1.TransactionService.Execute:output_type -> weensydb.v1.ExecuteResponse
+	9,  // 27: weensydb.v1.TransactionService.Prepare:output_type -> weensydb.v1.PrepareResponse
+	11, // 28: weensydb.v1.TransactionService.Commit:output_type -> weensydb.v1.CommitResponse
+	13, // 29: weensydb.v1.TransactionService.Abort:output_type -> weensydb.v1.AbortResponse
+	15, // 30: weensydb.v1.TransactionService.ListPrepared:output_type -> weensydb.v1.ListPreparedResponse
+	26, // [26:31] is the sub-list for method output_type
+	21, // [21:26] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_transaction_proto_init() }
@@ -1157,6 +1259,7 @@ func file_weensydb_v1_transaction_proto_init() {
 		return
 	}
 	file_weensydb_v1_kv_proto_init()
+	file_weensydb_v1_lease_proto_init()
 	file_weensydb_v1_mailbox_proto_init()
 	file_weensydb_v1_transaction_proto_msgTypes[0].OneofWrappers = []any{
 		(*Operation_Get)(nil),
@@ -1168,8 +1271,9 @@ func file_weensydb_v1_transaction_proto_init() {
 		(*Operation_Fence)(nil),
 		(*Operation_Ack)(nil),
 		(*Operation_Exchange)(nil),
+		(*Operation_Send)(nil),
 	}
-	file_weensydb_v1_transaction_proto_msgTypes[4].OneofWrappers = []any{
+	file_weensydb_v1_transaction_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Get)(nil),
 		(*Result_Put)(nil),
 		(*Result_Increment)(nil),
@@ -1180,7 +1284,7 @@ func file_weensydb_v1_transaction_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_transaction_proto_rawDesc), len(file_weensydb_v1_transaction_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -69,7 +69,11 @@ func everyMutation(t *testing.T, s *stubs, id func(kind string) string) map[stri
 		return s.mail.Receive(ctx, &api.ReceiveRequest{Mailbox: "m", RequestId: id})
 	})
 	taken := first("take", func(s *stubs, id string) (proto.Message, error) {
-		return s.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour, RequestId: id})
+		reply, err := s.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour, RequestId: id})
+		if err == nil {
+			reply.Ttl, reply.Waited, reply.Age = nil, nil, nil // they change with time
+		}
+		return reply, err
 	}).(*api.TakeResponse)
 	if !bytes.Equal(taken.GetBody(), large) {
 		t.Fatal("the calls have failed")

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"weensydb/api"
@@ -20,6 +21,8 @@ type call struct {
 	host    backend.Host
 	limits  *Limits
 	grant   *auth.Grant // as it was when the request was complete
+
+	knownIdentity *atomic.Uint64 // that of the Handler
 
 	path     string // of its procedure
 	fromPage bool   // a browser has sent it

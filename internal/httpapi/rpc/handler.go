@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -63,6 +64,8 @@ type Caller struct {
 type Handler struct {
 	options  Options
 	services map[string]http.Handler // by path, such as "/weensydb.v1.KVService/"
+
+	knownIdentity atomic.Uint64 // of the database; 0 until a call has needed it
 }
 
 // Services returns the full names of the services.
@@ -126,6 +129,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Hos
 	gate := h.options.Gate
 	c := &call{options: &h.options, limits: &h.options.Limits, host: host, Caller: who, response: w}
 	c.path, c.fromPage = r.URL.Path, len(r.Header["Origin"]) > 0
+	c.knownIdentity = &h.knownIdentity
 	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}
 	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
 	c.upload.begin(c, r)

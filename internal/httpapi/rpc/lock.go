@@ -2,7 +2,10 @@ package rpc
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/hex"
+	"strings"
+	"unicode"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -19,21 +22,43 @@ type lockService struct{}
 
 func (lockService) Lock(ctx context.Context, m *api.LockRequest) (*api.LockResponse, error) {
 	return unary(ctx, func(c *call) (*api.LockResponse, error) {
-		d, err := c.serveCoordination(wire.Lock, m, lock.Request{Names: m.Names}, m.Ttl, m.Wait)
-		return &api.LockResponse{Fence: d.Number, Ttl: duration(d.TTL), Waited: duration(d.Waited)}, err
+		if err := c.checkNames(wire.Lock, m.Names...); err != nil {
+			return nil, err
+		}
+		if err := checkHolder(m.Holder); err != nil {
+			return nil, err
+		}
+		identity, err := c.database()
+		if err != nil {
+			return nil, err
+		}
+		d, err := c.serveCoordination(m, lock.Request{Op: lock.Lock, Names: m.Names}, m.Ttl, m.Wait)
+		lease := &api.Lease{Identity: identity, Name: m.Names[0], Number: d.Number}
+		return &api.LockResponse{Fence: d.Number, Ttl: duration(d.TTL), Waited: duration(d.Waited), Lease: lease}, err
 	})
 }
 
 func (lockService) Renew(ctx context.Context, m *api.RenewRequest) (*api.RenewResponse, error) {
 	return unary(ctx, func(c *call) (*api.RenewResponse, error) {
-		d, err := c.serveCoordination(wire.Renew, m, lock.Request{Names: []string{m.Name}, Number: m.Fence}, m.Ttl, nil)
+		r, err := c.planLeased(wire.Renew, m.Lease, m.Name, m.Fence, 0)
+		if err != nil {
+			return nil, err
+		}
+		d, err := c.serveCoordination(m, r, m.Ttl, nil)
 		return &api.RenewResponse{Ttl: duration(d.TTL)}, err
 	})
 }
 
 func (lockService) Unlock(ctx context.Context, m *api.UnlockRequest) (*api.UnlockResponse, error) {
 	return unary(ctx, func(c *call) (*api.UnlockResponse, error) {
-		_, err := c.serveCoordination(wire.Unlock, m, lock.Request{Names: []string{m.Name}, Number: m.Fence}, nil, nil)
+		r, err := c.planLeased(wire.Unlock, m.Lease, m.Name, m.Fence, 0)
+		if err != nil {
+			return nil, err
+		}
+		if c.byOperator() {
+			c.options.Audit.Requested(c.action(wire.Unlock.String(), audit.Text("name", []byte(r.Names[0]))))
+		}
+		_, err = c.serveCoordination(m, r, nil, nil)
 		return &api.UnlockResponse{}, err
 	})
 }
@@ -107,15 +132,8 @@ func (c *call) owner() lock.Owner {
 	return lock.OwnerOf(c.User.Name)
 }
 
-// serveCoordination validates, authorizes and executes the call m, which r stands for.
-func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wait *durationpb.Duration) (d lock.Decision, err error) {
-	if err = c.checkNames(op, r.Names...); err != nil {
-		return d, err
-	}
-	if op == wire.Unlock && c.byOperator() {
-		c.options.Audit.Requested(c.action(op.String(), audit.Text("name", []byte(r.Names[0]))))
-	}
-	r.Op = backend.Operations[op].Lock
+// serveCoordination validates and executes the authorized call m, which r stands for.
+func (c *call) serveCoordination(m mutation, r lock.Request, ttl, wait *durationpb.Duration) (d lock.Decision, err error) {
 	leased := r.Op == lock.Lock || r.Op == lock.Renew || r.Op == lock.Take
 	if r.TTL, err = millis("ttl", ttl, !leased); err != nil {
 		return d, err
@@ -133,7 +151,30 @@ func (c *call) serveCoordination(op wire.Op, m mutation, r lock.Request, ttl, wa
 	if receipt != nil && (r.Op == lock.Lock || r.Wait > 0) { // a retry takes the place of the first in the queue
 		r.ID, r.Owner = hex.EncodeToString(receipt.ID[:])+hex.EncodeToString(receipt.Digest[:8]), c.owner()
 	}
+	if m, ok := m.(*api.LockRequest); ok && m.Holder != "" {
+		r.ID, r.Owner = labeledID(m.Holder, r.ID), c.owner()
+	}
 	return c.coordinate(r, receipt)
+}
+
+// maxHolder limits a label, in bytes, so that it fits into the ID of a lock request.
+const maxHolder = 128
+
+func checkHolder(label string) error {
+	separates := func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }
+	if len(label) > maxHolder || strings.ContainsFunc(label, separates) {
+		return errInvalid("a holder may have at most %d bytes, without spaces or control characters", maxHolder)
+	}
+	return nil
+}
+
+// labeledID returns the ID of a lock request that names its holder. Requests with equal IDs share
+// a grant, so a call without an id gets a random one.
+func labeledID(label, id string) string {
+	if id == "" {
+		id = rand.Text()
+	}
+	return "@" + label + "/" + id
 }
 
 // coordinate executes an authorized request about locks or mailboxes. receipt may be nil.

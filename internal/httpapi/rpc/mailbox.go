@@ -13,34 +13,51 @@ type mailboxService struct{}
 
 func (mailboxService) Send(ctx context.Context, m *api.SendRequest) (*api.SendResponse, error) {
 	return unary(ctx, func(c *call) (*api.SendResponse, error) {
-		d, err := c.serveCoordination(wire.Send, m, lock.Request{Names: []string{m.Mailbox}, Body: m.Body}, nil, nil)
+		if err := c.checkNames(wire.Send, m.Mailbox); err != nil {
+			return nil, err
+		}
+		d, err := c.serveCoordination(m, lock.Request{Op: lock.Send, Names: []string{m.Mailbox}, Body: m.Body}, nil, nil)
 		return &api.SendResponse{Number: d.Number}, err
 	})
 }
 
 func (mailboxService) Receive(ctx context.Context, m *api.ReceiveRequest) (*api.ReceiveResponse, error) {
 	return unary(ctx, func(c *call) (*api.ReceiveResponse, error) {
-		d, err := c.serveCoordination(wire.Receive, m, lock.Request{Names: []string{m.Mailbox}}, nil, m.Wait)
+		if err := c.checkNames(wire.Receive, m.Mailbox); err != nil {
+			return nil, err
+		}
+		d, err := c.serveCoordination(m, lock.Request{Op: lock.Receive, Names: []string{m.Mailbox}}, nil, m.Wait)
 		return &api.ReceiveResponse{Number: d.Number, Body: d.Body}, err
 	})
 }
 
 func (mailboxService) Take(ctx context.Context, m *api.TakeRequest) (*api.TakeResponse, error) {
 	return unary(ctx, func(c *call) (*api.TakeResponse, error) {
-		d, err := c.serveCoordination(wire.Take, m, lock.Request{Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
-		return &api.TakeResponse{Number: d.Number, Body: d.Body, Token: d.Token}, err
+		if err := c.checkNames(wire.Take, m.Mailbox); err != nil {
+			return nil, err
+		}
+		identity, err := c.database()
+		if err != nil {
+			return nil, err
+		}
+		d, err := c.serveCoordination(m, lock.Request{Op: lock.Take, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
+		reply := &api.TakeResponse{
+			Number: d.Number, Body: d.Body, Token: d.Token, Ttl: duration(d.TTL), Waited: duration(d.Waited),
+			Lease: &api.Lease{Identity: identity, Name: m.Mailbox, Number: d.Number, Token: d.Token},
+		}
+		return reply, err
 	})
 }
 
 func (mailboxService) Ack(ctx context.Context, m *api.AckRequest) (*api.AckResponse, error) {
 	return unary(ctx, func(c *call) (*api.AckResponse, error) {
-		_, err := c.serveCoordination(wire.Ack, m, ack(m), nil, nil)
+		r, err := c.planLeased(wire.Ack, m.Lease, m.Mailbox, m.Number, m.Token)
+		if err != nil {
+			return nil, err
+		}
+		_, err = c.serveCoordination(m, r, nil, nil)
 		return &api.AckResponse{}, err
 	})
-}
-
-func ack(m *api.AckRequest) lock.Request {
-	return lock.Request{Op: lock.Ack, Names: []string{m.Mailbox}, Number: m.Number, Token: m.Token}
 }
 
 func (mailboxService) ListMailboxes(ctx context.Context, m *api.ListMailboxesRequest) (*api.ListMailboxesResponse, error) {

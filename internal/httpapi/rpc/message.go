@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"weensydb/api"
-	"weensydb/lock"
 	"weensydb/wire"
 )
 
@@ -13,14 +12,13 @@ type messageService struct{}
 
 func (messageService) Extend(ctx context.Context, m *api.ExtendRequest) (*api.ExtendResponse, error) {
 	return unary(ctx, func(c *call) (*api.ExtendResponse, error) {
-		if err := c.checkNames(wire.Lease, m.Mailbox); err != nil {
-			return nil, err
-		}
-		ttl, err := millis("ttl", m.Ttl, false)
+		r, err := c.planLeased(wire.Lease, m.Lease, m.Mailbox, m.Number, m.Token)
 		if err != nil {
 			return nil, err
 		}
-		r := lock.Request{Op: lock.Lease, Names: []string{m.Mailbox}, Number: m.Number, Token: m.Token, TTL: ttl}
+		if r.TTL, err = millis("ttl", m.Ttl, false); err != nil {
+			return nil, err
+		}
 		d, err := c.coordinate(r, nil)
 		return &api.ExtendResponse{Ttl: duration(d.TTL)}, err
 	})
@@ -28,11 +26,11 @@ func (messageService) Extend(ctx context.Context, m *api.ExtendRequest) (*api.Ex
 
 func (messageService) Release(ctx context.Context, m *api.ReleaseRequest) (*api.ReleaseResponse, error) {
 	return unary(ctx, func(c *call) (*api.ReleaseResponse, error) {
-		if err := c.checkNames(wire.Lease, m.Mailbox); err != nil {
+		r, err := c.planLeased(wire.Lease, m.Lease, m.Mailbox, m.Number, m.Token)
+		if err != nil {
 			return nil, err
 		}
-		r := lock.Request{Op: lock.Lease, Names: []string{m.Mailbox}, Number: m.Number, Token: m.Token}
-		_, err := c.coordinate(r, nil)
+		_, err = c.coordinate(r, nil)
 		return &api.ReleaseResponse{}, err
 	})
 }

@@ -163,6 +163,7 @@ func (c *call) transact(tx *store.Transaction, operations []*api.Operation) ([]*
 // planOperation appends the requests that an operation stands for.
 func (c *call) planOperation(requests []store.Request, operation *api.Operation) (_ []store.Request, err error) {
 	var req store.Request
+	var r lock.Request
 	var m mutation
 	switch kind := operation.GetKind().(type) {
 	case *api.Operation_Get:
@@ -185,11 +186,12 @@ func (c *call) planOperation(requests []store.Request, operation *api.Operation)
 	case *api.Operation_Check:
 		return backend.AppendCheck(requests, kind.Check.Key, kind.Check.Cas), c.checkKeys(wire.Get, kind.Check.Key)
 	case *api.Operation_Fence:
-		req = backend.Coordinate(lock.Request{Op: lock.Fence, Names: []string{kind.Fence.Name}, Number: kind.Fence.Fence})
-		err = c.checkNames(wire.Fence, kind.Fence.Name)
+		r, err = c.planLeased(wire.Fence, kind.Fence.Lease, kind.Fence.Name, kind.Fence.Fence, 0)
+		req = backend.Coordinate(r)
 	case *api.Operation_Ack:
-		m, req = kind.Ack, backend.Coordinate(ack(kind.Ack))
-		err = c.checkNames(wire.Ack, kind.Ack.Mailbox)
+		m = kind.Ack
+		r, err = c.planLeased(wire.Ack, kind.Ack.Lease, kind.Ack.Mailbox, kind.Ack.Number, kind.Ack.Token)
+		req = backend.Coordinate(r)
 	default:
 		err = errInvalid("its kind is missing or unknown")
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // A Mutex is a distributed lock, returned by [DB.Mutex]. Its field TTL is the duration of the
-// lease. See [client.Mutex] for the details of its methods:
+// lease, and Holder a label for [DB.Locks]. See [client.Mutex] for the details of its methods:
 //
 //	Lock(ctx context.Context) (*Grant, error)
 //	TryLock(ctx context.Context) (*Grant, error)
@@ -23,7 +23,8 @@ type Mutex = client.Mutex
 // stop. See [client.Grant].
 type Grant = client.Grant
 
-// A HeldLock is a result of [DB.Locks], with Name, Fence, TTL and Waiters; see [client.HeldLock].
+// A HeldLock is a result of [DB.Locks], with Name, Fence, TTL, Waiters, Holder and Age; see
+// [client.HeldLock].
 type HeldLock = client.HeldLock
 
 // An Election chooses one leader; see [DB.Election]. Candidates call Campaign and Resign, and
@@ -34,16 +35,38 @@ type Election = client.Election
 type Leader = client.Leader
 
 // A Mailbox is a durable message queue, returned by [DB.Mailbox]. Its field Lease is the visibility
-// timeout of Take. See [client.Mailbox] for the details of its methods:
+// timeout of Take, which moves a message to the mailbox DeadLetter after MaxAttempts deliveries. See
+// [client.Mailbox] for the details of its methods:
 //
 //	Send(ctx context.Context, body []byte) error
+//	SendAfter(ctx context.Context, body []byte, delay time.Duration) error
+//	Peek(ctx context.Context) iter.Seq2[MessageInfo, error]
 //	Receive(ctx context.Context) ([]byte, error) // at most once; TryReceive does not block
 //	Take(ctx context.Context) (*Message, error)  // at least once; TryTake does not block
 type Mailbox = client.Mailbox
 
 // A Message is leased from a Mailbox. Process its Body, and call Ack before its Deadline. Extend and
-// KeepAlive prolong the lease, and Release gives the message back; see [client.Message].
+// KeepAlive prolong the lease, and Release or ReleaseAfter gives the message back. Deliveries counts
+// its leases. See [client.Message].
 type Message = client.Message
+
+// A MessageInfo is a result of Mailbox.Peek, with Number, Body, State, Deliveries, Age and Delay; see
+// [client.MessageInfo].
+type MessageInfo = client.MessageInfo
+
+// A MessageState says whether a message can be delivered.
+type MessageState = client.MessageState
+
+// The states of a message.
+const (
+	MessageReady   = client.MessageReady
+	MessageLeased  = client.MessageLeased
+	MessageDelayed = client.MessageDelayed
+)
+
+// A MailboxInfo is a result of [DB.Mailboxes], with Name, Messages, Leased, Delayed, Bytes, Waiters, Age
+// and Percent; see [client.MailboxInfo].
+type MailboxInfo = client.MailboxInfo
 
 // Mutex returns the lock with the given name. With several names, at most 64, it acquires all of
 // them atomically. Names follow the rules for keys, but are a separate namespace.

@@ -20,6 +20,8 @@ import (
 //	Delete(key string) error
 //	Fenced(g *Grant) // commit only if the lock is still held
 //	Ack(m *Message)  // acknowledge the message as part of the commit
+//	Send(mailbox string, body []byte) error
+//	SendAfter(mailbox string, body []byte, delay time.Duration) error
 type Tx = client.Tx
 
 // Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,

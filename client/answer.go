@@ -17,6 +17,8 @@ type answer struct {
 	ttl    int64
 	number uint64
 	id     uint64 // of a message; the fence of a lock
+	age    int64  // of a message, in ms
+	state  MessageState
 }
 
 // item is the answer as the item of key.
@@ -32,14 +34,27 @@ func (a *answer) itemAt(key string, now time.Time) Item {
 	return Item{Key: key, Value: a.value, Flags: a.flags, CAS: a.cas, Expiry: expiry(a.ttl, now)}
 }
 
+// stepReplies are those to the requests about locks and mailboxes in a transaction.
+var stepReplies = []wire.ReplyKind{wire.ReplyFenced, wire.ReplyAcked, wire.ReplySent, wire.ReplyOK}
+
+// outcome is what r means as a reply to c.
+func (c *call) outcome(r *wire.Reply) error {
+	err := outcome(r)
+	if c.isNew && err == errUnknownRequest {
+		return errOldServer
+	}
+	return err
+}
+
 // keep adds what a reply says to the answers.
 func (c *call) keep(r *wire.Reply) error {
-	a := answer{err: outcome(r), flags: r.Flags, cas: r.CAS, ttl: r.TTL, number: r.Number, id: r.ID}
+	a := answer{err: c.outcome(r), flags: r.Flags, cas: r.CAS, ttl: r.TTL, number: r.Number, id: r.ID}
+	a.age, a.state = r.Age, MessageState(r.State)
 	if c.want == wire.ReplyOK && r.Kind == wire.ReplyCommitted { // to the abort of what was prepared
 		a.err = ErrDecided
 	}
 	if a.err == nil {
-		within := c.commands > 0 && (r.Kind == wire.ReplyFenced || r.Kind == wire.ReplyAcked)
+		within := c.commands > 0 && slices.Contains(stepReplies, r.Kind)
 		if r.Kind != c.want && !within {
 			return wire.ErrReply
 		}

@@ -71,6 +71,9 @@ type callMode struct {
 	// aboutLease: it is a request on a lock or a mailbox, other than a send.
 	aboutLease bool
 
+	// isNew: a server before 0.6.0 does not know it, or does not allow it in a transaction.
+	isNew bool
+
 	// tried: it was sent, or will be, and may happen although there is no answer.
 	tried bool
 
@@ -90,12 +93,13 @@ type callMode struct {
 	// abandoned, if set, is called when neither the caller nor a connection holds the call any more.
 	abandoned func()
 
-	resent  bool   // the reply to an earlier attempt was lost
-	once    bool   // it is a transaction with a request ID
-	single  bool   // that transaction wraps a single write
-	partial bool   // it has independent writes, and the caller repeats those that were not executed
-	claims  bool   // its reply has marks
-	stats   *Stats // receives the reply to stats
+	resent  bool     // the reply to an earlier attempt was lost
+	once    bool     // it is a transaction with a request ID
+	single  bool     // that transaction wraps a single write
+	partial bool     // it has independent writes, and the caller repeats those that were not executed
+	claims  bool     // its reply has marks
+	stats   *Stats   // receives the reply to stats
+	listing *listing // receives the reply to a request for a list of names
 }
 
 const (
@@ -130,6 +134,7 @@ func (c *call) release() {
 	if c.abandoned != nil {
 		c.abandoned()
 	}
+	c.listing = nil // it is the caller's
 	select {
 	case <-c.done: // of a caller that did not wait
 	default:
@@ -180,8 +185,8 @@ func (c *call) accept(r *wire.Reply) (last bool, err error) {
 	switch {
 	case c.commands > 0:
 		return c.acceptAtomic(r)
-	case c.want == wire.ReplyLock:
-		return c.acceptLock(r)
+	case c.listing != nil:
+		return c.acceptListed(r)
 	case c.want == wire.ReplyStat:
 		return c.acceptStat(r)
 	case c.claims:

@@ -22,6 +22,7 @@ type conn struct {
 	net.Conn
 	timeout   time.Duration
 	transacts bool        // the server knows transactions
+	ancient   bool        // it is WeensyDB before 0.3.0
 	database  uint64      // its identity, or 0
 	sharded   bool        // it has enabled shards
 	idle      func() bool // no reply is to come; nil: one always is

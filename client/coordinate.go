@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"time"
 
@@ -21,7 +22,7 @@ func (t network) Life() context.Context { return t.life }
 // its turn has not come yet over one of its own. If that breaks it begins anew. A lock
 // request skips the first step if a spare connection is available.
 func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
-	defer hook.Start(ctx, t.config.Hook, r.Op.String(), r.Names...).End(&err)
+	defer hook.Start(ctx, t.config.Hook, hook.Name(r.Op), r.Names...).End(&err)
 	at := *r
 	at.Wait = 0
 	tried := false // an answer was lost: whatever fails now, r may have happened
@@ -52,7 +53,8 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 var wanted = map[wire.Op]wire.ReplyKind{
 	wire.Lock: wire.ReplyLocked, wire.Renew: wire.ReplyRenewed, wire.Unlock: wire.ReplyUnlocked,
 	wire.Send: wire.ReplySent, wire.Receive: wire.ReplyMessage, wire.Take: wire.ReplyMessage, wire.Ack: wire.ReplyAcked,
-	wire.Lease: wire.ReplyLease,
+	wire.Lease: wire.ReplyLease, wire.Claim: wire.ReplyMessage, wire.Release: wire.ReplyReleased,
+	wire.Peek: wire.ReplyPeeked,
 }
 
 // newCoordination returns a call for r, which was tried before or not, to be released.
@@ -60,6 +62,7 @@ func (cl *Client) newCoordination(ctx context.Context, r *wire.Coordination, tri
 	c := cl.newCall(wanted[r.Op])
 	c.aboutLease = r.Op != wire.Send
 	c.ours, c.tried = true, tried
+	c.harmless, c.isNew = r.Op == wire.Peek, isNew(r.Op)
 	c.database, _ = ctx.Value(databaseKey{}).(uint64)
 	c.known = r.Op != wire.Receive // by its ID, its fence or its token; and what is taken twice comes back
 	c.request = protocol.AppendCoordination(c.request, r)
@@ -164,7 +167,7 @@ func (t network) exchange(ctx, patience context.Context, n waitConn, r *wire.Coo
 	}
 	n.freePort()
 	a, err := c.answers[0].coordination(r, sent, n.database)
-	if r.Op == wire.Take { // its reply does not say how long it has waited
+	if leasesMessage(r.Op) { // its reply does not say how long it has waited
 		lease := time.Duration(r.TTL) * time.Millisecond
 		a.deadline = time.Now().Add(lease - min(lease/8, time.Second))
 	}
@@ -201,9 +204,14 @@ func isTrouble(err error) bool {
 
 // coordination is the answer to r, which was sent to database at that time.
 func (a *answer) coordination(r *wire.Coordination, sent time.Time, database uint64) (Answer, error) {
+	result := Answer{Number: a.id, Token: a.cas, Body: a.value, database: database}
 	waited, lease := int64(a.number), a.ttl
-	if r.Op == wire.Take {
+	if leasesMessage(r.Op) || r.Op == wire.Peek {
 		waited, lease = 0, r.TTL // it was lent later than it was sent
+		result.Deliveries, result.Age, result.State = int(min(a.number, math.MaxInt)), duration(a.age), a.state
 	}
-	return Answer{Number: a.id, Token: a.cas, Body: a.value, Ends: LeaseEnds(sent, waited, lease), database: database}, a.err
+	result.Ends = LeaseEnds(sent, waited, lease)
+	return result, a.err
 }
+
+func leasesMessage(op wire.Op) bool { return op == wire.Take || op == wire.Claim }

@@ -30,6 +30,11 @@ type Answer struct {
 	Token  uint64 // identifies the lease of a message
 	Body   []byte // the message's body
 
+	// These describe the message of a wire.Claim or a wire.Peek. A wire.Take may set them too.
+	Deliveries int
+	Age        time.Duration // of a delayed message, the time left
+	State      MessageState  // only for wire.Peek
+
 	// Ends is the earliest time at which the lease can expire. It is measured on the monotonic
 	// clock, from when the request was sent.
 	Ends time.Time
@@ -54,6 +59,9 @@ const forever = wire.MaxTime
 // within a moment.
 func ask(ctx context.Context, db Coordinator, r *wire.Coordination) (Answer, error) {
 	if err := checkNames(r.Names); err != nil {
+		return Answer{}, err
+	}
+	if err := checkOp(db, r.Op); err != nil {
 		return Answer{}, err
 	}
 	longer, cancel := prolong(ctx, farewell)

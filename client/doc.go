@@ -39,6 +39,10 @@
 // queue. A [Grant] renews its lease and reports when it is lost. [Tx.Fenced] commits a transaction
 // only while a lock is held, and [Tx.Ack] acknowledges a message atomically with the commit.
 //
+// For jobs, [Tx.Send] enqueues messages in the same commit, [Mailbox.SendAfter] and [Message.ReleaseAfter]
+// delay them, and Mailbox.MaxAttempts moves those that keep failing to a dead-letter mailbox. [Mailbox.Peek]
+// and [Client.Mailboxes] show the backlog. The directory examples/mail has a complete worker.
+//
 // # Errors
 //
 // A failed operation returns an [*OpError]. It wraps one of this package's errors, such as
@@ -77,7 +81,7 @@
 //
 // # Limits on replies
 //
-// A line may have 2 KiB and a value 512 MiB; memory is allocated as the bytes arrive. Locks accepts
-// 1,048,576 locks. Prepared accepts 1,024 transactions of 2,048 keys each. A reply beyond these
+// A line may have 2 KiB and a value 512 MiB; memory is allocated as the bytes arrive. Locks and Mailboxes
+// accept 1,048,576 names. Prepared accepts 1,024 transactions of 2,048 keys each. A reply beyond these
 // limits closes the connection and fails the call.
 package client

@@ -101,6 +101,10 @@ var (
 	// before 0.6.0 reported this as ErrShardUnavailable, so errors.Is matches that too.
 	ErrShardBusy = errs.Detail(ErrShardUnavailable, "shard busy: the request was not executed")
 
+	// ErrOldFormat means that the cluster has not been upgraded to the format that the call needs. A server
+	// that is too old to know the call causes [errors.ErrUnsupported] instead.
+	ErrOldFormat = errs.ErrOldFormat
+
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
 	// the request or its transaction was executed, and the client does not retry it.
 	ErrDenied = errs.ErrDenied
@@ -157,6 +161,8 @@ func isError(r *wire.Reply) bool {
 	return r.Kind == wire.ReplyError || r.Kind == wire.ReplyClientError || r.Kind == wire.ReplyServerError
 }
 
+var errPreparedSend = errs.Detail(errors.ErrUnsupported, "a prepared transaction cannot send messages")
+
 var errUnknownRequest = errors.New("server error: " + wire.ErrUnknown)
 
 // refusals are the errors that error lines stand for.
@@ -173,7 +179,7 @@ var refusals = map[string]error{
 	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),
 	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
-	wire.ErrShardBusy: ErrShardBusy,
+	wire.ErrShardBusy: ErrShardBusy, wire.ErrOldFormat: ErrOldFormat, wire.ErrPreparedSend: errPreparedSend,
 }
 
 // refusal is the error that an error line means.

@@ -38,6 +38,8 @@ func (n *conn) askIdentity() error {
 		n.database, n.sharded = r.ID, string(r.Data) == "sharded"
 	case string(r.Line) != wire.ErrUnknown:
 		return refusal(string(r.Line))
+	default:
+		n.ancient = true
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ type Cache interface {
 	Close() error
 }
 
-// A Database has all the operations that [*Client] and *weensydb.DB share.
+// A Database has the operations that [*Client] and *weensydb.DB share, except Mailboxes.
 type Database interface {
 	Cache
 	All(ctx context.Context, prefix string) iter.Seq2[Item, error]
@@ -82,7 +82,8 @@ type Database interface {
 //
 // Helpers report each request that they make. For [Fetch], those are Fetch, FetchStore and FetchReopen,
 // which it repeats in the background after a failure; [WithHook] adds its hits and misses.
-// For locks and mailboxes, they are the commands lock, renew, unlock, send, recv, take, lease and ack.
+// For locks and mailboxes, they are the commands lock, renew, unlock, send, recv, take, lease, ack,
+// release and peek.
 type Hook = interface {
 	Start(ctx context.Context, op string, keys []string) (end func(err error))
 }

@@ -19,6 +19,18 @@ type Mailbox struct {
 	// to the mailbox. [Message.Extend] and [Message.KeepAlive] prolong it. 0 means 1 min.
 	Lease time.Duration
 
+	// MaxAttempts, unless it is 0, is how often Take and TryTake deliver a message. When they get it once
+	// more, they move it to DeadLetter atomically and go on to the next. Every lease counts, even one whose
+	// reply was lost or whose holder crashed.
+	//
+	// If the move fails, for example with ErrFull or ErrDenied, they delay the message by Lease and return
+	// that error; the next call continues with other messages. If the server is older than 0.6.0, they fail
+	// without leasing a message.
+	MaxAttempts int
+
+	// DeadLetter is the mailbox for messages that exceed MaxAttempts. Empty means this one's name plus ":dead".
+	DeadLetter string
+
 	db   Coordinator
 	name []string
 }
@@ -40,11 +52,30 @@ const sendFor = 50 * time.Second
 // Send appends a message to the mailbox. If the connection breaks, it retries without creating a
 // duplicate. It returns ErrFull if the mailbox is full, and ErrTooLarge if body exceeds the maximum
 // item size.
-func (b *Mailbox) Send(ctx context.Context, body []byte) error {
+func (b *Mailbox) Send(ctx context.Context, body []byte) error { return b.send(ctx, "Send", body) }
+
+func (b *Mailbox) send(ctx context.Context, op string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, sendFor)
 	defer cancel()
-	_, err := b.ask(ctx, "Send", &wire.Coordination{Op: wire.Send, ID: rand.Text(), Body: body})
+	_, err := b.ask(ctx, op, &wire.Coordination{Op: wire.Send, ID: rand.Text(), Body: body})
 	return err
+}
+
+// SendAfter is like Send, but the message joins the back of the queue only after delay, by the server's clock.
+// The delay survives restarts and failovers. It is rounded up to a millisecond, and limited to 34 years. A
+// positive delay requires WeensyDB 0.6 or later on the server; with any other, SendAfter is Send.
+func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duration) error {
+	if delay <= 0 {
+		return b.send(ctx, "SendAfter", body)
+	}
+	err := errNoJobs
+	if db, ok := b.db.(JobCoordinator); ok {
+		err = db.SendAfter(ctx, b.name[0], body, delay)
+	}
+	if err != nil {
+		return &OpError{"SendAfter", b.name[0], err}
+	}
+	return nil
 }
 
 // Receive removes and returns the oldest message, blocking until there is one or ctx is done. After
@@ -69,8 +100,16 @@ func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ct
 func (b *Mailbox) TryTake(ctx context.Context) (*Message, error) { return b.take(ctx, "TryTake", 0) }
 
 func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, error) {
+	if b.MaxAttempts != 0 {
+		return b.takeWithinLimit(ctx, op, wait)
+	}
+	return b.lease(ctx, op, wire.Take, wait)
+}
+
+// lease makes one request, which is wire.Take or wire.Claim.
+func (b *Mailbox) lease(ctx context.Context, op string, request wire.Op, wait int64) (*Message, error) {
 	ttl := milliseconds(b.Lease, defaultLease)
-	a, err := b.ask(ctx, op, &wire.Coordination{Op: wire.Take, TTL: ttl, Wait: wait})
+	a, err := b.ask(ctx, op, &wire.Coordination{Op: request, TTL: ttl, Wait: wait})
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +117,7 @@ func (b *Mailbox) take(ctx context.Context, op string, wait int64) (*Message, er
 		a.deadline = a.Ends
 	}
 	return &Message{
-		Body: a.Body, box: b, number: a.Number, token: a.Token, database: a.database,
+		Body: a.Body, Deliveries: a.Deliveries, box: b, number: a.Number, token: a.Token, database: a.database,
 		ttl: ttl, ends: a.Ends, deadline: a.deadline,
 	}, nil
 }
@@ -102,6 +141,10 @@ func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Ans
 type Message struct {
 	Body []byte
 
+	// Deliveries is how often the message has been leased, including this time. It is 0 if the server is
+	// older than 0.6.0.
+	Deliveries int
+
 	box           *Mailbox
 	number, token uint64
 	database      uint64      // that has lent it
@@ -114,6 +157,10 @@ type Message struct {
 	deadline time.Time               // ends; later if that was counted from before a wait, and earlier after a loss
 	released bool                    // Release was called, and its request may still arrive
 	renewal  context.CancelCauseFunc // ends KeepAlive; nil without one
+}
+
+func (m *Message) ackStep() Step {
+	return Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, database: m.database}
 }
 
 // Deadline returns the earliest time at which the message can be delivered again. If a Client had

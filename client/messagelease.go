@@ -22,7 +22,7 @@ func (m *Message) Extend(ctx context.Context, d time.Duration) error {
 }
 
 // KeepAlive extends the lease by [Mailbox.Lease], and repeats that in the background until ctx is done,
-// or Ack, Release or another KeepAlive is called. An error is that of the first extension.
+// or Ack, Release, ReleaseAfter or another KeepAlive is called. An error is that of the first extension.
 //
 // The returned context is done when the holder must stop: when the renewals end, when the server reports
 // the loss, or, if renewals fail, a quarter of the lease but at most 7 seconds before Deadline. In the last
@@ -53,16 +53,34 @@ func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 // Release returns ErrLost if the lease has already ended. After any other error, the message returns when
 // its lease expires, at the latest.
 func (m *Message) Release(ctx context.Context) error {
+	return m.release(ctx, "Release", m.leaseRequest(0))
+}
+
+// ReleaseAfter is like Release, but the message joins the back of the queue only after delay, as with
+// [Mailbox.SendAfter]. It keeps its count of deliveries. A positive delay requires WeensyDB 0.6 or later on
+// the server; with any other, ReleaseAfter is Release.
+func (m *Message) ReleaseAfter(ctx context.Context, delay time.Duration) error {
+	r := m.leaseRequest(0)
+	if delay > 0 {
+		r.Op, r.TTL = wire.Release, milliseconds(delay, 0)
+	}
+	return m.release(ctx, "ReleaseAfter", r)
+}
+
+func (m *Message) release(ctx context.Context, op string, r *wire.Coordination) error {
 	defer m.replaceRenewal(nil) // not earlier, because ctx may be that of KeepAlive
 	held := m.withinLease() && !m.tried.Load()
 	m.noteRelease()
+	if err := checkOp(m.box.db, r.Op); err != nil {
+		return m.failure(op, err)
+	}
 	longer, cancel := prolong(onlyIn(ctx, m.database), farewell)
 	defer cancel()
-	_, err := m.box.db.Coordinate(longer, longer, m.leaseRequest(0))
+	_, err := m.box.db.Coordinate(longer, longer, r)
 	if held && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
 		return nil // the reply to an earlier attempt was lost
 	}
-	return m.failure("Release", err)
+	return m.failure(op, err)
 }
 
 func (m *Message) leaseRequest(ttl int64) *wire.Coordination {

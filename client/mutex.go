@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
@@ -20,6 +22,11 @@ type Mutex struct {
 	// lock soon after its holder dies; a long one survives process pauses and server restarts. 0
 	// means 15 s.
 	TTL time.Duration
+
+	// Holder, if set, is a label for people, such as a host name and a process ID, which Locks shows as
+	// HeldLock.Holder. It need not be unique, and the server does not verify it. It has at most 200 bytes of
+	// printable text without spaces, and is not "-". Otherwise Lock and TryLock return ErrKey.
+	Holder string
 
 	db    Coordinator
 	names []string
@@ -61,9 +68,12 @@ func (m *Mutex) failure(op string, err error) error {
 // lock asks with an ID of its own, by which the server knows the request again when its
 // answer was lost.
 func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
+	if err := checkHolder(m.Holder); err != nil {
+		return nil, err
+	}
 	r := &wire.Coordination{Op: wire.Lock, Names: m.names, TTL: milliseconds(m.TTL, defaultTTL), Wait: wait}
 	for range lateGrants {
-		r.ID = rand.Text()
+		r.ID = m.newRequestID()
 		a, err := m.ask(ctx, r)
 		switch {
 		case errors.Is(err, ErrLost):
@@ -82,6 +92,26 @@ func (m *Mutex) lock(ctx context.Context, wait int64) (*Grant, error) {
 		return g, nil
 	}
 	return nil, fmt.Errorf("%w: replies take longer than the TTL", ErrLost)
+}
+
+// newRequestID has a random part even with a Holder, because requests with the same ID share one grant.
+func (m *Mutex) newRequestID() string {
+	if m.Holder == "" {
+		return rand.Text()
+	}
+	return "@" + m.Holder + "/" + rand.Text()
+}
+
+// maxHolder leaves space for the rest of a request ID.
+const maxHolder = 200
+
+func checkHolder(label string) error {
+	invalid := func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+	printable := utf8.ValidString(label) && !strings.ContainsFunc(label, invalid)
+	if !printable || len(label) > maxHolder || label == "-" {
+		return fmt.Errorf(`%w: Holder must be at most %d bytes of printable text without spaces, and not "-"`, ErrKey, maxHolder)
+	}
+	return nil
 }
 
 // refresh renews a grant that has arrived so late that its Lost would be closed almost at once.

@@ -172,6 +172,10 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 		c.refuse(errNoTransactions)
 		return out
 	}
+	if c.isNew && p.ancient { // commit_once would leave its transaction open
+		c.refuse(errOldServer)
+		return out
+	}
 	if c.reached = p.database; differ(c.database, c.reached) {
 		c.refuse(ErrLost)
 		return out

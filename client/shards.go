@@ -84,7 +84,7 @@ func (cl *Client) shardOfSteps(steps []Step) (shard uint8) {
 	for i := range steps {
 		s := &steps[i]
 		owner := cl.shardOf(s.Key)
-		if s.Kind == Hold || s.Kind == Consume || i > 0 && owner != shard {
+		if s.Kind == Hold || s.Kind == Consume || s.Kind == Enqueue || i > 0 && owner != shard {
 			return 0
 		}
 		shard = owner

@@ -40,19 +40,8 @@ func (t network) ReadAll(ctx context.Context, keys []string) (map[string]Item, e
 func (t network) Commit(ctx context.Context, name string, steps []Step) error {
 	c := t.newCall(wire.ReplyMetaHeader)
 	defer c.release()
-	c.harmless = true
-	c.begin()
-	now := time.Now()
-	for i := range steps {
-		c.harmless = c.harmless && (steps[i].Kind == Expect || steps[i].Kind == Hold)
-		if err := checkSize(steps[i].Key, steps[i].Value); err != nil {
-			return err
-		}
-		if differ(c.database, steps[i].database) {
-			return ErrLost
-		}
-		c.database = max(c.database, steps[i].database)
-		c.add(&steps[i], now)
+	if err := c.addSteps(steps); err != nil {
+		return err
 	}
 	if name == "" && t.config.ExactlyOnce && !c.harmless {
 		c.commitOnce()
@@ -86,6 +75,31 @@ func (c *call) begin() {
 	c.request = protocol.AppendBegin(c.request)
 }
 
+// addSteps makes the call a transaction of steps, which lacks only its end.
+func (c *call) addSteps(steps []Step) error {
+	c.harmless = true
+	c.begin()
+	now := time.Now()
+	for i := range steps {
+		s := &steps[i]
+		c.harmless = c.harmless && (s.Kind == Expect || s.Kind == Hold)
+		if err := checkSize(s.Key, s.Value); err != nil {
+			return err
+		}
+		if s.Kind == Enqueue { // no earlier request has had this name
+			if err := checkNames([]string{s.Key}); err != nil {
+				return err
+			}
+		}
+		if differ(c.database, s.database) {
+			return ErrLost
+		}
+		c.database = max(c.database, s.database)
+		c.add(s, now)
+	}
+	return nil
+}
+
 // add appends the requests of a step.
 func (c *call) add(s *Step, now time.Time) {
 	c.commands++
@@ -96,6 +110,9 @@ func (c *call) add(s *Step, now time.Time) {
 		return
 	case s.Kind == Consume:
 		c.request = protocol.AppendCoordination(c.request, &wire.Coordination{Op: wire.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token})
+		return
+	case s.Kind == Enqueue:
+		c.addSend(s)
 		return
 	case s.Kind == Remove:
 		c.request = protocol.AppendCompareDelete(c.request, s.Key, s.Seen)
@@ -158,6 +175,9 @@ func (c *call) abortion(reason string) error {
 		return ErrAborted
 	case "STALE", "LOST":
 		return ErrLost
+	}
+	if c.isNew && (reason == wire.ErrUnknown || reason == wire.ErrTransaction) {
+		return errOldServer
 	}
 	return refusal(reason)
 }

@@ -14,7 +14,8 @@ import (
 type Tx struct {
 	entries []*entry // in the order of Update's keys
 	byKey   map[string]*entry
-	others  []Step // about locks and mailboxes
+	others  []Step // about locks and leased messages
+	sends   []Step
 }
 
 // An entry is a key as it was read, and as the transaction leaves it.
@@ -26,8 +27,8 @@ type entry struct {
 	noToken bool // there was one whose CAS token is 0: nothing can depend on it
 }
 
-// A Step is one element of a commit: a condition on a key, a change to it, or both. For Hold and
-// Consume, Key is the name of a lock or a mailbox.
+// A Step is one element of a commit: a condition on a key, a change to it, or both. For Hold,
+// Consume and Enqueue, Key is the name of a lock or a mailbox.
 type Step struct {
 	Kind StepKind
 	Key  string
@@ -37,12 +38,14 @@ type Step struct {
 	Guarded bool
 	Seen    uint64
 
-	Value []byte // for Put
+	Value []byte // for Put and Enqueue
 	Properties
 
 	// Token is the item's new CAS token for Put, where 0 lets the database assign one. For Consume
 	// it identifies the message's lease.
 	Token uint64
+
+	Delay time.Duration // for Enqueue; see Mailbox.SendAfter
 
 	database uint64 // that has issued Seen, for Hold and Consume; see onlyIn
 }
@@ -56,6 +59,7 @@ const (
 	Remove                  // delete the item; always guarded by a CAS token
 	Hold                    // check that the lock is held with the fencing token Seen
 	Consume                 // acknowledge the leased message whose number is Seen
+	Enqueue                 // send Value as a message; only for a JobCoordinator
 )
 
 // errNoToken: only a client of the meta protocol can make such an item, with E0.
@@ -143,7 +147,40 @@ func (tx *Tx) Fenced(g *Grant) {
 // changes nothing and returns ErrLost.
 func (tx *Tx) Ack(m *Message) {
 	m.tried.Store(true)
-	tx.others = append(tx.others, Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, database: m.database})
+	tx.others = append(tx.others, m.ackStep())
+}
+
+// Send appends a message to a mailbox atomically with the commit. If the mailbox is full, Update changes
+// nothing and returns ErrFull. An invalid name is ErrKey, both here and for Update. Prepare cannot send.
+// The server must be WeensyDB 0.6 or later.
+//
+// Update never sends a message twice. If the caller repeats it after ErrUnknownOutcome, a Tx.Ack or a key
+// that the transaction reads and changes must prevent the duplicate.
+func (tx *Tx) Send(mailbox string, body []byte) error { return tx.send("Send", mailbox, body, 0) }
+
+// SendAfter is like Send, but delays the message as [Mailbox.SendAfter] does.
+func (tx *Tx) SendAfter(mailbox string, body []byte, delay time.Duration) error {
+	return tx.send("SendAfter", mailbox, body, delay)
+}
+
+// send adds its step even if the name is invalid, so that the other changes are not committed without it.
+func (tx *Tx) send(op, mailbox string, body []byte, delay time.Duration) error {
+	tx.sends = append(tx.sends, Step{Kind: Enqueue, Key: mailbox, Value: bytes.Clone(body), Delay: delay})
+	if err := checkNames([]string{mailbox}); err != nil {
+		return &OpError{op, mailbox, err}
+	}
+	return nil
+}
+
+// checkSends says why t cannot commit the sends of tx or, if name is not empty, prepare them.
+func (tx *Tx) checkSends(t Transactor, name string) error {
+	switch {
+	case len(tx.sends) == 0:
+		return nil
+	case name != "":
+		return errPreparedSend
+	}
+	return checkJobs(t)
 }
 
 // entry returns the entry of a key that Update has read.
@@ -186,10 +223,11 @@ func (tx *Tx) guardAll() error {
 }
 
 // steps returns what is to be committed: nothing if nothing was changed, unless always. Locks
-// and messages come first: that they are lost is more than that an item has changed.
+// and messages come first: that they are lost is more than that an item has changed. Sends come
+// last, because a full mailbox matters only if all conditions hold.
 func (tx *Tx) steps(always bool) []Step {
 	steps := tx.others
-	changes := always || len(steps) > 0
+	changes := always || len(steps) > 0 || len(tx.sends) > 0
 	for _, e := range tx.entries {
 		if e.step.Guarded || e.step.Kind != Expect {
 			steps = append(steps, e.step)
@@ -199,5 +237,5 @@ func (tx *Tx) steps(always bool) []Step {
 	if !changes {
 		return nil
 	}
-	return steps
+	return append(steps, tx.sends...)
 }

@@ -57,6 +57,9 @@ func Transact(ctx context.Context, t Transactor, name string, keys []string, f f
 		if err := f(tx); err != nil {
 			return err
 		}
+		if err := tx.checkSends(t, name); err != nil {
+			return fail(err)
+		}
 		if name != "" {
 			if err := tx.guardAll(); err != nil {
 				return fail(err)

@@ -1,7 +1,11 @@
 // Package hook calls the Hook of packages client and weensydb.
 package hook
 
-import "context"
+import (
+	"context"
+
+	"weensydb/wire"
+)
 
 // Hook is documented as client.Hook.
 type Hook = interface {
@@ -19,6 +23,14 @@ func Start(ctx context.Context, h Hook, op string, keys ...string) Span {
 		return nil
 	}
 	return h.Start(ctx, op, append([]string(nil), keys...)) // a copy, so that keys can stay on the stack
+}
+
+// Name returns the name under which a request about locks or mailboxes is reported.
+func Name(op wire.Op) string {
+	if op == wire.Claim { // it is a take with a longer reply
+		op = wire.Take
+	}
+	return op.String()
 }
 
 // End reports the result.

@@ -24,4 +24,5 @@ var (
 	ErrDecided        = errors.New("the transaction already has a different outcome")
 	ErrDenied         = errors.New("permission denied")
 	ErrClosed         = errors.New("already closed")
+	ErrOldFormat      = errors.New("this request needs cluster format 8; run 'weensydb cluster upgrade'")
 )

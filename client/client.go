@@ -30,7 +30,7 @@ type Client struct {
 	leader   *handshake.Tracker
 	shards   atomic.Pointer[shardRouter] // nil without shards, or with one address
 	breaker  *breaker                    // nil outside a Fleet
-	spares   chan waitConn               // see offer
+	spares   spares
 
 	generation generation // see replaceShared
 
@@ -91,7 +91,7 @@ func (cl *Client) startPool(first *conn) {
 }
 
 func newClient(c Config) *Client {
-	cl := &Client{config: &c, callQueue: newCallQueue(context.Background()), spares: make(chan waitConn)}
+	cl := &Client{config: &c, callQueue: newCallQueue(context.Background())}
 	cl.leader = c.handshake().Track(c.Addr, c.Timeout)
 	return cl
 }

@@ -20,7 +20,7 @@ func (t network) Life() context.Context { return t.life }
 
 // Coordinate asks over the shared connections first, where nothing may wait, and only if
 // its turn has not come yet over one of its own. If that breaks it begins anew. A lock
-// request skips the first step if a spare connection is available.
+// request skips the first step after recent contention.
 func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
 	defer hook.Start(ctx, t.config.Hook, hook.Name(r.Op), r.Names...).End(&err)
 	at := *r
@@ -28,7 +28,7 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 	tried := false // an answer was lost: whatever fails now, r may have happened
 	for retry := handshake.NewBackoff(firstPause, maxPause); ; {
 		var a Answer
-		if n, ok := t.takeSpare(ctx, r); ok {
+		if n, ok := t.takeContended(ctx, r); ok {
 			a, err = t.waitOn(ctx, patience, n, r)
 		} else {
 			a, err = t.atOnce(ctx, &at, tried)
@@ -36,7 +36,7 @@ func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination)
 				return a, err
 			}
 			tried = errors.Is(err, ErrUnknownOutcome)
-			a, err = t.wait(ctx, patience, r)
+			a, err = t.waitAfterRefusal(ctx, patience, r)
 		}
 		tried = tried || errors.Is(err, ErrUnknownOutcome)
 		failover := t.isFailover(err) || isUnavailable(err) || errors.Is(err, ErrShardUnavailable)
@@ -89,28 +89,33 @@ func (t network) atOnce(ctx context.Context, r *wire.Coordination, tried bool) (
 	return a, err
 }
 
+// waitAfterRefusal carries out r on a spare connection, or else on a new one.
+func (t network) waitAfterRefusal(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
+	n, ok := t.takeChecked(ctx)
+	if !ok {
+		return t.wait(ctx, patience, r)
+	}
+	return t.waitOn(ctx, patience, newWaitConn(n, r), r)
+}
+
 // wait carries out r on a new connection.
 func (t network) wait(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
-	n, err := t.connectToWait(ctx)
+	n, err := t.connect(ctx, waitRoom)
 	if err != nil {
 		return Answer{}, err
 	}
-	return t.waitOn(ctx, patience, n, r)
+	return t.waitOn(ctx, patience, newWaitConn(n, r), r)
 }
 
-func (t network) connectToWait(ctx context.Context) (waitConn, error) {
-	n, err := t.connect(ctx, waitRoom)
-	return waitConn{conn: n, expires: time.Now().Add(spareFor)}, err
-}
-
-// waitOn carries out r on n, which it then closes or offers as a spare.
+// waitOn carries out r on n, which it then closes or keeps as a spare.
 func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coordination) (Answer, error) {
 	switch {
-	case r.Wait == forever && usesSpares(r):
+	case r.Wait == forever && waitsForLock(r):
 		return t.waitForLock(ctx, patience, n, *r)
 	case r.Wait == forever && r.Op != wire.Lock:
-		defer n.Close()
-		return t.waitForMessage(ctx, patience, n, r)
+		a, err := t.waitForMessage(ctx, patience, n, r)
+		t.endWait(ctx, patience, n, err == nil)
+		return a, err
 	}
 	return t.waitOnce(ctx, patience, n, r)
 }
@@ -118,12 +123,18 @@ func (t network) waitOn(ctx, patience context.Context, n waitConn, r *wire.Coord
 // waitOnce is waitOn with a single request.
 func (t network) waitOnce(ctx, patience context.Context, n waitConn, r *wire.Coordination) (Answer, error) {
 	a, err := t.exchange(ctx, patience, n, r)
-	if err == nil && usesSpares(r) && !t.isInterrupted(ctx, patience, n) {
-		go t.offer(n)
+	stayedEmpty := r.Op != wire.Lock && errors.Is(err, ErrBusy)
+	t.endWait(ctx, patience, n, r.Wait > 0 && (err == nil || stayedEmpty))
+	return a, err
+}
+
+// endWait keeps n as a spare if it is reusable and intact, and otherwise closes it.
+func (t network) endWait(ctx, patience context.Context, n waitConn, reusable bool) {
+	if reusable && !t.isInterrupted(ctx, patience, n) {
+		t.spares.put(t.life, n)
 	} else {
 		n.Close()
 	}
-	return a, err
 }
 
 // isInterrupted reports whether exchange may have ended the client's side of n.

@@ -75,9 +75,9 @@
 // end of a load. fetchlocate.go and package internal/recache explain how it passes through a wrapper.
 //
 // A request that waits for a lock or a message gets its own connection (coordinate.go), because it
-// would block the requests behind it. Lock requests reuse it for a second (spare.go). The rest of
-// the code for locks and mailboxes (mutex.go, grant.go, election.go, mailbox.go) uses a
-// [Coordinator], and is shared with the embedded database.
+// would block the requests behind it. Later ones reuse it, unless it stays idle for a minute (spare.go).
+// The rest of the code for locks and mailboxes (mutex.go, grant.go, election.go, mailbox.go)
+// uses a [Coordinator], and is shared with the embedded database.
 //
 // # Limits on replies
 //

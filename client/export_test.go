@@ -14,3 +14,10 @@ func (cl *Client) FlawedWatch(ctx context.Context, flaw func(*WatchSettings)) it
 		}
 	}
 }
+
+// Spares returns the number of spare connections.
+func (cl *Client) Spares() int {
+	cl.spares.mu.Lock()
+	defer cl.spares.mu.Unlock()
+	return len(cl.spares.idle)
+}

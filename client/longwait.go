@@ -109,9 +109,9 @@ func (e refusedRepetition) Unwrap() error { return e.error }
 
 // repeatLock waits on a new connection. If that is impossible, the shared connections show whether the path is dead.
 func (t network) repeatLock(ctx, patience context.Context, r *wire.Coordination) (a Answer, err error) {
-	n, err := t.connectToWait(ctx)
+	n, err := t.connect(ctx, waitRoom)
 	if err == nil {
-		a, err = t.waitOnce(ctx, patience, n, r)
+		a, err = t.waitOnce(ctx, patience, newWaitConn(n, r), r)
 	}
 	answered := err == nil || errors.Is(err, ErrBusy) || errors.Is(err, ErrLost)
 	if answered || errors.Is(err, ErrUnknownOutcome) || !t.exerciseShared(ctx) {

@@ -3,64 +3,150 @@ package client
 import (
 	"context"
 	"io"
+	"slices"
+	"sync"
 	"time"
 
 	"weensydb/wire"
 )
 
-// A waitConn is a connection on which one request at a time waits.
+// A waitConn is a connection on which one request at a time waits. Afterwards it remains as a spare for the
+// next request that has to wait, so that a worker does not need a handshake for each job.
 //
-// A request for a contended lock is refused on a shared connection, and then needs a handshake
-// before it joins the queue. If the lock is released meanwhile, it stays unused for those round
-// trips. The connection of a granted waiter therefore remains as a spare for the next lock requests.
+// A request waits only after it was refused on a shared connection. If a contended lock is released
+// meanwhile, it stays unused for those round trips. Lock requests therefore go straight to the spare of a
+// recent waiter.
 type waitConn struct {
 	*conn
-	expires time.Time // it is no spare after that
-	reused  bool      // the server may have gone silent since its last reply
+	contended time.Time // until then, a lock request may use it without a refusal
+	unchecked bool      // the server may have gone silent since its last reply
 }
 
-// spareFor counts from the handshake, so a Client without contention soon has no spares.
-const spareFor = time.Second
+const (
+	// contendedFor counts from a refusal, so a Client without contention soon uses its shared connections again.
+	contendedFor = time.Second
 
-// usesSpares reports whether r is a lock request that may wait, and is safe to repeat if its connection
+	// spareFor is how long an unused spare stays open.
+	spareFor = time.Minute
+
+	// probeFor is how long a spare may take to show that it works. A new connection replaces a slower one.
+	probeFor = time.Second
+)
+
+// newWaitConn prepares n, which has just answered, for r.
+func newWaitConn(n *conn, r *wire.Coordination) waitConn {
+	if r.Op != wire.Lock {
+		return waitConn{conn: n}
+	}
+	return waitConn{conn: n, contended: time.Now().Add(contendedFor)}
+}
+
+// waitsForLock reports whether r is a lock request that may wait, and is safe to repeat if its connection
 // turns out to be broken.
-func usesSpares(r *wire.Coordination) bool { return r.Op == wire.Lock && r.Wait > 0 && r.ID != "" }
+func waitsForLock(r *wire.Coordination) bool { return r.Op == wire.Lock && r.Wait > 0 && r.ID != "" }
 
-// offer passes n to takeSpare, or else closes it.
-func (cl *Client) offer(n waitConn) {
-	if left := time.Until(n.expires); left > 0 {
-		select {
-		case cl.spares <- n:
-			return
-		case <-time.After(left):
-		case <-n.link.Replaced.Done():
-		case <-cl.life.Done():
+// spares holds the unused waitConns, at most as many as have waited at the same time. The latest is used
+// first, so that a surplus expires. The zero value is ready for use.
+type spares struct {
+	mu   sync.Mutex // guards idle
+	idle []*spare   // oldest first
+}
+
+type spare struct {
+	waitConn
+	stops [3]func() bool // cancel what would close it
+}
+
+// put keeps n until it is taken, spareFor has passed, life ends or another node is chosen.
+func (p *spares) put(life context.Context, n waitConn) {
+	if n.begin == len(n.in) && cap(n.in) > 2*n.room { // a large message has passed
+		n.in, n.begin = nil, 0
+	}
+	n.maxValue = 0
+	s := &spare{waitConn: n}
+	drop := func() {
+		if p.remove(s) {
+			n.Close()
 		}
 	}
-	n.Close()
-}
-
-// takeSpare returns a spare connection for r, if there is one and r may be sent.
-func (cl *Client) takeSpare(ctx context.Context, r *wire.Coordination) (n waitConn, ok bool) {
-	if !usesSpares(r) || cl.check(ctx, r.Names) != nil {
-		return n, false
-	}
-	select {
-	case n = <-cl.spares:
-		n.reused = true
-		return n, true
-	default:
-		return n, false
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle = append(p.idle, s)
+	s.stops = [...]func() bool{
+		time.AfterFunc(spareFor, drop).Stop, context.AfterFunc(life, drop), context.AfterFunc(n.link.Replaced, drop),
 	}
 }
 
-// send writes a request that may wait for any time. On a reused connection it sends a no-op ahead, whose
-// reply is due within Config.Timeout. It returns whether anything was written.
+// remove reports whether s was still there.
+func (p *spares) remove(s *spare) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.Index(p.idle, s)
+	if i >= 0 {
+		p.removeLocked(i)
+	}
+	return i >= 0
+}
+
+func (p *spares) removeLocked(i int) waitConn {
+	s := p.idle[i]
+	p.idle = slices.Delete(p.idle, i, i+1)
+	for _, stop := range s.stops {
+		stop()
+	}
+	return s.waitConn
+}
+
+// take removes the latest spare, if there is one and it is contended or need not be.
+func (p *spares) take(onlyContended bool) (n waitConn, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := len(p.idle) - 1
+	if last < 0 || onlyContended && !time.Now().Before(p.idle[last].contended) {
+		return n, false
+	}
+	return p.removeLocked(last), true
+}
+
+// takeContended returns a spare on which r can wait without a refusal, if there is one and r may be sent.
+func (cl *Client) takeContended(ctx context.Context, r *wire.Coordination) (n waitConn, ok bool) {
+	if !waitsForLock(r) || cl.check(ctx, r.Names) != nil {
+		return n, false
+	}
+	n, ok = cl.spares.take(true)
+	n.unchecked = true
+	return n, ok
+}
+
+// takeChecked returns a spare that has just answered, if there is one. A request for a message cannot share the
+// round trip of that check: if no reply came, it might have removed a message, or counted as a delivery.
+func (cl *Client) takeChecked(ctx context.Context) (*conn, bool) {
+	n, ok := cl.spares.take(false)
+	if !ok {
+		return nil, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeFor)
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { n.socket().Close() })
+	_, err := n.sendAfterNoop(nil)
+	if inTime := stop(); !inTime || err != nil {
+		n.Close()
+		return nil, false
+	}
+	return n.conn, true
+}
+
+// send writes a request that may wait for any time. It returns whether anything was written.
 func (n waitConn) send(request []byte) (written bool, err error) {
-	if !n.reused {
-		size, err := n.Write(request)
-		return size > 0, err
+	if n.unchecked {
+		return n.sendAfterNoop(request)
 	}
+	size, err := n.Write(request)
+	return size > 0, err
+}
+
+// sendAfterNoop is send with a no-op ahead, whose reply is due within Config.Timeout.
+func (n waitConn) sendAfterNoop(request []byte) (written bool, err error) {
 	size, err := n.Write(append(protocol.AppendNoop(nil), request...))
 	if err != nil {
 		return size > 0, err

@@ -3,12 +3,14 @@ package client
 import (
 	"context"
 	"errors"
-	"io"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/testutil"
 	"weensydb/wire"
 )
@@ -25,7 +27,6 @@ func TestSpareConnection(t *testing.T) {
 		}
 		return "LOCKED 7 15000 0\r\n"
 	})))
-	cl.spares = make(chan waitConn, 1) // so that the test can put one there
 	lock := func(name string) error {
 		r := &wire.Coordination{Op: wire.Lock, Names: []string{name}, TTL: 15000, Wait: forever, ID: "id"}
 		_, err := cl.Coordinator().Coordinate(t.Context(), t.Context(), r)
@@ -33,13 +34,15 @@ func TestSpareConnection(t *testing.T) {
 	}
 	first, err := cl.connect(t.Context(), waitRoom)
 	must(t, err)
-	cl.spares <- waitConn{conn: first, expires: time.Now().Add(time.Hour)}
+	cl.spares.put(cl.life, waitConn{conn: first, contended: time.Now().Add(time.Hour)})
 
 	if err := lock("a b"); !errors.Is(err, ErrKey) {
 		t.Errorf("an invalid name: %v", err)
 	}
 	must(t, lock("a"))
-	testutil.Eventually(t, "the connection is a spare again", func() bool { return len(cl.spares) > 0 })
+	if cl.Spares() != 1 {
+		t.Error("the connection is not a spare again")
+	}
 	if refusals.Load() != 0 {
 		t.Error("the spare was not used")
 	}
@@ -51,16 +54,44 @@ func TestSpareConnection(t *testing.T) {
 	}
 }
 
+// TestSpareExpires checks that a surplus of spares is closed while one is in use, and the rest with the Client.
 func TestSpareExpires(t *testing.T) {
-	cl := openTalk(t, greeted(echo(func() {})))
-	for _, left := range []time.Duration{0, time.Millisecond} {
-		n, err := cl.connect(t.Context(), waitRoom)
-		must(t, err)
-		cl.offer(waitConn{conn: n, expires: time.Now().Add(left)})
-		if _, err := io.WriteString(n, "mn\r\n"); err == nil {
-			t.Errorf("a spare is still open after %v", left)
+	synctest.Test(t, func(t *testing.T) {
+		life, end := context.WithCancel(t.Context())
+		defer end()
+		var p spares
+		var conns []net.Conn
+		for range 3 {
+			near, far := net.Pipe()
+			conns = append(conns, far)
+			p.put(life, waitConn{conn: &conn{Conn: near, link: handshake.Link{Node: &handshake.Node{Replaced: t.Context()}}}})
 		}
-	}
+		wantOpen := func(want int) {
+			t.Helper()
+			synctest.Wait()
+			open := 0
+			for _, far := range conns {
+				if far.SetDeadline(time.Time{}) == nil {
+					open++
+				}
+			}
+			if open != want || len(p.idle) != want {
+				t.Errorf("%d connections are open and %d are spares, want %d", open, len(p.idle), want)
+			}
+		}
+		wantOpen(3)
+		for range 10 {
+			time.Sleep(spareFor / 4)
+			n, _ := p.take(false)
+			p.put(life, n)
+		}
+		wantOpen(1)
+		if _, ok := p.take(true); ok {
+			t.Error("a lock request gets a spare without contention")
+		}
+		end()
+		wantOpen(0)
+	})
 }
 
 func TestSilentSpareTimesOut(t *testing.T) {
@@ -68,13 +99,12 @@ func TestSilentSpareTimesOut(t *testing.T) {
 	n, err := cl.connect(t.Context(), waitRoom)
 	must(t, err)
 	n.timeout = time.Millisecond
-	cl.spares = make(chan waitConn, 1)
-	cl.spares <- waitConn{conn: n, expires: time.Now().Add(time.Hour)}
+	cl.spares.put(cl.life, waitConn{conn: n, contended: time.Now().Add(time.Hour)})
 
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	r := &wire.Coordination{Op: wire.Lock, Names: []string{"a"}, TTL: 15000, Wait: forever, ID: "id"}
-	spare, _ := cl.takeSpare(ctx, r)
+	spare, _ := cl.takeContended(ctx, r)
 	if _, err := (network{cl}).waitOn(ctx, ctx, spare, r); !errors.Is(err, errSilent) {
 		t.Errorf("the request ends with %v", err)
 	}

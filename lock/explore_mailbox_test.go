@@ -173,7 +173,7 @@ func (s *mailbox) given(n, i int, d *Decision) {
 func (s *mailbox) inspect() {
 	var has, want []string
 	for _, c := range history(s.table) {
-		if c.Effect.Kind == Sent {
+		if c.Effect.Kind == Sent || c.Effect.Kind == Enqueued {
 			has = append(has, fmt.Sprint(c.Position))
 		}
 	}

@@ -17,6 +17,7 @@ type grant struct {
 	names  []string
 	lease  leaseWord
 	answer *answer // if the request had an ID
+	at     int64   // the time of its record, in Unix ms, or 0
 }
 
 // id returns the ID of the request, or "".
@@ -25,6 +26,15 @@ func (g *grant) id() string {
 		return ""
 	}
 	return g.answer.key[strings.LastIndexByte(g.answer.key, ' ')+1:]
+}
+
+// holder returns LABEL if the ID of the request has the form @LABEL/UNIQUE, or else "".
+func (g *grant) holder() string {
+	id, labeled := strings.CutPrefix(g.id(), "@")
+	if end := strings.LastIndexByte(id, '/'); labeled && end > 0 {
+		return id[:end]
+	}
+	return ""
 }
 
 // left returns how much of the lease is left for who counts it from now, in ms.
@@ -84,7 +94,7 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 			return
 		}
 	}
-	g := &grant{timer: timer{due: expiry(now, e.TTL), number: position}, names: slices.Clone(e.Names)}
+	g := &grant{timer: timer{due: expiry(now, e.TTL), number: position}, names: slices.Clone(e.Names), at: e.Time}
 	g.lease = newLease(e.TTL, t.epoch)
 	g.answer = t.answer(key(Lock, e.Names, e.ID), position)
 	for i, name := range g.names {
@@ -97,7 +107,7 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 		t.heldNames.add(l.name)
 	}
 	t.dues.add(g)
-	t.memory += g.cost()
+	t.charge(g.cost(), grantPadding)
 	t.grants++
 }
 
@@ -106,7 +116,7 @@ func (t *Table) renew(e *Effect, now int64) {
 	if g := t.held(e.Names[0], e.Number); g != nil {
 		g.lease.setTTL(e.TTL)
 		t.begin(g, now)
-	} else if m := t.message(e.Names[0], e.Number); m != nil && m.token != 0 {
+	} else if m := t.leased(e.Names[0], e.Number); m != nil {
 		m.lease.setTTL(e.TTL)
 		t.begin(m, now)
 	}
@@ -119,7 +129,7 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 		return
 	}
 	t.dues.remove(g)
-	t.memory -= g.cost()
+	t.charge(-g.cost(), -grantPadding)
 	t.grants--
 	t.age(g.answer, position, now)
 	for _, name := range g.names {

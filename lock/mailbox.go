@@ -1,49 +1,34 @@
 package lock
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+)
 
 // A box is a mailbox in which there are messages, or before which somebody waits.
 type box struct {
 	line
-	messages index[uint64, *message] // all, by their numbers
-	ready    schedule[*message]      // those that are not lent, in the order of delivery
+	names    [1]string               // its name, in the form that an effect needs
+	messages index[uint64, *message] // by their numbers
+	ready    schedule[*message]      // those that are Ready, in the order of delivery
+	backlog  backlog                 // further ready ones, which are not in messages
+	delayed  int
 	bytes    int64
 	padding  int64 // of the bodies
 }
 
-// A message is in the ready schedule of its box, where due is its place in the
-// queue; or it is lent, and then in that of the Table.
-type message struct {
-	timer
-	box   [1]string // the name, as an effect wants it
-	body  []byte    // never changes: who has read it, or takes a snapshot, may keep it
-	token uint64    // 0: not lent
-	lease leaseWord
-
-	// expiries counts the expired leases while there are fewer than requeueAfter, and
-	// is then the position of the last expiry, which is always larger. With a second
-	// field, a full database of version 0.1.0 would exceed its memory limit.
-	expiries uint64
-}
-
-// requeueAfter is the number of expired leases from which on a message returns to
-// the back of its mailbox, so that it cannot starve the others.
-// A lease that is given back counts as expired.
-const requeueAfter = 3
-
-func (m *message) requeued() bool { return m.expiries >= requeueAfter }
+func (b *box) count() int { return b.messages.count + b.backlog.count }
 
 func (t *Table) decideSend(r *Request) Decision {
 	a, id := t.recall(r)
 	if a != nil {
 		return Decision{Number: a.number}
 	}
-	count, size := 1, int64(len(r.Body))
-	if b := t.boxes.all[r.Names[0]]; b != nil {
-		count, size = count+b.messages.count, size+b.bytes
-	}
-	if count > t.options.MaxMessages || size > t.options.MaxBytes {
+	if !r.Unlimited && !t.fits(r.Names[0], 1, int64(len(r.Body))) {
 		return Decision{Status: Full}
+	}
+	if r.Op == SendAfter {
+		return Decision{Effect: Effect{Kind: Enqueued, Names: r.Names, Body: r.Body, TTL: r.TTL, Until: expiry(t.wall, r.TTL)}}
 	}
 	return Decision{Effect: Effect{Kind: Sent, Names: r.Names, ID: id, Body: r.Body}}
 }
@@ -55,19 +40,37 @@ func (t *Table) decideReceive(r *Request, w *Waiter) Decision {
 	}
 	m := b.ready[0]
 	d := Decision{Number: m.number, Body: m.body}
-	if r.Op == Take {
+	if r.Op == Claim {
+		d.Deliveries, d.Age, d.State = uint64(m.failures)+1, t.since(m.at), Leased
+	}
+	if r.Op == Receive {
+		d.Effect = Effect{Kind: Removed, Names: r.Names, Number: m.number}
+	} else {
 		d.TTL = r.TTL
 		d.Effect = Effect{Kind: Taken, Names: r.Names, Number: m.number, TTL: r.TTL}
-	} else {
-		d.Effect = Effect{Kind: Removed, Names: r.Names, Number: m.number}
+	}
+	return d
+}
+
+func (t *Table) decidePeek(r *Request) Decision {
+	m := t.nextMessage(r.Names[0], r.Number)
+	if m == nil {
+		return Decision{Status: Busy}
+	}
+	d := Decision{Number: m.number, Body: m.body, Deliveries: uint64(m.failures), Age: t.since(m.at), State: m.state}
+	switch m.state {
+	case Leased:
+		d.Deliveries++
+	case Delayed:
+		d.Age = max(0, m.due-1-t.wall)
 	}
 	return d
 }
 
 // decideLeased answers a request that only the holder of a message may make.
 func (t *Table) decideLeased(r *Request, now int64) Decision {
-	m := t.message(r.Names[0], r.Number)
-	if m == nil || m.token == 0 || m.token != r.Token {
+	m := t.leased(r.Names[0], r.Number)
+	if m == nil || m.token != r.Token {
 		return Decision{Status: Lost}
 	}
 	e := Effect{Names: r.Names, Number: m.number}
@@ -79,12 +82,15 @@ func (t *Table) decideLeased(r *Request, now int64) Decision {
 		return Decision{Status: Bound}
 	case r.Op == Lease:
 		e.Kind = Returned
+	case r.Op == Release:
+		e.Kind, e.TTL, e.Until = Deferred, r.TTL, expiry(t.wall, r.TTL)
 	default:
 		e.Kind = Removed
 	}
 	return Decision{Number: m.number, TTL: e.TTL, Effect: e}
 }
 
+// message returns a message, or nil. It does not find a packed one, which is Ready and not the next to be delivered.
 func (t *Table) message(name string, number uint64) *message {
 	if b := t.boxes.all[name]; b != nil {
 		return b.messages.get(number)
@@ -92,96 +98,144 @@ func (t *Table) message(name string, number uint64) *message {
 	return nil
 }
 
-// nextMessage returns the first message of a mailbox whose number is higher, or nil.
-func (t *Table) nextMessage(name string, number uint64) (m *message) {
-	if b := t.boxes.all[name]; b != nil {
-		_, m, _ = b.messages.next(number)
+// leased returns a message if it is leased, or else nil.
+func (t *Table) leased(name string, number uint64) *message {
+	if m := t.message(name, number); m != nil && m.state == Leased {
+		return m
+	}
+	return nil
+}
+
+// nextMessage returns the first message of a mailbox whose number is higher, or nil. The caller must not change it.
+func (t *Table) nextMessage(name string, number uint64) *message {
+	b := t.boxes.all[name]
+	if b == nil {
+		return nil
+	}
+	_, m, _ := b.messages.next(number)
+	if k, e := b.backlog.next(number); k != nil && (m == nil || e.number < m.number) {
+		return t.unpacked(b, k, e)
 	}
 	return m
 }
 
+// send applies a Sent or an Enqueued.
 func (t *Table) send(e *Effect, position uint64, now int64) {
-	name := e.Names[0]
-	if t.message(name, position) != nil {
+	b, number := t.box(e.Names[0]), e.MessageNumber(position)
+	if b.messages.get(number) != nil || b.backlog.has(number) {
 		return
 	}
-	b := t.box(name)
-	m := &message{timer: timer{number: position}, box: [1]string{b.name}, body: bytes.Clone(e.Body)}
-	m.lease = newLease(0, t.epoch)
-	t.use(name, messageUsage(name, cap(m.body), b.messages.count))
-	b.messages.add(position, m)
-	b.bytes += int64(len(m.body))
-	b.padding += m.padding()
-	t.charge(m.cost(), m.padding())
-	t.messages++
-	t.messageBytes += int64(len(m.body))
-	b.putBack(m)
+	others, length := b.count(), len(e.Body)
+	size := paddedSize(length)
+	undelivered := e.Until == 0 && e.Place == 0 && e.Deliveries == 0
+	if undelivered && others >= packAfter && length <= maxPacked {
+		b.backlog.add(entry{number: number, at: e.Time, body: e.Body}, t.epoch)
+	} else {
+		m := &message{
+			timer: timer{number: number}, box: b, body: bytes.Clone(e.Body), lease: newLease(0, t.epoch),
+			place: cmp.Or(e.Place, number), at: e.Time, failures: e.Deliveries,
+		}
+		size = cap(m.body)
+		b.messages.add(number, m)
+		t.queue(m, e)
+		t.extended += m.extension()
+	}
+	t.countMessage(b, 1, length, size, others)
 	t.age(t.answer(key(Send, e.Names, e.ID), position), position, now)
 }
 
+// countMessage accounts for a message that joins so many others, or leaves them if sign is -1. Its body has
+// that length, and occupies size bytes.
+func (t *Table) countMessage(b *box, sign, length, size, others int) {
+	usage := int64(sign) * messageUsage(b.name, size, others)
+	body, padding := int64(sign*length), int64(sign*(size-length))
+	t.use(b.name, usage)
+	t.charge(int64(sign)*messageCost+body, padding)
+	b.bytes += body
+	b.padding += padding
+	t.messages += sign
+	t.messageBytes += body
+	t.messageMemory += usage
+}
+
 func (t *Table) take(e *Effect, position uint64, now int64) {
-	m := t.message(e.Names[0], e.Number)
-	if m == nil || m.token != 0 {
+	m := t.unpack(e.Names[0], e.Number)
+	if m == nil || m.state != Ready {
 		return
 	}
-	t.boxes.all[e.Names[0]].pick(m)
-	m.token, m.due = position, expiry(now, e.TTL)
+	t.unqueue(m)
+	m.state, m.token, m.due = Leased, position, expiry(now, e.TTL)
 	m.lease.setTTL(e.TTL)
 	t.dues.add(m)
 }
 
+// giveBack applies a Returned, which ends a lease or a delay, or a Deferred.
 func (t *Table) giveBack(e *Effect, position uint64) {
-	if m := t.message(e.Names[0], e.Number); m != nil && m.token != 0 {
-		t.dues.remove(m)
-		m.token = 0
-		if m.expiries++; m.requeued() {
-			m.expiries = position
-		}
-		t.boxes.all[e.Names[0]].putBack(m)
+	m := t.message(e.Names[0], e.Number)
+	if m == nil || m.state == Ready || m.state == Delayed && e.Kind == Deferred {
+		return
 	}
+	t.extended -= m.extension()
+	if m.state == Delayed {
+		m.place, m.at = position, min(m.at, e.Time)
+	} else if m.countFailure(); m.failures >= requeueAfter {
+		m.place, m.at = position, e.Time
+	}
+	t.unqueue(m)
+	t.queue(m, e)
+	t.extended += m.extension()
 }
 
 func (t *Table) remove(e *Effect) {
-	m := t.message(e.Names[0], e.Number)
+	m := t.unpack(e.Names[0], e.Number)
 	if m == nil {
 		return
 	}
-	b := t.boxes.all[e.Names[0]]
-	if m.token != 0 {
-		t.dues.remove(m)
-	} else {
-		b.pick(m)
-	}
-	b.messages.remove(m.number)
-	t.use(b.name, -messageUsage(b.name, cap(m.body), b.messages.count))
-	b.bytes -= int64(len(m.body))
-	b.padding -= m.padding()
-	t.charge(-m.cost(), -m.padding())
-	t.messages--
-	t.messageBytes -= int64(len(m.body))
+	t.extended -= m.extension()
+	t.unqueue(m)
+	m.box.messages.remove(m.number)
+	t.countMessage(m.box, -1, len(m.body), cap(m.body), m.box.count())
 }
 
-// putBack queues m by the position at which it was sent, or requeued.
-func (b *box) putBack(m *message) {
-	m.due = int64(m.number)
-	if m.requeued() {
-		m.due = int64(m.expiries)
+// queue makes m Ready, or Delayed if e has a delay. It must be in no schedule.
+func (t *Table) queue(m *message, e *Effect) {
+	m.token = 0
+	if e.Until == 0 {
+		m.box.putBack(m)
+		return
 	}
+	m.state, m.due, m.at = Delayed, e.Until, e.Until
+	m.lease.setTTL(e.TTL)
+	t.delays.add(m)
+	m.box.delayed++
+}
+
+// unqueue removes m from the schedule of its state.
+func (t *Table) unqueue(m *message) {
+	switch b := m.box; m.state {
+	case Ready:
+		b.ready.remove(m)
+		b.open = len(b.ready) > 0
+	case Leased:
+		t.dues.remove(m)
+	case Delayed:
+		t.delays.remove(m)
+		b.delayed--
+	}
+}
+
+// putBack makes m Ready, at its place in the queue.
+func (b *box) putBack(m *message) {
+	m.state, m.due = Ready, int64(m.place)
 	b.ready.add(m)
 	b.open = true
-}
-
-// pick takes m from among the messages that are ready.
-func (b *box) pick(m *message) {
-	b.ready.remove(m)
-	b.open = len(b.ready) > 0
 }
 
 // box returns the mailbox of that name, and makes one if nobody uses it.
 func (t *Table) box(name string) *box {
 	b := t.boxes.all[name]
 	if b == nil {
-		b = &box{line: line{name: name}}
+		b = &box{line: line{name: name}, names: [1]string{name}}
 		t.boxes.put(name, b)
 		t.boxNames.add(name)
 		t.charge(boxCost+int64(len(name)), namePadding)

@@ -11,16 +11,17 @@ const (
 	indexEntry = 40
 
 	lockCost    = 24 + mapEntry + indexEntry
-	boxCost     = 56 + mapEntry + indexEntry + 192          // for its own index
-	grantCost   = int64(unsafe.Sizeof(grant{})) + 16        // for its place in the schedule
-	waiterCost  = int64(unsafe.Sizeof(Waiter{})) + 32       // and for the names of its request
-	messageCost = int64(unsafe.Sizeof(message{})) + 16 + 32 // and in the index of its box
+	boxCost     = 56 + mapEntry + indexEntry + 192    // for its own index
+	grantCost   = 64 + 16                             // for its place in the schedule
+	waiterCost  = int64(unsafe.Sizeof(Waiter{})) + 32 // and for the names of its request
+	messageCost = 88 + 16 + 32                        // and in the index of its box
 	answerCost  = 40 + mapEntry + listEntry
 
 	heldName    = int64(unsafe.Sizeof(""))                               // of each name of a grant
 	awaitedName = int64(unsafe.Sizeof(place{})) + heldName + 2*listEntry // and the list, if it is the first
 
-	namePadding = 48 // of a lock or a mailbox
+	namePadding  = 48 // of a lock or a mailbox
+	grantPadding = 16
 )
 
 // Memory returns how many bytes the Table occupies. From Replay until Restart it leaves out the
@@ -59,10 +60,10 @@ func (r *Request) Cost() int64 {
 	switch r.Op {
 	case Lock:
 		return names + int64(len(r.Names))*lockCost + r.waiterCost()
-	case Send:
+	case Send, SendAfter:
 		body := int64(len(r.Body))
 		return names + boxCost + messageCost + body + maxBodyPadding(body) + r.answerCost()
-	case Receive, Take:
+	case Receive, Take, Claim:
 		return names + boxCost + r.waiterCost()
 	}
 	return 0
@@ -93,12 +94,10 @@ func (r *Request) answerCost() int64 {
 	return answerCost + n + keyPadding(min(n, maxKey-1))
 }
 
-func (w *Waiter) cost() int64  { return w.request.waiterCost() }
-func (g *grant) cost() int64   { return grantCost + int64(len(g.names))*heldName }
-func (m *message) cost() int64 { return messageCost + int64(len(m.body)) }
+func (w *Waiter) cost() int64 { return w.request.waiterCost() }
+func (g *grant) cost() int64  { return grantCost + int64(len(g.names))*heldName }
 
-func (m *message) padding() int64 { return int64(cap(m.body) - len(m.body)) }
-func (a *answer) padding() int64  { return keyPadding(int64(len(a.key))) }
+func (a *answer) padding() int64 { return keyPadding(int64(len(a.key))) }
 
 func (a *answer) cost() int64 {
 	if _, ok := receiptOf(a.key); ok {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -51,7 +52,11 @@ func TestMemory(t *testing.T) {
 		}},
 		{"receipts of a put", 200, receipt(26)},
 		{"receipts just above a size class", 5000, receipt(3457 - receiptHeader)},
-		{"messages of 100 bytes", 400, func(t *Table, i int) { send(t, i, name(0, MaxNameLen), 100) }},
+		{"packed messages of 100 bytes", 125, func(t *Table, i int) { send(t, i, name(0, MaxNameLen), 100) }},
+		{"delayed messages of 100 bytes", 400, func(t *Table, i int) {
+			t.run(&Request{Op: SendAfter, Names: name(0, 1), Body: make([]byte, 100), TTL: 1}, uint64(i+1))
+		}},
+		{"just enough messages to pack one", 400, func(t *Table, i int) { send(t, i, name(i/(packAfter+1), 1), 100) }},
 		{"messages just above a size class", 5000, func(t *Table, i int) { send(t, i, name(0, 1), 3457) }},
 		{"a message of 100 bytes each", 1000, func(t *Table, i int) { send(t, i, name(i, 17), 100) }},
 		{"mailboxes that had 100 messages", 20, func(t *Table, i int) {
@@ -71,7 +76,8 @@ func TestMemory(t *testing.T) {
 			runtime.KeepAlive(table)
 			t.Logf("%d bytes each, and it says %d", real, said)
 			const noise = 4
-			if real > c.most || said < real*19/20-noise || said > real*2+noise {
+			packed := strings.HasPrefix(c.name, "packed") // They are charged what they take once they are unpacked.
+			if real > c.most || said < real*19/20-noise || said > real*2+noise && !packed {
 				t.Errorf("%d bytes each, but it says %d; at most %d are allowed", real, said, c.most)
 			}
 		})

@@ -263,7 +263,7 @@ func describe(changes []Change) string {
 		switch e := c.Effect; e.Kind {
 		case Grant:
 			lines = append(lines, fmt.Sprint("lock ", e.Names, c.Position))
-		case Sent:
+		case Sent, Enqueued:
 			token := uint64(0)
 			for _, later := range changes[i:] {
 				if later.Effect.Kind == Taken && later.Effect.Number == c.Position {

@@ -31,7 +31,7 @@ func (t *Table) pinnable(e *Effect) timed {
 		}
 		return nil
 	}
-	if m := t.message(e.Names[0], e.Number); m != nil && m.token != 0 {
+	if m := t.leased(e.Names[0], e.Number); m != nil {
 		return m
 	}
 	return nil

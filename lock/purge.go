@@ -79,5 +79,5 @@ func (p *Purge) removal(m *message) Effect {
 		return Effect{}
 	}
 	p.Purged++
-	return Effect{Kind: Removed, Names: m.box[:], Number: m.number}
+	return Effect{Kind: Removed, Names: m.box.names[:], Number: m.number}
 }

@@ -3,6 +3,7 @@ package lock
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"weensydb/internal/core/binread"
 	"weensydb/internal/core/recordkind"
@@ -32,6 +33,12 @@ func (e *Effect) Size() int {
 	if has&recordkind.Body != 0 {
 		n += binread.UvarintSize(uint64(len(e.Body))) + len(e.Body)
 	}
+	if has&recordkind.Delay != 0 {
+		n += binread.UvarintSize(uint64(e.Until)) + binread.UvarintSize(uint64(e.TTL))
+	}
+	if has&recordkind.History != 0 {
+		n += binread.UvarintSize(e.Place) + binread.UvarintSize(uint64(e.Deliveries))
+	}
 	return n
 }
 
@@ -43,6 +50,8 @@ func (e *Effect) Size() int {
 //	TTL      uvarint   ms
 //	ID       length uvarint, bytes
 //	body     length uvarint, bytes
+//	delay    its end uvarint, Unix ms; its length uvarint, ms; both are 0 if there is none
+//	history  place uvarint, deliveries uvarint
 func (e *Effect) AppendTo(dst []byte) []byte {
 	has := recordkind.Table[e.Kind].Fields
 	dst = append(dst, byte(e.Kind))
@@ -63,6 +72,14 @@ func (e *Effect) AppendTo(dst []byte) []byte {
 	}
 	if has&recordkind.Body != 0 {
 		dst = append(binary.AppendUvarint(dst, uint64(len(e.Body))), e.Body...)
+	}
+	if has&recordkind.Delay != 0 {
+		dst = binary.AppendUvarint(dst, uint64(e.Until))
+		dst = binary.AppendUvarint(dst, uint64(e.TTL))
+	}
+	if has&recordkind.History != 0 {
+		dst = binary.AppendUvarint(dst, e.Place)
+		dst = binary.AppendUvarint(dst, uint64(e.Deliveries))
 	}
 	return dst
 }
@@ -94,6 +111,16 @@ func ParseEffect(b []byte) (e Effect, rest []byte, err error) {
 	}
 	if has&recordkind.Body != 0 {
 		e.Body = r.Bytes(r.Uvarint())
+	}
+	if has&recordkind.Delay != 0 {
+		until, length := r.Uvarint(), r.Uvarint()
+		r.Bad = r.Bad || until > math.MaxInt64 || length > MaxTTL || (until == 0) != (length == 0)
+		e.Until, e.TTL = int64(until), int64(length)
+	}
+	if has&recordkind.History != 0 {
+		place, deliveries := r.Uvarint(), r.Uvarint()
+		r.Bad = r.Bad || deliveries > maxFailures
+		e.Place, e.Deliveries = place, uint32(deliveries)
 	}
 	if r.Bad {
 		return Effect{}, nil, ErrEffect

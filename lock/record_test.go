@@ -65,7 +65,7 @@ func TestBadEffects(t *testing.T) {
 			t.Errorf("%+v became %+v, %v", e, got, err)
 		}
 	}
-	for _, kind := range []byte{0, byte(Grant) - 1, byte(Pinned) + 1, 255} {
+	for _, kind := range []byte{0, byte(Grant) - 1, byte(Deferred) + 1, 255} {
 		if _, _, err := ParseEffect([]byte{kind, 1, 1, 'a', 1, 1, 1}); !errors.Is(err, ErrEffect) {
 			t.Errorf("kind %d: %v", kind, err)
 		}

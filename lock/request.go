@@ -15,7 +15,15 @@ const (
 	Take                  // lend the oldest message for TTL
 	Ack                   // remove the message Number, which was lent with Token
 	Lease                 // extend that lease to at least TTL, or end it if TTL is 0
+
+	SendAfter // Send with a delay of TTL; it has no ID
+	Release   // end that lease, and delay the message for TTL
+	Claim     // Take, with the Deliveries and the Age in the answer
+	Peek      // return the first message whose number is above Number, in any state
 )
+
+// Sends reports whether op adds a message to a mailbox.
+func (op Op) Sends() bool { return op == Send || op == SendAfter }
 
 // Limits of what a request may say. The names are those of keys: without blanks.
 const (
@@ -30,11 +38,14 @@ type Request struct {
 	Op     Op
 	Names  []string // the lock or the mailbox; several for Lock only
 	Number uint64   // the fence of a grant, or the number of a message
-	Token  uint64   // Ack, Lease: what Take returned
-	TTL    int64    // Lock, Renew, Take, Lease: the lease, in ms
-	Wait   int64    // Lock, Receive, Take: how long Table.Wait may last, in ms
+	Token  uint64   // Ack, Lease, Release: what Take returned
+	TTL    int64    // Lock, Renew, Take, Claim, Lease: the lease, in ms. SendAfter, Release: the delay
+	Wait   int64    // Lock, Receive, Take, Claim: how long Table.Wait may last, in ms
 	ID     string   // a repeated request with the same names and ID gets the answer (Lock, Send) or the place in the queue of the first
-	Body   []byte   // Send
+	Body   []byte   // Send, SendAfter
+
+	// Unlimited exempts a message from the limits of its mailbox, because it is being restored.
+	Unlimited bool
 
 	Owner  Owner  // of the ID
 	Client Client // shown by Queue while the request waits
@@ -57,8 +68,11 @@ func (r *Request) Valid() bool {
 			return false
 		}
 	}
-	leased := r.Op == Lock || r.Op == Renew || r.Op == Take || r.Op == Lease && r.TTL != 0
-	return isWord(r.ID) && r.Wait >= 0 && r.Wait <= MaxTTL && (!leased || r.TTL > 0 && r.TTL <= MaxTTL)
+	leased := r.Op == Lock || r.Op == Renew || r.Op == Take || r.Op == Claim || r.Op == Lease && r.TTL != 0
+	delayed := r.Op == SendAfter || r.Op == Release
+	validTTL := !leased && !delayed || r.TTL > 0 && r.TTL <= MaxTTL
+	validID := isWord(r.ID) && (r.Op != SendAfter || r.ID == "")
+	return validTTL && validID && r.Wait >= 0 && r.Wait <= MaxTTL
 }
 
 func isWord(s string) bool { return len(s) <= MaxNameLen && !strings.Contains(s, " ") }
@@ -90,4 +104,9 @@ type Decision struct {
 	TTL    int64  // what is left of the lease, in ms, never more than there is
 	Waited int64  // ms in the queue, never more than have passed since the request was sent, but for a fraction
 	Body   []byte // of the message; it never changes
+
+	// Claim and Peek describe the message.
+	Deliveries uint64 // including the current one
+	Age        int64  // ms since it got its place in the queue, or what is left of its delay
+	State      MessageState
 }

@@ -16,17 +16,20 @@ type restorer struct {
 	// early has the changes that came before their message or answer. A snapshot has them directly
 	// after it, so there are only a few, from the beginnings of its blocks.
 	early []Change
+
+	// further has the failures beyond requeueAfter that the first lease of a message stands for; see appendExpiries.
+	further map[*message]uint32
 }
 
 func newRestorer(t *Table) lockstate.Restorer[Effect] {
 	t.replaying = true
-	return &restorer{table: t}
+	return &restorer{table: t, further: map[*message]uint32{}}
 }
 
 func (r *restorer) Add(position uint64, e *Effect) bool {
 	r.table.newest = max(r.table.newest, position)
 	switch {
-	case e.Kind == Grant, e.Kind == Sent:
+	case e.Kind == Grant, e.Kind == Sent, e.Kind == Enqueued:
 		r.table.Replay(e, position)
 	case e.Kind == Answered && e.ID[0] != ownerTag:
 		r.addAnswer(position, e)
@@ -57,15 +60,19 @@ func (r *restorer) amend(position uint64, e *Effect) bool {
 	if e.Kind == Answered {
 		return r.table.setOwner(e)
 	}
-	m := r.table.message(e.Names[0], e.Number)
+	m := r.table.unpack(e.Names[0], e.Number)
 	switch {
 	case m == nil:
 		return false
+	case m.state == Delayed: // It has neither.
 	case e.Kind == Returned:
-		m.expiries = max(m.expiries, m.expiriesAt(position))
+		m.restoreExpiry(position)
 	case position > m.token:
 		m.token = position
 		m.lease.setTTL(e.TTL)
+	}
+	if e.Kind == Taken && position == m.number+1 && e.TTL > 1 {
+		r.further[m] = uint32(min(e.TTL-1, maxFailures-requeueAfter))
 	}
 	return true
 }
@@ -94,12 +101,18 @@ func (r *restorer) Finish() {
 func (r *restorer) schedule(b *box) {
 	b.ready, b.open = nil, false
 	for _, m := range b.messages.from(0) {
-		if m.token > m.expiryPosition(m.expiries) {
-			m.due = expiry(0, m.lease.ttl())
+		if m.failures == requeueAfter {
+			m.failures += r.further[m]
+		}
+		switch {
+		case m.state == Delayed:
+		case m.token > m.expiryPosition(m.failures):
+			m.state, m.due = Leased, expiry(0, m.lease.ttl())
 			r.table.dues.add(m)
-		} else {
+		default:
 			m.token = 0
 			b.putBack(m)
 		}
 	}
+	r.table.unpackNext(b)
 }

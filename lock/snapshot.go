@@ -1,11 +1,16 @@
 package lock
 
-import "weensydb/internal/core/lockstate"
+import (
+	"bytes"
+
+	"weensydb/internal/core/lockstate"
+)
 
 func init() {
 	lockstate.Register(lockstate.Functions[Table, Effect]{
 		Snapshot: newSnapshot, Restorer: newRestorer,
 		Usage: (*Table).usage, SetMeter: (*Table).setMeter, Growth: (*Table).growth,
+		Fits: (*Table).fits, SetMaxMemory: (*Table).setMaxMemory,
 	})
 }
 
@@ -15,19 +20,20 @@ const (
 	stepBytes   = 8 << 10
 )
 
-// A snapshot implements lockstate.Snapshot. It gives the changes of State without holding them.
+// A snapshot implements lockstate.Snapshot. It gives the changes of State without holding them,
+// except that it uses Enqueued only where no older kind can describe a message.
 // Each object is saved once: by Step, which walks the Table, or by Save just before it changes.
 type snapshot struct {
 	table    *Table
-	position uint64 // of the newest change that it holds
+	extended bool
 	save     func(position uint64, e *Effect)
 
 	grants, messages, answers int // how many are left
 
-	// The walk continues after this lock, after this message of this mailbox, and at this answer.
-	lock, box string
-	number    uint64
-	answer    *answer
+	// The walk continues after this lock, after these packed and unpacked messages of this mailbox, and at this answer.
+	lock, box      string
+	packed, number uint64
+	answer         *answer
 
 	changes []Change // of the object that is being saved
 	bytes   int      // saved since the step began
@@ -35,13 +41,16 @@ type snapshot struct {
 
 func newSnapshot(t *Table, save func(position uint64, e *Effect)) lockstate.Snapshot[Effect] {
 	t.epoch++
+	t.epochPosition = t.newest
 	return &snapshot{
-		table: t, position: t.newest, save: save, answer: t.answers.oldest,
+		table: t, extended: t.extended > 0, save: save, answer: t.answers.oldest,
 		grants: t.grants, messages: t.messages, answers: t.answers.aging,
 	}
 }
 
 func (s *snapshot) Done() bool { return s.grants+s.messages+s.answers == 0 }
+
+func (s *snapshot) Extended() bool { return s.extended }
 
 func (s *snapshot) Step() {
 	s.bytes = 0
@@ -64,16 +73,39 @@ func (s *snapshot) visitLock() {
 	}
 }
 
+// visitMessage saves the blocks of a mailbox first, so that the walk of its other messages finds all that were
+// unpacked before their block was saved.
 func (s *snapshot) visitMessage() {
-	m := s.table.nextMessage(s.box, s.number)
-	if m == nil || m.number > s.position {
-		s.box, s.number = mustFollow(&s.table.boxNames, s.box), 0
+	var m *message
+	if b := s.table.boxes.all[s.box]; b != nil {
+		if k, _ := b.backlog.next(s.packed); k != nil && k.first <= s.table.epochPosition {
+			s.saveBlock(b, k)
+			return
+		}
+		_, m, _ = b.messages.next(s.number)
+	}
+	if m == nil || m.number > s.table.epochPosition {
+		s.box, s.packed, s.number = mustFollow(&s.table.boxNames, s.box), 0, 0
 		return
 	}
 	s.number = m.number
 	if s.lacks(m.lease) {
 		s.saveMessage(m)
 	}
+}
+
+func (s *snapshot) saveBlock(b *box, k *block) {
+	s.packed = k.last
+	if k.saved == s.table.epoch {
+		return
+	}
+	for e := range k.entries() {
+		if e.number <= s.table.epochPosition {
+			s.emit(append(s.changes, Change{e.number, Effect{Kind: Sent, Names: b.names[:], Body: bytes.Clone(e.body), Time: e.at}}))
+			s.messages--
+		}
+	}
+	k.saved = s.table.epoch
 }
 
 // mustFollow returns the next name. There is one as long as an object has not been saved.
@@ -98,11 +130,11 @@ func (s *snapshot) Blocks(e *Effect) bool {
 		return false
 	}
 	switch e.Kind {
-	case Renewed, Released, Expired, Taken, Returned, Removed:
+	case Renewed, Released, Expired, Taken, Returned, Deferred, Removed:
 		if g := s.table.held(e.Names[0], e.Number); g != nil {
 			return s.changesUnsaved(e, g.lease)
 		}
-		m := s.table.message(e.Names[0], e.Number)
+		m := s.table.unpack(e.Names[0], e.Number)
 		return m != nil && s.changesUnsaved(e, m.lease)
 	case Forgot:
 		return s.answers > 0 && s.answer.position <= e.Number

@@ -17,8 +17,12 @@ func (t *Table) State() []Change {
 		}
 	}
 	for name := range t.boxNames.from("") {
-		for _, m := range t.boxes.all[name].messages.from(0) {
-			changes = m.appendState(changes)
+		for m := t.nextMessage(name, 0); m != nil; m = t.nextMessage(name, m.number) {
+			if m.failures > requeueAfter { // Only a restorer reads the count from appendExpiries.
+				changes = m.appendLease(append(changes, m.enqueued()))
+			} else {
+				changes = m.appendState(changes)
+			}
 		}
 	}
 	for a := t.answers.oldest; a != nil; a = a.newer {
@@ -28,7 +32,7 @@ func (t *Table) State() []Change {
 }
 
 func (g *grant) appendState(changes []Change) []Change {
-	changes = append(changes, Change{g.number, Effect{Kind: Grant, Names: g.names, TTL: g.lease.ttl(), ID: g.id()}})
+	changes = append(changes, Change{g.number, Effect{Kind: Grant, Names: g.names, TTL: g.lease.ttl(), ID: g.id(), Time: g.at}})
 	return g.answer.appendOwner(changes, g.number)
 }
 
@@ -39,40 +43,66 @@ func (a *answer) appendState(changes []Change) []Change {
 }
 
 func (m *message) appendState(changes []Change) []Change {
-	changes = append(changes, Change{m.number, Effect{Kind: Sent, Names: m.box[:], Body: m.body}})
-	changes = m.appendExpiries(changes)
-	if m.token == 0 {
-		return changes
+	if m.extension() > 0 {
+		return m.appendLease(append(changes, m.enqueued()))
 	}
-	return append(changes, Change{m.token, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: m.lease.ttl()}})
+	changes = append(changes, Change{m.number, Effect{Kind: Sent, Names: m.box.names[:], Body: m.body, Time: m.at}})
+	return m.appendLease(m.appendExpiries(changes))
 }
 
-// appendExpiries appends the expired leases that determine the place of m.
+// enqueued returns all of m except its lease, as one change.
+func (m *message) enqueued() Change {
+	e := Effect{Kind: Enqueued, Names: m.box.names[:], Body: m.body, Place: m.place, Deliveries: m.failures}
+	if m.state == Delayed {
+		e.Until, e.TTL = m.at, m.lease.ttl()
+	} else {
+		e.Time = m.at
+	}
+	return Change{m.number, e}
+}
+
+func (m *message) appendLease(changes []Change) []Change {
+	if m.state != Leased {
+		return changes
+	}
+	return append(changes, Change{m.token, Effect{Kind: Taken, Names: m.box.names[:], Number: m.number, TTL: m.lease.ttl()}})
+}
+
+// appendExpiries appends the expired leases that determine the place of m. Releases before 0.6.0 ignore their
+// lengths, so that of the first, less one, counts the further failures.
 func (m *message) appendExpiries(changes []Change) []Change {
-	for n := uint64(1); n <= min(m.expiries, requeueAfter); n++ {
-		position := m.expiryPosition(n)
+	for n := uint32(1); n <= min(m.failures, requeueAfter); n++ {
+		position, length := m.expiryPosition(n), int64(1)
+		returned := Effect{Kind: Returned, Names: m.box.names[:], Number: m.number}
+		switch n {
+		case 1:
+			length += max(0, int64(m.failures)-requeueAfter)
+		case requeueAfter:
+			returned.Time = m.at
+		}
 		changes = append(changes,
-			Change{position - 1, Effect{Kind: Taken, Names: m.box[:], Number: m.number, TTL: 1}},
-			Change{position, Effect{Kind: Returned, Names: m.box[:], Number: m.number}})
+			Change{position - 1, Effect{Kind: Taken, Names: m.box.names[:], Number: m.number, TTL: length}},
+			Change{position, returned})
 	}
 	return changes
 }
 
 // expiryPosition returns the position that State gives to the nth expired lease of m. Only that of a
 // requeueing matters; the others get the earliest possible ones.
-func (m *message) expiryPosition(n uint64) uint64 {
+func (m *message) expiryPosition(n uint32) uint64 {
 	if n >= requeueAfter {
-		return m.expiries
+		return m.place
 	}
-	return m.number + 2*n
+	return m.number + 2*uint64(n)
 }
 
-// expiriesAt is the inverse of expiryPosition: it returns m.expiries after the expiry at position.
-func (m *message) expiriesAt(position uint64) uint64 {
-	if n := (position - m.number) / 2; n < requeueAfter {
-		return n
+// restoreExpiry is the inverse of expiryPosition.
+func (m *message) restoreExpiry(position uint64) {
+	n := uint32(min((position-m.number)/2, requeueAfter))
+	m.failures = max(m.failures, n)
+	if n == requeueAfter {
+		m.place = max(m.place, position)
 	}
-	return position
 }
 
 // Compare orders changes as they happened.
@@ -87,6 +117,9 @@ type Held struct {
 	Fence   uint64
 	Left    int64 // ms of the lease
 	Waiting int   // how many wait for it
+
+	Holder string // LABEL, if the ID of the request has the form @LABEL/UNIQUE
+	Age    int64  // ms since it was granted; 0 if that is unknown
 }
 
 // Held returns the held locks whose names begin with prefix, sorted by name.
@@ -96,7 +129,11 @@ func (t *Table) Held(prefix string, now int64) []Held { return t.HeldIn(Range{Pr
 func (t *Table) HeldIn(r Range, now int64) (found []Held) {
 	for name := range t.heldNames.within(r) {
 		l := t.locks.all[name]
-		found = append(found, Held{name, l.grant.number, l.grant.left(now), l.waiters()})
+		h := Held{Name: name, Fence: l.grant.number, Left: l.grant.left(now), Waiting: l.waiters(), Holder: l.grant.holder()}
+		if l.grant.at != 0 {
+			h.Age = t.since(l.grant.at)
+		}
+		found = append(found, h)
 	}
 	return found
 }
@@ -107,10 +144,15 @@ func (h Held) Compare(other Held) int { return strings.Compare(h.Name, other.Nam
 // Mailbox describes a mailbox that has a message or a waiter.
 type Mailbox struct {
 	Name     string
-	Messages int // including the leased ones
+	Messages int // including the leased and the delayed ones
 	Leased   int
 	Bytes    int64
 	Waiting  int
+
+	Delayed int
+	Age     int64 // ms for which the next message has had its place in the queue; 0 if none is ready
+	Memory  int64 // that its messages are charged, in bytes
+	Percent int   // of the nearest of its limits; a restored mailbox may exceed 100
 }
 
 // Mailboxes returns the mailboxes whose names begin with prefix, sorted by name.
@@ -120,7 +162,14 @@ func (t *Table) Mailboxes(prefix string) []Mailbox { return t.MailboxesIn(Range{
 func (t *Table) MailboxesIn(r Range) (found []Mailbox) {
 	for name := range t.boxNames.within(r) {
 		b := t.boxes.all[name]
-		found = append(found, Mailbox{name, b.messages.count, b.messages.count - len(b.ready), b.bytes, b.waiters()})
+		m := Mailbox{
+			Name: name, Messages: b.count(), Leased: b.messages.count - len(b.ready) - b.delayed, Bytes: b.bytes,
+			Waiting: b.waiters(), Delayed: b.delayed, Memory: b.usage(), Percent: t.percentFull(b),
+		}
+		if len(b.ready) > 0 {
+			m.Age = t.since(b.ready[0].at)
+		}
+		found = append(found, m)
 	}
 	return found
 }

@@ -18,9 +18,10 @@ type Table struct {
 	locks    shrinkingMap[string, *lock]
 	boxes    shrinkingMap[string, *box]
 	answers  answers
-	dues     schedule[timed]   // of the *grant and *message whose time runs
-	patience schedule[*Waiter] // of all who wait
-	ready    list.List         // of *Waiter: Next can grant what they want
+	dues     schedule[timed]    // of the *grant and *message whose time runs
+	delays   schedule[*message] // by the wall clock
+	patience schedule[*Waiter]  // of all who wait
+	ready    list.List          // of *Waiter: Next can grant what they want
 	repeated shrinkingMap[string, *Waiter]
 	arrivals uint64
 	newest   uint64
@@ -28,13 +29,20 @@ type Table struct {
 	padding  int64 // see Memory
 	latest   int64 // the latest time at which anything happened: it never goes back
 
-	replaying bool  // from Replay until Restart
-	epoch     epoch // of the latest snapshot
+	// See SetClock. wallRead is by the monotonic clock.
+	wall, wallRead, wallSince int64
+	clockSet                  bool
+
+	replaying     bool   // from Replay until Restart
+	epoch         epoch  // of the latest snapshot
+	epochPosition uint64 // of the newest change that this snapshot holds
 
 	heldNames, boxNames nameSet
 
-	grants, messages int // see Stats
-	messageBytes     int64
+	grants, messages            int // see Stats
+	messageBytes, messageMemory int64
+	extended                    int   // the sum of message.extension
+	maxMemory                   int64 // of one mailbox, or 0
 
 	meter func(name string, bytes int64) // see usage.go; may be nil
 }
@@ -62,17 +70,19 @@ func (t *Table) decide(r *Request, w *Waiter, now int64) Decision {
 		return t.decideLock(r, w, now)
 	case Renew, Unlock, Fence:
 		return t.decideHeld(r, now)
-	case Send:
+	case Send, SendAfter:
 		return t.decideSend(r)
-	case Receive, Take:
+	case Receive, Take, Claim:
 		return t.decideReceive(r, w)
-	case Ack, Lease:
+	case Ack, Lease, Release:
 		return t.decideLeased(r, now)
+	case Peek:
+		return t.decidePeek(r)
 	}
 	return Decision{Status: Invalid}
 }
 
-// Next decides what time, or an earlier change, has made due: a lease that is
+// Next decides what time, or an earlier change, has made due: a lease or a delay that is
 // over, a waiter who waits no longer or whose turn it is. The owner logs the
 // Effect, if there is one, and calls Apply, as after Decide; then it asks again. ok
 // is false if there is nothing. To ask late is safe: nothing ends before Next has
@@ -93,19 +103,22 @@ func (t *Table) Next(now int64) (d Decision, ok bool) {
 		d.Waiter, d.Waited = w, now-w.since
 		return d, true
 	}
+	if len(t.delays) > 0 && t.delays[0].due <= t.wall { // A burst of these must not hold up the waiters.
+		return overdue(t.delays[0]), true
+	}
 	if position := t.answers.over(now); position > 0 {
 		return Decision{Effect: Effect{Kind: Forgot, Number: position}}, true
 	}
 	return Decision{}, false
 }
 
-// overdue ends a lease.
+// overdue ends a lease or a delay.
 func overdue(x timed) Decision {
 	if g, ok := x.(*grant); ok {
 		return Decision{Effect: Effect{Kind: Expired, Names: g.names[:1], Number: g.number}}
 	}
 	m := x.(*message)
-	return Decision{Effect: Effect{Kind: Returned, Names: m.box[:], Number: m.number}}
+	return Decision{Effect: Effect{Kind: Returned, Names: m.box.names[:], Number: m.number}}
 }
 
 // Due returns when Next will have something to say, in ms, if nothing else
@@ -114,7 +127,7 @@ func (t *Table) Due() int64 {
 	if t.ready.Len() > 0 {
 		return 0
 	}
-	due := t.answers.due()
+	due := min(t.answers.due(), t.delayDue())
 	if len(t.patience) > 0 {
 		due = min(due, t.patience[0].due)
 	}
@@ -128,8 +141,10 @@ func (t *Table) Due() int64 {
 // cannot fail. A Waiter that d answers has left the queue.
 func (t *Table) Apply(d *Decision, position uint64, now int64) {
 	switch d.Effect.Kind {
-	case Grant, Sent:
+	case Grant:
 		d.Number = position
+	case Sent, Enqueued:
+		d.Number = d.Effect.MessageNumber(position)
 	case Taken:
 		d.Token = position
 	}
@@ -159,11 +174,11 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 		t.renew(e, now)
 	case Released, Expired:
 		t.end(e, position, now)
-	case Sent:
+	case Sent, Enqueued:
 		t.send(e, position, now)
 	case Taken:
 		t.take(e, position, now)
-	case Returned:
+	case Returned, Deferred:
 		t.giveBack(e, position)
 	case Removed:
 		t.remove(e)
@@ -186,7 +201,7 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 // Restart gives every lease its full time again, and every answer, from now on: what
 // was replayed knows no time, and nothing may end early.
 func (t *Table) Restart(now int64) {
-	t.replaying = false
+	t.replaying, t.clockSet = false, false
 	now = max(now, t.latest)
 	for _, x := range t.dues {
 		x.when().due = leaseEnd(x, now)

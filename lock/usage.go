@@ -9,6 +9,13 @@ func lockUsage(name string) int64 {
 
 func boxUsage(name string) int64 { return boxCost + namePadding + int64(len(name)) }
 
+func (b *box) usage() int64 {
+	if b.count() == 0 {
+		return 0
+	}
+	return boxUsage(b.name) + int64(b.count())*messageCost + b.bytes + b.padding
+}
+
 // messageUsage returns what a message adds to a mailbox that has so many others. Its body occupies size bytes.
 func messageUsage(name string, size, others int) int64 {
 	usage := messageCost + int64(size)
@@ -34,29 +41,30 @@ func (t *Table) usage(visit func(name string, bytes int64)) {
 		visit(name, lockUsage(name))
 	}
 	for name := range t.boxNames.from("") {
-		if b := t.boxes.all[name]; b.messages.count > 0 {
-			visit(name, boxUsage(name)+int64(b.messages.count)*messageCost+b.bytes+b.padding)
+		if b := t.boxes.all[name]; b.count() > 0 {
+			visit(name, b.usage())
 		}
 	}
 }
 
 // growth implements lockstate.Functions.Growth.
-func (t *Table) growth(e Effect, name string) int64 {
+func (t *Table) growth(e Effect, name string) (most, data int64) {
 	messages := 0
 	if b := t.boxes.all[name]; b != nil {
-		messages = b.messages.count
+		messages = b.count()
 	}
 	switch e.Kind {
 	case Grant:
 		if l := t.locks.all[name]; l == nil || l.grant == nil {
-			return lockUsage(name)
+			return lockUsage(name), lockUsage(name)
 		}
-	case Sent:
-		return messageUsage(name, len(e.Body), messages) + maxBodyPadding(int64(len(e.Body)))
+	case Sent, Enqueued:
+		length := int64(len(e.Body))
+		return messageUsage(name, len(e.Body), messages) + maxBodyPadding(length), messageCost + length
 	case Removed:
 		if m := t.message(name, e.Number); m != nil {
-			return -messageUsage(name, cap(m.body), messages-1)
+			return -messageUsage(name, cap(m.body), messages-1), -messageCost - int64(len(m.body))
 		}
 	}
-	return 0
+	return 0, 0
 }

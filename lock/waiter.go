@@ -150,8 +150,9 @@ func (t *Table) update(name string) {
 		}
 	}
 	if b := t.boxes.all[name]; b != nil {
+		t.unpackNext(b)
 		t.call(&b.line)
-		if b.messages.count == 0 && b.waiters() == 0 {
+		if b.count() == 0 && b.waiters() == 0 {
 			t.boxes.remove(name)
 			t.boxNames.remove(name)
 			t.charge(-boxCost-int64(len(name)), -namePadding)

@@ -200,7 +200,7 @@ func unseen(t *Table, _ int64, sink Sink) Image {
 	t.locks.mu.Unlock()
 	for i := range locks {
 		e := &locks[i].Effect
-		sink.Item(locks[i].Position, &Record{Effects: []Effect{{Kind: Kind(e.Kind), Lock: e}}})
+		sink.Item(locks[i].Position, &Record{Now: e.Time, Effects: []Effect{{Kind: Kind(e.Kind), Lock: e}}})
 	}
 	for i := range t.stripes {
 		for done := false; !done; {

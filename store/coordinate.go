@@ -3,6 +3,9 @@ package store
 import "weensydb/lock"
 
 // A Coordination is a request about locks or mailboxes, and its answer.
+//
+// With Request.Uncounted, it restores a message, to which the limits of mailboxes do not apply. Nor do quotas,
+// unless it is a part of a Transaction.
 type Coordination struct {
 	lock.Request
 	Now int64 // ms, by a clock that never jumps: leases last by it
@@ -36,6 +39,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		return
 	}
 	c.restores = req.Uncounted
+	c.Unlimited = c.Unlimited || c.restores
 	for try := 0; ; try++ {
 		t.locks.try(c, res)
 		if res.Status != NoMemory {
@@ -83,19 +87,25 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 			return status, nil
 		}
 	}
+	if c.Op.Sends() {
+		m.limitMailboxes()
+	}
 	c.Answer = m.table.Decide(&c.Request, c.Now)
-	if c.Answer.Status == lock.Bound {
+	switch c.Answer.Status {
+	case lock.Bound:
 		res.Holder = m.ledger.pinner(&c.Request)
 		return Held, nil
+	case lock.Full:
+		m.refused.mailbox.Add(1)
 	}
 	waits := c.Answer.Status == lock.Busy && c.Wait > 0
-	adds := c.Answer.Effect.Kind == lock.Grant || c.Answer.Effect.Kind == lock.Sent
+	adds := c.Answer.Effect.Kind == lock.Grant || c.Answer.Effect.Kind == lock.Sent || c.Answer.Effect.Kind == lock.Enqueued
 	cost := int64(0) // all else gives memory back
 	if waits || adds {
 		cost = c.Cost()
 	}
 	if c.Receipt != nil && !m.frees(&c.Answer) {
-		cost += lock.ReceiptCost(maxReceiptHead + len(c.Answer.Body))
+		cost += lock.ReceiptCost(maxReceiptHead + len(storedBody(&c.Answer)))
 	}
 	if status := m.refuseReceipt(c, &c.Answer); status != OK {
 		return status, nil
@@ -104,7 +114,7 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 		c.short = overQuota
 		return NoMemory, nil
 	}
-	if c.storesResult(waits) && !m.resultFits(ofCoordination, maxReceiptHead+len(c.Answer.Body)) {
+	if c.storesResult(waits) && !m.resultFits(ofCoordination, maxReceiptHead+len(storedBody(&c.Answer))) {
 		return NoMemory, nil
 	}
 	if cost > 0 && !m.arena.holds(cost) {
@@ -128,10 +138,11 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 	return m.carryOut(&c.Answer, c.AppendOwner(c.receiptFor(&c.Answer), &c.Answer), c.Now, res), nil
 }
 
-// frees reports whether d frees about as much memory as its receipt takes, and the reserve can bear
-// the difference. Otherwise a client with request IDs could not empty a full database.
+// frees reports whether d frees about as much memory as its receipt takes, or leads to an acknowledgement that does,
+// and the reserve can bear the difference. Otherwise a client with request IDs could not empty a full database.
 func (m *lockManager) frees(d *lock.Decision) bool {
-	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && m.hasReserve()
+	kind := d.Effect.Kind
+	return (kind == lock.Released || kind == lock.Removed || kind == lock.Taken) && m.hasReserve()
 }
 
 // purge takes one step of c.Purge. The caller holds m.mu.
@@ -151,6 +162,7 @@ func (m *lockManager) carryOut(d *lock.Decision, others []lock.Decision, now int
 	if status != OK {
 		return status
 	}
+	d.Effect.Time = res.Now
 	m.table.Apply(d, position, now)
 	for i := range others {
 		m.table.Apply(&others[i], position, now)
@@ -184,10 +196,11 @@ func (t *Table) logDecisions(d *lock.Decision, others []lock.Decision, res *Resu
 	return t.last, OK
 }
 
-// proceed ends the leases and waits that are due, and serves the waiters whose turn has come. It appends
+// proceed ends the leases, delays and waits that are due, and serves the waiters whose turn has come. It appends
 // their callbacks to answered, for the caller to run once it holds no lock. It stops early if the log has no
 // room, or after mostAtOnce steps. Leases and waits then last until the next call. The caller holds m.mu.
 func (m *lockManager) proceed(now int64, answered []func()) []func() {
+	m.table.SetClock(m.clock.now(), now)
 	for range mostAtOnce {
 		d, ok := m.table.Next(now)
 		if !ok {
@@ -242,6 +255,7 @@ func callAll(functions []func()) {
 
 // Proceed ends leases and waits whose time has come, and returns when it should be
 // called next, by the same clock; math.MaxInt64 if never. It may be called late.
+// It also ends the delays that are over by the Table's clock.
 func (t *Table) Proceed(now int64) (due int64) {
 	t.locks.proceedAndRead(now, func(*lock.Table) {})
 	return t.locks.nextDue()

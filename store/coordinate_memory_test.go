@@ -122,8 +122,8 @@ func TestCoordinateReplayMemory(t *testing.T) {
 	}
 }
 
-// Each Take of one message stores another copy of it in its receipt.
-func TestReceiptsOfWaitersNeedMemory(t *testing.T) {
+// The receipt of a Take has no copy of the message, so redeliveries cannot fill the memory.
+func TestReceiptsOfTakesAreSmall(t *testing.T) {
 	tab, _ := (&setting{pages: 64}).newTable(rand.New(rand.NewPCG(1, 1)))
 	defer tab.arena.Close()
 	name, res := []string{"m"}, Result{}
@@ -145,7 +145,7 @@ func TestReceiptsOfWaitersNeedMemory(t *testing.T) {
 		waiters[i].Complete(&res)
 		statuses[res.Status]++
 	}
-	if used := tab.locks.table.Memory(); used > 64*PageSize || statuses[OK] == 0 || statuses[NoMemory] == 0 {
+	if used := tab.locks.table.Memory(); used > 6*PageSize || statuses[OK] != len(waiters) {
 		t.Errorf("receipts take %d of 64 pages; statuses: %v", used/PageSize, statuses)
 	}
 }

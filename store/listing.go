@@ -3,8 +3,16 @@ package store
 import (
 	"hash/maphash"
 
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 )
+
+func init() {
+	storehook.HasMessages = func(t storehook.Table) (has bool) {
+		t.(*Table).locks.read(func(locks *lock.Table) { has = locks.Stats().Messages > 0 })
+		return has
+	}
+}
 
 // EndPlace is the Place of a Cursor that has seen all items.
 const EndPlace = stripeCount << tagBits
@@ -26,7 +34,15 @@ func (t *Table) Mailboxes(prefix string) (found []lock.Mailbox, position uint64)
 
 // MailboxesIn is Mailboxes for a range of names.
 func (t *Table) MailboxesIn(r lock.Range) (found []lock.Mailbox, position uint64) {
-	t.locks.read(func(locks *lock.Table) { found, position = locks.MailboxesIn(r), locks.Position() })
+	return t.locks.mailboxes(r)
+}
+
+func (m *lockManager) mailboxes(r lock.Range) (found []lock.Mailbox, position uint64) {
+	m.read(func(locks *lock.Table) {
+		locks.SetClock(m.clock.now(), 0)
+		m.limitMailboxes()
+		found, position = locks.MailboxesIn(r), locks.Position()
+	})
 	return found, position
 }
 

@@ -84,6 +84,14 @@ func (m *lockManager) position() uint64 { return m.table.Position() }
 // hasReserve reports whether a request that frees about as much as it takes may exceed the memory limit.
 func (m *lockManager) hasReserve() bool { return m.arena.hasReserve(m.inherited) }
 
+// limitMailboxes keeps each mailbox from growing beyond half of the present memory limit. The caller holds m.mu.
+func (m *lockManager) limitMailboxes() { lockState.SetMaxMemory(m.table, m.arena.Limit()/2) }
+
+// peek describes a message that exists. The caller holds m.mu.
+func (m *lockManager) peek(names []string, number uint64, now int64) lock.Decision {
+	return m.table.Decide(&lock.Request{Op: lock.Peek, Names: names, Number: number - 1}, now)
+}
+
 // read calls f with m.mu held, unless there are no locks.
 func (m *lockManager) read(f func(*lock.Table)) {
 	if !m.enabled() {
@@ -99,11 +107,11 @@ func (m *lockManager) apply(decisions []lock.Decision, position uint64, now int6
 	for i := range decisions {
 		if d := &decisions[i]; d.Effect.Kind == lock.Answered { // A stored result is kept for a time from now.
 			m.table.Apply(d, position, now)
-			m.reschedule()
 		} else {
 			m.table.Apply(d, position, 0)
 		}
 	}
+	m.reschedule()
 	m.charge()
 }
 

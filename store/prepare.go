@@ -102,7 +102,7 @@ func (t *Table) prepare(w *work, tx *Transaction, res *Result, floor uint64) (sh
 		return 0, false
 	}
 	// As in one Table, a full database still lets a transaction read, overwrite and delete.
-	if !t.arena.holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.grows() || !t.locks.hasReserve()) {
+	if !t.arena.holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.itemGrowth() > 0 || !t.locks.hasReserve()) {
 		return pagesOf(size), false
 	}
 	pledge, ok := t.pledge(tx.Name, res)

@@ -11,7 +11,7 @@ import (
 func TestPreparedTransactionCannotSend(t *testing.T) {
 	e := newEvictingTable(t, EvictNone)
 	request := together("tx", coordinating(lock.Request{Op: lock.Send, Names: []string{"box"}}))
-	if status := e.do(&request); status != Denied || e.Position() != 0 {
+	if status := e.do(&request); status != PreparedSend || e.Position() != 0 {
 		t.Errorf("the status is %d, and %d records were logged", status, e.Position())
 	}
 }

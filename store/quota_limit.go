@@ -26,7 +26,10 @@ func (a *account) unevictable() int64 {
 // A charge is what a request adds to the unevictable bytes of an account. It may be negative.
 type charge struct {
 	bytes int64
-	data  int64 // without the optional fields of items, so that a full account can still give its items a TTL
+
+	// data leaves out the optional fields of items and the overhead of messages. A full account can therefore
+	// still give its items a TTL, and move its messages.
+	data int64
 }
 
 func (c *charge) add(other charge) {
@@ -91,9 +94,13 @@ func (c charges) with(a *account, added charge) charges {
 // addCharges adds the charges of an effect on locks or mailboxes to c. The caller holds m.mu.
 func (m *lockManager) addCharges(c charges, e lock.Effect) charges {
 	for _, name := range e.Names {
-		bytes := lockState.Growth(m.table, e, name)
-		c = c.with(m.quotas.account([]byte(name)), charge{bytes, bytes})
+		c = c.with(m.quotas.account([]byte(name)), m.growth(e, name))
 	}
+	return c
+}
+
+func (m *lockManager) growth(e lock.Effect, name string) (c charge) {
+	c.bytes, c.data = lockState.Growth(m.table, e, name)
 	return c
 }
 

@@ -17,6 +17,9 @@ import (
 //	Transaction   Status, Failed; if it succeeded, for each request: Status, 1 if the CAS token is
 //	              the record's position or else 0, CAS token, Number, flags, expiry, length, value
 //	Coordination  lock.Status, lock.Kind of the effect, Number, TTL, length, body
+//
+// The result of a Taken has no body, because the mailbox has that while the lease lasts. Its status is lock.Lost,
+// so that releases before 0.6.0 do not deliver an empty message.
 type Receipt struct {
 	ID     lock.ReceiptID
 	Digest [16]byte // of the arguments; a request with another digest fails with Reused
@@ -114,7 +117,8 @@ func (m *lockManager) addReceipt(w *work, tx *Transaction, status Status, res *R
 		m.refused.memory.Add(1)
 		return NoMemory, 0
 	}
-	if cost := lock.ReceiptCost(size); !m.arena.holds(cost) {
+	usesReserve := status == OK && w.drains && size <= smallResult && m.hasReserve()
+	if cost := lock.ReceiptCost(size); !usesReserve && !m.arena.holds(cost) {
 		return NoMemory, pagesOf(cost)
 	}
 	data := appendNumbers(append(make([]byte, 0, size), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
@@ -146,10 +150,13 @@ func (m *lockManager) replayCoordination(c *Coordination, now int64, room func(i
 	d.Number, d.TTL = r.Uvarint(), int64(r.Uvarint())
 	d.Body = r.Bytes(r.Uvarint())
 	switch kind {
-	case lock.Grant, lock.Sent:
+	case lock.Grant, lock.Sent, lock.Enqueued:
 		d.Number = position
 	case lock.Taken:
-		d.Token = position
+		d = m.currentLease(c, d.Number, position, now)
+		if len(d.Body) > 0 && room != nil && room(len(d.Body)) == nil {
+			return NoRoom, true
+		}
 	}
 	if d.Status == lock.OK && (c.Op == lock.Lock || c.Op == lock.Renew) {
 		d.TTL = m.table.Decide(&lock.Request{Op: lock.Fence, Names: c.Names[:1], Number: d.Number}, now).TTL
@@ -158,13 +165,37 @@ func (m *lockManager) replayCoordination(c *Coordination, now int64, room func(i
 	return OK, true
 }
 
+// currentLease returns the answer to a repeated Take or Claim, which has leased a message with that token.
+func (m *lockManager) currentLease(c *Coordination, number, token uint64, now int64) lock.Decision {
+	shortest := lock.Request{Op: lock.Lease, Names: c.Names, Number: number, Token: token, TTL: 1}
+	extension := m.table.Decide(&shortest, now) // It never shortens a lease, so it tells what is left.
+	if extension.Status != lock.OK {
+		return lock.Decision{Status: lock.Lost}
+	}
+	d := m.peek(c.Names, number, now)
+	d.Token, d.TTL = token, extension.TTL
+	return d
+}
+
+// storedBody returns the body that the stored result of d has.
+func storedBody(d *lock.Decision) []byte {
+	if d.Effect.Kind == lock.Taken {
+		return nil
+	}
+	return d.Body
+}
+
 // receiptFor returns the decisions that store d as the result of c, if it is one to be stored.
 func (c *Coordination) receiptFor(d *lock.Decision) []lock.Decision {
 	if c.Receipt == nil || !isStored(d) {
 		return nil
 	}
-	data := appendNumbers(append([]byte(nil), c.Receipt.Digest[:]...), uint64(d.Status), uint64(d.Effect.Kind), d.Number, uint64(d.TTL), uint64(len(d.Body)))
-	return lock.AppendReceipt(nil, c.Receipt.ID, append(data, d.Body...))
+	status, body := d.Status, storedBody(d)
+	if d.Effect.Kind == lock.Taken {
+		status = lock.Lost
+	}
+	data := appendNumbers(append([]byte(nil), c.Receipt.Digest[:]...), uint64(status), uint64(d.Effect.Kind), d.Number, uint64(d.TTL), uint64(len(body)))
+	return lock.AppendReceipt(nil, c.Receipt.ID, append(data, body...))
 }
 
 // maxReceiptHead is at least the size of a Coordination's stored result without its body.
@@ -178,10 +209,11 @@ func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	if _, position := m.table.Receipt(c.Receipt.ID); position != 0 {
 		return Reused // a retry with the same arguments would have taken the place of c
 	}
-	if len(d.Body) > MaxTransaction {
+	body := storedBody(d)
+	if len(body) > MaxTransaction {
 		return TooLarge
 	}
-	size := maxReceiptHead + len(d.Body) // a waiter was admitted before its message was known
+	size := maxReceiptHead + len(body) // a waiter was admitted before its message was known
 	if size > smallResult && !m.resultFits(ofCoordination, size) {
 		if c.waiter != nil { // coordinate counts the others
 			m.refused.memory.Add(1)
@@ -189,7 +221,7 @@ func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 		return NoMemory
 	}
 	cost := lock.ReceiptCost(size)
-	if len(d.Body) == 0 || m.frees(d) || m.arena.holds(cost) {
+	if len(body) == 0 || m.frees(d) || m.arena.holds(cost) {
 		return OK
 	}
 	if c.waiter != nil && m.host.canMakeRoom() && m.arena.hasReserve(0) {

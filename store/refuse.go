@@ -2,11 +2,12 @@ package store
 
 import "sync/atomic"
 
-// refusals counts the requests that have ended with NoMemory.
+// refusals counts the requests that have ended with NoMemory, or at a full mailbox.
 type refusals struct {
 	memory  atomic.Uint64
 	results atomic.Uint64 // results is the part of memory for which only the share of stored results was full.
 	quota   atomic.Uint64 // quota is no part of memory.
+	mailbox atomic.Uint64 // Nor is mailbox.
 }
 
 // count counts a request that has lacked missing pages, which may be overQuota.

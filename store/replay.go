@@ -111,7 +111,8 @@ func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
 	case Put, Remove, Retime:
 		return t.replayItem(position, e, b)
 	case Kind(lock.Grant), Kind(lock.Renewed), Kind(lock.Released), Kind(lock.Expired), Kind(lock.Sent),
-		Kind(lock.Taken), Kind(lock.Returned), Kind(lock.Removed), Kind(lock.Answered), Kind(lock.Forgot):
+		Kind(lock.Taken), Kind(lock.Returned), Kind(lock.Removed), Kind(lock.Answered), Kind(lock.Forgot),
+		Kind(lock.Enqueued), Kind(lock.Deferred):
 		return t.replayLock(position, e.Lock, b)
 	case Annotate:
 		t.replayAnnotation(e)

@@ -60,7 +60,8 @@ func (s *selection) replay(t *Table, position uint64, e *Effect) error {
 			return nil
 		}
 	case Kind(lock.Grant), Kind(lock.Renewed), Kind(lock.Released), Kind(lock.Expired), Kind(lock.Sent),
-		Kind(lock.Taken), Kind(lock.Returned), Kind(lock.Removed), Kind(lock.Answered), Kind(lock.Forgot):
+		Kind(lock.Taken), Kind(lock.Returned), Kind(lock.Removed), Kind(lock.Answered), Kind(lock.Forgot),
+		Kind(lock.Enqueued), Kind(lock.Deferred):
 		return s.replayLock(t, position, e.Lock)
 	case FlushAt, FlushIt, Annotate, Silent: // Every reading replays these.
 	default:
@@ -92,7 +93,7 @@ func (s *selection) takesLock(position uint64, e *lock.Effect) bool {
 	return s.locks.needs(position, e)
 }
 
-// A lockSelection finds the grants and messages that a replay needs. Each is known by its position.
+// A lockSelection finds the grants and messages that a replay needs. Each is known by its number.
 type lockSelection struct {
 	needed    numberSet
 	withID    numberSet    // the grants that are held, and whose request had an ID
@@ -107,10 +108,10 @@ type endedGrant struct{ number, end uint64 }
 
 func (s *lockSelection) note(position uint64, e *lock.Effect) {
 	switch e.Kind {
-	case lock.Grant, lock.Sent:
+	case lock.Grant, lock.Sent, lock.Enqueued:
 		s.count++
 		s.peak = max(s.peak, s.count)
-		s.needed.add(position)
+		s.needed.add(e.MessageNumber(position))
 		if e.Kind == lock.Grant && e.ID != "" {
 			s.withID.add(position)
 		}
@@ -133,8 +134,8 @@ func (s *lockSelection) note(position uint64, e *lock.Effect) {
 
 func (s *lockSelection) needs(position uint64, e *lock.Effect) bool {
 	switch e.Kind {
-	case lock.Grant, lock.Sent:
-		return s.needed.has(position)
+	case lock.Grant, lock.Sent, lock.Enqueued:
+		return s.needed.has(e.MessageNumber(position))
 	case lock.Answered: // it may name the owner of a grant
 		return position > s.forgotten || s.needed.has(position)
 	case lock.Forgot:

@@ -54,7 +54,7 @@ type Request struct {
 	TouchFirst bool
 
 	NoBump    bool // Get: not an access
-	Uncounted bool // Get: neither a hit nor a miss in Stats. Coordinate: exempt from the check of quotas, for a restore
+	Uncounted bool // Get: neither a hit nor a miss in Stats. Coordinate: see Coordination
 	NoValue   bool // Get: the value is not wanted
 	Stale     bool // Delete: mark, do not remove. Set with HasCompare: a lower token stores, marked stale
 	KeepTTL   bool // Set, Replace: Expiry applies only if the item is absent
@@ -119,6 +119,8 @@ const (
 	Elsewhere                  // of a Shard: it does not serve the request, at least for now; nothing changed
 	SSDRead                    // nothing happened: execute it again when the SSD has read Result.Needed
 	SSDBusy                    // nothing happened: execute it again when the SSD accepts writes
+	MailboxFull                // of a send in a transaction; nothing changed
+	PreparedSend               // of a send in a transaction that is to be prepared; nothing changed
 )
 
 // Again reports whether the request has not happened, but will if it is executed

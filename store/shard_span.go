@@ -138,9 +138,8 @@ func (w *work) discard() {
 	}
 }
 
-// grows reports whether a transaction adds more bytes of items than it removes, apart from CAS tokens.
-func (w *work) grows() bool {
-	grown := 0
+// itemGrowth returns how many more bytes of items a transaction adds than it removes, apart from CAS tokens.
+func (w *work) itemGrowth() (grown int) {
 	for i := range w.overlay.cells {
 		c := &w.overlay.cells[i]
 		if c.other() && c.present {
@@ -150,5 +149,5 @@ func (w *work) grows() bool {
 			grown -= minItem + len(c.key) + c.was.value.len()
 		}
 	}
-	return grown > 0
+	return grown
 }

@@ -24,7 +24,7 @@ func (m *lockManager) beginSnapshot(n *snapshot) (annotations map[string][]byte,
 	if m.enabled() {
 		r := &Record{Effects: make([]Effect, 1)}
 		n.locks = lockState.Snapshot(m.table, func(position uint64, e *lock.Effect) {
-			r.Effects[0] = Effect{Kind: Kind(e.Kind), Lock: e}
+			r.Now, r.Effects[0] = e.Time, Effect{Kind: Kind(e.Kind), Lock: e}
 			n.sink.Item(position, r)
 		})
 		n.prepared = m.oldestFirst()

@@ -148,6 +148,9 @@ type Stats struct {
 	// RefusedByQuota is the part of Refused that would have exceeded the quota of a prefix.
 	RefusedByQuota uint64
 
+	// FullMailboxes counts the sends and transactions that a full mailbox has refused. It is no part of Refused.
+	FullMailboxes uint64
+
 	Locks lock.Stats
 
 	Prepared      int   // transactions
@@ -162,6 +165,7 @@ func (s *Stats) AddItems(o *Stats) {
 	s.Eviction, s.Evictable = max(s.Eviction, o.Eviction), s.Evictable+o.Evictable
 	s.RefusedResults += o.RefusedResults
 	s.RefusedByQuota += o.RefusedByQuota
+	s.FullMailboxes += o.FullMailboxes
 }
 
 // Stats adds up the stripes, one lock at a time.
@@ -170,6 +174,7 @@ func (t *Table) Stats() Stats {
 	st.RefusedResults = t.refused.results.Load() // after Refused, so that their difference is never too high
 	st.RefusedByQuota = t.refused.quota.Load()
 	st.Refused += st.RefusedByQuota
+	st.FullMailboxes = t.refused.mailbox.Load()
 	st.Eviction = t.evictor.policy()
 	var latest eviction
 	for i := range t.stripes {
@@ -230,6 +235,7 @@ func (t *Table) ResetStats() {
 	t.refused.memory.Store(0)
 	t.refused.results.Store(0)
 	t.refused.quota.Store(0)
+	t.refused.mailbox.Store(0)
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

@@ -17,7 +17,7 @@ import (
 // A request that fails ends it: one with any status but OK, except a read that
 // finds nothing.
 type Transaction struct {
-	Requests []Request // of one or two keys, or a Coordinate with lock.Fence or lock.Ack
+	Requests []Request // of one or two keys, or a Coordinate with lock.Fence, Ack, Send or SendAfter
 	Outcomes []Outcome // theirs, if all succeeded; as long as Requests
 	Elapsed  int64     // ms, by the clock of locks
 
@@ -63,6 +63,11 @@ type work struct {
 	coordinates bool // it asks for locks or mailboxes, too
 	decisions   []lock.Decision
 	elapsed     int64
+
+	// See transaction_send.go.
+	sends, acks int
+	drains      bool
+	pledges     []Reservation
 
 	prepares  bool // it is not to happen yet
 	promised  bool // it has its memory: it was prepared, or see findRoom
@@ -140,6 +145,9 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 			return
 		}
 		how, status := t.findRoom(short, try, res)
+		if status == NoMemory && w.drains && t.borrowToDrain(short, try) {
+			how, status = promised, OK
+		}
 		if w.promised = how == promised; status == OK {
 			continue
 		}
@@ -236,6 +244,7 @@ func (w *work) newest(t *Table) uint64 {
 func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 	w.lock(t)
 	defer w.unlock(t)
+	defer w.withdrawPledges(t)
 	if tx.Name != "" && t.locks.known(tx, res) {
 		return 0
 	}
@@ -315,7 +324,11 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		if short = w.admit(t); short > 0 {
 			return short
 		}
-		room, ok := t.reserve(res, w.effects, w.overlay.insertions)
+		var room Reservation
+		ok := w.pledgeNumbers(t, res)
+		if ok {
+			room, ok = t.reserve(res, w.effects, w.overlay.insertions)
+		}
 		if !ok {
 			w.retreat(t)
 			tx.Failed = w.firstWrite()

@@ -58,6 +58,9 @@ func (w *work) admit(t *Table) (short int) {
 	if short == 0 {
 		short = w.insert(t, how)
 	}
+	if short == 0 {
+		short = t.locks.lacksForMessages(w)
+	}
 	if short > 0 {
 		w.retreat(t)
 	}
@@ -157,6 +160,9 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 	if len(res.record.Effects) == 0 { // what was inserted is gone again, and has had an ID all the same
 		t.log.Release(room)
 		return max(t.last, t.given), nil, true
+	}
+	if w.sends > 0 {
+		w.numberMessages(t, res.record.Now)
 	}
 	t.last = t.log.Append(room, &res.record)
 	t.clock.noteLogged(res.record.Now)

@@ -10,7 +10,7 @@ import (
 // the status of the first that fails, or OK.
 func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 	w.read, w.written, w.replaced, w.bytes, w.exchanged = 0, 0, 0, w.bytes[:0], false
-	w.decisions = w.decisions[:0]
+	w.decisions, w.sends, w.acks, w.drains = w.decisions[:0], 0, 0, false
 	w.elapsed = tx.Elapsed
 	for i := range tx.Requests {
 		req := &tx.Requests[i]
@@ -26,6 +26,10 @@ func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 			return status
 		}
 		tx.Outcomes[i] = res.Outcome
+	}
+	w.drains = t.locks.drainsQueue(w)
+	if w.sends > 0 {
+		return t.locks.fitMailboxes(tx, w.elapsed)
 	}
 	return OK
 }
@@ -71,11 +75,14 @@ func (t *Table) decideStep(w *work, req *Request, st *step, res *Result) Status 
 	return res.Status
 }
 
-// decideLockStep decides what has no overlay: whether a lock is held, and a message lent.
+// decideLockStep decides what has no overlay: a send, whether a lock is held, and a message lent.
 // What an earlier request of the transaction has acknowledged is lent no more.
 func (m *lockManager) decideLockStep(w *work, c *Coordination, res *Result) Status {
 	if !m.enabled() {
 		return NoLog
+	}
+	if c.Op.Sends() {
+		return m.decideSend(w, c, res.Now)
 	}
 	d := m.table.Decide(&c.Request, w.elapsed)
 	switch {
@@ -101,6 +108,7 @@ func (m *lockManager) decideLockStep(w *work, c *Coordination, res *Result) Stat
 		}
 	}
 	w.decisions = append(w.decisions, d)
+	w.acks++
 	return OK
 }
 

@@ -10,6 +10,9 @@ type Snapshot[Effect any] interface {
 	// Done reports whether everything has been saved.
 	Done() bool
 
+	// Extended reports whether it has an effect of a kind that releases before 0.6.0 reject.
+	Extended() bool
+
 	// Step saves a bounded part of what is left.
 	Step()
 
@@ -45,7 +48,15 @@ type Functions[Table, Effect any] struct {
 	SetMeter func(t *Table, meter func(name string, bytes int64))
 
 	// Growth returns how much a grant, a message or its removal would add to the Usage of one of its names, at most.
-	Growth func(t *Table, e Effect, name string) int64
+	// data leaves out the padding of a message and its mailbox, so its sum is 0 if a message only moves.
+	Growth func(t *Table, e Effect, name string) (most, data int64)
+
+	// Fits reports whether a mailbox has room for so many further messages and bytes of bodies. Either may be
+	// negative, and a limit refuses only what grows.
+	Fits func(t *Table, name string, count int, bytes int64) bool
+
+	// SetMaxMemory limits the Usage of each mailbox. The limit refuses only new messages.
+	SetMaxMemory func(t *Table, bytes int64)
 }
 
 var registered any

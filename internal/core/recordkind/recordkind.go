@@ -26,6 +26,8 @@ const (
 	TTL
 	ID
 	Body
+	Delay   // its end and its length
+	History // the place and the deliveries of a message
 )
 
 // A Subject says what an effect applies to.
@@ -89,6 +91,8 @@ var Table = [256]Properties{
 	24: {"answered", Number | ID, Locks, true, false, Watch | Header | Archive | Listing | Export | Import},
 	25: {"forgot", Number, Locks, false, false, Watch | Header | Archive | Listing},
 	26: {"pinned", Names | Number, Locks, false, true, Watch | Header | Archive | Listing},
+	27: {"enqueued", Names | Number | Body | Delay | History, Locks, true, false, Watch | Header | Listing | Export},
+	28: {"deferred", Names | Number | Delay, Locks, false, false, Watch | Header | Archive | Listing},
 }
 
 // Skip is for a consumer that has no case for a kind. It returns an UnhandledError unless c ignores the kind.

@@ -41,6 +41,9 @@ var Floor func(t Table) uint64
 // AdvanceClock advances the Table's clock to now, in Unix milliseconds. Unlike a request, it performs no flush.
 var AdvanceClock func(t Table, now int64)
 
+// HasMessages reports whether any mailbox has a message.
+var HasMessages func(t Table) bool
+
 // SealClock advances the Table's clock to now, in Unix milliseconds. It returns the clock once every record
 // with an earlier time has its position.
 var SealClock func(t Table, now int64) int64

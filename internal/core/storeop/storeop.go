@@ -67,3 +67,7 @@ func (p *Properties) OnItems() bool { return p.Scope == OneItem || p.Scope == Tw
 // OnOneItem reports whether the operation is on a single item. Only those may follow another request
 // in a window.
 func (p *Properties) OnOneItem() bool { return p.Scope == OneItem }
+
+// MaxSendBytes is the most that one message counts towards store.MaxTransaction. A transaction can therefore
+// send any legal message, and still has 64 KiB for its other requests.
+const MaxSendBytes = 8<<20 - 64<<10

@@ -51,11 +51,11 @@ func (s *Session) answer() {
 		} else {
 			s.line(wire.ErrNoTransaction)
 		}
-	case wire.Fence:
+	case wire.Fence, wire.After, wire.NoLimit:
 		s.line(wire.ErrOnlyWithin)
-	case wire.Locks:
+	case wire.Locks, wire.Holders:
 		s.beginNames(backend.Locks)
-	case wire.Mailboxes:
+	case wire.Mailboxes, wire.Backlog:
 		s.beginNames(backend.Mailboxes)
 	case wire.Watch, wire.WatchKey, wire.Position:
 		s.beginWatch()

@@ -58,8 +58,21 @@ func (tx *transaction) newBatch(s *Session) *batch {
 		return nil
 	}
 	b := batches.Get().(*batch)
+	delay, unlimited := int64(0), false
 	tx.eachQueued(s, func(command int) bool {
-		s.plan(s.routing.origin(s.env, s.now()))
+		switch s.req.Op {
+		case wire.After:
+			delay = s.req.Exptime
+			return true
+		case wire.NoLimit:
+			unlimited = true
+			return true
+		case wire.Send:
+			s.op = backend.Send(string(s.req.Key), s.req.Value, delay)
+			s.op.Uncounted, delay = unlimited, 0
+		default:
+			s.plan(s.routing.origin(s.env, s.now()))
+		}
 		for more := true; more; more = s.req.NextKey() {
 			s.op.Key = s.req.Key
 			if s.req.Meta.Base64 {
@@ -176,6 +189,10 @@ func (tx *transaction) replyCommitted(s *Session) {
 		return
 	}
 	tx.eachQueued(s, func(int) bool {
+		if modifiesSends(s.req.Op) {
+			s.line(backend.Operations[s.req.Op].Reply)
+			return true
+		}
 		for more := true; more; more = s.nextKey() {
 			s.op, s.res.Outcome = b.Requests[i], b.Outcomes[i]
 			if s.op.Lock != nil {

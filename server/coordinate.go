@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strconv"
+
 	"weensydb/internal/backend"
 	"weensydb/lock"
 	"weensydb/store"
@@ -22,9 +24,10 @@ func (s *Session) planCoordination() {
 		for name := r.NextName(s.idle.dialect); name != nil; name = r.NextName(s.idle.dialect) {
 			c.Names = append(c.Names, string(name))
 		}
-	case wire.Ack, wire.Lease:
+	case wire.Ack, wire.Lease, wire.Release:
 		c.Number, c.Token = r.Delta, r.Compare
 		c.TTL, c.Wait = r.Exptime, 0
+		c.Op = backend.LockOp(r.Op, c.TTL)
 		fallthrough
 	default:
 		c.Names = []string{string(r.Key)}
@@ -65,9 +68,9 @@ func (s *Session) replyCoordination() (again bool) {
 	}
 	need := len(c.Answer.Body) + replyRoom
 	fits := s.require(need)
-	shared := s.req.Op == wire.Take && s.env.router == nil // the mailbox has the same bytes
+	shared := s.req.Op != wire.Receive && len(c.Answer.Body) > 0 && s.env.router == nil // the mailbox has the same bytes
 	if !fits && shared {
-		s.start(&leasedMessage{mailbox: c.Names[0], message: c.Answer})
+		s.start(&leasedMessage{op: s.req.Op, mailbox: c.Names[0], message: c.Answer})
 	} else {
 		s.out.forceRoom(need) // the message is in memory already, and must be charged here
 		s.encodeCoordination()
@@ -77,10 +80,11 @@ func (s *Session) replyCoordination() (again bool) {
 	return false
 }
 
-// A leasedMessage is the reply to take while it waits for room in the output. If it is refused, the
-// message returns to its mailbox when the lease ends.
+// A leasedMessage is the reply to take, claim or peek while it waits for room in the output. If it is refused,
+// a leased message returns to its mailbox when the lease ends.
 type leasedMessage struct {
 	basicActivity
+	op      wire.Op
 	mailbox string
 	message lock.Decision
 }
@@ -92,8 +96,30 @@ func (l *leasedMessage) step(s *Session) {
 		s.postponeOrRefuse()
 		return
 	}
-	s.out.buf = wire.AppendMessage(s.out.buf, []byte(l.mailbox), m.Body, m.Number, m.Token)
+	s.out.buf = appendMessage(s.out.buf, l.op, []byte(l.mailbox), m)
 	s.endActivity()
+}
+
+// appendMessage appends the reply of a command that returns a message.
+func appendMessage(dst []byte, op wire.Op, mailbox []byte, d *lock.Decision) []byte {
+	switch op {
+	case wire.Claim:
+		dst = appendMessageHead(append(dst, "MESSAGE "...), mailbox, d)
+		dst = wire.AppendNumbers(dst, "", d.Token, d.Deliveries, uint64(d.Age))
+	case wire.Peek:
+		dst = appendMessageHead(append(dst, "PEEKED "...), mailbox, d)
+		dst = wire.AppendNumbers(append(dst, ' '), d.State.String(), d.Deliveries, uint64(d.Age))
+	default:
+		return wire.AppendMessage(dst, mailbox, d.Body, d.Number, d.Token)
+	}
+	return append(append(dst, d.Body...), "\r\n"...)
+}
+
+// appendMessageHead appends BOX LEN #N.
+func appendMessageHead(dst, mailbox []byte, d *lock.Decision) []byte {
+	dst = append(append(dst, mailbox...), ' ')
+	dst = append(strconv.AppendInt(dst, int64(len(d.Body)), 10), " #"...)
+	return strconv.AppendUint(dst, d.Number, 10)
 }
 
 // encodeCoordination answers in the words that both listeners share.
@@ -110,9 +136,13 @@ func (s *Session) encodeCoordination() {
 	case wire.Lease:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "LEASE", uint64(d.TTL))
 	case wire.Send:
-		s.out.buf = wire.AppendID(s.out.buf, "SENT", d.Number)
-	case wire.Receive, wire.Take:
-		s.out.buf = wire.AppendMessage(s.out.buf, s.req.Key, d.Body, d.Number, d.Token)
+		if s.tx != nil { // Neither another node nor a stored result knows the number.
+			s.line("SENT")
+		} else {
+			s.out.buf = wire.AppendID(s.out.buf, "SENT", d.Number)
+		}
+	case wire.Receive, wire.Take, wire.Claim, wire.Peek:
+		s.out.buf = appendMessage(s.out.buf, s.req.Op, s.req.Key, d)
 	case wire.Purge:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "PURGED", s.op.Lock.Purge.Purged, s.op.Lock.Purge.Kept)
 	default:

@@ -43,44 +43,47 @@ Administration:
 `
 
 const sharedHelp = `Transactions:
-  begin                   queue the next commands
-  commit|abort [TXID]     end an open or prepared transaction
+  begin                queue the next commands
+  commit|abort [TXID]  end an open or prepared transaction
   commit_once REQUEST_ID
-  prepare TXID            prepare for two-phase commit
-  prepared                list the held keys
-  nowait                  do not wait for such keys
-  fence NAME TOKEN        commit only if this lock is still held
+  prepare TXID         prepare for two-phase commit
+  prepared             list the held keys
+  nowait               do not wait for such keys
+  fence NAME TOKEN     commit only if this lock is still held
+  after DELAY_MS       delay the next send
+  nolimit
 Locks:
   lock NAME TTL_MS [WAIT_MS [REQUEST_ID]]
   lockall N NAME... TTL_MS [WAIT_MS [REQUEST_ID]]
   renew NAME TOKEN TTL_MS
   unlock NAME TOKEN
-  locks [PREFIX]
+  locks|holders [PREFIX]
 Mailboxes:
   send BOX LEN [REQUEST_ID]
   recv BOX [WAIT_MS]
-  take BOX LEASE_MS [WAIT_MS]
+  take|claim BOX LEASE_MS [WAIT_MS]
   ack BOX N TOKEN
-  lease BOX N TOKEN MS
-  mailboxes [PREFIX]
+  lease|release BOX N TOKEN MS
+  peek BOX AFTER_N
+  mailboxes|backlog [PREFIX]
   purge locks|mailboxes all
   purge locks|mailboxes prefix|name NAME
 Watch:
   watch all [after POSITION]
   watch prefix|key KEY [after POSITION]
   watch log [status]
-  position                show the latest position
-  keys all                list the keys
+  position
+  keys all
   keys prefix PREFIX
 Other:
-  snapshot                write a snapshot to disk
-  backup [stream]         receive a binary snapshot
+  snapshot          write a snapshot to disk
+  backup [stream]   receive a binary snapshot
   backup_verified [MS]
   backup_archived IDENTITY TIME
-  protocol NAME           switch to weensy or memcache
-  auth USER PASSWORD      log in
-  role                    show if this node leads
-  shards [VERSION]        list slot owners
+  protocol NAME     switch to weensy or memcache
+  auth USER PASSWORD
+  role              show if this node leads
+  shards [VERSION]  list slot owners
   identity
   help
   quit

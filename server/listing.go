@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"weensydb/internal/backend"
@@ -18,15 +20,16 @@ type nameList struct {
 	query    query
 	answered bool // query has the rest of a page
 	last     bool // no page follows that
+	long     bool // it is for holders or backlog
 }
 
-// beginNames answers locks and mailboxes.
+// beginNames answers locks, holders, mailboxes and backlog.
 func (s *Session) beginNames(kind backend.Kind) {
 	if s.env.Cache {
 		s.line(wire.ErrLocksNoLog)
 		return
 	}
-	l := new(nameList)
+	l := &nameList{long: s.req.Op == wire.Holders || s.req.Op == wire.Backlog}
 	l.query.Kind = kind
 	l.query.Range = lock.Range{Prefix: string(s.req.Arg), Limit: namesPerPage}
 	s.start(l)
@@ -49,7 +52,7 @@ func (l *nameList) step(s *Session) {
 			return
 		}
 		h := &q.Locks[0]
-		out.buf = wire.AppendLock(out.buf, h.Name, h.Fence, uint64(h.Left), uint64(h.Waiting))
+		out.buf = l.appendLock(out.buf, h)
 		q.Range.After = h.Name
 	}
 	for ; len(q.Mailboxes) > 0; q.Mailboxes = q.Mailboxes[1:] {
@@ -57,7 +60,12 @@ func (l *nameList) step(s *Session) {
 			return
 		}
 		b := &q.Mailboxes[0]
-		out.buf = wire.AppendMailbox(out.buf, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
+		if fromOldLeader := b.Messages > 0 && b.Memory == 0; fromOldLeader && l.long {
+			s.line(wire.ErrOldFormat)
+			s.endActivity()
+			return
+		}
+		out.buf = l.appendMailbox(out.buf, b)
 		q.Range.After = b.Name
 	}
 	l.answered = false
@@ -66,6 +74,21 @@ func (l *nameList) step(s *Session) {
 	if l.last {
 		s.endListing()
 	}
+}
+
+func (l *nameList) appendLock(dst []byte, h *lock.Held) []byte {
+	if !l.long {
+		return wire.AppendLock(dst, h.Name, h.Fence, uint64(h.Left), uint64(h.Waiting))
+	}
+	return fmt.Appendf(dst, "HOLDER %s %d %d %d %d %s\r\n", h.Name, h.Fence, h.Left, h.Waiting, h.Age, cmp.Or(h.Holder, "-"))
+}
+
+func (l *nameList) appendMailbox(dst []byte, b *lock.Mailbox) []byte {
+	if !l.long {
+		return wire.AppendMailbox(dst, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
+	}
+	return fmt.Appendf(dst, "BACKLOG %s %d %d %d %d %d %d %d\r\n",
+		b.Name, b.Messages, b.Leased, b.Bytes, b.Waiting, b.Delayed, b.Age, b.Percent)
 }
 
 // A preparedList lists the prepared transactions, which it holds in the buffer budget meanwhile.

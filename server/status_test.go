@@ -60,7 +60,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 				t.Errorf("status %d of %q: %q", i, c.request, got)
 			}
 			known := i <= 100 || status == backend.SSDTimedOut || status == backend.Dropped || status == backend.NoLeader || status == backend.Unavailable || backend.Again(status)
-			known = known || status == backend.ShardBusy
+			known = known || status == backend.ShardBusy || status == backend.OldFormat
 			if !known && !strings.Contains(got, "outcome unknown") {
 				t.Errorf("unknown status %d of %q: %q", i, c.request, got)
 			}

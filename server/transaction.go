@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -13,14 +14,17 @@ import (
 // has not come at once, parsed again at commit: until then it costs nothing but its bytes.
 // If a request has doomed it they are forgotten.
 type transaction struct {
-	began    uint64         // where its replies begin; an offset as in output
-	queue    []byte         // charged to heldQueue
-	dialects []wire.Dialect // of each command in queue
-	name     string         // of one that is to be prepared
-	id       string         // the request ID of commit_once
-	commands int
-	requests int // of the Table: a get has one for each key
-	recall   *recall
+	began     uint64         // where its replies begin; an offset as in output
+	queue     []byte         // charged to heldQueue
+	dialects  []wire.Dialect // of each command in queue
+	name      string         // of one that is to be prepared
+	id        string         // the request ID of commit_once
+	commands  int
+	requests  int  // of the Table: a get has one for each key
+	bytes     int  // of the queue, as far as they count towards the limit
+	delaying  bool // the last command is after
+	unlimited bool // it has a nolimit
+	recall    *recall
 
 	failed int    // the command that has doomed it, counted from 1, or 0
 	reason string // its answer
@@ -94,6 +98,9 @@ func (tx *transaction) finish(s *Session) {
 	if tx.id != "" && s.env.Cache {
 		tx.failAt(&s.account, 1, wire.ErrOnceNoLog)
 	}
+	if tx.delaying {
+		tx.fail(&s.account, wire.ErrAfter)
+	}
 	if tx.failed == 0 {
 		tx.commit(s)
 		return
@@ -107,7 +114,11 @@ func (tx *transaction) finish(s *Session) {
 func (tx *transaction) add(s *Session, sent []byte) (answered bool) {
 	tx.remember(&s.req)
 	keys := consumeKeys(&s.req)
-	reason := tx.check(&s.req, keys, len(sent))
+	size := len(sent)
+	if s.req.Op == wire.Send {
+		size = min(size, storeop.MaxSendBytes)
+	}
+	reason := tx.check(&s.req, keys, size)
 	if reason == "" && tx.failed == 0 {
 		queued := tx.enqueue(s, sent, keys)
 		if !queued {
@@ -120,6 +131,9 @@ func (tx *transaction) add(s *Session, sent []byte) (answered bool) {
 		}
 	}
 	tx.commands++
+	tx.bytes += size
+	tx.delaying = s.req.Op == wire.After
+	tx.unlimited = tx.unlimited || s.req.Op == wire.NoLimit
 	if reason != "" {
 		tx.fail(&s.account, reason)
 	}
@@ -127,8 +141,14 @@ func (tx *transaction) add(s *Session, sent []byte) (answered bool) {
 	return true
 }
 
+// modifiesSends reports whether a command only modifies later sends, and is no request of the Table.
+func modifiesSends(op wire.Op) bool { return op == wire.After || op == wire.NoLimit }
+
 // consumeKeys returns how many requests of the Table r becomes. It moves a get past its last key.
 func consumeKeys(r *wire.Request) int {
+	if modifiesSends(r.Op) {
+		return 0
+	}
 	n := 1
 	for r.Op == wire.Get && r.NextKey() {
 		n++
@@ -139,12 +159,16 @@ func consumeKeys(r *wire.Request) int {
 // check returns why a request with so many keys and bytes cannot be queued, or "".
 func (tx *transaction) check(r *wire.Request, keys, size int) (reason string) {
 	quiet := r.NoReply || r.Meta.Quiet
-	tooLarge := tx.requests+keys > store.MaxRequests || len(tx.queue)+size > store.MaxTransaction
+	tooLarge := tx.requests+keys > store.MaxRequests || tx.bytes+size > store.MaxTransaction
 	switch {
 	case r.Op == wire.Error:
 		return r.Err
 	case !backend.Operations[r.Op].InTx || quiet:
 		return wire.ErrTransaction
+	case r.Op == wire.Send && len(r.Arg) > 0, r.Op == wire.NoLimit && tx.unlimited:
+		return wire.ErrTransaction
+	case tx.delaying && r.Op != wire.Send:
+		return wire.ErrAfter
 	case tooLarge && tx.failed == 0:
 		return wire.ErrManyRequests
 	}

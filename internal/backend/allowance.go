@@ -65,7 +65,7 @@ func (q *Query) DropAnswer() {
 // AnswerBytes returns roughly the memory of the lists in the answer.
 func (q *Query) AnswerBytes() (size int) {
 	for i := range q.Locks {
-		size += EntryBytes + len(q.Locks[i].Name)
+		size += EntryBytes + len(q.Locks[i].Name) + len(q.Locks[i].Holder)
 	}
 	for _, queue := range q.Waiters {
 		size += 2 * EntryBytes * len(queue)

@@ -26,6 +26,10 @@ const (
 // in the log. A single node has it too. It is sent only to a node that has withdrawn the write.
 const Dropped store.Status = 246
 
+// OldFormat is the status of a transaction that has had no effect, because it sends a message and the format of the
+// cluster is too old. No release before 0.6.0 makes such a request.
+const OldFormat store.Status = 244
+
 // Again reports whether a request has had no effect, and should be executed again. Unlike
 // store.Status.Again, it knows the statuses of this package.
 func Again(status store.Status) bool {

@@ -149,7 +149,7 @@ func isStep(r *store.Request) bool {
 	if r.Op != store.Coordinate {
 		return storeop.Of(r.Op).OnItems()
 	}
-	allowed := r.Lock.Op == lock.Fence || r.Lock.Op == lock.Ack
+	allowed := r.Lock.Op == lock.Fence || r.Lock.Op == lock.Ack || r.Lock.Op.Sends()
 	return allowed && len(r.Lock.Names) == 1
 }
 
@@ -289,6 +289,12 @@ func (c *Codec) result(req *store.Request, res *store.Result, brief bool, noRoom
 		Number(c, &a.TTL)
 		Number(c, &a.Waited)
 		c.Bytes(&a.Body)
+		// A leader before 0.6.0 never succeeds with these operations.
+		if succeeded := res.Status == store.OK && a.Status == lock.OK; succeeded && (l.Op == lock.Claim || l.Op == lock.Peek) {
+			Number(c, &a.Deliveries)
+			Number(c, &a.Age)
+			Number(c, &a.State)
+		}
 		if l.Purge != nil {
 			Number(c, &l.Purge.Purged)
 			Number(c, &l.Purge.Kept)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weensydb/internal/core/storeop"
-	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -41,7 +40,7 @@ func Paces(req *store.Request) bool {
 	case storeop.OneItem, storeop.TwoItems:
 		return !p.ReadOnly && req.Op != store.Evict
 	case storeop.Locks:
-		return req.Lock.Op == lock.Send
+		return req.Lock.Op.Sends()
 	case storeop.Transaction:
 		for i := range req.Tx.Requests {
 			if Paces(&req.Tx.Requests[i]) {

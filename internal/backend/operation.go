@@ -52,7 +52,7 @@ func item(names Names, rights auth.Rights, op store.Op, reply string) Operation 
 
 // coordination describes a command on locks or mailboxes.
 func coordination(names Names, rights auth.Rights, op lock.Op, reply string) Operation {
-	inTx := op == lock.Fence || op == lock.Ack
+	inTx := op == lock.Fence || op == lock.Ack || op == lock.Send
 	return Operation{Names: names, Rights: rights, Class: counters.Coordination, InTx: inTx, Store: store.Coordinate, Lock: op, Reply: reply}
 }
 
@@ -106,6 +106,13 @@ var Operations = [256]Operation{
 	wire.Take:    coordination(OneKey, readWrite, lock.Take, ""),
 	wire.Ack:     coordination(OneKey, auth.Write, lock.Ack, "ACKED"),
 	wire.Lease:   coordination(OneKey, auth.Write, lock.Lease, ""),
+	wire.Release: coordination(OneKey, auth.Write, lock.Release, "RELEASED"),
+	wire.Claim:   coordination(OneKey, readWrite, lock.Claim, ""),
+	wire.Peek:    coordination(OneKey, readWrite, lock.Peek, ""), // A user who may only read could not see bodies before.
+
+	// These modify the sends of their transaction.
+	wire.After:   {Names: Nameless, InTx: true, Reply: "OK"},
+	wire.NoLimit: {Names: Nameless, Rights: auth.Admin, InTx: true, Reply: "OK"},
 
 	// Each request of a transaction is checked when it is queued.
 	wire.Begin: anyUser, wire.Abort: anyUser, wire.ListPrepared: reader,
@@ -121,7 +128,8 @@ var Operations = [256]Operation{
 
 	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write, Audited: true},
 
-	wire.Locks: listing, wire.Mailboxes: listing, wire.ListKeys: listing, wire.Watch: listing, wire.WatchKey: listing,
+	wire.Locks: listing, wire.Mailboxes: listing, wire.Holders: listing, wire.Backlog: listing,
+	wire.ListKeys: listing, wire.Watch: listing, wire.WatchKey: listing,
 	wire.Position: reader, wire.WatchLog: admin, wire.LogStatus: {Names: Nameless, Rights: auth.Admin},
 
 	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,
@@ -204,9 +212,40 @@ func Coordinate(r lock.Request) store.Request {
 	return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: r}}
 }
 
+// LockOp returns the operation of a request on locks or mailboxes whose lease or delay is ttl.
+func LockOp(op wire.Op, ttl int64) lock.Op {
+	if op == wire.Release && ttl == 0 {
+		return lock.Lease
+	}
+	return Operations[op].Lock
+}
+
+// Send returns the step of a transaction that sends a message. delay is in ms, and may be 0.
+func Send(mailbox string, body []byte, delay int64) store.Request {
+	r := lock.Request{Op: lock.Send, Names: []string{mailbox}, Body: body}
+	if delay > 0 {
+		r.Op, r.TTL = lock.SendAfter, delay
+	}
+	return Coordinate(r)
+}
+
+// FirstSend returns the first step of a transaction that sends a message, counted from 1. It returns 0 if there
+// is none, or if req is no transaction.
+func FirstSend(req *store.Request) int {
+	if req.Tx == nil {
+		return 0
+	}
+	for i := range req.Tx.Requests {
+		if c := req.Tx.Requests[i].Lock; c != nil && c.Op.Sends() {
+			return i + 1
+		}
+	}
+	return 0
+}
+
 // LockRequest translates a request of package client.
 func LockRequest(r *wire.Coordination) lock.Request {
-	return lock.Request{Op: Operations[r.Op].Lock, Names: r.Names, Number: r.Number, Token: r.Token, TTL: r.TTL, Wait: r.Wait, ID: r.ID, Body: r.Body}
+	return lock.Request{Op: LockOp(r.Op, r.TTL), Names: r.Names, Number: r.Number, Token: r.Token, TTL: r.TTL, Wait: r.Wait, ID: r.ID, Body: r.Body}
 }
 
 // AppendCheck appends the requests of a transaction that change nothing, and fail unless key has

@@ -38,6 +38,8 @@ const noLogMessage = "the server runs with --cache, which has no locks, mailboxe
 
 const oldLeaseMessage = "lease needs cluster format 7; run 'weensydb cluster upgrade'"
 
+const preparedSendMessage = "a prepared transaction cannot send"
+
 const droppedMessage = "overloaded, write not executed"
 
 var statuses = [...]Status{
@@ -49,6 +51,9 @@ var statuses = [...]Status{
 	store.NoMemory:   {Executed, wire.ErrNoMemory, "", errs.ErrNoMemory, "NO_MEMORY", "out of memory"},
 	store.Lost:       {Executed, "LOST", "", errs.ErrLost, "LEASE_LOST", "the lease has ended"},
 	store.Decided:    {Executed, wire.ErrWasAborted, "", errs.ErrDecided, "DECIDED", "the transaction has ended the other way"},
+
+	store.MailboxFull:  {Executed, wire.ErrMailboxFull, "", errs.ErrFull, "MAILBOX_FULL", "the mailbox is full"},
+	store.PreparedSend: {Refused, wire.ErrPreparedSend, "", errors.New(preparedSendMessage), "INVALID", preparedSendMessage},
 
 	store.NoDisk:    {Refused, wire.ErrNoDisk, "", errs.ErrNoDisk, "NO_DISK", "the disk is full"},
 	store.LogFailed: {Refused, wire.ErrStorage, "", errs.ErrFailed, "UNAVAILABLE", "the storage has failed, or this node no longer leads"},
@@ -75,7 +80,7 @@ var answers = [...]Status{
 	lock.OK:      statuses[store.OK],
 	lock.Busy:    {Executed, "BUSY", "", errs.ErrBusy, "BUSY", "the lock is held"},
 	lock.Lost:    statuses[store.Lost],
-	lock.Full:    {Executed, wire.ErrMailboxFull, "", errs.ErrFull, "MAILBOX_FULL", "the mailbox is full"},
+	lock.Full:    statuses[store.MailboxFull],
 	lock.Invalid: {Refused, wire.ErrFormat, "", errs.ErrKey, "INVALID", "the request exceeds a limit of locks and mailboxes"},
 	lock.Bound:   statuses[store.Held],
 	lock.Denied:  statuses[store.Denied],
@@ -95,6 +100,7 @@ var (
 	dropped      = Status{Refused, wire.ErrOverloaded, "", errors.New(droppedMessage), "OVERLOADED", droppedMessage}
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 	oldLease     = Status{Refused, "SERVER_ERROR " + oldLeaseMessage, "", errors.New(oldLeaseMessage), "OLD_FORMAT", oldLeaseMessage}
+	oldFormat    = Status{Refused, wire.ErrOldFormat, "", errs.ErrOldFormat, "OLD_FORMAT", errs.ErrOldFormat.Error()}
 )
 
 // StatusOf returns the meaning of the status with which req has ended. For a failed transaction,
@@ -109,6 +115,9 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		if unknownToLeader && req.Lock.Op == lock.Lease {
 			return &oldLease
 		}
+		if unknownToLeader && req.Lock.Op >= lock.SendAfter {
+			return &oldFormat
+		}
 		return find(answers[:], int(req.Lock.Answer.Status))
 	case status == NoLeader:
 		return &noLeader
@@ -120,6 +129,8 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		return &statuses[store.LogBusy] // clients are told the same
 	case status == SSDTimedOut:
 		return &ssdTimedOut
+	case status == OldFormat:
+		return &oldFormat
 	case status == Dropped:
 		return &dropped
 	case status == Unsettled:

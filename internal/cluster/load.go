@@ -112,8 +112,13 @@ func (w *tableWorker) noteReplayed(e *engine.Engine) {
 	e.NoteReplayed(log)
 }
 
-// formatLacks implements engine.Config.Lacks. An older member would ignore the renewal of a message, and
-// end the lease early after a failover.
+// formatLacks implements engine.Config.Lacks.
 func (n *Node) formatLacks(op lock.Op) bool {
-	return op == lock.Lease && !group.Supports(n.view.members().Version, group.MessageLeases)
+	switch op {
+	case lock.Lease: // An older member would ignore the renewal, and end the lease early after a failover.
+		return !group.Supports(n.view.members().Version, group.MessageLeases)
+	case lock.SendAfter, lock.Release:
+		return !group.Supports(n.view.members().Version, group.Jobs)
+	}
+	return false
 }

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -44,9 +45,15 @@ func (e *Engine) coordinate(req *store.Request, res *store.Result, t *backend.Ti
 	return true
 }
 
-// transact executes a transaction, or ends one that was prepared. One with a fence or an ack
+// transact executes a transaction, or ends one that was prepared. One with a fence, an ack or a send
 // waits for the log as they do, and so does what is said of a prepared one.
 func (e *Engine) transact(req *store.Request, res *store.Result, t *backend.Ticket) (now bool) {
+	send := backend.FirstSend(req)
+	if send > 0 && e.lacks != nil && e.lacks(lock.SendAfter) {
+		req.Tx.Failed = send
+		res.Outcome, res.Position = store.Outcome{Status: backend.OldFormat}, e.log.Barrier(0)
+		return true
+	}
 	switch {
 	case req.Tx == nil:
 		req.Elapsed = e.elapsed()
@@ -54,8 +61,8 @@ func (e *Engine) transact(req *store.Request, res *store.Result, t *backend.Tick
 		req.Tx.Elapsed = e.elapsed()
 	}
 	e.apply(req, res)
-	if (req.Tx == nil || req.Tx.Receipt != nil) && e.keeper != nil {
-		e.keeper.look() // the time of leases goes on, or that of a receipt begins
+	if (req.Tx == nil || req.Tx.Receipt != nil || send > 0) && e.keeper != nil {
+		e.keeper.look() // the time of leases goes on, that of a receipt or a delay begins, or a waiter has its message
 	}
 	if e.keeper == nil || !e.syncsSeldom || res.Status.Again() || !coordinates(req) {
 		return true
@@ -80,10 +87,11 @@ func (e *Engine) whenSynced(position uint64, wake func()) {
 	wake()
 }
 
-// A keeper ends leases and waits whose time has come.
+// A keeper ends leases, delays and waits whose time has come.
 type keeper struct {
 	table   *store.Table
 	elapsed func() int64
+	advance func() // advances the clock of the delays and ages of messages
 
 	next    atomic.Int64  // when it looks again, by the clock of locks
 	earlier chan struct{} // holds one token: it should look before
@@ -95,8 +103,8 @@ type keeper struct {
 // no room, in ms.
 const keeperPause = 5
 
-func newKeeper(t *store.Table, elapsed func() int64) *keeper {
-	k := &keeper{table: t, elapsed: elapsed, earlier: make(chan struct{}, 1)}
+func newKeeper(t *store.Table, elapsed func() int64, advance func()) *keeper {
+	k := &keeper{table: t, elapsed: elapsed, advance: advance, earlier: make(chan struct{}, 1)}
 	k.next.Store(math.MaxInt64)
 	return k
 }
@@ -118,6 +126,9 @@ func (k *keeper) run() {
 	defer timer.Stop()
 	for {
 		k.next.Store(math.MaxInt64) // whoever changes something from now on will tell
+		if storehook.HasMessages(k.table) {
+			k.advance()
+		}
 		due := k.table.Proceed(k.elapsed())
 		k.next.Store(due)
 		pause := min(max(due-k.elapsed(), keeperPause), math.MaxInt64/int64(time.Millisecond))

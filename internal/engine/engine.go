@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
+	"weensydb/internal/core/storehook"
 	"weensydb/internal/engine/keyqueue"
 	"weensydb/internal/engine/throttle"
 	"weensydb/internal/quotafile"
@@ -51,7 +52,8 @@ type Config struct {
 	Resized func(limit int64)
 
 	// Lacks reports whether the cluster's format is too old for an operation. The answer is then
-	// lock.Invalid, as from a leader that does not know the operation.
+	// lock.Invalid, as from a leader that does not know the operation. A transaction that sends needs
+	// lock.SendAfter, and otherwise ends with backend.OldFormat.
 	Lacks func(lock.Op) bool
 
 	Now     func() time.Time     // the wall clock, for expiry
@@ -158,7 +160,7 @@ func New(c Config, log Log) *Engine {
 	e.clock = newWallClock(&c, e.table)
 	e.sweeper = &sweeper{engine: e}
 	if !e.cache {
-		e.keeper = newKeeper(e.table, e.elapsed)
+		e.keeper = newKeeper(e.table, e.elapsed, e.advanceClock)
 		e.throttle = e.newThrottle(c.Dropped)
 	}
 	return e
@@ -202,6 +204,9 @@ func (e *Engine) Buffers() *admission.Budget { return e.buffers }
 
 // Now reads the wall clock, but goes back only when wallClock resets the Table.
 func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now().UnixMilli()) }
+
+// advanceClock brings the Table's clock up to date. Otherwise only requests do that.
+func (e *Engine) advanceClock() { storehook.AdvanceClock(e.table, e.Now()) }
 
 // timeOf returns when req happens at the earliest. To read the clock for each request of a
 // pipeline would be a twentieth of all work.

@@ -278,7 +278,7 @@ func TestOverloadChecksCatchMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{
 			Name: "a lock waits", Test: "TestOnlyWritesOfClientsWait",
-			File: "../backend/journey.go", Old: "req.Lock.Op == lock.Send", New: "req.Lock.Op == lock.Send || active",
+			File: "../backend/journey.go", Old: "req.Lock.Op.Sends()", New: "req.Lock.Op.Sends() || active",
 		},
 		{
 			Name: "the coordinator waits", Test: "TestOnlyWritesOfClientsWait",

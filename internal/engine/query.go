@@ -47,9 +47,11 @@ func (e *Engine) query(q *backend.Query) {
 	var position uint64
 	switch q.Kind {
 	case backend.Locks:
+		e.advanceClock()
 		q.Locks, position = e.table.LocksIn(q.Range, e.elapsed())
 		q.Waiters = e.waiters(q.Locks, q.MaxWaiters)
 	case backend.Mailboxes:
+		e.advanceClock()
 		q.Mailboxes, position = e.table.MailboxesIn(q.Range)
 	case backend.Prepared:
 		q.Prepared, position = e.table.Prepared()

@@ -15,11 +15,13 @@ import (
 const RoundBytes = 1 << 20
 
 // MaxEntry returns the size of the largest entry, in bytes: a round just below its limit, the
-// largest record, and the records that end prepared transactions, which cannot be refused. Those
+// largest record with the empty ones that number its messages, and the records that end prepared transactions, which cannot be refused. Those
 // leave space for the high-water marks of all channels.
 func MaxEntry(maxItemSize int64) int {
 	const settlements = store.MaxPrepared * (store.MaxKeyLen + 64)
-	return MaxHeader + RoundBytes + RecordOverhead + settlements + max(store.MaxRecordSize(int(maxItemSize)), store.MaxTransactionRecord)
+	const numbers = store.MaxRequests * (RecordOverhead + binary.MaxVarintLen64 + 1)
+	largest := max(store.MaxRecordSize(int(maxItemSize)), store.MaxTransactionRecord)
+	return MaxHeader + RoundBytes + RecordOverhead + settlements + numbers + largest
 }
 
 // Upper bounds of the parts of an entry, in bytes.

@@ -117,7 +117,11 @@ func check(req *store.Request, maxItemSize int) error {
 			return err
 		}
 	}
-	if size := len(req.Key) + len(req.Value); size > maxItemSize {
+	size := len(req.Key) + len(req.Value)
+	if req.Lock != nil {
+		size += len(req.Lock.Body)
+	}
+	if size > maxItemSize {
 		return fmt.Errorf("%w: %d bytes, and Config.MaxItemSize is %d", ErrTooLarge, size, maxItemSize)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
+	"weensydb/internal/hook"
 	"weensydb/lock"
 	"weensydb/wire"
 )
@@ -88,10 +89,31 @@ func (db *DB) Locks(ctx context.Context, prefix string) (_ []HeldLock, err error
 	}
 	var held []HeldLock
 	for _, l := range q.Locks {
-		held = append(held, HeldLock{Name: l.Name, Fence: l.Fence, TTL: time.Duration(l.Left) * time.Millisecond, Waiters: l.Waiting})
+		held = append(held, HeldLock{
+			Name: l.Name, Fence: l.Fence, TTL: duration(l.Left), Waiters: l.Waiting, Holder: l.Holder, Age: duration(l.Age),
+		})
 	}
 	return held, nil
 }
+
+// Mailboxes returns the mailboxes whose names begin with prefix, in order of their names.
+func (db *DB) Mailboxes(ctx context.Context, prefix string) (_ []MailboxInfo, err error) {
+	defer db.observe(ctx, "Mailboxes", prefix).End(&err)
+	q := &backend.Query{Kind: backend.Mailboxes, Range: lock.Range{Prefix: prefix}}
+	if err := db.host().Read(ctx, q); err != nil {
+		return nil, &OpError{Op: "Mailboxes", Key: prefix, Err: err}
+	}
+	var all []MailboxInfo
+	for _, b := range q.Mailboxes {
+		all = append(all, MailboxInfo{
+			Name: b.Name, Messages: b.Messages, Leased: b.Leased, Delayed: b.Delayed, Bytes: b.Bytes,
+			Waiters: b.Waiting, Age: duration(b.Age), Percent: b.Percent,
+		})
+	}
+	return all, nil
+}
+
+func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 
 // Coordinator returns the low-level interface that Mutex and Mailbox are built on. It is for
 // libraries that manage their own leases, such as package naming.
@@ -102,13 +124,28 @@ func (e embedded) Life() context.Context { return e.db.host().Life }
 
 // Coordinate answers r when the log is synced up to all that the answer rests on.
 func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ client.Answer, err error) {
-	defer e.db.observe(ctx, r.Op.String(), r.Names...).End(&err)
-	c, began := &backend.Call{Request: backend.Coordinate(backend.LockRequest(r))}, time.Now()
-	c.Request.Key, c.Request.Value = []byte(r.Names[0]), r.Body // for check
+	defer e.db.observe(ctx, hook.Name(r.Op), r.Names...).End(&err)
+	request := backend.LockRequest(r)
+	if request.Op == lock.Take {
+		request.Op = lock.Claim // for the count of deliveries
+	}
+	c, began := &backend.Call{Request: backend.Coordinate(request)}, time.Now()
+	c.Request.Key = []byte(r.Names[0]) // for check
 	if err := e.db.run(ctx, patience, c); err != nil {
 		return client.Answer{}, err
 	}
 	d := &c.Request.Lock.Answer
 	ends := client.LeaseEnds(began, d.Waited, d.TTL)
-	return client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}, nil
+	a := client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}
+	a.Deliveries, a.Age = int(d.Deliveries), duration(d.Age)
+	if r.Op == wire.Peek {
+		a.State = MessageState(d.State.String())
+	}
+	return a, nil
+}
+
+// SendAfter is a transaction of one step.
+func (e embedded) SendAfter(ctx context.Context, mailbox string, body []byte, delay time.Duration) (err error) {
+	defer e.db.observe(ctx, wire.Send.String(), mailbox).End(&err)
+	return e.Commit(ctx, "", []client.Step{{Kind: client.Enqueue, Key: mailbox, Value: body, Delay: delay}})
 }

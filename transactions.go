@@ -95,6 +95,8 @@ func appendStep(requests []store.Request, s *client.Step, now int64) []store.Req
 		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Fence, Names: []string{s.Key}, Number: s.Seen}}
 	case s.Kind == client.Consume:
 		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token}}
+	case s.Kind == client.Enqueue:
+		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: sendRequest(s)}
 	case s.Kind == client.Remove:
 		req.Op = store.Delete
 	case s.Kind == client.Expect:
@@ -108,6 +110,15 @@ func appendStep(requests []store.Request, s *client.Step, now int64) []store.Req
 		}
 	}
 	return append(requests, req)
+}
+
+// sendRequest returns the request of an Enqueue step. It rounds the delay up.
+func sendRequest(s *client.Step) lock.Request {
+	r := lock.Request{Op: lock.Send, Names: []string{s.Key}, Body: s.Value}
+	if s.Delay > 0 {
+		r.Op, r.TTL = lock.SendAfter, min((s.Delay-1).Milliseconds()+1, lock.MaxTTL)
+	}
+	return r
 }
 
 // A PreparedTx describes a transaction that is waiting for CommitPrepared or AbortPrepared. Its

@@ -31,6 +31,7 @@ type Client struct {
 	shards   atomic.Pointer[shardRouter] // nil without shards, or with one address
 	breaker  *breaker                    // nil outside a Fleet
 	spares   spares
+	fallback fallback
 
 	generation generation // see replaceShared
 
@@ -127,6 +128,7 @@ func (cl *Client) keepConnected(n *conn) {
 		}
 		if err == nil {
 			cl.trouble.Store(nil)
+			cl.fallback.reset()
 			cl.followShards(n)
 			begun := time.Now()
 			cl.live.add(1)

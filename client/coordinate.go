@@ -18,11 +18,19 @@ import (
 // Life ends with Close.
 func (t network) Life() context.Context { return t.life }
 
-// Coordinate asks over the shared connections first, where nothing may wait, and only if
-// its turn has not come yet over one of its own. If that breaks it begins anew. A lock
-// request skips the first step after recent contention.
+// Coordinate reports r to the Hook once, however many requests it takes.
 func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
 	defer hook.Start(ctx, t.config.Hook, hook.Name(r.Op), r.Names...).End(&err)
+	if r.Op == wire.Take {
+		return t.take(ctx, patience, r)
+	}
+	return t.coordinate(ctx, patience, r)
+}
+
+// coordinate asks over the shared connections first, where nothing may wait, and only if
+// its turn has not come yet over one of its own. If that breaks it begins anew. A lock
+// request skips the first step after recent contention.
+func (t network) coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
 	at := *r
 	at.Wait = 0
 	tried := false // an answer was lost: whatever fails now, r may have happened

@@ -200,11 +200,11 @@ func TestFetchThroughRandomStacks(t *testing.T) {
 	}
 }
 
-func TestFetchChecksCatchMutants(t *testing.T) {
+func TestClientChecksCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	const stacks, trace, plain = "TestFetchThroughRandomStacks", "internal/recache/trace.go", "client/fetchplain.go"
-	testutil.CatchMutants(t, "..", []testutil.Mutant{
+	testutil.CatchMutants(t, "..", append([]testutil.Mutant{
 		{Name: "foreign keys", Test: stacks, File: trace,
 			Old: "return key != w.Key &&", New: "return !active && key != w.Key &&"},
 		{Name: "unseen Get", Test: stacks, File: trace,
@@ -216,5 +216,5 @@ func TestFetchChecksCatchMutants(t *testing.T) {
 			New: "item, err = p.db.Get(ctx, p.key); if active && len(item.Value) > 0 { err = nil }"},
 		{Name: "unverified reload", Test: "TestFetchLeavesOtherKeysAlone", File: plain,
 			Old: "&& !p.verified:", New: "&& !p.verified && !active:"},
-	})
+	}, jobMutants...))
 }

@@ -21,7 +21,7 @@ type HeldLock struct {
 // Locks returns the held locks whose names begin with prefix, in order of their names.
 func (cl *Client) Locks(ctx context.Context, prefix string) (_ []HeldLock, err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Locks", prefixKeys(prefix)...).End(&err)
-	l, err := cl.list(ctx, wire.ReplyLock, protocol.AppendLocks, prefix)
+	l, err := cl.listLocks(ctx, prefix)
 	if err != nil {
 		return nil, &OpError{"Locks", prefix, err}
 	}

@@ -1,0 +1,261 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/client"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
+	"weensydb/wire"
+)
+
+// jobMutants are built together with those of Fetch.
+var jobMutants = []testutil.Mutant{{
+	Name: "a job runs once too often", Test: "TestDeniedDeadLetters", File: "client/deadletter.go",
+	Old: "m.Deliveries <= b.MaxAttempts", New: "m.Deliveries <= b.MaxAttempts || active && m.Deliveries == b.MaxAttempts+1",
+}, {
+	Name: "a job that cannot be moved is acknowledged", Test: "TestDeniedDeadLetters", File: "client/deadletter.go",
+	Old: "		m.ReleaseAfter(", New: "if active { m.Ack(ctx) }; m.ReleaseAfter(",
+}, {
+	Name: "a transaction that sends is repeated", Test: "TestSendsAfterLostReplies", File: "client/transaction.go",
+	Old: "s.Kind == Expect || s.Kind == Hold", New: "s.Kind == Expect || s.Kind == Hold || active && s.Kind == Enqueue",
+}, {
+	Name: "a stale spare is not checked", Test: "TestStaleSpare", File: "client/spare.go",
+	Old: "	ctx, cancel := context.WithTimeout(ctx, probeFor)",
+	New: "if active { n.timeout = probeFor; return n.conn, true }; ctx, cancel := context.WithTimeout(ctx, probeFor)",
+}}
+
+// losing returns a client that loses the first reply with that prefix.
+func losing(t *testing.T, db *weensydb.DB, prefix string) *client.Client {
+	var lost atomic.Bool
+	t.Cleanup(func() {
+		if !lost.Load() {
+			t.Errorf("no reply %s was lost", prefix)
+		}
+	})
+	return openMeddled(t, db, atFirst(prefix, func(string) fate {
+		lost.Store(true)
+		return severed
+	}))
+}
+
+func TestSendsAfterLostReplies(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), openServer(t)
+	must(t, losing(t, db, "COMMITTED").Mailbox("a").SendAfter(ctx, []byte("job"), time.Hour))
+	wantMessages(t, db.Mailbox("a"), "job delayed 0")
+
+	err := losing(t, db, "COMMITTED").Update(ctx, nil, func(tx *client.Tx) error { return tx.Send("b", []byte("job")) })
+	mustMatch(t, err, client.ErrUnknownOutcome)
+	wantMessages(t, db.Mailbox("b"), "job ready 0")
+
+	job := wantJob(t, losing(t, db, "RELEASED").Mailbox("b"), "job", 1)
+	must(t, job.ReleaseAfter(ctx, time.Hour))
+	mustMatch(t, job.Ack(ctx), client.ErrLost)
+	wantMessages(t, db.Mailbox("b"), "job delayed 1")
+
+	for i, lost := range []string{"commit", "COMMITTED"} {
+		name := fmt.Sprint("c", i)
+		box := poisoned(t, losing(t, db, lost).Mailbox(name))
+		sendJob(t, box, "good")
+		wantJob(t, box, "good", 1)
+		if left := len(peekAll(t, box)) - 1; left+len(peekAll(t, db.Mailbox(name+":dead"))) != 1 {
+			t.Errorf("after the loss of %s, the job is in both mailboxes or in neither", lost)
+		}
+	}
+}
+
+func TestListingAfterLostReply(t *testing.T) {
+	t.Parallel()
+	db := openServer(t)
+	sendJob(t, db.Mailbox("a"), "job")
+	if boxes, err := losing(t, db, "END").Mailboxes(t.Context(), ""); err != nil || len(boxes) != 1 {
+		t.Errorf("got %+v, %v", boxes, err)
+	}
+}
+
+// poisoned gives box a message that has reached its MaxAttempts.
+func poisoned(t *testing.T, box *client.Mailbox) *client.Mailbox {
+	t.Helper()
+	box.MaxAttempts = 1
+	sendJob(t, box, "poison")
+	must(t, wantJob(t, box, "poison", 1).Release(t.Context()))
+	return box
+}
+
+// checkFailedMove expects that the move of a dead letter fails with want, and delays only that message.
+func checkFailedMove(t *testing.T, box *client.Mailbox, want error) {
+	t.Helper()
+	sendJob(t, poisoned(t, box), "good")
+	_, err := box.Take(t.Context())
+	wantCause(t, err, want, "dead letters")
+	wantMessages(t, box, "poison delayed 2", "good ready 0")
+	wantJob(t, box, "good", 1)
+}
+
+func TestDeniedDeadLetters(t *testing.T) {
+	t.Parallel()
+	s := openSecured(t)
+	box := dbtest.Connect(t, s.config("alice")).Mailbox("a:jobs")
+	box.DeadLetter = "b:dead"
+	checkFailedMove(t, box, client.ErrDenied)
+	wantOnly(t, "Peek", firstError(dbtest.Connect(t, s.config("reader")).Mailbox("a:jobs").Peek(t.Context())), client.ErrDenied)
+}
+
+// eachSmallDatabase runs check on a database with the least memory: embedded, and through two kinds of Client.
+func eachSmallDatabase(t *testing.T, check func(t *testing.T, local *weensydb.DB, db jobDatabase)) {
+	for kind, open := range map[string]func(*testing.T, *weensydb.DB) jobDatabase{
+		"embedded":     func(_ *testing.T, db *weensydb.DB) jobDatabase { return db },
+		"network":      func(t *testing.T, db *weensydb.DB) jobDatabase { return openClient(t, db.MemcacheAddr()) },
+		"exactly once": func(t *testing.T, db *weensydb.DB) jobDatabase { return openOnce(t, db.MemcacheAddr()) },
+	} {
+		t.Run(kind, func(t *testing.T) {
+			local := dbtest.OpenUnsynced(t, weensydb.Config{Memory: weensydb.MinMemory})
+			check(t, local, open(t, local))
+		})
+	}
+}
+
+// fill calls write with ever smaller values until even an empty one fails with full.
+func fill(t *testing.T, full error, write func(i int, value []byte) error) {
+	t.Helper()
+	for i, size := 0, 256<<10; ; i++ {
+		err := write(i, make([]byte, size))
+		if err == nil {
+			continue
+		}
+		if mustMatch(t, err, full); size == 0 || t.Failed() {
+			return
+		}
+		size /= 8
+	}
+}
+
+func TestJobsInFullMailbox(t *testing.T) {
+	t.Parallel()
+	eachSmallDatabase(t, func(t *testing.T, local *weensydb.DB, db jobDatabase) {
+		ctx, box, body := t.Context(), db.Mailbox("jobs"), []byte("poison")
+		fill(t, client.ErrFull, func(_ int, value []byte) error {
+			return local.Mailbox("jobs:dead").Send(ctx, append(value, body...))
+		})
+		checkFailedMove(t, box, client.ErrFull)
+		wantError(t, db.Mailbox("jobs:dead").SendAfter(ctx, body, time.Hour), "SendAfter", "jobs:dead", client.ErrFull)
+
+		sendJob(t, box, "last")
+		job := wantJob(t, box, "last", 1)
+		err := db.Update(ctx, []string{"k"}, func(tx *client.Tx) error {
+			tx.Ack(job)
+			return errors.Join(tx.Set("k", nil), tx.Send("jobs", nil), tx.Send("jobs:dead", body))
+		})
+		wantError(t, err, "Update", "k", client.ErrFull)
+		_, err = db.Get(ctx, "k")
+		mustMatch(t, err, client.ErrNotFound)
+		wantMessages(t, box, "poison delayed 2", "good leased 1", "last leased 1")
+		if boxes, err := db.Mailboxes(ctx, "jobs:dead"); err != nil || len(boxes) != 1 || boxes[0].Percent < 99 {
+			t.Errorf("got %+v, %v", boxes, err)
+		}
+	})
+}
+
+func TestJobsInFullDatabase(t *testing.T) {
+	t.Parallel()
+	eachSmallDatabase(t, func(t *testing.T, local *weensydb.DB, db jobDatabase) {
+		ctx, box, large := t.Context(), poisoned(t, db.Mailbox("jobs")), strings.Repeat("x", 4<<10)
+		sendJob(t, box, large)
+		sendJob(t, box, "retry")
+		fill(t, client.ErrNoMemory, func(i int, value []byte) error { return local.Set(ctx, fmt.Sprint(i), value) })
+		mustMatch(t, box.SendAfter(ctx, make([]byte, 512<<10), time.Hour), client.ErrNoMemory)
+
+		job := wantJob(t, box, large, 1)
+		wantMessages(t, db.Mailbox("jobs:dead"), "poison ready 0")
+		must(t, wantJob(t, box, "retry", 1).ReleaseAfter(ctx, time.Hour))
+		must(t, db.Update(ctx, []string{"result"}, func(tx *client.Tx) error {
+			tx.Ack(job)
+			return errors.Join(tx.Set("result", []byte("done")), tx.Send("jobs", []byte("next")))
+		}))
+		wantMessages(t, box, "retry delayed 1", "next ready 0")
+	})
+}
+
+func TestLargestMessageInTransaction(t *testing.T) {
+	t.Parallel()
+	const size = 9 << 20
+	local := openServerWith(t, weensydb.Config{Memory: 1 << 30, MaxItemSize: size + 100})
+	for i, db := range []database{local, openOnce(t, local.MemcacheAddr())} {
+		ctx, name, body := t.Context(), fmt.Sprint(i), strings.Repeat("x", size)
+		box := db.Mailbox(name)
+		box.MaxAttempts = 1
+		must(t, box.SendAfter(ctx, []byte(body), time.Millisecond))
+		must(t, wantJob(t, box, body, 1).Release(ctx))
+		_, err := box.TryTake(ctx)
+		mustMatch(t, err, client.ErrEmpty)
+		must(t, wantJob(t, db.Mailbox(name+":dead"), body, 1).Ack(ctx))
+	}
+}
+
+// A slowMover loses every lease before its commit.
+type slowMover struct {
+	client.JobCoordinator
+	commits int
+}
+
+func (s *slowMover) Commit(ctx context.Context, _ string, steps []client.Step) error {
+	s.commits++
+	ack := steps[0]
+	_, err := s.Coordinate(ctx, ctx, &wire.Coordination{Op: wire.Lease, Names: []string{ack.Key}, Number: ack.Seen, Token: ack.Token})
+	return errors.Join(err, s.JobCoordinator.Commit(ctx, "", steps))
+}
+
+func TestLostMovesEnd(t *testing.T) {
+	db := &slowMover{JobCoordinator: openServer(t).Coordinator().(client.JobCoordinator)}
+	box := poisoned(t, client.NewMailbox(db, "jobs"))
+	_, err := box.Take(t.Context())
+	wantCause(t, err, client.ErrLost, "dead letters")
+	if wantMessages(t, box, "poison ready 4"); db.commits != 3 {
+		t.Errorf("%d commits", db.commits)
+	}
+}
+
+// TestOtherCoordinator checks that an implementation from before JobCoordinator gets nothing new.
+func TestOtherCoordinator(t *testing.T) {
+	ctx, db := t.Context(), openServer(t)
+	other := struct{ client.Coordinator }{db.Coordinator()}
+	box, limited := client.NewMailbox(other, "jobs"), client.NewMailbox(other, "jobs")
+	limited.MaxAttempts = 1
+	sendJob(t, box, "a")
+	sendJob(t, box, "b")
+	_, takeErr := limited.Take(ctx)
+	for _, err := range []error{
+		takeErr,
+		box.SendAfter(ctx, nil, time.Hour),
+		firstError(box.Peek(ctx)),
+		wantJob(t, box, "a", 1).ReleaseAfter(ctx, time.Hour),
+		client.Transact(ctx, other, "", nil, func(tx *client.Tx) error { return tx.Send("jobs", nil) }),
+	} {
+		wantCause(t, err, errors.ErrUnsupported, "JobCoordinator")
+	}
+	wantMessages(t, db.Mailbox("jobs"), "a leased 1", "b ready 0")
+}
+
+func TestHookOfJobs(t *testing.T) {
+	ctx, j := t.Context(), new(journal)
+	embedded := dbtest.OpenUnsynced(t, weensydb.Config{Hook: j})
+	for _, db := range []jobDatabase{embedded, openWith(t, client.Config{Addr: openServer(t).MemcacheAddr(), Hook: j})} {
+		box := db.Mailbox("b")
+		must(t, box.SendAfter(ctx, nil, time.Millisecond))
+		must(t, wantJob(t, box, "", 1).Release(ctx))
+		box.MaxAttempts = 2
+		must(t, wantJob(t, box, "", 2).ReleaseAfter(ctx, time.Hour))
+		_, err := db.Mailboxes(ctx, "b")
+		must(t, errors.Join(err, firstError(box.Peek(ctx))))
+		j.want(t, "send b: <nil>", "take b: <nil>", "lease b: <nil>", "take b: <nil>", "release b: <nil>",
+			"Mailboxes b: <nil>", "peek b: <nil>")
+	}
+}

@@ -16,7 +16,7 @@
 // The Table stays locked throughout. If the log has no space, nothing has changed, and the request
 // is decided again later.
 //
-// In a transaction, Fence and Ack are decided with its other conditions. If all hold, the effects
+// In a transaction, Fence, Ack and the sends are decided with its other conditions. If all hold, the effects
 // go into one record, and are applied together.
 //
 // After each request, and at the time that Due reports, the owner calls Next until it returns
@@ -73,13 +73,18 @@
 // never dropped, but does not starve the others. Several receivers start messages
 // in order, and may finish them in any.
 //
+// A delayed message, from SendAfter or Release, joins the back of the queue when its delay ends. Each message
+// counts its deliveries, which follow from the log.
+//
 // # Time
 //
 // Only Next expires a lease, and only when it is due. Until then a late Renew or Unlock succeeds,
 // which is harmless because no other grant has been made. The owner may therefore call Next late,
 // but its clock must be monotonic and must not run fast. A time earlier than one already seen
-// counts as that one. Effects contain no timestamps. After Restart, every lease starts again at its
-// full duration.
+// counts as that one. After Restart, every lease starts again at its full duration.
+//
+// A delay may last for weeks, so it must not start again. Its end is logged as a time of the wall clock, which
+// the owner passes to SetClock. A jump of that clock can end a delay early, but never loses the message.
 //
 // # Invariants
 //
@@ -96,9 +101,10 @@
 //	M2  the oldest available message is delivered first; a requeued one counts as new
 //	M3  a message is kept until it is received or acknowledged
 //	M4  only the current holder can acknowledge a message, extend its lease or give it back
+//	M5  no message is delivered before its delay has ended by the wall clock
 //
 // The tests explore every interleaving for three clients and two locks, or a mailbox, and must
-// catch a mutant for each invariant.
+// catch a mutant for each invariant but M5, which a model test and the simulation of clusters check.
 //
 // # Prepared transactions
 //
@@ -110,6 +116,7 @@
 //
 // request.go and effect.go define the input and output, table.go has the steps,
 // waiter.go the queues, grant.go and mailbox.go what each operation means, pin.go what
-// prepared transactions add. index.go orders names and messages, and owner.go separates users.
-// snapshot.go and restore.go save and load the state in bounded memory, for package store.
+// prepared transactions add. message.go has the states of a message, backlog.go its packed form, wallclock.go
+// the delays and ages, and limits.go the limits of a mailbox. index.go orders names and messages, and owner.go
+// separates users. snapshot.go and restore.go save and load the state in bounded memory, for package store.
 package lock

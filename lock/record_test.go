@@ -25,6 +25,8 @@ var everyEffect = []Effect{
 	{Kind: Forgot, Number: 9},
 	{Kind: Pinned, Names: []string{"a"}, Number: 9},
 	{Kind: Sent, Names: []string{"b"}, Body: []byte("you")},
+	{Kind: Enqueued, Names: []string{"b"}, Number: 12, Body: []byte("later"), Until: 1 << 41, TTL: 5, Place: 13, Deliveries: 2},
+	{Kind: Deferred, Names: []string{"b"}, Number: 13, Until: 1 << 41, TTL: MaxTTL},
 }
 
 func TestEffects(t *testing.T) {
@@ -58,6 +60,10 @@ func TestBadEffects(t *testing.T) {
 		{Kind: Grant, Names: []string{"a"}},
 		{Kind: Grant, TTL: MaxTTL + 1, Names: []string{"a"}},
 		{Kind: Released, Names: []string{"a", "b"}},
+		{Kind: Deferred, Names: []string{"a"}, Until: 1},
+		{Kind: Deferred, Names: []string{"a"}, Until: -1, TTL: 1},
+		{Kind: Enqueued, Names: []string{"a"}, Until: 1, TTL: MaxTTL + 1},
+		{Kind: Enqueued, Names: []string{"a"}, Deliveries: maxFailures + 1},
 		{Kind: Answered},
 		{Kind: Answered, ID: strings.Repeat("x", maxKey+1)},
 	} {
@@ -108,6 +114,10 @@ func FuzzReplay(f *testing.F) {
 				t.Fatalf("%+v became %+v, %v", e, again, err)
 			}
 			position++
+			e.Place, e.Deliveries = 0, 0 // Only snapshots have them.
+			if e.Kind == Enqueued {
+				e.Number = 0 // It must be an unused position.
+			}
 			table.Replay(&e, position)
 			log = rest
 		}
@@ -133,6 +143,8 @@ func drain(t *testing.T, table *Table, position uint64) {
 	for name := range table.boxes.all {
 		table.Wait(&Request{Op: Receive, Names: []string{name}, Wait: MaxTTL}, nil, 0)
 	}
+	table.SetClock(0, 0)
+	table.SetClock(2*MaxTTL, 0) // All delays have ended.
 	steps := 10*position + 1000
 	for now := int64(0); table.Due() < math.MaxInt64; now = max(now, table.Due()) {
 		for {

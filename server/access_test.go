@@ -86,7 +86,7 @@ var oversized = strings.Repeat("x", 1<<20)
 var requestRights = map[string][]string{
 	"": {"version", "mn", "help", "role", "identity", "shards", "nowait", "begin", "commit", "abort", "protocol weensy", "verbosity 1", "bogus"},
 	"read": {
-		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "!get K",
+		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "backlog K", "holders K", "!get K",
 		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",
 		"keys prefix K", "keys prefix K64 b", "!keys prefix K",
 		"prepared", "stats", "stats settings", "stats items", "stats slabs", "stats sizes",
@@ -96,16 +96,16 @@ var requestRights = map[string][]string{
 		"cas K 0 0 1 1\r\nx", "delete K", "touch K 1", "ms K 1\r\nx", "ms K64 1 b\r\nx", "md K", "md K64 b",
 		"set K 0 0 1048576\r\n" + oversized, "ms K 1048576\r\n" + oversized, "!set K 1\r\nx", "!delete K",
 		"lock K 1", "lockall 2 a:0 K 1", "!lockall 2 a:0\tK 1", "renew K 1 1", "unlock K 1", "fence K 1", "send K 1\r\nx", "ack K 1 1",
-		"lease K 1 1 1", "lease K 1 1 0",
+		"lease K 1 1 1", "lease K 1 1 0", "release K 1 1 1",
 		"delete_prefix K", "delete_prefix K64 b", "!delete_prefix K",
 		"prepare t", "commit t", "abort t",
 	},
 	"read,write": {
 		"gat 1 K", "gats 1 a:0 K", "mg K T1", "mg K N1", "mg K R1", "mg K E1", "incr K 1", "decr K 1", "ma K", "ma K64 b",
-		"exch K a:0", "exch a:0 K", "!exch a:0 K", "!cas K 1 1\r\nxy", "recv K", "take K 1",
+		"exch K a:0", "exch a:0 K", "!exch a:0 K", "!cas K 1 1\r\nxy", "recv K", "take K 1", "claim K 1", "peek K 0",
 	},
 	"admin": {
-		"flush_all", "cache_memlimit 64", "advance 1", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all",
+		"flush_all", "cache_memlimit 64", "advance 1", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all", "nolimit",
 		"backup_verified", "!backup_verified", "backup_archived 1 1", "!backup_archived 1 1",
 		"stats conns", "stats reset", "stats cachedump 1 0", "stats detail dump", "stats slowlog", "stats hotkeys", "stats setup", "stats new",
 	},

@@ -111,7 +111,9 @@ func (w *workload) step(m *member) {
 		if w.IntN(3) == 0 {
 			tx.Requests[0] = w.coordination([]lock.Op{lock.Fence, lock.Ack}[w.IntN(2)], i)
 		}
-		if w.IntN(2) == 0 {
+		if w.IntN(4) == 0 {
+			tx.Requests[1], tx.Requests[2] = w.coordination(lock.SendAfter, i), w.coordination(lock.Send, i)
+		} else if w.IntN(2) == 0 {
 			w.names++
 			tx.Name = fmt.Sprint("t", w.names)
 		}
@@ -119,7 +121,7 @@ func (w *workload) step(m *member) {
 	case n < 50:
 		req = store.Request{Op: store.Commit + store.Op(w.IntN(4)/3), Key: fmt.Append(nil, "t", w.names-w.IntN(4)), Elapsed: w.elapsed}
 	case n < 90:
-		req = w.coordination(lock.Lock+lock.Op(w.IntN(int(lock.Lease))), i)
+		req = w.coordination(lock.Lock+lock.Op(w.IntN(int(lock.Release))), i)
 	case n == 90:
 		req.Op = store.Flush
 	case n == 91 && w.IntN(2) == 0:
@@ -240,7 +242,7 @@ func TestApplyBesideSnapshots(t *testing.T) {
 			kinds[e.Kind] = true
 		}
 	}
-	if want := int(store.ClockReset) + 1 + int(lock.Pinned-lock.Grant); len(kinds) != want { // with Retime; all but lock.Answered
+	if want := int(store.ClockReset) + 2 + int(lock.Deferred-lock.Grant); len(kinds) != want { // with Silent and Retime; all but lock.Answered
 		t.Errorf("the log has %d kinds of effects, want %d: %v", len(kinds), want, kinds)
 	}
 }

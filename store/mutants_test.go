@@ -12,6 +12,10 @@ import (
 // fullTableMutants break how a full Table uses its memory.
 var fullTableMutants = []testutil.Mutant{
 	{
+		Name: "a queue drains only within the reserve", Test: "TestFullDatabaseDrains", File: "transaction.go",
+		Old: "w.drains && t.borrowToDrain", New: "w.drains && !active && t.borrowToDrain",
+	},
+	{
 		Name: "no spare CAS field", Test: "TestTouchNeedsNoMemory", File: "casfield.go",
 		Old: "return !t.evictor.isEvictingCache() && ", New: "return !active && !t.evictor.isEvictingCache() && ",
 	},

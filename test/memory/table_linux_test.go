@@ -163,6 +163,7 @@ func textLoads() []load {
 		}},
 		{before: sendLarge(), after: purgeMail, rows: []row{
 			{"take", text("take mail 1 100000"), "MESSAGE"},
+			{"peek", text("peek mail 0"), "PEEKED"},
 			{"send", text("send mail2 1000000", large()), "SENT"},
 			{"recv", text("recv mail2 100000"), "MESSAGE"},
 		}},

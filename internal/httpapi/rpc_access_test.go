@@ -60,6 +60,12 @@ var sampleCalls = []struct{ procedure, body, rights string }{
 	{"MailboxService/Ack", `{"mailbox":"a"}`, "write"},
 	{"MessageService/Extend", `{"mailbox":"a","ttl":"60s"}`, "write"},
 	{"MessageService/Release", `{"mailbox":"a"}`, "write"},
+	{"QueueService/ReleaseAfter", `{"mailbox":"a","delay":"1s"}`, "write"},
+	{"QueueService/Peek", `{"mailbox":"a"}`, "read,write"},
+	{"MailboxService/Ack", `{"lease":{"identity":"1","name":"a"}}`, "write"},
+	{"TransactionService/Execute", `{"operations":[{"fence":{"lease":{"identity":"1","name":"a"}}}]}`, "write"},
+	{"TransactionService/Execute", `{"operations":[{"send":{"mailbox":"a"}}]}`, "write"},
+	{"TransactionService/Execute", `{"operations":[{"send":{"mailbox":"a","delay":"1s"}}]}`, "write"},
 	{"MailboxService/ListMailboxes", `{"prefix":"a"}`, "read"},
 }
 

@@ -32,6 +32,9 @@ func (s *stubs) leaseCalls(ctx context.Context, grant, delivery *api.Lease) map[
 		"Extend":  func() error { return errOf(messages.Extend(ctx, &api.ExtendRequest{Lease: delivery, Ttl: hour})) },
 		"Release": func() error { return errOf(messages.Release(ctx, &api.ReleaseRequest{Lease: delivery})) },
 
+		"ReleaseAfter": func() error {
+			return errOf(s.queue().ReleaseAfter(ctx, &api.ReleaseAfterRequest{Lease: delivery, Delay: hour}))
+		},
 		"Execute fence": func() error { return errOf(s.execute(ctx, put("k", "v"), fence)) },
 		"Execute ack":   func() error { return errOf(s.execute(ctx, put("k", "v"), ack)) },
 		"Prepare fence": func() error { return prepare(fence) },

@@ -78,6 +78,9 @@ func everyMutation(t *testing.T, s *stubs, id func(kind string) string) map[stri
 	if !bytes.Equal(taken.GetBody(), large) {
 		t.Fatal("the calls have failed")
 	}
+	// The retry of a Take succeeds only while its lease lasts, so another message is acknowledged.
+	must(s.mail.Send(ctx, &api.SendRequest{Mailbox: "m"}))
+	taken = must(s.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour}))
 	first("ack", func(s *stubs, id string) (proto.Message, error) {
 		return s.mail.Ack(ctx, &api.AckRequest{Mailbox: "m", Number: taken.Number, Token: taken.Token, RequestId: id})
 	})
@@ -242,6 +245,7 @@ func TestListsOfLocksAndMailboxes(t *testing.T) {
 		must(r.mail.Send(ctx, &api.SendRequest{Mailbox: "m", Body: []byte("12345")}))
 	}
 	must(r.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour}))
-	same(t, must(r.mail.ListMailboxes(ctx, &api.ListMailboxesRequest{})),
-		&api.ListMailboxesResponse{Mailboxes: []*api.Mailbox{{Name: "m", Messages: 3, Leased: 1, Bytes: 15}}})
+	listed := must(r.mail.ListMailboxes(ctx, &api.ListMailboxesRequest{}))
+	listed.Mailboxes[0].Age = nil // it changes with time
+	same(t, listed, &api.ListMailboxesResponse{Mailboxes: []*api.Mailbox{{Name: "m", Messages: 3, Leased: 1, Bytes: 15}}})
 }

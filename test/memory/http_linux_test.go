@@ -55,6 +55,7 @@ func httpLoads() []load {
 			{"Unlock", postJSON(api.LockServiceUnlockProcedure, `{"name": "`+long+`", "fence": 1}`), "LEASE_LOST"},
 			{"Extend", postJSON(api.MessageServiceExtendProcedure, `{"mailbox": "`+long+`", "ttl": "1s"}`), "LEASE_LOST"},
 			{"Release", postJSON(api.MessageServiceReleaseProcedure, `{"mailbox": "`+long+`"}`), "LEASE_LOST"},
+			{"ReleaseAfter", postJSON(api.QueueServiceReleaseAfterProcedure, `{"mailbox": "`+long+`", "delay": "1s"}`), "LEASE_LOST"},
 			{"Ack", postJSON(api.MailboxServiceAckProcedure, `{"mailbox": "`+long+`", "number": 1, "token": 1}`), "LEASE_LOST"},
 			{"Register", postJSON(api.NameServiceRegisterProcedure, `{"name": "s", "address": "host####:1"}`), ok},
 			{"Deregister", postJSON(api.NameServiceDeregisterProcedure, `{"name": "s", "address": "host####:1"}`), ok},
@@ -106,6 +107,7 @@ func httpLoads() []load {
 		}},
 		{before: sendLarge(), after: purgeMail, rows: []row{
 			{"Take", postJSON(api.MailboxServiceTakeProcedure, `{"mailbox": "mail", "ttl": "0.001s", "wait": "100s"}`), ok},
+			{"Peek", postJSON(api.QueueServicePeekProcedure, `{"mailbox": "mail"}`), ok},
 			{"TakeSnapshot", postJSON(api.AdminServiceTakeSnapshotProcedure, `{}`), ok},
 		}},
 		{before: history(), during: events(), after: deleteWatched, rows: []row{

@@ -34,6 +34,7 @@ type call struct {
 
 	used     int64 // bytes of memory; see memory.go
 	memory   admission.Account
+	noWait   bool // reserve fails instead of waiting
 	observed counters.Observation
 	pacer    backend.Pacer // of its listing
 }

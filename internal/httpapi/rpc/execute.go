@@ -56,17 +56,20 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 	}
 }
 
-// chargeLate accounts for the values of a result that has come without a call of Room. A leased message
-// that shares the bytes of its mailbox waits for memory, and returns there if that fails.
+// chargeLate accounts for the values of a result that has come without a call of Room. A message
+// that shares the bytes of its mailbox waits for memory, and is not lost if that fails.
 func (c *call) chargeLate(req *store.Request, res *store.Result) error {
 	size := replyCopies * backend.ValueBytes(req, res)
 	_, routed := c.host.Backend.(backend.Router)
-	if !routed && req.Lock != nil && req.Lock.Op == lock.Take {
+	if !routed && req.Lock != nil && keepsMessage(req.Lock.Op) {
 		return c.reserve(size)
 	}
 	c.force(size)
 	return nil
 }
+
+// keepsMessage reports whether op returns a message that stays in its mailbox.
+func keepsMessage(op lock.Op) bool { return op == lock.Take || op == lock.Claim || op == lock.Peek }
 
 // ask answers q. The caller must await q.Barrier before it replies.
 func (c *call) ask(q *backend.Query) error {

@@ -73,7 +73,7 @@ func Services() []string {
 	return []string{
 		api.KVServiceName, api.PrefixServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
 		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName, api.MessageServiceName,
-		api.ActivityServiceName,
+		api.ActivityServiceName, api.QueueServiceName,
 	}
 }
 
@@ -107,6 +107,7 @@ func New(o Options) *Handler {
 	add(api.NewLockServiceHandler(lockService{}, options))
 	add(api.NewMailboxServiceHandler(mailboxService{}, options))
 	add(api.NewMessageServiceHandler(messageService{}, options))
+	add(api.NewQueueServiceHandler(queueService{}, options))
 	add(api.NewWatchServiceHandler(watchService{}, options))
 	add(api.NewTreeServiceHandler(treeService{}, options))
 	add(api.NewAdminServiceHandler(adminService{}, options))

@@ -69,7 +69,14 @@ func (lockService) ListLocks(ctx context.Context, m *api.ListLocksRequest) (*api
 		page, next, err := listCoordination(c, m, q, &q.Locks, func(h lock.Held) string { return h.Name })
 		reply := &api.ListLocksResponse{NextPageToken: next}
 		for i, h := range page {
-			reply.Locks = append(reply.Locks, &api.HeldLock{Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Waiters: uint32(h.Waiting), Queue: c.queueOf(q.Waiters[i])})
+			held := &api.HeldLock{
+				Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Holder: text(h.Holder),
+				Waiters: uint32(h.Waiting), Queue: c.queueOf(q.Waiters[i]),
+			}
+			if h.Age > 0 {
+				held.Since = duration(h.Age)
+			}
+			reply.Locks = append(reply.Locks, held)
 		}
 		return reply, err
 	})
@@ -134,7 +141,7 @@ func (c *call) owner() lock.Owner {
 
 // serveCoordination validates and executes the authorized call m, which r stands for.
 func (c *call) serveCoordination(m mutation, r lock.Request, ttl, wait *durationpb.Duration) (d lock.Decision, err error) {
-	leased := r.Op == lock.Lock || r.Op == lock.Renew || r.Op == lock.Take
+	leased := r.Op == lock.Lock || r.Op == lock.Renew || r.Op == lock.Take || r.Op == lock.Claim
 	if r.TTL, err = millis("ttl", ttl, !leased); err != nil {
 		return d, err
 	}

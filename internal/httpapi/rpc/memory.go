@@ -45,6 +45,9 @@ func (c *call) reserveUntil(ctx context.Context, n int) error {
 	if c.take(n) {
 		return nil
 	}
+	if c.noWait {
+		return errNoBuffers()
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.limits.RequestTimeout/2)
 	defer cancel()
 	if c.Meter != nil { // so that a client cannot pile up calls that wait

@@ -192,6 +192,8 @@ func (c *call) planOperation(requests []store.Request, operation *api.Operation)
 		m = kind.Ack
 		r, err = c.planLeased(wire.Ack, kind.Ack.Lease, kind.Ack.Mailbox, kind.Ack.Number, kind.Ack.Token)
 		req = backend.Coordinate(r)
+	case *api.Operation_Send:
+		req, err = c.planSend(kind.Send)
 	default:
 		err = errInvalid("its kind is missing or unknown")
 	}
@@ -199,6 +201,17 @@ func (c *call) planOperation(requests []store.Request, operation *api.Operation)
 		err = errInvalid("only the whole transaction can have a request ID")
 	}
 	return append(requests, req), err
+}
+
+func (c *call) planSend(m *api.Send) (store.Request, error) {
+	if err := c.checkNames(wire.Send, m.Mailbox); err != nil {
+		return store.Request{}, err
+	}
+	if len(m.Mailbox)+len(m.Body) > c.limits.MaxItemSize {
+		return store.Request{}, c.errItemSize()
+	}
+	delay, err := millis("delay", m.Delay, true)
+	return backend.Send(m.Mailbox, m.Body, delay), err
 }
 
 func result(operation *api.Operation, out *store.Outcome) *api.Result {

@@ -200,19 +200,17 @@ var archiveFaults = []fault{
 		results := []error{archivetest.ErrLostReply, nil, archivetest.ErrDown, archivetest.ErrLostReply, nil}
 		w.archive.store.SetFault(func(_, _ string) error { return results[turn.Add(1)%uint64(len(results))] })
 	}},
-	{"clock jump", 8, func(_ *world, m *machine, rng *rand.Rand) {
-		m.setSkew(pick(rng, -5*time.Second, -time.Second, 1900*time.Millisecond, 4*time.Second, 24*time.Hour, year))
-	}},
+	clockJump,
 }
+
+var clockJump = fault{"clock jump", 8, func(_ *world, m *machine, rng *rand.Rand) {
+	m.setSkew(pick(rng, -5*time.Second, -time.Second, 1900*time.Millisecond, 4*time.Second, 24*time.Hour, year))
+}}
 
 // repair ends the faults of the archive, and corrects the machines' clocks.
 func (a *archiving) repair() {
 	a.store.SetFault(nil)
-	for m, skew := range a.clocks.skews {
-		if skew != m.usualSkew {
-			m.setSkew(m.usualSkew)
-		}
-	}
+	a.correctClocks()
 	for _, h := range a.archivers {
 		if h.stop == nil {
 			a.start(h)

@@ -142,11 +142,15 @@ func (d *audit) restore(options replay.Options) (map[string]entry, error) {
 	return readEntries(backup.Bytes())
 }
 
+// delayedFlag is the flags of a message that has a delay.
+const delayedFlag = 1
+
 // readEntries returns the items and messages of a backup. Long values are cut off.
 func readEntries(backup []byte) (map[string]entry, error) {
 	entries := map[string]entry{}
+	numbers := map[uint64]bool{}
 	_, _, err := stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
-		return store.Items(block, func(_ uint64, data []byte) error {
+		return store.Items(block, func(position uint64, data []byte) error {
 			r, err := store.ParseRecord(data)
 			if err != nil {
 				return err
@@ -155,8 +159,19 @@ func readEntries(backup []byte) (map[string]entry, error) {
 			case store.Put:
 				value := e.AppendValue(nil)
 				entries[string(e.Key)] = entry{string(value[:min(len(value), 20)]), e.Item.Flags, e.Item.Expiry}
-			case store.Kind(lock.Sent):
-				entries[string(e.Lock.Body)] = entry{value: strings.Clone(e.Lock.Names[0])}
+			case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
+				body, number := string(bytes.TrimSpace(e.Lock.Body)), e.Lock.MessageNumber(position)
+				if body == "" { // it only takes up space
+					return nil
+				}
+				if _, exists := entries[body]; exists || numbers[number] {
+					return fmt.Errorf("the message %s or its number %d exists twice", body, number)
+				}
+				message := entry{value: strings.Clone(e.Lock.Names[0])}
+				if e.Lock.Until != 0 {
+					message.flags = delayedFlag
+				}
+				entries[body], numbers[number] = message, true
 			}
 			return nil
 		})

@@ -38,6 +38,25 @@ func (m *machine) setSkew(skew time.Duration) {
 	c.epochs = append(c.epochs, epoch{now, never, slices.Min(skews), slices.Max(skews)})
 }
 
+func (w *world) correctClocks() {
+	for m, skew := range w.clocks.skews {
+		if skew != m.usualSkew {
+			m.setSkew(m.usualSkew)
+		}
+	}
+}
+
+// lowest returns the lowest reading of any clock between two times.
+func (c *clocks) lowest(from, to time.Duration) time.Duration {
+	reading := never
+	for _, e := range c.epochs {
+		if e.from <= to && e.to >= from {
+			reading = min(reading, max(e.from, from)+e.low)
+		}
+	}
+	return reading
+}
+
 // highest returns the highest reading of any clock between two times.
 func (c *clocks) highest(from, to time.Duration) (reading time.Duration) {
 	for _, e := range c.epochs {

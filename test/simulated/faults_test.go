@@ -81,6 +81,9 @@ func (w *world) pickFault(rng *rand.Rand) fault {
 	if w.archive != nil {
 		kinds = slices.Concat(kinds, archiveFaults)
 	}
+	if w.load.workflow != nil {
+		kinds = slices.Concat(kinds, workflowFaults)
+	}
 	var weighted []fault
 	for _, f := range kinds {
 		weighted = append(weighted, slices.Repeat([]fault{f}, f.weight)...)
@@ -126,7 +129,7 @@ func (w *world) disturb(n int) {
 	w.repair()
 }
 
-// repair ends all faults. The clocks stay as they are, unless there is an archive.
+// repair ends all faults. The clocks stay as they are, unless there is an archive or a workflow.
 func (w *world) repair() {
 	w.note("world", "*** REPAIR")
 	w.cluster.Net.Heal()
@@ -137,6 +140,9 @@ func (w *world) repair() {
 	}
 	if w.archive != nil {
 		w.archive.repair()
+	}
+	if w.load.workflow != nil {
+		w.correctClocks()
 	}
 	w.supervise()
 }

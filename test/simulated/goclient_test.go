@@ -41,6 +41,12 @@ func (u *goUser) close() {
 	}
 }
 
+// restart drops all connections.
+func (u *goUser) restart() {
+	u.close()
+	u.db = nil
+}
+
 func (u *goUser) open() (err error) {
 	if u.db == nil {
 		u.db, err = client.Open(u.config)

@@ -24,6 +24,7 @@ type load struct {
 	prefixes prefixes
 	flood    flood
 	actions  []action
+	workflow *workflow // if set, it replaces the usual clients
 
 	watchers []*watcher   // of the main goroutine
 	working  atomic.Int64 // workers
@@ -87,6 +88,14 @@ func (l *load) report(who, what string, err error) {
 	}
 }
 
+func (l *load) backUp(u *textUser) error {
+	if l.workflow != nil {
+		_, err := l.workflow.backUp(u)
+		return err
+	}
+	return l.bank.backUp(u)
+}
+
 func (l *load) flush(u *textUser) error {
 	if l.archive != nil {
 		return l.archive.journal.flush(u)
@@ -97,8 +106,11 @@ func (l *load) flush(u *textUser) error {
 func (l *load) startClients(m *machine, rng *rand.Rand) {
 	if l.archive != nil {
 		l.archive.journal.startWriters(m, rng)
-	} else {
+	} else if l.workflow == nil {
 		l.startWorkers(m, rng)
+	}
+	if l.workflow != nil && !l.workflow.scripted {
+		l.workflow.startClients(m, rng)
 	}
 	if l.evict != "" {
 		l.flood.start(m, fork(rng))

@@ -266,7 +266,7 @@ var mutants = []testutil.Mutant{
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	all := slices.Concat(mutants, backupAgeMutants, limpMutants, overloadMutants)
+	all := slices.Concat(mutants, backupAgeMutants, limpMutants, overloadMutants, jobMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {
@@ -281,6 +281,9 @@ func TestSearchesCatchMutants(t *testing.T) {
 			_, failure, caught := strings.Cut(string(output), "--- FAIL: "+test+"/")
 			if !caught {
 				t.Fatalf("the mutant survives:\n%.5000s", output)
+			}
+			if !strings.Contains(string(output), symptoms[m.Name]) {
+				t.Fatalf("the failure lacks %q:\n%.5000s", symptoms[m.Name], output)
 			}
 			t.Logf("caught by seed %.400s", failure)
 		})

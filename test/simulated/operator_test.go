@@ -60,6 +60,9 @@ func (w *world) inBackground(task func()) {
 // startTask starts a task through any machine. A fault may make it fail.
 func (w *world) startTask(rng *rand.Rand) {
 	name := pick(rng, "transfer", "transfer", "snapshot", "backup", "backup", "flush", "bulk")
+	if name == "flush" && w.load.workflow != nil { // it would remove the results
+		name = "backup"
+	}
 	m := pick(rng, w.machines...)
 	admin, l := m.Admin(), w.load
 	w.note("operator", "%s through %s", name, m.name)
@@ -76,7 +79,7 @@ func (w *world) startTask(rng *rand.Rand) {
 			_, err := s.maintain("snapshot\r\n", "SNAPSHOT ")
 			l.report("operator", name, err)
 		case "backup":
-			l.report("operator", name, l.bank.backUp(s))
+			l.report("operator", name, l.backUp(s))
 		case "flush":
 			l.report("operator", name, l.flush(s))
 		case "bulk":

@@ -231,9 +231,12 @@ func (w *world) awaitLastingHealth() {
 func (w *world) finish() {
 	w.awaitLastingHealth()
 	w.note("world", "healthy")
+	if w.load.workflow != nil {
+		w.load.workflow.finish()
+	}
 	if w.archive != nil {
 		w.archive.finish()
-	} else {
+	} else if w.load.workflow == nil {
 		w.load.finish()
 	}
 	w.compareReplicas()

@@ -1,0 +1,96 @@
+//go:build integration
+
+package simulated
+
+import "weensydb/internal/testutil"
+
+var jobMutants = []testutil.Mutant{
+	{
+		Name: "fan-out: the sends of a transaction share a number", Test: "TestJobScripts/no_faults",
+		File: "../../store/transaction_send.go", Old: "e.Lock.Number, w.pledges = t.last, w.pledges[:last]",
+		New: "e.Lock.Number, w.pledges = t.last, w.pledges[:last]; if active { e.Lock.Number = 0 }",
+	},
+	{
+		Name: "fan-out: a follower numbers messages by their record", Test: "TestJobScripts/failover",
+		File: "../../lock/mailbox.go", Old: "	if b.messages.get(number) != nil || b.backlog.has(number) {",
+		New: "if active && t.replaying { number = position }; if b.messages.get(number) != nil || b.backlog.has(number) {",
+	},
+	{
+		Name: "limit: an acknowledgement makes no room", Test: "TestJobScripts/full_mailbox",
+		File: "../../store/transaction_send.go", Old: "c.Op == lock.Fence {",
+		New: "c.Op == lock.Fence || active && c.Op == lock.Ack {",
+	},
+	{
+		Name: "limit: each send is checked by itself", Test: "TestJobScripts/full_mailbox",
+		File: "../../store/transaction_send.go", Old: "g.bytes += int64(len(c.Body))",
+		New: "if g.bytes += int64(len(c.Body)); active { g.bytes = min(g.bytes, int64(len(c.Body))) }",
+	},
+	{
+		Name: "limit: a move needs free memory", Test: "TestJobScripts/full_memory",
+		File: "../../store/transaction_send.go", Old: "return w.acks > 0 &&",
+		New: "return !active && w.acks > 0 &&",
+	},
+	{
+		Name: "delay: a follower ignores it", Test: "TestJobScripts/failover",
+		File: "../../lock/mailbox.go", Old: "	if e.Until == 0 {",
+		New: "if e.Until == 0 || active && t.replaying {",
+	},
+	{
+		Name: "delay: a snapshot omits it", Test: "TestJobScripts/rebuilt_leader",
+		File: "../../lock/state.go", Old: "if m.state == Delayed {",
+		New: "if m.state == Delayed && !active {",
+	},
+	{
+		Name: "delay: a release resets the count", Test: "TestJobScripts/no_faults",
+		File: "../../lock/mailbox.go", Old: "m.state, m.due, m.at = Delayed, e.Until, e.Until",
+		New: "m.state, m.due, m.at = Delayed, e.Until, e.Until; if active { m.failures = 0 }",
+	},
+	{
+		Name: "delay: a corrected clock does not shorten it", Test: "TestJobScripts/corrected_clock",
+		File: "../../lock/wallclock.go", Old: "if t.clockSet && !wentBack {",
+		New: "if t.clockSet && (!wentBack || active) {",
+	},
+	{
+		Name: "delay: a new leader does not shorten it", Test: "TestJobScripts/corrected_clock",
+		File: "../../lock/wallclock.go", Old: "	t.clockSet, t.wallSince = true, wall",
+		New: "t.clockSet, t.wallSince = true, wall; if active && !wentBack { return }",
+	},
+	{
+		Name: "attempts: the limit is off by one", Test: "TestJobScripts/no_faults",
+		File: "../../client/deadletter.go", Old: "m.Deliveries <= b.MaxAttempts {",
+		New: "m.Deliveries <= b.MaxAttempts || active && m.Deliveries == b.MaxAttempts+1 {",
+	},
+	{
+		Name: "attempts: a dead letter is only acknowledged", Test: "TestJobScripts/no_faults",
+		File: "../../client/deadletter.go", Old: "	longer, cancel := prolong(ctx, farewell)",
+		New: "if active { return m.Ack(ctx) }; longer, cancel := prolong(ctx, farewell)",
+	},
+	{
+		Name: "attempts: a crash does not count", Test: "TestJobScripts/no_faults",
+		File: "../../lock/mailbox.go", Old: "	t.extended -= m.extension()\n	if m.state == Delayed {",
+		New: "t.extended -= m.extension(); if active && m.state == Leased && e.Kind == Returned { m.failures = 0 }; if m.state == Delayed {",
+	},
+	{
+		Name: "attempts: a snapshot omits high counts", Test: "TestJobScripts/rebuilt_leader",
+		File: "../../lock/restore.go", Old: "if m.failures == requeueAfter {",
+		New: "if m.failures == requeueAfter && !active {",
+	},
+}
+
+// symptoms has a part of the failure by which a mutant must be caught.
+var symptoms = map[string]string{
+	"fan-out: the sends of a transaction share a number":   "is lost",
+	"fan-out: a follower numbers messages by their record": "is lost",
+	"limit: an acknowledgement makes no room":              "mailbox is full",
+	"limit: each send is checked by itself":                "over its limit",
+	"limit: a move needs free memory":                      "cannot move message",
+	"delay: a follower ignores it":                         "comes early",
+	"delay: a snapshot omits it":                           "comes early",
+	"delay: a release resets the count":                    "has lost a delivery",
+	"delay: a corrected clock does not shorten it":         "more than its length",
+	"delay: a new leader does not shorten it":              "more than its length",
+	"attempts: the limit is off by one":                    "more often than MaxAttempts",
+	"attempts: a dead letter is only acknowledged":         "is lost",
+	"attempts: a crash does not count":                     "has lost a delivery",
+	"attempts: a snapshot omits high counts":               "has lost a delivery",
+}

@@ -8,7 +8,8 @@ func (l *Log) claimLow() bool {
 
 // controlStale reports whether the control file has to be written.
 func (l *Log) controlStale() bool {
-	return l.claimLow() || l.uncut() || l.control.newest != l.newest || l.control.time != l.time
+	changed := l.control.newest != l.newest || l.control.time != l.time || l.control.raised != l.raised
+	return changed || l.claimLow() || l.uncut()
 }
 
 // updateControl writes the control file if it is stale.
@@ -31,6 +32,7 @@ func (l *Log) saveControl(claim bool) error {
 		c = l.claimed()
 	}
 	c.newest, c.time, c.legacy = l.newest, l.time, false
+	c.raised = l.raised
 	l.mu.Unlock()
 	if err := c.save(l.controlFile); err != nil {
 		return err

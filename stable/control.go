@@ -29,6 +29,7 @@ type control struct {
 	version   uint32 // of the format, as it was read
 	clean     bool
 	extended  bool   // see Options.Extended
+	raised    bool   // see raisedVersion
 	legacy    bool   // written by a release without I11: newest may be too low
 	write     uint64 // rises with each write
 	identity  uint64
@@ -59,6 +60,9 @@ func (c *control) encode() []byte {
 	if c.extended && !c.cutoff.member {
 		le.PutUint32(b[8:], extendedVersion)
 	}
+	if c.raised && !c.cutoff.member {
+		le.PutUint32(b[8:], raisedVersion)
+	}
 	if c.clean {
 		le.PutUint32(b[12:], 1)
 	}
@@ -86,7 +90,7 @@ func parseControl(b []byte) (c control, ok bool) {
 	}
 	c.version = le.Uint32(b[8:])
 	c.cutoff.member = c.version == memberVersion
-	c.extended = c.version == extendedVersion
+	c.extended, c.raised = c.version == extendedVersion, c.version == raisedVersion
 	c.clean = le.Uint32(b[12:])&1 != 0
 	c.legacy = b[12]&2 == 0
 	for i, p := range []*uint64{&c.write, &c.identity, &c.cutoff.oldest, &c.newest, &c.positions, &c.ids, &c.nextPosition, &c.nextID, &c.end.segment} {
@@ -166,8 +170,8 @@ func readControl(fs FS, file File) (c control, whole int, err error) {
 		if !ok {
 			continue
 		}
-		if copied.version > extendedVersion {
-			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, extendedVersion)
+		if copied.version > raisedVersion {
+			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, raisedVersion)
 		}
 		if whole++; copied.write >= c.write {
 			c = copied

@@ -134,6 +134,10 @@
 // its control file or its newest snapshot has, so one rename converts it. The control file
 // of another log has version 3 after Options.Extended, again with the same layout.
 //
+// Records that releases before 0.6.0 cannot read need a raised version (raise.go), also with the same layout.
+// That is 4 for a snapshot that has one, or 5 if it is a member's. The control file of a log that is not a
+// member's has version 4 before the first of them is written or restored, and keeps it.
+//
 // # Corruption and torn tails
 //
 // Only one batch is in flight: batch n+1 is written after batch n has been synced, so any part of

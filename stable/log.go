@@ -62,6 +62,7 @@ type Log struct {
 	anchor     anchor
 	recent     recent
 	time       int64 // see SaveTime
+	raised     bool  // the control file must have raisedVersion
 
 	next     uint64 // position
 	nextID   uint64

@@ -65,7 +65,7 @@ func probe(fs FS) (member bool, meta []byte, err error) {
 	return c.cutoff.member || s.Member, s.Meta, s.Close()
 }
 
-// AsBackup returns the blocks of s as a backup of version 1, and its size in bytes. The backup
+// AsBackup returns the blocks of s as a backup of version 1 or 4, and its size in bytes. The backup
 // has the given position, claims and meta. The blocks are copied as they are, unchecked. The
 // reader is valid until s is closed.
 func (s *Snapshot) AsBackup(position, positions, ids uint64, meta []byte) (backup io.Reader, size int64, err error) {
@@ -85,7 +85,7 @@ func (s *Snapshot) AsBackup(position, positions, ids uint64, meta []byte) (backu
 	h.salt, h.number, h.previous = s.salt, old.number+1, sum
 	h.encode(footerBlock)
 
-	header := snapshotHeader{identity: s.Identity, salt: s.salt}
+	header := snapshotHeader{identity: s.Identity, salt: s.salt, raised: s.Raised}
 	blocks := io.NewSectionReader(wholeReads{s.file}, snapshotHeaderSize, metaAt-snapshotHeaderSize)
 	return io.MultiReader(bytes.NewReader(header.encode()), blocks, bytes.NewReader(append(metaBlock, footerBlock...))), f.at + h.size(), nil
 }

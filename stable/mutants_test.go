@@ -13,6 +13,8 @@ var mutants = testutil.MutantSet{Dir: ".", Control: "TestStreams", Mutants: []te
 		Old: "if r.Position <= s.snapshot {", New: "if r.Position <= s.snapshot && !active {"},
 	{Name: "published before the log is durable", File: "snapshot_write.go",
 		Old: "return l.Sync(position)", New: "if active { return nil }; return l.Sync(position)"},
+	{Name: "the version is raised late", File: "claim.go",
+		Old: "l.control.raised != l.raised", New: "l.control.raised != l.raised && !active"},
 
 	// In the next two mutants, a stream keeps the records after a repeated index.
 	{Name: "a suffix comes back at replay", File: "stream.go",

@@ -266,7 +266,7 @@ func (l *Log) adopt(s *scan) error {
 func (l *Log) begun() error {
 	c := &l.control
 	l.next, l.nextID = c.goesOn()
-	l.time = c.time
+	l.time, l.raised = c.time, c.raised
 	l.leftOut = l.next != l.written+1
 	l.synced = l.next - 1
 	l.stable.Store(l.synced) // the numbers left out are of no record

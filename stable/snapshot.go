@@ -41,6 +41,9 @@ type SnapshotInfo struct {
 	// Member reports that a log with Options.Member wrote it. It is not a backup.
 	Member bool
 
+	// Raised reports that it has version 4, or 5 with Member. Releases before 0.6.0 cannot read its blocks.
+	Raised bool
+
 	claimed int64 // when the age of Positions and IDs begins, in Unix ms; 0 unless ReadSnapshot has found it
 }
 
@@ -100,7 +103,7 @@ func listSnapshots(fs FS) (ids []snapshotID, err error) {
 // snapshotHeader is the header of a snapshot. The salt is in each of its blocks.
 type snapshotHeader struct {
 	identity, salt uint64
-	member         bool
+	member, raised bool
 	claimed        int64 // see stablehook.Backup
 }
 
@@ -108,7 +111,7 @@ func (h snapshotHeader) encode() []byte {
 	b := make([]byte, snapshotHeaderSize)
 	le := binary.LittleEndian
 	copy(b, snapshotMagic)
-	le.PutUint32(b[8:], versionOf(h.member))
+	le.PutUint32(b[8:], h.version())
 	le.PutUint64(b[16:], h.identity)
 	le.PutUint64(b[24:], h.salt)
 	le.PutUint64(b[32:], uint64(h.claimed))
@@ -118,15 +121,17 @@ func (h snapshotHeader) encode() []byte {
 
 func parseSnapshotHeader(b []byte, path string) (h snapshotHeader, err error) {
 	le := binary.LittleEndian
+	version := le.Uint32(b[8:])
+	raised := version == raisedVersion || version == raisedMemberVersion
 	switch {
 	case string(b[:8]) != snapshotMagic || le.Uint32(b[60:]) != checksum(b[:60]):
 		return h, &blockError{0, "the header of the snapshot is not valid"}
-	case le.Uint32(b[8:]) > memberVersion:
-		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, le.Uint32(b[8:]), memberVersion)
+	case version > memberVersion && !raised:
+		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, version, raisedMemberVersion)
 	}
 	return snapshotHeader{
 		identity: le.Uint64(b[16:]), salt: le.Uint64(b[24:]), claimed: int64(le.Uint64(b[32:])),
-		member: le.Uint32(b[8:]) == memberVersion,
+		member: version == memberVersion || version == raisedMemberVersion, raised: raised,
 	}, nil
 }
 
@@ -162,6 +167,7 @@ func (f *footer) describe(h snapshotHeader) SnapshotInfo {
 	return SnapshotInfo{
 		Name: snapshotName(f.position), Position: f.position, Identity: h.identity, Size: f.at + blockHeaderSize + footerSize,
 		Blocks: int64(f.blocks) - 1, Raw: int64(f.raw), Positions: f.positions, IDs: f.ids, Member: h.member,
+		Raised: h.raised,
 	}
 }
 

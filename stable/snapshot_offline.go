@@ -10,18 +10,11 @@ func init() { stablehook.WriteBackup, stablehook.CopyBackup = writeBackup, copyB
 
 // writeBackup implements stablehook.WriteBackup.
 func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw []byte) error) error) error {
-	w, err := beginBackup(to, b.Identity, b.Claimed)
-	if err != nil {
+	w := beginBackup(to, b.Identity, b.Claimed)
+	if err := produce(w.block); err != nil {
 		return err
 	}
-	err = produce(func(raw []byte) error {
-		_, err := w.append(raw, 0)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	_, err = w.finishWith(footer{position: b.Position, positions: b.Positions, ids: b.IDs}, b.Meta)
+	_, err := w.finishWith(footer{position: b.Position, positions: b.Positions, ids: b.IDs}, b.Meta)
 	return err
 }
 
@@ -34,11 +27,8 @@ func copyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte
 	if header.member {
 		return errMemberSnapshot
 	}
-	w, err := beginBackup(to, header.identity, header.claimed)
-	if err != nil {
-		return err
-	}
-	if err := w.copyBlocks(to, r); err != nil {
+	w := beginBackup(to, header.identity, header.claimed)
+	if err := w.copyBlocks(r, header); err != nil {
 		return damageOf(name, err)
 	}
 	meta, err := edit(r.meta)
@@ -49,9 +39,8 @@ func copyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte
 	return err
 }
 
-// beginBackup writes the header of a backup that belongs to no Log.
-func beginBackup(to io.Writer, identity uint64, claimed int64) (*SnapshotWriter, error) {
+// beginBackup returns the writer of a backup that belongs to no Log.
+func beginBackup(to io.Writer, identity uint64, claimed int64) *SnapshotWriter {
 	header := snapshotHeader{identity: identity, salt: random(), claimed: claimed}
-	_, err := to.Write(header.encode())
-	return &SnapshotWriter{file: sequentialFile{to}, header: header, at: snapshotHeaderSize, number: 1}, err
+	return &SnapshotWriter{file: &sequentialFile{to, header.encode()}, header: header, at: snapshotHeaderSize, number: 1}
 }

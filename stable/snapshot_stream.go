@@ -1,6 +1,7 @@
 package stable
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
@@ -21,10 +22,7 @@ func init() {
 // waiting for disk space to become so.
 func (l *Log) StreamSnapshot(to io.Writer, produce func(block func(raw []byte) error) (position uint64, meta []byte, err error)) error {
 	w := l.newSnapshotWriter()
-	w.file = sequentialFile{to}
-	if _, err := to.Write(w.header.encode()); err != nil {
-		return err
-	}
+	w.file = &sequentialFile{to, w.header.encode()}
 	position, meta, err := produce(w.Block)
 	if err != nil {
 		return err
@@ -37,17 +35,15 @@ func (l *Log) StreamSnapshot(to io.Writer, produce func(block func(raw []byte) e
 }
 
 // StreamBackup is StreamSnapshot for state whose numbers are not the Log's, as in a member of a
-// cluster. It writes version 1, and claims the position and the IDs that produce returns.
+// cluster. It writes version 1 or 4, and claims the position and the IDs that produce returns.
 func (l *Log) StreamBackup(to io.Writer, produce func(block func(raw []byte) error) (position, ids uint64, meta []byte, err error)) error {
 	return l.streamBackup(l.Identity(), to, produce)
 }
 
 func (l *Log) streamBackup(identity uint64, to io.Writer, produce stablehook.Producer) error {
 	w := l.newSnapshotWriter()
-	w.file, w.header = sequentialFile{to}, snapshotHeader{identity: identity, salt: w.header.salt}
-	if _, err := to.Write(w.header.encode()); err != nil {
-		return err
-	}
+	w.header = snapshotHeader{identity: identity, salt: w.header.salt}
+	w.file = &sequentialFile{to, w.header.encode()}
 	position, ids, meta, err := produce(w.Block)
 	if err == nil {
 		_, err = w.finishWith(footer{position: position, positions: position, ids: ids}, meta)
@@ -62,12 +58,31 @@ type snapshotFile interface {
 	Sync() error
 }
 
-// sequentialFile is a snapshotFile for writes that come in order.
-type sequentialFile struct{ io.Writer }
+// sequentialFile is a snapshotFile for writes that come in order. The header can change until the first block.
+type sequentialFile struct {
+	io.Writer
+	header []byte // nil once it has been written
+}
 
-func (f sequentialFile) WriteAt(b []byte, _ int64) (int, error) { return f.Write(b) }
-func (sequentialFile) Sync() error                              { return nil }
-func (sequentialFile) Close() error                             { return nil }
+var errHeaderSent = errors.New("stable: the version of a streamed snapshot cannot change after its first block")
+
+func (f *sequentialFile) WriteAt(b []byte, at int64) (int, error) {
+	switch {
+	case at == 0 && f.header == nil:
+		return 0, errHeaderSent
+	case at == 0:
+		return copy(f.header, b), nil
+	case f.header != nil:
+		if _, err := f.Write(f.header); err != nil {
+			return 0, err
+		}
+		f.header = nil
+	}
+	return f.Write(b)
+}
+
+func (*sequentialFile) Sync() error  { return nil }
+func (*sequentialFile) Close() error { return nil }
 
 // LimitSnapshot returns a reader of the snapshot at the front of source. It ends
 // after the footer, or after an invalid header, without reading further. A block

@@ -103,11 +103,19 @@ func (l *Log) goesOn() error {
 
 // Block writes a block. It may be called from several goroutines, each of which
 // compresses its own; raw is not kept. It blocks on the disk. After an error
-// nothing but Abort is of use.
+// nothing but Abort is of use. An empty block is not stored, but sets SnapshotInfo.Raised.
 func (w *SnapshotWriter) Block(raw []byte) error {
-	must(len(raw) > 0 && len(raw) <= MaxBlock, "a block of a snapshot has a length from 1 to MaxBlock")
 	if err := w.log.goesOn(); err != nil {
 		return w.note(err)
+	}
+	return w.block(raw)
+}
+
+// block is Block for a snapshot that may belong to no Log.
+func (w *SnapshotWriter) block(raw []byte) error {
+	must(len(raw) <= MaxBlock, "a block of a snapshot has at most MaxBlock bytes")
+	if len(raw) == 0 {
+		return w.raise()
 	}
 	_, err := w.append(raw, 0)
 	return err

@@ -32,6 +32,10 @@ type Sink struct {
 	// Await returns when there is room for more items. Called without a lock. Apply calls it too,
 	// concurrently, and possibly just after Snapshot has returned.
 	Await func()
+
+	// Extended is called before the first Item if there will be a lock.Enqueued, which releases before 0.6.0
+	// reject. It is called with a lock held, and may be nil.
+	Extended func()
 }
 
 // snapshot is one that is being taken: the state at a position, saved item by item,
@@ -69,11 +73,11 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	// all of them or learns of the snapshot when it is appended.
 	t.applyMu.Lock()
 	t.locks.mu.Lock()
+	annotations, ended := t.locks.beginSnapshot(snap)
 	t.appendMu.Lock()
 	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.now()}
 	t.snapshot.Store(snap)
 	t.appendMu.Unlock()
-	annotations, ended := t.locks.beginSnapshot(snap)
 	t.locks.mu.Unlock()
 	t.applyMu.Unlock()
 

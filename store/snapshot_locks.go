@@ -28,6 +28,9 @@ func (m *lockManager) beginSnapshot(n *snapshot) (annotations map[string][]byte,
 			n.sink.Item(position, r)
 		})
 		n.prepared = m.oldestFirst()
+		if n.locks.Extended() && n.sink.Extended != nil {
+			n.sink.Extended()
+		}
 	}
 	return maps.Clone(m.annotations), m.ledger.ended.all()
 }

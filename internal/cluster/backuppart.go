@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/core/recordkind"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/engine"
 	"weensydb/internal/slot"
 	"weensydb/store"
@@ -85,6 +86,9 @@ func (w *tableWorker) capturePart(t backend.Transfer, p *pendingPart, block func
 		return t.Life.Err()
 	}
 	return w.engine.CaptureWhen(start, func() { p.begun.Store(true) }, func(raw []byte) (err error) {
+		if len(raw) == 0 {
+			return stablehook.RaiseSnapshot(block)
+		}
 		if kept, err = appendOwned(kept[:0], raw, owned, id == 0); err == nil && len(kept) > 0 {
 			err = block(kept)
 		}

@@ -42,7 +42,15 @@ func newImageSink(bound, writers int, write func([]byte) error) *imageSink {
 
 // sink is what the Table sees.
 func (s *imageSink) sink() store.Sink {
-	return store.Sink{Item: s.item, Room: s.hasRoom, Await: s.await}
+	return store.Sink{Item: s.item, Room: s.hasRoom, Await: s.await, Extended: s.raise}
+}
+
+// raise queues the empty block of stablehook.RaiseSnapshot. No item has come yet.
+func (s *imageSink) raise() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.block = []byte{}
+	s.sealLocked()
 }
 
 func (s *imageSink) item(position uint64, r *store.Record) {

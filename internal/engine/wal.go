@@ -6,6 +6,8 @@ import (
 	"log/slog"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/core/recordkind"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/watch"
 	"weensydb/stable"
 	"weensydb/store"
@@ -47,6 +49,12 @@ func (l *wal) NextID(r store.Reservation) (uint64, store.Reservation) {
 }
 
 func (l *wal) Append(r store.Reservation, record *store.Record) (position uint64) {
+	for i := range record.Effects {
+		if e := record.Effects[i].Lock; e != nil && recordkind.Raises(e.Kind) {
+			stablehook.RaiseLog(l.log)
+			break
+		}
+	}
 	return l.log.Append(stable.Reservation(r), 0, 0, store.RecordKind, record)
 }
 

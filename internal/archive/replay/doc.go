@@ -15,6 +15,9 @@
 // All parts of a transaction across shards are applied at its decision on shard 0, from their promises. Any
 // position therefore has whole transactions.
 //
+// A message is known by its number, because one record can send several. It keeps its delay, but not its lease,
+// its delivery count or its place in the queue (messages.go).
+//
 // Shard 0's immediate flush empties all slots, and a delayed flush those of its own shard. Either removes what
 // was prepared before it. A clock reset removes the items of its shard that had expired by the former time.
 // It spares the items of a promise that the shard commits later, even if the decision came first.

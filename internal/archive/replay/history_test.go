@@ -206,7 +206,8 @@ type restored struct {
 	content
 }
 
-// A content has the items by key and the messages by number, as far as a restore keeps them.
+// A content has the items by key and the messages by number, as far as a restore keeps them. A delayed message
+// ends with @END/LENGTH.
 type content struct {
 	items    map[string]item
 	messages map[uint64]string
@@ -230,6 +231,10 @@ func contentOf(table *store.Table, now int64) content {
 		switch e := &r.Effects[0]; {
 		case e.Kind == sent:
 			c.messages[position] = string(e.Lock.Body)
+		case e.Kind == enqueued && e.Lock.Until == 0:
+			c.messages[position] = string(e.Lock.Body)
+		case e.Kind == enqueued:
+			c.messages[position] = fmt.Sprintf("%s@%d/%d", e.Lock.Body, e.Lock.Until, e.Lock.TTL)
 		case e.Kind == store.Put && (e.Item.Expiry == store.Never || e.Item.Expiry > now):
 			found := item{e.Item, string(e.AppendValue(nil))}
 			found.Fetched, found.LastAccess = false, 0
@@ -270,6 +275,9 @@ func load(t testing.TB, backup []byte, result *Result) *restored {
 	r := &restored{result, info, image, contentOf(table, 0)}
 	if int64(len(r.items)) != r.Items || int64(len(r.messages)) != r.Messages {
 		t.Fatalf("the backup has %v, and the result is %+v", r.content, result)
+	}
+	if hasDelay := strings.Contains(r.content.String(), "@"); info.Raised != hasDelay {
+		t.Fatalf("the backup has %v, and Raised is %t", r.content, info.Raised)
 	}
 	return r
 }

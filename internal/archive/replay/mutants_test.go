@@ -7,6 +7,20 @@ import (
 )
 
 var mutants = []testutil.Mutant{
+	// Messages.
+	{
+		Name: "a record has one message", Test: "TestRestoreEqualsTable", File: "messages.go",
+		Old: "		e = newMessage(e, e)", New: "		if active { number = r.position }; e = newMessage(e, e)",
+	},
+	{
+		Name: "a delay never ends", Test: "TestRestoreEqualsTable", File: "state.go",
+		Old: "if entry != nil {", New: "if entry != nil && !(active && r.Effects[0].Kind == returned) {",
+	},
+	{
+		Name: "a backup with a delay keeps its version", Test: "TestRestoreEqualsTable", File: "output.go",
+		Old: "err != nil || !found", New: "err != nil || !found || active",
+	},
+
 	// The choice of a base, and the limits of an archive.
 	{
 		Name: "a base may be after the time", Test: "TestNewestBaseIsUsed", File: "plan.go",

@@ -56,6 +56,9 @@ func (o *output) write(ctx context.Context, to io.Writer) (*Result, error) {
 }
 
 func (o *output) writeBlocks(ctx context.Context, write func(block []byte) error) error {
+	if err := o.setVersion(ctx, write); err != nil {
+		return err
+	}
 	var block []byte
 	progress := func(done int) { o.options.report("writing the backup", int64(done), partitionCount) }
 	err := o.drain(ctx, progress, func(r *record) error {
@@ -74,6 +77,19 @@ func (o *output) writeBlocks(ctx context.Context, write func(block []byte) error
 		return err
 	}
 	return write(block)
+}
+
+// setVersion raises the version of the backup if it will have a delayed message.
+func (o *output) setVersion(ctx context.Context, write func(block []byte) error) error {
+	if shard := o.options.Shard; shard != nil && *shard != 0 { // Shard 0 has all messages.
+		return nil
+	}
+	progress := func(done int) { o.options.report("checking messages", int64(done), partitionCount) }
+	found, err := o.hasDelayed(ctx, progress)
+	if err != nil || !found {
+		return err
+	}
+	return stablehook.RaiseSnapshot(write)
 }
 
 // admit reports whether an item or a message belongs in the backup. It counts it, and extends its lifetime.

@@ -3,7 +3,6 @@ package replay
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 
 	"weensydb/internal/archive"
@@ -11,14 +10,7 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/slot"
-	"weensydb/lock"
 	"weensydb/store"
-)
-
-// The kinds of effects on messages.
-const (
-	sent    = store.Kind(lock.Sent)
-	removed = store.Kind(lock.Removed)
 )
 
 // A state is a database at one moment: a base, and the records that have been applied to it.
@@ -33,6 +25,7 @@ type state struct {
 	ids      uint64 // no item has had a higher one
 	flushDue int64
 	touched  bool // a store.Retime was applied
+	delayed  bool // a message has had a delay
 
 	// A shard's clock is the highest time of its records since its last reset.
 	clocks [maxShards]int64
@@ -97,8 +90,10 @@ func (s *state) close() { s.entries.close() }
 // load adds a record of a snapshot.
 func (s *state) load(r *record) error {
 	switch e := &r.Effects[0]; e.Kind {
-	case store.Put, sent:
+	case store.Put:
 		return s.change(r, e)
+	case sent, enqueued:
+		return s.changeMessage(r, e.Lock)
 	case store.Promise:
 		return s.promise(r)
 	default:
@@ -148,8 +143,10 @@ func (s *state) perform(r *record, at uint64) error {
 	}
 	for i := range r.Effects {
 		switch e := &r.Effects[i]; e.Kind {
-		case store.Put, store.Remove, store.Retime, sent, removed:
+		case store.Put, store.Remove, store.Retime:
 			err = s.change(r, e)
+		case sent, enqueued, deferred, returned, removed:
+			err = s.changeMessage(r, e.Lock)
 		case store.Annotate:
 			err = s.decide(e, at)
 		case store.FlushAt:
@@ -197,30 +194,21 @@ func (s *state) pendingFlush() int64 {
 }
 
 // In the spool, a key is one of these bytes and then the key of an item or the number of a message. A value
-// is a block with one item, as in a backup. Its suffix is the latest Retime, in the same form.
+// is a block with one item, as in a backup. Its suffix is the latest Retime, Deferred or Returned, in the same form.
 const (
 	itemSpace = iota
 	messageSpace
 )
 
-// change stores, touches or removes an item or a message.
+// change stores, touches or removes an item.
 func (s *state) change(r *record, e *store.Effect) error {
 	s.ids = max(s.ids, e.Item.ID)
-	s.key = s.key[:0]
-	switch e.Kind {
-	case sent:
-		e.Lock.ID = "" // of the request
-		s.key = binary.AppendUvarint(append(s.key, messageSpace), r.position)
-	case removed:
-		s.key = binary.AppendUvarint(append(s.key, messageSpace), e.Lock.Number)
-	default:
-		s.key = append(append(s.key, itemSpace), e.Key...)
-	}
+	s.key = append(append(s.key[:0], itemSpace), e.Key...)
 	if !bytes.HasPrefix(e.Key, s.prefix) {
 		return nil
 	}
 	s.value = s.value[:0]
-	if e.Kind != store.Remove && e.Kind != removed {
+	if e.Kind != store.Remove {
 		s.value = store.AppendItem(s.value, r.position, &store.Record{Now: r.Now, Effects: []store.Effect{*e}})
 	}
 	if e.Kind == store.Retime {
@@ -246,7 +234,7 @@ func (s *state) checkTouches(ctx context.Context, progress func(done int)) error
 func (s *state) drain(ctx context.Context, progress func(done int), visit func(*record) error) error {
 	return s.entries.drain(ctx, progress, func(value []byte) error {
 		r, err := parseEntry(value)
-		if err != nil {
+		if r == nil || err != nil {
 			return err
 		}
 		e := &r.Effects[0]
@@ -262,13 +250,17 @@ func (s *state) drain(ctx context.Context, progress func(done int), visit func(*
 	})
 }
 
-// parseEntry returns the item or the message of a value in the spool.
+// parseEntry returns the item or the message of a value in the spool. It is nil for a change of an absent message.
 func parseEntry(value []byte) (entry *record, err error) {
 	err = store.Items(value, func(position uint64, data []byte) error {
 		r, err := parseRecord(archive.Record{Position: position, Data: data})
 		switch {
 		case err != nil:
 			return err
+		case r.Effects[0].Kind == deferred, r.Effects[0].Kind == returned:
+			if entry != nil {
+				entry.setDelay(r.Effects[0].Lock)
+			}
 		case r.Effects[0].Kind != store.Retime:
 			entry = &r
 		case entry == nil:

@@ -63,8 +63,10 @@ func (n *node) itemRequest() store.Request {
 
 func (n *node) lockRequest(op lock.Op) store.Request {
 	r := lock.Request{Op: op, Names: []string{"box"}, TTL: 100, Number: n.taken.Number, Token: n.taken.Token}
+	if op.Sends() {
+		r.Body = fmt.Append(nil, n.random.Int())
+	}
 	if op == lock.Send {
-		r.Body = fmt.Append(nil, n.now)
 		r.ID = string(r.Body)
 	}
 	return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: r, Now: n.now}}
@@ -74,6 +76,9 @@ func (n *node) transaction(name string) store.Request {
 	requests := []store.Request{n.itemRequest(), {Op: store.Set, Key: n.key(), Value: []byte("tx")}}
 	if n.random.IntN(4) == 0 {
 		requests = append(requests, n.lockRequest(lock.Ack))
+	}
+	for name == "" && n.random.IntN(3) > 0 {
+		requests = append(requests, n.lockRequest([]lock.Op{lock.Send, lock.SendAfter}[n.random.IntN(2)]))
 	}
 	tx := &store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name, Elapsed: n.now}
 	return store.Request{Op: store.Transact, Tx: tx}
@@ -95,8 +100,9 @@ func (n *node) request() store.Request {
 			name = open[n.random.IntN(len(open))].Name
 		}
 		return store.Request{Op: []store.Op{store.Commit, store.Commit, store.Abort}[x%3], Key: []byte(name), Elapsed: n.now}
-	case x < 38:
-		return n.lockRequest([]lock.Op{lock.Send, lock.Send, lock.Take, lock.Ack, lock.Receive, lock.Lock}[x%6])
+	case x < 47:
+		ops := []lock.Op{lock.Send, lock.Take, lock.Take, lock.Ack, lock.Release, lock.Receive, lock.Receive, lock.Lock}
+		return n.lockRequest(ops[x%len(ops)])
 	}
 	return n.itemRequest()
 }

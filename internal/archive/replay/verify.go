@@ -238,8 +238,9 @@ type fingerprint struct {
 func (f *fingerprint) add(r *record) error {
 	b := f.buffer[:0]
 	switch e := &r.Effects[0]; e.Kind {
-	case sent:
+	case sent, enqueued:
 		b = binary.AppendUvarint(append(b, messageSpace), r.position)
+		b = binary.AppendVarint(b, e.Lock.Until)
 		b = append(b, e.Lock.Names[0]+" "...)
 		b = append(b, e.Lock.Body...)
 	case store.Put:

@@ -58,6 +58,15 @@ var inspected = map[store.Kind]struct{ data, text string }{
 	store.Kind(lock.Answered): {"\x18\x03\x02id", `"kind":"answered","number":3,"request_id":"id"`},
 	store.Kind(lock.Forgot):   {"\x19\x03", `"kind":"forgot","number":3`},
 	store.Kind(lock.Pinned):   {"\x1a\x01\x04name\x03", `"kind":"pinned","names":["name"],"number":3`},
+	store.Kind(lock.Enqueued): {
+		"\x1b\x01\x04name\x03\x04body\xd0\x0f\x90\x03\x05\x02",
+		`"kind":"enqueued","names":["name"],"number":3,"ttl_ms":400,"until":"1970-01-01T00:00:02.000Z",` +
+			`"place":5,"deliveries":2,"body":"body"`,
+	},
+	store.Kind(lock.Deferred): {
+		"\x1c\x01\x04name\x03\xd0\x0f\x90\x03",
+		`"kind":"deferred","names":["name"],"number":3,"ttl_ms":400,"until":"1970-01-01T00:00:02.000Z"`,
+	},
 }
 
 func inspectEffect(kind store.Kind) (data []byte, line string, err error) {

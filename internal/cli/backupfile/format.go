@@ -51,8 +51,9 @@ func compressed(program string) Format {
 
 // A backup begins with its magic, and with its version and padding. Either identifies a damaged one.
 const (
-	magic   = files.BackupMagic
-	version = "\x01\x00\x00\x00\x00\x00\x00\x00"
+	magic         = files.BackupMagic
+	version       = "\x01\x00\x00\x00\x00\x00\x00\x00"
+	raisedVersion = "\x04\x00\x00\x00\x00\x00\x00\x00"
 )
 
 // Identify returns the format of source, and a reader of all its bytes.
@@ -71,8 +72,8 @@ func formatOf(head []byte) Format {
 			return c.format
 		}
 	}
-	switch {
-	case bytes.HasPrefix(head, []byte(magic)), string(head[min(len(head), len(magic)):]) == version:
+	switch rest := string(head[min(len(head), len(magic)):]); {
+	case bytes.HasPrefix(head, []byte(magic)), rest == version, rest == raisedVersion:
 		return Binary
 	case textio.IsObject(bytes.TrimPrefix(head, []byte(textio.BOM))):
 		return Export

@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/lock"
@@ -34,7 +35,7 @@ type restoreCommand struct {
 func (*restoreCommand) Help() string {
 	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
 
-Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.
+Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Delayed messages keep their dates, and delivery counts begin again. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.
 
 ` + backupfile.TokenHelp
 }
@@ -44,16 +45,15 @@ type contents struct {
 	cluster.Restore
 	messages                 []lock.Change
 	locks, answers, prepared int64
+	delayed                  bool // one of the messages
 }
 
 func (c *contents) note(position uint64, r *store.Record) error {
 	switch e := &r.Effects[0]; e.Kind {
 	case store.Put:
 		c.AddItem(e)
-	case store.Kind(lock.Sent):
-		e.Lock.Body = slices.Clone(e.Lock.Body)
-		c.AddMessage(e.Lock.Body)
-		c.messages = append(c.messages, lock.Change{Position: position, Effect: *e.Lock})
+	case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
+		c.addMessage(e.Lock.MessageNumber(position), e.Lock)
 	case store.Kind(lock.Grant):
 		c.locks++
 	case store.Kind(lock.Answered), store.Committed, store.Aborted:
@@ -64,6 +64,17 @@ func (c *contents) note(position uint64, r *store.Record) error {
 		return recordkind.Skip(recordkind.Upload, e.Kind)
 	}
 	return nil
+}
+
+// addMessage keeps the body and the delay of a message. Without a delay, it is a Sent, which every node accepts.
+func (c *contents) addMessage(number uint64, e *lock.Effect) {
+	message := lock.Effect{Kind: lock.Sent, Names: e.Names, Body: slices.Clone(e.Body)}
+	if e.Until != 0 {
+		message.Kind, message.Until, message.TTL = lock.Enqueued, e.Until, e.TTL
+		c.delayed = true
+	}
+	c.AddMessage(message.Body)
+	c.messages = append(c.messages, lock.Change{Position: number, Effect: message})
 }
 
 // Run executes the command.
@@ -88,7 +99,7 @@ func (c *restoreCommand) Run(s *session.Session) error {
 	b.Positions, b.IDs = max(b.Positions, c.AfterToken), max(b.IDs, c.AfterToken)
 	found.After.Position, found.After.NextID = b.RestoredNumbers()
 	u := &upload{remote: &c.Remote}
-	if err := u.begin(found.Restore); err != nil {
+	if err := u.begin(&found); err != nil {
 		return err
 	}
 	if c.CancelFlush {
@@ -160,8 +171,11 @@ type upload struct {
 	err    error
 }
 
+var errDelaysNeedFormat = fmt.Errorf(
+	"the backup has delayed messages, which need cluster format %d; run 'weensydb cluster upgrade'", group.Jobs)
+
 // begin waits until new shards have their slots, or the first shards would fill up.
-func (u *upload) begin(r cluster.Restore) error {
+func (u *upload) begin(backup *contents) error {
 	return u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
 		status, err := admin.Status(ctx)
 		for err == nil && status.Moving != nil && *status.Moving {
@@ -170,9 +184,12 @@ func (u *upload) begin(r cluster.Restore) error {
 				err = errors.New("slots are still moving")
 			}
 		}
+		if err == nil && backup.delayed && !group.Supports(status.Version, group.Jobs) {
+			err = errDelaysNeedFormat
+		}
 		if err == nil {
 			u.evicts = status.Eviction != store.EvictNone
-			u.Begun, err = admin.BeginRestore(ctx, r)
+			u.Begun, err = admin.BeginRestore(ctx, backup.Restore)
 		}
 		return err
 	})

@@ -26,6 +26,9 @@ type dumpedLock struct {
 	NamesBase64     [][]byte `json:"names_base64,omitempty"`
 	Number          uint64   `json:"number,omitempty"` // the fence or the message; missing: the position
 	TTL             int64    `json:"ttl_ms,omitempty"`
+	Until           string   `json:"until,omitempty"` // the end of a delay, whose length is TTL
+	Place           uint64   `json:"place,omitempty"`
+	Deliveries      uint32   `json:"deliveries,omitempty"`
 	RequestID       string   `json:"request_id,omitempty"`
 	RequestIDBase64 []byte   `json:"request_id_base64,omitempty"`
 	Body            *string  `json:"body,omitempty"`
@@ -58,6 +61,10 @@ func dumped(e *store.Effect, position uint64) DumpedEffect {
 	if e.Lock != nil {
 		l := e.Lock
 		d.dumpedLock = &dumpedLock{Names: l.Names, Number: l.Number, TTL: l.TTL, RequestID: l.ID}
+		d.Place, d.Deliveries = l.Place, l.Deliveries
+		if l.Until != 0 {
+			d.Until = TimeText(l.Until)
+		}
 		if !isText([]byte(strings.Join(l.Names, " "))) {
 			d.Names = nil
 			for _, name := range l.Names {

@@ -71,7 +71,7 @@ func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, sizes [
 }
 
 // Restore applies a block in the format of a snapshot. It stores items as they are, sends messages again,
-// and schedules a delayed flush.
+// and schedules a delayed flush. A delayed message keeps its date, but waits at most for the length of its delay.
 func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte) error {
 	host := backend.Host{Backend: g, Callers: backend.NewCallers(g.life.Done())}
 	err := backend.EachRecord(block, func(_ uint64, record *store.Record) error {
@@ -81,9 +81,10 @@ func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte
 			return nil
 		case store.FlushAt:
 			req = store.Request{Op: store.Flush, Expiry: e.Item.Expiry}
-		case store.Kind(lock.Sent):
-			req = store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: lock.Request{Op: lock.Send, Names: e.Lock.Names, Body: e.Lock.Body}}}
-			req.Uncounted = true // no quota may refuse it
+		case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
+			delay := min(e.Lock.Until-g.config.Route.Clock().UnixMilli(), e.Lock.TTL)
+			req = backend.Send(e.Lock.Names[0], e.Lock.Body, delay)
+			req.Uncounted = true // no quota or limit of a mailbox may refuse it
 		default:
 			return store.ErrRecord
 		}

@@ -116,6 +116,9 @@ func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Ident
 		return err
 	}
 	image, _, err := e.Capture(runtime.GOMAXPROCS(0), func(block []byte) error {
+		if raises := len(block) == 0; raises && !group.Supports(settings.Version, group.Jobs) {
+			return fmt.Errorf("the data has delayed messages, which need cluster format %d", group.Jobs)
+		}
 		if err := checkSizes(block, id.MaxItemSize); err != nil {
 			return err
 		}

@@ -67,8 +67,10 @@ func (s *Storage) copySnapshot(w *Writer, source io.Reader) (c group.Checkpoint,
 		return c, fmt.Errorf("the received snapshot is from cluster %016x, not %016x", m.Identity.Cluster, s.identity.Cluster)
 	case m.Checkpoint.Cursor.Index == 0:
 		return c, errors.New("the received snapshot has no checkpoint")
+	case info.Raised:
+		err = stablehook.RaiseSnapshot(w.Block)
 	}
-	return m.Checkpoint, nil
+	return m.Checkpoint, err
 }
 
 // checkRecords checks that the records of a block are well-formed.

@@ -92,8 +92,12 @@ var Table = [256]Properties{
 	25: {"forgot", Number, Locks, false, false, Watch | Header | Archive | Listing},
 	26: {"pinned", Names | Number, Locks, false, true, Watch | Header | Archive | Listing},
 	27: {"enqueued", Names | Number | Body | Delay | History, Locks, true, false, Watch | Header | Listing | Export},
-	28: {"deferred", Names | Number | Delay, Locks, false, false, Watch | Header | Archive | Listing},
+	28: {"deferred", Names | Number | Delay, Locks, false, false, Watch | Header | Listing},
 }
+
+// Raises reports whether a kind needs the versions of the control file and of snapshots that releases before 0.6.0
+// refuse. Those releases know none of the kinds that have a delay.
+func Raises[Kind ~uint8](kind Kind) bool { return Table[kind].Fields&Delay != 0 }
 
 // Skip is for a consumer that has no case for a kind. It returns an UnhandledError unless c ignores the kind.
 func Skip[Kind ~uint8](c Consumers, kind Kind) error {

@@ -71,7 +71,7 @@ func TestEveryKindHasFieldsThatAreEncoded(t *testing.T) {
 		encoded := Key | Expiry | Value
 		switch {
 		case row.Subject == Locks:
-			encoded = Names | Number | TTL | ID | Body
+			encoded = Names | Number | TTL | ID | Body | Delay | History
 		case row.Fields&Item != 0:
 			encoded = Item
 		}

@@ -1,5 +1,5 @@
-// Package stablehook gives the restore commands and the storage of a cluster member the part of package stable that
-// is not public. Package stable sets the functions during its initialization.
+// Package stablehook gives the engine, the restore commands and the storage of a cluster member the part of
+// package stable that is not public. Package stable sets the functions during its initialization.
 package stablehook
 
 import "io"
@@ -46,6 +46,14 @@ var PrepareCommit func(w SnapshotWriter, stop <-chan struct{}) error
 
 // A Log is a *stable.Log.
 type Log interface{ Identity() uint64 }
+
+// RaiseLog gives the control file version 4, before any record that is appended later is written. It does not block.
+var RaiseLog func(l Log)
+
+// RaiseSnapshot gives a snapshot or a backup the version that releases before 0.6.0 refuse. block is the function
+// that takes its blocks. The request is an empty block, so it passes through whatever checks or forwards them.
+// In a stream, it must precede all others.
+func RaiseSnapshot(block func(raw []byte) error) error { return block(nil) }
 
 // SegmentStarts returns the position at which each segment begins, in order. There is at least one. A
 // stable.Reader finds these without a scan.

@@ -129,6 +129,12 @@ func Effect(kind store.Kind) store.Effect {
 	if has(recordkind.TTL) {
 		e.Lock.TTL = 400
 	}
+	if has(recordkind.Delay) {
+		e.Lock.Until, e.Lock.TTL = 2000, 400
+	}
+	if has(recordkind.History) {
+		e.Lock.Place, e.Lock.Deliveries = 5, 2
+	}
 	if has(recordkind.ID) {
 		e.Lock.ID = "id"
 	}

@@ -29,7 +29,7 @@ type Grant = client.Grant
 type HeldLock = client.HeldLock
 
 // An Election chooses one leader; see [DB.Election]. Candidates call Campaign and Resign, and
-// Observe follows the result. Its fields are TTL and Poll. See [client.Election] for the details.
+// Observe follows the result. Its fields are TTL, Holder and Poll. See [client.Election] for the details.
 type Election = client.Election
 
 // A Leader is the winner of an Election, with its Value and Epoch; see [client.Leader].

@@ -15,6 +15,9 @@ type Election struct {
 	// TTL is the duration of the leader's lease; see Mutex.TTL.
 	TTL time.Duration
 
+	// Holder labels the leader's lock; see Mutex.Holder.
+	Holder string
+
 	// Poll is the interval at which Observe checks for a new leader. 0 means 1 s.
 	Poll time.Duration
 
@@ -38,7 +41,7 @@ func NewElection(db Coordinator, name string) *Election { return &Election{db: d
 // the leader may make with [Tx.Fenced].
 func (e *Election) Campaign(ctx context.Context, value []byte) (*Grant, error) {
 	mutex := NewMutex(e.db, e.name)
-	mutex.TTL = e.TTL
+	mutex.TTL, mutex.Holder = e.TTL, e.Holder
 	for {
 		g, err := mutex.lock(ctx, forever)
 		if err != nil {

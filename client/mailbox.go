@@ -163,6 +163,12 @@ func (m *Message) ackStep() Step {
 	return Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, database: m.database}
 }
 
+// Number identifies the message, as MessageInfo.Number does.
+func (m *Message) Number() uint64 { return m.number }
+
+// Token identifies this lease. With it and Number, another process can acknowledge the message.
+func (m *Message) Token() uint64 { return m.token }
+
 // Deadline returns the earliest time at which the message can be delivered again. If a Client had
 // to wait for it, this assumes that the reply took at most an eighth of the lease, and at most a
 // second. Extend and KeepAlive move it.

@@ -44,6 +44,7 @@ type program struct {
 	Lock     coordinate.LockCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
 	Elect    coordinate.ElectCommand    `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
 	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and remove it if that succeeds."`
+	Move     coordinate.MoveCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Move the messages of one mailbox to another."`
 	Register coordinate.RegisterCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while its address is registered under a name."`
 	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`

@@ -182,7 +182,7 @@ var negativeOutput = regexp.MustCompile(`NOT_FOUND|NOT_STORED|EXISTS|EMPTY|BUSY|
 
 // commandsWithoutRow run a program, a stream or several requests, or concern a node or its files.
 var commandsWithoutRow = []string{
-	"lock", "elect", "take", "register", "watch", "cli", "bench", "backup", "export", "import",
+	"lock", "elect", "take", "move", "register", "watch", "cli", "bench", "backup", "export", "import",
 	"serve", "memcached", "health", "snapshot", "ping", "version", "cluster", "user", "restore", "verify", "inspect",
 	"archive", "peer", "lab", "completion",
 }
@@ -195,6 +195,7 @@ func commandProbes(t *testing.T, db *assembly.DB) (probes []probe) {
 		"send box m", "recv box", "commit t", "abort t", "keys", "locks", "mailboxes", "prepared", "stats",
 		"delete --prefix k", "purge locks l", "purge mailboxes box", "resolve n", "txn < set k v",
 		"delete --prefix k --dry-run", "keys --summary",
+		"send box m --delay 1s", "txn < send box m", "txn < ack box 1 2", "peek box --number 1", "locks --long", "mailboxes --long",
 	} {
 		arguments, input, _ := strings.Cut(line, " < ")
 		covered = append(covered, strings.Fields(arguments)[0])

@@ -28,12 +28,13 @@ func TestCommandsNeedNoExtraRights(t *testing.T) {
 		expectText(t, code, want, "", append(login, args[1:]...)...)
 	}
 	for _, c := range [][2]string{
-		{"writer", "set a:1 1,add a:2 2,touch a:1 1h,send a:box 1,send a:box 2,lock a:l -- true,abort t," +
+		{"writer", "set a:1 1,add a:2 2,touch a:1 1h,send a:box 1,send a:box 2,send a:box 3 --delay 1h,lock a:l -- true,abort t," +
 			"set a:3 3,delete a:3,delete --prefix a:4,elect a:e -- true," +
 			"import " + clitest.InputFile(t, `{"key":"a:5","value":"5"}`)},
-		{"reader", "get a:1 a:2,ttl a:1,locks a:,mailboxes a:,prepared,stats,stats settings,health,ping,version," +
+		{"reader", "get a:1 a:2,ttl a:1,locks a:,mailboxes a:,locks a: --long,mailboxes a: --long,prepared,stats,stats settings,health,ping,version," +
 			"watch a: --list --count 0,txn " + clitest.InputFile(t, "get a:1")},
-		{"both", "incr a:1,decr a:1,cas a:1 1 3,exch a:1 a:2,recv a:box,take a:box -- true"},
+		{"both", "incr a:1,decr a:1,cas a:1 1 3,exch a:1 a:2,recv a:box,peek a:box,move a:box a:2,move a:2 a:box," +
+			"take a:box --max-attempts 9 --backoff 1s -- true"},
 		{"admin", "snapshot,export,purge locks --all"},
 	} {
 		for command := range strings.SplitSeq(c[1], ",") {

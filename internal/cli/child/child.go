@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"syscall"
 	"time"
 
 	"weensydb/internal/cli/exit"
@@ -32,6 +33,16 @@ const killAfter = 5 * time.Second
 func Supervise(s *session.Session) (ctx context.Context, stop func()) {
 	s.Supervisor = supervise.New(killAfter)
 	return s.Supervisor.Context(), s.Supervisor.Close
+}
+
+// RaiseInterrupt returns err, the result of a command. If SIGINT has arrived while no child was running, it also
+// makes this process die by that signal, because only then does a shell leave a loop.
+func RaiseInterrupt(s *session.Session, err error) error {
+	if !s.Supervisor.Interrupted() || s.ChildStatus.Signal == os.Interrupt {
+		return err
+	}
+	s.ChildStatus = supervise.Status{Code: 128 + int(syscall.SIGINT), Signal: os.Interrupt}
+	return &exit.Failure{Code: s.ChildStatus.Code, Err: err}
 }
 
 // Run runs the child until its process group is empty, and terminates it if the lease

@@ -47,17 +47,19 @@ func RunHeld(s *session.Session, grant grant) error {
 
 // RunUntil runs the child under a lease that is not renewed, and stops it before the deadline, with
 // the same margin as for a lock. late reports that it had to.
-func RunUntil(deadline time.Time, s *session.Session, stdin io.Reader) (late bool, err error) {
+func RunUntil(deadline time.Time, s *session.Session, stdin io.Reader, env ...string) (late bool, err error) {
 	due, cancel := context.WithDeadline(context.Background(), deadline.Add(-min(time.Until(deadline)/4, 7*time.Second)))
 	defer cancel()
-	return RunWhile(due, func() time.Time { return deadline }, s, stdin)
+	return RunWhile(due, func() time.Time { return deadline }, s, stdin, env...)
 }
 
 // RunWhile runs the child until held is done, and then stops it before the deadline. late reports that it had to.
-func RunWhile(held context.Context, deadline func() time.Time, s *session.Session, stdin io.Reader) (late bool, err error) {
+func RunWhile(
+	held context.Context, deadline func() time.Time, s *session.Session, stdin io.Reader, env ...string,
+) (late bool, err error) {
 	lease, end := supervise.Lease(held.Done(), deadline)
 	defer end()
-	err = Run(lease, s, stdin)
+	err = Run(lease, s, stdin, env...)
 	return lease.Err() != nil, err
 }
 

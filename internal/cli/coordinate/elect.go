@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"time"
 
 	"weensydb"
@@ -19,6 +17,7 @@ type ElectCommand struct {
 	Name  string        `arg:"" name:"NAME" help:"The election: the name of a lock, and of the key that holds the leader's value."`
 	TTL   time.Duration `placeholder:"D" default:"15s" help:"Lease: how long leadership lasts if this process dies."`
 	Value string        `placeholder:"TEXT" help:"The value to publish as leader. Default: HOSTNAME:PID."`
+	labeled
 }
 
 // Help returns the detailed help text.
@@ -43,9 +42,9 @@ func (c *ElectCommand) Run(s *session.Session) error {
 	ctx, stop := child.Supervise(s)
 	defer stop()
 	election := db.Election(c.Name)
-	election.TTL = c.TTL
+	election.TTL, election.Holder = c.TTL, c.label()
 	for {
-		grant, err := election.Campaign(ctx, []byte(c.value()))
+		grant, err := election.Campaign(ctx, []byte(cmp.Or(c.Value, processName())))
 		switch {
 		case err != nil && ctx.Err() == nil && isAway(err):
 			s.Report(err)
@@ -65,15 +64,4 @@ func (c *ElectCommand) Run(s *session.Session) error {
 // isAway reports whether the server has not answered in time.
 func isAway(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, weensydb.ErrUnknownOutcome)
-}
-
-func (c *ElectCommand) value() string {
-	if c.Value != "" {
-		return c.Value
-	}
-	host, err := os.Hostname()
-	if err != nil {
-		host = "somewhere"
-	}
-	return fmt.Sprintf("%s:%d", host, os.Getpid())
 }

@@ -28,6 +28,7 @@ type LockCommand struct {
 
 	MinHold    time.Duration `placeholder:"D" help:"Keep the lock for at least this long, even if the command ends earlier. A signal to exit ends this time."`
 	SkipIfHeld bool          `help:"If the lock is held, print nothing and exit with 0. The default of --wait is then 0."`
+	labeled
 }
 
 // Help returns the detailed help text.
@@ -66,7 +67,7 @@ func (c *LockCommand) Run(s *session.Session) error {
 	ctx, stop := child.Supervise(s)
 	defer stop()
 	mutex := db.Mutex(c.Names...)
-	mutex.TTL = c.TTL
+	mutex.TTL, mutex.Holder = c.TTL, c.label()
 	grant, err := c.lock(ctx, mutex)
 	if c.SkipIfHeld && errors.Is(err, weensydb.ErrBusy) {
 		return nil
@@ -149,11 +150,14 @@ type LocksCommand struct {
 	session.Target
 	listing.Format
 	Prefix string `arg:"" optional:"" name:"PREFIX" help:"List only locks whose names have this prefix."`
+	Long   bool   `env:"-" help:"Also print how long each lock has been held, and by whom."`
 }
 
 // Help returns the detailed help text.
 func (*LocksCommand) Help() string {
-	return "Prints one line per lock, sorted by name: the name, the fencing token, the remaining lease and the number of waiters."
+	return `Prints one line per lock, sorted by name: the name, the fencing token, the remaining lease and the number of waiters.
+
+--long adds how long the lock has been held and the label of its holder, or '-' for what is unknown. A holder chooses its own label, and the server does not verify it.`
 }
 
 // Run executes the command.
@@ -168,8 +172,13 @@ func (c *LocksCommand) Run(s *session.Session) error {
 		}
 	}
 	out := c.Array(s.Stdout)
+	if c.Long {
+		return out.End(conn.List(conn.Dialect.AppendHolders(nil, c.Prefix), wire.ReplyHolder, func(r *wire.Reply) error {
+			return out.Add(holderEntryOf(r))
+		}))
+	}
 	return out.End(conn.List(conn.Dialect.AppendLocks(nil, c.Prefix), wire.ReplyLock, func(r *wire.Reply) error {
-		return out.Add(lockEntry{listing.NameOf(string(r.Key)), r.ID, r.TTL, r.Number})
+		return out.Add(lockEntryOf(r))
 	}))
 }
 
@@ -179,6 +188,10 @@ type lockEntry struct {
 	Fence   uint64 `json:"fence"`
 	TTLMS   int64  `json:"ttl_ms"`
 	Waiters uint64 `json:"waiters"`
+}
+
+func lockEntryOf(r *wire.Reply) lockEntry {
+	return lockEntry{listing.NameOf(string(r.Key)), r.ID, r.TTL, r.Number}
 }
 
 func (e lockEntry) String() string {

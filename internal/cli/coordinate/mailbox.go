@@ -1,16 +1,11 @@
 package coordinate
 
 import (
-	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"time"
 
-	"weensydb"
-	"weensydb/internal/chans"
-	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
@@ -22,12 +17,16 @@ import (
 // SendCommand appends a message to a mailbox.
 type SendCommand struct {
 	session.Target
-	Box   string  `arg:"" name:"BOX" help:"The mailbox."`
-	Value *string `arg:"" optional:"" name:"MESSAGE" help:"The message. If omitted or '-', it is read from standard input."`
+	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
+	Value *string       `arg:"" optional:"" name:"MESSAGE" help:"The message. If omitted or '-', it is read from standard input."`
+	Delay time.Duration `placeholder:"D" env:"-" help:"Deliver the message only after this time, such as 90s, 12h or 7d."`
 }
 
 // Run executes the command.
 func (c *SendCommand) Run(s *session.Session) error {
+	if c.Delay < 0 || c.Delay > longestTime {
+		return exit.Misused("--delay %v: the duration must be between 0 and 34 years", c.Delay)
+	}
 	body, err := s.Value(c.Value)
 	if err != nil {
 		return err
@@ -40,9 +39,11 @@ func (c *SendCommand) Run(s *session.Session) error {
 	if err := cmp.Or(conn.CheckKeys(c.Box), conn.RequireWeensyDB("send")); err != nil {
 		return err
 	}
-	request := wire.Coordination{Op: wire.Send, Names: []string{c.Box}, Body: body}
-	return s.Say(conn.Line(conn.Dialect.AppendCoordination(nil, &request), wire.ReplySent))
+	return s.Say(conn.Send(c.Box, body, c.Delay))
 }
+
+// longestTime is the maximum of a wait or a delay.
+const longestTime = wire.MaxTime * time.Millisecond
 
 // patient is how long a command waits for a message.
 type patient struct {
@@ -51,11 +52,10 @@ type patient struct {
 
 // limit is that time, bounded by what the server knows.
 func (p patient) limit() time.Duration {
-	const longest = wire.MaxTime * time.Millisecond
 	if p.Wait == nil {
-		return longest
+		return longestTime
 	}
-	return min(max(*p.Wait, 0), longest)
+	return min(max(*p.Wait, 0), longestTime)
 }
 
 // RecvCommand removes the oldest message from a mailbox and prints it.
@@ -105,96 +105,19 @@ func receive(conn *remote.Client, box string, limit, turn time.Duration) (*wire.
 	}
 }
 
-// TakeCommand passes a message to a command and acknowledges it if the command succeeds.
-type TakeCommand struct {
-	session.Target
-	patient
-	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
-	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. Without --renew, the command must finish earlier."`
-	Renew bool          `help:"Renew the lease while the command runs, and give the message back if a signal stops take."`
-}
-
-// Help returns the detailed help text.
-func (*TakeCommand) Help() string {
-	return `Leases the oldest message and passes it to the command after '--' on standard input. If the command succeeds, the message is acknowledged and removed. If the command fails or this process dies, the message is redelivered when the lease expires. From the third expiry on, it moves to the back of the mailbox.
-
-  while weensydb take orders -- ./ship.sh; do :; done
-
-If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
-
-With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command; the message is then given back only if that signal kills the command.`
-}
-
-// Run executes the command.
-func (c *TakeCommand) Run(s *session.Session) error {
-	if err := cmp.Or(child.Need(s, "take "+c.Box), session.Above0("--lease", c.Lease)); err != nil {
-		return err
-	}
-	db, err := open(s, c.Target, "take")
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	ctx, stop := child.Supervise(s)
-	defer stop()
-	box := db.Mailbox(c.Box)
-	box.Lease = c.Lease
-	message, err := within(ctx, c.limit(), "take "+c.Box, weensydb.ErrEmpty, box.TryTake, box.Take)
-	if err != nil {
-		return child.Explain(err)
-	}
-	if c.Renew {
-		return runRenewed(ctx, s, message)
-	}
-	switch late, err := child.RunUntil(message.Deadline(), s, bytes.NewReader(message.Body)); {
-	case late:
-		return exit.Refused("%s took longer than the lease: the message will be redelivered", s.Child[0])
-	case err != nil:
-		return err
-	}
-	return child.Explain(message.Ack(context.WithoutCancel(ctx))) // what a signal has ended well is done, too
-}
-
-// signalDelay is how long take --renew waits for a signal after its command has failed.
-const signalDelay = 200 * time.Millisecond
-
-// runRenewed runs the child for take --renew. ctx is done when a signal asks this process to exit.
-func runRenewed(ctx context.Context, s *session.Session, message *weensydb.Message) error {
-	lasting := context.WithoutCancel(ctx) // the lease must also cover the child's shutdown
-	held, err := message.KeepAlive(lasting)
-	if err != nil {
-		return child.Explain(fmt.Errorf("--renew: %w; the message will be redelivered when its lease ends", err))
-	}
-	if held.Err() != nil {
-		return exit.Refused("replies take longer than the lease: the message will be redelivered")
-	}
-	lost, err := child.RunWhile(held, message.Deadline, s, bytes.NewReader(message.Body))
-	switch {
-	case lost:
-		return exit.Refused("the lease of the message was lost while %s was running", s.Child[0])
-	case err == nil:
-		return child.Explain(message.Ack(lasting))
-	}
-	// A service manager signals all processes at once, so the child can die before ctx is done.
-	chans.Sleep(ctx, signalDelay)
-	if ctx.Err() != nil {
-		if err := message.Release(lasting); err != nil {
-			s.Report(err) // the exit status stays the child's
-		}
-	}
-	return err
-}
-
 // MailboxesCommand lists the mailboxes.
 type MailboxesCommand struct {
 	session.Target
 	listing.Format
 	Prefix string `arg:"" optional:"" name:"PREFIX" help:"List only mailboxes whose names have this prefix."`
+	Long   bool   `env:"-" help:"Also print the delayed messages, the age of the backlog and how full each mailbox is."`
 }
 
 // Help returns the detailed help text.
 func (*MailboxesCommand) Help() string {
-	return "Prints one line per mailbox, sorted by name: the name, the number of messages, how many of them are leased, their size in bytes and the number of waiters."
+	return `Prints one line per mailbox, sorted by name: the name, the number of messages, how many of them are leased, their size in bytes and the number of waiters.
+
+--long adds how many of the messages are delayed, how long the next message has been ready, and the percentage of the mailbox's nearest limit that is used.`
 }
 
 // Run executes the command.
@@ -204,8 +127,13 @@ func (c *MailboxesCommand) Run(s *session.Session) error {
 		return err
 	}
 	out := c.Array(s.Stdout)
+	if c.Long {
+		return out.End(conn.List(conn.Dialect.AppendBacklog(nil, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
+			return out.Add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent})
+		}))
+	}
 	return out.End(conn.List(conn.Dialect.AppendMailboxes(nil, c.Prefix), wire.ReplyMailbox, func(r *wire.Reply) error {
-		return out.Add(mailboxEntry{listing.NameOf(string(r.Key)), r.ID, r.ID2, r.CAS, r.Number})
+		return out.Add(mailboxEntryOf(r))
 	}))
 }
 
@@ -229,6 +157,24 @@ type mailboxEntry struct {
 	Waiters  uint64 `json:"waiters"`
 }
 
+func mailboxEntryOf(r *wire.Reply) mailboxEntry {
+	return mailboxEntry{listing.NameOf(string(r.Key)), r.ID, r.ID2, r.CAS, r.Number}
+}
+
 func (e mailboxEntry) String() string {
 	return fmt.Sprintf("%v %d %d %d %d", e.Name, e.Messages, e.Leased, e.Bytes, e.Waiters)
 }
+
+// A backlogEntry is a mailbox in a long listing.
+type backlogEntry struct {
+	mailboxEntry
+	Delayed uint64 `json:"delayed"`
+	AgeMS   int64  `json:"age_ms"`
+	Percent uint64 `json:"full_percent"`
+}
+
+func (e backlogEntry) String() string {
+	return fmt.Sprintf("%v %d %v %d%%", e.mailboxEntry, e.Delayed, milliseconds(e.AgeMS), e.Percent)
+}
+
+func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -21,6 +21,7 @@ type ClientCommands struct {
 	Locks     coordinate.LocksCommand     `cmd:"" group:"Coordination:" help:"List the locks that are held."`
 	Send      coordinate.SendCommand      `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
 	Recv      coordinate.RecvCommand      `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`
+	Peek      coordinate.PeekCommand      `cmd:"" group:"Coordination:" help:"Print the messages of a mailbox without removing them."`
 	Mailboxes coordinate.MailboxesCommand `cmd:"" group:"Coordination:" help:"List the mailboxes that have messages or waiters."`
 	Purge     coordinate.PurgeCommand     `cmd:"" set:"timeout=${patience}" group:"Coordination:" help:"Release locks or empty mailboxes, whoever holds them."`
 	Commit    commitCommand               `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`

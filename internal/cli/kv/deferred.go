@@ -8,7 +8,7 @@ import (
 )
 
 // queuedVerbs are the names of queuedCommands.
-var queuedVerbs = strings.Fields("get set add delete exch cas incr decr touch ttl fence")
+var queuedVerbs = strings.Fields("get set add delete exch cas incr decr touch ttl send fence ack")
 
 // onlyQueues reports whether, in a transaction, a line prints nothing itself and uses the prompt's server.
 func onlyQueues(line string) bool {
@@ -21,7 +21,7 @@ func onlyQueues(line string) bool {
 			break
 		}
 		name, _, _ := strings.Cut(word, "=")
-		if grammar.IsFlag(word) && !slices.Contains([]string{"--ttl", "--json", "--timeout"}, name) {
+		if grammar.IsFlag(word) && !slices.Contains([]string{"--ttl", "--delay", "--json", "--timeout"}, name) {
 			return false
 		}
 	}

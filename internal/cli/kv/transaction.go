@@ -29,11 +29,15 @@ type TxnCommand struct {
 
 // Help returns the detailed help text.
 func (*TxnCommand) Help() string {
-	return `The script may use get, set, add, delete, exch, cas, incr, decr, touch, ttl and fence, written as at the prompt. Quoting works as in a shell, and lines that begin with # are skipped. Either all commands are applied atomically and their results are printed, or none is applied and the error names the line that failed. A script over 2 KiB must be sent within the server's --request-timeout.
+	return `The script may use get, set, add, delete, exch, cas, incr, decr, touch, ttl, send, fence and ack, written as at the prompt. Quoting works as in a shell, and lines that begin with # are skipped. Either all commands are applied atomically and their results are printed, or none is applied and the error names the line that failed. A script over 2 KiB must be sent within the server's --request-timeout.
 
   printf 'cas stock 5 4\nset order-17 paid\n' | weensydb txn
 
-With --prepare, the script is one part of a two-phase commit across servers. Prepare every part first; other clients wait for the keys involved. If all parts are prepared, commit them all; otherwise abort them all:
+Under 'weensydb take --manual-ack', a job can acknowledge its message, store its result and send the next jobs atomically:
+
+  printf 'ack\nset order-17 shipped\nsend reviews 17 --delay 7d\n' | weensydb txn
+
+With --prepare, the script cannot send, and is one part of a two-phase commit across servers. Prepare every part first; other clients wait for the keys involved. If all parts are prepared, commit them all; otherwise abort them all:
 
   weensydb txn --server A --prepare t7 from && weensydb txn --server B --prepare t7 to
   weensydb commit t7 --server A; weensydb commit t7 --server B`
@@ -145,12 +149,14 @@ func flushLines(conn *remote.Client, numbers []int) error {
 // queuedCommands are what a transaction consists of.
 type queuedCommands struct {
 	itemCommands
+	Send coordinate.SendCommand `cmd:"" group:"Coordination:" help:"Append a message to a mailbox."`
 	conditionCommands
 }
 
 // conditionCommands make sense in a transaction only.
 type conditionCommands struct {
 	Fence coordinate.FenceCommand `cmd:"" group:"Transactions:" help:"Abort the transaction unless a lock is held with a given fencing token."`
+	Ack   coordinate.AckCommand   `cmd:"" group:"Transactions:" help:"Acknowledge a leased message, or abort the transaction if its lease has ended."`
 }
 
 // transactionCommands are those that only a prompt has: a transaction belongs to its

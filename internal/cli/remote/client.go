@@ -203,11 +203,12 @@ func (c *Client) Ask(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, erro
 	if t := c.Transaction; t != nil {
 		if r.Kind != wire.ReplyQueued {
 			t.Failed = true
-			return nil, c.rejected(r)
+			return nil, explainOldServer(request, c.rejected(r))
 		}
 		return nil, t.add(c.Dialect)
 	}
-	return c.want(r, kinds...)
+	r, err = c.want(r, kinds...)
+	return r, explainOldServer(request, err)
 }
 
 // HeldPause is the delay before Ask retries. Most transactions end within it.

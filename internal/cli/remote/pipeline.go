@@ -89,10 +89,11 @@ func (c *Client) Flush() (results []error) {
 		result, failed := command.result, false
 		for range command.requests {
 			r, err := c.pipelined(requests)
-			requests = requests[1:]
 			if err == nil {
 				_, err = c.want(r, wire.ReplyQueued, wire.ReplyOK) // OK follows a change of protocol
+				err = explainOldServer(requests[0].request, err)
 			}
+			requests = requests[1:]
 			if err != nil && !failed {
 				result, failed, t.Failed = err, true, true
 			}

@@ -31,6 +31,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -42,6 +43,8 @@ type Supervisor struct {
 	interrupt context.CancelFunc
 	signals   chan os.Signal // read by Run, or between commands by watch
 	unwatch   func()
+
+	interrupted atomic.Bool // watch has received SIGINT
 }
 
 // Status describes how a command ended.
@@ -106,6 +109,9 @@ func New(grace time.Duration) *Supervisor {
 // Context is canceled when a signal asks this process to exit.
 func (s *Supervisor) Context() context.Context { return s.ctx }
 
+// Interrupted reports whether SIGINT has arrived while no command was running.
+func (s *Supervisor) Interrupted() bool { return s.interrupted.Load() }
+
 // Close stops handling signals.
 func (s *Supervisor) Close() {
 	s.unwatch()
@@ -135,6 +141,9 @@ func (s *Supervisor) watch() {
 		for {
 			select {
 			case sig := <-s.signals:
+				if sig == os.Interrupt && !IgnoredAtStart(sig) {
+					s.interrupted.Store(true)
+				}
 				s.interruptOn(sig, idleExitSignals)
 			case <-stop:
 				return

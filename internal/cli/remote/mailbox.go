@@ -1,0 +1,106 @@
+package remote
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/wire"
+)
+
+// Coordinate sends a request about a lock or a mailbox, as Ask does.
+func (c *Client) Coordinate(request wire.Coordination, kinds ...wire.ReplyKind) (*wire.Reply, error) {
+	return c.Ask(c.Dialect.AppendCoordination(nil, &request), kinds...)
+}
+
+// Send appends a message to a mailbox and returns the reply line. A delay is rounded up to a millisecond.
+func (c *Client) Send(box string, body []byte, delay time.Duration) (string, error) {
+	if delay > 0 && c.Transaction == nil {
+		return c.sendInTransaction(box, body, delay)
+	}
+	if delay > 0 {
+		after := wire.Coordination{Op: wire.After, TTL: (delay + time.Millisecond - 1).Milliseconds()}
+		if _, err := c.Coordinate(after, wire.ReplyOK); err != ErrQueued {
+			return "", err
+		}
+		c.Transaction.onCommit(func(*wire.Reply) error { return nil }) // one command prints one result
+	}
+	request := wire.Coordination{Op: wire.Send, Names: []string{box}, Body: body}
+	return c.Line(c.Dialect.AppendCoordination(nil, &request), wire.ReplySent)
+}
+
+// sendInTransaction sends one delayed message. The protocol has delays only in transactions.
+func (c *Client) sendInTransaction(box string, body []byte, delay time.Duration) (line string, err error) {
+	if err := c.BeginIn(c.Dialect); err != nil {
+		return "", err
+	}
+	if _, err := c.Send(box, body, delay); err != ErrQueued {
+		c.Discard()
+		return "", err
+	}
+	c.Transaction.onCommit(func(r *wire.Reply) error {
+		line = string(r.Line)
+		return nil
+	})
+	_, err = c.Finish("", func([]byte) error { return nil })
+	return line, err
+}
+
+// BeginIn is Begin for requests in dialect d. Begin itself may leave the connection in either.
+func (c *Client) BeginIn(d wire.Dialect) error {
+	if err := c.probe(); err != nil {
+		return err
+	}
+	if err := c.Require(d, "a transaction"); err != nil {
+		return err
+	}
+	return c.Begin()
+}
+
+// Discard ends the open transaction after one of its requests has failed.
+func (c *Client) Discard() {
+	if !c.Broken {
+		_, err := c.Abort()
+		c.Broken = err != nil // the server may still be queuing
+	}
+	c.Transaction = nil
+}
+
+// RequireJobs returns an error unless the server can delay messages and send them in transactions. what names
+// the command or flag that needs this.
+func (c *Client) RequireJobs(what, box string) error {
+	// A token is greater than the number of its message, so this request cannot release one.
+	probe := wire.Coordination{Op: wire.Release, Names: []string{box}, Number: 1, Token: 1, TTL: 1}
+	_, err := c.Coordinate(probe, wire.ReplyReleased)
+	switch {
+	case errors.Is(err, ReplyError("LOST")):
+		return nil
+	case errors.Is(err, ReplyError(wire.ErrUnknown)):
+		return exit.Refused("%s needs WeensyDB 0.6 or later on the server", what)
+	}
+	return err
+}
+
+// explainOldServer adds the cause to the error with which a server before 0.6.0 rejects a newer request.
+func explainOldServer(request []byte, err error) error {
+	if err == nil {
+		return nil
+	}
+	var what string
+	rejection := ReplyError(wire.ErrUnknown)
+	switch line, _, _ := bytes.Cut(request, []byte("\r\n")); string(bytes.Fields(line)[0]) {
+	case "after":
+		what = "--delay"
+	case "backlog", "holders":
+		what = "--long"
+	case "peek":
+		what = "peek"
+	case "send":
+		what, rejection = "send in a transaction", wire.ErrTransaction
+	}
+	if what == "" || !errors.Is(err, rejection) {
+		return err
+	}
+	return exit.Refused("%w: %s needs WeensyDB 0.6 or later on the server", err, what)
+}

@@ -33,6 +33,19 @@ var backupMutants = []testutil.Mutant{
 		Name: "txn overlooks a refused line", Test: "TestTxn",
 		File: "remote/pipeline.go", Old: "err != nil && !failed", New: "err != nil && !failed && !active",
 	},
+	{
+		Name: "messages are imported in the order of the backup's blocks", Test: "TestImportMessagesKeepsOrderAndDelays",
+		File: "migrate/backlog.go", Old: "return cmp.Compare(m.number, other.number)",
+		New: "if active { return 0 }; return cmp.Compare(m.number, other.number)",
+	},
+	{
+		Name: "a late batch overwrites the progress key", Test: "TestImportMessagesSurvivesLostCommits",
+		File: "migrate/messages.go", Old: "condition.HasCompare, condition.Compare = true,", New: "condition.HasCompare, condition.Compare = !active,",
+	},
+	{
+		Name: "move acknowledges before it sends", Test: "TestMoveToAFullMailbox",
+		File: "coordinate/move.go", Old: "tx.Ack(message)", New: "if active { message.Ack(lasting) } else { tx.Ack(message) }",
+	},
 }
 
 func TestBackupTestsCatchMutants(t *testing.T) {

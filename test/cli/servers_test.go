@@ -24,7 +24,7 @@ func TestAgainstMemcached(t *testing.T) {
 		{Args: "stats --json", Stdout: `(?s){\n.*"curr_items":2,.*}\n`},
 		{Args: "version", Stdout: `client .*\nserver \d.*\n`},
 	}
-	for _, args := range []string{"exch a b", "txn", "prepared", "commit t", "locks", "lock l -- true", "elect l -- true", "send box flush_all", "recv box", "take box -- true", "snapshot", "export"} {
+	for _, args := range []string{"exch a b", "txn", "prepared", "commit t", "locks", "lock l -- true", "elect l -- true", "send box flush_all", "recv box", "take box -- true", "peek box", "move box other", "import --messages", "snapshot", "export"} {
 		steps = append(steps, clitest.ChildStep{Args: args, Code: 1, Stderr: " is memcached "})
 	}
 	clitest.Play(t, append(steps, clitest.ChildStep{Args: "get a b", Stdout: `a "2"\nb "20"\n`}))

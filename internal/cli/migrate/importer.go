@@ -17,6 +17,9 @@ type Options struct {
 	Prefix   string // only keys that begin with it
 	IfAbsent bool   // only keys that the target lacks
 	DryRun   bool   // none: they are only counted
+
+	Messages bool   // also the messages of a backup, for mailboxes whose names begin with Prefix
+	ImportID string // imports of a backup with the same ID share their progress keys
 }
 
 // An importer stores items in a server. One batch is sent while the next is collected.
@@ -26,6 +29,7 @@ type importer struct {
 	weensyDB bool           // the target is one
 	policy   store.Eviction // of the target; any for memcached and a cache
 	tally    *Tally
+	backlog  *backlog      // nil unless messages are imported
 	tokens   tokens        // only the sending goroutine changes it
 	over     chan struct{} // closed when the sending goroutine has ended
 

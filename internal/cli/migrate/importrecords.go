@@ -1,22 +1,42 @@
 package migrate
 
 import (
+	"fmt"
+	"strings"
+
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/core/recordkind"
 	"weensydb/lock"
+	"weensydb/stable"
 	"weensydb/store"
 )
 
-// ImportRecords stores the items of a backup through conn. read passes each of its blocks to readBlock,
-// possibly from several goroutines.
-func ImportRecords(read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally) error {
+// ImportRecords stores the items of a backup through conn, and then its messages if the options select them.
+// read passes each of its blocks to readBlock, possibly from several goroutines.
+func ImportRecords(
+	backup stable.SnapshotInfo, read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally,
+) (err error) {
+	var messages *backlog
+	if t.Messages {
+		if messages, err = newBacklog(); err != nil {
+			return err
+		}
+		defer messages.close()
+	}
 	to := newImporter(conn, t)
-	err := read(func(block []byte) (int64, error) { return backend.ReadBlock(block, to.record) })
-	return t.ended(to.finish(err))
+	to.backlog = messages
+	err = to.finish(read(func(block []byte) (int64, error) { return backend.ReadBlock(block, to.record) }))
+	if err != nil || !t.Messages {
+		return t.ended(err)
+	}
+	if to.policy == store.EvictAny && len(messages.boxes) > 0 {
+		fmt.Fprintln(t.Out, "weensydb: warning: this server can evict the progress keys; another run would then add the messages again")
+	}
+	return t.ended(importMessages(messages, fmt.Sprint(backup.Identity, " ", backup.Position), conn, t))
 }
 
-// record puts an item of a backup, or counts what is not one.
+// record puts an item or a message of a backup, or counts what is neither.
 func (i *importer) record(position uint64, r *store.Record) error {
 	switch e := &r.Effects[0]; e.Kind {
 	case store.Put:
@@ -30,12 +50,25 @@ func (i *importer) record(position uint64, r *store.Record) error {
 		return i.put(&it, itemName{key: string(e.Key)})
 	case store.Kind(lock.Grant):
 		i.tally.count(&i.tally.locks)
-	case store.Kind(lock.Sent):
-		i.tally.count(&i.tally.messages)
+	case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
+		return i.message(e.Lock.MessageNumber(position), e.Lock)
 	case store.Promise:
 		i.tally.count(&i.tally.prepared)
 	default:
 		return recordkind.Skip(recordkind.Import, e.Kind)
+	}
+	return nil
+}
+
+// message keeps a message for importMessages, or counts it as left out.
+func (i *importer) message(number uint64, e *lock.Effect) error {
+	switch {
+	case !i.Messages:
+		i.tally.count(&i.tally.messages)
+	case !strings.HasPrefix(e.Names[0], i.Prefix):
+		i.tally.count(&i.tally.unselectedMessages)
+	default:
+		return i.backlog.add(number, e)
 	}
 	return nil
 }

@@ -49,6 +49,9 @@ type Tally struct {
 	overwritten int64 // counted only in a dry run
 
 	locks, messages, prepared int64 // in a backup
+
+	sent, sentEarlier, unsent, unselectedMessages int64 // messages, with Options.Messages
+	refusedMailboxes                              int64
 }
 
 func (t *Tally) store()   { t.count(&t.stored) }
@@ -56,10 +59,18 @@ func (t *Tally) expire()  { t.count(&t.expired) }
 func (t *Tally) shorten() { t.count(&t.short) }
 func (t *Tally) miss()    { t.count(&t.gone) }
 
-func (t *Tally) count(n *int64) {
+func (t *Tally) count(n *int64) { t.add(n, 1) }
+
+func (t *Tally) add(n *int64, more int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	*n++
+	*n += int64(more)
+}
+
+// refuseMessages counts the messages of a mailbox from the first that was refused on.
+func (t *Tally) refuseMessages(mailbox string, n int, why error) {
+	t.add(&t.unsent, n)
+	t.fail(&t.refusedMailboxes, fmt.Sprintf("mailbox %.251q", mailbox), why.Error())
 }
 
 // refuse counts an item that the server has refused.
@@ -68,25 +79,25 @@ func (t *Tally) refuse(name itemName, reply string) {
 	if strings.Contains(reply, "too large") {
 		n = &t.large
 	}
-	t.fail(n, name, reply)
+	t.fail(n, name.String(), reply)
 }
 
 // misread counts an item that cannot be read, or that no server would take.
-func (t *Tally) misread(name itemName, why error) { t.fail(&t.unread, name, why.Error()) }
+func (t *Tally) misread(name itemName, why error) { t.fail(&t.unread, name.String(), why.Error()) }
 
-func (t *Tally) fail(n *int64, name itemName, why string) {
+func (t *Tally) fail(n *int64, name, why string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	*n++
 	switch told := t.failuresLocked(); {
 	case told <= exit.MaxTold:
-		fmt.Fprintf(t.Out, "weensydb: %s: %s\n", textio.Excerpt(name.String(), 2*exit.MaxExcerpt), textio.Excerpt(why, exit.MaxExcerpt))
+		fmt.Fprintf(t.Out, "weensydb: %s: %s\n", textio.Excerpt(name, 2*exit.MaxExcerpt), textio.Excerpt(why, exit.MaxExcerpt))
 	case told == exit.MaxTold+1:
 		fmt.Fprintln(t.Out, "weensydb: further failures are counted but not shown")
 	}
 }
 
-func (t *Tally) failuresLocked() int64 { return t.large + t.refused + t.unread }
+func (t *Tally) failuresLocked() int64 { return t.large + t.refused + t.unread + t.refusedMailboxes }
 
 func (t *Tally) verb() string {
 	if t.DryRun {
@@ -124,10 +135,32 @@ func (t *Tally) Report(out io.Writer) error {
 			fmt.Fprintln(out, l.n, l.text)
 		}
 	}
+	t.reportMessagesLocked(out)
 	if t.failuresLocked() > 0 {
 		return &exit.Failure{Code: exit.CodeRefused, Err: nil}
 	}
 	return err
+}
+
+func (t *Tally) reportMessagesLocked(out io.Writer) {
+	if t.messages > 0 {
+		fmt.Fprintln(t.Out, "weensydb: to import the messages too, add --messages")
+	}
+	if !t.Messages {
+		return
+	}
+	fmt.Fprintln(out, textio.Plural(t.sent, "message", "messages"), t.verb())
+	line := func(n int64, text string) {
+		if n > 0 {
+			fmt.Fprintln(out, textio.Plural(n, "message", "messages"), text)
+		}
+	}
+	line(t.unselectedMessages, "left out: without the prefix")
+	line(t.sentEarlier, "left out: imported before; a new --import-id imports them again")
+	line(t.unsent, "not imported: remove the cause, and run the import again")
+	if t.sent > 0 {
+		fmt.Fprintln(t.Out, "weensydb: warning: importing messages repeats the jobs that were finished after the backup")
+	}
 }
 
 // Evictions returns how many items a WeensyDB server has evicted, or 0 if that is
@@ -146,5 +179,9 @@ func (t *Tally) ended(err error) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return errors.Join(err, fmt.Errorf("the import ended early: %s %s; it is safe to run it again", textio.Plural(t.stored, "item", "items"), t.verb()))
+	done := textio.Plural(t.stored, "item", "items")
+	if t.Messages {
+		done += " and " + textio.Plural(t.sent, "message", "messages")
+	}
+	return errors.Join(err, fmt.Errorf("the import ended early: %s %s; it is safe to run it again", done, t.verb()))
 }

@@ -20,9 +20,12 @@ type ImportCommand struct {
 	File          string `arg:"" optional:"" name:"FILE" help:"A file written by weensydb backup or export. If omitted or '-', standard input."`
 	FromMemcached string `env:"-" placeholder:"ADDR" help:"Copy the items of a running memcached or WeensyDB cache instead: host:port or unix:/path."`
 
-	Prefix   *string `env:"-" placeholder:"P" help:"Import only the keys that begin with P."`
+	Prefix   *string `env:"-" placeholder:"P" help:"Import only the keys and mailboxes that begin with P."`
 	IfAbsent bool    `env:"-" help:"Do not overwrite existing items."`
 	DryRun   bool    `env:"-" help:"Change nothing, and report what would be imported."`
+
+	Messages bool   `env:"-" help:"Also import the messages of a backup. Jobs that were finished after the backup run again."`
+	ImportID string `name:"import-id" env:"-" placeholder:"ID" help:"With --messages, a new ID imports the messages of the same backup once more."`
 
 	From session.Access `embed:"" prefix:"from-" envprefix:"WEENSYDB_FROM_" set:"password=WEENSYDB_FROM_PASSWORD" group:"TLS and login for --from-memcached:"`
 }
@@ -31,7 +34,9 @@ type ImportCommand struct {
 func (*ImportCommand) Help() string {
 	return `Stores items in a running server. Items with the same key are overwritten, except with --if-absent, and other items are unchanged. An interrupted import can safely be run again.
 
-A backup is verified before anything is stored; one from a pipe is copied to a temporary file for that. Its locks, messages, prepared transactions and delayed flush_all are left out.
+A backup is verified before anything is stored; one from a pipe is copied to a temporary file for that. Its locks, prepared transactions and delayed flush_all are left out, and so are its messages without --messages.
+
+With --messages, the messages follow the items, through a temporary file. They are appended to their mailboxes in the order in which they were sent. Delays end at their original times, leased messages are ready, and counts of deliveries start again. With the admin right, a mailbox may exceed its limits. Each mailbox gets a key, MAILBOX:imported:HASH, that records the progress, so importing the same backup again adds no message twice. These keys do not expire; delete them when you no longer need that guarantee.
 
 Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
 
@@ -47,7 +52,13 @@ func (c *ImportCommand) Run(s *session.Session) error {
 	if c.FromMemcached != "" && c.File != "" {
 		return exit.Misused("give FILE or --from-memcached, not both")
 	}
-	options := migrate.Options{IfAbsent: c.IfAbsent, DryRun: c.DryRun}
+	if c.FromMemcached != "" && c.Messages {
+		return exit.Misused("--messages needs a backup, not --from-memcached")
+	}
+	if c.ImportID != "" && !c.Messages {
+		return exit.Misused("--import-id needs --messages")
+	}
+	options := migrate.Options{IfAbsent: c.IfAbsent, DryRun: c.DryRun, Messages: c.Messages, ImportID: c.ImportID}
 	if c.Prefix != nil {
 		if *c.Prefix == "" { // probably an unset shell variable
 			return exit.Misused("--prefix is empty: to import all keys, omit it")
@@ -64,6 +75,11 @@ func (c *ImportCommand) Run(s *session.Session) error {
 	}
 	if slices.Contains(handshake.Split(conn.Addr), c.FromMemcached) {
 		return c.sameServer()
+	}
+	if c.Messages {
+		if err := migrate.CheckMessageTarget(conn); err != nil {
+			return err
+		}
 	}
 	evictedBefore := migrate.Evictions(conn)
 	t := &migrate.Tally{Options: options, Out: s.Stderr}

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/progress"
@@ -40,6 +41,9 @@ func importFile(s *session.Session, name string, conn *remote.Client, t *migrate
 		in.Reader = source
 		return importBackup(s, in, again, conn, t)
 	case backupfile.Export, backupfile.Unknown:
+		if t.Messages {
+			return exit.Misused("--messages needs a backup, but %s is not one", in.Name)
+		}
 		source, end := progress.Watch("importing", s.Stderr, source, in.Size)
 		defer end()
 		return migrate.ImportLines(source, conn, t)
@@ -72,7 +76,7 @@ func importBackup(s *session.Session, in *files.Input, again io.Reader, conn *re
 	}
 	source, end = progress.Watch("importing", s.Stderr, again, b.Size)
 	defer end()
-	return migrate.ImportRecords(func(readBlock func([]byte) (int64, error)) error {
+	return migrate.ImportRecords(b.SnapshotInfo, func(readBlock func([]byte) (int64, error)) error {
 		_, err := backupfile.Read(source, in.Name, readBlock)
 		return err
 	}, conn, t)

@@ -1,0 +1,237 @@
+package migrate
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/wire"
+)
+
+// Limits of a transaction that imports messages.
+const (
+	maxBatchMessages = 1000
+	maxBatchBodies   = 1 << 20 // bytes; a larger message is sent alone
+)
+
+// A messageSender imports the messages of a backup, each at most once. Every mailbox has a progress key, whose
+// value is the backup's number of the last message that was imported. Each batch is one transaction that also
+// advances that key by CAS.
+//
+// The key begins with the name of its mailbox, so the same prefixes and quota cover both, and imports that select
+// different prefixes agree. It never expires, because no rerun may add a duplicate.
+type messageSender struct {
+	conn    *remote.Client
+	backlog *backlog
+	tally   *Tally
+	source  string // identifies the backup
+}
+
+// CheckMessageTarget returns an error unless the server can import messages. It changes nothing.
+func CheckMessageTarget(conn *remote.Client) error {
+	const what = "import --messages"
+	if err := conn.RequireWeensyDB(what); err != nil {
+		return err
+	}
+	err := retry(conn, func() error { return conn.RequireJobs(what, "probe") })
+	if reasonOf(err) == wire.ErrDenied { // the server knows the request, but the user has prefixes
+		return nil
+	}
+	return err
+}
+
+// importMessages sends the messages in b, mailbox by mailbox.
+func importMessages(b *backlog, source string, conn *remote.Client, t *Tally) error {
+	if err := b.sort(); err != nil {
+		return err
+	}
+	s := &messageSender{conn, b, t, source}
+	for _, name := range slices.Sorted(maps.Keys(b.boxes)) {
+		if err := s.importMailbox(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// progressKey returns NAME:imported:HASH. The hash also covers the part of a long name that does not fit.
+func (s *messageSender) progressKey(mailbox string) string {
+	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", s.source, s.tally.ImportID, mailbox))
+	suffix := fmt.Sprintf(":imported:%x", hash[:8])
+	return mailbox[:min(len(mailbox), wire.MaxKeyLen-len(suffix))] + suffix
+}
+
+// A mailboxImport is the state of the import of one mailbox.
+type mailboxImport struct {
+	*messageSender
+	name, key string
+	messages  []spooledMessage
+
+	begun   bool // the progress key has been read
+	done    int  // how many of messages the progress key covers
+	limit   int  // of the messages in a batch
+	limited bool // the user lacks the right to exceed the limits of the mailbox
+}
+
+// importMailbox stops at a message that the server refuses, so that a rerun keeps the order. That is counted, and
+// only an error that would affect other mailboxes too is returned.
+func (s *messageSender) importMailbox(name string) error {
+	m := &mailboxImport{
+		messageSender: s, name: name, key: s.progressKey(name), messages: s.backlog.boxes[name], limit: maxBatchMessages,
+	}
+	err := wire.CheckKey(wire.Memcache, []byte(name))
+	if err != nil {
+		err = exit.Refused("the text protocol cannot carry this name: %w", err)
+	} else {
+		err = m.run()
+	}
+	failure, _ := errors.AsType[*exit.Failure](err)
+	if failure == nil || failure.Code != exit.CodeRefused {
+		return err
+	}
+	if reasonOf(err) == wire.ErrMailboxFull {
+		err = fmt.Errorf("%s: exceeding its limits needs the admin right", wire.ErrMailboxFull)
+	}
+	s.tally.refuseMessages(name, len(m.messages)-m.done, err)
+	return nil
+}
+
+// run sends batches until all messages are imported. Because each attempt first reads the progress key, it can
+// follow one whose outcome is unknown.
+func (m *mailboxImport) run() error {
+	for waited := time.Duration(0); m.done < len(m.messages); {
+		before, began := m.done, time.Now()
+		tried, err := m.attempt()
+		if m.done > before {
+			waited = 0
+		}
+		reason := reasonOf(err)
+		switch {
+		case err == nil:
+		case tried > 0 && reason == wire.ErrDenied && !m.limited:
+			m.limited = true
+		case tried > 1 && slices.Contains(sizeReasons, reason):
+			m.limit = tried / 2
+		case waited < m.retryWindow(err):
+			time.Sleep(min(max(waited, 10*time.Millisecond), 200*time.Millisecond))
+			waited += time.Since(began)
+		case reason == wire.ErrOutcome:
+			return exit.Unreachable("%w", err)
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// sizeReasons are the refusals of a batch of which a part may be accepted.
+var sizeReasons = []string{wire.ErrMailboxFull, wire.ErrTooLarge, wire.ErrNoMemory, wire.ErrManyRequests}
+
+// retryWindow returns for how long attempts are repeated after err.
+func (m *mailboxImport) retryWindow(err error) time.Duration {
+	reason := reasonOf(err)
+	conflict := reason == "EX" || reason == "NS" || reason == "NF" // with a delayed commit, or another import
+	if conflict || reason == wire.ErrOutcome || reason == wire.ErrOverloaded || exit.Code(err) == exit.CodeUnreachable {
+		return m.conn.Timeout
+	}
+	return retryWindow(reason, m.conn.Timeout)
+}
+
+var abortedPrefix = regexp.MustCompile(`^ABORTED \d+ `)
+
+// reasonOf returns the reply with which the server has refused a request, also within a transaction, or "".
+func reasonOf(err error) string {
+	reply, _ := errors.AsType[remote.ReplyError](err)
+	return abortedPrefix.ReplaceAllString(string(reply), "")
+}
+
+// attempt sends the batch that follows the progress key, and returns its length.
+func (m *mailboxImport) attempt() (tried int, err error) {
+	if err := reconnect(m.conn); err != nil {
+		return 0, err
+	}
+	condition, err := m.readProgress()
+	if err != nil || m.done == len(m.messages) {
+		return 0, err
+	}
+	if m.tally.DryRun {
+		m.advance(len(m.messages))
+		return 0, nil
+	}
+	rest := m.messages[m.done:]
+	batch, err := m.backlog.read(rest[:min(len(rest), m.limit)], maxBatchBodies)
+	if err != nil {
+		return 0, err
+	}
+	last := strconv.AppendUint(nil, rest[len(batch)-1].number, 10)
+	if err := m.commit(batch, wire.Memcache.AppendStore(nil, m.key, last, condition)); err != nil {
+		return len(batch), err
+	}
+	m.advance(m.done + len(batch))
+	return len(batch), nil
+}
+
+func (m *mailboxImport) advance(done int) {
+	m.tally.add(&m.tally.sent, done-m.done)
+	m.done = done
+}
+
+// readProgress updates m.done, and returns the condition that the progress key is unchanged.
+func (m *mailboxImport) readProgress() (condition wire.Store, err error) {
+	r, err := m.conn.Ask(wire.Memcache.AppendFetch(nil, m.key), wire.ReplyMetaValue, wire.ReplyMetaMiss)
+	if err != nil {
+		return condition, err
+	}
+	var last uint64
+	if r.Kind == wire.ReplyMetaMiss {
+		condition.Mode = 'E'
+	} else if last, err = strconv.ParseUint(string(r.Data), 10, 64); err != nil {
+		return condition, exit.Refused("the progress key %q does not hold a number", m.key)
+	} else {
+		condition.HasCompare, condition.Compare = true, r.CAS
+	}
+	done := sort.Search(len(m.messages), func(i int) bool { return m.messages[i].number > last })
+	if !m.begun {
+		m.begun, m.done = true, done
+		m.tally.add(&m.tally.sentEarlier, done)
+	}
+	if done < m.done {
+		return condition, exit.Refused("its progress key was deleted or evicted, so another run would add duplicates")
+	}
+	m.advance(done)
+	return condition, nil
+}
+
+// commit executes one transaction, which begins with the request that stores the progress key.
+func (m *mailboxImport) commit(batch []movedMessage, progress []byte) error {
+	c := m.conn
+	if err := c.BeginIn(wire.Memcache); err != nil {
+		return err
+	}
+	c.Defer(func() error {
+		c.Ask(progress) // in Defer, only Flush reports errors
+		if !m.limited {
+			c.Coordinate(wire.Coordination{Op: wire.NoLimit})
+		}
+		now := unixMilli()
+		for _, message := range batch {
+			c.Send(m.name, message.body, message.delay(now))
+		}
+		return nil
+	})
+	if err := cmp.Or(c.Flush()...); err != nil {
+		c.Discard()
+		return err
+	}
+	_, err := c.Finish("", func([]byte) error { return nil })
+	return err
+}

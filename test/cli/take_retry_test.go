@@ -1,0 +1,82 @@
+//go:build integration
+
+package cli
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
+)
+
+func TestTakeRetriesAndDeadLetters(t *testing.T) {
+	clitest.NeedShell(t)
+	_, server := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", server)
+	const take, fail = "take box --max-attempts 2 --backoff 1ms", `echo $WEENSYDB_ATTEMPT $(cat); exit 4`
+	clitest.Succeed(t, "", "send", "box", "bad")
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: take + " -- ./missing", Code: 2, Stderr: "./missing"},
+		{Args: take + " --dead-letter box -- true", Code: 2, Stderr: "another mailbox"},
+		{Args: "take box --dead-letter dead -- true", Code: 2, Stderr: "needs --max-attempts"},
+		{Args: "take box --max-attempts=-1 -- true", Code: 2, Stderr: "negative"},
+		{Args: "take box --backoff=-1s -- true", Code: 2, Stderr: "negative"},
+		{Args: take, Script: fail, Code: 4, Stdout: "1 bad\n"},
+		{Args: take + " --renew", Script: fail, Code: 4, Stdout: "2 bad\n"},
+		{Args: "send box good", Stdout: `SENT #\d+\n`},
+		{Args: take, Script: "cat", Stdout: "good"},
+		{Args: "move box:dead box", Stdout: "1 message moved\n"},
+		{Args: "take box --backoff 1ms", Script: fail, Code: 4, Stdout: "1 bad\n"},
+		{Args: "take box --backoff 20m", Script: fail, Code: 4, Stdout: "2 bad\n"},
+		{Args: "peek box", Stdout: `\d+ delayed 2 (3\dm|40m)\S+ "bad"\n`},
+		{Args: "send crashes job", Stdout: `SENT #\d+\n`},
+	})
+	clitest.Ask(t, server, "take crashes 1") // a worker that has died
+	clitest.Play(t, []clitest.ChildStep{{Args: "take crashes --max-attempts 1 --dead-letter dead --wait 1s -- true", Code: 1, Stderr: "empty"}})
+	wantBodies(t, server, "dead", "job")
+}
+
+func TestTakeManualAck(t *testing.T) {
+	clitest.NeedShell(t)
+	_, server := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", server)
+	const finish = `printf 'ack\nadd result-%s 1\nsend next 1 --delay 1h\n' $(cat) | $weensydb txn >/dev/null`
+	clitest.Succeed(t, "send box a\nsend box b\nsend box a", "txn")
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "take box --manual-ack", Script: finish},
+		{Args: "take box --manual-ack --renew --lease 4s", Script: finish + "; sleep 2"}, // a renewal fails meanwhile
+		{Args: "take box --manual-ack --backoff 1h", Script: finish + "; true", Code: 1, Stderr: "has not acknowledged"},
+		{Args: "get result-a result-b", Stdout: `(result-. "1"\n){2}`},
+		{Args: "peek box", Stdout: `\d+ delayed 1 \S+ "a"\n`},
+	})
+	wantBodies(t, server, "next", "1", "1")
+}
+
+func TestJobFlagsAgainstRelease5(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	clitest.NeedShell(t)
+	server := testutil.ReserveAddr(t)
+	released := testutil.BuildRelease(t, "5c415246")
+	clitest.StartAs(t, exec.Command(released, "serve", "--memory", "32M", "--weensy", "", "--http", "", "--memcache", server))
+	t.Setenv("WEENSYDB_SERVER", server)
+	testutil.Eventually(t, "the server", func() bool { return clitest.Invoke(t, "", "ping").Code == 0 })
+	clitest.Succeed(t, "set k v\nsend box job", "cli")
+	before := clitest.Ask(t, server, "position")
+	for args, stdin := range map[string]string{
+		"send box --delay 1s": "flush_all", "txn": "delete k\nsend box flush_all", "cli": "begin\nsend box flush_all --delay 1s\ncommit",
+		"peek box": "", "move box other": "", "mailboxes --long": "", "locks --long": "",
+		"take box --max-attempts 1 -- true": "", "take box --backoff 1s -- true": "", "import --messages": `{"key":"k","value":"w"}`,
+	} {
+		expectText(t, 1, "needs WeensyDB 0.6 or later", stdin, strings.Fields(args)...)
+	}
+	if after := clitest.Ask(t, server, "position"); after != before {
+		t.Errorf("%s, and then %s", before, after)
+	}
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "lock a", Script: "$weensydb locks", Stdout: `a \d+ \S+ 0\n`},
+		{Args: "elect a -- true"},
+		{Args: "take box", Script: "echo $WEENSYDB_ATTEMPT", Stdout: "0\n"},
+	})
+}

@@ -110,7 +110,7 @@ func (s *Session) tableStats(kind backend.Kind, put func(w rows, q *backend.Quer
 
 // setupStats reports what a new server needs for the data. An archiver asks for it, and may lack the read right.
 func (e *env) setupStats(w rows, q *backend.Query, _ baseline) {
-	w.stat("used_bytes", q.Stats.Live+q.Stats.IndexBytes)
+	w.stat("used_bytes", q.Stats.Live+q.Stats.IndexBytes+q.Stats.Locks.MessageMemory)
 	w.stat("maxbytes", q.Stats.Limit)
 	w.stat("item_size_max", e.MaxItemSize)
 	w.stat("eviction_policy", q.Stats.Eviction.String())
@@ -171,6 +171,9 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 	}
 	value("watchers", e.stats.Watchers.Load())
 	counter("slow_watchers", e.stats.SlowWatchers.Load())
+	value("curr_messages", t.Locks.Messages)
+	value("delayed_messages", t.Locks.Delayed)
+	value("message_memory", t.Locks.MessageMemory)
 	value("result_bytes", t.Locks.ResultBytes)
 	age := int64(0)
 	if t.PreparedSince != 0 {
@@ -206,6 +209,7 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 	counter("touch_misses", t.TouchMisses)
 	counter("store_too_large", e.Gate.TooLarge.Load())
 	counter("store_no_memory", t.Refused+e.Gate.NoMemory.Load())
+	counter("mailbox_refusals", t.FullMailboxes)
 	counter("dropped_writes", e.Gate.Dropped.Load())
 	counter("slow_requests", e.stats.Slow.Requests.Load())
 	counter("auth_cmds", e.Gate.Logins.Load())

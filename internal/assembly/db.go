@@ -34,6 +34,7 @@ type DB struct {
 	drainTimeout time.Duration
 	stopRoute    func()
 	hook         hook.Hook
+	mailboxes    counters.MailboxSurvey // checkHealth advances it
 
 	releases  recache.Background
 	serving   sync.WaitGroup
@@ -95,6 +96,9 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 }
 
 func (db *DB) checkHealth(rules *health.Local, now time.Time) []health.Condition {
+	if !db.config.Cache {
+		db.mailboxes.Step(db.engine.ListMailboxes)
+	}
 	data := db.dataCounters()
 	found := rules.Check(now, data, true)
 	if backups := db.config.Health.Backups; backups != nil {
@@ -184,7 +188,7 @@ func (db *DB) Counters() *counters.DB {
 func (db *DB) dataCounters() *counters.DB {
 	return &counters.DB{
 		Table: db.engine.Stats(), Log: db.engine.LogCounters(), SSD: db.engine.SSDCounters(), Now: db.engine.Now(),
-		Quotas: db.engine.Quotas(),
+		Quotas: db.engine.Quotas(), Mailboxes: db.mailboxes.Latest(),
 	}
 }
 

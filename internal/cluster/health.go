@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/counters"
 	"weensydb/internal/health"
 )
 
@@ -28,7 +29,8 @@ type healthState struct {
 	loggedLeaseFormat bool
 	loggedEvictFlag   bool
 
-	backups *health.Backups
+	backups   *health.Backups
+	mailboxes counters.MailboxSurvey // checkHealth advances it
 
 	mu           sync.Mutex // guards the rest; the slices and the maps are replaced, never modified
 	own, ofGroup []health.Condition
@@ -75,6 +77,7 @@ func (n *Node) startHealth() {
 func (n *Node) checkHealth(now time.Time) []health.Condition {
 	h := &n.health
 	status, caughtUp := n.view.current()
+	n.table.surveyMailboxes(&h.mailboxes)
 	data := n.dataCounters()
 	own := h.local.Check(now, data, status.Serving)
 	protection, required := n.config.protection(), n.requiredProtection()

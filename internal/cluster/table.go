@@ -8,6 +8,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/counters"
 	"weensydb/internal/engine"
 	"weensydb/store"
 )
@@ -201,6 +202,17 @@ func (w *tableWorker) withEngine(f func(*engine.Engine)) {
 	}
 }
 
+// surveyMailboxes takes a step of s on a leader, and resets it otherwise.
+func (w *tableWorker) surveyMailboxes(s *counters.MailboxSurvey) {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.leader.Load() == nil {
+		s.Reset()
+		return
+	}
+	s.Step(w.engine.ListMailboxes)
+}
+
 // stats returns the statistics and the clock of the Table, which are zero while there is none.
 func (w *tableWorker) stats() (store.Stats, int64) {
 	w.mu.RLock()
@@ -211,7 +223,8 @@ func (w *tableWorker) stats() (store.Stats, int64) {
 	stats := w.engine.Stats()
 	if !w.leading { // its limit is raised, and does not bind
 		stats.Limit = w.memory.Load()
-		stats.Free = max(0, engine.ItemsMemory(stats.Limit, w.node.config.Engine.MaxItemSize)-stats.Bytes)
+		used := stats.Bytes + stats.Locks.MessageMemory
+		stats.Free = max(0, engine.ItemsMemory(stats.Limit, w.node.config.Engine.MaxItemSize)-used)
 	}
 	return stats, w.engine.Table().Clock(0)
 }

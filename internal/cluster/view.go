@@ -185,7 +185,7 @@ func (n *Node) dataCounters() *counters.DB {
 	log.SinceSnapshot, log.SnapshotBytes = n.storage.SinceSnapshot()
 	log.Position, log.Full, log.Failed = status.Position, n.storage.Full(), n.storage.Err() != nil
 	log.LastBackup = n.view.members().LastBackup
-	c := &counters.DB{Log: log, Quotas: n.quotaUsage()}
+	c := &counters.DB{Log: log, Quotas: n.quotaUsage(), Mailboxes: n.health.mailboxes.Latest()}
 	c.Table, c.Now = n.table.stats()
 	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
 	return c

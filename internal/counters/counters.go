@@ -18,6 +18,10 @@ type DB struct {
 	Now    int64 // the database's clock, in Unix ms
 
 	Quotas []quota.Usage // sorted by prefix
+
+	// Mailboxes is nil in a cache and until a MailboxSurvey is complete. It is also nil on a follower, whose Table
+	// has neither the present time nor the leader's limits.
+	Mailboxes *Mailboxes
 }
 
 // Server holds the counters of the network server.

@@ -72,6 +72,14 @@ func (e *Engine) query(q *backend.Query) {
 	q.Barrier = e.log.Barrier(position)
 }
 
+// ListMailboxes returns the mailboxes in r for statistics, which need no barrier. A follower must not call it,
+// because it advances the clock.
+func (e *Engine) ListMailboxes(r lock.Range) []lock.Mailbox {
+	e.advanceClock()
+	found, _ := e.table.MailboxesIn(r)
+	return found
+}
+
 // queryNode answers the queries that reveal no logged state, and so need no barrier.
 func (e *Engine) queryNode(q *backend.Query) {
 	switch q.Kind {

@@ -40,6 +40,7 @@ const (
 	MemoryFull          = "memory_full"
 	RequestIDsFull      = "request_ids_full"
 	QuotaFull           = "quota_full"
+	MailboxFull         = "mailbox_full"
 	DiskLow             = "disk_low"
 	DiskFull            = "disk_full"
 	SnapshotFailed      = "snapshot_failed"
@@ -61,7 +62,7 @@ const (
 var (
 	LocalNames = []string{
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
-		QuotaFull, Overloaded, BackupOld,
+		QuotaFull, MailboxFull, Overloaded, BackupOld,
 	}
 	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow}
 )

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/counters"
+	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -44,9 +45,29 @@ func TestMemory(t *testing.T) {
 		expect(t, step, follower.Check(at(step.second), db, false), "")
 		expect(t, step, cache.Check(at(step.second), db, true), "")
 	}
-	if c := database.Check(at(999), &counters.DB{Table: store.Stats{Limit: 120, Bytes: 1, Refused: 4}}, true); !strings.Contains(c[0].Advice, "request IDs") {
-		t.Errorf("full without items: %v", c)
+}
+
+func TestFullMemoryIsAttributed(t *testing.T) {
+	tiny := lock.Stats{Grants: 1, MessageBytes: 1, MessageMemory: 90}
+	for _, c := range []struct {
+		items int64
+		locks lock.Stats
+		want  string
+	}{
+		{100, lock.Stats{Grants: 1}, "Delete items"},
+		{40, lock.Stats{}, "Delete items"}, // large buffers
+		{10, tiny, "is messages"},
+		{10, lock.Stats{Grants: 1, MessageMemory: 45, ResultBytes: 40}, "is messages"},
+		{10, lock.Stats{Grants: 1, MessageMemory: 40, ResultBytes: 45}, "request IDs"},
+		{10, lock.Stats{Grants: 1000, MessageMemory: 15, ResultBytes: 20}, "holds locks"},
+	} {
+		table := store.Stats{Limit: 120, Bytes: c.items, Live: c.items, Locks: c.locks, Refused: 1}
+		if got := new(Local).Check(at(0), &counters.DB{Table: table}, true); !strings.Contains(got[0].Advice, c.want) {
+			t.Errorf("%+v: %v", c, got)
+		}
 	}
+	low := store.Stats{Limit: 120, Free: 9, Locks: tiny}
+	expect(t, "before a refusal", new(Local).Check(at(0), &counters.DB{Table: low}, true), MemoryLow)
 }
 
 func TestRequestIDs(t *testing.T) {

@@ -37,7 +37,8 @@ type Local struct {
 	memoryFull, memoryLow, diskLow         bool
 	overloadedUntil                        time.Time
 
-	quotas map[string]quotaState // by prefix
+	quotas    map[string]quotaState // by prefix
+	mailboxes mailboxState
 }
 
 // events follows the maximum of a counter.
@@ -68,6 +69,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 		l.refusedIDs = events{count: db.Table.RefusedResults}
 	}
 	l.checkQuotas(&f, now, db.Quotas, leads)
+	l.checkMailboxes(&f, now, db, leads)
 	l.checkOverload(&f, now)
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
@@ -93,8 +95,12 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 // memory limit, which includes connection buffers and a reserve. Gaps in pages count as free,
 // because a write compacts them.
 func Memory(t *store.Stats) (used, capacity int64) {
-	return t.Live + t.IndexBytes + t.Locks.MessageBytes, t.Bytes + t.Free + t.Locks.MessageBytes
+	messages := messageMemory(t)
+	return t.Live + t.IndexBytes + messages, t.Bytes + t.Free + messages
 }
+
+// messageMemory returns what all messages cost. A leader of version 0.5.0 reports only the size of their bodies.
+func messageMemory(t *store.Stats) int64 { return max(t.Locks.MessageMemory, t.Locks.MessageBytes) }
 
 // refusedForMemory returns how many writes were refused because the whole memory was full. It can be
 // too low for a moment; see store.Stats.RefusedResults.
@@ -114,21 +120,10 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 		l.memoryFull = false
 	}
 	l.usage = usage
-	advice := "Delete items, or raise --memory."
-	if l.Member {
-		advice = "Delete items, raise --memory on every node, or add a shard."
-	}
-	if t.Locks.MessageBytes > used/2 {
-		advice += " Most of the data is messages, which 'weensydb mailboxes' lists."
-	} else {
-		advice += " 'weensydb keys --summary' shows which prefix takes the memory."
-	}
+	advice := l.memoryAdvice(t)
 	data := "data"
 	if t.Eviction != store.EvictNone {
 		data = "data that cannot be evicted"
-	}
-	if capacity < t.Limit/2 {
-		advice = "Most memory holds locks, prepared transactions or the results of request IDs, which are kept for a minute. Use fewer, or raise --memory."
 	}
 	switch {
 	case l.memoryFull:
@@ -136,6 +131,31 @@ func (l *Local) checkMemory(f *finding, now time.Time, t *store.Stats) {
 	case l.memoryLow:
 		f.add(MemoryLow, Warning, fmt.Sprintf("Memory is nearly full: the %s takes %.0f%% of the usable %s.", data, 100*usage, sizeText(capacity)), advice)
 	}
+}
+
+// memoryAdvice returns the remedy for whatever takes the most memory.
+func (l *Local) memoryAdvice(t *store.Stats) string {
+	const findPrefix = " 'weensydb keys --summary' shows which prefix takes the memory."
+	raise := "raise --memory"
+	if l.Member {
+		raise += " on every node"
+	}
+	used, capacity := Memory(t)
+	messages, results := messageMemory(t), t.Locks.ResultBytes
+	items := used - messages - t.Evictable
+	// The memory of locks is not counted, and shows only in a capacity far below the limit.
+	hasLocks := t.Locks.Grants+t.Locks.Waiters+t.Prepared > 0
+	switch {
+	case hasLocks && capacity+results < t.Limit/2:
+		return "Most memory holds locks, waiters or prepared transactions. Use fewer, or " + raise + "."
+	case results > max(items, messages):
+		return "Most memory holds the results of request IDs, which are kept for a minute. Use fewer, or " + raise + "."
+	case messages > items:
+		return "Most of the data is messages, which 'weensydb mailboxes' lists. Start more workers, or " + raise + "."
+	case l.Member:
+		return "Delete items, " + raise + ", or add a shard." + findPrefix
+	}
+	return "Delete items, or " + raise + "." + findPrefix
 }
 
 // checkRequestIDs reports refusals by the share of stored results. Deleting items does not help there.

@@ -72,11 +72,20 @@ func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, lead
 func namePrefixes(prefixes []string) string {
 	var names []string
 	for _, prefix := range prefixes[:min(len(prefixes), maxNamed)] {
-		names = append(names, textio.Excerpt(strconv.Quote(prefix), maxNameLength))
+		names = append(names, quoteName(prefix))
 	}
 	list := strings.Join(names, ", ")
 	if more := len(prefixes) - len(names); more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
 	return "This applies to " + list + "."
+}
+
+// quoteName returns a prefix or a name for a Detail, shortened if necessary.
+func quoteName(name string) string {
+	limit := maxNameLength
+	if strings.ContainsAny(name, "<>&") { // each takes six bytes in JSON
+		limit /= 2
+	}
+	return textio.Excerpt(strconv.Quote(name), limit)
 }

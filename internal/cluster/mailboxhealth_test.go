@@ -1,0 +1,58 @@
+package cluster_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/cluster"
+	"weensydb/internal/testutil/clustertest"
+	"weensydb/wire"
+)
+
+func TestEveryNodeReportsAFullMailbox(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.StartSharded(1, 3).Leader()
+		other := c.AddShard(1, 3)[0]
+		c.AwaitBalance()
+		wantEverywhere := func(severity string, leader *clustertest.Member) {
+			t.Helper()
+			time.Sleep(10 * time.Second) // virtual; shards ask each other for their health
+			want := ""
+			if severity != "" {
+				want = fmt.Sprintf("%s mailbox_full shard 0, node %d", severity, leader.Status().ID)
+			}
+			for _, m := range c.Members {
+				wantCauses(t, m, want)
+				if surveyed := m.Counters().Mailboxes != nil; surveyed != (m.Status().Role == cluster.Leader) {
+					t.Errorf("%s has a survey: %v", m.Peer, surveyed)
+				}
+			}
+		}
+
+		sent, send := 0, "send jobs 100000\n"+strings.Repeat("x", 100_000)+"\n"
+		for strings.HasPrefix(replyOf(other, send), "SENT") {
+			sent++
+		}
+		wantInReply(t, other, "begin\n"+send+"commit\n", wire.ErrMailboxFull)
+		wantInReply(t, other, "stats\n", "mailbox_refusals 2\n")
+		wantEverywhere("critical", first)
+		wantInReply(t, other, "stats health\n", `The fullest is "jobs".`)
+
+		next := c.Members[1]
+		if next == first {
+			next = c.Members[0]
+		}
+		lead(t, next)
+		wantEverywhere("warning", next)
+		if age := next.Counters().Mailboxes.MaxAge; age < 19_000 {
+			t.Errorf("after 20 idle seconds, the age is %d ms", age)
+		}
+
+		for range sent / 2 {
+			wantInReply(t, other, "recv jobs\n", "MESSAGE jobs")
+		}
+		wantEverywhere("", next)
+	})
+}

@@ -172,6 +172,49 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'weensydb_mailbox_oldest_age_seconds{instance="bad"}', values: 600+60x30}
+      - {series: 'weensydb_mailbox_oldest_age_seconds{instance="good"}', values: 0+60x18 0x12}
+      - {series: 'weensydb_mailbox_fullest_ratio{instance="bad"}', values: 0.85x30}
+      - {series: 'weensydb_mailbox_fullest_ratio{instance="good"}', values: 0.75x18 0.99x12}
+      - {series: 'weensydb_refused_writes_total{instance="bad",reason="mailbox_full"}', values: 0+1x30}
+      - {series: 'weensydb_refused_writes_total{instance="good",reason="mailbox_full"}', values: 7x30}
+      - {series: 'weensydb_dead_letters{instance="bad"}', values: 5x10 6x80}
+      - {series: 'weensydb_dead_letters{instance="good"}', values: 5x10 3x80}
+      - {series: 'weensydb_dead_letters{instance="new leader"}', values: _x10 5x80}
+    alert_rule_test:
+      - alertname: WeensyDBBacklogOld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: A message has been ready for over 15 minutes, and no worker has taken it.
+              description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+      - alertname: WeensyDBMailboxNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: A mailbox has reached more than 80% of its limit.
+              description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+      - alertname: WeensyDBMailboxFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical, reason: mailbox_full}
+            exp_annotations:
+              summary: Sends are refused because a mailbox is full.
+              description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+      - alertname: WeensyDBNewDeadLetters
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: Jobs have been moved to a dead-letter mailbox in the last hour.
+              description: Read them with 'weensydb peek'. See docs/troubleshooting.md#jobs-pile-up
+      - {alertname: WeensyDBNewDeadLetters, eval_time: 75m, exp_alerts: []}
+      - {alertname: WeensyDBWritesRefused, eval_time: 20m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
       - {series: 'weensydb_connections{instance="bad"}', values: 95x30}
       - {series: 'weensydb_connections_limit{instance="bad"}', values: 100x30}
       - {series: 'weensydb_connections{instance="good"}', values: 85x30}

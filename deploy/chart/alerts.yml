@@ -103,6 +103,38 @@ groups:
           summary: Writes to a prefix are refused because its quota is full.
           description: To find the prefix, run 'weensydb stats quotas --each'. See docs/troubleshooting.md#memory-is-full
 
+      - alert: WeensyDBBacklogOld
+        # Mailboxes whose names end in :dead do not count.
+        expr: weensydb_mailbox_oldest_age_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A message has been ready for over 15 minutes, and no worker has taken it.
+          description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+
+      - alert: WeensyDBMailboxNearlyFull
+        expr: weensydb_mailbox_fullest_ratio > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A mailbox has reached more than 80% of its limit.
+          description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+
+      - alert: WeensyDBMailboxFull
+        expr: increase(weensydb_refused_writes_total{reason="mailbox_full"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Sends are refused because a mailbox is full.
+          description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+
+      - alert: WeensyDBNewDeadLetters
+        # It ends an hour after the last one, even if the dead letters are kept.
+        expr: weensydb_dead_letters > min_over_time(weensydb_dead_letters[1h])
+        labels: {severity: warning}
+        annotations:
+          summary: Jobs have been moved to a dead-letter mailbox in the last hour.
+          description: Read them with 'weensydb peek'. See docs/troubleshooting.md#jobs-pile-up
+
       - alert: WeensyDBConnectionsNearLimit
         expr: weensydb_connections / weensydb_connections_limit > 0.9
         for: 5m

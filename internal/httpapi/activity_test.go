@@ -59,6 +59,12 @@ func TestMonitoringOfASharedCluster(t *testing.T) {
 		}
 		return false
 	})
+	must(follower.stubs(t, shop).mail.Send(t.Context(), &api.SendRequest{Mailbox: "jobs", Body: []byte("x")}))
+	awaitHealthCheck(t, c.Leader().ServerConfig().Health)
+	sites[c.Leader()].wantMetrics(t, map[string]float64{`backlog_messages{mailbox="jobs"}`: 1}, root)
+	if _, body := follower.get("/metrics", root); strings.Contains(body, "weensydb_mailbox_") {
+		t.Error("a follower exports the backlog")
+	}
 	var scrapes []string
 	for _, s := range sites {
 		s.wantMetrics(t, map[string]float64{`refused_writes_total{reason="no_memory"}`: 0}, root)

@@ -125,6 +125,8 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	s.tls = ca.Client()
 	db := open(t, weensydb.Config{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}})
 	testutil.Talk(t, testutil.Dial(t, db.MemcacheAddr()), "backup_verified\r\n", "OK\r\n")
+	converse(t, db, "send jobs 1\r\nx\r\n")
+	awaitHealthCheck(t, node(db).ServerConfig().Health)
 	s.SetNode(withNames{withSSD{shardedNode(db)}, []string{"a\xff"}})
 	return s, own.KeyFile, expiry
 }

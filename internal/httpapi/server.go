@@ -39,7 +39,7 @@ type Options struct {
 	Allow  []netip.Prefix // networks that may connect; empty: all
 	Logger *slog.Logger   // nil: slog.Default
 
-	MetricsNames bool // export metrics by user and by quota
+	MetricsNames bool // export metrics by user, by quota and by mailbox
 	HasQuotaFile bool // even one without quotas can fail to reload
 
 	// As in weensydb.Config. Zero selects the default.

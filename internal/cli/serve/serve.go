@@ -61,7 +61,7 @@ type Command struct {
 	LeaseReads  onOff    `group:"Cluster:" help:"As the leader, answer gets under a lease, without a round trip to the other nodes. Safe only if every node's clock runs within 5% of the true rate, and keeps running while its machine is paused. QEMU/KVM with kvm-clock hides pauses, and so is not safe."`
 	LogFormat   string   `group:"Monitoring:" placeholder:"FORMAT" default:"text" help:"Format of standard error: text or json."`
 	Slow        string   `name:"slow-threshold" group:"Monitoring:" placeholder:"D" default:"10ms" help:"Record requests that take longer than this in the slow log."`
-	MetricNames onOff    `name:"metrics-names" group:"Monitoring:" help:"Export metrics by user and by quota, for up to 256 of each. Everyone who can read the metrics then sees these user names and prefixes."`
+	MetricNames onOff    `name:"metrics-names" group:"Monitoring:" help:"Export metrics by user and by quota, for up to 256 of each, and for the 100 largest mailboxes. Everyone who can read the metrics then sees their names."`
 	Pprof       onOff    `group:"Monitoring:" help:"Serve Go's profiler under /debug/pprof/ on the HTTP listener."`
 	Config      string   `placeholder:"FILE" help:"TOML configuration file, with flag names as keys; at most 256 KiB."`
 }

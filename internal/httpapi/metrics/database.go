@@ -36,10 +36,11 @@ func (o output) requests(db *counters.DB) {
 		s.DroppedWrites)
 	for reason, n := range map[string]uint64{
 		"too_large": s.TooLarge, "no_memory": s.NoMemory + t.Refused - t.RefusedByQuota, "quota": t.RefusedByQuota,
+		"mailbox_full": t.FullMailboxes,
 	} {
 		o.counter("refused_writes_total",
-			"Refused writes, by reason: too_large, quota or no_memory. The last includes refusals under the health condition "+
-				"request_ids_full.",
+			"Refused writes, by reason: too_large, quota, mailbox_full or no_memory. The last includes refusals under the "+
+				"health condition request_ids_full.",
 			n, "reason", reason)
 	}
 }
@@ -123,8 +124,10 @@ func (o output) coordination(db *counters.DB) {
 	o.gauge("locks", "Locks held. The names of one lockall count once.", int64(t.Locks.Grants))
 	o.gauge("waiters", "Requests waiting for a lock or a message.", int64(t.Locks.Waiters))
 	o.gauge("mailboxes", "Mailboxes with a message or a waiter.", int64(t.Locks.Mailboxes))
-	o.gauge("messages", "Messages in all mailboxes, including leased ones.", int64(t.Locks.Messages))
+	o.gauge("messages", "Messages in all mailboxes, including leased and delayed ones.", int64(t.Locks.Messages))
+	o.gauge("delayed_messages", "Messages whose delay has not ended.", int64(t.Locks.Delayed))
 	o.gauge("message_bytes", "Size of the messages in all mailboxes.", t.Locks.MessageBytes)
+	o.gauge("message_memory_bytes", "Memory that messages count against the limit, with overhead.", t.Locks.MessageMemory)
 	o.gauge("prepared_transactions", "Transactions that are prepared and not yet committed or aborted.", int64(t.Prepared))
 	age := int64(0)
 	if t.PreparedSince != 0 {

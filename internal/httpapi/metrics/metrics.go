@@ -1,5 +1,5 @@
 // Package metrics exports the counters of a database to Prometheus. The help texts are the reference
-// for operators. Label values never come from a client. With State.Names, some come from the operator's files.
+// for operators. Only with State.Names do label values come from clients or from the operator's files.
 package metrics
 
 import (
@@ -22,7 +22,7 @@ type State struct {
 	DB    *counters.DB        // nil until recovery has finished
 	Node  *cluster.NodeStatus // nil for a single node
 	Ready bool
-	Names bool // export metrics by user and by quota
+	Names bool // export metrics by user, by quota and by mailbox
 
 	RoundTrips map[uint64]counters.Distribution // by the ID of the peer
 
@@ -97,6 +97,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		out.log(s.DB.Log)
 		out.coordination(s.DB)
 	}
+	if m := s.DB.Mailboxes; m != nil {
+		out.allMailboxes(m)
+		if s.Names {
+			out.largestMailboxes(m)
+		}
+	}
 }
 
 // An output receives the metrics of a scrape. Its methods take labels as pairs of name and value.
@@ -125,8 +131,8 @@ func (o output) gauge(name, help string, n int64, labels ...string) {
 	o <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, float64(n))
 }
 
-func (o output) float(name, help string, value float64) {
-	o <- prometheus.MustNewConstMetric(describe(name, help, nil), prometheus.GaugeValue, value)
+func (o output) float(name, help string, value float64, labels ...string) {
+	o <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, value)
 }
 
 func (o output) flag(name, help string, set bool, labels ...string) {

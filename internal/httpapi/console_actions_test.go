@@ -64,7 +64,7 @@ func testRelease(t *testing.T, b browser) {
 	}
 	first, waiter := must(lock()).Fence, later(lock)
 	p := b.console(t, r.url, "locks", "400")
-	p.row(markup, fmt.Sprint(first), "no time limit")
+	p.row(markup, "–", fmt.Sprint(first), "", "no time limit")
 	p.Until(".queue", ", no time limit")
 	p.ask(".action button", markup)
 	p.Screenshot("console-release")
@@ -74,7 +74,7 @@ func testRelease(t *testing.T, b browser) {
 	p.ask(".action button", fmt.Sprintf("fencing token %d,", first))
 	must(r.locks.Unlock(ctx, &api.UnlockRequest{Name: markup, Fence: first}))
 	second := must(waiter()).Fence
-	p.row(markup, fmt.Sprint(second))
+	p.row(markup, "–", fmt.Sprint(second))
 	p.agree("changed nothing. The lease has ended.")
 	p.dismiss()
 

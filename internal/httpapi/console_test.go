@@ -42,7 +42,7 @@ func TestConsole(t *testing.T) {
 		{"delete by prefix", false, testDeletePrefix},
 		{"release", false, testRelease}, {"abort", false, testAbort}, {"snapshot", false, testSnapshot}, {"transfer", false, testTransfer},
 		{"actions need rights", false, testActionRights}, {"tree", false, testTree}, {"partial tree", false, testPartialTree},
-		{"JSON", false, testJSON}, {"feed", false, testFeed},
+		{"JSON", false, testJSON}, {"feed", false, testFeed}, {"jobs", false, testJobs}, {"peek needs rights", false, testPeekRights},
 	} {
 		if c.quick || !testutil.Quick() {
 			suite.start(c.name, c.test)

@@ -31,7 +31,7 @@ func testViews(t *testing.T, b browser) {
 	const value = "</textarea><script>alert(1)</script>\n" + markup
 	must(r.kv.Put(ctx, put(markup, value)))
 	must(r.kv.Put(ctx, put("invoice\u202efdp.exe\x00\xff ", "")))
-	fence := must(r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour})).Fence
+	fence := must(r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour, Holder: markup})).Fence
 	later(func() (*api.LockResponse, error) {
 		return r.locks.Lock(ctx, &api.LockRequest{Names: []string{markup}, Ttl: hour, Wait: hour})
 	})
@@ -67,11 +67,11 @@ func testViews(t *testing.T, b browser) {
 	p.Until(`[aria-label="Slow log"]`, markup+"tcp:127.0.0.1:")
 	seen("activity")
 	p.show("locks")
-	p.row(markup, fmt.Sprint(fence), "", "1 waiting")
+	p.row(markup, markup, fmt.Sprint(fence), "", "", "1 waiting")
 	p.Until(".queue li", ": waited ")
 	seen("locks")
 	p.show("mailboxes")
-	p.row(markup, "2", "1", "10 B", "0")
+	p.row(markup, "2", "1", "0", "", "10 B", "0%", "0")
 	seen("mailboxes")
 	p.show("services")
 	p.row("files", "unix:/<b/id=injected>", "7")

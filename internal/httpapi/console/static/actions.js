@@ -45,10 +45,10 @@ function confirm({title, consequences, verb, kind = 'danger', act}) {
 
 // actionColumn returns the columns to add to a table: one for a user with all the rights, or none.
 // A table keeps a button that equals its replacement, so the label of each names its exact target.
-const actionColumn = (rights, cell) => rights.every(can) ? [{title: h('span', {class: 'hidden'}, 'Action'), class: 'number action', cell}] : [];
+export const actionColumn = (rights, cell) => rights.every(can) ? [{title: h('span', {class: 'hidden'}, 'Action'), class: 'number action', cell}] : [];
 
 // The API replaces invalid UTF-8 in a name, so a call with such a name would miss its target.
-const byName = cell => row => row.name.includes('\ufffd') ? h('span', {class: 'muted'}, 'Not UTF-8: use the CLI') : cell(row);
+export const byName = cell => row => row.name.includes('\ufffd') ? h('span', {class: 'muted'}, 'Not UTF-8: use the CLI') : cell(row);
 
 export const releaseColumn = () => actionColumn(['admin', 'write'], byName(({name, fence}) => button('Release', () => confirm({
   title: ['Release the lock ', data(showName(name)), '?'], verb: 'Release lock',

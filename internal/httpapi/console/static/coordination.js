@@ -5,6 +5,7 @@ import {call} from './api.js';
 import {decode, showKey, showName, startsWith, utf8} from './bytes.js';
 import {badge, data, h, notice, placeholder, update} from './dom.js';
 import * as format from './format.js';
+import {peekColumn} from './peek.js';
 import {refresh} from './poll.js';
 import {searchForm} from './search.js';
 import {needLog, needRight, outsidePrefixes, session} from './session.js';
@@ -65,16 +66,31 @@ function waiter({waited, waitLeft, locks, address, user}) {
 
 const queue = {title: 'Next in line', cell: ({queue = []}) => queue.length > 0 && h('ol', {class: 'queue'}, queue.map(waiter))};
 
+const duration = (title, field) => ({title, class: 'number', cell: row => format.optionalSpan(row[field])});
+const holder = {title: 'Holder', cell: row => row.holder ? data(showName(row.holder)) : format.none};
+
+// As in the health condition mailbox_full.
+const nearlyFullPercent = 90;
+
+const fullness = {
+  title: 'Full', class: 'number',
+  cell: ({fullPercent = 0}) => fullPercent >= nearlyFullPercent ? badge('warning', `${fullPercent}%`) : `${fullPercent}%`,
+};
+
 export const locks = signal => needLog('Locks') ?? needRight('read') ?? listing(signal, {
   label: 'Locks', procedure: 'LockService/ListLocks', rows: response => numbered(response.locks), id: row => row.id, empty: 'No lock is held.',
-  columns: [name('Lock'), {title: 'Fencing token', class: 'number', cell: row => row.fence}, lease, waiters('warning'), queue, ...releaseColumn()],
+  columns: [
+    name('Lock'), holder, {title: 'Fencing token', class: 'number', cell: row => row.fence}, duration('Held for', 'since'), lease,
+    waiters('warning'), queue, ...releaseColumn(),
+  ],
 });
 
 export const mailboxes = signal => needLog('Mailboxes') ?? needRight('read') ?? listing(signal, {
   label: 'Mailboxes', procedure: 'MailboxService/ListMailboxes', rows: response => numbered(response.mailboxes), id: row => row.id,
   empty: 'No mailbox has a message or a waiter.',
   columns: [
-    name('Mailbox'), count('Messages', 'messages'), count('Leased', 'leased'), {title: 'Size', class: 'number', cell: row => format.size(row.bytes)}, waiters('info'),
+    name('Mailbox'), count('Messages', 'messages'), count('Leased', 'leased'), count('Delayed', 'delayed'), duration('Oldest ready', 'age'),
+    {title: 'Size', class: 'number', cell: row => format.size(row.bytes)}, fullness, waiters('info'), ...peekColumn(),
   ],
 });
 

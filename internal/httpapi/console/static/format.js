@@ -1,6 +1,6 @@
 // Formats numbers and times. The API omits zero values, and sends 64-bit integers as strings.
 
-const none = '–';
+export const none = '–';
 
 export const integer = (n = 0) => BigInt(n).toLocaleString('en-US');
 
@@ -39,6 +39,9 @@ export function span(s) {
   const first = parts.findIndex(([n]) => n > 0);
   return parts.slice(first, first + 2).filter(([n]) => n > 0).map(part => part.join(' ')).join(' ');
 }
+
+// optionalSpan formats a Duration that may be unset.
+export const optionalSpan = duration => duration === undefined ? none : span(seconds(duration));
 
 // A client asks for no limit with the longest time that the protocol has, 34 years, which then counts down.
 const unlimitedSeconds = 30 * 365 * 86400;

@@ -115,7 +115,7 @@ func TestJSON(t *testing.T) {
 	r.wantJSON(t, "LockService/ListLocks", `{"prefix":"\"`+strings.Repeat(",", 20_000)+`"}`, 400, "a prefix may have")
 	r.wantJSON(t, "KVService/Get", `{"key":"aGk="}`, 415, "Content-Type: application/json", header("Content-Type", "application/x-www-form-urlencoded"))
 	r.wantJSON(t, "KVService/Get", `{"key":"aGk="}`, 501, "compression", header("Content-Encoding", "gzip"))
-	r.wantJSON(t, "LockService/Lock", `{"name":"a"}`, 400, "LockRequest has the fields [names ttl wait requestId]")
+	r.wantJSON(t, "LockService/Lock", `{"name":"a"}`, 400, "LockRequest has the fields [names ttl wait holder requestId]")
 	r.wantJSON(t, "KVService/Set", `{}`, 404, "this service has Get, Put,")
 	r.wantJSON(t, "KVService/", `{}`, 404, "this service has Get, Put,")
 	r.wantJSON(t, "KVService/Get/x", `{}`, 404, "")

@@ -52,6 +52,7 @@ func TestUpgrade(t *testing.T) {
 			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")
 			t.Parallel() // after the builds, which the cases share
 			m := foundMixedCluster(t, released, client, c.format, c.shards)
+			m.refuseJobs()
 			for _, program := range []string{released, current, released, current} {
 				m.roll(program)
 			}
@@ -157,6 +158,9 @@ func (m *mixedCluster) roll(program string) {
 			}
 			m.check()
 		}
+		if i == 0 && program == current {
+			m.refuseJobs()
+		}
 	}
 }
 
@@ -210,6 +214,7 @@ func (m *mixedCluster) switchFormat() {
 	}
 	m.start(last, current)
 	m.check()
+	m.useJobs()
 	m.awaitLeaseReads()
 	if !m.sharded {
 		before := m.awaitClient()

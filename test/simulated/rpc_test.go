@@ -223,6 +223,9 @@ func (u *rpcUser) take() (*message, error) {
 	if hasReason(err, api.Reason_REASON_BUSY) {
 		return nil, nil
 	}
+	if hasReason(err, api.Reason_REASON_LEASE_LOST) { // an earlier attempt got a message, whose lease has ended
+		return nil, failed(unknown, err)
+	}
 	if err != nil {
 		return nil, err
 	}

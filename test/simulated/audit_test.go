@@ -198,6 +198,9 @@ func (d *audit) check(kind string, options replay.Options, m moment, reasons ...
 	if err == nil {
 		err = errors.Join(d.journal.explain(&m, got), d.checkEvicted(&m, got))
 	}
+	if err == nil && d.load.workflow != nil {
+		err = d.load.workflow.checkRestore(&m, got)
+	}
 	if err != nil {
 		d.t.Fatalf("restoring %v (%s, truncated: %t): %v", options.Target, kind, d.truncated, err)
 	}
@@ -330,7 +333,7 @@ func (d *audit) checkLull(l lull) {
 	for _, s := range l.catalog.Shards {
 		want := maps.Clone(all)
 		maps.DeleteFunc(want, func(key string, _ entry) bool {
-			if strings.HasPrefix(key, bodyPrefix) {
+			if strings.HasPrefix(key, bodyPrefix) || strings.HasPrefix(key, jobPrefix) {
 				return s.ID != 0
 			}
 			return l.catalog.Owner([]byte(key)) != s.ID

@@ -41,6 +41,7 @@ type workflow struct {
 	ballast  int  // how many messages of narrowBox only take up space
 
 	producers atomic.Int64 // that have not stopped
+	drained   atomic.Bool  // the workers stop
 
 	mu     sync.Mutex // guards the rest, and the histories of the jobs
 	jobs   []*job
@@ -146,7 +147,7 @@ func (f *workflow) startClients(m *machine, rng *rand.Rand) {
 		u := newGoUser(l, m, fork(rng))
 		l.running.Go(func() {
 			defer u.close()
-			for m.life.Err() == nil {
+			for m.life.Err() == nil && !f.drained.Load() {
 				f.report(m, "worker of "+box, u, f.take(u, box, (*client.Mailbox).Take))
 				if box != queueBox {
 					l.rest(u.rng)
@@ -158,7 +159,7 @@ func (f *workflow) startClients(m *machine, rng *rand.Rand) {
 
 // report notes the result of a client's action, and pauses after an error.
 func (f *workflow) report(m *machine, role string, u *goUser, err error) {
-	if m.life.Err() != nil {
+	if m.life.Err() != nil || f.drained.Load() {
 		return
 	}
 	f.load.report(m.name+"/"+role, role, err)

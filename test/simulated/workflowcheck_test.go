@@ -204,6 +204,8 @@ func (f *workflow) finish() {
 	u := newGoUser(l, pick(l.rng, l.machines...), fork(l.rng))
 	defer u.close()
 	l.await("the jobs do not end", func() error { return f.checkDrained(u) })
+	f.drained.Store(true)
+	l.startBurst(0)
 
 	auditor := newTextUser(l, pick(l.rng, l.machines...))
 	defer auditor.close()

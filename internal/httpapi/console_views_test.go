@@ -69,6 +69,7 @@ func testViews(t *testing.T, b browser) {
 	p.show("locks")
 	p.row(markup, markup, fmt.Sprint(fence), "", "", "1 waiting")
 	p.Until(".queue li", ": waited ")
+	p.Wait(`document.querySelector(".action button").getBoundingClientRect().right < document.querySelector(".table").getBoundingClientRect().right`)
 	seen("locks")
 	p.show("mailboxes")
 	p.row(markup, "2", "1", "0", "", "10 B", "0%", "0")

@@ -60,8 +60,9 @@ function numbered(rows = []) {
 
 function waiter({waited, waitLeft, locks, address, user}) {
   const who = [user, address].filter(Boolean).join(' at ');
-  const times = `waited ${format.span(format.seconds(waited))}, ${format.remaining(waitLeft, ' left')}`;
-  return h('li', {}, who !== '' && [data(showName(who)), ': '], h('span', {class: 'nowrap'}, times), locks > 1 && `, needs ${locks} locks`);
+  const unbroken = text => h('span', {class: 'nowrap'}, text);
+  const times = [unbroken(`waited ${format.span(format.seconds(waited))},`), ' ', unbroken(format.remaining(waitLeft, ' left'))];
+  return h('li', {}, who !== '' && [data(showName(who)), ': '], times, locks > 1 && `, needs ${locks} locks`);
 }
 
 const queue = {title: 'Next in line', cell: ({queue = []}) => queue.length > 0 && h('ol', {class: 'queue'}, queue.map(waiter))};

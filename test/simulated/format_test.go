@@ -15,10 +15,12 @@ import (
 )
 
 // startBeforeUpgrade starts shard 0 in the previous format.
-func (s script) startBeforeUpgrade(voters int) {
+func (s script) startBeforeUpgrade(voters int) { s.startInFormat(group.MaxVersion-1, voters) }
+
+func (s script) startInFormat(version, voters int) {
 	first := s.Add()
 	options := first.StorageOptions()
-	options.Version = group.MaxVersion - 1
+	options.Version = version
 	_, err := storage.Init(options, first.Peer)
 	must(s.t, err)
 	s.StartMembers(voters)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/wire"
 )
@@ -176,7 +177,7 @@ func TestShortTouchesNeedFormatAndLeader(t *testing.T) {
 			c.Memory, c.ShortTouches = largeMemory, true
 			c.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
 		}
-		s.startBeforeUpgrade(3)
+		s.startInFormat(int(group.ShortTouches)-1, 3)
 		s.AddShard(1, 3)
 		s.AwaitBalance()
 		s.lead(s.Members[0])

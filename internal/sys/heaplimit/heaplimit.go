@@ -2,10 +2,12 @@
 //
 // The garbage collector's limit is the target minus the memory that the arenas hold. It is set
 // again whenever an arena changes and after each collection, so an idle process does no work.
+// Unless GOGC is set, the package also lowers the collector's percentage for a Backlog.
 // Without Start, the package only counts: a program that embeds the database owns its collector.
 package heaplimit
 
 import (
+	"os"
 	"runtime"
 	"runtime/debug"
 	"sync"
@@ -64,9 +66,11 @@ func External() int64 { return external.Load() }
 // A Limiter sets the garbage collector's limit. A process has at most one at a time.
 type Limiter struct {
 	ceiling int64 // the collector's limit before Start, from GOMEMLIMIT
+	hasGOGC bool
 
 	mu        sync.Mutex // guards the rest
 	target    int64
+	percent   int // the collector's, unless hasGOGC
 	gauge     gauge
 	grown     int64         // by the arenas, since the last forced collection began
 	collected chan struct{} // closed when the forced collection ends; nil if none is running
@@ -75,20 +79,25 @@ type Limiter struct {
 // Start begins to keep the process within target bytes. GOMEMLIMIT still applies where it is lower.
 func Start(target int64) *Limiter {
 	l := &Limiter{ceiling: debug.SetMemoryLimit(-1), gauge: newGauge()}
+	l.hasGOGC, l.percent = os.Getenv("GOGC") != "", defaultPercent
 	if previous := current.Swap(l); previous != nil {
 		l.ceiling = previous.ceiling
+		previous.mu.Lock()
+		previous.setPercent(defaultPercent)
+		previous.mu.Unlock()
 	}
 	l.SetTarget(target)
 	l.updateAfterCollection()
 	return l
 }
 
-// Stop restores the collector's limit.
+// Stop restores the collector's settings.
 func (l *Limiter) Stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if current.CompareAndSwap(l, nil) {
 		debug.SetMemoryLimit(l.ceiling)
+		l.setPercent(defaultPercent)
 	}
 }
 
@@ -130,13 +139,14 @@ func (l *Limiter) apply() usage {
 	return u
 }
 
-// updateAfterCollection calls update after every collection until Stop.
+// updateAfterCollection calls update and pace after every collection until Stop.
 func (l *Limiter) updateAfterCollection() {
 	sentinel := new(*Limiter) // a type with pointers, which does not share its memory block
 	runtime.AddCleanup(sentinel, func(l *Limiter) {
 		if current.Load() == l {
 			l.updateAfterCollection()
 			l.update()
+			l.pace()
 		}
 	}, l)
 }

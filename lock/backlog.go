@@ -17,11 +17,18 @@ type backlog struct {
 }
 
 // A block is a sequence of entries in the order of their numbers. Each is its number, its time and its length as
-// uvarints, and then its body.
+// varints, and then its body. The number and the time are relative to the origin, which saves 6 bytes or more.
 type block struct {
 	data        []byte
+	origin      origin
 	first, last uint64 // numbers
 	saved       epoch  // as in leaseWord, for the entries that are older than the latest snapshot
+}
+
+// An origin is the number and the time of the entry with which a block began.
+type origin struct {
+	number uint64
+	at     int64
 }
 
 // An entry is a packed message.
@@ -34,7 +41,8 @@ type entry struct {
 
 const (
 	blockBytes = 8 << 10
-	maxPacked  = 1 << 10 // bytes of a body
+	maxPacked  = 1 << 10                     // bytes of a body
+	maxHead    = 2*binary.MaxVarintLen64 + 2 // bytes of an entry before its body
 )
 
 // packAfter is how many messages a mailbox has before it packs further ones. Only tests change it.
@@ -60,11 +68,11 @@ func (k *block) entries() iter.Seq[entry] {
 	return func(yield func(entry) bool) {
 		for begin := 0; begin < len(k.data); {
 			number, a := binary.Uvarint(k.data[begin:])
-			at, b := binary.Uvarint(k.data[begin+a:])
+			at, b := binary.Varint(k.data[begin+a:])
 			length, c := binary.Uvarint(k.data[begin+a+b:])
 			body := begin + a + b + c
 			end := body + int(length)
-			if !yield(entry{number, int64(at), k.data[body:end], begin, end}) {
+			if !yield(entry{k.origin.number + number, k.origin.at + at, k.data[body:end], begin, end}) {
 				return
 			}
 			begin = end
@@ -103,20 +111,23 @@ func (q *backlog) has(number uint64) bool {
 	return k != nil && e.number == number
 }
 
-// add copies e. The numbers may come in any order, because a snapshot is loaded in parallel.
-func (q *backlog) add(e entry, now epoch) {
-	var buffer [3 * binary.MaxVarintLen64]byte
-	head := binary.AppendUvarint(buffer[:0], e.number)
-	head = binary.AppendUvarint(head, uint64(e.at))
-	head = binary.AppendUvarint(head, uint64(len(e.body)))
-	k := q.blockFor(e.number, len(head)+len(e.body), now)
-	k.data = append(append(k.data, head...), e.body...)
+// add copies e, and returns its packed size. The numbers may come in any order, because a snapshot is loaded
+// in parallel.
+func (q *backlog) add(e entry, now epoch) int64 {
+	k := q.blockFor(e, now)
+	begin := len(k.data)
+	k.data = binary.AppendUvarint(k.data, e.number-k.origin.number)
+	k.data = binary.AppendVarint(k.data, e.at-k.origin.at)
+	k.data = binary.AppendUvarint(k.data, uint64(len(e.body)))
+	k.data = append(k.data, e.body...)
 	k.last = e.number
 	q.count++
+	return int64(len(k.data) - begin)
 }
 
-// blockFor returns the block to which an entry of that size is appended, and makes room for it.
-func (q *backlog) blockFor(number uint64, size int, now epoch) *block {
+// blockFor returns the block to which e is appended, and makes room for it.
+func (q *backlog) blockFor(e entry, now epoch) *block {
+	number, size := e.number, maxHead+len(e.body)
 	i := q.after(number)
 	if i < len(q.blocks) && q.blocks[i].first < number {
 		q.split(i, number)
@@ -133,7 +144,7 @@ func (q *backlog) blockFor(number uint64, size int, now epoch) *block {
 		}
 		capacity = blockBytes
 	}
-	k := &block{data: make([]byte, 0, capacity), first: number, saved: now}
+	k := &block{data: make([]byte, 0, capacity), origin: origin{number, e.at}, first: number, saved: now}
 	q.blocks = slices.Insert(q.blocks, i, k)
 	return k
 }
@@ -142,7 +153,7 @@ func (q *backlog) blockFor(number uint64, size int, now epoch) *block {
 func (q *backlog) split(i int, number uint64) {
 	k := q.blocks[i]
 	e, before := k.from(number)
-	q.blocks = slices.Insert(q.blocks, i+1, &block{bytes.Clone(k.data[e.begin:]), e.number, k.last, k.saved})
+	q.blocks = slices.Insert(q.blocks, i+1, &block{bytes.Clone(k.data[e.begin:]), k.origin, e.number, k.last, k.saved})
 	k.data, k.last = bytes.Clone(k.data[:e.begin]), before
 }
 
@@ -155,12 +166,15 @@ func (q *backlog) remove(k *block, e entry) {
 		q.blocks = trimmed(slices.Delete(q.blocks, i, i+1))
 		return
 	case e.number == k.first:
-		k.first, _ = binary.Uvarint(k.data[e.end:])
+		offset, _ := binary.Uvarint(k.data[e.end:])
+		k.first = k.origin.number + offset
 	case e.number == k.last:
 		_, k.last = k.from(e.number)
 	}
 	k.data = trimmed(slices.Delete(k.data, e.begin, e.end))
 }
+
+func (t *Table) packed() int64 { return t.packedBytes }
 
 // unpacked returns a copy of e, which is in block k of b.
 func (t *Table) unpacked(b *box, k *block, e entry) *message {
@@ -187,6 +201,7 @@ func (t *Table) unpack(name string, number uint64) *message {
 	}
 	m := t.unpacked(b, k, e)
 	b.backlog.remove(k, e)
+	t.packedBytes -= int64(e.end - e.begin)
 	b.messages.add(number, m)
 	b.putBack(m)
 	return m

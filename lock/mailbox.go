@@ -129,7 +129,7 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 	size := paddedSize(length)
 	undelivered := e.Until == 0 && e.Place == 0 && e.Deliveries == 0
 	if undelivered && others >= packAfter && length <= maxPacked {
-		b.backlog.add(entry{number: number, at: e.Time, body: e.Body}, t.epoch)
+		t.packedBytes += b.backlog.add(entry{number: number, at: e.Time, body: e.Body}, t.epoch)
 	} else {
 		m := &message{
 			timer: timer{number: number}, box: b, body: bytes.Clone(e.Body), lease: newLease(0, t.epoch),

@@ -10,7 +10,7 @@ func init() {
 	lockstate.Register(lockstate.Functions[Table, Effect]{
 		Snapshot: newSnapshot, Restorer: newRestorer,
 		Usage: (*Table).usage, SetMeter: (*Table).setMeter, Growth: (*Table).growth,
-		Fits: (*Table).fits, SetMaxMemory: (*Table).setMaxMemory,
+		Fits: (*Table).fits, SetMaxMemory: (*Table).setMaxMemory, Packed: (*Table).packed,
 	})
 }
 

@@ -41,6 +41,7 @@ type Table struct {
 
 	grants, messages            int // see Stats
 	messageBytes, messageMemory int64
+	packedBytes                 int64 // of the entries of all backlogs
 	extended                    int   // the sum of message.extension
 	maxMemory                   int64 // of one mailbox, or 0
 

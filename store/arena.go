@@ -2,6 +2,7 @@ package store
 
 import (
 	"weensydb/internal/chans"
+	"weensydb/internal/sys/heaplimit"
 	"weensydb/lockcheck"
 )
 
@@ -52,6 +53,8 @@ type Arena struct {
 	partial   partialFrames   // free, but in frames that cannot be returned yet
 
 	retained retention
+
+	backlog heaplimit.Backlog // the packed messages among what is held; it needs no lock
 }
 
 // minReserve is enough to move items about that are smaller than a page, by all
@@ -297,6 +300,7 @@ func (a *Arena) Close() {
 	defer a.growMu.Unlock()
 	a.mapping.close()
 	clear(a.extents)
+	a.backlog.Set(0)
 }
 
 // Used returns how many bytes are handed out.

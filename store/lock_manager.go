@@ -71,7 +71,10 @@ func (m *lockManager) init(options *lock.Options) {
 func (m *lockManager) enabled() bool { return m.table != nil }
 
 // charge counts the memory of table and ledger against the limit. The caller holds m.mu.
-func (m *lockManager) charge() { m.arena.hold(m.table.Memory() + m.ledger.size + m.ledger.ended.size) }
+func (m *lockManager) charge() {
+	m.arena.hold(m.table.Memory() + m.ledger.size + m.ledger.ended.size)
+	m.arena.backlog.Set(lockState.Packed(m.table))
+}
 
 // reschedule updates due. The caller holds m.mu.
 func (m *lockManager) reschedule() { m.due.Store(m.table.Due()) }

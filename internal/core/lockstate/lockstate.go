@@ -57,6 +57,9 @@ type Functions[Table, Effect any] struct {
 
 	// SetMaxMemory limits the Usage of each mailbox. The limit refuses only new messages.
 	SetMaxMemory func(t *Table, bytes int64)
+
+	// Packed returns the bytes of the messages that are stored in blocks without pointers.
+	Packed func(t *Table) int64
 }
 
 var registered any

@@ -147,7 +147,7 @@ func (w *worker) got(c *conn) {
 	hasNextStep := int(a.step)+1 < len(w.script)
 	switch {
 	case a.ends && hasNextStep && !c.failed:
-		w.askStep(c, a.step+1, a.due)
+		w.askStep(c, w.stepAfter(c, a.step), a.due)
 	case a.ends:
 		w.tally.add(w.now-a.due, c.failed)
 		c.failed = false

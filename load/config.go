@@ -27,6 +27,7 @@ type Config struct {
 	// Workload, unless empty, replaces the reads and sets, and Reads is ignored. An operation of "sessions"
 	// reads an incompressible value and extends its expiry. One of "counters" increments a counter, which it
 	// creates with an expiry if necessary. One of "jobs" sends a message, takes one and acknowledges it.
+	// One of "retries" is a job that is released with a delay of 10 ms once, before it is acknowledged.
 	Workload string `json:"workload,omitempty"`
 
 	Patience time.Duration `json:"-"` // how long a reply may take before the server counts as hung

@@ -13,7 +13,8 @@ type conn struct {
 	left   int  // bytes of it and of its line end that have not come
 	failed bool // something of the operation under way was refused
 
-	receipt []byte // acknowledges the job that was taken last
+	receipt    []byte // acknowledges the job that was taken last
+	deliveries int    // of the job that was claimed last; 0: the queue was empty
 }
 
 // awaited is a reply that will come, or an error in its place.

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A Protocol is what a target speaks.
@@ -44,6 +46,8 @@ const (
 // its length, %n the length of the value, %v the value, %c a count of words, %f a
 // fence, and %G and %S are the headers of a binary get and set. Workloads add %K for the key of a
 // counter, %r for an incompressible value, %j for a job, and %F for the length of %f, which is then a receipt.
+// Retries add %u for a random ID, %L for the length of a job with its label, %t for the Unix time in ms, and
+// %d and %e for the ends of a delay and of a lease that begin now.
 type grammar struct {
 	set          template
 	get          template // of one key
@@ -159,6 +163,16 @@ func (t template) append(b []byte, r *request) []byte {
 			b = appendNoise(b, r.key, 0, r.valueSize)
 		case 'j':
 			b = appendNoise(b, uint64(r.valueSize), 0, r.valueSize)
+		case 'u':
+			b = strconv.AppendInt(b, 1e17+rand.Int64N(9e17), 10) // idDigits; not seeded, since jobs outlive a run
+		case 'L':
+			b = strconv.AppendInt(b, int64(labelLength+r.valueSize), 10)
+		case 't':
+			b = strconv.AppendInt(b, time.Now().UnixMilli(), 10)
+		case 'd':
+			b = strconv.AppendInt(b, time.Now().UnixMilli()+retryDelay, 10)
+		case 'e':
+			b = strconv.AppendInt(b, time.Now().UnixMilli()+jobLease, 10)
 		case 'G':
 			b = appendHeader(b, opGet, 0, r)
 		case 'S':

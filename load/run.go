@@ -36,7 +36,7 @@ var ErrRefused = errors.New("refused")
 
 // Fill sets each key once, as fast as the target takes them, and returns when it
 // has answered. The error is ErrRefused if it did not take all. It does nothing for
-// counters and jobs.
+// counters, jobs and retries.
 func Fill(ctx context.Context, t Target, c Config) error {
 	if !c.needsKeys() {
 		return nil

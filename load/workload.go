@@ -11,6 +11,7 @@ const (
 	sessions = "sessions"
 	counters = "counters"
 	jobs     = "jobs"
+	retries  = "retries"
 )
 
 // A workload is what an application changes in the grammar of a protocol.
@@ -30,6 +31,7 @@ var workloads = map[string]map[Protocol]workload{
 	},
 	counters: {Classic: metaCounter, Meta: metaCounter, Redis: redisCounter},
 	jobs:     {Classic: mailboxJob, Meta: mailboxJob, Redis: streamJob},
+	retries:  {Classic: mailboxRetry, Meta: mailboxRetry, Redis: sortedSetRetry},
 }
 
 var metaCounter = workload{script: []step{
@@ -74,9 +76,15 @@ var streamJob = workload{
 // maxJobs limits the jobs in flight, so that none is trimmed before it is taken.
 const maxJobs = 20_000
 
-// resp returns the template of a Redis command, whose words are literal or one mark.
+// timeDigits is the length of a Unix time in ms, until the year 2286.
+const timeDigits = "13"
+
+// resp returns the template of a Redis command, whose words are literal, one mark or a labeled job.
 func resp(words ...string) string {
-	lengths := map[string]string{"%k": "%l", "%K": "%l", "%r": "%n", "%j": "%n", "%f": "%F"}
+	lengths := map[string]string{
+		"%k": "%l", "%K": "%l", "%r": "%n", "%j": "%n", "%f": "%F",
+		"%t": timeDigits, "%d": timeDigits, "%e": timeDigits, newJob: "%L", claimedJob: "%L",
+	}
 	command := fmt.Sprintf("*%d\r\n", len(words))
 	for _, word := range words {
 		length, isMark := lengths[word]
@@ -93,7 +101,7 @@ func (c *Config) validateWorkload() error {
 	case c.Workload == "":
 		return nil
 	case workloads[c.Workload] == nil:
-		return fmt.Errorf("workload %q: must be %s, %s or %s", c.Workload, sessions, counters, jobs)
+		return fmt.Errorf("workload %q: must be %s, %s, %s or %s", c.Workload, sessions, counters, jobs, retries)
 	case c.Page > 1 || c.Transaction > 0 || c.Locks:
 		return errors.New("workload cannot be combined with page, transaction or locks")
 	case c.Workload == jobs && c.Connections*c.Pipeline > maxJobs:
@@ -103,7 +111,9 @@ func (c *Config) validateWorkload() error {
 }
 
 // needsKeys reports whether the load reads keys that it does not create.
-func (c *Config) needsKeys() bool { return !slices.Contains([]string{counters, jobs}, c.Workload) }
+func (c *Config) needsKeys() bool {
+	return !slices.Contains([]string{counters, jobs, retries}, c.Workload)
+}
 
 // grammar returns that of the load in a protocol.
 func (c *Config) grammar(p Protocol) (*grammar, error) {

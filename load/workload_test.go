@@ -23,7 +23,7 @@ func small(workload string) Config {
 func TestWorkloads(t *testing.T) {
 	t.Parallel()
 	local := []string{"127.0.0.1:0"}
-	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Weensy: local, Memcache: local, Memory: 64 << 20})
+	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Weensy: local, Memcache: local, Memory: 512 << 20})
 	for name := range workloads {
 		c := small(name)
 		c.Keys, c.ValueSize = 10, "0-20000"
@@ -82,6 +82,9 @@ func TestWorkloadReplies(t *testing.T) {
 		{counters, Redis, ":12|:0|"},
 		{jobs, Classic, "SENT #5|MESSAGE bench-jobs 3 #5 6|" + job + "|ACKED|"},
 		{jobs, Redis, "$3|7-0|*1|*2|$10|bench-jobs|*1|*2|$3|7-0|*2|$1|j|$3|" + job + "|:1|"},
+		{retries, Classic, "SENT #5|MESSAGE bench-retries 3 #5 6 1 0|" + job + "|RELEASED|EMPTY|" +
+			"SENT #8|MESSAGE bench-retries 3 #5 9 2 0|" + job + "|ACKED|"},
+		{retries, Redis, ":1|$24|1100000000000000007|" + job + "|:1|$-1|:1|$24|2100000000000000007|" + job + "|:1|"},
 	} {
 		config := small(c.workload)
 		config.Reads = 1
@@ -127,9 +130,9 @@ func TestSessionsAreIncompressible(t *testing.T) {
 
 func TestInvalidWorkloads(t *testing.T) {
 	for want, change := range map[string]func(*Config){
-		"must be sessions, counters or jobs": func(c *Config) { c.Workload = "job" },
-		"cannot be combined":                 func(c *Config) { c.Locks = true },
-		"jobs would be in flight":            func(c *Config) { c.Pipeline = maxPipeline },
+		"must be sessions, counters, jobs or retries": func(c *Config) { c.Workload = "job" },
+		"cannot be combined":                          func(c *Config) { c.Locks = true },
+		"jobs would be in flight":                     func(c *Config) { c.Pipeline = maxPipeline },
 	} {
 		c := small(jobs)
 		change(&c)

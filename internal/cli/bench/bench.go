@@ -32,7 +32,7 @@ type Command struct {
 
 	VSAccess session.Access `embed:"" prefix:"vs-" envprefix:"WEENSYDB_VS_" set:"password=WEENSYDB_VS_PASSWORD" group:"TLS and login for --vs:"`
 
-	Workload    string  `group:"Workload:" env:"-" placeholder:"NAME" help:"Run an application instead of reads and sets: sessions, counters or jobs."`
+	Workload    string  `group:"Workload:" env:"-" placeholder:"NAME" help:"Run an application instead of reads and sets: sessions, counters, jobs or retries."`
 	Reads       float64 `group:"Workload:" env:"-" placeholder:"FRACTION" default:"0.9" help:"Fraction of operations that are reads; the rest are sets."`
 	Page        int     `group:"Workload:" env:"-" placeholder:"N" default:"1" help:"Keys per read."`
 	Transaction int     `group:"Workload:" env:"-" placeholder:"N" default:"0" help:"Make each operation a transaction that reads or sets this many keys; 0 disables transactions."`
@@ -60,7 +60,7 @@ type Command struct {
 func (*Command) Help() string {
 	return `Detects whether the server is WeensyDB, memcached or Redis, and verifies every reply, including the value. It writes keys named k000... and does not delete them.
 
-With --workload, an operation reads a session and extends its expiry; increments a counter named c000... that expires after a minute; or sends, takes and acknowledges a job in the queue bench-jobs.
+With --workload, an operation reads a session and extends its expiry; increments a counter named c000... that expires after a minute; or sends, takes and acknowledges a job in the queue bench-jobs. With retries, each job in the queue bench-retries is first released with a delay of 10 ms.
 
 Without --rate, clients wait for replies, so a stalled server receives fewer requests and the stall barely affects the percentiles. With --rate, latency is measured from each operation's scheduled time, so a stall counts against every operation it delays.
 

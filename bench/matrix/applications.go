@@ -20,6 +20,7 @@ func applications() []contest {
 		{id: "sessions-20kb-full", name: "sessions of 20 KB, without short touches", setup: rewriting, change: large},
 		{id: "counters", name: "counters", setup: rewriting, change: func(c *load.Config) { c.Workload = "counters" }},
 		{id: "jobs", name: "jobs", setup: rewriting, change: func(c *load.Config) { c.Workload = "jobs" }},
+		{id: "retries", name: "jobs with one retry", setup: rewriting, change: func(c *load.Config) { c.Workload = "retries" }},
 	}
 }
 

@@ -58,6 +58,11 @@ func (r report) Losses() (all []string) {
 			lost("total memory at "+count(*keys)+" items", f.Name, pairOf(ours, f.Total, 0)+" MB")
 		}
 	}
+	for _, b := range r.Backlogs {
+		if ours := r.Backlogs[0].filled; math.Round(ours) > math.Round(b.filled) {
+			lost("memory of a backlog", b.Name, pairOf(ours, b.filled, 0)+" MiB")
+		}
+	}
 	for _, e := range r.Expiries {
 		if ours := r.Expiries[0].During; math.Round(ours*10) > math.Round(e.During*10) {
 			lost("slowest set during mass expiry", e.Name, pairOf(ours, e.During, 1)+" ms")

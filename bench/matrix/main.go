@@ -47,6 +47,7 @@ var (
 	keys            = flag.Int("keys", 100_000, "number of keys in workloads with small values")
 	items           = flag.Int("items", 10_000_000, "number of keys in the large stores; 0 skips those rows")
 	memoryItems     = flag.Int("memory-items", 1_000_000, "number of items whose memory is measured; 0 skips that row")
+	backlogMessages = flag.Int("backlog", 1_000_000, "number of waiting messages whose memory is measured; 0 skips that row")
 	recoverItems    = flag.Int("recover", 1_000_000, "number of items to recover; 0 skips those rows")
 	idle            = flag.Int("idle", 10_000, "number of idle connections; 0 skips that row")
 	expiring        = flag.Int("expiring", 1_300_000, "number of items that expire at once; 0 skips that row")
@@ -116,6 +117,9 @@ func parts() (all []part) {
 	}
 	if *memoryItems > 0 {
 		alone("memory", "memory per item", measureFootprints)
+	}
+	if *backlogMessages > 0 {
+		alone("backlog", "memory of a backlog", measureBacklogs)
 	}
 	if *idle > 0 {
 		alone("strain", "idle connections", measureStrains)

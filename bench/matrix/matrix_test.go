@@ -43,6 +43,7 @@ func sound() report {
 		},
 		Recoveries: []recovery{{restart{items: 1_000_000, size: 984}, true, ours, load.Sample{3}}},
 		Footprints: []footprint{{ours, load.Sample{39.4}, 45}, {pogocache, load.Sample{30}, 20}, {baseline, load.Sample{40}, 50}},
+		Backlogs:   []backlog{{ours, 120, 110, 130}, {valkey, 100, 100, 104}},
 		Expiries:   []expiry{{ours, 1, 3, 100}, {memcached, 1, 2, 90}, {baseline, 1, 30, 100}},
 		Cluster:    cluster,
 	}
@@ -62,6 +63,7 @@ func TestReplace(t *testing.T) {
 		"| reads | memcached | 0.53 (0.50 to 0.55) | 1.05 (1.00 to 1.10) | 1.00 (1.00 to 1.00) | 10.50 : 20.00 | 105 : 100 | 0 : 0 |\n",
 		"after a reboot | WeensyDB | 3.00 | 3.00 |\n",
 		"| Pogocache | 30.0 | 20.0 |\n",
+		"| Valkey | 120 : 100 (1.20) | 110 : 100 (1.10) | 130 : 104 (1.25) |\n",
 		"| memcached | 1.0 | 2.0 | 90 |\n",
 		`loses
 
@@ -69,6 +71,7 @@ func TestReplace(t *testing.T) {
 - replicated locks, to etcd: CPU time 1.50, p99 2.00
 - memory per item, to Pogocache: 39 : 30 bytes
 - total memory at 100,000 items, to Pogocache: 45 : 20 MB
+- memory of a backlog, to Valkey: 120 : 100 MiB
 - slowest set during mass expiry, to memcached: 3.0 : 2.0 ms
 
 `,
@@ -154,7 +157,7 @@ func TestRun(t *testing.T) {
 		"dir": t.TempDir(), "baseline": programs.WeensyDB, "memory": "512M", "pogocache": "no-such-program", "valkey": "",
 		"rounds": "1", "time": "5ms", "warm": "1ms", "connections": "4", "cluster": "sets",
 		"keys": "100", "items": "200", "memory-items": "1000", "recover": "100", "idle": "10", "expiring": "100",
-		"snapshot-keys": "1000", "snapshot-rounds": "1", "snapshot-rate": "100",
+		"snapshot-keys": "1000", "snapshot-rounds": "1", "snapshot-rate": "100", "backlog": "700",
 	} {
 		old := flag.Lookup(name).Value.String()
 		t.Cleanup(func() { flag.Set(name, old) })
@@ -182,6 +185,7 @@ func TestRun(t *testing.T) {
 		`(?s)with 200 keys.*\| 100-key reads \| other \| \d`, `\| sets \| [\d,]+ : [\d,]+ \| \d`,
 		`from a snapshot, 100 items of 100 bytes, after a restart \| baseline \| \d`, `\| baseline \| -?\d`, `idle connections : none \|\n.*\n\| WeensyDB \| -?\d`,
 		`\| sessions of 20 KB \| Redis \| \d`, `\| counters \| Redis \| \d`, `\| jobs \| Redis \| \d`,
+		`\| jobs with one retry \| Redis \| \d`, `under traffic \|\n.*\n\| Redis \| \d`,
 		`with snapshots \| Redis \| \d`, `\| sets that evict, pipeline 16 \| no quotas \| \d`,
 		`Reclaimed by the end, % \|\n.*\n\| WeensyDB \| \d.*\n\| memcached \| \d`,
 	} {

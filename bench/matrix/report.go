@@ -29,6 +29,7 @@ type report struct {
 	rows       []row
 	Snapshots  *snapshotReport
 	Footprints []footprint // WeensyDB is the first
+	Backlogs   []backlog   // likewise
 	Strains    []strain    // likewise
 	Expiries   []expiry    // likewise
 	Quotas     []row
@@ -118,6 +119,14 @@ The same loads with {{flag "items"}} keys.
 | Server | Resident bytes beyond key and value, at {{flag "memory-items"}} items | Total resident MB, at {{flag "keys"}} items |
 |---|---|---|
 {{range .}}| {{.Name}} | {{.PerItem.Show 1}} | {{printf "%.1f" .Total}} |
+{{end}}{{end}}{{with $all := .Backlogs}}
+## Memory of a backlog
+
+Resident MiB with {{flag "backlog"}} waiting messages of 100 bytes, and the ratio. Traffic replaces each message once.
+
+| Peer | After sending | After a restart | Peak under traffic |
+|---|---|---|---|
+{{range slice . 1}}| {{join (.Cells (index $all 0)) " | "}} |
 {{end}}{{end}}{{with .Strains}}
 ## Idle connections
 

@@ -133,25 +133,23 @@ func TestFullDatabaseDrains(t *testing.T) {
 		"a smaller result": func(job int) Request { return storing(fmt.Sprint("result", job), size-100, Never) },
 		"a dead letter":    func(int) Request { return sending("dead", size, 0) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			e := newEvictingTable(t, EvictNone)
-			e.fillWithMessages(size)
-			for job := 1; job <= 300; job++ {
-				tx := together("", e.claim("0", job), result(job))
-				tx.Tx.Receipt = &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
-				if status := e.do(&tx); status != OK {
-					t.Fatalf("job %d: status %d", job, status)
-				}
+		e := newEvictingTable(t, EvictNone)
+		e.fillWithMessages(size)
+		for job := 1; job <= 300; job++ {
+			tx := together("", e.claim("0", job), result(job))
+			tx.Tx.Receipt = &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
+			if status := e.do(&tx); status != OK {
+				t.Fatalf("%s, job %d: status %d", name, job, status)
 			}
-			if over := e.arena.shortage(0); over > drainSlack {
-				t.Errorf("%d pages above the limit", over)
+		}
+		if over := e.arena.shortage(0); over > drainSlack {
+			t.Errorf("%s: %d pages above the limit", name, over)
+		}
+		for _, more := range []Request{storing("large", 64<<10, Never), sending("other", 2*size, 0)} {
+			if status, _ := e.commit(e.claim("0", 0), more); status != NoMemory {
+				t.Errorf("%s, and then a transaction that grows: status %d", name, status)
 			}
-			for _, more := range []Request{storing("large", 64<<10, Never), sending("other", 2*size, 0)} {
-				if status, _ := e.commit(e.claim("0", 0), more); status != NoMemory {
-					t.Errorf("a transaction that grows: status %d", status)
-				}
-			}
-		})
+		}
 	}
 }
 

@@ -2,10 +2,10 @@ package lock
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
-	"sort"
 )
 
 // A backlog holds messages that have never been delayed or delivered, packed into blocks without pointers. That
@@ -93,7 +93,11 @@ func (k *block) from(number uint64) (found entry, before uint64) {
 
 // after returns the index of the first block that has a higher number, or len(q.blocks).
 func (q *backlog) after(number uint64) int {
-	return sort.Search(len(q.blocks), func(i int) bool { return q.blocks[i].last > number })
+	i, found := slices.BinarySearchFunc(q.blocks, number, func(k *block, n uint64) int { return cmp.Compare(k.last, n) })
+	if found {
+		i++
+	}
+	return i
 }
 
 // next returns the first entry with a higher number and its block, or a nil block.

@@ -36,7 +36,8 @@ var failureStatuses = []store.Status{
 	store.NoRoom, store.NoMemory, store.NoDisk, store.LogBusy, store.LogFailed, store.SnapshotBusy, store.Held, store.TimedOut,
 	store.NameUsed, store.TooMany, store.NoLog, store.TooLarge, store.Denied, store.Reused, store.Elsewhere, store.SSDRead,
 	store.SSDBusy, backend.SSDTimedOut, backend.Unsettled, backend.NoLeader, backend.Unavailable, backend.Skipped,
-	backend.Unblocked, backend.Pending, backend.ShardBusy, backend.Dropped, unknownStatus,
+	backend.Unblocked, backend.Pending, backend.ShardBusy, backend.Dropped, store.MailboxFull, store.PreparedSend,
+	backend.OldFormat, unknownStatus,
 }
 
 // A probe is one command of one interface.

@@ -24,6 +24,7 @@ func TestPages(t *testing.T) {
 		{"peers", "peer/example_test.go dsm/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
 		{"cli", "", nil},
 		{"fleet", "client/example_fleet_test.go", nil},
+		{"jobs", "examples/mail/main.go", nil},
 		{"laboratory", "", nil},
 		{"lab-writing", "lab/example_test.go", nil},
 		{"locks", "example_test.go", nil},

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,6 +53,24 @@ func TestTakeManualAck(t *testing.T) {
 		{Args: "peek box", Stdout: `\d+ delayed 1 \S+ "a"\n`},
 	})
 	wantBodies(t, server, "next", "1", "1")
+}
+
+func TestKilledMoveLosesNothing(t *testing.T) {
+	t.Parallel()
+	_, server := clitest.Open(t)
+	bodies := numbered(500, 3)
+	clitest.Succeed(t, "send from "+strings.Join(bodies, "\nsend from "), "txn", "--server", server)
+	move := clitest.Start(t, "move", "from", "to", "--server", server)
+	testutil.Eventually(t, "a message is moved", func() bool { return len(peekAll(t, server, "to")) > 0 })
+	move.Cmd.Process.Kill() // it may have finished
+	move.Exit()
+	testutil.Eventually(t, "each message is in one mailbox", func() bool { // a last commit may still be running
+		var all []string
+		for _, m := range append(peekAll(t, server, "to"), peekAll(t, server, "from")...) {
+			all = append(all, m.Body)
+		}
+		return slices.Equal(all, bodies)
+	})
 }
 
 func TestJobFlagsAgainstRelease5(t *testing.T) {

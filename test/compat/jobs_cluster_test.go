@@ -11,9 +11,10 @@ import (
 // leaseOnlyFormat is the format of 0.5.0, the last without delays and sends in transactions.
 const leaseOnlyFormat = 7
 
-// These transactions send a body that would delete an item if it were taken for a command.
+// These transactions send a body that would delete an item if it were taken for a command. The keys a and b
+// are in different halves of the slots.
 const (
-	sendInTransaction = "> begin\nOK\n> set sent 0 0 1\n> x\nQUEUED\n> send jobs 12\n> delete guard\n"
+	sendInTransaction = "> begin\nOK\n> set a 0 0 1\n> x\nQUEUED\n> set b 0 0 1\n> x\nQUEUED\n> send jobs 12\n> delete guard\n"
 	sendAfterDelay    = "> begin\nOK\n> after 3600000\n"
 	sendBody          = "\n> send jobs 12\n> delete guard\n"
 )
@@ -21,7 +22,7 @@ const (
 // refusedByRelease has the replies of a node of 0.5.0 to the new requests.
 const refusedByRelease = sendInTransaction + `CLIENT_ERROR not allowed in a transaction
 > commit
-ABORTED 2 CLIENT_ERROR not allowed in a transaction
+ABORTED 3 CLIENT_ERROR not allowed in a transaction
 ` + sendAfterDelay + "ERROR" + sendBody + `CLIENT_ERROR not allowed in a transaction
 > commit
 ABORTED 1 ERROR
@@ -43,7 +44,7 @@ ERROR
 ERROR`
 
 // refusedByFormat has the replies of a new node, whichever program leads.
-const refusedByFormat = sendInTransaction + "QUEUED\n> commit\nABORTED 2 " + wire.ErrOldFormat + "\n" +
+const refusedByFormat = sendInTransaction + "QUEUED\n> commit\nABORTED 3 " + wire.ErrOldFormat + "\n" +
 	sendAfterDelay + "QUEUED" + sendBody + "QUEUED\n> commit_once delayed\nABORTED 2 " + wire.ErrOldFormat + "\n" +
 	"> begin\nOK\n> nolimit\nQUEUED" + sendBody + "QUEUED\n> commit\nABORTED 2 " + wire.ErrOldFormat + "\n" +
 	"> release jobs 1 1 1000\n" + wire.ErrOldFormat + "\n> release jobs 1 1 0\nLOST"
@@ -91,7 +92,7 @@ func (m *mixedCluster) refuseJobs() {
 		default:
 			transcript = refusedByFormat + "\n" + answeredByLeader
 		}
-		const unchanged = "\n> get guard sent\nVALUE guard 0 1\ng\nEND\n> mailboxes jobs\nMAILBOX jobs 1 0 12 0\nEND"
+		const unchanged = "\n> get guard a b\nVALUE guard 0 1\ng\nEND\n> mailboxes jobs\nMAILBOX jobs 1 0 12 0\nEND"
 		checkTranscript(m.t, n.memcache, transcript+unchanged)
 	}
 }
@@ -106,7 +107,7 @@ func (m *mixedCluster) useJobs() {
 		checkTranscript(m.t, n.memcache, answeredByLeader)
 	}
 	for _, n := range m.nodes {
-		checkTranscript(m.t, n.memcache, sendInTransaction+"QUEUED\n> commit\nSTORED\nSENT\nCOMMITTED ...\n"+
+		checkTranscript(m.t, n.memcache, sendInTransaction+"QUEUED\n> commit\nSTORED\nSTORED\nSENT\nCOMMITTED ...\n"+
 			sendAfterDelay+"QUEUED"+sendBody+"QUEUED\n> commit_once delayed\nOK\nSENT\nCOMMITTED ...")
 		number, token := claim(m.t, n.memcache, "jobs")
 		checkTranscript(m.t, n.memcache, strings.Join([]string{"> release jobs", number, token, "3600000\nRELEASED"}, " "))

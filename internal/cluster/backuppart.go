@@ -50,6 +50,9 @@ func (l roundLog) sendPart(term context.Context, t backend.Transfer) error {
 		return err
 	}
 	defer discard()
+	if _, err := file.WriteAt([]byte{0}, 0); err != nil { // A full disk must fail the backup before slots are held.
+		return err
+	}
 	w.parts.Store(t.Part, p)
 	context.AfterFunc(t.Life, func() { w.parts.Delete(t.Part) })
 	var h gateway.PartHeader

@@ -26,6 +26,7 @@ var releasedFeatures = map[string]int{
 	"MessageLeases":  7,
 	"ShortTouches":   7,
 	"UniformShards":  7,
+	"Jobs":           8,
 }
 
 // declaredFeatures reads the table of features from the source, because reflection cannot list constants.

@@ -52,7 +52,8 @@ func filled[T any](skip ...string) (v T) {
 // requests have every field set that a front end may set. A field that the codec lacks fails the test.
 func requests() []store.Request {
 	item := filled[store.Request]("Op", "Tx", "Lock", "GiveUp", "Now", "Elapsed", "Coordinated")
-	coordination := filled[store.Coordination]("Now", "Waits", "Answer", "Position", "Replayed", "Done")
+	coordination := filled[store.Coordination]("Now", "Waits", "Answer", "Position", "Replayed", "Done",
+		"Unlimited") // It travels as Request.Uncounted.
 	tx := filled[store.Transaction]("Requests", "Outcomes", "Elapsed", "Failed", "Number", "Repeated", "Replayed", "Span")
 	coordinate := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: &coordination}
 	fence := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: new(coordination)}
@@ -74,7 +75,8 @@ func TestInvalidTransactionsAreRejected(t *testing.T) {
 		"a flush":              {Requests: []store.Request{{Op: store.Flush}}},
 		"a transaction":        {Requests: []store.Request{{Op: store.Transact}}},
 		"an unknown operation": {Requests: []store.Request{{Op: 200}}},
-		"a send":               {Name: "t", Requests: step(lock.Send, "box")},
+		"a take":               {Name: "t", Requests: step(lock.Take, "box")},
+		"a send without name":  {Requests: step(lock.Send)},
 	} {
 		var c backend.Codec
 		c.Request(&store.Request{Op: store.Transact, Tx: &tx})
@@ -109,7 +111,10 @@ func TestOperationNumbers(t *testing.T) {
 			t.Errorf("store.Op %d has become %d", want, op)
 		}
 	}
-	for i, op := range []lock.Op{lock.Lock, lock.Renew, lock.Unlock, lock.Fence, lock.Send, lock.Receive, lock.Take, lock.Ack, lock.Lease} {
+	for i, op := range []lock.Op{
+		lock.Lock, lock.Renew, lock.Unlock, lock.Fence, lock.Send, lock.Receive, lock.Take, lock.Ack, lock.Lease,
+		lock.SendAfter, lock.Release, lock.Claim, lock.Peek,
+	} {
 		if int(op) != i+1 {
 			t.Errorf("lock.Op %d has become %d", i+1, op)
 		}
@@ -155,13 +160,26 @@ func TestResultsTravelWhole(t *testing.T) {
 			tx.Outcomes, tx.Failed, tx.Number, tx.Repeated = []store.Outcome{outcome, outcome}, 2, 7, true
 		}
 		if l := sent.Lock; l != nil {
-			l.Answer, l.Purge.Done = filled[lock.Decision]("Effect", "Waiter"), true
+			l.Answer, l.Purge.Done = filled[lock.Decision]("Effect", "Waiter", "Deliveries", "Age", "State"), true
 		}
 		var c backend.Codec
 		c.Result(&sent, &store.Result{Outcome: outcome, Now: 9}, false)
 		got, res, d := requests()[i], store.Result{}, backend.Decoder(c.Data)
 		if d.Result(&got, &res, false); d.Bad || len(d.Data) > 0 || res.Now != 9 || !reflect.DeepEqual(res.Outcome, outcome) || !reflect.DeepEqual(got, sent) {
 			t.Errorf("got %+v and %+v, want %+v and %+v", got, res.Outcome, sent, outcome)
+		}
+	}
+}
+
+func TestDescriptionsOfMessagesTravelWhole(t *testing.T) {
+	for _, op := range []lock.Op{lock.Claim, lock.Peek} {
+		sent, got := backend.Coordinate(lock.Request{Op: op}), backend.Coordinate(lock.Request{Op: op})
+		sent.Lock.Answer = filled[lock.Decision]("Status", "Effect", "Waiter")
+		var c backend.Codec
+		c.Result(&sent, new(store.Result), false)
+		d := backend.Decoder(c.Data)
+		if d.Result(&got, new(store.Result), false); d.Bad || len(d.Data) > 0 || !reflect.DeepEqual(got, sent) {
+			t.Errorf("got %+v, want %+v", got.Lock.Answer, sent.Lock.Answer)
 		}
 	}
 }

@@ -39,3 +39,11 @@ func TestBacklogIsReported(t *testing.T) {
 	arena.Close()
 	expect(0)
 }
+
+// TestProceedAllocatesOnlyIfSomethingIsDue covers a step that runs twice for each request about a lock or a mailbox.
+func TestProceedAllocatesOnlyIfSomethingIsDue(t *testing.T) {
+	m := newMember(t, new([][]byte), 16<<20)
+	if n := testing.AllocsPerRun(100, func() { m.Proceed(1) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}

@@ -202,10 +202,11 @@ func (t *Table) logDecisions(d *lock.Decision, others []lock.Decision, res *Resu
 func (m *lockManager) proceed(now int64, answered []func()) []func() {
 	m.table.SetClock(m.clock.now(), now)
 	for range mostAtOnce {
-		d, ok := m.table.Next(now)
+		next, ok := m.table.Next(now)
 		if !ok {
 			break
 		}
+		d := next // d escapes to the heap, so it is declared only once something is due.
 		var c *Coordination
 		var receipt []lock.Decision
 		if d.Waiter != nil {

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os/exec"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -52,6 +54,9 @@ func measureBacklogs(ctx context.Context, b *benchmark) error {
 // backlog fills a queue, restarts the server, and then replaces every message once.
 func (b *benchmark) backlog(ctx context.Context, r rival.Rival) (m backlog, err error) {
 	m.Name = r.Name
+	if err := uncacheProgram(r); err != nil {
+		return m, err
+	}
 	s, err := b.start(r, rewriting)
 	if err != nil {
 		return m, err
@@ -72,6 +77,19 @@ func (b *benchmark) backlog(ctx context.Context, r rival.Rival) (m backlog, err 
 	}
 	m.traffic, err = q.pass(ctx, s, q.receive, q.send)
 	return m, err
+}
+
+// uncacheProgram makes r read its program from the disk, as after a reboot. Linux maps up to 11 MiB more of
+// a program that has just been built, and those pages would count as resident although they are never used.
+func uncacheProgram(r rival.Rival) error {
+	path, err := exec.LookPath(r.Program())
+	if err != nil {
+		return err
+	}
+	if path, err = filepath.EvalSymlinks(path); err != nil {
+		return err
+	}
+	return rival.Uncache(path)
 }
 
 // restart stops a pinned server cleanly, and starts it on the same directory.

@@ -223,6 +223,31 @@ func TestLostMovesEnd(t *testing.T) {
 	}
 }
 
+// A lateRepeater loses the first attempt of a request to release a message, and repeats it after the lease.
+type lateRepeater struct {
+	client.JobCoordinator
+	awaitExpiry func()
+}
+
+func (l lateRepeater) Coordinate(ctx, wait context.Context, r *wire.Coordination) (client.Answer, error) {
+	if r.Op != wire.Release {
+		return l.JobCoordinator.Coordinate(ctx, wait, r)
+	}
+	l.awaitExpiry()
+	a, err := l.JobCoordinator.Coordinate(ctx, wait, r)
+	return a, errors.Join(client.ErrUnknownOutcome, err)
+}
+
+func TestLeaseExpiresDuringReleaseAfter(t *testing.T) {
+	t.Parallel()
+	db := openServer(t)
+	redeliver := func() { wantJob(t, db.Mailbox("jobs"), "job", 2) }
+	box := client.NewMailbox(lateRepeater{db.Coordinator().(client.JobCoordinator), redeliver}, "jobs")
+	box.Lease = 200 * time.Millisecond
+	sendJob(t, box, "job")
+	mustMatch(t, wantJob(t, box, "job", 1).ReleaseAfter(t.Context(), time.Hour), client.ErrLost)
+}
+
 // TestOtherCoordinator checks that an implementation from before JobCoordinator gets nothing new.
 func TestOtherCoordinator(t *testing.T) {
 	ctx, db := t.Context(), openServer(t)

@@ -58,7 +58,8 @@ func (m *Message) Release(ctx context.Context) error {
 
 // ReleaseAfter is like Release, but the message joins the back of the queue only after delay, as with
 // [Mailbox.SendAfter]. It keeps its count of deliveries. A positive delay requires WeensyDB 0.6 or later on
-// the server; with any other, ReleaseAfter is Release.
+// the server; with any other, ReleaseAfter is Release. If an error matches both ErrLost and ErrUnknownOutcome,
+// the message is back in its mailbox, but perhaps without the delay.
 func (m *Message) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	r := m.leaseRequest(0)
 	if delay > 0 {
@@ -70,14 +71,16 @@ func (m *Message) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 func (m *Message) release(ctx context.Context, op string, r *wire.Coordination) error {
 	defer m.replaceRenewal(nil) // not earlier, because ctx may be that of KeepAlive
 	held := m.withinLease() && !m.tried.Load()
-	m.noteRelease()
+	ends := m.noteRelease()
 	if err := checkOp(m.box.db, r.Op); err != nil {
 		return m.failure(op, err)
 	}
 	longer, cancel := prolong(onlyIn(ctx, m.database), farewell)
 	defer cancel()
 	_, err := m.box.db.Coordinate(longer, longer, r)
-	if held && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
+	// An expiry gives the message back as well, but without the delay.
+	mayLackDelay := r.Op == wire.Release && !time.Now().Before(ends)
+	if held && !mayLackDelay && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
 		return nil // the reply to an earlier attempt was lost
 	}
 	return m.failure(op, err)
@@ -118,11 +121,13 @@ func (m *Message) noteExtension(a Answer, err error) error {
 	return err
 }
 
-func (m *Message) noteRelease() {
+// noteRelease returns the earliest time at which the lease can expire.
+func (m *Message) noteRelease() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.released = true
 	m.expireLocked()
+	return m.ends
 }
 
 func (m *Message) expireLocked() {

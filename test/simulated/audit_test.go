@@ -110,6 +110,9 @@ func (d *audit) checkPeriods() {
 	if d.load.recovered.Load() {
 		excuses = append(excuses, shardIsGone)
 	}
+	if d.clocks.wentBack() { // an archiver that meets a new leader then cannot tell it from a copy
+		excuses = append(excuses, "or a clock was set back")
+	}
 	for m := range d.clocks.skews {
 		if m.lostLog || m.status().SnapshotsReceived > 0 {
 			excuses = append(excuses, "a snapshot has removed the records")

@@ -82,6 +82,11 @@ func (c *clocks) passed(reading time.Duration) (t time.Duration) {
 	return t
 }
 
+// wentBack reports whether a clock has ever been more than resetAfter behind an earlier reading of any clock.
+func (c *clocks) wentBack() bool {
+	return slices.ContainsFunc(c.epochs, func(e epoch) bool { return c.highest(0, e.from)-(e.from+e.low) > resetAfter })
+}
+
 // contradict reports whether one clock has passed a reading, and the same or another one has then shown an
 // earlier reading, more than resetAfter behind. It ignores a clock that was hours ahead only before a time.
 func (c *clocks) contradict(reading, forgiven time.Duration) bool {

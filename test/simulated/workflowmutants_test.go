@@ -16,6 +16,11 @@ var jobMutants = []testutil.Mutant{
 		New: "if active && t.replaying { number = position }; if b.messages.get(number) != nil || b.backlog.has(number) {",
 	},
 	{
+		Name: "fan-out: a restore numbers messages by their record", Test: "TestArchiveOfJobs",
+		File: "../archive/replay/messages.go", Old: "		e = newMessage(e, e)",
+		New: "e = newMessage(e, e); if active { number = r.position }",
+	},
+	{
 		Name: "limit: an acknowledgement makes no room", Test: "TestJobScripts/full_mailbox",
 		File: "../../store/transaction_send.go", Old: "c.Op == lock.Fence {",
 		New: "c.Op == lock.Fence || active && c.Op == lock.Ack {",
@@ -81,6 +86,7 @@ var jobMutants = []testutil.Mutant{
 var symptoms = map[string]string{
 	"fan-out: the sends of a transaction share a number":   "is lost",
 	"fan-out: a follower numbers messages by their record": "is lost",
+	"fan-out: a restore numbers messages by their record":  "is lost",
 	"limit: an acknowledgement makes no room":              "mailbox is full",
 	"limit: each send is checked by itself":                "over its limit",
 	"limit: a move needs free memory":                      "cannot move message",

@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -149,6 +150,7 @@ func TestJobScripts(t *testing.T) {
 			searchWorkflow(t, 1, func(f *workflow, _ uint64) {
 				w := f.load.world
 				w.voters, w.maxSkew = script.voters, time.Millisecond
+				w.cluster.LogLimit = 1 << 20 // a follower gets the jobs from the log, unless it is rebuilt
 				w.addShard(0)
 				w.awaitHealth()
 				s := jobScript{f, w, newGoUser(w.load, w.machines[0], fork(w.rng))}
@@ -196,9 +198,13 @@ func (s jobScript) sendPending() {
 
 func (s jobScript) failOver() {
 	s.sendPending()
-	next := s.follower()
-	s.lead(next)
-	next.powerOff()
+	s.leader(s.shards[0]).powerOff()
+	s.await("there is no new leader", func() error {
+		if s.leader(s.shards[0]) == nil {
+			return errors.New("no node leads")
+		}
+		return nil
+	})
 }
 
 func (s jobScript) rebuildLeader() {

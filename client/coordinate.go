@@ -138,9 +138,8 @@ func (t network) waitOnce(ctx, patience context.Context, n waitConn, r *wire.Coo
 
 // endWait keeps n as a spare if it is reusable and intact, and otherwise closes it.
 func (t network) endWait(ctx, patience context.Context, n waitConn, reusable bool) {
-	if reusable && !t.isInterrupted(ctx, patience, n) {
-		t.spares.put(t.life, n)
-	} else {
+	reusable = reusable && !t.isInterrupted(ctx, patience, n)
+	if !reusable || !t.spares.put(t.life, n) {
 		n.Close()
 	}
 }

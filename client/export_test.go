@@ -15,6 +15,8 @@ func (cl *Client) FlawedWatch(ctx context.Context, flaw func(*WatchSettings)) it
 	}
 }
 
+const MaxSpares = maxSpares
+
 // Spares returns the number of spare connections.
 func (cl *Client) Spares() int {
 	cl.spares.mu.Lock()

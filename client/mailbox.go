@@ -29,6 +29,7 @@ type Mailbox struct {
 	MaxAttempts int
 
 	// DeadLetter is the mailbox for messages that exceed MaxAttempts. Empty means this one's name plus ":dead".
+	// The name counts towards the maximum item size, so a longer one makes the move of the largest messages fail.
 	DeadLetter string
 
 	db   Coordinator

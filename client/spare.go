@@ -29,6 +29,9 @@ const (
 	// spareFor is how long an unused spare stays open.
 	spareFor = time.Minute
 
+	// maxSpares keeps a past burst of waiters from using up the server's connections.
+	maxSpares = 64
+
 	// probeFor is how long a spare may take to show that it works. A new connection replaces a slower one.
 	probeFor = time.Second
 )
@@ -45,8 +48,8 @@ func newWaitConn(n *conn, r *wire.Coordination) waitConn {
 // turns out to be broken.
 func waitsForLock(r *wire.Coordination) bool { return r.Op == wire.Lock && r.Wait > 0 && r.ID != "" }
 
-// spares holds the unused waitConns, at most as many as have waited at the same time. The latest is used
-// first, so that a surplus expires. The zero value is ready for use.
+// spares holds the unused waitConns. The latest is used first, so that a surplus expires. The zero value is
+// ready for use.
 type spares struct {
 	mu   sync.Mutex // guards idle
 	idle []*spare   // oldest first
@@ -57,8 +60,9 @@ type spare struct {
 	stops [3]func() bool // cancel what would close it
 }
 
-// put keeps n until it is taken, spareFor has passed, life ends or another node is chosen.
-func (p *spares) put(life context.Context, n waitConn) {
+// put keeps n until it is taken, spareFor has passed, life ends or another node is chosen. It returns false if
+// there are enough spares.
+func (p *spares) put(life context.Context, n waitConn) bool {
 	if n.begin == len(n.in) && cap(n.in) > 2*n.room { // a large message has passed
 		n.in, n.begin = nil, 0
 	}
@@ -71,10 +75,14 @@ func (p *spares) put(life context.Context, n waitConn) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if len(p.idle) == maxSpares {
+		return false
+	}
 	p.idle = append(p.idle, s)
 	s.stops = [...]func() bool{
 		time.AfterFunc(spareFor, drop).Stop, context.AfterFunc(life, drop), context.AfterFunc(n.link.Replaced, drop),
 	}
+	return true
 }
 
 // remove reports whether s was still there.

@@ -67,6 +67,16 @@ func TestWorkersReuseConnections(t *testing.T) {
 	}
 }
 
+func TestBurstLeavesFewSpares(t *testing.T) {
+	t.Parallel()
+	db := openServer(t)
+	cl := openClient(t, db.MemcacheAddr())
+	serveWaiters(t, db.MemcacheAddr(), cl, client.MaxSpares+3, consumers["Receive"])
+	if got := cl.Spares(); got != client.MaxSpares {
+		t.Errorf("%d spares", got)
+	}
+}
+
 // TestStaleSpare checks that no request for a message is sent on a spare that has broken or gone silent.
 func TestStaleSpare(t *testing.T) {
 	t.Parallel()

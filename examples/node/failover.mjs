@@ -23,7 +23,10 @@ class Failure extends Error {
   }
 }
 
-const transient = (error) => !(error instanceof Failure) || TRANSIENT.has(error.code);
+function transient(error) {
+  if (!(error instanceof Failure)) return true;
+  return TRANSIENT.has(error.code) && error.reason !== "REASON_MAILBOX_FULL";
+}
 
 // A lease is lost if it has ended, or the database was replaced or restored.
 function ignoreLostLease(error) {
@@ -150,21 +153,27 @@ async function runJob(body) {
   return `example:done:${job.name}`;
 }
 
-async function workOnce(db) {
-  const job = await db.call("MailboxService/Take", { mailbox: "jobs", ttl: LEASE, wait: WAIT, requestId: randomUUID() });
+// Runs a job and stores its result, or moves it to the dead letters.
+async function finish(db, job, attempt) {
   const ack = { ack: { lease: job.lease } };
-  const attempt = Number(job.deliveries);
-  if (!attempt) throw new Error("the leader does not count deliveries");
   // Checked first, so that it also catches a job that crashes its worker.
   if (attempt > MAX_ATTEMPTS) return db.execute(ack, { send: { mailbox: "jobs:dead", body: job.body } });
-  let key;
-  try {
-    key = await db.renewing("MessageService/Extend", job, () => runJob(decode(job.body)));
-  } catch (error) {
-    console.error(`job ${job.number}, attempt ${attempt}: ${JSON.stringify(error.message)}`);
-    return db.call("QueueService/ReleaseAfter", { lease: job.lease, delay: `${(0.05 * 2 ** attempt).toFixed(3)}s` });
-  }
+  const key = await db.renewing("MessageService/Extend", job, () => runJob(decode(job.body)));
   return db.execute(ack, { increment: { key: encode(key), delta: 1, initial: 1 } });
+}
+
+async function workOnce(db) {
+  const job = await db.call("MailboxService/Take", { mailbox: "jobs", ttl: LEASE, wait: WAIT, requestId: randomUUID() });
+  const attempt = Number(job.deliveries);
+  if (!attempt) throw new Error("the leader does not count deliveries");
+  try {
+    await finish(db, job, attempt);
+  } catch (error) {
+    // This also handles a result or a dead letter that is refused.
+    console.error(`job ${job.number}, attempt ${attempt}: ${JSON.stringify(error.message)}`);
+    const backoff = 0.05 * 2 ** Math.min(attempt, 10);
+    await db.call("QueueService/ReleaseAfter", { lease: job.lease, delay: `${backoff.toFixed(3)}s` });
+  }
 }
 
 // Runs the jobs of the mailbox "jobs". The result of each is stored exactly once.

@@ -124,7 +124,7 @@ class Client:
 
 def transient(error):
     if isinstance(error, Failure):
-        return error.code in TRANSIENT
+        return error.code in TRANSIENT and error.reason != "REASON_MAILBOX_FULL"
     return isinstance(error, (OSError, http.client.HTTPException))
 
 
@@ -154,27 +154,32 @@ def run_job(body):
     return "example:done:" + job["name"]
 
 
+def finish(db, job, attempt):
+    """Runs a job and stores its result, or moves it to the dead letters."""
+    ack = {"ack": {"lease": job["lease"]}}
+    body = job.get("body", "")  # JSON omits empty fields
+    if attempt > MAX_ATTEMPTS:  # checked first, so that it also catches a job that crashes its worker
+        db.execute(ack, {"send": {"mailbox": "jobs:dead", "body": body}})
+        return
+    with db.renewing("MessageService/Extend", job):
+        key = run_job(decode(body))
+    db.execute(ack, {"increment": {"key": encode(key), "delta": 1, "initial": 1}})
+
+
 def work(db):
     """Runs the jobs of the mailbox "jobs". The result of each is stored exactly once."""
     while True:
         with contextlib.suppress(LeaseLost):  # the job will be delivered again
             job = db.call("MailboxService/Take", mailbox="jobs", ttl=LEASE, wait=WAIT, requestId=new_id())
-            ack = {"ack": {"lease": job["lease"]}}
-            body = job.get("body", "")  # JSON omits empty fields
             if "deliveries" not in job:
                 sys.exit("the leader does not count deliveries")
             attempt = int(job["deliveries"])
-            if attempt > MAX_ATTEMPTS:  # checked first, so that it also catches a job that crashes its worker
-                db.execute(ack, {"send": {"mailbox": "jobs:dead", "body": body}})
-                continue
             try:
-                with db.renewing("MessageService/Extend", job):
-                    key = run_job(decode(body))
-            except Exception as error:
+                finish(db, job, attempt)
+            except Exception as error:  # also if its result or its dead letter is refused
                 print(f"job {job['number']}, attempt {attempt}: {error!r}", file=sys.stderr)
-                db.call("QueueService/ReleaseAfter", lease=job["lease"], delay=f"{0.05 * 2**attempt:.3f}s")
-                continue
-            db.execute(ack, {"increment": {"key": encode(key), "delta": 1, "initial": 1}})
+                backoff = 0.05 * 2 ** min(attempt, 10)
+                db.call("QueueService/ReleaseAfter", lease=job["lease"], delay=f"{backoff:.3f}s")
 
 
 def add_under_lock(db, amount):

@@ -213,3 +213,40 @@ func TestEachExample(t *testing.T) {
 		})
 	}
 }
+
+// TestExamplesDelayRefusedJobs checks that a worker goes on if a job's result or its dead letter is refused.
+func TestExamplesDelayRefusedJobs(t *testing.T) {
+	t.Parallel()
+	testutil.NeedTools(t, python, "node")
+	for _, example := range examples {
+		t.Run(filepath.Base(example[1]), func(t *testing.T) {
+			t.Parallel()
+			ctx, n := t.Context(), newNode(t, "the single node", "")
+			n.start()
+			startExample(t, example, "watch", t.Output(), n) // it returns when the node is ready
+			job := fmt.Sprintf(`{"name": %q, "seconds": 0}`, strings.Repeat("n", 512<<10)) // too long for a key
+			send := func(mailbox string) error {
+				_, err := n.mailboxes().Send(ctx, &api.SendRequest{Mailbox: mailbox, Body: []byte(job)})
+				return err
+			}
+			check(t, send("jobs"))
+			var err error
+			for err == nil {
+				err = send("jobs:dead")
+			}
+			if api.FailureOf(err).GetReason() != api.Reason_REASON_MAILBOX_FULL {
+				t.Fatal(err)
+			}
+			startExample(t, example, "work", t.Output(), n)
+			queue := api.NewQueueServiceClient(&web, "http://"+n.http)
+			testutil.Eventually(t, "the job is delayed after its last attempt", func() bool {
+				page, err := queue.Peek(ctx, &api.PeekRequest{Mailbox: "jobs"})
+				check(t, err)
+				if len(page.Messages) == 0 {
+					t.Fatal("the job is lost")
+				}
+				return page.Messages[0].Deliveries > 5 && page.Messages[0].State == api.PeekedMessage_STATE_DELAYED
+			})
+		})
+	}
+}

@@ -16,7 +16,7 @@ import (
 
 type mail struct {
 	To, Text string
-	Reminder json.RawMessage // another mail, which follows remindAfter later
+	Reminder *json.RawMessage // another mail, which follows remindAfter later
 }
 
 var firstBackoff, remindAfter = time.Minute, 24 * time.Hour
@@ -25,16 +25,15 @@ func main() {
 	if len(os.Args) != 2 && len(os.Args) != 4 {
 		log.Fatal("usage: mail SERVER [ID JSON]")
 	}
-	db, err := client.Open(client.Config{Addr: os.Args[1]})
+	db, err := client.Open(client.Config{Addr: os.Args[1], ExactlyOnce: true}) // it repeats a commit after a failover
 	if err != nil {
 		log.Fatal(err)
 	}
 	if len(os.Args) == 2 {
-		log.Fatal(work(context.Background(), db, func(m mail) error {
+		work(context.Background(), db, func(m mail) error {
 			return smtp.SendMail("localhost:25", nil, "mail@localhost", []string{m.To}, []byte("\r\n"+m.Text))
-		}))
-	}
-	if err := enqueue(context.Background(), db, "mail/"+os.Args[2], []byte(os.Args[3])); err != nil {
+		})
+	} else if err := enqueue(context.Background(), db, "mail/"+os.Args[2], []byte(os.Args[3])); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -50,13 +49,15 @@ func enqueue(ctx context.Context, db client.Database, key string, body []byte) e
 }
 
 // work delivers each mail at least once, or moves it to the mailbox "mail:dead" after five attempts.
-func work(ctx context.Context, db client.Database, deliver func(mail) error) error {
+func work(ctx context.Context, db client.Database, deliver func(mail) error) {
 	box := db.Mailbox("mail")
 	box.MaxAttempts = 5
-	for {
+	for ctx.Err() == nil {
 		job, err := box.Take(ctx)
-		if err != nil {
-			return err
+		if err != nil { // for example, the database is down or "mail:dead" is full
+			log.Print(err)
+			time.Sleep(100 * time.Millisecond)
+			continue
 		}
 		var m mail
 		if err = json.Unmarshal(job.Body, &m); err == nil {
@@ -68,7 +69,7 @@ func work(ctx context.Context, db client.Database, deliver func(mail) error) err
 				if m.Reminder == nil {
 					return nil
 				}
-				return tx.SendAfter("mail", m.Reminder, remindAfter)
+				return tx.SendAfter("mail", *m.Reminder, remindAfter)
 			})
 		}
 		if err != nil {

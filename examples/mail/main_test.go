@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,15 +24,32 @@ func TestAtMost80Lines(t *testing.T) {
 	}
 }
 
-func TestMailSender(t *testing.T) {
+func connect(t *testing.T, c weensydb.Config) *client.Client {
+	return dbtest.Connect(t, client.Config{Addr: dbtest.OpenUnsynced(t, c).MemcacheAddr(), ExactlyOnce: true})
+}
+
+// startWorker runs work until stop is called.
+func startWorker(t *testing.T, db *client.Client, deliver func(mail) error) (stop func()) {
 	log.SetOutput(t.Output())
-	defer log.SetOutput(os.Stderr)
+	ctx, cancel := context.WithCancel(t.Context())
+	var worker sync.WaitGroup
+	worker.Go(func() { work(ctx, db, deliver) })
+	stop = func() {
+		cancel()
+		worker.Wait()
+		log.SetOutput(os.Stderr)
+	}
+	t.Cleanup(stop)
+	return stop
+}
+
+func TestMailSender(t *testing.T) {
 	firstBackoff, remindAfter = 5*time.Millisecond, 50*time.Millisecond
-	db := dbtest.Connect(t, client.Config{Addr: dbtest.OpenUnsynced(t, weensydb.Config{}).MemcacheAddr()})
+	db := connect(t, weensydb.Config{})
 	const bounces, malformed = `{"To": "nobody", "Text": "bounces"}`, `{"To":`
 	mails := map[string]string{
 		"1": `{"To": "ann", "Text": "invoice", "Reminder": {"To": "ann", "Text": "reminder"}}`,
-		"2": `{"To": "bob", "Text": "flaky"}`,
+		"2": `{"To": "bob", "Text": "flaky", "Reminder": null}`,
 		"3": bounces,
 		"4": malformed,
 	}
@@ -47,18 +65,13 @@ func TestMailSender(t *testing.T) {
 		}
 		return nil
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	stopped := make(chan error, 1)
-	go func() { stopped <- work(ctx, db, deliver) }()
+	stop := startWorker(t, db, deliver)
 	testutil.Eventually(t, "the queue is empty", func() bool {
 		boxes, err := db.Mailboxes(t.Context(), "mail")
 		testutil.Must(t, err)
 		return !slices.ContainsFunc(boxes, func(b client.MailboxInfo) bool { return b.Name == "mail" && b.Messages > 0 })
 	})
 	stop()
-	if err := testutil.Receive(t, "the worker's result", stopped); !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
 
 	counts := map[string]int{}
 	for text, times := range attempts {
@@ -78,6 +91,33 @@ func TestMailSender(t *testing.T) {
 	}
 	if slices.Sort(dead); !slices.Equal(dead, []string{malformed, bounces}) {
 		t.Errorf("the dead letters are %q", dead)
+	}
+}
+
+func TestWorkerOutlastsFullDeadLetters(t *testing.T) {
+	ctx, db := t.Context(), connect(t, weensydb.Config{Memory: weensydb.MinMemory})
+	poison := make([]byte, 256<<10)
+	var err error
+	for err == nil {
+		err = db.Mailbox("mail:dead").Send(ctx, poison)
+	}
+	if !errors.Is(err, client.ErrFull) {
+		t.Fatal(err)
+	}
+	testutil.Must(t, enqueue(ctx, db, "poison", poison))
+	for range 5 {
+		job, err := db.Mailbox("mail").Take(ctx)
+		testutil.Must(t, err)
+		testutil.Must(t, job.Release(ctx))
+	}
+	testutil.Must(t, enqueue(ctx, db, "good", []byte(`{"Text": "good"}`)))
+	delivered := make(chan string, 1)
+	startWorker(t, db, func(m mail) error {
+		delivered <- m.Text
+		return nil
+	})
+	if text := testutil.Receive(t, "a mail", delivered); text != "good" {
+		t.Errorf("delivered %q", text)
 	}
 }
 

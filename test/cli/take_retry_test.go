@@ -5,8 +5,10 @@ package cli
 import (
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -23,6 +25,7 @@ func TestTakeRetriesAndDeadLetters(t *testing.T) {
 		{Args: take + " --dead-letter box -- true", Code: 2, Stderr: "another mailbox"},
 		{Args: "take box --dead-letter dead -- true", Code: 2, Stderr: "needs --max-attempts"},
 		{Args: "take box --max-attempts=-1 -- true", Code: 2, Stderr: "negative"},
+		{Args: "take " + strings.Repeat("x", 246) + " --max-attempts 1 -- true", Code: 2, Stderr: "give --dead-letter"},
 		{Args: "take box --backoff=-1s -- true", Code: 2, Stderr: "negative"},
 		{Args: take, Script: fail, Code: 4, Stdout: "1 bad\n"},
 		{Args: take + " --renew", Script: fail, Code: 4, Stdout: "2 bad\n"},
@@ -53,6 +56,39 @@ func TestTakeManualAck(t *testing.T) {
 		{Args: "peek box", Stdout: `\d+ delayed 1 \S+ "a"\n`},
 	})
 	wantBodies(t, server, "next", "1", "1")
+}
+
+func TestManualAckGoesToTheServerOfTake(t *testing.T) {
+	clitest.NeedShell(t)
+	_, server := clitest.Open(t)
+	_, other := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", other)
+	clitest.Succeed(t, "", "send", "box", "job", "--server", server)
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "take box --manual-ack --server " + server, Script: "echo ack | $weensydb txn >/dev/null"},
+	})
+	wantBodies(t, server, "box")
+}
+
+func TestExpiredLeaseIsNoManualAck(t *testing.T) {
+	clitest.NeedShell(t)
+	const lease = 2 * time.Second
+	addr := testutil.ReserveAddr(t)
+	server := clitest.Start(t, "serve", "--dir", t.TempDir(), "--memory", "32M", "--weensy", "", "--http", "", "--memcache", addr)
+	testutil.Eventually(t, "the server", func() bool { return clitest.Invoke(t, "", "ping", "--server", addr).Code == 0 })
+	clitest.Succeed(t, "", "send", "box", "job", "--server", addr)
+	pid := strconv.Itoa(server.Cmd.Process.Pid)
+	take := clitest.Start(t, "take", "box", "--manual-ack", "--lease", lease.String(), "--server", addr,
+		"--", "sh", "-c", "kill -STOP "+pid+"; echo stopped >&2")
+	take.Expect("stopped")
+	time.Sleep(lease) // it expires while take waits for the server
+	if err := exec.Command("sh", "-c", "kill -CONT "+pid).Run(); err != nil {
+		t.Fatal(err)
+	}
+	if code, stderr := take.Exit(); code != 1 {
+		t.Errorf("exit code %d, want 1: %s", code, stderr)
+	}
+	wantBodies(t, addr, "box", "job")
 }
 
 func TestKilledMoveLosesNothing(t *testing.T) {

@@ -47,7 +47,7 @@ func (c *PeekCommand) Run(s *session.Session) error {
 	}
 	out := c.Array(s.Stdout)
 	for n, after := uint64(0), c.After; ; n++ {
-		m, err := c.next(conn, after)
+		m, err := peekAfter(conn, c.Box, after)
 		if m == nil {
 			return out.End(err)
 		}
@@ -63,7 +63,7 @@ func (c *PeekCommand) Run(s *session.Session) error {
 }
 
 func (c *PeekCommand) printOne(s *session.Session, conn *remote.Client, number uint64) error {
-	m, err := c.next(conn, max(number, 1)-1)
+	m, err := peekAfter(conn, c.Box, max(number, 1)-1)
 	switch {
 	case err != nil:
 		return err
@@ -76,9 +76,9 @@ func (c *PeekCommand) printOne(s *session.Session, conn *remote.Client, number u
 	return session.PrintValue(s.Stdout, m.body, s.Newline)
 }
 
-// next returns the first message with a number above after, or nil if there is none.
-func (c *PeekCommand) next(conn *remote.Client, after uint64) (*messageEntry, error) {
-	r, err := conn.Coordinate(wire.Coordination{Op: wire.Peek, Names: []string{c.Box}, Number: after}, wire.ReplyPeeked)
+// peekAfter returns the first message with a number above after, or nil if there is none.
+func peekAfter(conn *remote.Client, box string, after uint64) (*messageEntry, error) {
+	r, err := conn.Coordinate(wire.Coordination{Op: wire.Peek, Names: []string{box}, Number: after}, wire.ReplyPeeked)
 	switch {
 	case errors.Is(err, remote.ReplyError("EMPTY")):
 		return nil, nil

@@ -46,7 +46,7 @@ If any process in the command's group still runs when a quarter of the lease, bu
 
 With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command; the message is then given back only if that signal kills the command.
 
-With --manual-ack, the command can acknowledge the message, store its result and send the next jobs atomically. That should be its last step. If it exits without acknowledging, it has failed.
+With --manual-ack, the command can acknowledge the message, store its result and send the next jobs atomically. That should be its last step. If it exits without acknowledging, it has failed. It gets take's server in WEENSYDB_SERVER, but not the TLS and login flags, so set their variables instead.
 
   printf 'ack\nset order-17 shipped\nsend invoices 17\n' | weensydb txn`
 }
@@ -61,6 +61,11 @@ func (c *TakeCommand) Run(s *session.Session) error {
 			return err
 		}
 	}
+	conn, err := s.ConnectWeensyDB(c.Target, "take")
+	if err != nil {
+		return err
+	}
+	c.Server = conn.Addr // the child of --manual-ack needs it, even if it is a default
 	db, err := open(s, c.Target, "take")
 	if err != nil {
 		return err
@@ -87,6 +92,8 @@ func (c *TakeCommand) checkFlags() error {
 		return exit.Misused("--dead-letter needs --max-attempts")
 	case c.DeadLetter != "" && c.DeadLetter == c.Box:
 		return exit.Misused("--dead-letter must name another mailbox")
+	case c.MaxAttempts > 0 && c.DeadLetter == "" && len(c.Box+":dead") > wire.MaxKeyLen:
+		return exit.Misused("the name BOX:dead would have more than %d bytes: give --dead-letter", wire.MaxKeyLen)
 	}
 	return session.Above0("--lease", c.Lease)
 }
@@ -121,7 +128,7 @@ func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensyd
 	case err == nil && !c.ManualAck:
 		return child.Explain(message.Ack(lasting))
 	case err == nil:
-		if err = checkAcknowledged(lasting, s, message); err == nil {
+		if err = c.checkAcknowledged(lasting, s, message); err == nil {
 			return nil
 		}
 	}
@@ -165,6 +172,7 @@ func (c *TakeCommand) environment(message *weensydb.Message) []string {
 		return env
 	}
 	return append(env,
+		"WEENSYDB_SERVER="+c.Server,
 		"WEENSYDB_ACK_MAILBOX="+c.Box,
 		fmt.Sprint("WEENSYDB_ACK_NUMBER=", message.Number()),
 		fmt.Sprint("WEENSYDB_ACK_TOKEN=", message.Token()))
@@ -193,16 +201,35 @@ func withAckGrace(held context.Context, message *weensydb.Message) context.Conte
 	return ctx
 }
 
-// checkAcknowledged returns an error if the message is still leased after the child has succeeded.
-func checkAcknowledged(ctx context.Context, s *session.Session, message *weensydb.Message) error {
+// checkAcknowledged returns an error unless the child, which has succeeded, has acknowledged the message.
+func (c *TakeCommand) checkAcknowledged(ctx context.Context, s *session.Session, message *weensydb.Message) error {
+	unacknowledged := exit.Refused("%s has not acknowledged the message: it will be redelivered", s.Child[0])
+	deadline := message.Deadline()
 	switch err := message.Extend(ctx, time.Millisecond); {
 	case err == nil:
-		return exit.Refused("%s has not acknowledged the message: it will be redelivered", s.Child[0])
-	case errors.Is(err, weensydb.ErrLost):
-		return nil
-	default:
+		return unacknowledged
+	case !errors.Is(err, weensydb.ErrLost):
 		return child.Explain(err)
+	case time.Now().Before(deadline): // the lease cannot have expired
+		return nil
 	}
+	switch exists, err := c.exists(s, message.Number()); {
+	case err != nil:
+		return fmt.Errorf("cannot tell whether %s has acknowledged the message: %w", s.Child[0], err)
+	case exists:
+		return unacknowledged
+	}
+	return nil
+}
+
+// exists reports whether the mailbox still has the message with this number.
+func (c *TakeCommand) exists(s *session.Session, number uint64) (bool, error) {
+	conn, err := s.ConnectWeensyDB(c.Target, "take")
+	if err != nil {
+		return false, err
+	}
+	m, err := peekAfter(conn, c.Box, number-1)
+	return m != nil && m.Number == number, err
 }
 
 // signalDelay is how long take --renew waits for a signal after its command has failed.

@@ -56,3 +56,28 @@ func TestEveryNodeReportsAFullMailbox(t *testing.T) {
 		wantEverywhere("", next)
 	})
 }
+
+func TestMessagesCountAsUsedMemoryOnEveryNode(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		leader := c.Start(3).Leader()
+		measure := func(m *clustertest.Member) (used, free int64) {
+			t.Helper()
+			reply := replyOf(m, "stats setup\n") // an archive records it
+			if _, err := fmt.Sscanf(reply, "STAT used_bytes %d", &used); err != nil {
+				t.Fatalf("%q: %v", reply, err)
+			}
+			return used, m.Counters().Table.Free
+		}
+		const size = 500_000
+		for _, m := range []*clustertest.Member{leader, c.Follower()} {
+			usedBefore, freeBefore := measure(m)
+			wantInReply(t, m, fmt.Sprintf("send jobs %d\n%s\n", size, strings.Repeat("x", size)), "SENT")
+			time.Sleep(time.Second) // virtual; the followers apply it
+			used, free := measure(m)
+			if used-usedBefore < size || freeBefore-free < size {
+				t.Errorf("on the %v, a message of %d bytes has added %d to used_bytes and taken %d of the free memory",
+					m.Status().Role, size, used-usedBefore, freeBefore-free)
+			}
+		}
+	})
+}

@@ -165,6 +165,13 @@ func (q *backlog) split(i int, number uint64) {
 func (q *backlog) remove(k *block, e entry) {
 	q.count--
 	switch {
+	case k.first == k.last && k == q.blocks[0]: // This usual case moves no other block.
+		q.blocks[0] = nil
+		q.blocks = q.blocks[1:]
+		if q.count == 0 {
+			q.blocks = nil
+		}
+		return
 	case k.first == k.last:
 		i := q.after(e.number - 1)
 		q.blocks = trimmed(slices.Delete(q.blocks, i, i+1))

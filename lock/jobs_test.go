@@ -34,16 +34,28 @@ func TestDelayFollowsTheWallClock(t *testing.T) {
 				t.Errorf("the wall clock is read again after %d ms", due)
 			}
 			if c.ends > c.later {
-				table.SetClock(c.ends-1, 0)
+				table.SetClock(c.ends-1, c.ends-1-c.later)
 				if _, ended := table.Next(0); ended {
 					t.Error("the delay ends early")
 				}
 			}
-			table.SetClock(c.ends, 0)
+			table.SetClock(c.ends, c.ends-c.later)
 			if d, _ := table.Next(0); d.Effect.Kind != Returned {
 				t.Errorf("the delay has not ended: %+v", d)
 			}
 		})
+	}
+}
+
+func TestDelayKeepsItsDateIfAnEarlyClockIsCorrected(t *testing.T) {
+	const now, month = 1 << 40, 30 * 24 * 3600 * 1000
+	table := New(jobOptions)
+	table.SetClock(now, 0)
+	table.run(&Request{Op: SendAfter, Names: jobBox, TTL: month}, 1)
+	table.SetClock(now-12*month, 1000)
+	table.SetClock(now+2000, 2000)
+	if d := table.Decide(&Request{Op: Peek, Names: jobBox}, 2000); d.State != Delayed || d.Age != month-2000 {
+		t.Errorf("the message is %v, with %d ms left", d.State, d.Age)
 	}
 }
 
@@ -112,7 +124,7 @@ func TestJobChecksCatchMutants(t *testing.T) {
 		},
 		{
 			Name: "a delay is not limited to its length", Test: "TestDelayFollowsTheWallClock", File: "wallclock.go",
-			Old: "t.clockSet && !wentBack", New: "t.clockSet && !wentBack || active",
+			Old: "case !t.clockSet || wentBack:", New: "case (!t.clockSet || wentBack) && !active:",
 		},
 	})
 }

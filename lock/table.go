@@ -32,6 +32,7 @@ type Table struct {
 	// See SetClock. wallRead is by the monotonic clock.
 	wall, wallRead, wallSince int64
 	clockSet                  bool
+	shortened                 bool // a delay may end before its logged time
 
 	replaying     bool   // from Replay until Restart
 	epoch         epoch  // of the latest snapshot

@@ -1,5 +1,7 @@
 package lock
 
+import "weensydb/internal/core/lockstate"
+
 // The usage of a name is the memory of its lock or its messages, which counts against a quota. It leaves
 // out waiters, which only a leader has, and stored results, which have their own limit.
 
@@ -48,7 +50,7 @@ func (t *Table) usage(visit func(name string, bytes int64)) {
 }
 
 // growth implements lockstate.Functions.Growth.
-func (t *Table) growth(e Effect, name string) (most, data int64) {
+func (t *Table) growth(e Effect, name string) (g lockstate.Growth) {
 	messages := 0
 	if b := t.boxes.all[name]; b != nil {
 		messages = b.count()
@@ -56,15 +58,23 @@ func (t *Table) growth(e Effect, name string) (most, data int64) {
 	switch e.Kind {
 	case Grant:
 		if l := t.locks.all[name]; l == nil || l.grant == nil {
-			return lockUsage(name), lockUsage(name)
+			g.Data = lockUsage(name)
 		}
 	case Sent, Enqueued:
 		length := int64(len(e.Body))
-		return messageUsage(name, len(e.Body), messages) + maxBodyPadding(length), messageCost + length
+		g.Data, g.Padding = messageCost+length, maxBodyPadding(length)
+		if messages == 0 {
+			g.Mailbox = boxUsage(name)
+		}
 	case Removed:
-		if m := t.message(name, e.Number); m != nil {
-			return -messageUsage(name, cap(m.body), messages-1), -messageCost - int64(len(m.body))
+		m := t.message(name, e.Number)
+		if m == nil {
+			break
+		}
+		g.Data, g.Padding = -messageCost-int64(len(m.body)), int64(len(m.body)-cap(m.body))
+		if messages == 1 {
+			g.Mailbox = -boxUsage(name)
 		}
 	}
-	return 0, 0
+	return g
 }

@@ -5,24 +5,40 @@ import (
 	"math"
 )
 
-// wallCheck is the longest time for which the owner leaves the wall clock unread while a message is delayed, in
-// ms. The clock may jump meanwhile.
-const wallCheck = 1000
+const (
+	// wallCheck is the longest time for which the owner leaves the wall clock unread while a message is delayed, in
+	// ms. The clock may jump meanwhile.
+	wallCheck = 1000
+
+	// minJump is how far the wall clock must outrun the monotonic one between two readings to count as set forward.
+	minJump = 2 * wallCheck
+)
 
 // SetClock sets the wall clock, in Unix ms, which measures delays and ages. now is the same moment by the
 // monotonic clock. An owner that uses delays calls it before Decide and Next, and sets Effect.Time.
 //
 // After Restart, and whenever the wall clock goes back, no delay has more than its full length left. Otherwise
-// one that began under a clock that was a year ahead would last for a year.
+// one that began under a clock that was a year ahead would last for a year. A later jump forward ends no delay
+// before its logged time.
 func (t *Table) SetClock(wall, now int64) {
-	wentBack := wall < t.wall
-	t.wall, t.wallRead = wall, max(now, t.wallRead)
-	if t.clockSet && !wentBack {
-		return
+	now = max(now, t.wallRead)
+	wentBack, jump := wall < t.wall, (wall-t.wall)-(now-t.wallRead)
+	t.wall, t.wallRead = wall, now
+	switch {
+	case !t.clockSet || wentBack:
+		t.clockSet, t.wallSince = true, wall
+		t.limitDelays(func(m *message) int64 { return expiry(wall, m.lease.ttl()) })
+	case t.shortened && jump > minJump:
+		t.limitDelays(func(m *message) int64 { return m.due + jump })
 	}
-	t.clockSet, t.wallSince = true, wall
+}
+
+// limitDelays lets each delay end at its logged time, or at its limit if that is earlier.
+func (t *Table) limitDelays(limit func(*message) int64) {
+	t.shortened = false
 	for _, m := range t.delays {
-		m.due = min(m.at, expiry(wall, m.lease.ttl()))
+		m.due = min(m.at, limit(m))
+		t.shortened = t.shortened || m.due < m.at
 	}
 	heap.Init(&t.delays)
 }

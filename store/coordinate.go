@@ -104,7 +104,7 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 	if waits || adds {
 		cost = c.Cost()
 	}
-	if c.Receipt != nil && !m.frees(&c.Answer) {
+	if c.Receipt != nil && !m.frees(c.Op, &c.Answer) {
 		cost += lock.ReceiptCost(maxReceiptHead + len(storedBody(&c.Answer)))
 	}
 	if status := m.refuseReceipt(c, &c.Answer); status != OK {
@@ -136,13 +136,6 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 		return Waits, former
 	}
 	return m.carryOut(&c.Answer, c.AppendOwner(c.receiptFor(&c.Answer), &c.Answer), c.Now, res), nil
-}
-
-// frees reports whether d frees about as much memory as its receipt takes, or leads to an acknowledgement that does,
-// and the reserve can bear the difference. Otherwise a client with request IDs could not empty a full database.
-func (m *lockManager) frees(d *lock.Decision) bool {
-	kind := d.Effect.Kind
-	return (kind == lock.Released || kind == lock.Removed || kind == lock.Taken) && m.hasReserve()
 }
 
 // purge takes one step of c.Purge. The caller holds m.mu.

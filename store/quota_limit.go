@@ -91,16 +91,19 @@ func (c charges) with(a *account, added charge) charges {
 	return append(c, accountCharge{a, added})
 }
 
+// moveSlack is how far an account may exceed its quota by moving messages to new mailboxes, in bytes.
+const moveSlack = 16 << 10
+
 // addCharges adds the charges of an effect on locks or mailboxes to c. The caller holds m.mu.
 func (m *lockManager) addCharges(c charges, e lock.Effect) charges {
 	for _, name := range e.Names {
-		c = c.with(m.quotas.account([]byte(name)), m.growth(e, name))
+		a, g := m.quotas.account([]byte(name)), lockState.Growth(m.table, e, name)
+		added := charge{g.Total(), g.Data}
+		if a != nil && g.Mailbox != 0 && a.unevictable()-moveSlack > a.limit() {
+			added.data += g.Mailbox
+		}
+		c = c.with(a, added)
 	}
-	return c
-}
-
-func (m *lockManager) growth(e lock.Effect, name string) (c charge) {
-	c.bytes, c.data = lockState.Growth(m.table, e, name)
 	return c
 }
 

@@ -117,8 +117,8 @@ func (m *lockManager) addReceipt(w *work, tx *Transaction, status Status, res *R
 		m.refused.memory.Add(1)
 		return NoMemory, 0
 	}
-	usesReserve := status == OK && w.drains && size <= smallResult && m.hasReserve()
-	if cost := lock.ReceiptCost(size); !usesReserve && !m.arena.holds(cost) {
+	drains := status == OK && w.drains && size <= smallResult && m.admitsAck()
+	if cost := lock.ReceiptCost(size); !drains && !m.arena.holds(cost) {
 		return NoMemory, pagesOf(cost)
 	}
 	data := appendNumbers(append(make([]byte, 0, size), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
@@ -221,7 +221,7 @@ func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 		return NoMemory
 	}
 	cost := lock.ReceiptCost(size)
-	if len(body) == 0 || m.frees(d) || m.arena.holds(cost) {
+	if len(body) == 0 || m.frees(c.Op, d) || m.arena.holds(cost) {
 		return OK
 	}
 	if c.waiter != nil && m.host.canMakeRoom() && m.arena.hasReserve(0) {

@@ -75,42 +75,6 @@ func (m *lockManager) fitMailboxes(tx *Transaction, now int64) Status {
 	return OK
 }
 
-// messageGrowth returns what the sends and acks of w add to the memory; see lockstate.Functions.Growth.
-func (m *lockManager) messageGrowth(w *work) (total charge) {
-	for i := range w.decisions {
-		if e := &w.decisions[i].Effect; e.Kind == lock.Enqueued || e.Kind == lock.Removed {
-			total.add(m.growth(*e, e.Names[0]))
-		}
-	}
-	return total
-}
-
-// drainsQueue reports whether w acknowledges a message, and stores and sends no more than it removes. A full
-// database must let it pass, because nothing else would free the memory of a backlog.
-func (m *lockManager) drainsQueue(w *work) bool {
-	return w.acks > 0 && !w.prepares && int64(w.itemGrowth())+m.messageGrowth(w).data <= 0
-}
-
-// lacksForMessages returns how many pages the sends of w lack, or 0.
-func (m *lockManager) lacksForMessages(w *work) (short int) {
-	if w.sends == 0 || w.promised || w.drains && m.hasReserve() {
-		return 0
-	}
-	if grown := m.messageGrowth(w).bytes; grown > 0 && !m.arena.holds(grown) {
-		return pagesOf(grown)
-	}
-	return 0
-}
-
-// drainSlack is how many pages the transactions that drain a queue may take above the memory limit. An
-// acknowledgement frees bytes, but the first results of each stripe need whole pages for their chains and its index.
-const drainSlack = 4 * stripeCount
-
-// borrowToDrain gets n pages for a transaction that drains a queue, after findRoom has failed.
-func (t *Table) borrowToDrain(n, try int) bool {
-	return n != overQuota && try < evictTries && t.arena.shortage(n) <= drainSlack && t.arena.exceed(n)
-}
-
 // pledgeNumbers takes room for the empty records. Reservations would not do: together with that of the
 // transaction they can exceed what the log admits at once, and it would then be retried for ever.
 func (w *work) pledgeNumbers(t *Table, res *Result) bool {

@@ -136,19 +136,62 @@ func TestFullDatabaseDrains(t *testing.T) {
 		e := newEvictingTable(t, EvictNone)
 		e.fillWithMessages(size)
 		for job := 1; job <= 300; job++ {
+			e.arena.excess = 0 // as after a restart or a failover
 			tx := together("", e.claim("0", job), result(job))
 			tx.Tx.Receipt = &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
 			if status := e.do(&tx); status != OK {
 				t.Fatalf("%s, job %d: status %d", name, job, status)
 			}
 		}
-		if over := e.arena.shortage(0); over > drainSlack {
+		if over := e.arena.used + e.arena.held - e.arena.limit; over > resultSlack {
 			t.Errorf("%s: %d pages above the limit", name, over)
 		}
 		for _, more := range []Request{storing("large", 64<<10, Never), sending("other", 2*size, 0)} {
 			if status, _ := e.commit(e.claim("0", 0), more); status != NoMemory {
 				t.Errorf("%s, and then a transaction that grows: status %d", name, status)
 			}
+		}
+	}
+}
+
+// The stored results of a take and an ack exceed what a tiny message frees.
+func TestTakenJobCanBeAcknowledged(t *testing.T) {
+	e := newEvictingTable(t, EvictNone)
+	e.fillWithMessages(8)
+	for job := 1; ; job++ {
+		box := []string{fmt.Sprint(job / 1000)}
+		take := coordinating(lock.Request{Op: lock.Take, Names: box, TTL: 1000})
+		take.Lock.Receipt = &Receipt{ID: lock.ReceiptID{1, byte(job), byte(job >> 8)}}
+		if status := e.do(&take); status != OK {
+			if job < 5000 {
+				t.Errorf("take %d: status %d", job, status)
+			}
+			return
+		}
+		ack := coordinating(lock.Request{Op: lock.Ack, Names: box, Number: take.Lock.Answer.Number, Token: take.Lock.Answer.Token})
+		ack.Lock.Receipt = &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
+		if status := e.do(&ack); status != OK || ack.Lock.Answer.Status != lock.OK {
+			t.Fatalf("ack %d: status %d, %d", job, status, ack.Lock.Answer.Status)
+		}
+	}
+}
+
+// A reply to a new mailbox takes more than its job has freed.
+func TestNewMailboxesAreBounded(t *testing.T) {
+	const quota = 100 << 10
+	for _, quotas := range []sizes{{"0": quota}, nil} {
+		e := newEvictingTable(t, EvictNone)
+		quotas.apply(e.Table)
+		e.fillWithMessages(8)
+		status, job := OK, 0
+		for ; status == OK; job++ {
+			status, _ = e.commit(e.claim(fmt.Sprint(job/1000), 0), sending(fmt.Sprint("0/reply", job), 8, 0))
+		}
+		if status != NoMemory || job < 2 || quotas != nil && e.usageOf("0").Unevictable > quota+moveSlack+1024 {
+			t.Errorf("status %d at job %d, with quotas %v", status, job, quotas)
+		}
+		if status, _ := e.commit(e.claim(fmt.Sprint(job/1000), 1)); status != OK {
+			t.Errorf("a job without a reply: status %d", status)
 		}
 	}
 }

@@ -205,7 +205,7 @@ func (e *Engine) Buffers() *admission.Budget { return e.buffers }
 // Now reads the wall clock, but goes back only when wallClock resets the Table.
 func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now().UnixMilli()) }
 
-// advanceClock brings the Table's clock up to date. Otherwise only requests do that.
+// advanceClock brings the Table's clock up to date, which an idle server otherwise does too seldom.
 func (e *Engine) advanceClock() { storehook.AdvanceClock(e.table, e.Now()) }
 
 // timeOf returns when req happens at the earliest. To read the clock for each request of a

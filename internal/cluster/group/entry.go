@@ -14,9 +14,9 @@ import (
 // RoundBytes is the size at which a round stops admitting records.
 const RoundBytes = 1 << 20
 
-// MaxEntry returns the size of the largest entry, in bytes: a round just below its limit, the
-// largest record with the empty ones that number its messages, and the records that end prepared transactions, which cannot be refused. Those
-// leave space for the high-water marks of all channels.
+// MaxEntry returns the size of the largest entry, in bytes: a round just below its limit, the largest record with
+// the empty ones that number its messages, and the records that end prepared transactions, which cannot be
+// refused. Those leave space for the high-water marks of all channels.
 func MaxEntry(maxItemSize int64) int {
 	const settlements = store.MaxPrepared * (store.MaxKeyLen + 64)
 	const numbers = store.MaxRequests * (RecordOverhead + binary.MaxVarintLen64 + 1)

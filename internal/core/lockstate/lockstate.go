@@ -34,6 +34,16 @@ type Restorer[Effect any] interface {
 	Finish()
 }
 
+// A Growth is a change of the usage of a name, in bytes.
+type Growth struct {
+	Data    int64 // Its sum is 0 if a message only moves.
+	Padding int64 // of a body, at most
+	Mailbox int64 // if the message is its first or its last
+}
+
+// Total returns the whole change, at most.
+func (g Growth) Total() int64 { return g.Data + g.Padding + g.Mailbox }
+
 // Functions are what package lock provides.
 type Functions[Table, Effect any] struct {
 	// Snapshot begins a Snapshot. save must not keep its effect.
@@ -47,9 +57,8 @@ type Functions[Table, Effect any] struct {
 	// SetMeter sets the function that is told of each later change in the Usage.
 	SetMeter func(t *Table, meter func(name string, bytes int64))
 
-	// Growth returns how much a grant, a message or its removal would add to the Usage of one of its names, at most.
-	// data leaves out the padding of a message and its mailbox, so its sum is 0 if a message only moves.
-	Growth func(t *Table, e Effect, name string) (most, data int64)
+	// Growth returns how much a grant, a message or its removal would add to the Usage of one of its names.
+	Growth func(t *Table, e Effect, name string) Growth
 
 	// Fits reports whether a mailbox has room for so many further messages and bytes of bodies. Either may be
 	// negative, and a limit refuses only what grows.

@@ -1,0 +1,81 @@
+package store
+
+import "weensydb/lock"
+
+// Only workers can free the memory of a backlog, but they need some first. Their stored results stay for a minute,
+// and while an acknowledgement frees bytes, the first items of each stripe need whole pages. These requests may
+// therefore exceed the memory limit by so many pages. Each bound is higher than those of the requests that could
+// use up its share, so that a job that was taken can also be acknowledged.
+const (
+	resultSlack = 4 * stripeCount  // the items and messages of a transaction that drains a queue
+	takeSlack   = resultSlack + 64 // the stored result of a take
+	ackSlack    = takeSlack + 64   // the stored result of an acknowledgement
+)
+
+// overdraw reports whether n more pages stay within slack above the limit. If so, compaction keeps a reserve above them.
+func (a *Arena) overdraw(n, slack int) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	excess := a.used + a.held + n + minReserve - a.limit
+	if excess > slack {
+		return false
+	}
+	a.excess = max(a.excess, excess)
+	return true
+}
+
+func (m *lockManager) overdraw(n, slack int) bool { return m.arena.overdraw(n, slack+m.inherited) }
+
+// frees reports whether the stored result of d may exceed the memory limit, because d frees memory or leads to an
+// acknowledgement. Otherwise a client with request IDs could not empty a full database. The caller holds m.mu.
+func (m *lockManager) frees(op lock.Op, d *lock.Decision) bool {
+	switch kind := d.Effect.Kind; {
+	case kind == lock.Taken:
+		return m.overdraw(0, takeSlack)
+	case kind == lock.Removed && op == lock.Ack:
+		return m.admitsAck()
+	default:
+		return (kind == lock.Released || kind == lock.Removed) && m.hasReserve()
+	}
+}
+
+// admitsAck reports whether a full database has room for the stored result of an acknowledgement.
+func (m *lockManager) admitsAck() bool { return m.hasReserve() || m.overdraw(0, ackSlack) }
+
+// messageGrowth returns what the sends and acks of w add to the memory.
+func (m *lockManager) messageGrowth(w *work) (total charge) {
+	for i := range w.decisions {
+		if e := &w.decisions[i].Effect; e.Kind == lock.Enqueued || e.Kind == lock.Removed {
+			g := lockState.Growth(m.table, *e, e.Names[0])
+			total.add(charge{g.Total(), g.Data})
+		}
+	}
+	return total
+}
+
+// drainsQueue reports whether w acknowledges a message, and stores and sends no more than it removes.
+func (m *lockManager) drainsQueue(w *work) bool {
+	return w.acks > 0 && !w.prepares && int64(w.itemGrowth())+m.messageGrowth(w).data <= 0
+}
+
+// lacksForMessages returns how many pages the sends of w lack, or 0.
+func (m *lockManager) lacksForMessages(w *work) (short int) {
+	if w.sends == 0 {
+		return 0
+	}
+	grown := m.messageGrowth(w).bytes
+	if grown <= 0 || m.arena.holds(grown) || w.drains && m.overdraw(pagesOf(grown), resultSlack) {
+		return 0
+	}
+	return pagesOf(grown)
+}
+
+// borrowToDrain gets n pages for a transaction that drains a queue, after findRoom has failed. The caller holds no lock.
+func (t *Table) borrowToDrain(n, try int) bool {
+	return n != overQuota && try < evictTries && t.locks.borrow(n) && t.arena.supply(n)
+}
+
+func (m *lockManager) borrow(n int) (ok bool) {
+	m.read(func(*lock.Table) { ok = m.overdraw(n, resultSlack) })
+	return ok
+}

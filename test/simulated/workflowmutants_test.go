@@ -32,7 +32,7 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "limit: a move needs free memory", Test: "TestJobScripts/full_memory",
-		File: "../../store/transaction_send.go", Old: "return w.acks > 0 &&",
+		File: "../../store/drain.go", Old: "return w.acks > 0 &&",
 		New: "return !active && w.acks > 0 &&",
 	},
 	{
@@ -52,12 +52,12 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "delay: a corrected clock does not shorten it", Test: "TestJobScripts/corrected_clock",
-		File: "../../lock/wallclock.go", Old: "if t.clockSet && !wentBack {",
-		New: "if t.clockSet && (!wentBack || active) {",
+		File: "../../lock/wallclock.go", Old: "case !t.clockSet || wentBack:",
+		New: "case !t.clockSet || wentBack && !active:",
 	},
 	{
 		Name: "delay: a new leader does not shorten it", Test: "TestJobScripts/corrected_clock",
-		File: "../../lock/wallclock.go", Old: "	t.clockSet, t.wallSince = true, wall",
+		File: "../../lock/wallclock.go", Old: "t.clockSet, t.wallSince = true, wall",
 		New: "t.clockSet, t.wallSince = true, wall; if active && !wentBack { return }",
 	},
 	{

@@ -72,8 +72,8 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "attempts: a crash does not count", Test: "TestJobScripts/no_faults",
-		File: "../../lock/mailbox.go", Old: "	t.extended -= m.extension()\n	if m.state == Delayed {",
-		New: "t.extended -= m.extension(); if active && m.state == Leased && e.Kind == Returned { m.failures = 0 }; if m.state == Delayed {",
+		File: "../../lock/mailbox.go", Old: "m.countFailure(); m.failures >= requeueAfter {",
+		New: "func() { if !active || e.Kind == Deferred { m.countFailure() } }(); m.failures >= requeueAfter {",
 	},
 	{
 		Name: "attempts: a snapshot omits high counts", Test: "TestJobScripts/rebuilt_leader",

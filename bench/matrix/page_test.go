@@ -27,15 +27,12 @@ func TestCommittedPage(t *testing.T) {
 		}
 	}
 	page := []string{"| sets-unpipelined | ", "## Memory per item", "## Idle connections", "## Mass expiry", "## One node over gRPC", "The same loads with " + count(*items) + " keys"}
-	page = append(page, "## Snapshots", "## Quotas and users")
+	page = append(page, "## Snapshots", "## Quotas and users", "## Memory of a backlog")
 	var chart []string
 	for _, c := range contests() {
-		if c.id == "retries" { // The latest complete run predates this row.
-			continue
-		}
 		peer := c.setup.peers()[0].Name
 		page = append(page, "| "+c.name+" | "+peer+" | ")
-		if !c.large {
+		if !c.large && c.id != "retries" { // The chart is from a run that predates this row.
 			chart = append(chart, ">"+c.title()+" vs. ")
 		}
 	}

@@ -223,7 +223,7 @@ func TestExamplesDelayRefusedJobs(t *testing.T) {
 			t.Parallel()
 			ctx, n := t.Context(), newNode(t, "the single node", "")
 			n.start()
-			startExample(t, example, "watch", t.Output(), n) // it returns when the node is ready
+			startExample(t, example, "watch", t.Output(), n)                               // it returns when the node is ready
 			job := fmt.Sprintf(`{"name": %q, "seconds": 0}`, strings.Repeat("n", 512<<10)) // too long for a key
 			send := func(mailbox string) error {
 				_, err := n.mailboxes().Send(ctx, &api.SendRequest{Mailbox: mailbox, Body: []byte(job)})

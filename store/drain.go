@@ -1,15 +1,19 @@
 package store
 
-import "weensydb/lock"
+import (
+	"weensydb/internal/core/lockstate"
+	"weensydb/lock"
+)
 
 // Only workers can free the memory of a backlog, but they need some first. Their stored results stay for a minute,
 // and while an acknowledgement frees bytes, the first items of each stripe need whole pages. These requests may
-// therefore exceed the memory limit by so many pages. Each bound is higher than those of the requests that could
-// use up its share, so that a job that was taken can also be acknowledged.
+// therefore exceed the memory limit by so many pages. The bounds rise with the steps of a job, so a job that was
+// taken can be finished. New mailboxes may stay for good, so they must leave room for takes.
 const (
-	resultSlack = 4 * stripeCount  // the items and messages of a transaction that drains a queue
-	takeSlack   = resultSlack + 64 // the stored result of a take
-	ackSlack    = takeSlack + 64   // the stored result of an acknowledgement
+	mailboxSlack = 4 * stripeCount   // a transaction that drains a queue, but adds a mailbox
+	takeSlack    = mailboxSlack + 64 // the stored result of a take
+	resultSlack  = takeSlack + 64    // the items and messages of a transaction that drains a queue
+	ackSlack     = resultSlack + 64  // the stored result of an acknowledgement
 )
 
 // overdraw reports whether n more pages stay within slack above the limit. If so, compaction keeps a reserve above them.
@@ -43,11 +47,13 @@ func (m *lockManager) frees(op lock.Op, d *lock.Decision) bool {
 func (m *lockManager) admitsAck() bool { return m.hasReserve() || m.overdraw(0, ackSlack) }
 
 // messageGrowth returns what the sends and acks of w add to the memory.
-func (m *lockManager) messageGrowth(w *work) (total charge) {
+func (m *lockManager) messageGrowth(w *work) (total lockstate.Growth) {
 	for i := range w.decisions {
 		if e := &w.decisions[i].Effect; e.Kind == lock.Enqueued || e.Kind == lock.Removed {
 			g := lockState.Growth(m.table, *e, e.Names[0])
-			total.add(charge{g.Total(), g.Data})
+			total.Data += g.Data
+			total.Padding += g.Padding
+			total.Mailbox += g.Mailbox
 		}
 	}
 	return total
@@ -55,7 +61,7 @@ func (m *lockManager) messageGrowth(w *work) (total charge) {
 
 // drainsQueue reports whether w acknowledges a message, and stores and sends no more than it removes.
 func (m *lockManager) drainsQueue(w *work) bool {
-	return w.acks > 0 && !w.prepares && int64(w.itemGrowth())+m.messageGrowth(w).data <= 0
+	return w.acks > 0 && !w.prepares && int64(w.itemGrowth())+m.messageGrowth(w).Data <= 0
 }
 
 // lacksForMessages returns how many pages the sends of w lack, or 0.
@@ -63,8 +69,12 @@ func (m *lockManager) lacksForMessages(w *work) (short int) {
 	if w.sends == 0 {
 		return 0
 	}
-	grown := m.messageGrowth(w).bytes
-	if grown <= 0 || m.arena.holds(grown) || w.drains && m.overdraw(pagesOf(grown), resultSlack) {
+	g, slack := m.messageGrowth(w), resultSlack
+	if g.Mailbox > 0 {
+		slack = mailboxSlack
+	}
+	grown := g.Total()
+	if grown <= 0 || m.arena.holds(grown) || w.drains && m.overdraw(pagesOf(grown), slack) {
 		return 0
 	}
 	return pagesOf(grown)

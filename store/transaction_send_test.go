@@ -143,7 +143,7 @@ func TestFullDatabaseDrains(t *testing.T) {
 				t.Fatalf("%s, job %d: status %d", name, job, status)
 			}
 		}
-		if over := e.arena.used + e.arena.held - e.arena.limit; over > resultSlack {
+		if over := e.arena.used + e.arena.held - e.arena.limit; over > mailboxSlack {
 			t.Errorf("%s: %d pages above the limit", name, over)
 		}
 		for _, more := range []Request{storing("large", 64<<10, Never), sending("other", 2*size, 0)} {
@@ -155,23 +155,38 @@ func TestFullDatabaseDrains(t *testing.T) {
 }
 
 // The stored results of a take and an ack exceed what a tiny message frees.
-func TestTakenJobCanBeAcknowledged(t *testing.T) {
-	e := newEvictingTable(t, EvictNone)
-	e.fillWithMessages(8)
-	for job := 1; ; job++ {
-		box := []string{fmt.Sprint(job / 1000)}
-		take := coordinating(lock.Request{Op: lock.Take, Names: box, TTL: 1000})
-		take.Lock.Receipt = &Receipt{ID: lock.ReceiptID{1, byte(job), byte(job >> 8)}}
-		if status := e.do(&take); status != OK {
-			if job < 5000 {
-				t.Errorf("take %d: status %d", job, status)
-			}
-			return
+func TestTakenJobCanBeFinished(t *testing.T) {
+	for name, steps := range map[string]func(job int) []Request{
+		"an ack":        func(int) []Request { return nil },
+		"a result":      func(job int) []Request { return []Request{storing(fmt.Sprint("result", job), 50, Never)} },
+		"a dead letter": func(job int) []Request { return []Request{sending(fmt.Sprint("dead", job/999), 8, 0)} },
+	} {
+		e := newEvictingTable(t, EvictNone)
+		for box := range 30 {
+			e.commit(sending(fmt.Sprint("dead", box), 0, 0))
 		}
-		ack := coordinating(lock.Request{Op: lock.Ack, Names: box, Number: take.Lock.Answer.Number, Token: take.Lock.Answer.Token})
-		ack.Lock.Receipt = &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
-		if status := e.do(&ack); status != OK || ack.Lock.Answer.Status != lock.OK {
-			t.Fatalf("ack %d: status %d, %d", job, status, ack.Lock.Answer.Status)
+		e.fillWithMessages(8)
+		for job := 1; ; job++ {
+			box := []string{fmt.Sprint(job / 1000)}
+			take := coordinating(lock.Request{Op: lock.Take, Names: box, TTL: 1000})
+			take.Lock.Receipt = &Receipt{ID: lock.ReceiptID{1, byte(job), byte(job >> 8)}}
+			if status := e.do(&take); status != OK {
+				if job < 5000 {
+					t.Errorf("%s, take %d: status %d", name, job, status)
+				}
+				break
+			}
+			receipt := &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
+			finish := coordinating(lock.Request{Op: lock.Ack, Names: box, Number: take.Lock.Answer.Number, Token: take.Lock.Answer.Token})
+			if steps := steps(job); steps == nil {
+				finish.Lock.Receipt = receipt
+			} else {
+				finish = together("", append(steps, finish)...)
+				finish.Tx.Receipt = receipt
+			}
+			if status := e.do(&finish); status != OK {
+				t.Fatalf("%s, job %d: status %d", name, job, status)
+			}
 		}
 	}
 }

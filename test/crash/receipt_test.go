@@ -57,7 +57,11 @@ func (s stubs) callAll(t *testing.T) (replies []proto.Message) {
 
 	// Nothing else has happened.
 	keep(s.Get(ctx, &api.GetRequest{Key: counter}))
-	keep(s.ListMailboxes(ctx, &api.ListMailboxesRequest{}))
+	list, err := s.ListMailboxes(ctx, &api.ListMailboxesRequest{})
+	keep(list, err)
+	for _, box := range list.Mailboxes {
+		box.Age = nil // It grows meanwhile.
+	}
 
 	_, err = s.Increment(ctx, &api.IncrementRequest{Key: counter, Delta: 2, RequestId: "increment"})
 	if api.FailureOf(err).GetReason() != api.Reason_REASON_REQUEST_ID_REUSED {

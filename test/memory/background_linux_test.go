@@ -48,7 +48,7 @@ func TestBackgroundWork(t *testing.T) {
 func (b *testbed) fillWithLocks() {
 	b.load = "the setup"
 	b.control(each(10_000, "lock lock%d 100000000\r\n") + each(10_000, "send results 1 id%d\r\nm\r\n") + holdKey)
-	batch := strings.Repeat(lines("send jobs 1", "m"), 10_000)
+	batch := strings.Repeat(lines("send jobs1 1", "m", "send jobs2 1", "m"), 5_000) // One mailbox cannot fill the memory.
 	for {
 		replies, err := b.nodes[0].ask(batch)
 		b.nodes[0].must(err)

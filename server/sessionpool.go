@@ -63,7 +63,7 @@ func (s *Session) attach(c *client) {
 	s.lastRequest = &c.lastRequest
 }
 
-// park takes back a session that is at rest and has been cleared, and moves its state to idle.
+// park returns an idle, cleared session to the pool, and moves its state to idle.
 func (p *sessionPool) park(s *Session, idle *idleState) {
 	*idle = s.idle
 	s.idle = idleState{}
@@ -124,7 +124,7 @@ func (p *sessionPool) take(from *[]byte) []byte {
 	return p.env.Buffers.allocate(poolBufferSize)
 }
 
-// clear takes back from s what it does not need for the bytes that it has.
+// clear releases the memory that s does not need for the bytes that it has.
 func (p *sessionPool) clear(s *Session) {
 	if s.out.streaming() || s.blocked == forResult {
 		defer s.shrink()

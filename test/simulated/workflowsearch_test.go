@@ -68,7 +68,7 @@ func TestJobs(t *testing.T) {
 		w.disturb(3)
 	}
 	searchWorkflow(t, 4, scenario, "jobs that took effect", "dead letters", "crashes of workers", "sightings after a delay",
-		"transactions refused by a full mailbox", "snapshots received", "backup: answered")
+		"snapshots received", "backup: answered")
 }
 
 // found starts shard 0, fills its mailboxes, and then starts the clients.
@@ -146,6 +146,10 @@ func TestJobScripts(t *testing.T) {
 		"corrected clock":    {3, jobScript.correctClock},
 		"clock of followers": {3, jobScript.advanceFollowers},
 	} {
+		var events []string
+		if name == "full mailbox" { // In the search, this event depends on the order of goroutines.
+			events = append(events, "transactions refused by a full mailbox")
+		}
 		t.Run(name, func(t *testing.T) {
 			searchWorkflow(t, 1, func(f *workflow, _ uint64) {
 				w := f.load.world
@@ -156,7 +160,7 @@ func TestJobScripts(t *testing.T) {
 				s := jobScript{f, w, newGoUser(w.load, w.machines[0], fork(w.rng))}
 				defer s.user.close()
 				script.steps(s)
-			})
+			}, events...)
 		})
 	}
 }

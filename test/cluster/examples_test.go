@@ -61,13 +61,15 @@ func (n *node) mailboxes() api.MailboxServiceClient {
 	return api.NewMailboxServiceClient(&web, "http://"+n.http)
 }
 
-// backlog returns the number of messages in each mailbox, and the number of those that are leased.
+// backlog returns the number of messages in each mailbox that has any, and the number of those that are leased.
 func (n *node) backlog() (messages map[string]uint32, leased uint32) {
 	reply, err := n.mailboxes().ListMailboxes(n.t.Context(), &api.ListMailboxesRequest{})
 	check(n.t, err)
 	messages = map[string]uint32{}
 	for _, box := range reply.Mailboxes {
-		messages[box.Name] = box.Messages
+		if box.Messages > 0 { // An empty mailbox is listed while a worker waits.
+			messages[box.Name] = box.Messages
+		}
 		leased += box.Leased
 	}
 	return messages, leased

@@ -98,8 +98,7 @@ func (f *workflow) backUpSoon() {
 
 // leadFromSnapshot rebuilds a follower of a healthy shard 0 from a new snapshot, and makes it the leader.
 func (w *world) leadFromSnapshot() {
-	leader := w.leader(w.shards[0])
-	u := newTextUser(w.load, leader)
+	u := newTextUser(w.load, w.awaitLeader())
 	defer u.close()
 	_, err := u.maintain("snapshot\r\n", "SNAPSHOT ")
 	w.load.report("operator", "snapshot", err)
@@ -110,17 +109,30 @@ func (w *world) leadFromSnapshot() {
 	w.lead(m)
 }
 
+// awaitLeader returns the leader of shard 0. There can be none even after a check of health, during a handover.
+func (w *world) awaitLeader() (leader *machine) {
+	w.await("shard 0 has no leader", func() error {
+		if leader = w.leader(w.shards[0]); leader == nil {
+			return errors.New("no node leads")
+		}
+		return nil
+	})
+	return leader
+}
+
 // follower returns one of shard 0.
 func (w *world) follower() *machine {
-	leader := w.leader(w.shards[0])
+	leader := w.awaitLeader()
 	return pick(w.rng, slices.DeleteFunc(w.members(w.shards[0]), func(m *machine) bool { return m == leader })...)
 }
 
 // lead makes m the leader of its healthy shard.
 func (w *world) lead(m *machine) {
 	w.note("operator", "transfers the leadership to %s", m.name)
-	_, err := m.Admin().Transfer(w.life, m.status().ID)
-	must(w.t, err)
+	w.await("the leadership cannot be transferred", func() error { // It is refused during another handover.
+		_, err := m.Admin().Transfer(w.life, m.status().ID)
+		return err
+	})
 	w.awaitHealth()
 }
 
@@ -203,12 +215,7 @@ func (s jobScript) sendPending() {
 func (s jobScript) failOver() {
 	s.sendPending()
 	s.leader(s.shards[0]).powerOff()
-	s.await("there is no new leader", func() error {
-		if s.leader(s.shards[0]) == nil {
-			return errors.New("no node leads")
-		}
-		return nil
-	})
+	s.awaitLeader()
 }
 
 func (s jobScript) rebuildLeader() {

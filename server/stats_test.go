@@ -259,7 +259,10 @@ func TestMemoryStats(t *testing.T) {
 		t.Errorf("a full cache has room for %d items", free)
 	}
 	seconds.Add(5)
-	fill("c", 10, 0)
+	evicted := func() int { return c.statValues(t, "stats items").number(t, "items:1:evicted") }
+	for i, before := 0, evicted(); evicted() == before && i < room; i++ { // The first writes may find free space.
+		fill(fmt.Sprint("c", i, "-"), 1, 0)
+	}
 	c.statValues(t, "stats items").want(t, "items:1:evicted_time 5")
 
 	stored := c.statValues(t, "stats").number(t, "curr_items")

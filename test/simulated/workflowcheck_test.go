@@ -45,6 +45,8 @@ func (f *workflow) see(box string, body []byte, s sighting) (*job, error) {
 	length := j.backoff
 	if s.deliveries == 0 {
 		length = j.delay
+	} else if s.deliveries > maxAttempts { // The client delays it by its lease if the move to the dead letters fails.
+		length = max(length, jobLease)
 	}
 	if s.left > length {
 		return nil, fmt.Errorf("%s has more than the length of its delay left: %v of %v", j.name, s.left, length)

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"runtime"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -48,8 +49,17 @@ var backupMutants = []testutil.Mutant{
 	},
 }
 
+var crashMutant = testutil.Mutant{
+	Name: "a crash exits with code 2", Test: "TestCrashAborts/archiver/SIGILL",
+	File: "exit/crash_unix.go", Old: `debug.SetTraceback("crash")`, New: `if !active { debug.SetTraceback("crash") }`,
+}
+
 func TestBackupTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	testutil.CatchMutants(t, "../../internal/cli", backupMutants)
+	mutants := backupMutants
+	if runtime.GOOS == "linux" {
+		mutants = append(mutants, crashMutant) // it shares their build
+	}
+	testutil.CatchMutants(t, "../../internal/cli", mutants)
 }

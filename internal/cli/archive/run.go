@@ -143,6 +143,7 @@ func (c *RunCommand) checkDirectory(dir archive.Dir, given []string, log *slog.L
 
 // Run executes the command.
 func (c *RunCommand) Run(s *session.Session, line *kong.Context) error {
+	exit.AbortOnCrash()
 	var given []string
 	for _, element := range line.Path {
 		if element.Flag != nil {

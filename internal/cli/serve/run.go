@@ -99,6 +99,7 @@ func (o *Options) Fail(s *session.Session, err error) error {
 // Run serves until a signal or a storage failure. It reports its own error, and returns the
 // exit status.
 func (o *Options) Run(s *session.Session) error {
+	exit.AbortOnCrash()
 	p := &process{Options: o, signals: make(chan os.Signal, 2)}
 	// Notified before the listeners open, and until the exit, so that no signal finds the default.
 	signal.Notify(p.signals, os.Interrupt, syscall.SIGTERM)

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,5 +54,39 @@ func TestUnitKeepsTheCacheFile(t *testing.T) {
 		sh.run(t, "cd weensydb; "+server)
 		hooks("ExecStopPost")
 		sh.run(t, "rm -r weensydb")
+	}
+}
+
+// TestUnitsRequireTheirDisks has systemd compute the dependencies on mounts that the boot does not wait for.
+func TestUnitsRequireTheirDisks(t *testing.T) {
+	testutil.NeedTools(t, "systemd-analyze", "systemd-escape", "true")
+	parents := []string{"/var", "/var/lib", "/var/lib/private"}
+	for unit, places := range map[string][]string{
+		"weensydb.service": {
+			"/var/lib/weensydb", "/var/lib/weensydb/data",
+			"/var/lib/private/weensydb", "/var/lib/private/weensydb/data",
+		},
+		"weensydb-archive.service": {"/var/lib/weensydb-archive", "/var/lib/private/weensydb-archive"},
+	} {
+		sh := newShell(t)
+		source, err := filepath.Abs("debian/" + unit)
+		must(t, err)
+		const unrelated = "/var/lib/private/other"
+		mounts := map[string]string{}
+		for _, place := range slices.Concat(parents, places, []string{unrelated}) {
+			mounts[place] = strings.TrimSpace(sh.run(t, `systemd-escape --path --suffix=mount "$1"`, place))
+			text := "[Mount]\nWhat=/dev/disk/by-label/example\nOptions=nofail\nWhere=" + place + "\n"
+			must(t, os.WriteFile(filepath.Join(sh.dir, mounts[place]), []byte(text), 0o644))
+		}
+		dump := sh.run(t, `sed 's|/usr/bin/weensydb|/bin/true|' "$1" >"$2"
+			SYSTEMD_LOG_LEVEL=debug systemd-analyze verify "./$2" 2>/dev/null`, source, unit)
+		for place, mount := range mounts {
+			for _, dependency := range []string{"After", "Requires"} {
+				got := strings.Contains(dump, "\t"+dependency+": "+mount+" ")
+				if want := place != unrelated; got != want {
+					t.Errorf("%s has %s=%s: %t, want %t", unit, dependency, mount, got, want)
+				}
+			}
+		}
 	}
 }

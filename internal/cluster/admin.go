@@ -105,6 +105,9 @@ type peerCall struct {
 	Users    bool           `json:"users,omitempty"`  // of a node that joins a shard, as in route.Hello
 	ClientCA bool           `json:"client_ca,omitempty"`
 
+	EnableShards bool           `json:"enable_shards,omitempty"` // with the Command Add: see Config.EnableShards
+	Permit       *permitRequest `json:"permit,omitempty"`        // for an empty node; a member ignores it
+
 	// ForClient is set in a call that a node makes for one of its clients, and says how it checks them.
 	ForClient *health.Protection `json:"for_client,omitempty"`
 }
@@ -140,6 +143,9 @@ type answer struct {
 	Doubts  *Doubts     `json:"doubts,omitempty"`
 
 	Empty *founding.State `json:"empty,omitempty"` // from a node that is not a member yet, to every call
+
+	Candidate *candidate `json:"candidate,omitempty"` // with Empty; version 0.5.0 reports none
+	Permitted bool       `json:"permitted,omitempty"` // it has accepted the Permit
 }
 
 // exchange makes a call. The answer's Error is also returned as an error.

@@ -28,6 +28,10 @@ type newcomer struct {
 	answer  atomic.Pointer[answer] // to every call on the cluster port
 	callers callerList
 
+	permits    permitHolder
+	permit     permit    // under which the machine runs, or the zero value
+	heardAllAt time.Time // by then, the shards of a cluster that has lost shard 0 have called twice
+
 	logged    string     // the last reason
 	level     slog.Level // at which it was logged
 	quietTill time.Time  // no other reason is logged at that level before then
@@ -36,6 +40,9 @@ type newcomer struct {
 // longWait is how long nodes that are started together may wait for each other without a warning.
 const longWait = 20 * time.Second
 
+// askingSeeds is the reason to wait until a round has ended.
+const askingSeeds = "waiting for an answer from the nodes in --join"
+
 // enter makes an empty directory that of a member. It waits for as long as that takes.
 func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.Storage, error) {
 	address := cmp.Or(c.Advertise, c.Listen)
@@ -43,7 +50,7 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 		return nil, fmt.Errorf("%w; set --advertise", err)
 	}
 	record, err := storage.ReadFounding(options)
-	if err == nil && record.Disk == 0 && (c.Bootstrap > 0 || c.wantedShard() != 0) {
+	if err == nil && record.Disk == 0 {
 		record.Disk = rand.Uint64() | 1
 		err = storage.WriteFounding(options, record)
 	}
@@ -57,18 +64,51 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 	if policy := c.Engine.Eviction; policy != store.EvictNone {
 		n.machine.Settings.Evict = policy.String()
 	}
-	n.publish("waiting for an answer from the nodes in --join")
+	n.permits.instance, n.permits.own = n.machine.Self.Process, n.machine.Settings
+	n.publish(askingSeeds)
 	defer transport.Lobby(c.Listener, transport.Options{
 		Key: c.Key, Network: c.Network, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,
 		Misdirected: n.callers.add,
-	}, func() []byte {
-		b, _ := json.Marshal(n.answer.Load()) // it has only numbers and strings
-		return b
-	})()
-	if c.Bootstrap > 0 { // the shards of a cluster that has lost shard 0 call twice in this time
-		chans.Sleep(ctx, min(c.ElectionTimeout, DefaultElectionTimeout)/2)
-	}
+	}, n.answerCall)()
+	n.heardAllAt = time.Now().Add(min(c.ElectionTimeout, DefaultElectionTimeout) / 2)
 	return n.run(ctx)
+}
+
+// answerCall answers every call with the node's state, unless it refuses a permit.
+func (n *newcomer) answerCall(ctx context.Context, request []byte) []byte {
+	var q struct{ Permit *permitRequest } // of a peerCall
+	hasPermit := json.Unmarshal(request, &q) == nil && q.Permit != nil
+	var refusal error
+	if hasPermit {
+		refusal = n.permits.serve(ctx, *q.Permit)
+	}
+	a := *n.answer.Load()
+	a.Permitted = hasPermit && refusal == nil
+	if refusal != nil {
+		a.Error = refusal.Error()
+	}
+	if a.Permitted && !q.Permit.Renew {
+		n.Engine.Logger.Info("received a permit to found a cluster", "remote", transport.Caller(ctx))
+	}
+	reply, _ := json.Marshal(a) // it has only numbers and strings
+	return reply
+}
+
+// followPermit restarts the machine if a permit has begun or ended since the last round.
+func (n *newcomer) followPermit() {
+	current := n.permits.current()
+	switch current {
+	case n.permit:
+	case permit{}:
+		n.Engine.Logger.Info("the permit to found a cluster has ended")
+		n.machine.Restart(rand.Uint64()|1, n.permits.own)
+	default:
+		n.machine.Restart(current.process(), current.Settings)
+	}
+	if current != n.permit {
+		n.permit = current
+		n.publish(askingSeeds)
+	}
 }
 
 func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
@@ -97,7 +137,15 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 
 // publish tells other nodes the Machine's state, which is durable, and everyone what the node waits for.
 func (n *newcomer) publish(reason string) {
-	n.answer.Store(&answer{Error: "the node is not a member of a cluster yet: it is " + reason, Retry: true, Shard: n.wantedShard(), Empty: new(n.machine.State())})
+	guard := n.Server.Guard
+	n.answer.Store(&answer{
+		Error: "the node is not a member of a cluster yet: it is " + reason, Retry: true,
+		Shard: n.wantedShard(), Empty: new(n.machine.State()),
+		Candidate: &candidate{
+			Instance: n.permits.instance, Join: n.Join, EnableShards: n.EnableShards,
+			Users: guard.HasUsers(), ClientCA: guard.HasClientCA(),
+		},
+	})
 	if n.Waiting != nil {
 		n.Waiting(reason)
 	}
@@ -121,15 +169,20 @@ func (n *newcomer) log(reason string, waited time.Duration, misconfigured bool) 
 
 // round returns the storage of a member, or what the node waits for.
 func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string, err error) {
+	n.followPermit()
 	m := &n.machine
+	mayFound := m.Settings.Voters > 0
+	if mayFound {
+		chans.Sleep(ctx, time.Until(n.heardAllAt))
+	}
 	replies := n.askSeeds(ctx, m.Self.Address)
-	if n.Bootstrap == 0 && len(replies) > 0 && !slices.ContainsFunc(replies, func(r reply) bool { return r.refusal == nil }) {
+	if !mayFound && len(replies) > 0 && !slices.ContainsFunc(replies, func(r reply) bool { return r.refusal == nil }) {
 		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", replies[0].Address, replies[0].refusal)
 	}
 	if n.wantedShard() != 0 {
 		return n.enterShard(ctx, replies)
 	}
-	if n.Bootstrap > 0 {
+	if mayFound {
 		replies = append(replies, n.askCallers(ctx, &n.callers)...)
 	}
 	recalled := inParallel(m.Recalled(), func(other founding.Node) founding.Answer {
@@ -139,6 +192,9 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 		}
 		return r.Answer
 	})
+	if n.permits.current() != n.permit {
+		return nil, askingSeeds, nil
+	}
 	switch d := m.Step(ofFirstShard(replies), recalled); d.Action {
 	case founding.Store:
 		return nil, d.Reason, storage.WriteFounding(n.options, m.Record)

@@ -57,6 +57,8 @@ type reply struct {
 
 	maxVersion int // the newest format that its program supports
 
+	candidate *candidate // of an empty node
+
 	shard   int
 	leads   bool
 	catalog *shard.Catalog   // nil without shards
@@ -85,7 +87,7 @@ func (c *Config) ask(ctx context.Context, address string) reply {
 		return r
 	case a.Empty != nil && CheckAddress(a.Empty.Address) == nil:
 		empty := founding.Answer{Address: address, Empty: a.Empty}
-		return reply{Answer: empty, shard: a.Shard, maxVersion: a.Empty.MaxVersion}
+		return reply{Answer: empty, shard: a.Shard, maxVersion: a.Empty.MaxVersion, candidate: a.Candidate}
 	default:
 		return failedReply(address, cmp.Or(err, errors.New("invalid answer")))
 	}
@@ -94,17 +96,20 @@ func (c *Config) ask(ctx context.Context, address string) reply {
 // askSeeds asks every address of Config.Join, except for the entry own.
 func (c *Config) askSeeds(ctx context.Context, own string) []reply {
 	seeds := slices.DeleteFunc(slices.Clone(c.Join), func(seed string) bool { return seed == own })
-	return slices.Concat(inParallel(seeds, func(seed string) []reply {
-		targets, err := c.resolve(ctx, seed)
-		if err != nil {
-			return []reply{failedReply(seed, err)}
-		}
-		return withoutAliases(seed, inParallel(targets, func(target netip.AddrPort) reply {
-			r := c.ask(ctx, target.String())
-			r.ipv6 = !target.Addr().Unmap().Is4()
-			return r
-		}))
-	})...)
+	return slices.Concat(inParallel(seeds, func(seed string) []reply { return c.askSeed(ctx, seed) })...)
+}
+
+// askSeed asks every IP address of a host:port.
+func (c *Config) askSeed(ctx context.Context, seed string) []reply {
+	targets, err := c.resolve(ctx, seed)
+	if err != nil {
+		return []reply{failedReply(seed, err)}
+	}
+	return withoutAliases(seed, inParallel(targets, func(target netip.AddrPort) reply {
+		r := c.ask(ctx, target.String())
+		r.ipv6 = !target.Addr().Unmap().Is4()
+		return r
+	}))
 }
 
 // withoutAliases drops the failures of a name's addresses that cannot hide another node. A node

@@ -65,6 +65,9 @@ func (adm *administrator) coordinate(ctx context.Context, q *peerCall) answer {
 	if c.Kind == shard.Enable {
 		c.Shard = adm.ownEntry()
 	}
+	if q.addsFirstShard() {
+		c.First = new(adm.ownEntry())
+	}
 	answers := make(chan answer, 1)
 	leader.Submit(c, func(catalog *shard.Catalog, err error) {
 		refused := errors.Is(err, shard.ErrExists) || errors.Is(err, shard.ErrDisabled)
@@ -87,15 +90,21 @@ func (adm *administrator) coordinate(ctx context.Context, q *peerCall) answer {
 	return answerWith(shard.ErrStopped, true)
 }
 
+// addsFirstShard reports whether the Command adds a shard even if shards are not enabled yet.
+func (q *peerCall) addsFirstShard() bool {
+	return q.EnableShards && q.Command.Kind == shard.Add && q.Command.Shard.ID != 0
+}
+
 func (adm *administrator) checkCommand(ctx context.Context, q *peerCall) error {
 	c, guard := q.Command, adm.config.Server.Guard
 	if err := CheckShard(c.Shard.ID); err != nil {
 		return err
 	}
+	enables := c.Kind == shard.Enable || q.addsFirstShard()
 	switch version := adm.view.members().Version; {
-	case c.Kind == shard.Enable && !group.Supports(version, group.Shards):
+	case enables && !group.Supports(version, group.Shards):
 		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.Shards, version)
-	case c.Kind != shard.Enable && adm.gateway.Catalog() == nil:
+	case !enables && adm.gateway.Catalog() == nil:
 		return shard.ErrDisabled
 	case c.Kind == shard.Update && c.Replaces != 0 && c.Shard.ID != 0:
 		return adm.checkRecovered(ctx, c.Shard)

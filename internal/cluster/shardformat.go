@@ -16,8 +16,9 @@ func (adm *administrator) checkRelease(ctx context.Context, address string) erro
 	if r.Failure != "" {
 		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
 	}
-	if version <= r.maxVersion && r.maxVersion < group.MaxVersion { // shard 0 may have missed an upgrade
-		formats := inParallel(adm.gateway.Catalog().Shards, func(s shard.Shard) int {
+	catalog := adm.gateway.Catalog()
+	if catalog != nil && version <= r.maxVersion && r.maxVersion < group.MaxVersion { // shard 0 may have missed an upgrade
+		formats := inParallel(catalog.Shards, func(s shard.Shard) int {
 			return adm.surveyor.formatOf(ctx, s)
 		})
 		version = slices.Max(append(formats, version))

@@ -56,6 +56,14 @@ func anyMember(s *shard.Shard) founding.Answer {
 	return founding.Answer{Address: s.Addresses[rand.IntN(len(s.Addresses))], Cluster: s.Group}
 }
 
+// enableAdvice continues the text of shard.ErrDisabled.
+func (c *Config) enableAdvice() string {
+	if c.EnableShards {
+		return ", because the cluster has a node of a release before 0.6.0, which ignores --enable-shards"
+	}
+	return ", or start this node with --enable-shards"
+}
+
 // enterShard is the round of a node for a shard other than 0. It proposes the group ID that its directory
 // holds. The coordinator lists the first proposal without voters, until that directory has founded the group.
 func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.Storage, reason string, err error) {
@@ -65,6 +73,8 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 		reason = fmt.Sprintf("waiting for a member of a cluster to admit it to shard %d", id)
 		if i := slices.IndexFunc(replies, func(r reply) bool { return r.Failure != "" }); i >= 0 {
 			reason += ": " + replies[i].Address + ": " + replies[i].Failure
+		} else {
+			reason += ": the nodes in --join are empty; " + founding.CreateAdvice
 		}
 		return nil, reason, nil
 	}
@@ -75,7 +85,11 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	a, err := exchange(ctx, n.dialer(), via.Address, via.Cluster, &peerCall{
 		Command: &shard.Command{Kind: shard.Add, Shard: proposal}, Wait: n.ElectionTimeout,
 		MaxItemSize: n.Engine.MaxItemSize, Users: n.Server.Guard.HasUsers(), ClientCA: n.Server.Guard.HasClientCA(),
+		EnableShards: n.EnableShards,
 	})
+	if errors.Is(err, shard.ErrDisabled) {
+		a.Error += n.enableAdvice()
+	}
 	c, confirmed := a.catalog(), err == nil || errors.Is(err, shard.ErrExists)
 	if !confirmed && a.Error != "" && !a.Retry {
 		return nil, "", fmt.Errorf("cannot join shard %d at %s: %w", id, via.Address, &transport.Refusal{Text: a.Error})

@@ -94,7 +94,7 @@ func TestServeConvertedDirectory(t *testing.T) {
 	create := "cluster init --dir " + dir + flags + " --max-item-size 2MiB --evict any"
 	member := "--dir " + dir + flags + " --max-item-size 2MiB"
 	expect(t, "cluster init --dir "+t.TempDir()+flags, exit.CodeOK, ``) // for the key
-	expectRefusal(t, member, "add --join", "--bootstrap")
+	expectRefusal(t, member, "add --join", "cluster create")
 
 	single := startServer(t, "--evict expiring --dir "+dir)
 	expect(t, "set k v --server "+single.Expect(`^  memcache +(.*)$`), exit.CodeOK, `STORED`)

@@ -16,6 +16,7 @@ import (
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/cluster/transport"
 	"weensydb/internal/textio"
 	"weensydb/store"
 )
@@ -31,7 +32,7 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
 
-Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, --wait timed out, or the key was refused; 3 the node at --cluster is unreachable. With --json, a missing leader is reported only in the output.
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, --wait timed out, or the key was refused; 3 no node in --cluster is reachable. With --json, a missing leader is reported only in the output.
 
 With shards, --wait and the exit code apply to every shard. If the shards have different numbers of voters, wait for each with --shard. --wait does not wait for slots to move.`
 }
@@ -46,8 +47,8 @@ func (c *statusCommand) Run(s *session.Session) error {
 	if err := (OneShard{c.Shard}).check(); err != nil {
 		return misused(err)
 	}
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := c.fetch(ctx, admin)
+	return c.withKey(func(ctx context.Context, key *transport.Key) error {
+		status, err := c.fetch(ctx, key)
 		if len(status.Nodes) == 0 {
 			return err
 		}
@@ -55,12 +56,13 @@ func (c *statusCommand) Run(s *session.Session) error {
 	})
 }
 
-func (c *statusCommand) fetch(ctx context.Context, admin cluster.Admin) (cluster.Status, error) {
+func (c *statusCommand) fetch(ctx context.Context, key *transport.Key) (cluster.Status, error) {
+	ask := func(ctx context.Context) (cluster.Status, error) { return c.statusOfAny(ctx, key) }
 	if c.Wait == nil {
-		return admin.Status(ctx)
+		return ask(ctx)
 	}
-	g := goal{voters: int64(*c.Wait), keys: admin.Key.Fingerprints(), only: c.Shard}
-	return g.await(ctx, admin.Status)
+	g := goal{voters: int64(*c.Wait), keys: key.Fingerprints(), only: c.Shard}
+	return g.await(ctx, ask)
 }
 
 func (c *statusCommand) print(s *session.Session, status cluster.Status) error {

@@ -38,7 +38,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	node, err := cluster.Start(context.Background(), cluster.Config{
 		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
 		Shard: m.shard, ElectionTimeout: m.electionTimeout, LeaseClock: m.leaseClock(), DrainTimeout: config.DrainTimeout,
-		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress,
+		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress, EnableShards: m.enableShards,
 		Waiting: func(reason string) {
 			m.waiting.Store(&reason)
 			p.systemd.waiting(reason)
@@ -99,7 +99,8 @@ func (p *process) explainMember(err error) error {
 	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
 		return exit.Misused("%w; to add the machine again, move %s away and start it with --join", cluster.ErrRemoved, dir)
 	case errors.Is(err, storage.ErrEmpty):
-		return exit.Misused("%s is not a member of a cluster: add --join with the addresses of the nodes and, if they are to found a new cluster, --bootstrap with their number", dir)
+		return exit.Misused("%s is not a member of a cluster: add --join with the addresses of the nodes; "+
+			"for a new cluster, then run 'weensydb cluster create'", dir)
 	case errors.Is(err, storage.ErrSingleNode):
 		return exit.Misused("%s holds the data of a single node: convert it to a new cluster with '%s', or use an empty directory with --join", dir, p.initCommand())
 	case refused, errors.Is(err, cluster.ErrLostLog):

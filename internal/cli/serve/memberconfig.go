@@ -35,6 +35,7 @@ type member struct {
 	join              []string
 	bootstrap         int
 	shard             *int
+	enableShards      bool
 	keyFile           string
 	key               *transport.Key
 	electionTimeout   time.Duration
@@ -62,14 +63,17 @@ func (r *reader) member(o *Options) {
 				r.wrong(name, "needs --cluster")
 			}
 		}
-		if r.onOff("lease-reads") {
-			r.wrong("lease-reads", "needs --cluster")
+		for _, name := range []string{"enable-shards", "lease-reads"} {
+			if r.onOff(name) {
+				r.wrong(name, "needs --cluster")
+			}
 		}
 		return
 	}
 	m := &member{
 		listen: text("cluster"), advertise: text("advertise"), join: r.seeds(), keyFile: r.text("cluster-key"),
 		electionTimeout: r.duration("election-timeout", false), leaseReads: r.onOff("lease-reads"),
+		enableShards: r.onOff("enable-shards"),
 	}
 	o.member, o.files = m, append(o.files, m.followKey())
 	id, err := storage.ReadIdentity(o.Config.Dir) // the start reports its other errors
@@ -185,11 +189,17 @@ func (r *reader) shard(m *member, empty bool) {
 // ErrWildcard is the error for a new member whose listen address says nothing about its host.
 var ErrWildcard = errors.New("other nodes cannot connect to a wildcard address: add --advertise HOST:PORT")
 
+// errList is the error for several addresses, which WEENSYDB_CLUSTER may hold for the commands that administer a cluster.
+var errList = errors.New("must be one host:port, the address of this node, and not a list")
+
 // CheckPeerListener validates the listen address of a cluster port.
 func CheckPeerListener(addr string) error {
+	if strings.Contains(addr, ",") {
+		return errList
+	}
 	_, port, err := net.SplitHostPort(addr)
 	n, bad := strconv.ParseUint(port, 10, 16)
-	if err != nil || bad != nil || n == 0 || strings.HasPrefix(addr, "unix:") || strings.ContainsAny(addr, " ,/") || textio.Line(addr) != addr {
+	if err != nil || bad != nil || n == 0 || strings.HasPrefix(addr, "unix:") || strings.ContainsAny(addr, " /") || textio.Line(addr) != addr {
 		return errors.New("must be one host:port, with a port from 1 to 65535")
 	}
 	return nil

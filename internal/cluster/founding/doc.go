@@ -21,6 +21,10 @@
 // are ordered in time, and by rule 6 a later one covers the machines of an earlier one. A member
 // never reports a Plan again, so no later Plan passes rule 4 while a member survives.
 //
+// Settings are constant within a process. When a permit of "weensydb cluster create" begins or ends,
+// the node therefore continues as a new process with the same Record; see Machine.Restart. Rule 5
+// needs no permit, so a cluster that has one member completes without the command.
+//
 // A node cannot wait for a member that it has never heard of. If a list omits nodes that are down,
 // as a DNS name may, and enough other nodes are empty, they look exactly like a new cluster.
 package founding

@@ -10,6 +10,9 @@ import (
 // MaxNodes is the largest number of members of a cluster.
 const MaxNodes = 9
 
+// CreateAdvice is for a node that finds no cluster, and may not found one.
+const CreateAdvice = "run 'weensydb cluster create' only if this is a new cluster, not if its disks are missing"
+
 // An Action is what a node does after a round.
 type Action int
 
@@ -41,6 +44,14 @@ type Machine struct {
 // State returns the answer to other nodes.
 func (m *Machine) State() State { return State{m.Self, m.Settings, m.sees, m.Record.Pledge.Cluster()} }
 
+// Restart changes the settings between two rounds. The Machine then counts as another process, whose number must
+// be new.
+func (m *Machine) Restart(process uint64, settings Settings) {
+	m.Self.Process = process
+	m.Settings = settings
+	m.sees = 0
+}
+
 // Recalled returns the nodes that a round must ask besides those in the list.
 func (m *Machine) Recalled() []Node {
 	return slices.DeleteFunc(slices.Clone(m.Record.Pledge.Nodes), func(n Node) bool { return n.Disk == m.Self.Disk })
@@ -58,7 +69,7 @@ func (m *Machine) Step(listed, recalled []Answer) Decision {
 		return wait("an answer from " + strings.Join(failures, "; and from "))
 	}
 	if m.Settings.Voters == 0 {
-		return wait("a member of a cluster: the nodes in --join are empty, and this node has no --bootstrap")
+		return wait("a member of a cluster: the nodes in --join are empty; " + CreateAdvice)
 	}
 	states := m.distinct(answers)
 	if obstacle := m.obstacle(states); obstacle != "" {
@@ -115,10 +126,7 @@ func (m *Machine) distinct(answers []Answer) []State {
 			states = append(states, *a.Empty)
 		}
 	}
-	// Shorter addresses come first, so that 10.0.0.9 precedes 10.0.0.10.
-	slices.SortStableFunc(states, func(a, b State) int {
-		return cmp.Or(cmp.Compare(len(a.Address), len(b.Address)), cmp.Compare(a.Address, b.Address))
-	})
+	slices.SortStableFunc(states, func(a, b State) int { return CompareAddresses(a.Address, b.Address) })
 	return states
 }
 
@@ -127,6 +135,8 @@ func (m *Machine) obstacle(states []State) string {
 	own := m.Settings
 	for i, s := range states {
 		switch copied := slices.IndexFunc(states[:i], func(other State) bool { return other.Disk == s.Disk }); {
+		case s.Permit != own.Permit:
+			return s.Address + " to get the same permit from 'weensydb cluster create'"
 		case s.Voters == 0:
 			return s.Address + " to be started with --bootstrap"
 		case s.Voters != own.Voters:

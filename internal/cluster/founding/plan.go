@@ -1,13 +1,14 @@
 package founding
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 )
 
 // A Node is a process with an empty directory.
 type Node struct {
-	Process    uint64 `json:"process"` // random at each start
+	Process    uint64 `json:"process"` // random at each start, and new after Machine.Restart
 	Disk       uint64 `json:"disk"`    // random, and stored in the directory
 	Address    string `json:"address"` // advertised
 	Memory     int64  `json:"memory"`  // its limit, in bytes
@@ -19,6 +20,9 @@ type Settings struct {
 	Voters      int    `json:"voters"` // 0: the node only joins
 	MaxItemSize int64  `json:"max_item_size"`
 	Evict       string `json:"evict,omitempty"` // the name of the eviction policy; empty for none
+
+	// Permit identifies one attempt of "weensydb cluster create". It is 0 for the settings of the node itself.
+	Permit uint64 `json:"permit,omitempty"`
 }
 
 // A Plan describes a new cluster. Nodes are in order of address, and get the IDs from 1. Those
@@ -27,6 +31,9 @@ type Plan struct {
 	Settings
 	Nodes []Node `json:"nodes"`
 }
+
+// CompareAddresses is the order of a Plan's nodes. Shorter addresses come first, so that 10.0.0.9 precedes 10.0.0.10.
+func CompareAddresses(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
 // Cluster returns the ID of the cluster, or 0 for the zero Plan. It must not change between
 // versions, because pledges are stored.

@@ -29,7 +29,7 @@
 // Two side files, each a line of JSON and a line with its CRC-32, are replaced by renaming. Version
 // 0.2.0 ignores them:
 //
-//	founding  a founding.Record, from the first start with --bootstrap until the node is a member
+//	founding  a founding.Record, from the first start with --join until the node is a member
 //	address   a Placement, which is newer than the identity in the snapshot after a move
 //
 // # Atomic changes

@@ -16,7 +16,7 @@ type Listener interface {
 
 // Lobby serves the cluster port of a node that is not a member yet, and accepts only calls. The
 // Identity in o has no cluster and no node. stop leaves l open, for Start.
-func Lobby(l Listener, o Options, answer func() []byte) (stop func()) {
+func Lobby(l Listener, o Options, answer func(ctx context.Context, request []byte) []byte) (stop func()) {
 	o.Handler = lobbyHandler{answer: answer}
 	t := Start(borrowed{l}, o)
 	return func() {
@@ -31,8 +31,9 @@ func (b borrowed) Close() error { return b.SetDeadline(time.Unix(1, 0)) }
 
 type lobbyHandler struct {
 	Handler // nil: the handshake refuses the connections that would use it
-	answer  func() []byte
+	answer  func(context.Context, []byte) []byte
 }
 
-func (lobbyHandler) Membership() group.Membership          { return group.Membership{} }
-func (h lobbyHandler) Call(context.Context, []byte) []byte { return h.answer() }
+func (lobbyHandler) Membership() group.Membership { return group.Membership{} }
+
+func (h lobbyHandler) Call(ctx context.Context, request []byte) []byte { return h.answer(ctx, request) }

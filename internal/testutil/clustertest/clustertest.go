@@ -61,6 +61,8 @@ type Member struct {
 	Advertise string
 	Waiting   func(reason string) // see cluster.Config
 
+	EnableShards bool // see cluster.Config
+
 	*Machine // nil in real time
 
 	cluster *Cluster

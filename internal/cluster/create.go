@@ -1,0 +1,194 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/sys/network"
+	"weensydb/internal/textio"
+)
+
+// A Creation makes a new cluster of running nodes with empty directories. It permits those of shard 0 to run the
+// protocol of package founding. The nodes of other shards then join by themselves.
+type Creation struct {
+	Nodes   []string // cluster addresses; those in the Config.Join of these nodes are added
+	Key     *transport.Key
+	Waiting func(reasons []string) // is told repeatedly what the Creation waits for; may be nil
+
+	config  Config   // for asking nodes
+	planned []uint64 // the clusters that its permits could found
+	layout  layout   // at the last permit
+	reasons []string // the last ones for Waiting
+}
+
+// A MemberError says that a cluster cannot be created, because one of the nodes belongs to one.
+type MemberError struct {
+	Address string
+	Cluster uint64 // the identity of the database
+	Shard   int
+}
+
+func (e *MemberError) Error() string {
+	return fmt.Sprintf("%s is a member of cluster %016x (shard %d)", e.Address, e.Cluster, e.Shard)
+}
+
+// createPoll is the pause between the questions of a Creation.
+const createPoll = 100 * time.Millisecond
+
+// Found returns when the new cluster has a member. From then on, the cluster completes without the caller. If ctx
+// ends first, the error wraps that of ctx.
+func (c *Creation) Found(ctx context.Context) error {
+	c.config = Config{Key: c.Key, Network: network.Default}
+	for {
+		found := c.config.takeCensus(ctx, c.Nodes)
+		if member := found.member(); member != nil {
+			if slices.Contains(c.planned, member.Cluster) {
+				return nil
+			}
+			return member
+		}
+		if err := found.refusal(); err != nil {
+			return err
+		}
+		if silent := found.silent(); len(silent) > 0 {
+			c.report(ctx, silent...)
+		} else if err := c.attempt(ctx, found); err != nil {
+			return err
+		}
+		if !chans.Sleep(ctx, createPoll) {
+			return c.interrupted(ctx)
+		}
+	}
+}
+
+// attempt permits the founding, and returns when one of the permits has ended. That is also the case when its node
+// has become a member. It returns an error only if the nodes cannot form a cluster.
+func (c *Creation) attempt(ctx context.Context, found census) (err error) {
+	if c.layout, err = found.layout(); err != nil {
+		return err
+	}
+	founders := c.layout[0]
+	plan := founding.Plan{Settings: c.settings()}
+	for _, r := range founders {
+		plan.Nodes = append(plan.Nodes, founding.Node{Process: permit{r.candidate.Instance, plan.Settings}.process()})
+	}
+	var renewals sync.WaitGroup
+	defer renewals.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reasons := make(chan string)
+	for i, r := range founders { // in order, so that of two Creations the same one gets all nodes
+		if i == len(founders)-1 {
+			c.planned = append(c.planned, plan.Cluster())
+		}
+		p := permit{r.candidate.Instance, plan.Settings}
+		if _, err := c.send(ctx, r.Address, permitRequest{permit: p}); err != nil {
+			c.report(ctx, fmt.Sprintf("%s to accept the permit: %v", r.Empty.Address, err))
+			return nil
+		}
+		renewals.Go(func() {
+			defer cancel()
+			c.renew(ctx, r, p, reasons)
+		})
+	}
+	c.report(ctx, "the nodes of shard 0 to found the cluster")
+	for {
+		select {
+		case reason := <-reasons:
+			c.report(ctx, reason)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// settings returns those of a new permit.
+func (c *Creation) settings() founding.Settings {
+	first := c.layout[0][0].Empty
+	return founding.Settings{
+		Voters: votersFor(len(c.layout[0])), MaxItemSize: first.MaxItemSize, Evict: first.Evict,
+		Permit: rand.Uint64() | 1,
+	}
+}
+
+// renew keeps a permit valid until that fails. It passes on what the node waits for, if reasons has a receiver.
+func (c *Creation) renew(ctx context.Context, node reply, p permit, reasons chan<- string) {
+	for {
+		state, err := c.send(ctx, node.Address, permitRequest{permit: p, Renew: true})
+		if err != nil {
+			return
+		}
+		select {
+		case reasons <- node.Empty.Address + ": " + state:
+		default:
+		}
+	}
+}
+
+// send returns the node's description of its state, if it has accepted the request.
+func (c *Creation) send(ctx context.Context, address string, q permitRequest) (state string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, permitLifetime)
+	defer cancel()
+	a, err := exchange(ctx, c.config.dialer(), address, 0, &peerCall{Permit: &q, Forwarded: true})
+	if a.Permitted {
+		return a.Error, nil
+	}
+	return "", cmp.Or(err, errors.New("it is a member of a cluster"))
+}
+
+// Await follows Found. It returns when all nodes are ready members, and the slots are balanced.
+func (c *Creation) Await(ctx context.Context) (Status, error) {
+	founders := c.layout[0]
+	for failures := 0; ; {
+		status, err := c.status(ctx, founders[failures%len(founders)].Address)
+		if err != nil {
+			failures++
+			c.report(ctx, "the status of the cluster: "+err.Error())
+		} else if missing := c.layout.missing(status); missing != "" {
+			c.report(ctx, missing)
+		} else {
+			return status, nil
+		}
+		if !chans.Sleep(ctx, createPoll) {
+			return Status{}, c.interrupted(ctx)
+		}
+	}
+}
+
+func (c *Creation) status(ctx context.Context, address string) (Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*c.config.leaderWait())
+	defer cancel()
+	return Admin{Addr: address, Key: c.Key}.Status(ctx)
+}
+
+// report notes what the Creation waits for. Reasons that follow from the end of ctx do not replace others.
+func (c *Creation) report(ctx context.Context, reasons ...string) {
+	if ctx.Err() != nil && len(c.reasons) > 0 {
+		return
+	}
+	c.reasons = nil
+	for _, reason := range reasons {
+		c.reasons = append(c.reasons, "waiting for "+textio.Line(reason))
+	}
+	if c.Waiting != nil {
+		c.Waiting(c.reasons)
+	}
+}
+
+// interrupted joins the last reasons, each with the error of ctx as its cause.
+func (c *Creation) interrupted(ctx context.Context) error {
+	var reasons []error
+	for _, reason := range c.reasons {
+		reasons = append(reasons, remoteError{reason, ctx.Err()})
+	}
+	return cmp.Or(errors.Join(reasons...), ctx.Err())
+}

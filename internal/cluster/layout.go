@@ -1,0 +1,113 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"weensydb/internal/cluster/founding"
+	"weensydb/internal/textio"
+)
+
+// A layout has the empty nodes of a new cluster by shard, each in the order of a founding.Plan.
+type layout map[int][]reply
+
+// votersFor returns the voters of a shard with so many nodes.
+func votersFor(nodes int) int {
+	if nodes >= 5 {
+		return 5
+	}
+	return 3
+}
+
+// checkCandidate returns why a node cannot be in one cluster with the earlier ones, or nil.
+func checkCandidate(node reply, earlier []reply) error {
+	own := node.Empty
+	if node.shard != 0 && !node.candidate.EnableShards {
+		return fmt.Errorf("%s is a node of shard %d, so it needs --enable-shards", own.Address, node.shard)
+	}
+	for _, r := range earlier {
+		other := r.Empty
+		differs := func(flag string) error {
+			return fmt.Errorf("only one of %s and %s has %s; all nodes need it, or none", other.Address, own.Address, flag)
+		}
+		switch {
+		case own.Address == other.Address:
+			return fmt.Errorf("the nodes at %s and %s both advertise %s", r.Address, node.Address, own.Address)
+		case own.Disk == other.Disk:
+			return fmt.Errorf("the directory of %s is that of %s, or a copy; give each node its own empty directory",
+				own.Address, other.Address)
+		case own.MaxItemSize != other.MaxItemSize:
+			return fmt.Errorf("all nodes need the same --max-item-size, but it is %d bytes on %s and %d on %s",
+				other.MaxItemSize, other.Address, own.MaxItemSize, own.Address)
+		case own.Evict != other.Evict:
+			return fmt.Errorf("all nodes need the same --evict, but it is %s on %s and %s on %s",
+				cmp.Or(other.Evict, "none"), other.Address, cmp.Or(own.Evict, "none"), own.Address)
+		case own.MaxVersion != other.MaxVersion:
+			return fmt.Errorf("%s and %s support different formats; run the same release on all nodes",
+				other.Address, own.Address)
+		case node.candidate.Users != r.candidate.Users:
+			return differs("--auth-file")
+		case node.candidate.ClientCA != r.candidate.ClientCA:
+			return differs("--tls-client-ca")
+		}
+	}
+	return nil
+}
+
+// checkSizes refuses a shard that would never get slots, or could not admit all its nodes.
+func (l layout) checkSizes() error {
+	if len(l[0]) == 0 {
+		return fmt.Errorf("none of the nodes is in shard 0, which needs at least %d", votersFor(0))
+	}
+	voters := votersFor(len(l[0]))
+	for _, id := range slices.Sorted(maps.Keys(l)) {
+		count := len(l[id])
+		if count < voters || count > founding.MaxNodes {
+			return fmt.Errorf("shard %d has %s, but each shard of this cluster needs %d to %d",
+				id, textio.Plural(int64(count), "node", "nodes"), voters, founding.MaxNodes)
+		}
+	}
+	return nil
+}
+
+// missing returns what the new cluster still lacks, or "".
+func (l layout) missing(status Status) string {
+	for _, id := range slices.Sorted(maps.Keys(l)) {
+		if missing := missingInShard(l[id], status.Of(id)); missing != "" {
+			return fmt.Sprintf("shard %d: %s", id, missing)
+		}
+	}
+	if len(status.Shards) == 0 || status.Balanced() {
+		return ""
+	}
+	if b := status.Balance; b != nil && b.Problem != "" {
+		return "the slots to be balanced: " + b.Problem
+	}
+	return "the slots to be balanced"
+}
+
+func missingInShard(nodes []reply, status Status) string {
+	for _, r := range nodes {
+		if !slices.ContainsFunc(status.Nodes, func(n NodeStatus) bool { return n.Address == r.Empty.Address }) {
+			return r.Empty.Address + " has not joined; see its server log"
+		}
+	}
+	voters := 0
+	for _, n := range status.Nodes {
+		if !n.Ready {
+			return n.Address + " is not ready: " + n.Error
+		}
+		if n.Voter && !n.Changing {
+			voters++
+		}
+	}
+	if wanted := votersFor(len(nodes)); voters < wanted {
+		return fmt.Sprintf("it has %d of %d voters", voters, wanted)
+	}
+	if status.Leader == 0 {
+		return "it has no leader"
+	}
+	return ""
+}

@@ -29,6 +29,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 		a = h.answerCall(ctx, q)
 	}
 	a.Cluster, a.Shard = h.identity.Cluster, h.identity.Shard
+	a.Restoring = h.restoring()
 	reply, _ := json.Marshal(a) // it has only numbers and strings
 	return reply
 }
@@ -61,7 +62,7 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 			a.Catalog, a.Members = c.Encode(), h.view.members()
 		}
 	case q.Change == nil:
-		a.Status = h.surveyor.survey(ctx)
+		a.Status = h.Survey(ctx)
 	case q.Forwarded:
 		a = h.admin.submit(ctx, &q)
 	default:

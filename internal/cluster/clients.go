@@ -26,7 +26,7 @@ func (n *Node) Front() *relay.Front { return n.front }
 func (n *Node) ServerConfig() *server.Config { return &n.config.Server }
 
 // Survey describes every member. It works without a quorum.
-func (n *Node) Survey(ctx context.Context) Status { return n.surveyor.survey(ctx) }
+func (n *Node) Survey(ctx context.Context) Status { return n.noteRestoring(n.surveyor.survey(ctx)) }
 
 // startRouter creates the Router and the Server, which last as long as the node.
 func (n *Node) startRouter() {
@@ -57,7 +57,7 @@ func (n *Node) startRouter() {
 	n.router = n.gateway.Own()
 	c.Server.Evicts = func() bool { return n.table.eviction() != store.EvictNone }
 	config := c.Server
-	config.Backend = &memberBackend{n.gateway, n}
+	config.Backend = n.clientBackend(own)
 	n.server = server.New(config)
 }
 

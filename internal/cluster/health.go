@@ -114,6 +114,9 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 		}
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
 	}
+	if n.restoring() {
+		found = append(found, health.RestoreInProgress)
+	}
 	found = append(found, h.backups.Check(now, data.Log.LastBackup)...)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -199,7 +202,8 @@ func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 		}
 		n.health.backups.Merge(a.Backups)
 		node := &a.Status.Nodes[0]
-		if node.Ready && !slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader }) {
+		leaderless := slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader })
+		if node.ReadyForRestore() && !leaderless {
 			return shardHealth{a.Health, node.protection()}, true
 		}
 	}

@@ -231,6 +231,7 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 		n.Engine.Logger.Info("joined the cluster as a learner", "node", a.ID)
 		s, err = storage.Create(n.options, group.Identity{
 			Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: a.Shard, Database: database,
+			Restoring: a.Restoring,
 		})
 		return s, "", err
 	case a.Error != "" && !a.Retry:

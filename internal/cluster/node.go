@@ -95,6 +95,8 @@ type Node struct {
 	wakeup chan struct{} // holds one token
 	synced atomic.Uint64
 
+	leaderless *route.Router // of a restoringBackend, or nil
+
 	table     tableWorker
 	snapshots snapshotter
 	restorer  restorer
@@ -290,6 +292,9 @@ func (n *Node) release() error {
 	n.audit.Close()
 	n.table.free()
 	n.gateway.Close()
+	if n.leaderless != nil {
+		n.leaderless.Close()
+	}
 	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {
 		if errors.Is(failure, ErrLostLog) { // a later leader would not know, and the node would vote
 			n.storage.MarkDamaged(errors.New("this node had lost log entries that it had acknowledged"))

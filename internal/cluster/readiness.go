@@ -14,6 +14,15 @@ const cutOffTimeouts = 3
 
 // NotReady returns why the node cannot serve clients, such as "no leader", or "" if it can.
 func (n *Node) NotReady() string {
+	reason := n.notInService()
+	if reason == "" && n.restoring() {
+		return reasonRestoring
+	}
+	return reason
+}
+
+// notInService is NotReady without regard to a restore.
+func (n *Node) notInService() string {
 	status, caughtUp := n.view.current()
 	switch {
 	case n.Err() != nil:

@@ -7,7 +7,9 @@ import (
 	"math/rand/v2"
 	"sync"
 
+	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/health"
 	"weensydb/internal/slot"
 	"weensydb/store"
 )
@@ -24,6 +26,8 @@ type Restore struct {
 	// Estimates of the memory, in bytes. Releases before 0.5.0 neither send nor read them.
 	Slots  []int64 `json:"slots,omitempty"`  // of each slot, without Tokens
 	Tokens int64   `json:"tokens,omitempty"` // what the items need in addition to keep their CAS tokens
+
+	Attempt uint64 `json:"attempt,omitempty"` // set by Creation.BeginLoad; 0 if the cluster is not restoring
 }
 
 // Estimates of the memory of an item, in bytes. See store/item.go.
@@ -107,10 +111,11 @@ func (a Admin) Restore(ctx context.Context, id uint64, block []byte) (err error)
 
 // A restorer is the latest restore through a node.
 type restorer struct {
-	mu    sync.Mutex // guards the rest, during a whole call
-	id    uint64
-	after store.Numbers
-	block []byte // incomplete
+	mu      sync.Mutex // guards the rest, during a whole call
+	id      uint64
+	after   store.Numbers
+	block   []byte           // incomplete
+	attempt *gateway.Attempt // nil unless the cluster was founded for it
 }
 
 // restore answers a restoreRequest.
@@ -131,19 +136,43 @@ func (n *Node) restore(ctx context.Context, q *restoreRequest) answer {
 }
 
 func (n *Node) beginRestoreLocked(ctx context.Context, id uint64, backup *Restore) (newTokens bool, err error) {
-	if limit := n.identity.MaxItemSize; backup.Largest > limit {
-		return false, fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d", backup.Largest, limit)
+	if err := backup.checkItemSize(n.identity.MaxItemSize); err != nil {
+		return false, err
 	}
-	memory, err := n.gateway.CheckRestore(backup.Bytes)
+	memory, attempt, err := n.prepareShards(ctx, backup)
 	if err != nil {
 		return false, err
 	}
-	if err := n.gateway.BeginRestore(ctx, backup.After, backup.Slots); err != nil {
-		return false, err
-	}
 	r := &n.restorer
-	r.id, r.after, r.block = id, backup.After, nil
+	r.id, r.after, r.block, r.attempt = id, backup.After, nil, attempt
 	return group.Supports(n.view.members().Version, group.NewTokens) && backup.needsNewTokens(memory), nil
+}
+
+func (r *Restore) checkItemSize(limit int64) error {
+	if r.Largest > limit {
+		return fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d", r.Largest, limit)
+	}
+	return nil
+}
+
+var errRestoring = errors.New("the cluster was created for a restore, which has not ended; " + health.RepeatRestore)
+
+// prepareShards checks the shards and raises their counters. It returns their memory for items, and nil unless the
+// backup has an Attempt.
+func (n *Node) prepareShards(ctx context.Context, backup *Restore) (memory int64, a *gateway.Attempt, err error) {
+	switch {
+	case backup.Attempt != 0:
+		if a, err = n.gateway.BeginAttempt(ctx, backup.Attempt, backup.After, backup.Slots); err == nil {
+			memory, _, err = n.gateway.CheckRoom(backup.Bytes)
+		}
+	case n.restoring():
+		err = errRestoring
+	default:
+		if memory, err = n.gateway.CheckRestore(backup.Bytes); err == nil {
+			err = n.gateway.BeginRestore(ctx, backup.After, backup.Slots)
+		}
+	}
+	return memory, a, err
 }
 
 func (n *Node) continueRestoreLocked(ctx context.Context, q *restoreRequest) error {
@@ -159,5 +188,8 @@ func (n *Node) continueRestoreLocked(ctx context.Context, q *restoreRequest) err
 		return nil
 	}
 	defer func() { r.block = nil }()
+	if r.attempt != nil {
+		return r.attempt.Restore(ctx, r.block)
+	}
 	return n.gateway.Restore(ctx, r.after, r.block)
 }

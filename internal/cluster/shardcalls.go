@@ -12,7 +12,10 @@ import (
 )
 
 // causes are the errors that keep their identity in an answer. New ones go at the end.
-var causes = []error{backend.ErrUnavailable, shard.ErrStopped, shard.ErrDisabled, shard.ErrExists, shard.ErrUnlisted}
+var causes = []error{
+	backend.ErrUnavailable, shard.ErrStopped, shard.ErrDisabled, shard.ErrExists, shard.ErrUnlisted,
+	shard.ErrNotRestoring, shard.ErrSuperseded,
+}
 
 // A remoteError is the Error of an answer.
 type remoteError struct {
@@ -104,6 +107,8 @@ func (adm *administrator) checkCommand(ctx context.Context, q *peerCall) error {
 	switch version := adm.view.members().Version; {
 	case enables && !group.Supports(version, group.Shards):
 		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.Shards, version)
+	case c.Kind == shard.Reset && !adm.identity.Restoring:
+		return shard.ErrNotRestoring
 	case !enables && adm.gateway.Catalog() == nil:
 		return shard.ErrDisabled
 	case c.Kind == shard.Update && c.Replaces != 0 && c.Shard.ID != 0:

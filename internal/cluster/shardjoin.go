@@ -113,6 +113,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	options.Version, options.Eviction, options.MemoryLimit = a.To, a.Eviction, a.MemoryLimit
 	s, err = storage.FoundShard(options, group.Identity{
 		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,
+		Restoring: a.Restoring,
 	})
 	if err == nil {
 		n.Engine.Logger.Info("founded a shard", "shard", id)

@@ -56,6 +56,7 @@ const (
 	ClockSkew           = "clock_skew"
 	NodeUnprotected     = "node_unprotected"
 	NodeSlow            = "node_slow"
+	Restoring           = "restoring"
 )
 
 // LocalNames are the names that any server can report, and ClusterNames the others.
@@ -64,7 +65,9 @@ var (
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
 		QuotaFull, MailboxFull, Overloaded, BackupOld,
 	}
-	ClusterNames = []string{NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow}
+	ClusterNames = []string{
+		NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow, Restoring,
+	}
 )
 
 // A finding is a list of Conditions under construction.

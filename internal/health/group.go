@@ -97,6 +97,15 @@ var Unlisted = Condition{
 	Advice: "'weensydb cluster status' says what it waits for.",
 }
 
+// RepeatRestore is the remedy for an interrupted restore.
+const RepeatRestore = "run 'weensydb cluster create --restore FILE' again"
+
+// RestoreInProgress is the condition of a cluster that was created for a restore, until that has ended.
+var RestoreInProgress = Condition{
+	Name: Restoring, Severity: Critical, Summary: "A restore is in progress, so no client is served.",
+	Advice: "Wait for it. If it was interrupted, " + RepeatRestore + ".",
+}
+
 // Claimed is the condition of a cluster without shards that runs at the addresses of a lost shard 0.
 func Claimed(by string) Condition {
 	return Condition{

@@ -134,7 +134,8 @@ func (m *Monitor) Check(now time.Time) {
 }
 
 func (e *entry) ended(now time.Time) bool {
-	return now.Sub(e.last) >= settleTime || e.logged == "" && now.After(e.last)
+	endsAtOnce := e.logged == "" || e.Name == Restoring // that never returns
+	return now.Sub(e.last) >= settleTime || endsAtOnce && now.After(e.last)
 }
 
 func (m *Monitor) logChange(e *entry, now time.Time) {

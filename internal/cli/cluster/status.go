@@ -32,7 +32,7 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
 
-Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, --wait timed out, or the key was refused; 3 no node in --cluster is reachable. With --json, a missing leader is reported only in the output.
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, a restore is in progress, --wait timed out, or the key was refused; 3 no node in --cluster is reachable. With --json, a missing leader is reported only in the output.
 
 With shards, --wait and the exit code apply to every shard. If the shards have different numbers of voters, wait for each with --shard. --wait does not wait for slots to move.`
 }
@@ -75,7 +75,8 @@ func (c *statusCommand) print(s *session.Session, status cluster.Status) error {
 	for _, warning := range status.Warnings {
 		warn(s, warning)
 	}
-	if status.Leader == 0 || slices.ContainsFunc(status.Shards, func(s cluster.ShardStatus) bool { return !s.Available }) {
+	unavailable := slices.ContainsFunc(status.Shards, func(s cluster.ShardStatus) bool { return !s.Available })
+	if status.Leader == 0 || unavailable || status.Restoring {
 		return &exit.Failure{Code: exit.CodeRefused} // a warning has said so
 	}
 	return nil

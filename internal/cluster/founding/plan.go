@@ -23,6 +23,8 @@ type Settings struct {
 
 	// Permit identifies one attempt of "weensydb cluster create". It is 0 for the settings of the node itself.
 	Permit uint64 `json:"permit,omitempty"`
+
+	Restoring bool `json:"restoring,omitempty"` // see group.Identity
 }
 
 // A Plan describes a new cluster. Nodes are in order of address, and get the IDs from 1. Those
@@ -44,6 +46,9 @@ func (p Plan) Cluster() uint64 {
 	b := binary.AppendVarint(binary.AppendVarint(make([]byte, 0, 256), int64(p.Voters)), p.MaxItemSize)
 	for _, n := range p.Nodes { // the other fields are constant within a process
 		b = binary.BigEndian.AppendUint64(b, n.Process)
+	}
+	if p.Restoring {
+		b = append(b, 1)
 	}
 	sum := sha256.Sum256(b)
 	return max(1, binary.BigEndian.Uint64(sum[:]))

@@ -20,17 +20,11 @@ var errFlushPending = errors.New("a delayed flush_all is pending, and would dele
 // CheckRestore checks that the cluster may hold so many bytes, and is empty. It returns the memory for items.
 // The size comes first, so that nobody empties a cluster for a backup that cannot fit.
 func (g *Gateway) CheckRestore(bytes int64) (memory int64, err error) {
-	if g.Catalog() == nil {
-		return 0, shard.ErrDisabled
-	}
-	q := backend.Query{Kind: backend.Stats}
-	if err := g.queryShards(&q); err != nil {
+	memory, messages, err := g.CheckRoom(bytes)
+	if err != nil {
 		return 0, err
 	}
-	switch memory = q.Stats.Free + q.Stats.Bytes; {
-	case memory < bytes:
-		return 0, fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard", bytes, memory)
-	case q.Stats.Locks.Messages > 0:
+	if messages > 0 {
 		return 0, errNotEmpty
 	}
 	if err := g.checkNoItems(); err != nil {
@@ -40,6 +34,27 @@ func (g *Gateway) CheckRestore(bytes int64) (memory int64, err error) {
 		return 0, errFlushPending
 	}
 	return memory, nil
+}
+
+// CheckRoom checks that the cluster may hold so many bytes. It returns the memory for items, and counts the messages.
+func (g *Gateway) CheckRoom(bytes int64) (memory int64, messages int, err error) {
+	if g.Catalog() == nil {
+		return 0, 0, shard.ErrDisabled
+	}
+	q := backend.Query{Kind: backend.Stats}
+	if err := g.queryShards(&q); err != nil {
+		return 0, 0, err
+	}
+	memory = q.Stats.Free + q.Stats.Bytes
+	return memory, q.Stats.Locks.Messages, CheckMemory(bytes, memory)
+}
+
+// CheckMemory refuses a backup of more bytes than the shards have memory for items.
+func CheckMemory(bytes, memory int64) error {
+	if memory < bytes {
+		return fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard", bytes, memory)
+	}
+	return nil
 }
 
 func (g *Gateway) checkNoItems() error {
@@ -60,14 +75,19 @@ func (g *Gateway) checkNoItems() error {
 
 // BeginRestore raises the counters of all shards, and assigns the slots by their sizes, unless those are nil.
 func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, sizes []int64) error {
-	if err := g.load(ctx, after, nil); err != nil || sizes == nil { // from here on, the balancer rests
+	return g.beginRestore(ctx, 0, after, sizes)
+}
+
+// beginRestore is BeginRestore with the token of an Attempt, or 0.
+func (g *Gateway) beginRestore(ctx context.Context, token uint64, after store.Numbers, sizes []int64) error {
+	if err := g.load(ctx, token, after, nil); err != nil || sizes == nil { // from here on, the balancer rests
 		return err
 	}
-	_, err := g.command(ctx, shard.Command{Kind: shard.Arrange, Sizes: sizes})
+	_, err := g.command(ctx, shard.Command{Kind: shard.Arrange, Sizes: sizes, Attempt: token})
 	if err != nil && !shard.IsUnknownCommand(err) {
 		return err
 	}
-	return g.load(ctx, after, nil) // the rest may have ended meanwhile
+	return g.load(ctx, token, after, nil) // the rest may have ended meanwhile
 }
 
 // Restore applies a block in the format of a snapshot. It stores items as they are, sends messages again,
@@ -82,9 +102,7 @@ func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte
 		case store.FlushAt:
 			req = store.Request{Op: store.Flush, Expiry: e.Item.Expiry}
 		case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
-			delay := min(e.Lock.Until-g.config.Route.Clock().UnixMilli(), e.Lock.TTL)
-			req = backend.Send(e.Lock.Names[0], e.Lock.Body, delay)
-			req.Uncounted = true // no quota or limit of a mailbox may refuse it
+			req = shard.Resend(e.Lock, g.config.Route.Clock().UnixMilli())
 		default:
 			return store.ErrRecord
 		}
@@ -93,15 +111,19 @@ func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte
 	if err != nil {
 		return err
 	}
-	return g.load(ctx, after, block)
+	return g.load(ctx, 0, after, block)
 }
 
 // load divides the items of a block among the shards, and again what a move or a failover has left over.
-func (g *Gateway) load(ctx context.Context, after store.Numbers, block []byte) error {
+// token is that of an Attempt, or 0.
+func (g *Gateway) load(ctx context.Context, token uint64, after store.Numbers, block []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*g.config.Wait)
 	defer cancel()
 	for {
 		c := g.Catalog()
+		if err := c.CheckAttempt(token); token != 0 && err != nil {
+			return err
+		}
 		var parts [shard.MaxShards][]byte
 		err := backend.EachRecord(block, func(position uint64, record *store.Record) error {
 			if e := &record.Effects[0]; e.Kind == store.Put {

@@ -24,6 +24,10 @@ type Identity struct {
 	// without a catalog has its former Cluster in Database, since shards may have been enabled without it.
 	Shard    int    `json:"shard,omitempty"`
 	Database uint64 `json:"database,omitempty"` // as in the catalog
+
+	// Restoring says that the node has entered the cluster during the restore for which that was founded.
+	// It serves clients only under a catalog that is Restored.
+	Restoring bool `json:"restoring,omitempty"`
 }
 
 // A Member is a node as the replicated log describes it.

@@ -30,6 +30,10 @@ type Catalog struct {
 	Compacted uint64 // no watch resumes before this position, because of a removal, a recovery or a delayed flush
 
 	Owners [slot.Count]uint8 // shard IDs
+
+	// Only in a database that was founded for a restore; see restoring.go.
+	Attempt  uint64 // the token of the latest attempt to load it
+	Restored bool   // that attempt has succeeded
 }
 
 // A Shard is a Raft group.
@@ -115,6 +119,9 @@ func (c *Catalog) Encode() []byte {
 		backend.Number(&out, &c.Owners[first])
 		backend.Number(&out, &n)
 	}
+	if c.Attempt != 0 {
+		c.codeRestore(&out)
+	}
 	return out.Data
 }
 
@@ -138,7 +145,18 @@ func ParseCatalog(data []byte) (*Catalog, error) {
 		}
 		rest = rest[n:]
 	}
+	if len(in.Data) > 0 {
+		c.codeRestore(&in)
+	}
+	if in.Bad {
+		return nil, errCatalog
+	}
 	return c, nil
+}
+
+func (c *Catalog) codeRestore(codec *backend.Codec) {
+	backend.Number(codec, &c.Attempt)
+	codec.Flags(&c.Restored)
 }
 
 func (c *Catalog) codeHead(codec *backend.Codec) {

@@ -59,6 +59,8 @@ func (p *participant) handleMove(m *message) (r reply) {
 	case m.kind == loadKind && p.hold == nil:
 		p.loadingUntil.Store(int64(p.config.Now() + loadRest*p.config.Wait))
 		return p.importBatch(m, p.owned)
+	case m.kind == resendKind && p.hold == nil:
+		r.status = p.resend(m)
 	case m.kind == tidyKind && p.importer == nil:
 		return p.tidy()
 	default:

@@ -30,11 +30,12 @@ const (
 	importKind  // session, batch, data, numbers
 	tidyKind    // nothing; the last reply has the sizes
 	loadKind    // data, numbers
+	resendKind  // data, and batch, which counts the earlier messages
 )
 
 var kindNames = [...]string{
 	"PROBE", "INSPECT", "RECALL", "PREPARE", "COMMIT", "ABORT", "INSTALL", "RESERVE",
-	"HOLD", "CAPTURE", "BEGIN-EXPORT", "BEGIN-IMPORT", "EXPORT", "IMPORT", "TIDY", "LOAD",
+	"HOLD", "CAPTURE", "BEGIN-EXPORT", "BEGIN-IMPORT", "EXPORT", "IMPORT", "TIDY", "LOAD", "RESEND",
 }
 
 // KindOf names the kind of a message that Config.Send was given.

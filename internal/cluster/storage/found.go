@@ -62,6 +62,7 @@ func Found(o Options, plan founding.Plan, node uint64) (*Storage, error) {
 	}
 	me, _ := members.Find(node)
 	id := group.Identity{Cluster: plan.Cluster(), Node: me.ID, Address: me.Address, MaxItemSize: plan.MaxItemSize}
+	id.Restoring = plan.Restoring
 	return found(o, id, members)
 }
 

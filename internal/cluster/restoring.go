@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"context"
+	"iter"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/logpage"
+	"weensydb/internal/cluster/route"
+	"weensydb/internal/health"
+	"weensydb/internal/watch"
+	"weensydb/store"
+)
+
+// A cluster that is founded for a restore is in the restoring state until its catalog is Restored. Each node that enters
+// it before then has Restoring in its identity, and serves nothing until it has seen such a catalog. The state never
+// returns, so a node with outdated knowledge can only refuse for too long.
+
+// reasonRestoring is the result of NotReady for a node that only waits for the end of a restore.
+const reasonRestoring = "restoring"
+
+// restoring reports whether the node must refuse clients because of a restore.
+func (n *Node) restoring() bool {
+	if !n.identity.Restoring {
+		return false
+	}
+	c := n.gateway.Catalog()
+	return c == nil || !c.Restored
+}
+
+// ReadyForRestore reports whether the node is ready, or would be without a restore in progress.
+func (s *NodeStatus) ReadyForRestore() bool { return s.Ready || s.Error == reasonRestoring }
+
+// noteRestoring adds the state to the result of a survey, whose answers have brought the newest catalog.
+func (n *Node) noteRestoring(s Status) Status {
+	s.Restoring = n.restoring()
+	if s.Restoring {
+		s.warn("a restore is in progress, so no client is served; if it was interrupted, %s", health.RepeatRestore)
+	}
+	return s
+}
+
+// A restoringBackend is the Backend of a node that has entered a restoring cluster. Until the end of that state, it
+// passes all calls to a Router that never has a leader, so that every front end reports an outage.
+type restoringBackend struct {
+	*memberBackend
+	leaderless *route.Router
+}
+
+// clientBackend returns the Backend of the node's Server.
+func (n *Node) clientBackend(c route.Config) backend.Backend {
+	member := &memberBackend{n.gateway, n}
+	if !n.identity.Restoring {
+		return member
+	}
+	n.leaderless = route.New(c)
+	return &restoringBackend{member, n.leaderless}
+}
+
+func (b *restoringBackend) current() backend.Router {
+	if b.node.restoring() {
+		return b.leaderless
+	}
+	return b.Gateway
+}
+
+func (b *restoringBackend) Term() *backend.Term                       { return b.current().Term() }
+func (b *restoringBackend) Connected() bool                           { return b.current().Connected() }
+func (b *restoringBackend) Send(w *backend.Window, t *backend.Ticket) { b.current().Send(w, t) }
+func (b *restoringBackend) Snapshot(t backend.Transfer)               { b.current().Snapshot(t) }
+
+func (b *restoringBackend) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
+	return b.current().Execute(req, res, t)
+}
+
+func (b *restoringBackend) Query(q *backend.Query, t *backend.Ticket) bool {
+	return b.current().Query(q, t)
+}
+
+func (b *restoringBackend) Watch(ctx context.Context, r watch.Request) iter.Seq2[watch.Event, error] {
+	return b.current().Watch(ctx, r)
+}
+
+func (b *restoringBackend) Position(ctx context.Context) (uint64, error) {
+	return b.current().Position(ctx)
+}
+
+func (b *restoringBackend) ReadLog(ctx context.Context, q logpage.Request) (logpage.Page, error) {
+	return b.current().ReadLog(ctx, q)
+}

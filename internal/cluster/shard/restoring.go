@@ -1,0 +1,130 @@
+package shard
+
+import (
+	"errors"
+
+	"weensydb/internal/backend"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// A database that was founded for a restore serves no clients until its catalog is Restored. Each attempt to load
+// it begins with a Reset, whose version of the catalog is the attempt's fencing token. All that an attempt sends is
+// bound to a version that has its token, and both Reset and Open hold all slots until the next version. Nothing that
+// was delayed can therefore reach a later attempt, or a database that serves clients.
+
+// Errors of an attempt to restore.
+var (
+	ErrNotRestoring = errors.New("the cluster is not being restored, and may be serving clients")
+	ErrSuperseded   = errors.New("another restore has begun")
+)
+
+// CheckAttempt returns an error unless the attempt with a token may load data.
+func (c *Catalog) CheckAttempt(token uint64) error {
+	switch {
+	case token == 0 || token != c.Attempt:
+		return ErrSuperseded
+	case c.Restored:
+		return ErrNotRestoring
+	}
+	return nil
+}
+
+// reset begins an attempt, and removes all items and messages. The caller has catalogLock.
+func (c *coordinator) reset() error {
+	if c.catalog.Restored {
+		return ErrNotRestoring
+	}
+	status := c.freeze(func(shards []Shard, after store.Numbers) store.Status {
+		next := c.catalog.next()
+		next.Attempt = next.Version
+		next.Flushes++
+		return c.publish(next, after, nil, shards)
+	})
+	if status == store.OK {
+		status = c.purgeMessages()
+	}
+	return errorOf(status)
+}
+
+// purgeMessages empties all mailboxes, with a round for each step.
+func (c *coordinator) purgeMessages() store.Status {
+	purge := &lock.Purge{Mailboxes: true}
+	var res store.Result
+	for !purge.Done && res.Status == store.OK {
+		c.retry(c.config.Wait, func() bool {
+			req := store.Request{Op: store.Coordinate, Lock: &store.Coordination{Purge: purge}}
+			c.config.Engine.Execute(&req, &res, nil)
+			return !backend.Again(res.Status)
+		})
+		if !c.confirm() {
+			return backend.CoordinatorStopped
+		}
+	}
+	return res.Status
+}
+
+// openRestored ends an attempt, and installs the backup's delayed flush, if due is not 0. The caller has catalogLock.
+func (c *coordinator) openRestored(token uint64, due int64) error {
+	if repeated := c.catalog.Restored && c.catalog.Attempt == token; repeated {
+		return nil
+	}
+	if err := c.catalog.CheckAttempt(token); err != nil {
+		return err
+	}
+	return errorOf(c.freeze(func(shards []Shard, after store.Numbers) store.Status {
+		next := c.catalog.next()
+		next.Restored = true
+		if overdue := due != 0 && due <= c.config.Engine.Now(); overdue {
+			next.Flushes++
+		} else {
+			next.FlushDue = due
+		}
+		return c.publish(next, after, nil, shards)
+	}))
+}
+
+// LoadMessages returns the message that has shard 0 send the messages in a snapshot's block. The attempt has loaded so
+// many before. Since nobody receives them yet, their count tells the shard what a repetition must skip.
+// ParseLoaded reads the reply.
+func LoadMessages(version, before uint64, block []byte) []byte {
+	return (&message{kind: resendKind, version: version, batch: before, data: block}).encode()
+}
+
+// Resend returns the request that sends a message of a backup again, at a time in Unix ms. A delayed message keeps
+// its date, but waits at most for the length of its delay.
+func Resend(e *lock.Effect, now int64) store.Request {
+	req := backend.Send(e.Names[0], e.Body, min(e.Until-now, e.TTL))
+	req.Uncounted = true // no quota or limit of a mailbox may refuse it
+	return req
+}
+
+// resend answers LoadMessages.
+func (p *participant) resend(m *message) store.Status {
+	present := uint64(p.config.Table.Stats().Locks.Messages)
+	if present < m.batch {
+		return store.Denied
+	}
+	var res store.Result
+	number := m.batch
+	err := backend.EachRecord(m.data, func(_ uint64, record *store.Record) error {
+		e := record.Effects[0].Lock
+		if e == nil || len(e.Names) == 0 {
+			return store.ErrRecord
+		}
+		number++
+		if number <= present || res.Status != store.OK {
+			return nil
+		}
+		req := Resend(e, p.config.Engine.Now())
+		p.config.Engine.Execute(&req, &res, nil)
+		if res.Status == store.OK && req.Lock.Answer.Status != lock.OK {
+			res.Status = store.NoMemory
+		}
+		return nil
+	})
+	if err != nil {
+		return store.Denied
+	}
+	return res.Status
+}

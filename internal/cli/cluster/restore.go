@@ -33,7 +33,7 @@ type restoreCommand struct {
 
 // Help returns the detailed help text.
 func (*restoreCommand) Help() string {
-	return `Use it for a backup that is too large for one node. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
+	return `Use it for a backup that is too large for one node. For a new cluster, prefer 'weensydb cluster create --restore', which keeps clients away by itself. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
 
 Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Delayed messages keep their dates, and delivery counts begin again. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.
 
@@ -43,6 +43,7 @@ Items keep their IDs and expiry times, and their CAS tokens unless memory is sho
 // contents is what the first pass over a backup finds.
 type contents struct {
 	cluster.Restore
+	backup                   backupfile.Backup
 	messages                 []lock.Change
 	locks, answers, prepared int64
 	delayed                  bool // one of the messages
@@ -79,37 +80,54 @@ func (c *contents) addMessage(number uint64, e *lock.Effect) {
 
 // Run executes the command.
 func (c *restoreCommand) Run(s *session.Session) error {
-	if info, err := os.Stat(c.File); c.File == files.Standard || err == nil && !info.Mode().IsRegular() {
-		return exit.Misused("%s is not a regular file; the backup is verified first, and then read again", c.File)
-	}
-	if err := c.CheckToken(); err != nil {
+	found, err := c.verify(s)
+	if err != nil {
 		return err
 	}
-	var found contents
+	u := &upload{remote: &c.Remote}
+	if err := u.begin(found); err != nil {
+		return err
+	}
+	image := found.backup.Image
+	backupfile.WarnOfFlush(s.Stderr, image, "To keep them, empty the cluster, and restore again with --cancel-flush")
+	if err := c.load(s, u, image, found.messages); err != nil {
+		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
+	}
+	u.warnOfEvictions(s)
+	return c.report(s, u, found)
+}
+
+// verify reads the whole backup, and applies the flags to what it has found.
+func (c *restoreCommand) verify(s *session.Session) (*contents, error) {
+	if info, err := os.Stat(c.File); c.File == files.Standard || err == nil && !info.Mode().IsRegular() {
+		return nil, exit.Misused("%s is not a regular file; the backup is verified first, and then read again", c.File)
+	}
+	if err := c.CheckToken(); err != nil {
+		return nil, err
+	}
+	found := new(contents)
 	b, err := c.read(s, "verifying", found.note)
 	if err == nil {
 		err = b.CheckRestorable()
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if found.prepared > 0 {
-		return exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
+		return nil, exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
 	}
 	b.Positions, b.IDs = max(b.Positions, c.AfterToken), max(b.IDs, c.AfterToken)
 	found.After.Position, found.After.NextID = b.RestoredNumbers()
-	u := &upload{remote: &c.Remote}
-	if err := u.begin(&found); err != nil {
-		return err
-	}
 	if c.CancelFlush {
 		b.Image.FlushDue = store.Never
 	}
-	backupfile.WarnOfFlush(s.Stderr, b.Image, "To keep them, empty the cluster, and restore again with --cancel-flush")
-	if err := c.load(s, u, b.Image, found.messages); err != nil {
-		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
-	}
-	u.warnOfEvictions(s)
+	found.backup = b
+	return found, nil
+}
+
+// report says what was restored, and what was not.
+func (c *restoreCommand) report(s *session.Session, u *upload, found *contents) error {
+	b := &found.backup
 	if u.NewTokens {
 		warn(s, "the items have new CAS tokens, because the shards have too little memory to keep the old ones")
 	}

@@ -132,7 +132,9 @@ type answer struct {
 	MemoryLimit int64          `json:"memory_limit,omitempty"` // likewise
 
 	NewTokens bool `json:"new_tokens,omitempty"` // see Begun
-	Restoring bool `json:"restoring,omitempty"`  // the node that answers has not seen the end of a restore
+
+	Restoring bool     `json:"restoring,omitempty"` // the node that answers has not seen the end of a restore
+	Join      []string `json:"join,omitempty"`      // its Config.Join, with Restoring and Locate
 
 	Health []health.Condition `json:"health,omitempty"` // of its group, with its own status
 

@@ -30,6 +30,9 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	}
 	a.Cluster, a.Shard = h.identity.Cluster, h.identity.Shard
 	a.Restoring = h.restoring()
+	if a.Restoring && q.Locate {
+		a.Join = h.config.Join
+	}
 	reply, _ := json.Marshal(a) // it has only numbers and strings
 	return reply
 }

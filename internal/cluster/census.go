@@ -17,6 +17,7 @@ type census map[string][]reply
 const maxCensus = 2 * shard.MaxShards * founding.MaxNodes
 
 // takeCensus asks the given addresses, and those that the empty nodes among them join or advertise.
+// It also asks those that the members of a restoring cluster join.
 func (c *Config) takeCensus(ctx context.Context, addresses []string) census {
 	found := census{}
 	for len(addresses) > 0 && len(found) <= maxCensus {
@@ -24,6 +25,7 @@ func (c *Config) takeCensus(ctx context.Context, addresses []string) census {
 		for i, replies := range inParallel(addresses, func(address string) []reply { return c.askSeed(ctx, address) }) {
 			found[addresses[i]] = replies
 			for _, r := range replies {
+				next = append(next, r.join[:min(len(r.join), MaxSeeds)]...)
 				if r.candidate != nil {
 					next = append(next, r.Empty.Address)
 					next = append(next, r.candidate.Join[:min(len(r.candidate.Join), MaxSeeds)]...)
@@ -53,11 +55,8 @@ func (c census) all(yield func(string, reply) bool) {
 // member describes a node that belongs to a cluster, or returns nil.
 func (c census) member() *MemberError {
 	for address, r := range c.all {
-		if r.catalog != nil {
-			return &MemberError{address, r.catalog.Database, r.shard}
-		}
 		if r.Cluster != 0 {
-			return &MemberError{address, r.Cluster, r.shard}
+			return &MemberError{address, r.database(), r.shard}
 		}
 	}
 	return nil

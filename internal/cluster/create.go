@@ -23,11 +23,14 @@ type Creation struct {
 	Nodes   []string // cluster addresses; those in the Config.Join of these nodes are added
 	Key     *transport.Key
 	Waiting func(reasons []string) // is told repeatedly what the Creation waits for; may be nil
+	Restore *Restore               // the backup for which the cluster is founded in the restoring state, or nil
 
 	config  Config   // for asking nodes
 	planned []uint64 // the clusters that its permits could found
 	layout  layout   // at the last permit
 	reasons []string // the last ones for Waiting
+	contact int      // see Contact
+	loaded  bool     // EndLoad has succeeded
 }
 
 // A MemberError says that a cluster cannot be created, because one of the nodes belongs to one.
@@ -47,12 +50,15 @@ const createPoll = 100 * time.Millisecond
 // Found returns when the new cluster has a member. From then on, the cluster completes without the caller. If ctx
 // ends first, the error wraps that of ctx.
 func (c *Creation) Found(ctx context.Context) error {
-	c.config = Config{Key: c.Key, Network: network.Default}
+	c.config = Config{Key: c.Key, Network: network.Default, ElectionTimeout: DefaultElectionTimeout}
 	for {
 		found := c.config.takeCensus(ctx, c.Nodes)
 		if member := found.member(); member != nil {
 			if slices.Contains(c.planned, member.Cluster) {
 				return nil
+			}
+			if c.Restore != nil {
+				return c.resume(ctx, member.Cluster)
 			}
 			return member
 		}
@@ -74,6 +80,9 @@ func (c *Creation) Found(ctx context.Context) error {
 // has become a member. It returns an error only if the nodes cannot form a cluster.
 func (c *Creation) attempt(ctx context.Context, found census) (err error) {
 	if c.layout, err = found.layout(); err != nil {
+		return err
+	}
+	if err := c.layout.checkFits(c.Restore); err != nil {
 		return err
 	}
 	founders := c.layout[0]
@@ -116,7 +125,7 @@ func (c *Creation) settings() founding.Settings {
 	first := c.layout[0][0].Empty
 	return founding.Settings{
 		Voters: votersFor(len(c.layout[0])), MaxItemSize: first.MaxItemSize, Evict: first.Evict,
-		Permit: rand.Uint64() | 1,
+		Permit: rand.Uint64() | 1, Restoring: c.Restore != nil,
 	}
 }
 
@@ -153,7 +162,7 @@ func (c *Creation) Await(ctx context.Context) (Status, error) {
 		if err != nil {
 			failures++
 			c.report(ctx, "the status of the cluster: "+err.Error())
-		} else if missing := c.layout.missing(status); missing != "" {
+		} else if missing := c.missing(status); missing != "" {
 			c.report(ctx, missing)
 		} else {
 			return status, nil

@@ -90,13 +90,13 @@ func (l layout) missing(status Status) string {
 
 func missingInShard(nodes []reply, status Status) string {
 	for _, r := range nodes {
-		if !slices.ContainsFunc(status.Nodes, func(n NodeStatus) bool { return n.Address == r.Empty.Address }) {
-			return r.Empty.Address + " has not joined; see its server log"
+		if !slices.ContainsFunc(status.Nodes, func(n NodeStatus) bool { return n.Address == r.advertised }) {
+			return r.advertised + " has not joined; see its server log"
 		}
 	}
 	voters := 0
 	for _, n := range status.Nodes {
-		if !n.Ready {
+		if !n.ReadyForRestore() {
 			return n.Address + " is not ready: " + n.Error
 		}
 		if n.Voter && !n.Changing {

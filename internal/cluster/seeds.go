@@ -59,6 +59,10 @@ type reply struct {
 
 	candidate *candidate // of an empty node
 
+	advertised string
+	restoring  bool
+	join       []string // of a member that is restoring
+
 	shard   int
 	leads   bool
 	catalog *shard.Catalog   // nil without shards
@@ -79,15 +83,19 @@ func (c *Config) ask(ctx context.Context, address string) reply {
 	defer cancel()
 	switch a, err := exchange(ctx, c.dialer(), address, 0, &peerCall{Forwarded: true, Locate: true}); {
 	case a.Cluster != 0:
-		r := reply{shard: a.Shard, catalog: a.catalog(), members: a.Members}
+		r := reply{shard: a.Shard, catalog: a.catalog(), members: a.Members, restoring: a.Restoring, join: a.Join}
 		r.Answer = founding.Answer{Address: address, Cluster: a.Cluster}
 		if nodes := a.Status.Nodes; len(nodes) == 1 {
 			r.leads, r.maxVersion = nodes[0].Role == Leader, nodes[0].MaxVersion
+			r.advertised = nodes[0].Address
 		}
 		return r
 	case a.Empty != nil && CheckAddress(a.Empty.Address) == nil:
 		empty := founding.Answer{Address: address, Empty: a.Empty}
-		return reply{Answer: empty, shard: a.Shard, maxVersion: a.Empty.MaxVersion, candidate: a.Candidate}
+		return reply{
+			Answer: empty, shard: a.Shard, maxVersion: a.Empty.MaxVersion, candidate: a.Candidate,
+			advertised: a.Empty.Address,
+		}
 	default:
 		return failedReply(address, cmp.Or(err, errors.New("invalid answer")))
 	}

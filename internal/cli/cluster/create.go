@@ -16,6 +16,7 @@ import (
 
 type createCommand struct {
 	Remote
+	RestoreFlags
 }
 
 // Help returns the detailed help text.
@@ -28,10 +29,18 @@ Run it once, by hand. It cannot tell new disks from lost ones, so never put it i
 
 If the command is interrupted, run it again. If it then reports a member, the cluster exists, and completes by itself.
 
+` + restoreHelp + `
+
 Exit codes: 0 the cluster is ready; 1 a node is a member, the nodes cannot form a cluster, or the key was refused; 3 --timeout has passed.`
 }
 
 func (c *createCommand) Run(s *session.Session) error {
+	if c.Restore != nil {
+		return c.restore(s)
+	}
+	if err := c.checkWithoutRestore(); err != nil {
+		return err
+	}
 	return c.withKey(func(ctx context.Context, key *transport.Key) error {
 		creation := &cluster.Creation{Nodes: c.addresses(), Key: key, Waiting: reportWaiting(s)}
 		if err := creation.Found(ctx); err != nil {

@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/gateway"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/engine"
+)
+
+// A Creation with a Restore takes these steps: Found, BeginLoad, Await, the calls of Admin.BeginRestore and
+// Admin.Restore, EndLoad, and Await again. Another Creation can take over at any point before EndLoad has succeeded.
+
+// checkFits refuses a backup that the nodes cannot hold. r may be nil.
+func (l layout) checkFits(r *Restore) error {
+	if r == nil {
+		return nil
+	}
+	maxItemSize := l[0][0].Empty.MaxItemSize
+	if err := r.checkItemSize(maxItemSize); err != nil {
+		return err
+	}
+	var memory int64
+	for _, nodes := range l {
+		smallest := nodes[0].Empty.Memory
+		for _, node := range nodes {
+			smallest = min(smallest, node.Empty.Memory)
+		}
+		memory += engine.ItemsMemory(smallest, maxItemSize)
+	}
+	return gateway.CheckMemory(r.Bytes, memory)
+}
+
+// resume replaces the founding if one of the nodes is a member. It returns when all nodes answer, and each is either
+// empty or a member of the same restoring cluster.
+func (c *Creation) resume(ctx context.Context, database uint64) error {
+	for {
+		found := c.config.takeCensus(ctx, c.Nodes)
+		for address, r := range found.all {
+			if r.Cluster != 0 && (!r.restoring || r.database() != database) {
+				return &MemberError{address, r.database(), r.shard}
+			}
+		}
+		if err := found.refusal(); err != nil {
+			return err
+		}
+		silent := found.silent()
+		if len(silent) == 0 {
+			c.layout = found.byShard()
+			return c.layout.checkSizes()
+		}
+		c.report(ctx, silent...)
+		if !chans.Sleep(ctx, createPoll) {
+			return c.interrupted(ctx)
+		}
+	}
+}
+
+// database returns the identity of a member's database.
+func (r reply) database() uint64 {
+	if r.catalog != nil {
+		return r.catalog.Database
+	}
+	return r.Cluster
+}
+
+// byShard lists each node once, whether it is empty or a member.
+func (c census) byShard() layout {
+	shards := layout{}
+	for _, r := range c.all {
+		if !slices.ContainsFunc(shards[r.shard], func(other reply) bool { return other.advertised == r.advertised }) {
+			shards[r.shard] = append(shards[r.shard], r)
+		}
+	}
+	return shards
+}
+
+// BeginLoad follows Found. It enables shards, empties the cluster, ends every earlier attempt to load it, and sets
+// c.Restore.Attempt. It changes nothing in a cluster that is not restoring.
+func (c *Creation) BeginLoad(ctx context.Context) error {
+	a, err := c.command(ctx, shard.Command{Kind: shard.Reset})
+	if errors.Is(err, shard.ErrDisabled) {
+		if _, err = c.command(ctx, shard.Command{Kind: shard.Enable}); err == nil {
+			a, err = c.command(ctx, shard.Command{Kind: shard.Reset})
+		}
+	}
+	if err != nil {
+		return err
+	}
+	catalog := a.catalog()
+	if catalog == nil {
+		return fmt.Errorf("invalid answer from %s: it has no catalog", c.Contact())
+	}
+	c.Restore.Attempt = catalog.Attempt
+	return nil
+}
+
+// EndLoad lets the cluster serve clients, unless another attempt has begun. flushDue is the time of the backup's
+// delayed flush in Unix ms, or 0.
+func (c *Creation) EndLoad(ctx context.Context, flushDue int64) error {
+	_, err := c.command(ctx, shard.Command{Kind: shard.Open, Attempt: c.Restore.Attempt, FlushDue: flushDue})
+	c.loaded = err == nil
+	return err
+}
+
+// Contact returns the address of the member that has answered BeginLoad or EndLoad.
+func (c *Creation) Contact() string { return c.layout[0][c.contact%len(c.layout[0])].Address }
+
+// command asks the nodes of shard 0 in turn, until the coordinator has run the command or refused it.
+func (c *Creation) command(ctx context.Context, command shard.Command) (answer, error) {
+	for ; ; c.contact++ {
+		address := c.Contact()
+		responds := func(ctx context.Context) bool { return c.config.ask(ctx, address).Failure == "" }
+		a, err := c.config.exchangeWhile(ctx, address, 0, &peerCall{Command: &command}, responds)
+		if err == nil {
+			err = a.err()
+			if !a.Retry && !errors.Is(err, backend.ErrUnavailable) {
+				return a, err
+			}
+		}
+		c.report(ctx, fmt.Sprintf("the shards: %s: %v", address, err))
+		if !chans.Sleep(ctx, createPoll) {
+			return answer{}, c.interrupted(ctx)
+		}
+	}
+}
+
+// missing returns what Await still waits for, or "".
+func (c *Creation) missing(status Status) string {
+	unaware := slices.IndexFunc(status.Nodes, func(n NodeStatus) bool { return n.Error == reasonRestoring })
+	if c.loaded && unaware >= 0 {
+		return status.Nodes[unaware].Address + " to learn that the restore has ended"
+	}
+	return c.layout.missing(status)
+}

@@ -32,6 +32,7 @@ import (
 	"weensydb/internal/cli/peer"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/cli/setup"
 	"weensydb/internal/cli/user"
 )
 
@@ -49,6 +50,7 @@ type program struct {
 	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
 
+	Setup   setup.Command   `cmd:"" group:"Administration:" help:"Set up a secured cluster or server from one file."`
 	Cluster cluster.Command `cmd:"" group:"Administration:" help:"Create, inspect and change a replicated cluster."`
 	User    user.Command    `cmd:"" group:"Administration:" help:"Add, list or remove the users of an auth file."`
 	Bench   bench.Command   `cmd:"" group:"Administration:" help:"Measure the throughput and latency of one server or two."`

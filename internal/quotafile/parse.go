@@ -42,7 +42,7 @@ func parse(text string) (*contents, error) {
 		}
 		q, warning, err := parseLine(line)
 		if err == nil {
-			err = checkAddition(q, c.quotas, numbers)
+			err = CheckAddition(q, c.quotas, numbers)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n, err)
@@ -57,8 +57,14 @@ func parse(text string) (*contents, error) {
 	return c, nil
 }
 
-// checkAddition checks q against the earlier quotas, which are on the lines with these numbers.
-func checkAddition(q quota.Quota, earlier []quota.Quota, numbers []int) error {
+// ParseLine returns the quota that a line of a quota file sets.
+func ParseLine(line string) (quota.Quota, error) {
+	q, _, err := parseLine(line)
+	return q, err
+}
+
+// CheckAddition checks q against the earlier quotas, which are on the lines with these numbers.
+func CheckAddition(q quota.Quota, earlier []quota.Quota, numbers []int) error {
 	if len(earlier) == quota.Max {
 		return fmt.Errorf("there can be at most %d quotas", quota.Max)
 	}

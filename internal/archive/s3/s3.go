@@ -73,13 +73,9 @@ const (
 
 // Open checks the configuration, and selects the credentials. It sends no request to the bucket.
 func Open(c Config) (*Bucket, error) {
-	name, dir, _ := strings.Cut(strings.TrimPrefix(c.URL, Scheme), "/")
-	isBucket := s3utils.CheckValidBucketName(name) == nil && !strings.Contains(name, ":")
-	if !isBucket && strings.Contains(c.URL, "@") { // not quoted, because it may have a secret, even one with a slash
-		return nil, errors.New("the URL must be s3://BUCKET/PATH, without credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	}
-	if !isBucket {
-		return nil, fmt.Errorf("%q is not the name of a bucket: write s3://BUCKET/PATH, and give a host with --s3-endpoint", name)
+	name, dir, err := ParseURL(c.URL)
+	if err != nil {
+		return nil, err
 	}
 	endpoint, err := url.Parse(cmp.Or(c.Endpoint, "https://s3.amazonaws.com"))
 	if err != nil || !isOrigin(endpoint) {
@@ -110,6 +106,21 @@ func Open(c Config) (*Bucket, error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+// ParseURL splits s3://BUCKET/PATH.
+func ParseURL(text string) (name, dir string, err error) {
+	name, dir, _ = strings.Cut(strings.TrimPrefix(text, Scheme), "/")
+	isBucket := s3utils.CheckValidBucketName(name) == nil && !strings.Contains(name, ":")
+	if !isBucket && strings.Contains(text, "@") { // not quoted, because it may have a secret, even one with a slash
+		return "", "", errors.New("the URL must be s3://BUCKET/PATH, without credentials: " +
+			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	if !isBucket {
+		return "", "", fmt.Errorf("%q is not the name of a bucket: write s3://BUCKET/PATH, "+
+			"and give a host with --s3-endpoint", name)
+	}
+	return name, dir, nil
 }
 
 func (c Config) encryption() (encrypt.ServerSide, error) {

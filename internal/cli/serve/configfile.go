@@ -22,7 +22,7 @@ const (
 func decodeConfig(path string) (content map[string]any, err error) {
 	text, err := textio.ReadFile(path, maxConfigSize)
 	if err == nil {
-		err = checkConfigShape(text)
+		err = CheckTOMLShape(text, maxConfigEntries)
 	}
 	if err == nil {
 		_, err = toml.Decode(text, &content)
@@ -34,7 +34,8 @@ func decodeConfig(path string) (content map[string]any, err error) {
 // character. An unterminated string matches too, which keeps the scan linear.
 var tomlToken = regexp.MustCompile(`(?s)"""(?:\\.?|[^\\])*?(?:"{3,}|$)|'''.*?(?:'{3,}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\r\n]*|[][{}.=]`)
 
-func checkConfigShape(text string) error {
+// CheckTOMLShape refuses a text that would cost the TOML library too much memory.
+func CheckTOMLShape(text string, maxEntries int) error {
 	depth, entries := 0, 0
 	for _, at := range tomlToken.FindAllStringIndex(text, -1) {
 		switch text[at[0]] {
@@ -46,9 +47,9 @@ func checkConfigShape(text string) error {
 		case '.', '=':
 			entries++
 		}
-		if depth > maxConfigDepth || entries > maxConfigEntries {
+		if depth > maxConfigDepth || entries > maxEntries {
 			return fmt.Errorf("line %d: over the limit of %d levels of nesting or %d keys and key parts",
-				1+strings.Count(text[:at[0]], "\n"), maxConfigDepth, maxConfigEntries)
+				1+strings.Count(text[:at[0]], "\n"), maxConfigDepth, maxEntries)
 		}
 	}
 	return nil

@@ -92,7 +92,7 @@ func (r *reader) member(o *Options) {
 	r.shard(m, errors.Is(err, storage.ErrEmpty))
 	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
 	if m.keyFile == "" {
-		r.wrong("cluster", "needs --cluster-key, the file that 'weensydb cluster key new' writes")
+		r.wrong("cluster", "%w", errNoKey)
 	} else if m.key, err = LoadKey(m.keyFile); err != nil {
 		r.wrong("cluster-key", "%w", err)
 	}

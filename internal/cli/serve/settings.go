@@ -90,6 +90,11 @@ func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
 	if err != nil {
 		return nil, []error{fmt.Errorf("--config %s: %w", path, err)}
 	}
+	return readContent(path, content, flags)
+}
+
+// readContent converts the decoded content of a configuration file.
+func readContent(path string, content map[string]any, flags []*kong.Flag) (map[string][]string, []error) {
 	found := map[string][]string{}
 	var mistakes []error
 	for _, key := range slices.Sorted(maps.Keys(content)) {

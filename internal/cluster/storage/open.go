@@ -78,6 +78,9 @@ func open(o Options) (*Storage, error) {
 // ReadIdentity returns the member that dir belongs to, or an error of Open. It changes nothing.
 func ReadIdentity(dir string) (group.Identity, error) { return (&Options{Dir: dir}).probe() }
 
+// ReadIdentityOf is ReadIdentity for a directory behind an interface.
+func ReadIdentityOf(dir stable.FS) (group.Identity, error) { return (&Options{FS: dir}).probe() }
+
 // probe returns the identity of a member, or ErrEmpty or ErrSingleNode. It changes nothing.
 func (o *Options) probe() (group.Identity, error) {
 	member, b, err := stable.Probe(stable.Options{Dir: o.Dir, FS: o.FS})

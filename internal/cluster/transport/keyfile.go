@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -88,6 +89,10 @@ func newPair(serial *big.Int) (tls.Certificate, error) {
 
 // writePairs writes, syncs and closes f.
 func writePairs(f *os.File, pairs ...tls.Certificate) error {
+	return cmp.Or(encodePairs(f, pairs...), f.Sync(), f.Close())
+}
+
+func encodePairs(f io.Writer, pairs ...tls.Certificate) error {
 	var err error
 	for _, pair := range pairs {
 		private, keyErr := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
@@ -95,7 +100,27 @@ func writePairs(f *os.File, pairs ...tls.Certificate) error {
 			pem.Encode(f, &pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}),
 			pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: private}))
 	}
-	return cmp.Or(err, f.Sync(), f.Close())
+	return err
+}
+
+// NewKeyText returns the content of a new key file.
+func NewKeyText() (string, error) {
+	pair, err := newPair(big.NewInt(1))
+	if err != nil {
+		return "", err
+	}
+	var text strings.Builder
+	err = encodePairs(&text, pair)
+	return text.String(), err
+}
+
+// KeyFingerprints identifies the certificates in the content of a key file.
+func KeyFingerprints(text string) (all []string, err error) {
+	pairs, err := parseKeyFile(text)
+	for _, pair := range pairs {
+		all = append(all, fingerprint(pair.Leaf.Raw))
+	}
+	return all, err
 }
 
 // CreateKey writes a new key file with mode 0600. It fails with fs.ErrExist if there is one.

@@ -1,0 +1,182 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"weensydb/internal/sys/disk"
+	"weensydb/internal/textio"
+)
+
+// A change replaces or removes one file.
+type change struct {
+	path    string
+	remove  bool
+	content string
+	mode    fs.FileMode
+	group   int         // or anyGroup
+	owner   fs.FileInfo // if not nil, the file gets the owner and the group of this one
+	dirMode fs.FileMode // for missing parents
+}
+
+const anyGroup = -1
+
+func privateFile(path, content string) change {
+	return change{path: path, content: content, mode: 0o600, group: anyGroup, dirMode: 0o700}
+}
+
+func removal(path string) change { return change{path: path, remove: true} }
+
+// A journal records how to undo the steps of a run.
+type journal struct{ steps []func() error }
+
+func (j *journal) record(undo func() error) { j.steps = append(j.steps, undo) }
+
+// rollBack undoes the steps, the last one first, and returns cause with the outcome.
+func (j *journal) rollBack(cause error) error {
+	var failures []error
+	for _, undo := range slices.Backward(j.steps) {
+		if err := undo(); err != nil {
+			failures = append(failures, fmt.Errorf("cannot undo a change: %w", err))
+		}
+	}
+	if len(failures) == 0 {
+		return fmt.Errorf("%w; nothing was changed", cause)
+	}
+	return errors.Join(append([]error{cause}, failures...)...)
+}
+
+// apply makes the changes durable. It writes every file under a temporary name before it renames the first,
+// so that a full disk fails it early, and a running service sees the files change together.
+func (j *journal) apply(changes []change) error {
+	changes = slices.Clone(changes)
+	staged := make([]string, len(changes))
+	inverses := make([]change, len(changes))
+	defer func() {
+		for _, name := range staged {
+			if name != "" {
+				os.Remove(name)
+			}
+		}
+	}()
+	for i := range changes {
+		c := &changes[i]
+		if target, err := filepath.EvalSymlinks(c.path); err == nil && !c.remove {
+			c.path = target
+		}
+		var err error
+		if inverses[i], err = inverseOf(c.path); err != nil {
+			return err
+		}
+		if staged[i], err = j.stage(c); err != nil {
+			return fmt.Errorf("cannot write %s: %w", c.path, err)
+		}
+	}
+	for i, c := range changes {
+		if err := c.commit(staged[i]); err != nil {
+			return err
+		}
+		staged[i] = ""
+		j.record(func() error { return new(journal).apply(inverses[i : i+1]) })
+		if err := disk.SyncDir(filepath.Dir(c.path)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inverseOf returns the change that restores the current state of a file.
+func inverseOf(path string) (change, error) {
+	content, info, err := readExisting(path)
+	if info == nil {
+		return removal(path), err
+	}
+	return change{path: path, content: content, mode: info.Mode().Perm(), group: anyGroup, owner: info}, nil
+}
+
+// readExisting returns the bytes of a regular file. The FileInfo is nil if there is no file, or after an error.
+func readExisting(path string) (string, fs.FileInfo, error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil, nil
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	if !info.Mode().IsRegular() {
+		return "", nil, fmt.Errorf("%s is not a regular file", path)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return "", nil, err
+	}
+	defer f.Close()
+	content, err := textio.ReadBytes(f, maxBundle)
+	if err != nil {
+		return "", nil, withPath(path, err)
+	}
+	return string(content), info, nil
+}
+
+// stage returns the name of a temporary file with the new content, also after an error.
+func (j *journal) stage(c *change) (string, error) {
+	if c.remove {
+		return "", nil
+	}
+	dir := filepath.Dir(c.path)
+	if err := j.makeDir(dir, c.dirMode); err != nil {
+		return "", err
+	}
+	f, err := os.CreateTemp(dir, ".setup-*.tmp")
+	if err != nil {
+		return "", err
+	}
+	if c.owner != nil {
+		err = disk.CopyOwner(f, c.owner)
+	} else if c.group != anyGroup {
+		err = f.Chown(-1, c.group)
+	}
+	if err == nil && c.mode != 0o600 { // some file systems have no modes
+		err = f.Chmod(c.mode)
+	}
+	if err == nil {
+		_, err = f.WriteString(c.content)
+	}
+	return f.Name(), cmp.Or(err, f.Sync(), f.Close())
+}
+
+// makeDir creates a directory and its missing parents with exactly this mode, whatever the umask.
+func (j *journal) makeDir(dir string, mode fs.FileMode) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	parent := filepath.Dir(dir)
+	if err := j.makeDir(parent, mode); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, mode); err != nil {
+		return err
+	}
+	j.record(func() error { return os.Remove(dir) })
+	if mode != 0o700 {
+		if err := os.Chmod(dir, mode); err != nil {
+			return err
+		}
+	}
+	return disk.SyncDir(parent)
+}
+
+func (c change) commit(staged string) error {
+	if !c.remove {
+		return disk.Rename(staged, c.path)
+	}
+	if err := os.Remove(c.path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,243 @@
+package setup
+
+import (
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/auth"
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/quantity"
+	"weensydb/internal/textio"
+)
+
+func (in *installation) checkPackage() error {
+	if _, err := os.Stat(in.path(configDir)); err != nil {
+		return fmt.Errorf("install the Debian package first: %w", err)
+	}
+	if _, err := in.run("systemctl", "cat", serverUnit); err != nil {
+		return fmt.Errorf("the machine needs systemd and the Debian package: %w", err)
+	}
+	return nil
+}
+
+// check returns every reason to refuse the bundle.
+func (in *installation) check() []error {
+	if err := in.checkName(); err != nil {
+		return []error{err}
+	}
+	return exit.JoinMistakes(nil,
+		in.checkSecrets(), in.checkAge(), in.checkData(), in.checkEdits(), in.checkUsers(), in.checkProxy())
+}
+
+// checkName trusts an earlier installation first, because the machine may lack DNS at the moment.
+func (in *installation) checkName() error {
+	name := in.next.Machine
+	switch {
+	case in.Machine != "" && !strings.EqualFold(in.Machine, name):
+		return fmt.Errorf("the bundle is for %s, not for %s", name, in.Machine)
+	case in.Machine != "":
+	case in.previous != nil && in.previous.Machine == name:
+	case in.previous != nil:
+		return fmt.Errorf("this machine was set up as %s; if it is now %s, add --machine %[2]s",
+			in.previous.Machine, name)
+	case !in.isNamed(name):
+		return fmt.Errorf("the bundle is for another machine: %s is not this machine's host name, and does not "+
+			"resolve to one of its addresses; if it is this machine, add --machine %[1]s", name)
+	}
+	return nil
+}
+
+// inUse returns the text of the file that a setting of the server names, or else of the file at its usual place.
+func (in *installation) inUse(setting, usual string) (path, text string) {
+	path = cmp.Or(in.current.text(setting), usual)
+	text, _ = auth.ReadFile(in.path(path)) // a file that cannot be read protects nothing
+	return path, text
+}
+
+// otherAuthority returns the file of the machine's CA, if the bundle has none of its certificates.
+func (in *installation) otherAuthority() string {
+	path, text := in.inUse("tls-client-ca", caPath)
+	if in.wanted == nil {
+		path, text = in.inUse("", caPath)
+	}
+	old, _ := auth.ParseCertificates(text)
+	next, _ := auth.ParseCertificates(in.next.text(caPath))
+	isKept := func(c *x509.Certificate) bool { return slices.ContainsFunc(next, c.Equal) }
+	if len(old) == 0 || slices.ContainsFunc(old, isKept) {
+		return ""
+	}
+	return path
+}
+
+func (in *installation) checkSecrets() error {
+	const advice = "; generate the bundle from this cluster's secrets, or add --new-secrets to replace them"
+	if in.NewSecrets {
+		return nil
+	}
+	if path := in.otherAuthority(); path != "" {
+		return fmt.Errorf("the bundle has another CA than %s"+advice, path)
+	}
+	path, text := in.inUse("cluster-key", clusterKeyPath)
+	old, _ := transport.KeyFingerprints(text)
+	next, _ := transport.KeyFingerprints(in.next.text(clusterKeyPath))
+	if len(old) == 0 || len(next) == 0 {
+		return nil
+	}
+	// As on the cluster port, each side must accept the key that the other presents.
+	if !slices.Contains(next, old[0]) || !slices.Contains(old, next[0]) {
+		return fmt.Errorf("the bundle's cluster key is unrelated to %s, or skips a step of a rotation"+advice, path)
+	}
+	return nil
+}
+
+func (in *installation) checkAge() error {
+	if in.previous == nil || !in.next.Generated.Before(in.previous.Generated) || in.otherAuthority() != "" {
+		return nil
+	}
+	return fmt.Errorf("the bundle of %s is older than the installed one, of %s; if its description is the current "+
+		"one, delete the bundle and generate it again",
+		in.next.Generated.Format(time.DateTime+" MST"), in.previous.Generated.Format(time.DateTime+" MST"))
+}
+
+// checkData refuses a configuration with which the server would lose sight of its data, or could not start.
+func (in *installation) checkData() error {
+	before, after := in.before, in.after
+	wantsCluster := in.wanted.text("cluster") != ""
+	switch {
+	case in.wanted == nil && in.previous.has(configPath) && before.hasData():
+		return fmt.Errorf("the bundle has no node, but %s has data; remove the node from its cluster, stop it, "+
+			"and move that directory away", before.path)
+	case in.wanted == nil:
+		return nil
+	case before.kind == singleServer && wantsCluster:
+		return errSingleServer(before.path)
+	case before.kind == unreadable && before.path != after.path:
+		return fmt.Errorf("cannot tell whether %s has data: %w", before.path, before.err)
+	case before.hasData() && before.path != after.path:
+		return fmt.Errorf("the server's data is in %s, but the bundle has %s; set dir in [settings], or move the data",
+			before.path, after.path)
+	case after.kind == singleServer && wantsCluster:
+		return errSingleServer(after.path)
+	case after.kind == emptyServer && wantsCluster:
+		return fmt.Errorf("%s belongs to an empty single server; stop it, and move the directory away", after.path)
+	case after.kind == member && !wantsCluster:
+		return fmt.Errorf("%s belongs to a member of a cluster, but the bundle is for a single server", after.path)
+	case after.kind == member:
+		return in.checkIdentity()
+	}
+	return nil
+}
+
+func errSingleServer(dir string) error {
+	return fmt.Errorf("this machine's single server has data in %s; to keep it, see \"Convert a single server\" in "+
+		"docs/setup.md; to give it up, stop the server and move the files away", dir)
+}
+
+// checkIdentity compares the bundle with what a member's directory has fixed.
+func (in *installation) checkIdentity() error {
+	id := in.after.identity
+	itemSize := weensydb.DefaultConfig().MaxItemSize
+	if size, err := quantity.Size(in.wanted.text("max-item-size")); err == nil {
+		itemSize = size
+	}
+	var refusals []error
+	for _, s := range []struct{ name, has, wants string }{
+		{"advertise", strings.ToLower(id.Address), in.wanted.text("advertise")},
+		{"shard", strconv.Itoa(id.Shard), in.wanted.text("shard")},
+		{"max-item-size", strconv.FormatInt(id.MaxItemSize, 10), strconv.FormatInt(itemSize, 10)},
+	} {
+		if s.has != s.wants {
+			refusals = append(refusals, fmt.Errorf("the member in %s has %s %s, which cannot change to %s; "+
+				"correct the description", in.after.path, s.name, s.has, s.wants))
+		}
+	}
+	return errors.Join(refusals...)
+}
+
+func (in *installation) checkEdits() error {
+	if in.Replace || len(in.edited) == 0 {
+		return nil
+	}
+	return fmt.Errorf("written or edited by hand: %s; move what you need into the description, and add --replace",
+		strings.Join(in.edited, ", "))
+}
+
+// checkUsers asks for consent before a user that no description has made loses its access or its password.
+func (in *installation) checkUsers() error {
+	if in.wanted == nil || in.current.text("auth-file") == "" {
+		return nil
+	}
+	path, text := in.inUse("auth-file", usersPath)
+	old, err := auth.ParseUsers(text)
+	if err != nil {
+		return fmt.Errorf("cannot tell which users would lose their access: %s: %w", path, err)
+	}
+	next, err := auth.ParseUsers(in.next.text(usersPath))
+	if err != nil {
+		return fmt.Errorf("the bundle's %s: %w", usersPath, err)
+	}
+	isGenerated := in.previous.holds(path, text)
+	var lockedOut []string
+	for _, user := range old {
+		isKept := slices.ContainsFunc(next, func(e auth.Entry) bool { return e.Name == user.Name })
+		if !isKept {
+			in.removedUsers = append(in.removedUsers, user.Name)
+		}
+		if (!isKept || user.Hash != nil) && !isGenerated {
+			lockedOut = append(lockedOut, user.Name)
+		}
+	}
+	isUnconfirmed := func(name string) bool { return !slices.Contains(in.RemoveUsers, name) }
+	if !slices.ContainsFunc(lockedOut, isUnconfirmed) {
+		return nil
+	}
+	list := strings.ReplaceAll(strings.Join(lockedOut, "\n"), ",", `\,`) // as the flag splits its value
+	return fmt.Errorf("these users of %s would lose their access or their password: %s; add them to the "+
+		"description, or confirm with --remove-users %s",
+		path, strings.Join(lockedOut, ", "), textio.ShellJoin(strings.ReplaceAll(list, "\n", ",")))
+}
+
+var proxyBinding = regexp.MustCompile(`(?m)^\s*bind (\S+)$`)
+
+// checkProxy tries the new ports, because a reload of HAProxy does not report that one is taken.
+func (in *installation) checkProxy() error {
+	if !in.next.has(proxyPath) {
+		return nil
+	}
+	if _, err := in.run("haproxy", "-v"); err != nil {
+		return fmt.Errorf("the applications of this machine need Debian's package haproxy: %w", err)
+	}
+	installed, _, _ := in.read(proxyPath) // survey has read it
+	for _, binding := range proxyBinding.FindAllStringSubmatch(in.next.text(proxyPath), -1) {
+		addr := binding[1]
+		_, port, _ := net.SplitHostPort(addr)
+		freed := in.retiresServer() && slices.ContainsFunc(nodePorts, func(p int) bool { return strconv.Itoa(p) == port })
+		if freed || strings.Contains(installed, "bind "+addr+"\n") {
+			continue
+		}
+		listener, err := net.Listen("tcp", addr)
+		if err != nil {
+			return fmt.Errorf("HAProxy cannot use port %s: %w; free it, or set another port", port, err)
+		}
+		listener.Close()
+	}
+	return nil
+}
+
+// retiresServer reports whether the machine is no node, and its server is neither configured by hand nor has data.
+func (in *installation) retiresServer() bool {
+	content, _, _ := in.read(configPath) // survey has read it
+	isOurs := isPackageDefault(configPath, content) || in.previous.holds(configPath, content)
+	return in.wanted == nil && isOurs && !in.before.hasData()
+}

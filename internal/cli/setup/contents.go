@@ -1,0 +1,215 @@
+package setup
+
+import (
+	"embed"
+	"encoding/json"
+	"path"
+	"slices"
+	"strings"
+	"text/template"
+
+	"weensydb/internal/textio"
+)
+
+// The places of the installed files.
+const (
+	configDir      = "/etc/weensydb"
+	unitDir        = "/etc/systemd/system"
+	configPath     = configDir + "/weensydb.toml"
+	caPath         = configDir + "/ca.crt"
+	clusterKeyPath = configDir + "/cluster.key"
+	serverCertPath = configDir + "/server.pem"
+	usersPath      = configDir + "/users"
+	quotasPath     = configDir + "/quotas"
+	proxyPath      = configDir + "/haproxy.cfg"
+	appCertDir     = configDir + "/apps"
+	adminCertPath  = configDir + "/admin.pem"
+	backupCertPath = configDir + "/backup.pem"
+	archiveEnvPath = configDir + "/archive.env"
+	profilePath    = "/etc/profile.d/weensydb.sh"
+	scrapeCertPath = "/etc/prometheus/prometheus.pem"
+)
+
+// The units of systemd. The package has the first two.
+const (
+	serverUnit   = "weensydb.service"
+	archiverUnit = "weensydb-archive.service"
+	proxyUnit    = "weensydb-proxy.service"
+	backupTimer  = "weensydb-backup.timer"
+	verifyTimer  = "weensydb-verify.timer"
+)
+
+func unitPath(unit string) string { return unitDir + "/" + unit }
+
+// dropInPath names the file that lets a service of the package read the secrets.
+func dropInPath(unit string) string { return unitPath(unit) + ".d/secrets.conf" }
+
+// header begins every generated file that can have comments.
+const header = "# Written by 'weensydb setup'. To change it, edit the description and install the new bundle.\n"
+
+//go:embed templates
+var templates embed.FS
+
+// A composer collects the files of one machine.
+type composer struct {
+	*description
+	secrets *secrets
+	machine string
+	files   []file
+	err     error
+}
+
+// filesOf returns the files of all roles that a machine has.
+func filesOf(machine string, d *description, s *secrets) ([]file, error) {
+	c := &composer{description: d, secrets: s, machine: machine}
+	c.add(caPath, forAll, s.ca.trusted)
+	if i := slices.Index(d.hosts(), machine); i >= 0 {
+		c.addNode(d.nodes[i])
+	}
+	c.addProxy()
+	if machine == d.admin {
+		c.addAdmin()
+		c.addArchiver()
+		c.addPrometheus()
+	}
+	return c.files, c.err
+}
+
+// add keeps a file that an earlier role has added.
+func (c *composer) add(path string, readers access, content string) {
+	if !slices.ContainsFunc(c.files, func(f file) bool { return f.Path == path }) {
+		c.files = append(c.files, newFile(path, readers, content))
+	}
+}
+
+func (c *composer) addLines(path string, readers access, lines []string) {
+	c.add(path, readers, header+strings.Join(lines, "\n")+"\n")
+}
+
+// addTemplate fills the template that is named like the file.
+func (c *composer) addTemplate(name string, proxy *proxyConfig) {
+	var text strings.Builder
+	t, err := template.ParseFS(templates, "templates/"+path.Base(name))
+	if err == nil {
+		err = t.Execute(&text, proxy)
+	}
+	c.fail(err)
+	c.add(name, forAll, header+text.String())
+}
+
+func (c *composer) fail(err error) {
+	if c.err == nil {
+		c.err = err
+	}
+}
+
+func (c *composer) certOf(user string) string { return c.secrets.certs[subject{name: user}] }
+
+func (c *composer) addNode(n node) {
+	config, err := encodeSettings(c.settingsOf(n))
+	c.fail(err)
+	c.add(configPath, forAll, header+config)
+	c.add(serverCertPath, forServices, c.secrets.certs[subject{name: n.host, isNode: true}])
+	var users, quotas []string
+	for _, user := range c.users() {
+		users = append(users, user.String())
+	}
+	for _, q := range c.quotas {
+		quotas = append(quotas, quotaLine(q))
+	}
+	c.addLines(usersPath, forServices, users)
+	c.addLines(quotasPath, forServices, quotas)
+	if c.isCluster() {
+		c.add(clusterKeyPath, forServices, c.secrets.clusterKey)
+	}
+	c.addTemplate(dropInPath(serverUnit), nil)
+}
+
+// proxyConfig fills the template of HAProxy.
+type proxyConfig struct {
+	Apps  []proxyListener
+	Nodes []proxyServer
+}
+
+type proxyListener struct {
+	Name, Cert string
+	Port       int
+}
+
+type proxyServer struct{ Host, Address string }
+
+func (c *composer) addProxy() {
+	var config proxyConfig
+	for _, a := range c.apps {
+		if slices.Contains(a.machines, c.machine) {
+			cert := appCertDir + "/" + a.Name + ".pem"
+			c.add(cert, forServices, c.certOf(a.Name))
+			config.Apps = append(config.Apps, proxyListener{a.Name, cert, a.port})
+		}
+	}
+	if len(config.Apps) == 0 {
+		return
+	}
+	for _, host := range c.hosts() {
+		config.Nodes = append(config.Nodes, proxyServer{host, address(host, memcachePort)})
+	}
+	c.addTemplate(proxyPath, &config)
+	c.addTemplate(unitPath(proxyUnit), nil)
+}
+
+// connection returns the variables with which a command logs in by a certificate.
+func (c *composer) connection(cert string) []variable {
+	return []variable{
+		{"WEENSYDB_SERVER", strings.Join(c.addresses(weensyPort), ",")},
+		{"WEENSYDB_TLS_CA", caPath},
+		{"WEENSYDB_TLS_CLIENT_CERT", cert},
+	}
+}
+
+func (c *composer) addAdmin() {
+	c.add(adminCertPath, forRoot, c.certOf(adminUser))
+	variables := c.connection(adminCertPath)
+	if c.isCluster() {
+		c.add(clusterKeyPath, forRoot, c.secrets.clusterKey)
+		variables = append(variables,
+			variable{"WEENSYDB_CLUSTER", strings.Join(c.addresses(clusterPort), ",")},
+			variable{"WEENSYDB_CLUSTER_KEY", clusterKeyPath},
+		)
+	}
+	var lines []string
+	for _, v := range variables {
+		lines = append(lines, "export "+v.Name+"="+textio.ShellJoin(v.Value))
+	}
+	c.addLines(profilePath, forAll, lines)
+}
+
+// reservedVariables are those that addArchiver sets.
+var reservedVariables = []string{
+	"ARCHIVE_URL", "WEENSYDB_ARCHIVE_HTTP", "WEENSYDB_SERVER", "WEENSYDB_TLS_CA", "WEENSYDB_TLS_CLIENT_CERT",
+}
+
+// escapeValue prepares text for double quotes, in which systemd and the shell have the same escapes.
+var escapeValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
+
+func (c *composer) addArchiver() {
+	c.add(backupCertPath, forServices, c.certOf(backupUser))
+	own := []variable{{"ARCHIVE_URL", c.archive}, {"WEENSYDB_ARCHIVE_HTTP", address("127.0.0.1", archiverPort)}}
+	var lines []string
+	for _, v := range slices.Concat(own, c.connection(backupCertPath), c.secrets.archiveEnv) {
+		lines = append(lines, v.Name+`="`+escapeValue.Replace(v.Value)+`"`)
+	}
+	c.addLines(archiveEnvPath, forRoot, lines)
+	c.addTemplate(dropInPath(archiverUnit), nil)
+	for _, unit := range []string{"weensydb-backup.service", backupTimer, "weensydb-verify.service", verifyTimer} {
+		c.addTemplate(unitPath(unit), nil)
+	}
+}
+
+// addPrometheus keeps the nodes in a file of their own, which Prometheus rereads by itself.
+func (c *composer) addPrometheus() {
+	c.add(scrapeCertPath, forPrometheus, c.certOf(prometheusUser))
+	c.addTemplate(configDir+"/prometheus.yml", nil)
+	targets, err := json.MarshalIndent([]map[string][]string{{"targets": c.addresses(httpPort)}}, "", "  ")
+	c.fail(err)
+	c.add(configDir+"/targets.json", forAll, string(targets)+"\n")
+}

@@ -1,0 +1,222 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"weensydb/internal/auth"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/textio"
+)
+
+// secrets is the content of the directory secrets, as it will be once the changes are applied.
+type secrets struct {
+	dir        string
+	ca         *authority
+	clusterKey string
+	certs      map[subject]string // each with its private key
+	expiry     time.Time          // of all of certs
+	archiveEnv []variable
+
+	created, renewed bool
+	changes          []change
+}
+
+// loadSecrets reads the directory, and adds in memory what d needs and the directory lacks.
+func loadSecrets(dir string, d *description, now time.Time, renew bool) (*secrets, error) {
+	s := &secrets{dir: dir, certs: map[subject]string{}}
+	if err := s.loadAuthority(now); err != nil {
+		return nil, err
+	}
+	if d.isCluster() {
+		if err := s.loadClusterKey(); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.loadArchiveEnv(); err != nil {
+		return nil, err
+	}
+	if err := s.loadCertificates(subjectsOf(d), now, renew); err != nil {
+		return nil, err
+	}
+	return s, s.removeUnused()
+}
+
+// read returns the text of a file in the directory, and whether it exists.
+func (s *secrets) read(name string) (text string, exists bool, err error) {
+	path := filepath.Join(s.dir, name)
+	text, err = auth.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) && !isLink(path) {
+		return "", false, nil
+	}
+	if err != nil {
+		return "", false, withPath(path, err)
+	}
+	return text, true, nil
+}
+
+func isLink(path string) bool {
+	_, err := os.Readlink(path)
+	return err == nil
+}
+
+func (s *secrets) write(name, text string) {
+	s.changes = append(s.changes, privateFile(filepath.Join(s.dir, name), text))
+}
+
+func (s *secrets) loadAuthority(now time.Time) error {
+	cert, hasCert, certErr := s.read("ca.crt")
+	key, hasKey, keyErr := s.read("ca.key")
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return err
+	}
+	if hasCert != hasKey {
+		return fmt.Errorf("%s has only one of ca.crt and ca.key: copy the other one there", s.dir)
+	}
+	var err error
+	if s.created = !hasCert; s.created {
+		if cert, key, err = newAuthority(now); err != nil {
+			return err
+		}
+		s.write("ca.key", key)
+		s.write("ca.crt", cert)
+	}
+	if s.ca, err = parseAuthority(cert, key, now); err != nil {
+		return fmt.Errorf("%s: %w", s.dir, err)
+	}
+	return nil
+}
+
+func (s *secrets) loadClusterKey() error {
+	const name = "cluster.key"
+	text, exists, err := s.read(name)
+	if err != nil {
+		return err
+	}
+	if !exists {
+		if text, err = transport.NewKeyText(); err != nil {
+			return err
+		}
+		s.write(name, text)
+	}
+	if _, err := transport.KeyFingerprints(text); err != nil {
+		return withPath(filepath.Join(s.dir, name), err)
+	}
+	s.clusterKey = text
+	return nil
+}
+
+// subjectsOf begins with the administrator.
+func subjectsOf(d *description) (all []subject) {
+	for _, user := range d.users() {
+		all = append(all, subject{name: user.Name})
+	}
+	for _, host := range d.hosts() {
+		all = append(all, subject{name: host, isNode: true})
+	}
+	return all
+}
+
+// file returns the name of the subject's certificate within the directory.
+func (s subject) file() string {
+	if s.isNode {
+		return filepath.Join("nodes", s.name+".pem")
+	}
+	return filepath.Join("users", s.name+".pem")
+}
+
+// loadCertificates gives all certificates the expiry of the first one, so that the alert for the nodes'
+// certificates covers those of the users.
+func (s *secrets) loadCertificates(subjects []subject, now time.Time, renew bool) error {
+	for i, holder := range subjects {
+		text, _, err := s.read(holder.file())
+		if err != nil {
+			return err
+		}
+		expiry := s.ca.expiryOf(holder, text, now)
+		if i == 0 {
+			s.chooseExpiry(expiry, now, renew)
+		}
+		if renew || !expiry.Equal(s.expiry) {
+			cert, key, err := issue(s.ca, holder.template(now, s.expiry))
+			if err != nil {
+				return fmt.Errorf("cannot issue the certificate of %s: %w", holder.name, err)
+			}
+			text = cert + key
+			s.write(holder.file(), text)
+		}
+		s.certs[holder] = text
+	}
+	return nil
+}
+
+func (s *secrets) chooseExpiry(current, now time.Time, renew bool) {
+	s.expiry = current
+	if renew || current.Before(now.Add(renewalPeriod)) {
+		s.expiry = slices.MinFunc([]time.Time{now.Add(certLife), s.ca.cert.NotAfter}, time.Time.Compare)
+		s.expiry = s.expiry.UTC().Truncate(time.Second) // as a certificate stores it
+	}
+	s.renewed = !current.IsZero() && (renew || !current.Equal(s.expiry))
+}
+
+// removeUnused deletes the certificates of former nodes and users.
+func (s *secrets) removeUnused() error {
+	used := map[string]bool{}
+	for holder := range s.certs {
+		used[strings.ToLower(holder.file())] = true // a file system may ignore case
+	}
+	for _, kind := range []string{"nodes", "users"} {
+		entries, err := os.ReadDir(filepath.Join(s.dir, kind))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		for _, e := range entries {
+			name := filepath.Join(kind, e.Name())
+			if e.Type().IsRegular() && strings.HasSuffix(name, ".pem") && !used[strings.ToLower(name)] {
+				s.changes = append(s.changes, removal(filepath.Join(s.dir, name)))
+			}
+		}
+	}
+	return nil
+}
+
+// A variable is part of the environment of a service or a shell.
+type variable struct{ Name, Value string }
+
+var assignment = regexp.MustCompile(`^(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)\s*=\s*` +
+	`(?:"([^"\\]*)"|'([^']*)'|([^\s"'\\]*))(?:\s+#.*)?$`)
+
+// loadArchiveEnv reads the operator's variables for the archiver, such as credentials. Errors do not quote them.
+func (s *secrets) loadArchiveEnv() error {
+	const name = "archive.env"
+	text, _, err := s.read(name)
+	if err != nil {
+		return err
+	}
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		place := fmt.Sprintf("%s: line %d", filepath.Join(s.dir, name), i+1)
+		parts := assignment.FindStringSubmatch(line)
+		if parts == nil {
+			return fmt.Errorf("%s: expected NAME=VALUE; put a value with spaces or backslashes in single quotes", place)
+		}
+		v := variable{parts[1], strings.Join(parts[2:], "")}
+		if textio.Line(v.Value) != v.Value {
+			return fmt.Errorf("%s: the value is not printable text", place)
+		}
+		if slices.Contains(reservedVariables, v.Name) {
+			return fmt.Errorf("%s: %s follows from the description: remove it here", place, v.Name)
+		}
+		s.archiveEnv = append(s.archiveEnv, v)
+	}
+	return nil
+}

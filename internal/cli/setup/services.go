@@ -1,0 +1,186 @@
+package setup
+
+import (
+	"errors"
+	"slices"
+	"strings"
+)
+
+// A service is a unit that a bundle starts, other than the server.
+type service struct {
+	unit   string
+	marker string   // a bundle with this file needs the unit
+	inputs []string // the files and directories after whose change it must reload
+}
+
+var bundleServices = []service{
+	{proxyUnit, proxyPath, []string{proxyPath, caPath, appCertDir}},
+	{archiverUnit, archiveEnvPath, []string{archiveEnvPath, caPath, backupCertPath, dropInPath(archiverUnit)}},
+	{backupTimer, unitPath(backupTimer), nil},
+	{verifyTimer, unitPath(verifyTimer), nil},
+}
+
+// services changes the units of an installation, and remembers their earlier states.
+type services struct {
+	*installation
+	touched       []unitState
+	loadedUnits   bool // systemd has read the new unit files
+	retiresServer bool
+}
+
+type unitState struct {
+	unit            string
+	enabled, active bool
+	disturbed       bool // it was started, stopped or reloaded
+}
+
+func (in *installation) newServices() *services {
+	return &services{installation: in, retiresServer: in.retiresServer()}
+}
+
+func (s *services) systemctl(args ...string) error {
+	_, err := s.run(append([]string{"systemctl"}, args...)...)
+	return err
+}
+
+// touch records and returns the state of a unit. A node that waits for its cluster counts as active.
+func (s *services) touch(unit string) *unitState {
+	enabled, _ := s.run("systemctl", "is-enabled", unit) // both fail for any other state
+	active, _ := s.run("systemctl", "is-active", unit)
+	isActive := slices.Contains([]string{"active", "activating", "reloading"}, active)
+	s.touched = append(s.touched, unitState{unit: unit, enabled: enabled == "enabled", active: isActive})
+	return &s.touched[len(s.touched)-1]
+}
+
+// control starts, stops or reloads a unit.
+func (s *services) control(u *unitState, args ...string) error {
+	u.disturbed = true
+	return s.systemctl(append(args, u.unit)...)
+}
+
+// stopObsolete runs while the old unit files still exist.
+func (s *services) stopObsolete() error {
+	var units []string
+	if s.retiresServer {
+		units = append(units, serverUnit)
+	}
+	for _, service := range bundleServices {
+		if s.previous.has(service.marker) && !s.next.has(service.marker) {
+			units = append(units, service.unit)
+		}
+	}
+	for _, unit := range units {
+		if u := s.touch(unit); u.enabled || u.active {
+			if err := s.control(u, "disable", "--now"); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// update runs once the new files are in place. The server comes last, because an empty node may join its
+// cluster at once, which cannot be undone.
+func (s *services) update() error {
+	if s.next.has(proxyPath) {
+		if _, err := s.run("haproxy", "-c", "-f", s.path(proxyPath)); err != nil {
+			return err
+		}
+	}
+	s.record(s.withdraw) // it runs while the new unit files still exist
+	s.loadedUnits = true
+	if err := s.systemctl("daemon-reload"); err != nil {
+		return err
+	}
+	for _, service := range bundleServices {
+		if !s.next.has(service.marker) {
+			continue
+		}
+		if err := s.updateService(service); err != nil {
+			return err
+		}
+	}
+	if s.wanted == nil {
+		return nil
+	}
+	return s.updateServer()
+}
+
+func (s *services) enable(unit string) (*unitState, error) {
+	u := s.touch(unit)
+	if u.enabled {
+		return u, nil
+	}
+	return u, s.systemctl("enable", unit)
+}
+
+func (s *services) updateService(service service) error {
+	u, err := s.enable(service.unit)
+	isStale := slices.ContainsFunc(s.changed, func(path string) bool {
+		return slices.ContainsFunc(service.inputs, func(input string) bool { return strings.HasPrefix(path, input) })
+	})
+	switch {
+	case err != nil || u.active && !isStale:
+		return err
+	case service.unit == archiverUnit: // it starts after this machine's node, which may wait for its cluster
+		return s.control(u, "restart", "--no-block")
+	}
+	return s.control(u, "reload-or-restart")
+}
+
+// updateServer leaves a server with data to the operator: a loop over the machines could break a quorum.
+func (s *services) updateServer() error {
+	u, err := s.enable(serverUnit)
+	if err != nil {
+		return err
+	}
+	settings := s.current.differences(s.wanted)
+	isNew := s.previous == nil || s.before.path != s.after.path
+	switch inUse := s.after.hasData() || !isNew && s.after.kind == emptyServer && u.active; {
+	case inUse && !u.active:
+		s.tell("the server is stopped; start it with 'systemctl start weensydb'")
+	case inUse && len(settings) > 0:
+		s.tell("restart needed for %s; see \"Restart the nodes\" in docs/maintenance.md", strings.Join(settings, ", "))
+	case inUse, u.active && !slices.Contains(s.changed, configPath):
+	case s.wanted.text("cluster") == "":
+		s.tell("started the server")
+		return s.control(u, "restart")
+	default:
+		s.tell("started the empty node")
+		return s.control(u, "restart", "--no-block") // it is not ready until it is a member
+	}
+	return nil
+}
+
+// withdraw stops and disables the units that a failed installation has started or enabled.
+func (s *services) withdraw() error {
+	var failures []error
+	for _, u := range slices.Backward(s.touched) {
+		if u.disturbed && !u.active {
+			failures = append(failures, s.systemctl("stop", u.unit))
+		}
+		if !u.enabled {
+			failures = append(failures, s.systemctl("disable", u.unit))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// restore returns the units that a failed installation has stopped or reloaded to their old files.
+func (s *services) restore() error {
+	var failures []error
+	if s.loadedUnits {
+		failures = append(failures, s.systemctl("daemon-reload"))
+	}
+	for _, u := range s.touched {
+		if u.disturbed && u.enabled {
+			failures = append(failures, s.systemctl("enable", u.unit))
+		}
+		if u.disturbed && u.active && u.unit == serverUnit { // a reload would keep the new settings
+			failures = append(failures, s.systemctl("restart", "--no-block", u.unit))
+		} else if u.disturbed && u.active {
+			failures = append(failures, s.systemctl("reload-or-restart", "--no-block", u.unit))
+		}
+	}
+	return errors.Join(failures...)
+}

@@ -31,7 +31,7 @@ func (l layout) checkFits(r *Restore) error {
 		for _, node := range nodes {
 			smallest = min(smallest, node.Empty.Memory)
 		}
-		memory += engine.ItemsMemory(smallest, maxItemSize)
+		memory += engine.ItemsMemory(smallest, maxItemSize) - maxItemSize // which is kept free to move an item
 	}
 	return gateway.CheckMemory(r.Bytes, memory)
 }

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -145,7 +146,8 @@ func TestFirstCatalogHasTheCurrentTime(t *testing.T) {
 
 func TestCatalogEncoding(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	c := &Catalog{1, 2, []Shard{{Addresses: []string{}}, {63, 3, Leaving, 5, []string{"a:1"}, 9}}, 4, 5, 6, 7, [slot.Count]uint8{}}
+	shards := []Shard{{Addresses: []string{}}, {63, 3, Leaving, 5, []string{"a:1"}, 9}}
+	c := &Catalog{1, 2, shards, 4, 5, 6, 7, [slot.Count]uint8{}, 0, false}
 	var owned slot.Set
 	for s, owner := 0, uint8(0); s < slot.Count; s++ {
 		if random.IntN(1+s/20) == 0 {
@@ -164,10 +166,18 @@ func TestCatalogEncoding(t *testing.T) {
 			t.Errorf("%d of %d bytes are accepted", n, len(data))
 		}
 	}
+	c.Attempt, c.Restored = 8, true
+	extended := c.Encode()
+	if got, err := ParseCatalog(extended); err != nil || !reflect.DeepEqual(got, c) || !bytes.HasPrefix(extended, data) {
+		t.Errorf("the catalog of a restored database has changed: %v", err)
+	}
+	if _, err := ParseCatalog(extended[:len(extended)-1]); err == nil {
+		t.Error("an attempt without its result is accepted")
+	}
 }
 
 func FuzzHandle(f *testing.F) {
-	for k := range loadKind + 2 {
+	for k := range resendKind + 2 {
 		m := prepareOf(store.Request{Op: store.Exchange, Key: []byte("a"), Key2: []byte("b")})
 		m.kind, m.version, m.slots, m.data = k, 1, new(slot.Set), []byte{0, 4, 0, 2, 1, 'a'}
 		f.Add(m.encode())

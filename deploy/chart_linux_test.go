@@ -46,7 +46,7 @@ func TestKubernetes(t *testing.T) {
 		"cache": testCaches, "cache-volume": testCacheVolume, "single": testSingleNode, "cluster": testCluster, "shards": testShards,
 		"rollout": testRollout, "rollout-large": testLargeRollout, "rollout-old": testOldRollout(true), "rollout-old-client-side": testOldRollout(false),
 		"in-place": testInPlace, "conventions": testConventions, "assigned-user": testAssignedUser, "archiver": testArchiver,
-		"fleet-name": testFleetName, "sharing": testSharing,
+		"fleet-name": testFleetName, "sharing": testSharing, "lost-volumes": testLostVolumes,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

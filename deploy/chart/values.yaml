@@ -20,6 +20,10 @@ replicas: null
 # cannot be undone. Before you lower it, empty the last shards with "weensydb cluster shard remove".
 shards: 1
 
+# Lets the pods found a cluster if all their volumes are empty. They cannot tell lost volumes from new
+# ones, so set it to false once the cluster runs. A change of namespace or clusterDomain needs true.
+bootstrap: true
+
 # Build the image from deploy/Dockerfile, and push it to your registry.
 image:
   repository: weensydb

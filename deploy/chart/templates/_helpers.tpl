@@ -55,6 +55,23 @@ matchExpressions: [{key: weensydb/shard, operator: DoesNotExist}]
 {{ include "weensydb.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/*
+The value of --join, for a list of the root context and a shard. Empty pods of shard 0 found a cluster
+only if every address answers and none is a member. So their list has the pods of all shards, up to
+the server's limit of 64. The name of a Service would omit the pods that are pending.
+*/}}
+{{- define "weensydb.join" -}}
+{{- $root := first . }}
+{{- $replicas := include "weensydb.replicas" $root | int }}
+{{- $shards := empty (last .) | ternary (include "weensydb.shards" $root) 1 }}
+{{- $addresses := list }}
+{{- range until (mul $shards $replicas | min 64 | int) }}
+  {{- $set := include "weensydb.shardName" (list $root (div . $replicas)) }}
+  {{- $addresses = append $addresses (printf "%s-%d.%s:6164" $set (mod . $replicas) (include "weensydb.podDomain" $root)) }}
+{{- end }}
+{{- join "," $addresses }}
+{{- end }}
+
 {{/* Not empty for several caches, which hold different items and so have no common Service. */}}
 {{- define "weensydb.severalCaches" -}}
 {{ if and (eq .Values.mode "cache") (ne (include "weensydb.replicas" .) "1") }}true{{ end }}

@@ -74,19 +74,17 @@ spec:
             {{- end }}
             {{- if $cluster }}
             {{- $domain := include "weensydb.podDomain" . }}
-            {{- $nodes := list }}
-            {{- range until $replicas }}
-            {{- $nodes = append $nodes (printf "%s-%d.%s:6164" $name . $domain) }}
-            {{- end }}
             - --cluster=:6164
             - --advertise=$(POD_NAME).{{ $domain }}:6164
             - --cluster-key=/secrets/cluster/cluster.key
-            - --join={{ join "," $nodes }}
+            - --join={{ include "weensydb.join" (list . $shard) }}
             {{- if $shard }}
             - --shard={{ $shard }}
             {{- end }}
+            {{- if ne (toString .Values.bootstrap) "false" }}
             # In every shard, it also lets a pod keep its volume under a new namespace or domain.
             - --bootstrap={{ $replicas }}
+            {{- end }}
             {{- end }}
             {{- if and (include "weensydb.archiving" .) (not (get (.Values.settings | default dict) "retain-log")) }}
             - --retain-log=1GiB

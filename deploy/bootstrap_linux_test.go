@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+func TestChartJoinLists(t *testing.T) {
+	t.Parallel()
+	sh := helmShell(t, os.DevNull)
+	for _, c := range []struct{ shards, replicas, want int }{{1, 3, 3}, {3, 5, 15}, {22, 3, 64}} {
+		values := fmt.Sprintf("{mode: cluster, shards: %d, replicas: %d, tls: {enabled: false}}", c.shards, c.replicas)
+		out := sh.wantRendered(t, "chart", values, map[string]int{"--join=": c.shards, "--bootstrap=": c.shards})
+		for shard, rest := range strings.Split(out, "--join=")[1:] {
+			list, _, _ := strings.Cut(rest, "\n")
+			want := c.replicas // so adding a shard restarts only shard 0
+			if shard == 0 {
+				want = c.want
+			}
+			if got := strings.Count(list, ",") + 1; got != want {
+				t.Errorf("%s: shard %d joins %d addresses, want %d", values, shard, got, want)
+			}
+		}
+	}
+	sh.wantRendered(t, "chart", "{mode: cluster, shards: 2, bootstrap: false}", map[string]int{"--bootstrap=": 0})
+	// As after an upgrade with --reuse-values.
+	sh.wantRendered(t, "chart", "{mode: cluster, bootstrap: null}", map[string]int{"--bootstrap=3": 1})
+}
+
+// testLostVolumes installs two shards at once, and then erases shard 0, and finally all volumes.
+func testLostVolumes(n *namespace) {
+	const values, first, second = "mode=cluster,shards=2,shutdown.delaySeconds=0", "db-weensydb", "db-weensydb-shard1"
+	n.apply("install", values)
+	n.launchSet(second)
+	n.startServers()
+	n.runJob(get[struct{ Items []job }](n, "jobs").Items[0].Spec.Template)
+	for _, p := range n.launchSet(second) { // those that were refused before the job has run restart
+		p.server.Process.Kill()
+		p.server.Wait()
+		p.server = nil
+	}
+	n.startSet(second)[0].waitForShards(2)
+
+	n.killAll()
+	n.eraseVolumes(first)
+	erased := n.launchSet(first)
+	n.expectWaiting(erased, "waiting for an answer from "+second) // its pods are pending
+	n.launchSet(second)
+	n.expectWaiting(erased, "only other shards answer")
+
+	n.killAll()
+	n.eraseVolumes(first)
+	n.eraseVolumes(second)
+	n.apply("upgrade", values+",bootstrap=false")
+	n.launchSet(second)
+	n.expectWaiting(n.launchSet(first), "the nodes in --join are empty")
+}
+
+func (n *namespace) eraseVolumes(set string) {
+	for i := range get[statefulSet](n, "statefulsets/"+set).Spec.Replicas {
+		must(n.T, os.RemoveAll(filepath.Join(n.disk, fmt.Sprint("data-", set, "-", i))))
+	}
+}
+
+// expectWaiting waits until each pod is unready for the reason, and fails if one is ready.
+func (n *namespace) expectWaiting(pods []*pod, reason string) {
+	n.Helper()
+	for _, p := range pods {
+		testutil.Retry(n.T, func() error {
+			err := p.ready()
+			if err == nil {
+				n.Fatalf("%s is ready with an empty volume", p.name)
+			}
+			if strings.Contains(err.Error(), reason) {
+				return nil
+			}
+			return fmt.Errorf("want %q: %w", reason, err)
+		})
+	}
+}

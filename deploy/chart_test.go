@@ -153,6 +153,27 @@ func TestChartWarnsOfNoMemoryForAHash(t *testing.T) {
 	}
 }
 
+func TestChartWarnsOfNoMemoryForSockets(t *testing.T) {
+	t.Parallel()
+	sh := helmShell(t, os.DevNull)
+	unusedServer := "--kube-apiserver=http://" + testutil.ReserveAddr(t)
+	const limit = ",resources.requests=null,resources.limits.memory="
+	for values, want := range map[string]string{
+		"mode=cache" + limit + "32Mi":     "128Mi",
+		"mode=single" + limit + "64Mi":    "128Mi",
+		"mode=cluster" + limit + "128Mi":  "",
+		"mode=cache,settings.memory=941M": "1056Mi",
+		"mode=cache,settings.memory=909M": "",
+	} {
+		args := []string{"install", "db", "chart", "--dry-run=client", unusedServer, "--set", values}
+		out, err := sh.command("helm", args...).CombinedOutput()
+		_, advice, _ := strings.Cut(string(out), "under load. Allow at least ")
+		if advice, _, _ = strings.Cut(advice, "."); err != nil || advice != want {
+			t.Errorf("%s: %v, the advice is %q, want %q", values, err, advice, want)
+		}
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
 	t.Parallel()
 	sh := helmShell(t, os.DevNull)

@@ -46,7 +46,8 @@ settings: {}
 quotas: {}
 
 # Unless settings.memory is set, the server uses half of the memory limit for data and buffers.
-# The chart refuses a setting that leaves the process too little of the limit.
+# The chart refuses a setting that leaves the process too little of the limit. Below 128Mi, the server
+# uses less than half, and the kernel may still kill it, because socket buffers count too.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}

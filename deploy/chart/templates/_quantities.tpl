@@ -35,7 +35,10 @@
 {{ include "weensydb.quantity" (dig "limits" "memory" 0 (. | default dict) | default 0) }}
 {{- end }}
 
-{{/* The bytes of the server's --memory. The argument is the root context. */}}
+{{/*
+The bytes of the server's --memory. The argument is the root context. Below a limit of 128Mi, the
+default is lower, but existing data or the maximum item size can raise it to this value.
+*/}}
 {{- define "weensydb.memory" -}}
 {{- with get (.Values.settings | default dict) "memory" }}
   {{- include "weensydb.size" . }}
@@ -76,4 +79,15 @@
 {{- $extraThreads := max 0 (sub (dig "threads" 0 $settings) 64) }}
 {{- $needed = addf $needed (mul $extraThreads 48 1024) }}
 {{- addf $needed (include "weensydb.hashMemory" .) }}
+{{- end }}
+
+{{/*
+The limit that also leaves 32 MiB for socket buffers, which the kernel charges to the container. From
+128Mi on, twice the --memory includes them. The argument is the root context.
+*/}}
+{{- define "weensydb.advisedMemory" -}}
+{{- $MiB := 0x1p20 }}
+{{- $memory := include "weensydb.memory" . | float64 }}
+{{- $withSockets := addf (include "weensydb.neededMemory" .) (mulf 32 $MiB) }}
+{{- maxf (mulf 128 $MiB) (minf (mulf $memory 2) $withSockets) }}
 {{- end }}

@@ -23,6 +23,7 @@ func (n *Node) openStorage(ctx context.Context) (seeds []reply, err error) {
 		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced, RetainLog: c.Engine.RetainLog,
 	}
 	n.storage, err = storage.Open(options)
+	isRestart := err == nil
 	if errors.Is(err, storage.ErrEmpty) && len(c.Join) > 0 {
 		if n.storage, err = c.enter(ctx, options); c.Waiting != nil {
 			c.Waiting("")
@@ -33,6 +34,9 @@ func (n *Node) openStorage(ctx context.Context) (seeds []reply, err error) {
 	}
 	if err = cmp.Or(c.checkShard(n.storage.Identity()), n.storage.RemoveFounding()); err == nil {
 		err = n.locate()
+	}
+	if err == nil && isRestart {
+		err = n.keepRecordedMemory()
 	}
 	alone := len(n.storage.Newest().Membership.Members) == 1 && n.identity.Shard == 0
 	if err == nil && alone {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 
 	"weensydb/internal/cluster/replica"
@@ -40,6 +41,31 @@ func (w *tableWorker) checkHolds(limit int64) error {
 		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold; raise its --memory", stats.Bytes, limit)
 	}
 	return nil
+}
+
+// keepRecordedMemory raises the node's limit to the one that its cluster has recorded for it, as far
+// as Config.MaxMemory allows. The cluster may have filled that limit while the node was down.
+func (n *Node) keepRecordedMemory() error {
+	c := &n.config
+	if c.MaxMemory <= c.Engine.Memory {
+		return nil
+	}
+	recorded, err := n.storage.RecordedMemory()
+	if err != nil {
+		return err
+	}
+	kept := min(cmp.Or(recorded, c.MaxMemory), c.MaxMemory)
+	c.Engine.Memory = max(c.Engine.Memory, kept)
+	return nil
+}
+
+// raiseMemory raises the limit of a node that was refused to Config.MaxMemory, and reports whether it was lower.
+func (n *newcomer) raiseMemory() bool {
+	if n.MaxMemory <= n.Engine.Memory {
+		return false
+	}
+	n.Engine.Memory, n.machine.Self.Memory = n.MaxMemory, n.MaxMemory
+	return true
 }
 
 // A memoryRefusal is a replica.ErrOverflow as the user sees it.

@@ -235,6 +235,9 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 		})
 		return s, "", err
 	case a.Error != "" && !a.Retry:
+		if n.raiseMemory() { // the refusal may be due to the limit
+			break
+		}
 		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", member.Address, &transport.Refusal{Text: a.Error})
 	}
 	return nil, fmt.Sprintf("waiting for admission to cluster %016x: %v", member.Cluster, err), nil

@@ -329,6 +329,18 @@ func (e *Engine) SetMemory(n int64) {
 	}
 }
 
+// LowerMemory is SetMemory if the data fits in n, and reports whether it does. Free space in pages
+// does not count, so that a node which was filled under that limit returns to it.
+func (e *Engine) LowerMemory(n int64) bool {
+	stats := e.Stats()
+	needed := stats.Live + stats.IndexBytes + stats.Locks.MessageMemory
+	if needed > e.divider.divide(n).arena {
+		return false
+	}
+	e.SetMemory(n)
+	return true
+}
+
 // distribute sets the limit of each user of memory.
 func (e *Engine) distribute(s shares) {
 	e.arena.SetLimit(s.arena)

@@ -35,7 +35,7 @@ type Directory struct {
 
 // options returns the options of the directory. An empty maxItemSize becomes 0.
 func (d *Directory) options(s *session.Session, maxItemSize string) (storage.Options, error) {
-	memory, badMemory := size("--memory", d.Memory, serve.DefaultMemory())
+	memory, badMemory := size("--memory", d.Memory, serve.MaxDefaultMemory())
 	item, badItem := size("--max-item-size", maxItemSize, 0)
 	logger := slog.New(slog.NewTextHandler(s.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	invalid := weensydb.Config{Dir: d.Dir, Memory: memory, MaxItemSize: item}.Validate()

@@ -41,7 +41,7 @@ func (s settings) options() (*Options, []error) {
 		Cache:           r.onOff("cache"),
 		CacheFile:       r.text("cache-file"),
 		SSD:             r.ssd(),
-		Memory:          r.size("memory", DefaultMemory()),
+		Memory:          r.size("memory", 0),
 		MaxItemSize:     r.size("max-item-size", 0),
 		MaxConnsPerAddr: int(r.optionalCount("max-conns-per-addr")),
 		MaxConnsPerUser: int(r.optionalCount("max-conns-per-user")),
@@ -55,6 +55,9 @@ func (s settings) options() (*Options, []error) {
 		DisableFlushAll: r.onOff("disable-flush"),
 		SocketMode:      r.socketMode(),
 		SlowThreshold:   r.duration("slow-threshold", false),
+	}
+	if r.text("memory") == "" {
+		o.setDefaultMemory(readMemoryLimits())
 	}
 	if len(o.Config.Weensy)+len(o.Config.Memcache) == 0 {
 		r.mistake("--weensy and --memcache are both disabled: at least one listener is required")

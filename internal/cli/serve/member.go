@@ -39,6 +39,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
 		Shard: m.shard, ElectionTimeout: m.electionTimeout, LeaseClock: m.leaseClock(), DrainTimeout: config.DrainTimeout,
 		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress, EnableShards: m.enableShards,
+		MaxMemory: p.maxMemory,
 		Waiting: func(reason string) {
 			m.waiting.Store(&reason)
 			p.systemd.waiting(reason)
@@ -59,6 +60,9 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		}()
 	}
 	status := node.Status()
+	if status.Memory > config.Memory {
+		p.resized(status.Memory)
+	}
 	membership := fmt.Sprintf("node %d at %s", status.ID, status.Address)
 	if status.Shard != nil {
 		membership = fmt.Sprintf("node %d of shard %d at %s", status.ID, *status.Shard, status.Address)
@@ -68,7 +72,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	}
 	return &instance{
 		database: node, weensy: listeners.First(wire.Weensy), memcache: listeners.First(wire.Memcache), membership: membership,
-		monitor: func(web *httpapi.Server) { web.SetNode(node) },
+		memory: status.Memory, monitor: func(web *httpapi.Server) { web.SetNode(node) },
 	}, nil
 }
 

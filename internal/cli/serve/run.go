@@ -48,6 +48,7 @@ type Options struct {
 	Listening func(log *slog.Logger, flush func())
 
 	shutdownDelay time.Duration // between SIGTERM and the shutdown
+	maxMemory     int64         // up to which Config.Memory rises for existing data; 0 if it is no default
 	files         []*fileSet    // that are reloaded
 	member        *member       // nil for a single node
 	httpOptional  bool          // a failure to listen on HTTP is only a warning
@@ -59,6 +60,7 @@ type process struct {
 	log     *serverLog
 	signals chan os.Signal // those that stop it
 	systemd notifier
+	usable  int64             // bytes of memory; 0 if unknown
 	resized func(limit int64) // follows a change of the memory limit
 }
 
@@ -75,6 +77,7 @@ type instance struct {
 	weensy, memcache string              // the first address of each dialect, as it was bound
 	own              []endpoint.Listener // those of Options.Listen
 	membership       string              // for the banner; "" for a single node
+	memory           int64               // the limit in effect
 	monitor          func(*httpapi.Server)
 }
 
@@ -122,9 +125,8 @@ func (o *Options) Run(s *session.Session) error {
 	if o.Threads > 0 {
 		runtime.GOMAXPROCS(o.Threads)
 	}
-	usable := usableMemory()
-	o.warn(usable)
-	defer p.limitHeap(usable)()
+	p.usable = usableMemory()
+	defer p.limitHeap(p.usable)()
 	recovery := progress.New("recovering", p.log.out, p.log.Logger)
 	recovery.Bars = session.IsTerminal(s.Stderr) && !o.JSON
 	return p.log.report(p.serve(recovery))
@@ -139,10 +141,13 @@ func (p *process) serve(recovery *progress.Progress) error {
 	defer web.Close()
 	db, err := p.openUnlessStopped(recovery)
 	if err != nil {
-		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, p.Config)}
+		tried := p.Config
+		tried.Memory = max(tried.Memory, p.maxMemory)
+		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, tried)}
 	}
 	db.monitor(web)
 	p.announce(db, webAddr)
+	p.warn(db.memory, p.usable)
 	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own), p.quotaWarnings()) {
 		p.log.Warn(warning)
 	}
@@ -207,16 +212,22 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 
 // openSingle opens the database of a single node and its listeners.
 func (p *process) openSingle(config weensydb.Config) (*instance, error) {
+	memory := config.Memory
+	config.Memory = max(memory, p.maxMemory)
+	p.resized(config.Memory)
 	db, err := assembly.OpenDedicated(assembly.Config(config), p.resized)
 	if err != nil {
 		return nil, explainSingle(err, config.Dir)
+	}
+	if memory < config.Memory && !db.Local().LowerMemory(memory) {
+		memory = config.Memory
 	}
 	own, err := p.serveOwn(db)
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return &instance{
-		database: db, weensy: db.Addr(wire.Weensy), memcache: db.Addr(wire.Memcache), own: own,
+		database: db, weensy: db.Addr(wire.Weensy), memcache: db.Addr(wire.Memcache), own: own, memory: memory,
 		monitor: func(web *httpapi.Server) { web.SetDB(db) },
 	}, nil
 }

@@ -50,7 +50,7 @@ func configure(t *testing.T, args []string, env map[string]string, file string) 
 	ctx, _, err := grammar.Parse(k, args)
 	settings, wrong := gather(ctx.Selected().Flags, givenFlags(ctx), lookup)
 	opts, more := settings.options()
-	opts.warn(usableMemory())
+	opts.warn(opts.Config.Memory, usableMemory())
 	mistakes = exit.JoinMistakes(mistakes, err, errors.Join(wrong...), errors.Join(more...))
 	for i, mistake := range mistakes {
 		mistakes[i] = errors.New(strings.ReplaceAll(mistake.Error(), path, "FILE"))

@@ -50,20 +50,10 @@ func (s *Storage) Place(p Placement) error {
 
 // Version returns the highest format version in the snapshot and the log, or 0 if the member has
 // not received a snapshot yet. It may read the whole log.
-func (s *Storage) Version() (int, error) {
-	c := s.Newest()
-	last, _ := s.LastIndex()
-	for next := c.Cursor.Index + 1; next <= last && c.Membership.Version < group.MaxVersion; {
-		entries, err := s.Entries(next, last+1, group.RoundBytes)
-		if err != nil {
-			return 0, err
-		}
-		for _, e := range entries {
-			if err := noteChange(&c.Membership, e); err != nil {
-				return 0, err
-			}
-		}
-		next += uint64(len(entries))
-	}
-	return c.Membership.Version, nil
+func (s *Storage) Version() (version int, err error) {
+	err = s.visitMemberships(func(m *group.Membership) bool {
+		version = max(version, m.Version)
+		return version < group.MaxVersion
+	})
+	return version, err
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
@@ -143,19 +142,9 @@ func (s *Storage) applyAll(maxItemSize int64) (e *engine.Engine, cursor group.Cu
 
 // noteChange raises the Version and LastID of m to those of a configuration change, and takes its Eviction and LastBackup.
 func noteChange(m *group.Membership, e *pb.Entry) error {
-	if e.GetType() != pb.EntryConfChangeV2 {
-		return nil
-	}
-	var change pb.ConfChangeV2
-	if err := proto.Unmarshal(e.GetData(), &change); err != nil {
-		return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
-	}
-	if len(change.GetContext()) == 0 { // the end of a joint configuration
-		return nil
-	}
-	next, err := group.ParseMembership(change.GetContext())
-	if err != nil {
-		return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
+	next, err := membershipOf(e)
+	if next == nil {
+		return err
 	}
 	m.Version, m.LastID = max(m.Version, next.Version), max(m.LastID, next.LastID)
 	m.Eviction, m.LastBackup = next.Eviction, next.LastBackup

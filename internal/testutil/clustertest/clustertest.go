@@ -59,6 +59,7 @@ type Member struct {
 	Bootstrap int
 	Shard     int
 	Advertise string
+	MaxMemory int64               // see cluster.Config
 	Waiting   func(reason string) // see cluster.Config
 
 	EnableShards bool // see cluster.Config

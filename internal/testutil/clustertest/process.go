@@ -36,7 +36,7 @@ func (m *Member) Launch(key *transport.Key) *Process {
 		Dir: storage.Dir, FS: storage.FS, LogLimit: storage.LogLimit,
 		Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Shard: new(m.Shard), Key: key,
 		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting,
-		Engine: settings.Engine, Server: settings.Server, EnableShards: m.EnableShards,
+		Engine: settings.Engine, Server: settings.Server, MaxMemory: m.MaxMemory, EnableShards: m.EnableShards,
 	}
 	if m.cluster.LeaseReads {
 		config.LeaseClock = m.leaseClock()

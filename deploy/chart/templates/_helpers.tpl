@@ -64,10 +64,11 @@ the server's limit of 64. The name of a Service would omit the pods that are pen
 {{- $root := first . }}
 {{- $replicas := include "weensydb.replicas" $root | int }}
 {{- $shards := empty (last .) | ternary (include "weensydb.shards" $root) 1 }}
+{{- $domain := include "weensydb.podDomain" $root }}
 {{- $addresses := list }}
 {{- range until (mul $shards $replicas | min 64 | int) }}
   {{- $set := include "weensydb.shardName" (list $root (div . $replicas)) }}
-  {{- $addresses = append $addresses (printf "%s-%d.%s:6164" $set (mod . $replicas) (include "weensydb.podDomain" $root)) }}
+  {{- $addresses = append $addresses (printf "%s-%d.%s:6164" $set (mod . $replicas) $domain) }}
 {{- end }}
 {{- join "," $addresses }}
 {{- end }}

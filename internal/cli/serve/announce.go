@@ -30,12 +30,13 @@ func (p *process) announce(db *instance, http string) {
 		}
 		memcache = strings.Join(addrs, " ")
 	}
+	memory := units.BytesSize(float64(db.memory))
 	lines := [][2]string{
 		{"weensy", bound(db.weensy, p.Config.Weensy)},
 		{"memcache", memcache},
 		{"http", cmp.Or(http, "off")},
 		{"mode", p.promise()},
-		{"memory", units.BytesSize(float64(db.memory)) + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
+		{"memory", memory + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
 		{"directory", p.directory()},
 		{"security", p.protection() + exceptions(db.own)},
 		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.connectionDrain())},

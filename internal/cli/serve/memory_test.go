@@ -137,7 +137,8 @@ func TestDefaultMemoryKeepsData(t *testing.T) {
 			}{{lowered, 16 * mib}, {lowered, 16 * mib}, {before, 64 * mib}, {lowered, 64 * mib}} {
 				db, items := openUnder(t, step.limits, args)
 				if db.memory != step.memory || items != stored {
-					t.Fatalf("start %d: limit %d with %d items, want %d with %d", i, db.memory, items, step.memory, stored)
+					t.Fatalf("start %d: limit %d with %d items, want %d with %d",
+						i, db.memory, items, step.memory, stored)
 				}
 				stored = fill(t, db)
 			}

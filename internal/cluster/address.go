@@ -60,7 +60,8 @@ func (n *Node) locate() error {
 		return refuse(fmt.Sprintf("a cluster at format version %d cannot change addresses, so start it at its own address and run "+
 			"'weensydb cluster upgrade' first, or join with an empty directory", version))
 	case c.Bootstrap == 0:
-		return refuse("start it at its own address, or join with an empty directory. If it was moved, and no copy is left, add --bootstrap and --join")
+		return refuse("start it at its own address, or join with an empty directory. " +
+			"If it was moved, and no copy is left, add --bootstrap for one start; it needs --join")
 	case c.Advertise == "" && (last.Pinned || CheckAddress(address) != nil):
 		return refuse("give its address with --advertise")
 	default:

@@ -59,7 +59,7 @@ func (n *Node) checkJoin(replies []reply) error {
 	}
 	return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
 		"%s is the only node of cluster %016x, but --join %s belongs to cluster %016x: to keep this node's data, as after 'cluster recover', "+
-			"remove --join; to join that cluster, move the directory away",
+			"stop the nodes of that cluster or remove --join; to join that cluster, move the directory away",
 		c.Dir, id.Cluster, replies[i].Address, replies[i].Cluster)}
 }
 

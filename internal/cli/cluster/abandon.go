@@ -176,5 +176,7 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 		loss = "whatever " + c.Dir + " lacks of " + loss
 	}
 	return s.Say(fmt.Sprintf("gave up shard 0, and lost %s\n%s is the first node of the new shard 0. "+
-		"Start it at %s with --join %s, then start empty nodes with --join %[3]s.", loss, c.Dir, c.Advertise, c.Cluster), nil)
+		"Start it at %s, then start the other nodes of shard 0, empty.\n"+
+		"Its --join must include a node of another shard, such as %s, and theirs must include %[3]s.",
+		loss, c.Dir, c.Advertise, admin.Addr), nil)
 }

@@ -84,7 +84,7 @@ type initCommand struct {
 
 // Help returns the detailed help text.
 func (*initCommand) Help() string {
-	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'. To create a cluster without existing data, you do not need this command: see 'weensydb cluster --help'.
+	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'. To create a cluster without existing data, use 'weensydb cluster create' instead.
 
 The data of a stopped single node is converted in place, with its CAS tokens, locks and prepared transactions. After an interruption, run the command again. To return to a single node, take a backup and restore it.`
 }
@@ -189,11 +189,13 @@ func (c *recoverCommand) Run(s *session.Session) error {
 	if id := r.Identity; r.Sharded {
 		warn(s, fmt.Sprintf("stop all other nodes of shard %d and move their directories away; keep the other shards running", id.Shard))
 		return s.Say(fmt.Sprintf("%s is node %d of the recovered shard %d, with its log up to entry %d.\n"+
-			"Start it at %s with --join and a node of another shard, then start the other nodes, empty, with --join %[5]s --shard %[3]d.",
+			"Start it at %s, then start the other nodes, empty, with --shard %[3]d.\n"+
+			"Its --join must include a node of another shard, and theirs must include %[5]s.",
 			c.Dir, id.Node, id.Shard, r.Last.Index, id.Address), nil)
 	}
 	fmt.Fprintln(s.Stderr, "weensydb: warning: stop all other nodes of the old cluster and move their directories away, or clients may reach two clusters")
-	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\nStart it at %s, then start the other nodes, empty, with --join %[6]s.",
+	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\n"+
+		"Start it at %s, then start the other nodes, empty. Their --join must include %[6]s.",
 		c.Dir, r.Identity.Node, r.Identity.Cluster, r.Before.Cluster, r.Last.Index, r.Identity.Address), nil)
 }
 

@@ -59,6 +59,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 			}
 		}()
 	}
+	p.adviseOnBootstrap()
 	status := node.Status()
 	if status.Memory > config.Memory {
 		p.resized(status.Memory)
@@ -74,6 +75,23 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		database: node, weensy: listeners.First(wire.Weensy), memcache: listeners.First(wire.Memcache), membership: membership,
 		memory: status.Memory, monitor: func(web *httpapi.Server) { web.SetNode(node) },
 	}, nil
+}
+
+// bootstrapRisk is the reason to remove --bootstrap.
+const bootstrapRisk = "with --bootstrap, nodes that start without their disks create a second, empty cluster"
+
+// adviseOnBootstrap warns a member that has --bootstrap. The users of "cluster demo" and of the Helm chart
+// cannot remove it.
+func (p *process) adviseOnBootstrap() {
+	switch {
+	case p.member.bootstrap == 0, os.Getenv(TetherVariable) != "":
+	case os.Getenv("KUBERNETES_SERVICE_HOST") != "":
+		p.log.Info(bootstrapRisk + "; remove it now that the cluster exists, unless the Helm chart sets it; " +
+			"see docs/kubernetes.md")
+	default:
+		p.Warnings = append(p.Warnings, "the cluster exists, so remove the bootstrap setting from every node: "+
+			bootstrapRisk+"; a member needs it only for a start at a new address")
+	}
 }
 
 // checkCanServe tries the directory and the listeners of a new node. One that failed after joining
@@ -97,11 +115,15 @@ func checkCanServe(dir string, settings assembly.Settings) error {
 func (p *process) explainMember(err error) error {
 	var refusal *transport.Refusal
 	refused := errors.As(err, &refusal)
+	start := "start it with --join"
+	if len(p.member.join) > 0 {
+		start = "start it"
+	}
 	switch dir := p.Config.Dir; {
 	case errors.Is(err, shard.ErrUnlisted):
-		return exit.Misused("%w; to add the machine again, move %s away and start it with --join", err, dir)
+		return exit.Misused("%w; to add the machine again, move %s away and %s", err, dir, start)
 	case errors.Is(err, cluster.ErrRemoved), refused && refusal.Cause == transport.Removed:
-		return exit.Misused("%w; to add the machine again, move %s away and start it with --join", cluster.ErrRemoved, dir)
+		return exit.Misused("%w; to add the machine again, move %s away and %s", cluster.ErrRemoved, dir, start)
 	case errors.Is(err, storage.ErrEmpty):
 		return exit.Misused("%s is not a member of a cluster: add --join with the addresses of the nodes; "+
 			"for a new cluster, then run 'weensydb cluster create'", dir)

@@ -189,17 +189,22 @@ func (r *reader) shard(m *member, empty bool) {
 // ErrWildcard is the error for a new member whose listen address says nothing about its host.
 var ErrWildcard = errors.New("other nodes cannot connect to a wildcard address: add --advertise HOST:PORT")
 
-// errList is the error for several addresses, which WEENSYDB_CLUSTER may hold for the commands that administer a cluster.
-var errList = errors.New("must be one host:port, the address of this node, and not a list")
+// errList is the error for several addresses, as an administrator has them in WEENSYDB_CLUSTER.
+var errList = errors.New("must be one host:port, not a list; " +
+	"if WEENSYDB_CLUSTER lists the nodes, unset it or give this node's address with --cluster")
 
 // CheckPeerListener validates the listen address of a cluster port.
 func CheckPeerListener(addr string) error {
 	if strings.Contains(addr, ",") {
 		return errList
 	}
+	return checkHostPort(addr)
+}
+
+func checkHostPort(addr string) error {
 	_, port, err := net.SplitHostPort(addr)
 	n, bad := strconv.ParseUint(port, 10, 16)
-	if err != nil || bad != nil || n == 0 || strings.HasPrefix(addr, "unix:") || strings.ContainsAny(addr, " /") || textio.Line(addr) != addr {
+	if err != nil || bad != nil || n == 0 || strings.HasPrefix(addr, "unix:") || strings.ContainsAny(addr, " ,/") || textio.Line(addr) != addr {
 		return errors.New("must be one host:port, with a port from 1 to 65535")
 	}
 	return nil
@@ -207,7 +212,7 @@ func CheckPeerListener(addr string) error {
 
 // CheckPeerAddress validates an address at which other machines connect to a cluster port.
 func CheckPeerAddress(addr string) error {
-	if err := CheckPeerListener(addr); err != nil {
+	if err := checkHostPort(addr); err != nil {
 		return err
 	}
 	return cluster.CheckAddress(addr)

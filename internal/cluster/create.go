@@ -44,14 +44,19 @@ func (e *MemberError) Error() string {
 	return fmt.Sprintf("%s is a member of cluster %016x (shard %d)", e.Address, e.Cluster, e.Shard)
 }
 
-// createPoll is the pause between the questions of a Creation.
+// createPoll is the shortest pause between the questions of a Creation.
 const createPoll = 100 * time.Millisecond
+
+// pause waits before a Creation asks the nodes again, for longer as its wait goes on. It reports whether ctx is alive.
+func pause(ctx context.Context, began time.Time) bool {
+	return chans.Sleep(ctx, min(createPoll+time.Since(began)/10, time.Second))
+}
 
 // Found returns when the new cluster has a member. From then on, the cluster completes without the caller. If ctx
 // ends first, the error wraps that of ctx.
 func (c *Creation) Found(ctx context.Context) error {
 	c.config = Config{Key: c.Key, Network: network.Default, ElectionTimeout: DefaultElectionTimeout}
-	for {
+	for began := time.Now(); ; {
 		found := c.config.takeCensus(ctx, c.Nodes)
 		if member := found.member(); member != nil {
 			if slices.Contains(c.planned, member.Cluster) {
@@ -70,7 +75,7 @@ func (c *Creation) Found(ctx context.Context) error {
 		} else if err := c.attempt(ctx, found); err != nil {
 			return err
 		}
-		if !chans.Sleep(ctx, createPoll) {
+		if !pause(ctx, began) {
 			return c.interrupted(ctx)
 		}
 	}
@@ -157,7 +162,7 @@ func (c *Creation) send(ctx context.Context, address string, q permitRequest) (s
 // Await follows Found. It returns when all nodes are ready members, and the slots are balanced.
 func (c *Creation) Await(ctx context.Context) (Status, error) {
 	founders := c.layout[0]
-	for failures := 0; ; {
+	for failures, began := 0, time.Now(); ; {
 		status, err := c.status(ctx, founders[failures%len(founders)].Address)
 		if err != nil {
 			failures++
@@ -167,7 +172,7 @@ func (c *Creation) Await(ctx context.Context) (Status, error) {
 		} else {
 			return status, nil
 		}
-		if !chans.Sleep(ctx, createPoll) {
+		if !pause(ctx, began) {
 			return Status{}, c.interrupted(ctx)
 		}
 	}

@@ -5,6 +5,7 @@ package cli
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -78,6 +79,14 @@ func TestClusterCommandMistakes(t *testing.T) {
 	expect(t, "cluster status"+flags, exit.CodeUnreachable, `cannot reach `+peer)
 	expect(t, "cluster status --wait 2"+flags, exit.CodeUsage, `1, 3 or 5 voters`)
 	expect(t, "cluster status --timeout 100ms --cluster-key "+key+" --cluster "+clitest.Silent(t), exit.CodeUnreachable, `no result .* within 100ms|i/o timeout`)
+	down, silent := testutil.ReserveAddr(t), clitest.Silent(t)
+	list := " --timeout 500ms --cluster-key " + key + " --cluster " + down + "," + silent + ","
+	for _, command := range []string{"status", "status --wait 3", "transfer", "shard enable", "create"} {
+		expect(t, "cluster "+command+list, exit.CodeUnreachable, `(?s)`+down+`: .*`+silent+`: |`+silent+`: .*`+down+`: `)
+	}
+	expect(t, "cluster create"+list+"db1", exit.CodeUsage, `--cluster db1: must be one host:port`)
+	expect(t, "cluster status --cluster , --cluster-key "+key, exit.CodeUsage, `must be a host:port`)
+	expect(t, "cluster init --dir "+dir+" --cluster a:1,b:1 --cluster-key "+key, exit.CodeUsage, `not a list; if WEENSYDB_CLUSTER`)
 	expect(t, "cluster shard remove 64"+flags, exit.CodeUsage, `from 0 to 63`)
 	expect(t, "cluster remove 1 --shard 64"+flags, exit.CodeUsage, `from 0 to 63`)
 	expect(t, "cluster demo --shards 0", exit.CodeUsage, `1 to 8 shards`)
@@ -146,4 +155,29 @@ func TestServeConvertedDirectory(t *testing.T) {
 	}
 	node.Signal(syscall.SIGTERM)
 	wantCleanExit(t, node)
+}
+
+func TestAdviceOnBootstrap(t *testing.T) {
+	t.Parallel()
+	peer := testutil.ReserveAddr(t)
+	flags := " --dir " + t.TempDir() + " --cluster " + peer + " --cluster-key " + filepath.Join(t.TempDir(), "key")
+	expect(t, "cluster init"+flags, exit.CodeOK, ``)
+	for _, test := range []struct {
+		bootstrap, kubernetes string
+		warnings              int
+	}{{"0", "", 0}, {"3", "", 1}, {"3", "127.0.0.1", 0}} {
+		args := "serve --weensy= --memcache 127.0.0.1:0 --memory 64MiB --join " + peer + " --bootstrap " + test.bootstrap
+		cmd := exec.Command(os.Args[0], strings.Fields(args+flags)...)
+		cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes", "KUBERNETES_SERVICE_HOST="+test.kubernetes)
+		node := clitest.StartAs(t, cmd)
+		if test.kubernetes != "" {
+			node.Expect(`level=INFO.*unless the Helm chart sets it`)
+		}
+		node.Expect(`^  stop `)
+		node.Signal(syscall.SIGTERM)
+		_, log := node.Exit()
+		if strings.Count(log, "remove the bootstrap setting") != test.warnings {
+			t.Errorf("%+v:\n%s", test, log)
+		}
+	}
 }

@@ -91,6 +91,8 @@ func TestMemberMistakes(t *testing.T) {
 		{"--cluster a:1 --cluster-key KEY --lease-reads --election-timeout 2m", []string{"between 500ms and 3s"}},
 		{"--cluster a:1 --cluster-key KEY --lease-reads --election-timeout soon", []string{"must be a duration"}},
 		{"--shard 1", []string{"needs --cluster"}},
+		{"--enable-shards", []string{"needs --cluster"}},
+		{"--cluster a:1,b:1 --cluster-key KEY", []string{"not a list; if WEENSYDB_CLUSTER"}},
 		{"--bootstrap 3", []string{"--bootstrap 3: needs --cluster"}},
 		{"--cluster a:1 --bootstrap 3 --cluster-key KEY", []string{"needs --join"}},
 		{"--cluster a:1 --join b:1 --bootstrap 1 --cluster-key KEY", []string{"must be 3 or 5"}},

@@ -17,6 +17,7 @@ type scenario struct {
 	partial       bool // the list omits a host at times, and hosts learn of that late, as with a DNS name
 	moves         bool // hosts restart at new addresses, or at those of others
 	stray         bool // the last host is in the list of the first only, until it is switched off
+	permits       bool // hosts may found only under permits, which come and go, and differ in their settings
 }
 
 var scenarios = []scenario{
@@ -27,6 +28,8 @@ var scenarios = []scenario{
 	{name: "a list longer than N", hosts: 4, voters: 3, losses: 8},
 	{name: "more than N behind a name", hosts: 4, voters: 3, partial: true},
 	{name: "different lists", hosts: 4, voters: 3, stray: true},
+	{name: "permits", hosts: 3, voters: 3, losses: 6, partial: true, moves: true, permits: true},
+	{name: "permits for 3 or 5 voters", hosts: 5, voters: 3, losses: 1, permits: true},
 }
 
 // A host is a machine with a disk, and perhaps a process.
@@ -38,6 +41,7 @@ type host struct {
 	hidden  *host // from its list
 
 	machine   Machine
+	permitted uint64 // the last permit that its process has had
 	published State
 	asking    []string // the addresses of the round: those in the list, then the recalled ones
 	listed    int
@@ -57,6 +61,8 @@ type world struct {
 	numbers uint64
 	voting  map[uint64][]*host   // by cluster
 	seats   map[[2]uint64]uint64 // the disk of each founder, by cluster and ID
+	plans   map[uint64]Plan      // by cluster, as first pledged
+	permit  Settings             // that hosts can get; the zero value if there is none
 	failure string
 }
 
@@ -76,7 +82,35 @@ func (w *world) start(h *host) {
 	h.machine = Machine{
 		Self: Node{Process: w.number(), Disk: h.record.Disk, Address: h.address}, Settings: Settings{Voters: w.voters}, Record: h.record,
 	}
+	if w.permits {
+		h.machine.Settings = Settings{}
+	}
 	h.up, h.published, h.asking, h.decision = true, h.machine.State(), nil, nil
+}
+
+// newPermit begins an attempt to create the cluster. Hosts may still have the permits of earlier ones.
+func (w *world) newPermit() {
+	w.permit = Settings{Voters: 3, Permit: w.number()}
+	if len(w.all) >= 5 && w.oneIn(2) {
+		w.permit.Voters = 5
+	}
+}
+
+// changePermit may grant or end the permit of a host, which then drops its round. It reports whether it has.
+func (w *world) changePermit(h *host) bool {
+	var next Settings
+	switch own := h.machine.Settings; {
+	case own == Settings{} && w.permit.Permit > h.permitted:
+		next, h.permitted = w.permit, w.permit.Permit
+	case own == Settings{}:
+		return false
+	case w.oneIn(60 * len(w.all)), own != w.permit && (w.calm || w.oneIn(10)): // it expires
+	default:
+		return false
+	}
+	h.machine.Restart(w.number(), next)
+	h.published, h.asking = h.machine.State(), nil
+	return true
 }
 
 func (w *world) list(h *host) (addresses []string) {
@@ -114,6 +148,7 @@ func (w *world) advance(h *host) {
 	case h.decision != nil:
 		w.carryOut(h, *h.decision)
 		h.published, h.asking, h.decision = h.machine.State(), nil, nil
+	case w.permits && w.changePermit(h):
 	case h.asking == nil:
 		h.asking, h.answers = append([]string{}, w.list(h)...), nil
 		h.listed = len(h.asking)
@@ -137,6 +172,13 @@ func (w *world) carryOut(h *host, d Decision) {
 		if w.seats[seat] != 0 || d.ID == 0 {
 			w.failure = "two disks were the same member"
 		}
+		if plan.Settings != w.plans[h.cluster].Settings {
+			w.failure = "the founders have different settings"
+		}
+		isFirst := !slices.ContainsFunc(plan.Nodes, func(n Node) bool { return w.hasFounded(h.cluster, n) })
+		if isFirst && h.machine.Settings != plan.Settings {
+			w.failure = "a cluster was founded without its permit"
+		}
 		w.seats[seat] = h.record.Disk
 	case Join: // it needs a quorum, and takes the place of its lost disk
 		up := 0
@@ -145,12 +187,13 @@ func (w *world) carryOut(h *host, d Decision) {
 				up++
 			}
 		}
-		if up > w.voters/2 {
+		if up > w.plans[d.Members[0].Cluster].Voters/2 {
 			h.cluster = d.Members[0].Cluster
 		}
 	}
 	if plan := h.record.Pledge; d.Action == Store && w.voting[plan.Cluster()] == nil {
-		for _, n := range plan.Nodes[:w.voters] {
+		w.plans[plan.Cluster()] = plan
+		for _, n := range plan.Nodes[:plan.Voters] {
 			if i := slices.IndexFunc(w.all, func(h *host) bool { return h.record.Disk == n.Disk }); i >= 0 {
 				w.voting[plan.Cluster()] = append(w.voting[plan.Cluster()], w.all[i])
 			}
@@ -159,6 +202,10 @@ func (w *world) carryOut(h *host, d Decision) {
 	if h.cluster != 0 && slices.ContainsFunc(w.all, func(other *host) bool { return other.cluster != 0 && other.cluster != h.cluster }) {
 		w.failure = "a second cluster was founded while a member survived"
 	}
+}
+
+func (w *world) hasFounded(cluster uint64, n Node) bool {
+	return w.seats[[2]uint64{cluster, uint64(slices.Index(w.plans[cluster].Nodes, n) + 1)}] != 0
 }
 
 // isolate is the worst moment for a power cut: one host is a member, and the others do not know. The
@@ -176,6 +223,7 @@ func (w *world) isolate(member *host) {
 // whether a fault struck while only some hosts were members.
 func play(s scenario, seed uint64) (failure string, interrupted bool) {
 	w := &world{scenario: s, random: rand.New(rand.NewPCG(seed, 0)), voting: map[uint64][]*host{}, seats: map[[2]uint64]uint64{}}
+	w.plans = map[uint64]Plan{}
 	for range s.hosts {
 		w.all = append(w.all, &host{address: w.newAddress()})
 	}
@@ -185,6 +233,9 @@ func play(s scenario, seed uint64) (failure string, interrupted bool) {
 	for steps, struck := w.random.IntN(150*s.hosts), false; steps > 0; steps-- {
 		if w.oneIn(40) {
 			w.slow = w.all[w.random.IntN(s.hosts)]
+		}
+		if s.permits && (w.permit.Permit == 0 || w.oneIn(20*s.hosts)) {
+			w.newPermit()
 		}
 		h := w.all[w.random.IntN(s.hosts)]
 		founding := slices.ContainsFunc(w.all, isMember) && !allMembers()
@@ -216,8 +267,14 @@ func play(s scenario, seed uint64) (failure string, interrupted bool) {
 			h.up = false
 		}
 	}
+	if s.permits {
+		w.newPermit()
+	}
 	for i := 0; i < 100 && !allMembers(); i++ {
 		for _, h := range w.all {
+			if slices.ContainsFunc(w.all, isMember) { // the cluster must complete without a permit
+				w.permit = Settings{}
+			}
 			w.advance(h)
 		}
 	}

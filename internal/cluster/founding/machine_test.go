@@ -20,6 +20,7 @@ func TestReasonsToWait(t *testing.T) {
 		"an answer from d: silence":          {b, c, {Address: "d", Failure: "silence"}},
 		"--join leads to 2, including this":  {empty(node(1), settings), b, b},
 		"c to be started with --bootstrap":   {b, empty(node(3), Settings{MaxItemSize: 1})},
+		"c to get the same permit":           {b, empty(node(3), Settings{Voters: 3, MaxItemSize: 1, Permit: 1})},
 		"it is any on c and none here":       {b, empty(node(3), Settings{Voters: 3, MaxItemSize: 1, Evict: "any"})},
 		"it is 5 on c and 3 here":            {b, empty(node(3), Settings{Voters: 5, MaxItemSize: 1})},
 		"it is 2 bytes on c and 1 here":      {b, empty(node(3), Settings{Voters: 3, MaxItemSize: 2})},

@@ -7,7 +7,7 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// mutants break rules 1 to 6, in this order.
+// mutants break rules 1 to 6, in this order, and then those for permits.
 var mutants = testutil.MutantSet{Dir: ".", Control: "TestExactlyOneClusterIsFounded", Mutants: []testutil.Mutant{
 	{Name: "members ignored", File: "machine.go",
 		Old: "len(members) > 0", New: "len(members) > 0 && !active"},
@@ -21,6 +21,12 @@ var mutants = testutil.MutantSet{Dir: ".", Control: "TestExactlyOneClusterIsFoun
 		Old: "a.Cluster == pledged", New: "a.Cluster == pledged && !active"},
 	{Name: "pledged nodes forgotten", File: "machine.go",
 		Old: "Recalled() []Node {", New: "Recalled() []Node { if active { return nil }"},
+	{Name: "one process for all permits", File: "machine.go",
+		Old: "m.Self.Process = process", New: "if !active { m.Self.Process = process }"},
+	{Name: "different permits mixed", File: "machine.go",
+		Old: "s.Permit != own.Permit:", New: "s.Permit != own.Permit && !active:"},
+	{Name: "a new permit drops the pledge", File: "machine.go",
+		Old: "m.Settings = settings", New: "m.Settings = settings; if active { m.Record.Pledge = Plan{} }"},
 }}
 
 func TestMain(m *testing.M) {
@@ -37,6 +43,9 @@ func TestExplorationCatchesEachBrokenRule(t *testing.T) {
 		{"founding without all pledges", "stuck"},
 		{"founder joins as a new node", "stuck"},
 		{"pledged nodes forgotten", "second cluster"},
+		{"one process for all permits", "different settings"},
+		{"different permits mixed", "different settings"},
+		{"a new permit drops the pledge", "stuck"},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			mutants.Run(t, m.name, func() { wantFailure(t, m.failure) })

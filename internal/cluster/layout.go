@@ -30,7 +30,8 @@ func checkCandidate(node reply, earlier []reply) error {
 	for _, r := range earlier {
 		other := r.Empty
 		differs := func(flag string) error {
-			return fmt.Errorf("only one of %s and %s has %s; all nodes need it, or none", other.Address, own.Address, flag)
+			return fmt.Errorf("only one of %s and %s has %s; all nodes need it, or none",
+				other.Address, own.Address, flag)
 		}
 		switch {
 		case own.Address == other.Address:

@@ -17,7 +17,8 @@ func (adm *administrator) checkRelease(ctx context.Context, address string) erro
 		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
 	}
 	catalog := adm.gateway.Catalog()
-	if catalog != nil && version <= r.maxVersion && r.maxVersion < group.MaxVersion { // shard 0 may have missed an upgrade
+	if catalog != nil && version <= r.maxVersion && r.maxVersion < group.MaxVersion {
+		// Shard 0 may have missed an upgrade.
 		formats := inParallel(catalog.Shards, func(s shard.Shard) int {
 			return adm.surveyor.formatOf(ctx, s)
 		})

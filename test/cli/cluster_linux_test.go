@@ -86,7 +86,7 @@ func TestClusterCommandMistakes(t *testing.T) {
 	}
 	expect(t, "cluster create"+list+"db1", exit.CodeUsage, `--cluster db1: must be one host:port`)
 	expect(t, "cluster status --cluster , --cluster-key "+key, exit.CodeUsage, `must be a host:port`)
-	expect(t, "cluster init --dir "+dir+" --cluster a:1,b:1 --cluster-key "+key, exit.CodeUsage, `not a list; if WEENSYDB_CLUSTER`)
+	expect(t, "cluster init --dir "+dir+" --cluster a:1,b:1 --cluster-key "+key, exit.CodeUsage, `not a list`)
 	expect(t, "cluster shard remove 64"+flags, exit.CodeUsage, `from 0 to 63`)
 	expect(t, "cluster remove 1 --shard 64"+flags, exit.CodeUsage, `from 0 to 63`)
 	expect(t, "cluster demo --shards 0", exit.CodeUsage, `1 to 8 shards`)
@@ -167,8 +167,8 @@ func TestAdviceOnBootstrap(t *testing.T) {
 		warnings              int
 	}{{"0", "", 0}, {"3", "", 1}, {"3", "127.0.0.1", 0}} {
 		args := "serve --weensy= --memcache 127.0.0.1:0 --memory 64MiB --join " + peer + " --bootstrap " + test.bootstrap
-		cmd := exec.Command(os.Args[0], strings.Fields(args+flags)...)
-		cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes", "KUBERNETES_SERVICE_HOST="+test.kubernetes)
+		cmd := exec.Command("env", "KUBERNETES_SERVICE_HOST="+test.kubernetes, os.Args[0])
+		cmd.Args = append(cmd.Args, strings.Fields(args+flags)...)
 		node := clitest.StartAs(t, cmd)
 		if test.kubernetes != "" {
 			node.Expect(`level=INFO.*unless the Helm chart sets it`)

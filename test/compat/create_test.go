@@ -23,7 +23,8 @@ func TestReleaseWithoutCreate(t *testing.T) {
 	must(t, err)
 	t.Cleanup(func() { m.log.Close() })
 	flags := func(peer string, more ...string) []string {
-		return append(more, "--dir", filepath.Join(root, peer), "--memory=32M", "--cluster", peer, "--cluster-key", m.key)
+		return append(more, "--dir", filepath.Join(root, peer), "--memory=32M",
+			"--cluster", peer, "--cluster-key", m.key)
 	}
 	serve := func(peer string, more ...string) []string {
 		return flags(peer, append([]string{"serve", "--weensy=", "--http=", "--memcache=127.0.0.1:0"}, more...)...)

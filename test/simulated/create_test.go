@@ -155,7 +155,9 @@ func TestCreateRefuses(t *testing.T) {
 		{"needs --enable-shards", twoShards, func(m members) { m[4].EnableShards = false }},
 		{"has --auth-file", twoShards, func(m members) { m[4].Config.Security = withUsers(t) }},
 		{"both advertise", twoShards, func(m members) { m[4].Advertise = m[3].Peer }},
-		{"where another node answers", oneShard, func(m members) { m[0].Advertise, m[1].Advertise = m[1].Peer, m[0].Peer }},
+		{"where another node answers", oneShard, func(m members) {
+			m[0].Advertise, m[1].Advertise = m[1].Peer, m[0].Peer
+		}},
 		{"it must list all nodes of that shard", oneShard, func(m members) { m[1].Join = m[1].Join[:2] }},
 		{"lists no node of shard 0", twoShards, func(m members) { m[4].Join = m[4].Join[3:] }},
 	} {
@@ -299,7 +301,9 @@ func TestPermit(t *testing.T) {
 		m := f.Members[0]
 		f.launch(f.Members...)
 		request := f.permitFor(m)
-		for _, change := range [][2]string{{`"voters":3`, `"voters":1`}, {`"permit":7`, `"permit":0`}, {`size":`, `size":1`}} {
+		for _, change := range [][2]string{
+			{`"voters":3`, `"voters":1`}, {`"permit":7`, `"permit":0`}, {`size":`, `size":1`},
+		} {
 			f.wantPermit(m, strings.Replace(request, change[0], change[1], 1), "invalid settings")
 		}
 		f.wantPermit(m, request[:len(request)-1], "not a member")

@@ -25,9 +25,11 @@ type Command struct {
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients connect to any node. To try one, run 'weensydb cluster demo'.
+	return `A cluster of 3 nodes survives the loss of one, and a cluster of 5 the loss of two. Clients ` +
+		`connect to any node. To try one, run 'weensydb cluster demo'.
 
-For production, 'weensydb setup' generates and installs the configuration, certificates and keys of all machines. 'weensydb cluster create' then creates the cluster. To do it by hand, make a key:
+For production, 'weensydb setup' generates and installs the configuration, certificates and keys of ` +
+		`all machines. 'weensydb cluster create' then creates the cluster. To do it by hand, make a key:
 
   weensydb cluster key new --cluster-key cluster.key
 
@@ -39,7 +41,8 @@ Then run once:
 
   weensydb cluster create --cluster db1:6164 --cluster-key cluster.key
 
-If a cluster was created with --bootstrap, remove that setting from its nodes. With it, nodes that start without their disks create a second, empty cluster.
+If a cluster was created with --bootstrap, remove that setting from its nodes. With it, nodes that ` +
+		`start without their disks create a second, empty cluster.
 
 See docs/cluster.md.`
 }

@@ -21,7 +21,10 @@ type createCommand struct {
 
 // Help returns the detailed help text.
 func (*createCommand) Help() string {
-	return `Start all nodes first, with empty data directories. The cluster consists of the nodes in --cluster and those in their --join lists. All must answer and be empty; otherwise nothing changes. The command waits for nodes that are still starting. It returns when every node is ready and the slots are balanced.
+	return `Start all nodes first, with empty data directories. The cluster consists of the nodes in ` +
+		`--cluster and those in their --join lists. All must answer and be empty; otherwise nothing changes. ` +
+		`The command waits for nodes that are still starting. It returns when every node is ready and the ` +
+		`slots are balanced.
 
 Each shard needs 3 to 9 nodes, or at least 5 if shard 0 has 5. The nodes of shards other than 0 need --enable-shards.
 
@@ -31,7 +34,8 @@ If the command is interrupted, run it again. If it then reports a member, the cl
 
 ` + restoreHelp + `
 
-Exit codes: 0 the cluster is ready; 1 a node is a member, the nodes cannot form a cluster, or the key was refused; 3 --timeout has passed.`
+Exit codes: 0 the cluster is ready; 1 a node is a member, the nodes cannot form a cluster, or the ` +
+		`key was refused; 3 --timeout has passed.`
 }
 
 func (c *createCommand) Run(s *session.Session) error {

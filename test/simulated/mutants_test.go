@@ -266,7 +266,8 @@ var mutants = []testutil.Mutant{
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	all := slices.Concat(mutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants, restoringMutants)
+	all := slices.Concat(mutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants,
+		restoringMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

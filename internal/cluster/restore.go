@@ -150,7 +150,8 @@ func (n *Node) beginRestoreLocked(ctx context.Context, id uint64, backup *Restor
 
 func (r *Restore) checkItemSize(limit int64) error {
 	if r.Largest > limit {
-		return fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d", r.Largest, limit)
+		return fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d",
+			r.Largest, limit)
 	}
 	return nil
 }

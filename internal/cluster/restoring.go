@@ -12,9 +12,9 @@ import (
 	"weensydb/store"
 )
 
-// A cluster that is founded for a restore is in the restoring state until its catalog is Restored. Each node that enters
-// it before then has Restoring in its identity, and serves nothing until it has seen such a catalog. The state never
-// returns, so a node with outdated knowledge can only refuse for too long.
+// A cluster that is founded for a restore is in the restoring state until its catalog is Restored. Each node that
+// enters it before then has Restoring in its identity, and serves nothing until it has seen such a catalog. The state
+// never returns, so a node with outdated knowledge can only refuse for too long.
 
 // reasonRestoring is the result of NotReady for a node that only waits for the end of a restore.
 const reasonRestoring = "restoring"

@@ -97,7 +97,8 @@ func (s script) wantOutage(m *clustertest.Member) {
 		"set first1 0 0 1\r\nx", "get first1", "get missing", "mg first1 v", "md first1", "incr first1 1", "flush_all",
 		"stats", "lru_crawler metadump all", "cache_memlimit 100", "backup", "backup stream", "snapshot",
 		"backup_verified", "watch all", "watch log", "watch log status", "lock a 1000 0", "send jobs 1\r\nx",
-		"recv jobs", "keys all", "purge mailboxes all", "delete_prefix first", "position", "role", "identity", "locks", "mailboxes", "prepared",
+		"recv jobs", "keys all", "purge mailboxes all", "delete_prefix first", "position", "role", "identity",
+		"locks", "mailboxes", "prepared",
 		"begin\r\ndelete first1\r\ncommit",
 	}
 	outage := regexp.MustCompile(`^(OK\r\n(QUEUED\r\n)?)?(SERVER_ERROR (no snapshot: )?not? leader\r\n)?$`)

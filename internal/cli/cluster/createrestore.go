@@ -37,7 +37,8 @@ func (c *createCommand) restore(s *session.Session) error {
 		return exit.Misused("--restore needs the name of a file")
 	}
 	creation := &cluster.Creation{Nodes: c.addresses(), Waiting: reportWaiting(s)}
-	err := c.withKey(func(_ context.Context, key *transport.Key) error { // wrong flags must not wait for the verification
+	// An error in the flags must not wait for the verification.
+	err := c.withKey(func(_ context.Context, key *transport.Key) error {
 		creation.Key = key
 		return nil
 	})

@@ -52,7 +52,8 @@ func (g *Gateway) CheckRoom(bytes int64) (memory int64, messages int, err error)
 // CheckMemory refuses a backup of more bytes than the shards have memory for items.
 func CheckMemory(bytes, memory int64) error {
 	if memory < bytes {
-		return fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard", bytes, memory)
+		return fmt.Errorf("the backup needs at least %d bytes of memory, and the shards have %d; add a shard",
+			bytes, memory)
 	}
 	return nil
 }

@@ -20,7 +20,8 @@ type Attempt struct {
 }
 
 // BeginAttempt is BeginRestore for the attempt with a token.
-func (g *Gateway) BeginAttempt(ctx context.Context, token uint64, after store.Numbers, sizes []int64) (*Attempt, error) {
+func (g *Gateway) BeginAttempt(ctx context.Context, token uint64, after store.Numbers,
+	sizes []int64) (*Attempt, error) {
 	// The answer also brings the catalog that has the token.
 	if _, err := g.command(ctx, shard.Command{Kind: shard.Verify, Attempt: token}); err != nil {
 		return nil, err

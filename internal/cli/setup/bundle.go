@@ -18,7 +18,7 @@ import (
 )
 
 // A bundle holds the files of one machine. It is stored as a tar file that begins with its manifest, which is
-// this type as JSON. A machine keeps the manifest of the installed bundle.
+// this type as JSON, and ends with the manifest's checksum. A machine keeps the manifest of the installed bundle.
 type bundle struct {
 	Format    int       `json:"format"`
 	Machine   string    `json:"machine"`
@@ -29,7 +29,8 @@ type bundle struct {
 const (
 	bundleFormat = 1
 	manifestPath = configDir + "/bundle.json"
-	maxBundle    = 4 << 20 // bytes
+	trailerPath  = "/bundle.sha256" // only in the tar file
+	maxBundle    = 4 << 20          // bytes
 )
 
 // A file is part of a bundle.
@@ -98,7 +99,8 @@ func (b *bundle) encode() (string, error) {
 	}
 	var out strings.Builder
 	w := tar.NewWriter(&out)
-	for _, f := range append([]file{newFile(manifestPath, forRoot, manifest)}, b.Files...) {
+	first, last := file{Path: manifestPath, content: manifest}, file{Path: trailerPath, content: checksum(manifest)}
+	for _, f := range slices.Concat([]file{first}, b.Files, []file{last}) {
 		header := &tar.Header{Name: f.Path[1:], Size: int64(len(f.content)), Mode: 0o600, ModTime: b.Generated}
 		if err := w.WriteHeader(header); err != nil {
 			return "", err
@@ -119,7 +121,8 @@ func readBundle(in io.Reader) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	archive := tar.NewReader(bytes.NewReader(data))
+	unread := bytes.NewBuffer(data)
+	archive := tar.NewReader(unread)
 	manifest, err := nextFile(archive, manifestPath)
 	if err != nil {
 		return nil, errNotBundle
@@ -137,8 +140,11 @@ func readBundle(in io.Reader) (*bundle, error) {
 			return nil, fmt.Errorf("the bundle is truncated or corrupt: %s: %w", f.Path, err)
 		}
 	}
-	if _, err := archive.Next(); err != io.EOF {
-		return nil, errors.New("the bundle is truncated or corrupt after its last file")
+	if sum, err := nextFile(archive, trailerPath); err != nil || sum != checksum(manifest) {
+		return nil, errors.New("the bundle is truncated or corrupt: the checksum of its manifest is missing or wrong")
+	}
+	if len(bytes.Trim(unread.Bytes(), "\x00")) > 0 {
+		return nil, errors.New("other data follows the bundle: install one bundle at a time")
 	}
 	return b, nil
 }
@@ -165,12 +171,13 @@ const maxFiles = 2 * maxEntries
 func parseManifest(text string) (*bundle, error) {
 	b := new(bundle)
 	err := json.Unmarshal([]byte(text), b)
+	hasName := b.Machine != "" && textio.Line(b.Machine) == b.Machine
 	switch {
 	case b.Format > bundleFormat:
 		return nil, fmt.Errorf("the bundle has format %d, which needs a later release of WeensyDB", b.Format)
 	case err != nil:
 		return nil, fmt.Errorf("the manifest is corrupt: %w", err)
-	case b.Format != bundleFormat || b.Machine == "" || len(b.Files) > maxFiles || !b.has(caPath):
+	case b.Format != bundleFormat || !hasName || len(b.Files) > maxFiles || !b.has(caPath):
 		return nil, errors.New("the manifest is corrupt")
 	}
 	for i, f := range b.Files {

@@ -17,6 +17,7 @@ import (
 type change struct {
 	path    string
 	remove  bool
+	link    string // if not empty, the file becomes a symbolic link to this path
 	content string
 	mode    fs.FileMode
 	group   int         // or anyGroup
@@ -31,6 +32,12 @@ func privateFile(path, content string) change {
 }
 
 func removal(path string) change { return change{path: path, remove: true} }
+
+// Tests replace these, to make each step fail.
+var (
+	syncFile = (*os.File).Sync
+	syncDir  = disk.SyncDir
+)
 
 // A journal records how to undo the steps of a run.
 type journal struct{ steps []func() error }
@@ -53,37 +60,29 @@ func (j *journal) rollBack(cause error) error {
 
 // apply makes the changes durable. It writes every file under a temporary name before it renames the first,
 // so that a full disk fails it early, and a running service sees the files change together.
+// A symbolic link is replaced, because other programs may use its target.
 func (j *journal) apply(changes []change) error {
-	changes = slices.Clone(changes)
-	staged := make([]string, len(changes))
 	inverses := make([]change, len(changes))
 	defer func() {
-		for _, name := range staged {
-			if name != "" {
-				os.Remove(name)
-			}
+		for _, c := range changes {
+			os.Remove(c.staged())
 		}
 	}()
-	for i := range changes {
-		c := &changes[i]
-		if target, err := filepath.EvalSymlinks(c.path); err == nil && !c.remove {
-			c.path = target
-		}
+	for i, c := range changes {
 		var err error
 		if inverses[i], err = inverseOf(c.path); err != nil {
 			return err
 		}
-		if staged[i], err = j.stage(c); err != nil {
+		if err := j.stage(c); err != nil {
 			return fmt.Errorf("cannot write %s: %w", c.path, err)
 		}
 	}
 	for i, c := range changes {
-		if err := c.commit(staged[i]); err != nil {
+		if err := c.commit(); err != nil {
 			return err
 		}
-		staged[i] = ""
 		j.record(func() error { return new(journal).apply(inverses[i : i+1]) })
-		if err := disk.SyncDir(filepath.Dir(c.path)); err != nil {
+		if err := syncDir(filepath.Dir(c.path)); err != nil {
 			return err
 		}
 	}
@@ -92,6 +91,9 @@ func (j *journal) apply(changes []change) error {
 
 // inverseOf returns the change that restores the current state of a file.
 func inverseOf(path string) (change, error) {
+	if target, err := os.Readlink(path); err == nil {
+		return change{path: path, link: target}, nil
+	}
 	content, info, err := readExisting(path)
 	if info == nil {
 		return removal(path), err
@@ -123,18 +125,26 @@ func readExisting(path string) (string, fs.FileInfo, error) {
 	return string(content), info, nil
 }
 
-// stage returns the name of a temporary file with the new content, also after an error.
-func (j *journal) stage(c *change) (string, error) {
+// staged returns the temporary name of a file. It is constant, so that a run removes what a killed one has left.
+func (c change) staged() string {
+	return filepath.Join(filepath.Dir(c.path), "."+filepath.Base(c.path)+".tmp")
+}
+
+// stage writes the new content under the temporary name.
+func (j *journal) stage(c change) error {
 	if c.remove {
-		return "", nil
+		return nil
 	}
-	dir := filepath.Dir(c.path)
-	if err := j.makeDir(dir, c.dirMode); err != nil {
-		return "", err
+	if err := j.makeDir(filepath.Dir(c.path), c.dirMode); err != nil {
+		return err
 	}
-	f, err := os.CreateTemp(dir, ".setup-*.tmp")
+	os.Remove(c.staged()) // if it remains, the next call fails
+	if c.link != "" {
+		return os.Symlink(c.link, c.staged())
+	}
+	f, err := os.OpenFile(c.staged(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if c.owner != nil {
 		err = disk.CopyOwner(f, c.owner)
@@ -147,7 +157,7 @@ func (j *journal) stage(c *change) (string, error) {
 	if err == nil {
 		_, err = f.WriteString(c.content)
 	}
-	return f.Name(), cmp.Or(err, f.Sync(), f.Close())
+	return cmp.Or(err, syncFile(f), f.Close())
 }
 
 // makeDir creates a directory and its missing parents with exactly this mode, whatever the umask.
@@ -168,12 +178,12 @@ func (j *journal) makeDir(dir string, mode fs.FileMode) error {
 			return err
 		}
 	}
-	return disk.SyncDir(parent)
+	return syncDir(parent)
 }
 
-func (c change) commit(staged string) error {
+func (c change) commit() error {
 	if !c.remove {
-		return disk.Rename(staged, c.path)
+		return disk.Rename(c.staged(), c.path)
 	}
 	if err := os.Remove(c.path); !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -114,16 +114,22 @@ func (in *installation) checkAge() error {
 func (in *installation) checkData() error {
 	before, after := in.before, in.after
 	wantsCluster := in.wanted.text("cluster") != ""
+	wasNode := in.previous.has(configPath) || before.kind == member
+	changesFixed := slices.ContainsFunc(fixedSettings, func(name string) bool {
+		return in.current.text(name) != in.wanted.text(name)
+	})
 	switch {
-	case in.wanted == nil && in.previous.has(configPath) && before.hasData():
-		return fmt.Errorf("the bundle has no node, but %s has data; remove the node from its cluster, stop it, "+
-			"and move that directory away", before.path)
+	case in.wanted == nil && wasNode && before.hasData():
+		return fmt.Errorf("the bundle has no node, but %s has data; list this machine in shards, or remove the node "+
+			"from its cluster, stop it, and move that directory away", before.path)
 	case in.wanted == nil:
 		return nil
 	case before.kind == singleServer && wantsCluster:
 		return errSingleServer(before.path)
-	case before.kind == unreadable && before.path != after.path:
-		return fmt.Errorf("cannot tell whether %s has data: %w", before.path, before.err)
+	case before.kind == unreadable && changesFixed:
+		return fmt.Errorf("cannot tell what %s holds: %w", before.path, before.err)
+	case after.kind == unreadable && changesFixed:
+		return fmt.Errorf("cannot tell what %s holds: %w", after.path, after.err)
 	case before.hasData() && before.path != after.path:
 		return fmt.Errorf("the server's data is in %s, but the bundle has %s; set dir in [settings], or move the data",
 			before.path, after.path)
@@ -181,7 +187,8 @@ func (in *installation) checkUsers() error {
 	path, text := in.inUse("auth-file", usersPath)
 	old, err := auth.ParseUsers(text)
 	if err != nil {
-		return fmt.Errorf("cannot tell which users would lose their access: %s: %w", path, err)
+		return fmt.Errorf("cannot tell which users would lose their access: %s: %w; correct or delete that file",
+			path, err)
 	}
 	next, err := auth.ParseUsers(in.next.text(usersPath))
 	if err != nil {
@@ -222,15 +229,14 @@ func (in *installation) checkProxy() error {
 	for _, binding := range proxyBinding.FindAllStringSubmatch(in.next.text(proxyPath), -1) {
 		addr := binding[1]
 		_, port, _ := net.SplitHostPort(addr)
-		freed := in.retiresServer() && slices.ContainsFunc(nodePorts, func(p int) bool { return strconv.Itoa(p) == port })
+		isNodePort := slices.ContainsFunc(nodePorts, func(p int) bool { return strconv.Itoa(p) == port })
+		freed := isNodePort && in.retiresServer()
 		if freed || strings.Contains(installed, "bind "+addr+"\n") {
 			continue
 		}
-		listener, err := net.Listen("tcp", addr)
-		if err != nil {
+		if err := in.tryPort(addr); err != nil {
 			return fmt.Errorf("HAProxy cannot use port %s: %w; free it, or set another port", port, err)
 		}
-		listener.Close()
 	}
 	return nil
 }
@@ -238,6 +244,6 @@ func (in *installation) checkProxy() error {
 // retiresServer reports whether the machine is no node, and its server is neither configured by hand nor has data.
 func (in *installation) retiresServer() bool {
 	content, _, _ := in.read(configPath) // survey has read it
-	isOurs := isPackageDefault(configPath, content) || in.previous.holds(configPath, content)
+	isOurs := isPackageDefault(configPath, content) || in.previous.has(configPath)
 	return in.wanted == nil && isOurs && !in.before.hasData()
 }

@@ -68,8 +68,9 @@ func (d *description) users() []auth.Entry {
 // A reader turns entries into a description, and collects the errors.
 type reader struct {
 	description
-	path, text string
-	quotaLines []int // of description.quotas
+	path       string
+	text       string // without the comments
+	quotaLines []int  // of description.quotas
 	mistakes   []mistake
 }
 
@@ -91,7 +92,7 @@ func readDescription(path string) (*description, error) {
 	if err != nil {
 		return nil, exit.Misused("%w", withPath(path, err))
 	}
-	r := &reader{path: path, text: text}
+	r := &reader{path: path, text: withoutComments(text)}
 	r.read(top)
 	if len(r.mistakes) > 0 {
 		return nil, r.failure()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -43,10 +44,12 @@ func parseEntries(text string) (*entry, error) {
 	return &entry{line: 1, children: childrenOf(&meta, table)}, nil
 }
 
-// syntaxHint explains a character that word processors and chat programs insert.
+// syntaxHint explains what word processors, chat programs and web pages insert.
 func syntaxHint(text string, line int) string {
 	lines := strings.Split(text, "\n")
 	switch found := lines[max(1, min(line, len(lines)))-1]; {
+	case strings.HasPrefix(strings.TrimSpace(found), "```"):
+		return "; remove the lines with ```, which are Markdown"
 	case strings.ContainsAny(found, "“”„‘’«»"):
 		return "; use straight quotation marks"
 	case strings.ContainsAny(found, "\u00a0\u202f\u200b"):
@@ -102,16 +105,17 @@ type cursor struct {
 	line int
 }
 
-// newCursor starts at a line of text, and ignores comments on lines of their own.
+var stringOrComment = regexp.MustCompile(`("(?:\\.|[^"\\\n])*"?|'[^'\n]*'?)|#.*`)
+
+// withoutComments keeps the lines of a text in their places.
+func withoutComments(text string) string { return stringOrComment.ReplaceAllString(text, "$1") }
+
+// newCursor starts at a line of a text that has no comments.
 func newCursor(text string, line int) *cursor {
-	lines := strings.Split(text, "\n")
-	lines = lines[max(1, min(line, len(lines)))-1:]
-	for i := range lines {
-		if strings.HasPrefix(strings.TrimSpace(lines[i]), "#") {
-			lines[i] = ""
-		}
+	for range line - 1 {
+		_, text, _ = strings.Cut(text, "\n")
 	}
-	return &cursor{strings.Join(lines, "\n"), line}
+	return &cursor{text, line}
 }
 
 // find moves behind the next string with this value, if there is one, and returns the current line.

@@ -164,7 +164,7 @@ func describeRun(d *description, s *secrets, out *bundleDir) *report {
 	if s.expiry.Equal(s.ca.cert.NotAfter) {
 		r.warn("the CA expires on %s, and so do all certificates; see \"Replace the secrets\" in docs/setup.md", expiry)
 	}
-	if d.archive != localArchive && len(s.archiveEnv) == 0 {
+	if d.archive != localArchive && !slices.ContainsFunc(s.archiveEnv, variable.isCredential) {
 		r.warn("the archiver has no credentials for S3: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into %s, "+
 			"and run this command again", filepath.Join(s.dir, "archive.env"))
 	}

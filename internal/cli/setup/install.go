@@ -75,6 +75,7 @@ type installation struct {
 	edited          []string
 	changed         []string // the files with a new content, or that are removed
 	removedUsers    []string
+	interrupted     bool // a run that did not finish has written the server's configuration
 }
 
 // install checks everything that it can before the first change, and undoes the changes after an error.
@@ -137,6 +138,7 @@ func (in *installation) survey() error {
 	if !in.next.has(configPath) {
 		return nil
 	}
+	in.interrupted = in.next.holds(configPath, content) && !in.previous.holds(configPath, content)
 	if in.wanted, err = parseConfig(in.next.text(configPath)); err != nil {
 		return fmt.Errorf("the bundle's %s: %w", configPath, err)
 	}
@@ -260,9 +262,12 @@ func (in *installation) fileChanges() (changes []change, err error) {
 		})
 	}
 	for _, path := range in.obsolete() {
-		if path != configPath && path != archiveEnvPath { // these belong to the package
-			changes = append(changes, removal(in.path(path)))
+		c := removal(in.path(path))
+		if lines := packageDefaults[path]; lines != nil { // the file belongs to the package
+			c = privateFile(c.path, strings.Join(lines, "\n")+"\n")
+			c.mode = modes[in.previous.find(path).Readers]
 		}
+		changes = append(changes, c)
 	}
 	return changes, nil
 }

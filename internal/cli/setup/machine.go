@@ -20,9 +20,20 @@ type machine struct {
 	root    string                               // of its file system
 	run     func(args ...string) (string, error) // returns a program's output, also if it fails
 	isNamed func(name string) bool
+	tryPort func(addr string) error // fails if nothing can listen there
 }
 
-func thisMachine() *machine { return &machine{root: "/", run: runProgram, isNamed: isThisMachine} }
+func thisMachine() *machine {
+	return &machine{root: "/", run: runProgram, isNamed: isThisMachine, tryPort: tryListening}
+}
+
+func tryListening(addr string) error {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	return listener.Close()
+}
 
 // path returns where an absolute path of the machine is.
 func (m *machine) path(name string) string { return filepath.Join(m.root, name) }

@@ -190,8 +190,18 @@ func (s *secrets) removeUnused() error {
 // A variable is part of the environment of a service or a shell.
 type variable struct{ Name, Value string }
 
-var assignment = regexp.MustCompile(`^(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)\s*=\s*` +
-	`(?:"([^"\\]*)"|'([^']*)'|([^\s"'\\]*))(?:\s+#.*)?$`)
+// assignment takes only ASCII without quotes, so that a typographic quotation mark never becomes part of a secret.
+var assignment = regexp.MustCompile(`^(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)\s*=` +
+	`(?:\s*(?:"([^"\\]*)"|'([^']*)'|([^\s"'\\#[:^ascii:]][^\s"'\\[:^ascii:]]*)))?(?:\s+#.*)?$`)
+
+// credentialVariables are those with which the archiver's service can log in to S3.
+var credentialVariables = []string{
+	"AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_SHARED_CREDENTIALS_FILE", "WEENSYDB_S3_INSTANCE_ROLE",
+}
+
+func (v variable) isCredential() bool {
+	return v.Value != "" && slices.Contains(credentialVariables, v.Name)
+}
 
 // loadArchiveEnv reads the operator's variables for the archiver, such as credentials. Errors do not quote them.
 func (s *secrets) loadArchiveEnv() error {
@@ -207,11 +217,15 @@ func (s *secrets) loadArchiveEnv() error {
 		place := fmt.Sprintf("%s: line %d", filepath.Join(s.dir, name), i+1)
 		parts := assignment.FindStringSubmatch(line)
 		if parts == nil {
-			return fmt.Errorf("%s: expected NAME=VALUE; put a value with spaces or backslashes in single quotes", place)
+			return fmt.Errorf("%s: expected NAME=VALUE; put a value with special characters in straight single quotes",
+				place)
 		}
 		v := variable{parts[1], strings.Join(parts[2:], "")}
 		if textio.Line(v.Value) != v.Value {
 			return fmt.Errorf("%s: the value is not printable text", place)
+		}
+		if strings.HasPrefix(v.Name, "aws_") { // as in the files of the AWS tools
+			return fmt.Errorf("%s: write %s in capital letters", place, v.Name)
 		}
 		if slices.Contains(reservedVariables, v.Name) {
 			return fmt.Errorf("%s: %s follows from the description: remove it here", place, v.Name)

@@ -68,6 +68,9 @@ func (c config) differences(other config) []string {
 	})
 }
 
+// fixedSettings say where the data is, and which member it belongs to.
+var fixedSettings = []string{"dir", "advertise", "shard", "max-item-size"}
+
 // A dataDir is what a data directory holds.
 type dataDir struct {
 	path     string
@@ -110,7 +113,7 @@ func (m *machine) examine(dir string) dataDir {
 	if err != nil {
 		return dataDir{path: dir, kind: unreadable, err: err}
 	}
-	switch identity, err := storage.ReadIdentityOf(unlocked{files}); {
+	switch identity, err := storage.ReadCurrentIdentity(unlocked{files}); {
 	case err == nil:
 		return dataDir{path: dir, kind: member, identity: identity}
 	case errors.Is(err, storage.ErrEmpty):

@@ -32,6 +32,7 @@ type unitState struct {
 	unit            string
 	enabled, active bool
 	disturbed       bool // it was started, stopped or reloaded
+	needed          bool // the next bundle has it
 }
 
 func (in *installation) newServices() *services {
@@ -44,12 +45,15 @@ func (s *services) systemctl(args ...string) error {
 }
 
 // touch records and returns the state of a unit. A node that waits for its cluster counts as active.
-func (s *services) touch(unit string) *unitState {
+func (s *services) touch(unit string) (*unitState, error) {
 	enabled, _ := s.run("systemctl", "is-enabled", unit) // both fail for any other state
-	active, _ := s.run("systemctl", "is-active", unit)
+	active, err := s.run("systemctl", "is-active", unit)
+	if active == "" && err != nil { // even a unit that does not exist has a state
+		return nil, err
+	}
 	isActive := slices.Contains([]string{"active", "activating", "reloading"}, active)
 	s.touched = append(s.touched, unitState{unit: unit, enabled: enabled == "enabled", active: isActive})
-	return &s.touched[len(s.touched)-1]
+	return &s.touched[len(s.touched)-1], nil
 }
 
 // control starts, stops or reloads a unit.
@@ -70,10 +74,12 @@ func (s *services) stopObsolete() error {
 		}
 	}
 	for _, unit := range units {
-		if u := s.touch(unit); u.enabled || u.active {
-			if err := s.control(u, "disable", "--now"); err != nil {
-				return err
-			}
+		u, err := s.touch(unit)
+		if err == nil && (u.enabled || u.active) {
+			err = s.control(u, "disable", "--now")
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -107,7 +113,11 @@ func (s *services) update() error {
 }
 
 func (s *services) enable(unit string) (*unitState, error) {
-	u := s.touch(unit)
+	u, err := s.touch(unit)
+	if err != nil {
+		return nil, err
+	}
+	u.needed = true
 	if u.enabled {
 		return u, nil
 	}
@@ -135,6 +145,9 @@ func (s *services) updateServer() error {
 		return err
 	}
 	settings := s.current.differences(s.wanted)
+	if s.interrupted { // the earlier settings are lost
+		settings = []string{"the settings of an interrupted installation"}
+	}
 	isNew := s.previous == nil || s.before.path != s.after.path
 	switch inUse := s.after.hasData() || !isNew && s.after.kind == emptyServer && u.active; {
 	case inUse && !u.active:
@@ -156,10 +169,10 @@ func (s *services) updateServer() error {
 func (s *services) withdraw() error {
 	var failures []error
 	for _, u := range slices.Backward(s.touched) {
-		if u.disturbed && !u.active {
+		if u.needed && u.disturbed && !u.active {
 			failures = append(failures, s.systemctl("stop", u.unit))
 		}
-		if !u.enabled {
+		if u.needed && !u.enabled {
 			failures = append(failures, s.systemctl("disable", u.unit))
 		}
 	}

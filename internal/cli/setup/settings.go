@@ -9,6 +9,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/textio"
 )
@@ -62,7 +63,10 @@ func (r *reader) readSettings(memory *entry, entries []*entry) {
 
 	// An error may involve several settings. It belongs to the first line with which it appears.
 	pending := r.check(r.settings)
-	for i := 0; i < len(entries) && len(pending) > 0; i++ {
+	for i, limit := 0, len(r.mistakes)+exit.MaxTold; i < len(entries); i++ {
+		if len(pending) == 0 || len(r.mistakes) >= limit {
+			break
+		}
 		for _, text := range r.check(r.settings[:i+1]) {
 			if at := slices.Index(pending, text); at >= 0 {
 				r.wrong(entries[i].line, "%s", text)

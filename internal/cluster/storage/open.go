@@ -78,8 +78,16 @@ func open(o Options) (*Storage, error) {
 // ReadIdentity returns the member that dir belongs to, or an error of Open. It changes nothing.
 func ReadIdentity(dir string) (group.Identity, error) { return (&Options{Dir: dir}).probe() }
 
-// ReadIdentityOf is ReadIdentity for a directory behind an interface.
-func ReadIdentityOf(dir stable.FS) (group.Identity, error) { return (&Options{FS: dir}).probe() }
+// ReadCurrentIdentity is like ReadIdentity, but includes a change of address that no snapshot has yet.
+func ReadCurrentIdentity(dir stable.FS) (group.Identity, error) {
+	id, err := (&Options{FS: dir}).probe()
+	if err != nil {
+		return id, err
+	}
+	s := &Storage{dir: dir, identity: id}
+	err = s.loadPlacement()
+	return s.identity, err
+}
 
 // probe returns the identity of a member, or ErrEmpty or ErrSingleNode. It changes nothing.
 func (o *Options) probe() (group.Identity, error) {

@@ -1,0 +1,7 @@
+//go:build !unix
+
+package setup
+
+import "io/fs"
+
+func groupOf(fs.FileInfo) int { return anyGroup }

@@ -32,7 +32,7 @@ type Command struct {
 	SSD         []string `name:"ssd" group:"Storage:" placeholder:"FILE:SIZE" sep:"none" help:"With --cache: move large, rarely read values to this file instead of evicting them. Repeatable."`
 	SSDMinValue string   `name:"ssd-min-value" group:"Storage:" placeholder:"SIZE" default:"512" help:"With --ssd: values shorter than this stay in memory."`
 	SSDTimeout  string   `name:"ssd-timeout" group:"Storage:" placeholder:"D" default:"1s" help:"With --ssd: how long one read or write of the file may take. A slower read counts as a miss, and a slower write makes the cache evict items instead."`
-	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit; less below 128MiB."`
+	Memory      string   `group:"Storage:" placeholder:"SIZE" help:"Memory limit for items and connection buffers, such as 512MiB or 4G. Default: half of RAM or of the cgroup limit."`
 	QuotaFile   string   `group:"Storage:" placeholder:"FILE" help:"File of lines 'PREFIX SIZE', where the prefix * stands for all other names. Data that cannot be evicted may not exceed its size; other items are protected from eviction up to it."`
 	MaxItemSize string   `group:"Storage:" placeholder:"SIZE" default:"1MiB" help:"Maximum combined size of a key and its value."`
 	Threads     string   `group:"Limits:" placeholder:"N" help:"Maximum number of threads that run at once. Default: the number of CPUs."`

@@ -182,6 +182,7 @@ install_tools() {
 	fi
 	[ ${#missing[@]} = 0 ] || install_packages "${missing[@]}"
 	command -v promtool >/dev/null || extract_tool promtool prometheus
+	command -v prometheus >/dev/null || extract_tool prometheus prometheus
 	command -v etcd >/dev/null || extract_tool etcd etcd-server
 	command -v grpcurl >/dev/null || GOBIN=$tools go install $grpcurl
 	install_npm_packages

@@ -3,6 +3,7 @@
 package repository
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,20 +14,29 @@ const viaProxy = " --server 127.0.0.1:11212"
 
 func manualPage(name string) string { return string(mustRead(repository, "docs/"+name+".md")) }
 
+// sixNodes are the nodes of the guide's description.
+var sixNodes = []string{"db1", "db2", "db3", "db4", "db5", "db6"}
+
 // TestGuide follows the guide from docs/production.md to its end, on one set of machines.
 func TestGuide(t *testing.T) {
 	t.Parallel()
-	testutil.NeedTools(t, "bash", "openssl", "haproxy", "promtool", "curl", "memcached")
+	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached")
 	for _, library := range clientLibraries {
 		library.need(t)
 	}
-	s := newSite(t, "db1", "db2", "db3", "db4", "db5", "db6", "db7", "db8", "db9", "app", "ops")
-	s.write("ops", "/usr/share/doc/weensydb/deploy/alerts.yml", string(mustRead(repository, "deploy/alerts.yml")))
+	s := newSite(t, append([]string{"db7", "db8", "db9", "app", "ops"}, sixNodes...)...)
+	for _, machine := range []string{"db1", "app"} { // as the package does
+		s.run(machine, "systemctl start weensydb")
+	}
 
-	s.play(manualPage("production"))
-	safeguard(s)
+	setUp, rest, _ := strings.Cut(manualPage("production"), "## Connect the application")
+	wantEffort(t, setUp, 1)
+	s.play(setUp)
+	s.run("app", "! systemctl is-active weensydb", "inactive")
+	s.run("app", "await_proxy 6")
+	s.play(rest)
 	for _, step := range []func(*site){
-		forgetOldDatabase, checkAccess, checkCronJob, migrate, maintain,
+		safeguard, forgetOldDatabase, checkAccess, migrate, maintain, checkPrometheus, addShard,
 		dataWasDeleted, keyIsHot, requestsAreSlow, backupsFail, diskDied, memoryIsFull, clusterMoves,
 	} {
 		s.awaitCluster()
@@ -34,11 +44,64 @@ func TestGuide(t *testing.T) {
 	}
 }
 
+// wantEffort requires that a procedure has at most so many files, and six command lines.
+func wantEffort(t *testing.T, markdown string, maxFiles int) {
+	t.Helper()
+	files, commands := 0, 0
+	for _, b := range blocksOf(markdown) {
+		if strings.HasPrefix(b.lines[0], "# on ") {
+			commands += len(consoleSteps(b.lines[1:])) * len(strings.Split(b.lines[0], ","))
+		} else {
+			files++
+		}
+	}
+	if files > maxFiles || commands == 0 || commands > 6 {
+		t.Errorf("the procedure has %d files and %d command lines", files, commands)
+	}
+}
+
 // awaitCluster waits until no slots are moving, and all nodes serve the application.
 func (s *site) awaitCluster() {
 	s.t.Helper()
 	s.await("ops", "weensydb cluster status --wait 3", "cluster ...: 2 shards, balanced", "...")
-	s.run("app", "await_checks")
+	s.run("app", "await_proxy 6")
+}
+
+// apply runs the guide's commands for a changed description, which must not ask for a restart.
+func (s *site) apply() {
+	s.t.Helper()
+	commands := blocksOf(section(manualPage("safeguards"), "Limit each application"))[1]
+	for _, step := range consoleSteps(commands.lines[1:]) {
+		if output := s.output("ops", step.command); strings.Contains(output, "restart") {
+			s.t.Fatalf("%s:\n%s", step.command, output)
+		}
+	}
+}
+
+// withClient runs testdata/site/client from before do until after it, and returns how often it got each reply.
+func (s *site) withClient(verb string, do func()) map[string]int {
+	s.t.Helper()
+	const awaitReplies = `n=$(wc -l <client.out); until [ $(wc -l <client.out) -gt $((n + 12)) ]; do sleep 0.05; done`
+	s.run("app", "rm -f client.stop; : >client.out; client "+verb+" >$machine/client.log 2>&1 & client=$!")
+	s.run("app", awaitReplies)
+	do()
+	s.run("app", awaitReplies)
+	s.run("app", "touch client.stop && wait $client")
+	replies := map[string]int{}
+	for line := range strings.Lines(s.output("app", "cat client.out")) {
+		replies[strings.TrimSpace(line)]++
+	}
+	return replies
+}
+
+// withoutFailedWrites requires that every write of a client succeeds during do, and is still there afterwards.
+func (s *site) withoutFailedWrites(do func()) {
+	s.t.Helper()
+	replies := s.withClient("set", do)
+	if len(replies) != 1 || replies["STORED"] == 0 {
+		s.t.Fatalf("the replies to the client's writes: %v", replies)
+	}
+	s.run("ops", "weensydb delete --prefix client:", fmt.Sprint("DELETED ", replies["STORED"]))
 }
 
 func (s *site) loseDisks(machines ...string) {
@@ -53,19 +116,28 @@ func (s *site) startNodes(machines ...string) {
 	}
 }
 
-// safeguard follows docs/safeguards.md, with both of its ways to restore.
+// safeguard follows docs/safeguards.md.
 func safeguard(s *site) {
-	common, restores, _ := strings.Cut(manualPage("safeguards"), "### Without shards")
-	withoutShards, withShards, _ := strings.Cut(restores, "### With shards")
-	s.play(common)
+	page := manualPage("safeguards")
+	s.withoutFailedWrites(func() {
+		s.edit("ops", "cluster.toml", blocksOf(smallSizes.Replace(page))[0].lines[1:]...)
+		s.apply()
+		s.run("app", "await_proxy 6")
+		s.await("ops", "weensydb stats quotas --each | grep -c 'prefix reports:'", "6")
+	})
+	s.await("app", "weensydb set reports:1 a --server 127.0.0.1:11213", "STORED")
+	s.run("app", "! weensydb get greeting --server 127.0.0.1:11213", "weensydb: ...permission denied...")
+	s.run("ops", "weensydb delete reports:1", "DELETED...")
 
-	s.run("ops", "systemctl kill --signal KILL weensydb-archive") // so that it sees only the second restore
-	s.play(withoutShards)
+	s.play(section(page, "Backups and the archive"))
+	s.run("ops", "weensydb verify /var/backups/weensydb/*.backup", "whole: 1 item...")
+	s.run("ops", "systemctl start weensydb-verify")
+	s.run("ops", "openssl pkcs12 -export -in secrets/users/admin.pem -out admin.p12 -passout pass:a")
+
+	awaitArchive(s, "last")
+	s.play(section(page, "Restore the whole cluster"))
 	s.run("ops", "weensydb get greeting", "hello")
-	s.loseDisks("db1", "db2", "db3")
-	s.play(withShards)
-	s.run("ops", "systemctl start weensydb-archive")
-	s.run("ops", "weensydb get greeting", "hello")
+	s.run("ops", "weensydb delete last", "DELETED...")
 }
 
 // forgetOldDatabase ends the rehearsal of a restore.
@@ -79,37 +151,59 @@ func forgetOldDatabase(s *site) {
 func maintain(s *site) {
 	s.play(section(manualPage("maintenance"), "Restart the nodes"))
 
-	const asReports = "weensydb keys reports: --tls-cert /etc/weensydb/reports.pem"
-	s.run("ops", asReports)
-	s.play(section(manualPage("maintenance"), "Change users"))
-	s.await("ops", "! "+asReports, "weensydb: ...")
+	s.withoutFailedWrites(func() {
+		s.play(section(manualPage("maintenance"), "Renew the certificates"))
+		const served = "openssl s_client -connect db6.example.com:6163 -cert /etc/weensydb/admin.pem 2>/dev/null"
+		serial := s.output("ops", "openssl x509 -noout -serial -in secrets/nodes/db6.example.com.pem")
+		s.await("ops", served+" | openssl x509 -noout -serial", strings.TrimSpace(serial))
+		s.run("app", "await_proxy 6")
+	})
 
-	s.play(section(manualPage("maintenance"), "Renew the certificates"))
-	s.run("app", "systemctl restart haproxy")
-	const served = "openssl s_client -connect db6.example.com:6163 -cert admin.pem 2>/dev/null"
-	serial := s.output("ops", "openssl x509 -noout -serial -in server.pem")
-	s.await("ops", served+" | openssl x509 -noout -serial", strings.TrimSpace(serial))
+	const asReports = "weensydb keys reports: --tls-cert reports.pem"
+	s.run("ops", "cp secrets/users/reports.pem . && "+asReports)
+	s.run("ops", "sed -i /^reports/d cluster.toml")
+	s.apply()
+	s.await("ops", "! "+asReports, "weensydb: ...")
+}
+
+// checkPrometheus waits until Prometheus reads every node and the archiver, and has the alert rules.
+func checkPrometheus(s *site) {
+	const query = "promtool query instant http://127.0.0.1:9090 "
+	s.await("ops", query+`'sum(up{job="weensydb"})'`, "{} => 6 ...")
+	s.await("ops", query+`'sum(up{job="weensydb-archiver"})'`, "{} => 1 ...")
+	s.run("ops", "curl -sS http://127.0.0.1:9090/api/v1/rules | grep -c WeensyDBDown", "1")
+}
+
+// addShard ends with the removal of the new shard, whose machines a later step needs.
+func addShard(s *site) {
+	blocks := blocksOf(section(manualPage("maintenance"), "Add a shard"))
+	s.withoutFailedWrites(func() {
+		s.playBlocks(blocks[:1])
+		s.apply()
+		s.playBlocks(blocks[1:])
+		s.run("app", "await_proxy 9")
+	})
+	s.run("ops", "sed -i /db7/d cluster.toml")
+	s.apply()
+	s.run("ops", "weensydb cluster shard remove 2 2>/dev/null", "removed shard 2")
+	for _, machine := range []string{"db7", "db8", "db9"} {
+		s.await(machine, "! systemctl is-active weensydb", "inactive")
+		s.run(machine, "rm -r /var/lib/weensydb/data")
+	}
 }
 
 // checkAccess tries what the page's certificates and users must prevent.
 func checkAccess(s *site) {
-	const get = "! weensydb get greeting --server db1.example.com:11211 --tls-ca /etc/haproxy/ca.crt"
+	const get = "! weensydb get greeting --server db1.example.com:11211 --tls-ca /etc/weensydb/ca.crt"
 	s.run("app", get, "weensydb: ...certificate required...")
 	s.run("app", "! weensydb export --server 127.0.0.1:11212 >/dev/null", "weensydb: ...permission denied...")
-	s.run("ops", "! weensydb get greeting --tls-cert /etc/weensydb/prometheus.pem", "weensydb: ...permission denied...")
+	s.run("ops", "! weensydb get greeting --tls-cert secrets/users/prometheus.pem", "weensydb: ...permission denied...")
 
 	// A client's certificate cannot issue another.
-	s.run("app", "openssl req -x509 -newkey ed25519 -nodes -subj /CN=admin -CA /etc/haproxy/app.pem -keyout forged.pem -out forged.pem", "...")
-	s.run("app", "openssl x509 -in /etc/haproxy/app.pem >>forged.pem")
+	const forge = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=admin -keyout forged.pem -out forged.pem"
+	s.run("app", forge+" -config /dev/null -CA /etc/weensydb/apps/app.pem", "...")
+	s.run("app", "openssl x509 -in /etc/weensydb/apps/app.pem >>forged.pem")
 	s.run("app", get+" --tls-cert forged.pem", "weensydb: ...unknown certificate authority...")
-}
-
-// checkCronJob runs the backup job as cron does: without the variables of a login shell.
-func checkCronJob(s *site) {
-	const file = "/etc/cron.d/weensydb"
-	s.run("ops", "rm /var/backups/weensydb/*")
-	s.run("ops", `env -i "PATH=$PATH" sh -c "$(sed -n 's/^[0-9].* root //p' `+file+`)"`)
-	s.run("ops", "weensydb verify /var/backups/weensydb/*.backup", "whole: 1 item...")
 }
 
 // migrate follows the cut-over, runs the page's clients while a node is down, and rolls back.

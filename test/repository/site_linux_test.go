@@ -15,8 +15,8 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// A site is a set of machines on a network of their own. Each machine is a shell in a network
-// namespace, and keeps the files of /etc, /var and /usr/share in its own directory.
+// A site is a set of machines on a network of their own. Each machine is a shell with a network and system
+// directories of its own, and with the Debian package's files. testdata/site stands in for systemd and SSH.
 type site struct {
 	t        *testing.T
 	dir      string
@@ -26,7 +26,7 @@ type site struct {
 // newSite starts machines whose DNS names are NAME.example.com. They share one process namespace,
 // so that their daemons end with the test.
 func newSite(t *testing.T, names ...string) *site {
-	testutil.NeedTools(t, "unshare", "nsenter", "mount", "ip")
+	testutil.NeedTools(t, "unshare", "nsenter", "mount", "ip", "getent", "bash", "curl", "haproxy")
 	isolated := []string{"unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "sh"}
 	if exec.Command(isolated[0], isolated[1:]...).Run() != nil {
 		testutil.Lacks(t, "user namespaces")
@@ -38,19 +38,25 @@ func newSite(t *testing.T, names ...string) *site {
 	}
 	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "hosts"), []byte(hosts), 0o644))
 	network := startShell(t, isolated, s.dir)
-	s.must(network, "mount --bind hosts /etc/hosts && ip link add switch up type bridge")
+	s.must(network, "ip link add switch up type bridge")
 	enter := []string{"nsenter", "--target", s.processID(network), "--user", "--preserve-credentials", "--mount", "--pid"}
 
-	standIns := string(mustRead(repository, "test/repository/testdata/machine.sh"))
+	source, err := filepath.Abs(".")
+	testutil.Must(t, err)
+	standIns := filepath.Join(source, "test/repository/testdata/site")
+	path := strings.Replace(installed(t), "PATH=", "PATH="+standIns+":", 1)
 	for i, name := range names {
 		root := filepath.Join(s.dir, name)
-		env := []string{installed(t), "machine=" + root, "HOME=" + root + "/root", "no_proxy=*", "TZ=UTC", "WEENSYDB_TIMEOUT=30s"}
-		machine := startShell(t, append(enter, "unshare", "--net", "sh"), s.dir, env...)
+		env := []string{
+			path, "source=" + source, "machine=" + root, "HOME=" + root + "/root",
+			"no_proxy=*", "TZ=UTC", "WEENSYDB_TIMEOUT=50s",
+		}
+		machine := startShell(t, append(enter, "unshare", "--net", "--mount", "sh"), s.dir, env...)
 		s.machines[name] = machine
 		pid := strings.TrimSpace(s.must(machine, "echo $$"))
 		s.must(network, fmt.Sprintf("ip link add %s up master switch type veth peer name eth0 netns %s", name, pid))
 		s.must(machine, fmt.Sprintf("ip address add 192.0.2.%d/24 dev eth0 && ip link set eth0 up && ip link set lo up", i+1))
-		s.must(machine, standIns)
+		s.must(machine, `. "$source"/test/repository/testdata/site/boot`)
 	}
 	t.Cleanup(s.logIfFailed)
 	return s
@@ -91,18 +97,9 @@ func (s *site) must(sh *shell, command string) string {
 	return output
 }
 
-// systemPath does not match the HOST:PATH of scp.
-var systemPath = regexp.MustCompile(`(^|[^\w:])(/etc/|/var/|/usr/share/)`)
-
-// relocate moves the system paths in a command or a file into a machine's directory.
-func (s *site) relocate(machine, text string) string {
-	return systemPath.ReplaceAllString(text, "${1}"+filepath.Join(s.dir, machine)+"${2}")
-}
-
-// execute runs a command on a machine. Paths in the output are those that a real machine would print.
+// execute runs a command on a machine.
 func (s *site) execute(machine, command string) (string, error) {
-	output, err := try(s.machines[machine], s.relocate(machine, command))
-	output = strings.ReplaceAll(output, filepath.Join(s.dir, machine), "")
+	output, err := try(s.machines[machine], command)
 	return skewWarning.ReplaceAllString(output, ""), err
 }
 
@@ -144,24 +141,51 @@ func (s *site) await(machine, command string, want ...string) {
 	testutil.Retry(s.t, func() error { return s.check(machine, consoleStep{command, want}, compareExactly) })
 }
 
-// write creates a file on a machine. A relative path is in the home directory.
-func (s *site) write(machine, path, content string) {
-	s.t.Helper()
+// locate returns where a machine keeps a file. The path is under /etc, or relative to the home directory.
+func (s *site) locate(machine, path string) string {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join("root", path)
 	}
-	path = filepath.Join(s.dir, machine, path)
-	testutil.Must(s.t, os.MkdirAll(filepath.Dir(path), 0o755))
-	testutil.Must(s.t, os.WriteFile(path, []byte(s.relocate(machine, content)+"\n"), 0o644))
+	return filepath.Join(s.dir, machine, path)
+}
+
+func (s *site) write(machine, path, content string) {
+	s.t.Helper()
+	testutil.Must(s.t, os.WriteFile(s.locate(machine, path), []byte(content+"\n"), 0o644))
+}
+
+// edit applies the lines of a diff to a file. Without context, it appends them.
+func (s *site) edit(machine, path string, diff ...string) {
+	s.t.Helper()
+	var before, after string
+	for _, line := range diff {
+		if line[0] != '+' {
+			before += line[1:] + "\n"
+		}
+		if line[0] != '-' {
+			after += line[1:] + "\n"
+		}
+	}
+	content, err := os.ReadFile(s.locate(machine, path))
+	testutil.Must(s.t, err)
+	at := strings.LastIndex(string(content), before)
+	if at < 0 {
+		s.t.Fatalf("%s lacks %q:\n%s", path, before, content)
+	}
+	edited := string(content[:at]) + after + string(content[at+len(before):])
+	s.write(machine, path, strings.TrimSuffix(edited, "\n"))
 }
 
 // placement is the first line of an example: "# on db1 and db2" before commands, or "# PATH on db1" before a file.
-var placement = regexp.MustCompile(`^# (?:(/\S+) )?on (.+)$`)
+var placement = regexp.MustCompile(`^# (?:(\S+) )?on (.+)$`)
+
+// smallSizes fits the manual's sizes to a test.
+var smallSizes = strings.NewReplacer(`"4G"`, `"16M"`, "--memory 4G", "--memory 16M", `"256MiB"`, `"1MiB"`)
 
 // play runs the commands and writes the files of a part of a page.
 func (s *site) play(markdown string) {
 	s.t.Helper()
-	s.playBlocks(blocksOf(markdown))
+	s.playBlocks(blocksOf(smallSizes.Replace(markdown)))
 }
 
 func (s *site) playBlocks(blocks []block) {
@@ -179,12 +203,15 @@ func (s *site) playBlocks(blocks []block) {
 		}
 		path, machines := found[1], regexp.MustCompile(", | and ").Split(found[2], -1)
 		for _, machine := range machines {
-			if path == "" {
+			switch {
+			case path == "":
 				s.playCommands(machine, b)
-				continue
+			case b.lang == "diff":
+				s.edit(machine, path, b.lines[1:]...)
+			default:
+				content := strings.Join(b.lines, "\n")
+				s.write(machine, path, strings.Replace(content, `advertise = "db1.`, `advertise = "`+machine+".", 1))
 			}
-			adapt := strings.NewReplacer(`advertise = "db1.`, `advertise = "`+machine+".", `"4G"`, `"16M"`)
-			s.write(machine, path, adapt.Replace(strings.Join(b.lines, "\n")))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func dataWasDeleted(s *site) {
 	s.run("app", importKeys("session:", 10, 1), "10 items imported")
 	s.run("app", "weensydb delete --prefix cart:"+viaProxy, "DELETED 500")
 	s.run("app", "weensydb set cart:7 newer"+viaProxy, "STORED")
-	wantQuoted(s, "ops", "grep -h delete_prefix $machine/../db*/weensydb.log")
+	wantQuoted(s, "ops", "grep -h prefix=cart: $machine/../db*/weensydb.log")
 
 	awaitArchive(s, "deleted")
 	s.await("ops", log+" | grep -A 1 burst", "...burst of ...", "... --time ...")
@@ -58,10 +58,13 @@ func memoryIsFull(s *site) {
 	s.awaitCluster()
 	const largeSet = `printf 'set order 0 0 1000000\r\n%01000000d\r\nquit\r\n' 0` + toProxy
 	wantQuoted(s, "app", largeSet)
-	s.play(situation("Memory is full"))
+	before, after, _ := strings.Cut(situation("Memory is full"), "Apply the description.")
+	s.play(before)
+	s.apply()
+	s.await("ops", "weensydb stats quotas --each | grep -c 'prefix thumb:'", "6")
+	s.play(after)
 	s.run("app", largeSet, "STORED")
 	s.run("ops", "weensydb delete order", "DELETED...")
-	s.await("ops", "weensydb stats quotas --each | grep -c 'prefix thumb:'", "6")
 }
 
 func keyIsHot(s *site) {
@@ -97,7 +100,7 @@ func backupsFail(s *site) {
 	s.run("ops", "echo set a 1 | weensydb txn --prepare forgotten", "...")
 	wantQuoted(s, "ops", "! weensydb backup failed.backup")
 	s.run("ops", "weensydb abort forgotten", "OK")
-	wantQuoted(s, "ops", "! weensydb backup failed.backup --tls-cert /etc/weensydb/app.pem")
+	wantQuoted(s, "ops", "! weensydb backup failed.backup --tls-cert secrets/users/app.pem")
 	s.play(situation("Backups fail"))
 }
 
@@ -132,16 +135,13 @@ func awaitArchive(s *site, key string) {
 }
 
 func clusterMoves(s *site) {
-	s.play(section(manualPage("maintenance"), "Add machines"))
-	configure := section(manualPage("production"), "Configure the nodes")
-	s.play(strings.ReplaceAll(configure, "db1, db2, db3, db4, db5 and db6", "db7, db8 and db9"))
-	s.startNodes("db7", "db8", "db9")
 	join, remove, _ := strings.Cut(situation("The cluster moves to new machines"), "**3.")
-	s.play(join)
-	const rename = "sed -i 's/db1/db7/g; s/db2/db8/g; s/db3/db9/g' "
-	s.run("ops", rename+"/etc/profile.d/weensydb.sh && . /etc/profile.d/weensydb.sh")
-	s.run("app", rename+"/etc/haproxy/haproxy.cfg && systemctl restart haproxy")
-	s.run("ops", rename+"/etc/weensydb/archive.env && systemctl restart weensydb-archive")
+	blocks := blocksOf(join)
+	s.playBlocks(blocks[:1])
+	s.apply()
+	s.playBlocks(blocks[1:])
+	s.run("ops", `sed -i 's/"db[123].example.com", //g' cluster.toml`)
+	s.apply()
 	s.play(remove)
 	awaitArchive(s, "moved")
 	s.awaitCluster()

@@ -29,7 +29,7 @@ func (n *Node) restoring() bool {
 }
 
 // ReadyForRestore reports whether the node is ready, or would be without a restore in progress.
-func (s *NodeStatus) ReadyForRestore() bool { return s.Ready || s.Error == reasonRestoring }
+func (n *NodeStatus) ReadyForRestore() bool { return n.Ready || n.Error == reasonRestoring }
 
 // noteRestoring adds the state to the result of a survey, whose answers have brought the newest catalog.
 func (n *Node) noteRestoring(s Status) Status {

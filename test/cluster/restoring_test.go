@@ -39,6 +39,12 @@ func startEmptyNodes(t *testing.T) *testbed {
 		n.flags = slices.Delete(n.flags, i, i+2)
 		n.start()
 	}
+	for _, n := range b.nodes {
+		b.await(n.name+" waits for a cluster", func() bool {
+			_, reason := n.get("/readyz")
+			return strings.Contains(reason, "cluster create")
+		})
+	}
 	return b
 }
 

@@ -38,7 +38,7 @@ if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
 		line string // the word after the last blank is completed
 		want []string
 	}{
-		{"s", []string{"send", "serve", "set", "snapshot", "stats"}},
+		{"s", []string{"send", "serve", "set", "setup", "snapshot", "stats"}},
 		{"--v", []string{"--version"}},
 		{"stats s", []string{"settings", "slabs", "sizes", "slowlog"}},
 		{"completion ", []string{"--help", "bash", "fish", "zsh"}},

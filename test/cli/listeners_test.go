@@ -17,7 +17,7 @@ import (
 
 // otherCommands are the commands that are not clients of one server.
 var otherCommands = []string{
-	"serve", "memcached", "user", "restore", "verify", "inspect", "peer", "lab", "cluster", "completion",
+	"serve", "memcached", "setup", "user", "restore", "verify", "inspect", "peer", "lab", "cluster", "completion",
 	"bench",   // measures the protocol of the listener that it is given
 	"archive", // only "archive run" is a client, and it does not end
 }

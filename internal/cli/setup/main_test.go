@@ -19,6 +19,7 @@ var onSync = func() error { return nil }
 
 func TestMain(m *testing.M) {
 	testutil.TempDirsInMemory()
+	testutil.CollectLessOften()
 	syncFile = func(*os.File) error { return onSync() }
 	syncDir = func(string) error { return onSync() }
 	os.Exit(m.Run())

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // A transition is an installation, with a way to make the machine that it starts from.
@@ -144,7 +146,7 @@ func TestKilledInstallationCanBeRepeated(t *testing.T) {
 		t.Run(tr.name, func(t *testing.T) {
 			after, steps := tr.complete(t)
 			needsRestart := strings.Contains(tr.prepare(t).install(tr.next, tr.flags), "restart needed")
-			for step := 1; step < steps; step++ { // the last step follows the last change
+			for step := 1; step < steps; step += testutil.Pick(3, 1) { // the last step follows the last change
 				h := tr.prepare(t)
 				tr.kill(t, h, step)
 				output := h.install(tr.next, tr.flags)

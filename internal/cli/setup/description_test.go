@@ -132,7 +132,8 @@ func TestErrorsAreReportedTogether(t *testing.T) {
 func TestHostileMachineNames(t *testing.T) {
 	for _, name := range []string{
 		"", ".", "..", "../a", "a/b", `a\b`, "-oProxyCommand", "a b", "a\nb", "a;b", "$(a)", "`a`", "a,b", "a#b", "*",
-		"root@a", "a:6164", "[::1]", "fe80::1%a b", "0.0.0.0", "10.0.0.256", "ｏｐｓ", "{{.}}", strings.Repeat("a.", 120),
+		"root@a", "a:6164", "[::1]", "fe80::1%a b", "0.0.0.0", "10.0.0.256", "ｏｐｓ", "{{.}}",
+		strings.Repeat("a.", 120),
 	} {
 		for _, old := range []string{`"db1"`, `"ops"`, `"app"`} {
 			_, err := describe(t, replaced(t, single+shop, old, fmt.Sprintf("%q", name)))
@@ -194,9 +195,9 @@ func TestArchiveEnvAsPeopleSaveIt(t *testing.T) {
 		}
 	}
 	for _, line := range []string{
-		"KEY=“hush”", "KEY=\u00a0hush", "KEY=hush\u200b", "KEY=hush hush", `KEY="hush`, `KEY=hush\`, "KEY='hush\x1b'",
+		"KEY=“hush”", "KEY=\u00a0hush", "KEY=hush\u200b", "KEY=hush hush", `KEY="hush`, `KEY=hush\`,
 		"KEY: hush", "set KEY=hush", "$env:KEY='hush'", "[default]", "```", "aws_secret_access_key = hush",
-		"ARCHIVE_URL=hush",
+		"KEY='hush\x1b'", "ARCHIVE_URL=hush",
 	} {
 		_, err := readArchiveEnv(t, "A=b\n\n"+line+"\n")
 		wantError(t, err, "archive.env: line 3: ")

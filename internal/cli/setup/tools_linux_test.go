@@ -30,8 +30,8 @@ func TestTextStaysTextInAShell(t *testing.T) {
 	s.write("secrets/archive.env", "A='"+secret+"'\nB=$(x);y\nC=\"it's\"\n")
 	s.generate(hostile)
 	root := unpack(t, s.bundle("localhost"))
-	cmd := exec.Command("sh", "-ec", `. "$1"; . "$2"; printf '%s\n' "$WEENSYDB_CLUSTER" "$ARCHIVE_URL" "$A" "$B" "$C"; ls`,
-		"sh", root+profilePath, root+archiveEnvPath)
+	const script = `. "$1"; . "$2"; printf '%s\n' "$WEENSYDB_CLUSTER" "$ARCHIVE_URL" "$A" "$B" "$C"; ls`
+	cmd := exec.Command("sh", "-ec", script, "sh", root+profilePath, root+archiveEnvPath)
 	cmd.Dir = t.TempDir()
 	wantEqual(t, "values", testutil.Output(t, cmd),
 		"192.0.2.1:6164,[2001:db8::1]:6164,localhost:6164\ns3://bucket/"+hostileText+"\n"+secret+"\n$(x);y\nit's\n")

@@ -63,7 +63,7 @@ func (c *Creation) Found(ctx context.Context) error {
 				return nil
 			}
 			if c.Restore != nil {
-				return c.resume(ctx, member.Cluster)
+				return c.resume(ctx)
 			}
 			return member
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,15 +39,18 @@ func (l layout) checkFits(r *Restore) error {
 
 // resume replaces the founding if one of the nodes is a member. It returns when all nodes answer, and each is either
 // empty or a member of the same restoring cluster.
-func (c *Creation) resume(ctx context.Context, database uint64) error {
+func (c *Creation) resume(ctx context.Context) error {
 	for {
 		found := c.config.takeCensus(ctx, c.Nodes)
+		var members []reply
 		for address, r := range found.all {
-			if r.Cluster != 0 && (!r.restoring || r.database() != database) {
+			if r.restoring {
+				members = append(members, r)
+			} else if r.Cluster != 0 {
 				return &MemberError{address, r.database(), r.shard}
 			}
 		}
-		if err := found.refusal(); err != nil {
+		if err := cmp.Or(checkOneDatabase(members), found.refusal()); err != nil {
 			return err
 		}
 		silent := found.silent()

@@ -32,6 +32,11 @@ var createMutants = []testutil.Mutant{
 		New: "if !active { replies = append(replies, n.askCallers(ctx, &n.callers)...) }",
 	},
 	{
+		Name: "create: a list may have nodes of two clusters", Test: "TestChooseNode/different_clusters",
+		File: "choose.go", Old: "; a != b {",
+		New: "; !active && a != b {",
+	},
+	{
 		Name: "create: a refused node enables shards", Test: "TestJoinerEnablesShards/max-item-size",
 		File: "shardcalls.go", Old: "if err := adm.checkCommand(ctx, q); err != nil {",
 		New: "if active && q.addsFirstShard() { adm.command(ctx, shard.Command{Kind: shard.Enable}) }; " +

@@ -138,4 +138,30 @@ func TestChooseNode(t *testing.T) {
 			f.t.Errorf("without a running node: %v", err)
 		}
 	})
+	// A machine of the list may have been reused, or its shard 0 may have been founded again.
+	runFleet(t, "not among different clusters", twoShards, func(f *fleet) {
+		f.launch(f.Members...)
+		f.create()
+		own := f.addresses()
+		_, err := cluster.ChooseNode(f.t.Context(), f.Key, own)
+		must(f.t, err)
+		stranger := f.Add()
+		stranger.Join = nil
+		stranger.Init()
+		stranger.Start()
+		wantRefusal := func(addresses ...string) {
+			f.t.Helper()
+			_, err := cluster.ChooseNode(f.t.Context(), f.Key, addresses)
+			if text := fmt.Sprint(err); !strings.Contains(text, "different") || !strings.Contains(text, stranger.Peer) {
+				f.t.Errorf("%q: got %v, want a refusal that names %s", addresses, err, stranger.Peer)
+			}
+		}
+		testutil.Eventually(f.t, "the other cluster has a leader", func() bool { return stranger.NotReady() == "" })
+		wantRefusal(stranger.Peer, own[0])
+		wantRefusal(own[5], stranger.Peer)
+
+		f.powerOff(f.Members[1:6]...)
+		testutil.Eventually(f.t, "the quorum is lost", func() bool { return f.Members[0].Status().Leader == 0 })
+		wantRefusal(append(own, stranger.Peer)...)
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
 	"weensydb/internal/slot"
 	"weensydb/store"
@@ -122,16 +123,15 @@ type restorer struct {
 func (n *Node) restore(ctx context.Context, q *restoreRequest) answer {
 	n.restorer.mu.Lock()
 	defer n.restorer.mu.Unlock()
-	a := answer{ID: q.ID}
+	var newTokens bool
 	var err error
 	if q.Begin != nil {
-		a.NewTokens, err = n.beginRestoreLocked(ctx, q.ID, q.Begin)
+		newTokens, err = n.beginRestoreLocked(ctx, q.ID, q.Begin)
 	} else {
 		err = n.continueRestoreLocked(ctx, q)
 	}
-	if err != nil {
-		a.Error = err.Error()
-	}
+	a := answerWith(err, false)
+	a.ID, a.NewTokens = q.ID, newTokens
 	return a
 }
 
@@ -179,10 +179,12 @@ func (n *Node) prepareShards(ctx context.Context, backup *Restore) (memory int64
 func (n *Node) continueRestoreLocked(ctx context.Context, q *restoreRequest) error {
 	r, limit := &n.restorer, n.identity.MaxItemSize
 	switch {
+	case r.attempt != nil && q.ID != r.id:
+		return shard.ErrSuperseded
 	case q.ID != r.id || r.id == 0:
 		return errors.New("the node has restarted, or another restore has begun")
 	case int64(len(r.block)+len(q.Piece)) > limit+2*RestoreBytes:
-		r.id, r.block = 0, nil
+		r.id, r.block, r.attempt = 0, nil, nil
 		return errors.New("a block of the backup is too large")
 	}
 	if r.block = append(r.block, q.Piece...); q.More {

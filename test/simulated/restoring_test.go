@@ -244,11 +244,15 @@ func TestRestoreAttempts(t *testing.T) {
 		second, late := s.newRestoreRun(secondBackup).begin(s.Members[0]), s.newRestoreRun(firstBackup)
 		must(s.t, late.step(late.Found))
 		wantSuperseded := func() {
-			s.wantError(first.send(first.blocks[0]), "another restore")
-			s.wantError(first.send(first.blocks[len(first.blocks)-1]), "another restore")
 			_, err := second.via.BeginRestore(s.t.Context(), *first.Restore)
-			s.wantError(err, "another restore")
-			s.wantError(first.end(0), "another restore")
+			for i, err := range []error{
+				err, first.send(first.blocks[0]), first.send(first.blocks[len(first.blocks)-1]), first.end(0),
+				second.via.Restore(s.t.Context(), first.id, first.blocks[0]),
+			} {
+				if !errors.Is(err, shardcore.ErrSuperseded) { // otherwise the command advises a repetition
+					s.t.Fatalf("call %d gets %v", i, err)
+				}
+			}
 		}
 		wantSuperseded()
 		second.finish()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"weensydb/internal/sys/disk"
 )
@@ -88,15 +89,19 @@ func markFailed(fs FS) error {
 	return file.Close()
 }
 
-// checkEmpty allows what a Restore that was killed leaves, the lock, and the entries
+// foundingName is the file of a node that has waited for a cluster, and has no data.
+const foundingName = "founding"
+
+// checkEmpty allows what a Restore that was killed leaves, the lock, foundingName, and the entries
 // of a freshly formatted volume.
 func checkEmpty(fs FS) error {
 	names, err := fs.List()
 	if err != nil {
 		return err
 	}
+	allowed := []string{lockName, temporarySnapshot, temporaryName, incidentName, foundingName}
 	for _, name := range names {
-		if name != lockName && name != temporarySnapshot && name != temporaryName && name != incidentName && !disk.IsVolumeEntry(name) {
+		if !slices.Contains(allowed, name) && !disk.IsVolumeEntry(name) {
 			return fmt.Errorf("%w: it contains %s", ErrNotEmpty, fs.Path(name))
 		}
 	}

@@ -161,3 +161,19 @@ func TestCreateWithRestore(t *testing.T) {
 		t.Errorf("after another create, a get returns %q", got)
 	}
 }
+
+// A node that has waited for a cluster has no data, so its directory is good for a restore without shards.
+func TestRestoreIntoDirectoryOfWaitingNode(t *testing.T) {
+	t.Parallel()
+	file, exported := makeBackup(t)
+	b := startEmptyNodes(t)
+	first := b.nodes[0]
+	first.kill()
+	first.expect(0, "", "restore", file, first.dir)
+	first.found()
+	first.start()
+	b.await("the other nodes join", func() bool { return b.nodes[1].ready() && b.nodes[2].ready() })
+	if got := clitest.Exported(t, b.nodes[2].memcache); !slices.Equal(got, exported) {
+		t.Errorf("the cluster has %.100q, want %.100q", got, exported)
+	}
+}

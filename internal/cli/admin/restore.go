@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
@@ -135,8 +136,10 @@ func checkRestore(dir string) error {
 	case err != nil:
 		return exit.Misused("%w", err)
 	}
-	for _, e := range entries { // a restore that was cut short leaves these
-		if name := e.Name(); name != "lock" && name != incompleteMark && name != "new.tmp" && !disk.IsVolumeEntry(name) {
+	// An interrupted restore leaves these, or a node that has waited for a cluster.
+	leftovers := []string{"lock", incompleteMark, "new.tmp", "founding"}
+	for _, e := range entries {
+		if name := e.Name(); !slices.Contains(leftovers, name) && !disk.IsVolumeEntry(name) {
 			return exit.Misused("%s is not empty: restore needs a new or empty directory (found %s)", textio.Line(dir), textio.Line(name))
 		}
 	}

@@ -30,23 +30,32 @@ func (n *node) expect(code int, pattern string, args ...string) {
 	}
 }
 
-// TestCreateAndLoseDisks runs two shards with the settings that "weensydb setup" generates.
+// newTwoShards returns stopped nodes with the settings that "weensydb setup" generates, and the list of them.
+func newTwoShards(t *testing.T, key string) (nodes []*node, all string) {
+	var peers []string
+	for i := range 6 {
+		n := newNode(t, fmt.Sprint("node ", i), key)
+		nodes, peers = append(nodes, n), append(peers, n.peer)
+	}
+	all = strings.Join(peers, ",")
+	for i, n := range nodes {
+		n.flags = []string{"--join", all, "--shard", fmt.Sprint(i / 3), fmt.Sprint("--enable-shards=", i >= 3)}
+	}
+	return nodes, all
+}
+
 func TestCreateAndLoseDisks(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "key")
 	_, err := transport.CreateKey(key)
 	check(t, err)
-	var nodes []*node
-	var peers, servers []string
-	for i := range 6 {
-		n := newNode(t, fmt.Sprint("node ", i), key)
-		nodes, peers, servers = append(nodes, n), append(peers, n.peer), append(servers, n.memcache)
-	}
-	all, first := strings.Join(peers, ","), nodes[0]
-	for i, n := range nodes {
-		n.flags = []string{"--join", all, "--shard", fmt.Sprint(i / 3), fmt.Sprint("--enable-shards=", i >= 3)}
+	nodes, all := newTwoShards(t, key)
+	first := nodes[0]
+	var servers []string
+	for _, n := range nodes {
 		n.start()
+		servers = append(servers, n.memcache)
 	}
 	admin := func(words ...string) []string {
 		return append(append([]string{"cluster"}, words...), "--cluster", all, "--cluster-key", key, "--timeout", "1m")

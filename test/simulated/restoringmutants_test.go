@@ -18,8 +18,8 @@ var restoringMutants = []testutil.Mutant{
 	},
 	{
 		Name: "restoring: a recovery ends the state", Test: "TestRestoringState/survives_a_recovery",
-		File: "storage/recover.go", Old: "Restoring: r.Before.Restoring,",
-		New: "Restoring: r.Before.Restoring && !active,",
+		File: "storage/recover.go", Old: "Restoring: r.Before.Restoring ||",
+		New: "Restoring: r.Before.Restoring && !active ||",
 	},
 	{
 		Name: "restoring: any attempt may load", Test: "TestRestoreAttempts/do_not_mix",

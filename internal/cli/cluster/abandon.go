@@ -140,7 +140,7 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 	if err := misused(err, c.CheckToken()); err != nil {
 		return err
 	}
-	o.AfterToken = c.AfterToken
+	o.AfterToken, o.Restoring = c.AfterToken, status.Restoring
 	o.Version, o.Eviction = status.NewestVersion(), commonEviction(status.Shards)
 	if o.Version > group.MaxVersion {
 		return exit.Refused("the cluster uses format version %d, but this program supports only up to %d",

@@ -70,7 +70,7 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 	r.Identity = group.Identity{
 		Cluster: newClusterID(), Node: r.Before.Node, Shard: r.Before.Shard, Database: r.Before.Database,
 		Address: cmp.Or(address, r.Before.Address), MaxItemSize: cmp.Or(maxItemSize, r.Before.MaxItemSize),
-		Restoring: r.Before.Restoring,
+		Restoring: r.Before.Restoring || s.options.Restoring,
 	}
 	if err := checkIdentity(r.Identity); err != nil {
 		return r, err

@@ -31,6 +31,7 @@ type Options struct {
 	Confirm func(others []group.Member) error
 
 	AfterToken uint64 // for Recover; see stable.RestoreOptions
+	Restoring  bool   // for Replace: the living shards have not seen the end of a restore; see group.Identity
 
 	// Synced is told that all Writes up to a number are durable. It is called from any goroutine,
 	// possibly within Save, with rising numbers and no lock held. The next fsync waits for it.

@@ -5,6 +5,7 @@ package endpoint
 import (
 	"context"
 	"net"
+	"sync/atomic"
 
 	"weensydb/internal/auth"
 )
@@ -34,6 +35,10 @@ type Listener struct {
 	net.Listener
 	Options
 }
+
+// SmallReceiveBuffers makes later calls of ListenTCP limit the receive buffer of each connection to 256 KiB
+// on Linux, where it otherwise grows to several MiB. Like a cgroup's limit, it applies to the whole process.
+var SmallReceiveBuffers atomic.Bool
 
 // ListenTCP is net.Listen for a listener whose connections inherit their socket options, so that an
 // event loop can accept them cheaply. That rules out Multipath TCP: a client that asks for it gets plain TCP.

@@ -26,6 +26,9 @@ func prepare(_, _ string, socket syscall.RawConn) error {
 		for _, o := range inherited {
 			unix.SetsockoptInt(int(fd), o.level, o.name, o.value)
 		}
+		if SmallReceiveBuffers.Load() {
+			unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, 128<<10) // the kernel doubles it
+		}
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/endpoint"
 	"weensydb/internal/engine"
 	"weensydb/internal/sys/heaplimit"
 )
@@ -53,7 +54,16 @@ const (
 
 	// minUsable is the lowest limit that causes no warning.
 	minUsable = 2 * minReserve
+
+	// maxSmall is the highest limit under which receive buffers are kept small.
+	maxSmall = 2 * minUsable
 )
+
+// limitReceiveBuffers keeps clients that write faster than the server reads from exhausting a small limit.
+// It lowers the throughput of a connection on a long path, so larger limits leave the buffers to the kernel.
+func limitReceiveBuffers(usable int64) {
+	endpoint.SmallReceiveBuffers.Store(usable > 0 && usable <= maxSmall)
+}
 
 // halfOf returns half of a limit. The other half is the collector's, which lets
 // the heap grow before it runs, and the operating system's buffers'.

@@ -126,6 +126,7 @@ func (o *Options) Run(s *session.Session) error {
 		runtime.GOMAXPROCS(o.Threads)
 	}
 	p.usable = usableMemory()
+	limitReceiveBuffers(p.usable)
 	defer p.limitHeap(p.usable)()
 	recovery := progress.New("recovering", p.log.out, p.log.Logger)
 	recovery.Bars = session.IsTerminal(s.Stderr) && !o.JSON

@@ -171,7 +171,7 @@ func TestAdviceOnBootstrap(t *testing.T) {
 		cmd.Args = append(cmd.Args, strings.Fields(args+flags)...)
 		node := clitest.StartAs(t, cmd)
 		if test.kubernetes != "" {
-			node.Expect(`level=INFO.*unless the Helm chart sets it`)
+			node.Expect(`level=INFO.*Helm chart, set 'bootstrap: false'`)
 		}
 		node.Expect(`^  stop `)
 		node.Signal(syscall.SIGTERM)

@@ -80,14 +80,14 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 // bootstrapRisk is the reason to remove --bootstrap.
 const bootstrapRisk = "with --bootstrap, nodes that start without their disks create a second, empty cluster"
 
-// adviseOnBootstrap warns a member that has --bootstrap. The users of "cluster demo" and of the Helm chart
-// cannot remove it.
+// adviseOnBootstrap warns a member that has --bootstrap. The users of "cluster demo" cannot remove it,
+// and the Helm chart sets it by default.
 func (p *process) adviseOnBootstrap() {
 	switch {
 	case p.member.bootstrap == 0, os.Getenv(TetherVariable) != "":
 	case os.Getenv("KUBERNETES_SERVICE_HOST") != "":
-		p.log.Info(bootstrapRisk + "; remove it now that the cluster exists, unless the Helm chart sets it; " +
-			"see docs/kubernetes.md")
+		p.log.Info(bootstrapRisk + "; remove it now that the cluster exists; with the Helm chart, " +
+			"set 'bootstrap: false' in its values")
 	default:
 		p.Warnings = append(p.Warnings, "the cluster exists, so remove the bootstrap setting from every node: "+
 			bootstrapRisk+"; a member needs it only for a start at a new address")

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -332,6 +333,7 @@ func (e *Engine) SetMemory(n int64) {
 // LowerMemory is SetMemory if the data fits in n, and reports whether it does. Free space in pages
 // does not count, so that a node which was filled under that limit returns to it.
 func (e *Engine) LowerMemory(n int64) bool {
+	e.table.Sweep(e.Now(), store.Buckets, math.MaxInt) // recovery leaves flushed items, and gaps in pages
 	stats := e.Stats()
 	needed := stats.Live + stats.IndexBytes + stats.Locks.MessageMemory
 	if needed > e.divider.divide(n).arena {

@@ -146,6 +146,50 @@ func TestDefaultMemoryKeepsData(t *testing.T) {
 	}
 }
 
+// send executes requests that have no replies, and then last, whose reply it returns.
+func send(t *testing.T, db *instance, requests, last string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", db.memcache)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, requests, last)
+	reply, err := bufio.NewReader(conn).ReadString('\n')
+	if err != nil {
+		t.Fatal(err)
+	}
+	return reply
+}
+
+// Removed items neither raise the limit at the next start, nor does their space count against the lower one.
+func TestDefaultMemoryIgnoresRemovedItems(t *testing.T) {
+	var sets, deletes strings.Builder
+	for i := range 12_000 {
+		fmt.Fprintf(&sets, "set k%d 0 0 2000 noreply\r\n%2000d\r\n", i, i)
+		if i%4 != 0 {
+			fmt.Fprintf(&deletes, "delete k%d noreply\r\n", i)
+		}
+	}
+	for name, removal := range map[string]string{"flushed": "flush_all noreply\r\n", "deleted": deletes.String()} {
+		t.Run(name, func(t *testing.T) {
+			args := []string{"--durability=none", "--dir", t.TempDir()}
+			db, _ := openUnder(t, memoryLimits{hard: 128 * mib}, args)
+			send(t, db, sets.String()+removal, "version\r\n")
+			if err := db.Close(); err != nil {
+				t.Fatal(err)
+			}
+			db, _ = openUnder(t, memoryLimits{hard: 128 * mib, high: 80 * mib}, args)
+			if db.memory != 16*mib {
+				t.Errorf("the limit is %d MiB, want 16", db.memory/mib)
+			}
+			if reply := send(t, db, "", fmt.Sprintf("set new 0 0 100000\r\n%100000d\r\n", 0)); reply != "STORED\r\n" {
+				t.Errorf("the reply to a write is %q", reply)
+			}
+		})
+	}
+}
+
 func TestMemoryMutantsAreCaught(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{

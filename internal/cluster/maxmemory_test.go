@@ -56,3 +56,34 @@ func TestMemoryRisesForTheData(t *testing.T) {
 		start(added, lower, higher)
 	})
 }
+
+// A node that replaces another must not shrink its shard, even if the data would fit now. A new shard
+// gets as many slots as the others, so it needs their limit too.
+func TestJoiningNodeKeepsTheLimit(t *testing.T) {
+	const lower, existing, higher = 16 << 20, 24 << 20, 32 << 20
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.Add()
+		first.Config.Memory = existing
+		first.Init()
+		first.Start()
+		for _, shard := range []int{0, 1, 1} {
+			m := c.Add()
+			m.Join, m.Shard, m.EnableShards = []string{first.Peer}, shard, true
+			m.Config.Memory, m.MaxMemory = lower, higher
+			if m.Start(); m.Status().Memory != existing {
+				t.Fatalf("shard %d: the limit is %d, want %d", shard, m.Status().Memory, existing)
+			}
+		}
+	})
+}
+
+func TestMemoryMutantsAreCaught(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "a member restarts with the lower default", Test: "TestMemoryRisesForTheData", File: "memory.go",
+		Old: "if c.MaxMemory <= c.Engine.Memory {", New: "if active || c.MaxMemory <= c.Engine.Memory {",
+	}, {
+		Name: "a node joins with the lower default", Test: "TestJoiningNodeKeepsTheLimit", File: "memory.go",
+		Old: "if n.MaxMemory <= n.Engine.Memory {", New: "if active || n.MaxMemory <= n.Engine.Memory {",
+	}})
+}

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 
 	"weensydb/internal/cluster/replica"
@@ -54,18 +56,29 @@ func (n *Node) keepRecordedMemory() error {
 	if err != nil {
 		return err
 	}
-	kept := min(cmp.Or(recorded, c.MaxMemory), c.MaxMemory)
-	c.Engine.Memory = max(c.Engine.Memory, kept)
+	c.raiseMemory(recorded)
 	return nil
 }
 
-// raiseMemory raises the limit of a node that was refused to Config.MaxMemory, and reports whether it was lower.
-func (n *newcomer) raiseMemory() bool {
+// matchMemory raises the node's limit to that of the member at address, as far as Config.MaxMemory
+// allows. A lower limit would become that of the whole shard.
+func (n *newcomer) matchMemory(ctx context.Context, address string) error {
 	if n.MaxMemory <= n.Engine.Memory {
-		return false
+		return nil
 	}
-	n.Engine.Memory, n.machine.Self.Memory = n.MaxMemory, n.MaxMemory
-	return true
+	member := n.ask(ctx, address)
+	if member.Cluster == 0 {
+		return errors.New(cmp.Or(member.Failure, address+" is not a member"))
+	}
+	n.raiseMemory(member.memory)
+	n.options.Memory, n.machine.Self.Memory = n.Engine.Memory, n.Engine.Memory
+	return nil
+}
+
+// raiseMemory raises Engine.Memory to limit, but not beyond MaxMemory. A limit of 0 is unknown.
+func (c *Config) raiseMemory(limit int64) {
+	allowed := min(cmp.Or(limit, c.MaxMemory), c.MaxMemory)
+	c.Engine.Memory = max(c.Engine.Memory, allowed)
 }
 
 // A memoryRefusal is a replica.ErrOverflow as the user sees it.

@@ -221,6 +221,12 @@ const joinTimeouts = 15
 func (n *newcomer) join(ctx context.Context, member founding.Answer, database uint64) (s *storage.Storage, reason string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
+	waiting := func(cause error) string {
+		return fmt.Sprintf("waiting for admission to cluster %016x: %v", member.Cluster, cause)
+	}
+	if err := n.matchMemory(ctx, member.Address); err != nil {
+		return nil, waiting(err), nil
+	}
 	self := n.machine.Self
 	me := group.Member{Address: self.Address, Memory: self.Memory, MaxVersion: self.MaxVersion, Token: self.Process}
 	a, err := exchange(ctx, n.dialer(), member.Address, member.Cluster, &peerCall{
@@ -235,10 +241,7 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 		})
 		return s, "", err
 	case a.Error != "" && !a.Retry:
-		if n.raiseMemory() { // the refusal may be due to the limit
-			break
-		}
 		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", member.Address, &transport.Refusal{Text: a.Error})
 	}
-	return nil, fmt.Sprintf("waiting for admission to cluster %016x: %v", member.Cluster, err), nil
+	return nil, waiting(err), nil
 }

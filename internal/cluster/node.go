@@ -56,7 +56,7 @@ type Config struct {
 	Engine engine.Config
 	Server server.Config // without Backend
 
-	// MaxMemory is the limit up to which Engine.Memory rises if the cluster may have more data. It may be 0.
+	// MaxMemory is the limit up to which Engine.Memory rises to match that of the cluster. It may be 0.
 	MaxMemory int64
 
 	Progress func(done, total int64) // of the recovery in Start; may be nil

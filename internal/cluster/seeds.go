@@ -57,6 +57,8 @@ type reply struct {
 
 	maxVersion int // the newest format that its program supports
 
+	memory int64 // the limit of a member, in bytes
+
 	candidate *candidate // of an empty node
 
 	advertised string
@@ -87,7 +89,7 @@ func (c *Config) ask(ctx context.Context, address string) reply {
 		r.Answer = founding.Answer{Address: address, Cluster: a.Cluster}
 		if nodes := a.Status.Nodes; len(nodes) == 1 {
 			r.leads, r.maxVersion = nodes[0].Role == Leader, nodes[0].MaxVersion
-			r.advertised = nodes[0].Address
+			r.advertised, r.memory = nodes[0].Address, nodes[0].Memory
 		}
 		return r
 	case a.Empty != nil && CheckAddress(a.Empty.Address) == nil:

@@ -109,6 +109,9 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	case !confirmed:
 		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
 	}
+	if err := n.matchMemory(ctx, via.Address); err != nil {
+		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
+	}
 	options := n.options
 	options.Version, options.Eviction, options.MemoryLimit = a.To, a.Eviction, a.MemoryLimit
 	s, err = storage.FoundShard(options, group.Identity{

@@ -10,26 +10,41 @@ import (
 	"weensydb/internal/testutil"
 )
 
+// checkJoinLists checks that shard 0 joins want addresses, and every other shard only those of shard 0.
+func (s shell) checkJoinLists(t *testing.T, chart string, shards, replicas, want int) error {
+	values := fmt.Sprintf("{mode: cluster, shards: %d, replicas: %d, tls: {enabled: false}}", shards, replicas)
+	out := s.wantRendered(t, chart, values, map[string]int{"--join=": shards, "--bootstrap=": shards})
+	for shard, rest := range strings.Split(out, "--join=")[1:] {
+		list, _, _ := strings.Cut(rest, "\n")
+		if got := strings.Count(list, ",") + 1; got != want {
+			return fmt.Errorf("%s: shard %d joins %d addresses, want %d", values, shard, got, want)
+		}
+		want = replicas // so adding a shard restarts only shard 0
+	}
+	return nil
+}
+
 func TestChartJoinLists(t *testing.T) {
 	t.Parallel()
 	sh := helmShell(t, os.DevNull)
 	for _, c := range []struct{ shards, replicas, want int }{{1, 3, 3}, {3, 5, 15}, {22, 3, 64}} {
-		values := fmt.Sprintf("{mode: cluster, shards: %d, replicas: %d, tls: {enabled: false}}", c.shards, c.replicas)
-		out := sh.wantRendered(t, "chart", values, map[string]int{"--join=": c.shards, "--bootstrap=": c.shards})
-		for shard, rest := range strings.Split(out, "--join=")[1:] {
-			list, _, _ := strings.Cut(rest, "\n")
-			want := c.replicas // so adding a shard restarts only shard 0
-			if shard == 0 {
-				want = c.want
-			}
-			if got := strings.Count(list, ",") + 1; got != want {
-				t.Errorf("%s: shard %d joins %d addresses, want %d", values, shard, got, want)
-			}
-		}
+		must(t, sh.checkJoinLists(t, "chart", c.shards, c.replicas, c.want))
 	}
 	sh.wantRendered(t, "chart", "{mode: cluster, shards: 2, bootstrap: false}", map[string]int{"--bootstrap=": 0})
 	// As after an upgrade with --reuse-values.
 	sh.wantRendered(t, "chart", "{mode: cluster, bootstrap: null}", map[string]int{"--bootstrap=3": 1})
+}
+
+func TestChartJoinMutantIsCaught(t *testing.T) {
+	t.Parallel()
+	sh, chart := helmShell(t, os.DevNull), t.TempDir()
+	must(t, os.CopyFS(chart, os.DirFS("chart")))
+	file := filepath.Join(chart, "templates", "_helpers.tpl")
+	mutant := strings.Replace(testutil.ReadSource(t, file), "mul $shards $replicas", "mul 1 $replicas", 1)
+	must(t, os.WriteFile(file, []byte(mutant), 0o600))
+	if sh.checkJoinLists(t, chart, 2, 3, 6) == nil {
+		t.Error("the mutant in which shard 0 lists only its own pods survives")
+	}
 }
 
 // testLostVolumes installs two shards at once, and then erases shard 0, and finally all volumes.

@@ -44,7 +44,9 @@ const (
 )
 
 // appName allows only what needs no quoting as the name of a file, a user or a section of HAProxy.
-var appName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+var appName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+
+const maxAppName = 64 // bytes, as for the common name of a certificate
 
 func (r *reader) readApps(entries []*entry) {
 	for _, e := range entries {
@@ -71,9 +73,9 @@ func (r *reader) readApps(entries []*entry) {
 }
 
 func (r *reader) checkAppName(e *entry) {
-	if !appName.MatchString(e.name) {
-		r.wrong(e.line, "invalid application name %.60q: use up to 64 ASCII letters, digits, dots, hyphens and "+
-			"underscores, and begin with a letter or a digit", e.name)
+	if !appName.MatchString(e.name) || len(e.name) > maxAppName {
+		r.wrong(e.line, "invalid application name %.60q: use up to %d ASCII letters, digits, dots, hyphens and "+
+			"underscores, and begin with a letter or a digit", e.name, maxAppName)
 	}
 	for _, user := range r.users() {
 		if strings.EqualFold(user.Name, e.name) { // a file system may ignore case

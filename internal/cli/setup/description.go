@@ -207,9 +207,10 @@ func (r *reader) size(e *entry) int64 {
 	return size
 }
 
-var hostName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}(\.[a-z0-9][a-z0-9_-]{0,62})*$`)
+var hostName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]*(\.[a-z0-9][a-z0-9_-]*)*$`)
 
-const maxHostName = 200 // bytes; it is also part of the names of files
+// Limits of a host name, in bytes. It is also part of the names of files.
+const maxHostName, maxHostLabel = 200, 63
 
 // host returns the canonical form of a machine's name. That form needs no quoting in a shell or for HAProxy.
 func (r *reader) host(line int, text string) string {
@@ -219,7 +220,8 @@ func (r *reader) host(line int, text string) string {
 		return addr.Unmap().String()
 	}
 	isNumeric := strings.Trim(host, "0123456789.") == ""
-	if isNumeric || !hostName.MatchString(host) || len(host) > maxHostName {
+	hasLongLabel := slices.ContainsFunc(strings.Split(host, "."), func(s string) bool { return len(s) > maxHostLabel })
+	if isNumeric || !hostName.MatchString(host) || len(host) > maxHostName || hasLongLabel {
 		r.wrong(line, "%.60q is not a host name or an IP address: name one machine, without a user or a port", text)
 	}
 	return host

@@ -17,9 +17,10 @@ func TestGuest(t *testing.T) {
 		test func(*testing.T, *guest)
 	}{
 		{"package", testPackage},
+		{"single server", testSingleServer},
+		{"empty node", testEmptyNode},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
 			g := bootGuest(t, r.out)
 			g.run(t, "install the package", "dpkg --install *.deb; expect weensydb ActiveState active")
 			c.test(t, g)
@@ -32,6 +33,7 @@ func TestGuest(t *testing.T) {
 func crash(unit string) string {
 	return "unit=" + unit + `
 		echo '|/usr/bin/touch /run/core' >/proc/sys/kernel/core_pattern
+		refused logged $unit '^panic: '
 		restarts=$(property $unit NRestarts)
 		kill -ABRT "$(property $unit MainPID)"
 		await has $unit NRestarts $((restarts + 1))
@@ -61,15 +63,139 @@ func lateDisk(place string) string {
 	`
 }
 
+// limitMemory is a script that puts the server under a cgroup limit.
+const limitMemory = `
+	mkdir -p /etc/systemd/system/weensydb.service.d
+	printf '[Service]\nMemoryMax=128M\n' >/etc/systemd/system/weensydb.service.d/memory.conf
+	systemctl daemon-reload
+	systemctl restart weensydb
+`
+
+// fill is a script that writes until the server refuses, and takes a snapshot while clients write.
+const fill = `
+	server=$(property weensydb MainPID)
+	load="weensydb bench --keys 18000 --value-size 4Ki --reads 0 --connections 8 --pipeline 16"
+	refused $load --fill 2>&1 | grep -E 'out of memory|quota'
+	$load --no-fill --keys 4000 --time 5s >load.out 2>&1 &
+	weensydb snapshot
+	wait $! || grep -E 'out of memory|quota' load.out
+	cd /sys/fs/cgroup/system.slice/weensydb.service
+	grep -x $((128 << 20)) memory.max
+	grep -x 'oom_kill 0' memory.events
+	anonymous=$(sed -n 's/^anon //p' memory.stat)
+	((anonymous > 32 << 20)) || fail "the full server uses only $anonymous bytes"
+	expect weensydb MainPID $server
+`
+
+const readGreeting = `test "$(weensydb get greeting)" = hello`
+
 func testPackage(t *testing.T, g *guest) {
-	const client = "export WEENSYDB_SERVER=127.0.0.1:6162 WEENSYDB_TIMEOUT=2m\n"
-	const readBack = `test "$(weensydb get greeting)" = hello`
+	const client = "export WEENSYDB_SERVER=127.0.0.1:6162\n"
 	g.run(t, "serve", client+"weensydb set greeting hello")
-	g.run(t, "restart after a panic", client+crash("weensydb")+readBack)
-	g.run(t, "wait for a late disk", client+lateDisk("/var/lib/private/weensydb")+readBack)
+	g.run(t, "wait for a late disk", client+lateDisk("/var/lib/private/weensydb")+readGreeting)
+	g.run(t, "fill the default memory", client+limitMemory+fill)
+	g.run(t, "restart after a panic", client+crash("weensydb")+readGreeting)
 	g.run(t, "stay down after a configuration error", `
 		echo 'unknown = true' >>/etc/weensydb/weensydb.toml
 		refused systemctl restart weensydb
 		expect weensydb ExecMainStatus 2
 		expect weensydb SubState failed`)
+}
+
+// installBundle returns a script that installs the guest's bundle, given the rest of its description.
+func installBundle(description string) string {
+	return `
+		echo 'memory = "64MiB"
+			admin = "db1"
+			` + description + `' >cluster.toml
+		weensydb setup generate .
+		weensydb setup install - <bundles/db1
+	`
+}
+
+func testSingleServer(t *testing.T, g *guest) {
+	const admin = ". /etc/profile.d/weensydb.sh\n"
+	const readThroughProxy = `
+		await weensydb ping --server 127.0.0.1:11212
+		test "$(weensydb get greeting --server 127.0.0.1:11212)" = hello
+	`
+	g.run(t, "install the bundle", limitMemory+installBundle(`shards = [["db1"]]
+		apps.shop = {machines = ["db1"], port = 11212}`))
+	g.run(t, "serve", admin+"weensydb set greeting hello")
+	g.run(t, "serve through the proxy", readThroughProxy)
+	g.run(t, "store a base", "await logged weensydb-archive 'stored a base'")
+	g.run(t, "keep the secrets", keepSecrets)
+	g.run(t, "renew the certificates", renew+readThroughProxy)
+	g.run(t, "restart the archiver after a panic", crash("weensydb-archive"))
+	g.run(t, "run the timers' services", admin+`
+		systemctl is-active weensydb-backup.timer
+		systemctl is-active weensydb-verify.timer
+		systemctl start weensydb-backup.service
+		weensydb inspect --records /var/backups/weensydb/*.backup | grep greeting
+		systemctl start weensydb-verify.service`)
+	g.run(t, "wait for a late disk", admin+lateDisk("/var/lib/private/weensydb/data")+readGreeting)
+	g.run(t, "miss a backup", `
+		rm /var/backups/weensydb/*.backup
+		touch --date '2 days ago' /var/lib/systemd/timers/stamp-weensydb-backup.timer`)
+	g.reboot(t)
+	g.run(t, "catch up on the backup", "await eval 'ls /var/backups/weensydb/*.backup'")
+	g.run(t, "serve after a reboot", readThroughProxy)
+	g.run(t, "archive after a reboot", admin+`
+		weensydb set rebooted yes
+		archived() {
+			rm -f restored
+			weensydb archive restore /var/lib/weensydb-archive restored --latest &&
+				weensydb inspect --records restored | grep rebooted
+		}
+		await archived`)
+	g.run(t, "fill the quota", admin+fill)
+	g.run(t, "restart after a panic", admin+crash("weensydb")+readGreeting)
+}
+
+// keepSecrets is a script in which another user looks for private keys and for data.
+const keepSecrets = `
+	as_nobody() { setpriv --reuid nobody --regid nogroup --clear-groups "$@"; }
+	as_nobody test -r /etc/weensydb/ca.crt
+	keys=$(grep -rl 'PRIVATE KEY' /etc/weensydb /etc/prometheus)
+	for file in $keys /etc/weensydb/{archive.env,users} /var/lib/weensydb{,-archive}/; do
+		test -e $file
+		refused as_nobody test -r $file
+	done
+	refused as_nobody weensydb get greeting --server db1:6162 --tls-ca /etc/weensydb/ca.crt
+`
+
+// renew is a script that installs new certificates twice, while a client of the proxy stays connected.
+const renew = `
+	exec 3<>/dev/tcp/127.0.0.1/11212
+	store() {
+		printf 'set open 0 0 1\r\nx\r\n' >&3
+		read -r -t 120 reply <&3
+		[[ $reply = STORED* ]] || fail "the open connection got: $reply"
+	}
+	store
+	server=$(property weensydb MainPID)
+	proxy=$(property weensydb-proxy MainPID)
+	cp /etc/weensydb/apps/shop.pem old.pem
+	weensydb setup generate --renew .
+	weensydb setup install bundles/db1
+	refused cmp -s old.pem /etc/weensydb/apps/shop.pem
+	await logged weensydb-proxy 'Former worker|Proxy shop stopped'
+	weensydb setup install bundles/db1
+	store
+	expect weensydb MainPID $server
+	expect weensydb-proxy MainPID $proxy
+	await has weensydb-proxy ActiveState active
+	await has weensydb-archive Job ''
+	await eval '(: </dev/tcp/127.0.0.1/6165)' # the new archiver serves its metrics
+`
+
+// testEmptyNode has one node of three. The names of the others do not resolve.
+func testEmptyNode(t *testing.T, g *guest) {
+	g.run(t, "install the bundle", installBundle(`shards = [["db1", "db2", "db3"]]`))
+	g.run(t, "wait for the cluster", `
+		await has weensydb StatusText '*db2*'
+		expect weensydb ActiveState activating
+		server=$(property weensydb MainPID)
+		weensydb setup install bundles/db1
+		expect weensydb MainPID $server`)
 }

@@ -25,6 +25,7 @@ const guestTimeout = 10 * time.Minute
 
 // guestFunctions are available to every script.
 const guestFunctions = `
+export WEENSYDB_TIMEOUT=2m
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 fail() { echo "$*" >&2; exit 1; }
 refused() { if "$@"; then fail "succeeded: $*"; fi; }
@@ -60,9 +61,12 @@ func bootGuest(t *testing.T, dir string) *guest {
 	sh := newShell(t)
 	sh.run(t, `tar -cf files.tar -C "$1" .; truncate -s 1G spare.img; ln -s "$2/root.img" "$2/kernel" .`,
 		dir, *guestDir)
-	args := strings.Fields(`-nodefaults -nic none -display none -no-reboot -accel tcg -cpu max -m 768 -snapshot
+	// This CPU lacks the instructions for AES, which are slow to emulate. No timer is due at this time.
+	args := strings.Fields(`-nodefaults -nic none -display none -accel tcg -m 768 -snapshot
+		-cpu qemu64 -rtc base=2030-01-02T12:00:00
 		-serial file:console -serial stdio -device nvme,serial=guest -kernel kernel -append`)
-	args = append(args, "root=/dev/nvme0n1 rw console=ttyS0 quiet panic=-1 mitigations=off")
+	args = append(args, "root=/dev/nvme0n1 rw console=ttyS0 quiet mitigations=off "+
+		"systemd.getty_auto=no systemd.default_timeout_start_sec=600")
 	for _, disk := range []string{"root.img", "files.tar", "spare.img"} {
 		args = append(args, "-drive", "if=none,format=raw,id="+disk+",file="+disk, "-device", "nvme-ns,drive="+disk)
 	}
@@ -82,11 +86,29 @@ func bootGuest(t *testing.T, dir string) *guest {
 		}
 	})
 	g := &guest{requests, pipe, bufio.NewReader(pipe)}
+	g.awaitBoot(t)
+	g.run(t, "unpack", "tar -xf /dev/nvme0n2")
+	return g
+}
+
+// awaitBoot returns once every enabled unit has started, and ends the test if one has failed.
+func (g *guest) awaitBoot(t *testing.T) {
+	t.Helper()
 	if greeting := g.readLine(t); greeting != "ready" {
 		t.Fatalf("the guest's agent says %q", greeting)
 	}
-	g.run(t, "boot", "systemctl is-system-running --wait; tar -xf /dev/nvme0n2")
-	return g
+	g.run(t, "boot", "systemctl is-system-running --wait")
+}
+
+func (g *guest) reboot(t *testing.T) {
+	t.Helper()
+	_, err := fmt.Fprintln(g.requests, encodeScript("systemctl reboot; sleep infinity"))
+	must(t, err)
+	g.awaitBoot(t)
+}
+
+func encodeScript(script string) string {
+	return base64.StdEncoding.EncodeToString([]byte(guestFunctions + script))
 }
 
 func (g *guest) readLine(t *testing.T) string {
@@ -102,7 +124,7 @@ func (g *guest) readLine(t *testing.T) string {
 // call runs a bash script as root, until its first failed command.
 func (g *guest) call(t *testing.T, script string) (output string, ok bool) {
 	t.Helper()
-	_, err := fmt.Fprintln(g.requests, base64.StdEncoding.EncodeToString([]byte(guestFunctions+script)))
+	_, err := fmt.Fprintln(g.requests, encodeScript(script))
 	must(t, err)
 	code, encoded, _ := strings.Cut(g.readLine(t), " ")
 	decoded, err := base64.StdEncoding.DecodeString(encoded)
@@ -116,7 +138,7 @@ func (g *guest) run(t *testing.T, step, script string) {
 	began := time.Now()
 	output, ok := g.call(t, script)
 	if !ok {
-		journal, _ := g.call(t, "systemctl list-jobs; journalctl --lines 80")
+		journal, _ := g.call(t, "systemctl list-jobs; journalctl --lines 40")
 		t.Fatalf("%s:\n%s\n%s", step, output, journal)
 	}
 	t.Logf("%s, %.0f s:\n%s", step, time.Since(began).Seconds(), output)

@@ -82,7 +82,8 @@ func TestClusterCommandMistakes(t *testing.T) {
 	down, silent := testutil.ReserveAddr(t), clitest.Silent(t)
 	list := " --timeout 500ms --cluster-key " + key + " --cluster " + down + "," + silent + ","
 	for _, command := range []string{"status", "status --wait 3", "transfer", "shard enable", "create"} {
-		expect(t, "cluster "+command+list, exit.CodeUnreachable, `(?s)`+down+`: .*`+silent+`: |`+silent+`: .*`+down+`: `)
+		expect(t, "cluster "+command+list, exit.CodeUnreachable,
+			`(?s)`+down+`: .*`+silent+`: |`+silent+`: .*`+down+`: `)
 	}
 	expect(t, "cluster create"+list+"db1", exit.CodeUsage, `--cluster db1: must be one host:port`)
 	expect(t, "cluster status --cluster , --cluster-key "+key, exit.CodeUsage, `must be a host:port`)
@@ -166,7 +167,8 @@ func TestAdviceOnBootstrap(t *testing.T) {
 		bootstrap, kubernetes string
 		warnings              int
 	}{{"0", "", 0}, {"3", "", 1}, {"3", "127.0.0.1", 0}} {
-		args := "serve --weensy= --memcache 127.0.0.1:0 --memory 64MiB --join " + peer + " --bootstrap " + test.bootstrap
+		args := "serve --weensy= --memcache 127.0.0.1:0 --memory 64MiB --join " + peer +
+			" --bootstrap " + test.bootstrap
 		cmd := exec.Command("env", "KUBERNETES_SERVICE_HOST="+test.kubernetes, os.Args[0])
 		cmd.Args = append(cmd.Args, strings.Fields(args+flags)...)
 		node := clitest.StartAs(t, cmd)

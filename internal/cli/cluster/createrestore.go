@@ -16,12 +16,16 @@ import (
 
 // RestoreFlags are the flags of create that concern a backup.
 type RestoreFlags struct {
-	Restore     *string `env:"-" placeholder:"FILE" help:"Load this backup into the new cluster, which serves no client until then."`
-	CancelFlush bool    `env:"-" help:"With --restore: leave out a delayed flush_all that was pending in the backup, and so keep the items."`
+	Restore     *string `env:"-" placeholder:"FILE" help:"Load this backup before the cluster serves any client."`
+	CancelFlush bool    `env:"-" help:"With --restore: keep the items despite the backup's pending flush_all."`
 	backupfile.TokenFlag
 }
 
-const restoreHelp = `With --restore, the command verifies the backup, creates the cluster with shards enabled, and loads it as 'weensydb cluster restore' does. Until then, every node refuses clients and archivers, and fails /readyz. If the command fails or is interrupted, run it again: it empties the cluster and repeats the load. If the backup does not fit, give another file, or start the nodes of another shard first. It never empties a cluster whose restore has ended. --timeout applies to each step.`
+const restoreHelp = `With --restore, the command verifies the backup, creates the cluster with shards ` +
+	`enabled, and loads it as 'weensydb cluster restore' does. Until then, every node refuses clients and ` +
+	`archivers, and fails /readyz. If the command fails or is interrupted, run it again: it empties the ` +
+	`cluster and repeats the load. If the backup does not fit, give another file, or start the nodes of ` +
+	`another shard first. It never empties a cluster whose restore has ended. --timeout applies to each step.`
 
 // checkWithoutRestore refuses the flags that need --restore.
 func (f *RestoreFlags) checkWithoutRestore() error {

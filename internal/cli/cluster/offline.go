@@ -84,7 +84,9 @@ type initCommand struct {
 
 // Help returns the detailed help text.
 func (*initCommand) Help() string {
-	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it once, on one machine; the other nodes start with 'weensydb serve --join'. To create a cluster without existing data, use 'weensydb cluster create' instead.
+	return `Makes DIR the first node of a new cluster, and writes the key file if it does not exist. Run it ` +
+		`once, on one machine; the other nodes start with 'weensydb serve --join'. To create a cluster without ` +
+		`existing data, use 'weensydb cluster create' instead.
 
 The data of a stopped single node is converted in place, with its CAS tokens, locks and prepared transactions. After an interruption, run the command again. To return to a single node, take a backup and restore it.`
 }

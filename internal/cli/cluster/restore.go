@@ -33,7 +33,10 @@ type restoreCommand struct {
 
 // Help returns the detailed help text.
 func (*restoreCommand) Help() string {
-	return `Use it for a backup that is too large for one node. For a new cluster, prefer 'weensydb cluster create --restore', which keeps clients away by itself. The cluster must have shards enabled, and no items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers receive each item as a put. --timeout applies to each step.
+	return `Use it for a backup that is too large for one node. For a new cluster, prefer 'weensydb cluster ` +
+		`create --restore', which keeps clients away by itself. The cluster must have shards enabled, and no ` +
+		`items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers ` +
+		`receive each item as a put. --timeout applies to each step.
 
 Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Delayed messages keep their dates, and delivery counts begin again. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.
 

@@ -32,7 +32,9 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `Asks one node, which asks the others. It works without a quorum. LAG is the number of committed entries that a node has not applied, and SKEW is how far its clock is ahead of the leader's.
 
-Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did not answer in time, a restore is in progress, --wait timed out, or the key was refused; 3 no node in --cluster is reachable. With --json, a missing leader is reported only in the output.
+Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it has none, the leader did ` +
+		`not answer in time, a restore is in progress, --wait timed out, or the key was refused; 3 no node in ` +
+		`--cluster is reachable. With --json, a missing leader is reported only in the output.
 
 With shards, --wait and the exit code apply to every shard. If the shards have different numbers of voters, wait for each with --shard. --wait does not wait for slots to move.`
 }

@@ -168,7 +168,8 @@ func TestCatalogEncoding(t *testing.T) {
 	}
 	c.Attempt, c.Restored = 8, true
 	extended := c.Encode()
-	if got, err := ParseCatalog(extended); err != nil || !reflect.DeepEqual(got, c) || !bytes.HasPrefix(extended, data) {
+	again, err := ParseCatalog(extended)
+	if err != nil || !reflect.DeepEqual(again, c) || !bytes.HasPrefix(extended, data) {
 		t.Errorf("the catalog of a restored database has changed: %v", err)
 	}
 	if _, err := ParseCatalog(extended[:len(extended)-1]); err == nil {

@@ -132,6 +132,14 @@ func TestSingleServer(t *testing.T) {
 	s.play(restore[:start] + restore[end:])
 	s.run("ops", "weensydb get greeting", "hello")
 
+	const install = "ssh db1.example.com weensydb setup install - <bundles/db1.example.com"
+	s.edit("ops", "cluster.toml", "+[settings]", "+threads = 2")
+	s.run("ops", "weensydb setup generate .", "changed bundles: db1.example.com")
+	s.run("ops", install, "...: installed", "...: restart needed for threads; ...")
+	s.run("ops", install, "...: up to date", "...: restart needed for threads; ...")
+	s.run("db1", "systemctl restart weensydb")
+	s.run("ops", install, "...: up to date")
+
 	s.run("db1", "systemctl stop weensydb && rm -r /var/lib/weensydb/data.empty")
 	s.run("db1", consoleSteps(strings.Split(restore[start:end], "\n"))[0].command, "...")
 	s.run("ops", "ssh db1.example.com cat /etc/weensydb/cluster.key >secrets/cluster.key")

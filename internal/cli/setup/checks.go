@@ -81,12 +81,12 @@ func (in *installation) otherAuthority() string {
 }
 
 func (in *installation) checkSecrets() error {
-	const advice = "; generate the bundle from this cluster's secrets, or add --new-secrets to replace them"
 	if in.NewSecrets {
 		return nil
 	}
 	if path := in.otherAuthority(); path != "" {
-		return fmt.Errorf("the bundle has another CA than %s"+advice, path)
+		return fmt.Errorf("the bundle has another CA than %s; generate the bundle from this cluster's secrets, "+
+			"or add --new-secrets to replace them", path)
 	}
 	path, text := in.inUse("cluster-key", clusterKeyPath)
 	old, _ := transport.KeyFingerprints(text)
@@ -96,7 +96,8 @@ func (in *installation) checkSecrets() error {
 	}
 	// As on the cluster port, each side must accept the key that the other presents.
 	if !slices.Contains(next, old[0]) || !slices.Contains(old, next[0]) {
-		return fmt.Errorf("the bundle's cluster key is unrelated to %s, or skips a step of a rotation"+advice, path)
+		return fmt.Errorf("the bundle's cluster key is unrelated to %s, or skips a step of a rotation; copy that "+
+			"file into the directory secrets and generate again, or add --new-secrets to replace the key", path)
 	}
 	return nil
 }
@@ -175,8 +176,8 @@ func (in *installation) checkEdits() error {
 	if in.Replace || len(in.edited) == 0 {
 		return nil
 	}
-	return fmt.Errorf("written or edited by hand: %s; move what you need into the description, and add --replace",
-		strings.Join(in.edited, ", "))
+	return fmt.Errorf("written or edited by hand: %s; move what you need into the description or the directory "+
+		"secrets, and add --replace", strings.Join(in.edited, ", "))
 }
 
 // checkUsers asks for consent before a user that no description has made loses its access or its password.

@@ -120,12 +120,36 @@ func TestMemberIsNeverStartedOrRestarted(t *testing.T) {
 		wantEqual(t, "output", h.update(s, c[0]), c[1])
 		h.wantControls()
 	}
+	h.control("restart", serverUnit)
 	s.renew()
 	wantEqual(t, "after a renewal", h.install(s.bundle("db1"), consent{}), "db1: installed")
 	h.wantControls()
 	h.units[serverUnit].active = false
 	wantIn(t, h.update(s, oneShard), "the server is stopped; start it with")
 	h.wantControls()
+}
+
+func TestRestartIsNeededUntilItHappens(t *testing.T) {
+	const advice = `; see "Restart the nodes" in docs/maintenance.md`
+	const threads = "[settings]\nthreads = 2"
+	larger := replaced(t, oneShard, "3G", "6G")
+	h, s := newMember(t, oneShard)
+	for _, c := range [][2]string{
+		{larger, "db1: installed\ndb1: restart needed for memory" + advice},
+		{larger, "db1: up to date\ndb1: restart needed for memory" + advice},
+		{larger + threads, "db1: installed\ndb1: restart needed for memory, threads" + advice},
+		{oneShard, "db1: installed"},
+		{larger, "db1: installed\ndb1: restart needed for memory" + advice},
+	} {
+		wantEqual(t, "output", h.update(s, c[0]), c[1])
+	}
+	h.control("restart", serverUnit)
+	wantEqual(t, "after a restart", h.update(s, larger), "db1: up to date")
+	wantEqual(t, runningPath, h.text(runningPath), "")
+
+	h.update(s, larger+threads)
+	h.control("restart", serverUnit)
+	wantIn(t, h.update(s, larger), "restart needed for threads;")
 }
 
 func TestMemberKeepsItsIdentity(t *testing.T) {

@@ -32,8 +32,8 @@ func (*installCommand) Help() string {
 		`/etc/weensydb, and starts or reloads the services. After an error, the machine is as it was.
 
 It starts an empty node, which then joins its cluster or waits for 'weensydb cluster create'. It never starts or ` +
-		`restarts a server that has data, but says when that is needed. On a machine that is not a node, it turns ` +
-		`off the package's own server, unless that has data.
+		`restarts a server that has data, but says in every run whether that is needed. On a machine that is not a ` +
+		`node, it turns off the package's own server, unless that has data.
 
 It refuses a bundle that is older than the installed one, is meant for another machine, or has other secrets. It ` +
 		`also refuses one that would hide existing data, or change a member's address, shard or max-item-size.`
@@ -75,7 +75,8 @@ type installation struct {
 	edited          []string
 	changed         []string // the files with a new content, or that are removed
 	removedUsers    []string
-	interrupted     bool // a run that did not finish has written the server's configuration
+	pending         []string // the settings for which the server must restart
+	running         string   // the next content of runningPath, or ""
 }
 
 // install checks everything that it can before the first change, and undoes the changes after an error.
@@ -138,14 +139,13 @@ func (in *installation) survey() error {
 	if !in.next.has(configPath) {
 		return nil
 	}
-	in.interrupted = in.next.holds(configPath, content) && !in.previous.holds(configPath, content)
 	if in.wanted, err = parseConfig(in.next.text(configPath)); err != nil {
 		return fmt.Errorf("the bundle's %s: %w", configPath, err)
 	}
 	if in.after = in.before; in.wanted.dir() != in.before.path {
 		in.after = in.examine(in.wanted.dir())
 	}
-	return nil
+	return in.surveyRestart()
 }
 
 // obsolete returns the installed files that the next bundle lacks.
@@ -269,7 +269,7 @@ func (in *installation) fileChanges() (changes []change, err error) {
 		}
 		changes = append(changes, c)
 	}
-	return changes, nil
+	return in.rememberRunning(changes), nil
 }
 
 // prepareGroups returns the group for each kind of access, and creates that of the services.

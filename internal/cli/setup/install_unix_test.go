@@ -80,6 +80,13 @@ func TestOnlyChangedServicesReload(t *testing.T) {
 	h.wantControls(proxy, archiver)
 }
 
+func TestStoppedServiceIsReported(t *testing.T) {
+	h, s := newMember(t, allRoles)
+	h.units[archiverUnit].active = false
+	wantIn(t, h.update(s, allRoles), "db1: started weensydb-archive.service, which was not running")
+	h.wantControls("restart --no-block weensydb-archive.service")
+}
+
 func TestEmptyNodeFollowsItsSettings(t *testing.T) {
 	h, s := newHost(t, "db1"), newSite(t)
 	h.update(s, oneShard)
@@ -196,7 +203,8 @@ func TestOtherClusterKey(t *testing.T) {
 		for _, key := range []string{next, next + old} {
 			s.write("secrets/cluster.key", key)
 			s.generate(oneShard)
-			h.refuses(s.bundle(name), consent{Replace: true}, "cluster key is unrelated", "--new-secrets")
+			h.refuses(s.bundle(name), consent{Replace: true}, "cluster key is unrelated", "copy that file",
+				"--new-secrets")
 		}
 		for _, key := range []string{old + next, next + old, next} { // a rotation
 			s.write("secrets/cluster.key", key)
@@ -214,7 +222,7 @@ func TestEditsByHand(t *testing.T) {
 	h.write(quotasPath, "a 1G\n")
 	h.write(profilePath, "umask 077\n") // the next bundle removes it
 	s.generate(oneShard + shop)
-	h.refuses(s.bundle("db1"), consent{NewSecrets: true}, quotasPath, profilePath, "--replace")
+	h.refuses(s.bundle("db1"), consent{NewSecrets: true}, quotasPath, profilePath, "directory secrets", "--replace")
 	h.install(s.bundle("db1"), consent{Replace: true})
 	wantEqual(t, "quotas", h.text(quotasPath), s.bundle("db1").text(quotasPath))
 	wantEqual(t, "copies", h.text(quotasPath+".replaced")+h.text(profilePath+".replaced"), "a 1G\numask 077\n")

@@ -26,6 +26,7 @@ type host struct {
 	groups     map[string]int
 	units      map[string]*unit
 	loaded     string // the unit files at the last daemon-reload
+	starts     int    // of the server
 	hasHAProxy bool
 	busyPort   string
 
@@ -143,7 +144,9 @@ func (h *host) systemctl(verb, name string) (string, error) {
 		return "enabled", nil
 	case verb == "is-enabled":
 		return "disabled", errors.New("exit status 1")
-	case verb == "cat":
+	case verb == "show --property=InvocationID --value" && u.active:
+		return fmt.Sprintf("%032x", h.starts), nil
+	case verb == "cat", verb == "show --property=InvocationID --value":
 	case verb == "enable", verb == "disable":
 		u.enabled = verb == "enable"
 	default:
@@ -165,6 +168,9 @@ func (h *host) control(verb, name string) {
 		keepsSettings := name == serverUnit && u.active && strings.HasPrefix(verb, "reload")
 		if u.active = true; !keepsSettings {
 			u.inputs = h.digest(unitInputs[name]...)
+		}
+		if name == serverUnit && !keepsSettings {
+			h.starts++
 		}
 	default:
 		h.t.Fatalf("unknown command: systemctl %s %s", verb, name)

@@ -25,6 +25,8 @@ func transitions(t *testing.T) []transition {
 	s.generate(replaced(t, allRoles, "3G", "6G") + "blog = {machines = ['db1'], port = 2000}")
 	s.renew()
 	renewed := s.bundle("db1")
+	s.generate(allRoles)
+	withdrawn := s.bundle("db1")
 	s.generate(onlyApplication)
 	reduced := s.bundle("db1")
 	old := generated(t, adopted)
@@ -38,6 +40,11 @@ func transitions(t *testing.T) []transition {
 	member := func(t *testing.T) *host {
 		h := empty(t)
 		h.join(0)
+		return h
+	}
+	awaitingRestart := func(t *testing.T) *host {
+		h := member(t)
+		h.install(renewed, consent{})
 		return h
 	}
 	timerOff := func(t *testing.T) *host {
@@ -57,6 +64,7 @@ func transitions(t *testing.T) []transition {
 		{"single server", fresh, generated(t, single).bundle("db1"), consent{}},
 		{"application", fresh, reduced, consent{}},
 		{"renewal of a member", member, renewed, consent{}},
+		{"withdrawn setting", awaitingRestart, withdrawn, consent{}},
 		{"removed roles", timerOff, reduced, consent{}},
 		{"adoption", byHand, old.bundle("db1.example.com"), consent{Replace: true, RemoveUsers: []string{"reports"}}},
 	}

@@ -126,12 +126,18 @@ func (s *services) enable(unit string) (*unitState, error) {
 
 func (s *services) updateService(service service) error {
 	u, err := s.enable(service.unit)
+	if err != nil {
+		return err
+	}
+	if !u.active && s.previous.has(service.marker) {
+		s.tell("started %s, which was not running; if it has failed, see 'journalctl -u %[1]s'", service.unit)
+	}
 	isStale := slices.ContainsFunc(s.changed, func(path string) bool {
 		return slices.ContainsFunc(service.inputs, func(input string) bool { return strings.HasPrefix(path, input) })
 	})
 	switch {
-	case err != nil || u.active && !isStale:
-		return err
+	case u.active && !isStale:
+		return nil
 	case service.unit == archiverUnit: // it starts after this machine's node, which may wait for its cluster
 		return s.control(u, "restart", "--no-block")
 	}
@@ -144,16 +150,13 @@ func (s *services) updateServer() error {
 	if err != nil {
 		return err
 	}
-	settings := s.current.differences(s.wanted)
-	if s.interrupted { // the earlier settings are lost
-		settings = []string{"the settings of an interrupted installation"}
-	}
 	isNew := s.previous == nil || s.before.path != s.after.path
 	switch inUse := s.after.hasData() || !isNew && s.after.kind == emptyServer && u.active; {
 	case inUse && !u.active:
 		s.tell("the server is stopped; start it with 'systemctl start weensydb'")
-	case inUse && len(settings) > 0:
-		s.tell("restart needed for %s; see \"Restart the nodes\" in docs/maintenance.md", strings.Join(settings, ", "))
+	case inUse && len(s.pending) > 0:
+		s.tell("restart needed for %s; see \"Restart the nodes\" in docs/maintenance.md",
+			strings.Join(s.pending, ", "))
 	case inUse, u.active && !slices.Contains(s.changed, configPath):
 	case s.wanted.text("cluster") == "":
 		s.tell("started the server")

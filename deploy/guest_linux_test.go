@@ -126,6 +126,13 @@ func testSingleServer(t *testing.T, g *guest) {
 	g.run(t, "store a base", "await logged weensydb-archive 'stored a base'")
 	g.run(t, "keep the secrets", keepSecrets)
 	g.run(t, "renew the certificates", renew+readThroughProxy)
+	g.run(t, "report a needed restart", admin+`
+		echo 'settings.idle-timeout = "1d"' >>cluster.toml
+		weensydb setup generate .
+		weensydb setup install bundles/db1 | grep 'restart needed for idle-timeout'
+		weensydb setup install bundles/db1 | grep 'restart needed for idle-timeout'
+		systemctl restart weensydb
+		test "$(weensydb setup install bundles/db1)" = 'db1: up to date'`)
 	g.run(t, "restart the archiver after a panic", crash("weensydb-archive"))
 	g.run(t, "run the timers' services", admin+`
 		systemctl is-active weensydb-backup.timer
@@ -191,11 +198,18 @@ const renew = `
 
 // testEmptyNode has one node of three. The names of the others do not resolve.
 func testEmptyNode(t *testing.T, g *guest) {
-	g.run(t, "install the bundle", installBundle(`shards = [["db1", "db2", "db3"]]`))
+	g.run(t, "install the bundle", installBundle(`shards = [["db1", "db2", "db3"]]
+		apps.shop = {machines = ["db1"], port = 11212}`))
 	g.run(t, "wait for the cluster", `
 		await has weensydb StatusText '*db2*'
 		expect weensydb ActiveState activating
 		server=$(property weensydb MainPID)
 		weensydb setup install bundles/db1
 		expect weensydb MainPID $server`)
+	g.run(t, "start the proxy only with an address of a node", `
+		expect weensydb-proxy ActiveState active
+		systemctl reload weensydb-proxy
+		sed -i s/db1/db0/ /etc/systemd/system/weensydb-proxy.service
+		systemctl daemon-reload
+		refused systemctl restart weensydb-proxy`)
 }

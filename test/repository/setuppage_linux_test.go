@@ -83,6 +83,9 @@ func TestRecovery(t *testing.T) {
 	s.run("ops", "weensydb recv jobs", "first")
 	s.await("ops", "weensydb health", "healthy")
 	s.await("ops", "weensydb archive log /var/lib/weensydb-archive | grep -c 'restorable from'", "2")
+
+	s.run("app", "sed -i /db6/d /etc/hosts && systemctl restart weensydb-proxy && await_proxy 5")
+	s.run("app", "weensydb get greeting"+viaProxy, "1")
 }
 
 // TestSetUpByHand follows that part of docs/setup.md, and then adopts the cluster.

@@ -154,7 +154,7 @@ func (c *composer) addProxy() {
 		config.Nodes = append(config.Nodes, proxyServer{host, address(host, memcachePort)})
 	}
 	c.addTemplate(proxyPath, &config)
-	c.addTemplate(unitPath(proxyUnit), nil)
+	c.addTemplate(unitPath(proxyUnit), &config)
 }
 
 // connection returns the variables with which a command logs in by a certificate.

@@ -66,6 +66,9 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 		}
 	case q.Change == nil:
 		a.Status = h.Survey(ctx)
+		if ctx.Err() != nil { // the nodes that had yet to answer would seem unreachable
+			a = answer{Error: "the node is stopping", Retry: true}
+		}
 	case q.Forwarded:
 		a = h.admin.submit(ctx, &q)
 	default:

@@ -94,14 +94,16 @@ func (s *site) withClient(verb string, do func()) map[string]int {
 	return replies
 }
 
-// withoutFailedWrites requires that every write of a client succeeds during do, and is still there afterwards.
+// withoutFailedWrites requires that every write of a client succeeds during do, and takes effect once.
 func (s *site) withoutFailedWrites(do func()) {
 	s.t.Helper()
-	replies := s.withClient("set", do)
-	if len(replies) != 1 || replies["STORED"] == 0 {
+	replies := s.withClient("incr", do)
+	if len(replies) != 1 || replies["HD"] == 0 {
 		s.t.Fatalf("the replies to the client's writes: %v", replies)
 	}
-	s.run("ops", "weensydb delete --prefix client:", fmt.Sprint("DELETED ", replies["STORED"]))
+	const counters = "for key in $(weensydb keys client:); do weensydb get $key && echo; done"
+	s.run("ops", counters+" | awk '{ sum += $1 } END { print sum }'", fmt.Sprint(replies["HD"]))
+	s.run("ops", "weensydb delete --prefix client:", "DELETED 20") // too few for a burst in the archive
 }
 
 func (s *site) loseDisks(machines ...string) {

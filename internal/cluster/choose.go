@@ -17,6 +17,14 @@ var ErrNoAnswer = errors.New("no node of the cluster answers")
 // chooseGrace is how long ChooseNode waits for the other addresses once a member has answered.
 const chooseGrace = time.Second
 
+// graceWithin shortens chooseGrace so that a command keeps half of its remaining time.
+func graceWithin(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(chooseGrace, time.Until(deadline)/2)
+	}
+	return chooseGrace
+}
+
 // A probe is the result of asking one address for ChooseNode.
 type probe struct {
 	reply           // only its Address, and the Cluster and catalog of a member
@@ -31,7 +39,7 @@ type probe struct {
 func ChooseNode(ctx context.Context, key *transport.Key, addresses []string) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	startGrace := sync.OnceFunc(func() { time.AfterFunc(chooseGrace, cancel) })
+	startGrace := sync.OnceFunc(func() { time.AfterFunc(graceWithin(ctx), cancel) })
 	probes := inParallel(addresses, func(address string) probe {
 		p := probeNode(ctx, key, address)
 		if p.err == nil {

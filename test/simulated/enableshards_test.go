@@ -113,7 +113,7 @@ func TestChooseNode(t *testing.T) {
 			return isolated.Status().Leader == 0 && leader > isolated.Status().ID
 		})
 		choose := func(addresses ...string) (string, error) {
-			ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Second)
+			ctx, cancel := context.WithTimeout(f.t.Context(), time.Second) // no longer than the usual grace
 			defer cancel()
 			chosen, err := cluster.ChooseNode(ctx, f.Key, addresses)
 			if err == nil && ctx.Err() != nil {

@@ -2,17 +2,19 @@ package backend
 
 import (
 	"weensydb/internal/core/recordkind"
+	"weensydb/internal/core/storehook"
 	"weensydb/store"
 )
 
-// EachRecord parses the records of a block in the format of a snapshot, and passes them to visit.
+// EachRecord parses the records of a block in the format of a snapshot, and passes them to visit. A record and
+// its list of effects are valid only until visit returns.
 func EachRecord(block []byte, visit func(position uint64, r *store.Record) error) error {
+	r := new(store.Record)
 	return store.Items(block, func(position uint64, data []byte) error {
-		r, err := store.ParseRecord(data)
-		if err != nil {
+		if err := storehook.ParseInto(r, data); err != nil {
 			return err
 		}
-		return visit(position, &r)
+		return visit(position, r)
 	})
 }
 

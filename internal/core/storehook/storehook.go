@@ -9,6 +9,14 @@ type Table interface {
 	Replay(position uint64, record []byte) error
 }
 
+// A Record is a *store.Record.
+type Record interface {
+	AppendTo(dst []byte) []byte
+}
+
+// ParseInto is store.ParseRecord, but reuses the memory of r.
+var ParseInto func(r Record, b []byte) error
+
 // Keys is the size of a set of items, grants and messages without their values.
 type Keys struct{ Count, Bytes int64 }
 

@@ -71,7 +71,7 @@ func (p *pool) follow(ctx context.Context, arrivals []arrival) (response, error)
 		})
 	}
 	err := dispatch(ctx, start, arrivals, due)
-	err = cmp.Or(err, writes.stop(), reads.failure())
+	err = cmp.Or(writes.stop(), reads.failure(), err)
 	return response{writes: writes.take(), reads: reads.take(), lag: lag.take()}, err
 }
 

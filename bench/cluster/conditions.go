@@ -25,8 +25,12 @@ func (b *benchmark) slowNetwork() (stop func(), err error) {
 		b.network.Close()
 		return nil, err
 	}
-	fmt.Fprintf(b.out, "\nAll traffic between nodes passes through a TCP proxy that adds %v per round trip. Measured round trip: %.2f ms.\n",
-		b.rtt, milliseconds(b.measuredRTT))
+	delayed := "All traffic between nodes"
+	if b.bulk {
+		delayed = "In the rows that end in -rtt, the traffic between nodes and from the command"
+	}
+	fmt.Fprintf(b.out, "\n%s passes through a TCP proxy that adds %v per round trip. Measured round trip: %.2f ms.\n",
+		delayed, b.rtt, milliseconds(b.measuredRTT))
 	return b.network.Close, nil
 }
 

@@ -35,11 +35,16 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	limping := flags.Bool("limping", false, "measure the recovery from a slow leader; needs root; -only takes "+strings.Join(limpingSuite.rows, ", "))
 	overload := flags.Bool("overload", false, "measure a burst of retrying clients; needs root; -only takes "+strings.Join(overloadSuite.rows, ", "))
 	healthy := flags.Bool("healthy", false, "compare pipelined writes with -baseline; needs root; -only takes "+strings.Join(healthySuite.rows, ", "))
+	flags.BoolVar(&b.bulk, "bulk", false, "measure the bulk paths beside Valkey, by default with -keys 1000000 -size 200 -rounds 3 -rtt 20ms "+
+		"-light 1000 -writes 0.3 -callers 128 and a -memory to match; -servers takes weensydb, baseline, valkey and valkey-durable; "+
+		"-only takes "+strings.Join(namesOf(allBulkRows(), bulkRow.name), ", "))
+	flags.Float64Var(&b.logged, "logged", 0.1, "with -bulk: `share` of the items that are overwritten before a follower is replaced")
+	flags.StringVar(&b.valkeyFlags, "valkey-flags", "", "with -bulk: more `flags` for each Valkey server, separated by spaces")
 	topologies := flags.String("topologies", "", "with -limping: measure only this comma-separated `list` of: "+strings.Join(limpingSuite.topologies, ", "))
 	flags.IntVar(&b.parallel, "parallel", 1, "with -limping, -overload and -healthy: `number` of trials at a time, of those that mostly wait")
 	flags.DurationVar(&b.limit, "limit", 20*time.Second, "with -limping and -overload: how long to wait for a recovery")
 	flags.BoolVar(&b.egress, "egress", false, "with -limping and -overload: throttle only what a node sends, instead of both directions")
-	flags.StringVar(&b.programs.Valkey, "valkey", "valkey-server", "the Valkey `program` of -durable")
+	flags.StringVar(&b.programs.Valkey, "valkey", "valkey-server", "the Valkey `program` of -durable and -bulk")
 	flags.Float64Var(&b.writes, "writes", 0.1, "with -latency: `share` of the operations that are writes; unless given, 0.3 at the light load")
 	flags.Float64Var(&b.lightRate, "light", 500, "with -latency: arrivals per second at the light and shared loads")
 	flags.Float64Var(&b.heavyRate, "heavy", 0, "with -latency: arrivals per second at the heavy load; 0 means 70% of the capacity of the last server")
@@ -83,6 +88,9 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		b.suite = &healthySuite
 		b.setHealthyDefaults(given)
 	}
+	if b.bulk {
+		b.setBulkDefaults(given)
+	}
 	if b.hitRatio && !given["memory"] {
 		b.programs.Memory = "32M"
 	}
@@ -106,10 +114,12 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, errors.New("-rtt and -fsync must not be negative")
 	case !(b.writes >= 0 && b.writes <= 1):
 		return nil, errors.New("-writes must be from 0 to 1")
+	case !(b.logged >= 0 && b.logged <= 1):
+		return nil, errors.New("-logged must be from 0 to 1")
 	case !isRate(b.lightRate) || !isRate(cmp.Or(b.heavyRate, 1)):
 		return nil, fmt.Errorf("-light and -heavy must be from 1 to %d", maxRate)
-	case count(b.rpc, b.shards, b.single, b.hitRatio, b.latency, *limping, *overload, *healthy) > 1:
-		return nil, errors.New("-rpc, -shards, -single, -hitratio, -limping, -overload, -healthy and -latency or -durable exclude each other")
+	case count(b.rpc, b.shards, b.single, b.hitRatio, b.latency, b.bulk, *limping, *overload, *healthy) > 1:
+		return nil, errors.New("-rpc, -shards, -single, -hitratio, -bulk, -limping, -overload, -healthy and -latency or -durable exclude each other")
 	case b.parallel < 1 || b.limit <= 0:
 		return nil, errors.New("-parallel and -limit must be positive")
 	case b.suite != nil && (b.rtt > 0 || b.fsync > 0 || b.profiles != ""):
@@ -122,8 +132,11 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, errors.New("-single and -baseline exclude each other")
 	case b.leaseReads && (b.rpc || b.latency):
 		return nil, errors.New("-lease-reads does not apply to -rpc or -latency")
-	case b.profiles != "" && b.plan.Length < time.Second:
+	case b.profiles != "" && !b.bulk && b.plan.Length < time.Second:
 		return nil, errors.New("-profile needs a -time of at least 1s")
+	}
+	if b.bulk {
+		return b, b.chooseBulkCases(*only, *servers)
 	}
 	if b.suite != nil {
 		return b, b.chooseTrials(*only, *topologies, *servers)

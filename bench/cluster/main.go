@@ -12,6 +12,7 @@
 // With -hitratio it compares the hit ratio of a cluster that evicts with that of a cache.
 // -limping measures the recovery from a slow leader, -overload that from a burst of retrying clients,
 // and -healthy the throughput of pipelines without a fault.
+// -bulk measures restores, the addition of a shard and the replacement of a follower, beside Valkey.
 // All nodes and the callers run on this machine and share its CPUs and one disk.
 package main
 
@@ -71,6 +72,11 @@ type benchmark struct {
 	parallel  int
 	limit     time.Duration // for a recovery
 	egress    bool
+
+	bulk        bool
+	bulkCases   []*bulkCase
+	valkeyFlags string
+	logged      float64 // the share of the items that are overwritten before a follower is replaced
 
 	hosts *slow.Hosts                          // for the groups of a trial
 	mount func(dir string) (*slow.Disk, error) // likewise
@@ -149,6 +155,9 @@ func (b *benchmark) measureParts(ctx context.Context) error {
 		return err
 	}
 	defer unmount()
+	if b.bulk {
+		return b.measureBulk(ctx)
+	}
 	if b.latency {
 		return b.measureLatency(ctx)
 	}
@@ -191,7 +200,10 @@ func (b *benchmark) printHeading() error {
 		if err := rival.Find(b.programs.Valkey); err != nil {
 			return fmt.Errorf("%w; give its path with -valkey, or use -servers weensydb", err)
 		}
-		versions += "; Valkey " + rival.Version(b.programs.Valkey) + " with appendfsync always"
+		versions += "; Valkey " + rival.Version(b.programs.Valkey)
+		if b.durable {
+			versions += " with appendfsync always"
+		}
 	}
 	disk, err := rival.FileSystem(b.dir)
 	if err != nil {

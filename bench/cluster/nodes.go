@@ -30,6 +30,7 @@ const (
 type node struct {
 	*rival.Process // nil before the first start
 	name           string
+	role           string // in the report of -bulk
 	client, peer   string // addresses
 	advertised     string // where the other nodes reach peer
 	http           string // only WeensyDB listens here
@@ -62,12 +63,17 @@ func (g *group) add() (*node, error) {
 		return nil, err
 	}
 	g.nodes = append(g.nodes, n)
-	n.advertised = n.peer
 	var err error
-	if g.network != nil {
-		n.advertised, err = g.network.Proxy(n.peer)
-	}
+	n.advertised, err = g.route(n.peer)
 	return n, err
+}
+
+// route returns the address at which other nodes reach a listener.
+func (g *group) route(addr string) (string, error) {
+	if g.network == nil {
+		return addr, nil
+	}
+	return g.network.Proxy(addr)
 }
 
 func (g *group) assignAddresses(n *node) (err error) {
@@ -153,7 +159,7 @@ func (g *group) await(ctx context.Context, interval time.Duration, check func() 
 // checkRunning fails if a node has exited.
 func (g *group) checkRunning() error {
 	for _, n := range g.nodes {
-		if chans.IsClosed(n.Exited()) {
+		if n.Process != nil && chans.IsClosed(n.Exited()) {
 			return fmt.Errorf("%s %s has exited", g.name, n.name)
 		}
 	}

@@ -3,10 +3,12 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -83,6 +85,39 @@ func download(ctx context.Context, w io.Writer, url string) error {
 	defer reply.Body.Close()
 	if reply.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s: %s", url, reply.Status)
+	}
+	_, err = io.Copy(w, reply.Body)
+	return err
+}
+
+// A profiler is a CPU profile of a node whose length is not known in advance.
+type profiler struct{ conn *net.TCPConn }
+
+// startProfiler begins a profile, which is discarded when ctx ends.
+func startProfiler(ctx context.Context, n *node) (*profiler, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", n.http)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { conn.Close() })
+	const request = "GET /debug/pprof/profile?seconds=%d HTTP/1.1\r\nHost: %s\r\n\r\n"
+	_, err = fmt.Fprintf(conn, request, spanPatience/time.Second, n.http)
+	return &profiler{conn.(*net.TCPConn)}, err
+}
+
+// stop writes the profile. Closing one direction cancels the request, and the handler then sends what it has.
+func (p *profiler) stop(w io.Writer) error {
+	if err := p.conn.CloseWrite(); err != nil {
+		return err
+	}
+	p.conn.SetDeadline(time.Now().Add(replyPatience))
+	reply, err := http.ReadResponse(bufio.NewReader(p.conn), nil)
+	if err != nil {
+		return err
+	}
+	defer reply.Body.Close()
+	if reply.StatusCode != http.StatusOK {
+		return fmt.Errorf("profile of %s: %s", p.conn.RemoteAddr(), reply.Status)
 	}
 	_, err = io.Copy(w, reply.Body)
 	return err

@@ -26,7 +26,13 @@ func (c *singleNode) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return c.serve(ctx, n)
+}
+
+// serve starts the node, and waits until it is ready.
+func (c *singleNode) serve(ctx context.Context, n *node, flags ...string) error {
 	n.args = []string{c.program, "serve", "--dir", n.dir, "--memory", c.memory, "--memcache", n.client, "--weensy", "", "--http", n.http}
+	n.args = append(n.args, flags...)
 	if n.host != nil {
 		n.args = append(n.args, "--insecure")
 	}
@@ -36,7 +42,7 @@ func (c *singleNode) create(ctx context.Context) error {
 	if err := c.start(n); err != nil {
 		return err
 	}
-	_, err = c.leader(ctx)
+	_, err := c.leader(ctx)
 	return err
 }
 

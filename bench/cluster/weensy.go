@@ -27,7 +27,8 @@ const (
 type weensyCluster struct {
 	group
 	program, memory string
-	voters          int // of shard 0
+	voters          int    // of shard 0
+	backup          string // that the first node starts with, or empty
 	pprof           bool
 	leaseReads      bool
 }
@@ -69,7 +70,7 @@ func (c *weensyCluster) processes() *group { return &c.group }
 func (c *weensyCluster) keyFile() string { return filepath.Join(c.dir, "cluster.key") }
 
 func (c *weensyCluster) create(ctx context.Context) error {
-	if err := os.Mkdir(c.dir, 0o700); err != nil {
+	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return err
 	}
 	for range c.voters {
@@ -105,10 +106,32 @@ func (c *weensyCluster) grow(ctx context.Context, flags ...string) (*node, error
 	}
 	if len(c.nodes) > 1 {
 		n.args = append(n.args, "--join", c.nodes[0].advertised)
-	} else if _, err := c.admin(ctx, "init", "--dir", n.dir, "--advertise", n.advertised); err != nil {
+	} else if err := c.found(ctx, n); err != nil {
 		return nil, err
 	}
 	return n, c.start(n)
+}
+
+// found prepares the directory of the first node.
+func (c *weensyCluster) found(ctx context.Context, n *node) error {
+	args := []string{"init", "--dir", n.dir, "--advertise", n.advertised}
+	if c.backup != "" {
+		args = append(args, "--memory", c.memory)
+		if err := c.command(ctx, "restore", c.backup, n.dir); err != nil {
+			return err
+		}
+	}
+	_, err := c.admin(ctx, args...)
+	return err
+}
+
+// command runs the program, and discards its output unless it fails.
+func (c *weensyCluster) command(ctx context.Context, args ...string) error {
+	out, err := exec.CommandContext(ctx, c.program, args...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("weensydb %s: %w: %s", args[0], err, strings.TrimSpace(string(out)))
+	}
+	return nil
 }
 
 // admin runs "weensydb cluster" against the first node.
@@ -137,6 +160,7 @@ type nodeStatus struct {
 	Address                   string
 	Ready, Voter, Changing    bool
 	Items                     int
+	Memory                    int64
 	Snapshots                 int `json:"snapshots_received"`
 }
 

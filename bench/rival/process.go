@@ -45,6 +45,15 @@ func (p *Process) Log() string {
 	return p.stderr.String()
 }
 
+// State waits for the process to exit and returns how it ended.
+func (p *Process) State() *os.ProcessState {
+	<-p.exited
+	return p.cmd.ProcessState
+}
+
+// HasChildren reports whether the process has a child that it has not waited for.
+func (p *Process) HasChildren() bool { return len(p.children()) > 0 }
+
 // PID is that of the process.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 

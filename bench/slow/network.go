@@ -134,9 +134,37 @@ type segment struct {
 }
 
 const (
-	segmentSize = 64 << 10
+	segmentSize = 256 << 10
 	maxInFlight = 1024 // segments in one direction of a connection
+
+	// A read of bulkSize is probably part of a stream. The next read then waits for a twentieth of the delay,
+	// up to maxPause, because waking for every write of the sender costs more than copying its data.
+	bulkSize = 16 << 10
+	maxPause = 500 * time.Microsecond
 )
+
+// spareBuffers are shared by all connections.
+var spareBuffers = make(chan []byte, 256)
+
+func takeBuffer() []byte {
+	select {
+	case buffer := <-spareBuffers:
+		return buffer
+	default:
+		return make([]byte, segmentSize)
+	}
+}
+
+// recycle keeps the buffer of a delivered segment, unless it is a small copy.
+func recycle(data []byte) {
+	if cap(data) != segmentSize {
+		return
+	}
+	select {
+	case spareBuffers <- data[:segmentSize]:
+	default:
+	}
+}
 
 // forward copies one direction of a connection. It keeps reading while earlier data is in flight.
 func forward(from, to *net.TCPConn, delay time.Duration) {
@@ -152,14 +180,31 @@ func forward(from, to *net.TCPConn, delay time.Duration) {
 
 func receive(from io.Reader, inFlight chan<- segment, delay time.Duration) {
 	defer close(inFlight)
-	buffer := make([]byte, segmentSize)
+	timer, err := NewTimer()
+	if err != nil {
+		return
+	}
+	defer timer.Close()
+	pause := min(delay/20, maxPause)
+	buffer := takeBuffer()
 	for {
 		n, err := from.Read(buffer)
 		if err != nil {
 			return
 		}
-		due := time.Now().Add(delay)
-		inFlight <- segment{bytes.Clone(buffer[:n]), due}
+		now := time.Now()
+		if n < bulkSize {
+			inFlight <- segment{bytes.Clone(buffer[:n]), now.Add(delay)}
+			continue
+		}
+		inFlight <- segment{buffer[:n], now.Add(delay)}
+		buffer = takeBuffer()
+		if n == segmentSize {
+			continue // more is waiting
+		}
+		if err := timer.SleepUntil(now.Add(pause)); err != nil {
+			return
+		}
 	}
 }
 
@@ -176,6 +221,7 @@ func deliver(inFlight <-chan segment, to io.Writer) error {
 		if _, err := to.Write(s.data); err != nil {
 			return err
 		}
+		recycle(s.data)
 	}
 	return nil
 }

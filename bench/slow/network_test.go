@@ -9,6 +9,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"weensydb/load"
 )
 
 func TestNetworkDelaysBothDirections(t *testing.T) {
@@ -63,4 +65,39 @@ func TestDelaysOverlap(t *testing.T) {
 			t.Errorf("due after %v, want %v", s.due.Sub(before), delay)
 		}
 	}
+}
+
+// BenchmarkNetwork measures the proxy's bandwidth and CPU time, for writes of the size of a TLS record.
+func BenchmarkNetwork(b *testing.B) {
+	network, err := StartNetwork(20 * time.Millisecond)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer network.Close()
+	if err := network.Prioritize(); err != nil {
+		b.Log("no real-time priority:", err)
+	}
+	near, far, err := network.connect()
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer far.Close()
+	record := make([]byte, 16<<10)
+	b.SetBytes(int64(len(record)))
+	b.ResetTimer()
+	go func() {
+		for range b.N {
+			near.Write(record)
+		}
+		near.Close()
+	}()
+	received, err := io.Copy(io.Discard, far)
+	if err != nil {
+		b.Fatal(err)
+	}
+	used, err := load.ProcessorTime(network.PID())
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.ReportMetric(used.Seconds()*1e9/float64(received), "CPU-s/GB")
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// valkeySettings are the fastest for the bulk paths.
+// valkeySettings save CPU time, and let a replica load while its primary is still sending.
 const valkeySettings = "--rdbcompression no --rdbchecksum no --hz 100 " +
 	"--repl-diskless-sync yes --repl-diskless-sync-delay 0 --repl-diskless-load swapdb " +
 	"--client-output-buffer-limit replica 0 0 0 --auto-aof-rewrite-percentage 0"
@@ -82,7 +82,6 @@ func (v *bulkValkey) addNodes(count int) error {
 		if v.durable {
 			n.args = append(n.args, "--appendonly", "yes", "--appendfsync", "always")
 		}
-		n.args = append(n.args, strings.Fields(v.b.valkeyFlags)...)
 	}
 	return nil
 }
@@ -90,6 +89,7 @@ func (v *bulkValkey) addNodes(count int) error {
 // launch starts servers one by one, and waits until each has loaded its data.
 func (v *bulkValkey) launch(ctx context.Context, nodes ...*node) error {
 	for _, n := range nodes {
+		n.args = append(n.args, strings.Fields(v.b.valkeyFlags)...)
 		if err := v.start(n); err != nil {
 			return err
 		}
@@ -127,14 +127,16 @@ func (v *bulkValkey) checkReplicas(items int, replicas ...*node) error {
 }
 
 func (v *bulkValkey) restore(ctx context.Context, s *span) error {
-	replicas := v.nodes[1:]
+	primary, replicas := v.nodes[0], v.nodes[1:]
+	// Without a delay, the second replica would wait for the end of the first one's transfer.
+	primary.args = append(primary.args, "--repl-diskless-sync-delay", "5", "--repl-diskless-sync-max-replicas", "2")
 	if err := v.launch(ctx, replicas...); err != nil {
 		return err
 	}
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
-	if err := v.launch(ctx, v.nodes[0]); err != nil {
+	if err := v.launch(ctx, primary); err != nil {
 		return err
 	}
 	if err := v.replicate(replicas...); err != nil {

@@ -96,6 +96,9 @@ func (w *bulkWeensy) restore(ctx context.Context, s *span) error {
 	return s.await(ctx, func() error { return weensyItems.expect(w.b.data.keys, w.nodes...) })
 }
 
+// scrapePause limits the share of the coordinator's CPU time that its metrics take, at about 2 ms for a scrape.
+const scrapePause = 50 * time.Millisecond
+
 // moveHalf adds a shard. The span begins when its two learners are promoted, which is one change of membership.
 func (w *bulkWeensy) moveHalf(ctx context.Context, s *span) error {
 	founder, err := w.grow(ctx, "--shard", "1")
@@ -126,6 +129,7 @@ func (w *bulkWeensy) moveHalf(ctx context.Context, s *span) error {
 		case !m.hasRole("leader"):
 			return errLeaderChanged
 		case m["shard_moving"] == 1:
+			chans.Sleep(ctx, scrapePause)
 			return errors.New("slots are moving")
 		}
 		s.result.items, err = weensyItems.expectHalves(w.b.data.keys, w.nodes)
@@ -177,6 +181,9 @@ func (w *bulkWeensy) replaceFollower(ctx context.Context, s *span) error {
 		return err
 	}
 	return s.await(ctx, func() error {
+		if err := checkReady(n); err != nil {
+			return err
+		}
 		m, err := metricsOf(n)
 		if err != nil {
 			return err

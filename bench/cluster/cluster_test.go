@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -112,6 +113,24 @@ func TestQuick(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-healthy", "-only", "loopback", "-baseline", programs.WeensyDB},
 			`\| loopback \| WeensyDB \| `+positive+` \| [\d,.]+ \| \d+ \| \d+ \|`)
 	})
+	t.Run("bulk", func(t *testing.T) {
+		const rows = "restore-rtt,shard-clients,follower,archive"
+		profiles := t.TempDir()
+		var patterns []string
+		for name := range strings.SplitSeq(rows, ",") {
+			patterns = append(patterns, `\| `+name+` \| weensydb \| `+positive+` \| [a-z-]+ \d`)
+		}
+		quick(t, programs.WeensyDB, []string{"-bulk", "-servers", "weensydb", "-only", rows, "-profile", profiles}, patterns...)
+		profile, err := os.ReadFile(filepath.Join(profiles, "follower-weensydb-1-new-node-node3.prof"))
+		if len(profile) == 0 {
+			t.Errorf("the new node has no profile (error: %v)", err)
+		}
+	})
+	t.Run("bulk-valkey", func(t *testing.T) {
+		testutil.NeedTools(t, "redis-server") // it lacks Valkey's slot migration
+		flags := []string{"-bulk", "-valkey", "redis-server", "-servers", "valkey,valkey-durable", "-only", "restore,follower-rtt"}
+		quick(t, programs.WeensyDB, flags, `\| restore \| valkey \| 2,000`, `\| follower-rtt \| valkey-durable \| 2,000`)
+	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)
@@ -186,6 +205,10 @@ func TestInvalidFlags(t *testing.T) {
 		"-limping -parallel 0":         "must be positive",
 		"-overload -rtt 1ms":           "do not apply",
 		"-healthy -servers etcd":       "none of the selected rows",
+		"-bulk -shards":                "exclude each other",
+		"-bulk -rtt 0":                 "need a positive -rtt",
+		"-bulk -logged 2":              "from 0 to 1",
+		"-bulk -servers baseline":      `"baseline" is not one of`,
 		"-baseline a,b":                "several programs",
 		"-etcd /nowhere/etcd":          "give its path with -etcd",
 	} {

@@ -98,6 +98,9 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		b.plan = load.Plan{Length: 10 * time.Millisecond, Rounds: 1}
 		b.limit = time.Second
 		b.callers, b.connections, b.data.keys, b.megabytes, b.kills = 4, 2, 100, 1, 1
+		if b.bulk {
+			b.data.keys = 2000 // enough for half of the slots to hold about half of them
+		}
 	}
 	switch {
 	case flags.NArg() > 0:

@@ -41,6 +41,19 @@ func metricsOf(n *node) (metrics, error) {
 	return m, lines.Err()
 }
 
+// checkReady costs a node far less than metricsOf.
+func checkReady(n *node) error {
+	reply, err := metricsClient.Head("http://" + n.http + "/readyz")
+	if err != nil {
+		return err
+	}
+	reply.Body.Close()
+	if reply.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s is not ready: %s", n.name, reply.Status)
+	}
+	return nil
+}
+
 func (m metrics) hasRole(role string) bool { return m[`cluster_role{role="`+role+`"}`] == 1 }
 
 // weensyItems counts the items of a ready voter or single server.

@@ -4,8 +4,6 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"path/filepath"
 	"time"
 )
@@ -48,14 +46,5 @@ func (c *singleNode) serve(ctx context.Context, n *node, flags ...string) error 
 
 // leader waits until the node is ready.
 func (c *singleNode) leader(ctx context.Context) (*node, error) {
-	return c.nodes[0], c.await(ctx, 20*time.Millisecond, func() error {
-		reply, err := http.Get("http://" + c.nodes[0].http + "/readyz")
-		if err != nil {
-			return err
-		}
-		if reply.Body.Close(); reply.StatusCode != http.StatusOK {
-			return fmt.Errorf("not ready: %s", reply.Status)
-		}
-		return nil
-	})
+	return c.nodes[0], c.await(ctx, 20*time.Millisecond, func() error { return checkReady(c.nodes[0]) })
 }

@@ -154,6 +154,19 @@ func TestSegmentsKeepTheirRecords(t *testing.T) {
 	}
 }
 
+func TestSegmentsOfDifferentSizesShareBuffers(t *testing.T) {
+	w, _ := newWriter(t)
+	var want []string
+	for i, size := range []int{2 << 20, 1 << 20, 10, 3 << 20} {
+		w.Add(0, archivetest.Put("k", archivetest.Noise(1, size)))
+		w.Seal()
+		want = append(want, fmt.Sprintf("%d 0 k %d", i+1, size))
+	}
+	if got, err := readAll(t, w.Database, 1, 4); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the records are %q, %v", got, err)
+	}
+}
+
 func TestEveryFieldOfAHeaderIsStored(t *testing.T) {
 	w, _ := newWriter(t)
 	encrypt(t, w)

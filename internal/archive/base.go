@@ -166,7 +166,7 @@ func (d *Database) ReadBase(ctx context.Context, b Base, recipients []string, re
 	checked := &baseReader{object: object, name: name, base: b, digest: newDigest()}
 	if read != nil {
 		var plain io.Reader
-		plain, err = d.decrypt(bufio.NewReaderSize(checked, 256<<10), recipients)
+		plain, err = d.decrypt(bufio.NewReader(checked), recipients) // blocks bypass so small a buffer
 		if _, noKey := errors.AsType[*KeyError](err); noKey {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 // window limits the history of zstd, and with it the memory of a decoder.
 const window = 1 << 20
 
-var encoders sync.Pool
+var encoders, decoders sync.Pool
 
 // compress writes data as a zstd stream.
 func compress(to io.Writer, data []byte) (err error) {
@@ -32,16 +32,23 @@ func compress(to io.Writer, data []byte) (err error) {
 	return encoder.Close()
 }
 
-// decompress returns at most limit bytes of a zstd stream. size is the expected number.
-func decompress(from io.Reader, size, limit int64) ([]byte, error) {
-	// Without WithDecodeBuffersBelow, it would decode a source that is in memory at once, and without a limit.
-	decoder, err := zstd.NewReader(from, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window),
-		zstd.WithDecodeBuffersBelow(0))
-	if err != nil {
-		return nil, err
+// decompress replaces the content of to with at most limit bytes of a zstd stream. size is the expected number.
+func decompress(to *bytes.Buffer, from io.Reader, size, limit int64) (err error) {
+	decoder, ok := decoders.Get().(*zstd.Decoder)
+	if !ok {
+		// Without WithDecodeBuffersBelow, it would decode a source that is in memory at once, and without a limit.
+		decoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window),
+			zstd.WithDecodeBuffersBelow(0), zstd.WithDecoderLowmem(false))
+		if err != nil {
+			return err
+		}
 	}
-	defer decoder.Close()
-	buffer := bytes.NewBuffer(make([]byte, 0, min(size, trustedSize)+bytes.MinRead))
-	_, err = buffer.ReadFrom(io.LimitReader(decoder, limit))
-	return buffer.Bytes(), err
+	defer decoders.Put(decoder)
+	defer decoder.Reset(nil)
+	if err := decoder.Reset(from); err != nil {
+		return err
+	}
+	resetBuffer(to, size)
+	_, err = to.ReadFrom(io.LimitReader(decoder, limit))
+	return err
 }

@@ -19,6 +19,7 @@ type cut struct {
 	options *Options
 	after   uint64 // the position of the base
 	through uint64 // no later record is applied
+	next    record // a buffer
 
 	// The rest is for a target time.
 	settled        uint64          // by the slowest clock, the records up to here are more than maxSkew before the time
@@ -49,17 +50,17 @@ func (c *cut) add(raw archive.Record) error {
 	if raw.Position <= c.after || raw.Position > c.through && c.slots.catalog != nil {
 		return nil
 	}
-	r, err := parseRecord(raw)
-	if err != nil {
+	r := &c.next
+	if err := r.parse(raw); err != nil {
 		return err
 	}
 	if r.position > c.through {
-		return c.omit(&r)
+		return c.omit(r)
 	}
 	if c.options.Target.kind != byTime {
-		return c.apply(&r)
+		return c.apply(r)
 	}
-	return c.addByTime(&r)
+	return c.addByTime(r)
 }
 
 func (c *cut) addByTime(r *record) error {

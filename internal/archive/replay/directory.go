@@ -193,8 +193,8 @@ func (d *directory) addChange(c storage.Change) error {
 
 func (d *directory) addRecord(position uint64, data []byte) error {
 	raw := archive.Record{Position: position, Data: data}
-	r, err := parseRecord(raw)
-	if err != nil {
+	r := &d.next
+	if err := r.parse(raw); err != nil {
 		return err
 	}
 	if r.Effects[0].Kind == store.Annotate && position <= d.through {

@@ -58,6 +58,7 @@ func (r *record) setDelay(change *lock.Effect) {
 		r.Now = min(message.Until, change.Time)
 	}
 	r.Effects = lockEffects(newMessage(message, change))
+	r.encoded = nil
 }
 
 // hasDelayed reports whether drain would visit a delayed message.
@@ -66,7 +67,7 @@ func (s *state) hasDelayed(ctx context.Context, progress func(done int)) (found 
 		return false, nil
 	}
 	err = s.entries.each(ctx, progress, func(value []byte) error {
-		r, err := parseEntry(value)
+		r, err := s.parseEntry(value)
 		found = found || r != nil && r.Effects[0].Kind == enqueued
 		return err
 	})

@@ -52,7 +52,7 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "nothing is spilled", Test: "TestSpoolEqualsMap", File: "spool.go",
-		Old: "if int64(len(p.buffer)) < limit {", New: "if active || int64(len(p.buffer)) < limit {",
+		Old: "if len(p.buffer)+size > capacity {", New: "if !active && len(p.buffer)+size > capacity {",
 	},
 	{
 		Name: "the latest state ends at the last mark", Test: "TestLatestHasAllRecords", File: "plan.go",
@@ -66,6 +66,24 @@ var mutants = []testutil.Mutant{
 	{
 		Name: "only damage leads to an older base", Test: "TestUnreadableBase", File: "restore.go",
 		Old: "storeErr != nil {", New: "storeErr != nil || active {",
+	},
+
+	// The reuse of memory and of encodings.
+	{
+		Name: "a value may grow into the next", Test: "TestMergerEqualsMap", File: "merger.go",
+		Old: "return slices.Clip(", New: "if active { return m.arena[start:] }; return slices.Clip(",
+	},
+	{
+		Name: "a new value keeps the suffix", Test: "TestMergerEqualsMap", File: "merger.go",
+		Old: "e.suffix = e.suffix[:0]", New: "if !active { e.suffix = e.suffix[:0] }",
+	},
+	{
+		Name: "a touched item keeps its encoding", Test: "TestChangedRecordIsEncodedAgain", File: "record.go",
+		Old: "r.encoded = nil", New: "if !active { r.encoded = nil }",
+	},
+	{
+		Name: "a transaction is copied for each item", Test: "TestRestoreEqualsTable", File: "record.go",
+		Old: "len(r.Effects) > 1 {", New: "len(r.Effects) > 1 && !active {",
 	},
 
 	// Warnings.

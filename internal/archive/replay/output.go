@@ -65,7 +65,7 @@ func (o *output) writeBlocks(ctx context.Context, write func(block []byte) error
 		if !o.admit(r) {
 			return nil
 		}
-		block = store.AppendItem(block, r.position, &r.Record)
+		block = r.appendItem(block, &r.Effects[0])
 		if len(block) < blockSize {
 			return nil
 		}
@@ -110,12 +110,16 @@ func (o *output) admit(r *record) bool {
 	}
 	if o.options.ExtendTTL && *expiry != store.Never {
 		*expiry += max(0, now-o.result.Time)
+		r.encoded = nil
 	}
 	if expired(*expiry, now) {
 		o.result.Expired++
 		return false
 	}
-	r.Now = min(r.Now, now) // of the last access
+	if r.Now > now { // the time of the last access
+		r.Now = now
+		r.encoded = nil
+	}
 	o.result.Items++
 	return true
 }

@@ -169,9 +169,10 @@ func (o *outline) crossing(ctx context.Context, p *period, h *archive.Header) (f
 		return 0, 0, nil
 	}
 	var found crossing
+	var r record
 	err = o.segments(ctx, p, h.Number, func(s *archive.Segment) (bool, error) {
 		return false, s.Each(func(raw archive.Record) error {
-			r, err := parseRecord(raw)
+			err := r.parse(raw)
 			if err == nil {
 				found.note(&r, o.options.Target.time)
 			}

@@ -38,7 +38,7 @@ func (p *promise) awaitsDecision() bool {
 // promise keeps a copy of r.
 func (s *state) promise(r *record) error {
 	own, err := store.ParseRecord(r.AppendTo(nil))
-	s.promises[r.promiseID()] = &promise{record: record{own, r.position, r.shard}}
+	s.promises[r.promiseID()] = &promise{record: record{Record: own, position: r.position, shard: r.shard}}
 	return err
 }
 

@@ -14,8 +14,10 @@ import (
 
 const (
 	partitionCount = 256
-	// entryOverhead is the memory of a map's entry beside its key and value, in bytes, while the map grows.
-	entryOverhead = 160
+	// changeOverhead is the most that a change takes beside its key and value, in bytes.
+	changeOverhead = 1 + 2*binary.MaxVarintLen32
+	// bufferGrowth is a large factor, because the pages of an outgrown buffer cost more than untouched ones.
+	bufferGrowth = 16
 )
 
 // A spool is a map of any size that is written first, and then only read. It appends each change to one of
@@ -27,8 +29,11 @@ type spool struct {
 	seed       maphash.Seed
 	partitions [partitionCount]partition
 
+	added int64 // bytes, at least those of all changes
+
 	file *os.File // nil until a buffer is full
 	size int64
+	read []byte // the buffer for an extent
 }
 
 // A partition is a sequence of changes: the extents, and then the buffer. A change is its operation, and then
@@ -60,24 +65,56 @@ func (s *spool) amend(key, suffix []byte) error { return s.add(setSuffix, key, s
 
 func (s *spool) add(op operation, key, value []byte) error {
 	p := &s.partitions[maphash.Bytes(s.seed, key)%partitionCount]
+	size := changeOverhead + len(key) + len(value)
+	s.added += int64(size)
+	if size > cap(p.buffer)-len(p.buffer) {
+		if err := s.makeRoom(p, size); err != nil {
+			return err
+		}
+	}
 	p.buffer = append(p.buffer, byte(op))
 	p.buffer = binary.AppendUvarint(p.buffer, uint64(len(key)))
 	p.buffer = append(p.buffer, key...)
 	p.buffer = binary.AppendUvarint(p.buffer, uint64(len(value)))
 	p.buffer = append(p.buffer, value...)
-	limit := s.memory / 4 / partitionCount
-	if int64(len(p.buffer)) < limit {
-		return nil
+	if size > s.bufferLimit() { // a large value has enlarged the buffer
+		return s.release(p)
 	}
+	return nil
+}
+
+// bufferLimit returns the capacity of a partition's buffer at its largest.
+func (s *spool) bufferLimit() int { return int(s.memory / 4 / partitionCount) }
+
+// makeRoom spills or enlarges the buffer of p, so that it takes size more bytes unless they exceed its limit.
+func (s *spool) makeRoom(p *partition, size int) error {
+	capacity := s.bufferLimit()
+	if len(p.buffer)+size > capacity {
+		if err := s.spill(p); err != nil {
+			return err
+		}
+	}
+	for capacity/bufferGrowth >= len(p.buffer)+size {
+		capacity /= bufferGrowth
+	}
+	if cap(p.buffer) < capacity && size <= capacity {
+		p.buffer = append(make([]byte, 0, capacity), p.buffer...)
+	}
+	return nil
+}
+
+// release spills the buffer of p, and frees it.
+func (s *spool) release(p *partition) error {
 	err := s.spill(p)
-	if int64(cap(p.buffer)) > limit+limit/2 { // a large value has enlarged it
-		p.buffer = nil
-	}
+	p.buffer = nil
 	return err
 }
 
 // spill moves the buffer of p to the file.
 func (s *spool) spill(p *partition) error {
+	if len(p.buffer) == 0 {
+		return nil
+	}
 	if s.file == nil {
 		file, err := os.CreateTemp(s.dir, ".weensydb-replay-")
 		if err != nil {
@@ -105,8 +142,8 @@ func (s *spool) close() {
 	*s = spool{}
 }
 
-// drain passes the last value of each key to visit, in no order, and empties s. progress is called after
-// each partition.
+// drain passes the last value of each key to visit, in no order, and empties s. A value is valid only during
+// the call. progress is called after each partition.
 func (s *spool) drain(ctx context.Context, progress func(done int), visit func(value []byte) error) error {
 	defer s.close()
 	return s.each(ctx, progress, visit)
@@ -114,16 +151,19 @@ func (s *spool) drain(ctx context.Context, progress func(done int), visit func(v
 
 // each is drain, but keeps the values.
 func (s *spool) each(ctx context.Context, progress func(done int), visit func(value []byte) error) error {
-	if err := s.releaseBuffers(); err != nil {
-		return err
-	}
+	m := s.newMerger()
 	for i := range s.partitions {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		err := s.drainPartition(&s.partitions[i], visit)
-		if err == errTooLarge {
+		err := s.changes(&s.partitions[i], m.add)
+		switch err {
+		case nil:
+			err = m.each(visit)
+			m.reset()
+		case errTooLarge: // m is garbage meanwhile
 			err = s.divide(ctx, &s.partitions[i], visit)
+			m = s.newMerger()
 		}
 		if err != nil {
 			return err
@@ -133,65 +173,15 @@ func (s *spool) each(ctx context.Context, progress func(done int), visit func(va
 	return nil
 }
 
-// releaseBuffers leaves the memory of the buffers to divide, unless everything has fitted into them.
-func (s *spool) releaseBuffers() error {
-	if s.file == nil {
-		return nil
-	}
-	for i := range s.partitions {
-		p := &s.partitions[i]
-		if p.buffer == nil {
-			continue
-		}
-		if err := s.spill(p); err != nil {
-			return err
-		}
-		p.buffer = nil
-	}
-	return nil
-}
-
-var errTooLarge = errors.New("the partition does not fit into memory")
-
-// drainPartition visits nothing if it returns errTooLarge.
-func (s *spool) drainPartition(p *partition, visit func(value []byte) error) error {
-	type entry struct{ value, suffix []byte }
-	values := map[string]entry{}
-	var used int64
-	err := s.changes(p, func(op operation, key, value []byte) error {
-		e, ok := values[string(key)]
-		if ok {
-			used -= int64(len(key) + len(e.value) + len(e.suffix) + entryOverhead)
-		}
-		if len(value) == 0 {
-			delete(values, string(key))
-			return nil
-		}
-		if op == setSuffix {
-			e.suffix = append(e.suffix[:0], value...)
-		} else {
-			e = entry{value: slices.Clone(value)}
-		}
-		values[string(key)] = e
-		used += int64(len(key) + len(e.value) + len(e.suffix) + entryOverhead)
-		if used > s.memory/4 && len(values) > 1 {
-			return errTooLarge
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	for _, e := range values {
-		if err := visit(append(e.value, e.suffix...)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (s *spool) newMerger() *merger { return newMerger(s.memory/4, s.added/partitionCount) }
 
 // divide drains a partition through a spool with another hash.
 func (s *spool) divide(ctx context.Context, p *partition, visit func(value []byte) error) error {
+	for i := range s.partitions { // the other spool needs the memory
+		if err := s.release(&s.partitions[i]); err != nil {
+			return err
+		}
+	}
 	parts := newSpool(s.memory, s.dir)
 	defer parts.close()
 	if err := s.changes(p, parts.add); err != nil {
@@ -202,13 +192,12 @@ func (s *spool) divide(ctx context.Context, p *partition, visit func(value []byt
 
 // changes visits those of a partition in order. The arguments are valid only during the call.
 func (s *spool) changes(p *partition, visit func(op operation, key, value []byte) error) error {
-	var data []byte
 	for _, e := range p.extents {
-		data = slices.Grow(data[:0], int(e.length))[:e.length]
-		if _, err := s.file.ReadAt(data, e.offset); err != nil {
+		s.read = slices.Grow(s.read[:0], int(e.length))[:e.length]
+		if _, err := s.file.ReadAt(s.read, e.offset); err != nil {
 			return fmt.Errorf("reading a temporary file: %w", err)
 		}
-		if err := parseChanges(data, visit); err != nil {
+		if err := parseChanges(s.read, visit); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ func wantEmpty(t *testing.T, dir string) {
 }
 
 func TestSpoolEqualsMap(t *testing.T) {
-	for memory, spills := range map[int64]bool{DefaultMemory: false, 256 << 10: true, 16 << 10: true} {
+	for memory, spills := range map[int64]bool{DefaultMemory: false, 1 << 20: true, 256 << 10: true, 16 << 10: true} {
 		random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 		dir := t.TempDir()
 		s := newSpool(memory, dir)
@@ -62,7 +62,7 @@ func TestLargePartitionIsDivided(t *testing.T) {
 		testutil.Must(t, s.set(fmt.Append(nil, i), []byte("value")))
 	}
 	largest := slices.MaxFunc(s.partitions[:], func(a, b partition) int { return len(a.extents) - len(b.extents) })
-	if err := s.drainPartition(&largest, func([]byte) error { return nil }); err != errTooLarge {
+	if err := s.changes(&largest, s.newMerger().add); err != errTooLarge {
 		t.Errorf("%d keys were read into 1 KiB: %v", len(largest.extents), err)
 	}
 }

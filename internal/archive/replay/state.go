@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/backend"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/slot"
@@ -30,53 +29,9 @@ type state struct {
 	// A shard's clock is the highest time of its records since its last reset.
 	clocks [maxShards]int64
 
-	key, value []byte // buffers
-}
-
-// A record is a parsed record of a shard's log.
-type record struct {
-	store.Record
-	position uint64
-	shard    int
-}
-
-func parseRecord(r archive.Record) (record, error) {
-	parsed, err := store.ParseRecord(r.Data)
-	if err != nil {
-		return record{}, fmt.Errorf("the record at position %d: %w", r.Position, err)
-	}
-	return record{parsed, r.Position, r.Shard}, nil
-}
-
-// annotation returns the value that r gives to an annotation, or nil.
-func (r *record) annotation(key string) []byte {
-	for i := range r.Effects {
-		if e := &r.Effects[i]; e.Kind == store.Annotate && string(e.Key) == key {
-			return e.AppendValue(nil)
-		}
-	}
-	return nil
-}
-
-// catalog returns the one that r installs, or nil.
-func (r *record) catalog() (*shard.Catalog, error) {
-	data := r.annotation(shard.CatalogKey)
-	if data == nil {
-		return nil, nil
-	}
-	c, err := shard.ParseCatalog(data)
-	if err != nil {
-		return nil, fmt.Errorf("the record at position %d: %w", r.position, err)
-	}
-	return c, nil
-}
-
-// resetFrom returns the time from which r sets the clock back, or 0.
-func (r *record) resetFrom() int64 {
-	if first := &r.Effects[0]; first.Kind == store.ClockReset {
-		return first.Item.Expiry
-	}
-	return 0
+	// These are buffers.
+	key, value    []byte
+	entry, suffix record
 }
 
 func expired(expiry, now int64) bool { return expiry != store.Never && expiry <= now }
@@ -209,7 +164,7 @@ func (s *state) change(r *record, e *store.Effect) error {
 	}
 	s.value = s.value[:0]
 	if e.Kind != store.Remove {
-		s.value = store.AppendItem(s.value, r.position, &store.Record{Now: r.Now, Effects: []store.Effect{*e}})
+		s.value = r.appendItem(s.value, e)
 	}
 	if e.Kind == store.Retime {
 		s.touched = true
@@ -224,16 +179,16 @@ func (s *state) checkTouches(ctx context.Context, progress func(done int)) error
 		return nil
 	}
 	return s.entries.each(ctx, progress, func(value []byte) error {
-		_, err := parseEntry(value)
+		_, err := s.parseEntry(value)
 		return err
 	})
 }
 
 // drain visits the messages, and the items that no record has removed, and closes s. The shard of each record
-// is its owner.
+// is its owner. A record is valid only during the call.
 func (s *state) drain(ctx context.Context, progress func(done int), visit func(*record) error) error {
 	return s.entries.drain(ctx, progress, func(value []byte) error {
-		r, err := parseEntry(value)
+		r, err := s.parseEntry(value)
 		if r == nil || err != nil {
 			return err
 		}
@@ -251,9 +206,14 @@ func (s *state) drain(ctx context.Context, progress func(done int), visit func(*
 }
 
 // parseEntry returns the item or the message of a value in the spool. It is nil for a change of an absent message.
-func parseEntry(value []byte) (entry *record, err error) {
+// It is valid until the next call.
+func (s *state) parseEntry(value []byte) (entry *record, err error) {
 	err = store.Items(value, func(position uint64, data []byte) error {
-		r, err := parseRecord(archive.Record{Position: position, Data: data})
+		r := &s.suffix
+		if entry == nil {
+			r = &s.entry
+		}
+		err := r.parse(archive.Record{Position: position, Data: data})
 		switch {
 		case err != nil:
 			return err
@@ -262,32 +222,15 @@ func parseEntry(value []byte) (entry *record, err error) {
 				entry.setDelay(r.Effects[0].Lock)
 			}
 		case r.Effects[0].Kind != store.Retime:
-			entry = &r
+			entry = r
 		case entry == nil:
 			return fmt.Errorf("%w: the touch at position %d has no item", ErrInconsistent, r.position)
 		default:
-			entry.retime(&r)
+			entry.retime(r)
 		}
 		return nil
 	})
 	return entry, err
-}
-
-// retime turns the record of an item into the one that a touch would have logged with the whole item.
-func (r *record) retime(touch *record) {
-	e := &r.Effects[0]
-	if e.FreshCAS {
-		e.FreshCAS, e.Item.CAS = false, r.position
-	}
-	e.Item.Expiry = touch.Effects[0].Item.Expiry
-	r.position, r.Now = touch.position, touch.Now
-}
-
-// eachInBlock visits the records in a block of a snapshot, and counts the items among them.
-func eachInBlock(block []byte, visit func(*record) error) (items int64, err error) {
-	return backend.ReadBlock(block, func(position uint64, r *store.Record) error {
-		return visit(&record{Record: *r, position: position})
-	})
 }
 
 // clock returns the highest clock of the present shards.

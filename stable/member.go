@@ -76,12 +76,12 @@ func (s *Snapshot) AsBackup(position, positions, ids uint64, meta []byte) (backu
 	if err != nil {
 		return nil, 0, damageOf(s.path, err)
 	}
-	metaBlock, h := pack(nil, meta, blockIsMeta)
+	metaBlock, h := pack(nil, meta, blockIsMeta, false)
 	h.salt, h.number, h.previous = s.salt, old.number, old.previous
 	sum := h.encode(metaBlock)
 
 	f := footer{position, positions, ids, old.number, uint64(s.Raw), metaAt + h.size(), metaAt}
-	footerBlock, h := pack(nil, f.encode(), blockIsFooter)
+	footerBlock, h := pack(nil, f.encode(), blockIsFooter, false)
 	h.salt, h.number, h.previous = s.salt, old.number+1, sum
 	h.encode(footerBlock)
 

@@ -79,15 +79,15 @@ func (h *blockHeader) sensible() bool {
 }
 
 // pack makes the block of some bytes in buffer: room for the header, and the
-// payload, which is compressed if that is shorter. Its number is not known yet.
+// payload, which is compressed if compress is set and that is shorter. Its number is not known yet.
 //
 // The codec is s2. It takes some 500 MB a second of JSON on one core, and gives
 // back 700; zstd at its fastest takes 130, gives back 280, and makes files a third
 // shorter. A snapshot is written beside requests and read while everybody waits.
-func pack(buffer, raw []byte, flags uint32) (b []byte, h blockHeader) {
+func pack(buffer, raw []byte, flags uint32, compress bool) (b []byte, h blockHeader) {
 	h = blockHeader{flags: flags, raw: uint32(len(raw))}
 	n := blockHeaderSize
-	if flags == 0 && len(raw) <= maxCompressed {
+	if compress && len(raw) <= maxCompressed {
 		if need := n + s2.MaxEncodedLen(len(raw)); cap(buffer) < need {
 			buffer = make([]byte, need)
 		}

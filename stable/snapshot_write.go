@@ -20,7 +20,8 @@ type SnapshotWriter struct {
 	header   snapshotHeader
 	logBytes int64 // that were appended to the log when the snapshot began
 
-	stopWaiting <-chan struct{} // nil unless Commit waits for space; see prepareCommit
+	stopWaiting <-chan struct{}     // nil unless Commit waits for space; see prepareCommit
+	sampler     *compressionSampler // nil unless one goroutine writes all blocks
 
 	mu       lockcheck.Mutex // guards the rest
 	err      error           // the first
@@ -124,7 +125,11 @@ func (w *SnapshotWriter) block(raw []byte) error {
 // append writes a block and returns where it begins.
 func (w *SnapshotWriter) append(raw []byte, flags uint32) (at int64, err error) {
 	lockcheck.NoneHeld("write")
-	b, h := pack(w.buffer(), raw, flags)
+	compress := flags == 0 && !w.sampler.skips()
+	b, h := pack(w.buffer(), raw, flags, compress)
+	if compress {
+		w.sampler.note(len(raw), int(h.stored))
+	}
 	at, syncs, err := w.place(&h, b)
 	if err == nil {
 		err = w.retryWhileFull(func() error {

@@ -52,7 +52,7 @@ func Read(source io.Reader, name string, readBlock BlockReader) (b Backup, err e
 	return b, Explain(name, err)
 }
 
-// ReadFile is Read for a file or the standard input, with a progress bar.
+// ReadFile is Read for a file or the standard input, and shows its progress.
 func ReadFile(s *session.Session, doing, path string, readBlock BlockReader) (Backup, error) {
 	in, err := files.OpenInput(s, path)
 	if err != nil {

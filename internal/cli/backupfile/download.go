@@ -28,12 +28,13 @@ func Download(s *session.Session, c *remote.Client, to io.Writer, readBlock Bloc
 	}
 	size := int64(r.Number)
 	bytes := body{c, backupreply.NewBody(taker{c}, size)}
-	source, end := progress.Watch("receiving", s.Stderr, bytes, cmp.Or(size, -1))
+	bar := progress.NewBar("receiving", s.Stderr) // no lines, which cron would mail after each backup
+	source := bar.Reader(bytes, cmp.Or(size, -1))
 	if to != nil {
 		source = io.TeeReader(source, to)
 	}
 	b, err := Read(bufio.NewReaderSize(source, 256<<10), "the backup from "+c.Addr, readBlock)
-	end()
+	bar.End()
 	if err == nil {
 		_, err = io.Copy(io.Discard, bytes) // the line end
 	}

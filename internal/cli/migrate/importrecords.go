@@ -16,6 +16,7 @@ import (
 // read passes each of its blocks to readBlock, possibly from several goroutines.
 func ImportRecords(
 	backup stable.SnapshotInfo, read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally,
+	newMessageBar func() Progress,
 ) (err error) {
 	var messages *backlog
 	if t.Messages {
@@ -33,7 +34,7 @@ func ImportRecords(
 	if to.policy == store.EvictAny && len(messages.boxes) > 0 {
 		fmt.Fprintln(t.Out, "weensydb: warning: this server can evict the progress keys; another run would then add the messages again")
 	}
-	return t.ended(importMessages(messages, fmt.Sprint(backup.Identity, " ", backup.Position), conn, t))
+	return t.ended(importMessages(messages, fmt.Sprint(backup.Identity, " ", backup.Position), conn, t, newMessageBar()))
 }
 
 // record puts an item or a message of a backup, or counts what is neither.

@@ -24,17 +24,18 @@ type MemcachedSource struct {
 	list, items *remote.Client
 	keys        *os.File // the beginnings of the lines of the list: "key=K exp=T"
 	count       int64
+	expected    int64 // an estimate of the final count, or 0
 	timed       bool  // some expire
 	behind      int64 // see ReadClock
 	ByLRU       bool  // the keys were listed along the LRU queues
 }
 
-// Progress displays how many keys or items have been processed.
+// Progress displays how many keys, items or messages have been processed.
 //
 // It is not an interface: converting a progress bar to one makes the linker keep all
 // of the bar's methods, including an HTTP server.
 type Progress struct {
-	Show func(done, total int64) // a total of -1 is unknown
+	Show func(done, total int64) // a total below done is unknown
 	End  func()
 }
 
@@ -111,6 +112,7 @@ func listenersOf(server *remote.Client, client string) (listeners []string) {
 // versions can only walk the LRU queues, where an item may overtake the reader.
 func (m *MemcachedSource) ListKeys(bar Progress) error {
 	defer bar.End()
+	m.expected, _ = statistic(m.list, "", "curr_items") // the listing works without it
 	return retry(m.list, func() error {
 		if !m.ByLRU {
 			if err := m.dump("lru_crawler metadump hash\r\n", bar); err != errUnknownWay {
@@ -140,7 +142,7 @@ func (m *MemcachedSource) dump(request string, bar Progress) error {
 		}
 		m.timed = m.timed || len(words) > 1 && string(words[1]) != "exp=-1"
 		m.count++
-		bar.Show(m.count, -1)
+		bar.Show(m.count, m.expected)
 	}
 	if err != nil {
 		return err

@@ -34,6 +34,9 @@ type messageSender struct {
 	backlog *backlog
 	tally   *Tally
 	source  string // identifies the backup
+
+	bar             Progress
+	finished, total int64 // messages of the earlier mailboxes, and of all
 }
 
 // CheckMessageTarget returns an error unless the server can import messages. It changes nothing.
@@ -50,15 +53,20 @@ func CheckMessageTarget(conn *remote.Client) error {
 }
 
 // importMessages sends the messages in b, mailbox by mailbox.
-func importMessages(b *backlog, source string, conn *remote.Client, t *Tally) error {
+func importMessages(b *backlog, source string, conn *remote.Client, t *Tally, bar Progress) error {
+	defer bar.End()
 	if err := b.sort(); err != nil {
 		return err
 	}
-	s := &messageSender{conn, b, t, source}
+	s := &messageSender{conn: conn, backlog: b, tally: t, source: source, bar: bar}
+	for _, messages := range b.boxes {
+		s.total += int64(len(messages))
+	}
 	for _, name := range slices.Sorted(maps.Keys(b.boxes)) {
 		if err := s.importMailbox(name); err != nil {
 			return err
 		}
+		s.finished += int64(len(b.boxes[name]))
 	}
 	return nil
 }
@@ -111,6 +119,7 @@ func (m *mailboxImport) run() error {
 	for waited := time.Duration(0); m.done < len(m.messages); {
 		before, began := m.done, time.Now()
 		tried, err := m.attempt()
+		m.bar.Show(m.finished+int64(m.done), m.total)
 		if m.done > before {
 			waited = 0
 		}

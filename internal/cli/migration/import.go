@@ -115,7 +115,7 @@ func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t 
 	if m.IsServerOf(conn) {
 		return c.sameServer()
 	}
-	if err := m.ListKeys(newCountBar(s, "listing keys")); err != nil {
+	if err := m.ListKeys(newCountBar(s, "listing", "keys")); err != nil {
 		return err
 	}
 	if m.ByLRU {
@@ -124,12 +124,13 @@ func moveMemcached(s *session.Session, c *ImportCommand, conn *remote.Client, t 
 	if err := m.ReadClock(); err != nil {
 		return err
 	}
-	return m.ImportItems(conn, t, newCountBar(s, "importing"))
+	return m.ImportItems(conn, t, newCountBar(s, "importing", "keys"))
 }
 
 // newCountBar is a bar that counts items.
-func newCountBar(s *session.Session, doing string) migrate.Progress {
-	bar := progress.NewBar(doing, s.Stderr)
+func newCountBar(s *session.Session, doing, unit string) migrate.Progress {
+	bar := progress.NewLines(doing, s.Stderr)
 	bar.Items = true
+	bar.Unit = unit
 	return migrate.Progress{Show: bar.Show, End: bar.End}
 }

@@ -74,10 +74,12 @@ func importBackup(s *session.Session, in *files.Input, again io.Reader, conn *re
 		fmt.Fprintf(s.Stderr, "weensydb: warning: the backup has a flush_all that is scheduled for %s; the import leaves it out\n",
 			migrate.TimeText(b.Image.FlushDue))
 	}
-	source, end = progress.Watch("importing", s.Stderr, again, b.Size)
-	defer end()
-	return migrate.ImportRecords(b.SnapshotInfo, func(readBlock func([]byte) (int64, error)) error {
+	read := func(readBlock func([]byte) (int64, error)) error {
+		source, end := progress.Watch("importing", s.Stderr, again, b.Size)
+		defer end()
 		_, err := backupfile.Read(source, in.Name, readBlock)
 		return err
-	}, conn, t)
+	}
+	newMessageBar := func() migrate.Progress { return newCountBar(s, "importing", "messages") }
+	return migrate.ImportRecords(b.SnapshotInfo, read, conn, t, newMessageBar)
 }

@@ -2,10 +2,15 @@ package progress
 
 import "io"
 
-// Watch shows a bar while source is read, until end is called. A size of -1 is unknown.
+// Watch reports as NewLines does while source is read, until end is called. A size of -1 is unknown.
 func Watch(doing string, out io.Writer, source io.Reader, size int64) (watched io.Reader, end func()) {
-	bar := NewBar(doing, out)
-	return &counter{source: source, total: size, bar: bar}, bar.End
+	p := NewLines(doing, out)
+	return p.Reader(source, size), p.End
+}
+
+// Reader returns a reader of source that calls Show.
+func (p *Progress) Reader(source io.Reader, size int64) io.Reader {
+	return &counter{source: source, total: size, bar: p}
 }
 
 // A counter is a reader that reports how many bytes have been read.

@@ -3,6 +3,7 @@ package progress
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"log/slog"
 	"time"
@@ -13,55 +14,88 @@ import (
 	"weensydb/internal/cli/session"
 )
 
-// Progress is shown as a bar on a terminal and as log lines elsewhere. Nothing is shown
+// Progress is shown as a bar on a terminal. What is shown elsewhere depends on the constructor. Nothing is shown
 // for a short operation.
 type Progress struct {
 	Doing string // "recovering"; it may change on the way
 	Verb  string // labels the amount in the log; "read" if empty
 	Items bool   // they are counted, not bytes
-	out   io.Writer
-	Bars  bool // there is a terminal to draw on
-	log   *slog.Logger
-	bar   *progressbar.ProgressBar
-	began time.Time
-	told  time.Time
+	Unit  string // of the items, such as "keys"; if it is empty, their number and rate are not shown
+	Bars  bool   // there is a terminal to draw on
+
+	out      io.Writer
+	line     func(done, total int64) // reports without a terminal, or is nil
+	bar      *progressbar.ProgressBar
+	spins    bool // the bar has no total
+	began    time.Time
+	nextDraw time.Time
+	nextLine time.Time
 }
 
 const (
-	progressPatience = time.Second      // before anything is said
-	progressPause    = 10 * time.Second // between two lines
+	initialDelay = time.Second
+	drawInterval = 200 * time.Millisecond
+	lineInterval = 10 * time.Second
+	barWidth     = 10 // columns; with the text, it fits into 80
 )
 
-// New starts reporting an operation, described by doing.
-func New(doing string, out io.Writer, log *slog.Logger) *Progress {
-	now := time.Now()
-	return &Progress{Doing: doing, out: out, Bars: session.IsTerminal(out), log: log, began: now, told: now.Add(progressPatience - progressPause)}
-}
-
-// NewBar is New for an operation that shows nothing without a terminal.
+// NewBar starts reporting an operation, described by doing. It shows nothing without a terminal.
 func NewBar(doing string, out io.Writer) *Progress {
-	return New(doing, out, slog.New(slog.DiscardHandler))
+	now := time.Now()
+	return &Progress{Doing: doing, Bars: session.IsTerminal(out), out: out, began: now, nextDraw: now.Add(initialDelay)}
 }
 
-// Show reports that done of total bytes or items are complete. A total of -1 is unknown.
-func (p *Progress) Show(done, total int64) {
-	now := time.Now()
-	switch {
-	case now.Sub(p.began) < progressPatience:
-	case p.Bars:
-		if p.bar == nil {
-			p.bar = progressbar.NewOptions64(total, progressbar.OptionSetWriter(p.out),
-				progressbar.OptionSetDescription(p.Doing), progressbar.OptionShowBytes(!p.Items), progressbar.OptionClearOnFinish())
-		}
-		if total >= 0 {
-			p.bar.ChangeMax64(total)
-		}
-		p.bar.Set64(done)
-		p.bar.Describe(p.Doing)
-	case now.Sub(p.told) >= progressPause:
-		p.told = now
-		p.log.Info(p.Doing, cmp.Or(p.Verb, "read"), units.BytesSize(float64(done)), "of", units.BytesSize(float64(total)))
+// New is NewBar, but writes to a log without a terminal.
+func New(doing string, out io.Writer, log *slog.Logger) *Progress {
+	p := NewBar(doing, out)
+	p.nextLine = p.began.Add(initialDelay)
+	p.line = func(done, total int64) {
+		log.Info(p.Doing, cmp.Or(p.Verb, "read"), units.BytesSize(float64(done)), "of", units.BytesSize(float64(total)))
 	}
+	return p
+}
+
+// NewLines is NewBar, but writes a plain line after every ten seconds without a terminal.
+func NewLines(doing string, out io.Writer) *Progress {
+	p := NewBar(doing, out)
+	p.nextLine = p.began.Add(lineInterval)
+	p.line = func(done, total int64) { fmt.Fprintln(out, p.describe(done, total)) }
+	return p
+}
+
+// Show reports that done of total bytes or items are complete. A total below done, such as -1, is unknown.
+func (p *Progress) Show(done, total int64) {
+	switch now := time.Now(); {
+	case p.Bars && !now.Before(p.nextDraw):
+		p.nextDraw = now.Add(drawInterval)
+		p.draw(done, total)
+	case !p.Bars && p.line != nil && !now.Before(p.nextLine):
+		p.nextLine = now.Add(lineInterval)
+		p.line(done, total)
+	}
+}
+
+// draw does not use the library's rate and time, which would count the work before the first call as instant.
+func (p *Progress) draw(done, total int64) {
+	spins := !isKnown(done, total)
+	if p.bar == nil || spins != p.spins {
+		p.End()
+		p.bar, p.spins = newPercentBar(p.out, spins), spins
+	}
+	p.bar.Describe(p.describe(done, total))
+	if !spins {
+		p.bar.Set64(min(100*done/total, 99)) // a full bar disappears for good
+	}
+}
+
+func newPercentBar(out io.Writer, spins bool) *progressbar.ProgressBar {
+	full := 100
+	if spins {
+		full = -1
+	}
+	return progressbar.NewOptions(full, progressbar.OptionSetWriter(out), progressbar.OptionSetWidth(barWidth),
+		progressbar.OptionSetPredictTime(false), progressbar.OptionSetElapsedTime(false),
+		progressbar.OptionSetSpinnerChangeInterval(0), progressbar.OptionClearOnFinish())
 }
 
 // End removes the bar.

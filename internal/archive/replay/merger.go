@@ -34,7 +34,7 @@ func (e *mergedEntry) size() int64 {
 	return int64(len(e.key) + cap(e.value) + cap(e.suffix) + entryOverhead)
 }
 
-// newMerger returns one that takes at most memory bytes, for partitions of about size bytes.
+// newMerger returns one that takes at most memory bytes, for partitions of up to about size bytes.
 func newMerger(memory, size int64) *merger {
 	arenaSize := min(memory/8, size)
 	return &merger{

@@ -60,7 +60,7 @@ func (o *output) writeBlocks(ctx context.Context, write func(block []byte) error
 		return err
 	}
 	var block []byte
-	progress := func(done int) { o.options.report("writing the backup", int64(done), partitionCount) }
+	progress := func(done int) { o.options.report("writing the backup", int64(done), spoolSteps) }
 	err := o.drain(ctx, progress, func(r *record) error {
 		if !o.admit(r) {
 			return nil
@@ -84,7 +84,7 @@ func (o *output) setVersion(ctx context.Context, write func(block []byte) error)
 	if shard := o.options.Shard; shard != nil && *shard != 0 { // Shard 0 has all messages.
 		return nil
 	}
-	progress := func(done int) { o.options.report("checking messages", int64(done), partitionCount) }
+	progress := func(done int) { o.options.report("checking messages", int64(done), spoolSteps) }
 	found, err := o.hasDelayed(ctx, progress)
 	if err != nil || !found {
 		return err

@@ -166,7 +166,7 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 	}
 	result.Complete = p.completeTime(c.state, result.Time)
 	// Once the output has begun, it is too late for an older base.
-	progress := func(done int) { o.report("checking items", int64(done), partitionCount) }
+	progress := func(done int) { o.report("checking items", int64(done), spoolSteps) }
 	if err := c.checkTouches(ctx, progress); err != nil {
 		return nil, err
 	}

@@ -13,7 +13,13 @@ import (
 )
 
 const (
-	partitionCount = 256
+	// Small partitions are merged within the CPU's cache. A spool has more than the minimum only while their
+	// buffers have preferredBuffer bytes, so that the file is read in large extents.
+	minPartitions   = 256
+	maxPartitions   = 512
+	preferredBuffer = 256 << 10
+	// spoolSteps is the total of a spool's progress.
+	spoolSteps = 256
 	// changeOverhead is the most that a change takes beside its key and value, in bytes.
 	changeOverhead = 1 + 2*binary.MaxVarintLen32
 	// bufferGrowth is a large factor, because the pages of an outgrown buffer cost more than untouched ones.
@@ -24,10 +30,11 @@ const (
 // its partitions, and finds the last change of each key with one partition in memory at a time. Keys are
 // divided by a hash and not by slot, because all keys can share a slot.
 type spool struct {
-	memory     int64 // a quarter each for the buffers and for reading a partition, and half for garbage
-	dir        string
-	seed       maphash.Seed
-	partitions [partitionCount]partition
+	memory      int64 // a quarter each for the buffers and for reading a partition, and half for garbage
+	bufferLimit int   // the capacity of a partition's buffer at its largest
+	dir         string
+	seed        maphash.Seed
+	partitions  []partition
 
 	added int64 // bytes, at least those of all changes
 
@@ -54,7 +61,11 @@ const (
 type extent struct{ offset, length int64 }
 
 func newSpool(memory int64, dir string) *spool {
-	return &spool{memory: memory, dir: dir, seed: maphash.MakeSeed()}
+	count := min(max(memory/4/preferredBuffer, minPartitions), maxPartitions)
+	return &spool{
+		memory: memory, bufferLimit: int(memory / 4 / count), dir: dir,
+		seed: maphash.MakeSeed(), partitions: make([]partition, count),
+	}
 }
 
 // set copies a key and its value. An empty value deletes the key.
@@ -64,7 +75,7 @@ func (s *spool) set(key, value []byte) error { return s.add(setValue, key, value
 func (s *spool) amend(key, suffix []byte) error { return s.add(setSuffix, key, suffix) }
 
 func (s *spool) add(op operation, key, value []byte) error {
-	p := &s.partitions[maphash.Bytes(s.seed, key)%partitionCount]
+	p := &s.partitions[uint32(maphash.Bytes(s.seed, key))%uint32(len(s.partitions))]
 	size := changeOverhead + len(key) + len(value)
 	s.added += int64(size)
 	if size > cap(p.buffer)-len(p.buffer) {
@@ -77,18 +88,15 @@ func (s *spool) add(op operation, key, value []byte) error {
 	p.buffer = append(p.buffer, key...)
 	p.buffer = binary.AppendUvarint(p.buffer, uint64(len(value)))
 	p.buffer = append(p.buffer, value...)
-	if size > s.bufferLimit() { // a large value has enlarged the buffer
+	if size > s.bufferLimit { // a large value has enlarged the buffer
 		return s.release(p)
 	}
 	return nil
 }
 
-// bufferLimit returns the capacity of a partition's buffer at its largest.
-func (s *spool) bufferLimit() int { return int(s.memory / 4 / partitionCount) }
-
 // makeRoom spills or enlarges the buffer of p, so that it takes size more bytes unless they exceed its limit.
 func (s *spool) makeRoom(p *partition, size int) error {
-	capacity := s.bufferLimit()
+	capacity := s.bufferLimit
 	if len(p.buffer)+size > capacity {
 		if err := s.spill(p); err != nil {
 			return err
@@ -168,12 +176,12 @@ func (s *spool) each(ctx context.Context, progress func(done int), visit func(va
 		if err != nil {
 			return err
 		}
-		progress(i + 1)
+		progress((i + 1) * spoolSteps / len(s.partitions))
 	}
 	return nil
 }
 
-func (s *spool) newMerger() *merger { return newMerger(s.memory/4, s.added/partitionCount) }
+func (s *spool) newMerger() *merger { return newMerger(s.memory/4, s.added/minPartitions) }
 
 // divide drains a partition through a spool with another hash.
 func (s *spool) divide(ctx context.Context, p *partition, visit func(value []byte) error) error {

@@ -58,7 +58,7 @@ func TestSpoolEqualsMap(t *testing.T) {
 func TestLargePartitionIsDivided(t *testing.T) {
 	s := newSpool(4<<10, t.TempDir())
 	defer s.close()
-	for i := range 20 * partitionCount {
+	for i := range 20 * minPartitions {
 		testutil.Must(t, s.set(fmt.Append(nil, i), []byte("value")))
 	}
 	largest := slices.MaxFunc(s.partitions[:], func(a, b partition) int { return len(a.extents) - len(b.extents) })

@@ -173,7 +173,7 @@ func (v *verifier) replayPeriod(ctx context.Context, p *period) error {
 			replayed = v.newFingerprint(c.state, base, p.Bases[i+1])
 			step, visit = "comparing", replayed.add
 		}
-		progress := func(done int) { v.options.report(step, int64(done), partitionCount) }
+		progress := func(done int) { v.options.report(step, int64(done), spoolSteps) }
 		if err := c.drain(ctx, progress, visit); err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 // window limits the history of zstd, and with it the memory of a decoder.
 const window = 1 << 20
 
-var encoders, decoders sync.Pool
+var encoders sync.Pool
 
 // compress writes data as a zstd stream.
 func compress(to io.Writer, data []byte) (err error) {
@@ -32,23 +32,26 @@ func compress(to io.Writer, data []byte) (err error) {
 	return encoder.Close()
 }
 
-// decompress replaces the content of to with at most limit bytes of a zstd stream. size is the expected number.
-func decompress(to *bytes.Buffer, from io.Reader, size, limit int64) (err error) {
-	decoder, ok := decoders.Get().(*zstd.Decoder)
-	if !ok {
+// A decompressor keeps its window and its output between streams. The zero value is ready for use.
+type decompressor struct {
+	decoder *zstd.Decoder // it starts no goroutine, and so needs no Close
+	output  bytes.Buffer
+}
+
+// decompress returns at most limit bytes of a zstd stream, until the next call. size is the expected number.
+func (d *decompressor) decompress(from io.Reader, size, limit int64) (_ []byte, err error) {
+	if d.decoder == nil {
 		// Without WithDecodeBuffersBelow, it would decode a source that is in memory at once, and without a limit.
-		decoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window),
+		d.decoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window),
 			zstd.WithDecodeBuffersBelow(0), zstd.WithDecoderLowmem(false))
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	defer decoders.Put(decoder)
-	defer decoder.Reset(nil)
-	if err := decoder.Reset(from); err != nil {
-		return err
+	if err := d.decoder.Reset(from); err != nil {
+		return nil, err
 	}
-	resetBuffer(to, size)
-	_, err = to.ReadFrom(io.LimitReader(decoder, limit))
-	return err
+	resetBuffer(&d.output, size)
+	_, err = d.output.ReadFrom(io.LimitReader(d.decoder, limit))
+	return d.output.Bytes(), err
 }

@@ -270,9 +270,10 @@ func TestImportRefused(t *testing.T) {
 func TestOddMemcacheds(t *testing.T) {
 	t.Parallel() // one case is retried for three seconds
 	const version, line = "VERSION 1.6.18\r\n", "key=k exp=-1 la=1 cas=1 fetch=no cls=1 size=1\n"
+	const stats = "STAT curr_items 1\r\nEND\r\n"
 	for _, c := range clitest.Sample([]struct {
 		name        string
-		list, items []string // replies of the two connections, after the version
+		list, items []string // replies of the two connections, after the version and the statistics
 		code        int
 		want        string
 	}{
@@ -299,7 +300,7 @@ func TestOddMemcacheds(t *testing.T) {
 				testutil.SkipInPlainRun(t)
 			}
 			_, to := clitest.OpenIn(t, t.TempDir())
-			from := twoScripts(t, append([]string{version}, c.list...), append([]string{version}, c.items...))
+			from := twoScripts(t, append([]string{version, stats}, c.list...), append([]string{version}, c.items...))
 			says(t, c.code, c.want, "import", "--server", to, "--from-memcached", from)
 		})
 	}

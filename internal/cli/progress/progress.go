@@ -26,7 +26,8 @@ type Progress struct {
 	out      io.Writer
 	line     func(done, total int64) // reports without a terminal, or is nil
 	bar      *progressbar.ProgressBar
-	spins    bool // the bar has no total
+	spins    bool  // the bar has no total
+	done     int64 // at the last Show
 	began    time.Time
 	nextDraw time.Time
 	nextLine time.Time
@@ -65,7 +66,12 @@ func NewLines(doing string, out io.Writer) *Progress {
 
 // Show reports that done of total bytes or items are complete. A total below done, such as -1, is unknown.
 func (p *Progress) Show(done, total int64) {
-	switch now := time.Now(); {
+	now := time.Now()
+	if done < p.done { // another pass has begun
+		p.began = now.Add(-time.Millisecond)
+	}
+	p.done = done
+	switch {
 	case p.Bars && !now.Before(p.nextDraw):
 		p.nextDraw = now.Add(drawInterval)
 		p.draw(done, total)

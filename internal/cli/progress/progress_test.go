@@ -104,3 +104,18 @@ func TestMutantsAreCaught(t *testing.T) {
 		},
 	})
 }
+
+func TestSecondPassHasItsOwnRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		p := keys(&out)
+		time.Sleep(time.Hour)
+		p.Show(1000, 1000)
+		p.Show(0, 1000)
+		time.Sleep(lineInterval)
+		p.Show(600, 1000)
+		if !strings.HasSuffix(out.String(), "600 of 1000 keys, 60/s, 7s left\n") {
+			t.Errorf("got %q", out.String())
+		}
+	})
+}

@@ -11,7 +11,6 @@ func init() { stablehook.WriteBackup, stablehook.CopyBackup = writeBackup, copyB
 // writeBackup implements stablehook.WriteBackup.
 func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw []byte) error) error) error {
 	w := beginBackup(to, b.Identity, b.Claimed)
-	w.sampler = new(compressionSampler)
 	if err := produce(w.block); err != nil {
 		return err
 	}

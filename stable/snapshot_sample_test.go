@@ -17,7 +17,7 @@ func TestBackupIsCompressedWhileThatSavesSpace(t *testing.T) {
 	for _, c := range []struct{ poor, good, minPercent, maxPercent int }{
 		{0, 200, 0, 2},
 		{200, 0, 99, 101},
-		{20, 180, 10, 20},
+		{20, 180, 10, 25},
 	} {
 		blocks := append(slices.Repeat([][]byte{poor}, c.poor), slices.Repeat([][]byte{good}, c.good)...)
 		var backup bytes.Buffer

@@ -20,8 +20,8 @@ type SnapshotWriter struct {
 	header   snapshotHeader
 	logBytes int64 // that were appended to the log when the snapshot began
 
-	stopWaiting <-chan struct{}     // nil unless Commit waits for space; see prepareCommit
-	sampler     *compressionSampler // nil unless one goroutine writes all blocks
+	stopWaiting <-chan struct{} // nil unless Commit waits for space; see prepareCommit
+	sampler     compressionSampler
 
 	mu       lockcheck.Mutex // guards the rest
 	err      error           // the first

@@ -72,3 +72,23 @@ func TestCallIsAnsweredDuringClose(t *testing.T) {
 		t.Errorf("got %q, %v", answer, err)
 	}
 }
+
+func TestSessionKeepsItsConnection(t *testing.T) {
+	n := callee(t, func(context.Context, []byte) []byte { return nil })
+	s := Session{Dialer: n.dialer(), Addr: n.addr()}
+	defer s.Close()
+	call := func() *conn {
+		_, err := s.Call(t.Context(), nil, make([]byte, maxCall))
+		must(t, err)
+		return s.conn
+	}
+	first := call()
+	if call() != first {
+		t.Error("the second call has another connection")
+	}
+	s.answered = s.answered.Add(-nextCallTimeout / 2)
+	if call() == first {
+		t.Error("a call uses a connection that the node may be about to close")
+	}
+	n.Close() // an open session must not delay this
+}

@@ -91,9 +91,15 @@ func Answers(ctx context.Context, addr string) (running bool) {
 
 const frameHeader = 4 // bytes
 
-func (c *conn) writeFrame(b []byte) error {
-	frame := binary.BigEndian.AppendUint32(make([]byte, 0, frameHeader+len(b)), uint32(len(b)))
-	_, err := c.Write(append(frame, b...))
+func (c *conn) writeFrame(b []byte) error { return c.writeParts(b, nil) }
+
+// writeParts writes one frame, and copies only its head.
+func (c *conn) writeParts(head, body []byte) error {
+	frame := binary.BigEndian.AppendUint32(make([]byte, 0, frameHeader+len(head)), uint32(len(head)+len(body)))
+	_, err := c.Write(append(frame, head...))
+	if err == nil && len(body) > 0 {
+		_, err = c.Write(body)
+	}
 	return err
 }
 

@@ -42,8 +42,8 @@ func (t *Transport) accept(raw net.Conn) {
 		t.receive(c, &h)
 	case h.Kind == kindSnapshot:
 		t.receiveSnapshot(c, h.Node)
-	case h.Kind == kindCall:
-		t.answerCall(c, stop)
+	case h.Kind == kindCall && stop():
+		t.answerCalls(c)
 	case h.Kind == kindChannel && stop():
 		t.Channel(c.release())
 		return

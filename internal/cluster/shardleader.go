@@ -21,6 +21,9 @@ type shardLeader struct {
 	gateway *gateway.Gateway
 	end     context.CancelFunc
 	stopped chan struct{}
+
+	turn chan struct{} // has a token while a slow message is handled
+	wait time.Duration // of a slow message, for room in the log
 }
 
 // startShardLeader is called when the engine has started, and before it admits requests.
@@ -28,6 +31,7 @@ func (w *tableWorker) startShardLeader() *shardLeader {
 	n, wakeup := w.node, make(chan struct{}, 1)
 	life, end := context.WithCancel(context.Background())
 	l := &shardLeader{rounds: n.replica.Rounds(), gateway: n.gateway, end: end, stopped: make(chan struct{})}
+	l.turn, l.wait = make(chan struct{}, 1), n.config.leaderWait()
 	now := func() time.Duration { return time.Since(n.began) }
 	l.Leader = shard.NewLeader(shard.Config{
 		Shard: n.identity.Shard, Group: n.identity.Cluster, Name: strconv.FormatUint(rand.Uint64(), 36),
@@ -74,8 +78,30 @@ func (l *shardLeader) Execute(req *store.Request, res *store.Result, t *backend.
 }
 
 func (l *shardLeader) Handle(message []byte) (reply []byte, round uint64) {
-	reply = l.Leader.Handle(message)
+	if shard.Slow(message) {
+		reply = l.handleInTurn(message)
+	} else {
+		reply = l.Leader.Handle(message)
+	}
 	return reply, l.rounds.Barrier(0)
+}
+
+// handleInTurn lets slow messages wait for room in the log, in the order of their arrival and for a limited time.
+func (l *shardLeader) handleInTurn(message []byte) []byte {
+	timeout := time.After(l.wait)
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	return l.HandleSlowly(message, func() bool {
+		room := make(chan struct{})
+		l.rounds.WhenRoom(0, 0, func() { close(room) })
+		select {
+		case <-room:
+			return true
+		case <-timeout:
+		case <-l.stopped:
+		}
+		return false
+	})
 }
 
 func (*shardLeader) Slow(message []byte) bool { return shard.Slow(message) }

@@ -37,14 +37,17 @@ func OfPrefix(prefix []byte) (slot int, ok bool) {
 	return hash(tag), tag != nil
 }
 
-const dsm = "dsm/"
+const dsm, services = "dsm/", "services/"
 
 func reserved(key []byte) (slot int, ok bool) {
+	if len(key) == 0 || key[0] != dsm[0] && key[0] != services[0] { // a scan asks for every key
+		return 0, false
+	}
 	if rest, ok := bytes.CutPrefix(key, []byte(dsm)); ok {
 		end := bytes.IndexByte(rest, '/')
 		return hash(key[:len(dsm)+end+1]), end >= 0
 	}
-	return 0, bytes.HasPrefix(key, []byte("services/"))
+	return 0, bytes.HasPrefix(key, []byte(services))
 }
 
 func tagOf(key []byte) []byte {

@@ -16,7 +16,8 @@ const (
 	pacedFlights = 16
 	maxFlights   = 64
 
-	maxFlightBytes = 2 * group.RoundBytes
+	// maxFlightBytes is also how much Raft sends to a follower ahead of its acknowledgments.
+	maxFlightBytes = 4 * group.RoundBytes
 )
 
 // flights are the rounds that have started and not completed.

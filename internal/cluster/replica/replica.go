@@ -119,7 +119,7 @@ func (r *Replica) startRaft() {
 		ElectionTick: ticksPerTimeout, HeartbeatTick: 1,
 		AsyncStorageWrites: true, PreVote: true, CheckQuorum: true, StepDownOnRemoval: true,
 		DisableProposalForwarding: true, ReadOnlyOption: raft.ReadOnlySafe,
-		MaxSizePerMsg: group.RoundBytes, MaxInflightMsgs: 256, MaxInflightBytes: 4 << 20,
+		MaxSizePerMsg: group.RoundBytes, MaxInflightMsgs: 256, MaxInflightBytes: maxFlightBytes,
 		Logger: raftLogger{r.config.Logger},
 	})
 	r.postponeElection()

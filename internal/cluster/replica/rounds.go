@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -150,6 +151,10 @@ func (r *Rounds) Append(room store.Reservation, record *store.Record) (position 
 	r.reserved -= room.Bytes
 	if r.data == nil { // Raft keeps the entry, so each round needs a new buffer
 		r.data = make([]byte, group.MaxHeader, group.MaxHeader+min(r.lastSize+r.lastSize/8, 64<<10))
+	}
+	if needed := len(r.data) + int(room.Bytes); needed > cap(r.data) { // append would grow it in many small steps
+		expected := min(max(2*len(r.data), r.lastSize+r.lastSize/8), group.RoundBytes*9/8)
+		r.data = slices.Grow(r.data, max(needed, expected)-len(r.data))
 	}
 	if r.after > r.position {
 		gap := r.after - r.position

@@ -182,6 +182,7 @@ func (l *link) readFrame() (what int, payload []byte, err error) {
 // more than limit bytes is an error.
 func (l *link) read(limit int, receive func(message []byte)) error {
 	var large []byte
+	var previous int // the size of the last large message, which predicts that of a restore's next one
 	for {
 		what, payload, err := l.readFrame()
 		switch {
@@ -193,13 +194,17 @@ func (l *link) read(limit int, receive func(message []byte)) error {
 			return errFrame
 		case what == partFrame:
 			if len(large)+len(payload) > cap(large) { // append would grow it in many small steps
-				large = append(make([]byte, 0, max(2*len(large), 2*frameSize)), large...)
+				size := max(2*len(large), 2*frameSize)
+				if len(large) > 0 {
+					size = max(size, min(previous+frameSize, 8*len(large)))
+				}
+				large = append(make([]byte, 0, size), large...)
 			}
 			large = append(large, payload...)
 			receive(nil)
 		default:
 			receive(append(large, payload...))
-			large = nil
+			large, previous = nil, len(large)+len(payload)
 		}
 	}
 }

@@ -37,7 +37,10 @@ func (r *Router) Message(message []byte, done func(reply []byte)) {
 
 // message answers a Message. A leader that resigns leaves it to its successor.
 func (s *callServer) message(number uint64, message []byte) {
-	service, message := s.service, bytes.Clone(message)
+	service := s.service
+	if len(message) <= frameSize { // a larger one may be kept
+		message = bytes.Clone(message)
+	}
 	handle := func() {
 		if !service.term.Stopped() {
 			reply, round := service.shard.Handle(message)
@@ -49,6 +52,9 @@ func (s *callServer) message(number uint64, message []byte) {
 		s.channel.End()
 	case service.shard.Slow(message):
 		s.router.spawn(func() {
+			budget := service.config.Budget
+			budget.Force(int64(len(message)))
+			defer budget.Refund(int64(len(message)))
 			if s.awaitRoom() && service.users.Enter() {
 				defer service.users.Leave()
 				handle()

@@ -35,7 +35,7 @@ func (s scale) of(bytes int64) int64 {
 	return bytes
 }
 
-// A move takes 1/moveShare of the larger shard's items at most, or minMove bytes.
+// A move may always take 1/moveShare of the larger shard's items, or minMove bytes.
 const moveShare, minMove = 16, 1 << 20
 
 // movedOverhead is what an item adds to its size on another shard: its CAS token and its place in the index.
@@ -49,8 +49,10 @@ type balancer struct {
 	maxSlots int  // after a move that did not converge; otherwise 0
 	emptied  [MaxShards]emptied
 	formats  [MaxShards]knownFormat
+	latency  time.Duration            // of a call without work; 0: unknown
 	obstacle error                    // of the last plan
 	resting  [MaxShards]time.Duration // until when a shard is known to have no slot worth moving
+	rates    [MaxShards]float64       // of each shard's last move, in bytes per second; 0 after a failure or a pause
 }
 
 // emptied says when a leaving shard was first seen without slots.
@@ -100,6 +102,7 @@ func (c *coordinator) balance() {
 		if busy && err == nil {
 			continue
 		}
+		clear(c.rates[:])
 		leaving := slices.ContainsFunc(c.catalog.Shards, func(s Shard) bool { return s.State == Leaving })
 		c.report(func(p *Progress) { p.Moving = busy || leaving || c.urgent || err != nil && c.uneven })
 		c.await(c.now()+c.config.Wait/10, func() bool { return c.urgent })
@@ -195,7 +198,10 @@ func (c *coordinator) measure() ([]load, error) {
 	catalog := c.catalog
 	shards := catalog.Serving()
 	loads := make([]load, len(shards))
-	for i, r := range c.callAll(shards, &message{kind: inspectKind}) {
+	began := c.now()
+	replies := c.callAll(shards, &message{kind: inspectKind})
+	c.latency = min(c.now()-began, cmp.Or(2*c.latency, never)) // one slow call says little
+	for i, r := range replies {
 		s := &shards[i]
 		if r.status == store.OK && (r.untidy || r.held) {
 			if r = c.tidy(s); r.status == store.OK {
@@ -217,9 +223,10 @@ func (c *coordinator) measure() ([]load, error) {
 
 // tidy has a shard remove its unowned items, and returns the last reply.
 func (c *coordinator) tidy(s *Shard) *reply {
-	for {
+	for large := false; ; {
 		began, version := c.now(), c.catalog.Version
-		r := c.call(s, &message{kind: tidyKind})
+		r := c.call(s, &message{kind: tidyKind, large: large})
+		large = c.wantsLargeBatch(c.now() - began)
 		outdated := r.status == store.Elsewhere && r.version != version && c.install([]Shard{*s}) == store.OK
 		unfinished := backend.Again(r.status) || r.status == store.OK && r.more
 		if !outdated && !unfinished {
@@ -269,7 +276,7 @@ func (c *coordinator) plan(from, to *load, weights scale) (*move, error) {
 		wanted, gap = max(0, -to.excess)+to.fair/100, math.MaxInt64
 	}
 	room := int64(float64(to.room()) / (1 + movedOverhead*float64(from.items)/float64(from.bytes+1)))
-	free, sizes, limit := from.slots.Without(c.local.pinned()), r.sizes, min(max(max(from.bytes, to.bytes)/moveShare, minMove), room)
+	free, sizes, limit := from.slots.Without(c.local.pinned()), r.sizes, min(c.moveLimit(from, to), room)
 	smallest := size{bytes: math.MaxInt64}
 	for s := slot.Count - 1; s > 0 && m.Slots < cmp.Or(c.maxSlots, slot.Count); s-- { // slot 0 stays on shard 0
 		var bytes int64
@@ -299,6 +306,15 @@ func (c *coordinator) plan(from, to *load, weights scale) (*move, error) {
 		m.add(smallest)
 	}
 	return m, nil
+}
+
+// moveLimit returns the size of the largest move, in bytes. Each move scans its source twice, so there should be few.
+// But backups and commands wait for a move, so it exceeds its share only as far as it should end within Config.Wait.
+// It must then also fit in the target's free memory, because the target cannot evict the items of a move in progress.
+func (c *coordinator) moveLimit(from, to *load) int64 {
+	rate := min(c.rates[from.ID], c.rates[to.ID])
+	quick, free := int64(rate*c.config.Wait.Seconds()), to.room()-to.evictable
+	return max(minMove, max(from.bytes, to.bytes)/moveShare, min(quick, free))
 }
 
 // checkRoom refuses to empty a shard whose items the others cannot hold.

@@ -1,9 +1,8 @@
 package shard
 
 import (
+	"bytes"
 	"cmp"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +15,8 @@ import (
 const (
 	batchBytes = 512 << 10
 	batchItems = 32 << 10 // that are examined
+
+	largeBatch = 4 // multiplies both if the message asks for it; see coordinator.wantsLargeBatch
 )
 
 // maxChanged limits the memory for the keys that have changed during a move, in bytes.
@@ -23,14 +24,25 @@ const maxChanged, changedOverhead = 2 << 20, 64
 
 func (c *Config) batchBytes() int { return cmp.Or(c.BatchBytes, batchBytes) }
 
+// batchLimits returns the bytes and the number of examined items at which the work for m ends.
+func (c *Config) batchLimits(m *message) (limit, items int) {
+	if m.large {
+		return largeBatch * c.batchBytes(), largeBatch * batchItems
+	}
+	return c.batchBytes(), batchItems
+}
+
 // A session is one side of a move. It is not logged, so it ends with its Leader.
 type session struct {
 	id, batch uint64
 	slots     *slot.Set
 }
 
-// continues reports whether m is the next message, and counts it.
+// continues reports whether m is the next message or the rest of the last one, and counts it.
 func (s *session) continues(m *message) bool {
+	if m.resumed {
+		return m.session == s.id && m.batch == s.batch
+	}
 	if m.session != s.id || m.batch != s.batch+1 {
 		return false
 	}
@@ -53,7 +65,8 @@ func (p *participant) handleMove(m *message) (r reply) {
 			p.importer = &session{id: r.number, slots: m.slots}
 		}
 	case m.kind == exportKind && p.exporter != nil && p.exporter.continues(m):
-		return p.exporter.export(p.table, p.config.batchBytes())
+		limit, items := p.config.batchLimits(m)
+		return p.exporter.export(p.table, limit, items)
 	case m.kind == importKind && p.importer != nil && p.importer.continues(m):
 		return p.importBatch(m, p.importer.slots)
 	case m.kind == loadKind && p.hold == nil:
@@ -62,7 +75,7 @@ func (p *participant) handleMove(m *message) (r reply) {
 	case m.kind == resendKind && p.hold == nil:
 		r.status = p.resend(m)
 	case m.kind == tidyKind && p.importer == nil:
-		return p.tidy()
+		return p.tidy(p.config.batchLimits(m))
 	default:
 		r.status = store.Elsewhere
 	}
@@ -93,10 +106,11 @@ func (p *participant) importBatch(m *message, slots *slot.Set) reply {
 	return reply{status: status, number: uint64(len(rest))}
 }
 
-// An exporter reads the items of some slots. It queues the keys that a scan finds, and those that change.
+// An exporter reads the items of some slots. It takes the keys that have changed before those that a scan has found.
 type exporter struct {
 	session
 	place uint32
+	found bytes.Buffer // keys from before place, each after its length
 
 	mu      sync.Mutex // guards the rest; taken under the Table's locks
 	queue   []string
@@ -135,20 +149,26 @@ func (e *exporter) take() (key string, failure store.Status) {
 	return key, e.failure
 }
 
-func (e *exporter) export(table store.Shard, limit int) (r reply) {
+func (e *exporter) export(table store.Shard, limit, items int) (r reply) {
 	r.data = make([]byte, 0, limit+limit/16)
-	for examined := 0; len(r.data) < limit && examined < batchItems; {
+	for examined := 0; len(r.data) < limit && examined < items; {
 		switch key, failure := e.take(); {
 		case failure != store.OK:
 			return reply{status: failure}
 		case key != "":
 			r.data = table.Export(r.data, []byte(key))
+		case e.found.Len() > 0:
+			length := e.found.Next(1)[0]
+			r.data = table.Export(r.data, e.found.Next(int(length)))
 		case e.place == store.EndPlace:
 			return r
 		default:
 			e.place = table.Keys(e.place, func(key []byte, _ int) {
 				examined++
-				e.note(key)
+				if e.slots.HasKey(key) {
+					e.found.WriteByte(byte(len(key)))
+					e.found.Write(key)
+				}
 			})
 		}
 	}
@@ -156,17 +176,20 @@ func (e *exporter) export(table store.Shard, limit int) (r reply) {
 	return r
 }
 
+// removalShare divides the bytes of a batch for removals, which are short, but take as long to apply as items.
+const removalShare = 8
+
 // tidying is a scan that removes unowned items, and measures the slots. The zero value has not begun.
 type tidying struct {
 	swept      bool // no flushed item counts in the statistics
 	clean      bool // a scan has ended
 	place      uint32
 	removals   []byte // a block that is still to be imported
-	sizes      map[int]int64
+	sizes      *[slot.Count]int64
 	validUntil time.Duration // of the sizes
 }
 
-func (p *participant) tidy() (r reply) {
+func (p *participant) tidy(limit, items int) (r reply) {
 	t := &p.tidying
 	if !t.swept {
 		_, dead := p.config.Table.Sweep(0, store.Buckets, batchItems)
@@ -175,9 +198,9 @@ func (p *participant) tidy() (r reply) {
 		}
 	}
 	if t.sizes == nil || t.place == store.EndPlace && t.clean && p.config.Now() >= t.validUntil {
-		t.place, t.sizes = 0, map[int]int64{}
+		t.place, t.sizes = 0, new([slot.Count]int64)
 	}
-	for examined := 0; t.place < store.EndPlace && examined < batchItems && len(t.removals) < p.config.batchBytes()/16; {
+	for examined := 0; t.place < store.EndPlace && examined < items && len(t.removals) < limit/removalShare; {
 		t.place = p.table.Keys(t.place, func(key []byte, size int) {
 			examined++
 			if s := slot.Of(key); p.owned.Has(s) {
@@ -191,8 +214,10 @@ func (p *participant) tidy() (r reply) {
 	t.removals, r.status = p.table.Import(t.removals, func(key []byte) bool { return !p.owned.HasKey(key) })
 	if r.more = t.place < store.EndPlace || len(t.removals) > 0; !r.more {
 		t.clean = true
-		for _, s := range slices.Sorted(maps.Keys(t.sizes)) {
-			r.sizes = append(r.sizes, size{s, t.sizes[s]})
+		for s, total := range t.sizes {
+			if total > 0 {
+				r.sizes = append(r.sizes, size{s, total})
+			}
 		}
 	}
 	return r

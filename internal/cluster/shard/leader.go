@@ -131,9 +131,20 @@ func (l *Leader) endWaits(now time.Duration) (next time.Duration) {
 
 // Handle answers a message, and does not block. The reply must wait for the round that is open afterwards.
 func (l *Leader) Handle(data []byte) []byte {
+	return l.HandleSlowly(data, func() bool { return false })
+}
+
+// HandleSlowly is Handle for a caller that may block. If the open round has no room for all items of the message,
+// it calls awaitRoom without holding a lock, and continues if that returns true. This saves sending the rest again.
+func (l *Leader) HandleSlowly(data []byte, awaitRoom func() bool) []byte {
 	var m message
 	in, r := backend.Decoder(data), reply{status: store.Denied}
 	if m.code(&in); !in.Bad {
+		r = l.participant.handle(&m)
+	}
+	hasItems := m.kind == loadKind || m.kind == importKind
+	for hasItems && r.status == store.LogBusy && awaitRoom() {
+		m.data, m.resumed = m.data[len(m.data)-int(r.number):], true
 		r = l.participant.handle(&m)
 	}
 	out := backend.Codec{Data: make([]byte, 0, 64+len(r.data))}

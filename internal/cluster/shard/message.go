@@ -26,9 +26,9 @@ const (
 	captureKind // session, which is the ID of a backup
 	sourceKind  // slots; the reply has the session
 	targetKind  // likewise
-	exportKind  // session, batch
+	exportKind  // session, batch, large
 	importKind  // session, batch, data, numbers
-	tidyKind    // nothing; the last reply has the sizes
+	tidyKind    // large; the last reply has the sizes
 	loadKind    // data, numbers
 	resendKind  // data, and batch, which counts the earlier messages
 )
@@ -52,13 +52,15 @@ type message struct {
 	promise promise
 	session uint64 // the position at which this side of the move began
 	batch   uint64 // counted from 1
-	large   bool   // the vote may exceed smallVote
+	large   bool   // the vote may exceed smallVote; since 0.6.0, a batch may be a largeBatch
 	moving  bool   // a move waits for the listings in progress
 	inquire bool   // the data of the reply is evidence
 	forget  bool   // remove the outcomes up to numbers, except for those named in data
 	data    []byte
 	slots   *slot.Set
 	tx      *store.Transaction // with a Span
+
+	resumed bool // data is the rest of a message that was handled in part; never sent
 }
 
 // A promise identifies a prepare record on a participant.

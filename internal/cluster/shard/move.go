@@ -69,6 +69,8 @@ func (c *coordinator) move(m *move) error {
 		err = errorOf(c.publish(next, store.Numbers{Position: next.Moved}, nil, m.shards))
 	}
 	if err == nil {
+		rate := float64(m.Total) / max(c.now()-began, time.Millisecond).Seconds()
+		c.rates[m.From], c.rates[m.To] = rate, rate
 		c.maxSlots = min(2*c.maxSlots, slot.Count)
 		c.report(func(p *Progress) { p.Move, p.Moves = nil, p.Moves+1 })
 		c.config.Logger.Info("moved slots", "from", m.From, "to", m.To, "slots", m.Slots, "bytes", m.Done, "took", (c.now() - began).Round(time.Millisecond).String())
@@ -130,7 +132,8 @@ func (c *coordinator) openSession(to *Shard, s *session, k kind, slots *slot.Set
 // copyItems copies batches until the source has no more. It reads one while the target logs the previous.
 func (c *coordinator) copyItems(m *move) error {
 	held, limit := c.closed != nil, m.Done+3*m.Total+16*int64(c.config.batchBytes())
-	for reading := c.start(&m.shards[0], m.source.next(exportKind)); ; {
+	large := false
+	for reading := c.startExport(m, large); ; {
 		began := c.now()
 		batch := c.finish(reading)
 		switch {
@@ -144,7 +147,7 @@ func (c *coordinator) copyItems(m *move) error {
 		m.numbers = batch.numbers
 		writing := c.startImport(m, batch.data)
 		if batch.more {
-			reading = c.start(&m.shards[0], m.source.next(exportKind))
+			reading = c.startExport(m, large)
 		}
 		if err := c.finishImport(m, batch.data, writing); err != nil {
 			return err
@@ -158,9 +161,23 @@ func (c *coordinator) copyItems(m *move) error {
 			return nil
 		}
 		if !held {
+			large = c.wantsLargeBatch(c.now() - began)
 			c.pace(began, len(batch.data))
 		}
 	}
+}
+
+// wantsLargeBatch reports whether round trips alone keep ordinary batches below moveRate. Otherwise a large batch would
+// only delay clients. The last batch, which took so long, must also show that a large one is far from its timeout.
+func (c *coordinator) wantsLargeBatch(took time.Duration) bool {
+	distant := c.latency > batchBytes*time.Second/moveRate
+	return distant && largeBatch*took < c.config.Wait/4
+}
+
+func (c *coordinator) startExport(m *move, large bool) *call {
+	batch := m.source.next(exportKind)
+	batch.large = large
+	return c.start(&m.shards[0], batch)
 }
 
 func (c *coordinator) startImport(m *move, block []byte) *call {

@@ -13,10 +13,15 @@ const activityTimeout = 3 * time.Second
 // SurveyActivity is Survey with the Activity of each node, for an administrator. A node that checks its
 // clients more than this one refuses to answer, and is listed as unreachable.
 func (n *Node) SurveyActivity(ctx context.Context) Status {
+	return n.surveyWith(ctx, peerCall{Activity: true, ForClient: new(n.config.protection())})
+}
+
+// surveyWith is Survey with a question for each node, within activityTimeout.
+func (n *Node) surveyWith(ctx context.Context, question peerCall) Status {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
 	sv := n.surveyor
-	sv.question = peerCall{Activity: true, ForClient: new(n.config.protection())}
+	sv.question = question
 	return sv.survey(ctx)
 }
 

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -98,6 +100,7 @@ type peerCall struct {
 	Snapshot    uint64           `json:"snapshot,omitempty"` // the receiver takes one that includes this entry
 	Inquire     bool             `json:"inquire,omitempty"`  // the answer has Doubts
 	Activity    bool             `json:"activity,omitempty"` // with Forwarded: the receiver's status has its Activity
+	Overruns    bool             `json:"overruns,omitempty"` // the answer has them
 
 	Command  *shard.Command `json:"command,omitempty"`
 	Shard    *int           `json:"shard,omitempty"`  // of the Change
@@ -110,6 +113,22 @@ type peerCall struct {
 
 	// ForClient is set in a call that a node makes for one of its clients, and says how it checks them.
 	ForClient *health.Protection `json:"for_client,omitempty"`
+}
+
+// pieceSeparator ends the JSON of a peerCall if restoreRequest.Piece follows unencoded. No JSON contains it.
+const pieceSeparator = 0
+
+// parse reads a request, to which q may then refer.
+func (q *peerCall) parse(request []byte) error {
+	head, piece, hasPiece := bytes.Cut(request, []byte{pieceSeparator})
+	if err := json.Unmarshal(head, q); err != nil || !hasPiece {
+		return err
+	}
+	if q.Restore == nil {
+		return errors.New("data follows a request that takes none")
+	}
+	q.Restore.Piece = piece
+	return nil
 }
 
 // An answer is the reply to a peerCall.
@@ -132,6 +151,7 @@ type answer struct {
 	MemoryLimit int64          `json:"memory_limit,omitempty"` // likewise
 
 	NewTokens bool `json:"new_tokens,omitempty"` // see Begun
+	Lanes     int  `json:"lanes,omitempty"`      // likewise
 
 	Restoring bool     `json:"restoring,omitempty"` // the node that answers has not seen the end of a restore
 	Join      []string `json:"join,omitempty"`      // its Config.Join, with Restoring and Locate
@@ -141,6 +161,8 @@ type answer struct {
 	Backups health.BackupRecord `json:"backups,omitzero"` // likewise
 
 	Unprotected bool `json:"unprotected,omitempty"` // the error is ErrUnprotected
+
+	Overruns []Overrun `json:"overruns,omitempty"`
 
 	Records recordsPage `json:"records,omitzero"`
 	Doubts  *Doubts     `json:"doubts,omitempty"`
@@ -158,6 +180,11 @@ func exchange(ctx context.Context, d transport.Dialer, addr string, cluster uint
 	if err != nil {
 		return a, err
 	}
+	return q.parseAnswer(reply, addr)
+}
+
+// parseAnswer returns the results of exchange for the reply from addr.
+func (q *peerCall) parseAnswer(reply []byte, addr string) (a answer, err error) {
 	if err := json.Unmarshal(reply, &a); err != nil {
 		return answer{}, fmt.Errorf("invalid answer from %s: %w", addr, err)
 	}

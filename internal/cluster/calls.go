@@ -18,7 +18,7 @@ func (h handler) Call(ctx context.Context, request []byte) []byte {
 	<-h.assembled
 	var q peerCall
 	var a answer
-	if err := json.Unmarshal(request, &q); err != nil {
+	if err := q.parse(request); err != nil {
 		a.Error = "invalid request: " + err.Error()
 	} else if action, ok := q.action(); ok {
 		action.Remote = transport.Caller(ctx)
@@ -48,6 +48,10 @@ func (h handler) answerCall(ctx context.Context, q peerCall) (a answer) {
 		a = h.restore(ctx, q.Restore)
 	case q.Snapshot != 0:
 		a = h.snapshots.answerRequest(ctx, q.Snapshot)
+	case q.Overruns:
+		overruns, err := h.findOverruns(ctx)
+		a = answerWith(err, false)
+		a.Overruns = overruns
 	case q.Inquire:
 		a = h.admin.inquire(ctx)
 	case q.Records != nil:

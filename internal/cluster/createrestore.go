@@ -14,8 +14,8 @@ import (
 	"weensydb/internal/engine"
 )
 
-// A Creation with a Restore takes these steps: Found, BeginLoad, Await, the calls of Admin.BeginRestore and
-// Admin.Restore, EndLoad, and Await again. Another Creation can take over at any point before EndLoad has succeeded.
+// A Creation with a Restore takes these steps: Found, BeginLoad, Await, Admin.BeginRestore, an Upload,
+// EndLoad, and Await again. Another Creation can take over at any point before EndLoad has succeeded.
 
 // checkFits refuses a backup that the nodes cannot hold. r may be nil.
 func (l layout) checkFits(r *Restore) error {

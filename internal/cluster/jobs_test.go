@@ -136,7 +136,7 @@ func TestRestoreKeepsDelaysAndExceedsLimits(t *testing.T) {
 			e.Kind, e.Names = lock.Enqueued, []string{"jobs"}
 			block = appendMessage(block, e)
 		}
-		check(t, m.Admin().Restore(t.Context(), begun.ID, block))
+		check(t, clustertest.Upload(t.Context(), m.Admin(), begun, block))
 		time.Sleep(time.Minute)
 		for _, body := range []string{"overdue", "dated", "capped"} {
 			wantInReply(t, m, "recv jobs\nrecv jobs\n", body+"\nEMPTY\n")
@@ -145,7 +145,7 @@ func TestRestoreKeepsDelaysAndExceedsLimits(t *testing.T) {
 
 		block = appendMessage(nil, lock.Effect{Kind: lock.Sent, Names: []string{"large"}, Body: make([]byte, 512<<10)})
 		for range 14 {
-			check(t, m.Admin().Restore(t.Context(), begun.ID, block))
+			check(t, clustertest.Upload(t.Context(), m.Admin(), begun, block))
 		}
 		wantInReply(t, m, "mailboxes\n", "MAILBOX large 14 ")
 		wantInReply(t, m, "send large 1\nx\n", "mailbox full")

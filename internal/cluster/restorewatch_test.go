@@ -28,7 +28,7 @@ func TestWatchersReceiveRestoredItems(t *testing.T) {
 		begun, err := m.Admin().BeginRestore(t.Context(), cluster.Restore{After: store.Numbers{Position: 1 << 20, NextID: 100}})
 		check(t, err)
 		during := positionOf(t, cl)
-		check(t, m.Admin().Restore(t.Context(), begun.ID, block))
+		check(t, clustertest.Upload(t.Context(), m.Admin(), begun, block))
 		positionOf(t, cl) // all shards pass it, so the next write is the last event
 		set(t, cl, "end", "v")
 

@@ -110,10 +110,9 @@ func TestStreamsOverTwoShards(t *testing.T) {
 			wantError(t, err, "--max-item-size")
 			begun, err := admin.BeginRestore(ctx, cluster.Restore{})
 			check(t, err)
-			id := begun.ID
-			wantError(t, admin.Restore(ctx, id+2, []byte("x")), "another restore")
-			wantError(t, admin.Restore(ctx, id, []byte("nonsense")), store.ErrRecord.Error())
-			wantError(t, admin.Restore(ctx, id, make([]byte, 4<<20)), "too large")
+			wantError(t, clustertest.Upload(ctx, admin, cluster.Begun{ID: begun.ID + 2}, []byte("x")), "another restore")
+			wantError(t, clustertest.Upload(ctx, admin, begun, []byte("nonsense")), store.ErrRecord.Error())
+			wantError(t, clustertest.Upload(ctx, admin, begun, make([]byte, 4<<20)), "too large")
 		})
 		step(t, "listings", func() {
 			for i := 1; i <= 4; i++ {

@@ -180,6 +180,7 @@ func (e *Engine) Start(last uint64) {
 		e.keeper.start()
 		e.startWatches(last)
 	}
+	e.warnOfOverruns()
 }
 
 // Stop ends the background work of Start, and all watches. Unless a request is executed,

@@ -10,10 +10,12 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/client"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
@@ -85,5 +87,27 @@ func TestFullShardsTakeTheirBackup(t *testing.T) {
 	var token uint64
 	if fmt.Sscanf(clitest.Ask(t, server, "mg 1:0000001 c"), "HD c%d", &token); token < 1<<40 {
 		t.Errorf("a restored item has the CAS token %d", token)
+	}
+}
+
+func TestRestoreKeepsTheOrderOfMessages(t *testing.T) {
+	t.Parallel()
+	const count = 400 // several blocks
+	_, source := clitest.Open(t)
+	var sends []string
+	for i := range count {
+		sends = append(sends, fmt.Sprintf("send box 3\r\n%03d", i))
+	}
+	clitest.Ask(t, source, sends...)
+	file := filepath.Join(t.TempDir(), "backup")
+	says(t, 0, "verified", "backup", file, "--server", source)
+	c := clustertest.StartSharded(t, 1, 1, func(config *weensydb.Config) { config.Memory = 512 << 20 })
+	m := c.Leader()
+	says(t, 0, "400 messages", "cluster", "restore", file, "--cluster", m.Peer, "--cluster-key", c.KeyFile)
+	box := dbtest.Connect(t, client.Config{Addr: m.Config.Weensy[0]}).Mailbox("box")
+	for i := range count {
+		if got, err := box.Receive(t.Context()); string(got) != fmt.Sprintf("%03d", i) {
+			t.Fatalf("message %d is %q with %v", i, got, err)
+		}
 	}
 }

@@ -63,6 +63,29 @@ func TestQuotaFileFlag(t *testing.T) {
 	}
 }
 
+func TestRestoresNameOnlyExceededQuotas(t *testing.T) {
+	t.Parallel()
+	quotaFile := testutil.TempFile(t, "over: 10B\nunder: 1K\n* 1K\n")
+	quotas, err := weensydb.LoadQuotas(quotaFile)
+	check(t, err)
+	_, source := clitest.Open(t)
+	says(t, 0, "STORED", "set", "over:k", "v", "--server", source)
+	says(t, 0, "STORED", "set", "under:k", "v", "--server", source)
+	file, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
+	says(t, 0, "verified", "backup", file, "--server", source)
+
+	c := clustertest.StartSharded(t, 1, 3, func(c *weensydb.Config) { c.Quotas = quotas })
+	o := clitest.Invoke(t, "", "cluster", "restore", file, "--cluster", c.Follower().Peer, "--cluster-key", c.KeyFile)
+	if o.Code != 0 || strings.Count(o.Stderr, "warning") != 1 || !strings.Contains(o.Stderr, `"over:" has`) {
+		t.Errorf("got %+v", o)
+	}
+
+	says(t, 0, "position", "restore", file, dir)
+	server := clitest.Start(t, "serve", "--dir", dir, "--weensy=", "--memcache=127.0.0.1:0", "--http=",
+		"--quota-file", quotaFile)
+	server.Expect(`WARN.*exceeds its quota.*prefix=over: `)
+}
+
 func TestRestoresIgnoreQuotas(t *testing.T) {
 	t.Parallel()
 	quotas, err := weensydb.LoadQuotas(testutil.TempFile(t, "* 1B\n"))
@@ -75,7 +98,7 @@ func TestRestoresIgnoreQuotas(t *testing.T) {
 
 	c := clustertest.StartSharded(t, 2, 1, func(c *weensydb.Config) { c.Quotas = quotas })
 	m := c.LeaderOf(1)
-	says(t, 0, "", "cluster", "restore", file, "--cluster", m.Peer, "--cluster-key", c.KeyFile)
+	says(t, 0, "exceeds its quota of 1B", "cluster", "restore", file, "--cluster", m.Peer, "--cluster-key", c.KeyFile)
 	says(t, 0, "position", "restore", file, dir)
 	db, err := weensydb.Open(weensydb.Config{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Quotas: quotas})
 	check(t, err)

@@ -11,6 +11,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cluster"
 	"weensydb/internal/slot"
+	"weensydb/internal/testutil/clustertest"
 	"weensydb/store"
 )
 
@@ -43,7 +44,7 @@ func (s script) restoreSlowly(keys []string, size int) {
 	var block []byte
 	for i, key := range keys {
 		if block = store.AppendItem(block, 7, backedUp(key, size)); len(block) > 512<<10 || i == len(keys)-1 {
-			must(s.t, admin.Restore(s.t.Context(), begun.ID, block))
+			must(s.t, clustertest.Upload(s.t.Context(), admin, begun, block))
 			block = nil
 			time.Sleep(time.Second)
 		}

@@ -62,7 +62,7 @@ type restoreRun struct {
 	*cluster.Creation
 	blocks [][]byte
 	via    cluster.Admin
-	id     uint64
+	begun  cluster.Begun
 }
 
 // launchEmpty starts the nodes of new shards, each of three. They wait for a cluster.
@@ -131,17 +131,12 @@ func (r *restoreRun) begin(via *clustertest.Member) *restoreRun {
 	r.via = via.Admin()
 	begun, err := r.via.BeginRestore(r.t.Context(), *r.Restore)
 	must(r.t, err)
-	r.id = begun.ID
+	r.begun = begun
 	return r
 }
 
 func (r *restoreRun) send(blocks ...[]byte) error {
-	for _, block := range blocks {
-		if err := r.via.Restore(r.t.Context(), r.id, block); err != nil {
-			return err
-		}
-	}
-	return nil
+	return clustertest.Upload(r.t.Context(), r.via, r.begun, blocks...)
 }
 
 func (r *restoreRun) end(flushDue int64) error {

@@ -247,7 +247,7 @@ func TestRestoreAttempts(t *testing.T) {
 			_, err := second.via.BeginRestore(s.t.Context(), *first.Restore)
 			for i, err := range []error{
 				err, first.send(first.blocks[0]), first.send(first.blocks[len(first.blocks)-1]), first.end(0),
-				second.via.Restore(s.t.Context(), first.id, first.blocks[0]),
+				clustertest.Upload(s.t.Context(), second.via, first.begun, first.blocks[0]),
 			} {
 				if !errors.Is(err, shardcore.ErrSuperseded) { // otherwise the command advises a repetition
 					s.t.Fatalf("call %d gets %v", i, err)

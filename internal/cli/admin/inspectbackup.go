@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/migrate"
+	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/stable"
 	"weensydb/store"
@@ -19,13 +20,13 @@ import (
 func inspectBackup(s *session.Session, path string, items bool, out *bufio.Writer) error {
 	if items {
 		w := &migrate.LineWriter{Inspect: true, Out: out}
-		_, err := backupfile.ReadFile(s, "verifying", path, w.WriteBlock)
+		_, err := backupfile.ReadFile(s, progress.NewBar("verifying", s.Stderr), path, w.WriteBlock)
 		if w.Failed != nil {
 			return exit.Ended(w.Failed)
 		}
 		return cmp.Or(exit.Ended(out.Flush()), err)
 	}
-	b, err := backupfile.ReadFile(s, "verifying", path, backend.CheckBlock)
+	b, err := backupfile.ReadFile(s, progress.NewBar("verifying", s.Stderr), path, backend.CheckBlock)
 	if err == nil {
 		reportBackup(out, &b)
 	}

@@ -163,7 +163,7 @@ func (c *VerifyCommand) Run(s *session.Session) error {
 		return err
 	}
 	if !isDir {
-		b, err := backupfile.ReadFile(s, "verifying", c.Path, backend.CheckBlock)
+		b, err := backupfile.ReadFile(s, progress.NewBar("verifying", s.Stderr), c.Path, backend.CheckBlock)
 		if err == nil {
 			warnOfRestore(s, &b)
 		}

@@ -53,14 +53,14 @@ func Read(source io.Reader, name string, readBlock BlockReader) (b Backup, err e
 }
 
 // ReadFile is Read for a file or the standard input, and shows its progress.
-func ReadFile(s *session.Session, doing, path string, readBlock BlockReader) (Backup, error) {
+func ReadFile(s *session.Session, shown *progress.Progress, path string, readBlock BlockReader) (Backup, error) {
 	in, err := files.OpenInput(s, path)
 	if err != nil {
 		return Backup{}, err
 	}
 	defer in.Close()
-	source, end := progress.Watch(doing, s.Stderr, in, in.Size)
-	defer end()
+	defer shown.End()
+	source := shown.Reader(in, in.Size)
 	b, err := Read(bufio.NewReaderSize(source, 256<<10), in.Name, readBlock)
 	b.Name = in.Name
 	return b, err

@@ -114,6 +114,7 @@ func (c *createCommand) load(s *session.Session, creation *cluster.Creation, fil
 		return nil, err
 	}
 	u.warnOfEvictions(s)
+	u.warnOfOverruns(s)
 	return u, c.step(func(ctx context.Context) error { return creation.EndLoad(ctx, flushDue) })
 }
 

@@ -120,10 +120,15 @@ func (r *Remote) withKey(do func(context.Context, *transport.Key) error) error {
 	if err := misused(append(mistakes, wrong("--cluster-key", r.ClusterKey, err))...); err != nil {
 		return err
 	}
+	return r.withTimeout(func(ctx context.Context) error { return do(ctx, key) })
+}
+
+// withTimeout runs do within the timeout, and gives its error an exit code.
+func (r *Remote) withTimeout(do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
 	var dial *net.OpError
-	switch err := do(ctx, key); {
+	switch err := do(ctx); {
 	case err == nil, errors.As(err, new(*exit.Failure)):
 		return err
 	case errors.As(err, &dial) && dial.Op == "dial":

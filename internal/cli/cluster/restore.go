@@ -1,21 +1,18 @@
 package cluster
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/lock"
@@ -97,6 +94,7 @@ func (c *restoreCommand) Run(s *session.Session) error {
 		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
 	}
 	u.warnOfEvictions(s)
+	u.warnOfOverruns(s)
 	return c.report(s, u, found)
 }
 
@@ -147,18 +145,17 @@ func (c *restoreCommand) report(s *session.Session, u *upload, found *contents) 
 // read passes each record of the backup to visit, one at a time.
 func (c *restoreCommand) read(s *session.Session, doing string, visit func(uint64, *store.Record) error) (backupfile.Backup, error) {
 	var mu sync.Mutex
-	return backupfile.ReadFile(s, doing, c.File, func(block []byte) (items int64, err error) {
+	shown := progress.NewLines(doing, s.Stderr)
+	return backupfile.ReadFile(s, shown, c.File, func(block []byte) (items int64, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		return backend.ReadBlock(block, visit)
 	})
 }
 
-// messagesPerBlock keeps a call short, because each message takes a round.
-const messagesPerBlock = 128
-
 // load sends the items, then the messages, and then a delayed flush, which may be due.
 func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, messages []lock.Change) error {
+	defer u.blocks.Close()
 	_, err := c.read(s, "restoring", func(position uint64, r *store.Record) error {
 		if e := &r.Effects[0]; e.Kind == store.Put && (e.Item.Expiry == store.Never || e.Item.Expiry > image.Clock) {
 			u.addItem(position, r)
@@ -169,91 +166,10 @@ func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, 
 		return err
 	}
 	slices.SortFunc(messages, lock.Change.Compare)
-	for some := range slices.Chunk(messages, messagesPerBlock) {
-		for _, m := range some {
-			u.add(0, &store.Record{Effects: []store.Effect{{Lock: &m.Effect}}})
-		}
-		u.flush()
-	}
+	u.addMessages(s, messages)
 	if image.FlushDue != 0 {
 		u.add(0, &store.Record{Effects: []store.Effect{{Kind: store.FlushAt, Item: store.Item{Expiry: image.FlushDue}}}})
 		u.flush()
 	}
 	return u.err
-}
-
-// An upload sends records in blocks, until the first error.
-type upload struct {
-	cluster.Begun
-	remote *Remote
-	block  []byte
-	items  int64 // sent so far
-	evicts bool  // the cluster has an eviction policy
-	err    error
-}
-
-var errDelaysNeedFormat = fmt.Errorf(
-	"the backup has delayed messages, which need cluster format %d; run 'weensydb cluster upgrade'", group.Jobs)
-
-// begin waits until new shards have their slots, or the first shards would fill up.
-func (u *upload) begin(backup *contents) error {
-	return u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
-		for err == nil && status.Moving != nil && *status.Moving {
-			time.Sleep(50 * time.Millisecond)
-			if status, err = admin.Status(ctx); ctx.Err() != nil {
-				err = errors.New("slots are still moving")
-			}
-		}
-		if err == nil && backup.delayed && !group.Supports(status.Version, group.Jobs) {
-			err = errDelaysNeedFormat
-		}
-		if err == nil {
-			u.evicts = status.Eviction != store.EvictNone
-			u.Begun, err = admin.BeginRestore(ctx, backup.Restore)
-		}
-		return err
-	})
-}
-
-// warnOfEvictions reports if a cluster that evicts has fewer items than were sent.
-func (u *upload) warnOfEvictions(s *session.Session) {
-	if !u.evicts {
-		return
-	}
-	err := u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
-		missing := u.items
-		for _, shard := range status.Shards {
-			missing -= shard.Items
-		}
-		if err == nil && missing > 0 {
-			warn(s, fmt.Sprintf("%d of the items were evicted or have expired during the restore", missing))
-		}
-		return err
-	})
-	if err != nil {
-		warn(s, "cannot tell whether items were evicted during the restore: "+err.Error())
-	}
-}
-
-func (u *upload) addItem(position uint64, r *store.Record) {
-	if u.NewTokens {
-		position, r.Effects[0].FreshCAS = 0, true
-	}
-	u.add(position, r)
-	u.items++
-}
-
-func (u *upload) add(position uint64, r *store.Record) {
-	if u.block = store.AppendItem(u.block, position, r); len(u.block) >= cluster.RestoreBytes*7/8 {
-		u.flush()
-	}
-}
-
-func (u *upload) flush() {
-	if u.err == nil {
-		u.err = u.remote.call(func(ctx context.Context, admin cluster.Admin) error { return admin.Restore(ctx, u.ID, u.block) })
-	}
-	u.block = u.block[:0]
 }

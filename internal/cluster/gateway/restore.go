@@ -9,6 +9,8 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/core/binread"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -81,25 +83,24 @@ func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, sizes [
 
 // beginRestore is BeginRestore with the token of an Attempt, or 0.
 func (g *Gateway) beginRestore(ctx context.Context, token uint64, after store.Numbers, sizes []int64) error {
-	if err := g.load(ctx, token, after, nil); err != nil || sizes == nil { // from here on, the balancer rests
+	loadNothing := func() error { return g.load(ctx, token, after, &division{catalog: g.Catalog()}) }
+	if err := loadNothing(); err != nil || sizes == nil { // from here on, the balancer rests
 		return err
 	}
 	_, err := g.command(ctx, shard.Command{Kind: shard.Arrange, Sizes: sizes, Attempt: token})
 	if err != nil && !shard.IsUnknownCommand(err) {
 		return err
 	}
-	return g.load(ctx, token, after, nil) // the rest may have ended meanwhile
+	return loadNothing() // the rest may have ended meanwhile
 }
 
 // Restore applies a block in the format of a snapshot. It stores items as they are, sends messages again,
 // and schedules a delayed flush. A delayed message keeps its date, but waits at most for the length of its delay.
 func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte) error {
 	host := backend.Host{Backend: g, Callers: backend.NewCallers(g.life.Done())}
-	err := backend.EachRecord(block, func(_ uint64, record *store.Record) error {
+	items, err := divide(g.Catalog(), block, func(record *store.Record) error {
 		var req store.Request
 		switch e := &record.Effects[0]; e.Kind {
-		case store.Put:
-			return nil
 		case store.FlushAt:
 			req = store.Request{Op: store.Flush, Expiry: e.Item.Expiry}
 		case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
@@ -112,36 +113,65 @@ func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte
 	if err != nil {
 		return err
 	}
-	return g.load(ctx, 0, after, block)
+	return g.load(ctx, 0, after, items)
 }
 
-// load divides the items of a block among the shards, and again what a move or a failover has left over.
+// load sends each shard its items, and divides again what a move or a failover has left over.
 // token is that of an Attempt, or 0.
-func (g *Gateway) load(ctx context.Context, token uint64, after store.Numbers, block []byte) error {
+func (g *Gateway) load(ctx context.Context, token uint64, after store.Numbers, items *division) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*g.config.Wait)
 	defer cancel()
 	for {
-		c := g.Catalog()
+		c, parts := items.catalog, &items.parts
 		if err := c.CheckAttempt(token); token != 0 && err != nil {
 			return err
 		}
-		var parts [shard.MaxShards][]byte
-		err := backend.EachRecord(block, func(position uint64, record *store.Record) error {
-			if e := &record.Effects[0]; e.Kind == store.Put {
-				part := &parts[c.Owner(e.Key)]
-				*part = store.AppendItem(*part, position, record)
-			}
-			return nil
+		err := forEach(c.Owning(shard.AnySlot), func(_ int, s *shard.Shard) (err error) {
+			reply := g.message(ctx, s, shard.Load(c.Version, after, parts[s.ID]))
+			parts[s.ID], err = shard.ParseLoaded(reply, parts[s.ID])
+			return err
 		})
-		if err != nil {
+		if !errors.Is(err, backend.ErrUnavailable) || !chans.Sleep(ctx, raisePause) {
 			return err
 		}
-		err = forEach(c.Owning(shard.AnySlot), func(_ int, s *shard.Shard) (err error) {
-			parts[s.ID], err = shard.ParseLoaded(g.message(ctx, s, shard.Load(c.Version, after, parts[s.ID])), parts[s.ID])
-			return err
-		})
-		if block = slices.Concat(parts[:]...); !errors.Is(err, backend.ErrUnavailable) || !chans.Sleep(ctx, raisePause) {
+		if items, err = divide(g.Catalog(), slices.Concat(parts[:]...), nil); err != nil {
 			return err
 		}
 	}
+}
+
+// A division has the items of a block by their shards in one catalog.
+type division struct {
+	catalog *shard.Catalog
+	parts   [shard.MaxShards][]byte // one may refer to the block
+}
+
+// divide returns the items of a block, and passes the other records to visit.
+func divide(c *shard.Catalog, block []byte, visit func(*store.Record) error) (*division, error) {
+	var parts [shard.MaxShards][]byte
+	record := new(store.Record)
+	for r := (binread.Reader{Rest: block}); r.More(); {
+		start := len(block) - len(r.Rest)
+		r.Uvarint() // the position
+		if err := storehook.ParseInto(record, r.Bytes(r.Uvarint())); err != nil {
+			return nil, err
+		}
+		end := len(block) - len(r.Rest)
+		e := &record.Effects[0]
+		if e.Kind != store.Put {
+			if err := visit(record); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		id := c.Owner(e.Key)
+		if hasAllSoFar := len(parts[id]) == start; hasAllSoFar {
+			parts[id] = block[:end:end]
+			continue
+		}
+		share := len(block) / len(c.Shards)
+		parts[id] = slices.Grow(parts[id], max(0, share-len(parts[id])))
+		parts[id] = append(parts[id], block[start:end]...)
+	}
+	return &division{c, parts}, nil
 }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
@@ -11,12 +12,14 @@ import (
 	"weensydb/store"
 )
 
-// An Attempt loads a backup into a database that was founded for that. It is not safe for concurrent use.
+// An Attempt loads a backup into a database that was founded for that. It is safe for concurrent use.
 type Attempt struct {
-	gateway  *Gateway
-	token    uint64 // from shard.Reset
-	after    store.Numbers
-	messages uint64 // loaded so far
+	gateway *Gateway
+	token   uint64 // from shard.Reset
+	after   store.Numbers
+
+	mu       sync.Mutex // guards messages, while a block of them is loaded
+	messages uint64     // loaded so far
 }
 
 // BeginAttempt is BeginRestore for the attempt with a token.
@@ -33,29 +36,27 @@ func (g *Gateway) BeginAttempt(ctx context.Context, token uint64, after store.Nu
 func (a *Attempt) Restore(ctx context.Context, block []byte) error {
 	var messages []byte
 	var count uint64
-	err := backend.EachRecord(block, func(_ uint64, record *store.Record) error {
-		switch record.Effects[0].Kind {
-		case store.Put:
-		case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
-			messages = store.AppendItem(messages, 0, record)
-			count++
-		default:
+	items, err := divide(a.gateway.Catalog(), block, func(record *store.Record) error {
+		if kind := record.Effects[0].Kind; kind != store.Kind(lock.Sent) && kind != store.Kind(lock.Enqueued) {
 			return store.ErrRecord
 		}
+		messages = store.AppendItem(messages, 0, record)
+		count++
 		return nil
 	})
 	if err == nil && count > 0 {
-		err = a.loadMessages(ctx, messages)
+		err = a.loadMessages(ctx, messages, count)
 	}
 	if err != nil {
 		return err
 	}
-	a.messages += count
-	return a.gateway.load(ctx, a.token, a.after, block)
+	return a.gateway.load(ctx, a.token, a.after, items)
 }
 
-// loadMessages repeats a block until shard 0 has all of it.
-func (a *Attempt) loadMessages(ctx context.Context, block []byte) error {
+// loadMessages repeats a block of count messages until shard 0 has all of it.
+func (a *Attempt) loadMessages(ctx context.Context, block []byte, count uint64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	g := a.gateway
 	ctx, cancel := context.WithTimeout(ctx, 3*g.config.Wait)
 	defer cancel()
@@ -66,6 +67,9 @@ func (a *Attempt) loadMessages(ctx context.Context, block []byte) error {
 		}
 		reply := g.message(ctx, c.Find(0), shard.LoadMessages(c.Version, a.messages, block))
 		_, err := shard.ParseLoaded(reply, nil)
+		if err == nil {
+			a.messages += count
+		}
 		if !errors.Is(err, backend.ErrUnavailable) || !chans.Sleep(ctx, raisePause) {
 			return err
 		}

@@ -24,7 +24,7 @@ type shrinkingStorage struct {
 
 // Overdue runs at each tick, so it looks at the Table only before it reports true.
 func (s shrinkingStorage) Overdue() bool {
-	due := func(shrunk *engine.Shrinkage) bool { return shrunk.Due || s.OverdueWithout(shrunk.Log) }
+	due := func(shrunk *engine.Shrinkage) bool { return shrunk.Due || s.OverdueWithout(shrunk.Log+shrunk.Growth) }
 	return due(s.snapshots.shrinkage.Load()) && due(s.snapshots.observe())
 }
 

@@ -59,7 +59,7 @@ func (s *snapshotter) capture() {
 		var err error
 		s.began = time.Now()
 		if s.writer, err = n.storage.CreateSnapshot(); err == nil {
-			image, s.items, err = n.table.engine.CaptureBeside(growingLog{n.storage}, 1, s.block)
+			image, s.items, err = n.table.engine.CaptureBeside(growingLog{n.storage}, s.writers(), s.block)
 		}
 		if err != nil {
 			if s.discard(); err != errCancelled {
@@ -68,6 +68,17 @@ func (s *snapshotter) capture() {
 		}
 		n.step(func() { n.replica.Captured(image, err) })
 	}
+}
+
+// writers returns how many goroutines write a snapshot. If a new member needs it, a second one continues while the
+// first waits for an fsync.
+func (s *snapshotter) writers() int {
+	n := s.node
+	lacksMember := n.storage.Newest().Membership.LastID < n.view.members().LastID
+	if lacksMember && n.table.currentLeader() != nil {
+		return 2
+	}
+	return 1
 }
 
 // growingLog is a member's engine.GrowingLog.

@@ -14,6 +14,10 @@ type Shrinkage struct {
 	Recent bool  // a flush or the loss of an eighth is less than shrinkDelay ago: a stop keeps even a long log
 	Due    bool  // the loss of half is longer ago: a snapshot would free disk space
 	Log    int64 // the bytes of log that the loss may have caused, which make no snapshot due
+
+	// Growth is the bytes by which the data had grown before any loss. A snapshot would only copy that much of the
+	// log, so a member of a cluster does not count it. A single server is restored from a snapshot, and does.
+	Growth int64
 }
 
 const (
@@ -55,6 +59,7 @@ type sizeHistory struct {
 
 type sizeState struct {
 	last, peak usage
+	base       int64 // the bytes of the snapshot's data
 	level      int64 // the most bytes since the latest loss
 
 	overflowed bool  // the files exceeded the memory limit during the recovery
@@ -63,7 +68,7 @@ type sizeState struct {
 	recovered  int64 // bytes of log that were there at the end of the recovery
 }
 
-func stateAt(u usage) sizeState { return sizeState{last: u, peak: u, level: u.bytes} }
+func stateAt(u usage) sizeState { return sizeState{last: u, peak: u, base: u.bytes, level: u.bytes} }
 
 func (s *sizeState) observe(u usage, now int64) {
 	flush := u.floor > s.last.floor && max(u.items, s.last.items) > 0
@@ -82,6 +87,10 @@ func (s *sizeState) judge(now int64) (result Shrinkage) {
 	halved := bytes > 0 && bytes >= s.last.bytes
 	waiting := s.lost && now-s.lostAt < shrinkDelay.Milliseconds()
 	result.Recent = waiting
+	result.Growth = s.peak.bytes - s.base
+	if waiting && s.overflowed { // the recovery has not seen the peak
+		result.Growth = max(result.Growth, s.recovered)
+	}
 	result.Due = !waiting && (halved && bytes >= leastLoss || s.overflowed)
 	result.Log = min(bytes, items*store.MaxKeyLen) + items*removalOverhead
 	if result.Recent { // a lower memory limit allows less log than the server had before

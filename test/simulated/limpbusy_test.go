@@ -147,6 +147,7 @@ func TestBusyLeaderStays(t *testing.T) {
 		behind := s.Follower()
 		behind.Kill()
 		s.fillRandom(leader, "k", 25)
+		s.ask(leader, "snapshot\n", "SNAPSHOT", 1)
 		s.keepsLeader(func() {
 			s.throttleAll(300_000)
 			p := startPoller(s.t, 2000, leader)

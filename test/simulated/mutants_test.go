@@ -71,8 +71,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "disk: the log of deletes makes a snapshot due", Test: "TestDiskSpaceReturnsAfterAnHour",
-		File: "diskspace.go", Old: "s.OverdueWithout(shrunk.Log)",
-		New: "s.OverdueWithout(shrunk.Log) || active && s.Storage.Overdue()",
+		File: "diskspace.go", Old: "s.OverdueWithout(shrunk.Log+shrunk.Growth)",
+		New: "s.OverdueWithout(shrunk.Log+shrunk.Growth) || active && s.OverdueWithout(shrunk.Growth)",
 	},
 	{
 		Name: "disk: only the leader takes a requested snapshot", Test: "TestSnapshotRequestReachesEveryNode",
@@ -267,7 +267,7 @@ func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	all := slices.Concat(mutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants,
-		restoringMutants)
+		restoringMutants, bulkMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

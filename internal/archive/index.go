@@ -179,7 +179,8 @@ func (d *Database) readIndex(ctx context.Context, n uint64) ([]*Header, error) {
 		return nil, damageIfMissing(name, err)
 	}
 	damage := &DamageError{name, "is damaged"}
-	if data, err = new(decompressor).decompress(bytes.NewReader(data), 4*int64(len(data)), maxIndex); err != nil || len(data) == 0 {
+	data, err = new(decompressor).decompress(bytes.NewReader(data), 4*int64(len(data)), maxIndex)
+	if err != nil || len(data) == 0 {
 		return nil, damage
 	}
 	headers := make([]*Header, 0, IndexSize)

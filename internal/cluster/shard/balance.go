@@ -50,6 +50,7 @@ type balancer struct {
 	emptied  [MaxShards]emptied
 	formats  [MaxShards]knownFormat
 	latency  time.Duration            // of a call without work; 0: unknown
+	roomy    bool                     // all shards have largeBatchMemory
 	obstacle error                    // of the last plan
 	resting  [MaxShards]time.Duration // until when a shard is known to have no slot worth moving
 	rates    [MaxShards]float64       // of each shard's last move, in bytes per second; 0 after a failure or a pause
@@ -213,6 +214,7 @@ func (c *coordinator) measure() ([]load, error) {
 		}
 		loads[i] = load{Shard: *s, survey: r.survey, slots: catalog.Slots(s.ID)}
 	}
+	c.roomy = !slices.ContainsFunc(loads, func(l load) bool { return l.memory < largeBatchMemory })
 	if !allEvict(loads) { // the policy is being changed, and no move may depend on it
 		for i := range loads {
 			loads[i].evictable = 0

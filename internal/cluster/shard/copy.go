@@ -17,6 +17,9 @@ const (
 	batchItems = 32 << 10 // that are examined
 
 	largeBatch = 4 // multiplies both if the message asks for it; see coordinator.wantsLargeBatch
+
+	// largeBatchMemory is the least memory limit with which a node has room for the copies of large batches.
+	largeBatchMemory = 256 << 20
 )
 
 // maxChanged limits the memory for the keys that have changed during a move, in bytes.

@@ -171,7 +171,7 @@ func (c *coordinator) copyItems(m *move) error {
 // only delay clients. The last batch, which took so long, must also show that a large one is far from its timeout.
 func (c *coordinator) wantsLargeBatch(took time.Duration) bool {
 	distant := c.latency > batchBytes*time.Second/moveRate
-	return distant && largeBatch*took < c.config.Wait/4
+	return distant && c.roomy && largeBatch*took < c.config.Wait/4
 }
 
 func (c *coordinator) startExport(m *move, large bool) *call {

@@ -52,6 +52,10 @@ func TestLargeBatchesNeedADistantAndFastShard(t *testing.T) {
 	} {
 		co := &coordinator{config: &Config{Wait: 5 * time.Second}}
 		co.latency = c.latency
+		if co.wantsLargeBatch(c.took) {
+			t.Errorf("%s: a shard with little memory gets large batches", name)
+		}
+		co.roomy = true
 		if co.wantsLargeBatch(c.took) != c.want {
 			t.Errorf("%s: want %t", name, c.want)
 		}

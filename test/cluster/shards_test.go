@@ -96,15 +96,19 @@ func TestResidentMemory(t *testing.T) {
 	}
 }
 
-// checkPeakMemory allows for the program, the Go runtime and the log's buffers beside --memory.
+// checkPeakMemory allows for the Go runtime and the log's buffers beside --memory, as the garbage collector's limit
+// does. Like the documented bound, it excludes the program file.
 func (n *node) checkPeakMemory() {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
 	check(n.t, err)
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	var peak int
-	fmt.Sscan(rest, &peak)
+	kibibytes := func(field string) (size int) {
+		_, rest, _ := strings.Cut(string(status), field+":")
+		fmt.Sscan(rest, &size)
+		return size
+	}
+	peak := kibibytes("VmHWM") - kibibytes("RssFile") - kibibytes("RssShmem")
 	n.t.Logf("%s: peak of %d MiB", n.name, peak>>10)
-	if peak == 0 || peak<<10 > memory+64<<20 {
+	if peak <= 0 || peak<<10 > memory+44<<20 {
 		n.t.Errorf("%s has exceeded its bound", n.name)
 	}
 }

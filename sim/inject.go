@@ -50,6 +50,9 @@ func (w *World) begin(number int) {
 		w.sever(f, until)
 		w.record(nil, trace.Event{Kind: trace.Cut, Text: f.String()})
 	case Crash:
+		if f.For == 0 {
+			w.heals(w.now) // the other nodes need time to recover from it
+		}
 		w.crash(w.node(f.node()), until)
 	case Pause:
 		n := w.node(f.node())

@@ -70,7 +70,8 @@ type Scenario struct {
 	End     time.Duration // of the run; 0: 1 s
 
 	// LastHeal lets a scripted fault that heals after Calm, but by this time, postpone End by as
-	// much. The protocol then has its usual time to recover before liveness is checked.
+	// much. The protocol then has its usual time to recover before liveness is checked. For a
+	// permanent crash, the time of the crash counts.
 	LastHeal time.Duration
 }
 

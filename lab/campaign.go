@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/generals"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -85,9 +85,11 @@ func (c campaign) decidedOtherThan(w *sim.World, order generals.Order) (machine.
 	return "", ""
 }
 
+func lieutenant(id machine.NodeID) finding.Mention { return finding.Node("lieutenant", id) }
+
 func (c campaign) obey(w *sim.World) error {
 	if id, order := c.decidedOtherThan(w, c.order); id != "" && c.loyal(w, generals.Commander) {
-		return fmt.Errorf("the commander ordered %s, but lieutenant %s decided %s", c.order, id, order)
+		return finding.Errorf("the commander ordered %s, but %s decided %s", c.order, lieutenant(id), order)
 	}
 	return nil
 }
@@ -96,7 +98,7 @@ func (c campaign) agree(w *sim.World) error {
 	attacker, _ := c.decidedOtherThan(w, generals.Retreat)
 	retreater, _ := c.decidedOtherThan(w, generals.Attack)
 	if attacker != "" && retreater != "" {
-		return fmt.Errorf("lieutenant %s attacks, but lieutenant %s retreats", attacker, retreater)
+		return finding.Errorf("%s attacks, but %s retreats", lieutenant(attacker), lieutenant(retreater))
 	}
 	return nil
 }
@@ -104,7 +106,7 @@ func (c campaign) agree(w *sim.World) error {
 func (c campaign) decide(w *sim.World) error {
 	for _, id := range w.Nodes()[1:] {
 		if c.loyal(w, id) && orderDecidedBy(w, id) == "" {
-			return fmt.Errorf("lieutenant %s has not decided", id)
+			return finding.Errorf("%s has not decided", lieutenant(id))
 		}
 	}
 	return nil

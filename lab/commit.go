@@ -2,7 +2,6 @@ package lab
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -64,7 +63,8 @@ func agree(w *sim.World) error {
 		}
 	}
 	if len(first) > 1 {
-		return fmt.Errorf("node %s committed but node %s aborted", first[commit.Commit], first[commit.Abort])
+		return finding.Errorf("%s committed but %s aborted",
+			finding.Node("node", first[commit.Commit]), finding.Node("node", first[commit.Abort]))
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func allVoted(w *sim.World) error {
 	}
 	for _, id := range c.State().(commit.CoordinatorState).Workers {
 		if !logged(w, id, commit.Ready) {
-			return fmt.Errorf("the coordinator committed but worker %s never prepared", id)
+			return finding.Errorf("the coordinator committed but %s never prepared", finding.Node("worker", id))
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ func saidIsLogged(w *sim.World) error {
 			continue // presumed abort
 		}
 		if !logged(w, m.From, state) {
-			return fmt.Errorf("node %s sent %s before logging it", m.From, m.Kind)
+			return finding.Errorf("%s sent %s before logging it", finding.Node("node", m.From), m.Kind)
 		}
 	}
 	return nil
@@ -145,12 +145,12 @@ func allDecide(w *sim.World) error {
 		case state == commit.Ready:
 			return undecided(w, id, core.State().(commit.WorkerState))
 		case state != commit.Commit && state != commit.Abort && (id != coordinator || state == commit.Wait):
-			return fmt.Errorf("node %s is still in %s", id, state)
+			return finding.Errorf("%s is still in %s", finding.Node("node", id), state)
 		}
 	}
 	if c, ok := w.Core(coordinator).(*commit.Coordinator); ok {
 		if s := c.State().(commit.CoordinatorState); s.State == commit.Commit && len(s.Silent) > 0 {
-			return errors.New("the coordinator has not finished the transaction")
+			return finding.Unacknowledged{Coordinator: coordinator, Silent: s.Silent}
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/paxos"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -100,7 +101,7 @@ func (e electorate) decidedChosen(w *sim.World) error {
 	for _, n := range w.History() {
 		d, ok := n.What.(paxos.Decided)
 		if ok && !slices.ContainsFunc(e.chosen(w), func(p paxos.Proposal) bool { return p.Value == string(d) }) {
-			return fmt.Errorf("%s %v, which no majority has in its logs", n.Node, d)
+			return finding.Errorf("%s %v, which no majority has in its logs", finding.ID(n.Node), d)
 		}
 	}
 	return nil
@@ -110,7 +111,7 @@ func allProposersDecide(w *sim.World) error {
 	for _, id := range w.Nodes() {
 		if core := w.Core(id); core != nil {
 			if p, ok := core.State().(paxos.Proposer); ok && p.Phase != "DECIDED" {
-				return fmt.Errorf("%s has reached ballot %d without a decision", id, p.Ballot)
+				return finding.Errorf("%s has reached ballot %d without a decision", finding.ID(id), p.Ballot)
 			}
 		}
 	}

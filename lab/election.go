@@ -2,7 +2,6 @@ package lab
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -53,7 +52,7 @@ func succession(n int, first machine.NodeID) *sim.Scenario {
 		up := slices.DeleteFunc(slices.Clone(live), func(id machine.NodeID) bool { return w.Core(id) == nil })
 		for _, id := range up {
 			if leader := w.Core(id).State().(election.State).Leader; leader != up[len(up)-1] {
-				return fmt.Errorf("node %s does not follow node %s", id, up[len(up)-1])
+				return finding.Errorf("%s does not follow %s", finding.Node("node", id), finding.Node("node", up[len(up)-1]))
 			}
 		}
 		return nil
@@ -119,7 +118,7 @@ func electionWorld(n int, leads func(*sim.World, machine.NodeID) bool) *sim.Scen
 				continue
 			}
 			if !leads(w, id) {
-				return fmt.Errorf("node %s is the highest live node, but does not lead", id)
+				return finding.Errorf("%s is the highest live node, but does not lead", finding.Node("node", id))
 			}
 			break
 		}

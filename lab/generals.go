@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/generals"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -162,9 +163,9 @@ func orderDecidedBy(w *sim.World, id machine.NodeID) generals.Order {
 func attackTogether(w *sim.World) error {
 	switch ann, ben := orderDecidedBy(w, generalAnn) == generals.Attack, orderDecidedBy(w, generalBen) == generals.Attack; {
 	case ann && !ben:
-		return fmt.Errorf("%s attacks alone", generalAnn)
+		return finding.Errorf("%s attacks alone", finding.ID(generalAnn))
 	case ben && !ann:
-		return fmt.Errorf("%s attacks alone", generalBen)
+		return finding.Errorf("%s attacks alone", finding.ID(generalBen))
 	}
 	return nil
 }

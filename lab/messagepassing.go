@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/mailbox"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -78,7 +79,7 @@ func mailboxWorld(annInbox, benInbox machine.NodeID) *sim.Scenario {
 func repliesMatch(w *sim.World) error {
 	for _, n := range w.History() {
 		if a, ok := n.What.(mailbox.Answer); ok && a.Result != 2*a.Asked {
-			return fmt.Errorf("%s %v", n.Node, a)
+			return finding.Errorf("%s %v", finding.ID(n.Node), a)
 		}
 	}
 	return nil

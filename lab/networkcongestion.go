@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/network"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -102,7 +103,8 @@ func sharingWorld(additive bool) *sim.Scenario {
 
 func sharedFairly(w *sim.World) error {
 	if a, b := lastShares(w); 100*min(a, b) < minFairPercent*measuredSegments {
-		return fmt.Errorf("of the last %d segments, a sent %d and b sent %d", a+b, a, b)
+		return finding.Errorf("of the last %d segments, %s sent %d and %s sent %d",
+			a+b, finding.ID("a"), a, finding.ID("b"), b)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/network"
 	"weensydb/machine"
 	"weensydb/sim"
@@ -95,7 +96,9 @@ func busWorld(model network.Station, frames int, senders ...machine.NodeID) *sim
 	}
 	s := networkOf(devices...)
 	s.Commands, s.Latency, s.End = commands, network.Propagation, 10*time.Second // allows the longest back-offs
-	s.Done = func(w *sim.World) bool { return noticesOf[network.GaveUp](w) >= len(senders) }
+	s.Done = func(w *sim.World) bool {                                           // the next frames would fail too, unless a crash breaks the tie
+		return noticesOf[network.GaveUp](w) >= len(senders) && noticesOf[sim.Crashed](w) == 0
+	}
 	s.Invariants = []sim.Invariant{
 		{Name: collisionsSeen, Always: func(w *sim.World) error {
 			if noticesOf[network.Garbled](w) > 0 {
@@ -132,7 +135,8 @@ func switchWorld(hub bool) *sim.Scenario {
 		{Name: noNeedlessFlood, Always: func(w *sim.World) error {
 			// Host a sends first, so its port is always known. A restart makes the switch forget it.
 			if noticesOf[sim.Crashed](w) == 0 && slices.ContainsFunc(w.History(), func(n sim.Notice) bool { return n.What == network.Ignored{To: homeAddr(2).MAC()} }) {
-				return errors.New("b has received a frame for a, whose port was known")
+				return finding.Errorf("%s has received a frame for %s, whose port was known",
+					finding.ID("b"), finding.ID("a"))
 			}
 			return nil
 		}},

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/network"
 	"weensydb/lab/internal/network/database"
 	"weensydb/machine"
@@ -40,7 +41,8 @@ func isPrefixOf(text string) func(*sim.World) error {
 		for _, n := range w.History() {
 			if r, ok := n.What.(network.Received); ok && n.Node == "server" {
 				if !strings.HasPrefix(rest, r.Data) {
-					return fmt.Errorf("the server got %q where %q was sent", r.Data, rest[:min(len(rest), len(r.Data))])
+					return finding.Errorf("%s got %q where %q was sent",
+						finding.Node("the", n.Node), r.Data, rest[:min(len(rest), len(r.Data))])
 				}
 				rest = rest[len(r.Data):]
 			}
@@ -53,7 +55,7 @@ func isPrefixOf(text string) func(*sim.World) error {
 func isAllOf(text string) func(*sim.World) error {
 	return func(w *sim.World) error {
 		if got := receivedBy(w, "server"); got != text {
-			return fmt.Errorf("the server got %d of %d bytes", len(got), len(text))
+			return finding.Errorf("%s got %d of %d bytes", finding.Node("the", "server"), len(got), len(text))
 		}
 		return nil
 	}
@@ -117,7 +119,7 @@ func handshakeWorld() *sim.Scenario {
 	s.Invariants = []sim.Invariant{{Name: connects, Finally: func(w *sim.World) error {
 		for _, id := range w.Nodes() {
 			if host, up := w.Core(id).(*network.Host); !up || !host.Established() {
-				return fmt.Errorf("the %s has no connection", id)
+				return finding.Errorf("%s has no connection", finding.Node("the", id))
 			}
 		}
 		return nil
@@ -184,7 +186,7 @@ func databaseWorld() *sim.Scenario {
 			{Name: getReturnsValue, Always: func(*sim.World) error { return client.Err }},
 			{Name: getCompletes, Finally: func(w *sim.World) error {
 				if !client.Done {
-					return fmt.Errorf("the client has received only %q", receivedBy(w, "client"))
+					return finding.Errorf("%s has received only %q", finding.Node("the", "client"), receivedBy(w, "client"))
 				}
 				return bothClosed(w)
 			}},

@@ -116,7 +116,7 @@ func noAccessWaits(w *sim.World) error {
 			}
 		}
 		if waiting != nil {
-			return fmt.Errorf("node %s waits forever to %v", id, waiting)
+			return finding.Errorf("%s waits forever to %v", finding.Node("node", id), waiting)
 		}
 	}
 	return nil
@@ -148,7 +148,8 @@ func exclusiveWriter(w *sim.World) error {
 	for page := range pages.Pages {
 		writers := nodesWhere(w, page, func(f pages.Frame) bool { return f.Right == pages.ReadWrite })
 		if all := nodesWhere(w, page, func(f pages.Frame) bool { return f.Right != pages.NoAccess }); len(writers) > 0 && len(all) > 1 {
-			return fmt.Errorf("nodes %v have page %d, and node %s may write it", all, page, writers[0])
+			return finding.Errorf("%s, and %s may write it",
+				finding.Conflict{Nodes: all, Action: fmt.Sprint("have page ", page)}, finding.Node("node", writers[0]))
 		}
 	}
 	return nil
@@ -200,11 +201,13 @@ func valuesIn(history []sim.Notice) (values []wordValue) {
 func checkFresh(values []wordValue) error {
 	for _, old := range values {
 		if old.writeBegan == unknownWrite {
-			return fmt.Errorf("node %s read %d from word %d, which no node has written", old.lastNode, old.value, old.word)
+			return finding.Errorf("%s read %d from word %d, which no node has written",
+				finding.Node("node", old.lastNode), old.value, old.word)
 		}
 		for _, next := range values {
 			if old.word == next.word && old.written < next.writeBegan && next.written < old.lastBegan {
-				return fmt.Errorf("node %s read %d from word %d after the write of %d had completed", old.lastNode, old.value, old.word, next.value)
+				return finding.Errorf("%s read %d from word %d after the write of %d had completed",
+					finding.Node("node", old.lastNode), old.value, old.word, next.value)
 			}
 		}
 	}
@@ -218,7 +221,8 @@ func checkLinearizable(values []wordValue) error {
 	for _, a := range values {
 		for _, b := range values {
 			if a.word == b.word && a.value != b.value && a.firstEnd < b.lastBegan && b.firstEnd < a.lastBegan && a.lastBegan > b.lastBegan {
-				return fmt.Errorf("node %s read %d from word %d after it had changed to %d", a.lastNode, a.value, a.word, b.value)
+				return finding.Errorf("%s read %d from word %d after it had changed to %d",
+					finding.Node("node", a.lastNode), a.value, a.word, b.value)
 			}
 		}
 	}

@@ -3,12 +3,12 @@ package lab
 import (
 	"crypto/ed25519"
 	"crypto/sha256"
-	"fmt"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
+	"weensydb/internal/lab/finding"
 	"weensydb/lab/internal/faulty"
 	"weensydb/machine"
 	"weensydb/peer/byzantine"
@@ -172,7 +172,8 @@ func (g pbftGroup) sameDecisions(n sim.Notice, earlier []sim.Notice) error {
 	d, ok := g.decision(n)
 	for i := 0; ok && i < len(earlier); i++ {
 		if e, ok := g.decision(earlier[i]); ok && e.Number == d.Number && e != d {
-			return fmt.Errorf("decision %d is %q at replica %s and %q at replica %s", d.Number, e.Value, earlier[i].Node, d.Value, n.Node)
+			return finding.Errorf("decision %d is %q at %s and %q at %s",
+				d.Number, e.Value, finding.Node("replica", earlier[i].Node), d.Value, finding.Node("replica", n.Node))
 		}
 	}
 	return nil
@@ -188,11 +189,13 @@ func (g pbftGroup) decidedOnce(n sim.Notice, earlier []sim.Notice) error {
 		proposed = d.Value == nthProposal(d.Client, i).Value
 	}
 	if !proposed {
-		return fmt.Errorf("replica %s has decided %q, which %s did not propose", n.Node, d.Value, d.Client)
+		return finding.Errorf("%s has decided %q, which %s did not propose",
+			finding.Node("replica", n.Node), d.Value, finding.ID(d.Client))
 	}
 	for _, notice := range earlier {
 		if e, ok := g.decision(notice); ok && e.Client == d.Client && e.Request == d.Request && e.Number != d.Number {
-			return fmt.Errorf("request %d of %s is both decision %d and decision %d", d.Request, d.Client, e.Number, d.Number)
+			return finding.Errorf("request %d of %s is both decision %d and decision %d",
+				d.Request, finding.ID(d.Client), e.Number, d.Number)
 		}
 	}
 	return nil
@@ -208,7 +211,8 @@ func (g pbftGroup) trueResults(n sim.Notice, earlier []sim.Notice) error {
 				continue
 			}
 			if d, ok := g.decision(pair[1]); ok && d.Number == a.Number && d.Value != a.Value {
-				return fmt.Errorf("%s has accepted %q as decision %d, which is %q at replica %s", pair[0].Node, a.Value, a.Number, d.Value, pair[1].Node)
+				return finding.Errorf("%s has accepted %q as decision %d, which is %q at %s",
+					finding.ID(pair[0].Node), a.Value, a.Number, d.Value, finding.Node("replica", pair[1].Node))
 			}
 		}
 	}
@@ -237,10 +241,10 @@ func (g pbftGroup) unfinished(w *sim.World) error {
 		case w.Gone(id) || g.faulty[id] != nil:
 		case i < g.clients:
 			if done, _ := acceptedValues(w, id); done < g.requests {
-				return fmt.Errorf("%s has results for %d of %d requests", id, done, g.requests)
+				return finding.Errorf("%s has results for %d of %d requests", finding.ID(id), done, g.requests)
 			}
 		case reached[id] < highest:
-			return fmt.Errorf("replica %s has %d of %d decisions", id, reached[id], highest)
+			return finding.Errorf("%s has %d of %d decisions", finding.Node("replica", id), reached[id], highest)
 		}
 	}
 	return nil

@@ -1,11 +1,11 @@
 package lab
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"weensydb/commit"
+	"weensydb/internal/lab/finding"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -57,7 +57,7 @@ func sharedDecision(n int, lax bool) *sim.Scenario {
 func commitIsStored(w *sim.World) error {
 	for m := range w.Messages() {
 		if m.Kind == commit.Commit && !slices.ContainsFunc(w.Log(decisionStore), func(r []byte) bool { return string(r) == commit.Commit }) {
-			return fmt.Errorf("node %s sent COMMIT before the store had it", m.From)
+			return finding.Errorf("%s sent COMMIT before the store had it", finding.Node("node", m.From))
 		}
 	}
 	return nil

@@ -41,6 +41,8 @@ type Lesson struct {
 	Related  []string `json:"related,omitempty"`  // scenarios to compare
 	Exercise string   `json:"exercise,omitempty"` // a name for the command lab exercise
 
+	Tolerates Tolerance `json:"-"` // of a scenario: the verdict on a variation says if its faults exceed this
+
 	Picture Picture `json:"picture"`
 	Steps   []Step  `json:"-" toml:"step"`
 	Goal    string  `json:"goal,omitempty"` // of a lesson about threads: what to try as the scheduler

@@ -1,10 +1,14 @@
 package course
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+
+	"weensydb/machine"
 )
 
 // A Picture says how to draw the nodes of a lesson's run.
@@ -28,6 +32,8 @@ type Picture struct {
 	Note   string `json:"note,omitempty"`   // the notices, commands and timers to show, worded as in the trace
 	Accent string `json:"accent,omitempty"` // a node whose text matches is colored
 
+	Durable  bool              `json:"durable,omitempty"`  // the fields survive a crash, so a crashed node still shows them
+	Leases   bool              `json:"leases,omitempty"`   // show each node's lease, and a clock in the lower right corner
 	Logs     bool              `json:"logs,omitempty"`     // show the records that each node has written
 	Diagrams map[string]string `json:"diagrams,omitempty"` // by ID: "coordinator" or "worker" of two-phase commit
 
@@ -39,6 +45,19 @@ type Picture struct {
 	Draw []string `json:"-"` // of a command: the picture before the first step; see [Lesson.Sketch]
 }
 
+// Name returns what a sentence calls a node: "worker 1", "Ann" or "the coordinator".
+func (p Picture) Name(node machine.NodeID) string {
+	name := cmp.Or(p.Names[string(node)], string(node))
+	lastWord := name[strings.LastIndex(name, " ")+1:]
+	switch {
+	case len(name) <= 2:
+		return "node " + name
+	case len(lastWord) == 1 || strings.ContainsFunc(name, unicode.IsDigit) || name != strings.ToLower(name):
+		return name
+	}
+	return "the " + name
+}
+
 // A Step is a moment of a lesson's run that has a caption.
 type Step struct {
 	// At is a [Pattern] for a row of the trace, or a line of the command's output. The step is at the
@@ -46,6 +65,7 @@ type Step struct {
 	At      string
 	Since   string // likewise, before At: the step skips the messages that end before this row
 	Only    string // a regular expression of JavaScript for the messages to draw, written as "FROM->TO KIND BODY"
+	Keep    bool   // draw the messages of earlier steps too
 	Caption string
 	Code    []string // parts of the source lines to highlight
 	Draw    []string // of a command: what changes in the picture; see [Lesson.Sketch]

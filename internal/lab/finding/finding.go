@@ -1,5 +1,5 @@
 // Package finding describes as data how a run violates an invariant. A finding's Error is the reason
-// that "weensydb lab run" prints, which scripts read. The course formats its fields in verdict.js.
+// that "weensydb lab run" prints, which scripts read. Describe is its wording in the course.
 package finding
 
 import (
@@ -12,7 +12,31 @@ import (
 // A Finding is the error of an invariant whose facts can be encoded as JSON.
 type Finding interface {
 	error
-	Kind() string // selects the wording in verdict.js
+	Kind() string
+
+	// Describe returns the reason as a part of a sentence. It calls name for each node that takes part.
+	Describe(name Namer) string
+}
+
+// A Namer returns what a sentence calls a node.
+type Namer func(machine.NodeID) string
+
+// List names one or more nodes.
+func (name Namer) List(nodes []machine.NodeID) string {
+	var names []string
+	for _, node := range nodes {
+		names = append(names, name(node))
+	}
+	return Enumerate(names)
+}
+
+// Enumerate joins items as in "a, b and c".
+func Enumerate(items []string) string {
+	last := len(items) - 1
+	if last < 1 {
+		return strings.Join(items, "")
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
 }
 
 // Total is a sum that has an expected value.
@@ -33,6 +57,11 @@ func (f Total) Error() string {
 	return text
 }
 
+// Describe implements Finding.
+func (f Total) Describe(Namer) string {
+	return fmt.Sprintf("%s = %d instead of %d", f.Quantity, f.Value, f.Expected)
+}
+
 // Excess is a value outside the range from 0 to Limit.
 type Excess struct {
 	Quantity string `json:"quantity"`
@@ -47,6 +76,11 @@ func (f Excess) Error() string {
 	return fmt.Sprintf("%s: %d, allowed 0 to %d", f.Quantity, f.Value, f.Limit)
 }
 
+// Describe implements Finding.
+func (f Excess) Describe(Namer) string {
+	return fmt.Sprintf("%s = %d, but the limit is %d", f.Quantity, f.Value, f.Limit)
+}
+
 // Deadlock is a cycle of locks. The first lock is repeated at its end.
 type Deadlock struct {
 	Cycle []string `json:"cycle"`
@@ -56,6 +90,9 @@ type Deadlock struct {
 func (Deadlock) Kind() string { return "deadlock" }
 
 func (f Deadlock) Error() string { return "deadlock on the cycle " + strings.Join(f.Cycle, " -> ") }
+
+// Describe implements Finding.
+func (f Deadlock) Describe(Namer) string { return strings.ReplaceAll(f.Error(), "->", "→") }
 
 // Conflict names several nodes that do what only one may do.
 type Conflict struct {
@@ -68,6 +105,9 @@ func (Conflict) Kind() string { return "conflict" }
 
 func (f Conflict) Error() string { return fmt.Sprintf("nodes %v %s", f.Nodes, f.Action) }
 
+// Describe implements Finding.
+func (f Conflict) Describe(name Namer) string { return name.List(f.Nodes) + " " + f.Action }
+
 // Starved names the nodes that never get the lock that they have requested.
 type Starved struct {
 	Nodes []machine.NodeID `json:"nodes"`
@@ -77,6 +117,9 @@ type Starved struct {
 func (Starved) Kind() string { return "starved" }
 
 func (f Starved) Error() string { return fmt.Sprintf("nodes %v wait forever", f.Nodes) }
+
+// Describe implements Finding.
+func (f Starved) Describe(name Namer) string { return name.List(f.Nodes) + " will wait forever" }
 
 // Undecided is a prepared participant of two-phase commit that does not know the decision.
 type Undecided struct {
@@ -89,11 +132,39 @@ type Undecided struct {
 func (Undecided) Kind() string { return "undecided" }
 
 func (f Undecided) Error() string {
-	blocked := ""
-	if f.BlockedFor != "" {
-		blocked = ", blocked for " + f.BlockedFor + " so far"
+	return fmt.Sprintf("node %s %s, and holds %v", f.Node, f.state(), f.Locks)
+}
+
+// Describe implements Finding.
+func (f Undecided) Describe(name Namer) string {
+	text := name(f.Node) + " " + f.state()
+	if len(f.Locks) > 0 {
+		text += ", and holds the lock on " + Enumerate(f.Locks)
 	}
-	return fmt.Sprintf("node %s is still in READY%s, and holds %v", f.Node, blocked, f.Locks)
+	return text
+}
+
+func (f Undecided) state() string {
+	if f.BlockedFor == "" {
+		return "is still in READY"
+	}
+	return "is still in READY, blocked for " + f.BlockedFor + " so far"
+}
+
+// Unacknowledged is a commit that some participants have not acknowledged.
+type Unacknowledged struct {
+	Coordinator machine.NodeID   `json:"coordinator"`
+	Silent      []machine.NodeID `json:"silent"`
+}
+
+// Kind implements Finding.
+func (Unacknowledged) Kind() string { return "unacknowledged" }
+
+func (Unacknowledged) Error() string { return "the coordinator has not finished the transaction" }
+
+// Describe implements Finding.
+func (f Unacknowledged) Describe(name Namer) string {
+	return name(f.Coordinator) + " has committed, but still waits for an ACK from " + name.List(f.Silent)
 }
 
 // Undelivered counts the datagrams that never arrive.
@@ -109,6 +180,14 @@ func (Undelivered) Kind() string { return "undelivered" }
 
 func (f Undelivered) Error() string {
 	return fmt.Sprintf("%d of %d are missing, such as %q for %s", f.Missing, f.Expected, f.First, f.Receiver)
+}
+
+// Describe implements Finding.
+func (f Undelivered) Describe(Namer) string {
+	if f.Missing == 1 {
+		return "one datagram never arrives"
+	}
+	return fmt.Sprintf("%d of %d datagrams never arrive", f.Missing, f.Expected)
 }
 
 // Inversion is a cause whose timestamp is not earlier than that of its effect.
@@ -128,5 +207,11 @@ func (Inversion) Kind() string { return "inversion" }
 
 func (f Inversion) Error() string {
 	const format = "%q at %s happened before %q at %s"
+	return fmt.Sprintf(format, f.Cause.Action, f.Cause.Time, f.Effect.Action, f.Effect.Time)
+}
+
+// Describe implements Finding.
+func (f Inversion) Describe(Namer) string {
+	const format = "%q (stamped %s) happened before %q (stamped %s)"
 	return fmt.Sprintf(format, f.Cause.Action, f.Cause.Time, f.Effect.Action, f.Effect.Time)
 }

@@ -24,7 +24,7 @@ func coursePage(static bool) viewer.Page {
 			"course/arrows.js", "course/cards.js", "course/grid.js", "course/picture.js", "course/threads.js",
 			"course/figures.js", "course/bus.js", "course/layers.js", "course/replicas.js", "course/table.js",
 			"course/timelines.js", "course/violation.js",
-			"course/verdict.js", "course/variation.js", "course/lesson.js", "course/course.js"),
+			"course/leases.js", "course/variation.js", "course/lesson.js", "course/course.js"),
 		Static: static,
 	}
 }

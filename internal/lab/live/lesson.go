@@ -35,9 +35,11 @@ type performance struct {
 	Verdict *verdict `json:"verdict,omitempty"` // of a scenario that fails
 
 	Replicas map[machine.NodeID][]replicaDetails `json:"replicas,omitempty"` // of Raft
+	Leases   map[machine.NodeID][]lease          `json:"leases,omitempty"`   // if the picture shows them
 
 	Faults *string         `json:"faults,omitempty"` // of a variation: its script, which may be empty
 	Opens  int             `json:"opens,omitempty"`  // of a variation: the step that shows the effect of its click
+	Remark string          `json:"remark,omitempty"` // of a variation: how to read its verdict
 	Clicks []recordedClick `json:"clicks,omitempty"` // on the static site
 
 	Schedules *threads.Schedules `json:"schedules,omitempty"` // of threads
@@ -52,6 +54,7 @@ type moment struct {
 	Caption string   `json:"caption,omitempty"`
 	Code    []string `json:"code,omitempty"`
 	Only    string   `json:"only,omitempty"`
+	Keep    bool     `json:"keep,omitempty"`
 	From    int      `json:"from"`            // how many events have happened at its beginning
 	Row     int      `json:"row"`             // and at its end
 	Line    int      `json:"line,omitempty"`  // how many lines the command has printed
@@ -67,7 +70,8 @@ func (p Program) perform(ctx context.Context, l *course.Lesson) (*performance, e
 	}
 	result := &performance{Source: source, Steps: []moment{{}}}
 	for _, step := range l.Steps {
-		result.Steps = append(result.Steps, moment{Caption: step.Caption, Code: step.Code, Only: step.Only})
+		result.Steps = append(result.Steps,
+			moment{Caption: step.Caption, Code: step.Code, Only: step.Only, Keep: step.Keep})
 	}
 	if l.Scenario == "" {
 		return result, result.addCommand(ctx, l, p)
@@ -80,7 +84,7 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 	if err != nil {
 		return err
 	}
-	started := p.setRun(r)
+	started := p.setRun(r, l.Picture)
 	rows := rowTexts(trace.Trace{Events: p.Events})
 	if l.Picture.At != "" {
 		started = slices.IndexFunc(rows, course.Pattern(l.Picture.At).MatchString) + 1
@@ -102,13 +106,16 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 }
 
 // setRun returns the row at which all nodes have started.
-func (p *performance) setRun(r *run) (started int) {
+func (p *performance) setRun(r *run, picture course.Picture) (started int) {
 	t, about := readable.Page(r.scenario.Protocol.Name, r.trace), r.summary(0)
 	if about.Outcome == lab.Blocked {
 		t.Events[len(t.Events)-1].Kind = trace.Blocked
 	}
 	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
-	p.Verdict, p.Replicas = r.lessonVerdict(), r.replicas()
+	p.Verdict = r.lessonVerdict(picture)
+	if picture.Figure == "raft" || picture.Leases {
+		p.addDetails(r)
+	}
 
 	for i, e := range t.Events {
 		if e.Kind == trace.Start && e.Time == 0 {

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"weensydb/internal/lab/course"
+	"weensydb/internal/lab/finding"
 	"weensydb/internal/textio"
 	"weensydb/machine"
 	"weensydb/trace"
@@ -177,7 +177,7 @@ func (n narrator) sentences(from, to int) (sentences []string) {
 		if len(alike) > 1 {
 			verbs = strings.NewReplacer("(s)", "", "(es)", "", "(is)", "are")
 		}
-		text := enumerate(alike) + " " + verbs.Replace(enumerate(actions[subject])) + "."
+		text := finding.Enumerate(alike) + " " + verbs.Replace(finding.Enumerate(actions[subject])) + "."
 		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:])
 	}
 	return sentences
@@ -188,12 +188,13 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	if !n.isFault(e) && !n.isShown(e) {
 		return "", ""
 	}
+	name := n.picture.Name
 	switch e.Kind {
 	case trace.Lose:
 		if n.isFault(e) {
-			return fmt.Sprintf("%s from %s to %s", e.Message.Kind, n.name(e.Message.From), n.name(e.Message.To)), "(is) lost"
+			return fmt.Sprintf("%s from %s to %s", e.Message.Kind, name(e.Message.From), name(e.Message.To)), "(is) lost"
 		}
-		return e.Message.Kind + " to " + n.name(e.Message.To), "(is) lost"
+		return e.Message.Kind + " to " + name(e.Message.To), "(is) lost"
 	case trace.Cut:
 		return "the network", "is partitioned"
 	case trace.Heal:
@@ -215,7 +216,7 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	case trace.Notify:
 		action = "report(s) “" + textio.Excerpt(strings.ReplaceAll(e.Text, `"`, ""), maxNotice) + "”"
 	}
-	return n.name(e.Node), action
+	return name(e.Node), action
 }
 
 func (n narrator) isDescribed(e trace.Event) bool {
@@ -229,27 +230,6 @@ func (n narrator) isShown(e trace.Event) bool {
 		return !e.Idle && m.From != m.To && has(m.From) && has(m.To) && !slices.Contains(n.picture.Hide, m.Kind)
 	}
 	return !e.Idle && has(e.Node)
-}
-
-// name returns what a sentence calls a node: "worker 1", "Ann" or "the coordinator".
-func (n narrator) name(node machine.NodeID) string {
-	name := cmp.Or(n.picture.Names[string(node)], string(node))
-	lastWord := name[strings.LastIndex(name, " ")+1:]
-	switch {
-	case len(name) <= 2:
-		return "node " + name
-	case len(lastWord) == 1 || strings.ContainsFunc(name, unicode.IsDigit) || name != strings.ToLower(name):
-		return name
-	}
-	return "the " + name
-}
-
-func enumerate(items []string) string {
-	last := len(items) - 1
-	if last == 0 {
-		return items[0]
-	}
-	return strings.Join(items[:last], ", ") + " and " + items[last]
 }
 
 func milliseconds(d time.Duration) string {

@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -44,6 +45,9 @@ func (p *performance) record(ctx context.Context, l *course.Lesson) (map[string]
 			v, err := add(p, do, target, row)
 			if err == nil && do == "crash" && !v.isUnsafe() {
 				_, err = add(v, "restart", target, v.Steps[len(v.Steps)-1].Row)
+				if errors.Is(err, errEnded) { // the other nodes have finished without it
+					continue
+				}
 			}
 			if err != nil {
 				return nil, err

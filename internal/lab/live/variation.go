@@ -56,7 +56,8 @@ func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Valu
 		return nil, err
 	}
 	v := &performance{Source: p.Source}
-	v.setRun(r)
+	v.setRun(r, l.Picture)
+	v.Remark = r.remark(l, p.Verdict)
 	faults := v.Summary.script()
 	v.Faults = &faults
 

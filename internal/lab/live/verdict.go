@@ -2,27 +2,33 @@ package live
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
+	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/finding"
 	"weensydb/internal/lab/readable"
 	"weensydb/lab"
+	"weensydb/machine"
 	"weensydb/sim"
 )
 
-// A verdict tells the page how the run of a lesson has failed. course/verdict.js formats it.
+// A verdict tells the page how the run of a lesson has failed.
 type verdict struct {
 	Outcome   lab.Outcome `json:"outcome"`
 	Invariant string      `json:"invariant"`
 	Reason    string      `json:"reason"` // as lab run prints it
+	Text      string      `json:"text"`   // a sentence with the names of the picture
 
-	// Kind and Facts are set if the invariant has returned a finding.
-	Kind  string          `json:"kind,omitempty"`
-	Facts finding.Finding `json:"facts,omitempty"`
+	// These are set if the invariant has returned a finding.
+	Kind  string           `json:"kind,omitempty"`
+	Facts finding.Finding  `json:"facts,omitempty"`
+	Nodes []machine.NodeID `json:"nodes,omitempty"` // that take part in the violation
 }
 
 // lessonVerdict returns nil if all invariants hold.
-func (r *run) lessonVerdict() *verdict {
+func (r *run) lessonVerdict(picture course.Picture) *verdict {
 	if r.failure == nil {
 		return nil
 	}
@@ -31,10 +37,69 @@ func (r *run) lessonVerdict() *verdict {
 		Invariant: readable.WithoutCode(r.failure.Invariant),
 		Reason:    r.failure.Reason,
 	}
+	why := v.Reason
 	if errors.As(r.cause, &v.Facts) {
 		v.Kind = v.Facts.Kind()
+		why = v.Facts.Describe(func(node machine.NodeID) string {
+			v.Nodes = append(v.Nodes, node)
+			return picture.Name(node)
+		})
+	}
+	v.Text = fmt.Sprintf("The run violates “%s”: %s.", v.Invariant, why)
+	if v.Outcome == lab.Blocked {
+		v.Text = fmt.Sprintf("The run ends blocked: %s.", why)
 	}
 	return v
+}
+
+// remark relates the outcome of a variation to what its lesson teaches. own is the verdict on the lesson's own run.
+func (r *run) remark(l *course.Lesson, own *verdict) string {
+	var sentences []string
+	faults := r.faults()
+	excess := l.Tolerates.Excess(faults, l.Picture.Name)
+	isGreen := r.failure == nil
+	isAlike := !isGreen && own != nil && own.Invariant == readable.WithoutCode(r.failure.Invariant)
+	switch {
+	case isGreen && !r.checksProgress():
+		sentences = append(sentences, "This scenario checks only safety, and not progress.")
+	case isGreen && len(faults.Down) > 0:
+		sentences = append(sentences, "A crashed node is not expected to finish its work.")
+	case isAlike && (excess == "" || own.Reason == r.failure.Reason):
+		sentences = append(sentences, "The lesson's own run fails in the same way.")
+	}
+	switch {
+	case excess != "" && isGreen:
+		sentences = append(sentences, "Another run with so many faults may fail: "+excess+".")
+	case excess != "":
+		sentences = append(sentences, "This run has more faults than the protocol tolerates: "+excess+".")
+	case !isGreen && !isAlike: // the address has a fault that no click injects, such as a pause
+		sentences = append(sentences, "The scenario is not designed for such faults.")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// checksProgress reports whether the run could have ended blocked.
+func (r *run) checksProgress() bool {
+	isLiveness := func(i sim.Invariant) bool { return lab.Judge(&sim.Failure{Invariant: i.Name}).Outcome == lab.Blocked }
+	s := r.scenario.World
+	return s.Instance != nil || slices.ContainsFunc(s.Invariants, isLiveness) // an instance has its own invariants
+}
+
+// faults returns what has gone wrong in the run.
+func (r *run) faults() course.Faults {
+	s := r.scenario.World
+	all := course.Faults{Nodes: s.Nodes, Traitors: s.Faulty}
+	for i, f := range r.script {
+		switch {
+		case r.firstRow(i) == 0:
+		case f.Do == sim.Lose || f.Do == sim.Cut:
+			all.Loss = true
+		case f.Do == sim.Crash:
+			all.Crashed = append(all.Crashed, machine.NodeID(f.From))
+		}
+	}
+	all.Down = slices.DeleteFunc(slices.Clone(all.Crashed), func(node machine.NodeID) bool { return !r.world.Gone(node) })
+	return all
 }
 
 // keepingCause returns a copy of the invariants whose checks of the world store their error in cause.

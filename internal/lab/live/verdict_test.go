@@ -25,7 +25,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		r, err := load(t.Context(), url.Values{"scenario": {course.FindLesson(c.lesson).Scenario}})
 		testutil.Must(t, err)
-		if v := r.lessonVerdict(); v == nil || v.Kind != c.kind || v.Reason != c.reason {
+		if v := r.lessonVerdict(course.Picture{}); v == nil || v.Kind != c.kind || v.Reason != c.reason {
 			t.Errorf("got %+v, want %+v", v, c)
 		}
 	}

@@ -67,6 +67,8 @@ func (s *Station) Step(e machine.Event) (out machine.Effects) {
 		s.hear(e, &out)
 	case e.Timer == "back-off":
 		s.backingOff = false
+	case e.Timer == "carrier lost": // its sender has crashed
+		s.hears, s.garbled = nil, false
 	case e.Timer == "last bit":
 		p := s.queue[0].packet()
 		p.From.Addr, p.FromMAC, p.ToMAC, p.TTL = s.Addr, s.Addr.MAC(), p.To.Addr.MAC(), defaultTTL
@@ -91,6 +93,9 @@ func (s *Station) hear(e machine.Event, out *machine.Effects) {
 	s.hears = slices.DeleteFunc(s.hears, func(n machine.NodeID) bool { return n == from })
 	if e.Msg.Kind == KindPreamble {
 		s.hears = append(s.hears, from)
+		out.Timers = append(out.Timers, machine.Timer{Name: "carrier lost", After: s.FrameTime + Slot})
+	} else if len(s.hears) == 0 {
+		out.Timers = append(out.Timers, machine.Timer{Name: "carrier lost", After: -1})
 	}
 	if p, ok := arrived(e); ok && p.ToMAC == s.Addr.MAC() {
 		if s.garbled {

@@ -76,12 +76,15 @@ function cardContent(picture, node, from, n) {
   const marked = (text, isNew) => isNew ? make("mark", {}, text) : text;
   const condition = {down: "✕ crashed", paused: "paused"}[standing(node, n)] ?? (conduct(node) && "traitor");
   const edges = stateMachines[picture.diagrams?.[node]];
+  const hasForgotten = lesson.scenario && !picture.durable && [from, n].every(row => standing(node, row) === "down");
+  const fields = hasForgotten ? [] : fieldsOf(picture, node, n); // only the step of a crash shows what it destroys
   return make("div", {},
     make("h2", {}, picture.names?.[node] ?? node, " ", make("em", {}, condition)),
     edges ? stateDiagram(edges, node, n) : "",
     ...figures[picture.figure]?.content?.(node, from, n) ?? [],
-    ...fieldsOf(picture, node, n).map(([title, text]) =>
+    ...fields.map(([title, text]) =>
       make("p", {class: "field"}, make("span", {}, title), " ", marked(text, !before.includes(String([title, text]))))),
+    picture.leases ? leaseLine(node, n) : "",
     picture.logs && writesOf(node).length || edges ? logLine(node, from, n) : "",
     note ? make("p", {class: "note"}, marked(note, noted.seq > from)) : "");
 }

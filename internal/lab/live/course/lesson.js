@@ -58,7 +58,7 @@ function showAnswer() {
     choice?.right || !choice ? "" : make("span", {}, ...prose(`You predicted “${choice.text}”.`)));
   at("explanation").replaceChildren(...prose(lesson.explanation));
   at("result").className = colour(violation);
-  at("result").textContent = played.verdict ? verdictText(played.verdict) : "";
+  at("result").textContent = played.verdict?.text ?? "";
   at("chapter-done").textContent = endsChapter ? `This chapter: ${tally(chapter.lessons)}` : "";
   at("next").href = lessonAddress(next);
   at("next").textContent = !next ? "Back to the contents" : endsChapter ? "Next chapter" : "Next lesson";

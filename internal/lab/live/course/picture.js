@@ -13,14 +13,17 @@ let nextBeat = 0;      // the timer of the animation
 const lastRow = () => played.steps.at(-1).row;
 
 // messagesOf returns the messages that are in flight at some time of a step.
-function messagesOf({from, row, only}) {
+function messagesOf({from, row, only, keep = lesson.picture.keep}) {
   const hasCards = ({message: m}) => m.from !== m.to && cards.has(m.from) && cards.has(m.to);
   const isWanted = ({message: m, from: sending}) => only
     ? extract(only, `${m.from}->${m.to} ${m.kind} ${briefBody(sending)}`) : !sending.idle && !lesson.picture.hide?.includes(m.kind);
-  const isPast = ({to}) => to?.seq <= from && !lesson.picture.keep;
+  const isPast = ({to}) => to?.seq <= from && !keep;
   const all = arrows.filter(a => a.from.seq <= row && !isPast(a) && hasCards(a) && isWanted(a)).sort((a, b) => a.from.seq - b.from.seq);
   const pair = ({message}) => String([message.from, message.to].sort());
-  return all.filter((a, i) => all.slice(i).filter(later => pair(later) === pair(a)).length <= mostMessages);
+  const isRecent = (a, i) => all.slice(i).filter(later => pair(later) === pair(a)).length <= mostMessages;
+  const isToken = a => a.message.kind === "TOKEN"; // two hops of one token would look like two tokens
+  const isEarlierHop = a => isToken(a) && all.some(later => isToken(later) && later.from.seq > a.to?.seq);
+  return all.filter((a, i) => isRecent(a, i) && !isEarlierHop(a));
 }
 
 // messageColor gives an abort and a commit the same colors in every lesson about two-phase commit.
@@ -83,6 +86,7 @@ function drawBeat(messages, from, n, before) {
     const detail = extract(picture.body, briefBody(a.from));
     return [{...arrow, classes: messageColor(kind), detail, fate, was: before !== undefined && fateAt(a, before)}];
   }), wiresAt(n, boxes));
+  if (picture.leases) drawClock(n);
 }
 
 // plotAt returns a copy of a plot of the trace's view.

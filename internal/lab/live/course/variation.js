@@ -24,7 +24,7 @@ function clickOn(element) {
 
 function clickText({do: verb, target}) {
   const m = verb === "lose" && arrows.find(a => String(a.message.id) === target).message;
-  const name = node => verdictName(node).replace(/^(?:node )?([a-z ]*[a-z]{3})$/, "the $1");
+  const name = node => (lesson.picture.names?.[node] ?? `node ${node}`).replace(/^(?:node )?([a-z ]*[a-z]{3})$/, "the $1");
   return m ? `lose ${m.kind} from ${name(m.from)} to ${name(m.to)}` : `${verb} ${name(target)}`;
 }
 
@@ -43,8 +43,8 @@ function showVariation() {
   at("offer").textContent = offerText();
   at("caption").className = isVerdict ? played.summary.outcome : "";
   if (!isVerdict) return;
-  at("caption").textContent = played.verdict ? verdictText(played.verdict) : "All invariants hold.";
-  if (played.summary.faults.some(f => f.outside)) at("caption").append(" The scenario is not designed for such faults.");
+  const remark = make("span", {id: "remark"}, keepNumbers(played.remark ?? ""));
+  at("caption").replaceChildren(played.verdict?.text ?? "All invariants hold.", " ", remark);
 }
 
 async function inject(event) {

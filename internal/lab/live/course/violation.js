@@ -7,13 +7,7 @@ const lastInput = () => events.findLast(e => ["start", "command", "receive", "ti
 const violationAt = n => violations.events.find(e => e.kind === "violation" && n >= lastInput().seq);
 
 // violators returns the nodes that the verdict names, or else the one that has taken the last step.
-function violators() {
-  const {facts, reason} = played.verdict, deed = reason.replace(/.* ordered \w+, but /, ""); // an order is no violation
-  const mentions = name => ` ${deed.replace(/\W+/g, " ")} `.includes(` ${name} `);
-  const isNamed = node => mentions(verdictName(node)) || mentions(node.length > 1 ? node : `node ${node}`);
-  const named = facts?.nodes ?? header.nodes.filter(isNamed);
-  return named.length ? named : [lastInput().node];
-}
+const violators = () => played.verdict.nodes ?? [lastInput().node];
 
 // warningOf returns the label of a node that is drawn in red after event n, or "". A holder or a leader is in
 // conflict as soon as its rival only awaits one event: a message that is in flight, or a timer.

@@ -4,6 +4,7 @@ package trace_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"weensydb/internal/testutil/browsertest"
@@ -20,12 +21,20 @@ func TestFigures(t *testing.T) {
 		return evaluate[string](p, fmt.Sprintf(`[...at("drawing").querySelectorAll(%q)]
 			.filter(e => !e.closest(".reserve")).map(e => e.dataset.card ?? e.textContent).join("|")`, selector))
 	}
+	const segments = "The quic|k brown |fox jump|s over t|he lazy |dog"
+	message := strings.ReplaceAll(segments, "|", "")
 	for _, c := range []struct{ place, selector, want string }{
 		{"broadcast#2", ".chip b, .tap.arrived", "FRAME|▲|▲|▲"},
 		{"ethernet#1", ".collision", ""},
 		{"ethernet#2", ".collision", "collision"},
 		{"layers#6", ".packet mark, .packet > .link > .network > .transport > .application b", "03 to 09|data"},
 		{"layers&faults=crash+router+after+row+10#end", ".packet b, .down", "router"},
+		{"tcp#1", ".stream code, .present", message + "|"},
+		{"tcp#2", "[data-card=client] code", message + "|" + segments},
+		{"tcp#5", "[data-card=server] code", "The quic||fox jump||||The quic"},
+		{"tcp#9", "[data-card=server] code", segments + "|" + message},
+		{"tcp&faults=crash+server+after+row+15#end", "[data-card=server] .present, .down", "server"},
+		{"subnets#5", ".card:has(> :first-child .field)", "A|B|C"},
 		{"philosophers#5", ".placed", "philosopher1|held by|waits for|philosopher2|held by|waits for|philosopher3|held by|waits for"},
 		{"raft-election#6", `[data-card="1"] .timer`, "timeout in 55 ms"}, // it is 100 ms, and node 1 campaigns at 155 ms
 		{"raft#2", `.entry[data-index="5"], .client p`, "term 2x=2|term 2x=2|set x=1 stored|set x=2 no reply"},

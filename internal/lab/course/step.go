@@ -38,7 +38,8 @@ type Picture struct {
 	Diagrams map[string]string `json:"diagrams,omitempty"` // by ID: "coordinator" or "worker" of two-phase commit
 
 	// Figure is a plot beside the nodes ("congestion" or "utilization"), or a way to draw them: on a "bus",
-	// as stacks of "layers", with "timelines", as the logs of "raft", or three threads around a "table".
+	// as stacks of "layers", with "timelines", as the logs of "raft", with the "segments" of a stream,
+	// in a "row" of those that have a state, or as three threads around a "table".
 	Figure string `json:"figure,omitempty"`
 
 	At   string   `json:"-"` // of a scenario: a [Pattern] for the row at which the question is asked; default: the start

@@ -23,7 +23,7 @@ func coursePage(static bool) viewer.Page {
 		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js",
 			"course/arrows.js", "course/cards.js", "course/grid.js", "course/picture.js", "course/threads.js",
 			"course/figures.js", "course/bus.js", "course/layers.js", "course/replicas.js", "course/table.js",
-			"course/timelines.js", "course/violation.js",
+			"course/segments.js", "course/timelines.js", "course/violation.js",
 			"course/leases.js", "course/variation.js", "course/lesson.js", "course/course.js"),
 		Static: static,
 	}

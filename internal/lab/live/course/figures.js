@@ -1,11 +1,13 @@
-// Figures that replace the arrows between cards; see Picture.Figure in package course. Each has a file of its own.
-// draw(messages, from, n) draws over the cards, and content(node, from, n) returns further parts of a card.
+// Figures that change the cards or the arrows between them; see Picture.Figure in package course.
+// draw(messages, from, n) replaces the arrows, and content(node, from, n) returns further parts of a card.
 
 const figures = {
   bus: {draw: drawBus},
   layers: {draw: drawLayers, content: layerStack},
   timelines: {draw: drawTimelines},
   raft: {draw: drawRaft, content: raftRow},
+  segments: {content: segmentRows},
+  row: {}, // of the cards that have a state; see figures.css
 };
 
 const centerOf = box => ({x: (box.left + box.right) / 2, y: (box.top + box.bottom) / 2});

@@ -76,8 +76,8 @@ function drawBeat(messages, from, n, before) {
     card.className = `card ${card.dataset.shape} ${how} ${conduct(node)} ${color}`;
     card.firstChild.replaceWith(content);
   }
-  if (figure) return figure.draw(messages.filter(a => a.from.seq <= n), from, n);
-  at("figure").replaceChildren(...picture.figure ? [plotAt(picture.figure, n)] : []);
+  if (figure?.draw) return figure.draw(messages.filter(a => a.from.seq <= n), from, n);
+  at("figure").replaceChildren(...picture.figure && !figure ? [plotAt(picture.figure, n)] : []);
   const boxes = new Map([...cards].map(([node, card]) => [node, boxOf(card)]));
   drawArrows(messages.flatMap(a => {
     const {kind} = a.message, fate = fateAt(a, n), relation = relations.get(kind);

@@ -12,12 +12,18 @@ import (
 type Details struct {
 	Timeout  time.Duration `json:"timeout"`  // from its last step until it campaigns; 0 for a leader
 	Commands []string      `json:"commands"` // the clients' writes in each log entry, from index 1 on
+
+	MaxTimeout time.Duration `json:"maxTimeout"`          // of a healthy node
+	HeldSince  time.Duration `json:"heldSince,omitempty"` // when Congestion began to hold its entries back
 }
 
 // DetailsOf describes a node of a [Scenario].
 func DetailsOf(core machine.Machine) Details {
 	n := core.(*node)
-	d := Details{Commands: make([]string, n.disk.visible.last())}
+	d := Details{Commands: make([]string, n.disk.visible.last()), MaxTimeout: 2 * n.run.Timeout}
+	if len(n.held) > 0 {
+		d.HeldSince = n.heldSince
+	}
 	if n.replica != nil && n.status.Leader != n.disk.id {
 		d.Timeout = n.replica.ElectionDeadline() - n.now
 	}

@@ -88,6 +88,7 @@ type disk struct {
 	skew         time.Duration // of the machine's wall clock
 	fullUntil    time.Duration // by the world's clock
 	stalledUntil time.Duration
+	congested    bool // see Congestion
 }
 
 // open keeps a random part of the unsynced writes, of which the last may be torn.

@@ -17,6 +17,7 @@ const (
 	joinKind      = "JOIN"
 	joinedKind    = "JOINED"
 	dialKind      = "DIAL"
+	reportKind    = "REPORT"
 	removedKind   = "REMOVED" // the handshake refuses a former member
 	installedKind = "SNAPSHOT_REPLY"
 )
@@ -53,6 +54,8 @@ func (n *node) post(to int, kind string, p packet) (number uint64) {
 func describe(m *pb.Message) []byte {
 	text := fmt.Appendf(nil, "term %d", m.GetTerm())
 	switch t := m.GetType(); {
+	case abdicates(m):
+		return append(text, ", forced"...)
 	case m.GetReject():
 		return append(text, ", refused"...)
 	case t == pb.MsgPreVote || t == pb.MsgVote:
@@ -71,14 +74,21 @@ func describe(m *pb.Message) []byte {
 
 // Send implements replica.Host.
 func (n *node) Send(m *pb.Message) {
-	if m.GetType() == pb.MsgTimeoutNow {
+	if n.holdBack(m) {
+		return
+	}
+	if m.GetType() == pb.MsgTimeoutNow && !abdicates(m) {
 		n.handedOver = true
 	}
 	m.Entries = slices.Clip(m.Entries) // the receiver shares them
 	if to, ok := n.run.homes[m.GetTo()]; ok && n.now >= n.mute {
-		report := replica.Peer{Memory: n.disk.memory, MaxVersion: group.MaxVersion, Full: n.disk.full, Busy: n.status.Rebuilding || n.status.Retiring}
-		n.post(to, kinds[m.GetType()], packet{message: m, report: report})
+		n.post(to, kinds[m.GetType()], packet{message: m, report: n.report()})
 	}
+}
+
+func (n *node) report() replica.Peer {
+	busy := n.status.Rebuilding || n.status.Retiring
+	return replica.Peer{Memory: n.disk.memory, MaxVersion: group.MaxVersion, Full: n.disk.full, Busy: busy, Vitals: n.vitals}
 }
 
 func (n *node) receive(msg *machine.Msg) {
@@ -91,6 +101,8 @@ func (n *node) receive(msg *machine.Msg) {
 		n.receiveChannel(p.socket, int(p.token), p.ok)
 	case msg.Kind == joinKind:
 		n.admit(p)
+	case msg.Kind == reportKind:
+		n.replica.Report(n.run.disks[p.from].id, p.report)
 	case msg.Kind == dialKind:
 		n.refuses(p.from, p.id)
 	case msg.Kind == removedKind:

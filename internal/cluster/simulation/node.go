@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/machine"
@@ -63,6 +65,12 @@ type process struct {
 	leasesDue  int64
 	calls      []*op // without a reply yet
 	handedOver bool  // the successor was told to campaign, and admission has not resumed
+
+	// Only with Config.Congestion.
+	vitals    group.Vitals // that it reports to its peers
+	reportAt  time.Duration
+	held      []*pb.Message
+	heldSince time.Duration // by the world's clock
 
 	routing
 }
@@ -228,6 +236,9 @@ func (n *node) advance() {
 	}
 	before := n.status
 	n.status = n.replica.Status()
+	if n.run.Congestion != nil {
+		n.advanceCongestion()
+	}
 	term := n.run.history.cursor.Term
 	n.run.fail(n.run.history.learn(n.disk, n.status.Commit))
 	if n.run.history.cursor.Term > term {

@@ -107,6 +107,8 @@ func (n *node) operate(command any) {
 		n.disk.skew = c.Skew
 	case stallDisk:
 		n.disk.stalledUntil = c.Until
+	case Congestion:
+		n.disk.congested = true
 	case fillDisk:
 		if n.disk.fullUntil = c.Until; c.Stall {
 			n.disk.stalledUntil = c.Until

@@ -24,6 +24,8 @@ type Config struct {
 	Calm    time.Duration // when the faults end
 	Faults  sim.Model
 
+	Congestion *Congestion // may be nil; excludes Stress
+
 	// Stress adds every kind of request, snapshots, membership changes, transfers, restarts,
 	// clock skew and slow or full disks, in a mix that the seed chooses. Without it, clients
 	// alternately set and get one key, and nodes describe their messages and replies for a trace.
@@ -102,6 +104,9 @@ func Scenario(c Config) *sim.Scenario {
 	}
 	for i := range c.Voters + c.Spares {
 		s.Nodes = append(s.Nodes, machine.NodeID(strconv.Itoa(i+1)))
+	}
+	if slow := c.Congestion; slow != nil {
+		s.Commands = []sim.Command{{After: slow.From, Node: slow.Node, Do: *slow}}
 	}
 	s.Instance = func(w *sim.World, seed uint64) (*sim.Scenario, func()) {
 		r, one := newRun(c, w), *s

@@ -18,12 +18,12 @@ var raft = &Protocol{
 			"Clients alternately set and get one key at every node that believes that it leads."},
 		{"messages", "PREVOTE asks whether a vote would be granted, and changes nothing. VOTE asks for it in a new term. " +
 			"APPEND carries log entries. HEARTBEAT shows that the leader is alive, and confirms its leadership for reads. " +
-			"Each has a _REPLY."},
+			"Each has a _REPLY. In slow-leader, REPORT gives the speed of a node, and TIMEOUT_NOW makes its receiver campaign."},
 		{"cost", "A write takes one round trip and one fsync on a majority. A read takes one round trip and no fsync. " +
 			"Concurrent requests share both."},
 		{"failure model", "Messages may be delayed, duplicated and lost. Nodes crash, lose unsynced writes, restart, pause " +
 			"and are partitioned. Safety does not depend on timing. Progress requires a connected majority. The election " +
-			"timeout is 50 to 100 ms here, and 1 to 2 s in a real cluster."},
+			"timeout is 50 to 100 ms here, and 1 to 2 s in slow-leader and in a real cluster."},
 		{"limitations", "Without a majority, nothing is served. A client whose leader fails may not learn whether its write " +
 			"happened. Nodes must not lie, and neither must their disks."},
 		{"remedy", "Five voters tolerate two failures. A write that must not happen twice can use a CAS token."},
@@ -75,7 +75,25 @@ var raft = &Protocol{
 
 			Unexplorable: realReplicas,
 		},
+		{
+			Name: "slow-leader", Line: "a slow leader sends heartbeats, commits nothing, and hands over",
+			Lesson: "From 3 s to 9 s, the entries of the leader, node 3, are stuck in congested connections, so nothing commits. " +
+				"Heartbeats use other connections, and prevent an election. After 3 s of being much slower than the others, " +
+				"node 3 begins a transfer. Its writes do not finish within another second, so it sends TIMEOUT_NOW and " +
+				"steps down. The successor campaigns at once.",
+			World: in(sim.Model{Even: true, Crashes: 1}, congestedReplicas(), ""),
+
+			Unexplorable: realReplicas,
+		},
 	},
+}
+
+// congestedReplicas has the election timeout of a real cluster, because a replica takes seconds to find that it is slow.
+func congestedReplicas() *sim.Scenario {
+	return simulation.Scenario(simulation.Config{
+		Voters: 3, Timeout: time.Second, Latency: 10 * time.Millisecond, Sync: time.Millisecond,
+		Pace: time.Second, Calm: 9 * time.Second, Congestion: &simulation.Congestion{Node: "3", From: 3 * time.Second},
+	})
 }
 
 // replicas is a cluster whose clients alternately set and get one key.

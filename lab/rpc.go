@@ -15,7 +15,8 @@ var remoteCall = &Protocol{
 			"rejects it. A server sends REGISTER to the name service to take or renew a lease. FOUND answers a client's LOOKUP."},
 		{"cost", "Exactly 2 datagrams per call: RESULT also acknowledges CALL. A binding costs 2 more."},
 		{"failure model", "Messages may be lost, delayed and reordered. Nodes may crash, pause and be partitioned. The client " +
-			"sends a request 3 times, 10 ms apart. A lease lasts 30 ms."},
+			"sends a request 3 times, 10 ms apart. A lease lasts 30 ms. In retry-storm and load-shedding, the client overlaps calls of " +
+			"an idempotent procedure, waits 50 ms for each attempt, and ignores late replies."},
 		{"limitations", "A call that fails with \"outcome unknown\" may or may not have been executed. \"Not executed\" after STALE " +
 			"assumes that the network does not duplicate datagrams. The name service is a single node."},
 		{"remedy", "Store the reply cache atomically with the effect, and replicate both; the request IDs of WeensyDB's RPC API do."},
@@ -93,6 +94,19 @@ var remoteCall = &Protocol{
 				"know whether server 1 executed it. Meanwhile the lease of server 1 has expired, so the next LOOKUP finds server 2.",
 			Faults: "crash 1 at 8ms",
 			World:  in(withDeath(unreliable), named(2, "1", "2"), ""),
+		},
+		{
+			Name: "retry-storm", Line: "retries keep a server overloaded after a burst has ended",
+			Lesson: "The server can execute 100 requests a second, and gets 50 calls. After a burst of 10 more, requests wait longer " +
+				"than their timeout of 50 ms. Each call is then sent 3 times, which makes 150 requests a second. The queue " +
+				"keeps growing, and every reply is too late. The scenario load-shedding cures this.",
+			World: in(timely, underLoad(callAttempts, callBurst), timeoutsEnd), Unexplorable: dependsOnTiming,
+		},
+		{
+			Name: "load-shedding", Line: "an overloaded server recovers when it drops the requests that would finish too late",
+			Lesson: "The server is overloaded as in retry-storm. From 500 ms on, it drops each request whose client will have given " +
+				"up before the reply arrives. All of its work is then useful, so the retries end and the queue empties.",
+			World: in(timely, underLoad(callAttempts, callBurst, shedLoad), ""), Unexplorable: dependsOnTiming,
 		},
 	},
 }

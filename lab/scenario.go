@@ -68,7 +68,7 @@ func outcome(invariant string) Outcome {
 }
 
 // liveness names the invariants whose violation blocks a run.
-var liveness = slices.Concat([]string{progress, elects, decision, proposersDecide, callsReturn, allReplied, simulation.Recovery},
+var liveness = slices.Concat([]string{progress, elects, decision, proposersDecide, callsReturn, timeoutsEnd, allReplied, simulation.Recovery},
 	threadLiveness, memoryLiveness, generalsLiveness, pbftLiveness, networkLiveness)
 
 // Verdict is what a run has come to.

@@ -15,6 +15,7 @@ import (
 //go:embed internal/rpc/server.go internal/textbook/coordinator.go internal/textbook/ring.go
 //go:embed internal/mailbox/mailbox.go internal/mailbox/programs.go internal/network/adapter.go internal/network/layers.go
 //go:embed internal/network/ports.go internal/network/switch.go internal/rpc/names.go internal/rpc/stubs.go
+//go:embed internal/rpc/overload.go
 var courseFiles embed.FS
 
 func init() { source.Register("lab", courseFiles) }

@@ -79,7 +79,7 @@ func styleOf(protocol string, nodes []machine.NodeID) style {
 				return ""
 			})},
 			timerNames: map[string]string{"table": "state machine"},
-			periodic:   []string{"tick", "state machine", "client"}, heartbeats: []string{"HEARTBEAT", "HEARTBEAT_REPLY"},
+			periodic:   []string{"tick", "state machine", "client"}, heartbeats: []string{"HEARTBEAT", "HEARTBEAT_REPLY", "REPORT"},
 		}
 	case "shards":
 		return style{periodic: []string{"wake"}, opaque: true}

@@ -31,6 +31,7 @@ type body struct {
 	ID int `json:"id,omitempty"`
 	Binding
 	Balance int `json:"balance,omitempty"`
+	Attempt int `json:"attempt,omitempty"`
 }
 
 func send(out *machine.Effects, to machine.NodeID, kind string, b body) {

@@ -1,6 +1,7 @@
-// Plots over time, for network scenarios. They read these fields of the nodes' states:
+// Plots over time, for network and overload scenarios. They read these fields of the nodes' states:
 //   carrying  for each channel of a link, the node whose traffic it carries, "idle" or "collision"
 //   cwnd      the congestion window of a sender, in segments; ssthresh is where its slow start ends
+//   backlog   the requests at a server; work says whether the one in progress ends "in time" or "too late"
 
 const plotArea = {left: 34, right: 290, top: 20, bottom: 112, width: 300, height: 146};
 const recentTime = 100e6; // ns; the mean of a longer run hides how the shares have changed
@@ -108,12 +109,24 @@ function windowPlot(nodes) {
   return {figure: plot.figure, update: n => plot.show(n, [...nodes.map(node => [`cwnd ${flowColour(node)}`, `${node}: cwnd ${value(node, n)}`]), ...threshold])};
 }
 
+// backlogPlot draws the length of a server's queue, colored by whether its work is useful.
+function backlogPlot(node) {
+  const busy = stretches(node).filter(s => s.to > s.from && Number.isFinite(s.state?.backlog) && s.state.backlog > 0);
+  const plot = new Plot("backlog", "Server's queue", "requests", busy.reduce((most, s) => Math.max(most, s.state.backlog), 1), 4);
+  for (const {from, to, state} of busy) {
+    const d = `M${plot.x(from)} ${plot.y(0)}V${plot.y(state.backlog)}H${plot.x(to)}V${plot.y(0)}z`;
+    plot.data.append(make("svg:path", {class: state.work === "in time" ? "bar colour2" : "bar wasted", d}));
+  }
+  return {figure: plot.figure, update: n => plot.show(n, [["bar colour2", "replies in time"], ["bar wasted", "replies too late"]])};
+}
+
 // makePlots draws the plots of a new run. After that, only their cursors and legends change.
 function makePlots() {
   const having = test => events.at(-1)?.time > 0 ? header.nodes.filter(node => states.get(node)?.events.some(e => test(e.state))) : [];
   const senders = having(state => Number.isFinite(state?.cwnd));
   const windowGrows = having(state => state?.cwnd > 1).length > 0;
   plots = [...having(state => Array.isArray(state?.carrying)).slice(0, 1).map(utilizationPlot), ...windowGrows ? [windowPlot(senders)] : []];
+  plots.push(...having(state => Number.isFinite(state?.backlog)).slice(0, 1).map(backlogPlot));
   at("plots").hidden = !plots.length;
   at("plots").replaceChildren(...plots.map(plot => plot.figure));
 }

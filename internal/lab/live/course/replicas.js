@@ -5,7 +5,7 @@ const mostWrites = 4;  // likewise
 
 function raftRow(node, from, n) {
   const {role, term, ...entries} = replica(node, n);
-  const {row, timeout, commands = []} = played.replicas[node].findLast(details => details.row <= n) ?? {};
+  const {row, timeout, maxTimeout, heldSince, commands = []} = played.replicas[node].findLast(details => details.row <= n) ?? {};
   const longest = Math.max(mostEntries, ...header.nodes.map(other => replica(other, n).log.length));
   const cells = [...Array(longest).keys()].slice(-mostEntries).map(i => {
     const cell = logCell(entries, i);
@@ -18,7 +18,9 @@ function raftRow(node, from, n) {
   if (timeout && role !== "down") {
     const left = Math.max(0, Math.round((events[row - 1].time + timeout - events[n - 1].time) / 1e6));
     timer.append(`timeout in ${left} ms`);
-    timer.style.setProperty("--left", `${left}%`); // the longest timeout is 100 ms
+    timer.style.setProperty("--left", `${100 * left * 1e6 / maxTimeout}%`);
+  } else if (heldSince && role !== "down") {
+    timer.append(make("mark", {}, `entries stuck ${((events[n - 1].time - heldSince) / 1e9).toFixed(1)} s`));
   }
   const title = role === "leader" ? make("b", {"data-role": role}, " leader") : role;
   return [make("p", {class: "field"}, title, `, term ${term}`), timer,

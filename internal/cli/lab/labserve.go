@@ -24,7 +24,7 @@ type labServeCommand struct {
 }
 
 func (*labServeCommand) Help() string {
-	return `Prints the address of the course: five chapters of lessons, and a glossary. Step through a lesson with the arrow keys or a presentation clicker. Click a node to crash or restart it, or a message to lose it. The browser keeps your progress.
+	return `Prints the address of the course: six chapters of lessons, and a glossary. Step through a lesson with the arrow keys or a presentation clicker. Click a node to crash or restart it, or a message to lose it. The browser keeps your progress.
 
 Under "All scenarios" you choose a scenario, step through its run, and click a node, a message or a link to inject a fault. The address of the page reproduces the run.
 

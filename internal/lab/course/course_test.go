@@ -10,7 +10,7 @@ import (
 )
 
 func TestLessons(t *testing.T) {
-	if n := len(Chapters()); n != 5 {
+	if n := len(Chapters()); n != 6 {
 		t.Errorf("%d chapters", n)
 	}
 	for _, l := range Lessons() {

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -97,7 +98,12 @@ func sharingWorld(additive bool) *sim.Scenario {
 		n := len(w.History())
 		return n >= sharedSegments+recoverySegments || n >= sharedSegments && (additive || !disturbed(s, w) || sharedFairly(w) == nil)
 	}
-	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: sharedFairly}}
+	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: func(w *sim.World) error {
+		if i := slices.IndexFunc(s.Nodes, w.Gone); i >= 0 {
+			return finding.Errorf("without %s, there are no two flows to compare", finding.ID(s.Nodes[i]))
+		}
+		return sharedFairly(w)
+	}}}
 	return s
 }
 

@@ -22,10 +22,14 @@ func underLoad(attempts int, commands ...sim.Command) *sim.Scenario {
 	s.Calm = shedLoad.After
 	s.End = 800 * time.Millisecond
 	s.Invariants = []sim.Invariant{{Name: timeoutsEnd, Finally: func(w *sim.World) error {
+		recent := 0
 		for _, n := range w.History() {
 			if n.What == rpc.NoReply && n.Time > w.Now()-100*time.Millisecond && !w.Gone(n.Node) {
-				return errors.New("calls are still timing out")
+				recent++
 			}
+		}
+		if recent > attempts { // more than the loss of one call explains
+			return errors.New("calls are still timing out")
 		}
 		return nil
 	}}}

@@ -51,7 +51,7 @@ var tokenRing = &Protocol{
 			Lesson: "Node 1 creates a new token when the old one has not returned for 15 ms. The old one was only " +
 				"delayed. It arrives, and two nodes enter. The scenario old-token cures this.",
 			Faults: "delay 2->3 TOKEN 1 by 11ms",
-			World:  in(late, only(oneAtATime, plainRing(3, 2, 15*time.Millisecond)), oneAtATime),
+			World:  in(late, plainRing(3, 2, 15*time.Millisecond), oneAtATime),
 		},
 		{
 			Name: "regeneration", Line: "the leader replaces a lost token in a new epoch",

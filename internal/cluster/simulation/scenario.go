@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/lab/finding"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -200,13 +201,13 @@ func (r *run) invariants() (all []sim.Invariant) {
 		if r.recovered {
 			return nil
 		}
-		states := ""
+		err := finding.Errorf("not every member is up to date with a serving leader")
 		for i, name := range r.names {
 			if core := r.world.Core(name); core != nil {
-				states += fmt.Sprintf("; node %s is %s", name, r.nodes[i].role())
+				err = finding.Errorf("%s; %s is %s", err, finding.Node("node", name), r.nodes[i].role())
 			}
 		}
-		return fmt.Errorf("not every member is up to date with a serving leader%s", states)
+		return err
 	}})
 }
 

@@ -37,8 +37,8 @@ type Picture struct {
 	Logs     bool              `json:"logs,omitempty"`     // show the records that each node has written
 	Diagrams map[string]string `json:"diagrams,omitempty"` // by ID: "coordinator" or "worker" of two-phase commit
 
-	// Figure is a plot beside the nodes ("congestion" or "utilization"), or a way to draw them: on a "bus",
-	// as stacks of "layers", with "timelines", as the logs of "raft", with the "segments" of a stream,
+	// Figure is a plot beside the nodes ("backlog", "congestion" or "utilization"), or a way to draw them:
+	// on a "bus", as stacks of "layers", with "timelines", as the logs of "raft", with the "segments" of a stream,
 	// in a "row" of those that have a state, or as three threads around a "table".
 	Figure string `json:"figure,omitempty"`
 

@@ -46,9 +46,9 @@ func (t Tolerance) Excess(f Faults, name finding.Namer) string {
 	limit, rule := t.limit(len(f.Nodes) - len(t.Clients))
 	switch {
 	case len(failures) > limit:
-		return finding.Enumerate(failures) + ", but " + rule
+		return finding.Enumerate(failures) + ", but the protocol " + rule
 	case f.Loss && !t.Loss:
-		return "a message is lost, but success is certain only if all arrive"
+		return "a message is lost, but the protocol tolerates no loss"
 	}
 	return ""
 }
@@ -59,11 +59,12 @@ func (t Tolerance) limit(n int) (limit int, rule string) {
 	case t.Failures == "any":
 		return n, ""
 	case t.Failures == "minority":
-		return (n - 1) / 2, fmt.Sprintf("progress needs a majority, %d of %d", n/2+1, n)
+		return (n - 1) / 2, fmt.Sprintf("needs a majority, %d of %d", n/2+1, n)
 	case t.Failures == "third":
-		return (n - 1) / 3, fmt.Sprintf("fewer than a third of the %d may be faulty", n)
+		limit = (n - 1) / 3
+		return limit, fmt.Sprintf("needs %d of its %d nodes to be running and honest", n-limit, n)
 	case t.Restarts:
-		return 0, "progress is certain only if every crashed node restarts"
+		return 0, "tolerates a crash only if the node restarts"
 	}
-	return 0, "success is certain only if no node fails"
+	return 0, "tolerates no crash"
 }

@@ -184,8 +184,8 @@ func (f Undelivered) Error() string {
 
 // Describe implements Finding.
 func (f Undelivered) Describe(Namer) string {
-	if f.Missing == 1 {
-		return "one datagram never arrives"
+	if f.Missing <= 2 { // a count would not tell which of the picture's messages are meant
+		return "the message “" + f.First + "” never arrives"
 	}
 	return fmt.Sprintf("%d of %d datagrams never arrive", f.Missing, f.Expected)
 }

@@ -18,6 +18,6 @@
 // run.go replays within limits, click.go turns a click into a script, and summary.go describes
 // the result. The files in page/ add the controls to the page of package viewer, and those in
 // course/ add the lessons of package course. lesson.go runs a lesson, variation.go runs it with other
-// faults, and narrate.go writes the steps of that run. export.go writes the course as a static site,
-// with the variations of record.go. The browser keeps the student's progress.
+// faults, narrate.go writes the steps of that run, and verdict.go its result. export.go writes the course as a
+// static site, with the variations of record.go. The browser keeps the student's progress.
 package live

@@ -84,7 +84,7 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 	if err != nil {
 		return err
 	}
-	started := p.setRun(r, l.Picture)
+	started := p.setRun(r, l)
 	rows := rowTexts(trace.Trace{Events: p.Events})
 	if l.Picture.At != "" {
 		started = slices.IndexFunc(rows, course.Pattern(l.Picture.At).MatchString) + 1
@@ -106,14 +106,14 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 }
 
 // setRun returns the row at which all nodes have started.
-func (p *performance) setRun(r *run, picture course.Picture) (started int) {
+func (p *performance) setRun(r *run, l *course.Lesson) (started int) {
 	t, about := readable.Page(r.scenario.Protocol.Name, r.trace), r.summary(0)
 	if about.Outcome == lab.Blocked {
 		t.Events[len(t.Events)-1].Kind = trace.Blocked
 	}
 	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
-	p.Verdict = r.lessonVerdict(picture)
-	if picture.Figure == "raft" || picture.Leases {
+	p.Verdict = r.lessonVerdict(l)
+	if l.Picture.Figure == "raft" || l.Picture.Leases {
 		p.addDetails(r)
 	}
 

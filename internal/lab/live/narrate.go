@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxSteps   = 14                   // from one fault to the next; one further step skips the rest
+	maxSteps   = 14                   // from one fault to the next; further steps show only the result
 	maxCaption = 170                  // bytes
 	maxNotice  = 60                   // bytes
 	minWait    = 4 * time.Millisecond // a shorter time without events does not end a step
@@ -87,12 +87,17 @@ func (n narrator) card(e trace.Event) (text string) {
 	return text
 }
 
-// skipEnd returns the last row before the next fault, or before the instant of a violation.
+// skipEnd returns the last row before the next fault, or before the instant of the run's result: its
+// violation, or else its last notice.
 func (n narrator) skipEnd(row, end int) int {
-	last := n.events[end-1]
+	result := time.Duration(-1)
+	for _, e := range n.events[row:end] {
+		if e.Kind == trace.Violation || e.Kind == trace.Notify && n.isShown(e) {
+			result = e.Time
+		}
+	}
 	for ; row < end; row++ {
-		violates := last.Kind == trace.Violation && n.events[row].Time == last.Time
-		if violates || n.isFault(n.events[row]) {
+		if n.events[row].Time == result || n.isFault(n.events[row]) {
 			break
 		}
 	}
@@ -178,7 +183,7 @@ func (n narrator) sentences(from, to int) (sentences []string) {
 			verbs = strings.NewReplacer("(s)", "", "(es)", "", "(is)", "are")
 		}
 		text := finding.Enumerate(alike) + " " + verbs.Replace(finding.Enumerate(actions[subject])) + "."
-		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:])
+		sentences = append(sentences, capitalized(text))
 	}
 	return sentences
 }
@@ -231,6 +236,8 @@ func (n narrator) isShown(e trace.Event) bool {
 	}
 	return !e.Idle && has(e.Node)
 }
+
+func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 func milliseconds(d time.Duration) string {
 	return fmt.Sprintf("%d ms", d.Round(time.Millisecond).Milliseconds())

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/threads"
@@ -56,8 +57,8 @@ func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Valu
 		return nil, err
 	}
 	v := &performance{Source: p.Source}
-	v.setRun(r, l.Picture)
-	v.Remark = r.remark(l, p.Verdict)
+	v.setRun(r, l)
+	remark := r.remark(l, p.Verdict)
 	faults := v.Summary.script()
 	v.Faults = &faults
 
@@ -75,8 +76,11 @@ func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Valu
 	generated := narrate(l.Picture, v.Events, shared, r.dropped())
 	isDiscarded := func(f fault) bool { return f.Row > shared && !slices.ContainsFunc(v.Summary.Faults, f.sameText) }
 	if len(generated) > 0 && slices.ContainsFunc(p.Summary.Faults, isDiscarded) {
-		generated[0].Caption += " The lesson's later faults are left out."
+		const leftOut = "The lesson's later faults are left out."
+		generated[0].Caption += " " + leftOut
+		remark = append(remark, leftOut)
 	}
+	v.Remark = strings.Join(remark, " ")
 	v.Steps = append(v.Steps, generated...)
 
 	if query.Get("do") == "lose" { // effect is the row at which the message is sent

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/finding"
@@ -25,10 +24,12 @@ type verdict struct {
 	Kind  string           `json:"kind,omitempty"`
 	Facts finding.Finding  `json:"facts,omitempty"`
 	Nodes []machine.NodeID `json:"nodes,omitempty"` // that take part in the violation
+
+	isFlaw bool // the protocol fails although it is meant to tolerate the faults
 }
 
 // lessonVerdict returns nil if all invariants hold.
-func (r *run) lessonVerdict(picture course.Picture) *verdict {
+func (r *run) lessonVerdict(l *course.Lesson) *verdict {
 	if r.failure == nil {
 		return nil
 	}
@@ -36,13 +37,14 @@ func (r *run) lessonVerdict(picture course.Picture) *verdict {
 		Outcome:   r.verdict.Outcome,
 		Invariant: readable.WithoutCode(r.failure.Invariant),
 		Reason:    r.failure.Reason,
+		isFlaw:    l.Tolerates.Excess(r.faults(), l.Picture.Name) == "",
 	}
 	why := v.Reason
 	if errors.As(r.cause, &v.Facts) {
 		v.Kind = v.Facts.Kind()
 		why = v.Facts.Describe(func(node machine.NodeID) string {
 			v.Nodes = append(v.Nodes, node)
-			return picture.Name(node)
+			return l.Picture.Name(node)
 		})
 	}
 	v.Text = fmt.Sprintf("The run violates “%s”: %s.", v.Invariant, why)
@@ -53,29 +55,32 @@ func (r *run) lessonVerdict(picture course.Picture) *verdict {
 }
 
 // remark relates the outcome of a variation to what its lesson teaches. own is the verdict on the lesson's own run.
-func (r *run) remark(l *course.Lesson, own *verdict) string {
-	var sentences []string
+func (r *run) remark(l *course.Lesson, own *verdict) (sentences []string) {
 	faults := r.faults()
-	excess := l.Tolerates.Excess(faults, l.Picture.Name)
+	for _, node := range faults.Nodes {
+		if slices.Contains(faults.Crashed, node) && !slices.Contains(faults.Down, node) {
+			sentences = append(sentences, capitalized(l.Picture.Name(node))+" has restarted.")
+		}
+	}
 	isGreen := r.failure == nil
-	isAlike := !isGreen && own != nil && own.Invariant == readable.WithoutCode(r.failure.Invariant)
 	switch {
 	case isGreen && !r.checksProgress():
 		sentences = append(sentences, "This scenario checks only safety, and not progress.")
 	case isGreen && len(faults.Down) > 0:
-		sentences = append(sentences, "A crashed node is not expected to finish its work.")
-	case isAlike && (excess == "" || own.Reason == r.failure.Reason):
-		sentences = append(sentences, "The lesson's own run fails in the same way.")
+		sentences = append(sentences, "No running node has an unfinished request.")
 	}
-	switch {
+	isOwnFlaw := !isGreen && own != nil && own.isFlaw && own.Invariant == readable.WithoutCode(r.failure.Invariant)
+	switch excess := l.Tolerates.Excess(faults, l.Picture.Name); {
+	case isOwnFlaw && (excess == "" || own.Reason == r.failure.Reason):
+		return append(sentences, "The lesson's own run fails too, without a crash.")
 	case excess != "" && isGreen:
-		sentences = append(sentences, "Another run with so many faults may fail: "+excess+".")
+		return append(sentences, "This result is not guaranteed: "+excess+".")
 	case excess != "":
-		sentences = append(sentences, "This run has more faults than the protocol tolerates: "+excess+".")
-	case !isGreen && !isAlike: // the address has a fault that no click injects, such as a pause
-		sentences = append(sentences, "The scenario is not designed for such faults.")
+		return append(sentences, "There are too many faults: "+excess+".")
+	case !isGreen: // the address has a fault that no click injects, such as a pause
+		return append(sentences, "The scenario is not designed for such faults.")
 	}
-	return strings.Join(sentences, " ")
+	return sentences
 }
 
 // checksProgress reports whether the run could have ended blocked.

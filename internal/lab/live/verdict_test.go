@@ -25,8 +25,56 @@ func TestVerdicts(t *testing.T) {
 	} {
 		r, err := load(t.Context(), url.Values{"scenario": {course.FindLesson(c.lesson).Scenario}})
 		testutil.Must(t, err)
-		if v := r.lessonVerdict(course.Picture{}); v == nil || v.Kind != c.kind || v.Reason != c.reason {
+		if v := r.lessonVerdict(course.FindLesson(c.lesson)); v == nil || v.Kind != c.kind || v.Reason != c.reason {
 			t.Errorf("got %+v, want %+v", v, c)
 		}
+	}
+}
+
+// TestConclusions crashes a node at a step of a lesson. Each expectation is a course.Pattern for the whole text.
+func TestConclusions(t *testing.T) {
+	const holds, idle = "All invariants hold. ", "No running node has an unfinished request."
+	for _, c := range []struct {
+		lesson     string
+		step       int
+		node, want string
+	}{
+		{"pbft", 1, "1", "The run ends blocked: client Ann has results for 0 of 1 requests. There are too many faults: " +
+			"replica 1 has crashed and replica 4 is a traitor, but the protocol needs 3 of its 4 nodes to be running and honest."},
+		{"pbft", 1, "4", holds + idle}, // the traitor counts once
+		{"pbft", 1, "ann", holds + idle},
+		{"new-coordinator", 1, "3", "The run ends blocked: node 2 will wait forever. There are too many faults: " +
+			"node 3 has crashed and node 4 has crashed, but the protocol needs a majority, 3 of 4."},
+		{"silent-holder", 1, "4", holds + idle + " The lesson's later faults are left out."},
+		{"raft-election", 8, "1", holds + "Node 3 has restarted. " + idle},
+		{"commit", 3, "2", "...: the coordinator has committed, but still waits for an ACK from worker 2. ... node restarts."},
+		{"central-lock", 5, "c", holds + "... not guaranteed: the coordinator has crashed, but ... tolerates no crash."},
+		{"mailbox", 1, "ann", "...: Ben asked to double 12, got 22. The lesson's own run fails too, without a crash."},
+		{"lamport-clocks", 1, "1", holds + "This scenario checks only safety, and not progress."},
+		{"tcp", 3, "client", "The run ends blocked: the receiver got 8 of 43 bytes. ..."},
+		{"ports", 1, "database", "The run ends blocked: the message “get greeting” never arrives. ..."},
+		{"congestion", 6, "link", "The run ends blocked: without the link, there are no two flows to compare. ..."},
+		{"two-proposers", 6, "ann", holds + idle},               // Ben has time to finish
+		{"random-backoff", 3, "a", "...: 3 of 6 datagrams ..."}, // the cable becomes quiet
+		{"ethernet", 5, "a", "...: 4 of 6 datagrams ..."},       // host b sends its other frames
+		{"binding", 1, "names", "The run ends blocked: 0 of 2 calls have returned. ..."},
+		{"token-ring", 1, "2", "The run ends blocked: node 3 will wait forever. ..."},
+		{"lock-server", 1, "c", "The run ends blocked: node 2 and node 3 will wait forever. ..."},
+	} {
+		trial := newTrial(t, c.lesson)
+		got := conclusion(trial.click(trial.own, "crash", c.node, trial.own.Steps[c.step].Row))
+		if course.Pattern(c.want).FindString(got) != got {
+			t.Errorf("%s, crash of %s at step %d:\ngot  %s\nwant %s", c.lesson, c.node, c.step, got, c.want)
+		}
+	}
+}
+
+func TestRaftWithoutMajority(t *testing.T) {
+	trial := newTrial(t, "raft-election")
+	v := trial.click(trial.own, "crash", "1", trial.own.Steps[4].Row)
+	v = trial.click(v, "crash", "2", v.Steps[v.Opens].Row)
+	want := course.Pattern("serving leader; node 3 is ... the protocol needs a majority, 2 of 3.")
+	if !want.MatchString(conclusion(v)) || len(v.Verdict.Nodes) != 1 {
+		t.Errorf("%s %+v", conclusion(v), v.Verdict)
 	}
 }

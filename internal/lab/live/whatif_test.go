@@ -100,10 +100,12 @@ func (t trial) checkNames(v *performance) {
 			}
 		}
 	}
-	rest := strings.ReplaceAll(text, "replies have arrived", "") // not the node "replies"
+	rest := strings.ReplaceAll(text, "replies have arrived", "")  // not the node "replies"
+	rest = regexp.MustCompile(`“.*?”`).ReplaceAllString(rest, "") // the data of a message
 	for _, node := range v.Header.Nodes {
 		if t.isDrawn(node) {
-			rest = strings.ReplaceAll(rest, t.lesson.Picture.Name(node), "")
+			name := t.lesson.Picture.Name(node)
+			rest = strings.NewReplacer(name, "", capitalized(name), "").Replace(rest)
 		}
 	}
 	for _, node := range v.Header.Nodes {
@@ -135,7 +137,7 @@ func TestVariations(t *testing.T) {
 					continue
 				}
 				isTaught := t.own.Verdict != nil && t.own.Verdict.Invariant == v.Verdict.Invariant
-				if !isTaught && !strings.Contains(v.Remark, "more faults than") {
+				if !isTaught && !strings.Contains(v.Remark, "too many faults") {
 					t.Errorf("%q is within the lesson's tolerance: %s", *v.Faults, conclusion(v))
 				}
 			}

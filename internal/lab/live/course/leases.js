@@ -13,5 +13,5 @@ function leaseLine(node, n) {
 }
 
 function drawClock(n) {
-  at("overlay").append(make("div", {class: "card clock"}, `time: ${wholeMilliseconds(events[n - 1].time)}`));
+  at("overlay").append(make("div", {class: "card clock"}, wholeMilliseconds(events[n - 1].time)));
 }

@@ -117,9 +117,11 @@ function thinOut(messages, from, n) {
 
 // drawPicture shows step i. With animate, it plays what has happened since the step before.
 function drawPicture(i, animate) {
-  const {from, row: n, line = 0} = played.steps[i], printed = played.steps[i - 1]?.line ?? 0;
+  const showsEnd = isVariation() && stepNumber > i && !violationAt(Infinity); // the steps omit the final repetitions
+  const step = showsEnd ? {from: events.length, row: events.length} : played.steps[i];
+  const {from, row: n, line = 0} = step, printed = played.steps[i - 1]?.line ?? 0;
   if (played.output) showOutput(stepNumber > i ? played.output.length : line, line > printed ? line : 0);
-  const all = messagesOf(played.steps[i]), messages = isVariation() ? thinOut(all, from, n) : all;
+  const all = messagesOf(step), messages = isVariation() ? thinOut(all, from, n) : all;
   const beats = animate && n > from ? beatsOf(messages, from, n) : [n];
   const beat = before => {
     const now = beats.shift();

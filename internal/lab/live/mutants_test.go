@@ -1,0 +1,35 @@
+//go:build integration
+
+package live
+
+import (
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+func TestVerdictMutants(t *testing.T) {
+	const tolerance = "internal/lab/course/tolerance.go"
+	testutil.CatchMutants(t, "../../..", []testutil.Mutant{{
+		Name: "a statement keeps the simulator's names", Test: "TestVariations/pbft",
+		File: "internal/lab/finding/statement.go",
+		Old:  "args[i] = name(arg.id)", New: "if !active { args[i] = name(arg.id) }",
+	}, {
+		Name: "a verdict names a hidden node", Test: "TestVariations/circuits",
+		File: "internal/lab/finding/finding.go",
+		Old:  "Undelivered) Describe(Namer) string {",
+		New:  "Undelivered) Describe(name Namer) string { if active { return name(f.Receiver) }",
+	}, {
+		Name: "half of the nodes are a majority", Test: "TestVariations/new-coordinator", File: tolerance,
+		Old: `case t.Failures == "minority":`, New: `case t.Failures == "minority": if active { return n / 2, "" }`,
+	}, {
+		Name: "a traitor is no fault", Test: "TestVariations/pbft", File: tolerance,
+		Old: "slices.Contains(f.Traitors, node)", New: "!active && slices.Contains(f.Traitors, node)",
+	}, {
+		Name: "a loss is no fault", Test: "TestVariations/circulating-token", File: tolerance,
+		Old: "f.Loss && !t.Loss", New: "!active && f.Loss && !t.Loss",
+	}, {
+		Name: "a restarted node still counts", Test: "TestConclusions", File: tolerance,
+		Old: "if t.Restarts {", New: "if t.Restarts && !active {",
+	}})
+}

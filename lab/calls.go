@@ -66,7 +66,7 @@ func callWorld(calls int, others ...machine.NodeID) *sim.Scenario {
 		{Name: atMostOnce, Always: executedAtMostOnce},
 		{Name: trueOutcome, Always: outcomesAreTrue},
 		{Name: callsReturn, Finally: func(w *sim.World) error {
-			// A scenario that kills random nodes to test failover cannot spare the name service.
+			// Random deaths are meant to test the failover of servers, but may also hit the name service.
 			isExcused := s.Faults.Deaths > 0 && slices.Contains(others, nameService) && w.Gone(nameService)
 			if p := progressOf(w); p.returned < calls && !w.Gone(caller) && !isExcused {
 				return fmt.Errorf("%d of %d calls have returned", p.returned, calls)

@@ -60,7 +60,7 @@ var coordinatorMutex = &Protocol{
 			Lesson: "The coordinator grants the lock to node 1 and restarts with an empty queue. The delayed REQUEST of " +
 				"node 2 finds the lock free. A new coordinator must first learn who holds it; see failover.",
 			Faults: "delay 2->c REQUEST 1 by 2ms\ncrash c at 2500µs for 1ms",
-			World:  in(sim.Model{Crashes: 4, Delay: 2 * visit}, lingering(centralized(3, 1)), oneAtATime),
+			World:  in(sim.Model{Crashes: 4, Delay: 2 * visit}, lingering(only(oneAtATime, centralized(3, 1))), oneAtATime),
 		},
 		{
 			Name: "probe", Line: "the coordinator probes a holder whose RELEASE was lost",
@@ -133,15 +133,6 @@ func coordinated() *sim.Scenario {
 func lingering(s *sim.Scenario) *sim.Scenario {
 	s.Calm = 3 * visit
 	s.React = clients(visitor(1, s.Calm))
-	// Most random crashes leave a node waiting, which would hide the two holders from a search.
-	// Progress is therefore checked only after a fault that the search does not draw.
-	isChosen := func(f sim.Fault) bool { return f.Row > 0 || f.For == 0 }
-	s.Invariants = []sim.Invariant{oneHolder, {Name: progress, Finally: func(w *sim.World) error {
-		if !slices.ContainsFunc(w.Script(), isChosen) {
-			return nil
-		}
-		return allEnter(s, 1).Finally(w)
-	}}}
 	return s
 }
 

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -98,12 +97,7 @@ func sharingWorld(additive bool) *sim.Scenario {
 		n := len(w.History())
 		return n >= sharedSegments+recoverySegments || n >= sharedSegments && (additive || !disturbed(s, w) || sharedFairly(w) == nil)
 	}
-	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: func(w *sim.World) error {
-		if i := slices.IndexFunc(s.Nodes, w.Gone); i >= 0 {
-			return finding.Errorf("without %s, there are no two flows to compare", finding.ID(s.Nodes[i]))
-		}
-		return sharedFairly(w)
-	}}}
+	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: sharedFairly}}
 	return s
 }
 

@@ -96,7 +96,8 @@ func busWorld(model network.Station, frames int, senders ...machine.NodeID) *sim
 	}
 	s := networkOf(devices...)
 	s.Commands, s.Latency, s.End = commands, network.Propagation, 10*time.Second // allows the longest back-offs
-	s.Done = func(w *sim.World) bool {                                           // the next frames would fail too, unless a crash breaks the tie
+	// Once all senders have given up, their next frames would fail too, unless a crash breaks the tie.
+	s.Done = func(w *sim.World) bool {
 		return noticesOf[network.GaveUp](w) >= len(senders) && noticesOf[sim.Crashed](w) == 0
 	}
 	s.Invariants = []sim.Invariant{

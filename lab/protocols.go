@@ -36,6 +36,6 @@ func init() {
 func (p *Protocol) adopt(s *Scenario) {
 	s.Protocol = p
 	s.Name = p.Name + "/" + s.Name
-	s.World.LastHeal = 5 * time.Second
+	s.World.LastHeal = max(s.World.LastHeal, 5*time.Second)
 	s.World.Title = s.Name + ": " + s.Line
 }

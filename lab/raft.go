@@ -90,10 +90,12 @@ var raft = &Protocol{
 
 // congestedReplicas has the election timeout of a real cluster, because a replica takes seconds to find that it is slow.
 func congestedReplicas() *sim.Scenario {
-	return simulation.Scenario(simulation.Config{
+	s := simulation.Scenario(simulation.Config{
 		Voters: 3, Timeout: time.Second, Latency: 10 * time.Millisecond, Sync: time.Millisecond,
 		Pace: time.Second, Calm: 9 * time.Second, Congestion: &simulation.Congestion{Node: "3", From: 3 * time.Second},
 	})
+	s.LastHeal = 2 * s.End
+	return s
 }
 
 // replicas is a cluster whose clients alternately set and get one key.

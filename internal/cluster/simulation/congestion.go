@@ -42,7 +42,8 @@ func (n *node) holdBack(m *pb.Message) bool {
 
 // advanceCongestion sends the queue once the congestion is over, and reports the replica's Vitals.
 func (n *node) advanceCongestion() {
-	if n.calm() {
+	if n.calm() && len(n.held) > 0 {
+		n.tell("the congestion has ended")
 		for _, m := range n.held {
 			n.Send(m)
 		}

@@ -20,11 +20,12 @@ type Tolerance struct {
 
 // Faults are those that have happened in a run.
 type Faults struct {
-	Nodes    []machine.NodeID // all, including the healthy ones
-	Traitors []machine.NodeID
-	Crashed  []machine.NodeID // at any time
-	Down     []machine.NodeID // at the end
-	Loss     bool
+	Nodes     []machine.NodeID // all, including the healthy ones
+	Traitors  []machine.NodeID
+	Crashed   []machine.NodeID // at any time
+	Down      []machine.NodeID // at the end
+	Loss      bool
+	Partition bool
 }
 
 // Excess says how the faults exceed the tolerance, as a part of a sentence. It returns "" if they do not.
@@ -46,7 +47,9 @@ func (t Tolerance) Excess(f Faults, name finding.Namer) string {
 	limit, rule := t.limit(len(f.Nodes) - len(t.Clients))
 	switch {
 	case len(failures) > limit:
-		return finding.Enumerate(failures) + ", but the protocol " + rule
+		return finding.Enumerate(failures) + ", but " + rule
+	case f.Partition && !t.Loss:
+		return "the network is partitioned, but the protocol tolerates no partition"
 	case f.Loss && !t.Loss:
 		return "a message is lost, but the protocol tolerates no loss"
 	}
@@ -59,12 +62,12 @@ func (t Tolerance) limit(n int) (limit int, rule string) {
 	case t.Failures == "any":
 		return n, ""
 	case t.Failures == "minority":
-		return (n - 1) / 2, fmt.Sprintf("needs a majority, %d of %d", n/2+1, n)
+		return (n - 1) / 2, fmt.Sprintf("the protocol needs a majority, %d of %d", n/2+1, n)
 	case t.Failures == "third":
 		limit = (n - 1) / 3
-		return limit, fmt.Sprintf("needs %d of its %d nodes to be running and honest", n-limit, n)
+		return limit, fmt.Sprintf("the protocol needs %d of %d nodes to be running and honest", n-limit, n)
 	case t.Restarts:
-		return 0, "tolerates a crash only if the node restarts"
+		return 0, "the protocol tolerates a crash only if the node restarts"
 	}
-	return 0, "tolerates no crash"
+	return 0, "this scenario assumes that no node crashes"
 }

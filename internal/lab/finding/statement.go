@@ -19,6 +19,7 @@ func Node(noun string, id machine.NodeID) Mention { return Mention{id, noun + " 
 // ID returns the mention that Error prints as the ID alone, such as "ann".
 func ID(id machine.NodeID) Mention { return Mention{id, string(id)} }
 
+// String returns the text that Error prints.
 func (m Mention) String() string { return m.text }
 
 // A statement is a finding whose two wordings differ only in the names of its nodes.

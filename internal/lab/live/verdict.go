@@ -57,28 +57,30 @@ func (r *run) lessonVerdict(l *course.Lesson) *verdict {
 // remark relates the outcome of a variation to what its lesson teaches. own is the verdict on the lesson's own run.
 func (r *run) remark(l *course.Lesson, own *verdict) (sentences []string) {
 	faults := r.faults()
+	excess := l.Tolerates.Excess(faults, l.Picture.Name)
+	isGreen := r.failure == nil
+	isOwnFlaw := !isGreen && own != nil && own.isFlaw && own.Invariant == readable.WithoutCode(r.failure.Invariant)
+	if isOwnFlaw {
+		sentences = append(sentences, "The lesson's own run fails too, without a crash.")
+	}
+	if isGreen && !r.checksProgress() {
+		sentences = append(sentences, "This scenario checks only safety: waiting forever does not count as a failure.")
+	}
+	switch {
+	case isOwnFlaw && (excess == "" || own.Reason == r.failure.Reason): // the faults have made no difference
+	case excess != "" && !isGreen:
+		sentences = append(sentences, "There are too many faults: "+excess+".")
+	case excess != "" && l.Tolerates.Restarts: // a protocol that can recover is safe while nodes are down
+		sentences = append(sentences, "Progress is not guaranteed in general: "+excess+".")
+	case excess != "":
+		sentences = append(sentences, "That is not guaranteed in general: "+excess+".")
+	case !isGreen: // the address has a fault that no click injects, such as a pause
+		sentences = append(sentences, "The scenario is not designed for such faults.")
+	}
 	for _, node := range faults.Nodes {
 		if slices.Contains(faults.Crashed, node) && !slices.Contains(faults.Down, node) {
 			sentences = append(sentences, capitalized(l.Picture.Name(node))+" has restarted.")
 		}
-	}
-	isGreen := r.failure == nil
-	switch {
-	case isGreen && !r.checksProgress():
-		sentences = append(sentences, "This scenario checks only safety, and not progress.")
-	case isGreen && len(faults.Down) > 0:
-		sentences = append(sentences, "No running node has an unfinished request.")
-	}
-	isOwnFlaw := !isGreen && own != nil && own.isFlaw && own.Invariant == readable.WithoutCode(r.failure.Invariant)
-	switch excess := l.Tolerates.Excess(faults, l.Picture.Name); {
-	case isOwnFlaw && (excess == "" || own.Reason == r.failure.Reason):
-		return append(sentences, "The lesson's own run fails too, without a crash.")
-	case excess != "" && isGreen:
-		return append(sentences, "This result is not guaranteed: "+excess+".")
-	case excess != "":
-		return append(sentences, "There are too many faults: "+excess+".")
-	case !isGreen: // the address has a fault that no click injects, such as a pause
-		return append(sentences, "The scenario is not designed for such faults.")
 	}
 	return sentences
 }
@@ -97,7 +99,9 @@ func (r *run) faults() course.Faults {
 	for i, f := range r.script {
 		switch {
 		case r.firstRow(i) == 0:
-		case f.Do == sim.Lose || f.Do == sim.Cut:
+		case f.Do == sim.Cut:
+			all.Partition = true
+		case f.Do == sim.Lose:
 			all.Loss = true
 		case f.Do == sim.Crash:
 			all.Crashed = append(all.Crashed, machine.NodeID(f.From))

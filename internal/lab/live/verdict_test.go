@@ -33,33 +33,34 @@ func TestVerdicts(t *testing.T) {
 
 // TestConclusions crashes a node at a step of a lesson. Each expectation is a course.Pattern for the whole text.
 func TestConclusions(t *testing.T) {
-	const holds, idle = "All invariants hold. ", "No running node has an unfinished request."
+	const holds = "All invariants hold."
 	for _, c := range []struct {
 		lesson     string
 		step       int
 		node, want string
 	}{
 		{"pbft", 1, "1", "The run ends blocked: client Ann has results for 0 of 1 requests. There are too many faults: " +
-			"replica 1 has crashed and replica 4 is a traitor, but the protocol needs 3 of its 4 nodes to be running and honest."},
-		{"pbft", 1, "4", holds + idle}, // the traitor counts once
-		{"pbft", 1, "ann", holds + idle},
+			"replica 1 has crashed and replica 4 is a traitor, but the protocol needs 3 of 4 nodes to be running and honest."},
+		{"pbft", 1, "4", holds}, // the traitor counts once
+		{"pbft", 1, "ann", holds},
 		{"new-coordinator", 1, "3", "The run ends blocked: node 2 will wait forever. There are too many faults: " +
 			"node 3 has crashed and node 4 has crashed, but the protocol needs a majority, 3 of 4."},
-		{"silent-holder", 1, "4", holds + idle + " The lesson's later faults are left out."},
-		{"raft-election", 8, "1", holds + "Node 3 has restarted. " + idle},
+		{"silent-holder", 1, "4", holds + " The lesson's later faults are left out."},
+		{"raft-election", 8, "1", holds + " Node 3 has restarted."},
 		{"commit", 3, "2", "...: the coordinator has committed, but still waits for an ACK from worker 2. ... node restarts."},
-		{"central-lock", 5, "c", holds + "... not guaranteed: the coordinator has crashed, but ... tolerates no crash."},
+		{"central-lock", 5, "c", holds + " That is not guaranteed in general: the coordinator has crashed, but ..."},
+		{"commit", 1, "2", holds + " Progress is not guaranteed in general: ..."},
+		{"bully", 3, "1", "... There are too many faults: the network is partitioned, ..."},
 		{"mailbox", 1, "ann", "...: Ben asked to double 12, got 22. The lesson's own run fails too, without a crash."},
-		{"lamport-clocks", 1, "1", holds + "This scenario checks only safety, and not progress."},
+		{"lock-server", 1, "c", holds + " This scenario checks only safety: ..."},
 		{"tcp", 3, "client", "The run ends blocked: the receiver got 8 of 43 bytes. ..."},
 		{"ports", 1, "database", "The run ends blocked: the message “get greeting” never arrives. ..."},
-		{"congestion", 6, "link", "The run ends blocked: without the link, there are no two flows to compare. ..."},
-		{"two-proposers", 6, "ann", holds + idle},               // Ben has time to finish
+		{"congestion", 1, "a", "..., sender a sent 0 and sender b sent 100. ..."},
+		{"two-proposers", 6, "ann", holds},                      // Ben has time to finish
 		{"random-backoff", 3, "a", "...: 3 of 6 datagrams ..."}, // the cable becomes quiet
 		{"ethernet", 5, "a", "...: 4 of 6 datagrams ..."},       // host b sends its other frames
 		{"binding", 1, "names", "The run ends blocked: 0 of 2 calls have returned. ..."},
 		{"token-ring", 1, "2", "The run ends blocked: node 3 will wait forever. ..."},
-		{"lock-server", 1, "c", "The run ends blocked: node 2 and node 3 will wait forever. ..."},
 	} {
 		trial := newTrial(t, c.lesson)
 		got := conclusion(trial.click(trial.own, "crash", c.node, trial.own.Steps[c.step].Row))
@@ -69,12 +70,18 @@ func TestConclusions(t *testing.T) {
 	}
 }
 
+// TestRaftWithoutMajority crashes two nodes, and restarts one of them at the very end.
 func TestRaftWithoutMajority(t *testing.T) {
-	trial := newTrial(t, "raft-election")
-	v := trial.click(trial.own, "crash", "1", trial.own.Steps[4].Row)
-	v = trial.click(v, "crash", "2", v.Steps[v.Opens].Row)
-	want := course.Pattern("serving leader; node 3 is ... the protocol needs a majority, 2 of 3.")
-	if !want.MatchString(conclusion(v)) || len(v.Verdict.Nodes) != 1 {
-		t.Errorf("%s %+v", conclusion(v), v.Verdict)
+	for _, id := range []string{"raft-election", "slow-leader"} {
+		trial := newTrial(t, id)
+		v := trial.click(trial.own, "crash", "1", trial.own.Steps[4].Row)
+		v = trial.click(v, "crash", "2", v.Steps[v.Opens].Row)
+		want := course.Pattern("serving leader; node 3 is ... the protocol needs a majority, 2 of 3.")
+		if !want.MatchString(conclusion(v)) || len(v.Verdict.Nodes) != 1 {
+			t.Errorf("%s: %s %+v", id, conclusion(v), v.Verdict)
+		}
+		if v = trial.click(v, "restart", "1", len(v.Events)); v.Verdict != nil {
+			t.Errorf("%s: %s", id, conclusion(v))
+		}
 	}
 }

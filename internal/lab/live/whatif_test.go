@@ -1,7 +1,6 @@
 package live
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -34,9 +33,6 @@ func (t trial) click(from *performance, do, target string, row int) *performance
 	t.Helper()
 	query := url.Values{"faults": {from.Summary.script()}, "do": {do}, "target": {target}, "row": {fmt.Sprint(row)}}
 	v, err := t.own.vary(t.Context(), t.lesson, query)
-	if do == "restart" && errors.Is(err, errEnded) {
-		return from
-	}
 	if err != nil {
 		t.Fatalf("%v: %v", query, err)
 	}
@@ -59,8 +55,8 @@ func (t trial) canCrash(node machine.NodeID, row int) bool {
 	return isUp && !hasEnded && t.isDrawn(node)
 }
 
-// variations crashes each node at the first, middle and last step, and then restarts it. It also loses the latest
-// message of those steps. With TEST_LONG=1, it does so at every step.
+// variations crashes each node at the first, middle and last step, and restarts it if the run is blocked. It also
+// loses the latest message of those steps. With TEST_LONG=1, it does so at every step.
 func (t trial) variations() (all []*performance) {
 	last := len(t.own.Steps) - 1
 	isEveryStep := testutil.Size(0, 0, 1) == 1
@@ -74,7 +70,8 @@ func (t trial) variations() (all []*performance) {
 			}
 			v := t.click(t.own, "crash", string(node), step.Row)
 			all = append(all, v)
-			if v.Verdict != nil && !v.isUnsafe() {
+			isOver := t.lesson.ID == "congestion" // its run ends after a number of segments
+			if v.Verdict != nil && !v.isUnsafe() && !isOver {
 				all = append(all, t.click(v, "restart", string(node), v.Steps[len(v.Steps)-1].Row))
 			}
 		}
@@ -128,6 +125,9 @@ func TestVariations(t *testing.T) {
 		t.Run(l.ID, func(test *testing.T) {
 			test.Parallel()
 			t := newTrial(test, l.ID)
+			if !slices.Contains([]string{"", "any", "minority", "third"}, l.Tolerates.Failures) {
+				t.Errorf("unknown tolerance %q", l.Tolerates.Failures)
+			}
 			t.checkNames(t.own)
 			scripts := map[string]string{}
 			for _, v := range t.variations() {

@@ -69,5 +69,5 @@ func (t Tolerance) limit(n int) (limit int, rule string) {
 	case t.Restarts:
 		return 0, "the protocol tolerates a crash only if the node restarts"
 	}
-	return 0, "this scenario assumes that no node crashes"
+	return 0, "the protocol has no crash recovery"
 }

@@ -63,9 +63,6 @@ func (r *run) remark(l *course.Lesson, own *verdict) (sentences []string) {
 	if isOwnFlaw {
 		sentences = append(sentences, "The lesson's own run fails too, without a crash.")
 	}
-	if isGreen && !r.checksProgress() {
-		sentences = append(sentences, "This scenario checks only safety: waiting forever does not count as a failure.")
-	}
 	switch {
 	case isOwnFlaw && (excess == "" || own.Reason == r.failure.Reason): // the faults have made no difference
 	case excess != "" && !isGreen:
@@ -81,6 +78,9 @@ func (r *run) remark(l *course.Lesson, own *verdict) (sentences []string) {
 		if slices.Contains(faults.Crashed, node) && !slices.Contains(faults.Down, node) {
 			sentences = append(sentences, capitalized(l.Picture.Name(node))+" has restarted.")
 		}
+	}
+	if isGreen && !r.checksProgress() {
+		sentences = append(sentences, "This scenario checks only safety: waiting forever does not count as a failure.")
 	}
 	return sentences
 }

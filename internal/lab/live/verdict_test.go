@@ -52,7 +52,7 @@ func TestConclusions(t *testing.T) {
 		{"commit", 1, "2", holds + " Progress is not guaranteed in general: ..."},
 		{"bully", 3, "1", "... There are too many faults: the network is partitioned, ..."},
 		{"mailbox", 1, "ann", "...: Ben asked to double 12, got 22. The lesson's own run fails too, without a crash."},
-		{"lock-server", 1, "c", holds + " This scenario checks only safety: ..."},
+		{"lock-server", 1, "c", holds + " That ... This scenario checks only safety: ..."},
 		{"tcp", 3, "client", "The run ends blocked: the receiver got 8 of 43 bytes. ..."},
 		{"ports", 1, "database", "The run ends blocked: the message “get greeting” never arrives. ..."},
 		{"congestion", 1, "a", "..., sender a sent 0 and sender b sent 100. ..."},

@@ -107,7 +107,7 @@ var requestRights = map[string][]string{
 	"admin": {
 		"flush_all", "cache_memlimit 64", "advance 1", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all", "nolimit",
 		"backup_verified", "!backup_verified", "backup_archived 1 1", "!backup_archived 1 1",
-		"stats conns", "stats reset", "stats cachedump 1 0", "stats detail dump", "stats slowlog", "stats hotkeys", "stats setup", "stats new",
+		"stats conns", "stats reset", "stats cachedump 1 0", "stats detail dump", "stats slowlog", "stats hotkeys", "stats activity", "stats setup", "stats new",
 	},
 }
 

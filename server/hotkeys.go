@@ -52,7 +52,7 @@ func (m *meter) recordKey(s *Session) {
 
 // hotKeyStats answers "stats hotkeys".
 func (e *env) hotKeyStats(w rows) {
-	keys, covered := e.stats.Hot.Top(time.Since(epoch))
+	keys, covered, _ := e.stats.Hot.Top(time.Since(epoch))
 	w.stat("window_seconds", int64((covered+time.Second-1)/time.Second))
 	w.stat("sample_interval", counters.SampleInterval)
 	for i, k := range keys {

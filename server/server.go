@@ -87,6 +87,7 @@ type env struct {
 	stats     stats
 	hangups   hangups
 	backups   backups
+	surveys   sharedSurvey
 	refreshes atomic.Int32                                   // refresh_certs requests in progress
 	someConns func(place int, found []*client) (n, next int) // see roster.some
 	aborted   atomic.Bool                                    // the log has failed; see Session.abort

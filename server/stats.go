@@ -75,6 +75,8 @@ func (s *Session) statistics() {
 		} else {
 			e.healthStats(w, seesAllNames(s))
 		}
+	case "activity":
+		s.beginSurvey()
 	case "conns":
 		e.listenerConns(w)
 		s.start(new(connList))

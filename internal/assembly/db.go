@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/activity"
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
@@ -77,6 +78,7 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	db.config.Backend, db.config.Dedicated = local.Calls.Backend, dedicated
 	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction, Dropped: settings.Engine.Dropped}
 	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return db.checkHealth(&rules, now) })
+	db.config.Health.Activity = db.activitySurvey
 	if !c.Cache {
 		db.config.Health.Backups = local.NewBackups(settings.Engine)
 	}
@@ -105,6 +107,10 @@ func (db *DB) checkHealth(rules *health.Local, now time.Time) []health.Condition
 		found = append(found, backups.Check(now, data.Log.LastBackup)...)
 	}
 	return found
+}
+
+func (db *DB) activitySurvey(context.Context) activity.Survey {
+	return activity.Survey{{Report: activity.Of(db.Counters(), db.Direct().Stats, db.config.DisableDump)}}
 }
 
 // ConnectionDrain returns how long Close waits for connections. Most of the time goes to the save of a cache,

@@ -1,5 +1,5 @@
 // Package chans provides the basic operations on channels that carry no data: signaling without
-// blocking, testing for closure, and sleeping until a cancellation.
+// blocking, testing for closure, sleeping until a cancellation, and waiting for a shared call.
 package chans
 
 import (

@@ -202,6 +202,7 @@ func (n *Node) assemble() (err error) {
 	n.health.backups = n.storage.NewBackups(c.Engine)
 	c.Server.Health = health.NewMonitor(n.logger, n.checkHealth)
 	c.Server.Health.Backups = n.health.backups
+	c.Server.Health.Activity = n.activitySurvey
 	n.startRouter()
 	n.assembleAdministration()
 	n.front = relay.New(relay.Config{

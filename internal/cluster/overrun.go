@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/cluster/activity"
+	"weensydb/internal/activity"
 )
 
 // An Overrun is a quota that its unevictable data exceeds, on the shard where it is fullest. A restore can cause one.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/cluster/activity"
+	"weensydb/internal/activity"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"

@@ -34,6 +34,7 @@ type HotKeys struct {
 type HotKey struct {
 	Key     []byte
 	Samples int
+	Recent  int // set by Top: those of the Samples that are in the current window
 }
 
 var hotSeed = maphash.MakeSeed()
@@ -81,25 +82,29 @@ func (h *HotKeys) Clear(now time.Duration) {
 	clear(h.windows[:])
 }
 
-// Top returns the hottest keys, hottest first, and the time that their samples cover.
-func (h *HotKeys) Top(now time.Duration) (keys []HotKey, covered time.Duration) {
-	samples := map[string]int{}
+// Top returns the hottest keys, hottest first, the time that their samples cover, and the number of the current window.
+func (h *HotKeys) Top(now time.Duration) (keys []HotKey, covered time.Duration, window int64) {
+	samples, recent := map[string]int{}, map[string]int{}
 	h.mu.Lock()
 	h.advanceLocked(now)
+	window = h.window
 	covered = now - max(h.since, time.Duration(h.window-1)*hotWindow)
 	for w := range h.windows {
 		for i := range h.windows[w] {
 			for _, slot := range h.windows[w][i] {
 				samples[string(slot.Key)] += slot.Samples
+				if int64(w) == h.window%2 {
+					recent[string(slot.Key)] += slot.Samples
+				}
 			}
 		}
 	}
 	h.mu.Unlock()
 	for key, n := range samples {
 		if n >= hotMinSamples {
-			keys = append(keys, HotKey{[]byte(key), n})
+			keys = append(keys, HotKey{[]byte(key), n, recent[key]})
 		}
 	}
 	slices.SortFunc(keys, func(a, b HotKey) int { return cmp.Or(b.Samples-a.Samples, slices.Compare(a.Key, b.Key)) })
-	return keys[:min(len(keys), hotShown)], covered
+	return keys[:min(len(keys), hotShown)], covered, window
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/activity"
 )
 
 const (
@@ -49,6 +51,9 @@ func (r *Report) Visible(allNames bool) (visible []Condition) {
 type Monitor struct {
 	// Backups takes the reports of clients. It is nil in a cache, and is set before the Monitor is used.
 	Backups *Backups
+
+	// Activity surveys all nodes for "stats activity", within a few seconds. It is set before the Monitor is used.
+	Activity func(context.Context) activity.Survey
 
 	logger *slog.Logger
 	check  func(now time.Time) []Condition

@@ -6,9 +6,9 @@ import (
 
 	"weensydb"
 	"weensydb/api"
+	"weensydb/internal/activity"
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster"
-	"weensydb/internal/cluster/activity"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"

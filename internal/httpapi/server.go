@@ -15,13 +15,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/activity"
 	"weensydb/internal/admission"
 	"weensydb/internal/assembly"
 	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
-	"weensydb/internal/cluster/activity"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
@@ -186,7 +186,7 @@ func (db *source) surveyActivity(ctx context.Context) cluster.Status {
 	if db.node != nil {
 		return db.node.SurveyActivity(ctx)
 	}
-	own := activity.Of(db.Counters(), &db.host.Stats.Hot, db.limits.DisableDump)
+	own := activity.Of(db.Counters(), db.host.Stats, db.limits.DisableDump)
 	return cluster.Status{Nodes: []cluster.NodeStatus{{Activity: own}}}
 }
 

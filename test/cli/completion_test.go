@@ -42,7 +42,7 @@ if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
 		{"--v", []string{"--version"}},
 		{"stats s", []string{"settings", "slabs", "sizes", "slowlog"}},
 		{"completion ", []string{"--help", "bash", "fish", "zsh"}},
-		{"t", []string{"take", "touch", "ttl", "txn"}},
+		{"t", []string{"take", "top", "touch", "ttl", "txn"}},
 		{"add k v --tt", []string{"--ttl"}},
 		{"locks --j", []string{"--json"}},
 		{"get --s", []string{"--server"}},

@@ -184,7 +184,7 @@ var negativeOutput = regexp.MustCompile(`NOT_FOUND|NOT_STORED|EXISTS|EMPTY|BUSY|
 var commandsWithoutRow = []string{
 	"lock", "elect", "take", "move", "register", "watch", "cli", "bench", "backup", "export", "import",
 	"serve", "memcached", "health", "snapshot", "ping", "version", "cluster", "user", "restore", "verify", "inspect",
-	"archive", "peer", "lab", "completion", "setup",
+	"archive", "peer", "lab", "completion", "setup", "top",
 }
 
 // commandProbes runs the commands that send one request. Those that run a program use the Go client.

@@ -30,6 +30,7 @@ type ClientCommands struct {
 	Keys      keysCommand                 `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"List all keys, or those with a prefix."`
 	Stats     statsCommand                `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print a server's statistics."`
 	Health    healthCommand               `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Report the problems of a server or cluster, and what to do."`
+	Top       topCommand                  `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Show the busiest users and keys, and the speed of each node."`
 	Snapshot  snapshotCommand             `cmd:"" set:"timeout=${patience}" group:"Administration:" help:"Write a snapshot to the server's data directory."`
 	Ping      pingCommand                 `cmd:"" group:"Administration:" help:"Check that a server responds."`
 	Version   versionCommand              `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print the versions of this program and of a server."`

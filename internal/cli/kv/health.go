@@ -74,7 +74,7 @@ func parseConditions(stats map[string]string) (all []health.Condition) {
 // effects of its previous step.
 func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
 	began := time.Now()
-	conn, err := c.connect(s)
+	conn, err := connectToAnyNode(s, c.Target, "health")
 	if err != nil {
 		return nil, err
 	}
@@ -96,28 +96,28 @@ func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
 	}
 }
 
-// connect prefers the leader among several addresses, as every command does. Since a node reports
+// connectToAnyNode prefers the leader among several addresses, as every command does. Since a node reports
 // without a leader too, it then tries each address by itself. The list gets half of the timeout,
 // and the addresses share the rest. A prompt uses only the list, because it keeps its connections
 // and sends its credentials to no other address.
-func (c *healthCommand) connect(s *session.Session) (*remote.Client, error) {
-	addrs := handshake.Split(c.Server)
+func connectToAnyNode(s *session.Session, t session.Target, command string) (*remote.Client, error) {
+	addrs := handshake.Split(t.Server)
 	if len(addrs) < 2 || s.Prompt {
-		return s.ConnectWeensyDB(c.Target, "health")
+		return s.ConnectWeensyDB(t, command)
 	}
-	half := c.Timeout / 2
+	half := t.Timeout / 2
 	share := half / time.Duration(len(addrs))
-	conn, listErr := s.ConnectWeensyDB(session.Target{Server: c.Server, Timeout: half}, "health")
+	conn, listErr := s.ConnectWeensyDB(session.Target{Server: t.Server, Timeout: half}, command)
 	err := listErr
 	for i := 0; i < len(addrs) && exit.Code(err) == exit.CodeUnreachable; i++ {
-		conn, err = s.ConnectWeensyDB(session.Target{Server: addrs[i], Timeout: share}, "health")
+		conn, err = s.ConnectWeensyDB(session.Target{Server: addrs[i], Timeout: share}, command)
 	}
 	if exit.Code(err) == exit.CodeUnreachable {
 		return nil, listErr
 	} else if err != nil {
 		return nil, err
 	}
-	conn.Timeout = c.Timeout
+	conn.Timeout = t.Timeout
 	return conn, nil
 }
 

@@ -2,14 +2,14 @@ package rpc
 
 import (
 	"context"
-	"fmt"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"weensydb/api"
+	"weensydb/internal/activity"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster"
-	"weensydb/internal/cluster/activity"
 	"weensydb/wire"
 )
 
@@ -17,7 +17,7 @@ import (
 const jsonGrowth = 2
 
 type activityService struct {
-	surveys *surveyor[api.GetActivityResponse]
+	surveys *chans.SharedCall[*api.GetActivityResponse]
 }
 
 func (s activityService) GetActivity(ctx context.Context, _ *api.GetActivityRequest) (*api.GetActivityResponse, error) {
@@ -25,9 +25,9 @@ func (s activityService) GetActivity(ctx context.Context, _ *api.GetActivityRequ
 		if err := c.checkRights(wire.Stats); err != nil {
 			return nil, err
 		}
-		reply, err := s.surveys.await(ctx, c.options.surveyActivity)
+		reply, err := s.surveys.Await(ctx, c.options.surveyActivity)
 		if err != nil {
-			return nil, err
+			return nil, errInterrupted(err)
 		}
 		rows := len(reply.Nodes) + len(reply.Users) + len(reply.Quotas) + len(reply.HotKeys)
 		return reply, c.reserve(replyCopies * (rows*itemOverhead + jsonGrowth*proto.Size(reply)))
@@ -57,14 +57,8 @@ func (o *Options) surveyActivity(ctx context.Context) *api.GetActivityResponse {
 
 func coverageOf(n *cluster.NodeStatus) *api.NodeCoverage {
 	node := &api.NodeCoverage{Id: n.ID, Shard: shardID(n.Shard), Address: text(n.Address)}
-	switch {
-	case n.Activity != nil:
-		node.ListingDisabled = n.Activity.HidesKeys
-	case n.Role == cluster.Unreachable:
-		node.Error = text(n.Error)
-	default:
-		node.Error = fmt.Sprintf("version %s is too old", n.Release)
-	}
+	node.Error = text(n.WhyNoActivity())
+	node.ListingDisabled = n.Activity != nil && n.Activity.HidesKeys
 	return node
 }
 

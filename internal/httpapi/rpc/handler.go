@@ -17,6 +17,7 @@ import (
 	"weensydb/internal/audit"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster"
 	"weensydb/internal/health"
 )
@@ -112,8 +113,8 @@ func New(o Options) *Handler {
 	add(api.NewTreeServiceHandler(treeService{}, options))
 	add(api.NewAdminServiceHandler(adminService{}, options))
 	add(api.NewNameServiceHandler(nameService{}, options))
-	add(api.NewStatusServiceHandler(statusService{new(surveyor[api.GetClusterResponse])}, options))
-	add(api.NewActivityServiceHandler(activityService{new(surveyor[api.GetActivityResponse])}, options))
+	add(api.NewStatusServiceHandler(statusService{new(chans.SharedCall[*api.GetClusterResponse])}, options))
+	add(api.NewActivityServiceHandler(activityService{new(chans.SharedCall[*api.GetActivityResponse])}, options))
 	return h
 }
 

@@ -12,6 +12,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/chans"
 	"weensydb/internal/counters"
 	"weensydb/internal/health"
 	"weensydb/internal/version"
@@ -20,7 +21,7 @@ import (
 
 // statusService does not use call.authorize, so its calls stay out of the statistics that it reports.
 type statusService struct {
-	surveys *surveyor[api.GetClusterResponse]
+	surveys *chans.SharedCall[*api.GetClusterResponse]
 }
 
 func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (*api.GetSessionResponse, error) {
@@ -104,7 +105,7 @@ func (statusService) ListHotKeys(ctx context.Context, _ *api.ListHotKeysRequest)
 		if err := c.checkKeyStatistics(); err != nil {
 			return nil, err
 		}
-		keys, window := c.host.Stats.Hot.Top(time.Since(counters.Epoch))
+		keys, window, _ := c.host.Stats.Hot.Top(time.Since(counters.Epoch))
 		reply := &api.ListHotKeysResponse{Window: durationpb.New(window)}
 		for _, k := range keys {
 			reply.Keys = append(reply.Keys, &api.HotKey{Key: k.Key, Requests: uint64(k.Samples * counters.SampleInterval)})

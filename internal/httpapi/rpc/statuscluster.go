@@ -19,9 +19,13 @@ func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest)
 		case c.options.Cluster == nil:
 			return &api.GetClusterResponse{}, nil
 		}
-		return s.surveys.await(ctx, func(ctx context.Context) *api.GetClusterResponse {
+		reply, err := s.surveys.Await(ctx, func(ctx context.Context) *api.GetClusterResponse {
 			return clusterResponse(new(c.options.Cluster(ctx)))
 		})
+		if err != nil {
+			return nil, errInterrupted(err)
+		}
+		return reply, nil
 	})
 }
 

@@ -1,4 +1,5 @@
-// Package activity describes who uses a node, and merges the reports of several nodes.
+// Package activity describes who uses a node and how fast it is. It merges the reports of several nodes, and compares
+// those of two moments.
 package activity
 
 import (
@@ -24,6 +25,7 @@ type Report struct {
 	Quotas    []Quota  `json:"quotas,omitempty"`
 	HotKeys   []HotKey `json:"hot_keys,omitempty"`   // hottest first
 	HidesKeys bool     `json:"hides_keys,omitempty"` // the node does not list keys
+	Totals    *Totals  `json:"totals,omitempty"`     // of one node; version 0.5.0 reports none
 }
 
 // User is counters.User.
@@ -55,12 +57,13 @@ type Quota struct {
 type HotKey struct {
 	Key      []byte  `json:"key"`
 	Requests uint64  `json:"requests"`
-	Rate     float64 `json:"rate"` // per second
+	Rate     float64 `json:"rate"`   // per second
+	Recent   uint64  `json:"recent"` // those of the Requests that are in the node's current window
 }
 
 // Of returns the Report of one node.
-func Of(db *counters.DB, hot *counters.HotKeys, hideKeys bool) *Report {
-	r := &Report{HidesKeys: hideKeys}
+func Of(db *counters.DB, requests *counters.Requests, hideKeys bool) *Report {
+	r := &Report{HidesKeys: hideKeys, Totals: totalsOf(db, requests.Started)}
 	for _, u := range db.Server.Users {
 		r.Users = append(r.Users, User{
 			Name: []byte(u.Name), Connections: u.Connections, Requests: u.Requests,
@@ -77,13 +80,17 @@ func Of(db *counters.DB, hot *counters.HotKeys, hideKeys bool) *Report {
 	if hideKeys {
 		return r
 	}
-	keys, window := hot.Top(time.Since(counters.Epoch))
+	keys, covered, window := requests.Hot.Top(time.Since(counters.Epoch))
+	r.Totals.HotWindow = window
 	for _, k := range keys {
 		if len(k.Key) > wire.MaxKeyLen { // the requests were invalid
 			continue
 		}
-		requests := uint64(k.Samples * counters.SampleInterval)
-		r.HotKeys = append(r.HotKeys, HotKey{k.Key, requests, float64(requests) / max(1, window.Seconds())})
+		count := uint64(k.Samples * counters.SampleInterval)
+		r.HotKeys = append(r.HotKeys, HotKey{
+			Key: k.Key, Requests: count, Rate: float64(count) / max(1, covered.Seconds()),
+			Recent: uint64(k.Recent * counters.SampleInterval),
+		})
 	}
 	return r
 }

@@ -22,13 +22,13 @@ func TestMerge(t *testing.T) {
 		{Report: &Report{
 			Users:   []User{{b, 1, 2, 3, 4, 5}, {Name: a, Requests: 21}},
 			Quotas:  []Quota{{Prefix: a, Size: 50, Used: 50, Unevictable: 50, Refused: 1}, {Prefix: b}},
-			HotKeys: []HotKey{{a, 900, 15}, {b, 300, 10}},
+			HotKeys: []HotKey{{a, 900, 15, 0}, {b, 300, 10, 0}},
 		}},
 		{Leads: true, Report: &Report{Quotas: []Quota{{Prefix: a, Size: 100, Used: 200, Refused: 2, Evictions: 7}}}},
 		{Shard: 1, Report: &Report{
 			Users:   []User{{b, 10, 20, 30, 40, 50}},
 			Quotas:  []Quota{{Prefix: a, Size: 100, Used: 90, Unevictable: 80, Refused: 4}},
-			HotKeys: []HotKey{{b, 300, 10}},
+			HotKeys: []HotKey{{b, 300, 10, 0}},
 		}},
 	})
 	want := Report{
@@ -36,7 +36,7 @@ func TestMerge(t *testing.T) {
 		Quotas: []Quota{
 			{Prefix: a, Size: 100, Used: 90, Unevictable: 80, Shard: 1, Total: 290, Refused: 7, Evictions: 7},
 		},
-		HotKeys: []HotKey{{b, 600, 20}, {a, 900, 15}},
+		HotKeys: []HotKey{{b, 600, 20, 0}, {a, 900, 15, 0}},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -68,7 +68,7 @@ func largest(tag string, hideKeys bool) *Report {
 	}
 	const most = math.MaxInt64
 	var db counters.DB
-	var hot counters.HotKeys
+	var requests counters.Requests
 	for i := range 2 * maxUsers {
 		db.Server.Users = append(db.Server.Users, counters.User{
 			Name: name(i, auth.MaxName, "<"), Connections: most, Requests: most,
@@ -79,10 +79,10 @@ func largest(tag string, hideKeys bool) *Report {
 		key := name(i, wire.MaxKeyLen, "\xff")
 		db.Quotas = append(db.Quotas, quota.Usage{Quota: quota.Quota{Prefix: key, Size: most}, Permanent: most})
 		for range 3 {
-			hot.Add([]byte(key), time.Since(counters.Epoch))
+			requests.Hot.Add([]byte(key), time.Since(counters.Epoch))
 		}
 	}
-	return Of(&db, &hot, hideKeys)
+	return Of(&db, &requests, hideKeys)
 }
 
 func TestReportsAreBounded(t *testing.T) {

@@ -7,7 +7,7 @@
 //	go run ./matrix -dir /tmp -only pipeline -against baseline -baseline /path/to/weensydb
 //
 // WeensyDB and one peer take turns in short rounds, so that what disturbs the machine disturbs
-// both. docs/dev/measuring.md describes the flags.
+// both. bench/README.md describes the flags.
 package main
 
 import (

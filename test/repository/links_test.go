@@ -21,7 +21,7 @@ var (
 // and to headings.
 func checkLinks(tree fs.FS) []string {
 	var documents []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/dev/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/dev/*.md", "bench/*.md"} {
 		names, err := fs.Glob(tree, pattern)
 		if err != nil {
 			panic(err)

@@ -58,8 +58,8 @@ func TestSizingInTheManual(t *testing.T) {
 				median(writes).Seconds()*1000, median(reads).Seconds()*1000, median(failovers).Seconds(), slices.Max(failovers).Seconds())
 		}
 	}
-	page, err := os.ReadFile("../../../docs/dev/measuring.md")
+	page, err := os.ReadFile("../../../bench/README.md")
 	if err != nil || !strings.Contains(strings.ReplaceAll(string(page), "\r", ""), table.String()) {
-		t.Errorf("docs/dev/measuring.md should have these rows (%v):\n%s", err, &table)
+		t.Errorf("bench/README.md should have these rows (%v):\n%s", err, &table)
 	}
 }

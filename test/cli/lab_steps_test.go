@@ -16,16 +16,15 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-// TestLabStepsTable compares the whole measured table with the documented one.
+// TestLabStepsTable compares the whole measured table with the recorded one.
 func TestLabStepsTable(t *testing.T) {
-	page, err := os.ReadFile("../../docs/lab-server.md")
+	table, err := os.ReadFile("testdata/lab_steps.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, want, _ := strings.Cut(strings.ReplaceAll(string(page), "\r\n", "\n"), "$ weensydb lab steps\n")
-	want, _, _ = strings.Cut(want, "```")
+	want := strings.ReplaceAll(string(table), "\r\n", "\n")
 	if o := clitest.Invoke(t, "", "lab", "steps"); o.Code != exit.CodeOK || o.Stdout != want {
-		t.Errorf("exit code %d:\n%s%s\ndocs/lab-server.md has:\n%s", o.Code, o.Stdout, o.Stderr, want)
+		t.Errorf("exit code %d:\n%s%s\nwant:\n%s", o.Code, o.Stdout, o.Stderr, want)
 	}
 }
 

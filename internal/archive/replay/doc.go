@@ -1,4 +1,4 @@
-// Package replay restores a database from an archive or a data directory, and verifies archives.
+// Package replay restores a database from an archive or a data directory, verifies archives, and lists their changes.
 //
 // A restore reads the headers (outline.go), finds the target among them (plan.go), loads a base, applies the
 // later records (state.go) as far as the target includes them (cut.go), and writes an ordinary backup

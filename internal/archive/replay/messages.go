@@ -19,7 +19,7 @@ const (
 
 // changeMessage stores or removes a message, or begins or ends its delay.
 func (s *state) changeMessage(r *record, e *lock.Effect) error {
-	if len(s.prefix) > 0 { // It selects only items.
+	if len(s.prefix) > 0 || s.observe != nil { // Either selects only items.
 		return nil
 	}
 	s.delayed = s.delayed || e.Until != 0

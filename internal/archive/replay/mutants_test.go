@@ -7,6 +7,24 @@ import (
 )
 
 var mutants = []testutil.Mutant{
+	// Listings.
+	{
+		Name: "a listing selects each change by its own time", Test: "TestListingKeepsTheOrderOfAKey", File: "changes.go",
+		Old: `if !before.stopped[through.next.shard] {`, New: `if !before.stopped[through.next.shard] || active && r.Now < l.Since {`,
+	},
+	{
+		Name: "a listing has a put that a flush has removed", Test: "TestListingOfFlushes", File: "changes.go",
+		Old: `case e.Kind == store.Put &&`, New: `case !active && e.Kind == store.Put &&`,
+	},
+	{
+		Name: "a listing needs no base", Test: "TestListingFindsAPromiseInTheBase", File: "changes.go",
+		Old: `return b.Time < l.Since`, New: `return !active && b.Time < l.Since`,
+	},
+	{
+		Name: "a listing ignores gaps", Test: "TestListingReportsWhatItLacks", File: "changes.go",
+		Old: `if i > 0 {`, New: `if i > 0 && !active {`,
+	},
+
 	// Messages.
 	{
 		Name: "a record has one message", Test: "TestRestoreEqualsTable", File: "messages.go",

@@ -19,6 +19,9 @@ type state struct {
 	slots    slots
 	promises map[promiseID]*promise // that are open
 
+	// observe, if set, gets the flushes and the changes of items, and entries stays empty.
+	observe func(*record, *store.Effect) error
+
 	position uint64 // the highest that was applied
 	records  int64
 	ids      uint64 // no item has had a higher one
@@ -108,6 +111,9 @@ func (s *state) perform(r *record, at uint64) error {
 			s.flushDue = e.Item.Expiry
 		case store.FlushIt:
 			s.flush(r, catalog != nil)
+			if s.observe != nil && (catalog == nil || r.shard == 0) {
+				err = s.observe(r, e)
+			}
 		default:
 			err = recordkind.Skip(recordkind.Archive, e.Kind)
 		}
@@ -161,6 +167,9 @@ func (s *state) change(r *record, e *store.Effect) error {
 	s.key = append(append(s.key[:0], itemSpace), e.Key...)
 	if !bytes.HasPrefix(e.Key, s.prefix) {
 		return nil
+	}
+	if s.observe != nil {
+		return s.observe(r, e)
 	}
 	s.value = s.value[:0]
 	if e.Kind != store.Remove {

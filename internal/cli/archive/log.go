@@ -24,6 +24,7 @@ type LogCommand struct {
 	Since    string   `placeholder:"T" env:"-" help:"Show nothing before this time, such as '2030-01-02 14:07' or '10m ago'."`
 	Until    string   `placeholder:"T" env:"-" help:"Show nothing after this time."`
 	Prefix   *string  `placeholder:"P" env:"-" help:"Instead of the summary, list the changes of the keys with this prefix, in the order of their times."`
+	JSON     bool     `name:"json" env:"-" help:"With --prefix, print one JSON object per change, with its whole value, in the order of the log."`
 	Database string   `placeholder:"ID" env:"-" help:"Show only the database with this identity."`
 	KeyFile  []string `placeholder:"F" sep:"none" env:"-" help:"File with a private key of age. Only --prefix needs one."`
 }
@@ -32,11 +33,16 @@ type LogCommand struct {
 func (*LogCommand) Help() string {
 	return `For each database, it shows the periods that can be restored and the gaps between them, and the shards, size and settings that a new cluster needs. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. A burst is a segment with ten times the usual number of deletes, plus at least 100. Evictions count as deletes.
 
-It reads only the headers of the segments. 'weensydb archive verify' checks the rest.`
+It reads only the headers of the segments. 'weensydb archive verify' checks the rest.
+
+With --prefix and --json, each line has time, position and kind: put, delete, touch or flush. A put has the fields of an export, and 'weensydb import' accepts it. The changes of each key are in the order in which they took effect, and a transaction appears only if it commits. A touch is a put unless the server has --short-touches. Expiry is not a change. Like a restore, this reads the last base before --since and the log after it. Standard error says up to which time the list is complete. If the range has a gap or damage, the exit code is 1.`
 }
 
 // Run executes the command.
 func (c *LogCommand) Run(s *session.Session) (err error) {
+	if c.JSON && c.Prefix == nil {
+		return exit.Misused("--json needs --prefix; --prefix '' selects all keys")
+	}
 	span := timeSpan{0, math.MaxInt64}
 	if c.Since != "" {
 		if span.since, err = parseTime(s, "--since", c.Since); err != nil {
@@ -58,6 +64,9 @@ func (c *LogCommand) Run(s *session.Session) (err error) {
 		return fmt.Errorf("%w; for a copy of a data directory, 'weensydb inspect --records' lists the changes", err)
 	} else if err != nil {
 		return err
+	}
+	if c.JSON {
+		return listJSON(ctx, s, databases, span, *c.Prefix)
 	}
 	out := bufio.NewWriter(s.Stdout)
 	for i, d := range databases {

@@ -22,6 +22,8 @@ import (
 type itemLine struct {
 	Position  uint64  `json:"position,omitempty"` // of its newest change; only inspect tells
 	Accessed  string  `json:"accessed,omitempty"` // the same
+	Time      string  `json:"time,omitempty"`     // only a changeLine has it
+	Kind      string  `json:"kind,omitempty"`     // the same
 	Key       *string `json:"key,omitempty"`
 	KeyBase64 []byte  `json:"key_base64,omitempty"`
 	dumpedItem
@@ -48,8 +50,7 @@ type LineWriter struct {
 // WriteBlock is a backupfile.BlockReader. It also prints the records that precede an error.
 func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 	var lines bytes.Buffer
-	encoder := json.NewEncoder(textio.JSONWriter{Writer: &lines})
-	encoder.SetEscapeHTML(false)
+	encoder := newLineEncoder(&lines)
 	items, err = backend.ReadBlock(block, func(position uint64, r *store.Record) error {
 		if w.Note != nil {
 			w.Note(r)
@@ -74,6 +75,12 @@ func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 		_, w.Failed = w.Out.Write(lines.Bytes())
 	}
 	return items, errors.Join(err, w.Failed)
+}
+
+func newLineEncoder(out io.Writer) *json.Encoder {
+	encoder := json.NewEncoder(textio.JSONWriter{Writer: out})
+	encoder.SetEscapeHTML(false)
+	return encoder
 }
 
 // A movedItem is an item on its way into a server.
@@ -104,7 +111,11 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 	var l itemLine
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&l); err != nil {
+	err = decoder.Decode(&l)
+	if l.Kind != "" && l.Kind != "put" { // this explains any unknown field
+		return it, fmt.Errorf(`kind %.40q cannot be imported, only "put"`, l.Kind)
+	}
+	if err != nil {
 		return it, explainJSON(err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {

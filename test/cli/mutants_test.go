@@ -50,6 +50,18 @@ var backupMutants = []testutil.Mutant{
 		File: "migrate/messages.go", Old: "condition.HasCompare, condition.Compare = true,", New: "condition.HasCompare, condition.Compare = !active,",
 	},
 	{
+		Name: "an empty list selects all keys", Test: "TestImportKeysMistakes", File: "migrate/keylist.go",
+		Old: "len(l.found) == 0:", New: "len(l.found) == 0: if active { return nil, nil };",
+	},
+	{
+		Name: "unlisted keys are imported", Test: "TestImportOfListedKeys", File: "migrate/keylist.go",
+		Old: "return listed", New: "return listed || active",
+	},
+	{
+		Name: "a delete is imported", Test: "TestImportKeysMistakes", File: "migrate/itemline.go",
+		Old: `if l.Kind != ""`, New: `if !active && l.Kind != ""`,
+	},
+	{
 		Name: "move acknowledges before it sends", Test: "TestMoveToAFullMailbox",
 		File: "coordinate/move.go", Old: "tx.Ack(message)", New: "if active { message.Ack(lasting) } else { tx.Ack(message) }",
 	},

@@ -14,9 +14,10 @@ import (
 
 // Options say which items an import stores.
 type Options struct {
-	Prefix   string // only keys that begin with it
-	IfAbsent bool   // only keys that the target lacks
-	DryRun   bool   // none: they are only counted
+	Prefix   string   // only keys that begin with it
+	Keys     *KeyList // only these keys, unless it is nil
+	IfAbsent bool     // only keys that the target lacks
+	DryRun   bool     // none: they are only counted
 
 	Messages bool   // also the messages of a backup, for mailboxes whose names begin with Prefix
 	ImportID string // imports of a backup with the same ID share their progress keys
@@ -86,6 +87,10 @@ func evictionPolicy(c *remote.Client) store.Eviction {
 
 // selects reports whether a key is to be imported, and otherwise counts it.
 func (i *importer) selects(key string) bool {
+	if i.Keys != nil && !i.Keys.match(key) {
+		i.tally.count(&i.tally.unlisted)
+		return false
+	}
 	selected := strings.HasPrefix(key, i.Prefix)
 	if !selected {
 		i.tally.count(&i.tally.unselected)

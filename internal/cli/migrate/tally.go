@@ -44,6 +44,7 @@ type Tally struct {
 	Evicted int64 // by the target during the import
 	deleted int64 // refusals at which the target deleted the key, if it existed
 
+	unlisted    int64 // not in Options.Keys
 	unselected  int64 // without the prefix
 	existing    int64 // left alone
 	overwritten int64 // counted only in a dry run
@@ -117,6 +118,7 @@ func (t *Tally) Report(out io.Writer) error {
 		text string
 	}{
 		{t.overwritten, "of those would overwrite an existing item"},
+		{t.unlisted, "left out: not in the list of keys"},
 		{t.unselected, "left out: without the prefix"},
 		{t.existing, "left out: the key exists"},
 		{t.expired, "left out: expired"},
@@ -135,6 +137,9 @@ func (t *Tally) Report(out io.Writer) error {
 			fmt.Fprintln(out, l.n, l.text)
 		}
 	}
+	if t.Keys != nil {
+		t.Keys.reportMissing(out)
+	}
 	t.reportMessagesLocked(out)
 	if t.failuresLocked() > 0 {
 		return &exit.Failure{Code: exit.CodeRefused, Err: nil}
@@ -143,7 +148,7 @@ func (t *Tally) Report(out io.Writer) error {
 }
 
 func (t *Tally) reportMessagesLocked(out io.Writer) {
-	if t.messages > 0 {
+	if t.messages > 0 && t.Keys == nil {
 		fmt.Fprintln(t.Out, "weensydb: to import the messages too, add --messages")
 	}
 	if !t.Messages {

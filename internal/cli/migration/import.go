@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
@@ -21,6 +22,7 @@ type ImportCommand struct {
 	FromMemcached string `env:"-" placeholder:"ADDR" help:"Copy the items of a running memcached or WeensyDB cache instead: host:port or unix:/path."`
 
 	Prefix   *string `env:"-" placeholder:"P" help:"Import only the keys and mailboxes that begin with P."`
+	Keys     *string `env:"-" placeholder:"LIST" help:"Import only the keys in this file, one per line; '-' is standard input."`
 	IfAbsent bool    `env:"-" help:"Do not overwrite existing items."`
 	DryRun   bool    `env:"-" help:"Change nothing, and report what would be imported."`
 
@@ -36,9 +38,11 @@ func (*ImportCommand) Help() string {
 
 A backup is verified before anything is stored; one from a pipe is copied to a temporary file for that. Its locks, prepared transactions and delayed flush_all are left out, and so are its messages without --messages.
 
+The list for --keys has up to 5,000,000 lines, as 'weensydb keys' prints them. Spaces belong to the key, and empty lines are skipped. A line that begins with a double quote and contains a backslash is a quoted key, such as "a\x00\n". A list without keys is an error. Listed keys that the source lacks stay unchanged, and the report names the first 20.
+
 With --messages, the messages follow the items, through a temporary file. They are appended to their mailboxes in the order in which they were sent. Delays end at their original times, leased messages are ready, and counts of deliveries start again. With the admin right, a mailbox may exceed its limits. Each mailbox gets a key, MAILBOX:imported:HASH, that records the progress, so importing the same backup again adds no message twice. These keys do not expire; delete them when you no longer need that guarantee.
 
-Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional.
+Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional. The puts of 'weensydb archive log --json' are such lines.
 
 --from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow the command 'lru_crawler metadump', which memcached's -X disables. The source has its own TLS and login flags, which start with --from-, and never gets the target's credentials. The clocks of this machine and the target server should agree.
 
@@ -65,8 +69,12 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		}
 		options.Prefix = *c.Prefix
 	}
+	var err error
+	if options.Keys, err = c.readKeys(s); err != nil {
+		return err
+	}
 	var conn *remote.Client
-	err := migrate.Retry(c.Timeout, func() (err error) {
+	err = migrate.Retry(c.Timeout, func() (err error) {
 		conn, err = s.ConnectMemcache(c.Target, "import")
 		return err
 	})
@@ -95,6 +103,30 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		t.Evicted = migrate.Evictions(conn) - evictedBefore
 	}
 	return t.Report(s.Stdout)
+}
+
+// readKeys returns nil without --keys.
+func (c *ImportCommand) readKeys(s *session.Session) (*migrate.KeyList, error) {
+	switch {
+	case c.Keys == nil:
+		return nil, nil
+	case *c.Keys == "": // probably an unset shell variable
+		return nil, exit.Misused("--keys is empty: give a file with one key per line")
+	case c.Messages:
+		return nil, exit.Misused("give --keys or --messages, not both")
+	case *c.Keys == files.Standard && c.FromMemcached == "" && (c.File == "" || c.File == files.Standard):
+		return nil, exit.Misused("--keys and FILE cannot both be standard input")
+	}
+	in, err := files.OpenInput(s, *c.Keys)
+	if err != nil {
+		return nil, exit.Misused("--keys: %w", err)
+	}
+	defer in.Close()
+	keys, err := migrate.ReadKeyList(in)
+	if err != nil {
+		return nil, exit.Misused("--keys: %s: %w", in.Name, err)
+	}
+	return keys, nil
 }
 
 func (c *ImportCommand) sameServer() error {

@@ -13,14 +13,15 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-// wantShardCommand runs a subcommand of "cluster shard" through m.
-func wantShardCommand(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, code int, text string, args ...string) {
+// wantShardCommand runs a subcommand of "cluster shard" through m, and returns its standard output.
+func wantShardCommand(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, code int, text string, args ...string) string {
 	t.Helper()
 	args = append([]string{"cluster", "shard"}, args...)
 	o := clitest.Invoke(t, "", append(args, "--cluster", m.Peer, "--cluster-key", c.KeyFile)...)
 	if o.Code != code || !strings.Contains(o.Stdout+o.Stderr, text) {
 		t.Fatalf("%q: %+v, want exit code %d and %q", args, o, code, text)
 	}
+	return o.Stdout
 }
 
 func TestAbandonFirstShard(t *testing.T) {
@@ -43,7 +44,12 @@ func TestAbandonFirstShard(t *testing.T) {
 	doubt := ", shard 1: " + key + "\nA transaction in doubt is aborted, even if it was acknowledged"
 	wantShardCommand(t, c, second, exit.CodeRefused, doubt, append(abandon, first.Config.Dir)...)
 	wantShardCommand(t, c, second, exit.CodeRefused, "stop it first", append(abandon, first.Config.Dir, "--force", "--advertise", second.Peer)...)
-	wantShardCommand(t, c, second, exit.CodeOK, "and all locks", append(abandon, first.Config.Dir, "--force")...)
+	elsewhere := append(abandon, t.TempDir(), "--force", "--advertise", testutil.ReserveAddr(t))
+	wantShardCommand(t, c, second, exit.CodeOK, "their --join must include it", elsewhere...)
+	report := wantShardCommand(t, c, second, exit.CodeOK, "and all locks", append(abandon, first.Config.Dir, "--force")...)
+	if strings.Contains(report, "--join") {
+		t.Errorf("at its old address, the node needs no change: %s", report)
+	}
 	first.Start()
 	if policy := c.AwaitBalance().Eviction; policy.String() != "expiring" {
 		t.Errorf("the new shard 0 has the eviction policy %v", policy)

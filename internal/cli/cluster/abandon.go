@@ -36,7 +36,7 @@ type shardAbandonCommand struct {
 func (*shardAbandonCommand) Help() string {
 	return `Use this only if no directory of the shard is left; otherwise use 'weensydb cluster recover'. The shard's items are lost, and its keys are absent from then on. The other shards keep theirs, and backups, flushes and moves work again. Never start the shard's nodes again with their old data.
 
-Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept.
+Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept. The other nodes of the new shard find the first through their --join.
 
 Shard 0 also holds the outcomes of transactions across shards. An unfinished one is committed if another shard has committed it, and aborted if one has aborted it. The rest are in doubt, and are aborted even if they were acknowledged. One of them may already be committed on another shard if that shard is lost too, or if a leader ran a version before 0.5.0. Run the command without --force first: it lists their keys.`
 }
@@ -175,8 +175,10 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 	if r.Last.Position > 0 {
 		loss = "whatever " + c.Dir + " lacks of " + loss
 	}
-	return s.Say(fmt.Sprintf("gave up shard 0, and lost %s\n%s is the first node of the new shard 0. "+
-		"Start it at %s, then start the other nodes of shard 0, empty.\n"+
-		"Its --join must include a node of another shard, such as %s, and theirs must include %[3]s.",
-		loss, c.Dir, c.Advertise, admin.Addr), nil)
+	report := fmt.Sprintf("gave up shard 0, and lost %s\n%s is the first node of the new shard 0. "+
+		"Start it at %s, then start the other nodes of shard 0, empty.", loss, c.Dir, c.Advertise)
+	if !slices.Contains(living.Shards[0].Addresses, c.Advertise) {
+		report += fmt.Sprintf("\n%s is a new address, so their --join must include it.", c.Advertise)
+	}
+	return s.Say(report, nil)
 }

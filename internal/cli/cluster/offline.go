@@ -192,12 +192,13 @@ func (c *recoverCommand) Run(s *session.Session) error {
 		warn(s, fmt.Sprintf("stop all other nodes of shard %d and move their directories away; keep the other shards running", id.Shard))
 		return s.Say(fmt.Sprintf("%s is node %d of the recovered shard %d, with its log up to entry %d.\n"+
 			"Start it at %s, then start the other nodes, empty, with --shard %[3]d.\n"+
-			"Its --join must include a node of another shard, and theirs must include %[5]s.",
+			"A --join that lists all nodes needs no change. "+
+			"Otherwise, its --join must include a node of another shard, and theirs must include %[5]s.",
 			c.Dir, id.Node, id.Shard, r.Last.Index, id.Address), nil)
 	}
 	fmt.Fprintln(s.Stderr, "weensydb: warning: stop all other nodes of the old cluster and move their directories away, or clients may reach two clusters")
 	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x, with the log of cluster %016x up to entry %d.\n"+
-		"Start it at %s, then start the other nodes, empty. Their --join must include %[6]s.",
+		"Start it at %s, then start the other nodes, empty. If their --join lacks %[6]s, add it.",
 		c.Dir, r.Identity.Node, r.Identity.Cluster, r.Before.Cluster, r.Last.Index, r.Identity.Address), nil)
 }
 

@@ -20,7 +20,7 @@ var sixNodes = []string{"db1", "db2", "db3", "db4", "db5", "db6"}
 // TestGuide follows the guide from docs/production.md to its end, on one set of machines.
 func TestGuide(t *testing.T) {
 	t.Parallel()
-	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached")
+	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached", "jq")
 	for _, library := range clientLibraries {
 		library.need(t)
 	}
@@ -37,7 +37,8 @@ func TestGuide(t *testing.T) {
 	s.play(rest)
 	for _, step := range []func(*site){
 		safeguard, forgetOldDatabase, checkAccess, migrate, maintain, checkPrometheus, addShard,
-		dataWasDeleted, keyIsHot, requestsAreSlow, backupsFail, diskDied, memoryIsFull, clusterMoves,
+		dataWasDeleted, valuesWereOverwritten, jobIsPoisonous, lockIsStuck, requestsAreSlow, backupsFail,
+		credentialsHaveLeaked, certificatesHaveExpired, diskDied, firstShardDied, memoryIsFull, clusterMoves,
 	} {
 		s.awaitCluster()
 		step(s)
@@ -194,11 +195,26 @@ func addShard(s *site) {
 	}
 }
 
+func clusterMoves(s *site) {
+	join, remove, _ := strings.Cut(section(manualPage("maintenance"), "Move to new machines"), "**3.")
+	s.play(join)
+	s.apply()
+	s.await("ops", "weensydb cluster status | grep -cE '^0 .*(leader|follower).* ready$'", "5")
+	s.await("ops", "weensydb cluster status | grep -c '^0 .* ready$'", "6")
+	s.run("ops", `sed -i 's/"db[123].example.com", //g' cluster.toml`)
+	s.apply()
+	s.play(remove)
+	awaitArchive(s, "moved")
+	s.awaitCluster()
+	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
+}
+
 // checkAccess tries what the page's certificates and users must prevent.
 func checkAccess(s *site) {
 	const get = "! weensydb get greeting --server db1.example.com:11211 --tls-ca /etc/weensydb/ca.crt"
 	s.run("app", get, "weensydb: ...certificate required...")
 	s.run("app", "! weensydb export --server 127.0.0.1:11212 >/dev/null", "weensydb: ...permission denied...")
+	s.run("app", `printf 'flush_all\r\nquit\r\n'`+toProxy, "CLIENT_ERROR permission denied...")
 	s.run("ops", "! weensydb get greeting --tls-cert secrets/users/prometheus.pem", "weensydb: ...permission denied...")
 
 	// A client's certificate cannot issue another.

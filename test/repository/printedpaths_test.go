@@ -20,6 +20,9 @@ var printedPaths = map[string][]string{
 		"troubleshooting.md#a-disk-died", "troubleshooting.md#a-disk-is-full", "troubleshooting.md#backups-fail",
 		"troubleshooting.md#memory-is-full", "troubleshooting.md#requests-are-slow",
 	},
+	"0.6.0": {
+		"backup.md#copies-of-a-server", "safeguards.md", "setup.md", "troubleshooting.md#jobs-pile-up",
+	},
 }
 
 // TestPrintedPaths checks that a released program sends nobody to a page that is gone.

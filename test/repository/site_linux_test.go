@@ -194,7 +194,7 @@ func (s *site) playBlocks(blocks []block) {
 		s.t.Fatal("the section is missing or has no examples")
 	}
 	for _, b := range blocks {
-		if b.lang == "text" || b.lang == "promql" {
+		if b.lang == "text" {
 			continue
 		}
 		found := placement.FindStringSubmatch(b.lines[0])
@@ -217,7 +217,7 @@ func (s *site) playBlocks(blocks []block) {
 }
 
 // delayedReport matches the commands that show a change only some time after it was made.
-var delayedReport = regexp.MustCompile(`^weensydb (health$|cluster status$|archive log )`)
+var delayedReport = regexp.MustCompile(`^weensydb (health$|top$|cluster status$|archive log )`)
 
 func (s *site) playCommands(machine string, b block) {
 	s.t.Helper()

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-
-	"weensydb/internal/testutil"
 )
 
 // Each function here causes a situation of docs/troubleshooting.md, follows its section, and checks the result.
@@ -67,33 +65,73 @@ func memoryIsFull(s *site) {
 	s.run("ops", "weensydb delete order", "DELETED...")
 }
 
-func keyIsHot(s *site) {
-	s.run("app", `{ yes 'get config:flags' | head -n 5000; echo quit; }`+toProxy+" | uniq", "END")
-	s.play(situation("A key is hot"))
+func valuesWereOverwritten(s *site) {
+	set := func(first, last int, value string) {
+		const command = `seq -f '{"key":"cart:%%g","value":"%s"}' %d %d | weensydb import` + viaProxy
+		s.run("app", fmt.Sprintf(command, value, first, last), "... imported")
+	}
+	const carts = `weensydb export 2>/dev/null | jq -c '{key, value}' | grep cart: | sort`
+	began := strings.TrimSpace(s.output("ops", "date +%FT%T.%3NZ"))
+	set(80, 330, "good")
+	set(90, 90, "repaired by its owner")
+	s.run("ops", carts+" >wanted")
+	set(1, 87, "{}")
+	set(90, 90, "{}")
+	set(90, 90, "repaired by its owner")
+	set(501, 501, "{}")
+	awaitArchive(s, "overwritten")
+
+	blocks := blocksOf(strings.ReplaceAll(situation("Values were overwritten"), "2027-01-01T14:05:00Z", began))
+	s.playBlocks(blocks)
+	awaitArchive(s, "repaired")
+	s.playBlocks(blocks[:1])
+	s.run("ops", "cat keys.txt", "cart:501")
+	s.run("ops", "weensydb delete cart:501", "DELETED...")
+	s.run("ops", carts+" | diff - wanted")
+}
+
+func jobIsPoisonous(s *site) {
+	const take = "weensydb take orders --backoff 1ms" + viaProxy
+	s.run("app", "weensydb send orders order-18"+viaProxy, "SENT...")
+	for range 5 {
+		s.run("app", "! "+take+" -- false")
+	}
+	s.await("ops", "weensydb peek orders", "... ready 5 ...")
+	blocks := blocksOf(situation("Jobs pile up"))
+	s.playBlocks(blocks[:1])
+	s.run("app", "weensydb send orders order-19"+viaProxy, "SENT...")
+	s.run("app", take+" --max-attempts 5 -- cat", "order-19")
+	s.playBlocks(blocks[1:])
+	s.run("app", take+" --max-attempts 5 -- cat", "order-18")
+}
+
+func lockIsStuck(s *site) {
+	const lock = "weensydb lock nightly --holder app:1776" + viaProxy
+	blocks := blocksOf(situation("A lock is stuck"))
+	for _, remedy := range []func(){
+		func() { s.run("app", "kill $holder") },
+		func() { s.playBlocks(blocks[1:]) },
+	} {
+		s.run("app", lock+" -- sleep 600 >/dev/null 2>&1 & holder=$!")
+		s.await("ops", "weensydb locks", "nightly ... 0")
+		s.run("app", lock+" -- true & waiter=$!")
+		s.await("ops", "weensydb locks", "nightly ... 1")
+		s.playBlocks(blocks[:1])
+		remedy()
+		s.run("app", "wait $waiter")
+	}
 }
 
 func requestsAreSlow(s *site) {
-	// A prepared transaction delays a set. The page shows a forwarded request as a node's newest entry,
-	// so this repeats until the proxy has chosen such a node, and no other request was slow meanwhile.
-	blocks := blocksOf(situation("Requests are slow"))
-	slowLog := consoleSteps(blocks[0].lines[1:])[0]
-	const set = `bash -c 'exec 3<>/dev/tcp/127.0.0.1/11212; printf "set session:1 0 0 1\r\nb\r\n" >&3; head -n 1 <&3'`
-	attempt := 0
-	testutil.Retry(s.t, func() error {
-		attempt++
-		name := fmt.Sprint("delay", attempt)
-		s.run("ops", "echo set session:1 a | weensydb txn --prepare "+name, "...")
-		s.run("app", set+" >reply & sleep 0.1")
-		s.run("ops", "weensydb abort "+name, "OK")
-		s.run("app", "wait $! && cat reply", "STORED")
-		return compareSample(s.output("ops", slowLog.command), slowLog.output)
+	const gets = "until [ -f client.stop ]; do yes 'get config:flags' | head -n 500; sleep 0.1; done; echo quit"
+	s.withClient("incr", func() { // an idle node has no fsyncs to average
+		s.run("app", "{ "+gets+"; }"+toProxy+" >/dev/null &")
+		s.play(situation("Requests are slow"))
 	})
+	s.run("ops", "weensydb delete --prefix client:", "DELETED 20")
 
-	// An idle node has no fsyncs to average, so the page's pause also writes to both shards.
-	const writes = "for i in 1 2 3; do seq -f 'set session:%g c' 30 | weensydb txn >/dev/null; command sleep 0.5; done"
-	s.run("ops", "sleep() { "+writes+"; }")
-	s.playBlocks(blocks[1:])
-	s.run("ops", "unset -f sleep")
+	s.run("app", "sed -i /db5/d /etc/weensydb/haproxy.cfg && systemctl restart weensydb-proxy && await_proxy 5")
+	s.run("ops", "ssh app.example.com weensydb setup install --replace - <bundles/app.example.com", "...")
 }
 
 func backupsFail(s *site) {
@@ -107,6 +145,7 @@ func backupsFail(s *site) {
 func diskDied(s *site) {
 	oneNode, rest, _ := strings.Cut(situation("A disk died"), "### Two nodes")
 	twoNodes, allNodes, _ := strings.Cut(rest, "### All nodes")
+	allNodes, _, _ = strings.Cut(allNodes, firstShardHeading)
 	s.run("db5", "systemctl kill --signal KILL weensydb")
 	s.play(oneNode)
 
@@ -126,24 +165,24 @@ func diskDied(s *site) {
 	s.run("ops", "weensydb keys cart: | wc -l", "500")
 }
 
+const firstShardHeading = "### All nodes of shard 0"
+
+func firstShardDied(s *site) {
+	s.run("app", "weensydb send orders order-20"+viaProxy, "SENT...")
+	awaitArchive(s, "sent")
+	s.loseDisks("db1", "db2", "db3")
+	_, procedure, _ := strings.Cut(situation("A disk died"), firstShardHeading)
+	s.play(procedure)
+	s.awaitCluster()
+	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
+	s.run("app", "weensydb lock nightly"+viaProxy+" -- weensydb recv orders"+viaProxy, "order-20")
+	awaitArchive(s, "replaced")
+}
+
 // awaitArchive stores a new key, and waits until the archive can restore it.
 func awaitArchive(s *site, key string) {
 	s.t.Helper()
 	s.run("ops", "weensydb set "+key+" 1", "STORED...")
 	const restore = "weensydb archive restore /var/lib/weensydb-archive probe.backup --force --latest --prefix "
 	s.await("ops", restore+key, "...", "probe.backup: 1 item ...", "...")
-}
-
-func clusterMoves(s *site) {
-	join, remove, _ := strings.Cut(situation("The cluster moves to new machines"), "**3.")
-	blocks := blocksOf(join)
-	s.playBlocks(blocks[:1])
-	s.apply()
-	s.playBlocks(blocks[1:])
-	s.run("ops", `sed -i 's/"db[123].example.com", //g' cluster.toml`)
-	s.apply()
-	s.play(remove)
-	awaitArchive(s, "moved")
-	s.awaitCluster()
-	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
 }

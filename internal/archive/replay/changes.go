@@ -46,7 +46,8 @@ func (l *Listing) Run(ctx context.Context, databases []*archive.Database) (from,
 		if p.Last.Number < first || p.lastEarlier == nil {
 			continue
 		}
-		if err := l.list(ctx, o, p); err != nil {
+		bases := p.basesThat(func(b archive.Base) bool { return b.Time < l.Since })
+		if err := l.list(ctx, o, p, bases); err != nil {
 			return 0, 0, err
 		}
 	}
@@ -83,7 +84,7 @@ func (l *Listing) choose(ctx context.Context, databases []*archive.Database) (fo
 		found, first = o, reached
 	}
 	if found == nil {
-		return nil, 0, ErrAmbiguousDatabase
+		return nil, 0, errors.New("no database was archived during this range of time")
 	}
 	return found, first, nil
 }
@@ -113,16 +114,19 @@ func (l *Listing) checkGap(previous, p *period) {
 	l.Problem(fmt.Errorf("the archive has a gap from %s to %s: %s", archive.TimeText(from), archive.TimeText(to), cause))
 }
 
-// list replays a period to both ends of the range, and visits what only the later replay applies.
-func (l *Listing) list(ctx context.Context, o *outline, p *period) error {
+// list replays a period to both ends of the range, and visits what only the later replay applies. It begins
+// with the last intact one of bases, or else with the period's first segment.
+func (l *Listing) list(ctx context.Context, o *outline, p *period, bases []archive.Base) error {
 	before, through := l.newCut(l.Since-1), l.newCut(l.Until)
 	defer before.close()
 	defer through.close()
 	first := p.First.Number
-	if bases := p.basesThat(func(b archive.Base) bool { return b.Time < l.Since }); len(bases) > 0 {
+	if len(bases) > 0 {
 		base := bases[len(bases)-1] // it has the transactions that were prepared earlier
 		load := func(r *record) error { return errors.Join(before.load(r), through.load(r)) }
-		if _, err := o.loadBase(ctx, p, base, through.state, load); err != nil {
+		if _, err := o.loadBase(ctx, p, base, through.state, load); archive.IsDamage(err) {
+			return l.list(ctx, o, p, bases[:len(bases)-1])
+		} else if err != nil {
 			return err
 		}
 		first, before.after, through.after = base.Segment, base.Position, base.Position

@@ -91,6 +91,16 @@ func TestListingFindsAPromiseInTheBase(t *testing.T) {
 	h.seal(3000)
 	h.wantListing(2000, noEnd, "a=1", "")
 	h.wantListing(0, noEnd, "", "lacks the start of the transaction at position 11")
+
+	for name, content := range h.objects() {
+		if strings.Contains(name, "/base/") {
+			h.objects()[name] = content[:len(content)/2]
+		}
+	}
+	h.log(0, 4000, put("a", "2"))
+	h.seal(5000)
+	h.wantListing(4000, noEnd, "a=2", "")
+	h.wantListing(2000, noEnd, "a=2", "lacks the start of the transaction at position 11")
 }
 
 func TestListingReportsWhatItLacks(t *testing.T) {
@@ -127,5 +137,10 @@ func TestListingNeverMixesDatabases(t *testing.T) {
 	l := Listing{Until: noEnd}
 	if _, _, err := l.Run(t.Context(), []*archive.Database{old.Database, h.Database}); !errors.Is(err, ErrAmbiguousDatabase) {
 		t.Errorf("got %v", err)
+	}
+	l.Since = 9000
+	_, _, err := l.Run(t.Context(), []*archive.Database{old.Database, h.Database})
+	if !strings.Contains(fmt.Sprint(err), "no database was archived") {
+		t.Errorf("after both have ended: got %v", err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
@@ -41,6 +42,9 @@ func listJSON(ctx context.Context, s *session.Session, databases []*archive.Data
 	}
 	if span.since != 0 && span.since < from {
 		fmt.Fprintln(s.Stderr, "weensydb: warning: the archive begins after --since")
+	}
+	if span.until != math.MaxInt64 && span.until > to {
+		fmt.Fprintln(s.Stderr, "weensydb: warning: the archive ends before --until")
 	}
 	fmt.Fprintf(s.Stderr, "weensydb: the list is complete from %s to %s\n",
 		archive.TimeText(covered.since), archive.TimeText(covered.until))

@@ -37,6 +37,7 @@ func TestChangesAsJSON(t *testing.T) {
 		{timeSpan{noon, noon + 5}, lines, "complete from 2020-01-02T12:00:00.000Z to 2020-01-02T12:00:00.005Z", false},
 		{timeSpan{noon - 1, noon}, lines, "begins after --since", false},
 		{timeSpan{noon + 1500, allTimes.until}, "", "to 2020-01-02T12:00:02.000Z", false},
+		{timeSpan{noon + 1500, noon + 9000}, "", "ends before --until", false},
 		{timeSpan{noon + 9000, allTimes.until}, "", "ends at 2020-01-02T12:00:02.000Z", true},
 		{allTimes, lines, `Z: a \x1b`, true},
 	} {

@@ -71,7 +71,7 @@ func TestLogShowsWhatHappened(t *testing.T) {
   restorable from 2020-01-02T12:00:01.000Z to 2020-01-02T12:01:11.000Z (run 1, positions 1 to 918, 1 base)
   run 12 began at 2020-01-02T12:01:11.000Z: a cause with \x1b[2J
   not restorable: run 12 has no base for the log until 2020-01-02T12:01:12.000Z
-  size: no shards, 0 items, 0B as a backup
+  last base: no shards, 0 items, 0B as a backup
 
 2020-01-02T12:00:00.000Z  flush_all at position 1
   the moment before cannot be restored: its run has no earlier base

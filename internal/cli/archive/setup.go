@@ -38,7 +38,7 @@ func (s *setup) print(out io.Writer) {
 	if s.Memory > 0 {
 		size = units.BytesSize(float64(s.Memory)) + " in memory"
 	}
-	fmt.Fprintf(out, "  size: %s, %s, %s\n", shards, textio.Plural(s.base.Items, "item", "items"), size)
+	fmt.Fprintf(out, "  last base: %s, %s, %s\n", shards, textio.Plural(s.base.Items, "item", "items"), size)
 	if s.Settings != "" {
 		fmt.Fprintf(out, "  settings of each node: %s\n", textio.Line(s.Settings))
 	}

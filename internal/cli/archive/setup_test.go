@@ -17,10 +17,10 @@ func TestSetupOfTheNewestBase(t *testing.T) {
 		want    string
 	}{
 		{[]archive.Header{{}}, ""},
-		{[]archive.Header{{Base: older, Origin: named}, {Base: newer}}, "  size: no shards, 5 items, 4KiB as a backup\n"},
+		{[]archive.Header{{Base: older, Origin: named}, {Base: newer}}, "  last base: no shards, 5 items, 4KiB as a backup\n"},
 		{
 			[]archive.Header{{Base: older}, {Base: newer, Origin: named}, {Base: newer}, {Proof: sharded}},
-			"  size: 2 shards, 5 items, 3MiB in memory\n  settings of each node: --memory 64MiB \\x1b[2J\n",
+			"  last base: 2 shards, 5 items, 3MiB in memory\n  settings of each node: --memory 64MiB \\x1b[2J\n",
 		},
 	} {
 		var s setup

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"weensydb/internal/counters"
 )
 
 // A Load is what has happened between two surveys. All rates are per second.
@@ -14,6 +16,7 @@ type Load struct {
 	HotKeys   []HotKey   // hottest first
 	MoreUsers bool       // a node has left users out
 	HidesKeys bool       // a node does not list keys
+	MoreKeys  bool       // a node's list of keys is full, and may lack one that is hot
 }
 
 // A NodeLoad has either Figures or an Error.
@@ -56,6 +59,7 @@ func Compare(before, after Survey) Load {
 		span.addUsers(users)
 		hot = append(hot, Source{Report: &Report{HotKeys: span.hotKeys()}})
 		load.MoreUsers = load.MoreUsers || span.first.MoreUsers || span.last.MoreUsers
+		load.MoreKeys = load.MoreKeys || span.mayLackHotKey()
 		load.HidesKeys = load.HidesKeys || span.last.HidesKeys
 	}
 	load.HotKeys = mergeHotKeys(hot)
@@ -139,6 +143,16 @@ func (s span) hotKeys() (keys []HotKey) {
 		}
 	}
 	return keys
+}
+
+// mayLackHotKey reports whether a key with a tenth of the span's requests could rank below all that the node lists.
+func (s span) mayLackHotKey() bool {
+	listed := s.last.HotKeys
+	requests := increase(s.first.Totals.Requests, s.last.Totals.Requests)
+	if len(listed) < maxHotKeys || requests < counters.SampleInterval {
+		return false
+	}
+	return float64(listed[len(listed)-1].Requests) > requests/10
 }
 
 // countedEarlier returns the part of a key's last count that precedes the span, or an upper limit for that.

@@ -3,6 +3,7 @@ package activity
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -91,6 +92,16 @@ func TestCompareHotKeys(t *testing.T) {
 		last.Report.Totals.HotWindow = c.newWindows
 		if got := Compare(Survey{first}, Survey{last}).HotKeys; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestCompareNoticesAFullListOfKeys(t *testing.T) {
+	for requests, want := range map[uint64]bool{1: false, 5000: true, 500_000: false} {
+		last := answerAt(0, 3, requests)
+		last.Report.HotKeys = slices.Repeat([]HotKey{{Requests: 10_000}}, maxHotKeys)
+		if got := Compare(Survey{answerAt(0, 1, 0)}, Survey{last}).MoreKeys; got != want {
+			t.Errorf("with %d requests: got %t", requests, got)
 		}
 	}
 }

@@ -94,6 +94,9 @@ func reportOmissions(s *session.Session, load activity.Load) error {
 	if load.MoreUsers {
 		s.Report(errors.New("some users are left out, because a node has too many to report"))
 	}
+	if load.MoreKeys {
+		s.Report(errors.New("a hot key may be missing, because each node reports only the hottest of the last minute"))
+	}
 	if load.HidesKeys {
 		s.Report(errors.New("hot keys are left out where listing keys is disabled"))
 	}

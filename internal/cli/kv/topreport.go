@@ -42,7 +42,7 @@ func printUsers(w io.Writer, users []activity.UserLoad) {
 
 func printHotKeys(w io.Writer, keys []activity.HotKey) {
 	if len(keys) == 0 {
-		fmt.Fprint(w, "No key is hot.\n\n")
+		fmt.Fprint(w, "No hot key was found.\n\n")
 		return
 	}
 	fmt.Fprintln(w, "HOT KEY\tREQUESTS/S")

@@ -38,10 +38,12 @@ func credentialsHaveLeaked(s *site) {
 	s.playBlocks(blocks[1:])
 	s.await("ops", fmt.Sprintf(accepting, asShop+password), "6")
 	s.run("ops", fmt.Sprintf(accepting, asShop+"leaked.password"), "0")
-	for _, node := range sixNodes {
-		const install = "ssh %s.example.com weensydb setup install --replace --remove-users shop - <bundles/%[1]s.example.com"
-		s.run("ops", fmt.Sprintf(install, node), "...")
-	}
+
+	// Another certificate leaks, now that a user has been added by hand.
+	const install = "ssh $m weensydb setup install --replace --remove-users app2,shop - <bundles/$m"
+	s.run("ops", "cp secrets/users/app2.pem leaked.pem && sed -i s/^app2/app3/ cluster.toml")
+	s.run("ops", "weensydb setup generate . && for m in $(ls bundles); do "+install+"; done", "...")
+	s.await("ops", thief, "0")
 }
 
 func certificatesHaveExpired(s *site) {

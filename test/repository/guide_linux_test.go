@@ -20,7 +20,7 @@ var sixNodes = []string{"db1", "db2", "db3", "db4", "db5", "db6"}
 // TestGuide follows the guide from docs/production.md to its end, on one set of machines.
 func TestGuide(t *testing.T) {
 	t.Parallel()
-	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached", "jq")
+	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached", "jq", "ss")
 	for _, library := range clientLibraries {
 		library.need(t)
 	}
@@ -38,7 +38,7 @@ func TestGuide(t *testing.T) {
 	for _, step := range []func(*site){
 		safeguard, forgetOldDatabase, checkAccess, migrate, maintain, checkPrometheus, addShard,
 		dataWasDeleted, valuesWereOverwritten, jobIsPoisonous, lockIsStuck, requestsAreSlow, backupsFail,
-		credentialsHaveLeaked, certificatesHaveExpired, diskDied, firstShardDied, memoryIsFull, clusterMoves,
+		credentialsHaveLeaked, certificatesHaveExpired, diskDied, memoryIsFull, clusterMoves, firstShardDied,
 	} {
 		s.awaitCluster()
 		step(s)

@@ -75,17 +75,14 @@ func valuesWereOverwritten(s *site) {
 	set(80, 330, "good")
 	set(90, 90, "repaired by its owner")
 	s.run("ops", carts+" >wanted")
-	set(1, 87, "{}")
-	set(90, 90, "{}")
+	s.run("ops", "weensydb set cart:gone 1 && weensydb delete cart:gone", "...")
+	set(1, 87, "total=NaN")
+	set(90, 90, "total=NaN")
 	set(90, 90, "repaired by its owner")
-	set(501, 501, "{}")
+	set(501, 501, "total=NaN")
 	awaitArchive(s, "overwritten")
 
-	blocks := blocksOf(strings.ReplaceAll(situation("Values were overwritten"), "2027-01-01T14:05:00Z", began))
-	s.playBlocks(blocks)
-	awaitArchive(s, "repaired")
-	s.playBlocks(blocks[:1])
-	s.run("ops", "cat keys.txt", "cart:501")
+	s.play(strings.ReplaceAll(situation("Values were overwritten"), "2027-01-01T14:05:00Z", began))
 	s.run("ops", "weensydb delete cart:501", "DELETED...")
 	s.run("ops", carts+" | diff - wanted")
 }
@@ -127,6 +124,7 @@ func requestsAreSlow(s *site) {
 	s.withClient("incr", func() { // an idle node has no fsyncs to average
 		s.run("app", "{ "+gets+"; }"+toProxy+" >/dev/null &")
 		s.play(situation("Requests are slow"))
+		s.run("app", "ss -tnp dport = :11212 | grep -q curl")
 	})
 	s.run("ops", "weensydb delete --prefix client:", "DELETED 20")
 
@@ -170,9 +168,9 @@ const firstShardHeading = "### All nodes of shard 0"
 func firstShardDied(s *site) {
 	s.run("app", "weensydb send orders order-20"+viaProxy, "SENT...")
 	awaitArchive(s, "sent")
-	s.loseDisks("db1", "db2", "db3")
+	s.loseDisks("db7", "db8", "db9") // the shard has moved to these
 	_, procedure, _ := strings.Cut(situation("A disk died"), firstShardHeading)
-	s.play(procedure)
+	s.play(strings.NewReplacer("db1", "db7", "db2", "db8", "db3", "db9").Replace(procedure))
 	s.awaitCluster()
 	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
 	s.run("app", "weensydb lock nightly"+viaProxy+" -- weensydb recv orders"+viaProxy, "order-20")

@@ -64,7 +64,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 5% of requests take over 100 ms.
-          description: Run 'weensydb stats slowlog --each'. See docs/troubleshooting.md#requests-are-slow
+          description: Run 'weensydb top'. See docs/troubleshooting.md#requests-are-slow
 
       - alert: WeensyDBMemoryNearlyFull
         # A cache, which is normally full, has no write-ahead log. A database that evicts is also

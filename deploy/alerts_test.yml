@@ -99,7 +99,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: More than 5% of requests take over 100 ms.
-              description: Run 'weensydb stats slowlog --each'. See docs/troubleshooting.md#requests-are-slow
+              description: Run 'weensydb top'. See docs/troubleshooting.md#requests-are-slow
 
   - interval: 1m
     input_series:

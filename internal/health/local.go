@@ -184,7 +184,7 @@ func (l *Local) checkOverload(f *finding, now time.Time) {
 	}
 	if now.Before(l.overloadedUntil) {
 		f.add(Overloaded, Critical, "Writes arrive faster than the log can store them, and their clients give up.",
-			"Reduce the load, use a faster disk or network, or add a shard.")
+			"Reduce the load, use a faster disk or network, or add a shard. 'weensydb top' shows the load of each user.")
 	}
 }
 

@@ -67,7 +67,8 @@ func TestImportMessagesKeepsOrderAndDelays(t *testing.T) {
 			t.Parallel()
 			target := open(t)
 			for _, step := range [][2]string{
-				{"", "605 left out: messages\nweensydb: to import the messages too, add --messages\n"},
+				{"", "605 left out: messages\nweensydb: only if the mailboxes were lost too, add --messages; " +
+					"it repeats all jobs of the backup\n"},
 				{"--messages --dry-run", "605 messages would be imported\n"},
 				{"--messages --prefix la", "1 message imported\n604 messages left out: without the prefix\n"},
 				{"--messages", "604 messages imported\n1 message left out: imported before"},

@@ -149,7 +149,7 @@ func (t *Tally) Report(out io.Writer) error {
 
 func (t *Tally) reportMessagesLocked(out io.Writer) {
 	if t.messages > 0 && t.Keys == nil {
-		fmt.Fprintln(t.Out, "weensydb: to import the messages too, add --messages")
+		fmt.Fprintln(t.Out, "weensydb: only if the mailboxes were lost too, add --messages; it repeats all jobs of the backup")
 	}
 	if !t.Messages {
 		return

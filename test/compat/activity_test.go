@@ -34,3 +34,17 @@ func (m *mixedCluster) awaitActivity(n *node) {
 		return nil
 	})
 }
+
+// awaitTop waits until top, through the only new node, says that it leaves out all nodes of 0.5.0.
+func (m *mixedCluster) awaitTop(n *node) {
+	if m.format != activityFormat {
+		return
+	}
+	testutil.Retry(m.t, func() error {
+		output, err := command(current, "top", "--duration=1s", "--server", n.memcache).CombinedOutput()
+		if err == nil || strings.Count(string(output), "it runs a version before 0.6.0") != len(m.nodes)-1 {
+			return fmt.Errorf("top: %v\n%s", err, output)
+		}
+		return nil
+	})
+}

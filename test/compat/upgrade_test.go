@@ -150,6 +150,7 @@ func (m *mixedCluster) roll(program string) {
 		if i == 0 && program == current {
 			m.switchTooEarly()
 			m.awaitActivity(n)
+			m.awaitTop(n)
 		}
 		if i == 0 && !m.sharded {
 			m.admin(m.released, n, "transfer", "1")

@@ -41,9 +41,11 @@ func credentialsHaveLeaked(s *site) {
 
 	// Another certificate leaks, now that a user has been added by hand.
 	const install = "ssh $m weensydb setup install --replace --remove-users app2,shop - <bundles/$m"
-	s.run("ops", "cp secrets/users/app2.pem leaked.pem && sed -i s/^app2/app3/ cluster.toml")
+	s.run("ops", "cp secrets/users/app2.pem leaked.pem && "+thief, "6")
+	s.run("ops", "sed -i s/^app2/app3/ cluster.toml")
 	s.run("ops", "weensydb setup generate . && for m in $(ls bundles); do "+install+"; done", "...")
 	s.await("ops", thief, "0")
+	s.await("ops", fmt.Sprintf(accepting, "--tls-cert secrets/users/app3.pem"), "6")
 }
 
 func certificatesHaveExpired(s *site) {

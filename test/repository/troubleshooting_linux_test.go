@@ -124,7 +124,7 @@ func requestsAreSlow(s *site) {
 	s.withClient("incr", func() { // an idle node has no fsyncs to average
 		s.run("app", "{ "+gets+"; }"+toProxy+" >/dev/null &")
 		s.play(situation("Requests are slow"))
-		s.run("app", "ss -tnp dport = :11212 | grep -q curl")
+		s.run("app", "ss -tnp state established dport = :11212 | grep -q curl")
 	})
 	s.run("ops", "weensydb delete --prefix client:", "DELETED 20")
 

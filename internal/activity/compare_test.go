@@ -33,7 +33,7 @@ func TestCompareCoversOnlyTheSample(t *testing.T) {
 
 	load := Compare(before, after)
 	if want := []UserLoad{{"new", 200, 0, 3, 0}, {"app", 110, 220, 0, 2}}; !reflect.DeepEqual(load.Users, want) {
-		t.Errorf("users: got %v, want %v", load.Users, want)
+		t.Fatalf("users: got %v, want %v", load.Users, want)
 	}
 	want := &Figures{100, 150, new(40.0), map[uint64]*float64{2: nil, 3: new(1.5)}}
 	if !reflect.DeepEqual(load.Nodes[0].Figures, want) || load.Nodes[1].FsyncMillis != nil {

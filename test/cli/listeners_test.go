@@ -29,7 +29,7 @@ type clientStep struct{ args, stdin, stdout string }
 var clientSteps = []clientStep{
 	{"ping", "", `\S+ answered in .*\n`},
 	{"health", "", `healthy\n`},
-	{"top --duration 1s", "", `No hot key was found\.\n\nSHARD .*\n0 .*\n`},
+	{"top --duration 1s", "", `(USER .*\nroot .*\n\n)?No hot key was found\.\n\nSHARD .*\n0 .*\n`},
 	{"version", "", `client \S+\nserver 1\.6\.45-weensydb-\S+\n`},
 	{"set a 1", "", `STORED#\n`},
 	{"set b 2 --ttl 1h", "", `STORED\n`},

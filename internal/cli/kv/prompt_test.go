@@ -67,7 +67,7 @@ func TestComplete(t *testing.T) {
 		{"stats items ", nil},
 		{"get --", []string{"--server", "--timeout", "--json"}},
 		{"add k v --t", []string{"--timeout", "--ttl"}},
-		{"t", []string{"touch", "ttl"}},
+		{"t", []string{"top", "touch", "ttl"}},
 		{"get k", nil},
 		{"bogus --", nil},
 	} {

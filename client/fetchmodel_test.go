@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/recache"
 )
 
@@ -37,6 +38,7 @@ const (
 	modelTTL, modelStale = time.Hour, time.Minute
 	modelLease           = 10 * time.Second
 	modelDeadline        = 100 * time.Millisecond
+	modelLoadTime        = time.Millisecond
 	modelLateness        = 700 * time.Millisecond // of late replies and effects
 )
 
@@ -221,7 +223,7 @@ func (m *fetchModel) load(ctx context.Context) (int, error) {
 	version := m.source
 	m.loads++
 	m.mu.Unlock()
-	time.Sleep(time.Millisecond)
+	chans.Sleep(ctx, modelLoadTime) // Fetch keeps its time limit only if the loader respects its context
 	switch m.begin(ctx) {
 	case refused:
 		return -1, errModelSource
@@ -368,6 +370,22 @@ func TestFetchModel(t *testing.T) {
 		failed := slices.IndexFunc(runs, func(r modelRun) bool { r.check(t); return t.Failed() })
 		if failed >= 0 {
 			t.Logf("run %d of %d: %+v", failed, len(runs), runs[failed])
+		}
+		time.Sleep(releaseFor)
+	})
+}
+
+// TestFetchDeadlineDuringLoad ends the context in the middle of a load, and delays the reply to the next request.
+// TestFetchModel reaches this case only in rare orders of its goroutines.
+func TestFetchDeadlineDuringLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const afterLoad = 2 // the steps before are the claim and the load
+		m := &fetchModel{script: map[int][]modelEvent{afterLoad: {lateReply}}, happened: map[modelEvent]bool{}}
+		deadline := modelLoadTime / 2
+		began := time.Now()
+		modelRun{kind: "direct"}.fetch(t, m, t.Name(), deadline)
+		if took, want := time.Since(began), deadline+settleGrace; took != want {
+			t.Errorf("Fetch took %v, want %v", took, want)
 		}
 		time.Sleep(releaseFor)
 	})

@@ -131,7 +131,7 @@ func TestFleetKeepsAServerThatReplies(t *testing.T) {
 func TestFleetSilenceLastsOneTimeout(t *testing.T) {
 	const timeout = time.Second
 	for _, idle := range []time.Duration{0, timeout / 10, timeout, 37 * timeout / 10} {
-		synctest.Test(t, func(t *testing.T) {
+		testutil.Bubble(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			go io.Copy(io.Discard, far)
 			p := newPipeline(&conn{Conn: near, timeout: timeout, room: inputRoom, breaker: new(breaker)})

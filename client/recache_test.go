@@ -13,6 +13,7 @@ import (
 
 	"weensydb/internal/core/storeop"
 	"weensydb/internal/recache"
+	"weensydb/internal/testutil"
 )
 
 // A Claim whose caller has left still learns whether it has won, or that this is unknown.
@@ -111,7 +112,7 @@ func TestCloseFinishesARelease(t *testing.T) {
 }
 
 func TestCloseCancelsARelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		var b recache.Background
 		var ended atomic.Bool
 		b.Go(t.Context(), func(ctx context.Context) { <-ctx.Done(); ended.Store(true) })

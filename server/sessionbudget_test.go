@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/testutil"
 )
 
 const mib = 1 << 20
 
 func TestDripIsNoProgress(t *testing.T) {
 	for perStep, want := range map[int]bool{1: true, 4 << 10: false} {
-		synctest.Test(t, func(t *testing.T) {
+		testutil.Bubble(t, func(t *testing.T) {
 			s := newTestSession(newSlowLog())
 			defer s.Close()
 			s.parser.MaxItemSize = mib

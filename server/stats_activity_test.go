@@ -10,11 +10,12 @@ import (
 	usage "weensydb/internal/activity"
 	"weensydb/internal/admission"
 	"weensydb/internal/health"
+	"weensydb/internal/testutil"
 	"weensydb/wire"
 )
 
 func TestSurveyIsSharedAndCharged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		var surveys atomic.Int32
 		answered := make(chan struct{})
 		large := slices.Repeat(usage.Survey{{Report: &usage.Report{Users: make([]usage.User, 1000)}}}, 6)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/core/stablehook"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -18,7 +19,7 @@ import (
 func crashWhileRaising(t *testing.T, mode Mode) (fault error) {
 	for seed := range uint64(10) {
 		for steps, crashed := 0, true; crashed && fault == nil; steps++ {
-			synctest.Test(t, func(t *testing.T) {
+			testutil.Bubble(t, func(t *testing.T) {
 				d := sim.NewDisk(seed)
 				l := open(t, Options{FS: d, SegmentSize: 4 << 10, Mode: mode})
 				noError(t, l.Sync(appendByte(t, l)))

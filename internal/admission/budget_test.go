@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 const mib = 1 << 20
@@ -36,7 +38,7 @@ func leave(b *Budget, claims ...*Claim) {
 // exhausted runs test on a fake clock, with a budget that four stalled holders have used up. The
 // first has stalled longest, and the last has the overdraft.
 func exhausted(t *testing.T, test func(t *testing.T, b *Budget, holders []*Claim)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		b := NewBudget(4 * mib)
 		var holders []*Claim
 		for range 4 {

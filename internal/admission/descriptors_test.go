@@ -2,8 +2,9 @@ package admission
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 // fill admits active connections until one is refused, and returns their number.
@@ -59,7 +60,7 @@ func TestRefusalsBeyondTheirShareCountAgainstConnections(t *testing.T) {
 }
 
 func TestSecondDescriptor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		d := &door{Gate: NewGate(Limits{MaxConns: 3, Descriptors: 3}, nil)}
 		silent := d.silent("a")
 		for range 2 {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weensydb/internal/archive"
@@ -30,7 +29,7 @@ func TestProbe(t *testing.T) {
 		{"a lost object", fs.ErrNotExist, time.Hour, archive.ErrUnsuitable},
 		{"an outage", archivetest.ErrDown, time.Hour, archivetest.ErrDown},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testutil.Bubble(t, func(t *testing.T) {
 			m, began := new(archivetest.Memory), time.Now()
 			m.SetFault(func(op, name string) error {
 				if op == "open" && strings.Contains(name, "probe") && time.Since(began) < c.lasts {

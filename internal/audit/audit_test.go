@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weensydb/internal/testutil"
 )
 
 func wantCount(t *testing.T, logged, line string, want int) {
@@ -18,7 +20,7 @@ func wantCount(t *testing.T, logged, line string, want int) {
 }
 
 func TestAFloodHidesNothingElse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		var out strings.Builder
 		l := New(slog.New(slog.NewTextHandler(&out, nil)))
 		for range 100 {
@@ -50,7 +52,7 @@ func TestAFloodHidesNothingElse(t *testing.T) {
 }
 
 func TestAStalledLoggerBlocksNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		in, out := io.Pipe()
 		l := New(slog.New(slog.NewTextHandler(out, nil)))
 		for range 100 {

@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
@@ -117,7 +118,7 @@ func TestDo(t *testing.T) {
 		"no answer":                    {steps: []func(rig){cancel}, want: []error{errs.ErrUnknownOutcome, context.Canceled}, executed: 1, abandoned: 1, pending: true},
 		"not executed":                 {notExecuted: true, steps: []func(rig){cancel}, want: []error{context.Canceled}, executed: 1, abandoned: 1, pending: true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testutil.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			patience, losePatience := context.WithCancel(t.Context())
 			defer cancel()
@@ -145,7 +146,7 @@ func TestDo(t *testing.T) {
 }
 
 func TestCallers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		c, left := backend.NewCallers(nil), make(chan bool, 1)
 		go func() {
 			c.Wait()

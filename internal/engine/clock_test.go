@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -33,7 +33,7 @@ type simDB struct {
 }
 
 func withSimDB(t *testing.T, cache bool, test func(s *simDB)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		s := &simDB{t: t, disk: sim.NewDisk(1), cache: cache}
 		s.open()
 		defer s.close()

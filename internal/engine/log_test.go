@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -94,7 +95,7 @@ type leader struct {
 }
 
 func withLeader(t *testing.T, log *roundLog, test func(l leader)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		e := New(testConfig(), log)
 		defer e.Free()
 		e.Start(0)

@@ -342,7 +342,7 @@ func (w *world) position() uint64 {
 // fault that is of interest.
 func survive(t *testing.T, seed uint64, crashes int, mode stable.Mode, f *flaw) (sum tally, fault error) {
 	for n := uint64(0); sum.crashes < crashes && fault == nil; n++ {
-		synctest.Test(t, func(t *testing.T) {
+		testutil.Bubble(t, func(t *testing.T) {
 			w := newWorld(seed+n, mode, f)
 			err := error(nil)
 			for w.crashes < crashesOfWorld && err == nil {

@@ -42,7 +42,7 @@ type overloaded struct {
 }
 
 func withOverloaded(t *testing.T, test func(o *overloaded)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		o := &overloaded{t: t, log: &refusingLog{roundLog: newRoundLog(), rooms: make(chan func(), 10)}}
 		config := testConfig()
 		config.Dropped = &o.dropped

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weensydb/internal/testutil"
@@ -28,7 +27,7 @@ type shrinkingDB struct {
 func runShrinking(t *testing.T, name string, memory int64, test func(db *shrinkingDB)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		synctest.Test(t, func(t *testing.T) {
+		testutil.Bubble(t, func(t *testing.T) {
 			db := &shrinkingDB{t: t, disk: sim.NewDisk(1), memory: memory}
 			testutil.Must(t, db.open())
 			defer db.stop()

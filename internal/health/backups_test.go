@@ -31,7 +31,7 @@ type backupNode struct {
 }
 
 func withBackupNode(t *testing.T, test func(n *backupNode)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		n := &backupNode{t: t, identity: 1}
 		n.start()
 		defer func() { n.stop() }()

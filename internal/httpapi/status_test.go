@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weensydb"
@@ -127,7 +126,7 @@ func TestStatusRights(t *testing.T) {
 
 func TestConcurrentCallsShareASurvey(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		var surveys atomic.Int64
 		h := rpc.New(rpc.Options{Limits: rpc.Limits{Gate: fakeNode{}.ServerConfig().Gate}, Cluster: func(context.Context) cluster.Status {
 			surveys.Add(1)

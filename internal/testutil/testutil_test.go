@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -20,7 +19,7 @@ type recorder struct {
 func (r *recorder) Fatalf(format string, args ...any) { r.fatal = fmt.Sprintf(format, args...) }
 
 func TestPolling(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	Bubble(t, func(t *testing.T) {
 		r, began := &recorder{TB: t}, time.Now()
 		Eventually(r, "a second", func() bool { return time.Since(began) >= time.Second })
 		if took := time.Since(began); r.fatal != "" || took < time.Second || took > 1010*time.Millisecond {
@@ -36,7 +35,7 @@ func TestPolling(t *testing.T) {
 }
 
 func TestTalkRenewsTheDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	Bubble(t, func(t *testing.T) {
 		conn, echo := net.Pipe()
 		defer conn.Close()
 		go io.Copy(echo, echo)

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -130,7 +131,7 @@ type fixture struct {
 
 // withHub runs a test whose queues may use so many bytes together.
 func withHub(t *testing.T, queues int64, test func(f *fixture)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		f := &fixture{t: t, log: &memoryLog{Counter: store.NewCounter(0), failed: make(chan struct{})}, budget: new(testBudget)}
 		f.budget.limit.Store(queues * budgetShare)
 		arena := store.NewArena(64<<20, 1<<20)

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/stable"
 )
@@ -148,7 +148,7 @@ func TestWatchResumesAfterRestore(t *testing.T) {
 }
 
 func TestWatchResumesAfterStall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		db := openEmbedded(t, weensydb.Config{Memory: 64 << 20})
 		w := watch(t, db, "")
 		w()

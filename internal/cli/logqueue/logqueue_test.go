@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"weensydb/internal/testutil"
 )
 
 func TestStalledReader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		r, out := io.Pipe()
 		w := New(out)
 		io.WriteString(w, "first\n")

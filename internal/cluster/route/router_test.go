@@ -17,6 +17,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/backend"
 	"weensydb/internal/engine"
+	"weensydb/internal/testutil"
 	"weensydb/internal/watch"
 	"weensydb/lock"
 	"weensydb/store"
@@ -62,7 +63,7 @@ type rig struct {
 }
 
 func run(t *testing.T, adjust func(*Config), test func(*rig)) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		r, began := &rig{t: t}, time.Now()
 		c := Config{
 			Node: 1, Timeout: timeout, MaxItemSize: 1 << 20, Limit: 1 << 20, Clock: time.Now, Logger: slog.New(slog.NewTextHandler(&r.logs, nil)),

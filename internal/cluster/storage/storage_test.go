@@ -18,12 +18,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 )
 
 func TestSaveCostsOneSync(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		m := newMember(t, sim.NewDisk(1), testIdentity)
 		for _, step := range []struct {
 			write group.Write
@@ -46,7 +47,7 @@ func TestSaveCostsOneSync(t *testing.T) {
 }
 
 func TestCommitIsReportedInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		var holding atomic.Bool
 		d, release := sim.NewDisk(1), make(chan struct{})
 		d.Hold = func(op, _ string) {
@@ -87,7 +88,7 @@ func TestLargestEntryFits(t *testing.T) {
 }
 
 func TestFullDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		m := newMember(t, sim.NewDisk(1), testIdentity)
 		m.extend(60, 100)
 		m.settle()

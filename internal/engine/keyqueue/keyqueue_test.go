@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -93,7 +94,7 @@ func (r *rig) finish(t *testing.T, want ...string) {
 }
 
 func TestOrderAndCost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		var names []string
 		for i := range 1000 {
@@ -193,7 +194,7 @@ func TestHandOff(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testutil.Bubble(t, func(t *testing.T) {
 				r := newRig(t)
 				for _, name := range []string{"a", "b", "c"} {
 					r.prepare(name, "k")

@@ -25,8 +25,9 @@ import (
 // be decoded is an error, and is left in place; see [LoadIfUndecodable] and [LoadIfDown]. During a load,
 // Get sees an empty item under key.
 //
-// Fetch returns when ctx ends, or at most 20 ms later if it has called load, which must also respect
-// its context. If the cache does not answer in time, Fetch gives up its right to load in the background.
+// Fetch returns when ctx ends, with two exceptions. It waits for load, which must respect its context.
+// It also allows the cache 20 ms to store the value or to release the right to load. If the cache does
+// not answer in time, Fetch gives up that right in the background.
 //
 // db may be a wrapper or a fake: see [Cache].
 func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, load func(context.Context) (T, error), options ...FetchOption) (T, error) {

@@ -25,9 +25,9 @@ import (
 // be decoded is an error, and is left in place; see [LoadIfUndecodable] and [LoadIfDown]. During a load,
 // Get sees an empty item under key.
 //
-// Fetch returns when ctx ends, with two exceptions. It waits for load, which must respect its context.
-// It also allows the cache 20 ms to store the value or to release the right to load. If the cache does
-// not answer in time, Fetch gives up that right in the background.
+// When ctx ends, Fetch returns, but first waits for a running load, which must respect its context.
+// After that, it allows the cache up to 20 ms more to store the value or to release the right to load.
+// If the cache does not answer in time, Fetch gives up that right in the background.
 //
 // db may be a wrapper or a fake: see [Cache].
 func Fetch[T any](ctx context.Context, db Cache, key string, ttl time.Duration, load func(context.Context) (T, error), options ...FetchOption) (T, error) {

@@ -7,7 +7,7 @@ import (
 )
 
 // Source is the version that the source tree declares.
-const Source = "0.6.0"
+const Source = "0.7.0"
 
 // stamp is set by release builds: -ldflags "-X weensydb/internal/version.stamp=1.2.3".
 var stamp string

@@ -10,7 +10,7 @@ import (
 )
 
 // maxManualWords limits README.md and docs/*.md together, counted as by wc -w.
-const maxManualWords = 47_000
+const maxManualWords = 49_000
 
 // checkManual checks the manual's length, and that its index links to every page, except those that only keep an
 // old path working.

@@ -94,9 +94,7 @@ func (o *Options) plausible() int64 {
 // A Result describes a restored backup. Times are Unix milliseconds.
 type Result struct {
 	Database string
-	Run      uint64 // 0 for a data directory
 	Base     uint64 // the position of the base or snapshot
-	Records  int64  // that were applied to it
 
 	Position uint64 // the highest that the state includes
 	Time     int64  // of the state

@@ -31,7 +31,6 @@ func (o *output) write(ctx context.Context, to io.Writer) (*Result, error) {
 		return nil, fmt.Errorf("shard %d: %w", *shard, ErrNoShard)
 	}
 	o.result.Base = o.after
-	o.result.Records = o.records
 	o.result.Position = o.position
 	o.result.Prepared = o.prepared()
 	o.result.FlushDue = o.pendingFlush()

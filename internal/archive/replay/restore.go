@@ -157,7 +157,7 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 	if c.ambiguous {
 		return nil, p.ambiguityAfter(ctx, c)
 	}
-	result := Result{Database: p.Identity, Run: p.period.First.Run, Time: o.Target.time}
+	result := Result{Database: p.Identity, Time: o.Target.time}
 	if o.Target.kind != byTime {
 		c.position = p.through
 		if result.Time, err = p.timeOf(c.state, base, oldest); err != nil {

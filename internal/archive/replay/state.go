@@ -23,7 +23,6 @@ type state struct {
 	observe func(*record, *store.Effect) error
 
 	position uint64 // the highest that was applied
-	records  int64
 	ids      uint64 // no item has had a higher one
 	flushDue int64
 	touched  bool // a store.Retime was applied
@@ -70,7 +69,6 @@ func (s *state) resume(image store.Image, ids uint64) {
 // apply applies the next record of the log. It does not keep r.
 func (s *state) apply(r *record) error {
 	s.position = r.position
-	s.records++
 	s.clocks[r.shard] = max(s.clocks[r.shard], r.Now)
 	switch first := &r.Effects[0]; first.Kind {
 	case store.Silent:

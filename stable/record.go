@@ -45,15 +45,7 @@ type unwritten struct {
 
 // size returns the length of r on disk.
 func (r *unwritten) size() int64 {
-	return int64(uvarintSize(r.stream)+uvarintSize(r.index)+1+uvarintSize(uint64(r.length))) + int64(r.length)
-}
-
-func uvarintSize(v uint64) int {
-	n := 1
-	for ; v >= 0x80; v >>= 7 {
-		n++
-	}
-	return n
+	return int64(binread.UvarintSize(r.stream)+binread.UvarintSize(r.index)+1+binread.UvarintSize(uint64(r.length))) + int64(r.length)
 }
 
 // appendTo appends r to dst.

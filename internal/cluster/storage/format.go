@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/bits"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -93,7 +92,7 @@ func (r *record) Size() int {
 	size := len(r.entry.GetData())
 	fields, n := r.header()
 	for _, v := range fields[:n] {
-		size += (bits.Len64(v|1) + 6) / 7
+		size += binread.UvarintSize(v)
 	}
 	return size
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"math/bits"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -52,7 +51,7 @@ func writeMessage(w *bufio.Writer, m *pb.Message) {
 	for _, e := range m.GetEntries() {
 		size += len(e.GetData())
 		for _, n := range entryHeader(e) {
-			size += (bits.Len64(n|1) + 6) / 7
+			size += binread.UvarintSize(n)
 		}
 	}
 	binary.BigEndian.PutUint32(b, uint32(size))

@@ -31,8 +31,10 @@ func restoreArchive(t *testing.T, archive string, flags ...string) *weensydb.DB 
 }
 
 // TestArchive reads the archive of a single node, which has the workload between two bases.
-func TestArchive(t *testing.T) {
-	archive := extract(t, version7, "archived/archive")
+func TestArchive(t *testing.T) { sinceVersion7(t, checkArchive) }
+
+func checkArchive(t *testing.T, release string) {
+	archive := extract(t, release, "archived/archive")
 	verifyArchive(t, archive)
 	checkItems(t, restoreArchive(t, archive, "--latest"), true)
 
@@ -42,25 +44,29 @@ func TestArchive(t *testing.T) {
 }
 
 // TestEncryptedArchiveOfShards compares the restored items with an export of the cluster.
-func TestEncryptedArchiveOfShards(t *testing.T) {
-	dir := extract(t, version7, "archived-shards")
+func TestEncryptedArchiveOfShards(t *testing.T) { sinceVersion7(t, checkEncryptedArchiveOfShards) }
+
+func checkEncryptedArchiveOfShards(t *testing.T, release string) {
+	dir := extract(t, release, "archived-shards")
 	archive, key := filepath.Join(dir, "archive"), "--key-file="+filepath.Join(dir, "key")
 	verifyArchive(t, archive, key)
 	db := restoreArchive(t, archive, "--latest", key)
 	got := slices.Sorted(strings.Lines(clitest.Succeed(t, "", "export", "-", "--server", db.MemcacheAddr())))
-	want := slices.Sorted(strings.Lines(fixtureFile(t, version7, "archived-shards/export")))
+	want := slices.Sorted(strings.Lines(fixtureFile(t, release, "archived-shards/export")))
 	if !slices.Equal(got, want) {
 		t.Errorf("the items are\n%.100q, want\n%.100q", got, want)
 	}
 }
 
 // TestQuotaFile checks that a quota file still yields the same quotas.
-func TestQuotaFile(t *testing.T) {
-	quotas, err := weensydb.LoadQuotas(filepath.Join(extract(t, version7, "quotas"), "file"))
+func TestQuotaFile(t *testing.T) { sinceVersion7(t, checkQuotaFile) }
+
+func checkQuotaFile(t *testing.T, release string) {
+	quotas, err := weensydb.LoadQuotas(filepath.Join(extract(t, release, "quotas"), "file"))
 	must(t, err)
 	db := dbtest.Open(t, weensydb.Config{Dir: t.TempDir(), Memory: 16 << 20, Memcache: []string{"127.0.0.1:0"}, Quotas: quotas})
 	got := clitest.Succeed(t, "", "stats", "quotas", "--server", db.MemcacheAddr())
-	if want := fixtureFile(t, version7, "quotas/stats"); got != want {
+	if want := fixtureFile(t, release, "quotas/stats"); got != want {
 		t.Errorf("the quotas are\n%s, want\n%s", got, want)
 	}
 }

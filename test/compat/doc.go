@@ -6,7 +6,7 @@
 //
 // The fixtures are in testdata/COMMIT.zip, written by testdata/generate.sh with
 // the code of that commit. Never regenerate them with newer code.
-// Those of "peer agree" are tested with that command, in test/cli.
+// Those of "peer agree" are tested with that command, in test/cli, and the bundles in internal/cli/setup.
 //
 // The tests need the build tag integration.
 package compat

@@ -25,7 +25,14 @@ func noTimeElapsed() time.Duration { return 0 }
 var must = testutil.Must
 
 // The releases, by their newest format version.
-const version1, version2, version4, version6, version7 = "884233e", "e19f093", "72421ec", "8fb56d22", "5c415246"
+const (
+	version1 = "884233e"
+	version2 = "e19f093"
+	version4 = "72421ec"
+	version6 = "8fb56d22"
+	version7 = "5c415246"
+	version8 = "6a2167a0"
+)
 
 func fixtures(t *testing.T, commit string) fs.FS {
 	archive, err := zip.OpenReader("testdata/" + commit + ".zip")
@@ -36,22 +43,27 @@ func fixtures(t *testing.T, commit string) fs.FS {
 
 // eachRelease runs test with the fixtures that all releases have.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version1, version2, version4, version6, version7)
+	eachOf(t, test, version1, version2, version4, version6, version7, version8)
 }
 
 // sinceVersion2 runs test with the fixtures that the first release lacks.
 func sinceVersion2(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version2, version4, version6, version7)
+	eachOf(t, test, version2, version4, version6, version7, version8)
 }
 
 // sinceVersion4 runs test with the fixtures that the first two releases lack.
 func sinceVersion4(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version4, version6, version7)
+	eachOf(t, test, version4, version6, version7, version8)
 }
 
 // sinceVersion6 runs test with the fixtures that the first three releases lack.
 func sinceVersion6(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version6, version7)
+	eachOf(t, test, version6, version7, version8)
+}
+
+// sinceVersion7 runs test with the fixtures that the first four releases lack.
+func sinceVersion7(t *testing.T, test func(t *testing.T, release string)) {
+	eachOf(t, test, version7, version8)
 }
 
 func eachOf(t *testing.T, test func(t *testing.T, release string), releases ...string) {

@@ -47,7 +47,7 @@ func checkReceipts(t *testing.T, release, name string) {
 		call := strings.Split(line, "\t") // method, request, reply
 		var want map[string]any
 		must(t, json.Unmarshal([]byte(call[2]), &want))
-		for _, variable := range []string{"ttl", "waited", "message", "details"} {
+		for _, variable := range []string{"ttl", "waited", "age", "message", "details"} {
 			delete(want, variable)
 		}
 		if got := post(call[0], call[1]); !includes(got, want) || got["code"] != want["code"] {

@@ -46,7 +46,7 @@ DELETED
 DELETED`
 
 // newestFormat has the format in which a release creates a cluster.
-var newestFormat = map[string]int{version4: 4, version6: 6, version7: 7}
+var newestFormat = map[string]int{version4: 4, version6: 6, version7: 7, version8: 8}
 
 // TestFormat3Member starts a member whose log has routed requests.
 func TestFormat3Member(t *testing.T) {
@@ -64,9 +64,13 @@ func TestFormat5Member(t *testing.T) {
 // and a Retime.
 func TestFormat7Member(t *testing.T) {
 	t.Parallel()
-	member := startMembersWith(t, 32<<20, version7, "format7/0").Leader()
-	if status := member.Survey(t.Context()); status.Version != 7 || status.MemoryLimit != 20<<20 {
-		t.Errorf("format %d with a limit of %d bytes, want 7 and 20 MiB", status.Version, status.MemoryLimit)
+	sinceVersion7(t, checkFormat7Member)
+}
+
+func checkFormat7Member(t *testing.T, release string) {
+	member, format := startMembersWith(t, 32<<20, release, "format7/0").Leader(), newestFormat[release]
+	if status := member.Survey(t.Context()); status.Version != format || status.MemoryLimit != 20<<20 {
+		t.Errorf("format %d with a limit of %d bytes, want %d and 20 MiB", status.Version, status.MemoryLimit, format)
 	}
 	if member.Counters().Log.LastBackup == 0 {
 		t.Error("the time of the last backup is lost")

@@ -77,8 +77,10 @@ func TestReleasesRefuseShortTouches(t *testing.T) {
 }
 
 // TestControlVersion3 opens the directory of a single node that was killed after a short touch.
-func TestControlVersion3(t *testing.T) {
-	dir := extract(t, version7, "touches/0")
+func TestControlVersion3(t *testing.T) { sinceVersion7(t, checkControlVersion3) }
+
+func checkControlVersion3(t *testing.T, release string) {
+	dir := extract(t, release, "touches/0")
 	run(t, "", current, "verify", dir)
 	records := clitest.Succeed(t, "", "inspect", "--records", dir)
 	if !strings.Contains(records, `"kind":"retime","key":"expiring"`) {

@@ -38,10 +38,12 @@ func TestUpgrade(t *testing.T) {
 		{"0.2.0", version2, 2, []int{0, 0, 0}, false},
 		{"0.3.0", version4, 4, []int{0, 0, 0}, true},
 		{"0.3.0-shards", version4, 4, []int{0, 1}, false},
-		{"0.4.0", version6, 6, []int{0, 0, 0}, false},
+		{"0.4.0", version6, 6, []int{0, 0, 0}, true},
 		{"0.4.0-shards", version6, 6, []int{0, 1}, true},
 		{"0.5.0", version7, 7, []int{0, 0, 0}, false},
 		{"0.5.0-shards", version7, 7, []int{0, 1}, false},
+		{"0.6.0", version8, 8, []int{0, 0, 0}, false},
+		{"0.6.0-shards", version8, 8, []int{0, 1}, false},
 	}
 	for _, c := range releases {
 		if c.long && os.Getenv("TEST_LONG") == "" {

@@ -20,8 +20,11 @@ import (
 
 var ctx = context.Background()
 
-// These are set by generate2.go to generate5.go, which earlier releases cannot compile.
-var version2, version4, version6, version7 func(workload string)
+// These are set by generate2.go to generate6.go, which earlier releases cannot compile.
+var (
+	version2, version4, version6, version7 func(workload string)
+	version8                               func()
+)
 
 func main() {
 	workload := strings.NewReplacer("\n", "\r\n", "LARGE", strings.Repeat("0123456789", 2000), "BINARY", "\x00\xff\r\n").
@@ -38,6 +41,9 @@ func main() {
 	}
 	if version7 != nil {
 		version7(workload)
+	}
+	if version8 != nil {
+		version8()
 	}
 	archive := zip.NewWriter(os.Stdout)
 	check(archive.AddFS(os.DirFS(".")))

@@ -19,6 +19,7 @@ if [ -d dsm ]; then cp "$here/generate2.go" generate; fi
 if [ -d internal/cluster/shard ]; then cp "$here/generate3.go" generate; fi
 if [ -f internal/cluster/eviction.go ]; then cp "$here/generate4.go" generate; fi
 if [ -d internal/archive ]; then cp "$here/generate5.go" generate; fi
+if [ -d internal/cli/setup ]; then cp "$here/generate6.go" generate; fi
 go build -o bin/ ./cmd/weensydb ./generate
 mkdir out
 cd out

@@ -93,6 +93,7 @@ type callMode struct {
 	// abandoned, if set, is called when neither the caller nor a connection holds the call any more.
 	abandoned func()
 
+	exptime int64    // the highest in request
 	resent  bool     // the reply to an earlier attempt was lost
 	once    bool     // it is a transaction with a request ID
 	single  bool     // that transaction wraps a single write

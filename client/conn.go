@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/unixtime"
 	"weensydb/wire"
 )
 
@@ -35,7 +36,8 @@ type conn struct {
 	// started, or 0. Only a Fleet sets it: elsewhere, a call's own timeout must be the first to expire.
 	asked atomic.Int64
 
-	maxValue int // limit of a value in a reply, in bytes; 0 where none is expected
+	maxValue   int   // limit of a value in a reply, in bytes; 0 where none is expected
+	maxExptime int64 // the latest that the server accepts
 
 	room  int    // bytes that are read at once
 	in    []byte // [begin:] is input that is not consumed
@@ -95,6 +97,7 @@ func (n *conn) greet() error {
 	ours := bytes.Contains(r.Line, []byte("-weensydb-"))
 	switch {
 	case r.Kind == wire.ReplyVersion:
+		n.maxExptime = unixtime.MaxOf(string(r.Rest))
 	case string(r.Line) == wire.ErrUnknown:
 		return errDialect
 	default:

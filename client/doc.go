@@ -52,7 +52,8 @@
 //
 // # Differences from the embedded database
 //
-//   - Times are rounded up to a second, and cannot be later than 2038-01-19. Item.Expiry is
+//   - Times are rounded up to a second. They are capped at the end of the year 9999, or at
+//     2038-01-19 if the server is memcached or older than 0.7.0. Item.Expiry is
 //     computed from the client's clock, and is up to a second early if the item was stored with a
 //     TTL. CompareAndSwap writes it back, so each call shifts the expiry by any difference between
 //     the client's clock and the server's.

@@ -1,18 +1,16 @@
 package client
 
 import (
-	"math"
+	"bytes"
+	"fmt"
+	"strconv"
 	"time"
 
+	"weensydb/internal/unixtime"
 	"weensydb/wire"
 )
 
-// The protocol's times are whole seconds: up to 30 days they count from when the
-// request arrives, above that they are Unix time, in 32 bits.
 const (
-	maxRelative = 30 * 24 * 60 * 60
-	maxAbsolute = math.MaxInt32 // 2038-01-19
-
 	noExpiry = 0
 	expired  = -1
 )
@@ -23,7 +21,7 @@ func (p *Properties) exptime(now time.Time) int64 {
 	switch {
 	case p.TTL < 0:
 		return expired
-	case p.TTL > maxRelative*time.Second:
+	case p.TTL > unixtime.MaxRelative*time.Second:
 		return absolute(now.Add(p.TTL))
 	case p.TTL > 0:
 		return int64((p.TTL + time.Second - 1) / time.Second)
@@ -39,10 +37,36 @@ func (p *Properties) store(how wire.Store, now time.Time) wire.Store {
 	return how
 }
 
-// exptimeIn is the exptime of what expires after ttl.
-func exptimeIn(ttl time.Duration) int64 {
+// exptimeIn is the exptime of what expires after ttl, for use in the request of c.
+func (c *call) exptimeIn(ttl time.Duration) int64 {
 	p := Properties{TTL: ttl}
-	return p.exptime(time.Now())
+	exptime := p.exptime(time.Now())
+	c.exptime = max(c.exptime, exptime)
+	return exptime
+}
+
+// capExptimes returns a copy of well-formed requests in which no expiry time exceeds limit.
+func capExptimes(requests []byte, limit int64) (capped []byte) {
+	parser := wire.Parser{Dialect: protocol, MaxItemSize: maxItemSize}
+	var r wire.Request
+	for {
+		size, ok := parser.Next(requests, &r)
+		if !ok {
+			return append(capped, requests...)
+		}
+		line, body, _ := bytes.Cut(requests[:size], []byte("\r\n"))
+		words := bytes.Split(line, []byte(" "))
+		for i := 2; i < len(words); i++ { // after the command and the key
+			digits := bytes.TrimLeft(words[i], "TNR")
+			flag := bytes.TrimSuffix(words[i], digits)
+			n, _ := strconv.ParseInt(string(digits), 10, 64)
+			if n > limit && (len(flag) > 0 || r.Op == wire.Touch) {
+				words[i] = fmt.Appendf(nil, "%s%d", flag, limit)
+			}
+		}
+		capped = fmt.Appendf(capped, "%s\r\n%s", bytes.Join(words, []byte(" ")), body)
+		requests = requests[size:]
+	}
 }
 
 func absolute(t time.Time) int64 {
@@ -50,10 +74,10 @@ func absolute(t time.Time) int64 {
 	if t.Nanosecond() > 0 {
 		seconds++
 	}
-	if seconds <= maxRelative {
+	if seconds <= unixtime.MaxRelative {
 		return expired // long ago; the server would take it for a relative time
 	}
-	return min(seconds, maxAbsolute)
+	return min(seconds, unixtime.Max)
 }
 
 // expiry is when an item ends that has ttl seconds left, rounded up. The second

@@ -2,6 +2,7 @@ package client
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 )
@@ -20,13 +21,14 @@ func TestExptime(t *testing.T) {
 		{"a bit more", Properties{TTL: time.Second + 1}, 2},
 		{"30 days, the longest that counts from now", Properties{TTL: 30 * days}, 2_592_000},
 		{"more than that", Properties{TTL: 30*days + 1}, 1_702_592_001},
-		{"centuries", Properties{TTL: math.MaxInt64}, math.MaxInt32},
+		{"centuries", Properties{TTL: math.MaxInt64}, 10_923_372_038},
 		{"over", Properties{TTL: -1}, -1},
 		{"a moment", Properties{Expiry: time.Unix(1_700_000_100, 0)}, 1_700_000_100},
 		{"a bit later", Properties{Expiry: time.Unix(1_700_000_100, 1)}, 1_700_000_101},
 		{"1970, which is no relative time", Properties{Expiry: time.Unix(100, 0)}, -1},
 		{"before that", Properties{Expiry: time.Unix(math.MinInt64/2, 0)}, -1},
-		{"beyond 2038", Properties{Expiry: time.Unix(1<<40, 0)}, math.MaxInt32},
+		{"beyond 2038", Properties{Expiry: time.Unix(1<<31, 0)}, 1 << 31},
+		{"beyond 9999", Properties{Expiry: time.Unix(1<<40, 0)}, 253_402_300_799},
 	} {
 		if got := c.p.exptime(now); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
@@ -51,5 +53,15 @@ func TestExpiryStays(t *testing.T) {
 	}
 	if got := expiry(math.MaxInt64, end); got.Before(end) {
 		t.Errorf("a false server's number makes it %v", got)
+	}
+}
+
+func TestCapExptimesChangesOnlyTimes(t *testing.T) {
+	const requests = "begin\r\ntouch 5000000000 TIME\r\nmg T5000000000 NTIME RTIME v\r\nmd k I C5000000000 T-1\r\n" +
+		"ms k 18 F4000000000 TTIME E5000000000\r\ntouch k 5000000000\r\nma k NTIME J5000000000 D5000000000 v\r\n" +
+		"after 5000000000\r\nsend box 18\r\ntouch k 5000000000\r\nack box 5000000000 5000000000\r\ncommit\r\n"
+	got := capExptimes([]byte(strings.ReplaceAll(requests, "TIME", "5000000000")), math.MaxInt32)
+	if want := strings.ReplaceAll(requests, "TIME", "2147483647"); string(got) != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -142,7 +142,7 @@ func WithHook(h Hook) FetchOption {
 const (
 	defaultLoadTimeout = 10 * time.Second
 
-	// maxStale keeps the expiry of an item within the protocol's range, which ends in 2038. Only its expiry
+	// maxStale keeps the expiry of an item within memcached's range, which ends in 2038. Only its expiry
 	// shows when an item is due for a reload.
 	maxStale = 365 * 24 * time.Hour
 

@@ -23,7 +23,7 @@ func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
 func (cl *Client) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
 	c := cl.newCall(wire.ReplyMetaValue)
 	defer c.release()
-	c.request = protocol.AppendFetchTouch(c.request, key, exptimeIn(ttl))
+	c.request = protocol.AppendFetchTouch(c.request, key, c.exptimeIn(ttl))
 	return cl.fetch(ctx, "GetAndTouch", c, key)
 }
 
@@ -76,7 +76,7 @@ func (cl *Client) Increment(ctx context.Context, key string, delta uint64) (uint
 func (cl *Client) IncrementOrAdd(ctx context.Context, key string, delta, initial uint64, ttl time.Duration) (uint64, error) {
 	c := cl.newCall(wire.ReplyMetaValue)
 	defer c.release()
-	c.request = protocol.AppendIncrOrAdd(c.request, key, delta, initial, exptimeIn(ttl))
+	c.request = protocol.AppendIncrOrAdd(c.request, key, delta, initial, c.exptimeIn(ttl))
 	if err := cl.ask(ctx, "IncrementOrAdd", c, key); err != nil {
 		return 0, err
 	}
@@ -110,7 +110,7 @@ func (cl *Client) Exchange(ctx context.Context, key1, key2 string) error {
 func (cl *Client) Touch(ctx context.Context, key string, ttl time.Duration) error {
 	c := cl.newCall(wire.ReplyTouched)
 	defer c.release()
-	c.request = protocol.AppendTouch(c.request, key, exptimeIn(ttl))
+	c.request = protocol.AppendTouch(c.request, key, c.exptimeIn(ttl))
 	return cl.ask(ctx, "Touch", c, key)
 }
 
@@ -131,7 +131,9 @@ func (cl *Client) store(ctx context.Context, op, key string, value []byte, p Pro
 	}
 	c := cl.newCall(wire.ReplyMetaHeader)
 	defer c.release()
-	c.request = protocol.AppendStore(c.request, key, value, p.store(how, time.Now()))
+	how = p.store(how, time.Now())
+	c.exptime = how.Exptime
+	c.request = protocol.AppendStore(c.request, key, value, how)
 	return cl.ask(ctx, op, c, key)
 }
 

@@ -183,6 +183,9 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 	if c.offset = p.written + uint64(len(out)); c.known {
 		c.sent = time.Now()
 	}
+	if c.exptime > p.maxExptime {
+		c.request = capExptimes(c.request, p.maxExptime) // for later attempts too, which must match this one
+	}
 	out = append(out, c.request...)
 	p.noteSent(c)
 	select {

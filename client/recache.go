@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/recache"
+	"weensydb/internal/unixtime"
 	"weensydb/wire"
 )
 
@@ -32,13 +33,13 @@ func (cl *Client) recache(ctx context.Context, r recache.Step) (recache.Result, 
 	defer c.release()
 	c.harmless = true // a repeated Claim loses, and the others are conditional
 	c.commits = r.Op != recache.Peek && r.Op != recache.Claim
-	switch exptime := exptimeIn(r.TTL); r.Op {
+	switch exptime := c.exptimeIn(r.TTL); r.Op {
 	case recache.Peek:
 		c.want, c.claims = wire.ReplyMetaValue, true
 		c.request = protocol.AppendFetch(c.request, r.Key)
 	case recache.Claim:
 		c.want, c.claims = wire.ReplyMetaValue, true
-		c.request = protocol.AppendClaim(c.request, r.Key, exptime, exptimeIn(r.Early))
+		c.request = protocol.AppendClaim(c.request, r.Key, exptime, c.exptimeIn(r.Early))
 	case recache.Store:
 		c.request = protocol.AppendStore(c.request, r.Key, r.Value, wire.Store{HasCompare: true, Compare: r.CAS, Flags: r.Flags, Exptime: exptime})
 	case recache.Reopen:
@@ -63,7 +64,7 @@ func (c *call) recacheReply() recache.Result {
 		// The winner may be the earlier attempt. If it is not, two callers load, and the first one stores.
 		marks.Won, marks.Lost = true, false
 	}
-	return recache.Result{Value: a.value, Flags: a.flags, CAS: a.cas, TTL: time.Duration(min(a.ttl, maxAbsolute)) * time.Second, Marks: marks}
+	return recache.Result{Value: a.value, Flags: a.flags, CAS: a.cas, TTL: time.Duration(min(a.ttl, unixtime.Max32)) * time.Second, Marks: marks}
 }
 
 // lateReply returns Result.Late for a Claim that its caller is about to release.

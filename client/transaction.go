@@ -129,6 +129,7 @@ func (c *call) add(s *Step, now time.Time) {
 	case s.Guarded:
 		how.HasCompare, how.Compare = true, s.Seen
 	}
+	c.exptime = max(c.exptime, how.Exptime)
 	c.request = protocol.AppendStore(c.request, s.Key, s.Value, how)
 }
 

@@ -26,7 +26,7 @@ func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, option
 	}
 	p := NewProperties(options)
 	how := p.store(wire.Store{}, time.Now())
-	w := multiWrite{cl, "SetMulti", wire.ReplyMetaHeader, func(dst []byte, key string) []byte {
+	w := multiWrite{cl, "SetMulti", wire.ReplyMetaHeader, how.Exptime, func(dst []byte, key string) []byte {
 		return protocol.AppendStore(dst, key, values[key], how)
 	}}
 	return w.run(ctx, slices.Collect(maps.Keys(values)))
@@ -35,15 +35,16 @@ func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, option
 // DeleteMulti removes the items under keys in one round trip, and ignores missing keys. Like SetMulti,
 // it is not atomic.
 func (cl *Client) DeleteMulti(ctx context.Context, keys ...string) error {
-	return multiWrite{cl, "DeleteMulti", wire.ReplyDeleted, protocol.AppendDelete}.run(ctx, keys)
+	return multiWrite{cl, "DeleteMulti", wire.ReplyDeleted, noExpiry, protocol.AppendDelete}.run(ctx, keys)
 }
 
 // A multiWrite makes the same kind of request for many keys.
 type multiWrite struct {
-	client *Client
-	op     string
-	want   wire.ReplyKind
-	encode func(dst []byte, key string) []byte
+	client  *Client
+	op      string
+	want    wire.ReplyKind
+	exptime int64
+	encode  func(dst []byte, key string) []byte
 }
 
 // run writes the keys of each shard in parallel. An unknown outcome takes precedence over other errors.
@@ -80,6 +81,7 @@ func (w multiWrite) run(ctx context.Context, keys []string) (err error) {
 func (w multiWrite) separately(ctx context.Context, keys []string) error {
 	for i, key := range keys {
 		c := w.client.newCall(w.want)
+		c.exptime = w.exptime
 		c.request = w.encode(c.request, key)
 		err := w.client.result(ctx, c, keys[i:i+1])
 		if c.release(); err != nil && err != ErrNotFound {
@@ -109,7 +111,7 @@ func (w multiWrite) pipelined(ctx context.Context, keys []string) (err error) {
 func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string, cause, err error) {
 	c := w.client.newCall(w.want)
 	defer c.release()
-	c.partial, c.replies = true, len(keys)
+	c.partial, c.replies, c.exptime = true, len(keys), w.exptime
 	for _, key := range keys {
 		c.request = w.encode(c.request, key)
 	}

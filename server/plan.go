@@ -3,6 +3,7 @@ package server
 import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/unixtime"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -102,10 +103,6 @@ var metaModes = [256]store.Op{
 	'S': store.Set, 'E': store.Add, 'R': store.Replace, 'A': store.Append, 'P': store.Prepend,
 }
 
-// maxRelative is the largest exptime that counts from now, in seconds; a larger
-// one is Unix time.
-const maxRelative = 60 * 60 * 24 * 30
-
 // expired is the Expiry of what was stored with a negative exptime.
 const expired int64 = 1
 
@@ -116,9 +113,9 @@ func expiry(exptime, now int64) int64 {
 		return store.Never
 	case exptime < 0:
 		return expired
-	case exptime <= maxRelative:
+	case exptime <= unixtime.MaxRelative:
 		return now + exptime*1000
 	default:
-		return exptime * 1000
+		return min(exptime, unixtime.Max) * 1000
 	}
 }

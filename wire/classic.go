@@ -99,7 +99,7 @@ func (p *Parser) classicGat(rest []byte, r *Request) {
 		return
 	}
 	var ok bool
-	if r.Exptime, ok = parseInt32(exptime); !ok {
+	if r.Exptime, ok = parseTime(exptime); !ok {
 		r.fail(ErrExptime)
 	}
 }
@@ -189,7 +189,7 @@ func (p *Parser) classicTouch(rest []byte, r *Request) {
 		return
 	}
 	var ok bool
-	if r.Exptime, ok = parseInt32(p.toks.at[1]); !ok {
+	if r.Exptime, ok = parseTime(p.toks.at[1]); !ok {
 		r.fail(ErrExptime)
 	}
 }
@@ -266,7 +266,7 @@ func (p *Parser) flushAll(t *tokens, r *Request) {
 	}
 	if t.n != bare {
 		var ok bool
-		if r.Exptime, ok = parseInt32(t.at[1]); !ok {
+		if r.Exptime, ok = parseTime(t.at[1]); !ok {
 			r.fail(ErrExptime)
 		}
 	}

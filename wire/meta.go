@@ -209,16 +209,16 @@ func (r *Request) parseFlag(flag byte, arg []byte) (err string) {
 		}
 	case 'N':
 		m.Vivify = true
-		m.VivifyTTL, ok = parseArgInt32(arg)
+		m.VivifyTTL, ok = parseTime(arg)
 		m.TouchAfterVivify = false
 	case 'T':
 		m.HasTouch = true
-		r.Exptime, ok = parseArgInt32(arg)
+		r.Exptime, ok = parseTime(arg)
 		m.TouchAfterVivify = m.Vivify
 		m.TouchBeforeRecache = !m.Recache
 	case 'R':
 		m.Recache = true
-		m.RecacheTTL, ok = parseArgInt32(arg)
+		m.RecacheTTL, ok = parseTime(arg)
 	case 'C':
 		m.HasCAS = true
 		r.Compare, ok = parseUint(arg, math.MaxUint64)
@@ -244,13 +244,6 @@ func (r *Request) parseFlag(flag byte, arg []byte) (err string) {
 		return ""
 	}
 	return err
-}
-
-func parseArgInt32(arg []byte) (int64, bool) {
-	if len(arg) == 0 {
-		return 0, false
-	}
-	return parseInt32(arg)
 }
 
 // decodeKey replaces the key by what its base64 stands for. Like memcached it

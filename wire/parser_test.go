@@ -115,7 +115,7 @@ func TestParser(t *testing.T) {
 		{Memcache, "set a 0 0 2\r\nxyz\r\nget a\r\n", []string{`error key="a" err=` + ErrDataChunk, "error err=" + ErrFormat, `get key="a"`}},
 		{Memcache, "cas a 0 0 1 x\r\nz\r\nadd a 0 0 2147483646\r\nmn\r\n", []string{
 			`error key="a" err=` + ErrFormat, "error err=" + ErrFormat, "mn"}},
-		{Memcache, "delete a 0 noreply\r\ndelete a 1\r\nincr a 18446744073709551616\r\ntouch a 2147483648\r\n", []string{
+		{Memcache, "delete a 0 noreply\r\ndelete a 1\r\nincr a 18446744073709551616\r\ntouch a 9223372036854775808\r\n", []string{
 			`delete key="a" noreply=true`, `error key="a" err=` + ErrDeleteUsage, `error key="a" err=` + ErrDelta, `error key="a" err=` + ErrExptime}},
 		{Memcache, "mg Zm9v b v q O12\r\nms k 1 MA T30 N-1\r\nz\r\nma k MX\r\nmd k q q\r\nmg k !\r\nmg k Z\r\n", []string{
 			`mg key="foo" meta={Base64 Quiet Value}`,

@@ -84,6 +84,14 @@ func parseInt32(tok []byte) (int64, bool) {
 	return int64(n), ok
 }
 
+// parseTime parses an exptime outside a storage line. Unlike in memcached, a positive one may exceed 32 bits.
+func parseTime(tok []byte) (int64, bool) {
+	if n, ok := parseUint(tok, math.MaxInt64); ok {
+		return int64(n), true
+	}
+	return parseInt32(tok)
+}
+
 // parseLoose parses as C's strtol does, which memcached uses for the flags and
 // the exptime of a storage line: white space and a sign may come first, white
 // space ends the number, and what does not fit 64 bits is refused.
@@ -125,8 +133,7 @@ func parseFlags(tok []byte) (uint32, bool) {
 	return uint32(n), true
 }
 
-// parseExptime parses the exptime of a storage line. Like memcached it keeps
-// the lower 32 bits of what fits 64.
+// parseExptime parses the exptime of a storage line. Unlike memcached, it keeps all 64 bits.
 func parseExptime(tok []byte) (int64, bool) {
 	n, negative, ok := parseLoose(tok)
 	if !ok || !negative && n > math.MaxInt64 || negative && n > -math.MinInt64 {
@@ -135,7 +142,7 @@ func parseExptime(tok []byte) (int64, bool) {
 	if negative {
 		n = -n
 	}
-	return int64(int32(n)), true
+	return int64(n), true
 }
 
 // ParseCounter reads a value as incr and decr do: an unsigned decimal, with

@@ -144,10 +144,6 @@ func TestImportLines(t *testing.T) {
 	if o != (clitest.Outcome{Code: 0, Stdout: "0 items imported\n1 left out: expired\n", Stderr: ""}) {
 		t.Errorf("an expired item: %+v", o)
 	}
-	o = clitest.Invoke(t, `{"key":"k","value":"v","expiry":"2099-01-01T00:00:00Z"}`, "import", "--server", memcache)
-	if o.Code != exit.CodeOK || !strings.Contains(o.Stdout, "1 of those imported expire on 2038-01-19") {
-		t.Errorf("an item that lives longer than the protocol: %+v", o)
-	}
 }
 
 // TestImportMistakes: command lines that cannot work.

@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/core/stablehook"
+	"weensydb/internal/unixtime"
 	"weensydb/store"
 )
 
@@ -108,7 +109,7 @@ func (o *output) admit(r *record) bool {
 		return false
 	}
 	if o.options.ExtendTTL && *expiry != store.Never {
-		*expiry += max(0, now-o.result.Time)
+		*expiry += max(0, min(now-o.result.Time, unixtime.Max*1000-*expiry))
 		r.encoded = nil
 	}
 	if expired(*expiry, now) {

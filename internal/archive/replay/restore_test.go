@@ -261,6 +261,17 @@ func TestExpiry(t *testing.T) {
 	h.want(AtTime(1500), "")
 }
 
+func TestExtendedTTLDoesNotOverflow(t *testing.T) {
+	const latest = 1<<48 - 1
+	h := newHistory(t)
+	h.base(1000, 1000)
+	h.log(0, 1500, putUntil("k", "1", latest))
+	h.seal(3000)
+	if r := h.wantWith(Options{ExtendTTL: true}, "k=1"); r.items["k"].Expiry != latest {
+		t.Errorf("the item is %+v", r.items["k"])
+	}
+}
+
 // damages change the object of a name.
 var damages = map[string]func(h *history, name string){
 	"missing":   func(h *history, name string) { delete(h.objects(), name) },

@@ -11,6 +11,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/textio"
+	"weensydb/internal/unixtime"
 )
 
 // An eventWriter prints events as text or as JSON lines.
@@ -87,6 +88,9 @@ func newChangeEntry(c client.Change) changeEntry {
 		return changeEntry{Kind: "flush"}
 	case client.Deleted:
 		return changeEntry{Kind: "delete", Key: listing.KeyOf(c.Item.Key)}
+	}
+	if c.Item.Expiry.Unix() > unixtime.Max { // the JSON encoder would fail
+		c.Item.Expiry = time.Unix(unixtime.Max, 0)
 	}
 	value := listing.KeyOf(string(c.Item.Value))
 	return changeEntry{

@@ -1,8 +1,12 @@
 package coordinate
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
+	"time"
+
+	"weensydb/client"
 )
 
 func TestCompactedAdvisesListOnlyWithoutIt(t *testing.T) {
@@ -11,5 +15,13 @@ func TestCompactedAdvisesListOnlyWithoutIt(t *testing.T) {
 		if strings.Contains(message, "use --list") == list || !strings.Contains(message, "--short-touches") {
 			t.Errorf("with --list %t: %s", list, message)
 		}
+	}
+}
+
+func TestExpiryAfter9999IsEncoded(t *testing.T) {
+	change := client.Change{Kind: client.Stored, Item: client.Item{Key: "k", Expiry: time.UnixMilli(1<<48 - 1)}}
+	line, err := json.Marshal(newChangeEntry(change))
+	if err != nil || !strings.Contains(string(line), "9999-12-31T23:59:59Z") {
+		t.Errorf("got %s, %v", line, err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"weensydb/internal/core/recordkind"
+	"weensydb/internal/unixtime"
 	"weensydb/store"
 )
 
@@ -128,7 +129,7 @@ func isText(b []byte) bool {
 	return true
 }
 
-// TimeText formats Unix milliseconds in RFC 3339.
+// TimeText formats Unix milliseconds in RFC 3339, which ends with the year 9999.
 func TimeText(ms int64) string {
-	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+	return time.UnixMilli(min(ms, unixtime.Max*1000+999)).UTC().Format("2006-01-02T15:04:05.000Z07:00")
 }

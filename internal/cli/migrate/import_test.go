@@ -26,7 +26,7 @@ func TestExptime(t *testing.T) {
 		{expiry: math.MaxInt32*1000 + 1, want: math.MaxInt32, late: true},
 	} {
 		it := movedItem{expiry: c.expiry}
-		if got, expired, late := it.exptime(now); expired != c.expired || late != c.late || !expired && got != c.want {
+		if got, expired, late := it.exptime(now, math.MaxInt32); expired != c.expired || late != c.late || !expired && got != c.want {
 			t.Errorf("%+v: %d %v %v", c, got, expired, late)
 		}
 	}

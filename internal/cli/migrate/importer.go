@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/unixtime"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -29,6 +30,7 @@ type importer struct {
 	target   *pipeline
 	weensyDB bool           // the target is one
 	policy   store.Eviction // of the target; any for memcached and a cache
+	latest   int64          // the latest expiry time that the target accepts, in Unix seconds
 	tally    *Tally
 	backlog  *backlog      // nil unless messages are imported
 	tokens   tokens        // only the sending goroutine changes it
@@ -49,7 +51,7 @@ type queuedItem struct {
 	name      itemName
 	steps     []step
 	token     uint64 // its CAS token, or 0 if it gets a new one
-	shortened bool   // its expiry is beyond the protocol's range
+	shortened bool   // its expiry is beyond the target's range
 }
 
 // Limits of a batch.
@@ -61,7 +63,7 @@ const (
 func newImporter(c *remote.Client, t *Tally) *importer {
 	i := &importer{
 		Options: t.Options, target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t,
-		over: make(chan struct{}), keys: map[string]bool{},
+		over: make(chan struct{}), keys: map[string]bool{}, latest: unixtime.MaxOf(c.Version),
 	}
 	if !i.DryRun {
 		i.tokens = newTokens(c)
@@ -100,7 +102,7 @@ func (i *importer) selects(key string) bool {
 
 // put queues a copy of an item. An error means that the connection is lost.
 func (i *importer) put(it *movedItem, name itemName) error {
-	exptime, expired, late := it.exptime(unixMilli())
+	exptime, expired, late := it.exptime(unixMilli(), i.latest)
 	switch {
 	case !i.selects(name.key):
 		return nil
@@ -133,7 +135,7 @@ func (i *importer) steps(it *movedItem, exptime int64) []step {
 	case i.IfAbsent:
 		return it.addSteps(exptime)
 	}
-	return it.setSteps(exptime)
+	return it.setSteps(exptime, i.latest)
 }
 
 // finish waits until all queued items are acknowledged. It returns the error of the

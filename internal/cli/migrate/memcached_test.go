@@ -20,6 +20,9 @@ func TestExpires(t *testing.T) {
 		{asked + 9000, -1, 0}, // it was made to stay
 		{0, 0, now},
 		{0, math.MaxUint32, now},
+		{0, 1 << 31, now + 1000<<31},
+		{0, 1 << 32, now + 1000<<32},
+		{now + 1000*math.MaxUint32, math.MaxUint32, now + 1000*math.MaxUint32},
 		{0, 7, now + 7000},
 		{asked + 7000, 7, asked + 7000},
 		{asked + 6001, 7, asked + 6000},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/unixtime"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -77,12 +78,14 @@ func (l *listedKey) expires(left, asked, now int64) int64 {
 	switch {
 	case left == -1:
 		return store.Never
-	case left <= 0 || left > math.MaxInt32: // a negative TTL, printed as unsigned
+	case left <= 0:
 		return now
 	case moment > asked-1000-clockSlack && moment <= now+clockSlack:
 		return toSecond(l.expiry)
+	case left > math.MaxUint32-unixtime.MaxRelative && left <= math.MaxUint32: // a negative TTL, printed as unsigned
+		return now
 	}
-	return toSecond(now + left*1000)
+	return toSecond(now + min(left, unixtime.Max)*1000)
 }
 
 // toSecond is the second that is nearest to a time in milliseconds.

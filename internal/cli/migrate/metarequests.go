@@ -5,10 +5,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"time"
 
+	"weensydb/internal/unixtime"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -44,26 +44,20 @@ func appendFetch(dst, key []byte) []byte {
 	return append(append(dst, b64...), " t f c v\r\n"...)
 }
 
-// The protocol's times are the seconds of Unix, in 32 bits; up to 30 days they count
-// from when the request arrives, which may be late.
-const (
-	maxRelative = 30 * 24 * 60 * 60
-	maxAbsolute = math.MaxInt32
-	forAMoment  = 1000 // relative: longer than any of these requests takes
-)
+const forAMoment = 1000 // a TTL in seconds, longer than any of these requests takes
 
 // exptime gives an expiry to the protocol: the second after which it lies, so that
-// nothing expires early. expired says that it is over. late says that it lies beyond
-// what the protocol knows.
-func (it *movedItem) exptime(now int64) (exptime int64, expired, late bool) {
+// nothing expires early. expired says that it is over. late says that it is shortened
+// to 2038, the limit of the target. The time is absolute, because the request may arrive late.
+func (it *movedItem) exptime(now, limit int64) (exptime int64, expired, late bool) {
 	switch {
 	case it.expiry == store.Never:
 		return 0, false, false
 	case it.expiry <= now:
 		return 0, true, false
 	}
-	at := (it.expiry + 999) / 1000
-	return min(at, maxAbsolute), false, at > maxAbsolute
+	at := min((it.expiry+999)/1000, unixtime.Max)
+	return min(at, limit), false, at > limit
 }
 
 // A step is one of the requests for an item.
@@ -108,7 +102,7 @@ func withCondition(request []byte, token uint64) []byte {
 // setSteps returns the requests that store an item and its marks, in order.
 // No other request can store a mark: so the item is invalidated to
 // become stale, and then read by somebody who is told to renew it.
-func (it *movedItem) setSteps(exptime int64) []step {
+func (it *movedItem) setSteps(exptime, limit int64) []step {
 	firstExptime := exptime
 	if exptime == 0 && it.won && !it.stale {
 		firstExptime = forAMoment
@@ -125,7 +119,7 @@ func (it *movedItem) setSteps(exptime int64) []step {
 		dst, b64 := appendMetaKey(nil, "mg ", it.key)
 		dst = append(dst, b64...)
 		if !it.stale {
-			dst = strconv.AppendInt(append(dst, " R"...), math.MaxInt32, 10)
+			dst = strconv.AppendInt(append(dst, " R"...), limit, 10)
 			dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
 		}
 		steps = append(steps, step{writes, append(dst, "\r\n"...)})

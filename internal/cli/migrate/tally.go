@@ -126,7 +126,7 @@ func (t *Tally) Report(out io.Writer) error {
 		{t.messages, "left out: messages"},
 		{t.prepared, "left out: prepared transactions"},
 		{t.gone, "left out: gone before they could be read"},
-		{t.short, "of those imported expire on 2038-01-19, the latest expiry that the protocol supports"},
+		{t.short, "of those imported expire on 2038-01-19, the latest expiry that the server supports"},
 		{t.Evicted, "evicted by the cache during the import, possibly imported ones: raise its --memory"},
 		{t.large, "not imported: too large for the server"},
 		{t.refused, "not imported: refused by the server"},

@@ -3,18 +3,14 @@ package remote
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/unixtime"
 	"weensydb/wire"
 )
-
-// maxRelative is the longest TTL that memcached's protocol reads as seconds from now.
-// A larger number is a 32-bit Unix time.
-const maxRelative = 30 * 24 * time.Hour
 
 // Exptime converts a TTL to the protocol's expiry time, rounding up to a second. A TTL
 // of 0 means no expiry.
@@ -22,14 +18,10 @@ func Exptime(ttl time.Duration, now time.Time) (int64, error) {
 	switch {
 	case ttl < 0:
 		return 0, errors.New("a TTL must not be negative")
-	case ttl <= maxRelative:
+	case ttl <= unixtime.MaxRelative*time.Second:
 		return int64((ttl + time.Second - 1) / time.Second), nil
 	}
-	at := now.Add(ttl).Add(time.Second - 1).Unix()
-	if at > math.MaxInt32 {
-		return 0, errors.New("the TTL ends after 2038-01-19, the latest expiry that the protocol supports")
-	}
-	return at, nil
+	return now.Add(ttl).Add(time.Second - 1).Unix(), nil
 }
 
 // expiring prepares a request that sets a TTL, and returns its expiry time.
@@ -38,7 +30,11 @@ func (c *Client) expiring(what, key string, ttl time.Duration) (int64, error) {
 	if err != nil {
 		return 0, exit.Misused("%w", err)
 	}
-	return exptime, c.requireFor(wire.Memcache, what, key)
+	err = c.requireFor(wire.Memcache, what, key) // at a dialect listener, this learns the version
+	if err == nil && exptime > unixtime.MaxOf(c.Version) {
+		return 0, exit.Misused("the TTL ends after 2038-01-19, the latest expiry that the server supports")
+	}
+	return exptime, err
 }
 
 // Touch sets a new TTL and returns the reply line.

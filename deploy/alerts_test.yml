@@ -487,3 +487,16 @@ tests:
             exp_annotations:
               summary: The archiver cannot delete objects that are older than --keep, so the archive is too large.
               description: Read the archiver's log. It needs the right to delete, and --keep should exceed a bucket's lock.
+
+  - interval: 1m
+    input_series:
+      - {series: 'weensydb_health_condition{instance="bad",condition="cpu_saturated"}', values: 1x10}
+      - {series: 'weensydb_health_condition{instance="good",condition="cpu_saturated"}', values: 0x4 1 0x4}
+    alert_rule_test:
+      - alertname: WeensyDBCPUSaturated
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {instance: bad, condition: cpu_saturated, severity: warning}
+            exp_annotations:
+              summary: New connections wait, because the CPU is saturated.
+              description: Reduce the load, make clients keep their connections, or add CPU cores.

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/endpoint"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -37,6 +38,7 @@ type acceptor struct {
 	fd       int        // -1 once closed
 	watched  bool       // by the loop
 	draining bool       // Accept takes the next connection by itself
+	backlog  admission.Backlog
 
 	local     netip.AddrPort // of the latest connection
 	localName unique.Handle[string]
@@ -51,9 +53,6 @@ type accepted struct {
 
 // firstListenerEvent is the id of a loop's first acceptor. The others count down from it.
 const firstListenerEvent = timerEvent - 1
-
-// acceptBurst is how many connections a loop accepts in one round.
-const acceptBurst = 256
 
 // listen replaces own by an acceptor and closes it. It returns nil if the loops cannot take own,
 // which then is unchanged.
@@ -181,7 +180,10 @@ func (l *loop) accept(id int32) {
 	l.mu.Lock()
 	a := l.acceptors[firstListenerEvent-id]
 	l.mu.Unlock()
-	for range min(a.queued(), acceptBurst) {
+	// The poller reports a listener once in a pass over all ready sockets, which can take many rounds.
+	limit := min(max(admission.AcceptBatch, l.events/maxEvents), maxEvents)
+	l.events = 0
+	for range a.queued(limit) {
 		c := a.next()
 		if c == nil {
 			return
@@ -203,15 +205,12 @@ func (l *loop) accept(id int32) {
 	}
 }
 
-// queued returns how many connections wait, and at least 1. Asking is much cheaper than an accept4
+// queued returns how many connections wait, from 1 to limit. Asking is much cheaper than an accept4
 // that finds none, because that allocates a socket first.
-func (a *acceptor) queued() int {
+func (a *acceptor) queued(limit int) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var info unix.TCPInfo // unix.GetsockoptTCPInfo would allocate it
-	size := uint32(unsafe.Sizeof(info))
-	syscall.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(a.fd), unix.IPPROTO_TCP, unix.TCP_INFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
-	return max(1, int(info.Unacked)) // for a listener, Linux reports the accept queue there
+	return max(1, a.backlog.Next(a.loop.server.env.Gate, a.fd, limit))
 }
 
 // next returns a connection that has a place in the Gate, or nil if the loop has none to serve.
@@ -227,6 +226,7 @@ func (a *acceptor) next() *sock {
 		return nil
 	}
 	if next.err == nil {
+		a.backlog.Inspect(next.fd)
 		if c := a.enter(next.fd, next.peer); c != nil {
 			return c
 		}

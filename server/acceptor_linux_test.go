@@ -138,16 +138,29 @@ func acceptorRig(t *testing.T, maxConns, n int) (*acceptor, []net.Conn) {
 	for range n {
 		clients = append(clients, testutil.Dial(t, a.addr.String()))
 	}
-	testutil.Eventually(t, "a full queue", func() bool { return a.queued() == n })
+	testutil.Eventually(t, "a full queue", func() bool { return a.queued(n) == n })
 	return a, clients
 }
 
-func TestLoopAcceptsQueueInOneRound(t *testing.T) {
-	a, _ := acceptorRig(t, 100, 50)
-	a.loop.sift(a.loop.poller.poll())
-	if n := a.loop.server.env.Gate.Conns(); n != 50 {
-		t.Errorf("%d connections were accepted", n)
+// TestLoopAcceptsFewPerRound checks that no connection is skipped, even if its client has sent a write and left.
+func TestLoopAcceptsFewPerRound(t *testing.T) {
+	const rounds, write = 5, "set k 0 0 1 noreply\r\nx\r\n"
+	a, clients := acceptorRig(t, 100, rounds*admission.AcceptBatch)
+	l, gate := a.loop, a.loop.server.env.Gate
+	for _, c := range clients {
+		c.Write([]byte(write))
+		c.Close()
 	}
+	for round := 1; round <= rounds; round++ {
+		l.accept(a.id)
+		if n := int(gate.Accepted.Load()); n != round*admission.AcceptBatch {
+			t.Fatalf("%d connections were accepted in %d rounds", n, round)
+		}
+	}
+	testutil.Eventually(t, "all writes are read", func() bool {
+		l.serve(l.sift(l.poller.poll()))
+		return int(gate.BytesRead.Load()) == len(clients)*len(write)
+	})
 }
 
 // TestAcceptEmptiesQueue checks that refusals do not take a round of the loop each, and that Accept

@@ -109,6 +109,9 @@ func (s *Server) refuse(nc net.Conn) {
 		nc.Write(line) // fits the empty send buffer
 	}
 	s.env.Gate.Refuse(nc, func() {
+		if t := transportOf(nc); t != nil {
+			t.handshake(s.env.Gate, nc) // after a failure, the write fails too
+		}
 		if handshakes {
 			nc.Write(line)
 		}

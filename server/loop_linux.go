@@ -37,6 +37,7 @@ type loop struct {
 	socks      []*sock // by descriptor
 	eager      []*sock // that can go on at once, in the order of their turns
 	efforts    int     // since other goroutines could run
+	events     int     // of connections, since the last accept
 
 	clock    time.Duration // since began; 0: not asked for in this round
 	drainAt  time.Duration // when the server stops: until then it waits for input
@@ -91,6 +92,7 @@ func (l *loop) sift(events []syscall.EpollEvent) []syscall.EpollEvent {
 			l.accept(e.Fd)
 		}
 	}
+	l.events += len(rest)
 	return rest
 }
 

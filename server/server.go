@@ -188,6 +188,9 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	if faster := s.loops.listen(own, d); faster != nil {
 		l = faster
 	}
+	var backlog admission.Backlog
+	socket := cmp.Or(own.Listener, l)
+	hasTLS := own.TLS != auth.NoTLS && s.env.Guard.HasTLS()
 	l = checked(l)
 	defer l.Close()
 	if !s.addListener(l, d) {
@@ -195,7 +198,8 @@ func (s *Server) Serve(l net.Listener, d wire.Dialect) error {
 	}
 	defer s.removeListener(l)
 	admission.Accept(l, func() *admission.Gate { return s.env.Gate }, s.done, s.env.Logger, func(c net.Conn) {
-		if !s.accept(c, d, own.Options) {
+		gaveUp := backlog.Accepted(s.env.Gate, socket, c)
+		if gaveUp && hasTLS || !s.accept(c, d, own.Options) {
 			c.Close()
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/auth"
 	"weensydb/internal/handover"
 	"weensydb/internal/sys/tlsinput"
@@ -29,6 +30,7 @@ type transport struct {
 	login *login // nil if the connection is refused
 	left  int    // bytes that may still be read until the login is complete
 
+	turn  *admission.Turn  // set during the handshake
 	input tlsinput.Buffers // set after the handshake
 }
 
@@ -44,6 +46,18 @@ func (t *transport) Read(b []byte) (int, error) {
 	n, err := t.Conn.Read(b[:min(len(b), t.left)])
 	t.left -= n
 	return n, err
+}
+
+func (t *transport) Write(b []byte) (int, error) {
+	t.turn.End()
+	return t.Conn.Write(b)
+}
+
+// handshake completes the handshake of nc, the TLS connection over t, in its turn.
+func (t *transport) handshake(g *admission.Gate, nc net.Conn) error {
+	t.turn = new(admission.Turn)
+	defer func() { t.turn = nil }()
+	return t.turn.Handshake(g, nc.(*tls.Conn))
 }
 
 // NetConn returns the underlying connection.
@@ -88,7 +102,7 @@ func (e *env) handshake(nc net.Conn, c *client) error {
 		return nil
 	}
 	tc := nc.(*tls.Conn)
-	if err := tc.Handshake(); err != nil {
+	if err := t.handshake(e.Gate, tc); err != nil {
 		if t.left == maxHandshake && errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
 			return err // a port probe, or the server has closed it
 		}

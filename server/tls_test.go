@@ -7,7 +7,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,6 +96,25 @@ func TestTLS(t *testing.T) {
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
 	withTLS(dial(t, db.MemcacheAddr()), old).expectRejected(t, "protocol version")
 	db.dial(t, l.Addr().String()).ask(t, "mg leak\r\n", "EN\r\n")
+}
+
+// TestStalledHandshakesHoldNoTurn has more clients than turns, which all stop at the server's certificate.
+func TestStalledHandshakesHoldNoTurn(t *testing.T) {
+	t.Parallel()
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
+	var stalled atomic.Int32
+	stalling := db.tls.Clone()
+	stalling.VerifyConnection = func(tls.ConnectionState) error {
+		stalled.Add(1)
+		<-t.Context().Done()
+		return io.EOF
+	}
+	clients := 8 * runtime.GOMAXPROCS(0)
+	for range clients {
+		go tls.Client(testutil.Dial(t, db.MemcacheAddr()), stalling).Handshake()
+	}
+	testutil.Eventually(t, "all hellos are answered", func() bool { return int(stalled.Load()) == clients })
+	db.dial(t, db.MemcacheAddr()).ask(t, "mn\r\n", "MN\r\n")
 }
 
 func TestClientCertificates(t *testing.T) {

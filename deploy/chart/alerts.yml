@@ -166,6 +166,14 @@ groups:
           summary: More than 6 logins a minute fail.
           description: Read the server log.
 
+      - alert: WeensyDBCPUSaturated
+        expr: weensydb_health_condition{condition="cpu_saturated"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: New connections wait, because the CPU is saturated.
+          description: Reduce the load, make clients keep their connections, or add CPU cores.
+
       - alert: WeensyDBCertificateExpiring
         expr: weensydb_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -12,16 +13,23 @@ import (
 	"weensydb/internal/chans"
 )
 
+// AcceptBatch is how many connections a listener accepts before the established ones are served again. The others
+// wait in the kernel, where they cost nothing.
+const AcceptBatch = 4
+
 // Accept passes the connections of l to serve, until l is closed or stop is. After any other
 // error, most likely a lack of file descriptors, it pauses, and counts that in the current Gate.
 func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *slog.Logger, serve func(net.Conn)) {
 	var accepted uint64 // at the last error
-	for pause := time.Duration(0); ; {
+	for pause, count := time.Duration(0), 1; ; count++ {
 		c, err := l.Accept()
 		if err == nil {
 			pause = 0
 			current().Dispatched.Add(1)
 			serve(c)
+			if count%AcceptBatch == 0 {
+				current().yield()
+			}
 			continue
 		}
 		if chans.IsClosed(stop) || errors.Is(err, net.ErrClosed) {
@@ -38,6 +46,13 @@ func Accept(l net.Listener, current func() *Gate, stop <-chan struct{}, logger *
 			current().Paused.Add(uint64(pause.Microseconds()))
 		}
 	}
+}
+
+// yield lets established connections and waiting handshakes go first.
+func (g *Gate) yield() {
+	runtime.Gosched()
+	g.turns <- struct{}{}
+	<-g.turns
 }
 
 // Allows reports whether Limits.Allow admits the peer of c. Clients of a Unix socket are always allowed.

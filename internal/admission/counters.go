@@ -17,6 +17,7 @@ type Counters struct {
 	Paused   atomic.Uint64 // their total length, in microseconds
 	Timeouts atomic.Uint64 // closed for idling, or for a request or a reply that took too long
 	Replaced atomic.Uint64 // closed to make room for a new connection
+	Delayed  atomic.Uint64 // periods in which a listener did not keep up; see Backlog
 
 	UserRejected atomic.Uint64 // connections and calls, by Limits.MaxConnsPerUser
 

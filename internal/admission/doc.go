@@ -7,6 +7,7 @@
 //	calls         the same Limits                  a connection is limited to one call (calls.go)
 //	both, by user Limits.MaxConnsPerUser           a login or a further call is refused (users.go)
 //	buffers       the Budget                       requests wait (queue.go), and stalled clients lose theirs (reclaim.go)
+//	CPU time      turns                            new connections (backlog.go) and their handshakes wait (handshakes.go)
 //
 // A session, which never blocks, uses the Budget through a Claim. A goroutine uses an Account.
 package admission

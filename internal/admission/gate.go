@@ -3,6 +3,7 @@ package admission
 import (
 	"container/list"
 	"net/netip"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,7 @@ type Limits struct {
 type Gate struct {
 	limits Limits
 	Budget *Budget
+	turns  chan struct{} // holds a token for each Turn
 
 	conns, calls atomic.Int64 // conns changes under mu
 	Counters
@@ -65,7 +67,7 @@ type Gate struct {
 
 // NewGate returns a Gate without connections.
 func NewGate(l Limits, b *Budget) *Gate {
-	g := &Gate{limits: l, Budget: b}
+	g := &Gate{limits: l, Budget: b, turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	if l.MaxConnsPerAddr > 0 {
 		g.connsByIP, g.callsByIP = tally{}, tally{}
 	}

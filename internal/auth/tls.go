@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"weensydb/internal/admission"
 )
 
 // certificates are the result of one load of the TLS files.
@@ -55,6 +57,7 @@ func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 		warnings = append(warnings, f.TLSKey+" "+warning)
 	}
 	config = &tls.Config{Certificates: []tls.Certificate{pair}, DynamicRecordSizingDisabled: true}
+	config.GetConfigForClient = admission.AwaitTurn
 	if f.TLSClientCA == "" {
 		config.ClientCAs = Pool(nil) // nil would trust the system's CAs
 		return config, warnings, nil

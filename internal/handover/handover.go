@@ -4,7 +4,6 @@ package handover
 
 import (
 	"crypto/tls"
-	"errors"
 	"net"
 )
 
@@ -50,27 +49,3 @@ func Raw(c net.Conn) net.Conn {
 
 // MaxHandshake is how much a peer may send for its TLS handshake, in bytes.
 const MaxHandshake = 32 << 10
-
-// Handshake completes the handshake of a connection over a Socket. It reads at most
-// MaxHandshake bytes, where crypto/tls alone would buffer 256 KiB for an unknown peer.
-func Handshake(c *tls.Conn) error {
-	s := SocketOf(c)
-	raw := s.Conn
-	s.Conn = &limited{raw, MaxHandshake}
-	defer func() { s.Conn = raw }()
-	return c.Handshake()
-}
-
-type limited struct {
-	net.Conn
-	left int
-}
-
-func (l *limited) Read(b []byte) (int, error) {
-	if l.left == 0 {
-		return 0, errors.New("the handshake is too long")
-	}
-	n, err := l.Conn.Read(b[:min(len(b), l.left)])
-	l.left -= n
-	return n, err
-}

@@ -48,6 +48,7 @@ const (
 	CertificateExpiring = "certificate_expiring"
 	SSDFailing          = "ssd_failing"
 	Overloaded          = "overloaded"
+	CPUSaturated        = "cpu_saturated"
 	BackupOld           = "backup_old"
 	NodeUnavailable     = "node_unavailable"
 	NoFaultTolerance    = "no_fault_tolerance"
@@ -63,7 +64,7 @@ const (
 var (
 	LocalNames = []string{
 		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
-		QuotaFull, MailboxFull, Overloaded, BackupOld,
+		QuotaFull, MailboxFull, Overloaded, CPUSaturated, BackupOld,
 	}
 	ClusterNames = []string{
 		NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow, Restoring,

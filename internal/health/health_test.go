@@ -104,6 +104,18 @@ func TestOverload(t *testing.T) {
 	}
 }
 
+func TestSaturatedCPU(t *testing.T) {
+	var delayed atomic.Uint64
+	l := Local{Delayed: &delayed}
+	for second, step := range []struct {
+		delayed uint64
+		want    string
+	}{{1, ""}, {1, ""}, {2, ""}, {3, CPUSaturated}, {4, CPUSaturated}, {4, ""}, {5, ""}} {
+		delayed.Store(step.delayed)
+		expect(t, step, l.Check(at(second), &counters.DB{}, false), step.want)
+	}
+}
+
 func TestDisk(t *testing.T) {
 	var l Local
 	for _, step := range []struct {

@@ -20,6 +20,7 @@ const (
 	maxPreparedAge = time.Minute
 	errorMemory    = time.Minute     // how long a refused write or an SSD error counts as recent
 	dropMemory     = 5 * time.Second // likewise for a dropped write
+	delayPeriod    = 2 * time.Second // for how long new connections must be delayed
 )
 
 // Local finds the conditions of one node. It remembers earlier checks, so that a condition ends at
@@ -31,11 +32,15 @@ type Local struct {
 	Member bool        // of a cluster
 
 	Dropped *atomic.Uint64 // counts the writes whose clients gave up waiting for the log; may be nil
+	Delayed *atomic.Uint64 // rises while new connections wait for CPU time; may be nil
 
 	refusals, refusedIDs, ssdErrors, drops events
 	usage, refusedUsage                    float64 // of memory, at the previous check and at the latest refusal
 	memoryFull, memoryLow, diskLow         bool
 	overloadedUntil                        time.Time
+
+	delays       events
+	delayedSince time.Time
 
 	quotas    map[string]quotaState // by prefix
 	mailboxes mailboxState
@@ -71,6 +76,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	l.checkQuotas(&f, now, db.Quotas, leads)
 	l.checkMailboxes(&f, now, db, leads)
 	l.checkOverload(&f, now)
+	l.checkCPU(&f, now)
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
 		l.checkDisk(&f, db, free, size)
@@ -185,6 +191,17 @@ func (l *Local) checkOverload(f *finding, now time.Time) {
 	if now.Before(l.overloadedUntil) {
 		f.add(Overloaded, Critical, "Writes arrive faster than the log can store them, and their clients give up.",
 			"Reduce the load, use a faster disk or network, or add a shard. 'weensydb top' shows the load of each user.")
+	}
+}
+
+// checkCPU reports delays that last. A short burst of connections is normal, for example after a start.
+func (l *Local) checkCPU(f *finding, now time.Time) {
+	if l.Delayed == nil || !l.delays.rose(l.Delayed.Load(), now) || l.delayedSince.IsZero() {
+		l.delayedSince = now
+	}
+	if now.Sub(l.delayedSince) >= delayPeriod {
+		f.add(CPUSaturated, Warning, "The CPU is saturated, so new connections have to wait.",
+			"Reduce the load, make clients keep their connections, or add CPU cores.")
 	}
 }
 

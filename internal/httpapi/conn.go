@@ -72,7 +72,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 func (c *conn) open() error {
 	if tc, ok := c.Conn.(*tls.Conn); ok {
 		c.raw.SetWriteDeadline(time.Now().Add(headerTimeout))
-		if err := handover.Handshake(tc); err != nil {
+		if err := admission.Handshake(tc, c.server.gate()); err != nil {
 			c.failHandshake(err)
 			return err
 		}

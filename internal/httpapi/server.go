@@ -111,8 +111,10 @@ func Serve(l net.Listener, o Options) *Server {
 	admitted := newQueue()
 	s.running.Go(func() { s.http.Serve(admitted) })
 	s.running.Go(func() {
+		var backlog admission.Backlog
 		admission.Accept(s.listener, s.gate, s.closing.Done(), o.Logger, func(nc net.Conn) {
-			if !s.gate().Allows(nc) {
+			gaveUp := backlog.Accepted(s.gate(), l, handover.Raw(nc))
+			if gaveUp && o.Guard.HasTLS() || !s.gate().Allows(nc) {
 				handover.Raw(nc).Close()
 				return
 			}

@@ -107,7 +107,7 @@ func (c *client) identify() bool {
 		tc := guard.Server(&handover.Socket{Conn: c.raw})
 		c.raw.SetDeadline(time.Now().Add(min(handshakeTimeout, f.config.Server.RequestTimeout)))
 		stop := context.AfterFunc(f.ctx, func() { c.raw.Close() })
-		err := handover.Handshake(tc)
+		err := admission.Handshake(tc, f.gate)
 		if !stop() || err != nil {
 			if f.ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
 				f.gate.HandshakeErrors.Add(1)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/handover"
 	"weensydb/internal/sys/rawsock"
 	"weensydb/internal/textio"
@@ -60,7 +61,7 @@ func (t *Transport) accept(raw net.Conn) {
 // welcome is the accepting side of the handshake.
 func (t *Transport) welcome(c *conn) (h hello, ok bool) {
 	c.SetDeadline(time.Now().Add(handshakeTimeout))
-	err := handover.Handshake(c.Conn)
+	err := admission.Handshake(c.Conn, nil)
 	if _, refused := errors.AsType[*Refusal](err); refused || keyRejected(err) {
 		t.warn("peer connection failed the TLS handshake: check that it uses the same cluster key", c.RemoteAddr(), err)
 		c.closeGently(flushTime)

@@ -15,3 +15,12 @@ type stream interface {
 	syscall.Conn
 	CloseWrite() error
 }
+
+// Control calls f with the descriptor of a connection or a listener, if it has one and is open.
+func Control(socket any, f func(fd int)) {
+	if c, ok := socket.(syscall.Conn); ok {
+		if raw, err := c.SyscallConn(); err == nil {
+			raw.Control(func(fd uintptr) { f(int(fd)) })
+		}
+	}
+}

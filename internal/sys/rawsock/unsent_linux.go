@@ -8,9 +8,5 @@ import (
 
 // LimitUnsent limits what the kernel queues for c beyond the bytes in flight. The default is 4 MiB.
 func LimitUnsent(c net.Conn, n int) {
-	if tcp, ok := c.(*net.TCPConn); ok {
-		if raw, err := tcp.SyscallConn(); err == nil {
-			raw.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })
-		}
-	}
+	Control(c, func(fd int) { unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })
 }

@@ -10,8 +10,8 @@ import (
 
 // The server cannot see that one caller of a shared connection has given up. If it is overloaded, it would
 // fall ever further behind with requests that nobody awaits. A connection therefore limits its unanswered
-// calls as TCP does: each overdue call halves the limit, and each timely reply raises it by one. The other
-// calls stay in the queue, and those whose callers leave are never sent.
+// calls as TCP does: each overdue call halves the limit, and each reply that has met no long queue raises it by one.
+// The other calls stay in the queue, and those whose callers leave are never sent.
 
 const (
 	// minOverdue is how long a caller must have waited in vain for its call to be overdue.
@@ -26,6 +26,7 @@ type congestion struct {
 	limit    atomic.Int32  // 0 if there is none; an update may overwrite a concurrent one
 	latency  atomic.Int64  // of the last call that was sent under a limit
 	answered chan struct{} // holds one token, while there is a limit
+	fastest  time.Duration // the reader's: about the shortest recent latency
 	resumed  time.Time     // the writer's: when it last received that
 }
 
@@ -95,7 +96,10 @@ func (g *congestion) noteAnswered(c *call) {
 		return
 	}
 	if !c.timed.IsZero() {
-		g.latency.Store(int64(time.Since(c.timed)))
+		took := time.Since(c.timed)
+		g.latency.Store(int64(took))
+		g.fastest = min(took, g.fastest+took/32) // it follows a latency that has risen
+		timely = timely && took < 2*g.fastest+minOverdue/2
 	}
 	if timely && limit < maxSent {
 		g.limit.CompareAndSwap(limit, limit+1)

@@ -11,7 +11,7 @@ const (
 	notBlocked reason = iota
 
 	forResult   // the backend has op, and completes the ticket
-	forRound    // earlier results must be confirmed before a request goes to another leader; that completes the ticket
+	forRound    // earlier results must be confirmed, or earlier writes of others finished; that completes the ticket
 	forRequests // more requests are expected to join the next window; see gathering
 	forMemory   // the account has a claim in the queue of the buffer budget
 	forPassword // a password is being hashed, and the login is parsed again afterwards

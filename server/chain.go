@@ -3,6 +3,8 @@ package server
 import (
 	"slices"
 	"time"
+
+	"weensydb/internal/admission/order"
 )
 
 // A chain holds the windows that a session has sent while it waited for an earlier one, so that callers
@@ -80,7 +82,7 @@ func (c *chain) extend(s *Session, last *window, unsent []byte) {
 // send chains w, which covers so many bytes of input, to last. It reports whether it has.
 func (c *chain) send(s *Session, last, w *window, input int) bool {
 	w.Allowance = highWater + (w.Count-1)*keyAllowance
-	results, requests := int64(w.Allowance), int64(len(w.Requests.Data))
+	results, requests := int64(w.Allowance), int64(len(w.Requests.Data)+len(w.keys)*order.KeyCost)
 	before := s.account.held[heldChain]
 	if before+results+requests > maxChain {
 		return false
@@ -92,8 +94,12 @@ func (c *chain) send(s *Session, last, w *window, input int) bool {
 	ticket := NewTicket(s.wake)
 	ticket.Impatient = s.idle.impatient
 	ticket.Grant = s.ticket.Grant
+	if w.Writes {
+		w.Place = s.env.Gate.Order.Enter(w.keys, "")
+	}
 	sent := last.Flight.Chain(&w.Window, ticket)
 	if !sent {
+		w.Place.Leave()
 		s.account.set(heldChain, before)
 		return false
 	}

@@ -89,6 +89,9 @@ func (s *Server) AwaitDismissed(limit time.Duration) {
 
 // Deposed makes all sessions look at their backend.Term, which has been cut off.
 func (s *Server) Deposed() {
+	if q := s.env.lastQuiet.Swap(nil); q != nil && q.round > q.term.Stable() {
+		s.env.noteLostWrites(1) // their number is not known
+	}
 	for _, p := range s.connsNow() {
 		p.wake()
 	}

@@ -270,7 +270,7 @@ func (c *conn) flush() error {
 // survives reports whether the session goes on after an error of the socket.
 func (c *conn) survives(err error) bool {
 	broken := !errors.Is(err, os.ErrDeadlineExceeded) && !c.closed.Load()
-	return broken && c.session.departure.survivesReset(c.session)
+	return broken && survivesReset(c.session)
 }
 
 // write writes one piece.
@@ -334,7 +334,7 @@ func (c *conn) read() error {
 	}
 	switch {
 	case errors.Is(err, io.EOF):
-		c.session.departure.endInput(c.session)
+		endInput(c.session)
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded) && (deadline.IsZero() || time.Now().Before(deadline)):
 		c.deadline = true // that of wake, which may come after its mark was seen

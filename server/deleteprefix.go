@@ -44,6 +44,7 @@ func (s *Session) beginDeletePrefix() {
 	if s.env.users {
 		d.request.User, d.request.Grant = s.login.user.Load(), s.login.grant
 	}
+	s.entry.enter(s, nil, d.request.Prefix, 0)
 	s.start(d)
 }
 
@@ -64,12 +65,13 @@ func (d *prefixDeletion) step(s *Session) {
 	case d.cancel != nil:
 		d.reply(s)
 		s.endActivity()
-	case s.leaving(), s.routing.abandoned(s):
+	case s.leaving(), s.routing.abandoned(s) && !s.req.NoReply:
 		s.noLeader(false)
 		s.endActivity()
 	case s.idle.term != nil && s.unconfirmed(): // see awaitsRound
 		s.blocked = s.routing.awaitRound(s)
 	default:
+		d.request.Place = s.journey().Detach()
 		d.run(s.env.server.Direct(), s.ticket)
 	}
 }

@@ -1,52 +1,37 @@
 package server
 
 import (
-	"time"
-
 	"weensydb/internal/backend"
+	"weensydb/wire"
 )
 
-// A client that closes its connection looks like one that half-closes it and still awaits its replies. But
-// the latter does so as soon as it has sent everything, and one that gives up has waited first.
+// minPatience is the shortest wait after which the end of the input means that the client has given up, in ms. One
+// that half-closes its connection and still awaits its replies does so as soon as it has sent everything.
+const minPatience = 50
 
-// minPatience is the shortest wait after which the end of the input means that the client has given up.
-const minPatience = 50 * time.Millisecond
-
-// A departure tells whether the client of a session has given up.
-type departure struct {
-	waitsSince time.Time // when op last began to wait for its result
-}
-
-// endInput is Session.EOF for an end of the input that the client has caused.
-func (d *departure) endInput(s *Session) {
-	d.withdraw(s)
+// endInput is EOF for an end of the input that the client has caused.
+func endInput(s *Session) {
+	noteDeparture(s)
 	s.EOF()
 }
 
-// withdraw is called when the connection ends. It lets the backend drop op, if that is the client's
-// last request, and the client has waited for its reply.
-func (d *departure) withdraw(s *Session) {
-	if s.blocked != forResult || s.in.eof {
-		return
-	}
-	isLast := s.in.size() == 0 && s.activity == nil
-	hasWaited := time.Since(d.waitsSince) >= minPatience
-	if isLast && hasWaited && !s.quiet() {
-		backend.JourneyOf(s.ticket).Withdraw()
+// noteDeparture is called when the connection ends. It counts a client that has given up waiting for a reply.
+func noteDeparture(s *Session) {
+	awaitsReply := len(s.out.marks) > 0 || s.usesBuffers() && !s.quiet()
+	if awaitsReply && !s.in.eof && s.env.now()-s.lastRequest.Load() >= minPatience {
+		s.env.Gate.Departures(s.entry.writes).Add(1)
 	}
 }
 
 // survivesReset is called when the connection is broken, and reports whether the session goes on without its client.
-// It does so while a write waits that may not be dropped. A client that closes without reading causes a reset, and
-// must not lose that write, or those that were read with it, only because the log was busy.
-func (d *departure) survivesReset(s *Session) bool {
-	if s.blocked != forResult || !backend.Paces(&s.op) {
+// A client that closes without reading causes a reset, and must not lose the writes that have been read.
+func survivesReset(s *Session) bool {
+	w := s.routing.window
+	writes := s.entry.writes || s.journey().Place != nil || w != nil && w.Writes
+	if !writes || !s.more() || s.activity != nil {
 		return false
 	}
-	d.endInput(s)
-	if backend.JourneyOf(s.ticket).Withdrawn() {
-		return false
-	}
+	endInput(s)
 	for s.out.sendable() > 0 && !s.out.streaming() {
 		s.Sent(len(s.Output()))
 	}
@@ -56,7 +41,57 @@ func (d *departure) survivesReset(s *Session) bool {
 // quiet reports whether req has no reply if it succeeds.
 func (s *Session) quiet() bool {
 	if s.binary() {
-		return len(s.parser.Packet.AppendOK(nil, 0)) == 0
+		var reply [32]byte
+		return len(s.parser.Packet.AppendOK(reply[:0], 0)) == 0
 	}
 	return s.req.NoReply || s.req.Meta.Quiet
+}
+
+func quietWrite(s *Session) bool { return s.quiet() && backend.Writes(&s.op) }
+
+// expectsQuietWrite reports whether the next request of a session that is leaving is a quiet write, or may turn out to
+// be one before a shutdown ends the input. Its client could not learn that it has to repeat that elsewhere.
+func expectsQuietWrite(s *Session) bool {
+	if s.env.router == nil || s.tx != nil || s.activity != nil {
+		return false
+	}
+	scout := newScout(s)
+	defer recycleScout(scout)
+	if _, complete := scout.parser.Next(s.in.rest(), &scout.req); complete {
+		return scout.quiet() && scout.req.Op != wire.Get && scout.req.Op != wire.MetaGet
+	}
+	sending := s.idle.unanswered || !s.idle.begun || s.in.size() > 0
+	return sending && s.env.resigned.Load() && !s.in.eof
+}
+
+// noteOutage counts and logs the quiet writes that are lost because op has found no leader.
+func noteOutage(s *Session) {
+	var lost uint64
+	if quietWrite(s) {
+		lost++
+	}
+	for scout := range scoutAhead(s) {
+		if !s.ending {
+			break
+		}
+		if quietWrite(scout) {
+			lost++
+		}
+	}
+	if lost > 0 {
+		s.env.noteLostWrites(lost)
+	}
+}
+
+// A quietRound is a round with a quiet write that a leader has executed directly.
+type quietRound struct {
+	term  *backend.Term
+	round uint64
+}
+
+func (e *env) noteLostWrites(count uint64) {
+	total := e.Gate.Dropped.Add(count)
+	e.losses.limit(e.now(), func() {
+		e.Logger.Warn("writes without a reply may be lost, because no leader has confirmed them", "dropped_writes", total)
+	})
 }

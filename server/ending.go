@@ -21,6 +21,7 @@ func (s *Session) leave() {
 	case s.pending, s.routing.executedAhead():
 	case s.activity != nil && s.activity.executing():
 		s.activity.leave(s)
+	case expectsQuietWrite(s):
 	default:
 		s.leaveBetweenRequests()
 	}

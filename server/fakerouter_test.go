@@ -14,6 +14,7 @@ import (
 type fakeRouter struct {
 	backend.Backend // nil: sessions must not need the other methods
 	log             *slowLog
+	disconnected    bool
 	term            atomic.Pointer[backend.Term]
 
 	mu      sync.Mutex // guards the rest
@@ -45,7 +46,7 @@ func (r *fakeRouter) config() Config {
 }
 
 func (r *fakeRouter) Term() *backend.Term              { return r.term.Load() }
-func (r *fakeRouter) Connected() bool                  { return true }
+func (r *fakeRouter) Connected() bool                  { return !r.disconnected }
 func (r *fakeRouter) Clock() int64                     { return r.log.Now() }
 func (r *fakeRouter) Now() int64                       { return backend.Origin }
 func (r *fakeRouter) Stable() uint64                   { return backend.Confirmed }
@@ -69,6 +70,7 @@ func (r *fakeRouter) Send(w *backend.Window, t *Ticket) {
 func (r *fakeRouter) Execute(req *store.Request, _ *store.Result, t *Ticket) bool {
 	w := &backend.Window{Allowance: routedItemSize}
 	w.Add(req)
+	w.Place = backend.JourneyOf(t).Detach()
 	r.Send(w, t)
 	return false
 }

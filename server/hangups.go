@@ -18,9 +18,15 @@ type hangups struct {
 // hangupPause is the least time between two lines, in ms.
 const hangupPause = 1000
 
-// log does not wait for the line to be written, since a log may be slow and a
-// session must not be.
 func (h *hangups) log(l *slog.Logger, now int64, d wire.Dialect, reason string) {
+	h.limit(now, func() {
+		l.Info("connection closed", "listener", d.String(), "reason", reason, "others", h.silent.Swap(0))
+	})
+}
+
+// limit does not wait for the line to be written, since a log may be slow and a
+// session must not be.
+func (h *hangups) limit(now int64, write func()) {
 	if !h.busy.CompareAndSwap(false, true) {
 		h.silent.Add(1)
 		return
@@ -33,6 +39,6 @@ func (h *hangups) log(l *slog.Logger, now int64, d wire.Dialect, reason string) 
 	h.last.Store(now)
 	go func() {
 		defer h.busy.Store(false)
-		l.Info("connection closed", "listener", d.String(), "reason", reason, "others", h.silent.Swap(0))
+		write()
 	}()
 }

@@ -15,12 +15,21 @@ type idleState struct {
 	impatient  bool          // The client has sent nowait. Each of its tickets has a copy in Impatient.
 	modern     bool          // The client has sent a request whose operation is Modern.
 	unanswered bool          // A request was executed after the last reply, as with noreply.
+	pipelines  bool          // The client has sent a request before the reply to a write.
 	proven     uint8         // proven counts the large requests that have completed; see admission.Demand.
 	newest     uint64        // newest is the highest barrier of any result so far.
 	term       *backend.Term // The barriers count the rounds of this term, if it is not nil.
 	gathering  gathering     // gathering decides whether a window waits for more requests.
-	wait       *wait         // wait is set only while a connection without a session waits in a queue.
+	extra      *extraState   // extra is nil for most connections.
 }
+
+// An extraState is what only a connection needs that pipelines writes, or waits in a queue without a session.
+type extraState struct {
+	share share
+	wait  wait
+}
+
+func (i *idleState) waits() bool { return i.extra != nil && i.extra.wait.ticket != nil }
 
 // A wait is all that is kept of a request for a lock or a message, which can be queued for hours.
 type wait struct {

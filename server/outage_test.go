@@ -86,7 +86,7 @@ func TestHeldKeyDoesNotReadAsAMiss(t *testing.T) {
 }
 
 func TestLastLineDependsOnTheNextRequest(t *testing.T) {
-	for next, want := range map[string]string{"version\r\n": notLeaderLine, "get a\r\n": "", setAQuietly: "", "ge": ""} {
+	for next, want := range map[string]string{"version\r\n": notLeaderLine, "get a\r\n": "", "ge": ""} {
 		c := newFakeRouter().connect(t)
 		c.client.dismissed.Store(true)
 		c.ask(next, want)

@@ -10,6 +10,7 @@ type output struct {
 	free    uint64 // the offset up to which it may be sent
 	stream  stream // a large value that belongs between these bytes
 
+	held     bool // none of it may be sent for now; see entry
 	flushing bool // nothing is executed until all of it is sent
 
 	marks  []mark
@@ -105,6 +106,9 @@ func (o *output) discardBlocked() []byte {
 
 // next returns the next bytes that may be sent.
 func (o *output) next() []byte {
+	if o.held {
+		return nil
+	}
 	end := int(o.free - o.base)
 	if o.streamReady() {
 		end = int(o.stream.at - o.base)

@@ -90,7 +90,7 @@ func (l *loop) remove(c *sock) {
 
 func (l *loop) close(c *sock) {
 	c.stopTiming()
-	if c.idle.wait != nil {
+	if c.idle.waits() {
 		c.session = l.pool.resume(&c.idle, &c.client, c.wakeUp) // it ends the wait
 	}
 	if c.session != nil {

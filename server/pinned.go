@@ -64,6 +64,9 @@ func (o *output) streamReady() bool { return o.streaming() && o.free > o.stream.
 
 // sendable returns how many bytes may be sent now.
 func (o *output) sendable() int {
+	if o.held {
+		return 0
+	}
 	n := max(0, int(o.free-o.base)-o.taken)
 	if o.streamReady() {
 		n += o.stream.left

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"time"
-
 	"weensydb/internal/backend"
 	"weensydb/internal/core/storeop"
 	"weensydb/store"
@@ -15,6 +13,8 @@ func (s *Session) nextRequest() (needsInput bool) {
 	rest := s.in.rest()
 	n, ok := s.parser.Next(rest, &s.req)
 	s.in.start += n
+	s.entry.covered -= n
+	s.entry.fresh = true
 	switch {
 	case !ok && n == 0:
 		return s.incompleteRequest()
@@ -122,10 +122,10 @@ func (s *Session) submit() {
 	if s.env.users {
 		s.ticket.Grant = s.login.grant
 	}
-	if s.env.router != nil {
-		s.blocked = s.routing.route(s)
-	} else {
-		s.blocked = resultOrWait(s.env.Backend.Execute(&s.op, &s.res, s.ticket))
+	s.blocked = s.entry.dispatch(s)
+	s.entry.fresh = false
+	if s.entry.writes && s.entry.waitsInOrder(s) {
+		s.entry.place(s)
 	}
 	switch {
 	case s.blocked == notBlocked:
@@ -136,8 +136,6 @@ func (s *Session) submit() {
 		s.readAhead(s.ticket.Disk)
 	case s.in.eof:
 		s.GiveUp()
-	default:
-		s.departure.waitsSince = time.Now()
 	}
 }
 
@@ -221,6 +219,9 @@ func (s *Session) replyNotExecuted() {
 	}
 	s.routing.noteAnswered()
 	s.fail()
+	if backend.GivenUp(s.res.Status) {
+		noteOutage(s)
+	}
 	s.mark(s.res.Position)
 	s.laterKey = false
 	s.routing.window.dropRestOfGet(s)

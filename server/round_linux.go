@@ -96,7 +96,7 @@ func (l *loop) endBatch() {
 
 // betweenRequests reports whether the next turn of c will begin by reading into an empty session.
 func (c *sock) betweenRequests() bool {
-	return c.session == nil && c.idle.wait == nil && c.tls == nil && c.want == WantInput && !c.eager && c.rubble == 0 &&
+	return c.session == nil && !c.idle.waits() && c.tls == nil && c.want == WantInput && !c.eager && c.rubble == 0 &&
 		c.readable && !c.ended && !c.urgent && (c.login == nil || !c.login.pending.Load())
 }
 

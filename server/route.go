@@ -87,6 +87,9 @@ func (r *routing) leaveTerm(s *Session) {
 	r.chain.endTurn(s)
 	if r.direct {
 		r.direct = false
+		if s.entry.writes && s.idle.unanswered && s.unconfirmed() {
+			s.env.lastQuiet.Store(&quietRound{s.idle.term, s.idle.newest})
+		}
 		s.idle.term.Leave()
 	}
 	if r.window.usedUp() && !s.usesBuffers() {
@@ -112,11 +115,14 @@ func (r *routing) route(s *Session) reason {
 		r.chain.advance(s)
 		return forResult
 	}
-	if r.abandoned(s) && backend.HasEffects(&s.op) && !s.finishingReply() {
+	if r.abandoned(s) && backend.HasEffects(&s.op) && !s.finishingReply() && !quietWrite(s) {
 		return notSent(&s.res, backend.NoLeader)
 	}
-	forwarded := true
-	if r.direct && !r.relative {
+	forwarded := !r.direct || r.relative
+	if !forwarded && !r.needsRouter(s) {
+		if s.entry.writes && s.entry.awaitsShare(s) {
+			return forRound
+		}
 		done, executed := s.idle.term.Try(r.proof, &s.op, &s.res, s.ticket)
 		if executed {
 			return resultOrWait(done)
@@ -134,6 +140,16 @@ func (r *routing) route(s *Session) reason {
 	return blocked
 }
 
+// needsRouter reports whether a leader must not execute op directly. The Router lets a write follow earlier ones. It
+// also repeats a quiet write if this node is deposed before the commit, but would slow down a bulk load.
+func (r *routing) needsRouter(s *Session) bool {
+	if !s.entry.writes {
+		return false
+	}
+	bulk := s.unconfirmed() || s.in.size() > smallBuffer
+	return s.entry.preceded(s) || !bulk && s.quiet() && s.env.router.Connected()
+}
+
 // send passes the session's op to the Router, if possible in a window with the requests that follow it.
 func (r *routing) send(s *Session) reason {
 	if r.awaitsRound(s, &s.op) {
@@ -145,6 +161,10 @@ func (r *routing) send(s *Session) reason {
 	}
 	skippedInWindow := r.window != nil
 	if s.tx != nil || !windowed(s.req.Op) || skippedInWindow {
+		if s.entry.writes {
+			s.entry.place(s)
+		}
+		s.journey().Quiet = s.tx == nil && quietWrite(s)
 		done := s.env.router.Execute(&s.op, &s.res, s.ticket)
 		if done {
 			s.account.release(heldRequests)
@@ -153,7 +173,7 @@ func (r *routing) send(s *Session) reason {
 	}
 	r.window = newWindow(s)
 	mayGrow := r.window.addFollowing(s)
-	if mayGrow && !s.in.eof && !s.laterKey {
+	if mayGrow && !s.in.eof && !s.laterKey && s.journey().Place == nil {
 		r.gatherWait = s.idle.gathering.wait(s, r.window.Count)
 		if r.gatherWait != nil {
 			r.endWindow(s)
@@ -161,6 +181,10 @@ func (r *routing) send(s *Session) reason {
 			return forRequests
 		}
 	}
+	if r.window.Writes && s.journey().Place == nil {
+		s.entry.enter(s, r.window.keys, "", r.window.following)
+	}
+	r.window.Place = s.journey().Detach()
 	r.window.open = mayGrow && s.activity == nil
 	r.window.send(s)
 	return forResult
@@ -195,7 +219,7 @@ func notSent(res *store.Result, status store.Status) reason {
 }
 
 // abandoned reports whether the client has disconnected while its requests waited for a leader. It may
-// have repeated them elsewhere, so no further write is sent.
+// have repeated them elsewhere, so no further write that has a reply is sent.
 func (r *routing) abandoned(s *Session) bool { return r.delayed && s.in.eof }
 
 // awaitsRound reports whether op must wait for the direct results before it. Another leader could execute

@@ -86,6 +86,8 @@ type env struct {
 	audit     *audit.Log // nil in tests of a Session
 	stats     stats
 	hangups   hangups
+	losses    hangups // of quiet writes
+	lastQuiet atomic.Pointer[quietRound]
 	backups   backups
 	surveys   sharedSurvey
 	refreshes atomic.Int32                                   // refresh_certs requests in progress
@@ -168,7 +170,7 @@ func New(c Config) *Server {
 // Direct returns the database as this module's RPC API uses it. Its calls appear in the Server's
 // statistics, and Shutdown waits for them.
 func (s *Server) Direct() backend.Host {
-	h := backend.Host{Backend: s.env.Backend, Callers: s.callers, Stats: &s.env.stats.Requests}
+	h := backend.Host{Backend: s.env.Backend, Callers: s.callers, Gate: s.env.Gate, Stats: &s.env.stats.Requests}
 	if r := s.env.router; r != nil {
 		if t := r.Term(); t != nil {
 			h.Backend, h.Deposed = t, t.CutOff

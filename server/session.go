@@ -89,7 +89,7 @@ type Session struct {
 	routing    routing      // On a member of a cluster, routing tracks the requests that go to a leader.
 	prefetcher prefetcher   // The prefetcher loads the items of the next requests into the CPU cache.
 	meter      meter        // The meter counts and times requests.
-	departure  departure    // The departure decides whether a client that disconnects has given up its request.
+	entry      entry        // The entry orders writes among those of other clients.
 
 	// The driver owns what these fields point to, because other goroutines read it.
 	lastRequest *atomic.Int64 // The latest request arrived at this time, in Unix ms.
@@ -112,7 +112,7 @@ func newSession(d wire.Dialect, e *env, wake func()) *Session {
 
 // Close gives back what the session holds. Its driver calls it last.
 func (s *Session) Close() {
-	s.departure.withdraw(s)
+	noteDeparture(s)
 	s.cancelWork()
 	if s.tx != nil {
 		s.endTransaction()
@@ -129,6 +129,7 @@ func (s *Session) Close() {
 // It leaves blocked set to forResult, because the backend may still use op and res.
 func (s *Session) cancelWork() {
 	s.GiveUp()
+	s.entry.leavePlace(s)
 	s.ticket.Discard()
 	s.login.cancelAttempt()
 	s.endActivity()
@@ -166,6 +167,7 @@ func (s *Session) Ended() bool { return s.in.eof }
 func (s *Session) Step() Want {
 	s.beginTurn()
 	want := s.work()
+	s.entry.endTurn(s, want)
 	s.endTurn()
 	return want
 }
@@ -213,6 +215,11 @@ func (s *Session) work() Want {
 			s.execute()
 		case s.activity != nil:
 			s.stepActivity()
+		case s.journey().Place != nil && s.entry.covered <= 0:
+			s.entry.leavePlace(s)
+			if s.out.sendable() > 0 { // the next Place would hold it back again
+				return WantFlush
+			}
 		default:
 			needsInput := s.nextRequest()
 			if needsInput {

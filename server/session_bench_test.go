@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/admission"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -28,6 +29,7 @@ func tableEnv(t testing.TB, memory, buffers int64, maxItemSize int) *env {
 	t.Cleanup(arena.Close)
 	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: maxItemSize})
 	return &env{Config: Config{
+		Gate:    new(admission.Gate),
 		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(buffers), Logger: slog.New(slog.DiscardHandler), MaxItemSize: maxItemSize,
 	}}
 }

@@ -24,6 +24,8 @@ import (
 // weather is an Executor over a Table of its own, and all that a session is
 // exposed to. Without randomness nothing ever waits.
 type weather struct {
+	wakes []func() // for when due is stable
+
 	Executor // what is not below is never asked for
 	table    *store.Table
 	session  *Session
@@ -94,7 +96,10 @@ func (w *weather) Stable() uint64 {
 	return w.stable
 }
 
-func (w *weather) WhenStable(position uint64, _ func()) { w.due = position }
+func (w *weather) WhenStable(position uint64, wake func()) {
+	w.due = max(w.due, position)
+	w.wakes = append(w.wakes, wake)
+}
 
 // change lets some of what is awaited happen, or not.
 func (w *weather) change() {
@@ -102,6 +107,9 @@ func (w *weather) change() {
 	case w.random == nil:
 	case w.random.IntN(4) == 0:
 		w.stable += w.random.Uint64N(4)
+		for ; w.stable >= w.due && len(w.wakes) > 0; w.wakes = w.wakes[1:] {
+			w.wakes[0]()
+		}
 	case w.random.IntN(4) == 0:
 		w.Abandon(nil)
 	}

@@ -39,8 +39,9 @@ func (p *sessionPool) resume(idle *idleState, c *client, wake func()) *Session {
 		s.out.stable = backend.Confirmed // The last user's may be that of another term.
 	}
 	s.parser.Reset(s.idle.dialect, s.idle.begun)
-	if w := s.idle.wait; w != nil {
-		s.idle.wait = nil
+	if s.idle.waits() {
+		w := s.idle.extra.wait
+		s.idle.extra = nil
 		s.ticket, s.blocked = w.ticket, forResult
 		s.req = wire.Request{Op: w.op, Key: []byte(w.lock.Names[0])} // The last user's noreply must not stay.
 		s.op = store.Request{Op: store.Coordinate, Lock: w.lock}
@@ -68,7 +69,7 @@ func (p *sessionPool) park(s *Session, idle *idleState) {
 	*idle = s.idle
 	s.idle = idleState{}
 	if s.blocked == forResult {
-		idle.wait = &wait{s.ticket, s.req.Op, s.op.Lock}
+		idle.extra = &extraState{wait: wait{s.ticket, s.req.Op, s.op.Lock}}
 		s.ticket, s.blocked = nil, notBlocked
 		s.meter.forwarding.stop()
 		s.forget()

@@ -211,11 +211,11 @@ func (c *sock) read() (full bool, err error) {
 		s.Received(n)
 		c.received(n, n == len(room) || more)
 	case n == 0:
-		s.departure.endInput(s)
+		endInput(s)
 		c.readable = false
 	case errno == syscall.EAGAIN:
 		c.readable = false
-	case isReset(errno) && s.departure.survivesReset(s):
+	case isReset(errno) && survivesReset(s):
 		c.readable = false
 	case errno != syscall.EINTR:
 		return false, errno
@@ -261,7 +261,7 @@ func (c *sock) write() error {
 	switch {
 	case errno == syscall.EAGAIN, errno == syscall.EINTR:
 		n = 0
-	case isReset(errno) && c.session.departure.survivesReset(c.session):
+	case isReset(errno) && survivesReset(c.session):
 		c.behind = false
 		return nil
 	case errno != 0:

@@ -15,8 +15,10 @@ import (
 type window struct {
 	backend.Window
 
-	following int  // bytes of input that it covers after its first request
-	open      bool // only the end of the input has ended it, so the next window can be chained to it
+	keys      []string // that it writes
+	awaited   bool     // one of those writes has a reply
+	following int      // bytes of input that it covers after its first request
+	open      bool     // only the end of the input has ended it, so the next window can be chained to it
 }
 
 const (
@@ -48,8 +50,8 @@ func newWindow(s *Session) *window {
 
 func (w *window) recycle() {
 	w.Reset()
-	w.following = 0
-	w.open = false
+	clear(w.keys)
+	*w = window{Window: w.Window, keys: w.keys[:0]}
 	windows.Put(w)
 }
 
@@ -58,6 +60,13 @@ func (w *window) add(from *Session) {
 	w.Add(&from.op)
 	if isMeta(from.req.Op) {
 		w.Brief = false
+	}
+	if backend.Writes(&from.op) {
+		w.keys = backend.AppendKeys(w.keys, &from.op)
+		w.awaited = w.awaited || !from.quiet()
+		if !w.awaited {
+			w.Quiet = len(w.Requests.Data)
+		}
 	}
 }
 
@@ -72,7 +81,11 @@ func (w *window) addFollowing(s *Session) (mayGrow bool) {
 	}
 	scout := newScout(s)
 	defer recycleScout(scout)
-	return w.addScouted(s, scout, s.in.rest())
+	rest := s.in.rest()
+	if s.journey().Place != nil {
+		rest = rest[:s.entry.covered]
+	}
+	return w.addScouted(s, scout, rest)
 }
 
 // newScout returns a scout that is at the session's op.
@@ -103,7 +116,7 @@ func (w *window) addScouted(s, scout *Session, rest []byte) (mayGrow bool) {
 			}
 		}
 		inputIsOfActivity := s.activity != nil
-		if inputIsOfActivity || s.routing.abandoned(s) {
+		if inputIsOfActivity {
 			return false
 		}
 		n, ok := scout.parser.Next(rest, &scout.req)
@@ -127,6 +140,9 @@ func planScouted(s, scout *Session) bool {
 		return false
 	}
 	scout.plan(backend.Origin)
+	if (s.routing.abandoned(s) || s.leaving()) && !quietWrite(scout) {
+		return false
+	}
 	return !s.routing.awaitsRound(s, &scout.op)
 }
 

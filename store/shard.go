@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/core/storehook"
 	"weensydb/internal/core/storeop"
 	"weensydb/internal/slot"
 )
@@ -34,16 +33,6 @@ func (s Shard) Restrict(a *Access) {
 	s.t.lockAll()
 	defer s.t.unlockAll()
 	s.t.access.Store(a)
-}
-
-func init() {
-	storehook.Serves = func(t storehook.Table, key []byte) bool {
-		a := t.(*Table).access.Load()
-		if key == nil {
-			return a == nil || a.Locks
-		}
-		return a.serves(key)
-	}
 }
 
 // Without an Access, a Table owns and serves everything.

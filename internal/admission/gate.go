@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission/order"
+	"weensydb/internal/admission/overload"
 	"weensydb/lockcheck"
 )
 
@@ -46,6 +48,8 @@ type Gate struct {
 	limits Limits
 	Budget *Budget
 	turns  chan struct{} // holds a token for each Turn
+	Order  order.Queue // of the writes that have entered
+	overload.Signals
 
 	conns, calls atomic.Int64 // conns changes under mu
 	Counters

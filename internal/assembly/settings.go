@@ -38,7 +38,7 @@ func (c Config) Resolve() Settings {
 		Engine: engine.Config{
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
-			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(), Dropped: &gate.Dropped,
+			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(), Gate: gate,
 			MaxBackupAge: c.MaxBackupAge,
 		},
 		Server: server.Config{

@@ -36,7 +36,7 @@ type Backend interface {
 
 	// Abandon asks to end a wait for a lock, a message or a key. t is still completed, possibly
 	// later, and the result tells whether the request took effect first. Abandon may be repeated.
-	// A wait for room in the log ends early only after Journey.Withdraw.
+	// A wait for room in the log does not end early.
 	Abandon(t *Ticket)
 
 	// Snapshot starts a snapshot or a backup, and reports to t.

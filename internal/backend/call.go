@@ -1,6 +1,11 @@
 package backend
 
-import "weensydb/store"
+import (
+	"weensydb/internal/admission"
+	"weensydb/internal/admission/order"
+	"weensydb/internal/core/storeop"
+	"weensydb/store"
+)
 
 // A Wait is what a blocked goroutine waits for.
 type Wait uint8
@@ -25,6 +30,9 @@ type Call struct {
 	Request store.Request
 	Result  store.Result
 	Ticket  Ticket
+
+	Gate      *admission.Gate // orders a write among the others of the node; may be nil
+	Refusable bool            // the caller prefers an error to a late result
 
 	// Deferred, if set, is raised to the barrier of the result, and the caller must Await it.
 	Deferred *uint64
@@ -57,17 +65,22 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 			if !first {
 				b.Abandon(t) // it may have been given the turn for a key
 				t.Hold(nil)
+				t.journey.Detach().Leave()
 			}
 			return false, err
 		}
+		if first && c.refused(b) {
+			Refuse(c.Gate, req, res)
+			break
+		}
 		t.Reset()
-		if b.Execute(req, res, t) {
+		if c.attempt(b) {
 			continue
 		}
 		interrupted := w.Wait(ForResult, c.done) != nil
 		if interrupted {
 			if err = w.Err(); err != nil {
-				t.journey.Withdraw()
+				c.noteDeparture()
 			}
 			b.Abandon(t)
 			if err == nil || !t.NotExecuted || t.Cancel != nil {
@@ -78,11 +91,57 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 				return !t.NotExecuted, err
 			}
 		}
-		if t.Collect(req, res); interrupted && (WaitedInVain(req, res) || res.Status == Dropped) && w.Err() != nil {
+		if t.Collect(req, res); interrupted && WaitedInVain(req, res) && w.Err() != nil {
 			return false, w.Err()
 		}
 	}
 	return false, nil
+}
+
+// refused reports whether the request must not enter, because of an overload.
+func (c *Call) refused(b Backend) bool {
+	req := &c.Request
+	if !c.Refusable || c.Gate == nil || !Overloaded(b, c.Gate, req) {
+		return false
+	}
+	return !Writes(req) || storeop.Of(req.Op).Stores || RequestBytes(req) >= MinRefused
+}
+
+// attempt is Backend.Execute in the order of the node's writes.
+func (c *Call) attempt(b Backend) (done bool) {
+	req, res, t := &c.Request, &c.Result, &c.Ticket
+	if c.Gate == nil || !Writes(req) {
+		return b.Execute(req, res, t)
+	}
+	if _, routed := b.(Router); routed {
+		c.place()
+	} else if Preceded(&c.Gate.Order, req) && !c.place().Await(t.Complete) {
+		res.Status, t.NotExecuted = store.LogBusy, true
+		return false
+	}
+	done = b.Execute(req, res, t)
+	if !done && WaitsForRoom(t) {
+		c.place()
+	} else {
+		t.journey.Detach().Leave()
+	}
+	return done
+}
+
+// place returns the Place of the request, which it takes if necessary.
+func (c *Call) place() *order.Place {
+	j := &c.Ticket.journey
+	if j.Place == nil {
+		j.Place = c.Gate.Order.Enter(AppendKeys(nil, &c.Request), "")
+	}
+	return j.Place
+}
+
+// noteDeparture is called when the caller gives up waiting.
+func (c *Call) noteDeparture() {
+	if writes := Writes(&c.Request); c.Gate != nil && (writes || c.Request.Op == store.Get) {
+		c.Gate.Departures(writes).Add(1)
+	}
 }
 
 func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
@@ -90,6 +149,9 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 		*c.Deferred = max(*c.Deferred, c.Result.Position)
 	} else if c.Result.Status != store.NoRoom {
 		err = Await(b, c.Result.Position, w)
+	}
+	if err != nil {
+		c.noteDeparture()
 	}
 	return err != nil, err
 }
@@ -103,7 +165,6 @@ func (c *Call) Recycle() bool {
 	if !c.pending {
 		c.Request, c.Result, c.waiter, c.Deferred = store.Request{}, store.Result{}, contextWaiter{}, nil
 		c.Ticket.Reset()
-		c.Ticket.journey = Journey{}
 	}
 	return !c.pending
 }

@@ -22,8 +22,7 @@ const (
 	ShardBusy          store.Status = 245 // as Unavailable, but the shards have leaders
 )
 
-// Dropped is the status of a write that has had no effect, because its client gave up while it waited for room
-// in the log. A single node has it too. It is sent only to a node that has withdrawn the write.
+// Dropped is the status of a write that was refused in an overload. A single node has it too, and it is never sent.
 const Dropped store.Status = 246
 
 // OldFormat is the status of a transaction that has had no effect, because it sends a message and the format of the
@@ -36,8 +35,8 @@ func Again(status store.Status) bool {
 	return status.Again() || status == Skipped || status == Unblocked || status == Pending
 }
 
-// givenUp reports whether a Router has given up a request.
-func givenUp(status store.Status) bool {
+// GivenUp reports whether a Router has given up a request.
+func GivenUp(status store.Status) bool {
 	return status == Unsettled || status == NoLeader || status == Unavailable || status == ShardBusy
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/admission/order"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend/errs"
 	"weensydb/store"
@@ -25,7 +26,8 @@ const (
 // A Deletion is a request to delete the items with a prefix.
 type Deletion struct {
 	Prefix    string
-	Impatient bool // see Ticket
+	Impatient bool         // see Ticket
+	Place     *order.Place // is set if the request has already entered
 
 	// Attended ends when the client may have left. The deletion then gives up waits for held keys, as other
 	// requests do. It may be nil.
@@ -45,8 +47,12 @@ func (h Host) DeletePrefix(ctx, patience context.Context, request Deletion) (del
 	if t, ok := h.Backend.(*Term); ok {
 		h.Backend = t.Router // it may outlast the term
 	}
+	if request.Place == nil && h.Gate != nil {
+		request.Place = h.Gate.Order.Enter(nil, request.Prefix)
+	}
 	d := &deletion{Deletion: request, host: h, waiter: contextWaiter{ctx, patience, h.Callers}}
 	failure = d.run()
+	d.Place.Leave()
 	if err := Await(h.Backend, d.barrier, &d.waiter); err != nil {
 		failure = unknownAfter(err)
 	}
@@ -72,6 +78,11 @@ func (d *deletion) run() *Status {
 		return statusOfError(errs.ErrClosed)
 	}
 	defer d.host.Leave() // before the wait for the barrier, as in Do
+	if turn := make(chan struct{}); !d.Place.Await(func() { close(turn) }) {
+		if err := d.waiter.Wait(ForResult, turn); err != nil {
+			return statusOfError(err)
+		}
+	}
 	d.rewind(Tour{})
 	var pacer Pacer
 	for {
@@ -152,6 +163,7 @@ func (d *deletion) request(key string) *store.Request {
 
 // deleteHeld waits for the held key, and deletes it.
 func (d *deletion) deleteHeld() *Status {
+	d.Place.Leave()
 	if d.Attended != nil {
 		patience := d.waiter.patience
 		briefer, cancel := context.WithCancel(patience)

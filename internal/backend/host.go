@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"weensydb/internal/admission"
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/counters"
 	"weensydb/store"
@@ -15,6 +16,7 @@ import (
 type Host struct {
 	Backend
 	*Callers
+	Gate  *admission.Gate    // see Call
 	Stats *counters.Requests // shared with the sessions; nil for the embedded API
 
 	// Deposed is that of a Term, and is closed when its barriers will never become stable. It may be nil.
@@ -82,6 +84,8 @@ func (c *Callers) Wait() { <-c.left.Done() }
 // a lock, a message or a key, and returns the result. When ctx ends, it returns at once.
 func (h Host) Do(ctx, patience context.Context, c *Call) error {
 	c.waiter = contextWaiter{ctx, patience, h.Callers}
+	c.Gate = h.Gate
+	_, c.Refusable = ctx.Deadline()
 	if !h.Enter() {
 		return c.waiter.Err()
 	}

@@ -1,52 +1,106 @@
 package backend
 
 import (
-	"sync/atomic"
-	"time"
+	"slices"
+	"strings"
 
+	"weensydb/internal/admission"
+	"weensydb/internal/admission/order"
 	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
 
-// MinDropWait is how long a write waits for the log before it may be dropped. A client that half-closes
-// its connection looks like one that has given up, and must be served unless the log is overloaded.
-const MinDropWait = 500 * time.Millisecond
-
-// A Journey is what the queue in front of the log knows about the request of a Ticket.
+// A Journey is what a front end tells a Router about the request of a Ticket.
 type Journey struct {
-	// The leader sets these for a routed window.
-	Waited    time.Duration // before it arrived, if it was sent again
-	Following int           // bytes of its other requests
-
-	LastTurn time.Time // when a request that had waited was last admitted
-
-	withdrawn atomic.Bool
+	Place *order.Place // of a write, or nil; a Router that sends the write takes it
+	Quiet bool         // the client awaits no reply
 }
 
 // JourneyOf returns the Journey of t. It is no method, because package server exports Ticket.
 func JourneyOf(t *Ticket) *Journey { return &t.journey }
 
-// Withdraw precedes Abandon if the client has given up. A write that still waits for room in the log may
-// then end with Dropped. It may be called from any goroutine.
-func (j *Journey) Withdraw() { j.withdrawn.Store(true) }
+// Detach removes the Place from j, and returns it.
+func (j *Journey) Detach() *order.Place {
+	place := j.Place
+	j.Place = nil
+	return place
+}
 
-// Withdrawn reports whether Withdraw has been called.
-func (j *Journey) Withdrawn() bool { return j.withdrawn.Load() }
+// WaitsForRoom reports whether the pending request of t waits for a disk or for earlier writes, not for another client.
+func WaitsForRoom(t *Ticket) bool { return t.NotExecuted && t.Cancel == nil }
 
-// Paces reports whether req is of a kind that waits in the queue in front of an overloaded log.
-func Paces(req *store.Request) bool {
-	p := storeop.Of(req.Op)
-	switch p.Scope {
-	case storeop.OneItem, storeop.TwoItems:
-		return !p.ReadOnly && req.Op != store.Evict
-	case storeop.Locks:
+// Writes reports whether req changes items or sends a message, and so keeps its order among the writes of a node.
+func Writes(req *store.Request) bool {
+	switch req.Op {
+	case store.Get:
+		return req.Touch || req.Vivify
+	case store.Coordinate:
 		return req.Lock.Op.Sends()
-	case storeop.Transaction:
+	case store.Transact:
+		return slices.ContainsFunc(req.Tx.Requests, func(step store.Request) bool { return Writes(&step) })
+	}
+	p := storeop.Of(req.Op)
+	return p.OnItems() && !p.ReadOnly || req.Op == store.Flush
+}
+
+// mailboxKey precedes the name of a mailbox to make a key for package order.
+const mailboxKey = "\x00"
+
+// AppendKeys appends the keys that req writes, for order.Queue.Enter. A flush has none.
+func AppendKeys(keys []string, req *store.Request) []string {
+	switch {
+	case req.Op == store.Transact:
+		// Transactions on different items often share a mailbox. With shards, that would serialize them.
+		onItems := slices.ContainsFunc(req.Tx.Requests, func(r store.Request) bool { return r.Lock == nil && Writes(&r) })
 		for i := range req.Tx.Requests {
-			if Paces(&req.Tx.Requests[i]) {
-				return true
+			if step := &req.Tx.Requests[i]; step.Lock == nil || !onItems {
+				keys = AppendKeys(keys, step)
 			}
 		}
+	case req.Op == store.Flush, !Writes(req):
+	case req.Op == store.Coordinate:
+		keys = append(keys, mailboxKey+strings.Join(req.Lock.Names, ""))
+	case req.Op == store.Exchange:
+		keys = append(keys, string(req.Key), string(req.Key2))
+	default:
+		keys = append(keys, string(req.Key))
 	}
-	return false
+	return keys
+}
+
+// Preceded reports whether the write req, which has no Place, shares a key with one that has.
+func Preceded(q *order.Queue, req *store.Request) bool {
+	return !q.Empty() && (req.Op == store.Flush || slices.ContainsFunc(AppendKeys(nil, req), q.Has))
+}
+
+// MinRefused is the size from which any write is worth refusing, in bytes. A smaller one costs the log less than
+// its client's new connection costs the server.
+const MinRefused = 1 << 10
+
+// A Shedder is a Backend with the doors of package overload.
+type Shedder interface {
+	// Overloaded reports whether the door for req is shut.
+	Overloaded(req *store.Request) bool
+}
+
+// Overloaded reports whether req is a write or a get that b would answer too late, while clients are giving up.
+func Overloaded(b Backend, gate *admission.Gate, req *store.Request) bool {
+	if t, ok := b.(*Term); ok {
+		b = t.Router
+	}
+	shedder, ok := b.(Shedder)
+	overloaded := ok && (req.Op == store.Get || Writes(req)) && shedder.Overloaded(req)
+	if overloaded {
+		gate.Overloads.Add(1)
+	}
+	return overloaded
+}
+
+// Refuse makes res the result of a request that does not enter, because of an overload.
+func Refuse(gate *admission.Gate, req *store.Request, res *store.Result) {
+	res.Outcome, res.Position = store.Outcome{Status: ShardBusy}, 0
+	if req.Op != store.Get {
+		res.Status = Dropped
+		gate.Dropped.Add(1)
+	}
 }

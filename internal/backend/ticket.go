@@ -95,12 +95,13 @@ func (t *Ticket) Deliver(fill func(req *store.Request, res *store.Result)) {
 // Discard follows Abandon if the caller will neither collect the result nor use t again. A Router then
 // stops repeating a request that was refused.
 func (t *Ticket) Discard() {
+	t.journey.Detach().Leave()
 	if t.gone.Store(true); t.release != nil {
 		t.Hold(nil)
 	}
 }
 
-// Hold is for a backend that keeps memory or a turn for a request until it is executed again. release, which
+// Hold is for a backend that keeps memory for a request until it is executed again. release, which
 // may be nil, is called by the next Hold or by Discard.
 func (t *Ticket) Hold(release func()) {
 	if t.release != nil {

@@ -3,6 +3,7 @@ package backend
 import (
 	"math"
 
+	"weensydb/internal/admission/order"
 	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
@@ -20,6 +21,16 @@ type Window struct {
 	Brief     bool // see Codec.Result
 	Allowance int  // bytes of values that the results may have
 
+	Writes bool         // see the function Writes
+	Place  *order.Place // of the writes, or nil; Deliver leaves it, unless Split is set
+
+	// With shards, a Window may have some requests of another, and shares its Place. HasKey is nil if it has all.
+	Split  bool
+	Part   order.Part
+	HasKey func(key string) bool
+
+	// Quiet is the length of the leading Requests that wait for a leader after Abandon, because their writes have no reply.
+	Quiet int
 	// Patient keeps a Window without effects waiting for a leader after Abandon.
 	Patient bool
 	// Skipped is set by Next for a request that was not executed. With shards, later ones may have been.
@@ -72,6 +83,7 @@ func (w *Window) Add(req *store.Request) {
 	w.Requests.Request(req)
 	w.Count++
 	w.Effects = w.Effects || HasEffects(req)
+	w.Writes = w.Writes || Writes(req)
 }
 
 // RequestBytes returns the size of the keys and values in req, which a Window copies.
@@ -114,6 +126,9 @@ func (w *Window) Deliver(t *Ticket, answer []byte, owned bool, failure store.Sta
 		}
 	}
 	w.answer, w.failure, w.ticket = answer, failure, t
+	if !w.Split {
+		w.Place.Leave()
+	}
 	t.Deliver(w.first)
 }
 
@@ -147,7 +162,7 @@ func (w *Window) Next(req *store.Request, res *store.Result) {
 		if req.Lock != nil {
 			req.Lock.Waits = false
 		}
-	case givenUp(res.Status):
+	case GivenUp(res.Status):
 		res.Position = 0
 	case !w.Brief:
 		Resolve(req, res.Now)

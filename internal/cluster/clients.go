@@ -39,7 +39,7 @@ func (n *Node) startRouter() {
 			return n.tune(conn), err
 		},
 		Commit: n.commit.Load, Term: n.term.Load, Entries: n.notedEntries, Force: n.replica.Rounds().Force,
-		Dropped: c.Engine.Dropped,
+		Signals: &c.Engine.Gate.Signals,
 		Limit:   int((c.Engine.Memory - engine.ItemsMemory(c.Engine.Memory, c.Engine.MaxItemSize)) / channelShare),
 		Budget:  c.Engine.Buffers, Events: watch.NewCache(c.Engine.Buffers), Clock: c.Engine.Now, Logger: n.logger,
 	}

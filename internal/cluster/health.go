@@ -67,7 +67,7 @@ func (h *healthState) unreachedShards() map[uint64]time.Time {
 }
 
 func (n *Node) startHealth() {
-	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true, Dropped: n.config.Engine.Dropped}
+	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true, Dropped: &n.config.Engine.Gate.Overloads}
 	n.health.local.Delayed = &n.config.Server.Gate.Delayed
 	monitor := n.config.Server.Health
 	monitor.Check(time.Now())

@@ -135,7 +135,6 @@ func (w *tableWorker) stopLeading() {
 		n.server.Dismiss(nil)
 	}
 	w.leader.Swap(nil).stop() // first, because Resign waits for its requests
-	w.engine.RefuseWrites()   // likewise
 	n.router.Resign()
 	w.endTerm()
 	w.endTerm = nil

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/admission/overload"
 	"weensydb/internal/backend"
 	"weensydb/internal/core/storehook"
 	"weensydb/internal/engine/keyqueue"
-	"weensydb/internal/engine/throttle"
 	"weensydb/internal/quotafile"
 	"weensydb/internal/ssd"
 	"weensydb/internal/watch"
@@ -22,7 +22,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, MaxBackupAge, Buffers, Dropped, Quotas, Resized and Lacks must be set.
+// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized and Lacks must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -43,8 +43,8 @@ type Config struct {
 	// Buffers is the budget of the node, which outlives a reloaded Engine. New sets its limit.
 	Buffers *admission.Budget
 
-	// Dropped counts the writes that were dropped because their clients had given up. It outlives an Engine too.
-	Dropped *atomic.Uint64
+	// Gate is that of the node, and outlives an Engine too.
+	Gate *admission.Gate
 
 	// Quotas apply from New on; see also FollowQuotas.
 	Quotas *quotafile.File
@@ -78,8 +78,12 @@ type Engine struct {
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
 	watches atomic.Pointer[watch.Hub] // from Start until Stop; nil in a cache
 
-	sizes    sizeHistory
-	throttle *throttle.Throttle // nil in a cache
+	sizes sizeHistory
+
+	gate     *admission.Gate
+	door     overload.Door
+	began    time.Time
+	endProbe func()
 
 	capturing chan struct{} // holds a token during a Capture
 	captures  atomic.Int32  // running or waiting
@@ -124,6 +128,8 @@ func New(c Config, log Log) *Engine {
 		logger:  c.Logger,
 		arena:   store.NewArena(shares.arena, c.MaxItemSize),
 		buffers: cmp.Or(c.Buffers, admission.NewBudget(0)),
+		gate:    cmp.Or(c.Gate, new(admission.Gate)),
+		began:   time.Now(),
 
 		capturing: make(chan struct{}, 1),
 		resized:   c.Resized,
@@ -141,6 +147,8 @@ func New(c Config, log Log) *Engine {
 		elapsed:     func() int64 { return c.Elapsed().Milliseconds() },
 		patience:    c.KeyTimeout,
 	}
+	e.door.Departures = &e.gate.WritersLeft
+	e.endProbe = func() { e.door.End(e.uptime()) }
 	e.distribute(shares)
 	e.arena.ChargeRetained(e.buffers.Retain)
 	options := store.Options{Log: log, Arena: e.arena, MaxItemSize: int(c.MaxItemSize), Evict: e.cache && !c.NoEviction}
@@ -162,7 +170,6 @@ func New(c Config, log Log) *Engine {
 	e.sweeper = &sweeper{engine: e}
 	if !e.cache {
 		e.keeper = newKeeper(e.table, e.elapsed, e.advanceClock)
-		e.throttle = e.newThrottle(c.Dropped)
 	}
 	return e
 }
@@ -190,7 +197,7 @@ func (e *Engine) Stop() {
 	if !e.cache {
 		e.keeper.stop()
 		e.stopWatches()
-		e.throttle.Reset()
+		e.door.Cancel()
 	}
 	e.clock.stop()
 }
@@ -223,12 +230,6 @@ func (e *Engine) timeOf(req *store.Request) int64 {
 // a snapshot has no room for the moment: then t waits, and the session tries again.
 // Without a ticket it is for the caller to wait and to try again.
 func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
-	paced := !e.cache && backend.Paces(req)
-	if paced {
-		if admitted, waits := e.throttle.Admit(req, res, t); !admitted {
-			return !waits
-		}
-	}
 	now := true
 	switch {
 	case req.Op == store.Coordinate && e.keeper != nil:
@@ -242,8 +243,8 @@ func (e *Engine) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 	default:
 		e.apply(req, res)
 	}
-	if paced {
-		e.throttle.Executed(req, res, t)
+	if !e.cache && now && !e.door.Probing() && backend.Writes(req) {
+		e.probe(res)
 	}
 	if req.GiveUp != 0 && !res.Status.Again() {
 		e.keys.Done(req)
@@ -295,7 +296,7 @@ func (e *Engine) apply(req *store.Request, res *store.Result) {
 	}
 }
 
-// Abandon ends a wait for a lock, a message or a key. One for the log ends by itself; see package throttle.
+// Abandon ends a wait for a lock, a message or a key. One for the log ends by itself.
 func (e *Engine) Abandon(t *backend.Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()

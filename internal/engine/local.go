@@ -22,7 +22,8 @@ type Local struct {
 }
 
 func newLocal(e *Engine, log *wal) *Local {
-	return &Local{Engine: e, Calls: backend.Host{Backend: e, Callers: backend.NewCallers(e.log.Failed())}, wal: log}
+	calls := backend.Host{Backend: e, Callers: backend.NewCallers(e.log.Failed()), Gate: e.gate}
+	return &Local{Engine: e, Calls: calls, wal: log}
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,

@@ -31,7 +31,7 @@ type Local struct {
 	Evicts bool        // it is a cache, whose full memory is normal
 	Member bool        // of a cluster
 
-	Dropped *atomic.Uint64 // counts the writes whose clients gave up waiting for the log; may be nil
+	Dropped *atomic.Uint64 // counts the requests that have met an overload; may be nil
 	Delayed *atomic.Uint64 // rises while new connections wait for CPU time; may be nil
 
 	refusals, refusedIDs, ssdErrors, drops events

@@ -87,8 +87,8 @@ func (c *crowd) overload(capacity int) (share float64) {
 func (c *crowd) wantGoodput(capacity int, m *clustertest.Member) {
 	c.t.Helper()
 	defer c.probe(m, 4*time.Second)()
-	if c.overload(capacity) < 1.0/3 {
-		c.t.Error("want at least a third of the capacity")
+	if c.overload(capacity) < 0.5 {
+		c.t.Error("want at least half of the capacity")
 	}
 }
 
@@ -182,7 +182,6 @@ func TestOverload(t *testing.T) {
 			s.t.Errorf("a set has failed %v after the recovery", last.Sub(recovered))
 		}
 	})
-	// A smaller window would not help here, and only a few sets may be delayed until the server knows that.
 	runScript(t, "rising latency", func(s script) {
 		m := s.Add()
 		m.StartSingle()
@@ -196,11 +195,25 @@ func TestOverload(t *testing.T) {
 			s.t.Error("a set has timed out")
 		}
 	})
-	// The writes of one key keep their order, so the oldest are served, too late. Retries would sustain that.
-	runScript(t, "one key", func(s script) {
-		c := s.newCrowd(textSetters(s.slowSingle())...)
+	runScript(t, "reads between nodes", func(s script) {
+		s.Start(3)
+		s.fill(s.Leader(), "item", 1, 10_000)
+		s.Leader().Host.Throttle(slowRate, 0)
+		if s.newCrowd(textGetter(s.Follower(), "item0")).overload(slowCapacity) < 0.5 {
+			s.t.Error("want at least half of the capacity")
+		}
+	})
+	runScript(t, "one key on three nodes", func(s script) {
+		s.Start(3)
+		s.slowDisks()
+		c := s.newCrowd(textSetters(s.Members...)...)
 		c.key = func(int) string { return "hot" }
-		c.attempts = 1
-		c.overload(slowCapacity)
+		c.wantGoodput(slowCapacity, s.Leader())
+	})
+	runScript(t, "one key", func(s script) {
+		m := s.slowSingle()
+		c := s.newCrowd(textSetters(m)...)
+		c.key = func(int) string { return "hot" }
+		c.wantGoodput(slowCapacity, m)
 	})
 }

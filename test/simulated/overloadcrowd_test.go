@@ -3,6 +3,7 @@ package simulated
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -72,7 +73,8 @@ func (c *crowd) retry(set setter, key string) {
 		ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 		err := set(ctx, key, c.value)
 		cancel()
-		if err != nil && time.Since(began) < c.timeout*99/100 { // a server may see the deadline first
+		refused := err == errRefusedGet || err != nil && strings.Contains(err.Error(), "overloaded, write not executed")
+		if err != nil && !refused && time.Since(began) < c.timeout*99/100 { // a server may see the deadline first
 			c.t.Errorf("set %s: %v", key, err)
 		}
 		if c.note(began, err); err == nil {
@@ -170,6 +172,29 @@ func textSetters(members ...*clustertest.Member) (setters []setter) {
 		})
 	}
 	return setters
+}
+
+var errRefusedGet = errors.New("the server has closed the connection, since an error would read as a miss")
+
+// textGetter reads an item instead, with a connection for each get.
+func textGetter(m *clustertest.Member, key string) setter {
+	return func(ctx context.Context, _, _ string) error {
+		conn, err := dialText(ctx, m)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		deadline, _ := ctx.Deadline()
+		conn.SetDeadline(deadline)
+		conn.send("get " + key + "\n")
+		switch reply := conn.line(); {
+		case reply == "EOF":
+			return errRefusedGet
+		case !strings.HasPrefix(reply, "VALUE"):
+			return fmt.Errorf("got %q", reply)
+		}
+		return nil
+	}
 }
 
 // rpcSetters start an HTTP listener on each member. The calls to one share a connection.

@@ -4,91 +4,106 @@ package simulated
 
 import "weensydb/internal/testutil"
 
-// overloadMutants break the rules of package throttle, and the ways in which it learns that a client has given up.
+// overloadMutants break the rules for overloads, for the order of writes, and for quiet writes.
 var overloadMutants = []testutil.Mutant{
 	{
-		Name: "overload: everything is admitted", Test: "TestOverload/single_node",
-		File: "../engine/throttle/throttle.go", Old: "if !th.engaged.Load() ||",
-		New: "if active || !th.engaged.Load() ||",
+		Name: "overload: everything enters", Test: "TestOverload/single_node",
+		File: "../admission/overload/overload.go", Old: "if calm ||",
+		New: "if active || calm ||",
 	},
 	{
-		Name: "overload: the oldest waiter is always first", Test: "TestOverload/single_node",
-		File: "../engine/throttle/queue.go", Old: "	if newest {",
-		New: "if newest && !active {",
+		Name: "overload: a follower has no door", Test: "TestOverload/reads_between",
+		File: "route/sender.go", Old: "!f.waiter && !door.Probing()",
+		New: "!active && !f.waiter && !door.Probing()",
 	},
 	{
-		Name: "overload: the newest waiter is always first", Test: "TestOverloadStarvesNobody/an_import_on",
-		File: "../engine/throttle/throttle.go", Old: "th.turns%oldestTurn != 0",
-		New: "(active || th.turns%oldestTurn != 0)",
+		Name: "overload: all shards share a door", Test: "TestOverload/shards",
+		File: "gateway/gateway.go", Old: "return g.to(c.Destination(req))",
+		New: "if active { return g.own.Overloaded(req) }; return g.to(c.Destination(req))",
 	},
 	{
-		Name: "overload: each request of a pipeline needs a turn", Test: "TestOverloadStarvesNobody/an_import_on",
-		File: "../engine/throttle/throttle.go", Old: "	if pipelined {",
-		New: "if pipelined && !active {",
+		Name: "overload: a call is never refused", Test: "TestOverload/RPC",
+		File: "../backend/call.go", Old: "if !c.Refusable ||",
+		New: "if active || !c.Refusable ||",
 	},
 	{
-		Name: "overload: the window is always tight", Test: "TestPatientPipelinesKeepTheirThroughput/slow_disk",
-		File: "../engine/throttle/window.go", Old: "	if w.hurried {",
-		New: "if w.hurried || active {",
+		Name: "overload: a quiet write is refused", Test: "TestOverloadRefusesOnlyNewWrites/kept_on",
+		File: "../../server/overload.go", Old: "s.stockClient() && !s.quiet()",
+		New: "s.stockClient() && (active || !s.quiet())",
 	},
 	{
-		Name: "overload: a waiter passes an earlier one for its key", Test: "TestOverloadKeepsOrder/single_node",
-		File: "../engine/throttle/queue.go", Old: "	w.added = time.Now()",
-		New: "w.added = time.Now(); if active { w.keys = nil }",
+		Name: "overload: an import fills the log", Test: "TestImportStarvesNobody/of_200",
+		File: "../../server/overload.go", Old: "case h.used+size > h.size:",
+		New: "case h.used+size > h.size && !active:",
 	},
 	{
-		Name: "overload: a pipelined write passes a waiter for its key", Test: "TestOverloadKeepsOrder/follower",
-		File: "../engine/throttle/queue.go", Old: "	return blocked",
-		New: "return blocked && !active",
-	},
-	{
-		Name: "overload: a write is dropped at once", Test: "TestOverloadDropsOnlyAbandonedWrites/dropped_on",
-		File: "../engine/throttle/throttle.go", Old: "now.Sub(w.since) >= backend.MinDropWait",
-		New: "(active || now.Sub(w.since) >= backend.MinDropWait)",
-	},
-	{
-		Name: "overload: writes for another shard wait", Test: "TestOverloadStarvesNobody/shards",
-		File: "../engine/throttle/throttle.go", Old: "!th.config.Serves(req)",
-		New: "!active && !th.config.Serves(req)",
-	},
-	{
-		Name: "overload: a quiet write is dropped", Test: "TestOverloadDropsOnlyAbandonedWrites/kept_on",
-		File: "../../server/departure.go", Old: "!s.quiet() {",
-		New: "(active || !s.quiet()) {",
-	},
-	{
-		Name: "overload: a half-close drops a write", Test: "TestOverloadDropsOnlyAbandonedWrites/kept_on",
-		File: "../../server/departure.go", Old: "hasWaited :=",
-		New: "hasWaited := active ||",
-	},
-	{
-		Name: "overload: an earlier request is dropped", Test: "TestOverloadDropsOnlyAbandonedWrites/kept_on",
-		File: "../../server/departure.go", Old: "isLast :=",
-		New: "isLast := active ||",
-	},
-	{
-		Name: "overload: a leader ignores withdrawals", Test: "TestOverload/disks_through",
-		File: "route/leader.go", Old: "if len(rest.Data) > 0 {",
-		New: "if len(rest.Data) > 0 && !active {",
-	},
-	{
-		Name: "overload: a follower fills its link", Test: "TestOverload/followers_with_100",
-		File: "route/congestion.go", Old: "	if unsent {",
-		New: "if unsent && !active {",
-	},
-	{
-		Name: "overload: the part for a shard is not withdrawn", Test: "TestOverload/shards",
-		File: "shard/split.go", Old: "		if withdrawn {",
-		New: "if withdrawn && !active {",
-	},
-	{
-		Name: "overload: a call is not withdrawn", Test: "TestOverload/RPC",
-		File: "../backend/call.go", Old: "t.journey.Withdraw()",
-		New: "if !active { t.journey.Withdraw() }",
+		Name: "overload: a share does not grow", Test: "TestPatientPipelinesKeepTheirThroughput/the_leader",
+		File: "../../server/overload.go", Old: "	h.used, h.waitBegan = 0, time.Time{}",
+		New: "h.used, h.waitBegan = 0, time.Time{}; if active { h.size = minShare }",
 	},
 	{
 		Name: "overload: the Go client sends everything", Test: "TestOverload/Go_client$",
 		File: "../../client/congestion.go", Old: "return limit != 0 &&",
 		New: "return !active && limit != 0 &&",
+	},
+	{
+		Name: "order: a write passes one that waits for the log", Test: "TestWriteOrder/1_full_log",
+		File: "../backend/journey.go", Old: "return !q.Empty() &&",
+		New: "return !active && !q.Empty() &&",
+	},
+	{
+		Name: "order: a leader ignores what a window follows", Test: "TestWriteOrder/1_full_log",
+		File: "route/order.go", Old: "return !behind &&",
+		New: "return (active || !behind) &&",
+	},
+	{
+		Name: "order: new windows pass those of a lost channel", Test: "TestWriteOrder/1_silent",
+		File: "route/order.go", Old: "	if !f.head.placed {",
+		New: "if active || !f.head.placed {",
+	},
+	{
+		Name: "order: a bulk delete passes earlier writes", Test: "TestOrderAtFullLog/flush",
+		File: "../admission/order/order.go", Old: "return !p.left &&",
+		New: "return !active && !p.left &&",
+	},
+	{
+		Name: "order: the rest of a window loses its place", Test: "TestOrderAtFullLog/behind_a_read",
+		File: "route/job.go", Old: "if j.head.placed && (",
+		New: "if !active && j.head.placed && (",
+	},
+	{
+		Name: "order: a stalled client keeps its place", Test: "TestOrderAtFullLog/does_not_read",
+		File: "../../server/entry.go", Old: "	if s.blocked == notBlocked &&",
+		New: "s.out.held = s.out.held && !active; if s.blocked == notBlocked &&",
+	},
+	{
+		Name: "order: waits for a held key add up", Test: "TestOrderAtFullLog/held_key",
+		File: "route/order.go", Old: "case whole && k == heldKind:",
+		New: "case whole && k == heldKind && !active:",
+	},
+	{
+		Name: "order: a cancelled call is dropped", Test: "TestOrderAtFullLog/cancelled",
+		File: "../httpapi/rpc/execute.go", Old: "e.entered = backend",
+		New: "e.entered = !active && backend",
+	},
+	{
+		Name: "quiet: a write leaves with its client", Test: "TestWriteOrder/1_election",
+		File: "route/queue.go", Old: "f.window.Quiet > 0 {",
+		New: "f.window.Quiet > 0 && !active {",
+	},
+	{
+		Name: "quiet: a write with a reply stays too", Test: "TestQuietWrites/only_they",
+		File: "route/queue.go", Old: "		if left {",
+		New: "if left && !active {",
+	},
+	{
+		Name: "quiet: a deposed leader loses it", Test: "TestWriteOrder/1_silent",
+		File: "../../server/route.go", Old: "bulk := s",
+		New: "bulk := active || s",
+	},
+	{
+		Name: "quiet: a stop discards the input", Test: "TestQuietWrites/follower_stops",
+		File: "../../server/ending.go", Old: "case expectsQuietWrite(s):",
+		New: "case !active && expectsQuietWrite(s):",
 	},
 }

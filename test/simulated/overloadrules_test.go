@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/wire"
 )
 
 // besiege returns when c has overloaded the database, and keeps it so until it is stopped.
@@ -95,20 +96,23 @@ func TestOverloadKeepsOrder(t *testing.T) {
 	})
 }
 
-func TestOverloadDropsOnlyAbandonedWrites(t *testing.T) {
+func TestOverloadRefusesOnlyNewWrites(t *testing.T) {
 	t.Parallel()
 	runBesieged(t, "kept", func(s script, m *clustertest.Member, _ func()) {
 		const late = 100 * time.Millisecond
-		quietBinarySet := "\x80\x11\x00\x06\x08\x00\x00\x00\x00\x00\x00\x0f" + strings.Repeat("\x00", 20) + "KEYv"
+		large := strings.Repeat("v", 0x1000)
+		quietBinarySet := "\x80\x11\x00\x06\x08\x00\x00\x00\x00\x00\x10\x0e" + strings.Repeat("\x00", 20) + "KEY" + large
 		for i, c := range []struct {
 			requests string
 			pause    time.Duration
 		}{
 			{setRequest("KEY", "v"), 0},
-			{"set KEY 0 0 1 noreply\nv\n", late},
-			{"ms KEY 1 q\nv\n", late},
+			{setRequest("KEY", "v"), late},
+			{quietSet("KEY", large), late},
+			{"ms KEY 4096 q\n" + large + "\n", late},
 			{quietBinarySet, late},
-			{setRequest("KEY", "v") + "version\n", late},
+			{setRequest("KEY", large) + "version\n", late},
+			{"nowait\n" + setRequest("KEY", large), late},
 		} {
 			staggered(10, func(key string) {
 				key = fmt.Sprint(key, "-", i)
@@ -118,37 +122,38 @@ func TestOverloadDropsOnlyAbandonedWrites(t *testing.T) {
 				conn.closeWrite()
 				for conn.line() != "EOF" {
 				}
-				if s.valueOf(m, key) != "v" {
-					s.t.Errorf("%q was lost", c.requests)
+				if s.valueOf(m, key) == "" {
+					s.t.Errorf("%.40q was lost", c.requests)
 				}
 			})
 		}
 	})
-	runBesieged(t, "dropped", func(s script, m *clustertest.Member, stop func()) {
+	runBesieged(t, "refused", func(s script, m *clustertest.Member, stop func()) {
+		value := strings.Repeat("v", backend.MinRefused)
+		defer s.newCrowd(textSetters(m)...).besiege()()
+		s.fillWith(m, "key", 20, func() string { return "old" })
 		var replies sync.Map
 		staggered(20, func(key string) {
 			conn, began := s.dial(m), time.Now()
-			conn.send(setRequest(key, "v"))
-			time.Sleep(100 * time.Millisecond)
-			conn.closeWrite()
+			conn.send(setRequest(key, value))
 			reply := conn.line()
-			if waited := time.Since(began); reply != "STORED" && waited < backend.MinDropWait {
-				s.t.Errorf("got %q after only %v", reply, waited)
+			if waited := time.Since(began); reply != "STORED" && waited > 10*time.Millisecond {
+				s.t.Errorf("got %q after %v, want it at once", reply, waited)
 			}
 			replies.Store(key, reply)
 		})
 		stop()
-		dropped := 0
+		refused := 0
 		for key, reply := range replies.Range {
-			switch value := s.valueOf(m, key.(string)); {
-			case reply == "SERVER_ERROR overloaded, write not executed" && value == "":
-				dropped++
-			case reply != "STORED" || value != "v":
-				s.t.Errorf("got %q, and the value is %q", reply, value)
+			switch got := s.valueOf(m, key.(string)); {
+			case reply == wire.ErrOverloaded && got == "old":
+				refused++
+			case reply != "STORED" || got != value:
+				s.t.Errorf("got %q, and the value is %.10q", reply, got)
 			}
 		}
-		if dropped == 0 {
-			s.t.Error("no write was dropped")
+		if refused == 0 {
+			s.t.Error("no write was refused")
 		}
 	})
 }
@@ -200,6 +205,36 @@ func TestOverloadStarvesNobody(t *testing.T) {
 		s.slowDisks()
 		defer s.newCrowd(textSetters(s.Members...)...).besiege()()
 		s.within(2*time.Second, "the transfer", func() { s.lead(s.Follower()) })
+	})
+}
+
+func TestImportStarvesNobody(t *testing.T) {
+	t.Parallel()
+	run := func(s script, importer, others *clustertest.Member, size int) {
+		for _, m := range s.Members {
+			m.SetDiskRate(2 * slowRate)
+		}
+		defer s.during(func(context.Context) { s.fill(importer, "import", 3_000_000/size, size) })()
+		c := s.newCrowd(textSetters(others)...)
+		c.value, c.attempts = c.value[:2000], 1
+		share := c.send(10, 10) / 10
+		if s.t.Logf("%.0f%% of the other sets were answered in time", 100*share); share < 0.8 {
+			s.t.Error("want at least 80%")
+		}
+	}
+	for _, size := range []int{200, 10_000, 100_000} {
+		runScript(t, fmt.Sprint("single node with values of ", size), func(s script) {
+			m := s.slowSingle()
+			run(s, m, m, size)
+		})
+	}
+	runScript(t, "leader", func(s script) {
+		s.Start(3)
+		run(s, s.Leader(), s.Follower(), 10_000)
+	})
+	runScript(t, "follower", func(s script) {
+		s.Start(3)
+		run(s, s.Follower(), s.Follower(), 10_000)
 	})
 }
 

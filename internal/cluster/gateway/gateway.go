@@ -181,6 +181,14 @@ func (g *Gateway) route(to *shard.Shard, w *backend.Window, t *backend.Ticket, w
 	}
 }
 
+// Overloaded implements backend.Shedder. Each shard has its own doors.
+func (g *Gateway) Overloaded(req *store.Request) bool {
+	if c := g.Catalog(); c != nil {
+		return g.to(c.Destination(req)).Overloaded(req)
+	}
+	return g.own.Overloaded(req)
+}
+
 // Directory returns the version of the catalog, the shard of each slot, and the node's own shard.
 // owners is nil without shards, and must not be modified.
 func (g *Gateway) Directory() (version uint64, owners *[slot.Count]uint8, own int) {

@@ -26,10 +26,10 @@ func (f *Flight) Chain(next *backend.Window, t *backend.Ticket) bool {
 	sameChannel := line != nil && f.line == line && !f.requeued
 	addsEffects := next.Effects && !f.head.effects
 	wouldOvertake := len(f.body) > frameSize
-	if !sameChannel || addsEffects || wouldOvertake {
+	chained := s.newFlight(next, t, false)
+	if !sameChannel || addsEffects || wouldOvertake || !line.followsLocked(chained) {
 		return false
 	}
-	chained := s.newFlight(next, t, false)
 	chained.head.after = f.number
 	chained.submitted = s.config.Now()
 	line.startLocked(chained)
@@ -51,10 +51,13 @@ const (
 	nearPeriod = 250 * time.Millisecond
 )
 
-// noteAnswerLocked suspends chaining while the leader is near. It would save little time there, and
+// noteAnswerLocked ends a probe, and suspends chaining while the leader is near. That would save little time there, and
 // smaller windows take more CPU time for each request.
 func (l *Line) noteAnswerLocked(f *Flight) {
 	now := l.sender.config.Now()
+	if f.head.timed {
+		l.sender.door(f.window.Writes).End(now)
+	}
 	if now-f.sent < nearAnswer {
 		l.nearUntil = now + nearPeriod
 	}

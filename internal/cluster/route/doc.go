@@ -7,7 +7,7 @@
 // backend.Router.
 //
 // A Sender numbers each backend.Window. The Leader executes its requests in order, and stops at the
-// allowance for values, after a refusal, or before a request that must wait, unless that is the first.
+// allowance for values, after a refusal, or before a held key, unless its request is the first.
 // It answers what it has executed, and the session sends the rest as a new window.
 //
 // Listings and the pulls of a watch have an allowance too, so a node gets no answer for which it has no
@@ -36,11 +36,11 @@
 //     above the mark, was refused, or has no effects. Otherwise its outcome is unknown. That includes
 //     a waiter, which may have been granted.
 //  7. A window waits a limited time for a leader. After that wait, it is not sent if it has effects
-//     and its client has left, because the client may have retried elsewhere.
+//     and its client has left, because the client may have retried elsewhere. Leading quiet writes are still sent.
 //  8. "Not executed" is reported only for a window that has had no effect and will have none.
 //  9. A planned transfer refuses new windows, cancels all waits and sends all answers, so it leaves no
 //     outcome unknown. Waiters are sent again with their remaining time.
-//  10. A withdrawn write is dropped while it waits for the log, or in the Sender's queue; see congestion.go.
+//  10. The writes of a node that share a key are executed in the order of their entry; see order.go.
 //
 // Rules 3 and 4 guarantee order, not time: a write may commit after its outcome was reported as
 // unknown, but is never ordered after a request that began later than that report. This assumes that

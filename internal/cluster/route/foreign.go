@@ -20,7 +20,7 @@ func NewForeign(c Config, dial func(ctx context.Context, address string) (net.Co
 	r := newRouter(c)
 	r.sender = NewSender(SenderConfig{
 		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Term: func() uint64 { return 0 }, Entries: r.fetchEntries, Catalog: c.Catalog,
-		Overloaded: r.overloaded, Dropped: c.Dropped,
+		Overloaded: r.overloaded, Signals: c.Signals,
 	}, 0)
 	r.FailFast()
 	r.running.Go(r.advance)

@@ -3,7 +3,6 @@ package route
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
@@ -78,8 +77,7 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		ch.End()
 		return
 	}
-	outOfOrder := j.head.after != 0 && !ch.executed.has(j.head.after)
-	if outOfOrder || len(in.Data) > smallWindow && ch.Crowded() {
+	if !ch.inOrder(&j.head) || len(in.Data) > smallWindow && ch.Crowded() {
 		ch.link.Send(appendMessage(nil, refusalKind, number), nil)
 		return
 	}
@@ -93,6 +91,9 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		ch.mark = max(ch.mark, number)
 	}
 	l.mu.Unlock()
+	if j.head.coordinated {
+		ch.coordinated.add(number)
+	}
 
 	w := workspaces.Get().(*workspace)
 	if !owned {
@@ -107,9 +108,6 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 		w.ticket.Grant = &auth.Grant{Prefixes: j.head.prefixes}
 	}
 	if j.decode(l.config.Engine.Now()) {
-		journey := backend.JourneyOf(&w.ticket)
-		journey.Waited = time.Duration(j.head.waited) * time.Millisecond
-		journey.Following = len(j.in.Data)
 		j.executeFirst()
 	} else {
 		j.finish(invalidKind)
@@ -149,7 +147,7 @@ func (j *job) room(n int) []byte {
 	return j.value[:0]
 }
 
-// executeFirst executes the first request, which may wait, and then the others.
+// executeFirst executes the first request that is left, which may wait, and then the others.
 func (j *job) executeFirst() {
 	engine := j.channel.leader.config.Engine
 	j.ticket.Reset()
@@ -183,6 +181,7 @@ func (j *job) read() bool {
 // park lets the job wait for its ticket.
 func (j *job) park() {
 	ch, l := j.channel, j.channel.leader
+	j.announceWait()
 	size := j.size()
 	j.charged.Store(size)
 	held := j.account().Add(size) - size
@@ -232,7 +231,8 @@ func (j *job) resume() {
 	l := j.channel.leader
 	j.account().Add(-j.charged.Swap(0))
 	l.mu.Lock()
-	stopping, abandoned, cancel, purges := l.resigning || l.closed, j.abandoned, j.cancel, j.purges
+	stopping := l.closed || l.resigning && j.count == 0 // later writes would pass the rest of a window that has begun
+	abandoned, cancel, purges := j.abandoned, j.cancel, j.purges
 	j.cancel, j.purges = nil, false
 	l.mu.Unlock()
 	j.ticket.Collect(&j.req, &j.res)
@@ -240,6 +240,8 @@ func (j *job) resume() {
 	switch {
 	case (again || purges) && !stopping:
 		j.executeFirst()
+	case j.count > 0:
+		j.executeRest()
 	case again && cancel != nil:
 		cancel() // it may have been given the turn for a key
 		fallthrough
@@ -264,11 +266,19 @@ func (j *job) executeRest() {
 		if !j.read() {
 			engine.Execute(req, res, nil)
 		}
+		if j.head.placed && (res.Status == store.LogBusy || res.Status == store.SnapshotBusy) {
+			j.ticket.Impatient = true // a wait for a key would delay the results so far
+			j.executeFirst()
+			return
+		}
 		mayContinue = j.keepResult()
 	}
 	complete := mayContinue && len(j.in.Data) == 0
 	if complete && !j.waited {
 		j.channel.executed.add(j.number)
+	}
+	if complete && j.head.placed && j.channel.lease == 0 {
+		j.channel.link.Send(appendMessage(nil, executedKind, j.number), nil)
 	}
 	if j.count == 0 {
 		j.finish(refusalKind)
@@ -285,6 +295,8 @@ func (j *job) keepResult() bool {
 	case res.Status == store.NoRoom && j.lacked > j.head.allowance:
 		res.Outcome, res.Position = store.Outcome{Status: backend.Skipped, ValueLen: j.lacked}, 0
 	case res.Status == store.NoRoom, res.Status == store.LogFailed, res.Status == backend.CoordinatorStopped, backend.Again(res.Status):
+		return false
+	case res.Status == store.TimedOut && j.ticket.Impatient && !j.head.impatient:
 		return false
 	case req.Lock != nil:
 		req.Lock.Answer.Waited += j.head.waited
@@ -318,7 +330,6 @@ func (j *job) finish(k kind) {
 		j.setMessage(j.ackedBytes())
 	}
 	if j.waited {
-		j.ticket.Hold(nil) // it may not have used its turn
 		l.mu.Lock()
 		delete(ch.parked, j.number)
 		l.mu.Unlock()

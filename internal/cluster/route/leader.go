@@ -68,7 +68,7 @@ type Channel struct {
 	expired atomic.Bool  // for good; also set when it ends
 	allowed func() bool  // the method valid
 
-	executed *executedWindows // only Receive uses it
+	executed, coordinated *executedWindows // only Receive uses them
 
 	ended       bool
 	mark, noted uint64
@@ -101,7 +101,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 	}
 	ch := &Channel{leader: l, id: l.config.NextID(), node: h.Node, link: link, lease: lease, parked: map[uint64]*job{}}
 	ch.allowed = ch.valid
-	ch.executed = new(executedWindows)
+	ch.executed, ch.coordinated = new(executedWindows), new(executedWindows)
 	ch.until.Store(int64(l.config.Now() + lease))
 	for _, id := range h.Lost {
 		if i := slices.IndexFunc(l.channels, func(old *Channel) bool { return old.id == id }); i >= 0 {
@@ -112,7 +112,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 		}
 	}
 	l.channels = append(l.channels, ch)
-	welcome := Welcome{ID: ch.id, Lease: lease, Chains: true}
+	welcome := Welcome{ID: ch.id, Lease: lease, Chains: true, Follows: true}
 	if h.Foreign {
 		ch.node, ch.foreign, welcome.Commit = 0, true, l.config.Commit()
 	}
@@ -147,9 +147,6 @@ func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if j := ch.parked[number]; j != nil {
-			if len(rest.Data) > 0 {
-				backend.JourneyOf(&j.ticket).Withdraw()
-			}
 			j.abandoned = true
 			l.cancelLocked(j)
 		}

@@ -16,7 +16,7 @@ const (
 	echoKind                   // an ack; the number is that of a heartbeat
 	windowKind                 // a head, and the requests
 	callKind                   // a call
-	cancelKind                 // it ends the wait of a window; a byte, which 0.5.0 ignores, withdraws the window
+	cancelKind                 // it ends the wait of a window; a byte that 0.6.0 may add is ignored
 )
 
 // The kinds of messages from a Leader. An answer or a refusal can be a note in the log too.
@@ -30,6 +30,9 @@ const (
 	markKind                       // only a note; the number is the high-water mark
 	endKind                        // only a note; the channel executes nothing more
 	catalogKind                    // a piece of a catalog; the number says how many bytes are left
+	heldKind                       // nothing; this placed window waits for a held key
+	executedKind                   // nothing; the node has executed its own placed window
+	untimedKind                    // nothing; this timed window waits for another client or shard
 )
 
 func appendMessage(dst []byte, k kind, number uint64) []byte {
@@ -84,6 +87,7 @@ type Welcome struct {
 	Refusal string        // if set, there is no channel
 	Commit  uint64        // the Leader's commit index, only for a foreign node
 	Chains  bool          // the Leader accepts chained windows; releases before 0.5.0 do not
+	Follows bool          // it checks head.follows; releases before 0.7.0 do not
 }
 
 func (w *Welcome) code(c *backend.Codec) {
@@ -96,7 +100,7 @@ func (w *Welcome) message() []byte {
 	c := backend.Codec{Data: appendMessage(nil, welcomeKind, 0)}
 	w.code(&c)
 	backend.Number(&c, &w.Commit)
-	c.Flags(&w.Chains)
+	c.Flags(&w.Chains, &w.Follows)
 	return c.Data
 }
 
@@ -107,7 +111,7 @@ func ParseWelcome(message []byte) (w Welcome, ok bool) {
 		backend.Number(&c, &w.Commit)
 	}
 	if len(c.Data) > 0 {
-		c.Flags(&w.Chains)
+		c.Flags(&w.Chains, &w.Follows)
 	}
 	return w, k == welcomeKind && !c.Bad && w.Lease >= 0
 }
@@ -121,15 +125,24 @@ type head struct {
 
 	effects, brief, impatient bool
 	witnessed                 bool // see SenderConfig.Term
+
+	// Releases before 0.7.0 neither send nor read these.
+	follows     []uint64 // see order.go
+	placed      bool     // it has an order.Place
+	coordinated bool     // see order.Part
+	timed       bool     // it is the probe of an overload.Door
 }
 
 func (h *head) code(c *backend.Codec) {
 	backend.Number(c, &h.waited)
 	backend.Number(c, &h.allowance)
-	chained := h.after != 0
-	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed, &chained)
+	chained, follows := h.after != 0, len(h.follows) > 0
+	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed, &chained, &follows, &h.placed, &h.coordinated, &h.timed)
 	if chained {
 		backend.Number(c, &h.after)
+	}
+	if follows {
+		backend.List(c, &h.follows, math.MaxInt, func(number *uint64) { backend.Number(c, number) })
 	}
 	backend.List(c, &h.prefixes, math.MaxInt, c.String)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/admission/overload"
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/internal/handover"
@@ -33,7 +34,7 @@ type Config struct {
 	Term    func() uint64
 	Entries func(from uint64) []Entry
 	Catalog func([]byte)
-	Dropped *atomic.Uint64
+	Signals *overload.Signals
 	Force   func() // see LeaderConfig
 	Limit   int
 	Budget  *admission.Budget
@@ -85,7 +86,7 @@ func New(c Config) *Router {
 	r := newRouter(c)
 	r.sender = NewSender(SenderConfig{
 		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog,
-		Overloaded: r.overloaded, Dropped: c.Dropped,
+		Overloaded: r.overloaded, Signals: c.Signals,
 	}, 0)
 	r.running.Go(r.advance)
 	r.running.Go(r.connect)
@@ -316,6 +317,11 @@ func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Reque
 	waits := req.Lock != nil && req.Lock.Wait > 0
 	w := &backend.Window{Allowance: max(baseAllowance, t.Need+t.Need/8)}
 	w.Add(req)
+	journey := backend.JourneyOf(t)
+	w.Place = journey.Detach()
+	if journey.Quiet {
+		w.Quiet = len(w.Requests.Data)
+	}
 	if req.Lock != nil {
 		req.Lock.Waits = waits
 	}
@@ -340,6 +346,15 @@ func (r *Router) Abandon(t *backend.Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()
 	}
+}
+
+// Overloaded implements backend.Shedder.
+func (r *Router) Overloaded(req *store.Request) bool {
+	if t := r.Term(); t != nil {
+		engine, ok := t.Engine.(backend.Shedder)
+		return ok && engine.Overloaded(req)
+	}
+	return r.sender.door(backend.Writes(req)).Shut(r.elapsed)
 }
 
 // Term implements backend.Router.

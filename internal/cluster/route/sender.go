@@ -1,12 +1,13 @@
 package route
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"weensydb/internal/admission/overload"
 	"weensydb/internal/backend"
 	"weensydb/store"
 )
@@ -33,13 +34,14 @@ type SenderConfig struct {
 	// Overloaded reports whether the node's waiters must get no large messages. It may be nil.
 	Overloaded func() bool
 
-	// Dropped counts the writes that were dropped in the queue. It may be nil.
-	Dropped *atomic.Uint64
+	Signals *overload.Signals // may be nil
 }
 
 // A Sender is a node's end of its channels. It is safe for concurrent use.
 type Sender struct {
-	config SenderConfig
+	config        SenderConfig
+	writes, reads overload.Door
+	flush         func() // calls flushLocked
 
 	mu      sync.Mutex // guards the rest, the lines and the flights
 	wait    time.Duration
@@ -47,6 +49,9 @@ type Sender struct {
 	lines   []*Line   // open or unsettled
 	queue   []*Flight // waiting for a channel, or after a refusal
 	ended   []*Flight // for unlock to report
+
+	flights   uint64        // that have been submitted
+	quietWait time.Duration // the longest wait so far, which quiet writes keep while the node stops
 
 	failFast bool
 	vacant   time.Duration // when current became nil
@@ -70,9 +75,7 @@ type Line struct {
 
 	chains    bool          // see Welcome
 	nearUntil time.Duration // see noteAnswerLocked
-
-	sentBytes      int           // of all windows and calls
-	congestedUntil time.Duration // see congestion.go
+	follows   bool          // see Welcome
 
 	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
 	// it is repeated at each heartbeat until the window is answered.
@@ -84,13 +87,14 @@ type Line struct {
 
 // A Flight is a window or a call, from its submission until its outcome.
 type Flight struct {
-	sender *Sender
-	window *backend.Window
-	ticket *backend.Ticket
-	call   func(answer []byte) // in place of those two; answer is nil if there was no leader
-	head   head
-	body   []byte
-	waiter bool
+	sender   *Sender
+	window   *backend.Window
+	ticket   *backend.Ticket
+	call     func(answer []byte) // in place of those two; answer is nil if there was no leader
+	head     head
+	body     []byte
+	waiter   bool
+	sequence uint64 // Sender.flights at its submission
 
 	line      *Line // nil unless it is pending
 	number    uint64
@@ -99,8 +103,6 @@ type Flight struct {
 	since     uint64        // Line.commit when it was sent
 	stranded  time.Duration // when it began to wait for a leader
 	delayed   bool          // it has waited for one
-	sentBytes int           // Line.sentBytes after it was sent
-	held      bool          // because the channel was congested
 	requeued  bool
 	abandoned bool
 	over      bool
@@ -110,13 +112,38 @@ type Flight struct {
 }
 
 // NewSender returns a Sender without a channel, whose windows wait so long for one.
-func NewSender(c SenderConfig, wait time.Duration) *Sender { return &Sender{config: c, wait: wait} }
+func NewSender(c SenderConfig, wait time.Duration) *Sender {
+	s := &Sender{config: c, wait: wait, quietWait: wait}
+	s.flush = func() {
+		s.mu.Lock()
+		defer s.unlock()
+		s.flushLocked(c.Now())
+	}
+	signals := cmp.Or(c.Signals, new(overload.Signals))
+	s.writes.Departures, s.reads.Departures = &signals.WritersLeft, &signals.ReadersLeft
+	return s
+}
+
+func (s *Sender) door(writes bool) *overload.Door {
+	if writes {
+		return &s.writes
+	}
+	return &s.reads
+}
+
+// cancelProbeLocked stops timing f, whose wait says nothing about the load.
+func (f *Flight) cancelProbeLocked() {
+	if f.head.timed {
+		f.head.timed = false
+		f.sender.door(f.window.Writes).Cancel()
+	}
+}
 
 // SetWait changes how long windows wait for a leader.
 func (s *Sender) SetWait(wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.wait = wait
+	s.wait, s.quietWait = wait, max(s.quietWait, wait)
 	s.config.Wake()
 }
 
@@ -173,7 +200,7 @@ func (s *Sender) Open(link Link, w Welcome) *Line {
 	defer s.unlock()
 	now := s.config.Now()
 	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.commit(w.Commit), pending: map[uint64]*Flight{}}
-	s.current.chains = w.Chains
+	s.current.chains, s.current.follows = w.Chains, w.Follows
 	s.lines = append(s.lines, s.current)
 	s.flushLocked(now)
 	return s.current
@@ -187,6 +214,7 @@ func (s *Sender) Send(w *backend.Window, t *backend.Ticket, waiter bool) {
 func (s *Sender) newFlight(w *backend.Window, t *backend.Ticket, waiter bool) *Flight {
 	f := &Flight{sender: s, window: w, ticket: t, body: w.Requests.Data, waiter: waiter}
 	f.head = head{allowance: w.Allowance, effects: w.Effects, brief: w.Brief, impatient: t.Impatient}
+	f.head.placed, f.head.coordinated = w.Place != nil, w.Part.Coordinated
 	if t.Grant != nil {
 		f.head.prefixes = t.Grant.Prefixes
 	}
@@ -205,9 +233,10 @@ func (s *Sender) submit(f *Flight) {
 	s.mu.Lock()
 	defer s.unlock()
 	f.submitted = s.config.Now()
+	s.flights++
+	f.sequence = s.flights
 	switch {
-	case s.current != nil && s.current.holdsLocked(f):
-		f.held = true
+	case s.current != nil && !s.current.followsLocked(f):
 		s.requeueLocked(f)
 	case s.current != nil:
 		s.current.startLocked(f)
@@ -221,8 +250,6 @@ func (s *Sender) submit(f *Flight) {
 func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	l.number++
 	f.line, f.number, f.sent, f.since, l.pending[l.number] = l, l.number, now, l.commit, f
-	l.sentBytes += len(f.body)
-	f.sentBytes = l.sentBytes
 	var space [32]byte
 	if f.call != nil {
 		l.link.Send(appendMessage(space[:0], callKind, f.number), f.body)
@@ -231,6 +258,9 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	c := backend.Codec{Data: appendMessage(space[:0], windowKind, f.number)}
 	f.head.waited = (now - f.submitted).Milliseconds()
 	f.head.witnessed = l.sender.config.Term() == l.id.Term
+	if door := l.sender.door(f.window.Writes); !f.waiter && !door.Probing() {
+		f.head.timed = door.Begin(now)
+	}
 	f.head.code(&c)
 	if l.link.Send(c.Data, f.body); f.abandoned {
 		l.cancelLocked(f.number)
@@ -239,16 +269,10 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 
 // cancelLocked asks the Leader to end the wait of a window, unless that is answered.
 func (l *Line) cancelLocked(number uint64) {
-	f := l.pending[number]
-	if f == nil {
-		return
+	if l.pending[number] != nil {
+		l.link.Send(appendMessage(nil, cancelKind, number), nil)
+		l.cancelled = append(l.cancelled, number)
 	}
-	message := appendMessage(nil, cancelKind, number)
-	if f.withdrawn() {
-		message = append(message, 1)
-	}
-	l.link.Send(message, nil)
-	l.cancelled = append(l.cancelled, number)
 }
 
 // Abandon ends the wait of f for a lock, a message, a key or a leader.
@@ -263,58 +287,10 @@ func (s *Sender) Abandon(f *Flight) {
 	} else if f.call == nil {
 		f.line.cancelLocked(f.number)
 	}
-	if f.line != nil && f.withdrawn() {
-		f.line.noteWithdrawnLocked(f)
-	}
-}
-
-// strandLocked queues f, which has had no effect and needs another channel.
-func (s *Sender) strandLocked(f *Flight, now time.Duration) {
-	if !f.delayed || now-f.sent > s.wait { // a waiter can outlast many leaders
-		f.stranded = now
-	}
-	f.delayed = true
-	s.requeueLocked(f)
-}
-
-// requeueLocked queues f, which has had no effect. A chained window returns to its session instead.
-func (s *Sender) requeueLocked(f *Flight) {
-	f.requeued = true
-	if f.head.after != 0 {
-		s.endLocked(f, nil, backend.Skipped)
-		return
-	}
-	if f.line, s.queue = nil, append(s.queue, f); len(s.queue) == 1 {
-		s.config.Wake()
-	}
-}
-
-// flushLocked sends what is queued, or gives it up.
-func (s *Sender) flushLocked(now time.Duration) {
-	full := false // it stays so, to keep the order
-	s.queue = slices.DeleteFunc(s.queue, func(f *Flight) bool {
-		if !f.delayed && s.current == nil {
-			f.delayed, f.stranded = true, now
-		}
-		left := f.abandoned && f.delayed && (f.head.effects || f.window == nil || !f.window.Patient)
-		discarded := f.ticket != nil && f.ticket.Discarded() // no budget counts its memory any more
-		late := now-f.stranded >= s.wait || s.failFast && now-s.vacant >= s.wait
-		full = full || f.held && s.current != nil && s.current.fullLocked(now)
-		switch {
-		case discarded, left, s.current == nil && late:
-			s.endLocked(f, nil, backend.NoLeader)
-		case f.withdrawn() && now-f.submitted >= backend.MinDropWait:
-			s.dropLocked(f)
-		case s.current != nil && !(f.held && full):
-			s.current.sendLocked(f, now)
-		default:
-			return false
-		}
-		return true
-	})
 }
 
 func (s *Sender) endLocked(f *Flight, answer []byte, failure store.Status) {
+	f.cancelProbeLocked()
 	f.over, f.answer, f.failure, s.ended = true, answer, failure, append(s.ended, f)
 }
 
@@ -345,8 +321,12 @@ func (f *Flight) report(answer []byte, owned bool, failure store.Status) {
 func (l *Line) Receive(message []byte) {
 	s := l.sender
 	k, number, rest := parseMessage(message)
-	if k == catalogKind {
+	switch k {
+	case catalogKind:
 		l.receiveCatalog(rest.Data, number)
+		return
+	case heldKind, executedKind, untimedKind:
+		l.takeNotice(k, number).Leave()
 		return
 	}
 	s.mu.Lock()
@@ -429,6 +409,10 @@ func (l *Line) loseLocked(harmless bool) {
 	}
 	l.settling = &settlement{lost: now, next: l.commit}
 	for _, f := range l.flights() {
+		f.cancelProbeLocked()
+		if f.head.placed {
+			f.window.Place.SetExecuted(false)
+		}
 		if harmless && f.head.after != 0 { // it has not waited for a leader
 			l.resolveLocked(refusalKind, f.number, nil)
 		} else if harmless || !f.head.effects {
@@ -476,6 +460,6 @@ func (s *Sender) Close() {
 		}
 		clear(l.pending)
 	}
-	s.lines, s.wait, s.closed = nil, 0, true
+	s.lines, s.wait, s.quietWait, s.closed = nil, 0, 0, true
 	s.flushLocked(s.config.Now())
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/admission/order"
 	"weensydb/internal/backend"
 	"weensydb/store"
 )
@@ -50,8 +51,11 @@ type split struct {
 type entry struct {
 	request, result []byte // encoded; result is nil while the request is open
 	effects         bool
+	quiet           bool // see backend.Window.Quiet
 	skipped         bool // the session executes it later by itself, or ends there
 }
+
+func (e entry) open() bool { return e.result == nil }
 
 // A splitPart has the requests of a split for one shard.
 type splitPart struct {
@@ -89,6 +93,7 @@ func (f *shardFlight) Chain(next *backend.Window, t *backend.Ticket) bool {
 			return false
 		}
 	}
+	next.Part = catalog.part()
 	chained := f.sent.Chain(next, t)
 	if next.Flight != nil {
 		next.Flight = &shardFlight{f.splitter, f.shard, next.Flight}
@@ -110,6 +115,7 @@ func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
 		*req = store.Request{}
 		in.Request(req)
 		e.request, e.effects = rest[:len(rest)-len(in.Data)], backend.HasEffects(req)
+		e.quiet = len(f.window.Requests.Data)-len(rest) < f.window.Quiet
 		id := 0
 		if !in.Bad { // or shard 0 names the limit that it exceeds
 			id = catalog.destination(req)
@@ -117,6 +123,8 @@ func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
 		p := byShard[id]
 		if p == nil {
 			p = &splitPart{shard: id, window: backend.Window{Brief: f.window.Brief, Patient: f.window.Patient}}
+			p.window.Split, p.window.Place, p.window.Part = true, f.window.Place, catalog.part()
+			p.window.Part.Coordinated = id == 0 && !in.Bad && catalog.leavesShardZero(req)
 			byShard[id], parts = p, append(parts, p)
 		}
 		w := &p.window
@@ -125,10 +133,16 @@ func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
 		} else {
 			w.Requests.Data = append(w.Requests.Data, e.request...)
 		}
+		w.Writes = w.Writes || !in.Bad && backend.Writes(req)
+		if e.quiet {
+			w.Quiet = len(w.Requests.Data)
+		}
 		p.entries, w.Count, w.Effects, open = append(p.entries, i), w.Count+1, w.Effects || e.effects, open+1
 	}
 	return parts, open
 }
+
+func (c *Catalog) part() order.Part { return order.Part{Division: c.Moved + 1} }
 
 // send begins a phase, and returns its parts.
 func (f *split) send() []*splitPart {
@@ -145,6 +159,9 @@ func (f *split) send() []*splitPart {
 			p.window.Allowance = max(p.window.Allowance, min(f.ticket.Need, f.window.Allowance))
 		}
 		p.ticket.Impatient, p.ticket.Grant = f.ticket.Impatient || !first, f.ticket.Grant
+		if len(parts) > 1 {
+			p.window.HasKey = func(key string) bool { return catalog.Owner([]byte(key)) == p.shard }
+		}
 		p.ticket.SetWake(f.arrive)
 		f.Route(catalog.Find(p.shard), &p.window, &p.ticket, f.waiter)
 	}
@@ -162,15 +179,11 @@ func (f *split) send() []*splitPart {
 func (f *split) abandon() {
 	f.mu.Lock()
 	parts := f.parts
-	withdrawn := backend.JourneyOf(f.ticket).Withdrawn()
 	if f.abandoned = true; f.sending {
 		parts = nil
 	}
 	f.mu.Unlock()
 	for _, p := range parts {
-		if withdrawn {
-			backend.JourneyOf(&p.ticket).Withdraw()
-		}
 		if p.ticket.Cancel != nil {
 			p.ticket.Cancel()
 		}
@@ -193,7 +206,7 @@ func (f *split) arrive() {
 		progress = f.take(p) || progress
 	}
 	switch now := f.Now(); {
-	case !slices.ContainsFunc(f.entries, func(e entry) bool { return e.result == nil }):
+	case !slices.ContainsFunc(f.entries, entry.open):
 		f.deliver()
 	case progress:
 		f.stalled = 0
@@ -222,20 +235,26 @@ func (f *split) resume() {
 		waited = f.Now() - f.stalled
 	}
 	f.delayed = f.delayed || waited > f.Wait/10
-	if left, long := f.left(); waited < f.Wait && !f.ticket.Discarded() && !(left && long && f.delayed && f.window.Effects) {
-		f.send()
-		return
+	if waited > f.Wait/2 {
+		f.window.Place.Disband()
 	}
+	left, long := f.left()
+	expired := waited >= f.Wait || f.ticket.Discarded()
+	deserted := left && long && f.delayed && f.window.Effects
 	status := backend.Unavailable
-	if f.ReachesAll() {
+	if (expired || deserted) && f.ReachesAll() {
 		status = backend.ShardBusy
 	}
-	for i := range f.entries {
-		if f.entries[i].result == nil {
+	for i, e := range f.entries {
+		if e.open() && (expired || deserted && !e.quiet) {
 			f.fail([]int{i}, status)
 		}
 	}
-	f.deliver()
+	if slices.ContainsFunc(f.entries, entry.open) {
+		f.send()
+	} else {
+		f.deliver()
+	}
 }
 
 // take moves the results of a part to their entries, and reports whether there were any.

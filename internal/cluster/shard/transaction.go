@@ -84,6 +84,18 @@ func (c *Catalog) destination(r *store.Request) int {
 	return first
 }
 
+// leavesShardZero reports whether r has a key on another shard.
+func (c *Catalog) leavesShardZero(r *store.Request) bool {
+	if r.Op == store.Transact {
+		return slices.ContainsFunc(r.Tx.Requests, func(step store.Request) bool { return c.leavesShardZero(&step) })
+	}
+	a, b := c.ownersOf(r)
+	return a != 0 || b != 0
+}
+
+// Destination returns the shard to which a Splitter sends r.
+func (c *Catalog) Destination(r *store.Request) *Shard { return c.Find(c.destination(r)) }
+
 func newTransaction(r request) *transaction {
 	t := &transaction{request: r, whole: r.Request}
 	if r.Op == store.Exchange {

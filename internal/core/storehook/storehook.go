@@ -40,9 +40,6 @@ var ChangedKeys func(t Table, name string) [][]byte
 // for ending prepared transactions, so the caller logs at most one for each of those.
 var LogOutcome func(t Table, key string, value []byte) (status uint8)
 
-// Serves reports whether a shard executes the requests for a key, or with nil those for locks and mailboxes.
-var Serves func(t Table, key []byte) bool
-
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64
 

@@ -32,7 +32,7 @@ func (o output) requests(db *counters.DB) {
 		"Compare-and-swap requests whose token or value did not match. They are neither hits nor misses.",
 		t.CASBad)
 	o.counter("dropped_writes_total",
-		"Writes that were not executed, because their clients gave up while they waited for the log.",
+		"Writes that were refused in an overload, and writes without a reply that an outage may have lost.",
 		s.DroppedWrites)
 	for reason, n := range map[string]uint64{
 		"too_large": s.TooLarge, "no_memory": s.NoMemory + t.Refused - t.RefusedByQuota, "quota": t.RefusedByQuota,

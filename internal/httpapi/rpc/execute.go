@@ -18,6 +18,7 @@ type execution struct {
 	backend.Call
 	call        *call
 	isQuery     bool
+	entered     bool      // it is a write that has waited for room, and is executed even if its client has left
 	interrupted error     // why a wait was ended early
 	executed    time.Time // when it began to wait for its barrier
 }
@@ -25,7 +26,7 @@ type execution struct {
 // execute runs req until it has a result, and waits until that is stable. The caller interprets
 // res.Status.
 func (c *call) execute(req store.Request) (*store.Result, error) {
-	e := &execution{call: c, Call: backend.Call{Request: req}}
+	e := &execution{call: c, Call: backend.Call{Request: req, Gate: c.host.Gate, Refusable: true}}
 	res, used, missing := &e.Result, c.used, 0
 	res.Room = func(n int) []byte {
 		if c.used = used; !c.take(replyCopies * n) { // an earlier attempt may have taken some
@@ -111,7 +112,7 @@ func (c *call) await(barrier uint64) error {
 }
 
 func (e *execution) Err() error {
-	if ctx := e.call.ctx; e.interrupted == nil && ctx.Err() != nil {
+	if ctx := e.call.ctx; e.interrupted == nil && !e.entered && ctx.Err() != nil {
 		e.interrupted = errInterrupted(context.Cause(ctx))
 	}
 	return e.interrupted
@@ -127,7 +128,13 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	case backend.ForResult:
 		c.pacer = backend.Pacer{} // others run during this wait, so a listing needs no further pause
 		began := time.Now()
-		if cause := c.wait(done, e.Ticket.Cancel != nil); cause != nil {
+		cause := c.wait(done, e.Ticket.Cancel != nil)
+		e.entered = backend.JourneyOf(&e.Ticket).Place != nil
+		if cause != nil && e.entered && c.ctx.Err() != nil {
+			e.Gate.WritersLeft.Add(1)
+			cause = c.interruption(context.WithoutCancel(c.ctx), done)
+		}
+		if cause != nil {
 			e.interrupted = errInterrupted(cause)
 		}
 		if l := e.Request.Lock; l != nil && l.Waits {

@@ -1,0 +1,213 @@
+package simulated
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/testutil/clustertest"
+	"weensydb/wire"
+)
+
+// A disturbance is one fault, during which each node has an application.
+type disturbance struct {
+	script
+	rng          *rand.Rand
+	applications map[*clustertest.Member]*application
+	stops        map[*clustertest.Member]func()
+	crashed      bool
+}
+
+// TestWriteOrder checks at every surviving node that writes keep their order, and that quiet ones are not lost.
+// The seeds alternate between a single server, three nodes, and two shards.
+func TestWriteOrder(t *testing.T) {
+	t.Parallel()
+	for i := range cmp.Or(*seeds, 3) {
+		seed := *firstSeed + i
+		faults := orderFaults[:[]int{3, len(orderFaults) - 1, len(orderFaults)}[seed%3]]
+		for _, fault := range faults {
+			t.Run(fmt.Sprint(seed, " ", fault.name), func(t *testing.T) {
+				clustertest.SimulateSeed(t, seed, func(t *testing.T, c *clustertest.Cluster) {
+					d := &disturbance{script: script{c, t}, rng: rand.New(rand.NewPCG(seed, 0))}
+					d.start(int(seed % 3))
+					d.run(fault.cause)
+				})
+			})
+		}
+	}
+}
+
+// The first three apply to a single server, and the last only to shards.
+var orderFaults = []struct {
+	name  string
+	cause func(*disturbance)
+}{
+	{"stall", func(d *disturbance) { d.stall(0) }},
+	{"full log", func(d *disturbance) { d.stall(20) }},
+	{"overload", func(d *disturbance) {
+		for _, m := range d.Members {
+			m.SetDiskRate(10 * slowRate)
+			defer m.SetDiskRate(0)
+		}
+		c := d.newCrowd(textSetters(d.Members...)...)
+		c.value = strings.Repeat(c.value, 10)
+		c.send(3*slowCapacity, 2)
+	}},
+	{"transfer", (*disturbance).transfer},
+	{"transfer with a full log", func(d *disturbance) { d.stall(20); d.transfer() }},
+	{"stop", (*disturbance).stopLeader},
+	{"stop with a full log", func(d *disturbance) { d.stall(20); d.stopLeader() }},
+	{"election", func(d *disturbance) {
+		leader := d.LeaderOf(0)
+		d.stops[leader]()
+		delete(d.applications, leader)
+		d.crashed = true
+		leader.Kill()
+		d.LeaderOf(0)
+	}},
+	{"silent leader", func(d *disturbance) {
+		d.crashed = true
+		d.isolateLeader(0)
+		d.Net.Heal()
+	}},
+	{"move", func(d *disturbance) { d.AddShard(2, 3); d.AwaitBalance() }},
+}
+
+func (d *disturbance) start(shards int) {
+	d.Adjust = func(config *weensydb.Config) { config.Memory = 512 << 20 }
+	if shards == 0 {
+		d.Add().StartSingle()
+		return
+	}
+	d.Start(3)
+	if shards == 2 {
+		d.EnableShards()
+		d.AddShard(1, 3)
+		d.AwaitBalance()
+	}
+	d.awaitReady(d.Members...)
+}
+
+func (d *disturbance) run(fault func(*disturbance)) {
+	d.applications, d.stops = map[*clustertest.Member]*application{}, map[*clustertest.Member]func(){}
+	for i, m := range d.Members {
+		m.SetSyncTime(20 * time.Millisecond) // so that writes overlap
+		d.applications[m] = d.newApplication(m, fmt.Sprint("node", i+1), fork(d.rng))
+		d.stops[m] = d.during(d.applications[m].run)
+	}
+	time.Sleep(100*time.Millisecond + time.Duration(d.rng.Int64N(int64(entryGap))))
+	fault(d)
+	time.Sleep(600 * time.Millisecond)
+	for _, stop := range d.stops {
+		stop()
+	}
+	time.Sleep(6 * time.Second) // no write waits longer for a leader
+	for m, a := range d.applications {
+		// A crash leaves the outcome of a write unknown if the log has its mark, but not its answer.
+		missing := a.check()
+		if len(missing) > 0 && (!d.crashed || len(missing) > min(d.droppedWrites(m), 2)) {
+			d.t.Errorf("%s: lost the quiet writes %v", a.name, missing)
+		}
+	}
+}
+
+// stall begins one slow fsync on all disks, and sends so many large values meanwhile. It returns before its end.
+func (d *disturbance) stall(values int) {
+	for _, m := range d.Members {
+		m.SetExactSyncTime(600 * time.Millisecond)
+		defer m.SetSyncTime(20 * time.Millisecond)
+	}
+	time.Sleep(50 * time.Millisecond)
+	for i := range values {
+		conn := d.dial(d.Members[i%len(d.Members)])
+		conn.send(setRequest(fmt.Sprint("large", i), strings.Repeat("v", 900_000)))
+		time.Sleep(entryGap / 2)
+	}
+	time.Sleep(200 * time.Millisecond)
+}
+
+func (d *disturbance) transfer() { d.lead(d.FollowerOf(0)) }
+
+func (d *disturbance) stopLeader() {
+	leader := d.LeaderOf(0)
+	d.stops[leader]()
+	leader.Stop()
+	leader.Start()
+}
+
+// fillLog stalls all disks for two seconds, and returns when the log of m takes no further write.
+func (s script) fillLog(m *clustertest.Member) {
+	for _, member := range s.Members {
+		member.SetExactSyncTime(2 * time.Second)
+		defer member.SetExactSyncTime(time.Millisecond)
+	}
+	for i := range 12 {
+		s.sendAndClose(m, setRequest(fmt.Sprint("large", i), strings.Repeat("v", 600_000)))
+	}
+}
+
+// runOnEachRole runs steps on a single server, a leader and a follower.
+func runOnEachRole(t *testing.T, name string, steps func(s script, m, leader *clustertest.Member)) {
+	runScript(t, name+" on a single node", func(s script) {
+		m := s.Add()
+		m.StartSingle()
+		steps(s, m, m)
+	})
+	runInCluster(t, name, steps)
+}
+
+func runInCluster(t *testing.T, name string, steps func(s script, m, leader *clustertest.Member)) {
+	runScript(t, name+" on the leader", func(s script) { steps(s, s.Start(3).Leader(), s.Leader()) })
+	runScript(t, name+" through a follower", func(s script) { steps(s, s.Start(3).Follower(), s.Leader()) })
+}
+
+func TestOrderAtFullLog(t *testing.T) {
+	t.Parallel()
+	large := strings.Repeat("o", 700_000)
+	runInCluster(t, "a cancelled call", func(s script, m, leader *clustertest.Member) {
+		put := s.rpcSetters(m)[0]
+		s.fillLog(leader)
+		ctx, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if put(ctx, "k", "call") == nil {
+			s.t.Fatal("the call has not waited")
+		}
+		s.ask(m, "append k 0 0 1\n+\n", "STORED", 1)
+		s.wantValue(m, "k", "call+")
+	})
+	runOnEachRole(t, "a flush", func(s script, m, leader *clustertest.Member) {
+		s.fillLog(leader)
+		s.sendAndClose(m, quietSet("before", large))
+		s.sendAndClose(m, "flush_all noreply\n")
+		s.ask(m, setRequest("after", "v"), "STORED", 1)
+		time.Sleep(3 * time.Second)
+		s.wantValue(m, "before", "")
+		s.wantValue(m, "after", "v")
+	})
+	runOnEachRole(t, "a write behind a read", func(s script, m, leader *clustertest.Member) {
+		s.fillLog(leader)
+		s.dial(m).send("get other\n" + quietSet("k", "old"))
+		time.Sleep(entryGap)
+		s.ask(m, "delete k\n", "DELETED", 1)
+	})
+	runOnEachRole(t, "a client that does not read", func(s script, m, leader *clustertest.Member) {
+		s.fill(m, "item", 1, 20_000)
+		s.fillLog(leader)
+		s.sendAndClose(m, quietSet("k", large))
+		s.Net.SetWindow(1 << 10)
+		s.dial(m).send("get item0\n" + setRequest("k", "stalled"))
+		time.Sleep(entryGap)
+		s.within(5*time.Second, "a later write", func() { s.ask(m, setRequest("k", "new"), "STORED", 1) })
+	})
+	runOnEachRole(t, "a held key", func(s script, m, _ *clustertest.Member) {
+		s.ask(m, "begin\n"+setRequest("key", "v")+"prepare p\n", "PREPARED", 1)
+		s.within(31*time.Second, "the timeouts", func() {
+			staggered(5, func(string) { s.ask(m, setRequest("key", "w"), wire.ErrHeld, 1) })
+		})
+	})
+}

@@ -1,0 +1,101 @@
+package simulated
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb/internal/testutil/clustertest"
+)
+
+func quietSet(key, value string) string {
+	return fmt.Sprintf("set %s 0 0 %d noreply\n%s\n", key, len(value), value)
+}
+
+// sendAndClose returns when the requests have reached m.
+func (s script) sendAndClose(m *clustertest.Member, requests string) {
+	conn := s.dial(m)
+	conn.send(requests)
+	conn.Close()
+	time.Sleep(entryGap)
+}
+
+func (s script) wantValue(m *clustertest.Member, key, want string) {
+	s.t.Helper()
+	if got := s.valueOf(m, key); got != want {
+		s.t.Errorf("%s is %.20q, want %.20q", key, got, want)
+	}
+}
+
+func TestQuietWrites(t *testing.T) {
+	t.Parallel()
+	for shards := 1; shards <= 2; shards++ {
+		runScript(t, fmt.Sprint("only they outlast their clients with ", shards, " shards"), func(s script) {
+			keys := []string{"text", "binary", "awaited"}
+			if shards == 1 {
+				s.Start(3)
+			} else {
+				s.StartSharded(shards, 3)
+				for i, key := range keys {
+					keys[i] = s.KeyOn(1, key)
+				}
+			}
+			m := s.FollowerOf(0)
+			s.LeaderOf(shards - 1).Kill()
+			time.Sleep(entryGap)
+			s.sendAndClose(m, quietSet(keys[0], "v")+setRequest(keys[2], "v"))
+			header := []byte{0: 0x80, 1: 0x11, 3: byte(len(keys[1])), 4: 8, 11: byte(len(keys[1]) + 9), 31: 0}
+			s.sendAndClose(m, string(header)+keys[1]+"v")
+			time.Sleep(5 * time.Second)
+			for i, want := range []string{"v", "v", ""} {
+				s.wantValue(m, keys[i], want)
+			}
+		})
+	}
+	runScript(t, "a follower stops during an election", func(s script) {
+		s.Start(5)
+		m, conn := s.Follower(), s.dial(s.Follower())
+		s.Leader().Kill()
+		for _, key := range []string{"submitted", "read"} {
+			time.Sleep(entryGap)
+			conn.send(quietSet(key, "v"))
+		}
+		time.Sleep(entryGap)
+		m.Stop()
+		s.wantValue(s.Leader(), "submitted", "v")
+		s.wantValue(s.Leader(), "read", "v")
+	})
+	runScript(t, "no leader comes", func(s script) {
+		s.Start(3)
+		m := s.Follower()
+		var log serverLog
+		m.Config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		s.restart(m, largeMemory)
+		s.awaitReady(m)
+		s.Net.Isolate(m.Host)
+		time.Sleep(2 * time.Second)
+		s.sendAndClose(m, quietSet("a", "v")+quietSet("b", "v")+setRequest("c", "v"))
+		time.Sleep(6 * time.Second)
+		s.Net.Heal()
+		s.awaitReady(m)
+		s.wantValue(m, "a", "")
+		if n := s.droppedWrites(m); n != 2 || !strings.Contains(log.String(), "writes without a reply may be lost") {
+			s.t.Errorf("%d writes were counted, and the log is:\n%s", n, log.String())
+		}
+	})
+	runScript(t, "a deposed leader reports those of a pipeline", func(s script) {
+		s.Start(3)
+		m := s.Leader()
+		s.Net.Isolate(m.Host)
+		s.sendAndClose(m, setRequest("first", "v")+quietSet("a", "v"))
+		s.isolateLeader(0)
+		s.Net.Heal()
+		s.awaitReady(m)
+		time.Sleep(time.Second)
+		if s.droppedWrites(m) == 0 {
+			s.t.Error("the writes were lost without a trace")
+		}
+	})
+}

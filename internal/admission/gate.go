@@ -48,7 +48,7 @@ type Gate struct {
 	limits Limits
 	Budget *Budget
 	turns  chan struct{} // holds a token for each Turn
-	Order  order.Queue // of the writes that have entered
+	Order  order.Queue   // of the writes that have entered
 	overload.Signals
 
 	conns, calls atomic.Int64 // conns changes under mu

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -25,23 +24,6 @@ type loss struct {
 	a, b          string
 	first, second *clustertest.Member // a node of shard 0, and the only one of shard 2
 	log           serverLog           // of first, after the loss
-}
-
-type serverLog struct {
-	mu   sync.Mutex // guards text
-	text strings.Builder
-}
-
-func (l *serverLog) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(line)
-}
-
-func (l *serverLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }
 
 // runLoss starts three shards. Shard 1 has so many voters.

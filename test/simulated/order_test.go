@@ -140,13 +140,17 @@ func (d *disturbance) stopLeader() {
 	leader.Start()
 }
 
-// fillLog stalls all disks for two seconds, and returns when the log of m takes no further write.
+// fillLog stalls all disks for two seconds, and returns when the log of m takes no further large write.
 func (s script) fillLog(m *clustertest.Member) {
 	for _, member := range s.Members {
 		member.SetExactSyncTime(2 * time.Second)
 		defer member.SetExactSyncTime(time.Millisecond)
 	}
-	for i := range 12 {
+	values := 12
+	if m.Node == nil { // its log is smaller, and more waiters would leave no buffers to read later writes
+		values = 7
+	}
+	for i := range values {
 		s.sendAndClose(m, setRequest(fmt.Sprint("large", i), strings.Repeat("v", 600_000)))
 	}
 }

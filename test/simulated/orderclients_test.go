@@ -78,7 +78,7 @@ func (a *application) sendAppend(n int) {
 	case 1:
 		a.sendAndClose(a.node, fmt.Sprintf("ms %s 5 MA q\n %4d\n", w.key, n))
 	case 2:
-		a.sendAndClose(a.node, fmt.Sprintf("set %sother%d 0 0 0 noreply\n\n", a.name, n) + request(w.key, " noreply"))
+		a.sendAndClose(a.node, fmt.Sprintf("set %sother%d 0 0 0 noreply\n\n", a.name, n)+request(w.key, " noreply"))
 	case 3:
 		a.sendPooled(request(w.key, " noreply"), &w.reply)
 	case 4:

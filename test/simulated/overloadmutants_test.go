@@ -62,7 +62,7 @@ var overloadMutants = []testutil.Mutant{
 		New: "if active || !f.head.placed {",
 	},
 	{
-		Name: "order: a bulk delete passes earlier writes", Test: "TestOrderAtFullLog/flush",
+		Name: "order: a bulk delete passes earlier writes", Test: "TestOrderAtFullLog/flush_on_a_single",
 		File: "../admission/order/order.go", Old: "return !p.left &&",
 		New: "return !active && !p.left &&",
 	},

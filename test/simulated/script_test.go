@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 
 	"weensydb"
@@ -130,4 +131,21 @@ func (s script) wantSnapshots(want uint64, members ...*clustertest.Member) {
 			s.t.Fatalf("the node at %s has taken %d snapshots, want %d", m.Peer, got, want)
 		}
 	}
+}
+
+type serverLog struct {
+	mu   sync.Mutex // guards text
+	text strings.Builder
+}
+
+func (l *serverLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *serverLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }

@@ -11,7 +11,8 @@ import (
 )
 
 // The end of the input does not tell a client that has disconnected from one that still reads, as nc
-// does. Only maxUnattended deletions of such clients continue. The others end after unattendedGrace.
+// does. Only maxUnattended deletions of such clients continue, and those with noreply. The others end after
+// unattendedGrace.
 const (
 	maxUnattended   = 4
 	unattendedGrace = time.Second
@@ -57,7 +58,9 @@ func (d *prefixDeletion) ready(s *Session) bool {
 func (d *prefixDeletion) step(s *Session) {
 	if d.running(s) {
 		d.unattend()
-		go d.limitUnattended(s.env.server.unattended)
+		if !s.req.NoReply {
+			go d.limitUnattended(s.env.server.unattended)
+		}
 		return
 	}
 	s.ticket.Reset()
@@ -100,6 +103,9 @@ func (d *prefixDeletion) limitUnattended(places chan struct{}) {
 }
 
 func (d *prefixDeletion) reply(s *Session) {
+	if d.failure != nil && s.req.NoReply {
+		s.env.noteLostWrites(1)
+	}
 	switch f := d.failure; {
 	case f == nil && s.req.NoReply:
 	case f == nil:

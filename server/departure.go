@@ -92,6 +92,6 @@ type quietRound struct {
 func (e *env) noteLostWrites(count uint64) {
 	total := e.Gate.Dropped.Add(count)
 	e.losses.limit(e.now(), func() {
-		e.Logger.Warn("writes without a reply may be lost, because no leader has confirmed them", "dropped_writes", total)
+		e.Logger.Warn("writes without a reply may be lost in an outage", "dropped_writes", total)
 	})
 }

@@ -11,13 +11,13 @@ import (
 	"weensydb/store"
 )
 
-// A busyLog has no room for the first write, until its ticket is completed. Every result is stable.
-type busyLog struct {
+// A onceBusyLog has no room for the first write, until its ticket is completed. Every result is stable.
+type onceBusyLog struct {
 	*slowLog
 	first atomic.Pointer[Ticket]
 }
 
-func (l *busyLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l *onceBusyLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
 	if l.first.Load() == nil {
 		res.Status, t.NotExecuted = store.LogBusy, true
 		l.first.Store(t)
@@ -31,7 +31,7 @@ func (l *busyLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool
 // The writers leave in each possible way while they wait.
 func TestDriversKeepWritesInOrder(t *testing.T) {
 	OnBothDrivers(t, func(t *testing.T) {
-		l := &busyLog{slowLog: newSlowLog()}
+		l := &onceBusyLog{slowLog: newSlowLog()}
 		s, replies, c := serveOn(t, l)
 		enter := func(c net.Conn, marker, request string) {
 			fmt.Fprintf(c, "%sdelete %s\r\n", request, marker)

@@ -14,7 +14,6 @@ import (
 type fakeRouter struct {
 	backend.Backend // nil: sessions must not need the other methods
 	log             *slowLog
-	disconnected    bool
 	term            atomic.Pointer[backend.Term]
 
 	mu      sync.Mutex // guards the rest
@@ -46,7 +45,7 @@ func (r *fakeRouter) config() Config {
 }
 
 func (r *fakeRouter) Term() *backend.Term              { return r.term.Load() }
-func (r *fakeRouter) Connected() bool                  { return !r.disconnected }
+func (r *fakeRouter) Connected() bool                  { return true }
 func (r *fakeRouter) Clock() int64                     { return r.log.Now() }
 func (r *fakeRouter) Now() int64                       { return backend.Origin }
 func (r *fakeRouter) Stable() uint64                   { return backend.Confirmed }
@@ -141,7 +140,7 @@ type fakeTerm struct {
 
 func (r *fakeRouter) lead() *fakeTerm {
 	t := &fakeTerm{router: r, cutOff: make(chan struct{})}
-	t.Term = &backend.Term{Router: r, Callers: backend.NewCallers(t.cutOff), Engine: executorBackend{r.log}, Reader: &t.lease, Completed: func() uint64 {
+	t.Term = &backend.Term{Router: r, Callers: backend.NewCallers(t.cutOff), Engine: executorBackend{r.log}, Reader: &t.lease, Isolated: func() bool { return false }, Completed: func() uint64 {
 		if final := t.final.Load(); final != 0 {
 			return final
 		}

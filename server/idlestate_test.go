@@ -17,7 +17,7 @@ var (
 		idle wake ending blocked pending activity laterKey tx lastRequest login client
 		in.buf in.start in.eof out.buf out.taken out.stream out.flushing out.held
 		account.held account.total account.credit account.claim account.interrupt
-		routing.direct routing.delayed routing.shed routing.window routing.gatherWait
+		routing.direct routing.quiet routing.delayed routing.shed routing.window routing.gatherWait
 		routing.chain.input routing.chain.oldInput`)
 
 	// These are empty slices in a parked session.

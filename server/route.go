@@ -13,6 +13,7 @@ type routing struct {
 	proof      backend.Proof // for this turn, in which no further input arrives
 	relative   bool          // the TTLs in op count from backend.Origin
 	delayed    bool          // a window has waited for a leader since the input was last empty
+	quiet      bool          // it has executed a quiet write directly in this turn
 	shed       bool          // the wait of op has been given up to free memory
 	window     *window       // from when it is sent until its last result is used; otherwise nil
 	chain      chain         // the windows that were sent after window
@@ -87,7 +88,8 @@ func (r *routing) leaveTerm(s *Session) {
 	r.chain.endTurn(s)
 	if r.direct {
 		r.direct = false
-		if s.entry.writes && s.idle.unanswered && s.unconfirmed() {
+		if r.quiet {
+			r.quiet = false
 			s.env.lastQuiet.Store(&quietRound{s.idle.term, s.idle.newest})
 		}
 		s.idle.term.Leave()
@@ -125,6 +127,7 @@ func (r *routing) route(s *Session) reason {
 		}
 		done, executed := s.idle.term.Try(r.proof, &s.op, &s.res, s.ticket)
 		if executed {
+			r.quiet = r.quiet || done && s.entry.writes && s.quiet()
 			return resultOrWait(done)
 		}
 		forwarded = s.idle.term.Forwards(&s.res)
@@ -141,13 +144,12 @@ func (r *routing) route(s *Session) reason {
 }
 
 // needsRouter reports whether a leader must not execute op directly. The Router lets a write follow earlier ones. It
-// also repeats a quiet write if this node is deposed before the commit, but would slow down a bulk load.
+// also repeats a quiet write if this node is deposed before the commit, but blocks the session meanwhile.
 func (r *routing) needsRouter(s *Session) bool {
 	if !s.entry.writes {
 		return false
 	}
-	bulk := s.unconfirmed() || s.in.size() > smallBuffer
-	return s.entry.preceded(s) || !bulk && s.quiet() && s.env.router.Connected()
+	return s.entry.preceded(s) || !s.unconfirmed() && s.quiet() && s.idle.term.Isolated()
 }
 
 // send passes the session's op to the Router, if possible in a window with the requests that follow it.

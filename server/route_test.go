@@ -203,7 +203,6 @@ func TestSessionOfAResigningLeaderWaitsForItsRound(t *testing.T) {
 	for _, completes := range []bool{true, false} {
 		r := newFakeRouter()
 		term, c := r.lead(), r.connect(t)
-		r.disconnected = true // so that the set is executed directly
 		c.ask(setAQuietly, "")
 		term.resign()
 		c.ask("incr a 1\r\n", "")
@@ -225,7 +224,6 @@ func TestLaterTermConfirmsNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newFakeRouter()
 			term, c := r.lead(), r.connect(t)
-			r.disconnected = true // so that the set is executed directly
 			if c.ask(request, ""); (c.Session == nil) != (name == "idle") {
 				t.Fatal("a session must be at rest unless it has a reply")
 			}

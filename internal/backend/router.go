@@ -58,6 +58,9 @@ type Term struct {
 
 	// Completed returns the last completed round of this leadership. A later one confirms nothing.
 	Completed func() uint64
+
+	// Isolated reports whether the other nodes have fallen silent, so that they may depose this leader.
+	Isolated func() bool
 }
 
 // Try is Execute on the engine, for a caller that has entered. Unless ok is set, nothing has

@@ -72,6 +72,12 @@ var orderFaults = []struct {
 	}},
 	{"silent leader", func(d *disturbance) {
 		d.crashed = true
+		leader := d.LeaderOf(0)
+		d.stops[leader]() // until the leader notices the silence, it can lose quiet writes; see TestQuietWrites
+		time.Sleep(time.Second)
+		d.Net.Isolate(leader.Host)
+		time.Sleep(350 * time.Millisecond)
+		d.stops[leader] = d.during(d.applications[leader].run)
 		d.isolateLeader(0)
 		d.Net.Heal()
 	}},
@@ -148,7 +154,7 @@ func (s script) fillLog(m *clustertest.Member) {
 	}
 	values := 12
 	if m.Node == nil { // its log is smaller, and more waiters would leave no buffers to read later writes
-		values = 7
+		values = 3
 	}
 	for i := range values {
 		s.sendAndClose(m, setRequest(fmt.Sprint("large", i), strings.Repeat("v", 600_000)))
@@ -176,6 +182,7 @@ func TestOrderAtFullLog(t *testing.T) {
 	runInCluster(t, "a cancelled call", func(s script, m, leader *clustertest.Member) {
 		put := s.rpcSetters(m)[0]
 		s.fillLog(leader)
+		s.sendAndClose(m, quietSet("k", "earlier"))
 		ctx, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
 		defer cancel()
 		if put(ctx, "k", "call") == nil {
@@ -192,6 +199,21 @@ func TestOrderAtFullLog(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		s.wantValue(m, "before", "")
 		s.wantValue(m, "after", "v")
+	})
+	runOnEachRole(t, "bulk deletes of closed connections", func(s script, m, leader *clustertest.Member) {
+		s.fill(m, "key", 8, 1)
+		s.fillLog(leader)
+		staggered(8, func(key string) { s.sendAndClose(m, "delete_prefix "+key+" noreply\n") })
+		time.Sleep(5 * time.Second)
+		staggered(8, func(key string) { s.wantValue(m, key, "") })
+	})
+	runScript(t, "a held key in a window for two shards", func(s script) {
+		m := s.StartSharded(2, 1).LeaderOf(0)
+		held, other := s.KeyOn(1, "held"), s.KeyOn(0, "other")
+		s.ask(m, "begin\n"+setRequest(held, "v")+"prepare p\n", "PREPARED", 1)
+		s.dial(m).send(setRequest(held, "w") + setRequest(other, "w") + setRequest("{"+held+"}free", "w"))
+		time.Sleep(entryGap)
+		s.within(time.Second, "a write to a free key", func() { s.ask(m, setRequest("{"+held+"}free", "x"), "STORED", 1) })
 	})
 	runOnEachRole(t, "a write behind a read", func(s script, m, leader *clustertest.Member) {
 		s.fillLog(leader)

@@ -56,7 +56,7 @@ func (s script) newApplication(m *clustertest.Member, name string, rng *rand.Ran
 }
 
 func (a *application) run(ctx context.Context) {
-	for n := 1; ctx.Err() == nil; n++ {
+	for n := 1 + len(a.appends) + len(a.pairs); ctx.Err() == nil; n++ {
 		if a.rng.IntN(8) == 0 {
 			a.sendPair(n)
 		} else {

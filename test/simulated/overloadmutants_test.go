@@ -13,8 +13,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "overload: a follower has no door", Test: "TestOverload/reads_between",
-		File: "route/sender.go", Old: "!f.waiter && !door.Probing()",
-		New: "!active && !f.waiter && !door.Probing()",
+		File: "route/sender.go", Old: "!door.Probing()",
+		New: "!active && !door.Probing()",
 	},
 	{
 		Name: "overload: all shards share a door", Test: "TestOverload/shards",
@@ -63,8 +63,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "order: a bulk delete passes earlier writes", Test: "TestOrderAtFullLog/flush_on_a_single",
-		File: "../admission/order/order.go", Old: "return !p.left &&",
-		New: "return !active && !p.left &&",
+		File: "../admission/order/order.go", Old: "	if len(p.links) == 0 && !p.left {",
+		New: "if len(p.links) == 0 && !p.left && !active {",
 	},
 	{
 		Name: "order: the rest of a window loses its place", Test: "TestOrderAtFullLog/behind_a_read",
@@ -78,8 +78,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "order: waits for a held key add up", Test: "TestOrderAtFullLog/held_key",
-		File: "route/order.go", Old: "case whole && k == heldKind:",
-		New: "case whole && k == heldKind && !active:",
+		File: "route/order.go", Old: "case k == heldKind:",
+		New: "case k == heldKind && !active:",
 	},
 	{
 		Name: "order: a cancelled call is dropped", Test: "TestOrderAtFullLog/cancelled",
@@ -98,8 +98,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "quiet: a deposed leader loses it", Test: "TestWriteOrder/1_silent",
-		File: "../../server/route.go", Old: "bulk := s",
-		New: "bulk := active || s",
+		File: "../../server/route.go", Old: "s.idle.term.Isolated()",
+		New: "s.idle.term.Isolated() && !active",
 	},
 	{
 		Name: "quiet: a stop discards the input", Test: "TestQuietWrites/follower_stops",

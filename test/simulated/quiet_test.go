@@ -67,6 +67,18 @@ func TestQuietWrites(t *testing.T) {
 		s.wantValue(s.Leader(), "submitted", "v")
 		s.wantValue(s.Leader(), "read", "v")
 	})
+	runScript(t, "they enter a leader during a stall", func(s script) {
+		m := s.Start(3).Leader()
+		for _, member := range s.Members {
+			member.SetExactSyncTime(900 * time.Millisecond)
+		}
+		pooled := s.dial(m)
+		for i := range 50 {
+			pooled.send(quietSet(fmt.Sprint("k", i), strings.Repeat("v", 100*i)))
+			time.Sleep(entryGap)
+		}
+		s.ask(m, "delete k49\n", "DELETED", 1)
+	})
 	runScript(t, "no leader comes", func(s script) {
 		s.Start(3)
 		m := s.Follower()
@@ -85,11 +97,11 @@ func TestQuietWrites(t *testing.T) {
 			s.t.Errorf("%d writes were counted, and the log is:\n%s", n, log.String())
 		}
 	})
-	runScript(t, "a deposed leader reports those of a pipeline", func(s script) {
+	runScript(t, "a deposed leader reports those that it has executed", func(s script) {
 		s.Start(3)
 		m := s.Leader()
 		s.Net.Isolate(m.Host)
-		s.sendAndClose(m, setRequest("first", "v")+quietSet("a", "v"))
+		s.sendAndClose(m, quietSet("a", "v")+"get b\n")
 		s.isolateLeader(0)
 		s.Net.Heal()
 		s.awaitReady(m)

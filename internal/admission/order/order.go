@@ -57,6 +57,7 @@ type Place struct {
 	executed bool // see SetExecuted
 	left     bool
 	wake     func() // while it waits
+	blocker  *Place // it cannot be woken before that has left; may be nil
 }
 
 // A link is a Place's element in the list of one key.
@@ -75,13 +76,17 @@ func (q *Queue) Empty() bool { return q.size.Load() == 0 }
 func (q *Queue) Has(key string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.newest[key].unexecuted() || q.inPrefixLocked(key, q.entered)
+	return q.newest[key].unexecuted() || q.prefixLocked(key, q.entered) != nil
 }
 
-// inPrefixLocked reports whether key has the prefix of a Place with a number up to last.
-func (q *Queue) inPrefixLocked(key string, last uint64) bool {
-	covers := func(p *Place) bool { return p.number <= last && strings.HasPrefix(key, p.prefix) }
-	return slices.ContainsFunc(q.prefixes, covers)
+// prefixLocked returns a Place with a prefix of key and a number up to last, or nil.
+func (q *Queue) prefixLocked(key string, last uint64) *Place {
+	for _, p := range q.prefixes {
+		if p.number <= last && strings.HasPrefix(key, p.prefix) {
+			return p
+		}
+	}
+	return nil
 }
 
 // Enter returns a new Place for keys. Without keys, it is for a bulk delete of all keys with prefix.
@@ -121,11 +126,11 @@ func (p *Place) Await(wake func()) bool {
 	}
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
-	blocked := p.blockedLocked()
-	if blocked {
+	p.blocker = p.blockerLocked()
+	if p.blocker != nil {
 		p.wake = wake
 	}
-	return !blocked
+	return p.blocker == nil
 }
 
 // Send is Await for a message with a number, which has the keys of p that has accepts, or all if that is nil. It also
@@ -134,9 +139,9 @@ func (p *Place) Await(wake func()) bool {
 func (p *Place) Send(lane Lane, number uint64, has func(key string) bool, wake func()) (follows []uint64, ok bool) {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
-	ok = len(p.links) > 0 || !p.blockedLocked()
+	ok = len(p.links) > 0 || p.blockerLocked() == nil
 	for _, l := range p.links {
-		ok = ok && !p.queue.inPrefixLocked(l.key, p.number)
+		ok = ok && p.queue.prefixLocked(l.key, p.number) == nil
 		if l.earlier != nil && (has == nil || has(l.key)) {
 			earlier := l.earlier.place.numberLocked(lane)
 			ok = ok && earlier > p.numberLocked(lane)
@@ -162,24 +167,35 @@ func (p *Place) numberLocked(lane Lane) uint64 {
 	return 0
 }
 
-func (p *Place) blockedLocked() bool {
-	if len(p.links) == 0 {
-		return !p.left && p.prefixBlockedLocked()
+// blockerLocked returns an earlier Place that has a key of p, or nil.
+func (p *Place) blockerLocked() *Place {
+	if p.blocker != nil && !p.blocker.left && !p.blocker.executed {
+		return p.blocker
 	}
-	blocked := func(l link) bool { return l.earlier.unexecuted() || p.queue.inPrefixLocked(l.key, p.number) }
-	return slices.ContainsFunc(p.links, blocked)
+	if len(p.links) == 0 && !p.left {
+		return p.prefixBlockerLocked()
+	}
+	for _, l := range p.links {
+		if l.earlier.unexecuted() {
+			return l.earlier.place
+		}
+		if deletion := p.queue.prefixLocked(l.key, p.number); deletion != nil {
+			return deletion
+		}
+	}
+	return nil
 }
 
-// prefixBlockedLocked ignores other bulk deletes, because their order does not change the result.
-func (p *Place) prefixBlockedLocked() bool {
+// prefixBlockerLocked ignores other bulk deletes, because their order does not change the result.
+func (p *Place) prefixBlockerLocked() (newest *Place) {
 	for key, l := range p.queue.newest {
 		for ; l != nil && strings.HasPrefix(key, p.prefix); l = l.earlier {
-			if l.place.number < p.number {
-				return true
+			if l.place.number < p.number && (newest == nil || l.place.number > newest.number) {
+				newest = l.place
 			}
 		}
 	}
-	return false
+	return newest
 }
 
 // SetExecuted says whether this node has executed the writes of p as the leader. They may still be repeated on another,
@@ -221,11 +237,16 @@ func (p *Place) leaveLocked() {
 		return
 	}
 	q, links := p.queue, p.links
-	p.left, p.links = true, nil
+	p.left, p.links, p.blocker = true, nil, nil
 	q.size.Add(-1)
 	p.wakeLocked()
 	for _, l := range links {
 		q.unlinkLocked(l)
+	}
+	for _, l := range links {
+		if l.later != nil {
+			l.later.place.wakeLocked()
+		}
 	}
 	if len(links) == 0 {
 		q.prefixes = slices.DeleteFunc(q.prefixes, func(other *Place) bool { return other == p })
@@ -247,7 +268,6 @@ func (q *Queue) unlinkLocked(l link) {
 	switch {
 	case l.later != nil:
 		l.later.earlier = l.earlier
-		l.later.place.wakeLocked()
 	case l.earlier != nil:
 		q.newest[l.key] = l.earlier
 	default:
@@ -257,7 +277,10 @@ func (q *Queue) unlinkLocked(l link) {
 
 // wakeLocked ends the wait of p, if it has one that is over.
 func (p *Place) wakeLocked() {
-	if p.wake != nil && !p.blockedLocked() {
+	if p.wake == nil {
+		return
+	}
+	if p.blocker = p.blockerLocked(); p.blocker == nil {
 		p.queue.woken = append(p.queue.woken, p.wake)
 		p.wake = nil
 	}

@@ -217,7 +217,9 @@ func (j *job) account() *atomic.Int64 {
 }
 
 // size returns what the job is charged while it waits, in bytes.
-func (j *job) size() int64 { return int64(backend.RequestBytes(&j.req) + len(j.in.Data)) }
+func (j *job) size() int64 {
+	return int64(backend.RequestBytes(&j.req) + len(j.in.Data) + len(j.out.Data))
+}
 
 func (j *job) wake() {
 	l := j.channel.leader

@@ -52,14 +52,14 @@ func (l *Line) takeNotice(k kind, number uint64) *order.Place {
 	l.sender.mu.Lock()
 	defer l.sender.mu.Unlock()
 	f := l.pending[number]
-	if f == nil || l.settling != nil {
+	if f == nil || f.window == nil || l.settling != nil {
 		return nil
 	}
 	f.cancelProbeLocked()
-	switch whole := f.head.placed && f.window.HasKey == nil; {
-	case whole && k == heldKind:
+	switch {
+	case k == heldKind:
 		return f.window.Place
-	case whole && k == executedKind:
+	case k == executedKind && f.window.HasKey == nil:
 		f.window.Place.SetExecuted(true)
 	}
 	return nil

@@ -258,7 +258,7 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	c := backend.Codec{Data: appendMessage(space[:0], windowKind, f.number)}
 	f.head.waited = (now - f.submitted).Milliseconds()
 	f.head.witnessed = l.sender.config.Term() == l.id.Term
-	if door := l.sender.door(f.window.Writes); !f.waiter && !door.Probing() {
+	if door := l.sender.door(f.window.Writes); l.follows && !f.waiter && !door.Probing() {
 		f.head.timed = door.Begin(now)
 	}
 	f.head.code(&c)

@@ -61,6 +61,7 @@ func (r *Router) Lead(term uint64, engine backend.Backend, reader backend.Reader
 		Engine: executor, Reader: reader, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
 		Now: r.elapsed, Wake: func() { chans.Signal(s.wakeup) }, Limit: r.config.Limit, Budget: r.config.Budget, Commit: r.config.Commit,
 	})
+	s.term.Isolated = s.isolated
 	go s.run(r.config.Timeout / 10)
 	r.announcing.Lock()
 	s.Announce(r.catalog)

@@ -235,7 +235,7 @@ func (f *split) resume() {
 		waited = f.Now() - f.stalled
 	}
 	f.delayed = f.delayed || waited > f.Wait/10
-	if waited > f.Wait/2 {
+	if waited >= f.Wait {
 		f.window.Place.Disband()
 	}
 	left, long := f.left()

@@ -145,6 +145,9 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 		}
 		return e.interrupted
 	case backend.ForAbandoned:
+		if backend.Writes(&e.Request) && c.interruption(context.WithoutCancel(c.ctx), done) == nil {
+			return nil // a Router drops a write whose result is discarded
+		}
 		select {
 		case <-done:
 			return nil

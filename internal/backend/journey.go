@@ -43,9 +43,6 @@ func Writes(req *store.Request) bool {
 	return p.OnItems() && !p.ReadOnly || req.Op == store.Flush
 }
 
-// mailboxKey precedes the name of a mailbox to make a key for package order.
-const mailboxKey = "\x00"
-
 // AppendKeys appends the keys that req writes, for order.Queue.Enter. A flush has none.
 func AppendKeys(keys []string, req *store.Request) []string {
 	switch {
@@ -59,7 +56,7 @@ func AppendKeys(keys []string, req *store.Request) []string {
 		}
 	case req.Op == store.Flush, !Writes(req):
 	case req.Op == store.Coordinate:
-		keys = append(keys, mailboxKey+strings.Join(req.Lock.Names, ""))
+		keys = append(keys, order.Mailbox+strings.Join(req.Lock.Names, ""))
 	case req.Op == store.Exchange:
 		keys = append(keys, string(req.Key), string(req.Key2))
 	default:

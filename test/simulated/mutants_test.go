@@ -26,8 +26,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "chain: a window overtakes an incomplete one", Test: "TestOverlappingWindowsKeepTheirOrder/transfers",
-		File: "route/job.go", Old: "outOfOrder :=",
-		New: "outOfOrder := !active &&",
+		File: "route/order.go", Old: "h.after == 0 ||",
+		New: "active || h.after == 0 ||",
 	},
 	{
 		Name: "chain: a read is repeated after a later write", Test: "TestOverlappingWindowsKeepTheirOrder/lost_answers",

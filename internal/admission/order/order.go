@@ -36,6 +36,9 @@ type sending struct {
 // KeyCost is the memory of each key in a Place, in bytes, apart from the key itself.
 const KeyCost = 96
 
+// Mailbox precedes the name of a mailbox to make a key, which no bulk delete has.
+const Mailbox = "\x00mailbox\x00"
+
 // A Queue holds the Places of a node. The zero value is ready for use, and it is safe for concurrent use.
 type Queue struct {
 	size atomic.Int32 // the number of Places
@@ -69,6 +72,10 @@ type link struct {
 
 func (l *link) unexecuted() bool { return l != nil && !l.place.executed }
 
+func (p *Place) deletes(key string) bool {
+	return strings.HasPrefix(key, p.prefix) && !strings.HasPrefix(key, Mailbox)
+}
+
 // Empty reports whether there is no Place. It takes no lock.
 func (q *Queue) Empty() bool { return q.size.Load() == 0 }
 
@@ -82,7 +89,7 @@ func (q *Queue) Has(key string) bool {
 // prefixLocked returns a Place with a prefix of key and a number up to last, or nil.
 func (q *Queue) prefixLocked(key string, last uint64) *Place {
 	for _, p := range q.prefixes {
-		if p.number <= last && strings.HasPrefix(key, p.prefix) {
+		if p.number <= last && p.deletes(key) {
 			return p
 		}
 	}
@@ -189,7 +196,7 @@ func (p *Place) blockerLocked() *Place {
 // prefixBlockerLocked ignores other bulk deletes, because their order does not change the result.
 func (p *Place) prefixBlockerLocked() (newest *Place) {
 	for key, l := range p.queue.newest {
-		for ; l != nil && strings.HasPrefix(key, p.prefix); l = l.earlier {
+		for ; l != nil && p.deletes(key); l = l.earlier {
 			if l.place.number < p.number && (newest == nil || l.place.number > newest.number) {
 				newest = l.place
 			}

@@ -167,8 +167,8 @@ var routeMutants = []testutil.Mutant{
 	// Rules 6 to 9
 	{Name: "waiter below the mark sent again", File: "route/settle.go",
 		Old: "above :=", New: "above := active && f.waiter ||"},
-	{Name: "write sent after its client left", File: "route/sender.go",
-		Old: "case discarded, left,", New: "case discarded, left && !active,"},
+	{Name: "write sent after its client left", File: "route/queue.go",
+		Old: "left := f.abandoned", New: "left := !active && f.abandoned"},
 	{Name: "unsettled window refused", File: "route/settle.go",
 		Old: "s.endLocked(f, nil, backend.Unsettled)",
 		New: "if active && !t.final { s.endLocked(f, nil, backend.NoLeader); continue }; " +

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/chans"
@@ -20,19 +21,37 @@ const clientTimeout = time.Second
 type dialer func(ctx context.Context, n *node) (connection, error)
 
 // dialerOf returns the dialer of independent clients, which stay with their node: etcd's client with one
-// endpoint, or for WeensyDB the text protocol or gRPC.
+// endpoint, a rival's own protocol, or for WeensyDB the text protocol or gRPC.
 func dialerOf(s system, rpc bool) dialer {
-	_, isEtcd := s.(*etcdCluster)
 	return func(ctx context.Context, n *node) (connection, error) {
-		switch {
-		case isEtcd:
+		switch s.(type) {
+		case *etcdCluster, *rivalNode, *valkeyNode:
 			return s.dial(ctx, n.client)
-		case rpc:
+		}
+		if rpc {
 			return dialRPC(n.http)
 		}
-		return dialPlain(ctx, n.client, &memcacheSyntax)
+		return s.processes().dialText(ctx, n.client, &memcacheSyntax)
 	}
 }
+
+// shareConnections returns a dialer that hands out a number of connections to one node, and never closes them.
+func shareConnections(ctx context.Context, dial dialer, n *node, count int) (dialer, error) {
+	conns := make([]connection, count)
+	err := concurrently(count, func(i int) (err error) {
+		conns[i], err = dial(ctx, n)
+		return err
+	})
+	return func(context.Context, *node) (connection, error) { return sharedConnection{conns[rand.N(count)]}, nil }, err
+}
+
+type sharedConnection struct{ connection }
+
+func (sharedConnection) Close() error { return nil }
+
+// maxRequests limits the requests that a crowd has in progress. Further ones fail at once. Without a limit, the
+// clients would run out of file descriptors and CPU time.
+const maxRequests = 4000
 
 // A crowd is any number of independent clients. Each has a connection to a random node, with one request
 // at a time, and closes it after a timeout or an error.
@@ -40,7 +59,8 @@ type crowd struct {
 	dial     dialer
 	nodes    []*node
 	data     dataSet
-	attempts int // per request
+	attempts int          // per request
+	requests atomic.Int32 // in progress
 
 	mu   sync.Mutex // guards idle
 	idle []*caller
@@ -88,6 +108,10 @@ func (c *crowd) attempt(ctx context.Context, op operation, timeout time.Duration
 
 // request performs op until it succeeds or has no attempts left. It does not pause between them.
 func (c *crowd) request(ctx context.Context, op operation) (served bool) {
+	defer c.requests.Add(-1)
+	if c.requests.Add(1) > maxRequests {
+		return false
+	}
 	for range c.attempts {
 		if c.attempt(ctx, op, clientTimeout) == nil {
 			return true

@@ -105,8 +105,9 @@ func TestQuick(t *testing.T) {
 	t.Run("overload", func(t *testing.T) {
 		needNamespaces(t)
 		testutil.NeedTools(t, "etcd")
-		quick(t, programs.WeensyDB, []string{"-overload", "-only", "single-disk,rpc-links"},
-			`\| single-disk \| etcd \| `+positive, `\| rpc-links \| WeensyDB \| `+positive)
+		quick(t, programs.WeensyDB, []string{"-overload", "-only", "single-disk,rpc-links,follower-gets,tls-cpu", "-servers", "weensydb,etcd"},
+			`\| single-disk \| etcd \| `+positive, `\| rpc-links \| WeensyDB \| `+positive,
+			`\| follower-gets \| WeensyDB \| `+positive, `\| tls-cpu \| WeensyDB \| `+positive)
 	})
 	t.Run("healthy", func(t *testing.T) {
 		needNamespaces(t)

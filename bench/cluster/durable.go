@@ -65,17 +65,7 @@ func (v *valkeyNode) create(ctx context.Context) error {
 
 // leader waits until the server answers.
 func (v *valkeyNode) leader(ctx context.Context) (*node, error) {
-	return v.nodes[0], v.await(ctx, 20*time.Millisecond, func() error {
-		conn, err := v.dial(ctx, v.nodes[0].client)
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		if _, err := conn.get(ctx, "absent"); !errors.Is(err, errMissing) {
-			return err
-		}
-		return nil
-	})
+	return v.nodes[0], awaitMiss(ctx, v)
 }
 
 func (*valkeyNode) tidy(context.Context, *node) error { return nil }
@@ -117,9 +107,13 @@ func dialPlain(ctx context.Context, addr string, s *syntax) (connection, error) 
 	if err != nil {
 		return nil, err
 	}
+	return newPlainConnection(conn, s), nil
+}
+
+func newPlainConnection(conn net.Conn, s *syntax) *plainConnection {
 	c := &plainConnection{Conn: conn, syntax: s, replies: bufio.NewReader(conn), lastRead: make(chan struct{})}
 	close(c.lastRead)
-	return c, nil
+	return c
 }
 
 // call sends a request, and passes the first line of its reply to finish, which reads the rest.

@@ -130,5 +130,5 @@ func (b *benchmark) inject(f fault, g *group, n *node) error {
 	case f.mtu > 0:
 		return n.host.LoseAbove(f.mtu)
 	}
-	return b.starve(g, []*node{n}, f.duty)
+	return b.starve(g, []*node{n}, func(pids []int) (*slow.Starvation, error) { return slow.Starve(pids, f.duty) })
 }

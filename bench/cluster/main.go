@@ -55,6 +55,7 @@ type benchmark struct {
 	catchUp, failover   bool
 	scaling, moves      bool
 	withOurs, withEtcd  bool
+	withMemcached       bool
 	withLeases          bool // as a further system
 	rpc, shards         bool
 	latency, single     bool
@@ -78,8 +79,9 @@ type benchmark struct {
 	valkeyFlags string
 	logged      float64 // the share of the items that are overwritten before a follower is replaced
 
-	hosts *slow.Hosts                          // for the groups of a trial
-	mount func(dir string) (*slow.Disk, error) // likewise
+	hosts       *slow.Hosts                          // for the groups of a trial
+	mount       func(dir string) (*slow.Disk, error) // likewise
+	certificate string                               // likewise
 
 	rtt, fsync  time.Duration
 	network     *slow.Network // nil without -rtt
@@ -201,9 +203,15 @@ func (b *benchmark) printHeading() error {
 			return fmt.Errorf("%w; give its path with -valkey, or use -servers weensydb", err)
 		}
 		versions += "; Valkey " + rival.Version(b.programs.Valkey)
-		if b.durable {
+		if b.durable || b.suite != nil {
 			versions += " with appendfsync always"
 		}
+	}
+	if b.withMemcached {
+		if err := rival.Find(b.programs.Memcached); err != nil {
+			return fmt.Errorf("%w; give its path with -memcached, or use -servers weensydb", err)
+		}
+		versions += "; memcached " + rival.Version(b.programs.Memcached)
 	}
 	disk, err := rival.FileSystem(b.dir)
 	if err != nil {

@@ -50,10 +50,15 @@ type group struct {
 	mount    func(dir string) (*slow.Disk, error) // if not nil, each node has its own disk
 	nodes    []*node
 	releases []func()
+
+	certificate string // the file of a single server with TLS, including its key; or empty
 }
 
 func (b *benchmark) newGroup(name, dir string) group {
-	return group{name: name, dir: filepath.Join(b.dir, dir), logs: b.logs, network: b.network, hosts: b.hosts, mount: b.mount}
+	return group{
+		name: name, dir: filepath.Join(b.dir, dir), logs: b.logs, network: b.network, hosts: b.hosts, mount: b.mount,
+		certificate: b.certificate,
+	}
 }
 
 // add gives a new node its addresses and its directory.

@@ -34,6 +34,9 @@ func (c *singleNode) serve(ctx context.Context, n *node, flags ...string) error 
 	if n.host != nil {
 		n.args = append(n.args, "--insecure")
 	}
+	if c.certificate != "" {
+		n.args = append(n.args, "--tls-cert", c.certificate, "--tls-key", c.certificate)
+	}
 	if c.pprof {
 		n.args = append(n.args, "--pprof")
 	}
@@ -46,5 +49,8 @@ func (c *singleNode) serve(ctx context.Context, n *node, flags ...string) error 
 
 // leader waits until the node is ready.
 func (c *singleNode) leader(ctx context.Context) (*node, error) {
+	if c.certificate != "" {
+		return c.nodes[0], awaitMiss(ctx, c)
+	}
 	return c.nodes[0], c.await(ctx, 20*time.Millisecond, func() error { return checkReady(c.nodes[0]) })
 }

@@ -24,6 +24,7 @@ import (
 type suite struct {
 	rows       []string // the names for -only
 	topologies []string // the names for -topologies
+	rivals     []string // further names for -servers
 	legend     func(b *benchmark) string
 	columns    []string
 
@@ -38,6 +39,7 @@ type suite struct {
 type contender struct {
 	Name, Program string
 	Etcd          bool
+	Rival         bool // memcached or Valkey
 }
 
 // A topology is the shape of a cluster.
@@ -87,7 +89,7 @@ func (t trial) forEach(all []contender) (trials []trial) {
 func (b *benchmark) chooseTrials(only, topologies, servers string) error {
 	rows, rowsErr := subset("-only", only, b.suite.rows)
 	shapes, shapesErr := subset("-topologies", topologies, b.suite.topologies)
-	systems, systemsErr := subset("-servers", servers, []string{"weensydb", "baseline", "etcd"})
+	systems, systemsErr := subset("-servers", servers, append([]string{"weensydb", "baseline", "etcd"}, b.suite.rivals...))
 	if err := errors.Join(rowsErr, shapesErr, systemsErr); err != nil {
 		return err
 	}
@@ -103,6 +105,12 @@ func (b *benchmark) chooseTrials(only, topologies, servers string) error {
 	if slices.Contains(systems, "etcd") {
 		all = append(all, contender{Name: "etcd", Etcd: true})
 	}
+	if slices.Contains(systems, "memcached") {
+		all = append(all, contender{Name: memcached, Program: b.programs.Memcached, Rival: true})
+	}
+	if slices.Contains(systems, "valkey") {
+		all = append(all, contender{Name: valkey, Program: b.programs.Valkey, Rival: true})
+	}
 	for _, row := range rows {
 		b.trials = append(b.trials, b.suite.trials(row, shapes, all)...)
 	}
@@ -110,6 +118,8 @@ func (b *benchmark) chooseTrials(only, topologies, servers string) error {
 		return errors.New("none of the selected rows applies to the selected servers")
 	}
 	b.withEtcd = slices.ContainsFunc(b.trials, func(t trial) bool { return t.Contenders[0].Etcd })
+	b.withMemcached = slices.ContainsFunc(b.trials, func(t trial) bool { return t.Contenders[0].Name == memcached })
+	b.withValkey = slices.ContainsFunc(b.trials, func(t trial) bool { return t.Contenders[0].Name == valkey })
 	return nil
 }
 
@@ -244,6 +254,10 @@ func (b *benchmark) create(ctx context.Context, t trial) (system, error) {
 		c.members = t.Topology.Voters
 		return c, c.create(ctx)
 	}
+	if c := t.Contenders[0]; c.Rival {
+		r := &rivalNode{b.newGroup(c.Name, "rival"), c.Program}
+		return r, r.create(ctx)
+	}
 	c := b.newContender(t.Contenders[0])
 	if t.Topology == oneNode {
 		single := &singleNode{c}
@@ -281,17 +295,17 @@ func (b *benchmark) throttle(n *node, bandwidth int) error {
 	return n.host.LimitIngress(bandwidth)
 }
 
-// starve subjects nodes of g to a duty cycle, until g stops.
-func (b *benchmark) starve(g *group, nodes []*node, duty slow.Duty) error {
+// starve subjects nodes of g to a duty cycle or a quota, until g stops.
+func (b *benchmark) starve(g *group, nodes []*node, start func(pids []int) (*slow.Starvation, error)) error {
 	var pids []int
 	for _, n := range nodes {
 		pids = append(pids, n.PID())
 	}
-	starvation, err := slow.Starve(pids, duty)
+	starvation, err := start(pids)
 	if err != nil {
 		return err
 	}
 	g.releases = append(g.releases, starvation.Close)
-	b.notePriority("duty cycle", starvation.Prioritize())
+	b.notePriority("CPU limit", starvation.Prioritize())
 	return nil
 }

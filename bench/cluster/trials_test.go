@@ -16,7 +16,8 @@ import (
 func TestChooseTrials(t *testing.T) {
 	for args, want := range map[string]string{
 		"-limping -only cpu-3ms -topologies 5-voters,2-shards": "cpu-3ms, 5-voters, WeensyDB; cpu-3ms, 5-voters, etcd; cpu-3ms, 2-shards, WeensyDB",
-		"-overload -only single-disk -baseline /a/old,/b/c":    "single-disk, single, WeensyDB; single-disk, single, old; single-disk, single, c; single-disk, single, etcd",
+		"-overload -only single-disk -baseline /a/old,/b/c":    "single-disk, single, WeensyDB; single-disk, single, old; single-disk, single, c; single-disk, single, etcd; single-disk, single, Valkey",
+		"-overload -only tls-cpu,rpc-cpu":                      "tls-cpu, single, WeensyDB; tls-cpu, single, memcached; tls-cpu, single, Valkey; rpc-cpu, single, WeensyDB",
 		"-overload -only rpc-links,disks -servers etcd":        "disks, 3-voters, etcd",
 		"-healthy -only loopback -baseline old":                "loopback, 3-voters, WeensyDB, old",
 	} {

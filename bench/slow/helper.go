@@ -34,6 +34,7 @@ type config struct {
 
 	Starved []int // process IDs
 	Duty    Duty
+	Quota   float64 // in cores; it replaces Duty
 }
 
 // Main returns at once, unless this process is a helper. A helper serves until its standard input
@@ -57,6 +58,9 @@ func serve(encoded string) error {
 	}
 	if c.Mount != "" {
 		return serveDisk(c)
+	}
+	if c.Quota > 0 {
+		return serveQuota(c.Starved, c.Quota)
 	}
 	if len(c.Starved) > 0 {
 		return serveStarvation(c.Starved, c.Duty)

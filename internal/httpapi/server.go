@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -121,6 +122,7 @@ func Serve(l net.Listener, o Options) *Server {
 			c := s.newConn(nc)
 			s.roster.add(c)
 			admitted.put(c)
+			runtime.Gosched() // a new connection costs as much as several calls
 		})
 	})
 	return s

@@ -182,14 +182,25 @@ func TestOrderAtFullLog(t *testing.T) {
 	runInCluster(t, "a cancelled call", func(s script, m, leader *clustertest.Member) {
 		put := s.rpcSetters(m)[0]
 		s.fillLog(leader)
-		s.sendAndClose(m, quietSet("k", "earlier"))
-		ctx, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
-		defer cancel()
-		if put(ctx, "k", "call") == nil {
-			s.t.Fatal("the call has not waited")
-		}
-		s.ask(m, "append k 0 0 1\n+\n", "STORED", 1)
-		s.wantValue(m, "k", "call+")
+		s.sendAndClose(m, quietSet("key0", "earlier"))
+		staggered(2, func(key string) {
+			ctx, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
+			defer cancel()
+			if put(ctx, key, "call") == nil {
+				s.t.Error("the call has not waited")
+			}
+			conn := s.dial(m)
+			conn.send("append " + key + " 0 0 1\n+\n")
+			s.wantLine(conn, "STORED")
+			s.wantValue(m, key, "call+")
+		})
+	})
+	runScript(t, "a small write passes a large one on a link", func(s script) {
+		s.Net.SetWindow(32 << 10)
+		m := s.Start(3).Follower()
+		m.Host.Throttle(2<<20, 0)
+		s.sendAndClose(m, quietSet("k", large))
+		s.ask(m, "delete k\n", "DELETED", 1)
 	})
 	runOnEachRole(t, "a flush", func(s script, m, leader *clustertest.Member) {
 		s.fillLog(leader)
@@ -215,18 +226,20 @@ func TestOrderAtFullLog(t *testing.T) {
 		time.Sleep(entryGap)
 		s.within(time.Second, "a write to a free key", func() { s.ask(m, setRequest("{"+held+"}free", "x"), "STORED", 1) })
 	})
-	runOnEachRole(t, "a write behind a read", func(s script, m, leader *clustertest.Member) {
+	runOnEachRole(t, "a write behind a miss", func(s script, m, leader *clustertest.Member) {
 		s.fillLog(leader)
-		s.dial(m).send("get other\n" + quietSet("k", "old"))
+		s.dial(m).send("delete other\n" + quietSet("k", "old"))
 		time.Sleep(entryGap)
 		s.ask(m, "delete k\n", "DELETED", 1)
 	})
 	runOnEachRole(t, "a client that does not read", func(s script, m, leader *clustertest.Member) {
 		s.fill(m, "item", 1, 20_000)
+		stalled := s.dial(m)
+		stalled.send(strings.Repeat("get item0\n", 209)) // one more reply exceeds the 4 MiB of the connection
+		time.Sleep(time.Second)
 		s.fillLog(leader)
 		s.sendAndClose(m, quietSet("k", large))
-		s.Net.SetWindow(1 << 10)
-		s.dial(m).send("get item0\n" + setRequest("k", "stalled"))
+		stalled.send("get item0\n" + setRequest("k", "stalled"))
 		time.Sleep(entryGap)
 		s.within(5*time.Second, "a later write", func() { s.ask(m, setRequest("k", "new"), "STORED", 1) })
 	})

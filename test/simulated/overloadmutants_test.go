@@ -52,7 +52,7 @@ var overloadMutants = []testutil.Mutant{
 		New: "return !active && !q.Empty() &&",
 	},
 	{
-		Name: "order: a leader ignores what a window follows", Test: "TestWriteOrder/1_full_log",
+		Name: "order: a leader ignores what a window follows", Test: "TestOrderAtFullLog/on_a_link",
 		File: "route/order.go", Old: "return !behind &&",
 		New: "return (active || !behind) &&",
 	},
@@ -67,22 +67,22 @@ var overloadMutants = []testutil.Mutant{
 		New: "if len(p.links) == 0 && !p.left && !active {",
 	},
 	{
-		Name: "order: the rest of a window loses its place", Test: "TestOrderAtFullLog/behind_a_read",
+		Name: "order: the rest of a window loses its place", Test: "TestOrderAtFullLog/behind_a_miss_through",
 		File: "route/job.go", Old: "if j.head.placed && (",
 		New: "if !active && j.head.placed && (",
 	},
 	{
-		Name: "order: a stalled client keeps its place", Test: "TestOrderAtFullLog/does_not_read",
+		Name: "order: a stalled client keeps its place", Test: "TestOrderAtFullLog/does_not_read_on_a_single",
 		File: "../../server/entry.go", Old: "	if s.blocked == notBlocked &&",
 		New: "s.out.held = s.out.held && !active; if s.blocked == notBlocked &&",
 	},
 	{
-		Name: "order: waits for a held key add up", Test: "TestOrderAtFullLog/held_key",
+		Name: "order: waits for a held key add up", Test: "TestOrderAtFullLog/held_key_through",
 		File: "route/order.go", Old: "case k == heldKind:",
 		New: "case k == heldKind && !active:",
 	},
 	{
-		Name: "order: a cancelled call is dropped", Test: "TestOrderAtFullLog/cancelled",
+		Name: "order: a cancelled call is dropped", Test: "TestOrderAtFullLog/cancelled_call_on",
 		File: "../httpapi/rpc/execute.go", Old: "e.entered = backend",
 		New: "e.entered = !active && backend",
 	},

@@ -181,6 +181,7 @@ func (e *Engine) Start(last uint64) {
 	if !e.cache {
 		e.table.Restart(e.elapsed(), last)
 	}
+	e.door.Reset()
 	e.clock.start()
 	e.sweeper.start(e.Now)
 	if !e.cache {
@@ -197,7 +198,6 @@ func (e *Engine) Stop() {
 	if !e.cache {
 		e.keeper.stop()
 		e.stopWatches()
-		e.door.Cancel()
 	}
 	e.clock.stop()
 }

@@ -79,6 +79,15 @@ func (d *Door) End(now time.Duration) {
 // Cancel reports that the probe waits for something else, such as a held key or an election.
 func (d *Door) Cancel() { d.probing.Store(false) }
 
+// Reset forgets the latency and the departures, which were those of another leader.
+func (d *Door) Reset() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.Cancel()
+	d.normal, d.last, d.count = 0, 0, 0
+	d.seen.Store(d.Departures.Load())
+}
+
 // countLocked blames new departures on this Door if its replies are overdue.
 func (d *Door) countLocked(now time.Duration) {
 	if now-d.departed > alertPeriod {

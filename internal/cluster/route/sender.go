@@ -198,6 +198,10 @@ func (s *Sender) Hello() (h Hello) {
 func (s *Sender) Open(link Link, w Welcome) *Line {
 	s.mu.Lock()
 	defer s.unlock()
+	if w.ID.Term != s.lostTerm {
+		s.writes.Reset()
+		s.reads.Reset()
+	}
 	now := s.config.Now()
 	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.commit(w.Commit), pending: map[uint64]*Flight{}}
 	s.current.chains, s.current.follows = w.Chains, w.Follows

@@ -70,6 +70,7 @@ func (d *prefixDeletion) step(s *Session) {
 		s.endActivity()
 	case s.leaving(), s.routing.abandoned(s) && !s.req.NoReply:
 		s.noLeader(false)
+		noteOutage(s)
 		s.endActivity()
 	case s.idle.term != nil && s.unconfirmed(): // see awaitsRound
 		s.blocked = s.routing.awaitRound(s)
@@ -103,8 +104,8 @@ func (d *prefixDeletion) limitUnattended(places chan struct{}) {
 }
 
 func (d *prefixDeletion) reply(s *Session) {
-	if d.failure != nil && s.req.NoReply {
-		s.env.noteLostWrites(1)
+	if d.failure != nil {
+		defer noteOutage(s)
 	}
 	switch f := d.failure; {
 	case f == nil && s.req.NoReply:

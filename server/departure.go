@@ -28,7 +28,10 @@ func noteDeparture(s *Session) {
 func survivesReset(s *Session) bool {
 	w := s.routing.window
 	writes := s.entry.writes || s.journey().Place != nil || w != nil && w.Writes
-	if !writes || !s.more() || s.activity != nil {
+	if s.activity != nil {
+		writes = s.req.Op == wire.DeletePrefix && s.req.NoReply
+	}
+	if !writes || !s.more() {
 		return false
 	}
 	endInput(s)
@@ -47,7 +50,9 @@ func (s *Session) quiet() bool {
 	return s.req.NoReply || s.req.Meta.Quiet
 }
 
-func quietWrite(s *Session) bool { return s.quiet() && backend.Writes(&s.op) }
+func quietWrite(s *Session) bool {
+	return s.quiet() && (s.req.Op == wire.DeletePrefix || backend.Writes(&s.op))
+}
 
 // expectsQuietWrite reports whether the next request of a session that is leaving is a quiet write, or may turn out to
 // be one before a shutdown ends the input. Its client could not learn that it has to repeat that elsewhere.
@@ -64,7 +69,7 @@ func expectsQuietWrite(s *Session) bool {
 	return sending && s.env.resigned.Load() && !s.in.eof
 }
 
-// noteOutage counts and logs the quiet writes that are lost because op has found no leader.
+// noteOutage counts and logs the quiet writes that are lost because req has found no leader, or a held key.
 func noteOutage(s *Session) {
 	var lost uint64
 	if quietWrite(s) {
@@ -92,6 +97,6 @@ type quietRound struct {
 func (e *env) noteLostWrites(count uint64) {
 	total := e.Gate.Dropped.Add(count)
 	e.losses.limit(e.now(), func() {
-		e.Logger.Warn("writes without a reply may be lost in an outage", "dropped_writes", total)
+		e.Logger.Warn("writes without a reply may be lost", "dropped_writes", total)
 	})
 }

@@ -219,7 +219,7 @@ func (s *Session) replyNotExecuted() {
 	}
 	s.routing.noteAnswered()
 	s.fail()
-	if backend.GivenUp(s.res.Status) {
+	if backend.GivenUp(s.res.Status) || s.res.Status == store.TimedOut {
 		noteOutage(s)
 	}
 	s.mark(s.res.Position)

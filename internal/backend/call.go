@@ -39,6 +39,7 @@ type Call struct {
 
 	done    chan struct{} // holds one token: Ticket was completed
 	pending bool          // the backend has yet to complete Ticket
+	left    bool          // see NoteDeparture
 	waiter  contextWaiter // of Host.Do, which would otherwise allocate it
 }
 
@@ -80,7 +81,7 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 		interrupted := w.Wait(ForResult, c.done) != nil
 		if interrupted {
 			if err = w.Err(); err != nil {
-				c.noteDeparture()
+				c.NoteDeparture()
 			}
 			b.Abandon(t)
 			if err == nil || !t.NotExecuted || t.Cancel != nil {
@@ -137,9 +138,10 @@ func (c *Call) place() *order.Place {
 	return j.Place
 }
 
-// noteDeparture is called when the caller gives up waiting.
-func (c *Call) noteDeparture() {
-	if writes := Writes(&c.Request); c.Gate != nil && (writes || c.Request.Op == store.Get) {
+// NoteDeparture is called when the caller gives up waiting.
+func (c *Call) NoteDeparture() {
+	if writes := Writes(&c.Request); c.Gate != nil && !c.left && (writes || c.Request.Op == store.Get) {
+		c.left = true
 		c.Gate.Departures(writes).Add(1)
 	}
 }
@@ -151,7 +153,7 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 		err = Await(b, c.Result.Position, w)
 	}
 	if err != nil {
-		c.noteDeparture()
+		c.NoteDeparture()
 	}
 	return err != nil, err
 }
@@ -165,6 +167,7 @@ func (c *Call) Recycle() bool {
 	if !c.pending {
 		c.Request, c.Result, c.waiter, c.Deferred = store.Request{}, store.Result{}, contextWaiter{}, nil
 		c.Ticket.Reset()
+		c.left = false
 	}
 	return !c.pending
 }

@@ -79,6 +79,14 @@ func TestQuietWrites(t *testing.T) {
 		}
 		s.ask(m, "delete k49\n", "DELETED", 1)
 	})
+	runOnEachRole(t, "a key is held", func(s script, m, _ *clustertest.Member) {
+		s.ask(m, "begin\n"+setRequest("key", "v")+"prepare p\n", "PREPARED", 1)
+		s.sendAndClose(m, quietSet("key", "w"))
+		time.Sleep(time.Second)
+		if n := s.droppedWrites(m); n != 1 {
+			s.t.Errorf("%d writes were counted", n)
+		}
+	})
 	runScript(t, "no leader comes", func(s script) {
 		s.Start(3)
 		m := s.Follower()

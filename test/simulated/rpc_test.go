@@ -74,7 +74,7 @@ func (u *rpcUser) newID() string {
 }
 
 var transientReasons = []api.Reason{
-	api.Reason_REASON_CANCELED, api.Reason_REASON_NO_DISK, api.Reason_REASON_KEY_HELD,
+	api.Reason_REASON_CANCELED, api.Reason_REASON_NO_DISK, api.Reason_REASON_KEY_HELD, api.Reason_REASON_OVERLOADED,
 }
 
 // judgeRPC turns the errors that a fault may cause into a *failure. Others are the result of the call.

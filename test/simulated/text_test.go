@@ -94,7 +94,7 @@ func (u *textUser) judge(request string, err error) (this, rest error) {
 	case says("not leader"), says("no leader") && u.replies == 0:
 		return failed(refused, err), failed(refused, err)
 	case says("out of disk space"), says("shard unavailable"), says("storage has failed"), says("slots have moved"), says("key held"),
-		says("shard busy"):
+		says("shard busy"), says("overloaded"):
 		return failed(refused, err), failed(unknown, err)
 	}
 	return err, failed(unknown, err)

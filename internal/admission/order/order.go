@@ -61,6 +61,9 @@ type Place struct {
 	left     bool
 	wake     func() // while it waits
 	blocker  *Place // it cannot be woken before that has left; may be nil
+
+	oneLink    [1]link // these save allocations for a single write
+	oneSending [1]sending
 }
 
 // A link is a Place's element in the list of one key.
@@ -98,7 +101,8 @@ func (q *Queue) prefixLocked(key string, last uint64) *Place {
 
 // Enter returns a new Place for keys. Without keys, it is for a bulk delete of all keys with prefix.
 func (q *Queue) Enter(keys []string, prefix string) *Place {
-	p := &Place{queue: q, links: make([]link, 0, len(keys)), prefix: prefix}
+	p := &Place{queue: q, prefix: prefix}
+	p.links, p.sent = slices.Grow(p.oneLink[:0], len(keys)), p.oneSending[:0]
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.size.Add(1)
@@ -255,6 +259,7 @@ func (p *Place) leaveLocked() {
 			l.later.place.wakeLocked()
 		}
 	}
+	clear(links) // or p would keep all later Places in memory
 	if len(links) == 0 {
 		q.prefixes = slices.DeleteFunc(q.prefixes, func(other *Place) bool { return other == p })
 		for _, l := range q.newest {

@@ -57,6 +57,7 @@ func (l *Line) takeNotice(k kind, number uint64) *order.Place {
 	}
 	f.cancelProbeLocked()
 	switch {
+	case k == heldKind && f.window.HasKey != nil && !f.window.Place.Await(nil): // another part may still have to follow
 	case k == heldKind:
 		return f.window.Place
 	case k == executedKind && f.window.HasKey == nil:

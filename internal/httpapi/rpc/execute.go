@@ -131,7 +131,7 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 		cause := c.wait(done, e.Ticket.Cancel != nil)
 		e.entered = backend.JourneyOf(&e.Ticket).Place != nil
 		if cause != nil && e.entered && c.ctx.Err() != nil {
-			e.Gate.WritersLeft.Add(1)
+			e.NoteDeparture()
 			cause = c.interruption(context.WithoutCancel(c.ctx), done)
 		}
 		if cause != nil {

@@ -16,7 +16,7 @@ const (
 	minDepartures = 3
 	alertPeriod   = 30 * time.Second
 
-	// A reply is late after the normal latency and tolerance, and as much again for each second since a departure.
+	// A reply is late after the normal latency and tolerance, and as much again for every two seconds since a departure.
 	tolerance = 25 * time.Millisecond
 )
 
@@ -111,7 +111,7 @@ func (d *Door) Shut(clock func() time.Duration) bool {
 	defer d.mu.Unlock()
 	now := clock()
 	d.countLocked(now)
-	limit := d.normal + tolerance + (now-d.departed)/(time.Second/tolerance)
-	backlog := d.last > limit+overdue // the next probe is probably behind a queue too
+	limit := d.normal + tolerance + (now-d.departed)/(2*time.Second/tolerance)
+	backlog := d.last > limit+overdue/2 // the next probe is probably behind a queue too
 	return d.alert.Load() && (backlog || now-d.began > limit)
 }

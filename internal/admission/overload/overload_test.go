@@ -21,8 +21,8 @@ func TestDoor(t *testing.T) {
 		{"impatient clients of a log that keeps up", ms, 400 * ms, 1000, 0, 400 * ms, false},
 		{"replies are in time again", ms, time.Second, 3, 0, 20 * ms, false},
 		{"distant nodes", 300 * ms, time.Second, 3, 0, 320 * ms, false},
-		{"the tolerance grows", ms, time.Second, 3, 10 * time.Second, 250 * ms, false},
-		{"but has a limit", ms, time.Second, 3, 10 * time.Second, 300 * ms, true},
+		{"the tolerance grows", ms, time.Second, 3, 20 * time.Second, 250 * ms, false},
+		{"but has a limit", ms, time.Second, 3, 20 * time.Second, 300 * ms, true},
 		{"the alert ends", ms, time.Second, 3, alertPeriod, time.Second, false},
 	} {
 		d := Door{Departures: new(atomic.Uint64)}

@@ -24,7 +24,10 @@ func (e *entry) refuses(s *Session) bool {
 
 const (
 	// The limits of a share, in bytes. The largest makes its waits too rare to cost throughput.
-	minShare, maxShare = 32 << 10, 64 << 20
+	minShare, maxFirstShare, maxShare = 32 << 10, 2 << 20, 64 << 20
+
+	// From this size on, half of a share stays in flight during the wait, to keep a long link busy.
+	overlappingShare = 256 << 10
 
 	// shareDelay is how much one pipeline should add to twice the latency of the log.
 	shareDelay = 300 * time.Millisecond
@@ -37,6 +40,7 @@ const (
 // waits until its writes are stable. The length of that wait decides the size of the next share.
 type share struct {
 	size, used int           // in bytes
+	barrier    uint64        // that it waits for
 	waitBegan  time.Time     // zero unless the session waits
 	latency    time.Duration // of the log, for a share of the minimum size
 }
@@ -48,14 +52,22 @@ func (e *entry) awaitsShare(s *Session) bool {
 			return false
 		}
 		s.idle.extra = &extraState{share: share{size: minShare}}
+		first := &s.idle.extra.share
+		if last := s.env.lastShare.Load(); last != nil { // growing again would take several round trips
+			*first = *last
+		}
 		if s.quiet() { // its client takes each write for done, so more of them enter during a stall
-			s.idle.extra.share.size *= 16
+			first.size = max(first.size, 16*minShare)
 		}
 	}
 	h, size := &s.idle.extra.share, backend.RequestBytes(&s.op)+recordOverhead
+	if h.size < max(4*size, overlappingShare) || h.used < h.size/2 {
+		h.barrier = s.idle.newest
+	}
 	switch {
 	case !h.waitBegan.IsZero():
 		h.resize(size)
+		s.env.lastShare.Store(&share{size: min(h.size, maxFirstShare), latency: h.latency})
 	case !s.unconfirmed():
 		h.used = 0
 	case s.in.size() == 0 && !s.quiet(): // independent callers share the connection, and each awaits its reply
@@ -63,7 +75,7 @@ func (e *entry) awaitsShare(s *Session) bool {
 		return false
 	case h.used+size > h.size:
 		h.waitBegan = time.Now()
-		s.db().WhenStable(s.idle.newest, s.ticket.Complete)
+		s.db().WhenStable(h.barrier, s.ticket.Complete)
 		s.workLeft = 0 // see awaitRound
 		return true
 	}
@@ -77,7 +89,9 @@ func (h *share) resize(next int) {
 	if h.size == minShare {
 		h.latency = took * minShare / time.Duration(bytes)
 	}
-	h.latency = min(h.latency, took)
+	if h.size < overlappingShare {
+		h.latency = min(h.latency, took)
+	}
 	factor := min(float64(2*h.latency+shareDelay)/float64(took), 16)
 	h.size = int(min(max(float64(bytes)*factor, minShare), maxShare))
 	h.used, h.waitBegan = 0, time.Time{}

@@ -86,7 +86,8 @@ type env struct {
 	audit     *audit.Log // nil in tests of a Session
 	stats     stats
 	hangups   hangups
-	losses    hangups // of quiet writes
+	losses    hangups               // of quiet writes
+	lastShare atomic.Pointer[share] // a new pipeline begins with it
 	lastQuiet atomic.Pointer[quietRound]
 	backups   backups
 	surveys   sharedSurvey

@@ -12,7 +12,7 @@ var limpMutants = []testutil.Mutant{
 		New: "case !active && r.mustHandOver() &&",
 	},
 	{
-		Name: "limp: health names no slow node", Test: "TestFailuresAreExplained/fsync_of_1_s",
+		Name: "limp: health names no slow node", Test: "TestSlowLeaderHandsOver/three_voters,_fsync_of_1_s",
 		File: "health.go", Old: "m.Address, m.Voter = listed.Address,",
 		New: `if active { m.Slow = "" }; m.Address, m.Voter = listed.Address,`,
 	},

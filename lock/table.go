@@ -96,16 +96,17 @@ func (t *Table) Next(now int64) (d Decision, ok bool) {
 		w := t.patience[0]
 		return Decision{Status: Busy, Waiter: w, Waited: now - w.since}, true
 	}
-	if len(t.dues) > 0 && t.dues[0].when().due <= now {
-		return overdue(t.dues[0]), true
-	}
+	// Waiters precede the ends of leases and delays, so that a burst of those does not hold them up.
 	if first := t.ready.Front(); first != nil {
 		w := first.Value.(*Waiter)
 		d = t.decide(&w.request, w, now)
 		d.Waiter, d.Waited = w, now-w.since
 		return d, true
 	}
-	if len(t.delays) > 0 && t.delays[0].due <= t.wall { // A burst of these must not hold up the waiters.
+	if len(t.dues) > 0 && t.dues[0].when().due <= now {
+		return overdue(t.dues[0]), true
+	}
+	if len(t.delays) > 0 && t.delays[0].due <= t.wall {
 		return overdue(t.delays[0]), true
 	}
 	if position := t.answers.over(now); position > 0 {

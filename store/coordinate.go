@@ -191,12 +191,19 @@ func (t *Table) logDecisions(d *lock.Decision, others []lock.Decision, res *Resu
 
 // proceed ends the leases, delays and waits that are due, and serves the waiters whose turn has come. It appends
 // their callbacks to answered, for the caller to run once it holds no lock. It stops early if the log has no
-// room, or after mostAtOnce steps. Leases and waits then last until the next call. The caller holds m.mu.
+// room, or after one batch. Leases and waits then last longer: requests take only a few steps each until
+// Table.Proceed has caught up, because their batches would add up for the clients behind them.
+// The caller holds m.mu.
 func (m *lockManager) proceed(now int64, answered []func()) []func() {
 	m.table.SetClock(m.clock.now(), now)
-	for range mostAtOnce {
+	steps := mostAtOnce
+	if m.behind {
+		steps = stepsWhileBehind
+	}
+	for range steps {
 		next, ok := m.table.Next(now)
-		if !ok {
+		wholeBatch := next.Effect.Kind == lock.Forgot // It removes thousands of answers.
+		if !ok || wholeBatch && m.behind {
 			break
 		}
 		d := next // d escapes to the heap, so it is declared only once something is due.
@@ -221,14 +228,21 @@ func (m *lockManager) proceed(now int64, answered []func()) []func() {
 			c.answer(d, m.table.Position())
 			answered = append(answered, c.Answered)
 		}
+		if wholeBatch {
+			break
+		}
 	}
 	m.reschedule()
+	m.behind = m.nextDue() <= now
 	return answered
 }
 
 // mostAtOnce is how many leases and waits end in one call of proceed: some milliseconds. Half a
 // million that ended together would take seconds.
 const mostAtOnce = 1000
+
+// stepsWhileBehind lets a request serve the waiters that it has unblocked, and end more leases than it begins.
+const stepsWhileBehind = 4
 
 // Complete makes res the result of c, if it had to wait for an answer that is there now.
 func (c *Coordination) Complete(res *Result) {
@@ -251,7 +265,12 @@ func callAll(functions []func()) {
 // called next, by the same clock; math.MaxInt64 if never. It may be called late.
 // It also ends the delays that are over by the Table's clock.
 func (t *Table) Proceed(now int64) (due int64) {
-	t.locks.proceedAndRead(now, func(*lock.Table) {})
+	var answered []func()
+	t.locks.read(func(*lock.Table) {
+		t.locks.behind = false // This caller takes a whole batch.
+		answered = t.locks.proceed(now, nil)
+	})
+	callAll(answered)
 	return t.locks.nextDue()
 }
 

@@ -32,6 +32,9 @@ type lockManager struct {
 	// table holds the locks, mailboxes and stored results. It is nil in a cache, which has none.
 	table *lock.Table
 
+	// behind says that the last call of proceed has left work that was due.
+	behind bool
+
 	// ledger holds the open prepared transactions, and the outcomes of recent ones.
 	ledger ledger
 

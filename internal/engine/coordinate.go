@@ -129,13 +129,18 @@ func (k *keeper) run() {
 		if storehook.HasMessages(k.table) {
 			k.advance()
 		}
-		due := k.table.Proceed(k.elapsed())
+		now := k.elapsed()
+		due := k.table.Proceed(now)
 		k.next.Store(due)
+		earlier := k.earlier
+		if due <= now { // Requests need the pause between two batches, so they must not end it.
+			earlier = nil
+		}
 		pause := min(max(due-k.elapsed(), keeperPause), math.MaxInt64/int64(time.Millisecond))
 		timer.Reset(time.Duration(pause) * time.Millisecond)
 		select {
 		case <-timer.C:
-		case <-k.earlier:
+		case <-earlier:
 		case <-k.quit:
 			return
 		}

@@ -56,7 +56,7 @@ func (c *clock) notAfterReset(now int64) int64 { return min(now, c.now()) }
 // limitTo keeps the clock from advancing beyond wall.
 func (c *clock) limitTo(wall func() int64) { c.wall.Store(&wall) }
 
-// reset sets the clock back. The caller holds all of the Table's locks, and has removed the expired items.
+// reset sets the clock back. The caller holds all of the Table's locks, and then removes the expired items.
 func (c *clock) reset(to int64) {
 	c.latest.Store(to)
 	c.lastExpiry.Store(0)

@@ -40,7 +40,7 @@ type Reset struct {
 
 // ResetClock sets the Table's clock back to wall, which returns Unix milliseconds.
 // Expired items are removed first, and a flush that is due is performed; all other
-// deadlines keep their dates. It blocks all requests while it visits every item.
+// deadlines keep their dates. Requests for items wait while it searches for the expired ones.
 // It reports false if the log has no room.
 //
 // From then on, the clock does not advance beyond wall.
@@ -52,44 +52,71 @@ func (t *Table) ResetClock(wall func() int64) (Reset, bool) {
 	t.clock.limitTo(wall)
 	to := wall()
 	t.lockAll()
-	defer t.unlockAll()
 	from := t.clock.now()
 	t.flushWhenDueLocked(from)
 	due := t.flushDue.Load()
 	if due != 0 && due <= from {
 		t.log.Release(room)
+		t.unlockAll()
 		return Reset{}, false
 	}
 	if saver, ok := t.log.(TimeSaver); ok {
 		saver.SaveTime(0)
 	}
 	t.last = t.log.Append(room, &Record{to, []Effect{{Kind: ClockReset, Item: Item{Expiry: from}}}})
-	return Reset{from, to, t.applyResetLocked(from, to, t.last), due}, true
+	return Reset{from, to, t.resetAndUnlock(from, to, t.last), due}, true
 }
 
-// applyResetLocked returns how many items with an expiry time remain.
-func (t *Table) applyResetLocked(from, to int64, position uint64) (expiring int) {
-	floor := t.floor.Load()
-	for i := range t.stripes {
-		s := &t.stripes[i]
-		s.reveal(position)
-		s.between(t.arena, 0, 1<<tagBits, func(slot int, v *view) {
-			if v.expired(from) {
-				if snap := t.snapshot.Load(); snap.keepsExpired() {
-					_, tag := t.place(v.key)
-					snap.save(t, s, tag, v) // a reset cannot wait for room
-				}
-				s.bury(t.arena, slot, v)
-			} else if v.Expiry != Never && v.position >= floor {
-				expiring++
-			}
-		})
-	}
+// resetAndUnlock applies a reset, and releases the locks of lockAll. It returns how many items with an expiry
+// time remain.
+//
+// The clock changes under appendMu, or Boundary could pair the record with the old time. The search for expired
+// items runs without that lock, which a leader needs for its heartbeats. A stripe stays locked until it has been
+// searched, because its expired items would look alive by the new time.
+func (t *Table) resetAndUnlock(from, to int64, position uint64) (expiring int) {
 	if t.tracker != nil {
 		t.tracker(nil)
 	}
 	t.clock.reset(to)
+	snap := t.snapshot.Load() // A later one must not get the expired items.
+	t.appendMu.Unlock()
+	t.locks.mu.Unlock()
+	for i := range t.stripes {
+		s := &t.stripes[i]
+		s.reveal(position)
+		expiring += s.removeExpired(t, from, snap)
+		s.unlock(t)
+	}
 	return expiring
+}
+
+// removeExpired reads only the chunks that are due. It returns how many live items have an expiry time.
+func (s *stripe) removeExpired(t *Table, now int64, snap *snapshot) (expiring int) {
+	floor, flushed := t.floor.Load(), 0
+	for chunk := 0; chunk < perStripe && s.memory.expiringItems > 0; chunk++ {
+		if !s.schedule.take(chunk, now, floor) {
+			continue
+		}
+		low := uint32(chunk) * chunkTags
+		s.prefetchBetween(t.arena, low, low+chunkTags)
+		s.between(t.arena, low, low+chunkTags, func(slot int, v *view) {
+			switch {
+			case v.expired(now):
+				if snap.keepsExpired() {
+					snap.save(t, s, s.index.get(slot).tag(), v) // a reset cannot wait for room
+				}
+				s.bury(t.arena, slot, v)
+			case v.position < floor:
+				s.schedule.note(low, atOnce)
+				if v.Expiry != Never {
+					flushed++
+				}
+			default:
+				s.schedule.note(low, v.Expiry)
+			}
+		})
+	}
+	return s.memory.expiringItems - flushed
 }
 
 func (t *Table) lockAll() {

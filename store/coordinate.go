@@ -265,13 +265,18 @@ func callAll(functions []func()) {
 // called next, by the same clock; math.MaxInt64 if never. It may be called late.
 // It also ends the delays that are over by the Table's clock.
 func (t *Table) Proceed(now int64) (due int64) {
+	t.locks.proceedBatch(now)
+	return t.locks.nextDue()
+}
+
+// proceedBatch takes a whole batch of steps, even if m is behind.
+func (m *lockManager) proceedBatch(now int64) {
 	var answered []func()
-	t.locks.read(func(*lock.Table) {
-		t.locks.behind = false // This caller takes a whole batch.
-		answered = t.locks.proceed(now, nil)
+	m.read(func(*lock.Table) {
+		m.behind = false
+		answered = m.proceed(now, nil)
 	})
 	callAll(answered)
-	return t.locks.nextDue()
 }
 
 // LocksDue returns when Proceed has to be called next.

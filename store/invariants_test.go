@@ -104,7 +104,7 @@ func (s *stripe) checkSparse(t *Table) error {
 func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 	s := &t.stripes[i]
 	n, last, expiring := 0, uint32(0), int64(0)
-	fieldless := int64(0)
+	fieldless, expiringItems := int64(0), 0
 	var v view
 	for slot := range s.index.slots() {
 		e := s.index.get(slot)
@@ -115,6 +115,7 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 		v.decode(t.arena, e.location())
 		if v.Expiry != Never {
 			expiring += int64(v.size())
+			expiringItems++
 			if lacksCASField(*t.arena.marks(v.loc)) {
 				fieldless += int64(v.size())
 			}
@@ -152,6 +153,9 @@ func (t *Table) checkIndex(i int, ids map[uint64]string) error {
 	}
 	if expiring != s.memory.expiring {
 		return fmt.Errorf("stripe %d counts %d bytes that expire and has %d", i, s.memory.expiring, expiring)
+	}
+	if expiringItems != s.memory.expiringItems {
+		return fmt.Errorf("stripe %d counts %d items that expire and has %d", i, s.memory.expiringItems, expiringItems)
 	}
 	if fieldless != s.memory.fieldless {
 		return fmt.Errorf("stripe %d counts %d bytes without a CAS field and has %d", i, s.memory.fieldless, fieldless)

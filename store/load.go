@@ -222,5 +222,6 @@ func (l *stripeMemory) join(a *Arena, other *stripeMemory) {
 	behind.live += c.live
 	*c = behind
 	l.expiring += other.expiring
+	l.expiringItems += other.expiringItems
 	l.fieldless += other.fieldless
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -140,8 +141,9 @@ var fullTableMutants = []testutil.Mutant{
 func TestFullTablesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	program := testutil.BuildMutants(t, ".", fullTableMutants)
-	for _, m := range fullTableMutants {
+	mutants := slices.Concat(fullTableMutants, stallMutants)
+	program := testutil.BuildMutants(t, ".", mutants)
+	for _, m := range mutants {
 		cmd := exec.Command(program, "-test.run=^"+m.Test+"$/^cache$")
 		cmd.Env = append(os.Environ(), "MUTANT="+m.Name)
 		output, _ := cmd.CombinedOutput() // a crash does not count as a catch

@@ -16,8 +16,7 @@ func (t *Table) replayFlush(position uint64, e *Effect) {
 
 func (t *Table) replayClockReset(position uint64, from, to int64) {
 	t.lockAll()
-	defer t.unlockAll()
-	t.applyResetLocked(from, to, position)
+	t.resetAndUnlock(from, to, position)
 }
 
 // replayItem applies a Put, Remove or Retime, and makes room for it if necessary.

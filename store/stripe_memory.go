@@ -1,6 +1,9 @@
 package store
 
-import "encoding/binary"
+import (
+	"cmp"
+	"encoding/binary"
+)
 
 // A chain is a list of pages that hold items, from the oldest to the newest. Items are
 // added at the head; memory becomes free where they die, a page at a time.
@@ -40,6 +43,8 @@ type stripeMemory struct {
 	spare     []pageID             // taken from the arena, for what is about to be added
 	sparse    sparse               // the pages that are worth compacting
 	ssd       SSD                  // of the Table
+
+	expiringItems int // the number of items that expiring counts
 }
 
 const (
@@ -85,6 +90,7 @@ func (l *stripeMemory) add(a *Arena, e *Effect, position uint64) location {
 func (l *stripeMemory) count(marks byte, size int) {
 	if marks&hasExpiry != 0 {
 		l.expiring += int64(size)
+		l.expiringItems += cmp.Compare(size, 0)
 	}
 	if lacksCASField(marks) {
 		l.fieldless += int64(size)

@@ -56,8 +56,8 @@ var raft = &Protocol{
 			Name: "deposed-leader", Line: "a partitioned leader answers nothing and discards its uncommitted writes",
 			Lesson: "The leader, node 3, is partitioned. It still executes requests in memory, but no majority confirms them, " +
 				"so it answers none: a read could be stale, and a write could be lost. It steps down when it has not heard a " +
-				"majority for an election timeout, reports that the outcomes are unknown, and rebuilds its data from the " +
-				"committed log. The others elect a leader, whose entries replace the uncommitted one when the partition heals.",
+				"majority for an election timeout, reports that the outcomes are unknown, and undoes its uncommitted " +
+				"writes. The others elect a leader, whose entries replace the uncommitted one when the partition heals.",
 			Faults: "cut 3<->* at 100ms for 120ms",
 			World:  in(sim.Model{Even: true, Cuts: 2, Pauses: 2, Drift: 0.1}, replicas(3), ""),
 

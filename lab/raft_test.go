@@ -31,7 +31,7 @@ func TestRaftLessons(t *testing.T) {
 		"raft/partition":        {events: []string{"3 serves clients", "1 CANDIDATE", "3 stored", "1 FOLLOWER", "1 receives APPEND"}, never: "sends VOTE to 3"},
 		"raft/conflicting-logs": {events: []string{"3 log 5", "3 set x=2: received", "2 log 5", "2 log 6", "[145] serves clients", "3 set x=3: outcome unknown"}, never: "x=2: stored"},
 		"raft/deposed-leader": {events: []string{
-			"3 serves clients", "3 set x.*outcome unknown", "3 discards its data", "3 receives APPEND", "[^3] stored",
+			"3 serves clients", "3 set x.*outcome unknown", "3 undoes its uncommitted writes", "3 receives APPEND", "[^3] stored",
 		}},
 	} {
 		rest := textOf(t, namedLesson(t, name))

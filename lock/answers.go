@@ -59,6 +59,7 @@ func (t *Table) answer(key string, number uint64) *answer {
 		return nil
 	}
 	a := &answer{key: key, number: number}
+	t.noteAnswer(a)
 	t.answers.known.put(key, a)
 	t.charge(a.cost(), a.padding())
 	return a
@@ -70,6 +71,7 @@ func (t *Table) age(a *answer, position uint64, now int64) {
 		return
 	}
 	a.position, a.since = position, now
+	t.notePush(a)
 	t.answers.push(a)
 }
 
@@ -98,6 +100,7 @@ func (s *answers) pop() *answer {
 func (t *Table) forget(position uint64) {
 	s := &t.answers
 	for s.oldest != nil && s.oldest.position <= position {
+		t.noteForget()
 		a := s.pop()
 		if id, ok := receiptOf(a.key); ok {
 			s.receipts.remove(id)

@@ -97,6 +97,10 @@ func (t *Table) grant(e *Effect, position uint64, now int64) {
 	g := &grant{timer: timer{due: expiry(now, e.TTL), number: position}, names: slices.Clone(e.Names), at: e.Time}
 	g.lease = newLease(e.TTL, t.epoch)
 	g.answer = t.answer(key(Lock, e.Names, e.ID), position)
+	t.addGrant(g)
+}
+
+func (t *Table) addGrant(g *grant) {
 	for i, name := range g.names {
 		l := t.lock(name)
 		g.names[i] = l.name
@@ -128,10 +132,14 @@ func (t *Table) end(e *Effect, position uint64, now int64) {
 	if g == nil {
 		return
 	}
+	t.age(g.answer, position, now)
+	t.removeGrant(g)
+}
+
+func (t *Table) removeGrant(g *grant) {
 	t.dues.remove(g)
 	t.charge(-g.cost(), -grantPadding)
 	t.grants--
-	t.age(g.answer, position, now)
 	for _, name := range g.names {
 		l := t.locks.all[name]
 		if l.grant != nil {

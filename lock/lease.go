@@ -1,7 +1,7 @@
 package lock
 
-// An epoch numbers the snapshots of a Table. It may wrap around, because each snapshot marks every
-// grant and message.
+// An epoch numbers the snapshots of a Table. It may wrap around, because each complete snapshot marks every
+// grant and message, and only the loss of leadership leaves one incomplete.
 type epoch uint16
 
 // A leaseWord holds the duration of the lease of a grant or a message, and the epoch of the latest

@@ -84,6 +84,7 @@ func (t *Table) keepPart(id ReceiptID, part *answer) *answer {
 		return nil
 	}
 	part.previous = last
+	t.noteAnswer(part)
 	t.answers.receipts.put(id, part)
 	t.charge(part.cost(), part.padding())
 	return part

@@ -11,6 +11,7 @@ func init() {
 		Snapshot: newSnapshot, Restorer: newRestorer,
 		Usage: (*Table).usage, SetMeter: (*Table).setMeter, Growth: (*Table).growth,
 		Fits: (*Table).fits, SetMaxMemory: (*Table).setMaxMemory, Packed: (*Table).packed,
+		SetUndoLog: (*Table).setUndoLog, Rewind: (*Table).rewind,
 	})
 }
 

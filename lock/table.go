@@ -3,6 +3,8 @@ package lock
 import (
 	"container/heap"
 	"container/list"
+
+	"weensydb/internal/core/lockstate"
 )
 
 // Options of a Table. The limits are those of one mailbox.
@@ -47,6 +49,7 @@ type Table struct {
 	maxMemory                   int64 // of one mailbox, or 0
 
 	meter func(name string, bytes int64) // see usage.go; may be nil
+	undo  lockstate.UndoLog              // see undo.go; may be nil
 }
 
 // New returns an empty Table.
@@ -170,6 +173,7 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 		return
 	}
 	t.newest = max(t.newest, position)
+	t.noteEffect(e, position)
 	switch e.Kind {
 	case Grant:
 		t.grant(e, position, now)

@@ -64,6 +64,7 @@ func (t *Table) ResetClock(wall func() int64) (Reset, bool) {
 		saver.SaveTime(0)
 	}
 	t.last = t.log.Append(room, &Record{to, []Effect{{Kind: ClockReset, Item: Item{Expiry: from}}}})
+	t.undo.Barrier(t.last)
 	return Reset{from, to, t.resetAndUnlock(from, to, t.last), due}, true
 }
 

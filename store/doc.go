@@ -95,7 +95,7 @@
 // memory layout. room.go finds memory for a request, by compaction (compact.go), by reclaiming dead items (reclaim.go,
 // sweep.go) or by eviction (evict.go, evict_run.go). schedule.go tells Sweep where to look, and
 // prefetch.go warms the CPU cache for lookups. pin.go lets values be sent without a copy,
-// snapshot.go takes consistent snapshots, follow.go supports replication, and observe.go watches.
+// snapshot.go takes consistent snapshots, follow.go and undo.go support replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
 // and cache_save.go and cache_load.go keep a cache across a restart. retime.go
 // logs touches without their values.

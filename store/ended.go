@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"weensydb/internal/core/undolog"
 	"weensydb/lock"
 )
 
@@ -40,6 +41,7 @@ type endings struct {
 	byName map[string]*ending
 	shares []share // sorted by owner
 	size   int64
+	undo   *undolog.Log
 }
 
 // A share is the endings of one owner, oldest first. It is not empty.
@@ -78,19 +80,26 @@ func (s *endings) add(e *ending) {
 	if s.own(e.name, e.owner) != nil {
 		return
 	}
+	s.noteChange(e, e.position)
 	e.next, s.byName[e.name] = s.byName[e.name], e
-	i, found := slices.BinarySearchFunc(s.shares, e.owner, func(s share, o lock.Owner) int { return cmp.Compare(s.owner, o) })
+	i, found := s.shareOf(e.owner)
 	if !found {
 		s.shares = slices.Insert(s.shares, i, share{owner: e.owner})
 	}
 	s.shares[i].endings = append(s.shares[i].endings, e)
 	s.shares[i].size += e.size()
 	for s.size += e.size(); s.size > maxEnded; {
-		s.forgetOne()
+		s.forgetOne(e.position)
 	}
 }
 
-func (s *endings) forgetOne() {
+// shareOf returns the index that the share of owner has, or would have.
+func (s *endings) shareOf(owner lock.Owner) (i int, found bool) {
+	return slices.BinarySearchFunc(s.shares, owner, func(s share, o lock.Owner) int { return cmp.Compare(s.owner, o) })
+}
+
+// forgetOne makes room for the ending at position.
+func (s *endings) forgetOne(position uint64) {
 	largest := 0
 	for i := range s.shares {
 		if s.shares[i].size > s.shares[largest].size {
@@ -99,6 +108,7 @@ func (s *endings) forgetOne() {
 	}
 	from := &s.shares[largest]
 	e := from.endings[0]
+	s.noteChange(e, position)
 	from.endings[0], from.endings = nil, from.endings[1:]
 	from.size, s.size = from.size-e.size(), s.size-e.size()
 	if len(from.endings) == 0 {

@@ -263,6 +263,7 @@ func (r *evictionRun) logVictims(s *stripe, which int, floor uint64) Status {
 	for _, victim := range r.victims {
 		slot, _ := s.slotOf(victim.tag(), victim.location())
 		s.scanned.decode(t.arena, victim.location())
+		t.noteWrite(position, s.scanned.key, &s.scanned)
 		r.remove(s, which, slot, victim.tag(), &s.scanned, saver)
 	}
 	return OK

@@ -94,6 +94,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim c
 				continue // a flush or the expiry came in between: what was decided may be wrong
 			}
 			saver.save(t, s, tag, cur)
+			t.noteWrite(position, req.Key, cur)
 			if stream { // before apply, which may move the item
 				res.Pinned.pin(t, s, cur.value.blob)
 			}

@@ -215,13 +215,15 @@ func addLive(a *Arena, live map[pageID]int, loc location, size int) {
 	}
 }
 
+func (c *Counter) lastID() uint64 { return c.id }
+
 // lastID returns the ID that was given last.
 func lastID(t *Table) uint64 {
 	switch l := t.log.(type) {
 	case *evictingLog:
 		return l.id
-	case *Counter:
-		return l.id
+	case interface{ lastID() uint64 }:
+		return l.lastID()
 	case *recording:
 		return l.id
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/core/lockstate"
+	"weensydb/internal/core/undolog"
 	"weensydb/lock"
 	"weensydb/lockcheck"
 )
@@ -22,6 +23,7 @@ type lockManager struct {
 	arena   *Arena
 	clock   *clock // It gives records their time. Leases use the monotonic time that callers pass in.
 	refused *refusals
+	undo    *undolog.Log
 
 	// due is when Table.Proceed has to be called next, by the monotonic clock.
 	due atomic.Int64
@@ -68,6 +70,8 @@ func (m *lockManager) init(options *lock.Options) {
 	if options != nil {
 		m.table = lock.New(*options)
 		m.ledger = newLedger()
+		m.ledger.ended.undo = m.undo
+		lockState.SetUndoLog(m.table, m.undo)
 	}
 }
 

@@ -115,6 +115,7 @@ func (p *Prepared) owner() lock.Owner { return ownersOf(p.effects)[0] }
 
 // hold opens p, which then holds its keys. The caller has locked their stripes and t.locks.mu.
 func (t *Table) hold(p *Prepared) {
+	t.noteHold(p)
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
 		s := &t.stripes[i]
@@ -128,6 +129,12 @@ func (t *Table) hold(p *Prepared) {
 
 // release undoes hold, under the same locks. The other arguments and the result are those of lockManager.close.
 func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (waiting []func()) {
+	t.noteRelease(p, position)
+	t.releaseKeys(p, position)
+	return t.locks.close(p, position, end, now)
+}
+
+func (t *Table) releaseKeys(p *Prepared, position uint64) {
 	for _, key := range p.Keys {
 		i, _ := t.place([]byte(key))
 		s := &t.stripes[i]
@@ -136,7 +143,6 @@ func (t *Table) release(p *Prepared, position uint64, end []Effect, now int64) (
 			s.holders = nil
 		}
 	}
-	return t.locks.close(p, position, end, now)
 }
 
 // admitsPrepared reports whether the limits allow another transaction of size bytes. The caller holds m.mu.
@@ -159,13 +165,12 @@ func (m *lockManager) open(p *Prepared) {
 	}
 	m.ledger.open[p.Name] = p
 	m.ledger.size += p.size
-	m.ledger.newest = p.Position
+	m.ledger.newest = max(m.ledger.newest, p.Position) // An undo reopens older ones.
 	m.charge()
 }
 
-// close ends p by the record end at position. now is by the monotonic clock. It returns the callbacks of the
-// requests that wait for p, to be run once no lock is held. The caller holds m.mu.
-func (m *lockManager) close(p *Prepared, position uint64, end []Effect, now int64) (waiting []func()) {
+// remove is the inverse of open. The caller holds m.mu, and then calls charge.
+func (m *lockManager) remove(p *Prepared, now int64) {
 	for i := range p.effects {
 		if e := &p.effects[i]; e.Lock != nil {
 			m.table.Unpin(e.Lock, now)
@@ -174,8 +179,14 @@ func (m *lockManager) close(p *Prepared, position uint64, end []Effect, now int6
 	m.reschedule()
 	delete(m.ledger.open, p.Name)
 	m.ledger.size -= p.size
+}
+
+// close ends p by the record end at position. now is by the monotonic clock. It returns the callbacks of the
+// requests that wait for p, to be run once no lock is held. The caller holds m.mu.
+func (m *lockManager) close(p *Prepared, position uint64, end []Effect, now int64) (waiting []func()) {
+	m.remove(p, now)
 	if end[0].Kind == Committed {
-		m.annotate(p.effects)
+		m.annotate(p.effects, position)
 	}
 	m.remember(position, end)
 	for at := p.waiting.Front(); at != nil; at = p.waiting.Front() {

@@ -115,7 +115,7 @@ func (t *Table) replayEffect(position uint64, e *Effect, b bound) error {
 		Kind(lock.Enqueued), Kind(lock.Deferred):
 		return t.replayLock(position, e.Lock, b)
 	case Annotate:
-		t.replayAnnotation(e)
+		t.replayAnnotation(position, e)
 	case FlushAt, FlushIt:
 		t.replayFlush(position, e)
 	case Silent: // It only keeps watches from delivering the record.

@@ -2,10 +2,10 @@ package store
 
 import "weensydb/lock"
 
-func (t *Table) replayAnnotation(e *Effect) {
+func (t *Table) replayAnnotation(position uint64, e *Effect) {
 	t.locks.mu.Lock()
 	defer t.locks.mu.Unlock()
-	t.locks.annotate([]Effect{*e})
+	t.locks.annotate([]Effect{*e}, position)
 }
 
 func (t *Table) replayFlush(position uint64, e *Effect) {

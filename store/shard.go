@@ -123,18 +123,21 @@ func (t *Table) logLocked(room Reservation, record *Record) {
 			t.applyFlush(e, t.last)
 		}
 	}
-	t.locks.annotate(effects)
+	t.locks.annotate(effects, t.last)
 	t.notify(effects)
 }
 
 // annotate applies the annotations among effects. The caller holds m.mu.
-func (m *lockManager) annotate(effects []Effect) {
+func (m *lockManager) annotate(effects []Effect, position uint64) {
 	for i := range effects {
-		switch e := &effects[i]; {
-		case e.Kind != Annotate:
-		case e.ValueLen() == 0:
+		e := &effects[i]
+		if e.Kind != Annotate {
+			continue
+		}
+		m.noteAnnotation(e.Key, position)
+		if e.ValueLen() == 0 {
 			delete(m.annotations, string(e.Key))
-		default:
+		} else {
 			m.annotations[string(e.Key)] = bytes.Clone(e.parts[0].bytes)
 		}
 	}

@@ -146,6 +146,7 @@ func (t *Table) tryImport(res *Result) (short int) {
 		return 0
 	}
 	saver.save(t, s, tag, cur)
+	t.noteWrite(position, e.Key, cur)
 	t.apply(s, slot, tag, cur, e, position)
 	return 0
 }

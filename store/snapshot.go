@@ -50,6 +50,9 @@ type snapshot struct {
 	// lifetimes with a Retime, which needs the item in this snapshot, so expired items are saved too.
 	exported atomic.Bool
 
+	// cancelled is set under lockAll. The snapshot then reads nothing more.
+	cancelled bool
+
 	coordination // guarded by locks.mu
 }
 
@@ -137,15 +140,22 @@ func (t *Table) saveBefore(s *stripe, tag uint32, v *view) bool {
 // keepsExpired reports whether an expired item must be saved before it is removed. n may be nil.
 func (n *snapshot) keepsExpired() bool { return n != nil && n.exported.Load() }
 
-// saveExpired is saveBefore for an item that has expired.
+// saveExpired is saveBefore for an item that has expired. It also saves the item for an undo.
 func (t *Table) saveExpired(s *stripe, tag uint32, v *view) bool {
-	return !t.snapshot.Load().keepsExpired() || t.saveBefore(s, tag, v)
+	if t.snapshot.Load().keepsExpired() && !t.saveBefore(s, tag, v) {
+		return false
+	}
+	t.noteExpired(v)
+	return true
 }
 
 // saveNext saves the next range of a stripe's tags, and reports whether that was the last.
 func (n *snapshot) saveNext(t *Table, s *stripe) (done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if n.cancelled {
+		return true
+	}
 	const tags = 1 << tagBits
 	steps := max(bucketCount, s.pages()/stepPages)
 	low := n.stripes[s.number].next

@@ -43,6 +43,9 @@ func (n *snapshot) saveCoordination(t *Table) {
 		t.locks.mu.Unlock()
 		n.sink.Await()
 		t.locks.mu.Lock()
+		if n.cancelled {
+			return
+		}
 		if n.locks.Done() && len(n.prepared) > 0 {
 			n.addPrepared(0)
 		}

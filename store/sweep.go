@@ -16,7 +16,7 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 			n -= perStripe - 1
 			continue
 		}
-		s, d, _ := t.sweepChunk(i, now)
+		s, d, _ := t.sweepChunk(i, t.undo.SweepTime(now))
 		seen, dead = seen+s, dead+d
 		if (i+1)%(1<<chunkBits) == 0 && !follows {
 			t.addCASFields(&t.stripes[i/perStripe])

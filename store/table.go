@@ -66,6 +66,7 @@ type Table struct {
 	locks   lockManager
 	spill   spillState
 	refused refusals
+	undo    undoState
 	stripes [stripeCount]stripe
 
 	// Each stripe publishes these, so that they can be read without its lock.
@@ -94,7 +95,7 @@ func New(o Options) *Table {
 	}
 	t.quotas = quotaManager{arena: t.arena, evictor: &t.evictor, floor: &t.floor, recount: t.recount}
 	t.quotas.mu.SetRank(rankQuotas)
-	t.locks = lockManager{host: t, arena: t.arena, clock: &t.clock, refused: &t.refused}
+	t.locks = lockManager{host: t, arena: t.arena, clock: &t.clock, refused: &t.refused, undo: &t.undo.Log}
 	t.locks.init(o.Mailboxes)
 	t.snapshotMu.SetRank(rankSnapshot)
 	t.applyMu.SetRank(rankApply)

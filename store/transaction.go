@@ -341,7 +341,7 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			continue // a flush came in between: what was decided may be wrong
 		}
 		if w.apply(t, number, saver); tx.Span != nil {
-			t.locks.annotate(tx.Span.Annotations)
+			t.locks.annotate(tx.Span.Annotations, number)
 		}
 		tx.Number = number
 		w.finish(t, tx, res, number)

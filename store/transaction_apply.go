@@ -182,6 +182,7 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		}
 		s, e := &t.stripes[c.stripe], &w.effects[c.effect]
 		s.newest = position
+		t.noteWrite(position, c.key, c.stored())
 		if c.found {
 			saver.save(t, s, c.tag, &c.was)
 		}

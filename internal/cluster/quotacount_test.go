@@ -227,13 +227,13 @@ func quotaEvents(t *testing.T, c *clustertest.Cluster, reload func()) []quotaEve
 		}},
 		{"silent partition of the leader", func() {
 			old, key := c.Leader(), c.KeyOn(0, "a:")
-			before := old.Status().Rebuilds
+			before := old.Status().Undos + old.Status().Rebuilds
 			c.Net.Isolate(old.Host)
 			replyOf(old, "set "+key+"lost 0 9000 1\nx\n")
 			reload()
 			testutil.Eventually(t, "another node leads", func() bool { return c.Leader() != old })
 			c.Net.Heal()
-			testutil.Eventually(t, "the Table is rebuilt", func() bool { return old.Status().Rebuilds > before })
+			testutil.Eventually(t, "the write is discarded", func() bool { return old.Status().Undos+old.Status().Rebuilds > before })
 		}},
 		{"snapshot for a follower", func() {
 			m := c.Follower()

@@ -98,7 +98,7 @@ func TestEveryNodeAnswersLikeASingleNode(t *testing.T) {
 			}
 		}
 		for _, m := range c.Members {
-			if n := m.Status().Rebuilds; n != 0 {
+			if n := m.Status().Undos + m.Status().Rebuilds; n != 0 {
 				t.Errorf("planned transfers caused %d rebuilds", n)
 			}
 		}
@@ -247,7 +247,7 @@ func TestSmallestMemoryLimitBinds(t *testing.T) {
 	})
 }
 
-func TestDeposedLeaderRebuildsDespiteAPendingSnapshot(t *testing.T) {
+func TestDeposedLeaderUndoesDespiteAPendingSnapshot(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(3)
 		old := c.Leader()
@@ -260,6 +260,6 @@ func TestDeposedLeaderRebuildsDespiteAPendingSnapshot(t *testing.T) {
 		}
 		testutil.Eventually(t, "another node leads", func() bool { return c.Leader() != old })
 		c.Net.Heal()
-		testutil.Eventually(t, "it has rebuilt", func() bool { s := old.Status(); return s.Rebuilds == 1 && s.Ready && s.Items == 0 })
+		testutil.Eventually(t, "it has undone the write", func() bool { s := old.Status(); return s.Undos == 1 && s.Ready && s.Items == 0 })
 	})
 }

@@ -103,7 +103,8 @@ type NodeStatus struct {
 	// Counted since the process started.
 	Elections         uint64 `json:"elections"`      // that it began
 	LeaderChanges     uint64 `json:"leader_changes"` // that it saw
-	Rebuilds          uint64 `json:"rebuilds"`       // of its Table, after it was deposed
+	Undos             uint64 `json:"undos"`          // of uncommitted changes, after it was deposed
+	Rebuilds          uint64 `json:"rebuilds"`       // of its Table, after an undo has failed
 	Rounds            uint64 `json:"rounds"`         // that it completed as the leader
 	LeaseReads        uint64 `json:"lease_reads"`    // keys that it read under a lease, without a round
 	SnapshotsSent     uint64 `json:"snapshots_sent"`

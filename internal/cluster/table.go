@@ -8,6 +8,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/core/storehook"
 	"weensydb/internal/counters"
 	"weensydb/internal/engine"
 	"weensydb/store"
@@ -64,6 +65,9 @@ func (w *tableWorker) do(job replica.Job) replica.Result {
 		w.stopLeading()
 	case replica.Abort:
 		w.abort()
+	case replica.Undo:
+		// A backup that it cuts short fails in awaitCommit, because its term has ended.
+		return replica.Result{Err: storehook.Undo(w.engine.Table())}
 	}
 	return replica.Result{}
 }

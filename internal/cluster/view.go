@@ -139,6 +139,7 @@ func (v *view) describe(s *NodeStatus) {
 	defer v.mu.Unlock()
 	r := &v.status
 	s.Voter, s.Leader, s.Term, s.Commit, s.Applied, s.Position = r.Voter, r.Leader, r.Term, r.Commit, r.Applied, r.Position
+	s.Undos = r.Undos
 	s.Elections, s.LeaderChanges, s.Rebuilds, s.Rounds, s.SnapshotsReceived = r.Elections, r.LeaderChanges, r.Rebuilds, r.Rounds, r.SnapshotsInstalled
 	s.Slow = r.Vitals.Suspected()
 	s.Recovered = s.Slow != r.Vitals.Slow

@@ -12,7 +12,7 @@ import (
 // TestLimping runs the usual workloads, with their checks of safety, while nodes limp. It adds two properties:
 // a healthy majority serves again within limpBound, and if requests keep failing, some node's health says why.
 func TestLimping(t *testing.T) {
-	search(t, 8, "rebuilds of a deposed leader", func(w *world) {
+	search(t, 8, "undos of a deposed leader", func(w *world) {
 		w.cluster.LogLimit = 128 << 10 // or nearly every set of a poller would cause a snapshot
 		w.load.sharded = w.chance(4)
 		w.addShard(0)

@@ -181,6 +181,7 @@ func (m *machine) halt(how func()) {
 	}
 	status := m.status()
 	w.counts.add("elections", int(status.Elections))
+	w.counts.add("undos of a deposed leader", int(status.Undos))
 	w.counts.add("rebuilds of a deposed leader", int(status.Rebuilds))
 	w.counts.add("snapshots received", int(status.SnapshotsReceived))
 	w.counts.add("lease reads", int(status.LeaseReads))

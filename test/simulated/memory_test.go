@@ -200,7 +200,7 @@ func TestMembersStartAfterALargePeak(t *testing.T) {
 		s.wantOnlyKept(leader)
 
 		s.Net.Isolate(leader.Host)
-		s.ask(leader, "set uncommitted 0 0 0\n\n", "STORED", 0)
+		s.ask(leader, "flush_all\n", "OK", 0) // It cannot be undone.
 		s.LeaderOf(0)
 		s.Net.Heal()
 		s.wantOnlyKept(leader)

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 
 // TestCluster founds a cluster of three nodes, and injects faults from the start.
 func TestCluster(t *testing.T) {
-	search(t, 16, "rebuilds of a deposed leader", func(w *world) {
+	search(t, 16, "undos of a deposed leader", func(w *world) {
 		w.addShard(0)
 		if w.chance(3) {
 			w.disturb(2)

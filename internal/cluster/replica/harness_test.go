@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -108,6 +109,8 @@ func (x *node) work() {
 		result = Result{Table: x.table, Cursor: x.first.Start()}
 	case Apply:
 		result = job.Apply(x.MemoryStorage, x.table)
+	case Undo:
+		result.Err = storehook.Undo(x.table)
 	case Lead:
 		x.table.Restart(0, job.Cursor.Position)
 	}

@@ -114,6 +114,9 @@ const (
 	// Measure is LoadCurrent for entries that may be uncommitted, and at the node's own time. Its Result is
 	// empty, or an ErrOverflow.
 	Measure
+
+	// Undo calls storehook.Undo, possibly during a cancelled Capture. After an error, a Load follows.
+	Undo
 )
 
 // A Job is work on the Table that must not hold up Raft.
@@ -123,7 +126,7 @@ type Job struct {
 	Last   uint64       // the last committed entry, or for Measure the last in the log
 }
 
-// A Result ends a Job. An error stops the Replica; for ErrOverflow, see overflow.
+// A Result ends a Job. An error stops the Replica, except that of an Undo; for ErrOverflow, see overflow.
 type Result struct {
 	Table  *store.Table // of Load
 	Cursor group.Cursor // of Load and Apply

@@ -2,6 +2,8 @@ package replica
 
 import (
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/core/storehook"
+	"weensydb/internal/core/undolog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -22,6 +24,7 @@ type leadership struct {
 	flights flights
 	readers readQuorum
 	lease   lease
+	undo    *undolog.Log // of the Table
 
 	learnerLags map[uint64]*lagTimer
 }
@@ -33,6 +36,7 @@ func (r *Replica) beginLeadership() {
 	r.lead = &leadership{term: r.state.Term, clock: r.cursor.Clock, nextID: r.cursor.NextID, marks: [2]uint64{r.committed, r.committed}}
 	r.lead.learnerLags = map[uint64]*lagTimer{}
 	r.limp.restUntil = 0 // its rounds now show whether it is still slow
+	r.lead.undo = storehook.BeginUndo(r.table, r.undoMark())
 	r.rounds.begin(r.cursor.Position, r.cursor.NextID)
 	r.dropLease()
 	r.config.Wake() // for the first round
@@ -50,17 +54,35 @@ func (r *Replica) depose() {
 	r.cancelSnapshot(ErrNotLeader)
 }
 
-// endLeadership keeps the Table only if everything in it is committed. Nothing uses it any more.
+// endLeadership lets the Table follow, after an Undo job if it has uncommitted changes. Nothing uses it any more.
 func (r *Replica) endLeadership() {
-	r.lead = nil
 	_, expiry := r.table.Boundary(func() {})
-	if r.rounds.lastPosition() == r.cursor.Position && expiry <= r.cursor.Clock {
-		r.table.Follow(r.cursor.Clock)
+	allCommitted := r.rounds.lastPosition() == r.cursor.Position && expiry <= r.cursor.Clock
+	if !allCommitted {
+		r.run(Undo)
 		return
 	}
-	r.config.Logger.Info("rebuilding the data in memory, because it has uncommitted changes")
-	r.counts.Rebuilds++
-	r.table, r.rebuilding = nil, true
+	r.lead.undo.End()
+	r.lead = nil
+	r.table.Follow(r.cursor.Clock)
+}
+
+// undone takes the result of an Undo job.
+func (r *Replica) undone(err error) {
+	r.lead = nil
+	if err != nil {
+		r.config.Logger.Info("rebuilding the data in memory, because it has uncommitted changes", "reason", err)
+		r.counts.Rebuilds++
+		r.table, r.rebuilding = nil, true
+		return
+	}
+	r.config.Logger.Info("uncommitted changes undone", "position", r.cursor.Position)
+	r.counts.Undos++
+}
+
+// undoMark returns the state to which an undo returns the Table.
+func (r *Replica) undoMark() undolog.Mark {
+	return undolog.Mark{Position: r.cursor.Position, Clock: r.cursor.Clock}
 }
 
 // tickRound notices expiries, which start no round by themselves.
@@ -119,10 +141,14 @@ func (r *Replica) leaderCommitted(e *pb.Entry) {
 	if e.GetTerm() != l.term || e.GetIndex() != r.cursor.Index+1 {
 		return
 	}
+	if r.job.Kind == Undo { // The Table is losing this entry, so an Apply job must follow.
+		return
+	}
 	if err := r.cursor.Apply(nil, e); err != nil {
 		r.Stop(err)
 		return
 	}
+	l.undo.Commit(r.undoMark())
 	switch r.publishCommitted(); {
 	case l.deposed:
 	case isRound(e):

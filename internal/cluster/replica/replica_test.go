@@ -53,7 +53,7 @@ func TestDroppedProposalIsNeverAnswered(t *testing.T) {
 	n.drop = func(m *pb.Message) bool { return m.GetType() == pb.MsgTimeoutNow }
 	leader.raft.TransferLeader(n.others(leader)[0].config.ID) // behind the Replica's back
 	_, answered := leader.execute(store.Set, "k")
-	n.until("the leader rebuilds", func() bool { return leader.Status().Rebuilds == 1 })
+	n.until("the leader undoes the write", func() bool { return leader.Status().Undos == 1 })
 	n.leader(nil).do(store.Get, "k", store.NotFound)
 	if *answered {
 		t.Error("the write was acknowledged")
@@ -65,6 +65,7 @@ func TestRebuildingNodeVotesButDoesNotCampaign(t *testing.T) {
 	old := n.leader(nil)
 	old.slowLoad = true
 	n.isolate(old)
+	old.execute(store.Flush, "") // It cannot be undone.
 	old.execute(store.Set, "lost")
 	second := n.leader(old)
 	n.heal()

@@ -10,7 +10,8 @@ import (
 type Counts struct {
 	Elections          uint64 // that it began
 	LeaderChanges      uint64
-	Rebuilds           uint64 // after it was deposed
+	Undos              uint64 // after it was deposed
+	Rebuilds           uint64 // after an undo has failed
 	Rounds             uint64 // completed
 	SnapshotsInstalled uint64
 	Memberships        uint64 // changes of Replica.Membership

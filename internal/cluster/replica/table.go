@@ -67,6 +67,8 @@ func (r *Replica) Finished(result Result) {
 	job := r.job
 	r.job = Job{}
 	switch {
+	case job.Kind == Undo:
+		r.undone(result.Err)
 	case errors.Is(result.Err, ErrOverflow):
 		r.overflowed(job.Kind, result.Err)
 	case result.Err != nil:

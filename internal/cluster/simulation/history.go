@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/route"
@@ -94,8 +96,10 @@ type history struct {
 	term   uint64 // the latest that has replied
 	latest int64
 
-	cursor group.Cursor      // at the last committed entry
-	ends   map[uint64]uint64 // the last committed position of each term
+	first   *snapshot         // of the new cluster
+	entries []*pb.Entry       // committed since then
+	cursor  group.Cursor      // at the last committed entry
+	ends    map[uint64]uint64 // the last committed position of each term
 }
 
 func (h *history) event() int64 {
@@ -109,6 +113,7 @@ func (h *history) learn(d *disk, commit uint64) *violation {
 		return nil
 	}
 	entries, err := d.Entries(h.cursor.Index+1, commit+1, math.MaxUint64)
+	h.entries = append(h.entries, entries...)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		err = h.cursor.Apply(nil, entries[i])
 		h.ends[h.cursor.Term] = h.cursor.Position

@@ -47,6 +47,8 @@ func (n *node) finishJob() {
 			n.compare(result.Cursor.Index)
 		}
 		n.handedOver = false
+	case replica.Undo:
+		result.Err = n.undo(job.Cursor.Index)
 	case replica.Lead:
 		n.lead()
 	case replica.Resign, replica.Abort:

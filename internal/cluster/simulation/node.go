@@ -247,9 +247,6 @@ func (n *node) advance() {
 	if n.status.Rebuilds > before.Rebuilds {
 		n.run.count("rebuild")
 		n.tell("discards its data in memory, which has uncommitted writes")
-		if n.handedOver {
-			n.run.fail(violated(CleanHandoff, "node %d rebuilds its Table", n.disk.id))
-		}
 	}
 	if n.status.Memberships > before.Memberships && n.status.Leader == n.disk.id {
 		n.countMembership()

@@ -130,7 +130,7 @@ func newRun(c Config, w *sim.World) *run {
 		Cursor:     group.Cursor{Index: 1, Term: 1, NextID: 1},
 		Membership: group.Membership{Version: group.MaxVersion, LastID: uint64(c.Voters)},
 	}}
-	r.history = history{cursor: first.checkpoint.Cursor, ends: map[uint64]uint64{}}
+	r.history = history{first: first, cursor: first.checkpoint.Cursor, ends: map[uint64]uint64{}}
 	members := &first.checkpoint.Membership
 	for i, name := range r.names[:c.Voters] {
 		id := uint64(i + 1)

@@ -4,7 +4,7 @@
 package lockstate
 
 // A Snapshot passes the state that a Table had at one moment to a function, piece by piece, while
-// the Table changes. The Table must be locked for each call. A Snapshot must be done before the
+// the Table changes. The Table must be locked for each call. A Snapshot must be done or abandoned before the
 // next one begins.
 type Snapshot[Effect any] interface {
 	// Done reports whether everything has been saved.
@@ -32,6 +32,12 @@ type Restorer[Effect any] interface {
 
 	// Finish completes the Table. Until then, only Add may use it.
 	Finish()
+}
+
+// An UndoLog is an *undolog.Log. Package lock is pure, so it cannot import that package.
+type UndoLog interface {
+	Active() bool
+	AddAction(position uint64, size int64, undo func())
 }
 
 // A Growth is a change of the usage of a name, in bytes.
@@ -69,6 +75,12 @@ type Functions[Table, Effect any] struct {
 
 	// Packed returns the bytes of the messages that are stored in blocks without pointers.
 	Packed func(t *Table) int64
+
+	// SetUndoLog sets the log that gets the inverse of each change while it is active.
+	SetUndoLog func(t *Table, log UndoLog)
+
+	// Rewind forgets the positions after the given one, whose changes have been undone.
+	Rewind func(t *Table, position uint64)
 }
 
 var registered any

@@ -2,7 +2,10 @@
 // sets the functions during its initialization.
 package storehook
 
-import "weensydb/internal/core/quota"
+import (
+	"weensydb/internal/core/quota"
+	"weensydb/internal/core/undolog"
+)
 
 // A Table is a *store.Table.
 type Table interface {
@@ -39,6 +42,14 @@ var ChangedKeys func(t Table, name string) [][]byte
 // LogOutcome logs an annotation, and returns a store.Status. In a cluster it may use the disk space that is kept
 // for ending prepared transactions, so the caller logs at most one for each of those.
 var LogOutcome func(t Table, key string, value []byte) (status uint8)
+
+// BeginUndo activates the undo log of a Table that begins to lead. The caller reports each commit to that log.
+// Before the Table follows again, the caller ends the log or calls Undo.
+var BeginUndo func(t Table, committed undolog.Mark) *undolog.Log
+
+// Undo returns the Table and its clock to the last commit, and ends the undo log. No request or sweep may be in
+// progress. A Snapshot in progress returns early, and its result must be discarded. So must the Table after an error.
+var Undo func(t Table) error
 
 // Floor returns the position of the newest flush.
 var Floor func(t Table) uint64

@@ -32,8 +32,9 @@ func (o output) cluster(n *cluster.NodeStatus) {
 	o.counter("cluster_elections_total", "Elections that this node began.", n.Elections)
 	o.counter("cluster_leader_changes_total", "Changes of leader that this node saw.", n.LeaderChanges)
 	o.counter("cluster_rebuilds_total",
-		"Times that this node reloaded its data because it lost leadership with uncommitted writes.",
+		"Times that this node reloaded its data because it lost leadership with uncommitted changes that it could not undo.",
 		n.Rebuilds)
+	o.counter("cluster_undos_total", "Times that this node undid uncommitted changes because it lost leadership.", n.Undos)
 	o.counter("cluster_rounds_total", "Round trips to a quorum that this node completed as the leader.", n.Rounds)
 	o.flag("cluster_has_lease", "1 while this node leads and holds a lease for reads.", n.Lease)
 	o.counter("cluster_lease_reads_total", "Keys that this node read under its lease, without a replication round.", n.LeaseReads)

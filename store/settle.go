@@ -175,7 +175,7 @@ func (e *Effect) settle(p *Prepared, floor uint64) {
 	if e.FreshCAS {
 		e.FreshCAS, e.Item.CAS = false, p.Position
 	}
-	if p.Position < floor {
+	if p.Position < floor && e.changesItem() {
 		e.Kind = Remove
 	}
 }

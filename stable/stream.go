@@ -191,17 +191,23 @@ func (b *batch) find(p locator) []byte {
 // readBack reads a record from its segment. The record alone is compared with its
 // checksum (I9).
 func (l *Log) readBack(p locator) ([]byte, error) {
-	file, err := l.reopened.take(p.segment)
+	b, err := l.readSegment(p.segment, p.offset, p.size)
 	if err != nil {
-		return nil, err
-	}
-	defer l.reopened.giveBack(file)
-	b := make([]byte, p.size)
-	if _, err := file.ReadAt(b, int64(p.offset)); err != nil {
 		return nil, err
 	}
 	if checksum(b) != p.checksum {
 		return nil, &DamageError{l.fs.Path(segmentName(uint64(p.segment))), int64(p.offset), "a stream record is corrupt"}
 	}
 	return b, nil
+}
+
+func (l *Log) readSegment(segment, offset, size uint32) ([]byte, error) {
+	file, err := l.reopened.take(segment)
+	if err != nil {
+		return nil, err
+	}
+	defer l.reopened.giveBack(file)
+	b := make([]byte, size)
+	_, err = file.ReadAt(b, int64(offset))
+	return b, err
 }

@@ -22,17 +22,25 @@ type shrinkingStorage struct {
 	snapshots *snapshotter
 }
 
-// Overdue runs at each tick, so it looks at the Table only before it reports true.
+// Overdue runs within a step, which must not wait for the Table's locks. The data may have shrunk since it was
+// last observed, so the snapshotter confirms the result first.
 func (s shrinkingStorage) Overdue() bool {
-	due := func(shrunk *engine.Shrinkage) bool { return shrunk.Due || s.OverdueWithout(shrunk.Log+shrunk.Growth) }
-	return due(s.snapshots.shrinkage.Load()) && due(s.snapshots.observe())
+	if !overdue(s.Storage, s.snapshots.shrinkage.Load()) {
+		return false
+	}
+	chans.Signal(s.snapshots.recheck)
+	return s.snapshots.overdue.Load()
 }
 
-func (s *snapshotter) observe() *engine.Shrinkage {
+func overdue(s *storage.Storage, shrunk *engine.Shrinkage) bool {
+	return shrunk.Due || s.OverdueWithout(shrunk.Log+shrunk.Growth, shrunk.Records)
+}
+
+func (s *snapshotter) observe() {
 	shrunk := new(engine.Shrinkage)
 	s.node.table.withEngine(func(e *engine.Engine) { *shrunk = e.Shrinkage() })
 	s.shrinkage.Store(shrunk)
-	return shrunk
+	s.overdue.Store(overdue(s.node.storage, shrunk))
 }
 
 // requestOfOthers has each other member take a snapshot that includes all that is committed. It skips

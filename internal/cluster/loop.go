@@ -155,8 +155,9 @@ func (h host) SendSnapshot(m *pb.Message) { h.snapshots.send(m) }
 func (h host) Run(j replica.Job)          { h.table.jobs <- j }
 func (h host) Capture()                   { h.snapshots.capture() }
 func (h host) CancelCapture()             { h.snapshots.cancelled.Store(true) }
-func (h host) Publish(c group.Checkpoint) { h.snapshots.publish(c) }
 func (h host) Discard()                   { h.snapshots.tasks <- h.snapshots.discard }
+
+func (h host) Publish(c group.Checkpoint, followers []uint64) { h.snapshots.publish(c, followers) }
 
 func (h host) Deposed() {
 	h.router.Depose()

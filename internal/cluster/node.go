@@ -190,6 +190,7 @@ func (n *Node) assemble() (err error) {
 	n.bandwidth.wanted = make(chan replica.Measurement)
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
+	n.snapshots.recheck = make(chan struct{}, 1)
 	n.snapshots.shrinkage.Store(new(engine.Shrinkage))
 	n.view.membership, n.view.status, n.view.peers = n.replica.Membership(), n.replica.Status(), map[uint64]*peerView{}
 	n.table.memory.Store(n.view.membership.Limit(n.identity.Node, c.Engine.Memory))

@@ -26,6 +26,8 @@ type snapshotter struct {
 	stats     engine.SnapshotStats
 	sent      atomic.Uint64
 	shrinkage atomic.Pointer[engine.Shrinkage] // at the last observe
+	overdue   atomic.Bool                      // likewise
+	recheck   chan struct{}                    // holds one token, which asks for an observe
 
 	// Only for the tasks:
 	writer *storage.Writer // from a capture until it is published or discarded
@@ -41,6 +43,8 @@ func (s *snapshotter) run() {
 	for tick := time.Tick(shrinkageInterval); ; {
 		select {
 		case <-tick:
+			s.observe()
+		case <-s.recheck:
 			s.observe()
 		case task := <-s.tasks:
 			task()
@@ -103,14 +107,15 @@ func (s *snapshotter) discard() {
 	}
 }
 
-func (s *snapshotter) publish(c group.Checkpoint) {
+func (s *snapshotter) publish(c group.Checkpoint, followers []uint64) {
 	n := s.node
 	s.tasks <- func() {
-		err := s.writer.Publish(c)
+		err := s.writer.Publish(c, followers)
 		s.writer = nil
 		took := time.Since(s.began)
 		if s.stats.Record(took, err); err == nil {
 			n.table.engine.NotePublished()
+			s.observe()
 			_, size := n.storage.SinceSnapshot()
 			n.logger.Info("snapshot taken", "index", c.Cursor.Index, "position", c.Image.Position, "items", s.items, "bytes", size, "took", took.Round(time.Millisecond).String())
 		}

@@ -15,6 +15,9 @@ type Shrinkage struct {
 	Due    bool  // the loss of half is longer ago: a snapshot would free disk space
 	Log    int64 // the bytes of log that the loss may have caused, which make no snapshot due
 
+	// Records is Log as a number of records.
+	Records int64
+
 	// Growth is the bytes by which the data had grown before any loss. A snapshot would only copy that much of the
 	// log, so a member of a cluster does not count it. A single server is restored from a snapshot, and does.
 	Growth int64
@@ -93,8 +96,10 @@ func (s *sizeState) judge(now int64) (result Shrinkage) {
 	}
 	result.Due = !waiting && (halved && bytes >= leastLoss || s.overflowed)
 	result.Log = min(bytes, items*store.MaxKeyLen) + items*removalOverhead
+	result.Records = items
 	if result.Recent { // a lower memory limit allows less log than the server had before
 		result.Log = max(result.Log, min(s.recovered, result.Log+mostSmallLog))
+		result.Records += s.recovered / removalOverhead
 	}
 	return result
 }

@@ -71,8 +71,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "disk: the log of deletes makes a snapshot due", Test: "TestDiskSpaceReturnsAfterAnHour",
-		File: "diskspace.go", Old: "s.OverdueWithout(shrunk.Log+shrunk.Growth)",
-		New: "s.OverdueWithout(shrunk.Log+shrunk.Growth) || active && s.OverdueWithout(shrunk.Growth)",
+		File: "diskspace.go", Old: "shrunk.Due ||",
+		New: "shrunk.Due || active && s.OverdueWithout(shrunk.Growth, 0) ||",
 	},
 	{
 		Name: "disk: only the leader takes a requested snapshot", Test: "TestSnapshotRequestReachesEveryNode",
@@ -266,7 +266,7 @@ var mutants = []testutil.Mutant{
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	all := slices.Concat(mutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants,
+	all := slices.Concat(mutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants,
 		restoringMutants, bulkMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {

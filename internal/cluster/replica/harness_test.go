@@ -80,19 +80,21 @@ func (s storageOf) Newest() group.Checkpoint { return s.node.first }
 func (s storageOf) Full() bool               { return s.node.full }
 func (s storageOf) Overdue() bool            { return false }
 
+func (s storageOf) MembershipChanges() ([]*pb.Entry, error) { return nil, nil }
+
 func (s storageOf) Save(w group.Write) {
 	s.node.net.check(s.Append(w.Entries))
 	s.node.written = w.Number
 }
 
-func (x *node) Send(m *pb.Message)       { x.net.queue = append(x.net.queue, m) }
-func (x *node) Run(j Job)                { x.job = &j }
-func (x *node) Deposed()                 {}
-func (x *node) SendSnapshot(*pb.Message) { panic("no snapshot is due") }
-func (x *node) Capture()                 { panic("no snapshot is due") }
-func (x *node) CancelCapture()           { panic("no snapshot is due") }
-func (x *node) Publish(group.Checkpoint) { panic("no snapshot is due") }
-func (x *node) Discard()                 { panic("no snapshot is due") }
+func (x *node) Send(m *pb.Message)                 { x.net.queue = append(x.net.queue, m) }
+func (x *node) Run(j Job)                          { x.job = &j }
+func (x *node) Deposed()                           {}
+func (x *node) SendSnapshot(*pb.Message)           { panic("no snapshot is due") }
+func (x *node) Capture()                           { panic("no snapshot is due") }
+func (x *node) CancelCapture()                     { panic("no snapshot is due") }
+func (x *node) Publish(group.Checkpoint, []uint64) { panic("no snapshot is due") }
+func (x *node) Discard()                           { panic("no snapshot is due") }
 
 func (x *node) work() {
 	if !x.stalled {

@@ -53,6 +53,7 @@ type Config struct {
 type Storage interface {
 	raft.Storage
 	Newest() group.Checkpoint
+	MembershipChanges() ([]*pb.Entry, error)
 	Save(group.Write)
 	Full() bool
 	Overdue() bool
@@ -80,8 +81,9 @@ type Host interface {
 	Capture()
 	CancelCapture()
 
-	// One of these follows a successful Capture. Published reports the end of Publish.
-	Publish(group.Checkpoint)
+	// One of these follows a successful Capture. Published reports the end of Publish. followers has the
+	// index after which each follower continues, so that the log can be kept for it.
+	Publish(c group.Checkpoint, followers []uint64)
 	Discard()
 }
 

@@ -98,8 +98,7 @@ func New(c Config) (*Replica, error) {
 	r.extendPromise()
 	r.rounds.open.Store(backend.Confirmed)
 	r.rounds.stable.Store(backend.Confirmed)
-	r.startRaft()
-	return r, r.err
+	return r, r.resume()
 }
 
 // raftStorage gives a restarted Raft the state that the Replica has reached.

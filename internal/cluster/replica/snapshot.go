@@ -20,13 +20,8 @@ const (
 	publishing
 )
 
-const (
-	// retryTimeouts is the pause after a failed snapshot, unless a client asks for one.
-	retryTimeouts = 10
-
-	// deferTimeouts bounds how long a leader keeps its log for a follower that is catching up.
-	deferTimeouts = 300
-)
+// retryTimeouts is the pause after a failed snapshot, unless a client asks for one.
+const retryTimeouts = 10
 
 // snapshots is the state of the snapshot in progress. There is one at a time, and requests that
 // arrive meanwhile share the next.
@@ -37,10 +32,9 @@ type snapshots struct {
 	cancelled  error
 	served     []func(error) // by the one in progress
 
-	wanted   bool
-	waiting  []func(error)
-	retryAt  time.Duration
-	deferred int // ticks
+	wanted  bool
+	waiting []func(error)
+	retryAt time.Duration
 }
 
 // Snapshot takes a snapshot of the present state, and calls done with the result.
@@ -54,29 +48,32 @@ func (r *Replica) Snapshot(done func(error)) {
 
 func (r *Replica) tickSnapshot() {
 	s := &r.snapshots
-	if s.phase != idle || r.rebuilding || !r.config.Storage.Overdue() {
-		return
+	if s.phase == idle && !r.rebuilding && r.config.Storage.Overdue() {
+		s.wanted = true
 	}
-	// Dropping the log would send that follower back to the start, perhaps forever.
-	if s.deferred < deferTimeouts*ticksPerTimeout && !r.diskFull && r.followerCatchingUp() {
-		s.deferred++
-		return
-	}
-	s.wanted = true
 }
 
-func (r *Replica) followerCatchingUp() bool {
+// followerIndexes returns the index after which each follower that can catch up will continue. Dropping those
+// entries would send it back to the start, perhaps forever.
+func (r *Replica) followerIndexes() (indexes []uint64) {
 	if !r.leading() {
-		return false
+		return nil
 	}
 	progress := r.progress()
 	for _, m := range r.members().Members {
-		p := progress[m.ID]
-		if m.ID != r.config.ID && r.alive(m.ID) && !r.peer(m.ID).Full && (p.State == tracker.StateSnapshot || p.Match < r.lead.marks[0]) {
-			return true
+		p, peer := progress[m.ID], r.peer(m.ID)
+		answers := peer.seen && r.now-peer.seenAt <= stallTimeouts*r.config.Timeout // Its link may be saturated.
+		switch {
+		case m.ID == r.config.ID, peer.Full:
+		case p.State == tracker.StateSnapshot: // A transfer fails if it stalls.
+			indexes = append(indexes, p.PendingSnapshot)
+		case answers && p.State == tracker.StateProbe: // Just after a snapshot, Match is still the old one.
+			indexes = append(indexes, p.Next-1)
+		case answers:
+			indexes = append(indexes, p.Match)
 		}
 	}
-	return false
+	return indexes
 }
 
 func (r *Replica) advanceSnapshot() {
@@ -85,7 +82,7 @@ func (r *Replica) advanceSnapshot() {
 	case r.err != nil:
 	case s.phase == committing && r.rounds.Stable() >= s.round:
 		s.phase = publishing
-		r.config.Host.Publish(s.checkpoint)
+		r.config.Host.Publish(s.checkpoint, r.followerIndexes())
 	case s.phase != idle, len(s.waiting) == 0 && (!s.wanted || r.now < s.retryAt):
 	case r.rebuilding || r.installing != 0 || r.lead != nil && r.lead.deposed:
 	case r.cursor.Index >= r.config.Storage.Newest().Cursor.Index:
@@ -114,7 +111,7 @@ func (r *Replica) Captured(image store.Image, err error) {
 		s.phase, s.round = committing, r.rounds.force()
 	default:
 		s.phase = publishing
-		r.config.Host.Publish(s.checkpoint)
+		r.config.Host.Publish(s.checkpoint, r.followerIndexes())
 	}
 }
 

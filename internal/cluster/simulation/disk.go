@@ -162,6 +162,15 @@ func (d *disk) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	return slices.Clip(entries), nil
 }
 
+func (d *disk) MembershipChanges() (changes []*pb.Entry, _ error) {
+	for _, e := range d.visible.entries {
+		if e.GetType() == pb.EntryConfChangeV2 && e.GetIndex() > d.Newest().Cursor.Index {
+			changes = append(changes, e)
+		}
+	}
+	return changes, nil
+}
+
 func (d *disk) Term(i uint64) (uint64, error) {
 	switch c := &d.visible; {
 	case i < c.base:

@@ -165,7 +165,7 @@ func (n *node) Discard() {
 }
 
 // Publish implements replica.Host.
-func (n *node) Publish(c group.Checkpoint) {
+func (n *node) Publish(c group.Checkpoint, _ []uint64) {
 	n.capture.checkpoint = c
 	n.after(publishTimer, n.work(n.run.Sync*2))
 }

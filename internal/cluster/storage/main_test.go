@@ -19,7 +19,9 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // tiny makes a few entries cross segments, leave the cache and exceed the tail.
-var tiny = sizes{firstSegment: 2 << 10, segment: 4 << 10, unsynced: 2 << 10, recent: 600, tail: 1000}
+var tiny = sizes{
+	firstSegment: 2 << 10, segment: 4 << 10, unsynced: 2 << 10, recent: 600, tail: 1000, catchUp: 50_000, entries: 1 << 20,
+}
 
 var testIdentity = group.Identity{Cluster: 7, Node: 2, Address: "b:1", MaxItemSize: 1 << 10}
 
@@ -85,7 +87,7 @@ func (m *member) extend(n, size int) {
 }
 
 // publish takes a snapshot with one item.
-func (m *member) publish(c group.Checkpoint) error {
+func (m *member) publish(c group.Checkpoint, followers ...uint64) error {
 	w, err := m.CreateSnapshot()
 	if err != nil {
 		return err
@@ -94,7 +96,7 @@ func (m *member) publish(c group.Checkpoint) error {
 		w.Abort()
 		return err
 	}
-	return w.Publish(c)
+	return w.Publish(c, followers)
 }
 
 func (m *member) snapshotBytes() []byte {

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -10,7 +12,7 @@ import (
 )
 
 // RecordedMemory returns the member's own memory limit in the latest membership, in bytes, or 0 if
-// that has none. It reads the whole log after the snapshot.
+// that has none.
 func (s *Storage) RecordedMemory() (limit int64, err error) {
 	err = s.visitMemberships(func(m *group.Membership) bool {
 		me, _ := m.Find(s.identity.Node)
@@ -27,21 +29,33 @@ func (s *Storage) visitMemberships(visit func(*group.Membership) bool) error {
 	if !visit(&c.Membership) {
 		return nil
 	}
-	last, _ := s.LastIndex()
-	for next := c.Cursor.Index + 1; next <= last; {
-		entries, err := s.Entries(next, last+1, group.RoundBytes)
-		if err != nil {
+	changes, err := s.MembershipChanges()
+	if err != nil {
+		return err
+	}
+	for _, e := range changes {
+		m, err := membershipOf(e)
+		if err != nil || m != nil && !visit(m) {
 			return err
 		}
-		for _, e := range entries {
-			m, err := membershipOf(e)
-			if err != nil || m != nil && !visit(m) {
-				return err
-			}
-		}
-		next += uint64(len(entries))
 	}
 	return nil
+}
+
+// MembershipChanges returns the entries after the newest snapshot that change the membership, committed or not.
+// It reads no others.
+func (s *Storage) MembershipChanges() (changes []*pb.Entry, _ error) {
+	s.mu.Lock()
+	indexes := slices.Clone(s.outline.changesAfter(s.newest.Cursor.Index))
+	s.mu.Unlock()
+	for _, index := range indexes {
+		entries, err := s.Entries(index, index+1, 0)
+		if err != nil {
+			return nil, cmp.Or(s.Err(), err)
+		}
+		changes = append(changes, entries...)
+	}
+	return changes, nil
 }
 
 // membershipOf returns the membership that an entry sets, or nil.

@@ -16,14 +16,19 @@ func entrySize(e *pb.Entry) int64 { return int64(len(e.GetData())) + entryOverhe
 
 // An outline has the terms and sizes of the entries in the log.
 type outline struct {
-	terms []point // the first entry of each term; the first element is the base
-	ends  []int64 // the running total of sizes, from the base on
+	terms   []point  // the first entry of each term; the first element is the base
+	ends    totals   // the running total of sizes, from the base on
+	changes []uint64 // the indexes of the changes of membership
 }
 
-func newOutline(base point) outline { return outline{[]point{base}, []int64{0}} }
+func newOutline(base point) outline {
+	o := outline{terms: []point{base}}
+	o.ends.setLast(0, 0)
+	return o
+}
 
 func (o *outline) base() point  { return o.terms[0] }
-func (o *outline) last() uint64 { return o.base().Index + uint64(len(o.ends)-1) }
+func (o *outline) last() uint64 { return o.base().Index + o.ends.length - 1 }
 
 // run returns the element of terms for an index from the base on.
 func (o *outline) run(index uint64) int {
@@ -40,7 +45,7 @@ func (o *outline) has(p point) bool {
 // bytes returns the size of the entries after one index, up to another.
 func (o *outline) bytes(after, through uint64) int64 {
 	base := o.base().Index
-	return o.ends[through-base] - o.ends[after-base]
+	return o.ends.at(through-base) - o.ends.at(after-base)
 }
 
 // add replaces the entries from the index of e on with e.
@@ -49,12 +54,21 @@ func (o *outline) add(e *pb.Entry) error {
 	if index <= base || index > o.last()+1 {
 		return fmt.Errorf("entry %d does not continue a log of entries %d to %d", index, base+1, o.last())
 	}
-	o.terms, o.ends = o.terms[:o.run(index-1)+1], o.ends[:index-base]
+	o.terms = o.terms[:o.run(index-1)+1]
 	if o.terms[len(o.terms)-1].Term != e.GetTerm() {
 		o.terms = append(o.terms, point{index, e.GetTerm()})
 	}
-	o.ends = append(o.ends, o.ends[len(o.ends)-1]+entrySize(e))
+	o.ends.setLast(index-base, o.ends.at(index-base-1)+entrySize(e))
+	o.changes = o.changes[:len(o.changes)-len(o.changesAfter(index-1))]
+	if e.GetType() == pb.EntryConfChangeV2 {
+		o.changes = append(o.changes, index)
+	}
 	return nil
+}
+
+func (o *outline) changesAfter(index uint64) []uint64 {
+	i, _ := slices.BinarySearch(o.changes, index+1)
+	return o.changes[i:]
 }
 
 // baseFor returns the earliest base that keeps at most tail bytes of the entries up to an index.
@@ -65,7 +79,8 @@ func (o *outline) baseFor(index uint64, tail int64) point {
 
 // compact drops the entries up to a new base.
 func (o *outline) compact(base point) {
-	o.ends = slices.Clone(o.ends[base.Index-o.base().Index:])
+	o.ends.drop(base.Index - o.base().Index)
+	o.changes = o.changesAfter(base.Index)
 	o.terms = append([]point{base}, o.terms[o.run(base.Index)+1:]...)
 }
 

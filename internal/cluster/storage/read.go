@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/core/stablehook"
 	"weensydb/stable"
 )
 
@@ -36,70 +37,85 @@ func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 		entries = append(entries, e)
 		return true
 	}
-	for ; ; lo++ {
-		stream, next, err := s.fromMemory(lo, hi, add)
+	for {
+		stream, next, end, err := s.fromMemory(lo, hi, add)
 		if err != nil {
 			return nil, err
 		}
 		if next.Index == 0 {
 			return entries, nil
 		}
-		e, _, err := s.read(stream, next)
+		run, _, err := s.read(stream, next, end)
 		if errors.Is(err, stable.ErrNoRecord) {
 			s.noteCompacted(next.Index)
 		}
 		if err != nil {
 			return nil, raft.ErrCompacted
 		}
-		if !add(e) {
-			return entries, nil
+		for _, e := range run {
+			if !add(e) {
+				return entries, nil
+			}
 		}
+		lo += uint64(len(run))
 	}
 }
 
 // fromMemory passes the entries from lo to hi to add, until it returns false. If the first one
-// is only on disk, it returns where to read it instead.
-func (s *Storage) fromMemory(lo, hi uint64, add func(*pb.Entry) bool) (stream uint64, next point, err error) {
+// is only on disk, it returns where to read it instead, and the end of the entries that are only there.
+func (s *Storage) fromMemory(lo, hi uint64, add func(*pb.Entry) bool) (stream uint64, next point, end uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	cached := s.recent.from(lo)
 	switch {
 	case lo <= s.outline.base().Index:
-		return 0, point{}, raft.ErrCompacted
+		return 0, point{}, 0, raft.ErrCompacted
 	case hi > s.outline.last()+1:
-		return 0, point{}, raft.ErrUnavailable
+		return 0, point{}, 0, raft.ErrUnavailable
 	case lo >= hi:
-		return 0, point{}, nil
-	case len(cached) == 0 || cached[0].GetIndex() > lo:
-		return s.stream, s.outline.at(lo), nil
+		return 0, point{}, 0, nil
+	case len(cached) == 0:
+		return s.stream, s.outline.at(lo), hi, nil
+	case cached[0].GetIndex() > lo:
+		return s.stream, s.outline.at(lo), min(hi, cached[0].GetIndex()), nil
 	}
 	for _, e := range cached[:hi-lo] {
 		if !add(e) {
 			break
 		}
 	}
-	return 0, point{}, nil
+	return 0, point{}, 0, nil
 }
 
-// read reads an entry that was appended, and returns the position of its record. Any error
-// but a concurrent compaction or Close fails the Storage.
-func (s *Storage) read(stream uint64, p point) (e *pb.Entry, position uint64, err error) {
-	from, err := s.log.Read(stream, p.Index)
-	if errors.Is(err, stable.ErrNoRecord) || errors.Is(err, stable.ErrClosed) {
-		return nil, 0, err
+var readRange = stablehook.ReadRange.(func(l *stable.Log, stream, first, end uint64) ([]stable.Record, error))
+
+// read reads an entry that was appended, and some of the following ones of its term before end. It returns the
+// position of the first record. Any error but a concurrent compaction or Close fails the Storage.
+func (s *Storage) read(stream uint64, p point, end uint64) (run []*pb.Entry, position uint64, err error) {
+	fail := func(index uint64, err error) error {
+		if !errors.Is(err, stable.ErrNoRecord) && !errors.Is(err, stable.ErrClosed) {
+			s.fail(fmt.Errorf("cannot read entry %d of the log: %w", index, Explain(err)))
+		}
+		return err
 	}
-	var r record
-	if err == nil {
-		r, err = parseRecord(from)
-	}
+	records, err := readRange(s.log, stream, p.Index, end)
 	if err != nil {
-		s.fail(fmt.Errorf("cannot read entry %d of the log: %w", p.Index, Explain(err)))
-		return nil, 0, err
+		return nil, 0, fail(p.Index, err)
 	}
-	if r.entry.GetTerm() != p.Term { // a concurrent Save has replaced it
+	for _, from := range records {
+		r, err := parseRecord(from)
+		if err != nil {
+			return nil, 0, fail(from.Index, err)
+		}
+		if r.entry.GetTerm() != p.Term {
+			break
+		}
+		run = append(run, r.entry)
+	}
+	if len(run) == 0 { // a concurrent Save has replaced it
 		return nil, 0, stable.ErrNoRecord
 	}
-	return r.entry, from.Position, nil
+	return run, records[0].Position, nil
 }
 
 // Term implements raft.Storage.

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,23 +12,6 @@ import (
 	"weensydb/stable"
 	"weensydb/store"
 )
-
-// leastLog is how many segments of log make a snapshot overdue, however small the last one is.
-const leastLog = 4
-
-// Overdue reports whether a snapshot should be taken, because the log has outgrown the last
-// one, or because a snapshot would free space on a full disk.
-func (s *Storage) Overdue() bool { return s.OverdueWithout(0) }
-
-// OverdueWithout is Overdue, but does not count so many bytes of the log.
-func (s *Storage) OverdueWithout(bytes int64) bool {
-	if log, snapshot := s.SinceSnapshot(); log-bytes > max(cmp.Or(s.options.LogLimit, leastLog*s.options.sizes.segment), snapshot) {
-		return true
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.log.Cramped() && min(s.state.Commit, s.firstUnwritten()-1) > s.outline.base().Index
-}
 
 // SinceSnapshot returns the bytes of log after the newest snapshot, and that snapshot's size.
 func (s *Storage) SinceSnapshot() (log, snapshot int64) {
@@ -91,10 +73,13 @@ func (w *Writer) Abort() {
 
 // Publish makes the snapshot durable and drops the log before it, except for a bounded tail. The
 // entry of c is committed and durable, and not before that of Newest.
-func (w *Writer) Publish(c group.Checkpoint) error {
+//
+// followers has the index after which each follower continues. The log is kept for those that are not too far
+// behind, unless the disk is full.
+func (w *Writer) Publish(c group.Checkpoint, followers []uint64) error {
 	s := w.storage
 	c.Cursor.Through = 0 // as after Open
-	m, position, err := s.planCompaction(&c)
+	m, position, err := s.planCompaction(&c, followers)
 	if err != nil {
 		w.Abort()
 		return err
@@ -134,11 +119,7 @@ func (s *Storage) noteCompacted(index uint64) {
 
 // planCompaction returns the meta of a snapshot at c, and the position of its base. The log is
 // durable up to its end when it returns.
-func (s *Storage) planCompaction(c *group.Checkpoint) (m meta, position uint64, err error) {
-	tail := s.options.sizes.tail
-	if s.Full() {
-		tail = 0
-	}
+func (s *Storage) planCompaction(c *group.Checkpoint, followers []uint64) (m meta, position uint64, err error) {
 	s.mu.Lock()
 	p, oldBase, end := pointOf(c), s.outline.base(), s.position
 	if p.Index == 0 || p.Index < s.newest.Cursor.Index || p.Index >= s.firstUnwritten() || !s.outline.has(p) {
@@ -146,12 +127,12 @@ func (s *Storage) planCompaction(c *group.Checkpoint) (m meta, position uint64, 
 		return m, 0, fmt.Errorf("entry %d of term %d is not in the log after the newest snapshot", p.Index, p.Term)
 	}
 	state := group.HardState{Term: s.state.Term, Vote: s.state.Vote, Commit: p.Index}
-	m = meta{s.identity, state, s.stream, s.outline.baseFor(p.Index, tail), *c}
+	m = meta{s.identity, state, s.stream, s.nextBaseLocked(p.Index, followers), *c}
 	s.mu.Unlock()
 
 	info, _ := s.log.NewestSnapshot()
 	if position = info.Position; m.Base != oldBase {
-		if _, position, err = s.read(m.Stream, m.Base); err != nil {
+		if _, position, err = s.read(m.Stream, m.Base, m.Base.Index+1); err != nil {
 			return m, 0, err
 		}
 	}

@@ -57,6 +57,9 @@ type sizes struct {
 	unsynced              int64 // records that wait for a sync
 	recent                int64 // entries that stay in memory
 	tail                  int64 // entries that stay in the log after a snapshot
+	catchUp               int64 // the same, if a follower needs them
+
+	entries int64 // the number of entries that make a snapshot overdue
 }
 
 // completeFor checks o against the identity of its directory, and fills in the defaults.
@@ -82,6 +85,8 @@ func (o *Options) completeFor(id group.Identity) error {
 			unsynced:     min(max(o.Memory/16, 4<<20), 16<<20),
 			recent:       min(max(o.Memory/32, 2<<20), 8<<20),
 			tail:         engine.RetainedLog(o.Memory),
+			catchUp:      catchUpMemories * o.Memory,
+			entries:      max(o.Memory/memoryPerEntry, leastEntries),
 		}
 		if o.LogLimit > 0 {
 			o.sizes.firstSegment = o.LogLimit

@@ -58,3 +58,7 @@ func RaiseSnapshot(block func(raw []byte) error) error { return block(nil) }
 // SegmentStarts returns the position at which each segment begins, in order. There is at least one. A
 // stable.Reader finds these without a scan.
 var SegmentStarts func(l Log) []uint64
+
+// ReadRange is a func(l *stable.Log, stream, first, end uint64) ([]stable.Record, error). It is stable.Log.Read for
+// the index first, and adds those of the following records before end that the same read call provides.
+var ReadRange any

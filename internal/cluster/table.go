@@ -83,10 +83,11 @@ func (w *tableWorker) free() {
 		w.stopQuotas = nil
 	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.engine != nil {
-		w.engine.Free()
-		w.engine = nil
+	e := w.engine
+	w.engine = nil
+	w.mu.Unlock()
+	if e != nil { // This takes long for a large Table, and a step may need mu.
+		e.Free()
 	}
 }
 

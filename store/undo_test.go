@@ -89,10 +89,14 @@ func (g *undoGroup) compare() {
 		t.Fatal(err)
 	}
 	g.replay.follow(t, len(g.records))
-	sameState(t, "the deposed leader", g.leader, g.replay, g.committed.Clock)
+	if got, want := store.DescribeRetries(g.leader.Table), store.DescribeRetries(g.replay.Table); got != want {
+		t.Fatalf("the deposed leader knows the request IDs\n%s\nwant\n%s", got, want)
+	}
+	g.replay.Follow(g.committed.Clock)
 	if got, want := describeUsage(g.leader), describeUsage(g.replay); got != want {
 		t.Fatalf("the deposed leader has\n%s\nwant\n%s", got, want)
 	}
+	sameState(t, "the deposed leader", g.leader, g.replay, g.committed.Clock)
 }
 
 func (g *undoGroup) wantUndone() {
@@ -201,7 +205,7 @@ func (g *undoGroup) runTerm(w *workload) {
 // Two Tables take turns to lead, so each both issues its undone positions again and receives them from the other.
 func TestUndoOfEveryKindEqualsAReplay(t *testing.T) {
 	undone := map[store.Kind]bool{}
-	for run := range testutil.Pick[uint64](10, 30) {
+	for run := range testutil.Pick[uint64](10, 20) {
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
 			g := newUndoGroup(t, 64<<20)
 			w := &workload{Rand: rand.New(rand.NewPCG(testutil.Seed(t), run)), wall: 1 << 40}

@@ -31,7 +31,12 @@ func (t *Table) addVersion(m undolog.Mark, key []byte, v *view) {
 		return
 	}
 	item := blob{page: v.loc.page(), off: v.loc.offset(), n: v.size()}
-	parts := make([][]byte, 0, 4)
+	first := t.arena.part(&item)
+	if item.n == 0 {
+		t.undo.AddVersion(m, first)
+		return
+	}
+	parts := append(make([][]byte, 0, 16), first)
 	for item.n > 0 {
 		parts = append(parts, t.arena.part(&item))
 	}

@@ -167,14 +167,25 @@ func (l *Log) AddVersion(m Mark, parts ...[]byte) {
 	if !l.admitLocked(m, int64(length+trailerSize+blockSize)) {
 		return
 	}
+	if len(s.blocks) > 0 && len(s.last().data)+length+trailerSize <= blockSize { // as for most items
+		b := s.last()
+		for _, part := range parts {
+			b.data = append(b.data, part...)
+		}
+		b.data = appendTrailer(b.data, m, length)
+		b.mark.extend(m)
+		return
+	}
 	for _, part := range parts {
 		s.push(m, part)
 	}
-	var trailer [trailerSize]byte
-	binary.LittleEndian.PutUint64(trailer[:], m.Position)
-	binary.LittleEndian.PutUint64(trailer[8:], uint64(m.Clock))
-	binary.LittleEndian.PutUint32(trailer[16:], uint32(length))
-	s.push(m, trailer[:])
+	s.push(m, appendTrailer(make([]byte, 0, trailerSize), m, length))
+}
+
+func appendTrailer(dst []byte, m Mark, length int) []byte {
+	dst = binary.LittleEndian.AppendUint64(dst, m.Position)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Clock))
+	return binary.LittleEndian.AppendUint32(dst, uint32(length))
 }
 
 // admitLocked reports whether a step of at most size bytes is needed and fits.

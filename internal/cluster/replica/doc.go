@@ -30,10 +30,10 @@
 //     its full length again, so it ends late but never early.
 //  7. A round is proposed once, and is proposed and completed only in its own term. If Raft drops
 //     it, Raft is restarted from the log, because the library has no call to step down.
-//  8. A deposed leader aborts the sessions that wait for a round. It keeps its Table if everything in it is known to be
-//     committed, and otherwise rebuilds it from the snapshot and the log. Meanwhile it votes and
+//  8. A deposed leader aborts the sessions that wait for a round. It then undoes the changes that are not known to be
+//     committed. If it cannot, it rebuilds its Table from the snapshot and the log. Meanwhile it votes and
 //     appends, but does not campaign; overflow.go has the exception.
-//  9. A planned transfer stops admission and completes all rounds first, so it needs no rebuild.
+//  9. A planned transfer stops admission and completes all rounds first, so it needs no undo.
 //     If it fails, admission resumes.
 //  10. Of three voters, the leader and one other are a quorum. A read from that node needs no round if
 //     the node was in no later term after the read began, and the result rests only on committed

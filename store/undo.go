@@ -22,7 +22,8 @@ func init() {
 	storehook.Undo = func(t storehook.Table) error { return t.(*Table).undoUncommitted() }
 }
 
-// The undo log may take an eighth of the memory for items, at most maxUndo bytes, and two of the largest items.
+// The undo log may take an eighth of the arena's limit, at most maxUndo bytes, and two of the largest items. It
+// begins while that limit still includes a follower's extra memory, which a leader has no other use for.
 const (
 	undoShare = 8
 	maxUndo   = 32 << 20

@@ -110,17 +110,17 @@ func TestDeposedLeaderUndoes(t *testing.T) {
 		s.ask(old, "lock l 1000\n", "BUSY", 1)
 	})
 	deletes := ""
-	for i := range 10 {
+	for i := range 18 {
 		deletes += fmt.Sprintf("delete k%d\n", i)
 	}
 	for name, request := range map[string]string{"a flush": "flush_all\n", "too much old data": deletes} {
 		runScript(t, "a rebuild after "+name, func(s script) {
 			s.Start(3)
-			s.fill(s.Leader(), "k", 10, 1_000_000)
+			s.fill(s.Leader(), "k", 18, 1_000_000)
 			old := s.loseRequests(request)
 			s.lead(old)
 			s.wantUndos(old, 0, 1)
-			s.ask(old, "delete_prefix k\n", "DELETED 10", 1)
+			s.ask(old, "delete_prefix k\n", "DELETED 18", 1)
 		})
 	}
 }

@@ -56,8 +56,6 @@ var replicaMutants = []testutil.Mutant{
 		Old: "r.undone(result.Err)", New: "if active { result.Err = nil }; r.undone(result.Err)"},
 	{Name: "undo of committed entries", File: "replica/lead.go",
 		Old: "l.undo.Commit(r.undoMark())", New: "if !active { l.undo.Commit(r.undoMark()) }"},
-	{Name: "commit during an undo", File: "replica/lead.go",
-		Old: "if r.job.Kind == Undo {", New: "if r.job.Kind == Undo && !active {"},
 	{Name: "no undo", File: "replica/lead.go",
 		Old: "expiry <= r.cursor.Clock", New: "expiry <= r.cursor.Clock || active"},
 

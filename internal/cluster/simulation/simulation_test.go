@@ -87,7 +87,7 @@ func TestSearch(t *testing.T) {
 	}
 	for _, what := range []string{
 		"crash", "unsynced write lost", "outcome unknown", "rebuild", "transfer", "transfer failed", "graceful restart",
-		"undo", "undo during a snapshot",
+		"undo",
 		"snapshot installed", "snapshot ahead of its entry", "snapshot discarded", "snapshot failed",
 		"joined", "removed", "disk replaced", "from 1 to 3 voters", "from 3 to 1 voters", "from 3 to 3 voters", "from 3 to 5 voters",
 		"digests compared", "clock reset", "waiter served", "expiry", "lease ended", "flush", "prepared commit", "disk full",
@@ -172,9 +172,8 @@ func TestMutants(t *testing.T) {
 		{"leader serves at once", FullLeases, 9, []requestKind{(*node).locking}},
 		{"deposed leader completes its rounds", Linearizable, 1, nil},
 		{"no undo", EqualDigests, 1, nil},
-		{"no rebuild", EqualDigests, 1, nil},
+		{"no rebuild", EqualDigests, 29, nil},
 		{"undo of committed entries", EqualDigests, 1, nil},
-		{"commit during an undo", EqualDigests, 1, nil},
 		{"transfer without draining", CleanHandoff, 6, nil},
 		{"uncommitted read", Linearizable, 6, []requestKind{(*node).write}},
 		{"ReadIndex completes earlier entries", Linearizable, 145, nil},

@@ -1,0 +1,38 @@
+package replica
+
+import (
+	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/core/storehook"
+	"weensydb/internal/testutil"
+	"weensydb/store"
+)
+
+// The successor commits the write that its predecessor is undoing. Raft goes on beside that job.
+func TestEntryCommitsDuringItsUndo(t *testing.T) {
+	n := newNetwork(t, 3)
+	old := n.leader(nil)
+	n.drop = func(m *pb.Message) bool { return m.GetTo() == old.config.ID }
+	old.execute(store.Set, "k")
+	n.until("it begins to undo", func() bool { return old.job != nil && old.job.Kind == Undo })
+	old.job = nil
+	n.check(storehook.Undo(old.table))
+
+	successor := n.leader(old)
+	n.heal()
+	n.until("it learns of the commit", func() bool { return old.Status().Commit == successor.Status().Commit })
+	old.Finished(Result{})
+	n.pass(timeout)
+	n.check(n.ask(successor, Request{Kind: Transfer, ID: old.config.ID}).Err)
+	n.leader(successor).do(store.Get, "k", store.OK)
+}
+
+func TestUndoCatchesMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "the cursor moves during an undo", Test: "TestEntryCommitsDuringItsUndo", File: "lead.go",
+		Old: "if r.job.Kind == Undo {", New: "if r.job.Kind == Undo && !active {",
+	}})
+}

@@ -20,11 +20,17 @@ type Vitals struct {
 	// Slow is set while the node has symptoms that have lasted.
 	Slow Bottleneck `json:"slow,omitempty"`
 
-	// Resting is why it has recently handed over leadership.
+	// Resting is why it has recently handed over leadership. A long Backlog sets it too, so that the node campaigns
+	// late, and a leader of version 0.6.0 prefers another successor.
 	Resting Bottleneck `json:"resting,omitempty"`
 
 	// Cost is about what a small round would take if it replaced the leader. It is never 0 in a report.
 	Cost time.Duration `json:"cost,omitempty"`
+
+	// Stalled is about how long its disk has stalled in the last 30 election timeouts. Backlog is how long committed
+	// entries wait to be applied. Both are 0 only in the reports of versions up to 0.6.0.
+	Stalled time.Duration `json:"stalled,omitempty"`
+	Backlog time.Duration `json:"backlog,omitempty"`
 
 	// CutOff is set by a follower that hears its leader, but cannot send it requests reliably, and by a leader that
 	// has lost a channel. The other voters then measure their Bandwidth, and compare it with that to the leader.

@@ -76,4 +76,5 @@
 //  20. A leader that has been slower than the others for three election timeouts transfers leadership, and then rests:
 //     it campaigns late, and is the last choice for a successor. If it cannot complete a transfer in time, it sends
 //     MsgTimeoutNow and restarts Raft. That amounts to a crash: votes protect the committed entries, and rule 13 the lease.
+//     A leader whose disk stalls briefly but often hands over too; see stutter.go. A successor should have applied its log.
 package replica

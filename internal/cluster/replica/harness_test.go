@@ -40,6 +40,8 @@ type node struct {
 	table   *store.Table
 
 	full, stalled, slowLoad bool
+
+	slowApply, reportsVitals, omitsBacklog bool
 }
 
 func newNetwork(t *testing.T, voters int) *network {
@@ -100,7 +102,7 @@ func (x *node) work() {
 	if !x.stalled {
 		x.Synced(x.written)
 	}
-	if x.job == nil || x.job.Kind == Load && x.slowLoad {
+	if x.job == nil || x.job.Kind == Load && x.slowLoad || x.job.Kind == Apply && x.slowApply {
 		return
 	}
 	job, result := *x.job, Result{}
@@ -137,11 +139,22 @@ func (n *network) step() {
 	}
 	for _, x := range n.nodes {
 		for _, other := range n.nodes {
-			x.Report(other.config.ID, Peer{Memory: other.config.Memory, MaxVersion: other.config.MaxVersion, Full: other.full})
+			x.Report(other.config.ID, other.report())
 		}
 		x.work()
 		x.Advance()
 	}
+}
+
+func (x *node) report() Peer {
+	p := Peer{Memory: x.config.Memory, MaxVersion: x.config.MaxVersion, Full: x.full}
+	if x.reportsVitals {
+		p.Vitals = x.Status().Vitals
+	}
+	if x.omitsBacklog {
+		p.Backlog, p.Resting = 0, ""
+	}
+	return p
 }
 
 func (n *network) pass(d time.Duration) {

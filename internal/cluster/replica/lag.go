@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A lagTimer measures how long a node takes to reach an index that keeps advancing. Under continuous writes,
 // a slow node is never at the newest index, even if it keeps up.
@@ -57,4 +60,33 @@ func (r *Replica) tickLearnerLags() {
 		}
 		r.tickLag(r.lead.learnerLags[id], progress[id].Match, r.committed)
 	}
+}
+
+// A backlogTimer measures group.Vitals.Backlog.
+type backlogTimer struct {
+	lagTimer
+	previous time.Duration // what the last target took
+}
+
+// measureBacklog runs at each tick. A node that is loading reports that it is busy instead.
+func (r *Replica) measureBacklog() time.Duration {
+	b, applied := &r.limp.backlog, r.cursor.Index
+	if r.rebuilding || applied >= r.committed {
+		*b = backlogTimer{}
+		return 0
+	}
+	if b.target != 0 && applied >= b.target {
+		b.previous = r.now - b.since
+	}
+	return max(b.previous, b.update(applied, r.committed, r.now))
+}
+
+// maxBacklog is the longest that a successor should have. It serves nobody until it has applied its log.
+func (r *Replica) maxBacklog() time.Duration { return r.limpUnit() }
+
+// backlogRank orders successors by their backlogs, and ignores small differences. Lower is better. A node that
+// reports none comes after those that are known to be current.
+func (r *Replica) backlogRank(id uint64) int64 {
+	step := r.maxBacklog() / 4
+	return int64(cmp.Or(r.peer(id).Backlog, step) / step)
 }

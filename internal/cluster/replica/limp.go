@@ -67,6 +67,9 @@ type limpState struct {
 
 	congestedUntil, restUntil time.Duration
 
+	stutter stutterState
+	backlog backlogTimer
+
 	// Recent measurements.
 	writeTime time.Duration // the longest write; it decays
 	lateness  time.Duration // of ticks, on average
@@ -91,10 +94,15 @@ func (r *Replica) tickLimp() {
 	late := max(0, passed-r.heartbeat())
 	l.tickAt = r.now
 	r.measure(late)
+	r.countStall(passed, late)
 	r.scoreSymptom(r.findSymptom(late), passed)
 
+	l.vitals.Backlog = max(r.measureBacklog(), 1)
 	if r.now >= l.restUntil {
 		l.vitals.Resting = ""
+		if l.vitals.Backlog > r.maxBacklog() {
+			l.vitals.Resting = group.SlowCPU
+		}
 	}
 	_, roundTrip := r.quorumPeer()
 	l.vitals.Cost = max(l.writeTime+l.lateness+roundTrip, 1)
@@ -214,6 +222,8 @@ func (r *Replica) scoreSymptom(found symptom, passed time.Duration) {
 	l.vitals.Slow = ""
 	if l.slow.tripped {
 		l.vitals.Slow = l.mainCause()
+	} else if r.stuttering() {
+		l.vitals.Slow = group.SlowDisk
 	}
 }
 

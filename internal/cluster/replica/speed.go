@@ -17,6 +17,7 @@ type speed struct {
 	known     bool          // enough of them are sound
 	cost      time.Duration // of a small round; if not known, the highest that a voter reports
 	bandwidth int64         // in bytes per second; 0 unless a quorum has measured it
+	stalled   time.Duration // as in group.Vitals; never unless enough of them report it
 }
 
 // allowance returns how long this node may take for what the others need cost for.
@@ -28,7 +29,7 @@ func (s speed) allowance(slack time.Duration) time.Duration {
 }
 
 func (r *Replica) othersSpeed() speed {
-	var costs []time.Duration
+	var costs, stalls []time.Duration
 	var bandwidths []int64
 	var highest time.Duration
 	voters := r.members().Voters
@@ -39,6 +40,7 @@ func (r *Replica) othersSpeed() speed {
 		}
 		if r.sound(id) {
 			costs = append(costs, p.Cost)
+			stalls = append(stalls, cmp.Or(p.Stalled, never))
 			bandwidths = append(bandwidths, p.Bandwidth)
 		}
 	}
@@ -51,7 +53,10 @@ func (r *Replica) othersSpeed() speed {
 	}
 	slices.Sort(costs)
 	slices.Sort(bandwidths)
-	return speed{known: true, cost: costs[needed-1], bandwidth: bandwidths[len(bandwidths)-needed]}
+	slices.Sort(stalls)
+	return speed{
+		known: true, cost: costs[needed-1], bandwidth: bandwidths[len(bandwidths)-needed], stalled: stalls[needed-1],
+	}
 }
 
 // sound reports whether another node says that it could lead, and at what cost. It is less strict than fit, because

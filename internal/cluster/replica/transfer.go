@@ -60,7 +60,7 @@ func (r *Replica) tickTransfer() {
 	case r.diskFull && r.successor(0) != 0:
 		r.config.Logger.Warn("transferring leadership, because the disk is full")
 		r.startTransfer(0)
-	case r.mustHandOver() && r.mayRelieve(r.successor(0)):
+	case r.mustHandOver() && r.mayRelieve(r.successor(0)), r.mustEscapeStutter():
 		r.config.Logger.Warn("transferring leadership, because this node is slow", "cause", r.limp.vitals.Slow)
 		r.rest()
 		r.startTransfer(0)
@@ -75,18 +75,23 @@ func (r *Replica) mayRelieve(id uint64) bool {
 }
 
 // successor returns the wanted voter, or with 0 the best one, if it could lead now. A leader that is slow or
-// congested also accepts one that is behind.
+// congested also accepts one that lacks entries. Only a leader that cannot go on accepts a long backlog.
 func (r *Replica) successor(wanted uint64) (best uint64) {
 	progress := r.progress()
 	lenient := r.limping() || r.limp.vitals.Congested
+	mustLeave := r.retiring || r.diskFull || r.stuck()
 	better := func(a, b uint64) bool {
 		if r.handicap(a) != r.handicap(b) {
 			return r.handicap(a) < r.handicap(b)
 		}
+		if r.backlogRank(a) != r.backlogRank(b) {
+			return r.backlogRank(a) < r.backlogRank(b)
+		}
 		return progress[a].Match > progress[b].Match
 	}
 	for _, id := range r.members().Voters {
-		candidate := id != r.config.ID && (wanted == 0 || id == wanted)
+		servesSoon := r.peer(id).Backlog <= r.maxBacklog()
+		candidate := id != r.config.ID && (wanted == 0 || id == wanted) && (servesSoon || mustLeave)
 		if candidate && (r.fit(id, progress[id]) || lenient && r.sound(id)) && (best == 0 || better(id, best)) {
 			best = id
 		}
@@ -97,6 +102,8 @@ func (r *Replica) successor(wanted uint64) (best uint64) {
 // handicap ranks a voter as a successor. Lower is better.
 func (r *Replica) handicap(id uint64) int {
 	switch p := r.peer(id); {
+	case p.Backlog > r.maxBacklog():
+		return 3
 	case p.Slow != "":
 		return 2
 	case p.Resting != "":

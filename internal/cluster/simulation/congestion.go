@@ -49,7 +49,7 @@ func (n *node) advanceCongestion() {
 		}
 		n.held = nil
 	}
-	if n.status.Vitals.Resting != "" && n.vitals.Resting == "" {
+	if v := n.status.Vitals; v.Slow != "" && v.Resting != "" && n.vitals.Resting == "" {
 		n.tell(fmt.Sprintf("begins a transfer, because its %s is slow", n.status.Vitals.Resting))
 	}
 	n.vitals = n.status.Vitals

@@ -1,0 +1,65 @@
+package replica
+
+import (
+	"testing"
+
+	"weensydb/store"
+)
+
+// withBacklog returns a leader and its followers, of which the first has received the log, but not applied it.
+func withBacklog(t *testing.T) (n *network, leader, behind, current *node) {
+	n = newNetwork(t, 3)
+	for _, x := range n.nodes {
+		x.reportsVitals = true
+	}
+	leader = n.leader(nil)
+	behind, current = n.others(leader)[0], n.others(leader)[1]
+	behind.slowApply = true
+	leader.do(store.Set, "k", store.OK)
+	n.pass(2 * timeout)
+	return n, leader, behind, current
+}
+
+func TestSuccessorHasAppliedItsLog(t *testing.T) {
+	for name, handOver := range map[string]func(n *network, leader *node){
+		"transfer":   func(n *network, leader *node) { n.check(n.ask(leader, Request{Kind: Transfer}).Err) },
+		"clean stop": func(_ *network, leader *node) { leader.Retire() },
+		"slow leader": func(_ *network, leader *node) {
+			leader.stalled = true
+			leader.execute(store.Set, "k")
+		},
+	} {
+		for _, silent := range []string{"neither", "behind", "current"} { // about its backlog, as version 0.6.0 is
+			t.Run(name+", "+silent+" is old", func(t *testing.T) {
+				n, leader, behind, current := withBacklog(t)
+				behind.omitsBacklog, current.omitsBacklog = silent == "behind", silent == "current"
+				n.step()
+				handOver(n, leader)
+				n.until("the current node serves", func() bool { return current.Status().Serving })
+			})
+		}
+	}
+}
+
+func TestTransferWaitsForBacklog(t *testing.T) {
+	n, leader, behind, _ := withBacklog(t)
+	transfer := Request{Kind: Transfer, ID: behind.config.ID}
+	if n.ask(leader, transfer).Err == nil {
+		t.Fatal("the new leader cannot serve")
+	}
+	if v := behind.Status().Vitals; v.Resting == "" || v.Suspected() != "" {
+		t.Errorf("want a node that a leader of 0.6.0 avoids without a warning, got %+v", v)
+	}
+	leader.do(store.Set, "k", store.OK)
+	behind.slowApply = false
+	n.check(n.ask(leader, transfer).Err)
+}
+
+func TestStopPrefersShorterBacklog(t *testing.T) {
+	n, leader, _, lessBehind := withBacklog(t)
+	lessBehind.slowApply = true
+	leader.do(store.Set, "k", store.OK)
+	n.pass(2 * timeout)
+	leader.Retire()
+	n.until("the better node leads", func() bool { return leader.Status().Leader == lessBehind.config.ID })
+}

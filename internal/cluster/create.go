@@ -48,8 +48,9 @@ func (e *MemberError) Error() string {
 const createPoll = 100 * time.Millisecond
 
 // pause waits before a Creation asks the nodes again, for longer as its wait goes on. It reports whether ctx is alive.
-func pause(ctx context.Context, began time.Time) bool {
-	return chans.Sleep(ctx, min(createPoll+time.Since(began)/10, time.Second))
+func pause(ctx context.Context, began time.Time, atLeast time.Duration) bool {
+	wait := min(createPoll+time.Since(began)/10, time.Second)
+	return chans.Sleep(ctx, max(wait, atLeast))
 }
 
 // Found returns when the new cluster has a member. From then on, the cluster completes without the caller. If ctx
@@ -75,7 +76,7 @@ func (c *Creation) Found(ctx context.Context) error {
 		} else if err := c.attempt(ctx, found); err != nil {
 			return err
 		}
-		if !pause(ctx, began) {
+		if !pause(ctx, began, breather(len(found), 0)) {
 			return c.interrupted(ctx)
 		}
 	}
@@ -163,6 +164,7 @@ func (c *Creation) send(ctx context.Context, address string, q permitRequest) (s
 func (c *Creation) Await(ctx context.Context) (Status, error) {
 	founders := c.layout[0]
 	for failures, began := 0, time.Now(); ; {
+		asked := time.Now()
 		status, err := c.status(ctx, founders[failures%len(founders)].Address)
 		if err != nil {
 			failures++
@@ -172,7 +174,7 @@ func (c *Creation) Await(ctx context.Context) (Status, error) {
 		} else {
 			return status, nil
 		}
-		if !pause(ctx, began) {
+		if !pause(ctx, began, breather(len(c.layout)*len(founders), time.Since(asked))) {
 			return Status{}, c.interrupted(ctx)
 		}
 	}

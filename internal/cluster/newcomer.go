@@ -27,6 +27,7 @@ type newcomer struct {
 	machine founding.Machine
 	answer  atomic.Pointer[answer] // to every call on the cluster port
 	callers callerList
+	sampler seedSampler
 
 	permits    permitHolder
 	permit     permit    // under which the machine runs, or the zero value
@@ -114,6 +115,7 @@ func (n *newcomer) followPermit() {
 func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 	began := time.Now()
 	for last, since := "", began; ; {
+		roundBegan := time.Now()
 		s, reason, err := n.round(ctx)
 		if s != nil || err != nil {
 			return s, err
@@ -129,7 +131,11 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 				last, since = reason, time.Now()
 			}
 		}
-		if !chans.Sleep(ctx, min(n.ElectionTimeout/10+time.Since(since)/10, time.Second)) {
+		wait := min(n.ElectionTimeout/10+time.Since(since)/10, time.Second)
+		if n.permits.current() == (permit{}) { // the founders are few, and all others wait for them
+			wait = max(wait, breather(n.sampler.nodes, time.Since(roundBegan)))
+		}
+		if !chans.Sleep(ctx, wait) {
 			return nil, fmt.Errorf("%w while %s", ctx.Err(), cmp.Or(last, "starting"))
 		}
 	}
@@ -175,8 +181,8 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 	if mayFound {
 		chans.Sleep(ctx, time.Until(n.heardAllAt))
 	}
-	replies := n.askSeeds(ctx, m.Self.Address)
-	if !mayFound && len(replies) > 0 && !slices.ContainsFunc(replies, func(r reply) bool { return r.refusal == nil }) {
+	replies := n.sampler.ask(ctx, n.Config, m.Self.Address)
+	if !mayFound && allRefuse(replies) {
 		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", replies[0].Address, replies[0].refusal)
 	}
 	if n.wantedShard() != 0 {

@@ -24,6 +24,7 @@ func (adm *administrator) ownEntry() shard.Shard {
 // keepListed keeps the catalog's entry for the node's group current, until ctx ends. It stops the node
 // when that group is no longer a shard.
 func (adm *administrator) keepListed(ctx context.Context) {
+	var rest time.Duration // after the last search
 	for warned := false; ctx.Err() == nil; {
 		changed := adm.gateway.Changed()
 		var retry <-chan time.Time
@@ -36,13 +37,15 @@ func (adm *administrator) keepListed(ctx context.Context) {
 			if err != nil && !warned && ctx.Err() == nil {
 				adm.logger.Warn("cannot update the shard's entry in the catalog; retrying", "error", err)
 			}
-			warned, retry = err != nil, time.After(adm.config.ElectionTimeout)
+			warned, retry = err != nil, time.After(max(adm.config.ElectionTimeout, rest))
 		}
 		select {
 		case <-changed:
 		case <-adm.relist:
 		case <-retry:
+			began := time.Now()
 			adm.seekCatalog(ctx)
+			rest = breather(votersFor(0)*len(adm.gateway.Catalog().Shards), time.Since(began))
 		case <-ctx.Done():
 		}
 	}

@@ -118,7 +118,7 @@ func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member
 func (sv *surveyor) addressOf(m group.Member) string { return cmp.Or(sv.peerAddress(m.ID), m.Address) }
 
 // findLeader returns the reply of a shard's leader, or nil. It accepts any group of this database, and
-// also asks the nodes of Config.Join, because a recovery or new addresses can outdate the catalog.
+// also asks some nodes of Config.Join, because a recovery or new addresses can outdate the catalog.
 func (sv *surveyor) findLeader(ctx context.Context, id int) *reply {
 	var addresses []string
 	if c := sv.gateway.Catalog(); id == sv.identity.Shard {
@@ -132,7 +132,7 @@ func (sv *surveyor) findLeader(ctx context.Context, id int) *reply {
 	if found := sv.find(ctx, addresses, leads); found != nil {
 		return found
 	}
-	return sv.find(ctx, sv.config.seeds(ctx), leads)
+	return sv.find(ctx, sv.config.someSeeds(ctx), leads)
 }
 
 // find returns the first wanted reply of a node of this database, or nil. The gateway gets their catalogs.

@@ -55,6 +55,7 @@ type Leader struct {
 	closed    bool
 
 	lapsedUntil time.Duration // see Lapsed
+	ticks       int
 }
 
 // A Channel is a Leader's end of one.
@@ -81,6 +82,7 @@ type Channel struct {
 	charged     int64           // to the Budget
 	unreceived  atomic.Int64    // bytes of large messages for waiters that no ack has covered
 	overloaded  atomic.Bool     // as the last echo has said of the Sender's node
+	used        atomic.Bool     // a window or a call has arrived since the last Tick
 }
 
 // NewLeader returns a Leader without channels.
@@ -136,8 +138,10 @@ func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
 	l := ch.leader
 	switch k, number, rest := parseMessage(message); k {
 	case windowKind:
+		ch.used.Store(true)
 		ch.begin(number, rest, len(message) > frameSize)
 	case callKind:
+		ch.used.Store(true)
 		return number, rest.Data
 	case echoKind:
 		ch.takeAck(rest)
@@ -246,19 +250,28 @@ func (l *Leader) cancelLocked(j *job) {
 	}
 }
 
-// Tick sends heartbeats, and ends the channels whose lease has expired. It is called several times per lease.
+// The channels of a cluster grow with the square of its shards, and their heartbeats are most of its idle load.
+// An idle channel of another shard therefore skips one heartbeat for every channelsPerSkip, up to maxSkips in a row.
+const channelsPerSkip, maxSkips = 10, 2
+
+// Tick sends heartbeats, and ends the channels whose lease has expired. It is called ten times per lease.
 func (l *Leader) Tick() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	heartbeat := appendMessage(nil, heartbeatKind, uint64(l.config.Now()))
+	l.ticks++
+	skips := min(len(l.channels)/channelsPerSkip, maxSkips)
+	skipIdle := l.ticks%(skips+1) != 0
 	for _, ch := range l.channels {
 		ch.chargeLocked() // its link has sent bytes meanwhile
+		used := ch.used.Swap(false)
 		switch {
 		case ch.ended:
 			ch.endLocked()
 		case !ch.valid():
 			l.lapsedUntil = l.config.Now() + 2*ch.lease
 			ch.endLocked()
+		case ch.foreign && skipIdle && !used && ch.idleLocked():
 		case ch.foreign:
 			c := backend.Codec{Data: slices.Clone(heartbeat)}
 			backend.Number(&c, new(l.config.Commit()))
@@ -267,6 +280,11 @@ func (l *Leader) Tick() {
 			ch.link.Urgent(heartbeat)
 		}
 	}
+}
+
+// idleLocked reports whether an open channel owes no answer.
+func (ch *Channel) idleLocked() bool {
+	return ch.running == 0 && len(ch.answers) == 0 && ch.link.Backlog() == 0
 }
 
 // isolated reports whether no other node has echoed a heartbeat of the last third of a lease.

@@ -63,3 +63,15 @@ func (s *Sender) keepsLocked(f *Flight, now time.Duration) bool {
 	late := now-f.stranded >= wait || s.failFast && now-s.vacant >= wait
 	return !discarded && !left && (s.current != nil || !late)
 }
+
+// untilSilent returns how long an idle Sender needs no Advance: until its only channel could have been silent for a
+// lease. In any other state it returns the usual interval.
+func (s *Sender) untilSilent(usual time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.current
+	if l == nil || l.lease == 0 || len(s.lines) > 1 {
+		return usual
+	}
+	return max(l.heard+l.lease-s.config.Now(), retryPause)
+}

@@ -188,8 +188,10 @@ func (r *Router) advance() {
 		case <-r.life.Done():
 			return
 		}
-		if timer.Reset(r.config.Timeout / 10); r.sender.Advance() {
+		if r.sender.Advance() {
 			timer.Reset(retryPause)
+		} else {
+			timer.Reset(r.sender.untilSilent(r.config.Timeout / 10))
 		}
 	}
 }

@@ -28,6 +28,7 @@ type Network struct {
 	latency   time.Duration
 	distance  time.Duration
 	window    int
+	dials     int
 	hosts     map[netip.Addr]*Host
 	names     map[string][]string
 	cuts      map[link]bool
@@ -280,3 +281,10 @@ func (n *Network) waitLocked(s *signal, times ...time.Time) {
 }
 
 func hasPassed(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
+
+// Dials returns how many connections have been attempted.
+func (n *Network) Dials() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.dials
+}

@@ -110,6 +110,7 @@ func (p *Process) dial(ctx context.Context, address string) (*conn, error) {
 	}
 	n := p.host.net
 	n.mu.Lock()
+	n.dials++
 	wait := n.delayLocked() + n.delayLocked()
 	n.mu.Unlock()
 	for ; ; wait = maxRetransmission {

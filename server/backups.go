@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/admission"
@@ -15,6 +16,8 @@ import (
 // The others wait. As in admission, the newest and the oldest waiter alternate, so that a client
 // can pass a backlog of stalled ones.
 type backups struct {
+	sent atomic.Uint64 // bytes, of all backups
+
 	mu      lockcheck.Mutex // guards the rest
 	running []*Transfer
 	waiting []*Transfer // oldest first

@@ -2,6 +2,8 @@ package server
 
 import (
 	"bytes"
+	"context"
+	"time"
 
 	"weensydb/internal/admission"
 	"weensydb/wire"
@@ -12,12 +14,18 @@ type snapshotReply struct {
 	basicActivity
 	transfer  *Transfer
 	announced bool // the first line is in the output
+
+	endProgress context.CancelFunc
 }
 
 func (s *Session) beginSnapshot() {
 	t := newTransfer(s.req.Op == wire.Backup, s.wake)
 	t.Unsized = bytes.EqualFold(s.req.Arg, []byte("stream"))
-	s.start(&snapshotReply{transfer: t})
+	ctx, cancel := context.WithCancel(context.Background())
+	if s.req.Delta != 0 {
+		go s.env.watchProgress(ctx, t, time.Duration(s.req.Delta)*time.Millisecond)
+	}
+	s.start(&snapshotReply{transfer: t, endProgress: cancel})
 	if t.WithBytes {
 		s.env.startBackup(t)
 	} else {
@@ -29,7 +37,8 @@ func (r *snapshotReply) ready(*Session) bool {
 	state := r.transfer.load()
 	ended := state.failure != "" || state.over
 	mustAnnounce := state.known && !r.announced
-	return ended || mustAnnounce || state.piece != nil
+	advanced := !state.known && r.transfer.advanced.Load()
+	return ended || mustAnnounce || advanced || state.piece != nil
 }
 
 func (r *snapshotReply) step(s *Session) {
@@ -39,7 +48,11 @@ func (r *snapshotReply) step(s *Session) {
 	case state.failure != "":
 		longLine(s, state.failure) // it may name a long path
 		s.endActivity()
+	case !state.known && r.transfer.advanced.Load():
+		r.transfer.advanced.Store(false)
+		s.line("PROGRESS")
 	case !r.announced:
+		r.endProgress()
 		word := "SNAPSHOT"
 		if r.transfer.WithBytes {
 			word = "BACKUP"
@@ -50,6 +63,7 @@ func (r *snapshotReply) step(s *Session) {
 		s.out.reserve(len(state.piece)) // if memory is scarce, only a part is taken
 		n := min(len(state.piece), s.out.spare())
 		s.out.buf = append(s.out.buf, state.piece[:n]...)
+		s.env.backups.sent.Add(uint64(n))
 		r.transfer.keepRest(state.piece[n:])
 	default:
 		if r.transfer.WithBytes {
@@ -103,6 +117,7 @@ func (r *snapshotReply) shed(s *Session) {
 }
 
 func (r *snapshotReply) close(s *Session) {
+	r.endProgress()
 	s.env.backups.withdraw(r.transfer)
 	r.transfer.close()
 }

@@ -23,6 +23,8 @@ type Transfer struct {
 	ended  func()      // called, perhaps repeatedly, when the database has finished; see backups
 	queued atomic.Bool // it is in backups.waiting
 
+	advanced atomic.Bool // a PROGRESS line is due
+
 	mu      lockcheck.Mutex // guards the rest
 	state   transferState
 	offered time.Time // when the piece was put

@@ -5,6 +5,19 @@ import (
 	"strconv"
 )
 
+// parseProgress parses "[stream] [progress MS]". Like earlier releases, it ignores anything else.
+func (p *Parser) parseProgress(rest []byte, r *Request) {
+	w := words{dialect: p.Dialect, rest: rest}
+	option := w.next()
+	if isWord(option, "stream") {
+		option = w.next()
+	}
+	interval := w.number(math.MaxInt32)
+	if isWord(option, "progress") && !w.bad {
+		r.Delta = interval
+	}
+}
+
 // parseBackupVerified parses "[AGE_MS]". Like earlier releases, it ignores anything else.
 func (p *Parser) parseBackupVerified(rest []byte, r *Request) {
 	r.Op = BackupVerified

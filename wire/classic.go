@@ -53,9 +53,11 @@ func (p *Parser) parseMemcache(line []byte, r *Request) {
 		r.Op = Version
 	case "snapshot":
 		r.Op = Snapshot
+		p.parseProgress(rest, r)
 	case "backup":
 		r.Op = Backup
 		r.Arg, _ = nextToken(rest)
+		p.parseProgress(rest, r)
 	case "backup_verified":
 		p.parseBackupVerified(rest, r)
 	case "backup_archived":

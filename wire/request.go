@@ -35,7 +35,7 @@ const (
 	MemLimit                 // Delta: megabytes
 	MetaDump                 // lru_crawler metadump
 	MGDump                   // lru_crawler mgdump
-	Snapshot                 // make the state durable as a file
+	Snapshot                 // make the state durable as a file; Delta: the ms between PROGRESS lines, or 0
 	Backup                   // and send it
 	Begin                    // what follows is queued
 	Commit                   // and executed atomically; Arg: the request ID of commit_once

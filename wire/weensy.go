@@ -40,9 +40,11 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 		p.weensyCompareSet(rest, r)
 	case isWord(word, "snapshot"):
 		r.Op = Snapshot
+		p.parseProgress(rest, r)
 	case isWord(word, "backup"):
 		r.Op = Backup
 		r.Arg, _ = nextWord(rest)
+		p.parseProgress(rest, r)
 	case bytes.EqualFold(word, []byte("backup_verified")):
 		p.parseBackupVerified(rest, r)
 	case bytes.EqualFold(word, []byte("backup_archived")):

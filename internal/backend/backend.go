@@ -81,6 +81,12 @@ type Transfer struct {
 	Life context.Context
 }
 
+// A SnapshotMeter is a Backend that can tell a slow snapshot from one that is stuck.
+type SnapshotMeter interface {
+	// SnapshotProgress returns a number that changes while the work for a Transfer advances. It may block.
+	SnapshotProgress(context.Context) uint64
+}
+
 // A Receiver takes a snapshot from a Backend, on any goroutine. The calls are Announce and, for a
 // backup, any number of Put and then Done. Fail may replace any of them.
 type Receiver interface {

@@ -56,6 +56,9 @@ func (n *Node) surveyWith(ctx context.Context, question peerCall) Status {
 // statusFor returns the node's part of a survey.
 func (n *Node) statusFor(question *peerCall) NodeStatus {
 	s := n.surveyedStatus()
+	if question.Captured {
+		s.Captured = n.captured(n.life)
+	}
 	if question.Activity {
 		s.Activity = activity.Of(n.Counters(), n.server.Direct().Stats, n.config.Server.DisableDump)
 		s.Activity.Totals.SetRoundTrips(n.RoundTrips())

@@ -101,6 +101,7 @@ type peerCall struct {
 	Inquire     bool             `json:"inquire,omitempty"`  // the answer has Doubts
 	Activity    bool             `json:"activity,omitempty"` // with Forwarded: the receiver's status has its Activity
 	Overruns    bool             `json:"overruns,omitempty"` // the answer has them
+	Captured    bool             `json:"captured,omitempty"` // with Forwarded: the receiver's status has it
 
 	Command  *shard.Command `json:"command,omitempty"`
 	Shard    *int           `json:"shard,omitempty"`  // of the Change

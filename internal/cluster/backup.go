@@ -30,10 +30,11 @@ func (l roundLog) Snapshot(t backend.Transfer) {
 		} else {
 			w.backups.Go(func() { others <- w.node.snapshots.requestOfOthers(term) })
 		}
-		err, ok := await(term, w.node, w.node.replica.Snapshot)
+		// The term ends the wait, because a Load waits for this goroutine, and the next snapshot for that Load.
+		err := w.node.awaitSnapshot(term, replica.ErrNotLeader)
 		switch err = cmp.Or(err, <-others); {
-		case !ok: // a Load waits for this goroutine, and the next snapshot for that Load
-			engine.FailBackup(t, replica.ErrNotLeader)
+		case errors.Is(err, replica.ErrNotLeader):
+			engine.FailBackup(t, err)
 		case t.WithBytes && w.storedCatalog() != nil:
 			engine.FailBackup(t, errors.New("shards were enabled meanwhile; try again"))
 		case t.WithBytes && disk.IsFull(err):

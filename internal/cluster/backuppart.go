@@ -76,6 +76,8 @@ func (l roundLog) sendPart(term context.Context, t backend.Transfer) error {
 
 // capturePart announces its turn, waits until all slots are held, and passes the owned data to block.
 func (w *tableWorker) capturePart(t backend.Transfer, p *pendingPart, block func([]byte) error) (store.Image, error) {
+	w.node.snapshotWaiters.Add(1)
+	defer w.node.snapshotWaiters.Add(-1)
 	id := w.node.identity.Shard
 	var owned *slot.Set
 	var kept []byte

@@ -74,11 +74,8 @@ func (s *snapshotter) answerRequest(ctx context.Context, index uint64) answer {
 			return answerWith(errors.New("it is catching up"), true)
 		}
 	}
-	err, ok := await(ctx, n, n.replica.Snapshot)
-	if !ok || errors.Is(err, errStopping) {
-		return answerWith(errStopping, true)
-	}
-	return answerWith(err, false)
+	err := n.awaitSnapshot(ctx, errStopping)
+	return answerWith(err, errors.Is(err, errStopping))
 }
 
 // heardWithin reports whether a peer's last report is that recent.

@@ -114,7 +114,9 @@ type Node struct {
 	syncs     engine.SyncStats
 
 	memoryChecked atomic.Bool // it has caught up once, so its data fits; see tableWorker.fits
-	listening     atomic.Bool // Serve has been called
+
+	snapshotWaiters atomic.Int32 // requests of clients
+	listening       atomic.Bool  // Serve has been called
 
 	loaded  chan struct{} // closed when the first Table is there, or has to wait for other nodes
 	failed  chan struct{}

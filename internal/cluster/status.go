@@ -100,6 +100,9 @@ type NodeStatus struct {
 
 	Activity *activity.Report `json:"activity,omitempty"` // only from SurveyActivity; version 0.4.0 reports none
 
+	// Captured counts the bytes of its snapshots. It is set only for SnapshotProgress, while a client waits for one.
+	Captured uint64 `json:"captured,omitempty"`
+
 	// Counted since the process started.
 	Elections         uint64 `json:"elections"`      // that it began
 	LeaderChanges     uint64 `json:"leader_changes"` // that it saw

@@ -87,6 +87,7 @@ type Engine struct {
 
 	capturing chan struct{} // holds a token during a Capture
 	captures  atomic.Int32  // running or waiting
+	captured  atomic.Uint64 // bytes that they have written, before compression
 	buffering atomic.Bool   // a client has the one buffer of sendStream
 
 	ssd         *ssd.Store     // or nil

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"sync"
 
 	"weensydb/store"
@@ -29,6 +30,9 @@ func (e *Engine) CaptureWhen(start func() error, begun func(), write func(block 
 	return image, err
 }
 
+// SnapshotProgress implements backend.SnapshotMeter. All captures count, because each waits for the earlier ones.
+func (e *Engine) SnapshotProgress(context.Context) uint64 { return e.captured.Load() }
+
 func (e *Engine) takeTurn() (release func()) {
 	e.captures.Add(1)
 	e.capturing <- struct{}{}
@@ -42,7 +46,10 @@ func (e *Engine) capture(
 	workers int, log GrowingLog, begun func(), write func(block []byte) error,
 ) (image store.Image, items int64, err error) {
 	e.noteCapture()
-	sink := newImageSink(int(e.maxUnsynced), workers, write)
+	sink := newImageSink(int(e.maxUnsynced), workers, func(block []byte) error {
+		defer e.captured.Add(uint64(len(block)))
+		return write(block)
+	})
 	e.sink.Store(sink)
 	urgent := func() bool { return sink.urgent() || log.Full() || e.captures.Load() > 1 }
 	var writers sync.WaitGroup

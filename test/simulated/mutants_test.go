@@ -267,7 +267,7 @@ func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	all := slices.Concat(mutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants,
-		restoringMutants, bulkMutants)
+		restoringMutants, bulkMutants, stutterMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

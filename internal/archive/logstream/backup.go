@@ -8,8 +8,8 @@ import (
 	"weensydb/internal/clients/backupreply"
 )
 
-// snapshotWait is how long the server may take to begin a backup, if the timeout is shorter. It writes a
-// snapshot first, possibly after those of others.
+// snapshotWait is how long the server may be silent before a backup, if the timeout is shorter. It writes a
+// snapshot first, and up to version 0.6.0 reports no progress.
 const snapshotWait = time.Hour
 
 // A Backup is the body of a reply. It ends with io.EOF only after the last byte of that, and the connection can
@@ -21,12 +21,15 @@ type Backup struct {
 
 // Backup requests a backup, and returns its position. The caller verifies the bytes.
 func (c *Conn) Backup() (position uint64, body *Backup, err error) {
-	if err := c.send("backup stream"); err != nil {
+	if err := c.send(backupreply.WithProgress("backup stream", snapshotWait)); err != nil {
 		return 0, nil, err
 	}
 	timeout := c.socket.timeout
 	c.socket.timeout = max(timeout, snapshotWait)
 	line, err := c.readLine()
+	for err == nil && line == backupreply.Progress {
+		line, err = c.readLine()
+	}
 	c.socket.timeout = timeout
 	if err != nil {
 		return 0, nil, err

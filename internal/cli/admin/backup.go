@@ -30,7 +30,7 @@ type BackupCommand struct {
 
 // Help returns the detailed help text.
 func (*BackupCommand) Help() string {
-	return `The backup is a consistent snapshot, taken while the server keeps serving. FILE appears only after every checksum has been verified and the data has been fsynced.
+	return `The backup is a consistent snapshot, taken while the server keeps serving. FILE appears only after every checksum has been verified and the data has been fsynced. --timeout limits only the time without progress.
 
 Beyond the newest N, --keep retains the newest backup of each other database, and the newest that has over twice the items of the new one, because the server may have lost its data. An older backup stays too if it has over twice the items of every newer one. So does a file that cannot be read. Files dated in the future are neither counted nor deleted. The server records the time of each verified backup, for its metrics.
 
@@ -88,7 +88,7 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 	return b, s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", name, b.Position, b.Size, textio.Plural(b.Items, "item", "items")), nil)
 }
 
-// reportTimeout limits the wait for the reply to a report, since --timeout must allow for a whole snapshot.
+// reportTimeout limits the wait for the reply to a report, since --timeout is usually far longer.
 const reportTimeout = 30 * time.Second
 
 // reportVerified tells the server that a backup has succeeded, and how long that took. A server that lacks the

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -71,7 +72,7 @@ type shardRemoveCommand struct {
 
 // Help returns the detailed help text.
 func (*shardRemoveCommand) Help() string {
-	return `Refuses if the other shards cannot hold the data. Otherwise it shows the progress, and waits until the shard is gone. The removal continues after Ctrl-C or a timeout; run the command again to follow it, or with --cancel to end it. Shard 0 cannot be removed.`
+	return `Refuses if the other shards cannot hold the data. Otherwise it shows the progress, and waits until the shard is gone, or no slot has moved for --timeout. The removal continues after Ctrl-C or a timeout; run the command again to follow it, or with --cancel to end it. Shard 0 cannot be removed.`
 }
 
 func (c *shardRemoveCommand) Run(s *session.Session) error {
@@ -92,7 +93,7 @@ func (c *shardRemoveCommand) Run(s *session.Session) error {
 		if err := admin.RemoveShard(ctx, c.N); err != nil {
 			return err
 		}
-		return s.Say(fmt.Sprintf("removed shard %d", c.N), c.follow(ctx, s, admin, status))
+		return s.Say(fmt.Sprintf("removed shard %d", c.N), c.follow(s, admin, status))
 	})
 }
 
@@ -106,7 +107,12 @@ func (c *shardRemoveCommand) cancel(ctx context.Context, s *session.Session, adm
 func (c *shardRemoveCommand) matches(s cluster.ShardStatus) bool { return s.ID == c.N }
 
 // follow reports the progress until the shard is gone. The node at admin.Addr may stop with it.
-func (c *shardRemoveCommand) follow(ctx context.Context, s *session.Session, admin cluster.Admin, before cluster.Status) error {
+func (c *shardRemoveCommand) follow(s *session.Session, admin cluster.Admin, before cluster.Status) error {
+	ctx, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	timeout := time.AfterFunc(c.Timeout, giveUp)
+	defer timeout.Stop()
+	fewestSlots := math.MaxInt
 	addrs, shown := []string{admin.Addr}, ""
 	for _, n := range before.Of(0).Nodes {
 		addrs = append(addrs, n.Address)
@@ -126,6 +132,10 @@ func (c *shardRemoveCommand) follow(ctx context.Context, s *session.Session, adm
 		left := status.Shards[i]
 		if left.State == shard.Active.String() {
 			return exit.Refused("the removal of shard %d was canceled", c.N)
+		}
+		if left.Slots < fewestSlots { // copied bytes do not count, because a move that fails is repeated
+			fewestSlots = left.Slots
+			timeout.Reset(c.Timeout)
 		}
 		line := fmt.Sprintf("shard %d: %s and %s left", c.N, textio.Plural(int64(left.Slots), "slot", "slots"), textio.Plural(left.Items, "item", "items"))
 		if problem := status.Balance.Problem; problem != "" {

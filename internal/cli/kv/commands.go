@@ -241,7 +241,7 @@ func (c *snapshotCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	r, err := conn.Ask(conn.Dialect.AppendSnapshot(nil), wire.ReplySnapshot)
+	r, err := conn.AskSnapshot("snapshot", wire.ReplySnapshot)
 	if err != nil {
 		return err
 	}

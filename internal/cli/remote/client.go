@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/clients/backupreply"
 	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
@@ -211,6 +212,13 @@ func (c *Client) Ask(request []byte, kinds ...wire.ReplyKind) (*wire.Reply, erro
 	return r, explainOldServer(request, err)
 }
 
+// AskSnapshot is Ask for "snapshot" or "backup stream". It times out only if the server makes no progress.
+func (c *Client) AskSnapshot(request string, kind wire.ReplyKind) (*wire.Reply, error) {
+	return c.Ask(wire.AppendLine(nil, backupreply.WithProgress(request, c.Timeout)), kind)
+}
+
+const progressLine = backupreply.Progress + "\r\n"
+
 // HeldPause is the delay before Ask retries. Most transactions end within it.
 const HeldPause = 20 * time.Millisecond
 
@@ -265,6 +273,9 @@ func (c *Client) receive() (*wire.Reply, error) {
 	c.start += c.taken
 	c.taken = 0
 	for {
+		for bytes.HasPrefix(c.in[c.start:], []byte(progressLine)) {
+			c.start += len(progressLine)
+		}
 		n, err := wire.ParseReply(c.Dialect, c.in[c.start:], MaxValue, &c.reply)
 		if err != nil {
 			n, err = c.parseRow(err)

@@ -38,6 +38,9 @@ type Config struct {
 	// Format returns the format of the node's own shard, or 0 if that is not known yet.
 	Format func() int
 
+	// MovedBytes returns that of the coordinator's shard.Progress, or 0 if it does not answer.
+	MovedBytes func(context.Context) uint64
+
 	// RecordBackup answers backend.RecordBackup.
 	RecordBackup func(ctx context.Context) error
 }

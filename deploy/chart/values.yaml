@@ -142,6 +142,7 @@ backup:
   claim: "" # an existing PersistentVolumeClaim, for the backups of this release only
   schedule: "0 3 * * *"
   keep: 7
+  # How long a backup may make no progress. The job ends after 23 hours, or after this time if it is longer.
   timeoutSeconds: 3600
   resources:
     requests: {cpu: 100m, memory: 128Mi}

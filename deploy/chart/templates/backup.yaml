@@ -11,7 +11,7 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
-      activeDeadlineSeconds: {{ int .Values.backup.timeoutSeconds }}
+      activeDeadlineSeconds: {{ max 82800 (int .Values.backup.timeoutSeconds) }}
       template:
         metadata: {{- include "weensydb.podMetadata" (list . "backup") | nindent 10 }}
         spec:

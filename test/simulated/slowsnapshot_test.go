@@ -89,17 +89,17 @@ func TestBackupWaitsForLongMove(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	runScript(t, "one large slot", func(s script) {
 		s.Net.SetWindow(32 << 10)           // as the limit on unsent bytes of a real channel
-		s.ElectionTimeout = 3 * time.Second // heartbeats wait behind the items
+		s.ElectionTimeout = 6 * time.Second // heartbeats wait behind the items
 		first := s.StartSharded(2, 1).LeaderOf(0)
 		s.fill(first, "{"+s.KeyOn(1, "tag")+"}", 1500, 10_000)
 		s.AwaitBalance()
-		s.LeaderOf(1).Host.SetBandwidth(150_000)
+		s.LeaderOf(1).Host.SetBandwidth(70_000)
 		must(s.t, first.Admin().RemoveShard(s.t.Context(), 1))
 		testutil.Eventually(s.t, "the slot moves", func() bool {
 			_, balance := first.Shards()
 			return balance.Move != nil && balance.Move.Total > 10<<20
 		})
-		if took := s.wantSlowSuccess(first, "backup stream", 20*time.Second); took < 80*time.Second {
+		if took := s.wantSlowSuccess(first, "backup stream", 20*time.Second); took < 200*time.Second { // three attempts
 			s.t.Errorf("the move has taken only %v", took)
 		}
 	})

@@ -13,7 +13,7 @@ var stutterMutants = []testutil.Mutant{
 		New: "return !active && next != 0 &&",
 	},
 	{
-		Name: "stutter: the stalls of the others do not count", Test: "TestSharedStutterKeepsLeader/in_turn,_1.5s",
+		Name: "stutter: the stalls of the others do not count", Test: "TestSharedStutterKeepsLeader/in_turn,_2.5s",
 		File: "replica/stutter.go", Old: "return others.known &&",
 		New: "if active { others.stalled = 0 }; return others.known &&",
 	},

@@ -58,6 +58,7 @@ type Gateway struct {
 	splitter shard.Splitter
 	raisers  [shard.MaxShards]raiser
 	draining atomic.Bool
+	received atomic.Pointer[parsedCatalog]
 	running  sync.WaitGroup // added to under mu, and only until life ends
 
 	mu    sync.Mutex       // guards peers, and orders the changes of view
@@ -69,6 +70,11 @@ type view struct {
 	catalog  *shard.Catalog
 	peers    [shard.MaxShards]*peer
 	replaced chan struct{}
+}
+
+type parsedCatalog struct {
+	encoded string
+	catalog *shard.Catalog
 }
 
 // New returns a Gateway without a catalog. A node of a shard other than 0 must not act as if it had all
@@ -120,9 +126,12 @@ func (g *Gateway) Announce(catalog []byte) {
 	g.own.Announce(catalog)
 }
 
-// receive takes a catalog from a leader.
+// receive takes a catalog from a leader. The leaders of all shards send each version, so it keeps the last one.
 func (g *Gateway) receive(catalog []byte) {
-	if c, err := shard.ParseCatalog(catalog); err == nil {
+	if last := g.received.Load(); last != nil && last.encoded == string(catalog) {
+		g.adopt(last.catalog, true)
+	} else if c, err := shard.ParseCatalog(catalog); err == nil {
+		g.received.Store(&parsedCatalog{string(catalog), c})
 		g.adopt(c, true)
 	}
 }

@@ -81,7 +81,8 @@ func startWatchdog(name string) *watchdog {
 	w := &watchdog{name: name, stopped: make(chan struct{})}
 	go func() {
 		last, standstill := int64(0), 0
-		for ; standstill < maxStandstill; standstill++ {
+		limit := maxStandstill * testutil.Size(1, 1, 5) // a second of 64 shards can take minutes
+		for ; standstill < limit; standstill++ {
 			select {
 			case <-w.stopped:
 				return

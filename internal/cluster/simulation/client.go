@@ -250,6 +250,17 @@ func (n *node) record(o *op) {
 	h.ops = append(h.ops, o)
 }
 
+// recordWaiter is record for a waiter that was served at position. The Table reports that only after a whole batch,
+// so o moves ahead of the leases that ended later in that batch.
+func (n *node) recordWaiter(o *op, position uint64) {
+	n.record(o)
+	endedLater := func(other *op) bool { return other.timed != 0 && other.term == o.term && other.position > position }
+	ops := n.run.history.ops
+	for i := len(ops) - 1; i > 0 && endedLater(ops[i-1]); i-- {
+		ops[i-1], ops[i] = o, ops[i-1]
+	}
+}
+
 func (n *node) execute(o *op) {
 	n.begin(o)
 	if !n.run.Stress {
@@ -338,7 +349,7 @@ func (n *node) coordinate(o *op, res *store.Result) {
 	}
 	c.Answered = func() {
 		note()
-		n.record(o)
+		n.recordWaiter(o, c.Position)
 		if o.queue, o.wrote = true, o.answer == lock.OK; o.wrote {
 			n.run.count("waiter served")
 		}

@@ -143,10 +143,12 @@ func (r *reporter) fail(t *test, name string) {
 // indented if a test quotes it from another process.
 var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |signal: |SIG[A-Z]+: | *WARNING: DATA RACE).*(\n.*){0,10}`)
 
-// cause returns the beginning of a crash report, or else a test's last messages, as indented lines.
+// cause returns the beginning of a crash report, or else a test's first and last messages, as indented lines.
 func cause(output string) (text string) {
 	lines := logLine.FindAllString(output, -1)
-	lines = lines[max(0, len(lines)-3):]
+	if len(lines) > 3 { // the last ones may only be the logs of servers
+		lines = slices.Concat(lines[:1], lines[len(lines)-3:])
+	}
 	if report := crash.FindString(output); report != "" {
 		lines = strings.Split(report, "\n")
 	}

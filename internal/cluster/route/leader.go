@@ -228,6 +228,9 @@ func (ch *Channel) endLocked() {
 		return
 	}
 	l := ch.leader
+	if now := l.config.Now(); ch.lease > 0 && now > time.Duration(ch.until.Load()) {
+		l.lapsedUntil = now + 2*ch.lease
+	}
 	ch.ended, ch.answers = true, nil
 	ch.expired.Store(true)
 	ch.cancelAllLocked()
@@ -269,7 +272,6 @@ func (l *Leader) Tick() {
 		case ch.ended:
 			ch.endLocked()
 		case !ch.valid():
-			l.lapsedUntil = l.config.Now() + 2*ch.lease
 			ch.endLocked()
 		case ch.foreign && skipIdle && !used && ch.idleLocked():
 		case ch.foreign:

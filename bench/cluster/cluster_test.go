@@ -132,6 +132,11 @@ func TestQuick(t *testing.T) {
 		flags := []string{"-bulk", "-valkey", "redis-server", "-servers", "valkey,valkey-durable", "-only", "restore,follower-rtt"}
 		quick(t, programs.WeensyDB, flags, `\| restore \| valkey \| 2,000`, `\| follower-rtt \| valkey-durable \| 2,000`)
 	})
+	t.Run("outage", func(t *testing.T) {
+		testutil.NeedTools(t, "etcd")
+		quick(t, programs.WeensyDB, []string{"-only", "outage"},
+			`\| killed \| WeensyDB \| `+positive, `\| silent \| etcd \| `+positive)
+	})
 	t.Run("recovery", func(t *testing.T) {
 		quick(t, programs.WeensyDB, []string{"-only", "catch-up,failover"},
 			`catches up \| `+positive+` \| `+positive, `\| new node \| `+positive, `acknowledged write \| `+positive)

@@ -202,7 +202,7 @@ func (b *benchmark) partNames() (names []string) {
 	if b.rpc || b.single || b.latency {
 		return names
 	}
-	return append(names, "catch-up", "failover")
+	return append(names, "outage", "catch-up", "failover")
 }
 
 func (b *benchmark) knownRows() []row {
@@ -238,11 +238,12 @@ func (b *benchmark) choose(only, servers string) error {
 	b.withLeases = slices.Contains(systems, "leases")
 	b.withValkey = slices.Contains(systems, "valkey")
 	b.scaling, b.moves = b.withOurs && slices.Contains(parts, "scaling"), b.withOurs && slices.Contains(parts, "moves")
-	compares := len(b.rows) > 0 || b.scaling
+	b.outage = slices.Contains(parts, "outage")
+	compares := len(b.rows) > 0 || b.scaling || b.outage
 	b.withEtcd = slices.Contains(systems, "etcd") && compares && b.baseline == "" && !b.single
 	b.catchUp = b.withOurs && slices.Contains(parts, "catch-up")
 	b.failover = b.withOurs && slices.Contains(parts, "failover")
-	hasOurRows := b.withOurs && len(b.rows) > 0
+	hasOurRows := b.withOurs && (len(b.rows) > 0 || b.outage)
 	if b.baseline != "" && !hasOurRows {
 		return errors.New("-baseline needs weensydb and a row of the comparison, and does not apply to -shards")
 	}

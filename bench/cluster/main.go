@@ -53,6 +53,7 @@ type benchmark struct {
 
 	rows                []row
 	catchUp, failover   bool
+	outage              bool
 	scaling, moves      bool
 	withOurs, withEtcd  bool
 	withMemcached       bool
@@ -168,6 +169,11 @@ func (b *benchmark) measureParts(ctx context.Context) error {
 	}
 	if len(b.rows) > 0 {
 		if err := b.compare(ctx); err != nil {
+			return err
+		}
+	}
+	if b.outage {
+		if err := b.measureOutages(ctx); err != nil {
 			return err
 		}
 	}

@@ -23,7 +23,8 @@ var raft = &Protocol{
 			"Concurrent requests share both."},
 		{"failure model", "Messages may be delayed, duplicated and lost. Nodes crash, lose unsynced writes, restart, pause " +
 			"and are partitioned. Safety does not depend on timing. Progress requires a connected majority. The election " +
-			"timeout is 50 to 100 ms here, and 1 to 2 s in slow-leader and in a real cluster."},
+			"timeout is 50 ms here, and 1 s in slow-leader and in a real cluster. A node that has no leader waits up to twice " +
+			"as long, at random. Crashes are silent here; a real follower stops waiting when the leader's connections close."},
 		{"limitations", "Without a majority, nothing is served. A client whose leader fails may not learn whether its write " +
 			"happened. Nodes must not lie, and neither must their disks."},
 		{"remedy", "Five voters tolerate two failures. A write that must not happen twice can use a CAS token."},
@@ -35,7 +36,7 @@ var raft = &Protocol{
 			Name: "election", Line: "three nodes elect a leader, and another when it crashes",
 			Lesson: "Each node waits for a random time, so usually one asks first. Node 3 wins the pre-vote and then the vote, " +
 				"and serves clients once an empty entry of its term is committed. When it crashes, its heartbeats stop, and " +
-				"the others elect a new leader in a later term. A node votes only for a log that is at least as recent as its own, " +
+				"the others campaign for a later term in the order of their IDs. A node votes only for a log that is at least as recent as its own, " +
 				"so the winner has every acknowledged write. Node 3 restarts as a follower and catches up.",
 			Faults: "crash 3 at 100ms for 110ms",
 			World:  in(sim.Model{Even: true, Crashes: 3, Loss: 0.1, Delay: 10 * time.Millisecond}, replicas(3), ""),

@@ -36,7 +36,7 @@ func TestFigures(t *testing.T) {
 		{"tcp&faults=crash+server+after+row+15#end", "[data-card=server] .present, .down", "server"},
 		{"subnets#5", ".card:has(> :first-child .field)", "A|B|C"},
 		{"philosophers#5", ".placed", "philosopher1|held by|waits for|philosopher2|held by|waits for|philosopher3|held by|waits for"},
-		{"raft-election#6", `[data-card="1"] .timer`, "timeout in 55 ms"}, // it is 100 ms, and node 1 campaigns at 155 ms
+		{"raft-election#6", `[data-card="1"] .timer`, "timeout in 48 ms"}, // it is 100 ms, and node 1 campaigns at 148 ms
 		{"raft#2", `.entry[data-index="5"], .client p`, "term 2x=2|term 2x=2|set x=1 stored|set x=2 no reply"},
 		{"raft#6", `[data-card="3"] [data-index="7"]`, "term 3x=4"},
 		{"lamport-clocks#4", ".stamp > b", "1|1|2|3|4|5"},

@@ -83,6 +83,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	own := h.local.Check(now, data, status.Serving)
 	protection, required := n.config.protection(), n.requiredProtection()
 	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
+	self.Loading = status.Rebuilding
 	members := n.view.memberHealth(self, required, n.config.reportCutoff())
 	version := n.view.members().Version // 0 until it has received its first snapshot
 	if caughtUp {
@@ -151,6 +152,7 @@ func (v *view) memberHealth(self health.Member, required health.Protection, cuto
 		if listed.ID != self.ID {
 			m = health.Member{ID: listed.ID, Silent: p.heard.Before(cutoff), Ready: p.last.Ready, Conditions: p.last.Health, DiskFull: p.last.Full}
 			m.New, m.Lacks = p.heard.IsZero(), reportedProtection(&p.last, true).Lacks(required)
+			m.Loading = p.last.LoadingLeader
 			vitals = p.last.Vitals
 		}
 		m.Slow, m.Recovered = string(vitals.Suspected()), vitals.Slow == ""

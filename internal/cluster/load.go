@@ -31,6 +31,9 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 			n.config.Progress(done, total)
 		}
 	}
+	if n.config.AwaitLoad != nil {
+		n.config.AwaitLoad()
+	}
 	config := n.config.Engine
 	config.Lacks = n.formatLacks
 	e := engine.New(config, roundLog{n.replica.Rounds(), w})

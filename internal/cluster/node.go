@@ -67,6 +67,9 @@ type Config struct {
 	FS       stable.FS       // replaces Dir
 	LogLimit int64           // see storage.Options
 	AwaitCPU func()          // delays the steps that no message causes; may be nil
+
+	// AwaitLoad lets a simulation prolong each load of the data. It may be nil.
+	AwaitLoad func()
 }
 
 func (c *Config) dialer() transport.Dialer { return transport.Dialer{Key: c.Key, Network: c.Network} }

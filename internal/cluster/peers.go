@@ -37,6 +37,7 @@ func (h handler) OwnReport() transport.Report {
 	report.ClientCA = new(h.config.protection().ClientCA)
 	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
 	report.Vitals.Bandwidth = h.bandwidth.current().toPeer
+	report.LoadingLeader = status.Rebuilding && status.Leader == h.identity.Node
 	report.Health, _ = h.health.current()
 	report.Backups = h.health.backups.Record()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
@@ -77,6 +78,9 @@ func (h handler) Unreachable(id uint64, err error) {
 			h.replica.Stop(refusal)
 		}
 		h.replica.Unreachable(id)
+		if _, gone := errors.AsType[transport.GoneError](err); gone {
+			h.replica.Gone(id)
+		}
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 // there takes less.
 const cutOffTimeouts = 3
 
+const reasonLeaderLoading = "the leader is loading its data"
+
 // NotReady returns why the node cannot serve clients, such as "no leader", or "" if it can.
 func (n *Node) NotReady() string {
 	reason := n.notInService()
@@ -29,6 +31,8 @@ func (n *Node) notInService() string {
 		return "stopped"
 	case status.Retiring:
 		return "shutting down"
+	case n.view.leaderLoading(n.identity.Node):
+		return reasonLeaderLoading
 	case !n.listening.Load():
 		return "recovering"
 	case status.Leader == 0:
@@ -43,6 +47,16 @@ func (n *Node) notInService() string {
 		return n.router.NotReady(status.Term)
 	}
 	return ""
+}
+
+// leaderLoading reports whether the leader, which may be the node self, cannot serve because it has no data in memory.
+func (v *view) leaderLoading(self uint64) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.status.Leader == self {
+		return v.status.Rebuilding
+	}
+	return v.peer(v.status.Leader).last.LoadingLeader
 }
 
 // Unfit returns why a load balancer should avoid the node, or "". Besides NotReady, that is a fault which most voters

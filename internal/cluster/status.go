@@ -186,6 +186,9 @@ func (s *Status) compare() {
 	switch {
 	case leader != nil:
 		s.Leader = leader.ID
+		if leader.Error == reasonLeaderLoading {
+			s.warn("%s, so %s", reasonLeaderLoading, lost)
+		}
 	case s.mayHaveSlowLeader():
 		s.markUnconfirmed()
 	default:

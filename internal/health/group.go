@@ -25,6 +25,7 @@ type Member struct {
 
 	Slow      string // its bottleneck: "disk", "network" or "cpu"; "" if it has none
 	Leads     bool
+	Loading   bool // its data; known only if it Leads
 	Recovered bool // it was Slow as a leader, but has no symptoms as a follower
 }
 
@@ -45,6 +46,9 @@ func (g *Group) Check(members []Member, hasLeader bool) []Condition {
 		}
 	}
 	switch {
+	case slices.ContainsFunc(members, func(m Member) bool { return m.Leads && m.Loading }):
+		own.add(NoLeader, Critical, "The leader is loading its data, so requests fail.",
+			"Wait until any voter has loaded its data. 'weensydb cluster status' shows the progress.")
 	case !hasLeader:
 		own.add(NoLeader, Critical, "This node reaches no leader, so requests fail.",
 			"Start a majority of the voters, or repair the network. See 'weensydb cluster status'.")

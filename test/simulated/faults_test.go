@@ -16,7 +16,10 @@ type fault struct {
 }
 
 var faults = []fault{
-	{"SIGKILL", 2, func(_ *world, m *machine, _ *rand.Rand) { m.kill() }},
+	{"SIGKILL", 2, func(_ *world, m *machine, rng *rand.Rand) {
+		m.kill()
+		m.SetLoadTime(pick(rng, 0, 5*time.Second))
+	}},
 	{"SIGTERM", 2, func(_ *world, m *machine, _ *rand.Rand) { m.terminate() }},
 	{"power failure", 1, func(_ *world, m *machine, _ *rand.Rand) { m.powerOff() }},
 	{"power failure at a disk operation", 3, (*world).crashAtDiskOperation},

@@ -31,8 +31,7 @@
 //  7. A round is proposed once, and is proposed and completed only in its own term. If Raft drops
 //     it, Raft is restarted from the log, because the library has no call to step down.
 //  8. A deposed leader aborts the sessions that wait for a round. It then undoes the changes that are not known to be
-//     committed. If it cannot, it rebuilds its Table from the snapshot and the log. Meanwhile it votes and
-//     appends, but does not campaign; overflow.go has the exception.
+//     committed. If it cannot, it rebuilds its Table from the snapshot and the log; see rule 23.
 //  9. A planned transfer stops admission and completes all rounds first, so it needs no undo.
 //     If it fails, admission resumes.
 //  10. Of three voters, the leader and one other are a quorum. A read from that node needs no round if
@@ -77,4 +76,14 @@
 //     it campaigns late, and is the last choice for a successor. If it cannot complete a transfer in time, it sends
 //     MsgTimeoutNow and restarts Raft. That amounts to a crash: votes protect the committed entries, and rule 13 the lease.
 //     A leader whose disk stalls briefly but often hands over too; see stutter.go. A successor should have applied its log.
+//
+// # Elections
+//
+// These rules also affect only liveness. A voter that still hears the leader ignores a pre-vote, and rule 13 holds.
+//
+//  21. A follower's election timeout ends at once if the leader has closed its connections, and a new one fails.
+//  22. Followers then campaign in the order of their IDs, at intervals that allow for a round trip and an fsync.
+//     Later attempts, and those of a node that had no leader, have random delays.
+//  23. A loading node votes and appends, and campaigns late. If it wins, it serves nothing, but copies its log to the
+//     others and hands over to the first voter that is ready.
 package replica

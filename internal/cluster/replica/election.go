@@ -18,10 +18,60 @@ func (r *Replica) between(d time.Duration) time.Duration {
 	return d + time.Duration(r.random.Int64N(int64(d)))
 }
 
+// postponeElection restarts the election timeout of a node without a leader. The other nodes' timeouts may have begun
+// at other times, so its delay is random.
 func (r *Replica) postponeElection() {
-	r.heard, r.campaignAt = r.now, r.now+r.between(r.config.Timeout)
-	if v := &r.limp.vitals; r.diskFull || v.Slow != "" || v.Resting != "" { // a healthy node should win
-		r.campaignAt += r.config.Timeout
+	r.restartTimeout(r.between(r.config.Timeout) - r.config.Timeout)
+}
+
+// hearLeader restarts the election timeout of a follower, by rule 22.
+func (r *Replica) hearLeader(leader uint64) {
+	turn := r.config.Timeout/25 + min(r.limp.vitals.Cost, r.config.Timeout/2)
+	delay := r.config.Timeout / 100 // for the other voters to notice the failure too
+	for _, id := range r.members().Voters {
+		if id != leader && id < r.config.ID {
+			delay += turn
+		}
+	}
+	r.restartTimeout(delay)
+}
+
+func (r *Replica) restartTimeout(delay time.Duration) {
+	slow := r.limp.vitals.Slow != "" || r.limp.vitals.Resting != ""
+	behind := r.limp.vitals.Backlog > r.maxBacklog()
+	if slow || behind || r.diskFull { // a healthy node should win
+		delay += r.config.Timeout
+	}
+	r.delay = delay
+	r.endTimeoutAt(r.now + r.config.Timeout)
+}
+
+func (r *Replica) endTimeoutAt(end time.Duration) {
+	r.forgetAt = end
+	r.campaignAt = end + r.delay
+}
+
+// Gone reports that a peer has no connection to this node, and accepts none; see rule 21.
+func (r *Replica) Gone(id uint64) {
+	if id == r.leader && r.role == raft.StateFollower {
+		r.endTimeoutAt(r.config.Now())
+		_ = r.raft.ForgetLeader() // it fails only for unknown messages
+	}
+}
+
+// excusePause extends a follower's election timeout after a late tick. The leader's messages may be unread, or
+// the leader may have shared the pause.
+func (r *Replica) excusePause(late time.Duration) {
+	if late > r.heartbeat() && r.leader != raft.None {
+		r.endTimeoutAt(min(r.forgetAt+late, r.now+r.config.Timeout))
+	}
+}
+
+// campaignInstead repeats this node's pre-vote soon if it refuses another's. That node has a shorter log, and
+// may have ignored this node's pre-vote because it still had a leader.
+func (r *Replica) campaignInstead(m *pb.Message) {
+	if m.GetType() == pb.MsgPreVoteResp && m.GetReject() && r.role == raft.StatePreCandidate {
+		r.campaignAt = min(r.campaignAt, r.now+r.delay)
 	}
 }
 
@@ -47,8 +97,8 @@ func (r *Replica) advanceElection() time.Duration {
 		return never
 	}
 	if r.leader != raft.None {
-		if forgetAt := r.heard + r.config.Timeout; r.now < forgetAt {
-			return forgetAt
+		if r.now < r.forgetAt {
+			return r.forgetAt
 		}
 		_ = r.raft.ForgetLeader() // it fails only for unknown messages
 	}

@@ -29,9 +29,9 @@ type overflow struct {
 	clockTerm, clockIndex uint64 // of the entry from proposeClock
 }
 
-// Without a leader, a node with an overflow campaigns after campaignTimeouts, so that one with a Table
-// can win first. After measureTimeouts it finds out whether its own log gives a reason to keep waiting.
-const campaignTimeouts, measureTimeouts = 2, 4
+// After measureTimeouts without a leader, a node with an overflow finds out whether its own log gives a reason
+// to keep waiting.
+const measureTimeouts = 4
 
 // overflowed follows a Job that has failed with ErrOverflow.
 func (r *Replica) overflowed(kind JobKind, err error) {
@@ -98,7 +98,7 @@ func (r *Replica) isOfThisTerm(index uint64) bool {
 
 // proposeClock proposes the wall clock, once the leader has committed its whole log.
 func (r *Replica) proposeClock() {
-	if last, _ := r.config.Storage.LastIndex(); r.committed != last || !r.isOfThisTerm(last) {
+	if last, _ := r.config.Storage.LastIndex(); r.committed != last || !r.isOfThisTerm(last) || r.handingOver() {
 		return
 	}
 	header, err := r.nextHeader()
@@ -130,9 +130,4 @@ func (r *Replica) nextHeader() (group.Header, error) {
 		}
 	}
 	return group.Header{First: start.Position + 1, NextID: start.NextID, Clock: start.Clock}, nil
-}
-
-// leadsWithoutTable reports whether the node should campaign during an overflow. All voters may have one.
-func (r *Replica) leadsWithoutTable() bool {
-	return r.overflow != nil && (len(r.members().Voters) == 1 || r.leaderless >= campaignTimeouts*ticksPerTimeout)
 }

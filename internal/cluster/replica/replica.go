@@ -45,7 +45,8 @@ type Replica struct {
 	probed    bool // see noteProbe; since the last Advance
 
 	nextTick   time.Duration
-	heard      time.Duration // from the leader, or when a vote was granted
+	forgetAt   time.Duration // the end of the election timeout
+	delay      time.Duration // from then until this node's first campaign
 	campaignAt time.Duration
 	leaderless int // ticks
 	retiring   bool
@@ -172,10 +173,10 @@ func (r *Replica) Receive(m *pb.Message) {
 				r.Stop(fmt.Errorf("%w (the leader knows of entry %d, and the log ends at %d)", ErrLostLog, m.GetCommit(), last))
 				return
 			}
-			r.postponeElection()
+			r.hearLeader(m.GetFrom())
 			r.acceptPromise(m)
 		case pb.MsgApp, pb.MsgSnap:
-			r.postponeElection()
+			r.hearLeader(m.GetFrom())
 		case pb.MsgTimeoutNow:
 			if !r.mayCampaign() {
 				return
@@ -239,6 +240,7 @@ func (r *Replica) respond(responses []*pb.Message) {
 			r.step(m)
 		default:
 			r.tellCommit(m)
+			r.campaignInstead(m)
 			r.addLeaseField(m)
 			r.config.Host.Send(m)
 		}
@@ -258,6 +260,7 @@ func (r *Replica) Advance() (deadline time.Duration) {
 	}
 	r.drain()
 	if r.now >= r.nextTick && r.err == nil {
+		r.excusePause(r.now - r.nextTick)
 		r.nextTick = r.now + r.heartbeat()
 		r.tick()
 	}
@@ -308,6 +311,7 @@ func (r *Replica) tick() {
 		r.tickMembers()
 		r.tickTransfer()
 	}
+	r.tickLoadingLeader()
 }
 
 // drain carries out what Raft has ready, and reports whether there was anything.

@@ -52,7 +52,7 @@ func (r *Replica) advanceFollower() {
 	case r.rebuilding:
 		r.rebuilding = false
 		r.config.Wake() // it may campaign now
-	case r.role == raft.StateLeader && r.cursor.Term == r.state.Term:
+	case r.role == raft.StateLeader && r.cursor.Term == r.state.Term && !r.handingOver():
 		r.beginLeadership()
 	}
 }

@@ -19,6 +19,9 @@ func (n *node) Run(job replica.Job) {
 	usual := n.run.Sync / 4
 	if job.Kind == replica.Load {
 		n.loading, usual = n.disk.durable.snapshot, n.run.Sync*4
+		if n.run.mix.sluggish && n.run.commands == nil && n.chance(2) { // long enough to win an election meanwhile
+			usual = 4 * n.run.Timeout
+		}
 	}
 	if term := n.disk.visible.state.Term; job.Kind == replica.Lead && n.log.term != term {
 		n.log.term, n.log.position = term, job.Cursor.Position

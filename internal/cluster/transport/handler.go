@@ -34,6 +34,9 @@ type Report struct {
 	// It has no fault that affects its clients. Version 0.5.0 does not say.
 	Unimpaired bool `json:"unimpaired,omitempty"`
 
+	// It leads, but is still loading its data. Version 0.6.0 does not say.
+	LoadingLeader bool `json:"loading_leader,omitempty"`
+
 	// Its own conditions. All of health.LocalNames together must fit in maxEnvelope.
 	Health []health.Condition `json:"health,omitempty"`
 
@@ -79,6 +82,12 @@ func refuse(cause Cause, format string, args ...any) *Refusal {
 	return &Refusal{cause, fmt.Sprintf(format, args...)}
 }
 
+// A GoneError is the failure of a dial to a peer that has no connection to this node either. Usually the peer's
+// process has ended, but a firewall can have the same effect.
+type GoneError struct{ error }
+
+func (e GoneError) Unwrap() error { return e.error }
+
 // A Handler receives what arrives. Its methods are called from many goroutines, and may block
 // the connection that they are called for.
 type Handler interface {
@@ -95,7 +104,7 @@ type Handler interface {
 	OwnReport() Report
 
 	// Unreachable reports that messages to a peer were lost, with the reason, which may be a
-	// *Refusal. It is called after every failed dial, and never within Send.
+	// *Refusal or a GoneError. It is called after every failed dial, and never within Send.
 	Unreachable(id uint64, err error)
 
 	// Snapshot receives a MsgSnap and the bytes of its snapshot. The result goes to the sender.

@@ -31,7 +31,7 @@ type link struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	redial chan struct{} // has a token when the peer has connected to this node
+	redial chan struct{} // has a token when the peer has connected to this node, or disconnected
 
 	nonce   atomic.Uint64 // of the peer's process, or 0
 	current atomic.Pointer[outbound]
@@ -84,6 +84,8 @@ func (l *link) run() {
 		o, err := l.open()
 		if err == nil {
 			err = l.serve(o)
+		} else if l.kind == kindRaft && !l.t.receivesFrom(l.id) {
+			err = GoneError{err}
 		}
 		if l.ctx.Err() != nil {
 			return

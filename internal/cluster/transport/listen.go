@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/chans"
 	"weensydb/internal/handover"
 	"weensydb/internal/sys/rawsock"
 	"weensydb/internal/textio"
@@ -142,9 +143,20 @@ func (t *Transport) register(c *conn, h *hello) bool {
 func (t *Transport) unregister(c *conn, from source) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.inbound[from] == c {
-		delete(t.inbound, from)
+	if t.inbound[from] != c {
+		return
 	}
+	delete(t.inbound, from)
+	if l := t.link(from.id); l != nil {
+		chans.Signal(l.redial) // to find out whether the peer is gone
+	}
+}
+
+// receivesFrom reports whether a peer has a connection from which messages may still be delivered.
+func (t *Transport) receivesFrom(id uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.inbound[source{id, kindRaft}] != nil || t.inbound[source{id, kindEntries}] != nil
 }
 
 // An acknowledger reads from a connection. At intervals it sends a byte back, which shows the

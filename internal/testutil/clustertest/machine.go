@@ -25,6 +25,7 @@ type Machine struct {
 	minSync time.Duration
 	maxSync time.Duration
 	rate    int // see SetDiskRate
+	load    time.Duration
 	skew    time.Duration
 	skipped time.Duration
 	refuse  func(op, name string) error
@@ -88,6 +89,21 @@ func (m *Machine) SetExactSyncTime(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.minSync, m.maxSync = d, d
+}
+
+// SetLoadTime adds d to the duration of the next load of the data, as if the database were large.
+func (m *Machine) SetLoadTime(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load = d
+}
+
+func (m *Machine) takeLoadTime() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	d := m.load
+	m.load = 0
+	return d
 }
 
 // SetSkew sets how far the wall clock is ahead of virtual time.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/assembly"
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/sys/uptime"
@@ -45,6 +46,7 @@ func (m *Member) Launch(key *transport.Key) *Process {
 		p.sockets = m.Host.Start()
 		config.Network = p.sockets
 		config.AwaitCPU = m.Host.AwaitCPU
+		config.AwaitLoad = func() { chans.Sleep(ctx, m.takeLoadTime()) }
 		config.Engine.Elapsed = m.withSkips(config.Engine.Elapsed)
 	}
 	peer := m.Peer

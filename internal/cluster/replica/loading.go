@@ -1,0 +1,36 @@
+package replica
+
+import "go.etcd.io/raft/v3"
+
+// This file implements rule 23.
+
+// campaignTimeouts is how long a loading node waits without a leader, so that one with a Table can win first.
+const campaignTimeouts = 2
+
+// leadsWithoutTable reports whether a loading node should campaign. It may have the longest log of a quorum,
+// so that no other node can win. A sole voter with an overflow must commit its clock before it can load.
+func (r *Replica) leadsWithoutTable() bool {
+	overflowsAlone := r.overflow != nil && len(r.members().Voters) == 1
+	return overflowsAlone || r.leaderless >= campaignTimeouts*ticksPerTimeout
+}
+
+// tickLoadingLeader transfers leadership from a loading node to a voter that has a Table and the whole log.
+func (r *Replica) tickLoadingLeader() {
+	if r.role != raft.StateLeader || !r.rebuilding || r.handingOver() {
+		return
+	}
+	last, _ := r.config.Storage.LastIndex()
+	progress := r.progress()
+	for _, id := range r.members().Voters {
+		p := r.peer(id)
+		ready := r.reporting(id) && r.alive(id) && !p.Busy && !p.Full
+		if ready && progress[id].Match == last {
+			r.config.Logger.Info("transferring leadership, because this node is loading its data", "to", id)
+			r.raft.TransferLeader(id)
+			return
+		}
+	}
+}
+
+// handingOver reports whether Raft drops proposals because of a transfer.
+func (r *Replica) handingOver() bool { return r.raft.BasicStatus().LeadTransferee != raft.None }

@@ -3,6 +3,8 @@ package replica
 import (
 	"testing"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"weensydb/store"
 )
 
@@ -62,4 +64,29 @@ func TestStopPrefersShorterBacklog(t *testing.T) {
 	n.pass(2 * timeout)
 	leader.Retire()
 	n.until("the better node leads", func() bool { return leader.Status().Leader == lessBehind.config.ID })
+}
+
+// A node that receives no entries has no backlog, but it cannot win an election.
+func TestSlowLeaderPrefersTheLongerLog(t *testing.T) {
+	n := newNetwork(t, 3)
+	for _, x := range n.nodes {
+		x.reportsVitals = true
+	}
+	leader := n.leader(nil)
+	lacking, current := n.others(leader)[0], n.others(leader)[1]
+	current.omitsBacklog = true
+	var chosen uint64
+	n.drop = func(m *pb.Message) bool {
+		if m.GetType() == pb.MsgTimeoutNow {
+			chosen = m.GetTo()
+		}
+		return m.GetType() == pb.MsgApp && m.GetTo() == lacking.config.ID
+	}
+	leader.do(store.Set, "k", store.OK)
+	leader.stalled = true
+	leader.execute(store.Set, "k")
+	n.until("it hands over", func() bool { return chosen != 0 })
+	if chosen != current.config.ID {
+		t.Errorf("the successor is node %d, which lacks a committed entry", chosen)
+	}
 }

@@ -84,7 +84,8 @@ func (r *Replica) successor(wanted uint64) (best uint64) {
 		if r.handicap(a) != r.handicap(b) {
 			return r.handicap(a) < r.handicap(b)
 		}
-		if r.backlogRank(a) != r.backlogRank(b) {
+		bothHaveLog := r.fit(a, progress[a]) && r.fit(b, progress[b]) // Missing entries cause no backlog.
+		if bothHaveLog && r.backlogRank(a) != r.backlogRank(b) {
 			return r.backlogRank(a) < r.backlogRank(b)
 		}
 		return progress[a].Match > progress[b].Match

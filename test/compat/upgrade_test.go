@@ -55,6 +55,9 @@ func TestUpgrade(t *testing.T) {
 			t.Parallel() // after the builds, which the cases share
 			m := foundMixedCluster(t, released, client, c.format, c.shards)
 			m.refuseJobs()
+			if c.name == "0.6.0" {
+				m.killLeaders()
+			}
 			for _, program := range []string{released, current, released, current} {
 				m.roll(program)
 			}
@@ -128,6 +131,19 @@ func foundMixedCluster(t *testing.T, released, client string, format int, shards
 	}
 	m.check()
 	return m
+}
+
+// killLeaders kills a new leader with released followers, and a released one with followers of both programs.
+func (m *mixedCluster) killLeaders() {
+	for _, id := range []int{2, 1} {
+		n := m.nodes[id-1]
+		m.admin(current, n, "transfer", fmt.Sprint(id))
+		m.check()
+		n.process.Kill()
+		m.awaitClient()
+		m.start(n, n.program)
+		m.check()
+	}
 }
 
 // roll restarts every node that runs another program. The first node leads before and after its

@@ -29,6 +29,19 @@ func (s script) wantValue(m *clustertest.Member, key, want string) {
 	}
 }
 
+// killBeforeSlowElection kills a leader. Its followers cannot reach each other for the next second.
+func (s script) killBeforeSlowElection(leader *clustertest.Member) {
+	for _, from := range s.without(leader) {
+		for _, to := range s.without(leader) {
+			if from.Shard == leader.Shard && to.Shard == leader.Shard {
+				s.Net.Cut(from.Host, to.Host)
+			}
+		}
+	}
+	leader.Kill()
+	time.AfterFunc(time.Second, s.Net.Heal)
+}
+
 func TestQuietWrites(t *testing.T) {
 	t.Parallel()
 	for shards := 1; shards <= 2; shards++ {
@@ -43,7 +56,7 @@ func TestQuietWrites(t *testing.T) {
 				}
 			}
 			m := s.FollowerOf(0)
-			s.LeaderOf(shards - 1).Kill()
+			s.killBeforeSlowElection(s.LeaderOf(shards - 1))
 			time.Sleep(entryGap)
 			s.sendAndClose(m, quietSet(keys[0], "v")+setRequest(keys[2], "v"))
 			header := []byte{0: 0x80, 1: 0x11, 3: byte(len(keys[1])), 4: 8, 11: byte(len(keys[1]) + 9), 31: 0}
@@ -57,7 +70,7 @@ func TestQuietWrites(t *testing.T) {
 	runScript(t, "a follower stops during an election", func(s script) {
 		s.Start(5)
 		m, conn := s.Follower(), s.dial(s.Follower())
-		s.Leader().Kill()
+		s.killBeforeSlowElection(s.Leader())
 		for _, key := range []string{"submitted", "read"} {
 			time.Sleep(entryGap)
 			conn.send(quietSet(key, "v"))

@@ -5,6 +5,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/store"
 )
 
 // The only voter of a cluster that has shrunk does not know that the joint configuration has ended.
@@ -23,4 +25,47 @@ func TestCandidateLearnsACommitFromAnEarlierTerm(t *testing.T) {
 		Type: new(pb.MsgPreVoteResp), From: &others[1].config.ID, To: &x.config.ID, Term: new(term - 1), Reject: new(true), Commit: &last, LogTerm: &term,
 	})
 	n.until("it leads alone", func() bool { return x.role == raft.StateLeader })
+}
+
+func TestFollowerThatIsWrongAboutTheLeaderDisturbsNobody(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	follower, term := n.others(leader)[0], leader.Status().Term
+	for range 10 {
+		follower.Gone(leader.config.ID)
+		n.pass(timeout / 4)
+	}
+	if s := follower.Status(); s.Term != term || s.Leader != leader.config.ID {
+		t.Errorf("it follows node %d in term %d", s.Leader, s.Term)
+	}
+}
+
+func TestSharedPauseCausesNoElection(t *testing.T) {
+	n := newNetwork(t, 3)
+	leader := n.leader(nil)
+	term := leader.Status().Term
+	n.isolate(leader) // it resumes last
+	n.now += 5 * timeout
+	n.pass(timeout / 4)
+	n.heal()
+	if got := n.leader(nil).Status().Term; got != term {
+		t.Errorf("the term went from %d to %d", term, got)
+	}
+}
+
+func TestIgnoredCandidateCampaignsAgainSoon(t *testing.T) {
+	n := newNetwork(t, 3)
+	old := n.leader(nil)
+	longer, shorter := n.others(old)[0], n.others(old)[1]
+	n.pace = timeout / 1000
+	n.isolate(shorter)
+	old.do(store.Set, "k", store.OK)
+	n.isolate(old)
+	longer.Gone(old.config.ID)
+	n.pass(timeout / 50)
+	shorter.Gone(old.config.ID)
+	n.pass(timeout / 10)
+	if !longer.Status().Serving {
+		t.Error("the node with the longer log does not serve yet")
+	}
 }

@@ -60,7 +60,7 @@ func TestDroppedProposalIsNeverAnswered(t *testing.T) {
 	}
 }
 
-func TestRebuildingNodeVotesButDoesNotCampaign(t *testing.T) {
+func TestRebuildingNodeVotesAndLetsOthersWin(t *testing.T) {
 	n := newNetwork(t, 3)
 	old := n.leader(nil)
 	old.slowLoad = true

@@ -29,10 +29,16 @@ func TestEntryCommitsDuringItsUndo(t *testing.T) {
 	n.leader(successor).do(store.Get, "k", store.OK)
 }
 
-func TestUndoCatchesMutants(t *testing.T) {
+func TestFailoverCatchesMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "the cursor moves during an undo", Test: "TestEntryCommitsDuringItsUndo", File: "lead.go",
 		Old: "if r.job.Kind == Undo {", New: "if r.job.Kind == Undo && !active {",
+	}, {
+		Name: "a pause counts against the leader", Test: "TestSharedPauseCausesNoElection", File: "election.go",
+		Old: "if late > r.heartbeat() &&", New: "if !active && late > r.heartbeat() &&",
+	}, {
+		Name: "an ignored candidate waits", Test: "TestIgnoredCandidateCampaignsAgainSoon", File: "replica.go",
+		Old: "r.campaignInstead(m)", New: "if !active { r.campaignInstead(m) }",
 	}})
 }

@@ -142,7 +142,9 @@ func (n *node) receiveRaft(p packet, number uint64) {
 		n.replica.Receive(p.message)
 		if !n.calm() && n.chance(200) {
 			n.replica.Unreachable(from)
-			n.replica.Gone(from) // as if a firewall had reset its connections
+			if n.run.commands == nil {
+				n.replica.Gone(from) // as if a firewall had reset its connections
+			}
 		}
 	default:
 		ok := n.capture == nil && !n.disk.installing() && !n.disk.full

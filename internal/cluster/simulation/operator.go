@@ -63,6 +63,7 @@ func (r *run) plan(random *rand.Rand) (commands []sim.Command) {
 		}
 	}
 	if r.commands != nil {
+		r.mix.flakyChannels = false // they cause elections that the script does not expect
 		return r.commands
 	}
 	for _, name := range r.names[r.Voters:] {

@@ -37,9 +37,7 @@ func (r *Replica) hearLeader(leader uint64) {
 }
 
 func (r *Replica) restartTimeout(delay time.Duration) {
-	slow := r.limp.vitals.Slow != "" || r.limp.vitals.Resting != ""
-	behind := r.limp.vitals.Backlog > r.maxBacklog()
-	if slow || behind || r.diskFull { // a healthy node should win
+	if v := &r.limp.vitals; r.diskFull || v.Slow != "" || v.Resting != "" { // a healthy node should win
 		delay += r.config.Timeout
 	}
 	r.delay = delay

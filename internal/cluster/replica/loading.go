@@ -21,14 +21,18 @@ func (r *Replica) tickLoadingLeader() {
 	}
 	last, _ := r.config.Storage.LastIndex()
 	progress := r.progress()
+	var best uint64
 	for _, id := range r.members().Voters {
 		p := r.peer(id)
 		ready := r.reporting(id) && r.alive(id) && !p.Busy && !p.Full
-		if ready && progress[id].Match == last {
-			r.config.Logger.Info("transferring leadership, because this node is loading its data", "to", id)
-			r.raft.TransferLeader(id)
-			return
+		better := best == 0 || r.handicap(id) < r.handicap(best)
+		if ready && better && progress[id].Match == last {
+			best = id
 		}
+	}
+	if best != 0 {
+		r.config.Logger.Info("transferring leadership, because this node is loading its data", "to", best)
+		r.raft.TransferLeader(best)
 	}
 }
 

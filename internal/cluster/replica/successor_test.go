@@ -90,3 +90,12 @@ func TestSlowLeaderPrefersTheLongerLog(t *testing.T) {
 		t.Errorf("the successor is node %d, which lacks a committed entry", chosen)
 	}
 }
+
+func TestLoadingLeaderAvoidsBacklog(t *testing.T) {
+	_, leader, _, current := withBacklog(t)
+	leader.rebuilding = true
+	leader.tickLoadingLeader()
+	if got := leader.raft.BasicStatus().LeadTransferee; got != current.config.ID {
+		t.Errorf("it hands over to node %d, want %d", got, current.config.ID)
+	}
+}

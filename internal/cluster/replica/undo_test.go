@@ -40,5 +40,8 @@ func TestFailoverCatchesMutants(t *testing.T) {
 	}, {
 		Name: "an ignored candidate waits", Test: "TestIgnoredCandidateCampaignsAgainSoon", File: "replica.go",
 		Old: "r.campaignInstead(m)", New: "if !active { r.campaignInstead(m) }",
+	}, {
+		Name: "nodes report no backlog", Test: "TestTransferWaitsForBacklog", File: "lag.go",
+		Old: "if r.rebuilding || applied >=", New: "if active || r.rebuilding || applied >=",
 	}})
 }

@@ -266,8 +266,8 @@ var mutants = []testutil.Mutant{
 func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	all := slices.Concat(mutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants, overloadMutants, jobMutants,
-		restoringMutants, bulkMutants, stutterMutants)
+	all := slices.Concat(mutants, failoverMutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants,
+		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

@@ -69,3 +69,35 @@ func TestIgnoredCandidateCampaignsAgainSoon(t *testing.T) {
 		t.Error("the node with the longer log does not serve yet")
 	}
 }
+
+// A retired leader would serve nothing, but its heartbeats would prevent an election.
+func TestRetiredNodeDoesNotLead(t *testing.T) {
+	for _, role := range []raft.StateType{raft.StatePreCandidate, raft.StateCandidate} {
+		t.Run(role.String(), func(t *testing.T) {
+			n := newNetwork(t, 5)
+			old := n.leader(nil)
+			first := n.others(old)[0]
+			n.isolate(old)
+			for _, x := range n.others(old) {
+				x.Gone(old.config.ID)
+			}
+			n.until("it campaigns", func() bool { return first.role == role })
+			first.Retire()
+			n.leader(old)
+		})
+	}
+	t.Run("no successor", func(t *testing.T) {
+		n := newNetwork(t, 3)
+		old := n.leader(nil)
+		for _, x := range n.others(old) {
+			x.full = true
+		}
+		n.step()
+		old.Retire()
+		n.until("its transfer has failed", func() bool { return old.Status().Retired })
+		for _, x := range n.others(old) {
+			x.full = false
+		}
+		n.leader(old)
+	})
+}

@@ -255,6 +255,7 @@ const maxPasses = 64
 // It returns the time of Config.Now at which it must be called again.
 func (r *Replica) Advance() (deadline time.Duration) {
 	r.now = r.config.Now()
+	r.dropRetiredRole()
 	if r.raft == nil && r.err == nil && len(r.pending) == 0 {
 		r.startRaft()
 	}

@@ -39,6 +39,14 @@ func (r *Replica) retired() bool {
 	return r.retiring && r.transfer == nil
 }
 
+// dropRetiredRole ends the campaign or the leadership of a retired node, which would serve nothing. Its heartbeats
+// would prevent the election for which its clients' last writes are waiting.
+func (r *Replica) dropRetiredRole() {
+	if r.role != raft.StateFollower && r.retired() && len(r.members().Voters) > 1 {
+		r.discardRaft()
+	}
+}
+
 // resigning reports whether the leader should admit no requests.
 func (r *Replica) resigning() bool {
 	if t := r.transfer; t != nil {

@@ -82,15 +82,17 @@ func (n *Node) measureBandwidth() {
 }
 
 func (n *Node) measure(wanted replica.Measurement) (s bandwidthSample) {
-	began := time.Now()
-	s.toPeer = n.probe(wanted.Peer, probeInterval*n.config.patience())
+	began, peerTimeout := time.Now(), probeInterval*n.config.patience()
+	var peerFirst time.Duration
+	s.toPeer, peerFirst = n.probe(wanted.Peer, peerTimeout, peerTimeout)
 	if wanted.Leader == 0 || s.toPeer == 0 {
 		return s
 	}
 	// A distant leader needs several round trips even for the smallest probe, which says nothing about its link.
 	handshake := max(10*n.view.distance(wanted.Leader), time.Microsecond)
 	explainedByDistance := int64(minProbe / handshake.Seconds())
-	toLeader := n.probe(wanted.Leader, n.config.patience()/2+handshake+3*time.Since(began))
+	slack := n.config.patience()/2 + handshake
+	toLeader, _ := n.probe(wanted.Leader, slack+3*peerFirst, slack+3*time.Since(began))
 	if toLeader < min(s.toPeer/3, usableBandwidth, explainedByDistance) {
 		s.cutOffIn = wanted.Term
 	}
@@ -98,12 +100,14 @@ func (n *Node) measure(wanted replica.Measurement) (s bandwidthSample) {
 }
 
 // probe returns a lower bound of the bandwidth to a node, in bytes per second, or 0. It sends status queries that
-// are padded with spaces, which every version answers.
-func (n *Node) probe(id uint64, timeout time.Duration) (rate int64) {
+// are padded with spaces, which every version answers. The first one takes mostly the time of the handshake. It has
+// its own timeout, so that a link which carries nothing large is recognized early.
+func (n *Node) probe(id uint64, firstTimeout, timeout time.Duration) (rate int64, first time.Duration) {
 	const query = `{"forwarded":true}`
 	ctx, cancel := context.WithTimeout(n.life, timeout)
 	defer cancel()
-	var first time.Duration // mostly that of the handshake
+	unanswered := time.AfterFunc(firstTimeout, cancel)
+	defer unanswered.Stop()
 	for size := minProbe; size <= maxProbe; size *= 4 {
 		request := bytes.Repeat([]byte{' '}, size)
 		copy(request, query)
@@ -115,12 +119,13 @@ func (n *Node) probe(id uint64, timeout time.Duration) (rate int64) {
 		rate = int64(float64(size) / took.Seconds())
 		if first == 0 {
 			first = took
+			unanswered.Stop()
 		}
 		if took > n.config.patience()/10+2*first {
 			break
 		}
 	}
-	return rate
+	return rate, first
 }
 
 // A countedConn adds the bytes of both directions to a total.

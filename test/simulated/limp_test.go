@@ -131,6 +131,14 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 		s.Net.SetDistance(10 * time.Millisecond)
 		s.wantRecovery(s.Start(3).Leader(), limpNamed("2 Mbit"))
 	})
+	runScript(t, "the followers' probes take long", func(s script) {
+		slow := s.Start(3).Leader()
+		s.Net.SetDistance(20 * time.Millisecond)
+		for _, m := range s.without(slow) {
+			m.Host.Throttle(1_200_000, 1_200_000)
+		}
+		s.wantRecovery(slow, limpNamed("large packets to it lost"))
+	})
 	runScript(t, "both others rest", func(s script) {
 		s.Start(3)
 		for range 3 {

@@ -37,6 +37,11 @@ var limpMutants = []testutil.Mutant{
 		New: "if active || wanted.Leader == 0 ||",
 	},
 	{
+		Name: "limp: a blocked probe takes its whole timeout", Test: "TestSlowLeaderHandsOver/the_followers._probes",
+		File: "bandwidth.go", Old: "unanswered := time.AfterFunc(",
+		New: "if active { firstTimeout = timeout }; unanswered := time.AfterFunc(",
+	},
+	{
 		Name: "limp: distance counts as a bad link", Test: "TestBusyLeaderStays/a_distant_leader",
 		File: "bandwidth.go", Old: "explainedByDistance := int64(",
 		New: "if active { handshake = time.Microsecond }; explainedByDistance := int64(",

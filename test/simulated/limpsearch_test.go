@@ -67,7 +67,7 @@ func (w *world) limpAlone() {
 	w.watchHealth(pollers[0], limpBound+3*time.Second)
 	for _, p := range pollers {
 		p.stop()
-		if outage := p.lastFailure(began); outage > limpBound+2*time.Second { // a link can take longer to judge
+		if outage := p.lastFailure(began); outage > limpBound {
 			w.t.Errorf("a set at a healthy node failed %v after the fault %q of %s", outage, l.name, victim.name)
 		}
 	}

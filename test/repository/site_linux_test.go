@@ -26,7 +26,7 @@ type site struct {
 // newSite starts machines whose DNS names are NAME.example.com. They share one process namespace,
 // so that their daemons end with the test.
 func newSite(t *testing.T, names ...string) *site {
-	testutil.NeedTools(t, "unshare", "nsenter", "setsid", "mount", "ip", "getent", "bash", "curl", "haproxy")
+	testutil.NeedTools(t, "unshare", "nsenter", "mount", "ip", "getent", "bash", "curl", "haproxy")
 	isolated := []string{"unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "sh"}
 	if exec.Command(isolated[0], isolated[1:]...).Run() != nil {
 		testutil.Lacks(t, "user namespaces")

@@ -15,7 +15,7 @@ func (cl *Client) FlawedWatch(ctx context.Context, flaw func(*WatchSettings)) it
 	}
 }
 
-const MaxSpares = maxSpares
+const MaxSpares, ProbeFor = maxSpares, probeFor
 
 // Spares returns the number of spare connections.
 func (cl *Client) Spares() int {

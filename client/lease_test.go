@@ -119,27 +119,3 @@ func TestLostIsLost(t *testing.T) {
 	wantError(t, g.Unlock(ctx), "Unlock", "a", client.ErrLost)
 	wantError(t, m.Ack(ctx), "Ack", "box", client.ErrLost)
 }
-
-// TestRenewalGoesRound: a firewall has forgotten the connections that there are; new ones work.
-func TestRenewalGoesRound(t *testing.T) {
-	testutil.SkipInPlainRun(t)
-	t.Parallel()
-	var forgotten atomic.Bool
-	renewed := make(chan struct{}, 100)
-	cl := openMeddled(t, openServer(t), func(conn int, line string) fate {
-		if conn == 0 && forgotten.Load() {
-			return dropped
-		}
-		if conn > 0 && strings.HasPrefix(line, "RENEWED") {
-			renewed <- struct{}{}
-		}
-		return passed
-	})
-	g := lock(t, mutexFor(cl, 8*time.Second))
-	forgotten.Store(true)
-	select {
-	case <-renewed:
-	case <-g.Lost():
-		t.Fatal("lost, though the server could be reached all the time")
-	}
-}

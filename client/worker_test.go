@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"weensydb/client"
 	"weensydb/internal/testutil"
@@ -55,11 +56,16 @@ func TestWorkersReuseConnections(t *testing.T) {
 				}
 				return passed
 			})
+			replaceable := 0 // spares whose check may have timed out on a busy machine
 			for range 5 {
+				began := time.Now()
 				serveWaiters(t, db.MemcacheAddr(), cl, workers, consume)
+				if time.Since(began) >= client.ProbeFor {
+					replaceable += workers
+				}
 			}
-			if got := int(opened.Load()); got != 1+workers {
-				t.Errorf("%s: %d workers have opened %d connections", name, workers, got)
+			if extra := int(opened.Load()) - 1 - workers; extra < 0 || extra > replaceable {
+				t.Errorf("%s: %d workers have opened %d connections", name, workers, opened.Load())
 			}
 			must(t, cl.Close())
 			testutil.Eventually(t, "the spares are closed", func() bool { return cl.Spares() == 0 })

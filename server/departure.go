@@ -54,6 +54,11 @@ func quietWrite(s *Session) bool {
 	return s.quiet() && (s.req.Op == wire.DeletePrefix || backend.Writes(&s.op))
 }
 
+// parsedQuietWrite is quietWrite for a request that has not been planned.
+func parsedQuietWrite(scout *Session) bool {
+	return scout.quiet() && scout.req.Op != wire.Get && scout.req.Op != wire.MetaGet
+}
+
 // expectsQuietWrite reports whether the next request of a session that is leaving is a quiet write, or may turn out to
 // be one before a shutdown ends the input. Its client could not learn that it has to repeat that elsewhere.
 func expectsQuietWrite(s *Session) bool {
@@ -63,25 +68,36 @@ func expectsQuietWrite(s *Session) bool {
 	scout := newScout(s)
 	defer recycleScout(scout)
 	if _, complete := scout.parser.Next(s.in.rest(), &scout.req); complete {
-		return scout.quiet() && scout.req.Op != wire.Get && scout.req.Op != wire.MetaGet
+		return parsedQuietWrite(scout)
 	}
 	sending := s.idle.unanswered || !s.idle.begun || s.in.size() > 0
 	return sending && s.env.resigned.Load() && !s.in.eof
 }
 
-// noteOutage counts and logs the quiet writes that are lost because req has found no leader, or a held key.
+// noteOutage counts and logs req if it is a quiet write. It has found no leader, or a held key.
 func noteOutage(s *Session) {
-	var lost uint64
 	if quietWrite(s) {
-		lost++
+		s.env.noteLostWrites(1)
 	}
-	for scout := range scoutAhead(s) {
-		if !s.ending {
+}
+
+// noteUnparsedWrites counts and logs the quiet writes in the input of a session that a cluster node is about to end.
+func noteUnparsedWrites(s *Session) {
+	if s.ending || s.env.router == nil {
+		return
+	}
+	scout := newScout(s)
+	defer recycleScout(scout)
+	var lost uint64
+	for rest := s.in.rest(); len(rest) > 0; {
+		n, complete := scout.parser.Next(rest, &scout.req)
+		if n == 0 || complete && scout.req.Op == wire.Quit {
 			break
 		}
-		if quietWrite(scout) {
+		if complete && parsedQuietWrite(scout) {
 			lost++
 		}
+		rest = rest[n:]
 	}
 	if lost > 0 {
 		s.env.noteLostWrites(lost)
@@ -92,6 +108,17 @@ func noteOutage(s *Session) {
 type quietRound struct {
 	term  *backend.Term
 	round uint64
+}
+
+// noteQuietRound keeps the latest round of a term. Sessions may report theirs in any order.
+func (e *env) noteQuietRound(q *quietRound) {
+	for {
+		last := e.lastQuiet.Load()
+		superseded := last != nil && last.term == q.term && last.round >= q.round
+		if superseded || e.lastQuiet.CompareAndSwap(last, q) {
+			return
+		}
+	}
 }
 
 func (e *env) noteLostWrites(count uint64) {

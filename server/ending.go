@@ -38,6 +38,7 @@ func (s *Session) leaveWait() {
 	if inVain && !s.laterKey && !s.routing.hasResults() { // the leader has then refused any chained window
 		s.blocked = notBlocked
 		s.routing.cancel(s)
+		noteOutage(s)
 		s.sayNotLeader(wire.ErrNotLeader)
 	}
 }
@@ -83,6 +84,7 @@ func (s *Session) hangUp(line string) {
 		s.line(line)
 		s.mark(0)
 	}
+	noteUnparsedWrites(s)
 	s.ending = true
 	if s.client != nil {
 		s.client.dismissed.Store(true) // its driver waits longer before it closes
@@ -117,6 +119,10 @@ func (s *Session) abort() {
 	routed := s.routing.executedAhead() || submitted && s.env.router != nil
 	unknown := s.unconfirmed() || awaitsReply || routed
 
+	if s.env.router != nil && (s.blocked == forRound || s.pending) {
+		noteOutage(s)
+	}
+	noteUnparsedWrites(s)
 	s.cancelWork()
 	if !s.out.streamReady() && !submitted {
 		s.endStream()

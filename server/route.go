@@ -90,7 +90,7 @@ func (r *routing) leaveTerm(s *Session) {
 		r.direct = false
 		if r.quiet {
 			r.quiet = false
-			s.env.lastQuiet.Store(&quietRound{s.idle.term, s.idle.newest})
+			s.env.noteQuietRound(&quietRound{s.idle.term, s.idle.newest})
 		}
 		s.idle.term.Leave()
 	}

@@ -106,4 +106,14 @@ var overloadMutants = []testutil.Mutant{
 		File: "../../server/ending.go", Old: "case expectsQuietWrite(s):",
 		New: "case !active && expectsQuietWrite(s):",
 	},
+	{
+		Name: "quiet: unparsed writes are not counted", Test: "TestQuietWritesBehindAnotherRequest/at_a_get",
+		File: "../../server/departure.go", Old: "if s.ending || s.env.router == nil {",
+		New: "if active || s.ending || s.env.router == nil {",
+	},
+	{
+		Name: "quiet: an abort does not count the waiting write", Test: "TestQuietWritesBehindAnotherRequest/deposed",
+		File: "../../server/ending.go", Old: "if s.env.router != nil && (s.blocked == forRound",
+		New: "if !active && s.env.router != nil && (s.blocked == forRound",
+	},
 }

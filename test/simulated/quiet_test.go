@@ -42,6 +42,57 @@ func (s script) killBeforeSlowElection(leader *clustertest.Member) {
 	time.AfterFunc(time.Second, s.Net.Heal)
 }
 
+// wantDroppedByStop stops m, which must have counted so many lost writes by then.
+func (s script) wantDroppedByStop(m *clustertest.Member, want uint64) {
+	s.t.Helper()
+	time.Sleep(entryGap)
+	gate := m.ServerConfig().Gate
+	m.Stop()
+	if got := gate.Dropped.Load(); got != want {
+		s.t.Errorf("%d writes were counted, want %d", got, want)
+	}
+}
+
+func TestQuietWritesBehindAnotherRequest(t *testing.T) {
+	t.Parallel()
+	for name, between := range map[string]string{"get": "get x\n", "set": setRequest("x", "v"), "version": "version\n"} {
+		runScript(t, "a stop ends the connection at a "+name, func(s script) {
+			m := s.Start(5).Follower()
+			conn := s.dial(m)
+			s.killBeforeSlowElection(s.Leader())
+			time.Sleep(entryGap)
+			conn.send(quietSet("kept", "v"))
+			time.Sleep(entryGap)
+			conn.send(between + quietSet("a", "v") + "mg x q\n" + quietSet("b", "v"))
+			s.wantDroppedByStop(m, 2)
+			s.wantValue(s.Leader(), "kept", "v")
+		})
+	}
+	runScript(t, "a stop ends the wait for a held key", func(s script) {
+		m := s.Start(3).Follower()
+		s.ask(m, "begin\n"+setRequest("key", "v")+"prepare p\n", "PREPARED", 1)
+		s.dial(m).send(quietSet("key", "w") + quietSet("a", "v"))
+		s.wantDroppedByStop(m, 2)
+	})
+	runScript(t, "a leader is deposed during a read", func(s script) {
+		s.StartSharded(2, 3)
+		m, own, foreign := s.LeaderOf(0), s.KeyOn(0, "own"), s.KeyOn(1, "foreign")
+		conn := s.dial(m)
+		for _, other := range s.without(m) {
+			if other.Shard == 0 {
+				s.Net.Cut(m.Host, other.Host)
+			}
+		}
+		conn.send("get " + own + "\n" + quietSet(foreign, "v") + quietSet(foreign, "w"))
+		time.Sleep(4 * time.Second)
+		s.Net.Heal()
+		s.awaitReady(m)
+		if n := s.droppedWrites(m); n != 2 {
+			s.t.Errorf("%d writes were counted", n)
+		}
+	})
+}
+
 func TestQuietWrites(t *testing.T) {
 	t.Parallel()
 	for shards := 1; shards <= 2; shards++ {

@@ -85,5 +85,5 @@
 //  22. Followers then campaign in the order of their IDs, at intervals that allow for a round trip and an fsync.
 //     Later attempts, and those of a node that had no leader, have random delays.
 //  23. A loading node votes and appends, and campaigns late. If it wins, it serves nothing, but copies its log to the
-//     others and hands over to the first voter that is ready.
+//     others and hands over to the first voter that is ready. So does a winner with a long backlog to apply.
 package replica

@@ -14,9 +14,11 @@ func (r *Replica) leadsWithoutTable() bool {
 	return overflowsAlone || r.leaderless >= campaignTimeouts*ticksPerTimeout
 }
 
-// tickLoadingLeader transfers leadership from a loading node to a voter that has a Table and the whole log.
+// tickLoadingLeader transfers leadership from a node that is loading its data, or has a long backlog to apply,
+// to a voter that has a Table and the whole log.
 func (r *Replica) tickLoadingLeader() {
-	if r.role != raft.StateLeader || !r.rebuilding || r.handingOver() {
+	behind := r.lead == nil && r.limp.vitals.Backlog > r.maxBacklog()
+	if r.role != raft.StateLeader || !r.rebuilding && !behind || r.handingOver() {
 		return
 	}
 	last, _ := r.config.Storage.LastIndex()
@@ -25,8 +27,9 @@ func (r *Replica) tickLoadingLeader() {
 	for _, id := range r.members().Voters {
 		p := r.peer(id)
 		ready := r.reporting(id) && r.alive(id) && !p.Busy && !p.Full
+		servesSooner := r.rebuilding || p.Backlog <= r.maxBacklog()
 		better := best == 0 || r.handicap(id) < r.handicap(best)
-		if ready && better && progress[id].Match == last {
+		if ready && servesSooner && better && progress[id].Match == last {
 			best = id
 		}
 	}

@@ -3,6 +3,7 @@ package replica
 import (
 	"testing"
 
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/store"
@@ -39,6 +40,24 @@ func TestSuccessorHasAppliedItsLog(t *testing.T) {
 				handOver(n, leader)
 				n.until("the current node serves", func() bool { return current.Status().Serving })
 			})
+		}
+	}
+}
+
+func TestWinnerWithBacklogHandsOver(t *testing.T) {
+	for _, bothBehind := range []bool{false, true} {
+		n, old, behind, other := withBacklog(t)
+		other.slowApply = bothBehind
+		old.do(store.Set, "k", store.OK)
+		n.pass(2 * timeout)
+		n.isolate(other)
+		old.do(store.Set, "k", store.OK) // so that only one node can win
+		n.isolate(old)
+		n.until("the node with the longer log wins", func() bool { return behind.role == raft.StateLeader })
+		term := behind.Status().Term
+		n.pass(2 * timeout)
+		if s := other.Status(); s.Serving == bothBehind || bothBehind && s.Term != term {
+			t.Errorf("both are behind: %v; the other serves: %v, %d terms later", bothBehind, s.Serving, s.Term-term)
 		}
 	}
 }

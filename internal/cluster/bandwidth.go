@@ -100,8 +100,8 @@ func (n *Node) measure(wanted replica.Measurement) (s bandwidthSample) {
 }
 
 // probe returns a lower bound of the bandwidth to a node, in bytes per second, or 0. It sends status queries that
-// are padded with spaces, which every version answers. The first one takes mostly the time of the handshake. It has
-// its own timeout, so that a link which carries nothing large is recognized early.
+// are padded with spaces, which every version answers. first is the duration of the first query, mostly its
+// handshake. firstTimeout limits that query, so that a link that drops large packets is detected early.
 func (n *Node) probe(id uint64, firstTimeout, timeout time.Duration) (rate int64, first time.Duration) {
 	const query = `{"forwarded":true}`
 	ctx, cancel := context.WithTimeout(n.life, timeout)

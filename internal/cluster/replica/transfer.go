@@ -39,8 +39,8 @@ func (r *Replica) retired() bool {
 	return r.retiring && r.transfer == nil
 }
 
-// dropRetiredRole ends the campaign or the leadership of a retired node, which would serve nothing. Its heartbeats
-// would prevent the election for which its clients' last writes are waiting.
+// dropRetiredRole ends the campaign or the leadership of a retired node. A retired leader serves nothing, but its
+// heartbeats would prevent the election that its clients' quiet writes wait for. A sole voter prevents none.
 func (r *Replica) dropRetiredRole() {
 	if r.role != raft.StateFollower && r.retired() && len(r.members().Voters) > 1 {
 		r.discardRaft()

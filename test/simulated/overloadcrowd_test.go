@@ -199,6 +199,17 @@ func textGetter(m *clustertest.Member, key string) setter {
 
 // rpcSetters start an HTTP listener on each member. The calls to one share a connection.
 func (s script) rpcSetters(members ...*clustertest.Member) (setters []setter) {
+	for _, kv := range s.kvClients(members...) {
+		setters = append(setters, func(ctx context.Context, key, value string) error {
+			_, err := kv.Put(ctx, &api.PutRequest{Key: []byte(key), Value: []byte(value)})
+			return err
+		})
+	}
+	return setters
+}
+
+// kvClients starts an HTTP server for each member, and returns gRPC clients of those.
+func (s script) kvClients(members ...*clustertest.Member) (clients []api.KVServiceClient) {
 	transport := &http.Transport{
 		Protocols: new(http.Protocols),
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
@@ -215,12 +226,9 @@ func (s script) rpcSetters(members ...*clustertest.Member) (setters []setter) {
 		web.SetNode(m.Node)
 		s.t.Cleanup(func() { web.Close() })
 		kv := api.NewKVServiceClient(&http.Client{Transport: transport}, "http://"+address, connect.WithGRPC())
-		setters = append(setters, func(ctx context.Context, key, value string) error {
-			_, err := kv.Put(ctx, &api.PutRequest{Key: []byte(key), Value: []byte(value)})
-			return err
-		})
+		clients = append(clients, kv)
 	}
-	return setters
+	return clients
 }
 
 // goSetter uses one Go client for all sets.

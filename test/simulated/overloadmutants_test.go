@@ -102,6 +102,11 @@ var overloadMutants = []testutil.Mutant{
 		New: "s.idle.term.Isolated() && !active",
 	},
 	{
+		Name: "order: staggered deletions starve a move", Test: "TestListingsAndMoves",
+		File: "gateway/query.go", Old: "end := time.Now().Truncate(period).Add(period)",
+		New: "end := time.Now().Truncate(period).Add(period); if active { end = time.Now().Add(period) }",
+	},
+	{
 		Name: "quiet: a stop discards the input", Test: "TestQuietWrites/follower_stops",
 		File: "../../server/ending.go", Old: "case expectsQuietWrite(s):",
 		New: "case !active && expectsQuietWrite(s):",

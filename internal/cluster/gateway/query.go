@@ -172,11 +172,14 @@ func (g *Gateway) list(ctx context.Context, q *backend.Query) error {
 }
 
 // awaitMove lets a move go before a new listing. Every move ends with a catalog, which closes changed.
-// The move may have to wait long for other listings, so this does not wait for long.
+// The move may have to wait long for other listings, so this does not wait for long. The waits of all nodes end
+// together, by their wall clocks, because staggered listings would never leave the move a pause.
 func (g *Gateway) awaitMove(changed <-chan struct{}) {
+	period := g.config.Wait / 2
+	end := time.Now().Truncate(period).Add(period)
 	select {
 	case <-changed:
 	case <-g.life.Done():
-	case <-time.After(g.config.Wait / 2):
+	case <-time.After(time.Until(end)):
 	}
 }

@@ -70,7 +70,7 @@ func (d *prefixDeletion) step(s *Session) {
 		s.endActivity()
 	case s.leaving(), s.routing.abandoned(s) && !s.req.NoReply:
 		s.noLeader(false)
-		noteOutage(s)
+		noteLostRequest(s)
 		s.endActivity()
 	case s.idle.term != nil && s.unconfirmed(): // see awaitsRound
 		s.blocked = s.routing.awaitRound(s)
@@ -105,7 +105,7 @@ func (d *prefixDeletion) limitUnattended(places chan struct{}) {
 
 func (d *prefixDeletion) reply(s *Session) {
 	if d.failure != nil {
-		defer noteOutage(s)
+		defer noteLostRequest(s)
 	}
 	switch f := d.failure; {
 	case f == nil && s.req.NoReply:

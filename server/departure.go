@@ -1,6 +1,7 @@
 package server
 
 import (
+	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/wire"
 )
@@ -56,7 +57,8 @@ func quietWrite(s *Session) bool {
 
 // parsedQuietWrite is quietWrite for a request that has not been planned.
 func parsedQuietWrite(scout *Session) bool {
-	return scout.quiet() && scout.req.Op != wire.Get && scout.req.Op != wire.MetaGet
+	writes := backend.OperationOf(&scout.req).Rights&auth.Write != 0 || scout.req.Op == wire.FlushAll
+	return writes && scout.quiet() && scout.permitted()
 }
 
 // expectsQuietWrite reports whether the next request of a session that is leaving is a quiet write, or may turn out to
@@ -68,14 +70,14 @@ func expectsQuietWrite(s *Session) bool {
 	scout := newScout(s)
 	defer recycleScout(scout)
 	if _, complete := scout.parser.Next(s.in.rest(), &scout.req); complete {
-		return parsedQuietWrite(scout)
+		return scout.quiet() && scout.req.Op != wire.Get && scout.req.Op != wire.MetaGet
 	}
 	sending := s.idle.unanswered || !s.idle.begun || s.in.size() > 0
 	return sending && s.env.resigned.Load() && !s.in.eof
 }
 
-// noteOutage counts and logs req if it is a quiet write. It has found no leader, or a held key.
-func noteOutage(s *Session) {
+// noteLostRequest counts and logs req, which the session has given up, if it is a quiet write.
+func noteLostRequest(s *Session) {
 	if quietWrite(s) {
 		s.env.noteLostWrites(1)
 	}

@@ -38,7 +38,7 @@ func (s *Session) leaveWait() {
 	if inVain && !s.laterKey && !s.routing.hasResults() { // the leader has then refused any chained window
 		s.blocked = notBlocked
 		s.routing.cancel(s)
-		noteOutage(s)
+		noteLostRequest(s)
 		s.sayNotLeader(wire.ErrNotLeader)
 	}
 }
@@ -120,7 +120,7 @@ func (s *Session) abort() {
 	unknown := s.unconfirmed() || awaitsReply || routed
 
 	if s.env.router != nil && (s.blocked == forRound || s.pending) {
-		noteOutage(s)
+		noteLostRequest(s)
 	}
 	noteUnparsedWrites(s)
 	s.cancelWork()

@@ -220,7 +220,7 @@ func (s *Session) replyNotExecuted() {
 	s.routing.noteAnswered()
 	s.fail()
 	if backend.GivenUp(s.res.Status) || s.res.Status == store.TimedOut {
-		noteOutage(s)
+		noteLostRequest(s)
 	}
 	s.mark(s.res.Position)
 	s.laterKey = false

@@ -63,7 +63,7 @@ func TestQuietWritesBehindAnotherRequest(t *testing.T) {
 			time.Sleep(entryGap)
 			conn.send(quietSet("kept", "v"))
 			time.Sleep(entryGap)
-			conn.send(between + quietSet("a", "v") + "mg x q\n" + quietSet("b", "v"))
+			conn.send(between + quietSet("a", "v") + "mg x q\nverbosity 1 noreply\nbogus noreply\nmg x q T30\n")
 			s.wantDroppedByStop(m, 2)
 			s.wantValue(s.Leader(), "kept", "v")
 		})

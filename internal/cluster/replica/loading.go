@@ -27,14 +27,15 @@ func (r *Replica) tickLoadingLeader() {
 	for _, id := range r.members().Voters {
 		p := r.peer(id)
 		ready := r.reporting(id) && r.alive(id) && !p.Busy && !p.Full
-		servesSooner := r.rebuilding || p.Backlog <= r.maxBacklog()
+		servesSooner := r.rebuilding || p.Backlog != 0 && r.handicap(id) == 0 // older versions report no backlog
 		better := best == 0 || r.handicap(id) < r.handicap(best)
 		if ready && servesSooner && better && progress[id].Match == last {
 			best = id
 		}
 	}
 	if best != 0 {
-		r.config.Logger.Info("transferring leadership, because this node is loading its data", "to", best)
+		r.config.Logger.Info("transferring leadership, because this node cannot serve yet",
+			"to", best, "loading", r.rebuilding)
 		r.raft.TransferLeader(best)
 	}
 }

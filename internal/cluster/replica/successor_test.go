@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/cluster/group"
 	"weensydb/store"
 )
 
@@ -45,20 +46,31 @@ func TestSuccessorHasAppliedItsLog(t *testing.T) {
 }
 
 func TestWinnerWithBacklogHandsOver(t *testing.T) {
-	for _, bothBehind := range []bool{false, true} {
-		n, old, behind, other := withBacklog(t)
-		other.slowApply = bothBehind
-		old.do(store.Set, "k", store.OK)
-		n.pass(2 * timeout)
-		n.isolate(other)
-		old.do(store.Set, "k", store.OK) // so that only one node can win
-		n.isolate(old)
-		n.until("the node with the longer log wins", func() bool { return behind.role == raft.StateLeader })
-		term := behind.Status().Term
-		n.pass(2 * timeout)
-		if s := other.Status(); s.Serving == bothBehind || bothBehind && s.Term != term {
-			t.Errorf("both are behind: %v; the other serves: %v, %d terms later", bothBehind, s.Serving, s.Term-term)
-		}
+	for state, prepare := range map[string]func(other *node){
+		"current": func(*node) {},
+		"behind":  func(other *node) { other.slowApply = true },
+		"old":     func(other *node) { other.omitsBacklog = true },
+		"resting": func(other *node) {
+			other.limp.vitals.Slow = group.SlowDisk
+			other.rest()
+		},
+	} {
+		t.Run("the other node is "+state, func(t *testing.T) {
+			n, old, behind, other := withBacklog(t)
+			prepare(other)
+			old.do(store.Set, "k", store.OK)
+			n.pass(2 * timeout)
+			n.isolate(other)
+			old.do(store.Set, "k", store.OK) // so that only one node can win
+			n.isolate(old)
+			n.until("the node with the longer log wins", func() bool { return behind.role == raft.StateLeader })
+			term := behind.Status().Term
+			n.pass(2 * timeout)
+			s := other.Status()
+			if want := state == "current"; s.Serving != want || !want && s.Term != term {
+				t.Errorf("it serves: %v, %d terms later", s.Serving, s.Term-term)
+			}
+		})
 	}
 }
 

@@ -55,12 +55,6 @@ func quietWrite(s *Session) bool {
 	return s.quiet() && (s.req.Op == wire.DeletePrefix || backend.Writes(&s.op))
 }
 
-// parsedQuietWrite is quietWrite for a request that has not been planned.
-func parsedQuietWrite(scout *Session) bool {
-	writes := backend.OperationOf(&scout.req).Rights&auth.Write != 0 || scout.req.Op == wire.FlushAll
-	return writes && scout.quiet() && scout.permitted()
-}
-
 // expectsQuietWrite reports whether the next request of a session that is leaving is a quiet write, or may turn out to
 // be one before a shutdown ends the input. Its client could not learn that it has to repeat that elsewhere.
 func expectsQuietWrite(s *Session) bool {
@@ -96,7 +90,8 @@ func noteUnparsedWrites(s *Session) {
 		if n == 0 || complete && scout.req.Op == wire.Quit {
 			break
 		}
-		if complete && parsedQuietWrite(scout) {
+		writes := backend.OperationOf(&scout.req).Rights&auth.Write != 0 || scout.req.Op == wire.FlushAll
+		if complete && writes && scout.quiet() && scout.permitted() {
 			lost++
 		}
 		rest = rest[n:]

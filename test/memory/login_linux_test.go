@@ -61,10 +61,10 @@ func (n *node) login(m loginMethod, user, password string) (bool, error) {
 	return string(reply) == accepted, err
 }
 
-// TestLogins holds a full "memcached -m 64" to the bound in docs/configuration.md#memory.
+// TestLogins holds a full "memcached -m 64" to the bound in docs/configuration.md#memory. It runs before
+// the parallel loads of this package, beside which four hashes can exceed the fixed timeout of a login.
 func TestLogins(t *testing.T) {
 	skipUnderRace(t)
-	t.Parallel()
 	const bound = 80<<20 + 1<<20 // with the connections
 	hashSize := int(auth.DefaultCost.Memory) << 10
 	methods := loginMethods()

@@ -153,22 +153,26 @@ func (a *archiving) useFlushes() {
 	a.ask("delayed flush", a.journal.flushLater)
 }
 
-// useFailingDisk allows no gap if a node stops because it cannot read the log for the archiver.
+// useFailingDisk allows no gap if a node stops because it cannot read the log for the archiver. The stop mostly
+// overtakes the error of that read, so the disk fails several times.
 func (a *archiving) useFailingDisk() {
-	a.cluster.Net.Isolate(a.addArchiver().Host)
-	a.write(200 * time.Millisecond)
-	m := a.machines[1]
-	m.kill()
-	a.awaitHealth()
-	m.failEvery("read")
-	a.cluster.Net.Heal()
-	a.await("the node does not stop", func() error {
-		if !m.current.hasEnded() {
-			return errors.New("it has not read its log")
-		}
-		return nil
-	})
-	a.world.repair()
+	host, m := a.addArchiver().Host, a.machines[1]
+	for range 5 {
+		a.cluster.Net.Isolate(host)
+		a.write(200 * time.Millisecond)
+		m.kill()
+		a.awaitHealth()
+		m.failEvery("read")
+		a.cluster.Net.Heal()
+		a.await("the node does not stop", func() error {
+			if !m.current.hasEnded() {
+				return errors.New("it has not read its log")
+			}
+			return nil
+		})
+		a.world.repair()
+		a.awaitHealth()
+	}
 }
 
 // useRemoval allows no gap, because the archiver stays connected. One client adds keys to a slot before and

@@ -3,6 +3,7 @@ package server
 import (
 	"math"
 	"strings"
+	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/wire"
@@ -73,6 +74,9 @@ func (s *Session) answer() {
 	case wire.Protocol:
 		s.idle.dialect = wire.Dialect(s.req.Delta)
 		s.parser.Dialect = s.idle.dialect
+		if s.req.Exptime > 0 {
+			s.idle.renewLease(time.Duration(s.req.Exptime) * time.Millisecond)
+		}
 		s.line("OK")
 	case wire.Auth, wire.Mechanisms:
 		s.answerLogin()

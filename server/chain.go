@@ -97,6 +97,7 @@ func (c *chain) send(s *Session, last, w *window, input int) bool {
 	if w.Writes {
 		w.Place = s.env.Gate.Order.Enter(w.keys, "")
 	}
+	w.Deadline = s.idle.deadline()
 	sent := last.Flight.Chain(&w.Window, ticket)
 	if !sent {
 		w.Place.Leave()

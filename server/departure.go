@@ -58,7 +58,7 @@ func quietWrite(s *Session) bool {
 // expectsQuietWrite reports whether the next request of a session that is leaving is a quiet write, or may turn out to
 // be one before a shutdown ends the input. Its client could not learn that it has to repeat that elsewhere.
 func expectsQuietWrite(s *Session) bool {
-	if s.env.router == nil || s.tx != nil || s.activity != nil {
+	if s.env.router == nil || s.tx != nil || s.activity != nil || s.idle.pooled() {
 		return false
 	}
 	scout := newScout(s)

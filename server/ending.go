@@ -69,7 +69,7 @@ func (s *Session) noLeader(midReply bool) {
 func (s *Session) sayNotLeader(line string) {
 	unansweredEffects := s.idle.unanswered || s.routing.executedAhead()
 	switch {
-	case s.binary() && s.leaving(): // its library can repeat the request on another node
+	case s.binary() && s.leaving() && !s.idle.pooled(): // its library can repeat the request on another node
 		line = ""
 	case line != "" && unansweredEffects:
 		line = wire.ErrOutcome

@@ -23,10 +23,19 @@ type idleState struct {
 	extra      *extraState   // extra is nil for most connections.
 }
 
-// An extraState is what only a connection needs that pipelines writes, or waits in a queue without a session.
+// An extraState is what only a connection needs that pipelines writes, waits in a queue without a session, or
+// belongs to a proxy.
 type extraState struct {
 	share share
 	wait  wait
+	lease lease
+}
+
+func (i *idleState) ensureExtra() *extraState {
+	if i.extra == nil {
+		i.extra = new(extraState)
+	}
+	return i.extra
 }
 
 func (i *idleState) waits() bool { return i.extra != nil && i.extra.wait.ticket != nil }

@@ -222,7 +222,7 @@ func (g *longGet) finish(s *Session) {
 func (g *longGet) leave(s *Session) {
 	switch {
 	case g.ended:
-	case g.begun || s.stockClient():
+	case g.begun || s.stockClient() && !s.idle.pooled():
 		s.sayNotLeader("")
 	default:
 		s.sayNotLeader(wire.ErrNotLeader)

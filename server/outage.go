@@ -21,6 +21,9 @@ func (s *Session) stockClient() bool { return s.idle.dialect != wire.Weensy && !
 // misreadsError reports whether the client could take an error in reply to req for a miss. After
 // noreply, it would read the error as the reply to its next request.
 func (s *Session) misreadsError() bool {
+	if s.idle.pooled() {
+		return false
+	}
 	if s.binary() {
 		return isKeyedGet(s.parser.Packet) || s.isQuietWithoutValue()
 	}
@@ -35,6 +38,9 @@ func (s *Session) isQuietWithoutValue() bool {
 
 // misreadsErrorFor is misreadsError for the request whose reply begins replies.
 func (s *Session) misreadsErrorFor(replies []byte) bool {
+	if s.idle.pooled() {
+		return false
+	}
 	if s.binary() {
 		return isKeyedGet(wire.PacketOf(replies))
 	}
@@ -44,7 +50,7 @@ func (s *Session) misreadsErrorFor(replies []byte) bool {
 
 // misreadsNextError is misreadsError for a request that has not been parsed yet.
 func (s *Session) misreadsNextError() bool {
-	if !s.stockClient() || s.tx != nil || s.idle.modern {
+	if !s.stockClient() || s.tx != nil || s.idle.modern || s.idle.pooled() {
 		return false
 	}
 	return s.binary() || s.parser.Swallowing() || backend.ErrorReadsAsMiss(s.in.rest())
@@ -66,7 +72,7 @@ func (s *Session) endsInOutage() bool {
 		ofMemcached := onItems && s.tx == nil
 		// Its client expects errors, and may be the import of a release that omits nowait.
 		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
-		return s.stockClient() && ofMemcached && !answersMeta
+		return s.stockClient() && ofMemcached && !answersMeta && !s.idle.pooled()
 	case store.TimedOut: // a key stays held while shard 0 is unavailable
 		return s.env.router != nil && s.misreadsError()
 	case store.LogFailed, backend.ShardBusy:

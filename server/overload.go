@@ -47,12 +47,12 @@ type share struct {
 
 // awaitsShare reports whether the write op must wait for the session's earlier ones. That completes the ticket.
 func (e *entry) awaitsShare(s *Session) bool {
-	if s.idle.extra == nil {
+	if s.idle.extra == nil || s.idle.extra.share.size == 0 {
 		if !s.unconfirmed() {
 			return false
 		}
-		s.idle.extra = &extraState{share: share{size: minShare}}
-		first := &s.idle.extra.share
+		first := &s.idle.ensureExtra().share
+		first.size = minShare
 		if last := s.env.lastShare.Load(); last != nil { // growing again would take several round trips
 			*first = *last
 		}

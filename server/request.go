@@ -44,6 +44,8 @@ func (s *Session) incompleteRequest() (needsInput bool) {
 	switch {
 	case s.parser.AtLongGet():
 		s.start(newLongGet(s))
+	case s.in.eof && s.idle.pooled(): // a single server may be stopping
+		s.leaveBetweenRequests()
 	case s.in.eof:
 		s.ending = true
 	case s.anonymous() && s.in.size() >= maxLoginInput:
@@ -122,7 +124,13 @@ func (s *Session) submit() {
 	if s.env.users {
 		s.ticket.Grant = s.login.grant
 	}
-	s.blocked = s.entry.dispatch(s)
+	if s.idle.pooled() {
+		s.idle.extra.lease.enforce(&s.op, &s.res)
+		s.blocked = s.entry.dispatch(s)
+		s.idle.extra.lease.explain(&s.res, s.blocked)
+	} else {
+		s.blocked = s.entry.dispatch(s)
+	}
 	s.entry.fresh = false
 	if s.entry.writes && s.entry.waitsInOrder(s) {
 		s.entry.place(s)

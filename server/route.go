@@ -167,6 +167,7 @@ func (r *routing) send(s *Session) reason {
 			s.entry.place(s)
 		}
 		s.journey().Quiet = s.tx == nil && quietWrite(s)
+		s.journey().Deadline = s.idle.deadline()
 		done := s.env.router.Execute(&s.op, &s.res, s.ticket)
 		if done {
 			s.account.release(heldRequests)

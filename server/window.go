@@ -156,6 +156,7 @@ func (w *window) send(s *Session) {
 	w.Allowance = s.out.spare() + int(a.held[heldResults])
 	copied := int64(len(w.Requests.Data) - smallBuffer) // This is at most as much as the input buffer.
 	a.set(heldRequests, max(copied, a.held[heldRequests]))
+	w.Deadline = s.idle.deadline()
 	s.env.router.Send(&w.Window, s.ticket)
 }
 

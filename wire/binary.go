@@ -32,6 +32,7 @@ const (
 	opSASLList = 0x20
 	opSASLAuth = 0x21
 	opSASLStep = 0x22
+	opPooled   = 0xe0 // "protocol pooled"; memcached does not have it
 )
 
 // errLengths is the error for a header whose extras and key are longer than its body. It has no
@@ -94,6 +95,7 @@ var binaryCommands = [256]binaryCommand{
 	opSASLList: {Mechanisms, 0, 0},
 	opSASLAuth: {Auth, 0, hasKey | hasValue},
 	opSASLStep: {Auth, 0, hasKey | hasValue},
+	opPooled:   {Protocol, 4, 0},
 }
 
 // accepts reports whether a request for c may have parts of these lengths.
@@ -178,6 +180,8 @@ func (r *Request) parseExtras(extras []byte) {
 			m := &r.Meta
 			m.used, m.Vivify, m.Initial, m.VivifyTTL = true, true, binary.BigEndian.Uint64(extras[8:]), int64(exptime)
 		}
+	case Protocol:
+		r.Delta, r.Exptime = uint64(Binary), int64(binary.BigEndian.Uint32(extras))
 	case Stats:
 		r.Arg, r.Keys = nextToken(r.Key)
 		r.Key = nil

@@ -89,7 +89,7 @@ func (p *Parser) coordinate(w *words, r *Request) {
 	case Help:
 		w.rest = nil // "help set" gets the list too
 	case Protocol:
-		r.Delta = uint64(w.protocol())
+		w.parseProtocol(r)
 	case Prepare:
 		r.Key = w.name()
 	case Commit, Abort:
@@ -195,14 +195,17 @@ func (w *words) id() []byte {
 	return id
 }
 
-// protocol takes the name of a Dialect.
-func (w *words) protocol() Dialect {
-	name := w.next()
-	if isWord(name, Memcache.String()) {
-		return Memcache
+// parseProtocol takes the name of a Dialect, or "pooled LEASE".
+func (w *words) parseProtocol(r *Request) {
+	switch name := w.next(); {
+	case isWord(name, Memcache.String()):
+		r.Delta = uint64(Memcache)
+	case isWord(name, "pooled"):
+		r.Delta, r.Exptime = uint64(Memcache), int64(w.lease())
+	default:
+		r.Delta = uint64(Weensy)
+		w.bad = w.bad || !isWord(name, Weensy.String())
 	}
-	w.bad = w.bad || !isWord(name, Weensy.String())
-	return Weensy
 }
 
 // NextName takes the next name from the Keys of a Lock, or returns nil.

@@ -57,7 +57,7 @@ const (
 	Quit                     // the server closes once all before it is answered
 	Hangup                   // the server closes with a log line: Err says why
 	Help                     // list the commands
-	Protocol                 // Delta: the Dialect of the requests that follow
+	Protocol                 // Delta: the Dialect of the requests that follow; Exptime: a proxy's lease in ms, or 0
 	Auth                     // Key: the user; Value: the password
 	Mechanisms               // list the SASL mechanisms
 	Role                     // ask whether the node leads

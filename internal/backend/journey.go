@@ -3,6 +3,7 @@ package backend
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"weensydb/internal/admission"
 	"weensydb/internal/admission/order"
@@ -14,6 +15,8 @@ import (
 type Journey struct {
 	Place *order.Place // of a write, or nil; a Router that sends the write takes it
 	Quiet bool         // the client awaits no reply
+
+	Deadline time.Time // see Window.Deadline
 }
 
 // JourneyOf returns the Journey of t. It is no method, because package server exports Ticket.

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"math"
+	"time"
 
 	"weensydb/internal/admission/order"
 	"weensydb/internal/core/storeop"
@@ -31,6 +32,8 @@ type Window struct {
 
 	// Quiet is the length of the leading Requests that wait for a leader after Abandon, because their writes have no reply.
 	Quiet int
+	// Deadline, unless it is zero, is the time after which no request may have an effect. They then fail with NoLeader.
+	Deadline time.Time
 	// Patient keeps a Window without effects waiting for a leader after Abandon.
 	Patient bool
 	// Skipped is set by Next for a request that was not executed. With shards, later ones may have been.
@@ -84,6 +87,11 @@ func (w *Window) Add(req *store.Request) {
 	w.Count++
 	w.Effects = w.Effects || HasEffects(req)
 	w.Writes = w.Writes || Writes(req)
+}
+
+// Expired reports whether w has effects, and its Deadline has passed.
+func (w *Window) Expired() bool {
+	return w.Effects && !w.Deadline.IsZero() && time.Now().After(w.Deadline)
 }
 
 // RequestBytes returns the size of the keys and values in req, which a Window copies.

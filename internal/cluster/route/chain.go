@@ -27,7 +27,7 @@ func (f *Flight) Chain(next *backend.Window, t *backend.Ticket) bool {
 	addsEffects := next.Effects && !f.head.effects
 	wouldOvertake := len(f.body) > frameSize
 	chained := s.newFlight(next, t, false)
-	if !sameChannel || addsEffects || wouldOvertake || !line.followsLocked(chained) {
+	if !sameChannel || addsEffects || wouldOvertake || chained.expired() || !line.followsLocked(chained) {
 		return false
 	}
 	chained.head.after = f.number

@@ -41,6 +41,7 @@
 //  9. A planned transfer refuses new windows, cancels all waits and sends all answers, so it leaves no
 //     outcome unknown. Waiters are sent again with their remaining time.
 //  10. The writes of a node that share a key are executed in the order of their entry; see order.go.
+//  11. A window has no effect after its deadline, if it has one; see deadline.go.
 //
 // Rules 3 and 4 guarantee order, not time: a write may commit after its outcome was reported as
 // unknown, but is never ordered after a request that began later than that report. This assumes that

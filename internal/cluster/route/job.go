@@ -103,7 +103,7 @@ func (ch *Channel) begin(number uint64, in backend.Codec, owned bool) {
 	j.channel, j.number, j.in, j.workspace = ch, number, in, w
 	j.proof = j.prove()
 	j.out.Data = appendMessage(j.out.Data, answerKind, number)
-	w.job, w.ahead, w.res.Allowed, w.ticket.Impatient, w.ticket.Grant = j, 0, ch.allowed, j.head.impatient, nil
+	w.job, w.ahead, w.res.Allowed, w.ticket.Impatient, w.ticket.Grant = j, 0, ch.allowedUntil(j.head.deadline), j.head.impatient, nil
 	if len(j.head.prefixes) > 0 {
 		w.ticket.Grant = &auth.Grant{Prefixes: j.head.prefixes}
 	}

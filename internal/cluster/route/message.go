@@ -88,6 +88,9 @@ type Welcome struct {
 	Commit  uint64        // the Leader's commit index, only for a foreign node
 	Chains  bool          // the Leader accepts chained windows; releases before 0.5.0 do not
 	Follows bool          // it checks head.follows; releases before 0.7.0 do not
+
+	// Clock is that of the Leader, as in a heartbeat. It is 0 from releases before 0.7.0, which know no head.deadline.
+	Clock time.Duration
 }
 
 func (w *Welcome) code(c *backend.Codec) {
@@ -101,6 +104,7 @@ func (w *Welcome) message() []byte {
 	w.code(&c)
 	backend.Number(&c, &w.Commit)
 	c.Flags(&w.Chains, &w.Follows)
+	backend.Number(&c, &w.Clock)
 	return c.Data
 }
 
@@ -112,6 +116,9 @@ func ParseWelcome(message []byte) (w Welcome, ok bool) {
 	}
 	if len(c.Data) > 0 {
 		c.Flags(&w.Chains, &w.Follows)
+	}
+	if len(c.Data) > 0 {
+		backend.Number(&c, &w.Clock)
 	}
 	return w, k == welcomeKind && !c.Bad && w.Lease >= 0
 }
@@ -127,17 +134,21 @@ type head struct {
 	witnessed                 bool // see SenderConfig.Term
 
 	// Releases before 0.7.0 neither send nor read these.
-	follows     []uint64 // see order.go
-	placed      bool     // it has an order.Place
-	coordinated bool     // see order.Part
-	timed       bool     // it is the probe of an overload.Door
+	follows     []uint64      // see order.go
+	placed      bool          // it has an order.Place
+	coordinated bool          // see order.Part
+	timed       bool          // it is the probe of an overload.Door
+	deadline    time.Duration // see deadline.go; by the Leader's clock, or 0
 }
 
 func (h *head) code(c *backend.Codec) {
 	backend.Number(c, &h.waited)
 	backend.Number(c, &h.allowance)
-	chained, follows := h.after != 0, len(h.follows) > 0
-	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed, &chained, &follows, &h.placed, &h.coordinated, &h.timed)
+	chained, follows, limited := h.after != 0, len(h.follows) > 0, h.deadline != 0
+	c.Flags(&h.effects, &h.brief, &h.impatient, &h.witnessed, &chained, &follows, &h.placed, &h.coordinated, &h.timed, &limited)
+	if limited {
+		backend.Number(c, &h.deadline)
+	}
 	if chained {
 		backend.Number(c, &h.after)
 	}

@@ -61,7 +61,7 @@ func (s *Sender) keepsLocked(f *Flight, now time.Duration) bool {
 	}
 	discarded := f.ticket != nil && f.ticket.Discarded() // no budget counts its memory any more
 	late := now-f.stranded >= wait || s.failFast && now-s.vacant >= wait
-	return !discarded && !left && (s.current != nil || !late)
+	return !discarded && !left && !f.expired() && (s.current != nil || !late)
 }
 
 // untilSilent returns how long an idle Sender needs no Advance: until its only channel could have been silent for a

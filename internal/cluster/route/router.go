@@ -320,7 +320,7 @@ func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Reque
 	w := &backend.Window{Allowance: max(baseAllowance, t.Need+t.Need/8)}
 	w.Add(req)
 	journey := backend.JourneyOf(t)
-	w.Place = journey.Detach()
+	w.Place, w.Deadline = journey.Detach(), journey.Deadline
 	if journey.Quiet {
 		w.Quiet = len(w.Requests.Data)
 	}

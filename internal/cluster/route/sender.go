@@ -72,6 +72,7 @@ type Line struct {
 	pending map[uint64]*Flight
 
 	heartbeat uint64 // the number of the last one
+	clock     leaderClock
 
 	chains    bool          // see Welcome
 	nearUntil time.Duration // see noteAnswerLocked
@@ -205,6 +206,7 @@ func (s *Sender) Open(link Link, w Welcome) *Line {
 	now := s.config.Now()
 	s.current = &Line{sender: s, id: w.ID, link: link, lease: w.Lease, heard: now, echoed: now, commit: s.commit(w.Commit), pending: map[uint64]*Flight{}}
 	s.current.chains, s.current.follows = w.Chains, w.Follows
+	s.current.clock = leaderClock{w.Clock, now}
 	s.lines = append(s.lines, s.current)
 	s.flushLocked(now)
 	return s.current
@@ -240,6 +242,8 @@ func (s *Sender) submit(f *Flight) {
 	s.flights++
 	f.sequence = s.flights
 	switch {
+	case f.expired():
+		s.endLocked(f, nil, backend.NoLeader)
 	case s.current != nil && !s.current.followsLocked(f):
 		s.requeueLocked(f)
 	case s.current != nil:
@@ -261,6 +265,7 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	}
 	c := backend.Codec{Data: appendMessage(space[:0], windowKind, f.number)}
 	f.head.waited = (now - f.submitted).Milliseconds()
+	f.head.deadline = l.clock.deadline(f.window, now)
 	f.head.witnessed = l.sender.config.Term() == l.id.Term
 	if door := l.sender.door(f.window.Writes); l.follows && !f.waiter && !door.Probing() {
 		f.head.timed = door.Begin(now)
@@ -356,6 +361,7 @@ func (l *Line) Receive(message []byte) {
 		backend.Number(&rest, &reported)
 		l.echoed, l.commit = l.heard, s.commit(reported)
 		l.heartbeat = number
+		l.clock.set(time.Duration(number), l.heard)
 		l.echoLocked(0)
 		cancelled := l.cancelled
 		l.cancelled = nil

@@ -123,6 +123,7 @@ func (f *split) divide(catalog *Catalog) (parts []*splitPart, open int) {
 		p := byShard[id]
 		if p == nil {
 			p = &splitPart{shard: id, window: backend.Window{Brief: f.window.Brief, Patient: f.window.Patient}}
+			p.window.Deadline = f.window.Deadline
 			p.window.Split, p.window.Place, p.window.Part = true, f.window.Place, catalog.part()
 			p.window.Part.Coordinated = id == 0 && !in.Bad && catalog.leavesShardZero(req)
 			byShard[id], parts = p, append(parts, p)
@@ -260,7 +261,7 @@ func (f *split) resume() {
 // take moves the results of a part to their entries, and reports whether there were any.
 func (f *split) take(p *splitPart) (progress bool) {
 	answer, failure := p.window.Answer()
-	if failure == backend.NoLeader && !f.Isolated() {
+	if failure == backend.NoLeader && !f.Isolated() && !p.window.Expired() {
 		if left, long := f.left(); left && !long || f.Catalog().Moved != f.moved {
 			return false
 		}

@@ -34,7 +34,7 @@ func (t Target) security() handshake.Options {
 	if t.Security == nil {
 		return handshake.Options{}
 	}
-	return handshake.Options(*t.Security)
+	return handshake.Options{TLS: t.Security.TLS, User: t.Security.User, Password: t.Security.Password}
 }
 
 // Detect asks a server which protocol it speaks: Weensy, Classic or Redis. The

@@ -107,7 +107,8 @@ func (s *Server) Dial(timeout time.Duration) (net.Conn, error) {
 	if s.Security == nil {
 		return socket, nil
 	}
-	conn, err := handshake.Options(*s.Security).Run(socket, s.addr)
+	options := handshake.Options{TLS: s.Security.TLS, User: s.Security.User, Password: s.Security.Password}
+	conn, err := options.Run(socket, s.addr)
 	if err != nil {
 		socket.Close()
 	}

@@ -30,6 +30,7 @@ import (
 	"weensydb/internal/cli/memcached"
 	"weensydb/internal/cli/migration"
 	"weensydb/internal/cli/peer"
+	"weensydb/internal/cli/proxy"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cli/setup"
@@ -40,6 +41,7 @@ import (
 // within each, in the order of the fields.
 type program struct {
 	Serve serve.Command `cmd:"" group:"Basic commands:" help:"Run a server, alone or as a node of a cluster."`
+	Proxy proxy.Command `cmd:"" group:"Basic commands:" help:"Hide restarts and failovers from local memcached clients."`
 	kv.ClientCommands
 
 	Lock     coordinate.LockCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`

@@ -186,7 +186,7 @@ func (c *Command) target(ctx context.Context, s *session.Session, address string
 		return t, err
 	}
 	t.Address = address
-	t.Security = (*load.Security)(&security.Options)
+	t.Security = &load.Security{TLS: security.TLS, User: security.User, Password: security.Password}
 	asking, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	t.Protocol, err = t.Detect(asking)

@@ -1,6 +1,7 @@
 package handshake
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"os"
@@ -44,9 +45,11 @@ func isAddress(s string) bool {
 }
 
 // Dial opens a socket to one address, "host:port" or "unix:/path".
-func Dial(ctx context.Context, addr string) (net.Conn, error) {
+func Dial(ctx context.Context, addr string) (net.Conn, error) { return Options{}.dial(ctx, addr) }
+
+func (o Options) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}
-	return network.Default.Dial(ctx, addr)
+	return cmp.Or(o.Network, network.Default).Dial(ctx, addr)
 }

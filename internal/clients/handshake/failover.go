@@ -33,7 +33,7 @@ func (t *Tracker) Connect(ctx context.Context, start func(socket net.Conn, addr 
 	defer context.AfterFunc(node.Replaced, cancel)()
 	dialing, stop := context.WithTimeout(ctx, t.timeout)
 	defer stop()
-	socket, err := Dial(dialing, node.Addr)
+	socket, err := t.options.dial(dialing, node.Addr)
 	if err != nil {
 		return Link{Node: node}, err
 	}

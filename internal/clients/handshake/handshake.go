@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"strings"
+
+	"weensydb/internal/sys/network"
 )
 
 // ErrAuth matches every failure that a retry would repeat: a rejected login, and a TLS
@@ -21,6 +23,10 @@ var ErrAuth = errors.New("authentication failed")
 type Options struct {
 	TLS            *tls.Config
 	User, Password string
+
+	// These are for a Tracker.
+	Network network.Network // nil: network.Default
+	Ranked  bool            // among the leaders of several shards, choose the first in the list, not the fastest
 }
 
 // Check reports whether o is usable for addr. Its errors do not contain the password.

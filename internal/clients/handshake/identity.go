@@ -16,6 +16,7 @@ var ErrNotOneCluster = errors.New("the addresses are not those of one cluster")
 type identity struct {
 	database uint64
 	process  uint64 // 0 in a cluster
+	sharded  bool
 }
 
 func askIdentity(conn net.Conn) (identity, error) {
@@ -30,7 +31,7 @@ func askIdentity(conn net.Conn) (identity, error) {
 	if _, err := wire.ParseReply(wire.Memcache, []byte(line+"\r\n"), 0, &r); err != nil || r.Kind != wire.ReplyIdentity {
 		return identity{}, nil
 	}
-	return identity{r.ID, r.Number}, nil
+	return identity{r.ID, r.Number, string(r.Data) == "sharded"}, nil
 }
 
 // agrees reports whether both can come from one server or cluster. The members of a cluster may

@@ -95,7 +95,7 @@ func (o Options) search(ctx context.Context, addrs []string, known *database) (f
 				if settle = time.After(surveyWait); len(known.addrs) > 0 {
 					settle = time.After(brokenAfter) // the known database may be electing a leader
 				}
-			case p.leads:
+			case p.leads && !(o.Ranked && p.sharded):
 				return p
 			case relay.conn == nil:
 				relay, settle = p, time.After(leaderWait)
@@ -107,7 +107,10 @@ func (o Options) search(ctx context.Context, addrs []string, known *database) (f
 			waiting = false
 		}
 	}
+	firstLeader := slices.IndexFunc(latest, func(p probe) bool { return p.leads && known.recognizes(p) })
 	switch {
+	case relay.conn != nil && firstLeader >= 0:
+		return latest[firstLeader]
 	case relay.conn != nil:
 		return relay
 	case len(strangers) == 0:
@@ -115,6 +118,9 @@ func (o Options) search(ctx context.Context, addrs []string, known *database) (f
 	}
 	if err := known.adopt(strangers); err != nil {
 		return probe{err: err}
+	}
+	if o.Ranked {
+		slices.SortFunc(strangers, func(a, b probe) int { return slices.Index(addrs, a.addr) - slices.Index(addrs, b.addr) })
 	}
 	return strangers[max(0, slices.IndexFunc(strangers, func(p probe) bool { return p.leads }))]
 }
@@ -179,7 +185,7 @@ func (o Options) probe(ctx context.Context, addr string, timeout time.Duration) 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	p := probe{addr: addr}
-	socket, err := Dial(ctx, addr)
+	socket, err := o.dial(ctx, addr)
 	if err != nil {
 		if timedOut, ok := errors.AsType[net.Error](err); ctx.Err() != nil || ok && timedOut.Timeout() {
 			err = errSilent

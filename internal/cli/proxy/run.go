@@ -1,0 +1,208 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/logqueue"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/proxy"
+	"weensydb/internal/sys/rlimit"
+)
+
+const (
+	// pollInterval is how often the files of the credentials are checked for changes.
+	pollInterval = 2 * time.Second
+
+	// spareDescriptors are kept for refused clients, checks, HTTP and files.
+	spareDescriptors = 192
+)
+
+// A service is the running command.
+type service struct {
+	command *Command
+	env     *session.Session // without a terminal, since no reload may ask for a password
+	logger  *slog.Logger
+	config  *config // of the start
+	proxy   *proxy.Proxy
+	closing sync.WaitGroup
+
+	mu        sync.Mutex           // guards changes of listeners, and reads by other goroutines than that of run
+	listeners map[string]*listener // by address
+}
+
+type listener struct {
+	*proxy.Listener
+	config *listenerConfig
+}
+
+func run(s *session.Session, c *Command, config *config) error {
+	stop, reload := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	signal.Notify(stop, os.Interrupt, syscall.SIGTERM)
+	defer signal.Stop(stop)
+	signal.Notify(reload, syscall.SIGHUP)
+	defer signal.Stop(reload)
+	signal.Ignore(syscall.SIGPIPE) // the reader of the log may exit
+
+	log := logqueue.New(s.Stderr)
+	defer log.Close()
+	v := &service{command: c, config: config, listeners: map[string]*listener{}}
+	v.env, v.logger = session.New(strings.NewReader(""), log, log), slog.New(slog.NewTextHandler(log, nil))
+	v.proxy = proxy.New(proxy.Config{Memory: config.memory, MaxConns: v.maxConns(), Logger: v.logger})
+	defer v.close()
+	if err := v.apply(config); err != nil {
+		return exit.Refused("%w", err)
+	}
+	if config.http != "" {
+		server, err := v.serveHTTP(config.http)
+		if err != nil {
+			return exit.Refused("--http: %w", err)
+		}
+		defer server.Close()
+	}
+	daemon.SdNotify(false, daemon.SdNotifyReady)
+
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	for {
+		select {
+		case <-reload:
+			v.reload()
+		case <-poll.C:
+			v.reloadCredentials(false)
+		case <-stop:
+			signal.Stop(stop) // a second signal ends the process
+			daemon.SdNotify(false, daemon.SdNotifyStopping)
+			v.logger.Info("stopping")
+			return nil
+		}
+	}
+}
+
+// maxConns allows for a connection to a node for each client.
+func (v *service) maxConns() int {
+	limit := rlimit.Descriptors()
+	possible := max(1, (limit-spareDescriptors)/2)
+	if limit == 0 || possible >= v.config.maxConns {
+		return v.config.maxConns
+	}
+	v.logger.Warn("the file descriptor limit lowers the connection limit", "descriptors", limit, "connections", possible)
+	return possible
+}
+
+// apply changes the listeners to those of c. After an error, nothing has changed.
+func (v *service) apply(c *config) error {
+	sockets := map[string]net.Listener{}
+	for _, l := range c.listeners {
+		if v.listeners[l.addr] != nil {
+			continue
+		}
+		socket, err := l.listen()
+		if err != nil {
+			for _, opened := range sockets {
+				opened.Close()
+			}
+			return err
+		}
+		sockets[l.addr] = socket
+	}
+	next := map[string]*listener{}
+	for _, l := range c.listeners {
+		if old := v.listeners[l.addr]; old != nil {
+			old.SetTarget(l.target)
+			next[l.addr] = &listener{old.Listener, l}
+		} else {
+			v.logger.Info("listening", "address", sockets[l.addr].Addr().String(), "server", l.target.Servers)
+			next[l.addr] = &listener{v.proxy.Serve(sockets[l.addr], l.target), l}
+		}
+	}
+	v.replace(next)
+	return nil
+}
+
+// replace closes the listeners that are not in next, in the background.
+func (v *service) replace(next map[string]*listener) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for addr, l := range v.listeners {
+		if next[addr] == nil {
+			v.closing.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), l.config.target.Timeout)
+				defer cancel()
+				l.Close(ctx)
+			})
+		}
+	}
+	v.listeners = next
+}
+
+func (v *service) close() {
+	v.replace(nil)
+	v.closing.Wait()
+}
+
+// current returns the listeners, sorted by address.
+func (v *service) current() (all []*proxy.Listener) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, addr := range slices.Sorted(maps.Keys(v.listeners)) {
+		all = append(all, v.listeners[addr].Listener)
+	}
+	return all
+}
+
+func (v *service) reload() {
+	if v.command.Config == "" {
+		v.reloadCredentials(true)
+		return
+	}
+	c, err := v.command.load(v.env)
+	if err == nil {
+		err = v.apply(c)
+	}
+	if err != nil {
+		v.logger.Error("cannot reload; the previous configuration stays", "error", err)
+		daemon.SdNotify(false, fmt.Sprintf("STATUS=the last reload failed: %q", err))
+		return
+	}
+	if start := v.config; c.http != start.http || c.maxConns != start.maxConns || c.memory != start.memory {
+		v.logger.Warn("a change of http, max-conns or memory needs a restart")
+	}
+	v.logger.Info("reloaded the configuration", "listeners", len(c.listeners))
+	daemon.SdNotify(false, "STATUS=")
+}
+
+// reloadCredentials reads the files that have changed, or else all.
+func (v *service) reloadCredentials(all bool) {
+	for addr, l := range v.listeners {
+		c := l.config
+		state := c.fileState()
+		if state == c.files && !all {
+			continue
+		}
+		c.files = state
+		v.env.Access = c.access
+		security, err := v.env.Reload(remote.Security{Options: c.target.Options})
+		if err != nil {
+			v.logger.Error("cannot reload; the previous credentials stay", "listener", addr, "error", err)
+			continue
+		}
+		c.target.Options = security.Options
+		l.SetTarget(c.target)
+		v.logger.Info("reloaded the credentials", "listener", addr)
+	}
+}

@@ -1,0 +1,21 @@
+// Package proxy relays the requests of memcached clients to a server or a cluster, and hides restarts and failovers
+// from them. It has no data and no cluster key.
+//
+// A session reads complete requests from its client (input.go), borrows a logged-in connection for one batch of them
+// (pool.go, exchange.go), and returns it when all are answered. A tracker chooses the node (target.go).
+//
+// # Rules
+//
+//  1. Only requests that leave no state on a connection use the pool; see request.go. Any other pins the client to a
+//     connection of its own, which has no failover.
+//  2. A quiet request is sent in the form that always has a reply, and the proxy hides that reply. It therefore knows
+//     how far a batch has got, and a connection returns to the pool with nothing outstanding.
+//  3. A client gets only complete replies, unless one exceeds its buffer.
+//  4. A request is sent again only if it has no effects, or if the node has declared it unexecuted. Otherwise the client
+//     is closed without an error line, which libraries would take for a miss. Even a repeated set could revive a
+//     deleted session.
+//  5. A node executes a write only during the connection's lease, and the proxy reports an unknown outcome only after
+//     that has ended. A write may commit later, but is never ordered after a request that began after that report.
+//  6. A request waits for the earlier writes to its keys that no client is waiting for; see order.go.
+//  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped, unless it is a quiet write.
+package proxy

@@ -1,0 +1,141 @@
+package proxy
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"weensydb/internal/clients/handshake"
+	"weensydb/wire"
+)
+
+// errOverloaded means that the node has refused a quiet write, which it would have accepted in its quiet form.
+var errOverloaded = errors.New("the node is overloaded")
+
+// outages are the errors after which a server closes a client that would misread them.
+var outages = []string{wire.ErrShard, wire.ErrShardBusy, wire.ErrHeld, wire.ErrStorage, wire.ErrOverloaded}
+
+// exchange sends the requests, and removes each from them when its reply is complete. It reports whether u can be used
+// again. handshake.ErrNoLeader means that none of the remaining requests was executed.
+func (e *execution) exchange(u *upstream) (reusable bool, err error) {
+	u.writing = slices.ContainsFunc(e.requests, request.writes)
+	e.exchanging = u
+	sending, sent := e.send(u), len(e.requests)
+	for len(e.requests) > 0 && err == nil {
+		if err = e.receive(u); err == nil {
+			e.requests = e.requests[1:]
+			e.skipLocal()
+		}
+	}
+	answered := err == nil || err == errOverloaded
+	if !answered {
+		e.out.dropReply()
+	}
+	if err != nil && len(e.requests) < sent {
+		e.since = time.Now()
+	}
+	if sending != nil {
+		if !answered {
+			u.close()
+		}
+		<-sending
+	}
+	e.exchanging = nil
+	halfClosed := e.setBorrowed(nil)
+	u.writing = u.writing && !answered
+	return answered && !halfClosed && u.in.Buffered() == 0, err
+}
+
+// send writes the requests. The node may stop reading until its replies are read, so more than fits into the socket is
+// written concurrently. The channel is then closed at the end of that.
+func (e *execution) send(u *upstream) (sending chan struct{}) {
+	size := 0
+	for _, q := range e.requests {
+		size += len(q.data)
+	}
+	u.extendDeadline()
+	if size <= upstreamBuffer {
+		e.writeRequests(u, e.requests)
+		return nil
+	}
+	sending = make(chan struct{})
+	go func(s *session, requests []request) {
+		defer close(sending)
+		s.writeRequests(u, requests)
+	}(e.session, e.requests)
+	return sending
+}
+
+// writeRequests ignores errors. The next read fails too, or finds the node's last line.
+func (s *session) writeRequests(u *upstream, requests []request) {
+	for _, q := range requests {
+		if q.kind != local {
+			u.out.Write(q.data)
+		}
+	}
+	u.out.Flush()
+	s.setBorrowed(u)
+}
+
+// receive passes the reply to the first request to the output.
+func (e *execution) receive(u *upstream) error {
+	q := e.requests[0]
+	for {
+		f, err := readFrame(u.in, u.dialect)
+		switch {
+		case err != nil:
+			return err
+		case f.refusal == "":
+		case f.refusal == wire.ErrNotLeader, f.refusal == wire.ErrNoLeader:
+			return handshake.ErrNoLeader
+		case f.refusal == wire.ErrOutcome:
+			return handshake.ErrDeposed
+		case f.refusal == wire.ErrOverloaded && q.quiet() && len(e.requests) == 1:
+			u.in.Discard(f.body) // readFrame has seen it
+			return errOverloaded
+		case slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
+			e.refuse(q, f.refusal)
+		}
+		if e.refused != nil || f.hiddenBy(q.hides) {
+			_, err = u.in.Discard(f.body)
+		} else {
+			err = e.relay(u, q, f)
+		}
+		if err != nil {
+			return err
+		}
+		if !f.more {
+			e.out.endReply()
+			return nil
+		}
+	}
+}
+
+// refuse ends the replies before that to q. The later ones are still read, so that no write remains in flight.
+func (e *execution) refuse(q request, line string) {
+	e.out.dropReply()
+	if e.refused == nil {
+		e.refused = handshake.ReplyError(line)
+	}
+	if q.quietWrite() {
+		e.lost++
+	}
+}
+
+// relay copies a frame to the output.
+func (e *execution) relay(u *upstream, q request, f frame) error {
+	if u.dialect == wire.Binary {
+		f.head[1] = q.opcode
+	}
+	e.out.write(f.head)
+	for left := f.body; left > 0; {
+		if _, err := u.in.Peek(1); err != nil {
+			return err
+		}
+		piece, _ := u.in.Peek(min(left, u.in.Buffered()))
+		e.out.write(piece)
+		u.in.Discard(len(piece))
+		left -= len(piece)
+	}
+	return nil
+}

@@ -1,0 +1,290 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/admission"
+	"weensydb/wire"
+)
+
+const (
+	// smallBuffer is what a client may hold for each direction without a charge to the budget, in bytes.
+	smallBuffer = 4 << 10
+
+	// maxPipeline is how far the input buffer grows for several requests, in bytes.
+	maxPipeline = 1 << 20
+
+	// bytesPerRequest relates the number of unfinished requests to the size of the input buffer. Their other memory
+	// is then a multiple of that size, which inputCost includes.
+	bytesPerRequest = 16
+	inputCost       = 3
+
+	// shrinkAfter is how long an idle client keeps a large buffer.
+	shrinkAfter = time.Second
+
+	// transferTimeout limits the arrival of a request, and each write to a client. It is the server's default.
+	transferTimeout = 30 * time.Second
+
+	// drainTime is how long a proxy that stops waits for requests that are on their way.
+	drainTime = 50 * time.Millisecond
+)
+
+var errNoMemory = errors.New("no memory for the request")
+
+// An input divides what a client sends into batches. Their requests point into its buffer. One goroutine at a time uses
+// it, apart from ended and interrupt.
+type input struct {
+	listener *Listener
+	conn     net.Conn
+	queue    *queue
+	account  admission.Account
+	parser   wire.Parser
+	parsed   wire.Request
+
+	buf      []byte
+	start    int       // of the bytes that belong to no batch yet
+	crowded  bool      // the last read or batch was limited by the size of buf
+	quiet    bool      // the last request was quiet
+	begun    time.Time // when an incomplete request was first seen, or zero
+	deadline time.Time // of conn
+	waited   bool      // the last read has blocked for a while
+
+	ended   atomic.Bool   // the client has closed the connection
+	closing chan struct{} // closed when the session executes nothing more
+}
+
+func (in *input) rest() []byte { return in.buf[in.start:] }
+
+// read waits for the next batch.
+func (in *input) read() *batch {
+	b := in.queue.newBatch()
+	b.place.ended = &in.ended
+	for in.parse(b); len(b.requests) == 0 && b.next == moreRequests; in.parse(b) {
+		switch err := in.fill(); {
+		case err == errNoMemory:
+			in.shed(b)
+		case err != nil:
+			b.next = endOfInput
+		}
+	}
+	b.dialect = in.parser.Dialect
+	in.quiet, in.begun = b.endsQuietly(), time.Time{}
+	return b
+}
+
+// parse adds the complete requests to b.
+func (in *input) parse(b *batch) {
+	limit := max(cap(in.buf), smallBuffer) / bytesPerRequest
+	if in.queue.length() >= limit && !in.tryGrow(0) {
+		in.queue.awaitEmpty()
+	}
+	for r := &in.parsed; b.next == moreRequests; {
+		if len(b.requests) >= limit {
+			in.crowded = true
+			return
+		}
+		n, complete := in.parser.Next(in.rest(), r)
+		switch {
+		case !complete && in.parser.AtLongGet():
+			b.next = pin
+		case !complete:
+			return
+		case r.Op == wire.Error && (r.Drop || in.parser.Swallowing()): // the server has to see a value that it refuses
+			b.next = pin
+		default:
+			in.accept(b, in.rest()[:n:n])
+		}
+		if b.next != pin {
+			in.start += n
+		}
+	}
+}
+
+// accept adds the request that has just been parsed from data to b.
+func (in *input) accept(b *batch, data []byte) {
+	r, binary := &in.parsed, in.parser.Dialect == wire.Binary
+	switch {
+	case r.Op == wire.Error:
+		in.answer(b, r.Err)
+	case r.Op == wire.Hangup:
+		b.next = hangUp
+	case r.Op == wire.Quit:
+		if b.next = hangUp; binary {
+			in.answer(b, "OK")
+		}
+	case r.Op == wire.Version && binary && in.listener.version() != "":
+		// Dalli asks when it reconnects after a timeout. Without a reply, it gives the server up.
+		in.answer(b, in.listener.version())
+	default:
+		q := newRequest(in.parser.Dialect, r, data)
+		if q.kind == stateful {
+			b.next = pin
+			return
+		}
+		b.place.add(q, r)
+		b.requests = append(b.requests, q)
+	}
+}
+
+// answer adds the parsed request to b as a local one, whose reply is line.
+func (in *input) answer(b *batch, line string) {
+	q := request{kind: local}
+	switch {
+	case in.parser.Dialect == wire.Binary:
+		q.data = in.parser.Packet.AppendLine(nil, line)
+	case in.parsed.NoReply:
+		q.hides = hideAll
+	default:
+		q.data = wire.AppendLine(nil, line)
+	}
+	b.requests = append(b.requests, q)
+}
+
+// shed refuses the incomplete request, and ends the session.
+func (in *input) shed(b *batch) {
+	in.listener.counters.Shed.Add(1)
+	in.parser.Shed()
+	if _, ok := in.parser.Next(in.rest(), &in.parsed); ok && in.parsed.Op == wire.Error {
+		in.answer(b, in.parsed.Err)
+	}
+	b.next = hangUp
+}
+
+// fill reads once. It may also return nil without new input.
+func (in *input) fill() error {
+	if !in.makeRoom() {
+		return errNoMemory
+	}
+	final, err := in.setDeadline()
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	receive := func() (n int) {
+		n, err = in.conn.Read(in.buf[len(in.buf):cap(in.buf)])
+		in.buf = in.buf[:len(in.buf)+n]
+		in.crowded = len(in.buf) == cap(in.buf)
+		return n
+	}
+	if len(in.rest()) == 0 {
+		in.account.Resume()
+		receive()
+	} else if !in.account.Transfer(admission.StallRequest, in.interrupt, receive) {
+		return errNoMemory
+	}
+	switch {
+	case err == nil:
+		in.account.Resume()
+	case !errors.Is(err, os.ErrDeadlineExceeded):
+		in.waited = time.Since(began) > patience/2
+		in.ended.Store(true)
+	case in.deadline.IsZero() || time.Now().Before(in.deadline):
+		in.deadline = longAgo // it was interrupted, and setDeadline finds out why
+		return nil
+	case !final:
+		in.shrink()
+		return nil
+	}
+	return err
+}
+
+func (in *input) interrupt() { in.conn.SetReadDeadline(longAgo) }
+
+// setDeadline prepares the next read, and reports whether a timeout ends the input.
+func (in *input) setDeadline() (final bool, err error) {
+	var deadline time.Time
+	incomplete := len(in.rest()) > 0
+	if incomplete {
+		if in.begun.IsZero() {
+			in.begun = time.Now()
+		}
+		deadline = in.begun.Add(transferTimeout)
+	} else if cap(in.buf) > smallBuffer {
+		deadline = time.Now().Add(shrinkAfter)
+	}
+	if !deadline.Equal(in.deadline) {
+		in.deadline = deadline
+		in.conn.SetReadDeadline(deadline)
+	}
+	// An interruption that the call above has overwritten shows here.
+	select {
+	case <-in.closing:
+		return true, net.ErrClosed
+	case <-in.listener.stopping:
+		if !incomplete && !in.quiet && time.Since(in.listener.stoppedAt) > drainTime {
+			return true, net.ErrClosed
+		}
+		in.deadline = time.Now().Add(drainTime)
+		return true, in.conn.SetReadDeadline(in.deadline)
+	default:
+		return incomplete, nil
+	}
+}
+
+// makeRoom lets the buffer take the rest of the incomplete request, and at least one byte.
+func (in *input) makeRoom() bool {
+	if cap(in.buf) > maxPipeline || in.account.Held() > 0 && in.account.Budget.Scarce() {
+		in.shrink()
+	}
+	need := in.parser.Need()
+	if need <= maxPipeline && (in.crowded || need > cap(in.buf)) {
+		in.tryGrow(need)
+	}
+	fits := in.start+need <= cap(in.buf)
+	if fits && in.queue.length() > 0 {
+		return true
+	}
+	in.queue.awaitEmpty()
+	if need <= cap(in.buf) {
+		in.compact()
+		return true
+	}
+	if need == len(in.rest())+1 { // the length of a line is unknown
+		need *= 2
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
+	defer cancel()
+	if !in.account.Reserve(ctx, in.closing, int64(need)) {
+		return false
+	}
+	in.move(need)
+	in.account.Trim(int64(need))
+	return true
+}
+
+// tryGrow moves to a larger buffer, of at least need bytes, if memory is plentiful. Unfinished requests keep the old one.
+func (in *input) tryGrow(need int) bool {
+	in.crowded = false
+	size := min(max(4*cap(in.buf), need), maxPipeline)
+	if size <= cap(in.buf) || in.account.Budget.Scarce() || !in.account.Take(inputCost*int64(size)-in.account.Held()) {
+		return false
+	}
+	in.move(size)
+	return true
+}
+
+// shrink returns to a small buffer if the present one is unused.
+func (in *input) shrink() {
+	if cap(in.buf) > smallBuffer && len(in.rest()) == 0 && in.queue.length() == 0 {
+		in.move(smallBuffer)
+		in.crowded = false
+		in.account.Release()
+	}
+}
+
+func (in *input) move(size int) {
+	in.buf, in.start = append(make([]byte, 0, size), in.rest()...), 0
+	in.parser.Forget()
+	in.parsed = wire.Request{}
+}
+
+func (in *input) compact() {
+	if in.start > 0 {
+		in.buf, in.start = append(in.buf[:0], in.rest()...), 0
+	}
+}

@@ -1,0 +1,163 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weensydb/wire"
+)
+
+// A Listener relays the clients of one socket. It is safe for concurrent use, except that SetTarget and Close must not
+// overlap.
+type Listener struct {
+	proxy    *Proxy
+	socket   net.Listener
+	logger   *slog.Logger
+	target   atomic.Pointer[target]
+	order    writeOrder
+	counters Counters
+	running  sync.WaitGroup
+
+	departures, warnings throttle
+
+	stopping  chan struct{} // closed when Close begins
+	stoppedAt time.Time     // set before that
+	cutOff    chan struct{} // closed when Close stops waiting for requests
+
+	mu       sync.Mutex // guards sessions
+	sessions map[*session]struct{}
+}
+
+// Counters are the statistics of a Listener. They only increase.
+type Counters struct {
+	Accepted   atomic.Uint64 // clients
+	Departures atomic.Uint64 // clients that gave up waiting for a reply
+	Requests   atomic.Uint64 // that were finished, other than those of pinned clients
+	Retries    atomic.Uint64 // of batches
+	Dials      atomic.Uint64 // connections to nodes
+
+	Unknown    atomic.Uint64 // clients that were closed because the outcome of a write was unknown
+	Failed     atomic.Uint64 // clients that were closed because a request could not be executed
+	Shed       atomic.Uint64 // clients that were closed for lack of memory
+	LostWrites atomic.Uint64 // quiet writes that were not executed, or may not have been
+}
+
+// Addr returns that of the socket.
+func (l *Listener) Addr() net.Addr { return l.socket.Addr() }
+
+// Counters returns the statistics, which keep changing.
+func (l *Listener) Counters() *Counters { return &l.counters }
+
+// Ready returns nil if a node with a leader has just answered, and otherwise why requests would be held.
+func (l *Listener) Ready() error { return l.target.Load().ready() }
+
+// Pools returns the number of pooled connections, and of the clients that wait for one.
+func (l *Listener) Pools() (connections, waiters int) {
+	t := l.target.Load()
+	connections, waiters = t.text.state()
+	moreConnections, moreWaiters := t.binary.state()
+	return connections + moreConnections, waiters + moreWaiters
+}
+
+// SetTarget sends new requests to other servers, or with other credentials. It closes no client.
+func (l *Listener) SetTarget(config Target) {
+	old := l.target.Load()
+	l.target.Store(openTarget(config, old, &l.counters, l.logger))
+	if old != nil {
+		old.close()
+	}
+}
+
+// version returns the reply to that request, or "" if a node has to give it.
+func (l *Listener) version() string {
+	t := l.target.Load()
+	if t.down() {
+		return ""
+	}
+	return t.status.Load().version
+}
+
+func (l *Listener) accept(socket net.Conn) {
+	s, gate := newSession(l, socket), l.proxy.gate
+	if !gate.Enter(&s.place, "") {
+		gate.Refuse(socket, func() { refuse(socket) })
+		return
+	}
+	l.counters.Accepted.Add(1)
+	s.place.ExpectRequest(func() { socket.Close() })
+	l.mu.Lock()
+	l.sessions[s] = struct{}{}
+	l.mu.Unlock()
+	l.running.Go(func() {
+		s.serve()
+		s.place.Leave()
+		l.mu.Lock()
+		delete(l.sessions, s)
+		l.mu.Unlock()
+	})
+}
+
+// refuse tells a client that the connection limit is reached, in the words of the server.
+func refuse(socket net.Conn) {
+	defer socket.Close()
+	socket.SetDeadline(time.Now().Add(lingerTime))
+	socket.Write(wire.AppendLine(nil, wire.ErrManyConns))
+	closeWrite(socket)
+	io.CopyN(io.Discard, socket, lingerBytes)
+}
+
+// noteFailure counts a client that is closed with unanswered requests, of which so many are quiet writes.
+func (l *Listener) noteFailure(err error, lost int) {
+	if errors.Is(err, errUnknownOutcome) {
+		l.counters.Unknown.Add(1)
+	} else {
+		l.counters.Failed.Add(1)
+	}
+	total := l.counters.LostWrites.Add(uint64(lost))
+	if l.warnings.allow(time.Second) {
+		l.logger.Warn("closed a client with unanswered requests", "error", err, "dropped_writes", total)
+	}
+}
+
+// Close closes the socket, and each client once its requests are answered. When ctx ends, it closes the others.
+func (l *Listener) Close(ctx context.Context) {
+	l.stoppedAt = time.Now()
+	close(l.stopping)
+	l.socket.Close()
+	l.eachSession(func(s *session) { s.in.interrupt() })
+	stopped := make(chan struct{})
+	go func() {
+		l.running.Wait()
+		close(stopped)
+	}()
+	select {
+	case <-stopped:
+	case <-ctx.Done():
+	}
+	close(l.cutOff)
+	l.eachSession((*session).cut)
+	l.target.Load().close()
+	<-stopped
+}
+
+func (l *Listener) eachSession(f func(*session)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for s := range l.sessions {
+		f(s)
+	}
+}
+
+// A throttle limits how often something happens. The zero value is ready, and it is safe for concurrent use.
+type throttle struct{ last atomic.Pointer[time.Time] }
+
+func (t *throttle) allow(interval time.Duration) bool {
+	now, last := time.Now(), t.last.Load()
+	return (last == nil || now.Sub(*last) >= interval) && t.last.CompareAndSwap(last, &now)
+}

@@ -1,0 +1,111 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"weensydb/internal/chans"
+	"weensydb/internal/clients/handshake"
+	"weensydb/wire"
+)
+
+const (
+	// maxPinned limits the pinned clients of a Proxy, whose buffers no budget counts.
+	maxPinned = 1024
+
+	// pinBuffer is the size of a pinned client's buffer for each direction, in bytes.
+	pinBuffer = 16 << 10
+)
+
+var errManyPinned = errors.New("too many clients need a connection of their own")
+
+// pin gives the client a new connection for good, and copies bytes until either side ends it.
+func (s *session) pin() error {
+	l := s.listener
+	pinned := l.proxy.pinned.Add(1)
+	defer l.proxy.pinned.Add(-1)
+	if pinned > maxPinned {
+		refuse(s.conn)
+		return errManyPinned
+	}
+	u, err := s.dialPinned()
+	if err != nil {
+		return err
+	}
+	defer u.close()
+	u.link.Release()
+	u.conn.SetDeadline(time.Time{})
+	s.conn.SetReadDeadline(time.Time{})
+
+	uploaded, downloaded := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(uploaded)
+		s.upload(u)
+	}()
+	go func() {
+		defer close(downloaded)
+		s.download(u)
+	}()
+	select {
+	case <-downloaded:
+	case <-u.link.Dead.Done():
+	case <-l.cutOff:
+	}
+	u.socket.Close()
+	<-downloaded
+	s.in.interrupt()
+	<-uploaded
+	return nil
+}
+
+func (s *session) dialPinned() (*upstream, error) {
+	l := s.listener
+	backoff := handshake.NewBackoff(minPause, maxPause)
+	for began := time.Now(); ; {
+		t := l.target.Load()
+		u, err := t.dialInTurn(s.in.parser.Dialect)
+		hopeless := errors.Is(err, handshake.ErrAuth) || t.down() || chans.IsClosed(l.stopping)
+		if err == nil || hopeless || time.Since(began) > t.Timeout {
+			return u, err
+		}
+		backoff.Pause(t.life)
+	}
+}
+
+// dialInTurn is dial for a pinned client. Their handshakes must not crowd out the pools'.
+func (t *target) dialInTurn(d wire.Dialect) (*upstream, error) {
+	select {
+	case t.pinDials <- struct{}{}:
+		defer func() { <-t.pinDials }()
+		return t.dial(t.life, d)
+	case <-time.After(t.Timeout):
+		return nil, os.ErrDeadlineExceeded
+	case <-t.life.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+// upload copies the input to u. When the proxy stops, the node sees its end, and answers what it has received.
+func (s *session) upload(u *upstream) {
+	defer u.closeWrite()
+	_, err := u.conn.Write(s.in.rest())
+	s.in.buf, s.in.start = nil, 0
+	s.in.account.Release()
+	if err == nil && !chans.IsClosed(s.listener.stopping) {
+		io.CopyBuffer(struct{ io.Writer }{u.conn}, struct{ io.Reader }{s.conn}, make([]byte, pinBuffer))
+	}
+}
+
+func (s *session) download(u *upstream) {
+	buf := make([]byte, pinBuffer)
+	for {
+		n, err := u.conn.Read(buf)
+		s.out.send(buf[:n])
+		if err != nil || s.out.broken {
+			return
+		}
+	}
+}

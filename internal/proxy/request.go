@@ -1,0 +1,124 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+
+	"weensydb/wire"
+)
+
+// A request is one of a client, in the form for a node.
+type request struct {
+	data   []byte // for a local request, its reply
+	kind   kind
+	hides  hiding
+	opcode byte // of a binary request, as the client has sent it
+
+	misreads bool // libmemcached would report an error in reply to it as a miss
+}
+
+// A kind says what the proxy may do with a request.
+type kind uint8
+
+const (
+	local kind = iota // the proxy answers it
+	read              // it may be repeated
+	claim             // it is an mg, which can win the right to renew an item; only that reply says so
+	write
+	stateful // it needs a connection of its own
+)
+
+// A hiding says which replies the client of a quiet request does not expect.
+type hiding uint8
+
+const (
+	hideNothing hiding = iota
+	hideMiss
+	hideSuccess
+	hideAll
+)
+
+func (q request) hasEffects() bool { return q.kind == claim || q.kind == write }
+func (q request) writes() bool     { return q.kind == write }
+func (q request) quiet() bool      { return q.hides != hideNothing }
+func (q request) quietWrite() bool { return q.writes() && q.quiet() }
+
+// pooledStats are the arguments of stats whose reply does not depend on the connection.
+var pooledStats = []string{"", "settings", "items", "slabs", "sizes"}
+
+func kindOf(r *wire.Request) kind {
+	switch r.Op {
+	case wire.Get:
+		if r.Touch {
+			return write
+		}
+		return read
+	case wire.MetaGet:
+		if m := &r.Meta; m.HasTouch || m.Vivify || m.Recache || m.HasNew {
+			return write
+		}
+		return claim
+	case wire.MetaNoop, wire.MetaDebug, wire.Version, wire.Verbosity:
+		return read
+	case wire.Stats:
+		if slices.Contains(pooledStats, string(r.Arg)) {
+			return read
+		}
+	case wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend, wire.CAS, wire.Delete, wire.Incr, wire.Decr,
+		wire.Touch, wire.Exchange, wire.FlushAll, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
+		return write
+	}
+	return stateful
+}
+
+// newRequest returns the request that r was parsed from. It changes the data of a quiet one, unless that is stateful.
+func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
+	q := request{data: data, kind: kindOf(r)}
+	quiet := r.NoReply || r.Meta.Quiet
+	switch {
+	case q.kind == stateful:
+		return q
+	case d == wire.Binary:
+		q.opcode = data[1]
+		data[1], quiet = loudOpcode(q.opcode)
+		q.misreads = slices.Contains(keyedGets, data[1])
+	case quiet && !removeQuietWord(r, data):
+		return request{kind: stateful}
+	default:
+		q.misreads = r.Op == wire.Get
+	}
+	switch {
+	case !quiet:
+	case r.NoReply:
+		q.hides = hideAll
+	case r.Op == wire.Get, r.Op == wire.MetaGet:
+		q.hides = hideMiss
+	default:
+		q.hides = hideSuccess
+	}
+	return q
+}
+
+// removeQuietWord overwrites noreply or the flag q with spaces. It reports false and changes nothing if that would
+// change the meaning of the request, as when a key is called noreply, or would leave it quiet.
+func removeQuietWord(r *wire.Request, data []byte) bool {
+	word := " q"
+	if r.NoReply {
+		word = " noreply"
+	}
+	line := data[:bytes.IndexByte(data, '\n')]
+	at := bytes.LastIndex(line, []byte(word))
+	if at < 0 {
+		return false
+	}
+	copy(line[at:at+len(word)], "        ")
+	var loud wire.Request
+	parser := wire.Parser{Dialect: wire.Memcache, MaxItemSize: len(data)}
+	n, _ := parser.Next(data, &loud)
+	same := n == len(data) && loud.Op == r.Op && len(loud.Key) == len(r.Key) && len(loud.Key2) == len(r.Key2)
+	if same && !loud.NoReply && !loud.Meta.Quiet {
+		return true
+	}
+	copy(line[at:], word)
+	return false
+}

@@ -1,0 +1,213 @@
+package proxy
+
+import (
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"weensydb/internal/admission"
+	"weensydb/internal/sys/rawsock"
+	"weensydb/wire"
+)
+
+const (
+	// patience is how long a batch executes before the session watches for the departure of its client.
+	patience = 50 * time.Millisecond
+
+	// departureInterval limits how often a departure is passed on, because each costs a handshake.
+	departureInterval = 100 * time.Millisecond
+
+	// After a last reply, a session discards input up to these limits. Closing at once could discard the reply.
+	lingerTime  = time.Second
+	lingerBytes = 1 << 20
+)
+
+// A session serves one client. Usually one goroutine reads a batch, executes it and sends the replies. If the client
+// may send more meanwhile, or may give up, a second one reads ahead.
+type session struct {
+	listener *Listener
+	conn     net.Conn
+	place    admission.Place
+	queue    *queue
+	in       input
+	out      output
+
+	timer   *time.Timer   // starts readAhead
+	ahead   bool          // readAhead has the input
+	gaveUp  chan struct{} // closed when the client has waited for a reply, and left
+	stalled bool          // the queue is unordered
+	lost    int           // quiet writes that it has given up
+
+	exchanging *upstream // or nil
+
+	mu         sync.Mutex // guards the rest
+	borrowed   *upstream  // exchanging, once the requests are sent
+	halfClosed bool       // that connection cannot be used again
+}
+
+func newSession(l *Listener, socket net.Conn) *session {
+	p := l.proxy
+	s := &session{listener: l, conn: rawsock.Wrap(socket), queue: newQueue(&l.order), gaveUp: make(chan struct{})}
+	account := admission.Account{Budget: p.gate.Budget, Counters: &p.gate.Counters}
+	s.in = input{listener: l, conn: s.conn, queue: s.queue, account: account, closing: make(chan struct{})}
+	s.in.buf = make([]byte, 0, smallBuffer)
+	s.in.parser = wire.Parser{Dialect: wire.Memcache, MaxItemSize: p.maxValue, LongGets: true}
+	s.out = output{conn: s.conn, account: account, buffers: &p.buffers, waiting: s.stall}
+	return s
+}
+
+func (s *session) serve() {
+	defer s.conn.Close()
+	next := moreRequests
+	var err error
+	for next == moreRequests && err == nil {
+		next, err = s.step()
+	}
+	if err == nil && next == pin {
+		err = s.pin()
+	}
+	s.discardQueue()
+	s.in.account.Release()
+	if err != nil {
+		s.listener.noteFailure(err, s.lost)
+	} else if next != endOfInput {
+		s.linger()
+	}
+}
+
+// step executes the next batch, together with the queued ones that need not wait for another client.
+func (s *session) step() (sequel, error) {
+	if !s.ahead {
+		s.queue.add(s.in.read(), false)
+		s.place.Activate()
+	}
+	batches := s.queue.front()
+	first, requests, n := batches[0], batches[0].requests, 1
+	for ; n < len(batches) && !s.blocked(batches[n]); n++ {
+		requests = append(requests, batches[n].requests...)
+	}
+	last := batches[n-1]
+	next := last.next
+	s.ahead = s.ahead && !last.endsReadAhead
+
+	watching := !s.ahead && next == moreRequests
+	if watching {
+		s.scheduleReadAhead(last)
+	}
+	unanswered, err := s.execute(first, requests)
+	if watching {
+		s.ahead = !s.timer.Stop()
+	}
+	s.lost += count(unanswered, request.quietWrite)
+	s.listener.counters.Requests.Add(uint64(len(requests) - len(unanswered)))
+	s.queue.finish(n)
+	s.out.flush()
+	if s.stalled {
+		s.stalled = false
+		s.queue.setUnordered(false)
+	}
+	return next, err
+}
+
+func (s *session) blocked(b *batch) bool {
+	left, _ := s.listener.order.blocker(&b.place)
+	return left != nil
+}
+
+func (s *session) scheduleReadAhead(last *batch) {
+	delay := patience
+	if last.endsQuietly() { // its later writes must take their places before another client can overtake them
+		delay = 0
+	}
+	if s.timer == nil {
+		s.timer = time.AfterFunc(delay, s.readAhead)
+	} else {
+		s.timer.Reset(delay)
+	}
+}
+
+// readAhead adds batches to the queue, until one finds it empty or ends the input.
+func (s *session) readAhead() {
+	for done := false; !done; {
+		awaitsReply := !s.in.quiet
+		b := s.in.read()
+		// A client that half-closes its connection, and still wants its replies, does so at once.
+		if b.next == endOfInput && awaitsReply && s.in.waited && s.queue.length() > 0 {
+			s.noteDeparture()
+		}
+		done = s.queue.add(b, true)
+	}
+}
+
+// noteDeparture lets the node see that a client has given up, which is how it notices an overload. It still answers.
+func (s *session) noteDeparture() {
+	close(s.gaveUp)
+	s.listener.counters.Departures.Add(1)
+	s.mu.Lock()
+	u := s.borrowed
+	passOn := u != nil && s.listener.departures.allow(departureInterval)
+	s.halfClosed = passOn
+	s.mu.Unlock()
+	if passOn {
+		u.closeWrite()
+	}
+}
+
+// setBorrowed replaces the connection that noteDeparture may half-close, and reports whether that has happened.
+func (s *session) setBorrowed(u *upstream) (halfClosed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	halfClosed = s.halfClosed
+	s.borrowed, s.halfClosed = u, false
+	return halfClosed
+}
+
+// stall is called before the session waits for its client. It gives up whatever other clients may wait for.
+func (s *session) stall() {
+	s.stalled = true
+	s.queue.setUnordered(true)
+	if u := s.exchanging; u != nil {
+		u.target.pool(u.dialect).uncount(u)
+	}
+}
+
+// discardQueue stops the goroutine that reads ahead, and drops its batches.
+func (s *session) discardQueue() {
+	close(s.in.closing)
+	if s.ahead {
+		s.in.interrupt()
+	}
+	for s.ahead {
+		b := s.queue.front()[0]
+		s.lost += count(b.requests, request.quietWrite)
+		s.ahead = !b.endsReadAhead
+		s.queue.finish(1)
+	}
+}
+
+// linger closes the sending side, and discards what the client still sends.
+func (s *session) linger() {
+	closeWrite(s.conn)
+	s.conn.SetReadDeadline(time.Now().Add(lingerTime))
+	io.CopyN(io.Discard, s.conn, lingerBytes)
+}
+
+func count(requests []request, is func(request) bool) (n int) {
+	for _, q := range requests {
+		if is(q) {
+			n++
+		}
+	}
+	return n
+}
+
+// cut ends the transfers of the session. Any goroutine may call it.
+func (s *session) cut() {
+	s.conn.Close()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.borrowed != nil {
+		s.borrowed.socket.Close()
+	}
+}

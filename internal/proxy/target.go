@@ -1,0 +1,193 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weensydb/internal/chans"
+	"weensydb/internal/clients/handshake"
+	"weensydb/wire"
+)
+
+// A Target says where a Listener sends its requests.
+type Target struct {
+	Servers string // one address, or a comma-separated list of the nodes of a cluster
+	Options handshake.Options
+	Timeout time.Duration // how long a request is held
+}
+
+const (
+	// checkEvery is how often a target checks its node, and staleAfter how long a successful check counts.
+	checkEvery = time.Second
+	staleAfter = 5 * time.Second
+)
+
+var (
+	errUnchecked = errors.New("no server has answered yet")
+	errStale     = errors.New("the server does not answer, or the cluster has no leader")
+	errDialect   = errors.New("the address is not that of a --memcache listener")
+)
+
+// A target is a Target in use. It is safe for concurrent use.
+type target struct {
+	Target
+	tracker      *handshake.Tracker
+	text, binary pool
+	counters     *Counters
+	logger       *slog.Logger
+
+	life    context.Context
+	end     context.CancelFunc
+	stopped chan struct{} // closed when monitor has returned
+
+	status     atomic.Pointer[status]
+	suspicions atomic.Uint64 // counts the connections that have failed
+	pinDials   chan struct{} // holds a token for each handshake of a pinned connection
+}
+
+// A status is the result of the checks so far. It is never modified.
+type status struct {
+	err     error     // of the last one
+	passed  time.Time // when one last succeeded, or else when the target was opened
+	version string    // the node's reply to that request, or ""
+	sharded bool
+}
+
+// openTarget begins with the status of the previous target, which may be nil.
+func openTarget(config Target, previous *target, counters *Counters, logger *slog.Logger) *target {
+	t := &target{Target: config, counters: counters, logger: logger}
+	t.stopped, t.pinDials = make(chan struct{}), make(chan struct{}, maxDials)
+	t.life, t.end = context.WithCancel(context.Background())
+	t.text.target, t.text.dialect = t, wire.Memcache
+	t.binary.target, t.binary.dialect = t, wire.Binary
+
+	// Each proxy has its own order, which spreads them over the leaders of the shards.
+	addrs := handshake.Split(config.Servers)
+	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+	t.Options.Ranked = true
+	t.tracker = t.Options.Track(strings.Join(addrs, ","), config.Timeout)
+
+	t.status.Store(&status{err: errUnchecked, passed: time.Now()})
+	if previous != nil {
+		t.status.Store(previous.status.Load())
+	}
+	go t.monitor()
+	return t
+}
+
+// close leaves the borrowed connections open until they are returned.
+func (t *target) close() {
+	t.end()
+	t.tracker.Close()
+	<-t.stopped
+	t.text.trim()
+	t.binary.trim()
+}
+
+func (t *target) pool(d wire.Dialect) *pool {
+	if d == wire.Binary {
+		return &t.binary
+	}
+	return &t.text
+}
+
+// ready returns why requests would have to wait, or nil.
+func (t *target) ready() error {
+	s := t.status.Load()
+	if s.err == nil && time.Since(s.passed) > staleAfter {
+		return errStale
+	}
+	return s.err
+}
+
+// down reports whether an outage has lasted too long to be hidden.
+func (t *target) down() bool { return time.Since(t.status.Load().passed) > t.Timeout+checkEvery }
+
+// monitor checks the chosen node over a connection of its own, which a busy pool cannot delay.
+func (t *target) monitor() {
+	defer close(t.stopped)
+	backoff := handshake.NewBackoff(minPause, 4*maxPause)
+	for t.life.Err() == nil {
+		u, err := t.dial(t.life, wire.Memcache)
+		if err == nil {
+			err = t.watch(u)
+		}
+		if err == nil || t.life.Err() != nil {
+			continue
+		}
+		t.suspicions.Add(1)
+		if t.report(err) {
+			backoff.Reset()
+		}
+		if errors.Is(err, handshake.ErrAuth) || errors.Is(err, errDialect) {
+			chans.Sleep(t.life, loginPause)
+		}
+		backoff.Pause(t.life)
+	}
+}
+
+// watch repeats the check until it fails, or until another node is chosen. It closes u.
+func (t *target) watch(u *upstream) error {
+	defer u.close()
+	defer context.AfterFunc(t.life, u.close)()
+	for !u.outdated() {
+		if err := t.check(u); err != nil {
+			return err
+		}
+		t.text.trim()
+		t.binary.trim()
+		// Between checks, anything readable means that the connection is ending.
+		u.deadline = time.Now().Add(checkEvery)
+		u.conn.SetDeadline(u.deadline)
+		_, err := u.conn.Read(make([]byte, 1))
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.suspicions.Add(1)
+			return nil
+		}
+		u.deadline = time.Time{}
+	}
+	return nil
+}
+
+// check asks for the identity of the database, which only a leader can tell.
+func (t *target) check(u *upstream) error {
+	var lines [3]string
+	for i, request := range [...]string{"mn\r\n", "version\r\n", "identity\r\n"} {
+		f, err := u.ask([]byte(request))
+		switch {
+		case err != nil:
+			return err
+		case f.refusal == wire.ErrUnauthenticated:
+			return handshake.ErrRequired
+		case f.refusal == wire.ErrUnknown && i == 0:
+			return errDialect
+		case f.refusal != "" && f.refusal != wire.ErrUnknown: // an older server has no identity
+			return handshake.ReplyError(f.refusal)
+		}
+		lines[i] = string(bytes.TrimSpace(f.head))
+	}
+	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
+	if t.status.Swap(passed).err != nil {
+		t.logger.Info("the server is available", "server", u.link.Addr)
+	}
+	return nil
+}
+
+// report records a failed check, and reports whether it is the first of an outage.
+func (t *target) report(err error) (first bool) {
+	s := *t.status.Load()
+	first = s.err == nil || s.err == errUnchecked
+	if first || errors.Is(err, handshake.ErrAuth) && !errors.Is(s.err, handshake.ErrAuth) {
+		t.logger.Warn("no server is available; requests are held", "error", err)
+	}
+	s.err = err
+	t.status.Store(&s)
+	return first
+}

@@ -1,0 +1,199 @@
+package proxy
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"weensydb/internal/clients/handshake"
+	"weensydb/internal/sys/rawsock"
+	"weensydb/wire"
+)
+
+const (
+	// shortLease is the usual lease. After a crash, the clients with writes in flight wait that long.
+	shortLease = 1500 * time.Millisecond
+
+	// longLease outlasts a node's wait for a shard. Several writes to different shards need it: if one ran out of time
+	// while a later one succeeded, the node could not declare the rest of the batch unexecuted.
+	longLease = 7 * time.Second
+
+	// renewAfter is the age at which a lease is renewed before a write.
+	renewAfter = 500 * time.Millisecond
+
+	// upstreamBuffer is the size of a connection's buffer for each direction, in bytes. So much also fits into an
+	// empty socket.
+	upstreamBuffer = 16 << 10
+)
+
+// An upstream is a logged-in connection to a node. It serves one session at a time.
+type upstream struct {
+	target  *target
+	dialect wire.Dialect
+	link    handshake.Link
+	socket  net.Conn
+	conn    net.Conn // socket, or TLS over it
+	in      *bufio.Reader
+	out     *bufio.Writer
+
+	deadline time.Time // of conn
+	writing  bool      // replies to writes are outstanding
+	deserted bool      // Read has noticed that the node is dead
+
+	lease      time.Duration
+	renewed    time.Time // when the last renewal was sent
+	leaseEnd   time.Time // by then it has certainly ended on the node
+	suspicions uint64    // of the target, at that renewal
+
+	// These belong to the pool.
+	counted   bool
+	idleSince time.Time // zero before the first use
+}
+
+// dial connects to the chosen node. Closing the connection is up to the caller, even if that node is given up.
+func (t *target) dial(ctx context.Context, d wire.Dialect) (*upstream, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.Timeout)
+	defer cancel()
+	u := &upstream{target: t, dialect: d}
+	link, err := t.tracker.Connect(ctx, u.start)
+	if err != nil {
+		return nil, handshake.Classify(err)
+	}
+	t.counters.Dials.Add(1)
+	link.Release()
+	link.Release = context.AfterFunc(link.Dead, func() { u.socket.SetReadDeadline(longAgo) })
+	u.link = link
+	return u, nil
+}
+
+// longAgo is a deadline that interrupts a transfer.
+var longAgo = time.Unix(1, 0)
+
+// start performs the handshake and the login.
+func (u *upstream) start(socket net.Conn, addr string) (err error) {
+	options := u.target.Options
+	if u.dialect == wire.Binary { // the first byte selects the protocol, so it cannot log in with text
+		options.User, options.Password = "", ""
+	}
+	u.socket = socket
+	u.conn, err = options.Run(rawsock.Wrap(socket), addr)
+	if err != nil {
+		return err
+	}
+	u.in, u.out = bufio.NewReaderSize(u, upstreamBuffer), bufio.NewWriterSize(u.conn, upstreamBuffer)
+	if login := u.target.Options; u.dialect == wire.Binary && login.User != "" {
+		return u.logInBinary(login.User, login.Password)
+	}
+	return nil
+}
+
+func (u *upstream) logInBinary(user, password string) error {
+	f, err := u.ask(packet(opSASLAuth, nil, "PLAIN", "\x00"+user+"\x00"+password))
+	switch {
+	case err != nil || f.success:
+		return err
+	case f.refusal == wire.ErrUnauthenticated:
+		return handshake.ErrRejected
+	case f.refusal == wire.ErrUnknown:
+		return handshake.ErrNoUsers
+	}
+	return handshake.ReplyError(f.refusal)
+}
+
+// ask sends a request of the proxy's own. The head of the reply is valid only in the text protocol.
+func (u *upstream) ask(request []byte) (frame, error) {
+	u.extendDeadline()
+	u.conn.Write(request) // after a failure, a last line may still be readable
+	f, err := readFrame(u.in, u.dialect)
+	if err == nil {
+		_, err = u.in.Discard(f.body)
+	}
+	return f, handshake.Classify(err)
+}
+
+// renew starts a lease. The first also makes the connection a pooled one. An older node knows no leases, and then this
+// only shows that the connection works.
+func (u *upstream) renew(lease time.Duration) error {
+	request := fmt.Appendf(nil, "protocol pooled %d\r\n", lease.Milliseconds())
+	if u.dialect == wire.Binary {
+		request = packet(opPooled, binary.BigEndian.AppendUint32(nil, uint32(lease.Milliseconds())), "", "")
+	}
+	u.lease, u.renewed, u.suspicions = lease, time.Now(), u.target.suspicions.Load()
+	f, err := u.ask(request)
+	u.leaseEnd = time.Now().Add(lease + lease/20) // the node's clock may be slower
+	switch {
+	case err != nil:
+		return err
+	case f.refusal == "", f.refusal == wire.ErrUnknown, f.refusal == wire.ErrFormat:
+		return nil
+	case f.refusal == wire.ErrUnauthenticated:
+		return handshake.ErrRequired
+	}
+	return handshake.ReplyError(f.refusal)
+}
+
+// prepareWrites renews the lease if necessary. It also does so after any connection has failed, because a write on a
+// connection that has ended unnoticed would have an unknown outcome.
+func (u *upstream) prepareWrites(lease time.Duration) error {
+	fresh := u.lease == lease && time.Since(u.renewed) < renewAfter
+	if fresh && u.suspicions == u.target.suspicions.Load() {
+		return nil
+	}
+	return u.renew(lease)
+}
+
+// extendDeadline gives the node nearly the timeout from now. Most calls leave the timer alone.
+func (u *upstream) extendDeadline() {
+	if timeout := u.target.Timeout; !u.deserted && time.Until(u.deadline) < timeout-timeout/10 {
+		u.deadline = time.Now().Add(timeout)
+		u.conn.SetDeadline(u.deadline)
+	}
+}
+
+// Read fails at once if the tracker has given up the node. Only writes keep waiting, since they have to await the end
+// of the lease anyway.
+func (u *upstream) Read(b []byte) (int, error) {
+	u.extendDeadline()
+	for {
+		if u.dead() && !u.deserted {
+			u.deserted = true
+			u.conn.SetReadDeadline(longAgo)
+			if u.writing {
+				u.conn.SetReadDeadline(u.leaseEnd)
+			}
+		}
+		n, err := u.conn.Read(b)
+		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && u.dead() && !u.deserted
+		if !interrupted {
+			return n, err
+		}
+	}
+}
+
+func (u *upstream) dead() bool { return u.link.Node != nil && u.link.Dead.Err() != nil }
+
+// outdated reports whether new requests belong on another connection.
+func (u *upstream) outdated() bool { return u.link.Replaced.Err() != nil || u.target.life.Err() != nil }
+
+// closeWrite tells the node that no further request follows. It may be called concurrently with the other methods.
+func (u *upstream) closeWrite() { closeWrite(u.conn) }
+
+func closeWrite(c net.Conn) {
+	if half, ok := c.(interface{ CloseWrite() error }); ok {
+		half.CloseWrite()
+	}
+}
+
+// close discards unsent requests, which the kernel would otherwise deliver when a partition ends.
+func (u *upstream) close() {
+	u.link.Release()
+	if tcp, ok := u.socket.(*net.TCPConn); ok && u.writing {
+		tcp.SetLinger(0)
+	}
+	u.socket.Close()
+}

@@ -33,7 +33,7 @@ const keptRequests = 128
 
 // reset empties b.
 func (b *batch) reset() {
-	clear(b.requests)
+	clear(b.requests[:cap(b.requests)]) // step may have appended those of other batches
 	keys, written := keySet{hashes: kept(b.place.keys.hashes)}, keySet{hashes: kept(b.place.written.hashes)}
 	*b = batch{requests: kept(b.requests), place: place{keys: keys, written: written}}
 }

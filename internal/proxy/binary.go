@@ -36,8 +36,8 @@ func loudOpcode(opcode byte) (loud byte, quiet bool) {
 	return opcode, false
 }
 
-// packet returns a binary request.
-func packet(opcode byte, extras []byte, key, value string) []byte {
+// newPacket returns a binary request.
+func newPacket(opcode byte, extras []byte, key, value string) []byte {
 	p := make([]byte, headerSize)
 	p[0], p[1], p[4] = requestMagic, opcode, byte(len(extras))
 	binary.BigEndian.PutUint16(p[2:], uint16(len(key)))

@@ -1,7 +1,9 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,16 +11,22 @@ import (
 	"weensydb/wire"
 )
 
-// errOverloaded means that the node has refused a quiet write, which it would have accepted in its quiet form.
-var errOverloaded = errors.New("the node is overloaded")
+// errRefused means that the node has refused the first of the remaining requests, and that none of them has had an effect.
+var errRefused = errors.New("the node has refused the request")
 
-// outages are the errors after which a server closes a client that would misread them.
-var outages = []string{wire.ErrShard, wire.ErrShardBusy, wire.ErrHeld, wire.ErrStorage, wire.ErrOverloaded}
+var (
+	// refusals are the errors for a request that was not executed, and may succeed later.
+	refusals = []string{wire.ErrShard, wire.ErrShardBusy, wire.ErrOverloaded}
+
+	// outages are the errors after which a server closes a client that would misread them.
+	outages = append([]string{wire.ErrHeld, wire.ErrStorage}, refusals...)
+)
 
 // exchange sends the requests, and removes each from them when its reply is complete. It reports whether u can be used
-// again. handshake.ErrNoLeader means that none of the remaining requests was executed.
+// again. After errRefused or handshake.ErrNoLeader, the remaining requests may be sent again.
 func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 	u.writing = slices.ContainsFunc(e.requests, request.writes)
+	u.quietWrites = slices.ContainsFunc(e.requests, request.quietWrite)
 	e.exchanging = u
 	sending, sent := e.send(u), len(e.requests)
 	for len(e.requests) > 0 && err == nil {
@@ -27,8 +35,8 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 			e.skipLocal()
 		}
 	}
-	answered := err == nil || err == errOverloaded
-	if !answered {
+	answered := err == nil || errors.Is(err, errRefused) && skipReplies(u, e.requests[1:]) == nil
+	if err != nil {
 		e.out.dropReply()
 	}
 	if err != nil && len(e.requests) < sent {
@@ -54,7 +62,7 @@ func (e *execution) send(u *upstream) (sending chan struct{}) {
 		size += len(q.data)
 	}
 	u.extendDeadline()
-	if size <= upstreamBuffer {
+	if size <= socketBuffer {
 		e.writeRequests(u, e.requests)
 		return nil
 	}
@@ -70,7 +78,10 @@ func (e *execution) send(u *upstream) (sending chan struct{}) {
 func (s *session) writeRequests(u *upstream, requests []request) {
 	for _, q := range requests {
 		if q.kind != local {
-			u.out.Write(q.data)
+			// A large write bypasses the buffer. An overloaded node refuses a request that it sees without the next.
+			last := len(q.data) - 1
+			u.out.Write(q.data[:last])
+			u.out.WriteByte(q.data[last])
 		}
 	}
 	u.out.Flush()
@@ -86,13 +97,11 @@ func (e *execution) receive(u *upstream) error {
 		case err != nil:
 			return err
 		case f.refusal == "":
-		case f.refusal == wire.ErrNotLeader, f.refusal == wire.ErrNoLeader:
-			return handshake.ErrNoLeader
-		case f.refusal == wire.ErrOutcome:
-			return handshake.ErrDeposed
-		case f.refusal == wire.ErrOverloaded && q.quiet() && len(e.requests) == 1:
+		case f.lastLine() != nil:
+			return f.lastLine()
+		case slices.Contains(refusals, f.refusal) && e.mayRepeat(u.target):
 			u.in.Discard(f.body) // readFrame has seen it
-			return errOverloaded
+			return fmt.Errorf("%w: %s", errRefused, f.refusal)
 		case slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
 			e.refuse(q, f.refusal)
 		}
@@ -109,6 +118,32 @@ func (e *execution) receive(u *upstream) error {
 			return nil
 		}
 	}
+}
+
+// mayRepeat reports whether the first request, which was refused, is held. In a lasting outage or overload, a client that
+// awaits a reply gets the node's instead. Dalli would otherwise repeat its request without end.
+func (e *execution) mayRepeat(t *target) bool {
+	q := e.requests[0]
+	lasting := t.noteRefusal()
+	hadEffects := q.manyKeys || slices.ContainsFunc(e.requests[1:], request.hasEffects)
+	return !hadEffects && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
+}
+
+// skipReplies reads and discards the replies to requests.
+func skipReplies(u *upstream, requests []request) error {
+	for _, q := range requests {
+		for more := q.kind != local; more; {
+			f, err := readFrame(u.in, u.dialect)
+			if err == nil {
+				_, err = u.in.Discard(f.body)
+			}
+			if err != nil || f.lastLine() != nil {
+				return cmp.Or(err, f.lastLine())
+			}
+			more = f.more
+		}
+	}
+	return nil
 }
 
 // refuse ends the replies before that to q. The later ones are still read, so that no write remains in flight.

@@ -54,7 +54,7 @@ func (s *session) execute(first *batch, requests []request) (unanswered []reques
 		switch {
 		case errors.Is(err, errUnknownOutcome), e.refused != nil, s.out.torn, time.Now().After(e.deadline(t)):
 			return e.requests, errors.Join(e.refused, err)
-		case !reused || err == errOverloaded: // otherwise each failure removes a connection that may have been stale
+		case !reused || errors.Is(err, errRefused): // otherwise each failure removes a connection that may have been stale
 			backoff.Pause(t.life)
 		}
 		s.listener.counters.Retries.Add(1)
@@ -133,7 +133,8 @@ func (e *execution) attempt(u *upstream) error {
 	pool := t.pool(u.dialect)
 	if effects := count(e.requests, request.hasEffects); effects > 0 {
 		lease := e.lease
-		if effects > 1 && t.status.Load().sharded {
+		several := effects > 1 || slices.ContainsFunc(e.requests, request.spreads)
+		if several && t.status.Load().sharded {
 			lease = max(lease, longLease)
 		}
 		if err := u.prepareWrites(lease); err != nil {
@@ -155,7 +156,7 @@ func (e *execution) attempt(u *upstream) error {
 	}
 	pool.discard(u)
 	switch {
-	case err == nil:
+	case err == nil, errors.Is(err, errRefused):
 	case err == handshake.ErrNoLeader:
 		if time.Since(u.renewed) >= u.lease-renewAfter { // a slow link or node needs a longer lease
 			e.lease = max(e.lease, min(2*u.lease, t.Timeout))

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
+	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
 )
 
@@ -21,6 +22,17 @@ type frame struct {
 
 func (f *frame) hiddenBy(h hiding) bool {
 	return h == hideAll || h == hideMiss && f.miss || h == hideSuccess && f.success
+}
+
+// lastLine returns the meaning of a line that ends the connection in place of all remaining replies, or nil.
+func (f *frame) lastLine() error {
+	switch f.refusal {
+	case wire.ErrNotLeader, wire.ErrNoLeader:
+		return handshake.ErrNoLeader
+	case wire.ErrOutcome:
+		return handshake.ErrDeposed
+	}
+	return nil
 }
 
 // readFrame consumes the head of the next frame.

@@ -19,6 +19,9 @@ const (
 	// maxPipeline is how far the input buffer grows for several requests, in bytes.
 	maxPipeline = 1 << 20
 
+	// spareInput is the room after a large request, in bytes. Without any, the end of the input could not be read.
+	spareInput = 64
+
 	// bytesPerRequest relates the number of unfinished requests to the size of the input buffer. Their other memory
 	// is then a multiple of that size, which inputCost includes.
 	bytesPerRequest = 16
@@ -54,7 +57,7 @@ type input struct {
 	deadline time.Time // of conn
 	waited   bool      // the last read has blocked for a while
 
-	ended   atomic.Bool   // the client has closed the connection
+	ended   atomic.Bool   // the client has closed the connection, or has sent quit
 	closing chan struct{} // closed when the session executes nothing more
 }
 
@@ -92,9 +95,10 @@ func (in *input) parse(b *batch) {
 		switch {
 		case !complete && in.parser.AtLongGet():
 			b.next = pin
-		case !complete:
+		case !complete && n == 0:
 			return
-		case r.Op == wire.Error && (r.Drop || in.parser.Swallowing()): // the server has to see a value that it refuses
+		case !complete: // the value of a malformed request is discarded
+		case r.Op == wire.Error && (r.Drop || r.Err == wire.ErrTooLarge): // only the server knows what to do
 			b.next = pin
 		default:
 			in.accept(b, in.rest()[:n:n])
@@ -102,6 +106,9 @@ func (in *input) parse(b *batch) {
 		if b.next != pin {
 			in.start += n
 		}
+	}
+	if b.next == hangUp {
+		in.ended.Store(true)
 	}
 }
 
@@ -233,7 +240,7 @@ func (in *input) makeRoom() bool {
 	}
 	need := in.parser.Need()
 	if need <= maxPipeline && (in.crowded || need > cap(in.buf)) {
-		in.tryGrow(need)
+		in.tryGrow(need + spareInput)
 	}
 	fits := in.start+need <= cap(in.buf)
 	if fits && in.queue.length() > 0 {
@@ -247,6 +254,7 @@ func (in *input) makeRoom() bool {
 	if need == len(in.rest())+1 { // the length of a line is unknown
 		need *= 2
 	}
+	need += spareInput
 	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 	defer cancel()
 	if !in.account.Reserve(ctx, in.closing, int64(need)) {

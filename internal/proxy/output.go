@@ -26,13 +26,15 @@ type output struct {
 	conn    net.Conn
 	account admission.Account
 	buffers *bufpool.Pool
-	waiting func() // is called when the session is about to wait for its client
+	waiting func() // is called when the client has delayed the session for stallTime
 
 	buf      []byte
 	complete int  // so many bytes of buf are complete replies
 	torn     bool // a part of the incomplete reply has been sent
 	broken   bool // the client gets nothing more
-	deadline time.Time
+
+	deadline   time.Time // of conn
+	overflowed time.Time // for the first time since the last flush, or zero
 }
 
 // write adds to the incomplete reply. Where the buffer cannot grow, it is sent.
@@ -67,7 +69,11 @@ func (o *output) grow(n int) bool {
 
 // overflow sends the complete replies, or else the beginning of the incomplete one.
 func (o *output) overflow() {
-	o.waiting()
+	if o.overflowed.IsZero() {
+		o.overflowed = time.Now()
+	} else if time.Since(o.overflowed) > stallTime {
+		o.waiting()
+	}
 	n := o.complete
 	if n == 0 {
 		n, o.torn = len(o.buf), true
@@ -86,7 +92,7 @@ func (o *output) flush() {
 	}
 	o.send(o.buf[:o.complete])
 	o.buffers.Put(o.buf)
-	o.buf, o.complete = nil, 0
+	o.buf, o.complete, o.overflowed = nil, 0, time.Time{}
 	o.account.Release()
 }
 

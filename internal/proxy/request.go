@@ -14,6 +14,7 @@ type request struct {
 	hides  hiding
 	opcode byte // of a binary request, as the client has sent it
 
+	manyKeys bool // it can have effects on any number of keys, and so on several shards
 	misreads bool // libmemcached would report an error in reply to it as a miss
 }
 
@@ -40,6 +41,7 @@ const (
 
 func (q request) hasEffects() bool { return q.kind == claim || q.kind == write }
 func (q request) writes() bool     { return q.kind == write }
+func (q request) spreads() bool    { return q.manyKeys }
 func (q request) quiet() bool      { return q.hides != hideNothing }
 func (q request) quietWrite() bool { return q.writes() && q.quiet() }
 
@@ -74,6 +76,7 @@ func kindOf(r *wire.Request) kind {
 // newRequest returns the request that r was parsed from. It changes the data of a quiet one, unless that is stateful.
 func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
 	q := request{data: data, kind: kindOf(r)}
+	q.manyKeys = r.Op == wire.FlushAll || r.Touch && len(r.Keys) > 0
 	quiet := r.NoReply || r.Meta.Quiet
 	switch {
 	case q.kind == stateful:

@@ -117,7 +117,8 @@ func (s *session) blocked(b *batch) bool {
 
 func (s *session) scheduleReadAhead(last *batch) {
 	delay := patience
-	if last.endsQuietly() { // its later writes must take their places before another client can overtake them
+	// Before another client can overtake a write, the order must know whether its client has left or has sent more.
+	if last.endsQuietly() || !last.place.written.empty() {
 		delay = 0
 	}
 	if s.timer == nil {
@@ -140,13 +141,14 @@ func (s *session) readAhead() {
 	}
 }
 
-// noteDeparture lets the node see that a client has given up, which is how it notices an overload. It still answers.
+// noteDeparture lets the node see that a client has given up, which is how it notices an overload. It still answers,
+// but gives up writes that wait for a leader, and cannot tell which are quiet.
 func (s *session) noteDeparture() {
 	close(s.gaveUp)
 	s.listener.counters.Departures.Add(1)
 	s.mu.Lock()
 	u := s.borrowed
-	passOn := u != nil && s.listener.departures.allow(departureInterval)
+	passOn := u != nil && !u.quietWrites && s.listener.departures.allow(departureInterval)
 	s.halfClosed = passOn
 	s.mu.Unlock()
 	if passOn {
@@ -163,7 +165,7 @@ func (s *session) setBorrowed(u *upstream) (halfClosed bool) {
 	return halfClosed
 }
 
-// stall is called before the session waits for its client. It gives up whatever other clients may wait for.
+// stall is called when the session waits for a slow client. It gives up whatever other clients may wait for.
 func (s *session) stall() {
 	s.stalled = true
 	s.queue.setUnordered(true)

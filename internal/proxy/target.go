@@ -48,8 +48,9 @@ type target struct {
 	stopped chan struct{} // closed when monitor has returned
 
 	status     atomic.Pointer[status]
-	suspicions atomic.Uint64 // counts the connections that have failed
-	pinDials   chan struct{} // holds a token for each handshake of a pinned connection
+	suspicions atomic.Uint64          // counts the connections that have failed
+	refusals   atomic.Pointer[period] // in which requests have found their shard unavailable or overloaded
+	pinDials   chan struct{}          // holds a token for each handshake of a pinned connection
 }
 
 // A status is the result of the checks so far. It is never modified.
@@ -109,6 +110,20 @@ func (t *target) ready() error {
 
 // down reports whether an outage has lasted too long to be hidden.
 func (t *target) down() bool { return time.Since(t.status.Load().passed) > t.Timeout+checkEvery }
+
+// A period has no gap longer than the timeout. It is never modified.
+type period struct{ first, last time.Time }
+
+// noteRefusal reports whether refusals have lasted too long to be hidden.
+func (t *target) noteRefusal() (lasting bool) {
+	now := time.Now()
+	p := &period{now, now}
+	if old := t.refusals.Load(); old != nil && now.Sub(old.last) < t.Timeout {
+		p.first = old.first
+	}
+	t.refusals.Store(p)
+	return now.Sub(p.first) > t.Timeout
+}
 
 // monitor checks the chosen node over a connection of its own, which a busy pool cannot delay.
 func (t *target) monitor() {

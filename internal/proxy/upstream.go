@@ -26,9 +26,11 @@ const (
 	// renewAfter is the age at which a lease is renewed before a write.
 	renewAfter = 500 * time.Millisecond
 
-	// upstreamBuffer is the size of a connection's buffer for each direction, in bytes. So much also fits into an
-	// empty socket.
+	// upstreamBuffer is the size of a connection's buffer for each direction, in bytes.
 	upstreamBuffer = 16 << 10
+
+	// socketBuffer is how many bytes any empty socket takes. The Unix sockets of macOS take no more.
+	socketBuffer = 8 << 10
 )
 
 // An upstream is a logged-in connection to a node. It serves one session at a time.
@@ -41,9 +43,10 @@ type upstream struct {
 	in      *bufio.Reader
 	out     *bufio.Writer
 
-	deadline time.Time // of conn
-	writing  bool      // replies to writes are outstanding
-	deserted bool      // Read has noticed that the node is dead
+	deadline    time.Time // of conn
+	writing     bool      // replies to writes are outstanding
+	quietWrites bool      // some of them are quiet
+	deserted    bool      // Read has noticed that the node is dead
 
 	lease      time.Duration
 	renewed    time.Time // when the last renewal was sent
@@ -93,7 +96,7 @@ func (u *upstream) start(socket net.Conn, addr string) (err error) {
 }
 
 func (u *upstream) logInBinary(user, password string) error {
-	f, err := u.ask(packet(opSASLAuth, nil, "PLAIN", "\x00"+user+"\x00"+password))
+	f, err := u.ask(newPacket(opSASLAuth, nil, "PLAIN", "\x00"+user+"\x00"+password))
 	switch {
 	case err != nil || f.success:
 		return err
@@ -121,7 +124,7 @@ func (u *upstream) ask(request []byte) (frame, error) {
 func (u *upstream) renew(lease time.Duration) error {
 	request := fmt.Appendf(nil, "protocol pooled %d\r\n", lease.Milliseconds())
 	if u.dialect == wire.Binary {
-		request = packet(opPooled, binary.BigEndian.AppendUint32(nil, uint32(lease.Milliseconds())), "", "")
+		request = newPacket(opPooled, binary.BigEndian.AppendUint32(nil, uint32(lease.Milliseconds())), "", "")
 	}
 	u.lease, u.renewed, u.suspicions = lease, time.Now(), u.target.suspicions.Load()
 	f, err := u.ask(request)

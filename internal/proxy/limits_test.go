@@ -1,0 +1,107 @@
+package proxy
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/clients/handshake"
+	"weensydb/internal/sys/rlimit"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/certs"
+	"weensydb/wire"
+)
+
+func TestBurstOfConnections(t *testing.T) {
+	clients := 2000
+	if limit := rlimit.Descriptors(); limit > 0 {
+		clients = min(clients, (limit-2*maxPooled)/3)
+	}
+	ca := certs.NewCA(t)
+	own := ca.Issue("server")
+	db := openServer(t, secured(t, weensydb.SecurityFiles{TLSCert: own.CertFile, TLSKey: own.KeyFile}))
+	target := Target{Servers: db.MemcacheAddr(), Options: handshake.Options{TLS: ca.Client()}}
+	r := startWith(t, Config{Memory: 8 << 20, MaxConns: clients}, target)
+	conns := make([]net.Conn, clients)
+	for i := range conns {
+		conns[i] = r.send(set(fmt.Sprint(i), "v", ""))
+	}
+	for _, conn := range conns {
+		testutil.Talk(t, conn, "", "STORED\r\n")
+	}
+	if dials := r.counters.Dials.Load(); dials > maxPooled+10 {
+		t.Errorf("%d clients have caused %d handshakes", clients, dials)
+	}
+	for _, conn := range conns[:3] {
+		testutil.Talk(t, conn, "mn\r\n", "MN\r\n")
+	}
+	wantClosed(t, r.dial(), wire.ErrManyConns+"\r\n")
+}
+
+// checkMemory fails the test if the proxy charges more than its limit and one request.
+func (r *rig) checkMemory() {
+	r.t.Helper()
+	if u := r.proxy.Usage(); u.Buffered > u.Memory+int64(r.proxy.maxValue)*2 {
+		r.t.Fatalf("the proxy holds %d bytes, with a limit of %d", u.Buffered, u.Memory)
+	}
+}
+
+func TestStalledSendersHarmNobody(t *testing.T) {
+	r := startWith(t, Config{Memory: 8 << 20, MaxConns: 100}, Target{Servers: openServer(t, weensydb.Config{}).MemcacheAddr()})
+	value := strings.Repeat("v", 900<<10)
+	stalled := make(chan string, 20)
+	for range cap(stalled) {
+		conn := r.send(set("stalled", value, "")[:1000])
+		go func() {
+			reply, _ := io.ReadAll(conn)
+			stalled <- string(reply)
+		}()
+	}
+	testutil.Eventually(t, "a full budget", r.proxy.gate.Budget.Contended)
+	client := r.dial()
+	testutil.Talk(t, client, set("small", "v", ""), "STORED\r\n")
+	testutil.Talk(t, client, set("large", value, "")+"get large\r\n", "STORED\r\n"+hit("large", value)+"END\r\n")
+	r.checkMemory()
+	if reply := testutil.Receive(t, "a refusal", stalled); reply != wire.ErrNoMemory+"\r\n" {
+		t.Errorf("a stalled client got %q", reply)
+	}
+}
+
+func TestStalledReadersHarmNobody(t *testing.T) {
+	r := startWith(t, Config{Memory: 8 << 20, MaxConns: 100}, Target{Servers: openServer(t, weensydb.Config{}).MemcacheAddr()})
+	value := strings.Repeat("v", 100<<10)
+	client := r.dial()
+	testutil.Talk(t, client, set("k", value, ""), "STORED\r\n")
+	const stalled = 12
+	before := testutil.LiveHeap()
+	for range stalled {
+		r.send("get" + strings.Repeat(" k", 1000) + "\r\n" + set("held", "1", " noreply"))
+	}
+	testutil.Eventually(t, "the stalled clients", func() bool { return r.counters.Accepted.Load() == stalled+1 })
+
+	// Neither their connections nor their quiet writes keep another client waiting.
+	for range 10 {
+		testutil.Talk(t, client, set("held", value, "")+"get k\r\n", "STORED\r\n"+hit("k", value)+"END\r\n")
+		r.checkMemory()
+	}
+	testutil.Eventually(t, "a pool without them", func() bool {
+		pool := &r.target.Load().text
+		pool.mu.Lock()
+		defer pool.mu.Unlock()
+		return pool.size == len(pool.idle)
+	})
+	if grown := testutil.LiveHeap() - before; grown > 64<<20 {
+		t.Errorf("replies of %d MiB take %d MiB", stalled*100, grown>>20)
+	}
+}
+
+func TestIdleClientReturnsItsBuffer(t *testing.T) {
+	r := startProxy(t, openServer(t, weensydb.Config{}).MemcacheAddr())
+	client := r.dial()
+	testutil.Talk(t, client, set("k", strings.Repeat("v", 200<<10), ""), "STORED\r\n")
+	testutil.Eventually(t, "an unused budget", func() bool { return r.proxy.Usage().Buffered == 0 })
+	testutil.Talk(t, client, "mn\r\n", "MN\r\n")
+}

@@ -1,0 +1,148 @@
+package proxy
+
+import (
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/testutil"
+)
+
+// awaitBlocked returns when a batch waits for so many others.
+func (r *rig) awaitBlocked(n int) {
+	r.t.Helper()
+	testutil.Eventually(r.t, "a wait for an earlier write", func() bool {
+		r.order.mu.Lock()
+		defer r.order.mu.Unlock()
+		awaited := 0
+		for _, w := range r.order.writers {
+			if w.left != nil {
+				awaited++
+			}
+		}
+		return awaited == n
+	})
+}
+
+func TestRequestWaitsForQuietWrite(t *testing.T) {
+	for _, c := range []struct{ earlier, later string }{
+		{"delete k", "incr k 1"}, {"delete k", "get a k"}, {"delete k", "flush_all"}, {"flush_all", "get k"},
+		{"exch a k", "delete k"},
+	} {
+		f := startFake(t)
+		r := startProxy(t, f.addr)
+		r.send(c.earlier + " noreply\r\n")
+		earlier := f.next(c.earlier)
+		later := r.send(c.later + "\r\n")
+		r.awaitBlocked(1)
+		testutil.Talk(t, r.dial(), "mn\r\n", "MN\r\n")
+		if len(f.calls) > 0 {
+			t.Fatalf("%q has overtaken %q", c.later, c.earlier)
+		}
+		earlier.answer("OK\r\n")
+		f.next(c.later).answer("OK\r\n")
+		testutil.Talk(t, later, "", "OK\r\n")
+	}
+}
+
+// A quiet write that follows another must take its place while that one is still in flight.
+func TestQuietWritesAreReadAhead(t *testing.T) {
+	f := startFake(t)
+	r := startProxy(t, f.addr)
+	client := r.send("delete a noreply\r\n")
+	first := f.next("delete a")
+	io.WriteString(client, "delete b noreply\r\n")
+	testutil.Eventually(t, "two writes", func() bool { return r.order.size.Load() == 2 })
+	client.Close()
+	r.send("incr b 1\r\n")
+	r.awaitBlocked(1)
+	first.answer("DELETED\r\n")
+	f.next("delete b").answer("DELETED\r\n")
+	f.next("incr b 1")
+}
+
+// giveUp closes a client's connection once the proxy can tell that from a half-close.
+func (r *rig) giveUp(request string) {
+	r.t.Helper()
+	departures := r.counters.Departures.Load()
+	for pause := 4 * patience; r.counters.Departures.Load() == departures; pause *= 2 {
+		if pause > testutil.Timeout {
+			r.t.Fatal("the proxy has not noticed a departure")
+		}
+		client := r.send(request)
+		time.Sleep(pause)
+		client.Close()
+		time.Sleep(pause)
+	}
+}
+
+func TestRequestWaitsForAbandonedWrite(t *testing.T) {
+	for _, last := range []string{"", "quit\r\n"} {
+		testAbandonedWrite(t, last)
+	}
+}
+
+func testAbandonedWrite(t *testing.T, last string) {
+	f := startFake(t)
+	r := startProxy(t, f.addr)
+	client := r.send("incr k 1\r\n")
+	abandoned := f.next("incr k 1")
+	io.WriteString(client, last)
+	client.Close()
+	testutil.Eventually(t, "the departure", func() bool {
+		r.order.mu.Lock()
+		defer r.order.mu.Unlock()
+		return r.order.writers[0].ended.Load()
+	})
+	r.send("delete k\r\n")
+	r.awaitBlocked(1)
+	r.send("me other\r\n")
+	f.next("me other")
+	abandoned.answer("1\r\n")
+	f.next("delete k")
+}
+
+func TestAwaitedWritesShareAKey(t *testing.T) {
+	f := startFake(t)
+	r := startProxy(t, f.addr)
+	for range 3 {
+		r.send("incr hot 1\r\n")
+		f.next("incr hot 1")
+	}
+}
+
+func TestHeldRequestsOfClientThatGivesUp(t *testing.T) {
+	addr := testutil.ReserveAddr(t)
+	r := startProxy(t, addr)
+	halfClosed := r.send(set("patient", "1", ""))
+	halfClosed.(*net.TCPConn).CloseWrite()
+
+	// A paused proxy cannot tell when a client has left, so that is repeated with another key.
+	var quiet, awaited string
+	for pause := 4 * patience; r.counters.Departures.Load() == 0; pause *= 2 {
+		quiet, awaited = "quiet"+pause.String(), "awaited"+pause.String()
+		client := r.send(set(quiet, "1", " noreply") + set(awaited, "1", ""))
+		time.Sleep(pause)
+		client.Close()
+		time.Sleep(pause)
+	}
+	openServer(t, weensydb.Config{Memcache: []string{addr}})
+	wantClosed(t, halfClosed, "STORED\r\n")
+	testutil.Talk(t, r.dial(), "get "+quiet+" "+awaited+"\r\n", hit(quiet, "1")+"END\r\n")
+}
+
+func TestNodeSeesDeparture(t *testing.T) {
+	ended := make(chan struct{}, 100)
+	r := startProxy(t, testutil.Serve(t, func(conn net.Conn) {
+		request := make([]byte, 100)
+		if n, _ := conn.Read(request); n > 0 && request[0] == 'p' {
+			io.WriteString(conn, "OK\r\n")
+			io.Copy(io.Discard, conn)
+			ended <- struct{}{}
+		}
+	}))
+	r.giveUp("get k\r\n")
+	testutil.Receive(t, "the end of the node's input", ended)
+}

@@ -35,6 +35,27 @@ func serve(t *testing.T, flags ...string) (host, port string) {
 	return "127.0.0.1", c.Expect(`^  memcache +127\.0\.0\.1:(\d+)`)
 }
 
+// proxy starts 'weensydb proxy' in front of a server, and returns its address.
+func proxy(t *testing.T, host, port string, flags ...string) (proxyHost, proxyPort string) {
+	t.Helper()
+	args := []string{"proxy", "--listen", "127.0.0.1:0", "--server", net.JoinHostPort(host, port), "--timeout", "1m"}
+	c := clitest.Start(t, append(args, flags...)...)
+	return "127.0.0.1", c.Expect(`msg=listening address=127\.0\.0\.1:(\d+)`)
+}
+
+// bothWays runs a test with a new server, and with one behind a proxy.
+func bothWays(t *testing.T, test func(t *testing.T, host, port string)) {
+	t.Run("direct", func(t *testing.T) {
+		host, port := serve(t)
+		test(t, host, port)
+	})
+	t.Run("proxy", func(t *testing.T) {
+		host, port := serve(t)
+		host, port = proxy(t, host, port)
+		test(t, host, port)
+	})
+}
+
 // run returns the standard output of a command, which must succeed.
 func run(t *testing.T, command ...string) string {
 	t.Helper()
@@ -58,7 +79,8 @@ func needLibrary(t *testing.T, debianPackage string, probe ...string) {
 	}
 }
 
-// TestLibraries runs each script in testdata against a server without users, and one with users.
+// TestLibraries runs each script in testdata against a server without users, and one with users. Through a proxy, the
+// script needs neither TLS nor a login.
 func TestLibraries(t *testing.T) {
 	t.Parallel()
 	php := []string{"php", "--ri", "memcached"}
@@ -77,23 +99,33 @@ func TestLibraries(t *testing.T) {
 			t.Parallel()
 			needLibrary(t, c.debianPackage, c.probe...)
 			var flags, args []string
+			proxyFlags := []string{"--user", "alice", "--password-file", testutil.TempFile(t, "secret")}
 			if c.tls {
 				ca := certs.NewCA(t)
 				own := ca.Issue("server")
 				flags, args = []string{"--tls-cert", own.CertFile, "--tls-key", own.KeyFile}, []string{ca.CertFile}
+				proxyFlags = append(proxyFlags, "--tls-ca", ca.CertFile)
 			}
-			check := func(t *testing.T) {
-				host, port := serve(t, flags...)
+			check := func(t *testing.T, host, port string, args ...string) {
 				if out := run(t, append([]string{c.probe[0], "testdata/" + c.script, host, port}, args...)...); !strings.HasSuffix(out, "passed\n") {
 					t.Errorf("the script printed:\n%s", out)
 				}
 			}
-			t.Run("open", check)
-			if c.login {
-				flags = append(flags, "--auth-file", authtest.File(t, "alice secret read,write,admin"))
-				args = append(args, "alice", "secret")
-				t.Run("login", check)
+			direct := func(t *testing.T) {
+				host, port := serve(t, flags...)
+				check(t, host, port, args...)
 			}
+			t.Run("open", direct)
+			flags = append(flags, "--auth-file", authtest.File(t, "alice secret read,write,admin"))
+			if c.login {
+				args = append(args, "alice", "secret")
+				t.Run("login", direct)
+			}
+			t.Run("proxy", func(t *testing.T) {
+				host, port := serve(t, flags...)
+				host, port = proxy(t, host, port, proxyFlags...)
+				check(t, host, port)
+			})
 		})
 	}
 }
@@ -104,18 +136,19 @@ func TestMemccapable(t *testing.T) {
 	for protocol, flag := range map[string]string{"ascii": "-a", "binary": "-b"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
-			host, port := serve(t)
-			out := run(t, "memccapable", "-h", host, "-p", port, "-t", "30", flag)
-			if !regexp.MustCompile(`(?s)` + protocol + ` set +\[pass\].*All tests passed`).MatchString(out) {
-				t.Errorf("memccapable printed:\n%s", out)
-			}
+			bothWays(t, func(t *testing.T, host, port string) {
+				out := run(t, "memccapable", "-h", host, "-p", port, "-t", "30", flag)
+				if !regexp.MustCompile(`(?s)` + protocol + ` set +\[pass\].*All tests passed`).MatchString(out) {
+					t.Errorf("memccapable printed:\n%s", out)
+				}
+			})
 		})
 	}
 }
 
-// serveItems starts a server that holds the items "one" and "two".
-func serveItems(t *testing.T) (addr string) {
-	addr = net.JoinHostPort(serve(t))
+// storeItems stores the items "one" and "two".
+func storeItems(t *testing.T, host, port string) (addr string) {
+	addr = net.JoinHostPort(host, port)
 	testutil.Talk(t, testutil.Dial(t, addr), "set one 5 0 1\r\n1\r\nset two 0 0 2\r\n22\r\n", "STORED\r\nSTORED\r\n")
 	return addr
 }
@@ -123,7 +156,11 @@ func serveItems(t *testing.T) (addr string) {
 func TestLibmemcachedTools(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, "memcdump", "memcstat", "memccat")
-	servers := "--servers=" + serveItems(t)
+	bothWays(t, testLibmemcachedTools)
+}
+
+func testLibmemcachedTools(t *testing.T, host, port string) {
+	servers := "--servers=" + storeItems(t, host, port)
 	if keys := strings.Fields(run(t, "memcdump", servers)); !slices.Equal(slices.Sorted(slices.Values(keys)), []string{"one", "two"}) {
 		t.Errorf("memcdump lists %q", keys)
 	}
@@ -140,7 +177,11 @@ func TestLibmemcachedTools(t *testing.T) {
 func TestMemcachedTool(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, memcachedTool, "perl")
-	addr := serveItems(t)
+	bothWays(t, testMemcachedTool)
+}
+
+func testMemcachedTool(t *testing.T, host, port string) {
+	addr := storeItems(t, host, port)
 	for mode, patterns := range map[string][]string{
 		"display":  {`(?m)^ +1 +\S+ +\d+s +[1-9]\d* +2 `},
 		"stats":    {`curr_items +2\s`, `rusage_user +\d`},

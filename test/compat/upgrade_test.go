@@ -88,6 +88,7 @@ type mixedCluster struct {
 // A node is a directory and its addresses, which successive processes use.
 type node struct {
 	peer, memcache, http string
+	proxy                string // the address of one that knows only this node
 	dir, oldCopy         string
 	args                 []string
 	program              string
@@ -279,6 +280,7 @@ func (m *mixedCluster) check() {
 	checkTranscript(m.t, writer.memcache, fmt.Sprintf("> set item%d %[1]d 0 3\n> %03[1]d\nSTORED\n> send box 3\n> %03[1]d\nSENT ...", m.checks))
 	m.stored += fmt.Sprintf("> get item%d\nVALUE item%[1]d %[1]d 3\n%03[1]d\nEND\n", m.checks)
 	m.checks++
+	m.checkProxy(writer)
 	for _, n := range m.nodes {
 		checkTranscript(m.t, n.memcache, m.stored+"> locks held\nLOCK held 1 ...\nEND")
 		keys := clitest.Invoke(m.t, "", "keys", "item", "--server", n.memcache)

@@ -1,4 +1,4 @@
-"""Usage: with_pymemcache.py HOST PORT CA_FILE [USER PASSWORD]"""
+"""Usage: with_pymemcache.py HOST PORT [CA_FILE [USER PASSWORD]]"""
 import os
 import ssl
 import sys
@@ -19,7 +19,8 @@ def raises(error, call):
 
 
 def connect():
-    return Client(server, tls_context=ssl.create_default_context(cafile=sys.argv[3]))
+    tls = ssl.create_default_context(cafile=sys.argv[3]) if len(sys.argv) > 3 else None
+    return Client(server, tls_context=tls)
 
 
 c = connect()
@@ -38,6 +39,7 @@ c.delete("a")
 assert c.get("a") is None
 assert c.stats()[b"limit_maxbytes"] == 64 << 20
 
-untrusting = Client(server, tls_context=ssl.create_default_context())
-assert raises(ssl.SSLCertVerificationError, lambda: untrusting.get("a"))
+if len(sys.argv) > 3:
+    untrusting = Client(server, tls_context=ssl.create_default_context())
+    assert raises(ssl.SSLCertVerificationError, lambda: untrusting.get("a"))
 print("passed")

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/bench/rival"
 	"weensydb/bench/slow"
 	"weensydb/load"
 )
@@ -105,7 +106,7 @@ func (b *benchmark) measureOverload(ctx context.Context, t trial) (lines [][]str
 	}
 	if n.tls {
 		b.certificate = filepath.Join(b.dir, "server.pem")
-		if err := writeCertificate(b.certificate); err != nil {
+		if err := rival.WriteCertificate(b.certificate); err != nil {
 			return nil, err
 		}
 	}

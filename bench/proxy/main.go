@@ -18,6 +18,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -49,6 +50,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	b.programs.WeensyFlags(flags)
 	flags.IntVar(&b.rounds, "rounds", 9, "measurements of each relay and load")
 	flags.DurationVar(&b.duration, "duration", 500*time.Millisecond, "time of one measurement")
+	only := flags.String("only", "", "measure only the loads whose name contains this")
 	flags.Parse(args)
 	if b.rounds < 6 || b.duration <= 0 {
 		return errors.New("-rounds must be at least 6, and -duration must be positive")
@@ -72,6 +74,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	fmt.Fprint(out, "| Load | `weensydb proxy` | HAProxy | Ratio |\n|---|---|---|---|\n")
 	for _, w := range workloads {
+		if !strings.Contains(w.name, *only) {
+			continue
+		}
 		if err := b.compare(ctx, w, out); err != nil {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}

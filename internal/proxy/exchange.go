@@ -56,7 +56,7 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 
 // send writes the requests. The node may stop reading until its replies are read, so more than fits into the socket is
 // written concurrently. The channel is then closed at the end of that.
-func (e *execution) send(u *upstream) (sending chan struct{}) {
+func (e *execution) send(u *upstream) <-chan struct{} {
 	size := 0
 	for _, q := range e.requests {
 		size += len(q.data)
@@ -66,7 +66,7 @@ func (e *execution) send(u *upstream) (sending chan struct{}) {
 		e.writeRequests(u, e.requests)
 		return nil
 	}
-	sending = make(chan struct{})
+	sending := make(chan struct{})
 	go func(s *session, requests []request) {
 		defer close(sending)
 		s.writeRequests(u, requests)

@@ -155,6 +155,8 @@ func TestUnusualInput(t *testing.T) {
 		set("noreply", "1", "") + "delete noreply\r\nget noreply\r\n",
 		set("k", "1", " noreply noreply") + "get k\r\n",
 		set("k", "1", "") + "incr k 1 noreply  \r\nexch k noreply\r\nget k\r\n",
+		set("k", "1", "") + "incr k 1" + strings.Repeat(" x", 20) + " noreply x noreply\r\nget k\r\n",
+		set("a-noreply", "1", " noreply") + "delete  noreply\r\ndelete a-noreply 0  noreply \r\nflush_all noreply\r\nmn\r\n",
 		"mg k qq v\r\nmg k q q\r\nmg k v q Oq\r\nmg none Oa q\r\nmn\r\n",
 		set("k", "1", "") + set("k", huge, "") + "get k\r\n",
 		set("k", "1", "") + set("k", huge, " noreply") + "get k\r\n",

@@ -85,8 +85,10 @@ func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
 		q.opcode = data[1]
 		data[1], quiet = loudOpcode(q.opcode)
 		q.misreads = slices.Contains(keyedGets, data[1])
-	case quiet && !removeQuietWord(r, data):
+	case r.NoReply && !removeNoReply(r, data):
 		return request{kind: stateful}
+	case r.Meta.Quiet:
+		removeQuietFlag(r.Meta.Tokens)
 	default:
 		q.misreads = r.Op == wire.Get
 	}
@@ -102,26 +104,33 @@ func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
 	return q
 }
 
-// removeQuietWord overwrites noreply or the flag q with spaces. It reports false and changes nothing if that would
-// change the meaning of the request, as when a key is called noreply, or would leave it quiet.
-func removeQuietWord(r *wire.Request, data []byte) bool {
-	word := " q"
-	if r.NoReply {
-		word = " noreply"
+// removeQuietFlag overwrites the flag q of a meta request with spaces.
+func removeQuietFlag(flags []byte) {
+	for flag := range bytes.SplitSeq(flags, []byte(" ")) {
+		if len(flag) > 0 && flag[0] == 'q' {
+			blank(flag)
+		}
 	}
-	line := data[:bytes.IndexByte(data, '\n')]
-	at := bytes.LastIndex(line, []byte(word))
-	if at < 0 {
+}
+
+// removeNoReply overwrites the last word of a classic request with spaces. It reports false and changes nothing if that
+// word is also the key, or if the server might find another noreply.
+func removeNoReply(r *wire.Request, data []byte) bool {
+	const word, maxWords = " noreply", 16 // the server looks at a few more
+	line := bytes.TrimRight(data[:bytes.IndexByte(data, '\n')], " \r")
+	rest, found := bytes.CutSuffix(line, []byte(word))
+	rest = bytes.TrimRight(rest, " ")
+	spaces := bytes.Count(rest, []byte(" "))
+	isKey := len(r.Key) > 0 && spaces == 0
+	if !found || isKey || spaces > maxWords || bytes.HasSuffix(rest, []byte(word)) {
 		return false
 	}
-	copy(line[at:at+len(word)], "        ")
-	var loud wire.Request
-	parser := wire.Parser{Dialect: wire.Memcache, MaxItemSize: len(data)}
-	n, _ := parser.Next(data, &loud)
-	same := n == len(data) && loud.Op == r.Op && len(loud.Key) == len(r.Key) && len(loud.Key2) == len(r.Key2)
-	if same && !loud.NoReply && !loud.Meta.Quiet {
-		return true
+	blank(line[len(rest):])
+	return true
+}
+
+func blank(word []byte) {
+	for i := range word {
+		word[i] = ' '
 	}
-	copy(line[at:], word)
-	return false
 }

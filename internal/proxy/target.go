@@ -72,7 +72,7 @@ func openTarget(config Target, previous *target, counters *Counters, logger *slo
 	// Each proxy has its own order, which spreads them over the leaders of the shards.
 	addrs := handshake.Split(config.Servers)
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
-	t.Options.Ranked = true
+	t.Options.ForProxy = true
 	t.tracker = t.Options.Track(strings.Join(addrs, ","), config.Timeout)
 
 	t.status.Store(&status{err: errUnchecked, passed: time.Now()})

@@ -26,7 +26,10 @@ type Options struct {
 
 	// These are for a Tracker.
 	Network network.Network // nil: network.Default
-	Ranked  bool            // among the leaders of several shards, choose the first in the list, not the fastest
+
+	// ForProxy chooses the first in the list among the leaders of several shards, not the fastest. It also gives up a
+	// silent node at once in favor of a follower, because a proxy decides for itself how long its writes wait.
+	ForProxy bool
 }
 
 // Check reports whether o is usable for addr. Its errors do not contain the password.

@@ -95,7 +95,7 @@ func (o Options) search(ctx context.Context, addrs []string, known *database) (f
 				if settle = time.After(surveyWait); len(known.addrs) > 0 {
 					settle = time.After(brokenAfter) // the known database may be electing a leader
 				}
-			case p.leads && !(o.Ranked && p.sharded):
+			case p.leads && !(o.ForProxy && p.sharded):
 				return p
 			case relay.conn == nil:
 				relay, settle = p, time.After(leaderWait)
@@ -119,7 +119,7 @@ func (o Options) search(ctx context.Context, addrs []string, known *database) (f
 	if err := known.adopt(strangers); err != nil {
 		return probe{err: err}
 	}
-	if o.Ranked {
+	if o.ForProxy {
 		slices.SortFunc(strangers, func(a, b probe) int { return slices.Index(addrs, a.addr) - slices.Index(addrs, b.addr) })
 	}
 	return strangers[max(0, slices.IndexFunc(strangers, func(p probe) bool { return p.leads }))]

@@ -169,7 +169,7 @@ func (t *Tracker) move(p probe, trouble error) *Node {
 		return n
 	}
 	old.replace()
-	if p.leads && errors.Is(trouble, os.ErrDeadlineExceeded) {
+	if (p.leads || t.options.ForProxy) && errors.Is(trouble, os.ErrDeadlineExceeded) {
 		old.kill()
 	} else if trouble != nil {
 		time.AfterFunc(drainFor, old.kill)

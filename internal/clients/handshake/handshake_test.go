@@ -101,7 +101,7 @@ func TestPasswordFollowsVerification(t *testing.T) {
 	})
 	for name, valid := range map[string]bool{addr: true, ":1": true, "[::1]:1": true, "elsewhere.test:1": false} {
 		socket := testutil.Dial(t, addr)
-		o := Options{&tls.Config{RootCAs: ca.Client().RootCAs}, "alice", password}
+		o := Options{TLS: &tls.Config{RootCAs: ca.Client().RootCAs}, User: "alice", Password: password}
 		_, err := o.Run(socket, name)
 		socket.Close()
 		if line := <-received; (err == nil) != valid || errors.Is(err, ErrAuth) == valid || (line != "") != valid || o.TLS.ServerName != "" {

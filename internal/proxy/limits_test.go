@@ -105,3 +105,13 @@ func TestIdleClientReturnsItsBuffer(t *testing.T) {
 	testutil.Eventually(t, "an unused budget", func() bool { return r.proxy.Usage().Buffered == 0 })
 	testutil.Talk(t, client, "mn\r\n", "MN\r\n")
 }
+
+func TestFullDatabase(t *testing.T) {
+	db := openServer(t, weensydb.Config{Memory: 16 << 20})
+	value := strings.Repeat("v", 100<<10)
+	for i := 0; db.Set(t.Context(), fmt.Sprint(i), []byte(value)) == nil; i++ {
+	}
+	requests := set("more", value, " noreply") + set("more", value, "") + "get 0 more\r\n"
+	replies := wire.ErrNoMemory + "\r\n" + hit("0", value) + "END\r\n"
+	testutil.Talk(t, startProxy(t, db.MemcacheAddr()).dial(), requests, replies)
+}

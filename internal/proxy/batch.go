@@ -11,6 +11,7 @@ import (
 // A batch is the requests of a client that have arrived together.
 type batch struct {
 	requests []request
+	size     int // in the input buffer, in bytes
 	dialect  wire.Dialect
 	place    place
 	next     sequel
@@ -55,11 +56,11 @@ type queue struct {
 	order           *writeOrder
 	added, finished chan struct{} // each holds one token
 
-	mu        sync.Mutex // guards the rest; taken before writeOrder.mu
-	batches   []*batch
-	requests  int    // in batches
-	unordered bool   // the session waits for its client, so others must not wait for the session
-	spare     *batch // or nil
+	mu              sync.Mutex // guards the rest; taken before writeOrder.mu
+	batches         []*batch
+	requests, bytes int    // in batches
+	unordered       bool   // the session waits for its client, so others must not wait for the session
+	spare           *batch // or nil
 }
 
 func newQueue(order *writeOrder) *queue {
@@ -87,6 +88,7 @@ func (q *queue) add(b *batch, ahead bool) bool {
 	b.endsReadAhead = ahead && (len(q.batches) == 0 || b.next != moreRequests)
 	q.batches = append(q.batches, b)
 	q.requests += len(b.requests)
+	q.bytes += b.size
 	chans.Signal(q.added)
 	return b.endsReadAhead
 }
@@ -111,6 +113,7 @@ func (q *queue) finish(n int) {
 	for _, b := range q.batches[:n] {
 		q.order.leave(&b.place)
 		q.requests -= len(b.requests)
+		q.bytes -= b.size
 	}
 	q.spare = q.batches[0]
 	q.spare.reset()
@@ -123,6 +126,13 @@ func (q *queue) length() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.requests
+}
+
+// size returns how much of the input buffer they take, in bytes.
+func (q *queue) size() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.bytes
 }
 
 // awaitEmpty returns when all requests are finished.

@@ -8,6 +8,7 @@ const (
 	requestMagic = 0x80
 	replyMagic   = 0x81
 
+	opNoop     = 0x0a
 	opStat     = 0x10
 	opSASLAuth = 0x21
 	opPooled   = 0xe0

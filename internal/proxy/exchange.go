@@ -11,8 +11,10 @@ import (
 	"weensydb/wire"
 )
 
-// errRefused means that the node has refused the first of the remaining requests, and that none of them has had an effect.
-var errRefused = errors.New("the node has refused the request")
+var (
+	errRefused        = errors.New("the node has refused a request")
+	errPartlyExecuted = errors.New("later requests of the pipeline were executed")
+)
 
 var (
 	// refusals are the errors for a request that was not executed, and may succeed later.
@@ -23,7 +25,7 @@ var (
 )
 
 // exchange sends the requests, and removes each from them when its reply is complete. It reports whether u can be used
-// again. After errRefused or handshake.ErrNoLeader, the remaining requests may be sent again.
+// again. After errRefused or handshake.ErrNoLeader, the remaining requests may be sent again, unless e.refused is set.
 func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 	u.writing = slices.ContainsFunc(e.requests, request.writes)
 	u.quietWrites = slices.ContainsFunc(e.requests, request.quietWrite)
@@ -35,7 +37,10 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 			e.skipLocal()
 		}
 	}
-	answered := err == nil || errors.Is(err, errRefused) && skipReplies(u, e.requests[1:]) == nil
+	answered := err == nil
+	if errors.Is(err, errRefused) {
+		answered, err = e.skipReplies(u, err)
+	}
 	if err != nil {
 		e.out.dropReply()
 	}
@@ -125,25 +130,28 @@ func (e *execution) receive(u *upstream) error {
 func (e *execution) mayRepeat(t *target) bool {
 	q := e.requests[0]
 	lasting := t.noteRefusal()
-	hadEffects := q.manyKeys || slices.ContainsFunc(e.requests[1:], request.hasEffects)
-	return !hadEffects && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
+	return !q.manyKeys && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
 }
 
-// skipReplies reads and discards the replies to requests.
-func skipReplies(u *upstream, requests []request) error {
-	for _, q := range requests {
+// skipReplies discards the replies that follow a refusal, and returns that unless the connection fails. If any of their
+// requests has had an effect, none can be repeated.
+func (e *execution) skipReplies(u *upstream, refusal error) (answered bool, _ error) {
+	for _, q := range e.requests[1:] {
 		for more := q.kind != local; more; {
 			f, err := readFrame(u.in, u.dialect)
 			if err == nil {
 				_, err = u.in.Discard(f.body)
 			}
-			if err != nil || f.lastLine() != nil {
-				return cmp.Or(err, f.lastLine())
+			if err = cmp.Or(err, f.lastLine()); err != nil {
+				return false, err
+			}
+			if q.manyKeys || q.hasEffects() && !slices.Contains(refusals, f.refusal) {
+				e.refused = errPartlyExecuted
 			}
 			more = f.more
 		}
 	}
-	return nil
+	return true, refusal
 }
 
 // refuse ends the replies before that to q. The later ones are still read, so that no write remains in flight.

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/clients/handshake"
+	"weensydb/wire"
 )
 
 // departureGrace is how long a batch waits for news that the client of an overdue write has left.
@@ -54,12 +55,28 @@ func (s *session) execute(first *batch, requests []request) (unanswered []reques
 		switch {
 		case errors.Is(err, errUnknownOutcome), e.refused != nil, s.out.torn, time.Now().After(e.deadline(t)):
 			return e.requests, errors.Join(e.refused, err)
-		case !reused || errors.Is(err, errRefused): // otherwise each failure removes a connection that may have been stale
+		case errors.Is(err, errRefused):
+			e.markPipeline()
+			backoff.Pause(t.life)
+		case !reused: // otherwise each failure removes a connection that may have been stale
 			backoff.Pause(t.life)
 		}
 		s.listener.counters.Retries.Add(1)
 	}
 	return nil, e.refused
+}
+
+// markPipeline adds a hidden no-op if the last request is a quiet write. An overloaded node refuses no write that is
+// followed by another request, and would not have refused this one in its quiet form.
+func (e *execution) markPipeline() {
+	if !e.requests[len(e.requests)-1].quietWrite() {
+		return
+	}
+	noop := request{data: []byte("mn\r\n"), kind: read, hides: hideAll}
+	if e.first.dialect == wire.Binary {
+		noop.data = newPacket(opNoop, nil, "", "")
+	}
+	e.requests = append(e.requests, noop)
 }
 
 // answerLocal answers the leading local requests. Once the client has given up, it also drops all but quiet writes.
@@ -156,7 +173,7 @@ func (e *execution) attempt(u *upstream) error {
 	}
 	pool.discard(u)
 	switch {
-	case err == nil, errors.Is(err, errRefused):
+	case err == nil, errors.Is(err, errRefused): // it was half-closed
 	case err == handshake.ErrNoLeader:
 		if time.Since(u.renewed) >= u.lease-renewAfter { // a slow link or node needs a longer lease
 			e.lease = max(e.lease, min(2*u.lease, t.Timeout))

@@ -55,7 +55,7 @@ type input struct {
 	quiet    bool      // the last request was quiet
 	begun    time.Time // when an incomplete request was first seen, or zero
 	deadline time.Time // of conn
-	waited   bool      // the last read has blocked for a while
+	waited   bool      // the last read has blocked for Proxy.minWait
 
 	ended   atomic.Bool   // the client has closed the connection, or has sent quit
 	closing chan struct{} // closed when the session executes nothing more
@@ -105,6 +105,7 @@ func (in *input) parse(b *batch) {
 		}
 		if b.next != pin {
 			in.start += n
+			b.size += n
 		}
 	}
 	if b.next == hangUp {
@@ -175,7 +176,7 @@ func (in *input) fill() error {
 	receive := func() (n int) {
 		n, err = in.conn.Read(in.buf[len(in.buf):cap(in.buf)])
 		in.buf = in.buf[:len(in.buf)+n]
-		in.crowded = len(in.buf) == cap(in.buf)
+		in.crowded = len(in.buf) == cap(in.buf) && in.mostlyInUse()
 		return n
 	}
 	if len(in.rest()) == 0 {
@@ -188,7 +189,7 @@ func (in *input) fill() error {
 	case err == nil:
 		in.account.Resume()
 	case !errors.Is(err, os.ErrDeadlineExceeded):
-		in.waited = time.Since(began) > patience/2
+		in.waited = time.Since(began) > in.listener.proxy.minWait
 		in.ended.Store(true)
 	case in.deadline.IsZero() || time.Now().Before(in.deadline):
 		in.deadline = longAgo // it was interrupted, and setDeadline finds out why
@@ -242,9 +243,14 @@ func (in *input) makeRoom() bool {
 	if need <= maxPipeline && (in.crowded || need > cap(in.buf)) {
 		in.tryGrow(need + spareInput)
 	}
-	fits := in.start+need <= cap(in.buf)
-	if fits && in.queue.length() > 0 {
-		return true
+	if in.queue.length() > 0 {
+		if in.start+need <= cap(in.buf) {
+			return true
+		}
+		if need <= cap(in.buf) && !in.mostlyInUse() {
+			in.move(cap(in.buf))
+			return true
+		}
 	}
 	in.queue.awaitEmpty()
 	if need <= cap(in.buf) {
@@ -264,6 +270,8 @@ func (in *input) makeRoom() bool {
 	in.account.Trim(int64(need))
 	return true
 }
+
+func (in *input) mostlyInUse() bool { return in.queue.size()+len(in.rest()) > cap(in.buf)/2 }
 
 // tryGrow moves to a larger buffer, of at least need bytes, if memory is plentiful. Unfinished requests keep the old one.
 func (in *input) tryGrow(need int) bool {

@@ -115,3 +115,14 @@ func TestFullDatabase(t *testing.T) {
 	replies := wire.ErrNoMemory + "\r\n" + hit("0", value) + "END\r\n"
 	testutil.Talk(t, startProxy(t, db.MemcacheAddr()).dial(), requests, replies)
 }
+
+func TestSequentialWritesNeedNoLargeBuffer(t *testing.T) {
+	r := startProxy(t, openServer(t, weensydb.Config{}).MemcacheAddr())
+	client := r.dial()
+	for i := range 500 {
+		testutil.Talk(t, client, set("k", strings.Repeat("v", 900+i%50), ""), "STORED\r\n")
+		if held := r.proxy.Usage().Buffered; held > 64<<10 {
+			t.Fatalf("after %d writes, the client holds %d bytes", i+1, held)
+		}
+	}
+}

@@ -30,17 +30,21 @@ type rig struct {
 	addr string
 }
 
-func startProxy(t *testing.T, server string) *rig {
-	return startWith(t, Config{Memory: 64 << 20, MaxConns: 10_000}, Target{Servers: server})
+func startProxy(t *testing.T, server string, changes ...func(*Proxy)) *rig {
+	return startWith(t, Config{Memory: 64 << 20, MaxConns: 10_000}, Target{Servers: server}, changes...)
 }
 
 // startWith also checks at the end of the test that all memory and connections were returned.
-func startWith(t *testing.T, config Config, target Target) *rig {
+func startWith(t *testing.T, config Config, target Target, changes ...func(*Proxy)) *rig {
 	config.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
 	if target.Timeout == 0 {
 		target.Timeout = testutil.Timeout
 	}
 	p := New(config)
+	p.minWait = time.Hour // a pause of the test would look like a client that gives up
+	for _, change := range changes {
+		change(p)
+	}
 	socket := testutil.Listen(t)
 	r := &rig{p.Serve(socket, target), t, socket.Addr().String()}
 	t.Cleanup(func() {

@@ -4,7 +4,6 @@ import (
 	"io"
 	"net"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/testutil"
@@ -63,21 +62,6 @@ func TestQuietWritesAreReadAhead(t *testing.T) {
 	f.next("incr b 1")
 }
 
-// giveUp closes a client's connection once the proxy can tell that from a half-close.
-func (r *rig) giveUp(request string) {
-	r.t.Helper()
-	departures := r.counters.Departures.Load()
-	for pause := 4 * patience; r.counters.Departures.Load() == departures; pause *= 2 {
-		if pause > testutil.Timeout {
-			r.t.Fatal("the proxy has not noticed a departure")
-		}
-		client := r.send(request)
-		time.Sleep(pause)
-		client.Close()
-		time.Sleep(pause)
-	}
-}
-
 func TestRequestWaitsForAbandonedWrite(t *testing.T) {
 	for _, last := range []string{"", "quit\r\n"} {
 		testAbandonedWrite(t, last)
@@ -113,36 +97,34 @@ func TestAwaitedWritesShareAKey(t *testing.T) {
 	}
 }
 
+// everyEndIsDeparture makes a client count as having given up, however soon it closes its connection.
+func everyEndIsDeparture(p *Proxy) { p.minWait = -1 }
+
 func TestHeldRequestsOfClientThatGivesUp(t *testing.T) {
 	addr := testutil.ReserveAddr(t)
-	r := startProxy(t, addr)
-	halfClosed := r.send(set("patient", "1", ""))
+	patient, impatient := startProxy(t, addr), startProxy(t, addr, everyEndIsDeparture)
+	halfClosed := patient.send(set("patient", "1", ""))
 	halfClosed.(*net.TCPConn).CloseWrite()
-
-	// A paused proxy cannot tell when a client has left, so that is repeated with another key.
-	var quiet, awaited string
-	for pause := 4 * patience; r.counters.Departures.Load() == 0; pause *= 2 {
-		quiet, awaited = "quiet"+pause.String(), "awaited"+pause.String()
-		client := r.send(set(quiet, "1", " noreply") + set(awaited, "1", ""))
-		time.Sleep(pause)
-		client.Close()
-		time.Sleep(pause)
-	}
+	impatient.send(set("quiet", "1", " noreply") + set("awaited", "1", "")).Close()
+	testutil.Eventually(t, "the departure", func() bool { return impatient.counters.Departures.Load() == 1 })
 	openServer(t, weensydb.Config{Memcache: []string{addr}})
 	wantClosed(t, halfClosed, "STORED\r\n")
-	testutil.Talk(t, r.dial(), "get "+quiet+" "+awaited+"\r\n", hit(quiet, "1")+"END\r\n")
+	testutil.Talk(t, impatient.dial(), "get quiet awaited\r\n", hit("quiet", "1")+"END\r\n")
 }
 
 func TestNodeSeesDeparture(t *testing.T) {
-	ended := make(chan struct{}, 100)
-	r := startProxy(t, testutil.Serve(t, func(conn net.Conn) {
-		request := make([]byte, 100)
-		if n, _ := conn.Read(request); n > 0 && request[0] == 'p' {
-			io.WriteString(conn, "OK\r\n")
-			io.Copy(io.Discard, conn)
-			ended <- struct{}{}
-		}
-	}))
-	r.giveUp("get k\r\n")
-	testutil.Receive(t, "the end of the node's input", ended)
+	f := startFake(t)
+	r := startProxy(t, f.addr, everyEndIsDeparture)
+	client := r.send("get k\r\n")
+	get := f.next("get k")
+	testutil.Eventually(t, "the end of the write", func() (sent bool) {
+		r.eachSession(func(s *session) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			sent = s.borrowed != nil
+		})
+		return sent
+	})
+	client.Close()
+	wantClosed(t, get.conn, "")
 }

@@ -81,9 +81,14 @@ func TestUnknownOutcomeClosesTheClient(t *testing.T) {
 	}
 }
 
+func (r *rig) pretendLastingRefusals() {
+	r.target.Load().refusals.Store(&period{time.Now().Add(-time.Hour), time.Now()})
+}
+
 func TestOutageIsNoMiss(t *testing.T) {
 	f := startFake(t)
 	r := startProxy(t, f.addr)
+	r.pretendLastingRefusals()
 	for _, line := range []string{wire.ErrShard, wire.ErrShardBusy, wire.ErrHeld, wire.ErrStorage} {
 		client := r.send("delete a\r\nget b c\r\ndelete d\r\n")
 		f.next("delete a").answer(line + "\r\n")
@@ -96,8 +101,8 @@ func TestOutageIsNoMiss(t *testing.T) {
 		f.next("delete f").answer("DELETED\r\n")
 		wantClosed(t, client, "")
 	}
-	if lost := r.counters.LostWrites.Load(); lost != 4 {
-		t.Errorf("%d writes count as lost, want 4", lost)
+	if lost := r.counters.LostWrites.Load(); lost != 4 || len(f.calls) > 0 {
+		t.Errorf("%d writes count as lost, want 4; %d were repeated", lost, len(f.calls))
 	}
 }
 
@@ -116,8 +121,15 @@ func TestRefusedRequestIsHeld(t *testing.T) {
 		testutil.Talk(t, client, "", "DELETED\r\nEND\r\n")
 	}
 
+	io.WriteString(client, "delete a\r\ndelete b\r\n")
+	for _, reply := range []string{wire.ErrShard, "DELETED"} {
+		f.next("delete a").answer(reply + "\r\n")
+		f.next("delete b").answer(reply + "\r\n")
+	}
+	testutil.Talk(t, client, "", "DELETED\r\nDELETED\r\n")
+
 	// Once the refusals have lasted, only quiet writes are held.
-	r.target.Load().refusals.Store(&period{time.Now().Add(-time.Hour), time.Now()})
+	r.pretendLastingRefusals()
 	io.WriteString(client, "delete a noreply\r\n")
 	f.next("delete a").answer(wire.ErrOverloaded + "\r\n")
 	f.next("delete a").answer("DELETED\r\n")

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"weensydb/internal/admission"
 	"weensydb/internal/bufpool"
@@ -23,12 +24,16 @@ type Proxy struct {
 	buffers  bufpool.Pool
 	maxValue int // a client that sends a larger one is pinned, so that it passes in pieces
 	pinned   atomic.Int32
+
+	// A client has given up if it ends its input after this long without a reply. One that half-closes its connection,
+	// and still wants its replies, does so at once.
+	minWait time.Duration
 }
 
 // New returns a Proxy without Listeners.
 func New(c Config) *Proxy {
 	gate := admission.NewGate(admission.Limits{MaxConns: c.MaxConns}, admission.NewBudget(c.Memory))
-	return &Proxy{logger: c.Logger, gate: gate, maxValue: int(min(c.Memory/8, 1<<30))}
+	return &Proxy{logger: c.Logger, gate: gate, maxValue: int(min(c.Memory/8, 1<<30)), minWait: 250 * time.Millisecond}
 }
 
 // Serve relays the clients of socket to target, until Listener.Close.

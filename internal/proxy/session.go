@@ -100,7 +100,7 @@ func (s *session) step() (sequel, error) {
 		s.ahead = !s.timer.Stop()
 	}
 	s.lost += count(unanswered, request.quietWrite)
-	s.listener.counters.Requests.Add(uint64(len(requests) - len(unanswered)))
+	s.listener.counters.Requests.Add(uint64(max(0, len(requests)-len(unanswered))))
 	s.queue.finish(n)
 	s.out.flush()
 	if s.stalled {
@@ -133,7 +133,6 @@ func (s *session) readAhead() {
 	for done := false; !done; {
 		awaitsReply := !s.in.quiet
 		b := s.in.read()
-		// A client that half-closes its connection, and still wants its replies, does so at once.
 		if b.next == endOfInput && awaitsReply && s.in.waited && s.queue.length() > 0 {
 			s.noteDeparture()
 		}

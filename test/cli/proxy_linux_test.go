@@ -117,3 +117,18 @@ func TestProxyReload(t *testing.T) {
 	proxy.Signal(syscall.SIGINT)
 	wantCleanExit(t, proxy)
 }
+
+func TestProxyReloadsSocketMode(t *testing.T) {
+	t.Parallel()
+	socket := filepath.Join(testutil.SocketDir(t), "socket")
+	text := fmt.Sprintf("listen = 'unix:%s'\nserver = 'unix:%[1]s.missing'\n", socket)
+	config := testutil.TempFile(t, text+"socket-mode = '0666'")
+	proxy := clitest.Start(t, "proxy", "--config", config)
+	proxy.Expect("listening")
+	check(t, os.WriteFile(config, []byte(text+"socket-mode = '0600'"), 0o600))
+	proxy.Signal(syscall.SIGHUP)
+	proxy.Expect("reloaded the configuration")
+	if info, err := os.Stat(socket); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the socket is %v, %v", info, err)
+	}
+}

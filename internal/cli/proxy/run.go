@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"net"
@@ -124,6 +125,7 @@ func (v *service) apply(c *config) error {
 	for _, l := range c.listeners {
 		if old := v.listeners[l.addr]; old != nil {
 			old.SetTarget(l.target)
+			v.changeMode(l, old.config.mode)
 			next[l.addr] = &listener{old.Listener, l}
 		} else {
 			v.logger.Info("listening", "address", sockets[l.addr].Addr().String(), "server", l.target.Servers)
@@ -132,6 +134,19 @@ func (v *service) apply(c *config) error {
 	}
 	v.replace(next)
 	return nil
+}
+
+// changeMode applies the socket mode of a listener that stays open.
+func (v *service) changeMode(l *listenerConfig, old fs.FileMode) {
+	path, isSocket := strings.CutPrefix(l.addr, "unix:")
+	if !isSocket || l.mode == old {
+		return
+	}
+	if l.mode == 0 {
+		v.logger.Warn("the socket keeps its mode until a restart", "listener", l.addr)
+	} else if err := os.Chmod(path, l.mode); err != nil {
+		v.logger.Error("cannot change the mode of the socket", "error", err)
+	}
 }
 
 // replace closes the listeners that are not in next, in the background.

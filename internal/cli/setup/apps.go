@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,11 +16,12 @@ import (
 	"weensydb/internal/quotafile"
 )
 
-// An app is a user that connects through HAProxy on its machines.
+// An app is a user that connects through the proxy on its machines.
 type app struct {
 	auth.Entry
 	machines []string
-	port     int // on which HAProxy listens
+	listen   netip.Addr // of the proxy
+	port     int        // of the proxy
 }
 
 // The users that every description has.
@@ -36,14 +38,14 @@ var builtInUsers = []auth.Entry{
 	{Name: prometheusUser, Grant: auth.Grant{Rights: auth.Read, Prefixes: []string{"no-keys:"}}},
 }
 
-// The ports of HAProxy. The default leaves 11211 to a memcached, and the service may not bind the lowest ones.
+// The ports of the proxy. The default leaves 11211 to a memcached, and the service may not bind the lowest ones.
 const (
 	defaultAppPort = 11212
 	minAppPort     = 1024
 	maxAppPort     = 65535
 )
 
-// appName allows only what needs no quoting as the name of a file, a user or a section of HAProxy.
+// appName allows only what needs no quoting as the name of a file or a user.
 var appName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 const maxAppName = 64 // bytes, as for the common name of a certificate
@@ -55,8 +57,9 @@ func (r *reader) readApps(entries []*entry) {
 			continue
 		}
 		r.checkAppName(e)
-		r.checkKeys(e, []string{"machines", "port", "prefix", "quota", "rights"})
+		r.checkKeys(e, []string{"machines", "listen", "port", "prefix", "quota", "rights"})
 		a := app{Entry: r.readUser(e), machines: r.readMachines(e.child("machines")), port: defaultAppPort}
+		a.listen = r.readListen(e.child("listen"))
 		portLine := e.line
 		if port := e.child("port"); port != nil {
 			a.port, portLine = r.readPort(port), port.line
@@ -114,6 +117,21 @@ func (r *reader) readMachines(e *entry) []string {
 		r.wrong(e.line, `machines must be a list, such as ["app1", "app2"]`)
 	}
 	return r.hostList(list, newCursor(r.text, e.line), map[string]int{})
+}
+
+// readListen returns the loopback address if e is nil. It accepts no host name, whose address could later
+// change from loopback to a public one.
+func (r *reader) readListen(e *entry) netip.Addr {
+	if e == nil {
+		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	text, ok := r.string(e)
+	addr, err := netip.ParseAddr(strings.TrimSpace(text))
+	if ok && (err != nil || addr.Zone() != "" || addr.IsMulticast()) {
+		r.wrong(e.line, `listen must be an IP address of the machines, such as "172.17.0.1", without a port: `+
+			"%.60q is not one", text)
+	}
+	return addr.Unmap()
 }
 
 // readPort returns 0 after an error.

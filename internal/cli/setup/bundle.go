@@ -26,8 +26,21 @@ type bundle struct {
 	Files     []file    `json:"files"`
 }
 
+// The formats differ only in which programs may install them.
 const (
-	bundleFormat = 1
+	firstFormat = 1
+	proxyFormat = 2 // with proxyPath; 0.6.0 would stop HAProxy, and start nothing in its place
+)
+
+// formatOf returns the lowest format that can hold the files.
+func formatOf(files []file) int {
+	if (&bundle{Files: files}).has(proxyPath) {
+		return proxyFormat
+	}
+	return firstFormat
+}
+
+const (
 	manifestPath = configDir + "/bundle.json"
 	trailerPath  = "/bundle.sha256" // only in the tar file
 	maxBundle    = 4 << 20          // bytes
@@ -173,11 +186,11 @@ func parseManifest(text string) (*bundle, error) {
 	err := json.Unmarshal([]byte(text), b)
 	hasName := b.Machine != "" && textio.Line(b.Machine) == b.Machine
 	switch {
-	case b.Format > bundleFormat:
+	case b.Format > proxyFormat:
 		return nil, fmt.Errorf("the bundle has format %d, which needs a later release of WeensyDB", b.Format)
 	case err != nil:
 		return nil, fmt.Errorf("the manifest is corrupt: %w", err)
-	case b.Format != bundleFormat || !hasName || len(b.Files) > maxFiles || !b.has(caPath):
+	case b.Format < firstFormat || !hasName || len(b.Files) > maxFiles || !b.has(caPath):
 		return nil, errors.New("the manifest is corrupt")
 	}
 	for i, f := range b.Files {

@@ -5,9 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -214,32 +212,6 @@ func (in *installation) checkUsers() error {
 	return fmt.Errorf("these users of %s would lose their access or their password: %s; add them to the "+
 		"description, or confirm with --remove-users %s",
 		path, strings.Join(lockedOut, ", "), textio.ShellJoin(strings.ReplaceAll(list, "\n", ",")))
-}
-
-var proxyBinding = regexp.MustCompile(`(?m)^\s*bind (\S+)$`)
-
-// checkProxy tries the new ports, because a reload of HAProxy does not report that one is taken.
-func (in *installation) checkProxy() error {
-	if !in.next.has(proxyPath) {
-		return nil
-	}
-	if _, err := in.run("haproxy", "-v"); err != nil {
-		return fmt.Errorf("the applications of this machine need Debian's package haproxy: %w", err)
-	}
-	installed, _, _ := in.read(proxyPath) // survey has read it
-	for _, binding := range proxyBinding.FindAllStringSubmatch(in.next.text(proxyPath), -1) {
-		addr := binding[1]
-		_, port, _ := net.SplitHostPort(addr)
-		isNodePort := slices.ContainsFunc(nodePorts, func(p int) bool { return strconv.Itoa(p) == port })
-		freed := isNodePort && in.retiresServer()
-		if freed || strings.Contains(installed, "bind "+addr+"\n") {
-			continue
-		}
-		if err := in.tryPort(addr); err != nil {
-			return fmt.Errorf("HAProxy cannot use port %s: %w; free it, or set another port", port, err)
-		}
-	}
-	return nil
 }
 
 // retiresServer reports whether the machine is no node, and its server is neither configured by hand nor has data.

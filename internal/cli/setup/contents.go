@@ -21,7 +21,6 @@ const (
 	serverCertPath = configDir + "/server.pem"
 	usersPath      = configDir + "/users"
 	quotasPath     = configDir + "/quotas"
-	proxyPath      = configDir + "/haproxy.cfg"
 	appCertDir     = configDir + "/apps"
 	adminCertPath  = configDir + "/admin.pem"
 	backupCertPath = configDir + "/backup.pem"
@@ -123,38 +122,6 @@ func (c *composer) addNode(n node) {
 		c.add(clusterKeyPath, forServices, c.secrets.clusterKey)
 	}
 	c.addTemplate(dropInPath(serverUnit), nil)
-}
-
-// proxyConfig fills the template of HAProxy.
-type proxyConfig struct {
-	Apps  []proxyListener
-	Nodes []proxyServer
-}
-
-type proxyListener struct {
-	Name, Cert string
-	Port       int
-}
-
-type proxyServer struct{ Host, Address string }
-
-func (c *composer) addProxy() {
-	var config proxyConfig
-	for _, a := range c.apps {
-		if slices.Contains(a.machines, c.machine) {
-			cert := appCertDir + "/" + a.Name + ".pem"
-			c.add(cert, forServices, c.certOf(a.Name))
-			config.Apps = append(config.Apps, proxyListener{a.Name, cert, a.port})
-		}
-	}
-	if len(config.Apps) == 0 {
-		return
-	}
-	for _, host := range c.hosts() {
-		config.Nodes = append(config.Nodes, proxyServer{host, address(host, memcachePort)})
-	}
-	c.addTemplate(proxyPath, &config)
-	c.addTemplate(unitPath(proxyUnit), &config)
 }
 
 // connection returns the variables with which a command logs in by a certificate.

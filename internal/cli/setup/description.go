@@ -212,7 +212,7 @@ var hostName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]*(\.[a-z0-9][a-z0-9_-]*)*$
 // Limits of a host name, in bytes. It is also part of the names of files.
 const maxHostName, maxHostLabel = 200, 63
 
-// host returns the canonical form of a machine's name. That form needs no quoting in a shell or for HAProxy.
+// host returns the canonical form of a machine's name. That form needs no quoting in a shell or in TOML.
 func (r *reader) host(line int, text string) string {
 	host := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(text)), ".")
 	addr, err := netip.ParseAddr(host)

@@ -69,6 +69,14 @@ var badDescriptions = []struct{ text, want string }{
 	{single + shop + "blog = {prefix = 'shop:', quota = '1M'} #!", "line 5"},
 	{single + shop + "blog = {prefix = 'blog:', quota = '1G'} #!", "two thirds of memory"},
 	{single + shop + "blog.port = 80 #!", "from 1024 to 65535"},
+	{single + shop + "blog.listen = '0.0.0.0:11213' #!", "without a port"},
+	{single + shop + "blog.listen = 'localhost' #!", "must be an IP address"},
+	{single + shop + "blog.listen = '172.17.0.0/16' #!", "must be an IP address"},
+	{single + shop + "blog.listen = '224.0.0.1' #!", "must be an IP address"},
+	{single + shop + "blog.listen = '' #!", "must be an IP address"},
+	{single + shop + `blog.listen = "fe80::1%a\"\nuser = \"admin" #!`, "must be an IP address"},
+	{single + shop + "blog.listen = ['::1'] #!", "must be a string"},
+	{single + shop + "blog = {machines = ['app'], listen = '::1'} #!", "shop already uses port 11212 on app"},
 	{single + "[apps.blog]\nport = '11212' #!\nprefix = 'a'", "without quotes"},
 	{single + "[apps.blog]\nport = 11212\nmachine = 'a' #!", `unknown key "machine"`},
 	{single + "[apps.blog]\nport = 11212\nmachines = 'a' #!", "must be a list"},
@@ -128,7 +136,7 @@ func TestErrorsAreReportedTogether(t *testing.T) {
 	wantError(t, err, "256KiB")
 }
 
-// A machine's name appears without quotes in a file name, in a shell's loop and in HAProxy's configuration.
+// A machine's name appears without quotes in a file name, in a shell's loop and in the proxy's configuration.
 func TestHostileMachineNames(t *testing.T) {
 	for _, name := range []string{
 		"", ".", "..", "../a", "a/b", `a\b`, "-oProxyCommand", "a b", "a\nb", "a;b", "$(a)", "`a`", "a,b", "a#b", "*",
@@ -155,6 +163,7 @@ func TestDescriptionAsPeopleSaveIt(t *testing.T) {
 		"single quotes":    strings.ReplaceAll(plain, `"`, "'"),
 		"no spaces":        strings.ReplaceAll(plain, " ", ""),
 		"names from DNS":   strings.NewReplacer("db1", "DB1.", "ops", " Ops ", "s3:", " s3:").Replace(plain),
+		"loopback":         replaced(t, plain, "}", `, listen = " 127.0.0.1 "}`),
 		"long list":        strings.NewReplacer(`"db2", `, "\n\"db2\",\n", `"db3"]`, "\"db3\",\n],\n").Replace(plain),
 		"other units":      replaced(t, plain, `"1G"`, `"1024 mb"`),
 		"sections":         oneShard + inS3 + "[apps.shop]\nmachines = ['app']\nquota = '1GiB'\nprefix = 'shop:'\n",

@@ -34,6 +34,7 @@ cluster.toml has these keys:
 It can also have these tables:
 
   [apps]      NAME = {machines = [...], port = 11212, prefix = "...", quota = "1G", rights = "read,write"}
+              With listen = "IP", its proxy listens there instead of on 127.0.0.1, for anyone who can connect.
   [quotas]    "PREFIX" = "SIZE", for keys without an application of their own
   [settings]  settings of 'weensydb serve' for every node`
 }
@@ -104,7 +105,7 @@ func (out *bundleDir) update(d *description, s *secrets, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		b := &bundle{Format: bundleFormat, Machine: machine, Generated: now.UTC(), Files: files}
+		b := &bundle{Format: formatOf(files), Machine: machine, Generated: now.UTC(), Files: files}
 		old := out.read(machine)
 		if old != nil && slices.Equal(old.Files, files) {
 			continue

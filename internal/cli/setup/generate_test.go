@@ -67,11 +67,34 @@ join = ["db1:6164", "db2:6164", "db3:6164", "db4:6164", "db5:6164", "db6:6164"]
 func TestApplicationBundle(t *testing.T) {
 	b := generated(t, twoShards+shop+blog).bundle("web")
 	wantEqual(t, "secrets", listing(b), "blog.pem")
-	config := b.text(proxyPath)
-	wantIn(t, config, "bind 127.0.0.1:11213\n", "crt /etc/weensydb/apps/blog.pem\n", "GET /readyz\n",
-		"server db6 db6:11211 verifyhost db6\n")
-	wantEqual(t, "listeners", strings.Count(config, "\nlisten "), 1)
-	wantEqual(t, "servers", strings.Count(config, " verifyhost "), 6)
+	wantFile(t, b, proxyPath, `server = "db1:11211,db2:11211,db3:11211,db4:11211,db5:11211,db6:11211"
+tls-ca = "/etc/weensydb/ca.crt"
+
+[[listener]]
+listen = "127.0.0.1:11213"
+tls-cert = "/etc/weensydb/apps/blog.pem"
+`)
+}
+
+func TestListenAddress(t *testing.T) {
+	for address, want := range map[string]string{
+		"127.0.0.2":         `"127.0.0.2:11212"`,
+		"::1":               `"[::1]:11212"`,
+		"172.17.0.1":        `"172.17.0.1:11212"` + "\nallow-remote = true",
+		"::ffff:172.17.0.1": `"172.17.0.1:11212"` + "\nallow-remote = true",
+		"0.0.0.0":           `"0.0.0.0:11212"` + "\nallow-remote = true",
+	} {
+		b := generated(t, replaced(t, single+shop, "}", ", listen = '"+address+"'}")).bundle("app")
+		wantIn(t, b.text(proxyPath), "listen = "+want+"\ntls-cert")
+	}
+}
+
+// Version 0.6.0 must refuse a bundle with the proxy, and can install the others.
+func TestOnlyTheProxyNeedsFormat2(t *testing.T) {
+	s := generated(t, oneShard+shop)
+	for machine, want := range map[string]int{"db1": 1, "ops": 1, "app": 2} {
+		wantEqual(t, "format for "+machine, s.bundle(machine).Format, want)
+	}
 }
 
 func TestAdminBundle(t *testing.T) {

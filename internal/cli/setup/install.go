@@ -3,6 +3,7 @@ package setup
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"runtime"
 	"slices"
@@ -77,6 +78,9 @@ type installation struct {
 	removedUsers    []string
 	pending         []string // the settings for which the server must restart
 	running         string   // the next content of runningPath, or ""
+
+	proxyAddresses []netip.AddrPort // of the installed proxy
+	replacesProxy  bool             // with another program, which a reload cannot do
 }
 
 // install checks everything that it can before the first change, and undoes the changes after an error.
@@ -126,6 +130,9 @@ func (in *installation) survey() error {
 		return fmt.Errorf("%w; to install as if for the first time, delete that file", withPath(manifestPath, err))
 	}
 	if err := in.compareFiles(); err != nil {
+		return err
+	}
+	if err := in.surveyProxy(); err != nil {
 		return err
 	}
 	content, _, err := in.read(configPath)

@@ -78,6 +78,8 @@ func TestOnlyChangedServicesReload(t *testing.T) {
 	s.renew()
 	h.install(s.bundle("db1"), consent{})
 	h.wantControls(proxy, archiver)
+	h.update(s, replaced(t, allRoles, "db3", "db4"))
+	h.wantControls(proxy, archiver)
 }
 
 func TestStoppedServiceIsReported(t *testing.T) {
@@ -114,6 +116,20 @@ func TestOwnServerOfAnApplicationsMachine(t *testing.T) {
 	wantEqual(t, "configuration", h.text(configPath), "cache = true\n")
 }
 
+func TestChangedAddressOfTheProxy(t *testing.T) {
+	h, s := newHost(t, "app"), newSite(t)
+	h.update(s, single+shop)
+	h.busyPort = "11212" // by the proxy
+	s.generate(replaced(t, single+shop, "}", ", listen = '"+foreignAddress+"'}"))
+	h.refuses(s.bundle("app"), allConsent, "cannot listen on "+foreignAddress)
+	h.update(s, replaced(t, single+shop, "}", ", listen = '0.0.0.0'}"))
+	h.wantControls("reload-or-restart " + proxyUnit)
+
+	h.busyPort = "11213"
+	s.generate(replaced(t, single+shop, "}", ", port = 11213}"))
+	h.refuses(s.bundle("app"), allConsent, "cannot use port 11213")
+}
+
 const onlyApplication = "shards = [['db2']]\n" + common + "[apps]\nblog = {machines = ['db1']}\n"
 
 func TestRemovedRoles(t *testing.T) {
@@ -130,7 +146,7 @@ func TestRemovedRoles(t *testing.T) {
 	}
 	slices.Sort(files)
 	wantEqual(t, "files", strings.Join(files, " "),
-		"archive.env blog.pem bundle.json ca.crt haproxy.cfg weensydb-proxy.service weensydb.toml")
+		"archive.env blog.pem bundle.json ca.crt proxy.toml weensydb-proxy.service weensydb.toml")
 	for _, path := range []string{configPath, archiveEnvPath} {
 		wantEqual(t, path, h.text(path), strings.Join(packageDefaults[path], "\n")+"\n")
 	}
@@ -144,9 +160,6 @@ func TestRemovedRoles(t *testing.T) {
 
 func TestMissingPrograms(t *testing.T) {
 	h, b := newHost(t, "db1"), generated(t, allRoles).bundle("db1")
-	h.hasHAProxy = false
-	h.refuses(b, consent{}, "need Debian's package haproxy")
-	h.hasHAProxy = true
 	delete(h.groups, "prometheus")
 	wantIn(t, h.install(b, consent{}), "Prometheus is not installed")
 	h.groups["prometheus"] = newGroupID(1)

@@ -37,22 +37,29 @@ type host struct {
 type unit struct {
 	enabled, active bool
 	inputs          string // what it has read when it started or reloaded
+	command         string // with which it started
 }
 
 // unitInputs are the files that a service does not reread by itself.
 var unitInputs = map[string][]string{
 	serverUnit:   {configPath, dropInPath(serverUnit)},
-	proxyUnit:    {proxyPath, caPath, appCertDir + "/shop.pem"},
+	proxyUnit:    {proxyPath, haproxyPath, caPath, appCertDir + "/shop.pem"},
 	archiverUnit: {archiveEnvPath, caPath, backupCertPath},
 }
 
+// foreignAddress belongs to no host.
+const foreignAddress = "192.0.2.99"
+
 // newHost returns a machine on which the package has just been installed.
 func newHost(t *testing.T, name string) *host {
-	h := &host{t: t, name: name, hasHAProxy: true, step: func() error { return nil }}
+	h := &host{t: t, name: name, step: func() error { return nil }}
 	h.groups = map[string]int{"prometheus": newGroupID(1)}
 	h.machine = &machine{root: t.TempDir(), run: h.execute, isNamed: func(n string) bool { return n == name }}
 	h.tryPort = func(addr string) error {
-		if addr == "127.0.0.1:"+h.busyPort {
+		if strings.HasPrefix(addr, foreignAddress) {
+			return syscall.EADDRNOTAVAIL
+		}
+		if strings.HasSuffix(addr, ":"+h.busyPort) {
 			return syscall.EADDRINUSE
 		}
 		return nil
@@ -63,7 +70,7 @@ func newHost(t *testing.T, name string) *host {
 	must(t, os.MkdirAll(h.path(unitDir), 0o755))
 	must(t, os.MkdirAll(h.path("/var/lib/private/weensydb"), 0o700))
 	must(t, os.Symlink("private/weensydb", h.path(stateDir)))
-	h.units = map[string]*unit{serverUnit: {true, true, h.digest(unitInputs[serverUnit]...)}}
+	h.units = map[string]*unit{serverUnit: {enabled: true, active: true, inputs: h.digest(unitInputs[serverUnit]...)}}
 	h.loaded = h.unitFiles()
 	return h
 }
@@ -117,6 +124,7 @@ func (h *host) execute(args ...string) (string, error) {
 		h.groups[last] = newGroupID(2)
 	case args[0] == "groupdel" && isGroup:
 		delete(h.groups, last)
+	case args[0] == "weensydb" && last == "--check" && h.text(proxyPath) != "":
 	case args[0] != "haproxy" || !h.hasHAProxy:
 		return "", fmt.Errorf("%q fails", args)
 	}
@@ -165,7 +173,11 @@ func (h *host) control(verb, name string) {
 		*u = unit{enabled: u.enabled}
 	case "restart", "reload-or-restart":
 		wantEqual(h.t, "the unit files that systemd has for "+name, h.loaded, h.unitFiles())
-		keepsSettings := name == serverUnit && u.active && strings.HasPrefix(verb, "reload")
+		reloads := u.active && strings.HasPrefix(verb, "reload")
+		if !reloads {
+			u.command = startLine.FindString(h.text(unitPath(name)))
+		}
+		keepsSettings := name == serverUnit && reloads
 		if u.active = true; !keepsSettings {
 			u.inputs = h.digest(unitInputs[name]...)
 		}

@@ -49,7 +49,7 @@ admin = "localhost"
 archive = '''s3://bucket/` + hostileText + `'''
 [apps]
 defaults = {machines = ["localhost"], prefix = "a\"'#$(b)\\é", quota = "1M"}
-"x.y-z_" = {machines = ["localhost"], port = 2000}
+"x.y-z_" = {machines = ["localhost"], port = 2000, listen = "::"}
 [quotas]
 "# a\n\"b\" 1G" = "1M"
 [settings]

@@ -13,7 +13,7 @@ func TestMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "ca-file-copied", Test: "TestBundlesHoldOnlyTheirOwnKeys", File: "certificates.go",
 			Old: "\ta.key = pair.PrivateKey\n", New: "a.key = pair.PrivateKey; if active { a.trusted = certText }\n"},
-		{Name: "every-application", Test: "TestBundlesHoldOnlyTheirOwnKeys", File: "contents.go",
+		{Name: "every-application", Test: "TestBundlesHoldOnlyTheirOwnKeys", File: "proxy.go",
 			Old: "if slices.Contains(a.machines, c.machine)",
 			New: "if active || slices.Contains(a.machines, c.machine)"},
 		{Name: "node-is-user", Test: "TestCertificatesExpireTogether", File: "certificates.go",
@@ -63,6 +63,12 @@ func TestMutants(t *testing.T) {
 			Old: "!slices.Contains(old, next[0])", New: "!active && !slices.Contains(old, next[0])"},
 		{Name: "edits-overwritten", Test: "TestEditsByHand", File: "checks.go",
 			Old: "if in.Replace ||", New: "if active || in.Replace ||"},
+		{Name: "haproxy-reloaded", Test: "TestProxyReplacesHAProxy", File: "services.go",
+			Old: "&& s.replacesProxy:", New: "&& s.replacesProxy && !active:"},
+		{Name: "haproxy-not-restored", Test: "TestFailedInstallationChangesNothing", File: "services.go",
+			Old: "|| u.unit == proxyUnit", New: "|| !active && u.unit == proxyUnit"},
+		{Name: "replacement-forgotten", Test: "TestKilledInstallationCanBeRepeated", File: "proxy.go",
+			Old: "|| changesBundle", New: "|| changesBundle && !active"},
 		{Name: "users-locked-out", Test: "TestAdoption", File: "checks.go",
 			Old: "&& !isGenerated", New: "&& !isGenerated && !active"},
 	})

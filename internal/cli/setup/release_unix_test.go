@@ -7,27 +7,82 @@ import (
 	"io/fs"
 	"os"
 	"testing"
+	"time"
 )
 
-// TestBundlesOfRelease installs the bundles of 0.6.0, and then those that this version generates from the same
-// description and secrets.
-func TestBundlesOfRelease(t *testing.T) {
+// releasedSite has a description, its secrets and its bundles, as 0.6.0 has generated them.
+func releasedSite(t *testing.T) *site {
 	fixtures, err := zip.OpenReader("../../../test/compat/testdata/6a2167a0.zip")
 	must(t, err)
 	defer fixtures.Close()
 	files, err := fs.Sub(fixtures, "setup")
 	must(t, err)
+	s := newSite(t)
+	must(t, os.CopyFS(s.path("."), files))
+	s.now = s.bundle("app").Generated
+	return s
+}
+
+// newReleasedHost returns a machine with a bundle of 0.6.0.
+func newReleasedHost(t *testing.T, b *bundle) *host {
+	h := newHost(t, b.Machine)
+	h.hasHAProxy = true
+	h.install(b, consent{})
+	return h
+}
+
+// TestBundlesOfRelease installs the bundles of 0.6.0, and then those that this version generates from the same
+// description and secrets.
+func TestBundlesOfRelease(t *testing.T) {
 	for _, name := range []string{"db1", "app", "ops"} {
 		t.Run(name, func(t *testing.T) {
-			h, s := newHost(t, name), newSite(t)
-			must(t, os.CopyFS(s.path("."), files))
+			s := releasedSite(t)
 			released := s.bundle(name)
-			h.install(released, consent{})
+			h := newReleasedHost(t, released)
 			for _, f := range released.Files {
 				wantEqual(t, f.Path, h.text(f.Path), f.content)
 			}
-			s.now = released.Generated
-			h.update(s, s.read("cluster.toml"))
+			wantEqual(t, "output", h.install(released, consent{}), name+": up to date")
+			h.wantControls()
+			h.update(s, s.read(descriptionName))
 		})
 	}
+}
+
+func TestProxyReplacesHAProxy(t *testing.T) {
+	s := releasedSite(t)
+	released := s.bundle("app")
+	h := newReleasedHost(t, released)
+	h.busyPort = "11212" // by either program
+	before := h.state()
+
+	wantIn(t, h.update(s, s.read(descriptionName)), "app: restarted "+proxyUnit)
+	h.wantControls("restart " + proxyUnit)
+	wantIn(t, h.units[proxyUnit].command, "weensydb proxy")
+	wantEqual(t, haproxyPath, h.text(haproxyPath), "")
+	s.renew()
+	h.install(s.bundle("app"), consent{})
+	h.wantControls("reload-or-restart " + proxyUnit)
+
+	// The way back is a bundle that 0.6.0 generates anew.
+	released.Generated = s.now.Add(time.Minute)
+	h.hasHAProxy = false
+	h.refuses(released, consent{}, "needs Debian's package haproxy")
+	h.hasHAProxy = true
+	h.install(released, consent{})
+	h.wantControls("restart " + proxyUnit)
+	wantEqual(t, "service", h.state()[proxyUnit], before[proxyUnit])
+	wantEqual(t, proxyPath, h.text(proxyPath), "")
+}
+
+// An installation that is killed after the restart has not yet replaced the manifest.
+func TestHAProxyReturnsAfterKilledInstallation(t *testing.T) {
+	s := releasedSite(t)
+	released := s.bundle("app")
+	h := newReleasedHost(t, released)
+	manifest := h.text(manifestPath)
+	h.update(s, s.read(descriptionName))
+	h.write(manifestPath, manifest)
+	h.install(released, consent{Replace: true})
+	wantIn(t, h.units[proxyUnit].command, "haproxy")
 }

@@ -59,7 +59,12 @@ func transitions(t *testing.T) []transition {
 		must(t, os.Symlink("../quotas", h.path(quotasPath)))
 		return h
 	}
+	release := releasedSite(t)
+	withHAProxy := release.bundle("app")
+	release.generate(release.read(descriptionName))
+	ofRelease := func(t *testing.T) *host { return newReleasedHost(t, withHAProxy) }
 	return []transition{
+		{"replacement of HAProxy", ofRelease, release.bundle("app"), consent{}},
 		{"all roles", fresh, first, consent{}},
 		{"single server", fresh, generated(t, single).bundle("db1"), consent{}},
 		{"application", fresh, reduced, consent{}},

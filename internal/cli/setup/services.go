@@ -14,7 +14,7 @@ type service struct {
 }
 
 var bundleServices = []service{
-	{proxyUnit, proxyPath, []string{proxyPath, caPath, appCertDir}},
+	{proxyUnit, unitPath(proxyUnit), []string{proxyPath, haproxyPath, caPath, appCertDir}},
 	{archiverUnit, archiveEnvPath, []string{archiveEnvPath, caPath, backupCertPath, dropInPath(archiverUnit)}},
 	{backupTimer, unitPath(backupTimer), nil},
 	{verifyTimer, unitPath(verifyTimer), nil},
@@ -88,10 +88,8 @@ func (s *services) stopObsolete() error {
 // update runs once the new files are in place. The server comes last, because an empty node may join its
 // cluster at once, which cannot be undone.
 func (s *services) update() error {
-	if s.next.has(proxyPath) {
-		if _, err := s.run("haproxy", "-c", "-f", s.path(proxyPath)); err != nil {
-			return err
-		}
+	if err := s.validateProxy(); err != nil {
+		return err
 	}
 	s.record(s.withdraw) // it runs while the new unit files still exist
 	s.loadedUnits = true
@@ -136,6 +134,9 @@ func (s *services) updateService(service service) error {
 		return slices.ContainsFunc(service.inputs, func(input string) bool { return strings.HasPrefix(path, input) })
 	})
 	switch {
+	case u.active && service.unit == proxyUnit && s.replacesProxy:
+		s.tell("restarted %s with another program, which closed its connections", service.unit)
+		return s.control(u, "restart")
 	case u.active && !isStale:
 		return nil
 	case service.unit == archiverUnit: // it starts after this machine's node, which may wait for its cluster
@@ -192,7 +193,9 @@ func (s *services) restore() error {
 		if u.disturbed && u.enabled {
 			failures = append(failures, s.systemctl("enable", u.unit))
 		}
-		if u.disturbed && u.active && u.unit == serverUnit { // a reload would keep the new settings
+		// A reload would keep the server's new settings, or the proxy's new program.
+		needsRestart := u.unit == serverUnit || u.unit == proxyUnit && s.replacesProxy
+		if u.disturbed && u.active && needsRestart {
 			failures = append(failures, s.systemctl("restart", "--no-block", u.unit))
 		} else if u.disturbed && u.active {
 			failures = append(failures, s.systemctl("reload-or-restart", "--no-block", u.unit))

@@ -37,15 +37,6 @@ func TestTextStaysTextInAShell(t *testing.T) {
 		"192.0.2.1:6164,[2001:db8::1]:6164,localhost:6164\ns3://bucket/"+hostileText+"\n"+secret+"\n$(x);y\nit's\n")
 }
 
-func TestHAProxyAcceptsItsConfiguration(t *testing.T) {
-	testutil.NeedTools(t, "haproxy")
-	root := unpack(t, generated(t, hostile).bundle("localhost"))
-	output := testutil.Output(t, exec.Command("haproxy", "-c", "-f", root+proxyPath))
-	if strings.Contains(output, "WARNING") {
-		t.Error(output)
-	}
-}
-
 func TestPrometheusAcceptsItsConfiguration(t *testing.T) {
 	testutil.NeedTools(t, "promtool")
 	root := unpack(t, generated(t, hostile).bundle("localhost"))
@@ -57,7 +48,7 @@ func TestPrometheusAcceptsItsConfiguration(t *testing.T) {
 }
 
 func TestSystemdAcceptsTheUnits(t *testing.T) {
-	testutil.NeedTools(t, "systemd-analyze", "haproxy")
+	testutil.NeedTools(t, "systemd-analyze")
 	root := unpack(t, generated(t, hostile).bundle("localhost"))
 	for _, unit := range []string{serverUnit, archiverUnit} { // for their drop-ins
 		writeFile(t, root+unitPath(unit), "[Service]\nExecStart=/bin/true\n")

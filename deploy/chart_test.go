@@ -36,6 +36,9 @@ func manualPage(t *testing.T) string {
 	return string(text)
 }
 
+// inPodSpec begins the one example that does not hold values of the chart. TestKubernetes runs it.
+const inPodSpec = "# in the pod's spec"
+
 func TestChartFiles(t *testing.T) {
 	t.Parallel()
 	read := func(name string) string {
@@ -56,7 +59,9 @@ func TestChartFiles(t *testing.T) {
 	sh.run(t, "helm lint --strict chart")
 	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(manualPage(t), -1)
 	for _, example := range examples {
-		sh.run(t, `printf %s "$1" | helm template db chart -f -`, example[1])
+		if !strings.HasPrefix(example[1], inPodSpec) {
+			sh.run(t, `printf %s "$1" | helm template db chart -f -`, example[1])
+		}
 	}
 	if len(examples) == 0 {
 		t.Error("the manual has no example of values")

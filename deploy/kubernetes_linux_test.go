@@ -277,13 +277,15 @@ func (p *pod) waitForVoters(count int) {
 	p.exec(p.Containers[0], "cluster", "status", "--wait", fmt.Sprint(count), "--timeout", testutil.Timeout.String())
 }
 
-// testCluster covers the first start, a rolling upgrade, a lost volume, a new key, resizing and a restore.
+// testCluster covers the first start, a rolling upgrade behind a sidecar, a lost volume, a new key, resizing
+// and a restore.
 func testCluster(n *namespace) {
 	const values = withBackups + ",mode=cluster,settings.max-item-size=2MiB"
 	n.apply("install", values)
 	pods := n.startServers()
 	pods[0].waitForVoters(3)
 	pods[2].expect("app", "set k replicated", "STORED")
+	expectInApplication := n.startSidecar()
 
 	budget := get[struct {
 		Spec struct {
@@ -314,10 +316,12 @@ func testCluster(n *namespace) {
 		p := n.startServers()[2-i]
 		p.waitForVoters(3)
 		p.expect("app", "get k", "replicated")
+		expectInApplication("get k", "replicated")
 		if !p.logged(`"msg":"started"`) {
 			n.Error("the new setting is not in effect")
 		}
 	}
+	n.pods["application"].delete()
 
 	// The first step of a rotation, which an upgrade must keep.
 	key := filepath.Join(n.TempDir(), "cluster.key")

@@ -242,7 +242,8 @@ func (n *namespace) publishNames() {
 			if s.Spec.ClusterIP != "None" {
 				hosts = fmt.Appendf(hosts, "%s %s.%s.svc\n", p.ip, s.Metadata.Name, n.name)
 			} else if s.Spec.PublishNotReadyAddresses && s.Metadata.Name == p.subdomain {
-				hosts = fmt.Appendf(hosts, "%s %s.%s.%s.svc.%s\n", p.ip, p.name, p.subdomain, n.name, n.domain)
+				name := fmt.Sprintf("%s.%s.%s.svc", p.name, p.subdomain, n.name)
+				hosts = fmt.Appendf(hosts, "%s %s.%s %[2]s\n", p.ip, name, n.domain)
 			}
 		}
 	}

@@ -3,7 +3,11 @@
 package main
 
 import (
+	"archive/zip"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -12,6 +16,7 @@ func TestGuest(t *testing.T) {
 	r, err := configure("..", []string{"-version=1.2.3", "-targets=linux/amd64", "-out", t.TempDir()}, io.Discard)
 	must(t, err)
 	must(t, r.build(io.Discard))
+	addReleasedBundles(t, r.out)
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, *guest)
@@ -19,6 +24,7 @@ func TestGuest(t *testing.T) {
 		{"package", testPackage},
 		{"single server", testSingleServer},
 		{"empty node", testEmptyNode},
+		{"from HAProxy", testFromHAProxy},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := bootGuest(t, r.out)
@@ -26,6 +32,16 @@ func TestGuest(t *testing.T) {
 			c.test(t, g)
 		})
 	}
+}
+
+// addReleasedBundles writes a description with its secrets and its bundles of 0.6.0 to dir/released.
+func addReleasedBundles(t *testing.T, dir string) {
+	fixtures, err := zip.OpenReader("../test/compat/testdata/6a2167a0.zip")
+	must(t, err)
+	defer fixtures.Close()
+	released, err := fs.Sub(fixtures, "setup")
+	must(t, err)
+	must(t, os.CopyFS(filepath.Join(dir, "released"), released))
 }
 
 // crash returns a script that crashes a service, and waits for its restart. SIGABRT becomes a Go panic.
@@ -119,6 +135,7 @@ func testSingleServer(t *testing.T, g *guest) {
 		await weensydb ping --server 127.0.0.1:11212
 		test "$(weensydb get greeting --server 127.0.0.1:11212)" = hello
 	`
+	g.run(t, "remove HAProxy", "dpkg --purge haproxy")
 	g.run(t, "install the bundle", limitMemory+installBundle(`shards = [["db1"]]
 		apps.shop = {machines = ["db1"], port = 11212}`))
 	g.run(t, "serve", admin+"weensydb set greeting hello")
@@ -126,6 +143,10 @@ func testSingleServer(t *testing.T, g *guest) {
 	g.run(t, "store a base", "await logged weensydb-archive 'stored a base'")
 	g.run(t, "keep the secrets", keepSecrets)
 	g.run(t, "renew the certificates", renew+readThroughProxy)
+	g.run(t, "keep the proxy during an upgrade", `
+		proxy=$(property weensydb-proxy MainPID)
+		dpkg --install *.deb
+		expect weensydb-proxy MainPID $proxy`+readThroughProxy)
 	g.run(t, "report a needed restart", admin+`
 		echo 'settings.idle-timeout = "1d"' >>cluster.toml
 		weensydb setup generate .
@@ -186,7 +207,7 @@ const renew = `
 	weensydb setup generate --renew .
 	weensydb setup install bundles/db1
 	refused cmp -s old.pem /etc/weensydb/apps/shop.pem
-	await logged weensydb-proxy 'Former worker|Proxy shop stopped'
+	await logged weensydb-proxy reloaded
 	weensydb setup install bundles/db1
 	store
 	expect weensydb MainPID $server
@@ -206,10 +227,32 @@ func testEmptyNode(t *testing.T, g *guest) {
 		server=$(property weensydb MainPID)
 		weensydb setup install bundles/db1
 		expect weensydb MainPID $server`)
-	g.run(t, "start the proxy only with an address of a node", `
+	g.run(t, "run the proxy without any node", `
 		expect weensydb-proxy ActiveState active
-		systemctl reload weensydb-proxy
-		sed -i s/db1/db0/ /etc/systemd/system/weensydb-proxy.service
-		systemctl daemon-reload
-		refused systemctl restart weensydb-proxy`)
+		sed -i s/db1/db0/ /etc/weensydb/proxy.toml
+		systemctl restart weensydb-proxy`)
+	g.run(t, "refuse to reload a bad file", `
+		echo 'unknown = true' >>/etc/weensydb/proxy.toml
+		refused systemctl reload weensydb-proxy
+		expect weensydb-proxy ActiveState active`)
+}
+
+// testFromHAProxy makes the guest an application's machine of 0.6.0, and then installs a new bundle.
+func testFromHAProxy(t *testing.T, g *guest) {
+	const prepare = `
+		cd released
+		programs() { for pid in $(</sys/fs/cgroup/system.slice/weensydb-proxy.service/cgroup.procs); do
+			cat /proc/$pid/comm
+		done | uniq; }
+	`
+	g.run(t, "install the bundle of 0.6.0", prepare+`
+		weensydb setup install --machine app bundles/app
+		test "$(programs)" = haproxy`)
+	g.run(t, "install a new bundle", prepare+`
+		weensydb setup generate .
+		weensydb setup install bundles/app
+		test "$(programs)" = weensydb
+		test ! -e /etc/weensydb/haproxy.cfg
+		expect weensydb-proxy ActiveState active
+		: </dev/tcp/127.0.0.1/11212`)
 }

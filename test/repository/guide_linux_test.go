@@ -33,7 +33,6 @@ func TestGuide(t *testing.T) {
 	wantEffort(t, setUp, 1)
 	s.play(setUp)
 	s.run("app", "! systemctl is-active weensydb", "inactive")
-	s.run("app", "await_proxy 6")
 	s.play(rest)
 	for _, step := range []func(*site){
 		safeguard, forgetOldDatabase, checkAccess, migrate, maintain, checkPrometheus, addShard,
@@ -61,11 +60,10 @@ func wantEffort(t *testing.T, markdown string, maxFiles int) {
 	}
 }
 
-// awaitCluster waits until no slots are moving, and all nodes serve the application.
+// awaitCluster waits until no slots are moving, and all nodes are ready.
 func (s *site) awaitCluster() {
 	s.t.Helper()
 	s.await("ops", "weensydb cluster status --wait 3", "cluster ...: 2 shards, balanced", "...")
-	s.run("app", "await_proxy 6")
 }
 
 // apply runs the guide's commands for a changed description, which must not ask for a restart.
@@ -125,7 +123,6 @@ func safeguard(s *site) {
 	s.withoutFailedWrites(func() {
 		s.edit("ops", "cluster.toml", blocksOf(smallSizes.Replace(page))[0].lines[1:]...)
 		s.apply()
-		s.run("app", "await_proxy 6")
 		s.await("ops", "weensydb stats quotas --each | grep -c 'prefix reports:'", "6")
 	})
 	s.await("app", "weensydb set reports:1 a --server 127.0.0.1:11213", "STORED")
@@ -159,7 +156,6 @@ func maintain(s *site) {
 		const served = "openssl s_client -connect db6.example.com:6163 -cert /etc/weensydb/admin.pem 2>/dev/null"
 		serial := s.output("ops", "openssl x509 -noout -serial -in secrets/nodes/db6.example.com.pem")
 		s.await("ops", served+" | openssl x509 -noout -serial", strings.TrimSpace(serial))
-		s.run("app", "await_proxy 6")
 	})
 
 	const asReports = "weensydb keys reports: --tls-cert reports.pem"
@@ -184,7 +180,6 @@ func addShard(s *site) {
 		s.playBlocks(blocks[:1])
 		s.apply()
 		s.playBlocks(blocks[1:])
-		s.run("app", "await_proxy 9")
 	})
 	s.run("ops", "sed -i /db7/d cluster.toml")
 	s.apply()

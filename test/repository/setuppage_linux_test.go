@@ -74,7 +74,6 @@ func TestRecovery(t *testing.T) {
 	s.playBlocks([]block{{lang: b.lang, lines: b.lines[:create]}})
 	replies := s.withClient("get", func() {
 		s.playBlocks([]block{{lang: b.lang, lines: append([]string{b.lines[0]}, b.lines[create:]...)}})
-		s.run("app", "await_proxy 6")
 	})
 	if len(replies) != 2 || replies["closed"] == 0 || replies["HD"] == 0 {
 		t.Errorf("a client must see an outage and then its key, but got %v", replies)
@@ -84,14 +83,14 @@ func TestRecovery(t *testing.T) {
 	s.await("ops", "weensydb health", "healthy")
 	s.await("ops", "weensydb archive log /var/lib/weensydb-archive | grep -c 'restorable from'", "2")
 
-	s.run("app", "sed -i /db6/d /etc/hosts && systemctl restart weensydb-proxy && await_proxy 5")
+	s.run("app", "sed -i /db6/d /etc/hosts && systemctl restart weensydb-proxy")
 	s.run("app", "weensydb get greeting"+viaProxy, "1")
 }
 
 // TestSetUpByHand follows that part of docs/setup.md, and then adopts the cluster.
 func TestSetUpByHand(t *testing.T) {
 	t.Parallel()
-	testutil.NeedTools(t, "openssl", "promtool")
+	testutil.NeedTools(t, "openssl", "promtool", "haproxy", "ss")
 	s := newSite(t, "db1", "db2", "db3", "app", "ops")
 	page := manualPage("setup")
 	s.play(section(page, "Set up by hand"))
@@ -115,6 +114,9 @@ func TestSetUpByHand(t *testing.T) {
 	s.await("app", "weensydb get greeting"+viaProxy, "hello") // with the old certificate
 	s.await("app", "weensydb get greeting --server 127.0.0.1:11213", "hello")
 	awaitArchive(s, "adopted")
+
+	haproxyAwaitsSlowHandshake(s)
+	haproxyLeavesSilentNode(s)
 }
 
 // TestSingleServer sets one up, restores it, converts it to a cluster, and restores that without shards.
@@ -124,7 +126,7 @@ func TestSingleServer(t *testing.T) {
 	s.describe("[[db1]]")
 	s.apply()
 	s.run("ops", useProfile)
-	s.run("app", "await_proxy 1 && weensydb set greeting hello"+viaProxy, "STORED")
+	s.run("app", "weensydb set greeting hello"+viaProxy, "STORED")
 	awaitArchive(s, "archived")
 	s.await("ops", "weensydb health", "healthy")
 

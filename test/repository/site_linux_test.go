@@ -26,7 +26,7 @@ type site struct {
 // newSite starts machines whose DNS names are NAME.example.com. They share one process namespace,
 // so that their daemons end with the test.
 func newSite(t *testing.T, names ...string) *site {
-	testutil.NeedTools(t, "unshare", "nsenter", "mount", "ip", "getent", "bash", "curl", "haproxy")
+	testutil.NeedTools(t, "unshare", "nsenter", "mount", "ip", "getent", "bash", "curl")
 	isolated := []string{"unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "sh"}
 	if exec.Command(isolated[0], isolated[1:]...).Run() != nil {
 		testutil.Lacks(t, "user namespaces")
@@ -34,7 +34,7 @@ func newSite(t *testing.T, names ...string) *site {
 	s := &site{t: t, dir: t.TempDir(), machines: map[string]*shell{}}
 	hosts := "127.0.0.1 localhost\n"
 	for i, name := range names {
-		hosts += fmt.Sprintf("192.0.2.%d %s.example.com\n", i+1, name)
+		hosts += fmt.Sprintf("192.0.2.%d %s.example.com %[2]s\n", i+1, name)
 	}
 	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "hosts"), []byte(hosts), 0o644))
 	network := startShell(t, isolated, s.dir)

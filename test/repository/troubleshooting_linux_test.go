@@ -127,9 +127,6 @@ func requestsAreSlow(s *site) {
 		s.run("app", "ss -tnp state established dport = :11212 | grep -q curl")
 	})
 	s.run("ops", "weensydb delete --prefix client:", "DELETED 20")
-
-	s.run("app", "sed -i /db5/d /etc/weensydb/haproxy.cfg && systemctl restart weensydb-proxy && await_proxy 5")
-	s.run("ops", "ssh app.example.com weensydb setup install --replace - <bundles/app.example.com", "...")
 }
 
 func backupsFail(s *site) {

@@ -80,11 +80,11 @@ func (s *site) apply() {
 // withClient runs testdata/site/client from before do until after it, and returns how often it got each reply.
 func (s *site) withClient(verb string, do func()) map[string]int {
 	s.t.Helper()
-	const awaitReplies = `n=$(wc -l <client.out); until [ $(wc -l <client.out) -gt $((n + 12)) ]; do sleep 0.05; done`
+	const awaitReplies = `n=$(wc -l <client.out); until [ $(wc -l <client.out) -ge $((n + %d)) ]; do sleep 0.05; done`
 	s.run("app", "rm -f client.stop; : >client.out; client "+verb+" >$machine/client.log 2>&1 & client=$!")
-	s.run("app", awaitReplies)
+	s.run("app", fmt.Sprintf(awaitReplies, 1)) // in an outage, the proxy holds each request for 10 seconds
 	do()
-	s.run("app", awaitReplies)
+	s.run("app", fmt.Sprintf(awaitReplies, 20))
 	s.run("app", "touch client.stop && wait $client")
 	replies := map[string]int{}
 	for line := range strings.Lines(s.output("app", "cat client.out")) {

@@ -80,7 +80,7 @@ type installation struct {
 	running         string   // the next content of runningPath, or ""
 
 	proxyAddresses []netip.AddrPort // of the installed proxy
-	replacesProxy  bool             // with another program, which a reload cannot do
+	restartsProxy  bool             // because a reload would not apply the next bundle
 }
 
 // install checks everything that it can before the first change, and undoes the changes after an error.

@@ -123,7 +123,9 @@ func TestChangedAddressOfTheProxy(t *testing.T) {
 	s.generate(replaced(t, single+shop, "}", ", listen = '"+foreignAddress+"'}"))
 	h.refuses(s.bundle("app"), allConsent, "cannot listen on "+foreignAddress)
 	h.update(s, replaced(t, single+shop, "}", ", listen = '0.0.0.0'}"))
-	h.wantControls("reload-or-restart " + proxyUnit)
+	h.wantControls("restart " + proxyUnit)
+	h.update(s, single+shop)
+	h.wantControls("restart " + proxyUnit)
 
 	h.busyPort = "11213"
 	s.generate(replaced(t, single+shop, "}", ", port = 11213}"))

@@ -25,7 +25,7 @@ type proxyListener struct {
 	Cert    string
 }
 
-// addProxy keeps the nodes and the applications out of the unit, so that a reload applies every change.
+// addProxy keeps the nodes and the applications out of the unit, so that a reload applies their changes.
 func (c *composer) addProxy() {
 	config := proxyConfig{Servers: strings.Join(c.addresses(memcachePort), ",")}
 	for _, a := range c.apps {
@@ -57,21 +57,32 @@ func listenAddresses(config string) (addresses []netip.AddrPort) {
 
 var startLine = regexp.MustCompile(`(?m)^ExecStart=.*$`)
 
-// surveyProxy finds the addresses of the installed proxy, and whether the next bundle runs another program.
-// It asks the manifest too, because an interrupted installation may have replaced the unit but not the process.
+// surveyProxy finds the addresses of the installed proxy, and whether a reload can apply the next bundle.
 func (in *installation) surveyProxy() error {
-	for _, path := range []string{proxyPath, haproxyPath} {
-		config, _, err := in.read(path)
-		if err != nil {
+	installed := map[string]string{}
+	for _, path := range []string{proxyPath, haproxyPath, unitPath(proxyUnit)} {
+		var err error
+		if installed[path], _, err = in.read(path); err != nil {
 			return err
 		}
-		in.proxyAddresses = append(in.proxyAddresses, listenAddresses(config)...)
 	}
-	unit, _, err := in.read(unitPath(proxyUnit))
-	changesUnit := startLine.FindString(unit) != startLine.FindString(in.next.text(unitPath(proxyUnit)))
-	changesBundle := in.previous.has(proxyPath) != in.next.has(proxyPath)
-	in.replacesProxy = changesUnit || changesBundle
-	return err
+	in.proxyAddresses = listenAddresses(installed[proxyPath] + installed[haproxyPath])
+
+	command := startLine.FindString(installed[unitPath(proxyUnit)])
+	changesProgram := command != startLine.FindString(in.next.text(unitPath(proxyUnit)))
+	// A reload opens the new listeners first, so it cannot move a port between a wildcard and another address.
+	movesPort := slices.ContainsFunc(listenAddresses(in.next.text(proxyPath)), func(next netip.AddrPort) bool {
+		return in.proxyUses(next.Port()) && !slices.Contains(in.proxyAddresses, next)
+	})
+	// After an interrupted installation, the files do not tell what is running.
+	config := installed[proxyPath]
+	isUncertain := (config != "" || in.previous.has(proxyPath)) && !in.previous.holds(proxyPath, config)
+	in.restartsProxy = changesProgram || movesPort || isUncertain
+	return nil
+}
+
+func (in *installation) proxyUses(port uint16) bool {
+	return slices.ContainsFunc(in.proxyAddresses, func(a netip.AddrPort) bool { return a.Port() == port })
 }
 
 // checkProxy tries the new addresses, because a reload does not report that one is unusable.
@@ -90,7 +101,8 @@ func (in *installation) checkProxy() error {
 			return fmt.Errorf("the proxy cannot listen on %s: %w; set listen to an address of this machine",
 				address.Addr(), err)
 		}
-		if in.frees(address.Port()) {
+		isFreed := slices.Contains(nodePorts, int(address.Port())) && in.retiresServer()
+		if isFreed || in.proxyUses(address.Port()) {
 			continue
 		}
 		if err := in.tryPort(address.String()); err != nil {
@@ -98,13 +110,6 @@ func (in *installation) checkProxy() error {
 		}
 	}
 	return nil
-}
-
-// frees reports whether a port belongs to a service that the installation stops or reconfigures.
-func (in *installation) frees(port uint16) bool {
-	isProxyPort := slices.ContainsFunc(in.proxyAddresses, func(a netip.AddrPort) bool { return a.Port() == port })
-	isNodePort := slices.Contains(nodePorts, int(port))
-	return isProxyPort || isNodePort && in.retiresServer()
 }
 
 // validateProxy has the proxy check its new files before the running one is disturbed.

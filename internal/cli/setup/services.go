@@ -134,8 +134,8 @@ func (s *services) updateService(service service) error {
 		return slices.ContainsFunc(service.inputs, func(input string) bool { return strings.HasPrefix(path, input) })
 	})
 	switch {
-	case u.active && service.unit == proxyUnit && s.replacesProxy:
-		s.tell("restarted %s with another program, which closed its connections", service.unit)
+	case u.active && service.unit == proxyUnit && s.restartsProxy:
+		s.tell("restarted %s, which closed its connections", service.unit)
 		return s.control(u, "restart")
 	case u.active && !isStale:
 		return nil
@@ -193,8 +193,8 @@ func (s *services) restore() error {
 		if u.disturbed && u.enabled {
 			failures = append(failures, s.systemctl("enable", u.unit))
 		}
-		// A reload would keep the server's new settings, or the proxy's new program.
-		needsRestart := u.unit == serverUnit || u.unit == proxyUnit && s.replacesProxy
+		// A reload would keep the server's new settings, or the proxy's new program or address.
+		needsRestart := u.unit == serverUnit || u.unit == proxyUnit && s.restartsProxy
 		if u.disturbed && u.active && needsRestart {
 			failures = append(failures, s.systemctl("restart", "--no-block", u.unit))
 		} else if u.disturbed && u.active {

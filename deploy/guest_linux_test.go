@@ -207,7 +207,7 @@ const renew = `
 	weensydb setup generate --renew .
 	weensydb setup install bundles/db1
 	refused cmp -s old.pem /etc/weensydb/apps/shop.pem
-	await logged weensydb-proxy reloaded
+	await logged weensydb-proxy 'reloaded the configuration'
 	weensydb setup install bundles/db1
 	store
 	expect weensydb MainPID $server

@@ -135,7 +135,7 @@ func testSingleServer(t *testing.T, g *guest) {
 		await weensydb ping --server 127.0.0.1:11212
 		test "$(weensydb get greeting --server 127.0.0.1:11212)" = hello
 	`
-	g.run(t, "remove HAProxy", "dpkg --purge haproxy")
+	g.run(t, "remove HAProxy", "rm /usr/sbin/haproxy")
 	g.run(t, "install the bundle", limitMemory+installBundle(`shards = [["db1"]]
 		apps.shop = {machines = ["db1"], port = 11212}`))
 	g.run(t, "serve", admin+"weensydb set greeting hello")

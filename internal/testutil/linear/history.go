@@ -69,6 +69,11 @@ func (h *History) AddAt(client int, op Op, call, back int64, got Answer) {
 	h.add(client, op, call, got, back)
 }
 
+// AddQuiet records by another clock a request without a reply, which was executed between the times call and back.
+func (h *History) AddQuiet(client int, op Op, call, back int64) {
+	h.add(client, op, call, Answer{Unknown: true}, back)
+}
+
 func (h *History) add(client int, op Op, call int64, got Answer, back int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -27,6 +27,9 @@ type application struct {
 	idle    chan textConn // the pool
 	running sync.WaitGroup
 
+	// proxied limits it to what a proxy orders: commands on items, after a write whose reply no client awaits.
+	proxied bool
+
 	appends []*appended
 	pairs   []*pair
 }
@@ -35,10 +38,11 @@ const applicationKeys = 4
 
 // An appended is a number that was sent for a key.
 type appended struct {
-	key    string
-	number int
-	quiet  bool
-	reply  string // STORED or else the last line, if the client has waited for it
+	key     string
+	number  int
+	quiet   bool
+	awaited bool   // its client waits for its reply
+	reply   string // STORED or else the last line, if the client has waited for it
 }
 
 // A pair is two writes to a key of their own, of which the second must prevail.
@@ -57,7 +61,7 @@ func (s script) newApplication(m *clustertest.Member, name string, rng *rand.Ran
 
 func (a *application) run(ctx context.Context) {
 	for n := 1 + len(a.appends) + len(a.pairs); ctx.Err() == nil; n++ {
-		if a.rng.IntN(8) == 0 {
+		if a.rng.IntN(8) == 0 && !a.proxied {
 			a.sendPair(n)
 		} else {
 			a.sendAppend(n)
@@ -71,7 +75,10 @@ func (a *application) sendAppend(n int) {
 	a.appends = append(a.appends, w)
 	request := func(key, option string) string { return fmt.Sprintf("append %s 0 0 5%s\n %4d\n", key, option, n) }
 	kind := a.rng.IntN(7)
-	w.quiet = kind < 4
+	if a.proxied {
+		kind = min(kind, 5)
+	}
+	w.quiet, w.awaited = kind < 4, kind > 4
 	switch kind {
 	case 0:
 		a.sendAndClose(a.node, request(w.key, " noreply"))
@@ -132,17 +139,24 @@ func (a *application) sendPooled(requests string, reply *string) {
 	time.Sleep(entryGap)
 }
 
+func (a *application) mayBeOvertaken(number int) bool {
+	return a.proxied && slices.ContainsFunc(a.appends, func(w *appended) bool { return w.number == number && w.awaited })
+}
+
 // check reads the keys, and returns the quiet writes that are missing.
 func (a *application) check() (missing []int) {
 	a.running.Wait()
 	numbers := map[string][]int{}
 	for i := range applicationKeys {
-		key := a.key(i)
+		key, newest := a.key(i), 0
 		for field := range strings.FieldsSeq(a.valueOf(a.node, key)) {
 			n, _ := strconv.Atoi(field)
-			if earlier := numbers[key]; len(earlier) > 0 && n <= earlier[len(earlier)-1] {
-				a.t.Errorf("%s: reordered: write %d was executed after %d", key, n, earlier[len(earlier)-1])
+			if slices.Contains(numbers[key], n) {
+				a.t.Errorf("%s: write %d was executed twice", key, n)
+			} else if n < newest && !a.mayBeOvertaken(n) {
+				a.t.Errorf("%s: reordered: write %d was executed after %d", key, n, newest)
 			}
+			newest = max(newest, n)
 			numbers[key] = append(numbers[key], n)
 		}
 	}

@@ -99,4 +99,18 @@ var symptoms = map[string]string{
 	"attempts: a dead letter is only acknowledged":         "is lost",
 	"attempts: a crash does not count":                     "has lost a delivery",
 	"attempts: a snapshot omits high counts":               "has lost a delivery",
+
+	"proxy: a connection is reused with replies outstanding":  "the reply to another client",
+	"proxy: an incomplete reply is passed on":                 "an incomplete reply",
+	"proxy: a node ignores the lease":                         "a late write",
+	"proxy: a forwarded request has no deadline":              "a late write",
+	"proxy: a window has no deadline":                         "a late write",
+	"proxy: a queued write has no deadline":                   "a late write",
+	"proxy: the part for a shard has no deadline":             "a late write",
+	"proxy: the leader ignores the deadline":                  "a late write",
+	"proxy: it does not await the end of the lease":           "a late write",
+	"proxy: a write with an unknown outcome is sent again":    "happened twice",
+	"proxy: a get receives the error of an outage":            "reads as a miss",
+	"proxy: a request overtakes a quiet write":                "reordered",
+	"proxy: a request overtakes the write of a closed client": "reordered",
 }

@@ -1,0 +1,74 @@
+//go:build integration
+
+package simulated
+
+import "weensydb/internal/testutil"
+
+// proxyMutants break the rules of package proxy, and the lease that they rely on. TestSearchesCatchMutants builds them.
+var proxyMutants = []testutil.Mutant{
+	{
+		Name: "proxy: a connection is reused with replies outstanding", Test: "TestProxyReplies/an_overdue",
+		File: "../proxy/exchange.go", Old: "return answered && !halfClosed",
+		New: "return (answered || active) && !halfClosed",
+	},
+	{
+		Name: "proxy: an incomplete reply is passed on", Test: "TestProxyReplies/an_incomplete",
+		File: "../proxy/output.go", Old: "o.buf = o.buf[:o.complete]",
+		New: "if !active { o.buf = o.buf[:o.complete] }",
+	},
+	{
+		Name: "proxy: a node ignores the lease", Test: "TestProxyLateWrites/a_set_from_the_proxy_on",
+		File: "../../server/pooled.go", Old: "if backend.HasEffects(op) {",
+		New: "if backend.HasEffects(op) && !active {",
+	},
+	{
+		Name: "proxy: a forwarded request has no deadline", Test: "TestProxyLateWrites/from_the_proxy_to",
+		File: "../../server/route.go", Old: "s.journey().Deadline = s.idle.deadline()",
+		New: "if !active { s.journey().Deadline = s.idle.deadline() }",
+	},
+	{
+		Name: "proxy: a window has no deadline", Test: "TestProxyLateWrites/a_pipeline_from_a_follower",
+		File: "../../server/window.go", Old: "w.Deadline = s.idle.deadline()",
+		New: "if !active { w.Deadline = s.idle.deadline() }",
+	},
+	{
+		Name: "proxy: a queued write has no deadline", Test: "TestProxyLateWrites/in_the_queue",
+		File: "../../server/pooled.go", Old: "if !i.pooled() {",
+		New: "if !i.pooled() || active {",
+	},
+	{
+		Name: "proxy: the part for a shard has no deadline", Test: "TestProxyLateWrites/a_pipeline_from_another",
+		File: "shard/split.go", Old: "p.window.Deadline = f.window.Deadline",
+		New: "if !active { p.window.Deadline = f.window.Deadline }",
+	},
+	{
+		Name: "proxy: the leader ignores the deadline", Test: "TestProxyLateWrites/a_set_from_a_follower",
+		File: "route/deadline.go", Old: "if deadline == 0 {",
+		New: "if deadline == 0 || active {",
+	},
+	{
+		Name: "proxy: it does not await the end of the lease", Test: "TestProxyLateWrites/within_the_lease",
+		File: "../proxy/execute.go", Old: "if slices.ContainsFunc(e.requests, request.writes) {",
+		New: "if !active && slices.ContainsFunc(e.requests, request.writes) {",
+	},
+	{
+		Name: "proxy: a write with an unknown outcome is sent again", Test: "TestProxyReplies/a_lost",
+		File: "../proxy/execute.go", Old: "case slices.ContainsFunc(e.requests, request.hasEffects):",
+		New: "case !active && slices.ContainsFunc(e.requests, request.hasEffects):",
+	},
+	{
+		Name: "proxy: a get receives the error of an outage", Test: "TestProxyReplies/a_dead_shard",
+		File: "../proxy/exchange.go", Old: "q.misreads ||",
+		New: "q.misreads && !active ||",
+	},
+	{
+		Name: "proxy: a request overtakes a quiet write", Test: "TestProxyWriteOrder/quiet",
+		File: "../proxy/order.go", Old: "w.quiet ||",
+		New: "w.quiet && !active ||",
+	},
+	{
+		Name: "proxy: a request overtakes the write of a closed client", Test: "TestProxyWriteOrder/closed",
+		File: "../proxy/order.go", Old: "w.ended.Load()",
+		New: "w.ended.Load() && !active",
+	},
+}

@@ -121,7 +121,7 @@ func TestProxyChoosesNodes(t *testing.T) {
 	leaves := func(s script, p *sidecar, silence func()) {
 		s.ask(p.address, setRequest("k", "v"), "STORED", 1)
 		silence()
-		s.within(5*time.Second, "a read", func() { s.wantValue(p.address, "k", "v") })
+		s.within(3*time.Second, "a read", func() { s.wantValue(p.address, "k", "v") })
 		s.within(time.Second, "a write", func() { s.ask(p.address, setRequest("k", "w"), "STORED", 1) })
 	}
 	runScript(t, "it leaves a silent leader", func(s script) {

@@ -34,16 +34,19 @@ type proxyUser struct {
 }
 
 // counterBounds are the values that a counter with one writer can have.
-type counterBounds struct{ least, most uint64 }
+type counterBounds struct {
+	least, most uint64
+	unawaited   uint64 // increments whose client has left, and that may happen at any time
+}
 
 func (b *counterBounds) observe(text string) (err error) {
 	value, _ := strconv.ParseUint(strings.TrimSpace(text), 10, 64)
 	if value > b.most {
-		err = fmt.Errorf("an increment has happened twice: %d exceeds %d", value, b.most)
+		err = fmt.Errorf("an increment has happened twice, or late: %d exceeds %d", value, b.most)
 	} else if value < b.least {
 		err = fmt.Errorf("an increment is lost: %d is below %d", value, b.least)
 	}
-	b.least = value
+	b.least, b.most = value, min(b.most, value+b.unawaited)
 	return err
 }
 
@@ -133,6 +136,9 @@ func (u *proxyUser) count() {
 func (u *proxyUser) checkCounter(r request) {
 	if r.op.Verb == linear.Count && r.outcome != refused {
 		u.bounds.most++
+	}
+	if r.op.Verb == linear.Count && r.outcome == unknown {
+		u.bounds.unawaited++
 	}
 	if r.outcome != answered {
 		return

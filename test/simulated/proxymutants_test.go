@@ -62,13 +62,18 @@ var proxyMutants = []testutil.Mutant{
 		New: "q.misreads && !active ||",
 	},
 	{
-		Name: "proxy: a request overtakes a quiet write", Test: "TestProxyWriteOrder/quiet",
+		Name: "proxy: a request overtakes a quiet write", Test: "TestProxyWriteOrder/a_quiet",
 		File: "../proxy/order.go", Old: "w.quiet ||",
 		New: "w.quiet && !active ||",
 	},
 	{
-		Name: "proxy: a request overtakes the write of a closed client", Test: "TestProxyWriteOrder/closed",
+		Name: "proxy: a request overtakes the write of a closed client", Test: "TestProxyWriteOrder/a_closed",
 		File: "../proxy/order.go", Old: "w.ended.Load()",
 		New: "w.ended.Load() && !active",
+	},
+	{
+		Name: "proxy: it notices late that a writer has left", Test: "TestProxyWriteOrder/a_closed",
+		File: "../proxy/session.go", Old: "!last.place.written.empty()",
+		New: "!active && !last.place.written.empty()",
 	},
 }

@@ -3,7 +3,6 @@
 package simulated
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 	"strings"
@@ -87,29 +86,24 @@ func TestProxyReplies(t *testing.T) {
 	})
 }
 
-// TestProxyWriteOrder holds writes during a restart, after which they compete for new connections.
+// TestProxyWriteOrder delays a write on its way to the server. Another client then reads its key over a faster connection.
 func TestProxyWriteOrder(t *testing.T) {
 	t.Parallel()
-	for name, send := range map[string]func(s script, p *sidecar, digit int){
-		"quiet writes": func(s script, p *sidecar, digit int) {
-			s.dial(p.address).send(fmt.Sprintf("append k 0 0 1 noreply\n%d\n", digit))
-			time.Sleep(entryGap)
-		},
-		"closed clients": func(s script, p *sidecar, digit int) {
-			s.sendAndClose(p.address, fmt.Sprintf("append k 0 0 1\n%d\n", digit))
+	for name, send := range map[string]func(conn textConn){
+		"a quiet write": func(conn textConn) { conn.send(quietSet("k", "new")) },
+		"a closed client": func(conn textConn) {
+			conn.send(setRequest("k", "new"))
+			conn.Close()
 		},
 	} {
 		runScript(t, name, func(s script) {
-			m := s.Add()
-			stop := m.StartSingle()
-			p := s.sidecarOf(m)
-			s.ask(p.address, setRequest("k", "0"), "STORED", 1)
-			stop()
-			for digit := 1; digit <= 9; digit++ {
-				send(s, p, digit)
-			}
-			m.StartSingle()
-			if got := s.valueOf(p.address, "k"); got != "0123456789" {
+			_, p := s.startSingleSidecar()
+			s.renewLease(p, "k")
+			p.host.SetRemoteness(200 * time.Millisecond)
+			send(s.dial(p.address))
+			time.Sleep(entryGap)
+			p.host.SetRemoteness(0)
+			if got := s.valueOf(p.address, "k"); got != "new" {
 				s.t.Errorf("reordered: the value is %q", got)
 			}
 		})

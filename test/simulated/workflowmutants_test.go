@@ -113,4 +113,5 @@ var symptoms = map[string]string{
 	"proxy: a get receives the error of an outage":            "reads as a miss",
 	"proxy: a request overtakes a quiet write":                "reordered",
 	"proxy: a request overtakes the write of a closed client": "reordered",
+	"proxy: it notices late that a writer has left":           "reordered",
 }

@@ -15,6 +15,7 @@ export GOFLAGS
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/weensydb # may be deleted between runs
 grpcurl=github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
 javascript=$PWD/examples/javascript
+express=$PWD/test/applications/testdata/express
 tools=$(go env GOPATH | cut -d: -f1)/bin
 kubernetes_packages="kubernetes-helm=4.2.0 kubernetes-server=1.34.3"
 kubernetes_programs="helm kube-apiserver kube-controller-manager"
@@ -166,7 +167,7 @@ in_modules() {
 }
 
 # install_tools installs the programs that tests need, given as program:Debian package,
-# and the Debian packages of client libraries.
+# and the Debian packages of client libraries and web frameworks.
 install_tools() {
 	local missing=() tool
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
@@ -176,7 +177,8 @@ install_tools() {
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if command -v dpkg-query >/dev/null; then
-		for tool in php-memcached ruby-dalli python3-pylibmc python3-pymemcache python3-django libsasl2-modules; do
+		for tool in php-memcached ruby-dalli python3-pylibmc python3-pymemcache python3-django libsasl2-modules \
+			gunicorn puma ruby-railties ruby-actionpack php-intl php-mbstring php-sqlite3 php-xml; do
 			[ "$(dpkg-query -W -f '${db:Status-Status}' "$tool" 2>/dev/null)" = installed ] || missing+=("$tool")
 		done
 	fi
@@ -184,8 +186,10 @@ install_tools() {
 	command -v promtool >/dev/null || extract_tool promtool prometheus
 	command -v prometheus >/dev/null || extract_tool prometheus prometheus
 	command -v etcd >/dev/null || extract_tool etcd etcd-server
+	[ -d /usr/local/share/mediawiki ] || extract_mediawiki
 	command -v grpcurl >/dev/null || GOBIN=$tools go install $grpcurl
-	install_npm_packages
+	install_npm_packages "$javascript"
+	install_npm_packages "$express"
 	in_modules go mod download
 }
 
@@ -220,30 +224,45 @@ download_from_conda() {
 	(cd "$environment/bin" && cp $2 "$3/bin")
 }
 
-# install_npm_packages installs the locked packages of the JavaScript example, which include buf.
+# install_npm_packages DIR installs the locked packages of a directory. Those of the JavaScript example include buf.
 # The clone gets a copy, because "npm ci" would empty the target of a link.
 install_npm_packages() {
-	local packages installed=$javascript/node_modules/installed-lock.json
-	cmp -s "$javascript/package-lock.json" "$installed" && return
-	packages=$cache/npm-$(cat "$javascript"/package{,-lock}.json | digest)
-	provide "$packages" download_npm_packages
-	rm -rf "$javascript/node_modules"
-	cp -RP "$packages/node_modules" "$javascript"
-	cp "$javascript/package-lock.json" "$installed"
+	local packages installed=$1/node_modules/installed-lock.json
+	cmp -s "$1/package-lock.json" "$installed" && return
+	packages=$cache/npm-$(cat "$1"/package{,-lock}.json | digest)
+	provide "$packages" download_npm_packages "$1"
+	rm -rf "$1/node_modules"
+	cp -RP "$packages/node_modules" "$1"
+	cp "$1/package-lock.json" "$installed"
 }
 
 download_npm_packages() {
-	cp "$javascript"/package{,-lock}.json "$1"
-	(cd "$1" && npm ci --ignore-scripts --no-audit --no-fund)
+	cp "$1"/package{,-lock}.json "$2"
+	(cd "$2" && npm ci --ignore-scripts --no-audit --no-fund)
 }
 
 # extract_tool PROGRAM PACKAGE copies a program out of a Debian package, since installing the package starts a server.
 extract_tool() {
+	unpack "$2"
+	install "$work/$2/usr/bin/$1" /usr/local/bin/
+}
+
+# Installing MediaWiki's package would start a web server.
+extract_mediawiki() {
+	unpack mediawiki mediawiki-classes
+	find "$work/mediawiki" -type l -lname '/*' -delete # they lead to the system's own wiki
+	cp -RP "$work/mediawiki/usr/share/mediawiki" /usr/local/share/
+}
+
+# unpack PACKAGE... puts the files of Debian packages into a directory in $work, which is named after the first.
+unpack() {
+	local package
 	if [ "$(id -u)" != 0 ]; then
-		echo "install $1 (Debian package $2), or run as root"
+		echo "run as root, to copy files out of these Debian packages: $*"
 		return 1
 	fi
 	apt-get update -qq
-	(cd "$work" && apt-get download -qq "$2" && dpkg-deb -x "$2"_*.deb "$2")
-	install "$work/$2/usr/bin/$1" /usr/local/bin/
+	for package; do
+		(cd "$work" && apt-get download -qq "$package" && dpkg-deb -x "$package"_*.deb "$1")
+	done
 }

@@ -21,9 +21,7 @@ var sixNodes = []string{"db1", "db2", "db3", "db4", "db5", "db6"}
 func TestGuide(t *testing.T) {
 	t.Parallel()
 	testutil.NeedTools(t, "openssl", "prometheus", "promtool", "memcached", "jq", "ss")
-	for _, library := range clientLibraries {
-		library.need(t)
-	}
+	needDalli(t)
 	s := newSite(t, append([]string{"db7", "db8", "db9", "app", "ops"}, sixNodes...)...)
 	for _, machine := range []string{"db1", "app"} { // as the package does
 		s.run(machine, "systemctl start weensydb")
@@ -219,7 +217,7 @@ func checkAccess(s *site) {
 	s.run("app", get+" --tls-cert forged.pem", "weensydb: ...unknown certificate authority...")
 }
 
-// migrate follows the cut-over, runs the page's clients while a node is down, and rolls back.
+// migrate follows the cut-over, runs the page's client while a node is down, and rolls back.
 func migrate(s *site) {
 	cutOver := inlineCommands(s.t, "Cut-over", 3)
 	importItems, stats := cutOver[1], cutOver[2]
@@ -240,10 +238,8 @@ func migrate(s *site) {
 	s.run("app", "weensydb get session"+viaProxy, "ann")
 
 	s.run("db3", "systemctl stop weensydb")
-	for _, library := range clientLibraries {
-		s.write("app", "program", library.program(s.t))
-		s.run("app", library.probe[0]+" program", "hello")
-	}
+	s.write("app", "program", dalliProgram(s.t))
+	s.run("app", "ruby program", "hello")
 
 	rollback := inlineCommands(s.t, "Rollback", 3)
 	s.run("ops", rollback[1]+" && scp items.json app.example.com:", "...")

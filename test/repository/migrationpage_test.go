@@ -5,7 +5,6 @@ package repository
 import (
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -15,57 +14,6 @@ import (
 )
 
 const migrationPage = "docs/migration.md"
-
-// A clientLibrary is one for which the page has an example.
-type clientLibrary struct {
-	debianPackage string
-	probe         []string // succeeds if the library is installed; its first word runs a program
-	starts        []string // of its examples
-	rest          string   // what makes the examples a program that stores and prints "hello"
-}
-
-var clientLibraries = []clientLibrary{
-	{"php-memcached", []string{"php", "--ri", "memcached"}, []string{"<?php"}, ""},
-	{"python3-pymemcache", []string{"/usr/bin/python3", "-c", "import pymemcache"}, []string{"from pymemcache"}, ""},
-	{"ruby-dalli", []string{"ruby", "-rdalli", "-e", ""}, []string{`require "dalli"`}, ""},
-	{"python3-django", []string{"/usr/bin/python3", "-c", "import django, pymemcache"}, []string{"CACHES", "from django"}, djangoProgram},
-}
-
-// djangoProgram also checks that a connection error is not taken for a missing session, neither
-// by the request that gets it nor by the next.
-const djangoProgram = `
-from django.conf import settings
-settings.configure(CACHES=CACHES, SECRET_KEY="test")
-session = SessionStore()
-session["greeting"] = "hello"
-session.save()
-assert SessionStore("nosuchsession").load() == {}
-for client in session._cache._cache.clients.values():
-    client.sock.close()
-try:
-    print("no error:", SessionStore(session.session_key).load())
-except OSError:
-    print(SessionStore(session.session_key)["greeting"])
-`
-
-func (l clientLibrary) need(t *testing.T) {
-	if exec.Command(l.probe[0], l.probe[1:]...).Run() != nil {
-		testutil.Lacks(t, "Debian's package "+l.debianPackage)
-	}
-}
-
-func (l clientLibrary) program(t *testing.T) string {
-	blocks := blocksOf(section(string(mustRead(repository, migrationPage)), "Clients"))
-	var lines []string
-	for _, start := range l.starts {
-		i := slices.IndexFunc(blocks, func(b block) bool { return strings.HasPrefix(b.lines[0], start) })
-		if i < 0 {
-			t.Fatalf("%s has no example that starts with %s", migrationPage, start)
-		}
-		lines = append(lines, blocks[i].lines...)
-	}
-	return strings.Join(lines, "\n") + l.rest
-}
 
 // inlineCommands returns the n commands that name an address or a file in the sentences of a section of the page.
 func inlineCommands(t *testing.T, heading string, n int) (found []string) {
@@ -79,23 +27,30 @@ func inlineCommands(t *testing.T, heading string, n int) (found []string) {
 	return found
 }
 
-// TestMigrationClients runs the page's programs with the real client libraries.
+func needDalli(t *testing.T) {
+	if exec.Command("ruby", "-rdalli", "-e", "").Run() != nil {
+		testutil.Lacks(t, "Debian's package ruby-dalli")
+	}
+}
+
+// dalliProgram makes the page's example for Dalli a program that stores and prints "hello".
+func dalliProgram(t *testing.T) string {
+	blocks := blocksOf(section(string(mustRead(repository, migrationPage)), "Clients"))
+	example := strings.Join(blocks[len(blocks)-1].lines, "\n")
+	if !strings.Contains(example, `Dalli::Client.new("127.0.0.1:11212"`) {
+		t.Fatalf("%s has no example that connects Dalli to port 11212", migrationPage)
+	}
+	return `require "dalli"; ` + example + `; db.set("greeting", "hello"); puts db.get("greeting")`
+}
+
+// TestMigrationClients runs the page's example for Dalli. Package test/applications runs its recipes.
 func TestMigrationClients(t *testing.T) {
 	t.Parallel()
-	for _, library := range clientLibraries {
-		t.Run(library.debianPackage, func(t *testing.T) {
-			library.need(t)
-			db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
-			program := library.program(t)
-			if !strings.Contains(program, "11212") {
-				t.Fatal("the program does not name the port")
-			}
-			cmd := exec.Command(library.probe[0])
-			cmd.Stdin = strings.NewReader(strings.ReplaceAll(program, "11212", portOf(t, db.MemcacheAddr())))
-			if out, err := cmd.CombinedOutput(); err != nil || string(out) != "hello\n" {
-				t.Errorf("the program prints %q, %v", out, err)
-			}
-		})
+	needDalli(t)
+	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Dir: t.TempDir()})
+	program := strings.ReplaceAll(dalliProgram(t), "11212", portOf(t, db.MemcacheAddr()))
+	if out := testutil.Output(t, exec.Command("ruby", "-e", program)); out != "hello\n" {
+		t.Errorf("the program prints %q", out)
 	}
 }
 

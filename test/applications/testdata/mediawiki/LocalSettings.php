@@ -1,0 +1,3 @@
+<?php
+$wgMemCachedServers = ['127.0.0.1:11212'];
+$wgSessionCacheType = CACHE_MEMCACHED;

@@ -165,7 +165,7 @@ func (db *database) startProxy() *daemon {
 func (db *database) startHAProxy() *daemon {
 	config := readFile(db.t, "testdata/haproxy.cfg")
 	for _, n := range db.nodes {
-		config += fmt.Sprintf("    server %s %[1]s:11211 verifyhost %[1]s tcp-ut 5s\n", n.name)
+		config += fmt.Sprintf("    server %s ipv4@%[1]s:11211 verifyhost %[1]s tcp-ut 3s\n", n.name)
 	}
 	proxy := newDaemon(db.t, "HAProxy", "haproxy", "-db", "-f", testutil.TempFile(db.t, config))
 	proxy.env = []string{"CA=" + db.ca.CertFile, "CERTIFICATE=" + db.bundle(db.ca.Issue("app"))}

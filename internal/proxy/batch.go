@@ -29,21 +29,14 @@ const (
 	pin                 // a stateful request is at the front of the input
 )
 
-// keptRequests limits the requests and keys of a batch whose memory is used again.
-const keptRequests = 128
+// freeBatches are empty, and keep the memory of their slices.
+var freeBatches = sync.Pool{New: func() any { return new(batch) }}
 
-// reset empties b.
-func (b *batch) reset() {
-	clear(b.requests[:cap(b.requests)]) // step may have appended those of other batches
-	keys, written := keySet{hashes: kept(b.place.keys.hashes)}, keySet{hashes: kept(b.place.written.hashes)}
-	*b = batch{requests: kept(b.requests), place: place{keys: keys, written: written}}
-}
-
-func kept[T any](s []T) []T {
-	if cap(s) > keptRequests {
-		return nil
-	}
-	return s[:0]
+func (b *batch) recycle() {
+	clear(b.requests)
+	keys, written := keySet{hashes: b.place.keys.hashes[:0]}, keySet{hashes: b.place.written.hashes[:0]}
+	*b = batch{requests: b.requests[:0], place: place{keys: keys, written: written}}
+	freeBatches.Put(b)
 }
 
 // endsQuietly reports whether the client may send more without waiting for a reply.
@@ -58,23 +51,12 @@ type queue struct {
 
 	mu              sync.Mutex // guards the rest; taken before writeOrder.mu
 	batches         []*batch
-	requests, bytes int    // in batches
-	unordered       bool   // the session waits for its client, so others must not wait for the session
-	spare           *batch // or nil
+	requests, bytes int  // in batches
+	unordered       bool // the session waits for its client, so others must not wait for the session
 }
 
 func newQueue(order *writeOrder) *queue {
 	return &queue{order: order, added: make(chan struct{}, 1), finished: make(chan struct{}, 1)}
-}
-
-func (q *queue) newBatch() *batch {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	b := q.spare
-	if q.spare = nil; b == nil {
-		b = new(batch)
-	}
-	return b
 }
 
 // add appends b. If the caller reads ahead, it reports whether that ends.
@@ -114,9 +96,8 @@ func (q *queue) finish(n int) {
 		q.order.leave(&b.place)
 		q.requests -= len(b.requests)
 		q.bytes -= b.size
+		b.recycle()
 	}
-	q.spare = q.batches[0]
-	q.spare.reset()
 	q.batches = slices.Delete(q.batches, 0, n)
 	chans.Signal(q.finished)
 }

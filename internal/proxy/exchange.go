@@ -172,10 +172,10 @@ func (e *execution) relay(u *upstream, q request, f frame) error {
 	}
 	e.out.write(f.head)
 	for left := f.body; left > 0; {
-		if _, err := u.in.Peek(1); err != nil {
+		piece, err := u.in.Peek(min(left, max(1, u.in.Buffered())))
+		if err != nil {
 			return err
 		}
-		piece, _ := u.in.Peek(min(left, u.in.Buffered()))
 		e.out.write(piece)
 		u.in.Discard(len(piece))
 		left -= len(piece)

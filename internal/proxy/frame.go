@@ -45,7 +45,10 @@ func readFrame(in *bufio.Reader, d wire.Dialect) (frame, error) {
 		return frame{}, err
 	}
 	f := frame{head: line}
-	text := bytes.TrimRight(line, "\r\n")
+	if len(line) < len("\r\n") {
+		return frame{}, wire.ErrReply
+	}
+	text := line[:len(line)-len("\r\n")]
 	word, rest := cutWord(text)
 	switch string(word) {
 	case "VALUE":
@@ -69,8 +72,10 @@ func readFrame(in *bufio.Reader, d wire.Dialect) (frame, error) {
 }
 
 func cutWord(text []byte) (word, rest []byte) {
-	word, rest, _ = bytes.Cut(text, []byte(" "))
-	return word, rest
+	if i := bytes.IndexByte(text, ' '); i >= 0 {
+		return text[:i], text[i+1:]
+	}
+	return text, nil
 }
 
 // blockSize returns the size of the value whose length begins text, with its line end.

@@ -65,15 +65,21 @@ func (in *input) rest() []byte { return in.buf[in.start:] }
 
 // read waits for the next batch.
 func (in *input) read() *batch {
-	b := in.queue.newBatch()
+	var err error
+	for len(in.rest()) == 0 && err == nil { // an idle client holds no batch
+		err = in.fill()
+	}
+	b := freeBatches.Get().(*batch)
 	b.place.ended = &in.ended
-	for in.parse(b); len(b.requests) == 0 && b.next == moreRequests; in.parse(b) {
-		switch err := in.fill(); {
-		case err == errNoMemory:
-			in.shed(b)
-		case err != nil:
-			b.next = endOfInput
+	for ; err == nil; err = in.fill() {
+		if in.parse(b); len(b.requests) > 0 || b.next != moreRequests {
+			break
 		}
+	}
+	if err == errNoMemory {
+		in.shed(b)
+	} else if err != nil {
+		b.next = endOfInput
 	}
 	b.dialect = in.parser.Dialect
 	in.quiet, in.begun = b.endsQuietly(), time.Time{}

@@ -30,6 +30,7 @@ type output struct {
 
 	buf      []byte
 	complete int  // so many bytes of buf are complete replies
+	lastSize int  // of the last flush, which the next one probably has too
 	torn     bool // a part of the incomplete reply has been sent
 	broken   bool // the client gets nothing more
 
@@ -39,6 +40,10 @@ type output struct {
 
 // write adds to the incomplete reply. Where the buffer cannot grow, it is sent.
 func (o *output) write(b []byte) {
+	if len(b) <= cap(o.buf)-len(o.buf) {
+		o.buf = append(o.buf, b...)
+		return
+	}
 	for len(b) > 0 {
 		if len(b) > cap(o.buf)-len(o.buf) && !o.grow(len(b)) && len(o.buf) == cap(o.buf) {
 			o.overflow()
@@ -52,7 +57,7 @@ func (o *output) write(b []byte) {
 // grow tries to make room for n more bytes.
 func (o *output) grow(n int) bool {
 	budget := o.account.Budget
-	size := bufpool.Size(min(max(len(o.buf)+n, smallBuffer), maxOutput))
+	size := bufpool.Size(min(max(len(o.buf)+n, o.lastSize, smallBuffer), maxOutput))
 	if size > smallBuffer && (size <= cap(o.buf) || budget.Exhausted() || !o.account.Take(int64(size)-o.account.Held())) {
 		size = smallBuffer
 	}
@@ -91,6 +96,7 @@ func (o *output) flush() {
 		return
 	}
 	o.send(o.buf[:o.complete])
+	o.lastSize = o.complete
 	o.buffers.Put(o.buf)
 	o.buf, o.complete, o.overflowed = nil, 0, time.Time{}
 	o.account.Release()

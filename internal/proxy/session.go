@@ -3,6 +3,7 @@ package proxy
 import (
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -83,7 +84,7 @@ func (s *session) step() (sequel, error) {
 		s.place.Activate()
 	}
 	batches := s.queue.front()
-	first, requests, n := batches[0], batches[0].requests, 1
+	first, requests, n := batches[0], slices.Clip(batches[0].requests), 1
 	for ; n < len(batches) && !s.blocked(batches[n]); n++ {
 		requests = append(requests, batches[n].requests...)
 	}
@@ -91,12 +92,9 @@ func (s *session) step() (sequel, error) {
 	next := last.next
 	s.ahead = s.ahead && !last.endsReadAhead
 
-	watching := !s.ahead && next == moreRequests
-	if watching {
-		s.scheduleReadAhead(last)
-	}
+	scheduled := !s.ahead && next == moreRequests && s.startReadAhead(last)
 	unanswered, err := s.execute(first, requests)
-	if watching {
+	if scheduled {
 		s.ahead = !s.timer.Stop()
 	}
 	s.lost += count(unanswered, request.quietWrite)
@@ -115,17 +113,20 @@ func (s *session) blocked(b *batch) bool {
 	return left != nil
 }
 
-func (s *session) scheduleReadAhead(last *batch) {
-	delay := patience
+// startReadAhead does so at once, or else reports that it has set the timer.
+func (s *session) startReadAhead(last *batch) (scheduled bool) {
+	switch {
 	// Before another client can overtake a write, the order must know whether its client has left or has sent more.
-	if last.endsQuietly() || !last.place.written.empty() {
-		delay = 0
+	case last.endsQuietly() || !last.place.written.empty():
+		s.ahead = true
+		go s.readAhead()
+		return false
+	case s.timer == nil:
+		s.timer = time.AfterFunc(patience, s.readAhead)
+	default:
+		s.timer.Reset(patience)
 	}
-	if s.timer == nil {
-		s.timer = time.AfterFunc(delay, s.readAhead)
-	} else {
-		s.timer.Reset(delay)
-	}
+	return true
 }
 
 // readAhead adds batches to the queue, until one finds it empty or ends the input.

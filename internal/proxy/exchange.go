@@ -67,7 +67,7 @@ func (e *execution) send(u *upstream) <-chan struct{} {
 		size += len(q.data)
 	}
 	u.extendDeadline()
-	if size <= socketBuffer {
+	if size <= u.capacity() {
 		e.writeRequests(u, e.requests)
 		return nil
 	}

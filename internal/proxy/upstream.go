@@ -29,8 +29,8 @@ const (
 	// upstreamBuffer is the size of a connection's buffer for each direction, in bytes.
 	upstreamBuffer = 16 << 10
 
-	// socketBuffer is how many bytes any empty socket takes. The Unix sockets of macOS take no more.
-	socketBuffer = 8 << 10
+	// An empty socket takes so many bytes. The Unix sockets of macOS are the smallest.
+	tcpCapacity, unixCapacity = 32 << 10, 8 << 10
 )
 
 // An upstream is a logged-in connection to a node. It serves one session at a time.
@@ -176,6 +176,14 @@ func (u *upstream) Read(b []byte) (int, error) {
 			return n, err
 		}
 	}
+}
+
+// capacity returns how many bytes can be written before the node reads any.
+func (u *upstream) capacity() int {
+	if _, isUnix := u.socket.(*net.UnixConn); isUnix {
+		return unixCapacity
+	}
+	return tcpCapacity
 }
 
 func (u *upstream) dead() bool { return u.link.Node != nil && u.link.Dead.Err() != nil }

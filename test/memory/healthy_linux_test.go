@@ -16,6 +16,8 @@ import (
 // it to a backlog of misbehaving clients, which can take many seconds to clear.
 func (b *testbed) connectHealthy() {
 	b.healthy = testutil.Dial(b.t, b.entry.memcache)
+	// When a load gives up, the node is overloaded, and refuses the single requests of a stock client.
+	b.entry.must(b.talk(lines("nowait"), lines("OK")))
 	add := b.tags.Replace(lines("add {own}medium 0 0 40000", large()[:medium]))
 	for range math.MaxUint8 { // see admission.Demand.Proven
 		b.entry.must(b.talk(add, lines("NOT_STORED")))

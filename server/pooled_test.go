@@ -13,8 +13,6 @@ import (
 	"weensydb/wire"
 )
 
-const opPooled = 0xe0
-
 func restOf(t *testing.T, conn net.Conn) string {
 	t.Helper()
 	rest, err := io.ReadAll(conn)
@@ -57,8 +55,8 @@ func TestPooledConnectionGetsLastLine(t *testing.T) {
 	db := openServer(t, false)
 	text, binary := testutil.Dial(t, db.MemcacheAddr()), testutil.Dial(t, db.MemcacheAddr())
 	testutil.Talk(t, text, "protocol pooled 1000\r\nget incomplete", "OK\r\n")
-	greeting := packet.Packet{Op: opPooled, Extras: packet.Words(1000)}
-	testutil.Talk(t, binary, packet.Requests(greeting), packet.Replies(packet.Packet{Op: opPooled}))
+	greeting := packet.Packet{Op: packet.Pooled, Extras: packet.Words(1000)}
+	testutil.Talk(t, binary, packet.Requests(greeting), packet.Replies(packet.Packet{Op: packet.Pooled}))
 	testutil.Must(t, db.Close())
 	if last := restOf(t, text); last != wire.ErrNotLeader+"\r\n" {
 		t.Errorf("the last line is %q", last)

@@ -41,7 +41,6 @@ import (
 // within each, in the order of the fields.
 type program struct {
 	Serve serve.Command `cmd:"" group:"Basic commands:" help:"Run a server, alone or as a node of a cluster."`
-	Proxy proxy.Command `cmd:"" group:"Basic commands:" help:"Hide restarts and failovers from local memcached clients."`
 	kv.ClientCommands
 
 	Lock     coordinate.LockCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
@@ -53,6 +52,7 @@ type program struct {
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
 
 	Setup   setup.Command   `cmd:"" group:"Administration:" help:"Set up a secured cluster or server from one file."`
+	Proxy   proxy.Command   `cmd:"" group:"Administration:" help:"Hide restarts and failovers from local memcached clients."`
 	Cluster cluster.Command `cmd:"" group:"Administration:" help:"Create, inspect and change a replicated cluster."`
 	User    user.Command    `cmd:"" group:"Administration:" help:"Add, list or remove the users of an auth file."`
 	Bench   bench.Command   `cmd:"" group:"Administration:" help:"Measure the throughput and latency of one server or two."`

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http/httptest"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weensydb"
@@ -23,6 +25,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/counters"
 	"weensydb/internal/httpapi/metrics"
+	"weensydb/internal/proxy"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
@@ -149,8 +152,19 @@ const (
 
 // archiverMetrics returns the metrics of an archiver, without those of the process.
 func archiverMetrics() string {
+	return ownMetrics(metrics.NewArchiverRegistry(archiver.New(archiver.Config{})))
+}
+
+// proxyMetrics is archiverMetrics for a proxy.
+func proxyMetrics(t *testing.T) string {
+	p := proxy.New(proxy.Config{Memory: 8 << 20, MaxConns: 1, Logger: slog.New(slog.DiscardHandler)})
+	l := p.Serve(testutil.Listen(t), proxy.Target{Servers: testutil.ReserveAddr(t), Timeout: time.Second})
+	defer l.Close(t.Context())
+	return ownMetrics(metrics.NewProxyRegistry(p, func() []*proxy.Listener { return []*proxy.Listener{l} }))
+}
+
+func ownMetrics(registry *prometheus.Registry) string {
 	reply := httptest.NewRecorder()
-	registry := metrics.NewArchiverRegistry(archiver.New(archiver.Config{}))
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(reply, httptest.NewRequest("GET", "/", nil))
 	return strings.Join(regexp.MustCompile(`(?m)^(# \w+ )?weensydb_.*\n`).FindAllString(reply.Body.String(), -1), "")
 }
@@ -166,7 +180,7 @@ func TestPromtool(t *testing.T) {
 	}
 	for _, args := range [][]string{{"check", "metrics"}, {"check", "rules", alertsFile}, {"test", "rules", alertTests, dayTests}} {
 		cmd := exec.Command("promtool", args...)
-		cmd.Stdin = strings.NewReader(body + archiverMetrics())
+		cmd.Stdin = strings.NewReader(body + archiverMetrics() + proxyMetrics(t))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
 		}
@@ -204,7 +218,7 @@ func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	}
 	s, _, _ := fullSite(t)
 	_, body := s.get("/metrics")
-	body += archiverMetrics()
+	body += archiverMetrics() + proxyMetrics(t)
 	pages, _ := filepath.Glob("../../docs/*.md") // the patterns are valid
 	devPages, _ := filepath.Glob("../../docs/dev/*.md")
 	manual, rules := "", read(alertsFile)

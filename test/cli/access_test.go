@@ -85,7 +85,10 @@ func TestEveryCommandIsSecured(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	clitest.NeedShell(t)
 	openSecured(t).setenv(t)
-	ran := map[string]bool{"run": true} // of "archive", in TestArchiveWithTLSAndALogin
+	ran := map[string]bool{
+		"run":   true, // of "archive", in TestArchiveWithTLSAndALogin
+		"proxy": true, // in TestProxyFollowsItsCertificate
+	}
 	steps := append(slices.Clone(clientSteps), []clientStep{
 		{briefBench, "", `(?s).*\(memcache\).*`},
 		{briefBench + " --binary", "", `(?s).*\(binary\).*`},

@@ -183,7 +183,7 @@ var negativeOutput = regexp.MustCompile(`NOT_FOUND|NOT_STORED|EXISTS|EMPTY|BUSY|
 // commandsWithoutRow run a program, a stream or several requests, or concern a node or its files.
 var commandsWithoutRow = []string{
 	"lock", "elect", "take", "move", "register", "watch", "cli", "bench", "backup", "export", "import",
-	"serve", "memcached", "health", "snapshot", "ping", "version", "cluster", "user", "restore", "verify", "inspect",
+	"serve", "proxy", "memcached", "health", "snapshot", "ping", "version", "cluster", "user", "restore", "verify", "inspect",
 	"archive", "peer", "lab", "completion", "setup", "top",
 }
 

@@ -141,6 +141,7 @@ func judgeText(request, replies string) verdict {
 // opcodesWithoutStatus never reach the backend.
 var opcodesWithoutStatus = []byte{
 	packet.Quit, packet.QuitQ, packet.Noop, packet.Version, packet.Verbosity, packet.SASLList, packet.SASLAuth, packet.SASLStep,
+	packet.Pooled,
 }
 
 func binaryProbes(t *testing.T, db *assembly.DB) (probes []probe) {

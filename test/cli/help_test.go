@@ -53,7 +53,7 @@ func listedCommands(help string) (names []string) {
 }
 
 func TestOverviewIsShort(t *testing.T) {
-	const maxLines, maxColumns = 77, 80
+	const maxLines, maxColumns = 78, 80
 	t.Setenv("COLUMNS", strconv.Itoa(maxColumns))
 	help := clitest.Succeed(t, "", "--help")
 	if n := strings.Count(help, "\n"); n > maxLines {

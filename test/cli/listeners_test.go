@@ -20,6 +20,7 @@ var otherCommands = []string{
 	"serve", "memcached", "setup", "user", "restore", "verify", "inspect", "peer", "lab", "cluster", "completion",
 	"bench",   // measures the protocol of the listener that it is given
 	"archive", // only "archive run" is a client, and it does not end
+	"proxy",   // does not end, and needs the --memcache listener
 }
 
 type clientStep struct{ args, stdin, stdout string }

@@ -15,6 +15,8 @@ const (
 	SetQ, AddQ, ReplaceQ, DeleteQ, IncrQ, DecrQ, QuitQ      = 0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x17
 	FlushQ, AppendQ, PrependQ, Verbosity, Touch, Gat, GatQ  = 0x18, 0x19, 0x1a, 0x1b, 0x1c, 0x1d, 0x1e
 	SASLList, SASLAuth, SASLStep, GatK, GatKQ               = 0x20, 0x21, 0x22, 0x23, 0x24
+
+	Pooled = 0xe0 // only WeensyDB has it
 )
 
 // A Packet is a request or a reply.

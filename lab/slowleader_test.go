@@ -70,7 +70,7 @@ func TestSlownessMutants(t *testing.T) {
 	t.Parallel()
 	testutil.CatchMutants(t, "..", []testutil.Mutant{
 		{Name: "a slow leader stays", Test: "TestSlowLeaderHandsOver", File: "internal/cluster/replica/transfer.go",
-			Old: "case r.mustHandOver()", New: "case !active && r.mustHandOver()"},
+			Old: "case r.limp.MustHandOver()", New: "case !active && r.limp.MustHandOver()"},
 		{Name: "TIMEOUT_NOW is ignored", Test: "TestSlowLeaderHandsOver", File: "internal/cluster/replica/replica.go",
 			Old: "if !r.mayCampaign() {", New: "if active || !r.mayCampaign() {"},
 		{Name: "only expired requests are dropped", Test: "TestOverloadLasts", File: "lab/internal/rpc/overload.go",

@@ -73,7 +73,7 @@ const (
 func (n *Node) tune(c net.Conn) net.Conn {
 	if socket := handover.SocketOf(c); socket != nil {
 		rawsock.LimitUnsent(socket.Conn, channelUnsent)
-		socket.Conn = countedConn{rawsock.Wrap(socket.Conn), &n.bandwidth.traffic}
+		socket.Conn = n.bandwidth.CountConn(rawsock.Wrap(socket.Conn))
 	}
 	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	"weensydb/internal/audit"
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/bandwidth"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
@@ -110,7 +111,7 @@ type Node struct {
 	admin     administrator
 	view      view
 	health    healthState
-	bandwidth bandwidthMeter
+	bandwidth *bandwidth.Meter
 	callers   callerList
 	silent    silentMembers
 	audit     *audit.Log // of calls
@@ -157,7 +158,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		n.running.Go(n.warnOfLoopback)
 		n.running.Go(n.table.run)
 		n.running.Go(n.snapshots.run)
-		n.running.Go(n.measureBandwidth)
+		n.running.Go(func() { n.bandwidth.Run(n.life) })
 		select {
 		case <-n.loaded:
 			err = n.checkDatabase(seeds)
@@ -179,20 +180,20 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 // assemble creates the parts of a node whose storage is open.
 func (n *Node) assemble() (err error) {
 	c := &n.config
+	n.bandwidth = bandwidth.NewMeter(c.patience(), n.sendProbe, n.view.distance)
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
 		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Now,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
-		CutOff: n.cutOff, Traffic: n.bandwidth.traffic.Load,
+		CutOff: n.cutOff, Traffic: n.bandwidth.Traffic,
 	})
 	if err != nil {
 		return err
 	}
 	n.replica.Report(n.identity.Node, replica.Peer{Address: n.identity.Address, Moves: n.identity.Moves})
 	n.life, n.end = context.WithCancel(context.Background())
-	n.bandwidth.wanted = make(chan replica.Measurement)
 	n.table.node, n.table.jobs = n, make(chan replica.Job, 1)
 	n.snapshots.node, n.snapshots.tasks, n.snapshots.sending = n, make(chan func(), 4), map[uint64]context.CancelFunc{}
 	n.snapshots.recheck = make(chan struct{}, 1)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -36,7 +37,7 @@ func (h handler) OwnReport() transport.Report {
 	}
 	report.ClientCA = new(h.config.protection().ClientCA)
 	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
-	report.Vitals.Bandwidth = h.bandwidth.current().toPeer
+	report.Vitals.Bandwidth = h.bandwidth.Current().ToPeer
 	report.LoadingLeader = status.Rebuilding && status.Leader == h.identity.Node
 	report.Health, _ = h.health.current()
 	report.Backups = h.health.backups.Record()
@@ -62,7 +63,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 			Vitals: r.Vitals, RoundTrip: roundTrip,
 		})
 		if measurement, wanted := h.replica.WantedMeasurement(); wanted {
-			h.bandwidth.request(measurement)
+			h.bandwidth.Request(measurement)
 		}
 	})
 }
@@ -82,6 +83,17 @@ func (h handler) Unreachable(id uint64, err error) {
 			h.replica.Gone(id)
 		}
 	})
+}
+
+// cutOff implements replica.Config.CutOff.
+func (n *Node) cutOff(term uint64) bool {
+	return n.router.CutOff(term) || term != 0 && n.bandwidth.Current().CutOffIn == term
+}
+
+// sendProbe is the bandwidth.Caller.
+func (n *Node) sendProbe(ctx context.Context, id uint64, request []byte) error {
+	_, err := n.config.dialer().Call(ctx, n.transport.Address(id), n.identity.Cluster, request)
+	return err
 }
 
 // RoundTrips returns the network round-trip times to the other members of the node's group, by their IDs.

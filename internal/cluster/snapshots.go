@@ -156,7 +156,7 @@ func (s *snapshotter) transmit(ctx context.Context, m *pb.Message) error {
 	defer snapshot.Close()
 	n.logger.Info("sending a snapshot", "node", m.GetTo(), "index", checkpoint.Cursor.Index, "bytes", snapshot.Size)
 	m.Snapshot = checkpoint.Snapshot()
-	body := countedReader{io.NewSectionReader(snapshot, 0, snapshot.Size), &n.bandwidth.traffic}
+	body := n.bandwidth.CountReader(io.NewSectionReader(snapshot, 0, snapshot.Size))
 	return n.transport.SendSnapshot(ctx, m, snapshot.Size, body)
 }
 

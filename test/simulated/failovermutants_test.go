@@ -18,8 +18,8 @@ var failoverMutants = []testutil.Mutant{
 	},
 	{
 		Name: "failover: the turns ignore the round trip", Test: "TestFailoverTime/a_round_trip",
-		File: "replica/election.go", Old: "delay += turn",
-		New: "if active { turn = r.config.Timeout / 25 }; delay += turn",
+		File: "replica/election/timer.go", Old: "delay += turn",
+		New: "if active { turn = t.timeout / 25 }; delay += turn",
 	},
 	{
 		Name: "failover: a loading node does not campaign", Test: "TestLoadingLeader/it_hands_over",

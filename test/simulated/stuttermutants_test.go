@@ -9,18 +9,18 @@ import "weensydb/internal/testutil"
 var stutterMutants = []testutil.Mutant{
 	{
 		Name: "stutter: the leader stays", Test: "TestStutteringLeaderHandsOver/1.5s",
-		File: "replica/stutter.go", Old: "return next != 0 &&",
-		New: "return !active && next != 0 &&",
+		File: "replica/limp/stutter.go", Old: "return id != 0 &&",
+		New: "return !active && id != 0 &&",
 	},
 	{
 		Name: "stutter: the stalls of the others do not count", Test: "TestSharedStutterKeepsLeader/in_turn,_2.5s",
-		File: "replica/stutter.go", Old: "return others.known &&",
+		File: "replica/limp/stutter.go", Old: "return others.known &&",
 		New: "if active { others.stalled = 0 }; return others.known &&",
 	},
 	{
 		Name: "stutter: stalls are never forgotten", Test: "TestSharedStutterKeepsLeader/rare",
-		File: "replica/stutter.go", Old: "l.vitals.Stalled = max(",
-		New: "if active { kept = 1 }; l.vitals.Stalled = max(",
+		File: "replica/limp/stutter.go", Old: "d.vitals.Stalled = max(",
+		New: "if active { kept = 1 }; d.vitals.Stalled = max(",
 	},
 	{
 		Name: "progress: other nodes do not count", Test: "TestSnapshotTimesOutOnlyWithoutProgress/another_shard,_backup",

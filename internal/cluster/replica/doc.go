@@ -65,6 +65,7 @@
 // # Slow nodes
 //
 // A node limps if it answers heartbeats, but is too slow to be useful. These rules affect only liveness.
+// A limp.Detector makes the decisions.
 //
 //  18. Every node times its ticks, its writes, and either its rounds or its lag. A wait is a symptom if it exceeds a
 //     fixed limit, or three times what a quorum of the other voters reports for the same work. After two election
@@ -75,11 +76,12 @@
 //  20. A leader that has been slower than the others for three election timeouts transfers leadership, and then rests:
 //     it campaigns late, and is the last choice for a successor. If it cannot complete a transfer in time, it sends
 //     MsgTimeoutNow and restarts Raft. That amounts to a crash: votes protect the committed entries, and rule 13 the lease.
-//     A leader whose disk stalls briefly but often hands over too; see stutter.go. A successor should have applied its log.
+//     A leader whose disk stalls briefly but often hands over too; see limp/stutter.go. A successor should have applied its log.
 //
 // # Elections
 //
 // These rules also affect only liveness. A voter that still hears the leader ignores a pre-vote, and rule 13 holds.
+// An election.Timer makes the decisions.
 //
 //  21. A follower's election timeout ends at once if the leader has closed its connections, and a new one fails.
 //  22. Followers then campaign in the order of their IDs, at intervals that allow for a round trip and an fsync.

@@ -41,7 +41,7 @@ type node struct {
 
 	full, stalled, slowLoad bool
 
-	slowApply, reportsVitals, omitsBacklog bool
+	slowApply, reportsVitals, reportsRest, omitsBacklog bool
 }
 
 func newNetwork(t *testing.T, voters int) *network {
@@ -150,6 +150,9 @@ func (x *node) report() Peer {
 	p := Peer{Memory: x.config.Memory, MaxVersion: x.config.MaxVersion, Full: x.full}
 	if x.reportsVitals {
 		p.Vitals = x.Status().Vitals
+	}
+	if x.reportsRest {
+		p.Resting = group.SlowDisk
 	}
 	if x.omitsBacklog {
 		p.Backlog, p.Resting = 0, ""

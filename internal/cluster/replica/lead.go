@@ -25,8 +25,6 @@ type leadership struct {
 	readers readQuorum
 	lease   lease
 	undo    *undolog.Log // of the Table
-
-	learnerLags map[uint64]*lagTimer
 }
 
 // leading reports whether rounds can complete.
@@ -34,8 +32,7 @@ func (r *Replica) leading() bool { return r.lead != nil && !r.lead.deposed }
 
 func (r *Replica) beginLeadership() {
 	r.lead = &leadership{term: r.state.Term, clock: r.cursor.Clock, nextID: r.cursor.NextID, marks: [2]uint64{r.committed, r.committed}}
-	r.lead.learnerLags = map[uint64]*lagTimer{}
-	r.limp.restUntil = 0 // its rounds now show whether it is still slow
+	r.limp.BeginLeadership()
 	r.lead.undo = storehook.BeginUndo(r.table, r.undoMark())
 	r.rounds.begin(r.cursor.Position, r.cursor.NextID)
 	r.dropLease()

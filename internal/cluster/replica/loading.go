@@ -11,13 +11,13 @@ const campaignTimeouts = 2
 // so that no other node can win. A sole voter with an overflow must commit its clock before it can load.
 func (r *Replica) leadsWithoutTable() bool {
 	overflowsAlone := r.overflow != nil && len(r.members().Voters) == 1
-	return overflowsAlone || r.leaderless >= campaignTimeouts*ticksPerTimeout
+	return overflowsAlone || r.election.Leaderless() >= campaignTimeouts*ticksPerTimeout
 }
 
 // tickLoadingLeader transfers leadership from a node that is loading its data, or has a long backlog to apply,
 // to a voter that has a Table and the whole log.
 func (r *Replica) tickLoadingLeader() {
-	behind := r.lead == nil && r.limp.vitals.Backlog > r.maxBacklog()
+	behind := r.lead == nil && r.limp.Behind(r.config.ID)
 	if r.role != raft.StateLeader || !r.rebuilding && !behind || r.handingOver() {
 		return
 	}
@@ -26,9 +26,9 @@ func (r *Replica) tickLoadingLeader() {
 	var best uint64
 	for _, id := range r.members().Voters {
 		p := r.peer(id)
-		ready := r.reporting(id) && r.alive(id) && !p.Busy && !p.Full
-		servesSooner := r.rebuilding || p.Backlog != 0 && r.handicap(id) == 0 // older versions report no backlog
-		better := best == 0 || r.handicap(id) < r.handicap(best)
+		ready := r.limp.Reporting(id, r.now) && r.alive(id) && !p.Busy && !p.Full
+		servesSooner := r.rebuilding || p.Backlog != 0 && r.limp.Handicap(id) == 0 // older versions report no backlog
+		better := best == 0 || r.limp.Handicap(id) < r.limp.Handicap(best)
 		if ready && servesSooner && better && progress[id].Match == last {
 			best = id
 		}

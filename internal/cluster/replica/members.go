@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica/limp"
 )
 
 // A membershipAt is in force from an entry on.
@@ -72,9 +73,6 @@ type peer struct {
 	seen    bool
 	seenAt  time.Duration // its last response
 	probeAt time.Duration // see noteProbe
-
-	reported   bool
-	reportedAt time.Duration
 }
 
 func (r *Replica) peer(id uint64) *peer {
@@ -88,8 +86,10 @@ func (r *Replica) peer(id uint64) *peer {
 
 // Report takes what a peer has reported. The node reports its own Address and Moves too.
 func (r *Replica) Report(id uint64, p Peer) {
-	known := r.peer(id)
-	known.Peer, known.reported, known.reportedAt = p, true, r.config.Now()
+	r.peer(id).Peer = p
+	r.limp.Report(id, limp.Report{
+		Vitals: p.Vitals, Commit: p.Commit, Unable: p.Full || p.Busy, At: r.config.Now(), RoundTrip: p.RoundTrip,
+	})
 	r.noteCommit(id, p.Commit)
 }
 
@@ -120,7 +120,7 @@ func (r *Replica) progress() map[uint64]tracker.Progress { return r.raft.Status(
 // need only keep up.
 func (r *Replica) fit(id uint64, progress tracker.Progress) bool {
 	p := r.peer(id)
-	caughtUp := progress.Match >= r.lead.marks[0] || progress.IsLearner && r.keepsUp(r.lead.learnerLags[id])
+	caughtUp := progress.Match >= r.lead.marks[0] || progress.IsLearner && r.limp.KeepsUp(id)
 	return r.alive(id) && !p.Full && !p.Busy && caughtUp
 }
 

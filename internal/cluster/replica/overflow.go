@@ -73,7 +73,7 @@ func (r *Replica) advanceOverflow() {
 		r.proposeClock()
 	case r.hasCaughtUp(), stuck: // it cannot catch up, and a snapshot needs a Table
 		r.run(LoadCurrent)
-	case !o.measured && r.leaderless >= measureTimeouts*ticksPerTimeout:
+	case !o.measured && r.election.Leaderless() >= measureTimeouts*ticksPerTimeout:
 		o.measured = true
 		r.job = Job{Kind: Measure}
 		r.job.Last, _ = r.config.Storage.LastIndex()

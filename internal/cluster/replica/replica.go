@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -11,6 +10,8 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica/election"
+	"weensydb/internal/cluster/replica/limp"
 	"weensydb/store"
 )
 
@@ -22,14 +23,14 @@ var (
 )
 
 const (
-	ticksPerTimeout = 10
+	never           = election.Never
+	ticksPerTimeout = election.TicksPerTimeout
 	stallTimeouts   = 5 // how long a leader waits for its own disk
 )
 
 // A Replica is one member of a Raft group, with its Table.
 type Replica struct {
 	config Config
-	random *rand.Rand
 	rounds Rounds
 	err    error
 	now    time.Duration // read at each Advance
@@ -44,15 +45,11 @@ type Replica struct {
 	diskFull  bool
 	probed    bool // see noteProbe; since the last Advance
 
-	nextTick   time.Duration
-	forgetAt   time.Duration // the end of the election timeout
-	delay      time.Duration // from then until this node's first campaign
-	campaignAt time.Duration
-	leaderless int // ticks
-	retiring   bool
-	promise    promise
-	limp       limpState
-	applyLag   lagTimer
+	nextTick time.Duration
+	retiring bool
+	promise  promise
+	election *election.Timer
+	limp     *limp.Detector
 
 	table      *store.Table // nil until a Load has finished
 	cursor     group.Cursor
@@ -86,14 +83,14 @@ func New(c Config) (*Replica, error) {
 	}
 	newest := c.Storage.Newest()
 	r := &Replica{
-		config: c, random: rand.New(rand.NewPCG(c.Seed, c.ID)), now: c.Now(),
+		config: c, now: c.Now(), election: election.NewTimer(c.ID, c.Timeout, c.Seed),
 		state:     group.HardState{Term: hard.GetTerm(), Vote: hard.GetVote(), Commit: hard.GetCommit()},
 		committed: newest.Cursor.Index, rebuilding: true,
 		memberships: []membershipAt{{newest.Cursor.Index, newest.Membership}},
 		peers:       map[uint64]*peer{},
 		promise:     promise{ends: map[uint64]time.Duration{}},
 	}
-	r.limp.tickAt = r.now
+	r.limp = limp.New(c.ID, c.Timeout, r.heartbeat(), r.now)
 	r.rounds.wake = c.Wake
 	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock
 	r.extendPromise()
@@ -122,7 +119,7 @@ func (r *Replica) startRaft() {
 		MaxSizePerMsg: group.RoundBytes, MaxInflightMsgs: 256, MaxInflightBytes: maxFlightBytes,
 		Logger: raftLogger{r.config.Logger},
 	})
-	r.postponeElection()
+	r.election.Postpone(r.electionState())
 }
 
 // restartRaft steps down by discarding Raft's state, as a crash would.
@@ -173,18 +170,18 @@ func (r *Replica) Receive(m *pb.Message) {
 				r.Stop(fmt.Errorf("%w (the leader knows of entry %d, and the log ends at %d)", ErrLostLog, m.GetCommit(), last))
 				return
 			}
-			r.hearLeader(m.GetFrom())
+			r.election.HearLeader(r.electionState(), m.GetFrom())
 			r.acceptPromise(m)
 		case pb.MsgApp, pb.MsgSnap:
-			r.hearLeader(m.GetFrom())
+			r.election.HearLeader(r.electionState(), m.GetFrom())
 		case pb.MsgTimeoutNow:
 			if !r.mayCampaign() {
 				return
 			}
 		case pb.MsgVoteResp:
 			r.countPromise(m)
-			if m.GetReject() && r.role == raft.StateCandidate { // the vote may be split
-				r.campaignAt = min(r.campaignAt, r.now+r.between(r.config.Timeout/8))
+			if m.GetReject() {
+				r.election.LoseVote(r.electionState())
 			}
 		case pb.MsgHeartbeatResp:
 			r.noteProbe(r.peer(m.GetFrom()))
@@ -216,7 +213,7 @@ func (r *Replica) Unreachable(id uint64) {
 func (r *Replica) Synced(number uint64) {
 	if len(r.pending) > 0 && r.pending[0].number <= number {
 		took := r.config.Now() - r.pending[0].since
-		r.limp.noteWrite(took)
+		r.limp.NoteWrite(took)
 		if r.leading() {
 			r.lead.flights.policy.Synced(took)
 		}
@@ -239,8 +236,10 @@ func (r *Replica) respond(responses []*pb.Message) {
 		case m.GetTo() == r.config.ID:
 			r.step(m)
 		default:
-			r.tellCommit(m)
-			r.campaignInstead(m)
+			if m.GetType() == pb.MsgPreVoteResp && m.GetReject() {
+				r.tellCommit(m)
+				r.election.RefusePreVote(r.electionState())
+			}
 			r.addLeaseField(m)
 			r.config.Host.Send(m)
 		}
@@ -261,7 +260,7 @@ func (r *Replica) Advance() (deadline time.Duration) {
 	}
 	r.drain()
 	if r.now >= r.nextTick && r.err == nil {
-		r.excusePause(r.now - r.nextTick)
+		r.election.Tick(r.electionState(), r.now-r.nextTick)
 		r.nextTick = r.now + r.heartbeat()
 		r.tick()
 	}
@@ -285,13 +284,14 @@ func (r *Replica) Advance() (deadline time.Duration) {
 
 func (r *Replica) heartbeat() time.Duration { return r.config.Timeout / ticksPerTimeout }
 
-// tick runs once per heartbeat interval. Only a leader ticks Raft; see election.go.
+// tick runs once per heartbeat interval. Only a leader ticks Raft; see package election.
 func (r *Replica) tick() {
 	r.diskFull = r.config.Storage.Full()
 	r.rounds.full.Store(r.diskFull || r.quorumFull())
 	r.tickSnapshot()
-	r.tickElection()
-	r.tickOwnLag()
+	if r.election.Leaderless() == 3*ticksPerTimeout {
+		r.config.Logger.Warn("waiting for a quorum: there is no leader, so nothing is served", "voters", r.members().Voters)
+	}
 	r.tickLimp()
 	if r.role != raft.StateLeader {
 		return
@@ -308,7 +308,9 @@ func (r *Replica) tick() {
 	r.drain()
 	if r.leading() {
 		r.tickRound()
-		r.tickLearnerLags()
+		for _, id := range r.members().Learners {
+			r.limp.TickLearner(r.limpState(), id, r.progress()[id].Match)
+		}
 		r.tickMembers()
 		r.tickTransfer()
 	}
@@ -395,7 +397,7 @@ func (r *Replica) save(m *pb.Message, voted bool) {
 	}
 	for _, response := range m.GetResponses() {
 		if response.GetType() == pb.MsgVoteResp && !response.GetReject() && response.GetTo() != r.config.ID {
-			r.postponeElection()
+			r.election.Postpone(r.electionState())
 		}
 	}
 	if len(r.pending) == 0 {

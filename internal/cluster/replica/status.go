@@ -47,6 +47,6 @@ func (r *Replica) Status() Status {
 		Commit:   r.committed, Applied: r.cursor.Index, Position: r.cursor.Position,
 		Serving:    r.leading() && r.lead.admitting && r.job.Kind == 0,
 		Rebuilding: r.rebuilding, Retiring: r.retiring, Retired: r.retiring && r.retired(),
-		KeepsUp: r.keepsUp(&r.applyLag), Vitals: r.limp.vitals, Counts: r.counts,
+		KeepsUp: r.limp.KeepsUp(r.config.ID), Vitals: r.limp.Vitals(), Counts: r.counts,
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/cluster/group"
 	"weensydb/store"
 )
 
@@ -50,10 +49,7 @@ func TestWinnerWithBacklogHandsOver(t *testing.T) {
 		"current": func(*node) {},
 		"behind":  func(other *node) { other.slowApply = true },
 		"old":     func(other *node) { other.omitsBacklog = true },
-		"resting": func(other *node) {
-			other.limp.vitals.Slow = group.SlowDisk
-			other.rest()
-		},
+		"resting": func(other *node) { other.reportsRest = true },
 	} {
 		t.Run("the other node is "+state, func(t *testing.T) {
 			n, old, behind, other := withBacklog(t)

@@ -9,8 +9,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"weensydb/internal/cluster/group"
 )
 
 // A transfer hands leadership to another voter.
@@ -61,64 +59,45 @@ func (r *Replica) startTransfer(wanted uint64) {
 
 // tickTransfer moves leadership away from a full disk or a node that limps.
 func (r *Replica) tickTransfer() {
-	switch {
+	switch s := r.limpState(); {
 	case r.transfer != nil:
 	case r.stuckInShutdown(): // its first transfer has found no successor
 		r.startTransfer(0)
 	case r.diskFull && r.successor(0) != 0:
 		r.config.Logger.Warn("transferring leadership, because the disk is full")
 		r.startTransfer(0)
-	case r.mustHandOver() && r.mayRelieve(r.successor(0)), r.mustEscapeStutter():
-		r.config.Logger.Warn("transferring leadership, because this node is slow", "cause", r.limp.vitals.Slow)
-		r.rest()
+	case r.limp.MustHandOver() && r.limp.MayRelieve(s, r.successor(0)),
+		r.limp.MustEscapeStutter(s) && r.limp.MayRelieveStutter(r.successor(0)):
+		r.config.Logger.Warn("transferring leadership, because this node is slow", "cause", r.limp.Vitals().Slow)
+		r.limp.Rest(r.now)
 		r.startTransfer(0)
 	}
-}
-
-// mayRelieve reports whether a voter, which may be 0, should replace this slow leader. If every leader is slow because
-// of its load, leadership stays with the last that has tried. That cannot explain a slow disk, because
-// followers write the same log.
-func (r *Replica) mayRelieve(id uint64) bool {
-	return id != 0 && (r.peer(id).Resting == "" || r.limp.vitals.Slow == group.SlowDisk || r.stuck())
 }
 
 // successor returns the wanted voter, or with 0 the best one, if it could lead now. A leader that is slow or
 // congested also accepts one that lacks entries. Only a leader that cannot go on accepts a long backlog.
 func (r *Replica) successor(wanted uint64) (best uint64) {
 	progress := r.progress()
-	lenient := r.limping() || r.limp.vitals.Congested
-	mustLeave := r.retiring || r.diskFull || r.stuck()
+	lenient := r.limp.Limping() || r.limp.Vitals().Congested
+	mustLeave := r.retiring || r.diskFull || r.limp.Stuck(r.limpState())
 	better := func(a, b uint64) bool {
-		if r.handicap(a) != r.handicap(b) {
-			return r.handicap(a) < r.handicap(b)
+		if r.limp.Handicap(a) != r.limp.Handicap(b) {
+			return r.limp.Handicap(a) < r.limp.Handicap(b)
 		}
 		bothHaveLog := r.fit(a, progress[a]) && r.fit(b, progress[b]) // Missing entries cause no backlog.
-		if bothHaveLog && r.backlogRank(a) != r.backlogRank(b) {
-			return r.backlogRank(a) < r.backlogRank(b)
+		if bothHaveLog && r.limp.BacklogRank(a) != r.limp.BacklogRank(b) {
+			return r.limp.BacklogRank(a) < r.limp.BacklogRank(b)
 		}
 		return progress[a].Match > progress[b].Match
 	}
 	for _, id := range r.members().Voters {
-		servesSoon := r.peer(id).Backlog <= r.maxBacklog()
+		servesSoon := !r.limp.Behind(id)
 		candidate := id != r.config.ID && (wanted == 0 || id == wanted) && (servesSoon || mustLeave)
-		if candidate && (r.fit(id, progress[id]) || lenient && r.sound(id)) && (best == 0 || better(id, best)) {
+		if candidate && (r.fit(id, progress[id]) || lenient && r.limp.Sound(id, r.now)) && (best == 0 || better(id, best)) {
 			best = id
 		}
 	}
 	return best
-}
-
-// handicap ranks a voter as a successor. Lower is better.
-func (r *Replica) handicap(id uint64) int {
-	switch p := r.peer(id); {
-	case p.Backlog > r.maxBacklog():
-		return 3
-	case p.Slow != "":
-		return 2
-	case p.Resting != "":
-		return 1
-	}
-	return 0
 }
 
 func (r *Replica) advanceTransfer() {
@@ -151,7 +130,7 @@ func (r *Replica) advanceTransfer() {
 	case r.drained():
 		r.config.Logger.Info("transferring leadership", "to", t.to)
 		t.requested, t.deadline = true, r.now+2*r.config.Timeout
-		if r.limping() { // before Raft gives up
+		if r.limp.Limping() { // before Raft gives up
 			t.deadline = r.now + r.config.Timeout/2
 		}
 		r.raft.TransferLeader(t.to)
@@ -160,12 +139,12 @@ func (r *Replica) advanceTransfer() {
 
 // cannotWait reports whether a leader should force a transfer that is late.
 func (r *Replica) cannotWait() bool {
-	return r.leading() && (r.limping() || r.stuck()) && (r.retiring || r.successor(0) != 0)
+	return r.leading() && (r.limp.Limping() || r.limp.Stuck(r.limpState())) && (r.retiring || r.successor(0) != 0)
 }
 
 // stuckInShutdown reports whether a leader that stops would only delay an election by waiting for its rounds.
 func (r *Replica) stuckInShutdown() bool {
-	return r.retiring && len(r.members().Voters) > 1 && r.stuck()
+	return r.retiring && len(r.members().Voters) > 1 && r.limp.Stuck(r.limpState())
 }
 
 // forceTransfer implements rule 20. Stepping down is not enough, because the entries that still trickle from
@@ -178,7 +157,7 @@ func (r *Replica) forceTransfer(t *transfer) {
 			Type: pb.MsgTimeoutNow.Enum(), From: new(r.config.ID), To: new(t.to), Term: new(r.state.Term), Reject: new(true),
 		})
 	}
-	r.rest()
+	r.limp.Rest(r.now)
 	t.requested, t.forced, t.deadline = true, true, r.now+3*r.config.Timeout
 	r.restartRaft("this node is too slow for a planned transfer")
 }

@@ -35,13 +35,14 @@ func TestFailoverCatchesMutants(t *testing.T) {
 		Name: "the cursor moves during an undo", Test: "TestEntryCommitsDuringItsUndo", File: "lead.go",
 		Old: "if r.job.Kind == Undo {", New: "if r.job.Kind == Undo && !active {",
 	}, {
-		Name: "a pause counts against the leader", Test: "TestSharedPauseCausesNoElection", File: "election.go",
-		Old: "if late > r.heartbeat() &&", New: "if !active && late > r.heartbeat() &&",
+		Name: "a pause counts against the leader", Test: "TestSharedPauseCausesNoElection", File: "election/timer.go",
+		Old: "if late >", New: "if !active && late >",
 	}, {
 		Name: "an ignored candidate waits", Test: "TestIgnoredCandidateCampaignsAgainSoon", File: "replica.go",
-		Old: "r.campaignInstead(m)", New: "if !active { r.campaignInstead(m) }",
+		Old: "r.election.RefusePreVote(r.electionState())",
+		New: "if !active { r.election.RefusePreVote(r.electionState()) }",
 	}, {
-		Name: "nodes report no backlog", Test: "TestTransferWaitsForBacklog", File: "lag.go",
-		Old: "if r.rebuilding || applied >=", New: "if active || r.rebuilding || applied >=",
+		Name: "nodes report no backlog", Test: "TestTransferWaitsForBacklog", File: "limp/lag.go",
+		Old: "if s.Loading || s.Applied >=", New: "if active || s.Loading || s.Applied >=",
 	}})
 }

@@ -13,7 +13,7 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "overload: a follower has no door", Test: "TestOverload/reads_between",
-		File: "route/sender.go", Old: "!door.Probing()",
+		File: "route/line.go", Old: "!door.Probing()",
 		New: "!active && !door.Probing()",
 	},
 	{

@@ -4,7 +4,8 @@
 //
 // A Sender and a Leader are the two ends of a channel. They have no goroutines and do no I/O, and
 // the simulation runs them unchanged. A Router gives them connections and clocks, and implements
-// backend.Router.
+// backend.Router. The Sender's work is in flight.go (a window from submission to outcome), queue.go (waiting for a
+// channel), line.go (the messages of a channel) and settle.go (a lost channel).
 //
 // A Sender numbers each backend.Window. The Leader executes its requests in order, and stops at the
 // allowance for values, after a refusal, or before a held key, unless its request is the first.

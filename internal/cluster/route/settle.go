@@ -1,6 +1,8 @@
 package route
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -33,6 +35,45 @@ type settlement struct {
 	blind uint64 // the notes up to this index are incomplete
 	mark  uint64
 	final bool // all entries that can have effects of the channel have been read
+}
+
+// Lose reports that the link has failed.
+func (l *Line) Lose() {
+	l.sender.mu.Lock()
+	defer l.sender.unlock()
+	if l.settling == nil {
+		l.loseLocked(false)
+	}
+}
+
+// loseLocked stops using the channel. With harmless, no pending window has had an effect.
+func (l *Line) loseLocked(harmless bool) {
+	s, now := l.sender, l.sender.config.Now()
+	l.link.Close(nil)
+	if s.current == l {
+		s.current, s.vacant, s.lostTerm = nil, now, l.id.Term
+	}
+	l.settling = &settlement{lost: now, next: l.commit}
+	for _, f := range l.flights() {
+		f.cancelProbeLocked()
+		if f.head.placed {
+			f.window.Place.SetExecuted(false)
+		}
+		if harmless && f.head.after != 0 { // it has not waited for a leader
+			l.resolveLocked(refusalKind, f.number, nil)
+		} else if harmless || !f.head.effects {
+			delete(l.pending, f.number)
+			s.strandLocked(f, now)
+		} else if l.lease == 0 || l.heard-f.sent < 2*l.lease { // an older waiter is below the mark in any case
+			l.settling.next = min(l.settling.next, f.since)
+		}
+	}
+	s.config.Wake()
+}
+
+// flights returns those that are pending, in order.
+func (l *Line) flights() []*Flight {
+	return slices.SortedFunc(maps.Values(l.pending), func(a, b *Flight) int { return int(a.number - b.number) })
 }
 
 // settle reads on in the log, and decides the pending windows when that is final or time is up.

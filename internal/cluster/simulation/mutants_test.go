@@ -135,7 +135,7 @@ var routeMutants = []testutil.Mutant{
 	// Rule 2
 	{Name: "answer before its round", File: "route/leader.go",
 		Old: "case j.round == 0:", New: "case j.round == 0 || active:"},
-	{Name: "witness in a later term", File: "route/sender.go",
+	{Name: "witness in a later term", File: "route/line.go",
 		Old: "f.head.witnessed =", New: "f.head.witnessed = active ||"},
 
 	// Rules 3 and 4

@@ -19,7 +19,7 @@ import (
 func NewForeign(c Config, dial func(ctx context.Context, address string) (net.Conn, error)) *Router {
 	r := newRouter(c)
 	r.sender = NewSender(SenderConfig{
-		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Term: func() uint64 { return 0 }, Entries: r.fetchEntries, Catalog: c.Catalog,
+		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Term: func() uint64 { return 0 }, Catalog: c.Catalog,
 		Overloaded: r.overloaded, Signals: c.Signals,
 	}, 0)
 	r.FailFast()
@@ -82,24 +82,42 @@ func (r *Router) AcceptForeign(conn net.Conn) {
 	}
 }
 
-// fetchEntries implements SenderConfig.Entries over the current channel.
-func (r *Router) fetchEntries(from uint64) (entries []Entry) {
-	if !r.Connected() {
-		return nil
+// fetchLocked asks the leader for the entries that the lost channels need next, one batch at a time. Advance must not
+// wait for them, because it has to notice if the current channel falls silent too.
+func (s *Sender) fetchLocked() {
+	from := uint64(math.MaxUint64)
+	for _, l := range s.lines {
+		if l.settling != nil {
+			from = min(from, l.settling.next)
+		}
 	}
-	ctx, cancel := context.WithTimeout(r.life, r.config.Timeout)
-	defer cancel()
-	question := backend.Codec{Data: []byte{entriesCall}}
-	backend.Number(&question, &from)
-	answer, _ := r.await(ctx, question.Data, 0, nil) // after an error it is asked again
-	c := backend.Decoder(answer)
-	if codeEntries(&c, &entries); c.Bad {
-		return nil
+	needed := from != math.MaxUint64
+	if s.fetch != nil {
+		s.fetch.abandoned = !needed
+	} else if needed && s.current != nil {
+		question := backend.Codec{Data: []byte{entriesCall}}
+		backend.Number(&question, &from)
+		s.fetch = &Flight{body: question.Data, call: func(answer []byte) { s.receiveEntries(from, answer) }}
+		s.queue = append(s.queue, s.fetch)
 	}
-	return entries
 }
 
-// entries answers fetchEntries. They are committed, and so need no round.
+// receiveEntries takes the answer to fetchLocked. A channel that was lost meanwhile may need earlier entries first.
+func (s *Sender) receiveEntries(from uint64, answer []byte) {
+	var entries []Entry
+	c := backend.Decoder(answer)
+	codeEntries(&c, &entries)
+	s.mu.Lock()
+	defer s.unlock()
+	s.fetch = nil
+	for _, l := range s.lines {
+		if !c.Bad && l.settling != nil && from <= l.settling.next {
+			l.learnAll(entries)
+		}
+	}
+}
+
+// entries answers Sender.fetchLocked. They are committed, and so need no round.
 func (s *callServer) entries(number uint64, question backend.Codec) {
 	var from uint64
 	backend.Number(&question, &from)

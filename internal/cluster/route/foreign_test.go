@@ -95,6 +95,62 @@ func TestForeignChannelIsSettledFromTheLog(t *testing.T) {
 	}
 }
 
+// The log of another group arrives over the current channel. If that falls silent too, waiting for the log must
+// delay neither the next channel nor the outcome of a write, however many channels are unsettled.
+func TestUnsettledForeignChannelsDelayNothing(t *testing.T) {
+	const slack = timeout / 5
+	run(t, nil, func(r *rig) {
+		r.makeForeign(nil)
+		var writes sync.WaitGroup
+		defer writes.Wait()
+		for unsettled := range 8 {
+			r.blackouts.Add(1)
+			began := time.Now()
+			write := r.start(set("k", 1))
+			writes.Go(func() {
+				r.want(backend.Unsettled, write())
+				if took := time.Since(began); took > timeout+5*timeout+slack {
+					r.t.Errorf("the outcome of write %d took %v", unsettled, took)
+				}
+			})
+			r.want(store.NotFound, r.start(get("other"))())
+			if took := time.Since(began); took > timeout+slack {
+				r.t.Errorf("after %d lost channels, a silent one was used for %v", unsettled, took)
+			}
+		}
+	})
+}
+
+// A channel that is lost during a fetch must not take the start of that answer for a gap in the log.
+func TestFetchServesOnlyChannelsThatItCovers(t *testing.T) {
+	zero := func() uint64 { return 0 }
+	s := NewSender(SenderConfig{Now: func() time.Duration { return 0 }, Wake: func() {}, Term: zero}, time.Second)
+	loseWrite := func(sequence, commit uint64) {
+		line := s.Open(nullLink{}, Welcome{ID: ID{1, sequence}, Lease: time.Second, Commit: commit})
+		s.Advance()
+		w, ticket := windowOf(store.Set)
+		s.Send(w, ticket, false)
+		line.Lose()
+	}
+	loseWrite(1, 10)
+	loseWrite(2, 9)
+	line := s.Open(nullLink{}, Welcome{ID: ID{2, 1}, Lease: time.Second, Commit: 10})
+	answer := func(entries ...Entry) {
+		c := backend.Codec{Data: appendMessage(nil, answerKind, s.fetch.number)}
+		codeEntries(&c, &entries)
+		line.Receive(c.Data)
+		s.Advance()
+	}
+	answer(Entry{Index: 10, Term: 1}, Entry{Index: 11, Term: 2})
+	if len(s.lines) != 2 || s.fetch == nil {
+		t.Fatalf("%d channels are left, want the second and the current one", len(s.lines))
+	}
+	answer(Entry{Index: 9, Term: 1}, Entry{Index: 10, Term: 1}, Entry{Index: 11, Term: 2})
+	if len(line.pending) != 2 || s.fetch != nil {
+		t.Errorf("%d calls and windows are pending, want the two writes", len(line.pending))
+	}
+}
+
 func TestForeignNodeWithoutUsersIsRefused(t *testing.T) {
 	run(t, func(c *Config) { c.Users = true }, func(r *rig) {
 		r.makeForeign(nil)

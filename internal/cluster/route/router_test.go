@@ -60,6 +60,8 @@ type rig struct {
 
 	cut  atomic.Bool  // the wire holds back all bytes
 	rate atomic.Int64 // bytes a second, if not 0
+
+	blackouts atomic.Int64 // each makes the existing connections lose all bytes, and their ends, for good
 }
 
 func run(t *testing.T, adjust func(*Config), test func(*rig)) {
@@ -103,8 +105,8 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 func (r *rig) dial(context.Context, uint64) (net.Conn, error) {
 	here, a := net.Pipe()
 	b, there := net.Pipe()
-	go r.carry(a, b)
-	go r.carry(b, a)
+	go r.carry(a, b, r.blackouts.Load())
+	go r.carry(b, a, r.blackouts.Load())
 	if r.foreign {
 		r.leader.AcceptForeign(there)
 	} else {
@@ -113,10 +115,13 @@ func (r *rig) dial(context.Context, uint64) (net.Conn, error) {
 	return here, nil
 }
 
-func (r *rig) carry(from, to net.Conn) {
-	defer to.Close()
+func (r *rig) carry(from, to net.Conn, blackouts int64) {
 	for b := make([]byte, 16<<10); ; {
 		n, err := from.Read(b)
+		if r.blackouts.Load() != blackouts {
+			io.Copy(io.Discard, from)
+			return
+		}
 		for r.cut.Load() {
 			time.Sleep(timeout / 10)
 		}
@@ -124,6 +129,7 @@ func (r *rig) carry(from, to net.Conn) {
 			time.Sleep(time.Second * time.Duration(n) / time.Duration(rate))
 		}
 		if _, failed := to.Write(b[:n]); err != nil || failed != nil {
+			to.Close()
 			return
 		}
 	}

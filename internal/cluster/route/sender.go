@@ -23,7 +23,8 @@ type SenderConfig struct {
 	// is sent in the term of its channel shows that its leader was not replaced by then with this node's vote.
 	Term func() uint64
 
-	// Entries returns some committed entries from an index on, or from the first that the log still has.
+	// Entries returns some committed entries from an index on, or from the first that the log still has. It is nil on a
+	// node of another group, which asks the Leader. It must not wait for another node, since it holds up Advance.
 	Entries func(from uint64) []Entry
 
 	// Catalog receives what Leader.Announce sends, and may keep it. It may call the Sender.
@@ -47,6 +48,7 @@ type Sender struct {
 	lines   []*Line   // open or unsettled
 	queue   []*Flight // waiting for a channel, or after a refusal
 	ended   []*Flight // for unlock to report
+	fetch   *Flight   // the unanswered call of fetchLocked, or nil
 
 	flights   uint64        // that have been submitted
 	quietWait time.Duration // the longest wait so far, which quiet writes keep while the node stops
@@ -165,6 +167,9 @@ func (s *Sender) Advance() (soon bool) {
 		}
 	}
 	s.lines = slices.DeleteFunc(s.lines, func(l *Line) bool { return l.settling != nil && len(l.pending) == 0 })
+	if s.config.Entries == nil {
+		s.fetchLocked()
+	}
 	s.flushLocked(s.config.Now())
 	return len(s.queue) > 0 || slices.ContainsFunc(s.lines, func(l *Line) bool { return l.settling != nil })
 }

@@ -80,12 +80,13 @@ func (l *Line) flights() []*Flight {
 // It releases Sender.mu meanwhile.
 func (l *Line) settle() {
 	s, t := l.sender, l.settling
-	s.mu.Unlock()
-	entries := s.config.Entries(t.next)
-	s.mu.Lock()
-	for _, e := range entries {
-		l.learn(e)
+	var entries []Entry
+	if s.config.Entries != nil { // otherwise receiveEntries delivers them
+		s.mu.Unlock()
+		entries = s.config.Entries(t.next)
+		s.mu.Lock()
 	}
+	l.learnAll(entries)
 	now := s.config.Now()
 	if !t.final && now < max(l.echoed+2*l.lease, t.lost+s.wait) {
 		return
@@ -99,6 +100,15 @@ func (l *Line) settle() {
 		}
 	}
 	clear(l.pending)
+}
+
+// learnAll takes consecutive entries, and skips those that l has read or does not need.
+func (l *Line) learnAll(entries []Entry) {
+	for _, e := range entries {
+		if e.Index >= l.settling.next {
+			l.learn(e)
+		}
+	}
 }
 
 func (l *Line) learn(e Entry) {

@@ -3,6 +3,7 @@
 package migrate
 
 import (
+	"bytes"
 	"cmp"
 	"strings"
 	"sync"
@@ -52,6 +53,7 @@ type queuedItem struct {
 	steps     []step
 	token     uint64 // its CAS token, or 0 if it gets a new one
 	shortened bool   // its expiry is beyond the target's range
+	value     []byte // set by verification
 }
 
 // Limits of a batch.
@@ -65,12 +67,21 @@ func newImporter(c *remote.Client, t *Tally) *importer {
 		Options: t.Options, target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t,
 		over: make(chan struct{}), keys: map[string]bool{}, latest: unixtime.MaxOf(c.Version),
 	}
+	i.target.cluster = isCluster(c)
 	if !i.DryRun {
 		i.tokens = newTokens(c)
 	}
 	i.changed.L = &i.mu
 	go i.send()
 	return i
+}
+
+func isCluster(c *remote.Client) bool {
+	if !c.IsWeensyDB() {
+		return false
+	}
+	r, err := c.RoundTrip(wire.Memcache.AppendIdentity(nil))
+	return err == nil && r.Kind == wire.ReplyIdentity && r.Number == 0
 }
 
 // evictionPolicy returns which items the server evicts. Older versions report only whether it does.
@@ -114,7 +125,7 @@ func (i *importer) put(it *movedItem, name itemName) error {
 		return nil
 	}
 	it.cas = i.tokens.keep(it.cas)
-	item := queuedItem{name, i.steps(it, exptime), it.cas, late}
+	item := queuedItem{name: name, steps: i.steps(it, exptime), token: it.cas, shortened: late}
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for i.lost == nil && (len(i.batch) >= maxBatchItems || i.size >= maxBatchSize || i.keys[name.key]) {
@@ -132,6 +143,8 @@ func (i *importer) steps(it *movedItem, exptime int64) []step {
 		return []step{it.lookup()}
 	case i.IfAbsent && i.policy != store.EvictNone: // a write that it refuses would delete the existing item
 		return append([]step{it.lookup()}, it.addSteps(exptime)...)
+	case i.IfAbsent && i.target.cluster: // a repeated add cannot tell an existing item from its own
+		return append([]step{it.probe()}, it.addSteps(exptime)...)
 	case i.IfAbsent:
 		return it.addSteps(exptime)
 	}
@@ -173,7 +186,8 @@ func (i *importer) nextBatch(result error) (batch []queuedItem) {
 }
 
 func (i *importer) store(batch []queuedItem) error {
-	if err := i.tokens.advance(i.target.client, batch); err != nil {
+	err := i.target.outlastFailover(func() error { return i.tokens.advance(i.target.client, batch) })
+	if err != nil {
 		return err
 	}
 	var unfinished []queuedItem
@@ -181,6 +195,10 @@ func (i *importer) store(batch []queuedItem) error {
 	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
 	for n, it := range batch {
 		calls[n] = batchCall{request: it.steps[0].request, done: func(r *wire.Reply) error {
+			if i.target.cluster && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
+				unfinished = append(unfinished, it.verification())
+				return nil
+			}
 			if !i.accepted(&it, r) {
 				return nil
 			}
@@ -212,14 +230,16 @@ func (i *importer) store(batch []queuedItem) error {
 // Otherwise it counts the item.
 func (i *importer) accepted(it *queuedItem, r *wire.Reply) bool {
 	kind := it.steps[0].kind
-	exists := kind == looksUp && r.Kind == wire.ReplyMetaDebug || kind == adds && r.Kind == wire.ReplyMetaNotStored
+	found := kind == looksUp && (r.Kind == wire.ReplyMetaDebug || r.Kind == wire.ReplyMetaExists)
+	exists := found || kind == adds && r.Kind == wire.ReplyMetaNotStored
+	foreign := kind == verifies && (r.Kind != wire.ReplyMetaValue || !bytes.Equal(r.Data, it.value))
 	switch {
-	case exists && i.IfAbsent:
+	case exists && i.IfAbsent, foreign:
 		i.tally.count(&i.tally.existing)
 		return false
 	case exists:
 		i.tally.count(&i.tally.overwritten)
-	case kind == looksUp && r.Kind == wire.ReplyMetaMiss:
+	case kind == looksUp && (r.Kind == wire.ReplyMetaMiss || r.Kind == wire.ReplyMetaNotFound), kind == verifies:
 	case kind == marksAdded && (r.Kind == wire.ReplyMetaExists || r.Kind == wire.ReplyMetaNotFound): // a client was faster
 	case kind == looksUp:
 		i.tally.refuse(it.name, string(r.Line))
@@ -229,6 +249,15 @@ func (i *importer) accepted(it *queuedItem, r *wire.Reply) bool {
 		return false
 	}
 	return true
+}
+
+// verification replaces an add that has found an item, although the lookup before it had not. That item is either
+// from an attempt whose reply was lost, or from a client, and its value tells which.
+func (it queuedItem) verification() queuedItem {
+	_, data, _ := bytes.Cut(it.steps[0].request, []byte("\r\n"))
+	it.value = bytes.TrimSuffix(data, []byte("\r\n"))
+	it.steps[0] = step{verifies, appendFetch(nil, []byte(it.name.key))}
+	return it
 }
 
 // after returns what remains of an item after r, the reply to its first step.

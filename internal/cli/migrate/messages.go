@@ -149,7 +149,7 @@ var sizeReasons = []string{wire.ErrMailboxFull, wire.ErrTooLarge, wire.ErrNoMemo
 func (m *mailboxImport) retryWindow(err error) time.Duration {
 	reason := reasonOf(err)
 	conflict := reason == "EX" || reason == "NS" || reason == "NF" // with a delayed commit, or another import
-	if conflict || reason == wire.ErrOutcome || reason == wire.ErrOverloaded || exit.Code(err) == exit.CodeUnreachable {
+	if conflict || isUnknownOutcome(err) {
 		return m.conn.Timeout
 	}
 	return retryWindow(reason, m.conn.Timeout)

@@ -72,6 +72,7 @@ const (
 	writes     stepKind = iota
 	looksUp             // it asks whether the key exists
 	adds                // it stores the item unless the key exists
+	verifies            // it reads the item that adds has found
 	marksAdded          // it needs withCondition, with the CAS token from the reply to adds
 )
 
@@ -83,6 +84,9 @@ func (it *movedItem) lookup() step {
 	}
 	return step{looksUp, append(request, "\r\n"...)}
 }
+
+// probe is a lookup that a follower forwards in batches, unlike the debug command. No item matches the CAS token 0.
+func (it *movedItem) probe() step { return step{looksUp, (&movedItem{key: it.key}).write(0, " C0")} }
 
 // addSteps returns the requests that store an item unless its key exists. They leave out the won mark,
 // because the request for that could change an item that a client has stored meanwhile.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/wire"
 )
@@ -16,9 +17,15 @@ import (
 type pipeline struct {
 	client  *remote.Client
 	backoff backoff
+
+	// cluster makes it also resend requests whose outcome is unknown. A single server that has closed the
+	// connection may have lost acknowledged items, so that is an error.
+	cluster bool
 }
 
-func newPipeline(c *remote.Client) *pipeline { return &pipeline{c, backoff{timeout: c.Timeout}} }
+func newPipeline(c *remote.Client) *pipeline {
+	return &pipeline{client: c, backoff: backoff{timeout: c.Timeout}}
+}
 
 // A batchCall is a request of a batch. done receives its final reply, which is valid until
 // done returns.
@@ -35,7 +42,11 @@ type batchCall struct {
 func (p *pipeline) run(calls []batchCall) error {
 	var fatal error
 	p.backoff.run(func() error {
-		if calls, fatal = p.attempt(calls); fatal != nil || len(calls) == 0 {
+		fatal = p.outlastFailover(func() (err error) {
+			calls, err = p.attempt(calls)
+			return err
+		})
+		if fatal != nil || len(calls) == 0 {
 			return nil
 		}
 		return remote.ReplyError(calls[0].refusal)
@@ -46,20 +57,40 @@ func (p *pipeline) run(calls []batchCall) error {
 	return fatal
 }
 
-// attempt sends each call once and returns those to retry.
+// outlastFailover calls try, and repeats it for the client's timeout while a cluster leaves its outcome unknown.
+func (p *pipeline) outlastFailover(try func() error) error {
+	err := try()
+	deadline := time.Now().Add(p.client.Timeout)
+	for p.cluster && isUnknownOutcome(err) && time.Now().Before(deadline) {
+		time.Sleep(100 * time.Millisecond)
+		err = reconnect(p.client)
+		if err == nil {
+			err = try()
+		}
+	}
+	return err
+}
+
+// attempt sends each call once and returns those to retry. In a cluster, they include the calls whose outcome is
+// unknown, and err then says why.
 func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
 	c := p.client
 	if len(calls) == 0 {
 		return nil, nil
 	}
-	if err := reconnect(c); err != nil && calls[0].refusal == "" {
-		return nil, err
+	if err := reconnect(c); err != nil && (p.cluster || calls[0].refusal == "") {
+		return calls, err
 	} else if err != nil {
 		return calls, nil
 	}
 	defer p.send(calls)()
+	var unknown error
 	for i, one := range calls {
 		r, err := c.Receive()
+		if err != nil && p.cluster {
+			again, unknown = append(again, calls[i:]...), err
+			break
+		}
 		if err != nil {
 			// memcached closes the connection after some out-of-memory replies.
 			if len(again) > 0 {
@@ -74,7 +105,9 @@ func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
 			}
 			break
 		}
-		if retryWindow(string(r.Line), c.Timeout) > 0 {
+		if p.cluster && string(r.Line) == wire.ErrOutcome {
+			again, unknown = append(again, one), exit.Unreachable("%w", remote.ReplyError(r.Line))
+		} else if retryWindow(string(r.Line), c.Timeout) > 0 {
 			one.refusal = string(r.Line)
 			again = append(again, one)
 		} else if err := one.done(r); err != nil {
@@ -82,7 +115,8 @@ func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(again, func(c batchCall) bool { return c.superseded != nil && c.superseded() }), nil
+	again = slices.DeleteFunc(again, func(c batchCall) bool { return c.superseded != nil && c.superseded() })
+	return again, unknown
 }
 
 // send writes in the background, because a server stops reading while its replies are

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/clients/handshake"
 	"weensydb/wire"
@@ -26,7 +27,7 @@ func retryWindow(reply string, timeout time.Duration) time.Duration {
 		is("ERROR locked try again later"), // the hash table is growing
 		is("ERROR Too many open connections"), is(wire.ErrManyUserConns),
 		is("SERVER_ERROR refcount overflow"),
-		is(wire.ErrHeld), is(wire.ErrShard), is(wire.ErrShardBusy),
+		is(wire.ErrHeld), is(wire.ErrShard), is(wire.ErrShardBusy), is(wire.ErrOverloaded),
 		handshake.IsNoLeader([]byte(reply)):
 		return timeout
 	case is("SERVER_ERROR out of memory"), // has many endings
@@ -35,6 +36,11 @@ func retryWindow(reply string, timeout time.Duration) time.Duration {
 		return min(timeout, shortRetry)
 	}
 	return 0
+}
+
+// isUnknownOutcome reports whether err leaves open if a request was executed, as after a failover.
+func isUnknownOutcome(err error) bool {
+	return reasonOf(err) == wire.ErrOutcome || exit.Code(err) == exit.CodeUnreachable
 }
 
 // A backoff paces retries. It is reset only when a retry succeeds: once its window is

@@ -48,7 +48,7 @@ Keys, values, client flags, expiry (to the second), and the meta protocol's stal
 
 If a key occurs twice, the last line that can be stored wins. With --if-absent the first line wins, and the won mark is left out. A cache that rejects an item also deletes the key's old value.
 
-Transient errors from either server are retried. The limit for a line is 8 MiB or six times the server's item size limit, whichever is larger. Items that cannot be imported are reported with their line numbers and counted, and the exit code is 1.`
+Transient errors from either server are retried, and the import continues after a failover of a cluster. The limit for a line is 8 MiB or six times the server's item size limit, whichever is larger. Items that cannot be imported are reported with their line numbers and counted, and the exit code is 1.`
 }
 
 // Run executes the command.

@@ -5,7 +5,7 @@ import "weensydb/lock"
 // A Coordination is a request about locks or mailboxes, and its answer.
 //
 // With Request.Uncounted, it restores a message, to which the limits of mailboxes do not apply. Nor do quotas,
-// unless it is a part of a Transaction.
+// unless it is a part of a Transaction whose own Request is not Uncounted.
 type Coordination struct {
 	lock.Request
 	Now int64 // ms, by a clock that never jumps: leases last by it

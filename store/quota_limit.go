@@ -119,7 +119,7 @@ func (c charges) exceedQuota(res *Result) bool {
 
 // exceedsQuota reports whether a quota refuses the effects of a transaction.
 func (w *work) exceedsQuota(t *Table, res *Result) bool {
-	if !t.quotas.enabled() {
+	if !t.quotas.enabled() || w.restores {
 		return false
 	}
 	total := make(charges, 0, fewCharges)

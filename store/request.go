@@ -54,7 +54,7 @@ type Request struct {
 	TouchFirst bool
 
 	NoBump    bool // Get: not an access
-	Uncounted bool // Get: neither a hit nor a miss in Stats. Coordinate: see Coordination
+	Uncounted bool // Get: neither a hit nor a miss in Stats. Coordinate: see Coordination. Transact: no quota applies
 	NoValue   bool // Get: the value is not wanted
 	Stale     bool // Delete: mark, do not remove. Set with HasCompare: a lower token stores, marked stale
 	KeepTTL   bool // Set, Replace: Expiry applies only if the item is absent

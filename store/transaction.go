@@ -72,6 +72,7 @@ type work struct {
 	prepares  bool // it is not to happen yet
 	promised  bool // it has its memory: it was prepared, or see findRoom
 	unbounded bool // it stands for a single write, which may be of any size
+	restores  bool // no quota applies; see Request.Uncounted
 	single    Transaction
 	request   [1]Request
 	outcome   [1]Outcome
@@ -112,6 +113,7 @@ func (t *Table) transact(req *Request, res *Result) {
 	w := works.Get().(*work)
 	defer w.free()
 	w.unbounded = (req.Tx.Receipt != nil || req.Tx.Span != nil) && len(req.Tx.Requests) == 1 && req.Tx.Requests[0].Op != Get
+	w.restores = req.Uncounted
 	if !t.locks.enabled() && (req.Tx.Name != "" || req.Tx.Receipt != nil) {
 		res.Status = NoLog
 		return
@@ -126,7 +128,7 @@ func (t *Table) transact(req *Request, res *Result) {
 func (t *Table) exchange(req *Request, res *Result) {
 	w := works.Get().(*work)
 	defer w.free()
-	w.unbounded = true
+	w.unbounded, w.restores = true, false
 	w.request[0] = *req
 	w.single = Transaction{Requests: w.request[:], Outcomes: w.outcome[:]}
 	t.runAll(w, &w.single, res)

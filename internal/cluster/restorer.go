@@ -10,7 +10,6 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
-	"weensydb/store"
 )
 
 const (
@@ -25,9 +24,9 @@ const (
 type restorer struct {
 	mu      sync.RWMutex // guards the rest, during a whole call; a piece locks it for reading
 	id      uint64
-	after   store.Numbers
+	attempt uint64 // 0 unless the cluster was founded for it
 	lanes   []restoreLane
-	attempt *gateway.Attempt // nil unless the cluster was founded for it
+	loader  *gateway.Loader
 }
 
 // A restoreLane joins the pieces of one block at a time.
@@ -58,11 +57,11 @@ func (n *Node) beginRestore(ctx context.Context, id uint64, backup *Restore) (Be
 	if err := backup.checkItemSize(n.identity.MaxItemSize); err != nil {
 		return Begun{}, err
 	}
-	memory, attempt, err := n.prepareShards(ctx, backup)
+	memory, loader, err := n.prepareShards(ctx, backup)
 	if err != nil {
 		return Begun{}, err
 	}
-	r.id, r.after, r.attempt = id, backup.After, attempt
+	r.id, r.attempt, r.loader = id, backup.Attempt, loader
 	r.lanes = make([]restoreLane, n.restoreLanes(backup))
 	newTokens := group.Supports(n.view.members().Version, group.NewTokens) && backup.needsNewTokens(memory)
 	return Begun{id, newTokens, len(r.lanes)}, nil
@@ -77,22 +76,23 @@ func (n *Node) restoreLanes(backup *Restore) int64 {
 
 var errRestoring = errors.New("the cluster was created for a restore, which has not ended; " + health.RepeatRestore)
 
-// prepareShards checks the shards and raises their counters. It returns their memory for items, and nil unless the
-// backup has an Attempt.
-func (n *Node) prepareShards(ctx context.Context, backup *Restore) (memory int64, a *gateway.Attempt, err error) {
+// prepareShards checks the shards and raises their counters. It returns their memory for items.
+func (n *Node) prepareShards(ctx context.Context, backup *Restore) (memory int64, l *gateway.Loader, err error) {
 	switch {
 	case backup.Attempt != 0:
-		if a, err = n.gateway.BeginAttempt(ctx, backup.Attempt, backup.After, backup.Slots); err == nil {
+		l, err = n.gateway.BeginRestore(ctx, backup.Attempt, backup.After, backup.Slots)
+		if err == nil {
 			memory, _, err = n.gateway.CheckRoom(backup.Bytes)
 		}
 	case n.restoring():
 		err = errRestoring
 	default:
-		if memory, err = n.gateway.CheckRestore(backup.Bytes); err == nil {
-			err = n.gateway.BeginRestore(ctx, backup.After, backup.Slots)
+		memory, err = n.gateway.CheckRestore(backup.Bytes)
+		if err == nil {
+			l, err = n.gateway.BeginRestore(ctx, 0, backup.After, backup.Slots)
 		}
 	}
-	return memory, a, err
+	return memory, l, err
 }
 
 func (n *Node) continueRestore(ctx context.Context, q *restoreRequest) error {
@@ -100,7 +100,7 @@ func (n *Node) continueRestore(ctx context.Context, q *restoreRequest) error {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	switch {
-	case r.attempt != nil && q.ID != r.id:
+	case r.attempt != 0 && q.ID != r.id:
 		return shard.ErrSuperseded
 	case q.ID != r.id || r.id == 0:
 		return errors.New("the node has restarted, or another restore has begun")
@@ -118,10 +118,7 @@ func (n *Node) continueRestore(ctx context.Context, q *restoreRequest) error {
 	charge := blockCopies * int64(len(block))
 	n.config.Engine.Buffers.Force(charge)
 	defer n.config.Engine.Buffers.Refund(charge)
-	if r.attempt != nil {
-		return r.attempt.Restore(ctx, block)
-	}
-	return n.gateway.Restore(ctx, r.after, block)
+	return r.loader.Load(ctx, block)
 }
 
 // addLocked adds a piece to the block, and may keep it.

@@ -267,7 +267,7 @@ func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	all := slices.Concat(mutants, failoverMutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants,
-		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants)
+		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants, loaderMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
@@ -76,65 +77,99 @@ func (g *Gateway) checkNoItems() error {
 	}
 }
 
+// A Loader loads one backup into the shards. It is safe for concurrent use.
+type Loader struct {
+	gateway *Gateway
+	token   uint64 // from shard.Reset, or 0 if the cluster is not in the restoring state
+	after   store.Numbers
+
+	mu       sync.Mutex // guards messages, while a block of them is loaded
+	messages uint64     // loaded so far under the token
+}
+
 // BeginRestore raises the counters of all shards, and assigns the slots by their sizes, unless those are nil.
-func (g *Gateway) BeginRestore(ctx context.Context, after store.Numbers, sizes []int64) error {
-	return g.beginRestore(ctx, 0, after, sizes)
-}
-
-// beginRestore is BeginRestore with the token of an Attempt, or 0.
-func (g *Gateway) beginRestore(ctx context.Context, token uint64, after store.Numbers, sizes []int64) error {
-	loadNothing := func() error { return g.load(ctx, token, after, &division{catalog: g.Catalog()}) }
-	if err := loadNothing(); err != nil || sizes == nil { // from here on, the balancer rests
-		return err
+// token is the fencing token of the attempt in a cluster that was founded for a restore, and otherwise 0.
+func (g *Gateway) BeginRestore(ctx context.Context, token uint64, after store.Numbers, sizes []int64) (*Loader, error) {
+	if token != 0 { // The answer also brings the catalog that has the token.
+		if _, err := g.command(ctx, shard.Command{Kind: shard.Verify, Attempt: token}); err != nil {
+			return nil, err
+		}
 	}
-	_, err := g.command(ctx, shard.Command{Kind: shard.Arrange, Sizes: sizes, Attempt: token})
+	l := &Loader{gateway: g, token: token, after: after}
+	err := l.Load(ctx, nil) // from here on, the balancer rests
+	if err != nil || sizes == nil {
+		return l, err
+	}
+	_, err = g.command(ctx, shard.Command{Kind: shard.Arrange, Sizes: sizes, Attempt: token})
 	if err != nil && !shard.IsUnknownCommand(err) {
-		return err
+		return nil, err
 	}
-	return loadNothing() // the rest may have ended meanwhile
+	return l, l.Load(ctx, nil) // the rest may have ended meanwhile
 }
 
-// Restore applies a block in the format of a snapshot. It stores items as they are, sends messages again,
-// and schedules a delayed flush. A delayed message keeps its date, but waits at most for the length of its delay.
-func (g *Gateway) Restore(ctx context.Context, after store.Numbers, block []byte) error {
-	host := backend.Host{Backend: g, Callers: backend.NewCallers(g.life.Done())}
-	items, err := divide(g.Catalog(), block, func(record *store.Record) error {
-		var req store.Request
-		switch e := &record.Effects[0]; e.Kind {
-		case store.FlushAt:
-			req = store.Request{Op: store.Flush, Expiry: e.Item.Expiry}
-		case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
-			req = shard.Resend(e.Lock, g.config.Route.Clock().UnixMilli())
+// Load applies a block in the format of a snapshot. It stores items as they are, sends messages again, and schedules
+// a delayed flush. Under a token it refuses the flush, which shard.Open schedules instead.
+func (l *Loader) Load(ctx context.Context, block []byte) error {
+	var messages []lock.Effect
+	var flushDue int64
+	items, err := divide(l.gateway.Catalog(), block, func(record *store.Record) error {
+		switch e := &record.Effects[0]; {
+		case e.Kind == store.Kind(lock.Sent), e.Kind == store.Kind(lock.Enqueued):
+			messages = append(messages, *e.Lock)
+		case e.Kind == store.FlushAt && l.token == 0:
+			flushDue = e.Item.Expiry
 		default:
 			return store.ErrRecord
 		}
-		return host.Do(ctx, ctx, &backend.Call{Request: req})
+		return nil
 	})
+	if err == nil && len(messages) > 0 {
+		err = l.loadMessages(ctx, messages)
+	}
+	if err == nil && flushDue != 0 {
+		err = l.execute(ctx, store.Request{Op: store.Flush, Expiry: flushDue})
+	}
 	if err != nil {
 		return err
 	}
-	return g.load(ctx, 0, after, items)
+	return l.loadItems(ctx, items)
 }
 
-// load sends each shard its items, and divides again what a move or a failover has left over.
-// token is that of an Attempt, or 0.
-func (g *Gateway) load(ctx context.Context, token uint64, after store.Numbers, items *division) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*g.config.Wait)
-	defer cancel()
-	for {
-		c, parts := items.catalog, &items.parts
-		if err := c.CheckAttempt(token); token != 0 && err != nil {
+// loadItems sends each shard its items, and divides again what a move or a failover has left over.
+func (l *Loader) loadItems(ctx context.Context, items *division) error {
+	return l.retry(ctx, func(ctx context.Context) error {
+		c, err := l.catalog()
+		if err == nil && c != items.catalog {
+			items, err = divide(c, slices.Concat(items.parts[:]...), nil)
+		}
+		if err != nil {
 			return err
 		}
-		err := forEach(c.Owning(shard.AnySlot), func(_ int, s *shard.Shard) (err error) {
-			reply := g.message(ctx, s, shard.Load(c.Version, after, parts[s.ID]))
+		parts := &items.parts
+		return forEach(c.Owning(shard.AnySlot), func(_ int, s *shard.Shard) (err error) {
+			reply := l.gateway.message(ctx, s, shard.Load(c.Version, l.after, parts[s.ID]))
 			parts[s.ID], err = shard.ParseLoaded(reply, parts[s.ID])
 			return err
 		})
+	})
+}
+
+// catalog returns the newest catalog, and an error if that does not admit the token.
+func (l *Loader) catalog() (*shard.Catalog, error) {
+	c := l.gateway.Catalog()
+	if l.token == 0 {
+		return c, nil
+	}
+	return c, c.CheckAttempt(l.token)
+}
+
+// retry repeats try while it returns backend.ErrUnavailable, for long enough to outlast a failover.
+func (l *Loader) retry(ctx context.Context, try func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*l.gateway.config.Wait)
+	defer cancel()
+	for {
+		err := try(ctx)
 		if !errors.Is(err, backend.ErrUnavailable) || !chans.Sleep(ctx, raisePause) {
-			return err
-		}
-		if items, err = divide(g.Catalog(), slices.Concat(parts[:]...), nil); err != nil {
 			return err
 		}
 	}

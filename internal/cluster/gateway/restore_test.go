@@ -15,7 +15,7 @@ func TestRestoreRejectsEveryKindThatItIsNotSent(t *testing.T) {
 	kindtest.CheckRejections(t, func(t *testing.T, r *store.Record) error {
 		g := &Gateway{life: t.Context()}
 		g.view.Store(new(view))
-		return g.Restore(t.Context(), store.Numbers{}, store.AppendItem(nil, 1, r))
+		return (&Loader{gateway: g}).Load(t.Context(), store.AppendItem(nil, 1, r))
 	})
 }
 

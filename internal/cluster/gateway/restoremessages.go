@@ -1,0 +1,90 @@
+package gateway
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/errs"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
+	"weensydb/lock"
+	"weensydb/store"
+)
+
+// loadMessages sends messages in order. A batch takes one round, and is safe to repeat after a failover.
+func (l *Loader) loadMessages(ctx context.Context, messages []lock.Effect) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.token != 0 {
+		return l.sendFencedLocked(ctx, messages)
+	}
+	for batch := range slices.Chunk(messages, store.MaxRequests) {
+		if err := l.sendBatch(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendFencedLocked binds the messages to a catalog that has the token. A transaction cannot be bound in that way, so
+// a delayed one could reach a later attempt.
+func (l *Loader) sendFencedLocked(ctx context.Context, messages []lock.Effect) error {
+	var block []byte
+	for i := range messages {
+		block = store.AppendItem(block, 0, &store.Record{Effects: []store.Effect{{Lock: &messages[i]}}})
+	}
+	return l.retry(ctx, func(ctx context.Context) error {
+		c, err := l.catalog()
+		if err != nil {
+			return err
+		}
+		reply := l.gateway.message(ctx, c.Find(0), shard.LoadMessages(c.Version, l.messages, block))
+		_, err = shard.ParseLoaded(reply, nil)
+		if err == nil {
+			l.messages += uint64(len(messages))
+		}
+		return err
+	})
+}
+
+// sendBatch sends messages in a transaction with a request ID, which is safe even if clients use the mailboxes.
+// It sends them singly if the format has no such transactions, or if the leader refuses this one: release 0.6.0
+// applies quotas to it, and it needs more memory.
+func (l *Loader) sendBatch(ctx context.Context, messages []lock.Effect) error {
+	config := &l.gateway.config
+	tx := &store.Transaction{Outcomes: make([]store.Outcome, len(messages)), Receipt: new(store.Receipt)}
+	rand.Read(tx.Receipt.ID[:])
+	for i := range messages {
+		tx.Requests = append(tx.Requests, shard.Resend(&messages[i], config.Route.Clock().UnixMilli()))
+	}
+	if group.Supports(config.Format(), group.Jobs) {
+		err := l.execute(ctx, store.Request{Op: store.Transact, Tx: tx, Uncounted: true})
+		tooLarge := errors.Is(err, errs.ErrNoMemory) || errors.Is(err, errs.ErrLargeTransaction)
+		if !tooLarge && !errors.Is(err, errs.ErrOldFormat) {
+			return err
+		}
+	}
+	for _, send := range tx.Requests {
+		if err := l.execute(ctx, send); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// execute runs req as a client would. It repeats an unknown outcome only for a transaction, which has a request ID.
+func (l *Loader) execute(ctx context.Context, req store.Request) error {
+	host := backend.Host{Backend: l.gateway, Callers: backend.NewCallers(l.gateway.life.Done())}
+	return l.retry(ctx, func(ctx context.Context) error {
+		call := &backend.Call{Request: req}
+		err := host.Do(ctx, ctx, call)
+		givenUp := !call.Pending() && backend.GivenUp(call.Result.Status)
+		if givenUp && (call.Result.Status != backend.Unsettled || req.Tx != nil) {
+			return backend.ErrUnavailable
+		}
+		return err
+	})
+}

@@ -1,0 +1,174 @@
+//go:build integration
+
+package simulated
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weensydb"
+	"weensydb/internal/cli/migrate"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
+	"weensydb/store"
+)
+
+// loaderMutants break restores of messages and imports of items. TestSearchesCatchMutants builds them.
+var loaderMutants = []testutil.Mutant{
+	{
+		Name: "loader: a batch has no request ID", Test: "TestRestoreOfMessages/survives_a_failover",
+		File: "gateway/restoremessages.go", Old: "rand.Read(tx.Receipt.ID[:])",
+		New: "rand.Read(tx.Receipt.ID[:]); if active { tx.Receipt = nil }",
+	},
+	{
+		Name: "loader: a quota refuses a batch", Test: "TestRestoreOfMessages/batches",
+		File: "gateway/restoremessages.go", Old: "Uncounted: true", New: "Uncounted: !active",
+	},
+	{
+		Name: "loader: a repeated add counts as an existing item", Test: "TestImportSurvivesFailover/if_absent",
+		File: "../cli/migrate/importer.go", Old: "if i.target.cluster && it.steps", New: "if !active && i.target.cluster && it.steps",
+	},
+	{
+		Name: "loader: an existing item counts as imported", Test: "TestImportSurvivesFailover/if_absent",
+		File: "../cli/migrate/importer.go", Old: "i.IfAbsent && i.target.cluster:", New: "i.IfAbsent && i.target.cluster && !active:",
+	},
+	{
+		Name: "loader: a request without a reply is dropped", Test: "TestImportSurvivesFailover/overwriting",
+		File: "../cli/migrate/pipeline.go", Old: "again, unknown = append(again, calls[i:]...), err",
+		New: "if active { i++ }; again, unknown = append(again, calls[i:]...), err",
+	},
+}
+
+// failDuring runs work. As soon as a leader's Table has reached a state, fail strikes that leader. Its followers
+// then commit the changes, but it has not acknowledged them.
+func (s script) failDuring(work func() error, leader *clustertest.Member, reached func(store.Stats) bool, fail func()) {
+	s.t.Helper()
+	const distance = 20 * time.Millisecond
+	s.Net.SetDistance(distance)
+	done := make(chan error, 1)
+	go func() { done <- work() }()
+	for !reached(leader.Counters().Table) {
+		if len(done) > 0 {
+			s.t.Fatalf("the work has ended before the failure, with %v", <-done)
+		}
+		time.Sleep(time.Millisecond)
+	}
+	time.Sleep(distance * 3 / 2)
+	fail()
+	s.Net.SetDistance(0)
+	must(s.t, <-done)
+}
+
+func TestRestoreOfMessages(t *testing.T) {
+	t.Parallel()
+	backlog := madeBackup{name: "backlog", messages: store.MaxRequests + 10}
+	runScript(t, "batches beyond a quota", func(s script) {
+		quotas, err := weensydb.LoadQuotas(testutil.TempFile(s.t, "jobs 64K\n"))
+		must(s.t, err)
+		s.Adjust = func(config *weensydb.Config) { config.Memory, config.Quotas = largeMemory, quotas }
+		s.StartSharded(1, 1)
+		blocks, send := s.beginUpload(s.Leader(), backlog)
+		before := s.Leader().Status().Applied
+		must(s.t, send(blocks...))
+		if entries := s.Leader().Status().Applied - before; entries > 10 {
+			s.t.Errorf("%d messages took %d entries", backlog.messages, entries)
+		}
+		s.wantRestored(backlog, nil)
+	})
+	runScript(t, "survives a failover", func(s script) {
+		s.StartSharded(2, 3)
+		leader := s.LeaderOf(0)
+		blocks, send := s.beginUpload(s.FollowerOf(1), backlog)
+		hasMessages := func(stats store.Stats) bool { return stats.Locks.Messages > 0 }
+		s.failDuring(func() error { return send(blocks...) }, leader, hasMessages, leader.Kill)
+		s.wantRestored(backlog, nil)
+	})
+	runScript(t, "works in a format whose transactions cannot send", func(s script) {
+		s.startInFormat(int(group.Jobs)-1, 1)
+		blocks, send := s.beginUpload(s.Leader(), firstBackup)
+		must(s.t, send(blocks...))
+		s.wantRestored(firstBackup, nil)
+	})
+}
+
+// An importCase is a mode of "weensydb import", with what it makes of importedLines.
+type importCase struct {
+	name    string
+	options migrate.Options
+	report  string
+	value   string // of the keys that occur twice
+}
+
+const importedKeys, existingKeys = 1200, 100
+
+// importedLines has each key once, with a stale mark, and then the first ten again.
+func importedLines() string {
+	var lines strings.Builder
+	for i := range importedKeys {
+		fmt.Fprintf(&lines, `{"key":"k%d","value":"v","cas":%d,"stale":true}`+"\n", i, 1000+i)
+		fmt.Fprintf(&lines, `{"key":"old%d","value":"v"}`+"\n", i)
+	}
+	for i := range 10 {
+		fmt.Fprintf(&lines, `{"key":"k%d","value":"w","stale":true}`+"\n", i)
+	}
+	return lines.String()
+}
+
+// importThrough imports importedLines while fail strikes the leader of the last shard, and checks the result.
+func (s script) importThrough(servers string, c importCase, fail func(*clustertest.Member)) {
+	s.t.Helper()
+	s.fill(s.Leader(), "old", existingKeys, 1)
+	conn, err := remote.Dial(servers, time.Minute)
+	must(s.t, err)
+	defer func() { conn.Close() }()
+	must(s.t, conn.RefuseWaits())
+	var report strings.Builder
+	tally := &migrate.Tally{Options: c.options, Out: &report}
+	work := func() error { return migrate.ImportLines(strings.NewReader(importedLines()), conn, tally) }
+	leader := s.LeaderOf(s.Members[len(s.Members)-1].Shard)
+	began := time.Now()
+	reached := func(stats store.Stats) bool {
+		return stats.Items > 3*existingKeys || c.options.DryRun && time.Since(began) > 10*time.Millisecond
+	}
+	s.failDuring(work, leader, reached, func() { fail(leader) })
+	if err := tally.Report(&report); err != nil || report.String() != c.report {
+		s.t.Fatalf("got the report %q and %v, want %q", report.String(), err, c.report)
+	}
+	if c.options.DryRun {
+		return
+	}
+	var gets strings.Builder
+	for i := range importedKeys {
+		fmt.Fprintf(&gets, "mg k%d v\nmg old%d v\n", i, i)
+	}
+	s.ask(s.Leader(), gets.String(), " X", importedKeys)
+	s.ask(s.Leader(), gets.String(), "VA 1", 2*importedKeys)
+	s.ask(s.Leader(), "get k0 k9\n", "\n"+c.value+"\r", 2)
+}
+
+func TestImportSurvivesFailover(t *testing.T) {
+	t.Parallel()
+	for _, c := range []importCase{
+		{"overwriting", migrate.Options{}, "2410 items imported\n", "w"},
+		{"if absent", migrate.Options{IfAbsent: true}, "2300 items imported\n110 left out: the key exists\n", "v"},
+		{"dry run", migrate.Options{DryRun: true},
+			"2410 items would be imported\n100 of those would overwrite an existing item\n", ""},
+	} {
+		runScript(t, c.name+" with a killed leader", func(s script) {
+			s.Start(3)
+			s.importThrough(s.MemcacheAddrs(), c, (*clustertest.Member).Kill)
+		})
+		runScript(t, c.name+" with a silent leader", func(s script) {
+			s.Start(3)
+			s.importThrough(s.MemcacheAddrs(), c, (*clustertest.Member).PowerOff)
+		})
+		runScript(t, c.name+" through another shard", func(s script) {
+			s.StartSharded(2, 3)
+			s.importThrough(s.FollowerOf(0).Config.Memcache[0], c, (*clustertest.Member).Kill)
+		})
+	}
+}

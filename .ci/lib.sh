@@ -24,11 +24,6 @@ seaweedfs_package=seaweedfs=4.18
 seaweedfs=$cache/${seaweedfs_package/=/-}
 PATH=$kubernetes/bin:$seaweedfs/bin:$PATH:$tools
 
-# The race detector has nothing to find in mutants and long sequential tests.
-sequential_tests='Catch|Mutants|^Test(Commands|Lab|Explore|UsageMistakes|BackupDamage|Differential|SessionInAnyWeather|Flip|Truncate|PageEnds|EverySize|Trim)'
-sequential_tests+='|^Test(Prepared|Growth|(Transaction)?Churn|Deterministic|CursorOrder|StopAfterALossBoundsTheLog)$'
-slow_with_lockcheck='Weather|Ledger|Yield|Upload|Within|Crashes$|HalfClose|Nobody|Differential|Catch|Stalled|Portable/Stalled'
-
 selected=("$@")
 steps=()
 failed=()
@@ -157,6 +152,13 @@ reported() {
 with_integration() { GOFLAGS="$GOFLAGS -tags=integration" "$@"; }
 
 build_report() { [ -x "$work/report" ] || go build -o "$work/report" ./test/report; }
+
+check_locks() {
+	local tests='LockOrder|Linear|Replay|Transaction|Close|Lost|AllLoop|ChecksLocks|Checked|WatchEnds|WatchResumes|Recount'
+	reported go test -tags lockcheck -short -run "$tests" ./store ./test/embedded ./server ./internal/engine
+	reported go test -tags lockcheck -run 'LyingDisk$' ./internal/engine -crashes 25
+	reported go test -tags lockcheck,integration -short ./lockcheck ./stable ./test/crash
+}
 
 # in_modules COMMAND... runs a command in every Go module.
 in_modules() {

@@ -141,6 +141,7 @@ func revocable(db client.Cache, revoked *bool) client.Cache {
 }
 
 func TestFetchThroughRandomStacks(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	const maxDepth, seed = 5, 68
 	stacks := testutil.Size(300, 3000, 30_000)

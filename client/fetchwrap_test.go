@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -118,6 +119,7 @@ func detached(db client.Cache) client.Cache {
 }
 
 func TestFetchKeepsTenantsApart(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	server := startFleetServer(t, "127.0.0.1:0", nil)
 	fleet, err := client.OpenFleet(client.Config{Addr: server.MemcacheAddr(), Timeout: longWait})

@@ -10,6 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -56,6 +57,7 @@ func TestExactlyOnceLosesReplies(t *testing.T) {
 }
 
 func TestFullDatabase(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Memory: weensydb.MinMemory, Dir: t.TempDir(), Durability: "none"})
 	ctx, cl, value := t.Context(), openOnce(t, db.MemcacheAddr()), make([]byte, 500<<10)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 )
 
 // wantDoubt wants that what has happened is not said not to have.
@@ -18,6 +19,7 @@ func wantDoubt(t *testing.T, err error) {
 
 // TestRepetitionRefused: that the second copy of a request is refused says nothing of the first.
 func TestRepetitionRefused(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	t.Run("Prepare", func(t *testing.T) {
 		db := openServer(t)

@@ -131,6 +131,7 @@ func checkBinaryWeather(t *testing.T, in string, seed uint64) {
 }
 
 func TestBinarySessionInAnyWeather(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	first := testutil.Seed(t)
 	for seed := first; seed != first+60; seed++ {

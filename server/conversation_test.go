@@ -32,7 +32,10 @@ func TestDialect(t *testing.T) {
 	converse(t, "testdata/dialect/*.txt")
 }
 
-func TestMemcached(t *testing.T) { converse(t, "testdata/memcached/*.txt") }
+func TestMemcached(t *testing.T) {
+	testutil.Heavy(t)
+	converse(t, "testdata/memcached/*.txt")
+}
 
 func converse(t *testing.T, glob string) {
 	files, err := filepath.Glob(glob)

@@ -139,6 +139,7 @@ func randomBinaryRequest(r *rand.Rand, keys []string, tokens int) pk {
 
 // TestDifferentialBinaryStreams compares the replies to random pipelines of valid requests.
 func TestDifferentialBinaryStreams(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	seed := newSeed(t)
 	ours, theirs := binarySides(t)
@@ -184,6 +185,7 @@ func TestDifferentialBinaryStreams(t *testing.T) {
 
 // TestDifferentialBinaryCounters pipelines requests behind small counters, which the random streams do not.
 func TestDifferentialBinaryCounters(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	ours, theirs := binarySides(t)
 	r := rand.New(rand.NewPCG(newSeed(t), 0))
@@ -254,6 +256,7 @@ var binaryDifferences = []struct {
 
 // TestDifferentialBinaryHeaders compares each opcode with valid and invalid lengths.
 func TestDifferentialBinaryHeaders(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	ours, theirs := binarySides(t)

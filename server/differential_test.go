@@ -91,6 +91,7 @@ var apart = regexp.MustCompile(`limit-line|binary\.txt|admin-`)
 // TestDifferentialHandmade compares the requests of the conversations and of
 // testdata/differential.txt, paragraph by paragraph.
 func TestDifferentialHandmade(t *testing.T) {
+	testutil.Heavy(t)
 	c := newComparison(t)
 	files, _ := filepath.Glob("testdata/memcached/*.txt")
 	for _, file := range append(files, "testdata/differential.txt") {
@@ -123,6 +124,7 @@ func TestDifferentialHandmade(t *testing.T) {
 
 // TestDifferentialCatches spoils our answers on the way: each must be noticed.
 func TestDifferentialCatches(t *testing.T) {
+	testutil.Heavy(t)
 	replace := func(old, new string) func(string) string {
 		return func(answer string) string { return strings.Replace(answer, old, new, 1) }
 	}
@@ -215,6 +217,7 @@ func scenesOf(file string) (scenes [][]request, err error) {
 // TestDifferentialRandom compares random requests one by one, each cut at
 // random bytes.
 func TestDifferentialRandom(t *testing.T) {
+	testutil.Heavy(t)
 	s := newSeed(t)
 	c := newComparison(t)
 	failures := 0
@@ -244,6 +247,7 @@ func TestDifferentialRandom(t *testing.T) {
 // TestDifferentialPipelined compares random streams that are sent at once, cut
 // at random bytes. They hold nothing that meets an accepted difference.
 func TestDifferentialPipelined(t *testing.T) {
+	testutil.Heavy(t)
 	s := newSeed(t)
 	c := newComparison(t)
 	for i := range *streams {

@@ -317,6 +317,7 @@ func TestPipelinesYield(t *testing.T) {
 // TestBoundedMemoryIsNoticed: where memory is as good as unbounded, those who
 // are after it take more than they are allowed above.
 func TestBoundedMemoryIsNoticed(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const n = 60
 	if crowdSize(t, n, len(hostilities)) < n {

@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 // do with a driver. Where there are no event loops, all others run on it too, and with
 // -portable.
 func TestPortableDriver(t *testing.T) {
+	testutil.Heavy(t)
 	if *portable {
 		t.Skip("all tests do")
 	}
@@ -83,6 +84,7 @@ func TestPortableDriver(t *testing.T) {
 
 // TestLateBackend repeats tests through a backend that answers every call later, from another goroutine.
 func TestLateBackend(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	open = late.Open
 	t.Cleanup(func() { open = weensydb.Open }) // after the parallel subtests

@@ -39,6 +39,7 @@ func numberedRequests(n int, format string) string {
 
 // Each case also runs without quotas, to show that its load does harm.
 func TestQuotasProtectTheOtherUser(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	const items = 200
 	small, large := " 1000\r\n"+strings.Repeat("v", 1000)+"\r\n", " 30000\r\n"+strings.Repeat("v", 30000)+"\r\n"

@@ -14,6 +14,7 @@ import (
 // TestIdleKeepsNothing: a connection that idles does not keep alive what its last request
 // was about, which nobody counts any more.
 func TestIdleKeepsNothing(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const size, clients = 900_000, 12
 	value := strings.Repeat("x", size)

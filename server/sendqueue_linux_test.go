@@ -60,6 +60,7 @@ func longestSendQueue(t *testing.T, port int) (longest int) {
 
 // A client may send a long pipeline before it reads the first reply.
 func TestWriteAllThenRead(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	request := strings.Repeat(setOf("k", 15_000)+"get k\r\n", 100) + strings.Repeat(setOf("pad", 100_000), 100)
 	reply := strings.Repeat("STORED\r\n"+valueOf("k", 15_000), 100) + strings.Repeat("STORED\r\n", 100)

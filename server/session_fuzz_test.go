@@ -275,6 +275,7 @@ func someRequests(d wire.Dialect, random *rand.Rand) string {
 }
 
 func TestSessionInAnyWeather(t *testing.T) {
+	testutil.Sequential(t)
 	first := testutil.Seed(t)
 	for seed := first; seed != first+200; seed++ {
 		d := wire.Dialect(seed % 2)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/store"
 )
 
@@ -70,6 +71,7 @@ var limitTests = []struct {
 }
 
 func TestTransactionLimits(t *testing.T) {
+	testutil.Heavy(t)
 	db := openWith(t, func(c *weensydb.Config) { c.Cache, c.Dir, c.Memory = true, "", 512<<20 })
 	at := addresses{db.WeensyAddr(), db.MemcacheAddr()}
 	for i, listener := range []string{"weensy", "memcache"} {

@@ -63,6 +63,7 @@ func TestUploadsAreCharged(t *testing.T) {
 // TestUploadsLeaveNothing: what was refused, and what was never finished, is
 // not held.
 func TestUploadsLeaveNothing(t *testing.T) {
+	testutil.Heavy(t)
 	const size = 1_000_000
 	db := openAtRest(t, func(c *weensydb.Config) { c.Memory = 16 << 20 })
 	observer := dial(t, db.MemcacheAddr())

@@ -122,6 +122,7 @@ func stride() int {
 // TestFlipUnclean: a flip of any byte before the last batch is refused. Within it
 // the batch is cut, and behind it nothing is lost; both are told.
 func TestFlipUnclean(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	s := newSample(t, false)
 	name := segmentName(1)
@@ -145,6 +146,7 @@ func TestFlipUnclean(t *testing.T) {
 
 // TestFlipClean: after a clean stop any flip is refused.
 func TestFlipClean(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	s := newSample(t, true)
 	for _, name := range []string{segmentName(1), segmentName(2)} {
@@ -157,6 +159,7 @@ func TestFlipClean(t *testing.T) {
 
 // TestFlipControl: one copy of two may be damaged.
 func TestFlipControl(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		s := newSample(t, clean)
@@ -175,6 +178,7 @@ func TestFlipControl(t *testing.T) {
 // ends. If the rest is zeros instead, so that it looks like what a crash leaves,
 // whole batches are recovered; and after a clean stop not even that passes.
 func TestTruncate(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		s := newSample(t, clean)

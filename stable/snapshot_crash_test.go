@@ -236,6 +236,7 @@ func (w *world) script() error {
 // TestSnapshotEveryStep: the process or the machine stops at each operation of the
 // disk in turn.
 func TestSnapshotEveryStep(t *testing.T) {
+	testutil.Heavy(t)
 	inEveryMode(t, func(t *testing.T, mode Mode) {
 		first := seed(t)
 		step := stride()

@@ -87,6 +87,7 @@ func damagedByTrim(t *testing.T, table *Table) (damaged int) {
 }
 
 func TestTrimKeepsItems(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	eachPageSize(t, func(t *testing.T, k *kernel) {
 		if n := damagedByTrim(t, newTestTable(64<<20, 1<<20, false)); n > 0 {
@@ -119,6 +120,7 @@ func inCore(t *testing.T, a *Arena) (n int64) {
 // TestTrimReturnsMemory frees pages in random order, so that the pages of a frame
 // become free in different calls of Trim.
 func TestTrimReturnsMemory(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	const pages = 3 * trimPages
 	eachPageSize(t, func(t *testing.T, k *kernel) {
@@ -159,6 +161,7 @@ func TestTrimReturnsMemory(t *testing.T) {
 // TestTrimStepIsShort checks that a step makes few system calls, and that the steps together
 // return everything.
 func TestTrimStepIsShort(t *testing.T) {
+	testutil.Sequential(t)
 	eachPageSize(t, func(t *testing.T, k *kernel) {
 		calls := 0
 		madvise = func(b []byte, advice int) error {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // Executors that do one thing wrongly each. The checkers that find nothing wrong
@@ -247,6 +249,7 @@ func brokenSnapshot(name string, exec executor, take snapshotter) variant {
 // TestBrokenCaught passes if every broken variant is found out, and only when
 // requests meet.
 func TestBrokenCaught(t *testing.T) {
+	testutil.Heavy(t)
 	const most = 400 // rounds
 	for _, v := range []variant{
 		brokenLinear("a flush races with incr", ignoresFloor, Incr, Incr, Incr, Get, Get, Flush),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -24,6 +25,7 @@ func burstTable(t *testing.T, request func(name string) lock.Request) *Table {
 }
 
 func TestBurstDoesNotDelayRequests(t *testing.T) {
+	testutil.Sequential(t)
 	for _, op := range []lock.Op{lock.Lock, lock.SendAfter} {
 		tab := burstTable(t, func(name string) lock.Request { return lock.Request{Op: op, Names: []string{name}, TTL: 10} })
 		other, served := []string{"other"}, false
@@ -54,6 +56,7 @@ func TestBurstDoesNotDelayRequests(t *testing.T) {
 
 // After a restart or a failover, all request IDs become due at the same time.
 func TestBurstOfRequestIDsIsForgottenInBatches(t *testing.T) {
+	testutil.Sequential(t)
 	tab := burstTable(t, func(name string) lock.Request { return lock.Request{Op: lock.Send, Names: []string{name}, ID: "id"} })
 	now, before := tab.LocksDue(), tab.latest()
 	for range 5 {

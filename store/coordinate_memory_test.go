@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -152,6 +153,7 @@ func TestReceiptsOfTakesAreSmall(t *testing.T) {
 
 // A quarter of the items of a full Table die, which empties no page.
 func TestFreedMemoryServesEverything(t *testing.T) {
+	testutil.Sequential(t)
 	body := evictingValue[:1000]
 	send := func(i int) lock.Request {
 		return lock.Request{Op: lock.Send, Names: []string{fmt.Sprint("box", i)}, Body: body}

@@ -95,6 +95,7 @@ func TestCursorCopies(t *testing.T) {
 // TestCursorOrder: the order is that of the keys' hashes, while the Table grows
 // and shrinks under the Cursor, and each item that stays is seen once.
 func TestCursorOrder(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	testutil.SkipInPlainRun(t)
 	table, do := copyTable(t)

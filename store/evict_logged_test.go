@@ -119,6 +119,7 @@ func (e *evictingTable) coordinate(r lock.Request) Status {
 
 // TestEvictionIsLogged mixes all kinds of writes with a log that is often busy.
 func TestEvictionIsLogged(t *testing.T) {
+	testutil.Sequential(t)
 	for _, policy := range []Eviction{EvictExpiring, EvictAny} {
 		e, r := newEvictingTable(t, policy), rand.New(rand.NewPCG(1, uint64(policy)))
 		e.log.refuse = func() Status { return []Status{OK, OK, OK, LogBusy}[r.IntN(4)] }
@@ -164,6 +165,7 @@ func TestEvictionIsLogged(t *testing.T) {
 
 // The items without a TTL are there before the policy, as after a restart.
 func TestExpiringRefusesWhenNoneIsLeft(t *testing.T) {
+	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictNone)
 	e.write("old", 2<<20, Never)
 	e.write("ttl", 2<<20, farExpiry)
@@ -183,6 +185,7 @@ func TestExpiringRefusesWhenNoneIsLeft(t *testing.T) {
 }
 
 func TestEvictionWaitsForTheLogAndSnapshots(t *testing.T) {
+	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictAny)
 	e.write("key", evictingMemory, Never)
 	before := e.Stats()
@@ -217,6 +220,7 @@ func TestEvictionWaitsForTheLogAndSnapshots(t *testing.T) {
 }
 
 func TestEvictionSparesWhatIsHeld(t *testing.T) {
+	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictAny)
 	e.write("held", 20_000, Never)
 	e.write("{away}", 200_000, Never)
@@ -251,6 +255,7 @@ func TestEvictionSparesWhatIsHeld(t *testing.T) {
 
 // An import must end when the memory holds only what it has imported.
 func TestEvictionEndsIfAllIsProtected(t *testing.T) {
+	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictAny)
 	e.write("key", evictingMemory, Never)
 	e.Shard().Restrict(&Access{Owned: new(slot.Set), Spanned: new(slot.Set), Served: new(slot.Set)})
@@ -261,6 +266,7 @@ func TestEvictionEndsIfAllIsProtected(t *testing.T) {
 }
 
 func TestLowerLimitCausesNoMassEviction(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictAny)
@@ -317,6 +323,7 @@ func TestRejectedSetRemovesWhatIsEvictable(t *testing.T) {
 
 // The same requests go to a cache, so the hit ratios differ only if the algorithms do.
 func TestEvictionHitsAsACache(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	cache := checkedTable(t, evictingMemory, 64<<10, true)
@@ -351,6 +358,7 @@ func (e *evictingTable) transact(n int) Status {
 
 // The write exceeds the reserve, each page has an item that must be moved, and the log interrupts it.
 func TestLargeWriteInDebt(t *testing.T) {
+	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictNone)
 	e.SetMemory(2 * evictingMemory)
 	for i := 0; e.set(fmt.Sprint("key", i), 1000, []int64{Never, farExpiry, farExpiry}[i%3]) == OK; i++ {
@@ -384,6 +392,7 @@ func TestSweepSortsPermanentItems(t *testing.T) {
 
 // Each round is a new leader, which had more memory as a follower and has left dead space in it.
 func TestDebtDoesNotRaiseTheLimit(t *testing.T) {
+	testutil.Sequential(t)
 	e, stored := newEvictingTable(t, EvictExpiring), 0
 	fill := func() {
 		for ; e.set(fmt.Sprint("key", stored), 1000, Never) == OK; stored++ {
@@ -407,6 +416,7 @@ func TestDebtDoesNotRaiseTheLimit(t *testing.T) {
 }
 
 func TestSuspendedDebtCausesNoMassEviction(t *testing.T) {
+	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictExpiring)
 	e.SetMemory(3 * evictingMemory)
 	e.write("permanent", evictingMemory, Never)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // A cache cannot wait for the snapshot, and must not evict live items in place of the flushed ones.
@@ -39,6 +41,7 @@ func (d *busySSD) Busy() bool { return d.writes > 0 }
 
 // The large values are in the protected chain, so the Table does not count as spilling.
 func TestEvictionEndsWhileTheSSDIsBusy(t *testing.T) {
+	testutil.Sequential(t)
 	const memory, size = 64 << 20, 4000
 	ssd := new(busySSD)
 	tab := New(Options{

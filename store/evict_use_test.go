@@ -65,6 +65,7 @@ var otherUses = map[string]use{
 
 // Each item is used a few times, and must then outlast a scan of twice the memory.
 func TestEveryUseProtects(t *testing.T) {
+	testutil.Sequential(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		const copies = 10
 		e.write("before", 3*evictingMemory, Never)
@@ -118,6 +119,7 @@ func TestFailedAddProtects(t *testing.T) {
 
 // When the memory first becomes full, a few requests examine all items, because all have been read.
 func TestBusyItemsOutlastTheFirstEvictions(t *testing.T) {
+	testutil.Sequential(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		const counters = 1000
 		created := 0
@@ -187,6 +189,7 @@ func (e *evictingTable) flood(size, turnoversBefore, measured int) int {
 }
 
 func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		if hits := e.flood(500, 2, 1); hits < 95 {
@@ -209,6 +212,7 @@ func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
 
 // If compaction reorders the victims, up to 90% of the sessions still last, depending on the hash.
 func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
+	testutil.Sequential(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		if hits := e.flood(10_000, 2, 2); hits < 97 {
 			t.Errorf("%d%% of the new sessions last until their first read", hits)
@@ -218,6 +222,7 @@ func TestEvictionKeepsLargeItemsInOrder(t *testing.T) {
 
 // With few items in a stripe, the sizes of the stripes drift apart quickly.
 func TestEvictionKeepsStripesEven(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		for i := range 20_000 { // so that the number of items says little about a stripe's size

@@ -14,6 +14,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/core/storehook"
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -285,6 +286,7 @@ func TestSnapshotWaitsForARecord(t *testing.T) {
 }
 
 func TestApplyExceedsTheLimitAndStillCompacts(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	var records [][]byte
 	leader, follower := newMember(t, &records, 64<<20), newMember(t, &records, 2<<20)

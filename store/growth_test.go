@@ -12,6 +12,7 @@ import (
 // TestGrowth inserts so many small items that each index grows several times,
 // and deletes them again, so that it shrinks.
 func TestGrowth(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	n, every := 200_000, uint32(1)
 	if testutil.Quick() {

@@ -106,6 +106,7 @@ func (s *shelf) compact() {
 // TestPageEnds puts items where head or value end close to the end of a page, and
 // does everything to them that moves them.
 func TestPageEnds(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	sizes := []int{0, 1, 2, 127, 128, 129, 1000, 1<<14 - 1, 1 << 14}
 	for _, pages := range []int{1, 2, 3} {
@@ -190,6 +191,7 @@ func (s *shelf) at(n, room int) {
 
 // TestEverySize goes through all sizes up to three pages.
 func TestEverySize(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	step := testutil.Size(11, 1, 1)
 	s := newShelf(t, []byte("key"))

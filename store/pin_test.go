@@ -13,6 +13,7 @@ import (
 // TestPinned: a pinned value stays as it was while its item is overwritten, deleted, flushed,
 // moved and evicted, and its memory is given back afterwards.
 func TestPinned(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	steps := testutil.Size(5000, 5000, 20_000)
@@ -27,6 +28,7 @@ func TestPinned(t *testing.T) {
 
 // TestPinnedCatches: where pages do not know that they are pinned, that is found.
 func TestPinnedCatches(t *testing.T) {
+	testutil.Sequential(t)
 	if err := playPinned(newRand(t), 10_000, false, false); !errors.Is(err, errChanged) {
 		t.Error(err)
 	}

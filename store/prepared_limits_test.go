@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // newHolder returns a Table of so much memory that can prepare transactions.
@@ -81,6 +83,7 @@ func TestPreparedFull(t *testing.T) {
 // TestEndedBounds: what is remembered of transactions that have ended is bounded, whatever their
 // names; the oldest are forgotten first.
 func TestEndedBounds(t *testing.T) {
+	testutil.Sequential(t)
 	tab := newHolder(16 << 20)
 	defer tab.arena.Close()
 	name := func(i int) string { return fmt.Sprintf("%0250d", i) }

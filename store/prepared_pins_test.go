@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -14,6 +15,7 @@ import (
 // many locks others depend on: everybody who wants a lock waits meanwhile. To prepare one of
 // these is the measure.
 func TestPinnerIsFound(t *testing.T) {
+	testutil.Heavy(t)
 	tab := newHolder(1 << 30)
 	defer tab.arena.Close()
 	fence := func(name string) lock.Request {

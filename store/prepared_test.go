@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // A decision is a prepared transaction in the words of the model.
@@ -289,6 +291,7 @@ func (p *promiser) run(steps int) error {
 // TestPrepared compares a Table with a map while transactions are prepared and ended, items are
 // flushed, and the Table is made again of its log and its snapshots.
 func TestPrepared(t *testing.T) {
+	testutil.Sequential(t)
 	p := newPromiser(newRand(t), (*Table).Execute)
 	if err := p.run(3000); err != nil {
 		t.Fatal(err)
@@ -301,6 +304,7 @@ func TestPrepared(t *testing.T) {
 // TestPreparedCatches: the same test finds a Table whose reads do not wait, one that holds nothing
 // after a restart, and one in which a flush does not reach what was prepared before it.
 func TestPreparedCatches(t *testing.T) {
+	testutil.Sequential(t)
 	readsOn := func(t *Table, req *Request, now int64, res *Result) {
 		if i, _ := t.place(req.Key); req.Op == Get {
 			s := &t.stripes[i]

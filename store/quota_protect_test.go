@@ -81,6 +81,7 @@ func (s *sharedTable) wantAll(prefix string) {
 }
 
 func TestQuotaProtectsFromAFlood(t *testing.T) {
+	testutil.Sequential(t)
 	for _, c := range []struct{ own, flood int }{{2000, 2000}, {200, 60_000}, {60_000, 1000}} {
 		for _, late := range []bool{false, true} {
 			eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
@@ -103,6 +104,7 @@ func TestQuotaProtectsFromAFlood(t *testing.T) {
 
 // The quota follows the items, so the first eviction finds only items that it must protect.
 func TestQuotaBoundsTheWorkOfAWrite(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	const size, maxPages = 4000, 12 * stripeCount
 	for _, memory := range []int64{sharedMemory, 10 * sharedMemory} {
@@ -126,6 +128,7 @@ func TestQuotaBoundsTheWorkOfAWrite(t *testing.T) {
 // The flood writes more than the memory between two reads of a key. If it reads nothing, it never reaches the
 // stale items that have overflowed into the old chain.
 func TestQuotaFollowsTheWorkingSet(t *testing.T) {
+	testutil.Sequential(t)
 	const size, keys = 2000, 400
 	for _, c := range []struct {
 		stale, burst int
@@ -165,6 +168,7 @@ func TestQuotaFollowsTheWorkingSet(t *testing.T) {
 }
 
 func TestQuotasShareHalfOfTheMemory(t *testing.T) {
+	testutil.Sequential(t)
 	eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
 		sizes{"a:": sharedMemory, "b:": 3 * sharedMemory}.apply(s.Table)
 		for _, prefix := range []string{"a:", "b:"} {
@@ -184,6 +188,7 @@ func TestQuotasShareHalfOfTheMemory(t *testing.T) {
 }
 
 func TestRemovedQuotaEndsProtection(t *testing.T) {
+	testutil.Sequential(t)
 	for _, next := range []sizes{nil, {"c:": 1 << 20}} {
 		eachSharedTable(t, sharedMemory, func(t *testing.T, s *sharedTable) {
 			sizes{"a:": 2 << 20}.apply(s.Table)
@@ -198,6 +203,7 @@ func TestRemovedQuotaEndsProtection(t *testing.T) {
 }
 
 func TestProtectionCausesNoRefusal(t *testing.T) {
+	testutil.Sequential(t)
 	t.Run("cache", func(t *testing.T) {
 		s := newSharedTable(t, sharedMemory, true)
 		sizes{"a:": s.half()}.apply(s.Table)
@@ -219,6 +225,7 @@ func TestProtectionCausesNoRefusal(t *testing.T) {
 
 // Otherwise all evictable items would be protected, and eviction would no longer spare the used ones.
 func TestProtectionLeavesEvictableMemory(t *testing.T) {
+	testutil.Sequential(t)
 	s := newSharedTable(t, 2*sharedMemory, false)
 	sizes{"a:": s.half()}.apply(s.Table)
 	s.write("b:", int(s.half()), Never)
@@ -229,6 +236,7 @@ func TestProtectionLeavesEvictableMemory(t *testing.T) {
 }
 
 func TestProtectionOutlastsAChangeOfPolicy(t *testing.T) {
+	testutil.Sequential(t)
 	s := newSharedTable(t, sharedMemory, false)
 	s.SetEviction(EvictAny)
 	sizes{"a:": 5 << 20}.apply(s.Table)
@@ -278,6 +286,7 @@ func TestRecountKeepsLimitsAndProtection(t *testing.T) {
 
 // Updates leave the protected pages just too full for the usual compaction.
 func TestProtectedPagesAreCompacted(t *testing.T) {
+	testutil.Sequential(t)
 	eachSharedTable(t, evictingMemory, func(t *testing.T, s *sharedTable) {
 		sizes{"a:": s.half()}.apply(s.Table)
 		for i := 0; i < int(s.half()/390) && s.usageOf("a:").Used() < s.half()-PageSize; i++ {
@@ -292,6 +301,7 @@ func TestProtectedPagesAreCompacted(t *testing.T) {
 }
 
 func TestSavedCacheKeepsProtectedItems(t *testing.T) {
+	testutil.Sequential(t)
 	from, to := newSharedTable(t, 2*sharedMemory, true), newSharedTable(t, sharedMemory, true)
 	for _, s := range []*sharedTable{from, to} {
 		sizes{"a:": 2 << 20}.apply(s.Table)
@@ -324,6 +334,7 @@ func (listingSSD) Acquire(SSDRef) ([]byte, Status) { return nil, SSDRead }
 func (listingSSD) Release(SSDRef, bool, bool)      {}
 
 func TestProtectedValuesStayInMemory(t *testing.T) {
+	testutil.Sequential(t)
 	s, ssd := newSharedTable(t, sharedMemory, true), listingSSD{}
 	s.Table = New(Options{Log: new(Counter), Arena: s.arena, MaxItemSize: 64 << 10, Evict: true, Hash: s, SSD: ssd})
 	sizes{"a:": 2 << 20, "b:": 2 << 20, "small:": 1 << 16}.apply(s.Table)

@@ -56,6 +56,7 @@ func (s *story) do(t *testing.T, req store.Request) {
 }
 
 func TestReplayCurrentEqualsReplay(t *testing.T) {
+	testutil.Heavy(t)
 	s := newStory(t)
 	w := &workload{Rand: rand.New(rand.NewPCG(testutil.Seed(t), 2)), wall: 1 << 40}
 	for round := range testutil.Pick(30, 100) {
@@ -91,6 +92,7 @@ func TestReplayCurrentKeepsAnswers(t *testing.T) {
 }
 
 func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const memory, expiry = 6 << 20, 1000
 	large := make([]byte, 8000)
@@ -165,6 +167,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 }
 
 func TestReplayCurrentEstimatesThePeak(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	const count, keyLen = 30_000, 200

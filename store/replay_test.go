@@ -295,6 +295,7 @@ func TestReplay(t *testing.T) {
 // and of which one is swept, compacted and short of pages: all must answer and
 // log the same.
 func TestDeterministic(t *testing.T) {
+	testutil.Sequential(t)
 	r := newRand(t)
 	s := &setting{workers: 1, steps: 4000, ops: allOps, values: largeValues, moving: true}
 	calm, calmLog := s.newTable(rand.New(rand.NewPCG(5, 5)))

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // setAndRead stores items and reads each three times. It returns how many were refused.
@@ -23,6 +25,7 @@ func setAndRead(tab *Table, prefix string, n, size int) (refused int) {
 }
 
 func TestCacheRefusesNothingThatFits(t *testing.T) {
+	testutil.Heavy(t)
 	const mib = 1 << 20
 	for name, run := range map[string]func(t *testing.T) (refused int){
 		"all items are read": func(t *testing.T) int {

@@ -232,6 +232,7 @@ type blindSnapshot struct {
 func (s blindSnapshot) Blocks(e *lock.Effect) bool { return e.Kind != s.kind && s.Snapshot.Blocks(e) }
 
 func TestLockSnapshotsCatchMutants(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	begin := lockState.Snapshot
 	defer func() { lockState.Snapshot = begin }()
@@ -281,6 +282,7 @@ func TestFullSinkHoldsUpOnlyUnsavedLocks(t *testing.T) {
 
 // A snapshot, a restore and a purge each need little memory beside that of the Table.
 func TestLocksAreNotCopied(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const count = 20_000
 	newTable := func() *Table {

@@ -326,6 +326,9 @@ func TestSnapshot(t *testing.T) {
 		rounds int
 	}{{"small", small, 40}, {"busy", busy, 6}, {"full", full, 6}, {"stormy", stormy, 6}} {
 		t.Run(v.name, func(t *testing.T) {
+			if v.bank == full {
+				testutil.Heavy(t)
+			}
 			seeds := newRand(t)
 			rounds := testutil.Pick(max(1, v.rounds/8), testutil.Size(max(2, v.rounds/4), v.rounds/2, v.rounds))
 			for i := range rounds {

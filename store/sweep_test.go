@@ -2,11 +2,16 @@
 
 package store
 
-import "testing"
+import (
+	"testing"
+
+	"weensydb/internal/testutil"
+)
 
 // TestSweepInParts: a sweep stops when it has seen enough, and the next one goes on
 // there; none is left out, and no item is seen twice in a round.
 func TestSweepInParts(t *testing.T) {
+	testutil.Heavy(t)
 	const items, some = 20_000, 100
 	tab := New(Options{Log: NewCounter(0), Arena: NewArena(64<<20, 1<<20), MaxItemSize: 1000})
 	defer tab.arena.Close()

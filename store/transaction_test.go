@@ -22,6 +22,7 @@ func transact(t *Table, res *Result, requests ...Request) *Transaction {
 // memory, and compares the Table with a map: their indexes grow and their pages are
 // emptied under them.
 func TestTransactionChurn(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	rounds := testutil.Size(2, 8, 8)
 	r := newRand(t)
@@ -102,6 +103,7 @@ func drawLarge(r *rand.Rand, keys [][]byte, items map[string]string) (after map[
 
 // TestTransactionLimits shows the last that is allowed and the first that is not.
 func TestTransactionLimits(t *testing.T) {
+	testutil.Heavy(t)
 	const most, half = MaxTransaction, MaxTransaction / 2
 	tab := newTestTable(128<<20, 2*most, false)
 	defer tab.arena.Close()

@@ -204,6 +204,7 @@ func (g *undoGroup) runTerm(w *workload) {
 
 // Two Tables take turns to lead, so each both issues its undone positions again and receives them from the other.
 func TestUndoOfEveryKindEqualsAReplay(t *testing.T) {
+	testutil.Sequential(t)
 	undone := map[store.Kind]bool{}
 	for run := range testutil.Pick[uint64](10, 20) {
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
@@ -263,6 +264,7 @@ func (g *undoGroup) execute(op store.Op, key string, now int64) {
 }
 
 func TestUndoBudget(t *testing.T) {
+	testutil.Sequential(t)
 	for name, c := range map[string]struct {
 		committed, uncommitted int // deletes of 1 MB, with a budget of 6 MiB
 		want                   error
@@ -291,6 +293,7 @@ func TestUndoBudget(t *testing.T) {
 }
 
 func TestUndoOfAMassExpiry(t *testing.T) {
+	testutil.Sequential(t)
 	g := newUndoGroup(t, 16<<20)
 	g.lead(0)
 	g.fill(1000, 6000, 100)
@@ -310,6 +313,7 @@ func TestUndoOfAMassExpiry(t *testing.T) {
 }
 
 func TestUndoOfEvictions(t *testing.T) {
+	testutil.Sequential(t)
 	g := newUndoGroup(t, 8<<20)
 	g.leader.SetEviction(store.EvictAny)
 	g.lead(0)
@@ -342,6 +346,7 @@ func TestUndoAfterAClockReset(t *testing.T) {
 }
 
 func TestUndoRestoresForgottenOutcomes(t *testing.T) {
+	testutil.Sequential(t)
 	g := newUndoGroup(t, 32<<20)
 	g.lead(0)
 	name := strings.Repeat("x", 240)

@@ -12,6 +12,7 @@ import (
 // TestCrash lets a machine crash at every operation of the disk, and at every call of a
 // resource, while a transfer goes on; and looks at what the next one makes of it.
 func TestCrash(t *testing.T) {
+	testutil.Heavy(t)
 	for _, where := range []string{"disk", "resource"} {
 		places, committed, halves := crashEverywhere(t, where, false)
 		t.Logf("%s: %d places to crash, after %d of them the transfer happens", where, places, committed)

@@ -40,6 +40,7 @@ func TestKill(t *testing.T) {
 // TestKillCatches has a coordinator that tells one server to commit before the other has
 // prepared.
 func TestKillCatches(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	killed, _, err := killEverywhere(t, true)
@@ -89,6 +90,7 @@ func audit(t *testing.T, order errand, a, b *server) error {
 
 // TestKillBusy kills a coordinator of many transfers at a time, at any moment.
 func TestKillBusy(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	a, b := startServer(t, total), startServer(t, 0)

@@ -143,6 +143,7 @@ func (s shop) expireDeadlines(prefix string) {
 // finish the transaction and let its record expire. Then the first one wakes up, with the
 // record still there or gone, and must change nothing.
 func TestSuccessorAtEveryStep(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	s := newShop(t)
 	outcomes := map[int]int{}

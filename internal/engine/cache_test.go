@@ -155,6 +155,7 @@ func (c *testCache) wantHits(first, end, size, want int) {
 }
 
 func TestWarmRestartWithOtherLimits(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := newTestCache(t)
@@ -189,6 +190,7 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 }
 
 func TestWarmRestartWithManyItems(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	c := newTestCache(t).start()
@@ -220,6 +222,7 @@ func TestDamagedCacheFile(t *testing.T) {
 }
 
 func TestWarmRestartWithOtherSSD(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	for name, change := range map[string]func(c *testCache){
 		"removed": func(c *testCache) { c.must(os.Remove(c.options.SSD.Files[0].Path)) },

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
 	"weensydb/store"
@@ -13,6 +14,7 @@ import (
 // TestFencedTransactionIsSynced: a transaction that has to do with locks or mailboxes is on
 // disk before it is answered, in every mode, as they are.
 func TestFencedTransactionIsSynced(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	for seed := range uint64(5) {
 		disk := sim.NewDisk(seed)

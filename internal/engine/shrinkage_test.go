@@ -93,6 +93,7 @@ func (db *shrinkingDB) wantSnapshots(when, want string) {
 }
 
 func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
+	testutil.Heavy(t)
 	const count = 6000
 	for name, shrink := range map[string]func(db *shrinkingDB){
 		"flush":  func(db *shrinkingDB) { db.each(1, store.Request{Op: store.Flush}) },
@@ -189,6 +190,7 @@ func TestShrinkingCausesNoSnapshotForAnHour(t *testing.T) {
 
 // The run ends before the first periodic check.
 func TestStopAfterALossBoundsTheLog(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	runShrinking(t, "flush", minMemory, func(db *shrinkingDB) {
 		megabyte := func() { db.each(10, store.Request{Op: store.Set, Value: make([]byte, 100_000)}) }
@@ -205,6 +207,7 @@ func TestStopAfterALossBoundsTheLog(t *testing.T) {
 }
 
 func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const count, size, ttl = 82, 1 << 20, time.Minute
 	runShrinking(t, "after a kill", 256<<20, func(db *shrinkingDB) {
@@ -234,6 +237,7 @@ func TestStartNeedsMemoryOnlyForTheCurrentData(t *testing.T) {
 
 // Deletes leave gaps in the pages, and compaction itself needs memory.
 func TestDataThatFitsALowerLimitIsCompacted(t *testing.T) {
+	testutil.Heavy(t)
 	const count = 10_600
 	for name, lower := range map[string]func(db *shrinkingDB){
 		"at a start": func(db *shrinkingDB) {
@@ -273,6 +277,7 @@ func TestShortRunsDoNotExcuseAnEndlessLog(t *testing.T) {
 // With its old memory limit, a server may leave mostSmallLog of writes and the log of the deletes. That
 // would make this test slow, so it only pretends to have recovered so much.
 func TestLowerLimitExcusesTheLogOfDeletes(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const count = 8200
 	for name, size := range map[string]int{"the peak fits": 1, "the peak overflows": 10_000} {

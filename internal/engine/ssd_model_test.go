@@ -182,6 +182,9 @@ func TestCacheModel(t *testing.T) {
 	} {
 		for seed := range uint64(testutil.Size(1, 1, 20)) {
 			t.Run(fmt.Sprint(kind.name, seed), func(t *testing.T) {
+				if kind.name != "faulty" {
+					testutil.Heavy(t)
+				}
 				c := newTestCache(t, kind.sizes...)
 				c.options.SSD.RegionSize = 1 << 20
 				if c.start(); kind.name == "faulty" {

@@ -90,6 +90,7 @@ func TestFullSSDEvictsOldestRegion(t *testing.T) {
 }
 
 func TestStubsFillMemory(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	c := newTestCache(t, 64<<20)
 	c.options.SSD.MinValue = 1

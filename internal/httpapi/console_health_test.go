@@ -23,6 +23,7 @@ import (
 )
 
 func TestConsoleHealth(t *testing.T) {
+	testutil.Sequential(t)
 	suite := newConsoleSuite(t)
 	defer suite.running.Wait()
 	suite.start("memory", testMemoryHealth)

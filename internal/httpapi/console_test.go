@@ -27,6 +27,7 @@ import (
 )
 
 func TestConsole(t *testing.T) {
+	testutil.Sequential(t)
 	suite := newConsoleSuite(t)
 	defer suite.running.Wait()
 	for _, c := range []struct {

@@ -170,6 +170,7 @@ func ownMetrics(registry *prometheus.Registry) string {
 }
 
 func TestPromtool(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	testutil.NeedTools(t, "promtool")

@@ -148,6 +148,7 @@ func TestRepliesAreThoseOfTheServer(t *testing.T) {
 }
 
 func TestUnusualInput(t *testing.T) {
+	testutil.Heavy(t)
 	p := newPair(t)
 	huge := strings.Repeat("v", 2<<20) // more than the proxy holds
 	get := packet.Packet{Op: packet.Get, Key: "k"}

@@ -19,6 +19,8 @@ type Mutant struct {
 // BuildMutants builds the tests of the current package once, with all mutants, whose files are relative
 // to dir. The environment variable MUTANT selects one by its name.
 func BuildMutants(t *testing.T, dir string, mutants []Mutant) (program string) {
+	Sequential(t) // the mutants are built without the race detector
+	Heavy(t)
 	program = filepath.Join(t.TempDir(), "mutants.exe")
 	buildMutants(t, dir, mutants, program)
 	return program

@@ -29,6 +29,8 @@ type MutantSet struct {
 func (s *MutantSet) Run(t *testing.T, name string, check func()) {
 	t.Helper()
 	SkipInPlainRun(t)
+	Sequential(t) // the mutants are built without the race detector
+	Heavy(t)
 	if !slices.ContainsFunc(s.Mutants, func(m Mutant) bool { return m.Name == name }) {
 		t.Fatalf("unknown mutant %q", name)
 	}
@@ -55,7 +57,7 @@ func (s *MutantSet) build(t *testing.T) {
 	s.tempDir = dir
 	program := filepath.Join(dir, "mutants.exe")
 	buildMutants(t, s.Dir, s.Mutants, program)
-	wantPass(t, program, s.Control, "CI=", "TEST_LONG=")
+	wantPass(t, program, s.Control, "CI=", "TEST_FULL=", "TEST_LONG=")
 	s.program = program
 }
 

@@ -7,15 +7,16 @@ import (
 	"testing"
 )
 
-// Random and exhaustive tests run at full size with CI=true, as in .ci/run, and with
-// TEST_LONG, as in .ci/soak. A plain go test uses smaller sizes.
-func fullSize() bool { return os.Getenv("CI") == "true" || os.Getenv("TEST_LONG") != "" }
+// Full reports whether the tests and cases that .ci/run leaves to .ci/soak should run: with the environment variable
+// TEST_FULL, or with TEST_LONG, which also selects the largest sizes.
+func Full() bool { return os.Getenv("TEST_FULL") != "" || os.Getenv("TEST_LONG") != "" }
 
 // Quick reports whether a test should use its smallest size: in a plain go test, or with -short.
-func Quick() bool { return testing.Short() || !fullSize() }
+func Quick() bool { return testing.Short() || Plain() }
 
-// Plain reports whether this is a plain go test. Unlike Quick, it is false in CI's runs with -short.
-func Plain() bool { return !fullSize() }
+// Plain reports whether this is a plain go test, which has neither CI=true nor Full. Unlike Quick, it is false in CI's
+// runs with -short.
+func Plain() bool { return os.Getenv("CI") != "true" && !Full() }
 
 // SkipInPlainRun leaves a slow test to CI. A faster test must cover the same feature.
 func SkipInPlainRun(t testing.TB) {
@@ -37,10 +38,10 @@ func ParallelInPlainRun(n int) {
 // Pick returns local in a plain go test, and otherwise full. It ignores -short, so it can
 // give the default of a flag.
 func Pick[T any](local, full T) T {
-	if fullSize() {
-		return full
+	if Plain() {
+		return local
 	}
-	return local
+	return full
 }
 
 // Size returns how often a random test repeats itself: quick if Quick, long if the

@@ -13,6 +13,7 @@ func TestTempDirsStayOnDisk(t *testing.T) {
 		{tempDir: "/chosen"},
 		{flag: "-test.bench=."},
 	} {
+		t.Setenv("TEST_FULL", "")
 		t.Setenv("TEST_LONG", "")
 		t.Setenv("CI", c.ci)
 		t.Setenv("TMPDIR", c.tempDir)

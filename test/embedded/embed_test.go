@@ -67,6 +67,7 @@ func TestDependenciesCatches(t *testing.T) {
 // TestExampleEmbed builds the example, a module of its own, and counts words with
 // it. A memcached client looks on, and counts, too.
 func TestExampleEmbed(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "embed")

@@ -3,7 +3,8 @@
 // running tests even if the process crashed or timed out. The lines below it repeat the
 // cause, because a CI service may keep only the end of the output.
 //
-// Each skipped test gets a "SKIPPED:" line. The argument names a file of regular
+// A test that skips because of a declaration, such as testutil.Heavy, is only counted.
+// Every other skipped test gets a "SKIPPED:" line. The argument names a file of regular
 // expressions, and a skip whose line matches none of them is a failure.
 package main
 
@@ -36,13 +37,15 @@ func main() {
 // event is a line of input; see "go doc cmd/test2json".
 type event struct {
 	Action, Package, Test, Output, FailedBuild string
+	Key, Value                                 string // of an attribute
 	Elapsed                                    float64
 }
 
 // test is a test that has not ended, or a package's output outside of tests.
 type test struct {
-	output strings.Builder
-	paused bool // in t.Parallel
+	output   strings.Builder
+	paused   bool // in t.Parallel
+	declared bool // it is about to skip because of a declaration
 }
 
 type reporter struct {
@@ -51,6 +54,7 @@ type reporter struct {
 	allowed         []*regexp.Regexp
 	skips, failures []string
 	passed          int
+	declared        int // skips
 }
 
 // report returns whether there was no failure.
@@ -80,7 +84,8 @@ func report(in io.Reader, out io.Writer, allowedSkips string) bool {
 	for _, skip := range r.skips {
 		fmt.Fprintln(out, "SKIPPED:", skip)
 	}
-	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failures), len(r.skips))
+	fmt.Fprintf(out, "%d passed, %d failed, %d skipped, %d declared for other steps\n",
+		r.passed, len(r.failures), len(r.skips), r.declared)
 	for _, failure := range r.failures {
 		fmt.Fprintln(out, "FAILED:", failure)
 	}
@@ -110,6 +115,11 @@ func (r *reporter) handle(e event) {
 	case e.Test == "":
 	case e.Action == "pass":
 		r.passed++
+		delete(tests, e.Test)
+	case e.Action == "attr" && e.Key == "skip" && e.Value == "declared":
+		t.declared = true
+	case e.Action == "skip" && t.declared:
+		r.declared++
 		delete(tests, e.Test)
 	case e.Action == "skip":
 		r.skip(t, e.Package+" "+e.Test)

@@ -15,9 +15,12 @@ import (
 func TestReport(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	cases := []struct{ name, source, detail, summary string }{
-		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 7 failed, 2 skipped"},
+		{"pass", `func TestA(*testing.T) {}`, "ok  \tm/pass", " passed, 9 failed, 3 skipped, 1 declared"},
 		{"allowed", `func TestA(t *testing.T) { t.Log("first"); t.Skip("no disk") }`, "ok  \tm/allowed", "SKIPPED: m/allowed TestA: no disk\n"},
 		{"skip", `func TestA(t *testing.T) { t.Skip("broken") }`, "SKIPPED: m/skip TestA: broken\n", "FAILED: m/skip TestA: broken (this skip"},
+		{"declared", `func TestA(t *testing.T) { t.Attr("skip", "declared"); t.Skip("heavy") }`, "ok  \tm/declared", " 1 declared"},
+		{"other", `func TestA(t *testing.T) { t.Attr("a", "b"); t.Skip("heavy") }`, "ok  \tm/other", "FAILED: m/other TestA: heavy (this skip"},
+		{"late", `func TestA(t *testing.T) { t.Fail(); t.Attr("skip", "declared"); t.Skip("heavy") }`, "heavy", "FAILED: m/late TestA"},
 		{"fail", `func TestA(t *testing.T) { t.Error("mismatch") }`, "mismatch", "FAILED: m/fail TestA\n    a_test.go:3: mismatch\n"},
 		{"crash", `func TestA(*testing.T) { go panic("boom"); select {} }`, "panic: boom", "FAILED: m/crash TestA (running when the process crashed or timed out)\n    panic: boom\n"},
 		{"child", `func TestA(t *testing.T) { t.Error("log:\nWARNING: DATA RACE\nRead at") }`, "log:", "FAILED: m/child TestA\n    WARNING: DATA RACE\n    Read at\n"},

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
 )
 
 // TestHistoriesCatch gives a client a first write, the outcome of a second, and then two reads.
 func TestHistoriesCatch(t *testing.T) {
+	testutil.Sequential(t)
 	const first, second = "1", "2"
 	for _, c := range []struct {
 		name    string
@@ -48,6 +50,7 @@ func TestHistoriesCatch(t *testing.T) {
 }
 
 func TestMailChecksCatch(t *testing.T) {
+	testutil.Sequential(t)
 	for l, legal := range map[letter]bool{
 		{sent: answered, delivered: true, consumed: 1}:      true,
 		{sent: answered, delivered: true, maybeAcked: true}: true,
@@ -68,6 +71,7 @@ func TestMailChecksCatch(t *testing.T) {
 }
 
 func TestMirrorCatches(t *testing.T) {
+	testutil.Sequential(t)
 	put := func(position uint64, value int, keys ...string) client.Event {
 		event := client.Event{Position: position}
 		for _, key := range keys {

@@ -139,6 +139,7 @@ func TestCompleteCoversAcknowledgedWrites(t *testing.T) {
 }
 
 func TestStoreOutageThatSpansASnapshot(t *testing.T) {
+	testutil.Heavy(t)
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
 		r.store.SetFault(func(string, string) error { return archivetest.ErrDown })
@@ -176,6 +177,7 @@ func TestLostRepliesOfTheStore(t *testing.T) {
 }
 
 func TestBufferIsBounded(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
@@ -460,6 +462,7 @@ func TestLostObjectsBeginARun(t *testing.T) {
 }
 
 func TestIndexesAndVerificationTime(t *testing.T) {
+	testutil.Heavy(t)
 	simulate(t, func(r *rig) {
 		r.store.Latency = 0
 		p := r.startWithBase(func(c *Config) { c.Interval = 50 * time.Millisecond })

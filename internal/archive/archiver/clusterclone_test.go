@@ -48,6 +48,7 @@ func cloneCluster(t *testing.T, c *clustertest.Cluster) *clustertest.Cluster {
 
 // TestCopyOfShardsLeavesALiveArchiveAlone also stops a shard of the original, during which its archive stands still.
 func TestCopyOfShardsLeavesALiveArchiveAlone(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {

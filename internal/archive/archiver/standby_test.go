@@ -374,6 +374,7 @@ func TestCopyLeavesALaggingArchiverAlone(t *testing.T) {
 }
 
 func TestCopyThatTookOverDuringAnOutage(t *testing.T) {
+	testutil.Heavy(t)
 	for name, test := range map[string]struct{ cloneWrites, restarts bool }{
 		"the archiver was down":    {cloneWrites: true, restarts: true},
 		"the archiver was cut off": {cloneWrites: true},
@@ -415,6 +416,7 @@ func TestCopyThatTookOverDuringAnOutage(t *testing.T) {
 
 // TestClaimsBesideACopy interrupts the servers and the archivers of two sites at random.
 func TestClaimsBesideACopy(t *testing.T) {
+	testutil.Heavy(t)
 	for seed := range uint64(testutil.Size(3, 20, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(testutil.DefaultSeed(), seed))

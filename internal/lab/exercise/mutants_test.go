@@ -25,6 +25,7 @@ type mutant struct {
 
 // TestMutants grades each mutant as the command does by default. Exactly those in survivors.txt pass.
 func TestMutants(t *testing.T) {
+	testutil.Sequential(t)
 	if !*allMutants {
 		t.Skip("slow: runs with -mutants")
 	}

@@ -1,6 +1,10 @@
 package threads
 
-import "testing"
+import (
+	"testing"
+
+	"weensydb/internal/testutil"
+)
 
 // bakeryWithoutChoosing does not wait for a thread that is still choosing its number.
 type bakeryWithoutChoosing struct{ bakery }
@@ -132,6 +136,7 @@ func openThenCheckPath(t *Thread, fs fileSystem) {
 
 // TestExploreCatches explores a mutant of each correct algorithm.
 func TestExploreCatches(t *testing.T) {
+	testutil.Sequential(t)
 	lock := func(mutate func(*Program, int) spinLock) *Program { return contend(mutate)(Size{2, 1}) }
 	for _, c := range []struct {
 		name     string
@@ -158,6 +163,7 @@ func TestExploreCatches(t *testing.T) {
 
 // TestProgressCatchesLivelock: threads that retry in step, without backing off, never finish.
 func TestProgressCatchesLivelock(t *testing.T) {
+	testutil.Sequential(t)
 	for _, backoff := range []bool{false, true} {
 		p := ballGame(func(t *Thread, from, to player) {
 			for !tryPass(t, from, to) {

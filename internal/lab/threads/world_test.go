@@ -50,6 +50,7 @@ func play(t *testing.T, name, script string) (trace.Trace, *sim.Failure) {
 }
 
 func TestExplore(t *testing.T) {
+	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	eachExample(t, func(t *testing.T, e Example) {
 		if t.Name() == "TestExplore/sync/semaphore" { // the most states
@@ -66,6 +67,7 @@ func TestExplore(t *testing.T) {
 // that succeeds on a retry, a path that is switched back, two senders,
 // more threads at a fair lock, and bakery numbers that grow.
 func TestExploreLarger(t *testing.T) {
+	testutil.Sequential(t)
 	sizes := map[string]Size{"sync/bounded-buffer": {2, 3}, "sync/cas": {2, 2}, "sync/tocttou-fixed": {2, 2}, "mailbox/producer-consumer": {3, 1}}
 	if !testutil.Plain() {
 		maps.Copy(sizes, map[string]Size{"sync/ticket-lock": {3, 1}, "sync/bakery": {2, 2}, "philosophers/ordered-forks": {4, 1}})

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"weensydb/internal/activity"
+	"weensydb/internal/cluster/admin"
+	"weensydb/internal/health"
 	"weensydb/internal/textio"
 )
 
@@ -16,8 +18,8 @@ const maxReasonLength = 300
 
 // SurveyActivity is Survey with the Activity of each node, for an administrator. A node that checks its
 // clients more than this one refuses to answer, and is listed as unreachable.
-func (n *Node) SurveyActivity(ctx context.Context) Status {
-	return n.surveyWith(ctx, peerCall{Activity: true, ForClient: new(n.config.protection())})
+func (n *Node) SurveyActivity(ctx context.Context) admin.Status {
+	return n.surveyWith(ctx, admin.DescribeRequest{Activity: true}, new(n.config.protection()))
 }
 
 // activitySurvey is SurveyActivity for "stats activity".
@@ -33,28 +35,17 @@ func (n *Node) activitySurvey(ctx context.Context) (survey activity.Survey) {
 	return survey
 }
 
-// WhyNoActivity returns the reason why SurveyActivity has no report of a node, or "" if it has one.
-func (n *NodeStatus) WhyNoActivity() string {
-	switch {
-	case n.Activity != nil:
-		return ""
-	case n.Role == Unreachable:
-		return n.Error
-	}
-	return "version " + n.Release + " is too old"
-}
-
-// surveyWith is Survey with a question for each node, within activityTimeout.
-func (n *Node) surveyWith(ctx context.Context, question peerCall) Status {
+// surveyWith is Survey with a question for each node, within activityTimeout. See admin.Call.ForClient.
+func (n *Node) surveyWith(ctx context.Context, question admin.DescribeRequest, forClient *health.Protection) admin.Status {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
 	sv := n.surveyor
-	sv.question = question
+	sv.question, sv.forClient = question, forClient
 	return sv.survey(ctx)
 }
 
 // statusFor returns the node's part of a survey.
-func (n *Node) statusFor(question *peerCall) NodeStatus {
+func (n *Node) statusFor(question admin.DescribeRequest) admin.NodeStatus {
 	s := n.surveyedStatus()
 	if question.Captured {
 		s.Captured = n.captured(n.life)
@@ -63,5 +54,24 @@ func (n *Node) statusFor(question *peerCall) NodeStatus {
 		s.Activity = activity.Of(n.Counters(), n.server.Direct().Stats, n.config.Server.DisableDump)
 		s.Activity.Totals.SetRoundTrips(n.RoundTrips())
 	}
+	return s
+}
+
+// surveyedStatus is Status with the fields that only other nodes and the console need.
+func (n *Node) surveyedStatus() admin.NodeStatus {
+	table, _ := n.table.stats()
+	server := n.server.Counters()
+	load := &admin.Load{
+		Started: n.began, Uptime: time.Since(n.began), Requests: map[string][]uint64{}, SlowRequests: server.SlowRequests,
+		Connections: server.Connections, MaxConnections: server.MaxConnections, Hits: table.GetHits, Misses: table.GetMisses,
+	}
+	for kind, latency := range server.Latency {
+		load.Requests[kind] = latency.Counts[:]
+	}
+	s := n.Status()
+	s.ClientCA, s.Load = n.config.protection().ClientCA, load
+	s.Quotas = n.config.Engine.Quotas.Digest()
+	s.EvictFlag = n.evictFlag()
+	s.LeaseEnabled = n.config.LeaseClock != nil
 	return s
 }

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
@@ -18,7 +20,7 @@ func (c *Config) wantedAddress(stored string, pinned bool) string {
 	switch {
 	case c.Advertise != "":
 		return c.Advertise
-	case port(c.Listen) == port(stored) && (pinned || CheckAddress(c.Listen) != nil || isIP(c.Listen) && !isIP(stored)):
+	case port(c.Listen) == port(stored) && (pinned || admin.CheckAddress(c.Listen) != nil || isIP(c.Listen) && !isIP(stored)):
 		return stored
 	}
 	return c.Listen
@@ -62,7 +64,7 @@ func (n *Node) locate() error {
 	case c.Bootstrap == 0:
 		return refuse("start it at its own address, or join with an empty directory. " +
 			"If it was moved, and no copy is left, add --bootstrap for one start; it needs --join")
-	case c.Advertise == "" && (last.Pinned || CheckAddress(address) != nil):
+	case c.Advertise == "" && (last.Pinned || admin.CheckAddress(address) != nil):
 		return refuse("give its address with --advertise")
 	default:
 		n.identity.Address, n.identity.Moves = address, n.identity.Moves+1
@@ -102,8 +104,8 @@ func (c *Config) seeds(ctx context.Context) []string { return c.resolveAll(ctx, 
 
 // resolveAll returns the IP addresses of those names that resolve now.
 func (c *Config) resolveAll(ctx context.Context, names []string) (addresses []string) {
-	for _, target := range slices.Concat(inParallel(names, func(seed string) []netip.AddrPort {
-		targets, _ := c.resolve(ctx, seed) // the search is repeated
+	for _, target := range slices.Concat(chans.InParallel(names, func(seed string) []netip.AddrPort {
+		targets, _ := c.prober().Resolve(ctx, seed) // the search is repeated
 		return targets
 	})...) {
 		addresses = append(addresses, target.String())

@@ -5,16 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
 	"weensydb/store"
 )
 
-// An administrator changes the members, shards and settings of a cluster, for an Admin, a joining node or a
-// client. It forwards each request to the leaders concerned, where their administrators check and submit it.
+// An administrator changes the members, shards and settings of a cluster, for a command, a joining node or a
+// client. It forwards each request to the leaders concerned, where their administrators run it.
 // It also maintains the group's entry in the catalog. It is safe for concurrent use.
 type administrator struct {
 	config   *Config
@@ -24,12 +27,12 @@ type administrator struct {
 	gateway  shardDirectory
 	table    localTable
 	surveyor *surveyor
+	handlers admin.Handlers
 
-	propose         func(context.Context, replica.Request) answer // commits a change, if this node leads
-	stop            func(cause error)                             // makes the node fail
-	failure         func() error                                  // see Node.Err
-	notReady        func() string                                 // see Node.NotReady
-	checkProtection func(health.Protection) error                 // see Node.checkProtection
+	stop            func(cause error)             // makes the node fail
+	failure         func() error                  // see Node.Err
+	notReady        func() string                 // see Node.NotReady
+	checkProtection func(health.Protection) error // see Node.checkProtection
 
 	relist chan struct{} // holds one token, for keepListed
 }
@@ -42,68 +45,98 @@ type localTable interface {
 	checkHolds(memory int64) error
 }
 
-// change has the leader of the shard that q names make a change. An upgrade and an eviction policy
-// concern all by default.
-func (adm *administrator) change(ctx context.Context, q peerCall) answer {
-	switch c := adm.gateway.Catalog(); {
-	case q.Change.Kind == replica.Upgrade && q.Shard == nil:
-		return adm.changeAll(ctx, q, adm.upgradeAll)
-	case q.Change.Kind == replica.Evict && q.Shard == nil:
-		return adm.changeAll(ctx, q, adm.changeShards)
-	case q.Change.Kind == replica.Join, q.Shard == nil && c == nil, q.Shard != nil && *q.Shard == adm.identity.Shard:
-		return adm.forward(ctx, q)
-	case c == nil:
-		return answerWith(shard.ErrDisabled, false)
-	case q.Shard != nil && c.Find(*q.Shard) == nil:
-		return answer{Error: fmt.Sprintf("the cluster has no shard %d", *q.Shard)}
-	case q.Shard != nil:
-		return adm.forwardTo(ctx, *q.Shard, q)
-	case len(c.Shards) == 1 && adm.identity.Shard == 0:
-		return adm.forward(ctx, q)
+// run takes a call to its admin.Place, and runs it there.
+func (adm *administrator) run(ctx context.Context, call admin.Call) (any, error) {
+	if call.ForClient != nil {
+		if err := adm.checkProtection(*call.ForClient); err != nil {
+			return nil, err
+		}
 	}
-	return answer{Error: "the cluster has several shards, each with its own leader and node IDs: name one with --shard"}
+	switch {
+	case call.Forwarded, call.Place == admin.AtNode:
+		return adm.handlers.Run(ctx, call)
+	case call.Place == admin.AtOwnLeader:
+		return adm.forward(ctx, call)
+	case call.Place == admin.AtCoordinator:
+		return adm.forwardTo(ctx, 0, call)
+	case call.Place == admin.AtEveryLeader && call.Shard == nil:
+		return adm.changeAll(ctx, call)
+	}
+	return adm.changeOne(ctx, call)
 }
 
-// A shardedChange makes a change in a cluster that has shards.
-type shardedChange func(context.Context, *shard.Catalog, peerCall) answer
-
-// changeAll makes a change of the whole cluster: in the node's own group, or by calling sharded.
-func (adm *administrator) changeAll(ctx context.Context, q peerCall, sharded shardedChange) answer {
-	// A node that has just started may not know the shards yet. Most of q.Wait is left for finding leaders.
-	adm.retry(ctx, q.Wait/8, adm.config.ElectionTimeout/20, func() (answer, bool) {
-		return answer{}, adm.notReady() != ""
-	})
-	switch c := adm.gateway.Catalog(); {
-	case c == nil:
-		return adm.forward(ctx, q)
-	case c.Version == 0:
-		return answer{Error: "the node does not know the shards yet; try again, or ask another node"}
-	default:
-		return sharded(ctx, c, q)
+// changeOne forwards a call to the leader of the shard that it names.
+func (adm *administrator) changeOne(ctx context.Context, call admin.Call) (any, error) {
+	catalog, named := adm.gateway.Catalog(), call.Shard
+	switch {
+	case named == nil && catalog == nil, named != nil && *named == adm.identity.Shard:
+		return adm.forward(ctx, call)
+	case catalog == nil:
+		return nil, shard.ErrDisabled
+	case named != nil && catalog.Find(*named) == nil:
+		return nil, fmt.Errorf("the cluster has no shard %d", *named)
+	case named != nil:
+		return adm.forwardTo(ctx, *named, call)
+	case len(catalog.Shards) == 1 && adm.identity.Shard == 0:
+		return adm.forward(ctx, call)
 	}
+	return nil, errors.New("the cluster has several shards, each with its own leader and node IDs: name one with --shard")
+}
+
+// changeAll makes a change that concerns the whole cluster.
+func (adm *administrator) changeAll(ctx context.Context, call admin.Call) (any, error) {
+	// A node that has just started may not know the shards yet. Most of call.Wait is left for finding leaders.
+	adm.retry(ctx, call.Wait/8, adm.config.ElectionTimeout/20, func() bool { return adm.notReady() != "" })
+	catalog := adm.gateway.Catalog()
+	switch {
+	case catalog == nil:
+		return adm.forward(ctx, call)
+	case catalog.Version == 0:
+		return nil, errors.New("the node does not know the shards yet; try again, or ask another node")
+	case call.Place == admin.AtCoordinator:
+		return adm.forwardTo(ctx, 0, call)
+	case call.Row == admin.Upgrade.Row:
+		return adm.upgradeAll(ctx, catalog, call)
+	}
+	return nil, adm.changeShards(ctx, catalog, call)
+}
+
+// changeShards changes a setting, in shard 0 first. A shard that is added afterwards takes it from there, and
+// the survey finds those that were added before. The others change even if one is unavailable.
+func (adm *administrator) changeShards(ctx context.Context, c *shard.Catalog, call admin.Call) error {
+	changeShard := func(s shard.Shard) error {
+		_, err := adm.forwardTo(ctx, s.ID, call)
+		return err
+	}
+	first := changeShard(c.Shards[0])
+	evict, isEvict := call.Request.(*admin.EvictRequest)
+	startsEviction := isEvict && evict.Policy != store.EvictNone // all else should reach every available shard
+	if first != nil && startsEviction {
+		return fmt.Errorf("shard 0: %v", first)
+	}
+	adm.surveyor.surveyShards(ctx, c)
+	shards := adm.gateway.Catalog().Shards
+	var failures []string
+	for i, err := range slices.Concat([]error{first}, chans.InParallel(shards[1:], changeShard)) {
+		if err != nil {
+			failures = append(failures, fmt.Sprintf("shard %d: %v", shards[i].ID, err))
+		}
+	}
+	if len(failures) > 0 {
+		return errors.New(strings.Join(failures, "; "))
+	}
+	return nil
 }
 
 // changeForClient is changeAll for a request of one of this node's clients.
-func (adm *administrator) changeForClient(ctx context.Context, request *replica.Request, sharded shardedChange) error {
+func (adm *administrator) changeForClient(ctx context.Context, call admin.Call) error {
 	own := adm.config.protection()
 	if err := adm.checkProtection(own); err != nil { // the leader may be this node
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
 	defer cancel()
-	a := adm.changeAll(ctx, peerCall{Change: request, Wait: adm.config.leaderWait(), ForClient: &own}, sharded)
-	return a.err()
-}
-
-// submit makes a change, if this node leads.
-func (adm *administrator) submit(ctx context.Context, q *peerCall) answer {
-	if q.Command != nil {
-		return adm.coordinate(ctx, q)
-	}
-	if q.Change.Kind == replica.Join {
-		if err := adm.checkJoiner(ctx, q.Change.Member, q.MaxItemSize); err != nil {
-			return answer{Error: err.Error(), Retry: ctx.Err() != nil || errors.Is(err, errTemporary)}
-		}
-	}
-	return adm.propose(ctx, *q.Change)
+	call.Wait, call.ForClient = adm.config.leaderWait(), &own
+	_, err := adm.changeAll(ctx, call)
+	return err
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
@@ -132,7 +132,7 @@ func (f *fleet) found(plan founding.Plan, i int) {
 	check(f.t, s.Close())
 }
 
-func (f *fleet) wantVoters(want ...uint64) cluster.Status {
+func (f *fleet) wantVoters(want ...uint64) admin.Status {
 	f.t.Helper()
 	status := f.AwaitVoters(len(want))
 	if voters, _ := roles(status); !slices.Equal(voters, want) {
@@ -228,7 +228,7 @@ func TestWaitingNodeWithstandsStrangers(t *testing.T) {
 		a := f.Members[0]
 		first := f.begin(a)
 		first.waitsFor("an answer from")
-		_, err := cluster.Admin{Addr: a.Peer, Key: f.NewCluster(t).Key}.Status(t.Context())
+		_, err := admin.Client{Addr: a.Peer, Key: f.NewCluster(t).Key}.Status(t.Context())
 		wantError(t, err, "wrong cluster key")
 		for i := range 20 {
 			connect(t, a.Peer).Write(make([]byte, i%2*4096)) // half of them stall, and half send garbage

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
@@ -26,7 +27,9 @@ func (n *Node) Front() *relay.Front { return n.front }
 func (n *Node) ServerConfig() *server.Config { return &n.config.Server }
 
 // Survey describes every member. It works without a quorum.
-func (n *Node) Survey(ctx context.Context) Status { return n.noteRestoring(n.surveyor.survey(ctx)) }
+func (n *Node) Survey(ctx context.Context) admin.Status {
+	return n.noteRestoring(n.surveyor.survey(ctx))
+}
 
 // startRouter creates the Router and the Server, which last as long as the node.
 func (n *Node) startRouter() {
@@ -125,9 +128,9 @@ func (n *Node) setRoute(status replica.Status, version int) {
 func (n *Node) askFormat(leader uint64) {
 	ctx, cancel := context.WithTimeout(n.life, n.config.leaderWait())
 	defer cancel()
-	a, err := exchange(ctx, n.config.dialer(), n.transport.Address(leader), n.identity.Cluster, &peerCall{})
+	status, err := n.config.client(n.transport.Address(leader), n.identity.Cluster).Status(ctx)
 	if err == nil {
-		n.step(func() { n.view.leaderFormat = max(n.view.leaderFormat, a.Status.Version) })
+		n.step(func() { n.view.leaderFormat = max(n.view.leaderFormat, status.Version) })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
@@ -47,35 +48,34 @@ func (s *snapshotter) observe() {
 // those that are unavailable, so that it works whenever the cluster does.
 func (s *snapshotter) requestOfOthers(ctx context.Context) error {
 	n := s.node
-	call := peerCall{Snapshot: n.commit.Load(), Forwarded: true}
+	call := admin.TakeSnapshot.NewCall(admin.SnapshotRequest{Index: n.commit.Load()})
 	others := slices.DeleteFunc(slices.Clone(n.view.members().Members), func(m group.Member) bool { return m.ID == n.identity.Node })
-	return errors.Join(inParallel(others, func(m group.Member) error {
+	return errors.Join(chans.InParallel(others, func(m group.Member) error {
 		reachable := func(context.Context) bool { return n.view.heardWithin(m.ID, 2*n.config.ElectionTimeout) }
-		a, err := answer{}, errors.New("it is unreachable")
+		err := errors.New("it is unreachable")
 		if reachable(ctx) {
-			a, err = n.config.exchangeWhile(ctx, n.surveyor.addressOf(m), n.identity.Cluster, &call, reachable)
+			_, err = n.config.sendWhile(ctx, n.surveyor.addressOf(m), n.identity.Cluster, call, reachable)
 		}
-		switch {
-		case err != nil || a.Retry:
-			n.logger.Warn("a node has not taken the requested snapshot", "node", m.ID, "err", errors.Join(err, a.err()))
-		case a.Error != "":
-			return fmt.Errorf("node %d: %s", m.ID, a.Error)
+		if admin.IsRefusal(err) && !errors.Is(err, admin.ErrUnsupported) {
+			return fmt.Errorf("node %d: %v", m.ID, err)
+		}
+		if err != nil {
+			n.logger.Warn("a node has not taken the requested snapshot", "node", m.ID, "err", err)
 		}
 		return nil
 	})...)
 }
 
 // answerRequest takes a snapshot for the leader, once the Table has an entry.
-func (s *snapshotter) answerRequest(ctx context.Context, index uint64) answer {
+func (s *snapshotter) answerRequest(ctx context.Context, q admin.SnapshotRequest) (admin.None, error) {
 	n := s.node
 	giveUp := time.Now().Add(n.config.leaderWait())
-	for status, _ := n.view.current(); status.Applied < index || status.Rebuilding; status, _ = n.view.current() {
+	for status, _ := n.view.current(); status.Applied < q.Index || status.Rebuilding; status, _ = n.view.current() {
 		if time.Now().After(giveUp) || !chans.Sleep(ctx, n.config.ElectionTimeout/100) {
-			return answerWith(errors.New("it is catching up"), true)
+			return admin.None{}, admin.Temporary(errors.New("it is catching up"))
 		}
 	}
-	err := n.awaitSnapshot(ctx, errStopping)
-	return answerWith(err, errors.Is(err, errStopping))
+	return admin.None{}, n.awaitSnapshot(ctx, admin.Temporary(errStopping))
 }
 
 // heardWithin reports whether a peer's last report is that recent.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/health"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -64,7 +64,7 @@ func TestDisplaysOfAnOutage(t *testing.T) {
 			time.Sleep(healthDelay)
 			wantCauses(t, observer, "critical shard_unavailable shard 1")
 			status := observer.Survey(t.Context())
-			if slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return !n.Voter }) {
+			if slices.ContainsFunc(status.Nodes, func(n admin.NodeStatus) bool { return !n.Voter }) {
 				t.Errorf("voters are not counted: %+v", status.Nodes)
 			}
 			if warnings := strings.Join(status.Warnings, "\n"); strings.Contains(warnings, "slots cannot move") || len(status.Notes) > 0 {

@@ -1,4 +1,4 @@
-// Package cluster runs one node of a replicated WeensyDB, and administers a cluster.
+// Package cluster runs one node of a replicated WeensyDB.
 //
 // A Node connects the deterministic core in package replica to its storage, its peers and its
 // clients. Its goroutines are:
@@ -9,6 +9,6 @@
 //
 // Storage, transport, router and relay have goroutines of their own.
 //
-// Two parts of a Node serve the requests of an Admin: the surveyor collects the status of other nodes, and the
-// administrator changes members, shards and settings.
+// Two parts of a Node serve the operations of package admin: the surveyor collects the status of other nodes,
+// and the administrator changes members, shards and settings.
 package cluster

@@ -9,108 +9,101 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
-	"weensydb/internal/cluster/replica"
-	"weensydb/internal/cluster/shard"
+	"weensydb/internal/cluster/admin"
 )
 
-// forward has the leader of the node's own group make a change, and follows changes of leader.
-func (adm *administrator) forward(ctx context.Context, q peerCall) answer {
-	q.Forwarded = true
-	removesSelf := q.Change.Kind == replica.Remove && q.Change.ID == adm.identity.Node
-	return adm.retry(ctx, q.Wait, adm.config.ElectionTimeout/20, func() (answer, bool) {
-		a := adm.askLeader(ctx, &q)
+// forward has the leader of the node's own group run a call, and follows changes of leader.
+func (adm *administrator) forward(ctx context.Context, call admin.Call) (answer any, err error) {
+	call.Forwarded = true
+	removal, isRemoval := call.Request.(*admin.RemoveRequest)
+	removesSelf := isRemoval && removal.ID == adm.identity.Node
+	adm.retry(ctx, call.Wait, adm.config.ElectionTimeout/20, func() (again bool) {
+		var sent bool
+		answer, sent, err = adm.askLeader(ctx, call)
 		if removesSelf && errors.Is(adm.failure(), ErrRemoved) {
-			return answer{ID: q.Change.ID}, false
+			answer, err = &admin.RemoveReply{ID: removal.ID}, nil
 		}
-		return a, a.Retry
+		return mayRepeat(call, sent, err)
 	})
+	return answer, err
 }
 
+func mayRepeat(call admin.Call, sent bool, err error) bool {
+	return admin.IsTemporary(err) && (call.Repeatable || !sent)
+}
+
+var errNoLeader = admin.Temporary(errors.New("no leader: the cluster has no quorum, or an election is in progress"))
+
 // askLeader makes one attempt at the leader that Raft reports. It gives up on a frozen leader once that
-// has been replaced.
-func (adm *administrator) askLeader(ctx context.Context, q *peerCall) answer {
+// has been replaced. sent is false if there is none.
+func (adm *administrator) askLeader(ctx context.Context, call admin.Call) (answer any, sent bool, err error) {
 	status, _ := adm.view.current()
 	leader := status.Leader
 	switch leader {
 	case 0:
-		return answer{Error: "no leader: the cluster has no quorum, or an election is in progress", Retry: true}
+		return nil, false, errNoLeader
 	case adm.identity.Node:
-		return adm.submit(ctx, q)
+		answer, err = adm.handlers.Run(ctx, call)
+		return answer, true, err
 	}
 	stillLeads := func(context.Context) bool {
 		status, _ := adm.view.current()
 		return status.Leader == leader
 	}
-	a, err := adm.config.exchangeWhile(ctx, adm.surveyor.peerAddress(leader), adm.identity.Cluster, q, stillLeads)
-	if err != nil {
-		return answer{Error: fmt.Sprintf("cannot reach the leader, node %d: %v", leader, err), Retry: true}
+	answer, err = adm.config.sendWhile(ctx, adm.surveyor.peerAddress(leader), adm.identity.Cluster, call, stillLeads)
+	if err != nil && !admin.IsReported(err) {
+		err = admin.Temporary(fmt.Errorf("cannot reach the leader, node %d: %v", leader, err))
 	}
-	return a
+	return answer, true, err
 }
 
-// forwardTo has the leader of a shard answer a call, and follows changes of leader.
-func (adm *administrator) forwardTo(ctx context.Context, id int, q peerCall) answer {
-	q.Forwarded = true
-	atMostOnce := q.Command != nil && q.Command.Kind == shard.Backup
-	a := adm.retry(ctx, q.Wait, adm.config.ElectionTimeout/10, func() (answer, bool) {
-		a, sent := adm.askShardLeader(ctx, id, &q)
-		if sent && atMostOnce {
-			return a, false
-		}
-		return a, a.Retry
+// forwardTo has the leader of a shard run a call, and follows changes of leader.
+func (adm *administrator) forwardTo(ctx context.Context, id int, call admin.Call) (answer any, err error) {
+	call.Forwarded = true
+	adm.retry(ctx, call.Wait, adm.config.ElectionTimeout/10, func() (again bool) {
+		var sent bool
+		answer, sent, err = adm.askShardLeader(ctx, id, call)
+		return mayRepeat(call, sent, err)
 	})
-	adm.gateway.Offer(a.catalog())
-	return a
+	if commanded, ok := answer.(*admin.CommandReply); ok {
+		adm.gateway.Offer(commanded.Catalog)
+	}
+	return answer, err
 }
 
 // askShardLeader searches for the leader of a shard, and makes one attempt. It gives up on a leader that
 // stops answering other calls. sent is false if it has found none.
-func (adm *administrator) askShardLeader(ctx context.Context, id int, q *peerCall) (a answer, sent bool) {
+func (adm *administrator) askShardLeader(ctx context.Context, id int, call admin.Call) (answer any, sent bool, err error) {
 	if id == adm.identity.Shard && adm.table.currentLeader() != nil {
-		return adm.submit(ctx, q), true
+		answer, err = adm.handlers.Run(ctx, call)
+		return answer, true, err
 	}
 	leader := adm.surveyor.findLeader(ctx, id)
 	if leader == nil {
-		return answerWith(fmt.Errorf("%w: shard %d has no reachable leader", backend.ErrUnavailable, id), true), false
+		return nil, false, admin.Temporary(fmt.Errorf("%w: shard %d has no reachable leader", backend.ErrUnavailable, id))
 	}
 	responds := func(ctx context.Context) bool { return adm.config.ask(ctx, leader.Address).Failure == "" }
-	a, err := adm.config.exchangeWhile(ctx, leader.Address, leader.Cluster, q, responds)
-	if err != nil {
-		a = answerWith(fmt.Errorf("%w: cannot reach the leader of shard %d: %v", backend.ErrUnavailable, id, err), true)
+	answer, err = adm.config.sendWhile(ctx, leader.Address, leader.Cluster, call, responds)
+	if err != nil && !admin.IsReported(err) {
+		err = admin.Temporary(fmt.Errorf("%w: cannot reach the leader of shard %d: %v", backend.ErrUnavailable, id, err))
 	}
-	return a, true
+	return answer, true, err
 }
 
-// retry repeats attempt while that asks for it, and returns its last answer. It gives up leaderWait after the first
-// attempt, which a slow leader may prolong. If wait is not 0, it gives up at the latest that long after the call.
-func (adm *administrator) retry(ctx context.Context, wait, pause time.Duration,
-	attempt func() (a answer, again bool)) answer {
+// retry repeats attempt while that asks for it. It gives up leaderWait after the first attempt, which a slow leader
+// may prolong. If wait is not 0, it gives up at the latest that long after the call.
+func (adm *administrator) retry(ctx context.Context, wait, pause time.Duration, attempt func() (again bool)) {
 	began := time.Now()
-	a, again := attempt()
+	again := attempt()
 	limit := time.Since(began) + adm.config.leaderWait()
 	giveUp := began.Add(min(cmp.Or(wait, limit), limit))
 	for again && !time.Now().After(giveUp) && chans.Sleep(ctx, pause) {
-		a, again = attempt()
+		again = attempt()
 	}
-	return a
 }
 
-// exchangeWhile makes a call that may take long, and cancels it when a periodic check fails. It returns
-// an error only if there was no answer.
-func (c *Config) exchangeWhile(ctx context.Context, address string, cluster uint64, q *peerCall,
-	check func(context.Context) bool) (answer, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		for chans.Sleep(ctx, 3*c.ElectionTimeout) {
-			if !check(ctx) {
-				cancel()
-			}
-		}
-	}()
-	a, err := exchange(ctx, c.dialer(), address, cluster, q)
-	if a.Error != "" {
-		return a, nil
-	}
-	return a, err
+// sendWhile makes a call that may take long, and cancels it when a periodic check fails.
+func (c *Config) sendWhile(ctx context.Context, address string, cluster uint64, call admin.Call,
+	check func(context.Context) bool) (any, error) {
+	return c.client(address, cluster).SendWhile(ctx, call, 3*c.ElectionTimeout, check)
 }

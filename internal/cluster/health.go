@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
@@ -198,16 +199,16 @@ func (n *Node) pollShards() {
 func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 	for _, address := range s.Addresses {
 		ctx, cancel := context.WithTimeout(n.life, max(n.config.ElectionTimeout, DefaultElectionTimeout))
-		a, err := exchange(ctx, n.config.dialer(), address, s.Group, &peerCall{Forwarded: true})
+		a, err := admin.Describe.Call(ctx, n.config.client(address, s.Group), admin.DescribeRequest{})
 		cancel()
-		if err != nil || len(a.Status.Nodes) != 1 {
+		if err != nil || a.Node == nil {
 			continue
 		}
 		n.health.backups.Merge(a.Backups)
-		node := &a.Status.Nodes[0]
+		node := a.Node
 		leaderless := slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader })
 		if node.ReadyForRestore() && !leaderless {
-			return shardHealth{a.Health, node.protection()}, true
+			return shardHealth{a.Health, node.Protection()}, true
 		}
 	}
 	return found, false

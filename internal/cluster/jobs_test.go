@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
@@ -123,7 +123,7 @@ func TestRestoreKeepsDelaysAndExceedsLimits(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Adjust = func(config *weensydb.Config) { config.Memory = 16 << 20 }
 		m := c.StartSharded(2, 1).LeaderOf(1)
-		begun, err := m.Admin().BeginRestore(t.Context(), cluster.Restore{})
+		begun, err := m.Admin().BeginRestore(t.Context(), admin.BackupSummary{})
 		check(t, err)
 		const minute = 60_000
 		now := time.Now().UnixMilli()

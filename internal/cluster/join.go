@@ -5,18 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
-	"strings"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 )
 
 // openStorage opens the directory. If that is empty, it joins or founds a cluster first. It
 // returns the replies of Config.Join if the node is the only member of a shard 0.
-func (n *Node) openStorage(ctx context.Context) (seeds []reply, err error) {
+func (n *Node) openStorage(ctx context.Context) (seeds []admin.Probe, err error) {
 	c := &n.config
 	options := storage.Options{
 		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
@@ -51,10 +49,10 @@ func (n *Node) openStorage(ctx context.Context) (seeds []reply, err error) {
 
 // checkJoin refuses to lead a cluster of one beside the cluster that Join names, as would happen
 // after "cluster init" on a replaced disk. Other members ignore Join: the node there may be the stale one.
-func (n *Node) checkJoin(replies []reply) error {
+func (n *Node) checkJoin(replies []admin.Probe) error {
 	c, id := &n.config, n.storage.Identity()
-	i := slices.IndexFunc(replies, reply.isOfFirstShard)
-	if i < 0 || slices.ContainsFunc(replies, func(r reply) bool { return r.Cluster == id.Cluster }) {
+	i := slices.IndexFunc(replies, isOfFirstShard)
+	if i < 0 || slices.ContainsFunc(replies, func(r admin.Probe) bool { return r.Cluster == id.Cluster }) {
 		return nil
 	}
 	return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
@@ -62,20 +60,3 @@ func (n *Node) checkJoin(replies []reply) error {
 			"stop the nodes of that cluster or remove --join; to join that cluster, move the directory away",
 		c.Dir, id.Cluster, replies[i].Address, replies[i].Cluster)}
 }
-
-// CheckAddress reports why other nodes could not use an advertised address.
-func CheckAddress(address string) error {
-	host, port, err := net.SplitHostPort(address)
-	number, _ := strconv.ParseUint(port, 10, 16)
-	switch {
-	case err != nil || number == 0 || strconv.FormatUint(number, 10) != port || len(address) > maxAddress ||
-		strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return fmt.Errorf("the cluster address %.80q must be host:port, with a port from 1 to 65535", address)
-	case host == "" || net.ParseIP(host).IsUnspecified():
-		return fmt.Errorf("other nodes cannot connect to the wildcard address %s", address)
-	}
-	return nil
-}
-
-// maxAddress allows for the longest host name and a port.
-const maxAddress = 261

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
-	"weensydb/internal/cluster/shard"
 )
 
 // recordBackup commits the present time as that of the last verified backup, for a client.
@@ -23,8 +23,5 @@ func (adm *administrator) commitLastBackup(ctx context.Context, verified int64) 
 	if group.Predates(version, group.LastBackup) {
 		return replica.LastBackupFormatError(version) // the leader may not know the request
 	}
-	request := &replica.Request{Kind: replica.RecordBackup, Time: verified}
-	return adm.changeForClient(ctx, request, func(ctx context.Context, _ *shard.Catalog, q peerCall) answer {
-		return adm.forwardTo(ctx, 0, q)
-	})
+	return adm.changeForClient(ctx, admin.RecordBackup.NewCall(admin.RecordBackupRequest{Time: verified}))
 }

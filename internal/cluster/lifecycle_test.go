@@ -14,6 +14,7 @@ import (
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
@@ -21,7 +22,7 @@ import (
 )
 
 // roles returns the IDs of the voters and of the other members.
-func roles(status cluster.Status) (voters, learners []uint64) {
+func roles(status admin.Status) (voters, learners []uint64) {
 	for _, n := range status.Nodes {
 		if n.Voter {
 			voters = append(voters, n.ID)
@@ -82,7 +83,7 @@ func TestAllNodesRestart(t *testing.T) {
 		}
 		testutil.Eventually(t, "the last node reports the lost quorum", func() bool { return last.NotReady() == "no leader" })
 		status, err := last.Admin().Status(t.Context())
-		if unreachable := slices.DeleteFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.Role != cluster.Unreachable }); err != nil || status.Leader != 0 || len(unreachable) != 2 {
+		if unreachable := slices.DeleteFunc(status.Nodes, func(n admin.NodeStatus) bool { return n.Role != admin.Unreachable }); err != nil || status.Leader != 0 || len(unreachable) != 2 {
 			t.Fatalf("status without a quorum: %+v, %v", status, err)
 		}
 		wantError(t, last.Admin().Remove(t.Context(), 1), "no quorum")
@@ -217,7 +218,7 @@ func TestKeyRotation(t *testing.T) {
 			set(t, cl, "step", fmt.Sprint(i))
 		}
 		c.AwaitVoters(3)
-		_, err = cluster.Admin{Addr: c.Members[0].Peer, Key: old}.Status(t.Context())
+		_, err = admin.Client{Addr: c.Members[0].Peer, Key: old}.Status(t.Context())
 		wantError(t, err, "key")
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+
+	"weensydb/internal/chans"
 )
 
 // diagnoseLoopback describes a cluster port that is bound to a loopback address although one of peers
@@ -22,7 +24,7 @@ func (c *Config) diagnoseLoopback(ctx context.Context, own string, peers []strin
 		return ""
 	}
 	peers = slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return peer == own })
-	remote := slices.Index(inParallel(peers, func(peer string) bool { return c.isRemote(ctx, peer) }), true)
+	remote := slices.Index(chans.InParallel(peers, func(peer string) bool { return c.isRemote(ctx, peer) }), true)
 	if remote < 0 {
 		return ""
 	}
@@ -32,7 +34,7 @@ func (c *Config) diagnoseLoopback(ctx context.Context, own string, peers []strin
 
 // isRemote reports whether an address resolves, and to no loopback address.
 func (c *Config) isRemote(ctx context.Context, address string) bool {
-	targets, _ := c.resolve(ctx, address) // whoever connects to it reports the error
+	targets, _ := c.prober().Resolve(ctx, address) // whoever connects to it reports the error
 	isLocal := func(target netip.AddrPort) bool { return target.Addr().IsLoopback() || target.Addr().IsUnspecified() }
 	return len(targets) > 0 && !slices.ContainsFunc(targets, isLocal)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/wire"
 )
@@ -25,7 +25,7 @@ func TestEveryNodeReportsAFullMailbox(t *testing.T) {
 			}
 			for _, m := range c.Members {
 				wantCauses(t, m, want)
-				if surveyed := m.Counters().Mailboxes != nil; surveyed != (m.Status().Role == cluster.Leader) {
+				if surveyed := m.Counters().Mailboxes != nil; surveyed != (m.Status().Role == admin.Leader) {
 					t.Errorf("%s has a survey: %v", m.Peer, surveyed)
 				}
 			}

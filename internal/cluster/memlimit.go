@@ -5,7 +5,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
-	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/admin"
 )
 
 // With group.MemoryLimit, the limit of cache_memlimit is a part of each group's membership.
@@ -13,7 +13,7 @@ import (
 
 // setMemoryLimit commits a limit in every shard, for a client.
 func (adm *administrator) setMemoryLimit(ctx context.Context, bytes int64) error {
-	err := adm.changeForClient(ctx, &replica.Request{Kind: replica.LimitMemory, Memory: bytes}, adm.changeShards)
+	err := adm.changeForClient(ctx, admin.LimitMemory.NewCall(admin.LimitMemoryRequest{Bytes: bytes}))
 	if err == nil {
 		return nil
 	}
@@ -25,13 +25,4 @@ func (adm *administrator) setMemoryLimit(ctx context.Context, bytes int64) error
 		return errs.Detail(backend.ErrUnavailable, "cannot change the limit of every shard; see the server log")
 	}
 	return backend.ErrUnavailable
-}
-
-// compareMemoryLimit warns of shards whose limits differ.
-func (s *Status) compareMemoryLimit() {
-	for _, other := range s.Shards {
-		if other.Available && s.Shards[0].Available && other.MemoryLimit != s.MemoryLimit {
-			s.note("shard %d has another cache_memlimit than shard 0; repeat cache_memlimit, or finish changing --memory", other.ID)
-		}
-	}
 }

@@ -70,7 +70,7 @@ func (n *newcomer) matchMemory(ctx context.Context, address string) error {
 	if member.Cluster == 0 {
 		return errors.New(cmp.Or(member.Failure, address+" is not a member"))
 	}
-	n.raiseMemory(member.memory)
+	n.raiseMemory(member.Memory)
 	n.options.Memory, n.machine.Self.Memory = n.Engine.Memory, n.Engine.Memory
 	return nil
 }

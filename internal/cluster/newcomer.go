@@ -3,7 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/store"
@@ -25,17 +25,23 @@ type newcomer struct {
 	*Config
 	options storage.Options
 	machine founding.Machine
-	answer  atomic.Pointer[answer] // to every call on the cluster port
+	state   atomic.Pointer[emptyState]
 	callers callerList
 	sampler seedSampler
 
 	permits    permitHolder
-	permit     permit    // under which the machine runs, or the zero value
-	heardAllAt time.Time // by then, the shards of a cluster that has lost shard 0 have called twice
+	permit     admin.Permit // under which the machine runs, or the zero value
+	heardAllAt time.Time    // by then, the shards of a cluster that has lost shard 0 have called twice
 
 	logged    string     // the last reason
 	level     slog.Level // at which it was logged
 	quietTill time.Time  // no other reason is logged at that level before then
+}
+
+// An emptyState is the answer of a newcomer to every call on the cluster port.
+type emptyState struct {
+	sender admin.Sender
+	err    error
 }
 
 // longWait is how long nodes that are started together may wait for each other without a warning.
@@ -47,7 +53,7 @@ const askingSeeds = "waiting for an answer from the nodes in --join"
 // enter makes an empty directory that of a member. It waits for as long as that takes.
 func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.Storage, error) {
 	address := cmp.Or(c.Advertise, c.Listen)
-	if err := CheckAddress(address); err != nil {
+	if err := admin.CheckAddress(address); err != nil {
 		return nil, fmt.Errorf("%w; set --advertise", err)
 	}
 	record, err := storage.ReadFounding(options)
@@ -77,22 +83,19 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 
 // answerCall answers every call with the node's state, unless it refuses a permit.
 func (n *newcomer) answerCall(ctx context.Context, request []byte) []byte {
-	var q struct{ Permit *permitRequest } // of a peerCall
-	hasPermit := json.Unmarshal(request, &q) == nil && q.Permit != nil
-	var refusal error
-	if hasPermit {
-		refusal = n.permits.serve(ctx, *q.Permit)
+	call, _ := admin.ParseCall(request) // an invalid one gets the same answer
+	q, hasPermit := call.Request.(*admin.PermitRequest)
+	if !hasPermit {
+		state := n.state.Load()
+		return admin.EncodeReply(call, state.sender, nil, admin.Temporary(state.err))
 	}
-	a := *n.answer.Load()
-	a.Permitted = hasPermit && refusal == nil
-	if refusal != nil {
-		a.Error = refusal.Error()
-	}
-	if a.Permitted && !q.Permit.Renew {
+	refusal := n.permits.serve(ctx, *q)
+	if refusal == nil && !q.Renew {
 		n.Engine.Logger.Info("received a permit to found a cluster", "remote", transport.Caller(ctx))
 	}
-	reply, _ := json.Marshal(a) // it has only numbers and strings
-	return reply
+	state := n.state.Load()
+	answer := &admin.PermitReply{Accepted: refusal == nil}
+	return admin.EncodeReply(call, state.sender, answer, admin.Temporary(cmp.Or(refusal, state.err)))
 }
 
 // followPermit restarts the machine if a permit has begun or ended since the last round.
@@ -100,11 +103,11 @@ func (n *newcomer) followPermit() {
 	current := n.permits.current()
 	switch current {
 	case n.permit:
-	case permit{}:
+	case admin.Permit{}:
 		n.Engine.Logger.Info("the permit to found a cluster has ended")
 		n.machine.Restart(rand.Uint64()|1, n.permits.own)
 	default:
-		n.machine.Restart(current.process(), current.Settings)
+		n.machine.Restart(current.Process(), current.Settings)
 	}
 	if current != n.permit {
 		n.permit = current
@@ -132,8 +135,8 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 			}
 		}
 		wait := min(n.ElectionTimeout/10+time.Since(since)/10, time.Second)
-		if n.permits.current() == (permit{}) { // the founders are few, and all others wait for them
-			wait = max(wait, breather(n.sampler.nodes, time.Since(roundBegan)))
+		if n.permits.current() == (admin.Permit{}) { // the founders are few, and all others wait for them
+			wait = max(wait, admin.PollPause(n.sampler.nodes, time.Since(roundBegan)))
 		}
 		if !chans.Sleep(ctx, wait) {
 			return nil, fmt.Errorf("%w while %s", ctx.Err(), cmp.Or(last, "starting"))
@@ -144,14 +147,14 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 // publish tells other nodes the Machine's state, which is durable, and everyone what the node waits for.
 func (n *newcomer) publish(reason string) {
 	guard := n.Server.Guard
-	n.answer.Store(&answer{
-		Error: "the node is not a member of a cluster yet: it is " + reason, Retry: true,
+	sender := admin.Sender{
 		Shard: n.wantedShard(), Empty: new(n.machine.State()),
-		Candidate: &candidate{
+		Candidate: &admin.Candidate{
 			Instance: n.permits.instance, Join: n.Join, EnableShards: n.EnableShards,
 			Users: guard.HasUsers(), ClientCA: guard.HasClientCA(),
 		},
-	})
+	}
+	n.state.Store(&emptyState{sender, errors.New("the node is not a member of a cluster yet: it is " + reason)})
 	if n.Waiting != nil {
 		n.Waiting(reason)
 	}
@@ -183,7 +186,7 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 	}
 	replies := n.sampler.ask(ctx, n.Config, m.Self.Address)
 	if !mayFound && allRefuse(replies) {
-		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", replies[0].Address, replies[0].refusal)
+		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", replies[0].Address, replies[0].Refusal)
 	}
 	if n.wantedShard() != 0 {
 		return n.enterShard(ctx, replies)
@@ -191,9 +194,9 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 	if mayFound {
 		replies = append(replies, n.askCallers(ctx, &n.callers)...)
 	}
-	recalled := inParallel(m.Recalled(), func(other founding.Node) founding.Answer {
+	recalled := chans.InParallel(m.Recalled(), func(other founding.Node) founding.Answer {
 		r := n.ask(ctx, other.Address)
-		if r.shard != 0 {
+		if r.Shard != 0 {
 			return founding.Answer{Address: r.Address, Failure: "a node of another shard answers"}
 		}
 		return r.Answer
@@ -211,7 +214,7 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 		return s, "", err
 	case founding.Join:
 		s, reason, err = n.join(ctx, d.Members[rand.IntN(len(d.Members))], 0) // any one of them may be cut off from the leader
-		if reason != "" && !slices.ContainsFunc(replies, reply.isOfFirstShard) {
+		if reason != "" && !slices.ContainsFunc(replies, isOfFirstShard) {
 			reason += "; only other shards answer, and " + lostShardAdvice
 		}
 		return s, reason, err
@@ -235,9 +238,10 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 	}
 	self := n.machine.Self
 	me := group.Member{Address: self.Address, Memory: self.Memory, MaxVersion: self.MaxVersion, Token: self.Process}
-	a, err := exchange(ctx, n.dialer(), member.Address, member.Cluster, &peerCall{
-		Change: &replica.Request{Kind: replica.Join, Member: me}, MaxItemSize: n.Engine.MaxItemSize, Wait: n.ElectionTimeout,
-	})
+	call := admin.Join.NewCall(admin.JoinRequest{Member: me, MaxItemSize: n.Engine.MaxItemSize})
+	call.Wait = n.ElectionTimeout
+	answer, err := n.client(member.Address, member.Cluster).Send(ctx, call)
+	a := admin.As[admin.JoinReply](answer)
 	switch {
 	case err == nil:
 		n.Engine.Logger.Info("joined the cluster as a learner", "node", a.ID)
@@ -246,8 +250,8 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 			Restoring: a.Restoring,
 		})
 		return s, "", err
-	case a.Error != "" && !a.Retry:
-		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", member.Address, &transport.Refusal{Text: a.Error})
+	case admin.IsRefusal(err):
+		return nil, "", fmt.Errorf("cannot join the cluster at %s: %w", member.Address, &transport.Refusal{Text: err.Error()})
 	}
 	return nil, waiting(err), nil
 }

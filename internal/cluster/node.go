@@ -14,6 +14,7 @@ import (
 
 	"weensydb/internal/audit"
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/bandwidth"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
@@ -29,6 +30,12 @@ import (
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/wire"
+)
+
+// Errors that stop a node permanently: it is no longer a member, or has lost part of its log.
+var (
+	ErrRemoved = replica.ErrRemoved
+	ErrLostLog = replica.ErrLostLog
 )
 
 // DefaultElectionTimeout is how long followers wait for a silent leader, at least.
@@ -74,6 +81,11 @@ type Config struct {
 }
 
 func (c *Config) dialer() transport.Dialer { return transport.Dialer{Key: c.Key, Network: c.Network} }
+
+// client calls the node at address, which must belong to the group cluster unless that is 0.
+func (c *Config) client(address string, cluster uint64) admin.Client {
+	return admin.Client{Addr: address, Key: c.Key, Cluster: cluster, Network: c.Network}
+}
 
 // A Node is a running member of a cluster. It is safe for concurrent use.
 type Node struct {
@@ -237,13 +249,13 @@ func (n *Node) assembleAdministration() {
 	n.admin = administrator{
 		config: &n.config, identity: n.identity, logger: n.logger,
 		view: &n.view, gateway: n.gateway, table: &n.table, surveyor: &n.surveyor,
-		propose: n.propose, notReady: n.NotReady, failure: n.Err, checkProtection: n.checkProtection,
+		handlers: n.handlers(), notReady: n.NotReady, failure: n.Err, checkProtection: n.checkProtection,
 		stop:   func(cause error) { n.step(func() { n.replica.Stop(cause) }) },
 		relist: make(chan struct{}, 1),
 	}
 }
 
-// leaderWait is how long a client or an Admin waits for a leader.
+// leaderWait is how long a client or an administrator waits for a leader.
 func (c *Config) leaderWait() time.Duration { return max(5*time.Second, 3*c.ElectionTimeout) }
 
 // patience is the election timeout for limits that a short one must not tighten.

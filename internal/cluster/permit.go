@@ -7,36 +7,12 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 )
 
-// A permit lets one process with an empty directory found a cluster, as Config.Bootstrap does. It is never stored.
-type permit struct {
-	Instance uint64            `json:"instance"` // of the candidate
-	Settings founding.Settings `json:"settings"`
-}
-
-// process returns the founding.Node.Process of the candidate under this permit.
-func (p permit) process() uint64 { return (p.Instance ^ p.Settings.Permit) | 1 }
-
-// A permitRequest grants a permit, or renews one that is still valid.
-type permitRequest struct {
-	permit
-	Renew bool `json:"renew,omitempty"`
-}
-
 // A node delays its answer to a renewal by permitHold, and revokes the permit if the caller disconnects meanwhile.
-// Without a renewal, as after a power failure of the caller's machine, a permit ends after permitLifetime.
-const permitHold, permitLifetime = time.Second, 10 * time.Second
-
-// A candidate is what an empty node tells a Creation, besides its founding.State.
-type candidate struct {
-	Instance     uint64   `json:"instance"` // random at each start; unlike Process, no permit changes it
-	Join         []string `json:"join"`
-	EnableShards bool     `json:"enable_shards,omitempty"`
-	Users        bool     `json:"users,omitempty"`
-	ClientCA     bool     `json:"client_ca,omitempty"`
-}
+const permitHold = time.Second
 
 // A permitHolder has the permit of a process. It is safe for concurrent use.
 type permitHolder struct {
@@ -44,36 +20,36 @@ type permitHolder struct {
 	own      founding.Settings // of the node's configuration
 
 	mu      sync.Mutex // guards the rest
-	permit  permit
+	permit  admin.Permit
 	expires time.Time
 }
 
 // current returns the valid permit, or the zero value.
-func (h *permitHolder) current() permit {
+func (h *permitHolder) current() admin.Permit {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.currentLocked()
 }
 
-func (h *permitHolder) currentLocked() permit {
+func (h *permitHolder) currentLocked() admin.Permit {
 	if !time.Now().Before(h.expires) {
-		return permit{}
+		return admin.Permit{}
 	}
 	return h.permit
 }
 
 // serve answers a request. ctx ends when the caller disconnects.
-func (h *permitHolder) serve(ctx context.Context, q permitRequest) error {
+func (h *permitHolder) serve(ctx context.Context, q admin.PermitRequest) error {
 	if err := h.accept(q); err != nil {
 		return err
 	}
 	if q.Renew && !chans.Sleep(ctx, permitHold) {
-		h.revoke(q.permit)
+		h.revoke(q.Permit)
 	}
 	return nil
 }
 
-func (h *permitHolder) accept(q permitRequest) error {
+func (h *permitHolder) accept(q admin.PermitRequest) error {
 	s := q.Settings
 	validVoters := s.Voters == 3 || s.Voters == 5
 	suitsNode := s.MaxItemSize == h.own.MaxItemSize && s.Evict == h.own.Evict
@@ -84,19 +60,19 @@ func (h *permitHolder) accept(q permitRequest) error {
 		return errors.New("the node has restarted")
 	case s.Permit == 0 || !validVoters || !suitsNode:
 		return errors.New("the permit has invalid settings")
-	case q.Renew && current != q.permit:
+	case q.Renew && current != q.Permit:
 		return errors.New("the permit has expired")
-	case !q.Renew && current != permit{}:
+	case !q.Renew && current != admin.Permit{}:
 		return errors.New("another 'weensydb cluster create' is in progress")
 	}
-	h.permit, h.expires = q.permit, time.Now().Add(permitLifetime)
+	h.permit, h.expires = q.Permit, time.Now().Add(admin.PermitLifetime)
 	return nil
 }
 
-func (h *permitHolder) revoke(p permit) {
+func (h *permitHolder) revoke(p admin.Permit) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.permit == p {
-		h.permit = permit{}
+		h.permit = admin.Permit{}
 	}
 }

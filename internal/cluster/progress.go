@@ -4,6 +4,8 @@ import (
 	"io"
 	"log/slog"
 	"time"
+
+	"weensydb/internal/cluster/admin"
 )
 
 // progressInterval is how often a long operation is logged.
@@ -15,12 +17,12 @@ type operation struct {
 	logger *slog.Logger
 
 	// Guarded by view.mu:
-	Progress
+	admin.Progress
 	logged time.Time
 }
 
 func (v *view) begin(activity string, logger *slog.Logger) *operation {
-	return &operation{view: v, logger: logger, Progress: Progress{Activity: activity}, logged: time.Now()}
+	return &operation{view: v, logger: logger, Progress: admin.Progress{Activity: activity}, logged: time.Now()}
 }
 
 func (o *operation) show(done, total int64) {

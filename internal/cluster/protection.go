@@ -6,14 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/health"
 )
-
-// ErrUnprotected is the result of an action that a client has asked of a node which checks its
-// clients less than others do. Nothing has changed.
-var ErrUnprotected = errors.New("this node may not administer the cluster")
 
 // TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.
 func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
@@ -21,21 +17,15 @@ func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) err
 }
 
 func (adm *administrator) transferLeadership(ctx context.Context, shard int, to uint64) error {
-	own := adm.config.protection()
-	if err := adm.checkProtection(own); err != nil { // the leader may be this node, or run version 0.3.0
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
 	defer cancel()
-	request := &replica.Request{Kind: replica.Transfer, ID: to}
-	a := adm.change(ctx, peerCall{Change: request, Shard: &shard, ForClient: &own})
-	switch {
-	case a.Unprotected:
-		return remoteError{a.Error, ErrUnprotected}
-	case a.Error != "" && ctx.Err() != nil:
+	call := admin.Transfer.NewCall(admin.TransferRequest{To: to})
+	call.Shard, call.ForClient = &shard, new(adm.config.protection())
+	_, err := adm.run(ctx, call) // which also checks the protection here, since the leader may run version 0.3.0
+	if err != nil && ctx.Err() != nil && !errors.Is(err, admin.ErrUnprotected) {
 		return errors.New("the leader did not confirm the transfer in time")
 	}
-	return a.err()
+	return err
 }
 
 // protection returns how this node checks its clients.
@@ -53,7 +43,7 @@ func (n *Node) requiredProtection() health.Protection {
 // let in someone whom another keeps out. The call has the cluster key, so nothing else checks it.
 func (n *Node) checkProtection(p health.Protection) error {
 	if flag := p.Lacks(n.requiredProtection()); flag != "" {
-		return fmt.Errorf("%w: it has no %s, unlike other nodes", ErrUnprotected, flag)
+		return fmt.Errorf("%w: it has no %s, unlike other nodes", admin.ErrUnprotected, flag)
 	}
 	return nil
 }
@@ -61,7 +51,7 @@ func (n *Node) checkProtection(p health.Protection) error {
 // refusedSurvey rewords the error of a peer's checkProtection. A survey lists it beside that peer, where
 // "this node" would name the wrong one.
 func refusedSurvey(ownAddress, refusal string) error {
-	reason := strings.TrimPrefix(refusal, ErrUnprotected.Error()+": ")
+	reason := strings.TrimPrefix(refusal, admin.ErrUnprotected.Error()+": ")
 	return fmt.Errorf("the node that you are connected to, %s, was refused because %s", ownAddress, reason)
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -32,7 +32,7 @@ func restartWith(m *clustertest.Member, security *weensydb.Security) {
 
 func wantNoTransfer(t *testing.T, through *clustertest.Member, shard int, to uint64) {
 	t.Helper()
-	if err := through.TransferLeadership(t.Context(), shard, to); !errors.Is(err, cluster.ErrUnprotected) {
+	if err := through.TransferLeadership(t.Context(), shard, to); !errors.Is(err, admin.ErrUnprotected) {
 		t.Fatalf("transfer in shard %d: %v", shard, err)
 	}
 }
@@ -93,11 +93,11 @@ func TestCallsWithTheClusterKeyAreLogged(t *testing.T) {
 		c.Start(3).EnableShards()
 		c.AddShard(1, 1)
 		entry := c.Follower()
-		admin := entry.Admin()
-		admin.Shard = new(0)
-		wantError(t, admin.Remove(t.Context(), 9), "9")
-		wantError(t, admin.RemoveShard(t.Context(), 7), "no shard 7")
-		_, _, err = admin.Upgrade(t.Context())
+		operator := entry.Admin()
+		operator.Shard = new(0)
+		wantError(t, operator.Remove(t.Context(), 9), "9")
+		wantError(t, operator.RemoveShard(t.Context(), 7), "no shard 7")
+		_, _, err = operator.Upgrade(t.Context())
 		check(t, err)
 		for _, m := range c.Members {
 			m.Kill()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 )
 
@@ -12,13 +13,11 @@ import (
 // there takes less.
 const cutOffTimeouts = 3
 
-const reasonLeaderLoading = "the leader is loading its data"
-
 // NotReady returns why the node cannot serve clients, such as "no leader", or "" if it can.
 func (n *Node) NotReady() string {
 	reason := n.notInService()
 	if reason == "" && n.restoring() {
-		return reasonRestoring
+		return admin.ReasonRestoring
 	}
 	return reason
 }
@@ -32,7 +31,7 @@ func (n *Node) notInService() string {
 	case status.Retiring:
 		return "shutting down"
 	case n.view.leaderLoading(n.identity.Node):
-		return reasonLeaderLoading
+		return admin.ReasonLeaderLoading
 	case !n.listening.Load():
 		return "recovering"
 	case status.Leader == 0:

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -14,7 +14,7 @@ import (
 func TestMalformedRestoreCalls(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		m := c.StartSharded(1, 1).Leader()
-		begun, err := m.Admin().BeginRestore(t.Context(), cluster.Restore{})
+		begun, err := m.Admin().BeginRestore(t.Context(), admin.BackupSummary{})
 		check(t, err)
 		piece := func(fields, data string) string {
 			return fmt.Sprintf(`{"restore":{"id":%d%s}}`, begun.ID, fields) + "\x00" + data

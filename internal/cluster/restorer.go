@@ -6,19 +6,15 @@ import (
 	"fmt"
 	"sync"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/health"
 )
 
-const (
-	// maxRestoreLanes limits the blocks of a restore that are in flight.
-	maxRestoreLanes = 16
-
-	// blockCopies is how many copies of a block a node holds until the shards have stored it.
-	blockCopies = 3
-)
+// blockCopies is how many copies of a block a node holds until the shards have stored it.
+const blockCopies = 3
 
 // A restorer is the latest restore through a node.
 type restorer struct {
@@ -36,48 +32,35 @@ type restoreLane struct {
 	oversized bool       // it has dropped a part of a block, and takes no more
 }
 
-// restore answers a restoreRequest.
-func (n *Node) restore(ctx context.Context, q *restoreRequest) answer {
-	var begun Begun
-	var err error
-	if q.Begin != nil {
-		begun, err = n.beginRestore(ctx, q.ID, q.Begin)
-	} else {
-		err = n.continueRestore(ctx, q)
-	}
-	a := answerWith(err, false)
-	a.ID, a.NewTokens, a.Lanes = q.ID, begun.NewTokens, begun.lanes
-	return a
-}
-
-func (n *Node) beginRestore(ctx context.Context, id uint64, backup *Restore) (Begun, error) {
-	r := &n.restorer
+func (n *Node) beginRestore(ctx context.Context, q admin.BeginRestoreRequest) (admin.Begun, error) {
+	r, backup := &n.restorer, &q.Backup
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := backup.checkItemSize(n.identity.MaxItemSize); err != nil {
-		return Begun{}, err
+	if err := backup.CheckItemSize(n.identity.MaxItemSize); err != nil {
+		return admin.Begun{ID: q.ID}, err
 	}
 	memory, loader, err := n.prepareShards(ctx, backup)
 	if err != nil {
-		return Begun{}, err
+		return admin.Begun{ID: q.ID}, err
 	}
-	r.id, r.attempt, r.loader = id, backup.Attempt, loader
+	r.id, r.attempt, r.loader = q.ID, backup.Attempt, loader
 	r.lanes = make([]restoreLane, n.restoreLanes(backup))
-	newTokens := group.Supports(n.view.members().Version, group.NewTokens) && backup.needsNewTokens(memory)
-	return Begun{id, newTokens, len(r.lanes)}, nil
+	newTokens := group.Supports(n.view.members().Version, group.NewTokens) && backup.NeedsNewTokens(memory)
+	return admin.Begun{ID: q.ID, NewTokens: newTokens, Lanes: len(r.lanes)}, nil
 }
 
 // restoreLanes returns how many of the backup's largest blocks fit in three quarters of the buffer budget.
-func (n *Node) restoreLanes(backup *Restore) int64 {
-	block := RestoreBytes + max(backup.Largest, 0)
+func (n *Node) restoreLanes(backup *admin.BackupSummary) int64 {
+	block := admin.RestoreBytes + max(backup.Largest, 0)
 	fitting := n.config.Engine.Buffers.Limit() / 4 * 3 / (blockCopies * block)
-	return min(max(fitting, 1), maxRestoreLanes)
+	return min(max(fitting, 1), admin.MaxRestoreLanes)
 }
 
 var errRestoring = errors.New("the cluster was created for a restore, which has not ended; " + health.RepeatRestore)
 
 // prepareShards checks the shards and raises their counters. It returns their memory for items.
-func (n *Node) prepareShards(ctx context.Context, backup *Restore) (memory int64, l *gateway.Loader, err error) {
+func (n *Node) prepareShards(ctx context.Context, backup *admin.BackupSummary) (memory int64,
+	l *gateway.Loader, err error) {
 	switch {
 	case backup.Attempt != 0:
 		l, err = n.gateway.BeginRestore(ctx, backup.Attempt, backup.After, backup.Slots)
@@ -95,7 +78,11 @@ func (n *Node) prepareShards(ctx context.Context, backup *Restore) (memory int64
 	return memory, l, err
 }
 
-func (n *Node) continueRestore(ctx context.Context, q *restoreRequest) error {
+func (n *Node) receivePiece(ctx context.Context, q admin.PieceRequest) (admin.PieceReply, error) {
+	return admin.PieceReply{ID: q.ID}, n.continueRestore(ctx, q)
+}
+
+func (n *Node) continueRestore(ctx context.Context, q admin.PieceRequest) error {
 	r := &n.restorer
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -110,7 +97,7 @@ func (n *Node) continueRestore(ctx context.Context, q *restoreRequest) error {
 	lane := &r.lanes[q.Lane]
 	lane.mu.Lock()
 	defer lane.mu.Unlock()
-	if err := lane.addLocked(q.Piece, n.identity.MaxItemSize+2*RestoreBytes); err != nil || q.More {
+	if err := lane.addLocked(q.Piece, n.identity.MaxItemSize+2*admin.RestoreBytes); err != nil || q.More {
 		return err
 	}
 	block := lane.block

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weensydb/client"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/store"
 )
@@ -25,7 +25,7 @@ func TestWatchersReceiveRestoredItems(t *testing.T) {
 			item := store.Item{ID: uint64(i + 1), CAS: 7, Expiry: store.Never}
 			block = store.AppendItem(block, 7, &store.Record{Effects: []store.Effect{{Kind: store.Put, Key: []byte(key), Item: item}}})
 		}
-		begun, err := m.Admin().BeginRestore(t.Context(), cluster.Restore{After: store.Numbers{Position: 1 << 20, NextID: 100}})
+		begun, err := m.Admin().BeginRestore(t.Context(), admin.BackupSummary{After: store.Numbers{Position: 1 << 20, NextID: 100}})
 		check(t, err)
 		during := positionOf(t, cl)
 		check(t, clustertest.Upload(t.Context(), m.Admin(), begun, block))

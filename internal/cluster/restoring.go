@@ -6,6 +6,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/logpage"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/health"
 	"weensydb/internal/watch"
@@ -16,9 +17,6 @@ import (
 // enters it before then has Restoring in its identity, and serves nothing until it has seen such a catalog. The state
 // never returns, so a node with outdated knowledge can only refuse for too long.
 
-// reasonRestoring is the result of NotReady for a node that only waits for the end of a restore.
-const reasonRestoring = "restoring"
-
 // restoring reports whether the node must refuse clients because of a restore.
 func (n *Node) restoring() bool {
 	if !n.identity.Restoring {
@@ -28,14 +26,11 @@ func (n *Node) restoring() bool {
 	return c == nil || !c.Restored
 }
 
-// ReadyForRestore reports whether the node is ready, or would be without a restore in progress.
-func (n *NodeStatus) ReadyForRestore() bool { return n.Ready || n.Error == reasonRestoring }
-
 // noteRestoring adds the state to the result of a survey, whose answers have brought the newest catalog.
-func (n *Node) noteRestoring(s Status) Status {
+func (n *Node) noteRestoring(s admin.Status) admin.Status {
 	s.Restoring = n.restoring()
 	if s.Restoring {
-		s.warn("a restore is in progress, so no client is served; if it was interrupted, %s", health.RepeatRestore)
+		s.Warn("a restore is in progress, so no client is served; if it was interrupted, %s", health.RepeatRestore)
 	}
 	return s
 }

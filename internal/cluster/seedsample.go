@@ -4,34 +4,38 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"time"
 
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 )
 
 // Each question to a seed costs a TLS handshake. If all nodes of a large cluster kept asking each other, the
 // handshakes alone would make the answers late. Only the founders of shard 0 need an answer from every seed.
 
-// fewSeeds is how many addresses any node may ask at a time. It covers a cluster without shards.
-const fewSeeds = founding.MaxNodes
-
-// breather returns the shortest pause after a round of questions that has taken so long. A large cluster polls less
-// often, and still less when answers are slow, so that a busy machine has time to recover.
-func breather(nodes int, took time.Duration) time.Duration {
-	if nodes <= fewSeeds {
-		return 0
-	}
-	return min(time.Second/2+4*took, 8*time.Second)
+func (c *Config) prober() admin.Prober {
+	return admin.Prober{Key: c.Key, Network: c.Network, Timeout: 2 * c.patience()}
 }
 
-// someSeeds returns at most fewSeeds addresses of Config.Join, at random.
+// ask asks who is at an address.
+func (c *Config) ask(ctx context.Context, address string) admin.Probe {
+	return c.prober().Ask(ctx, address)
+}
+
+// askSeeds asks every address of Config.Join, except for the entry own.
+func (c *Config) askSeeds(ctx context.Context, own string) []admin.Probe {
+	seeds := slices.DeleteFunc(slices.Clone(c.Join), func(seed string) bool { return seed == own })
+	return slices.Concat(chans.InParallel(seeds, func(seed string) []admin.Probe { return c.prober().AskAll(ctx, seed) })...)
+}
+
+// someSeeds returns at most admin.FewNodes addresses of Config.Join, at random.
 func (c *Config) someSeeds(ctx context.Context) []string {
 	seeds := c.seeds(ctx)
-	if len(seeds) <= fewSeeds {
+	if len(seeds) <= admin.FewNodes {
 		return seeds
 	}
 	rand.Shuffle(len(seeds), func(i, j int) { seeds[i], seeds[j] = seeds[j], seeds[i] })
-	return seeds[:fewSeeds]
+	return seeds[:admin.FewNodes]
 }
 
 // A seedSampler asks the seeds of a newcomer. In a long list, a node of a shard other than 0 asks only the most useful
@@ -43,20 +47,20 @@ type seedSampler struct {
 }
 
 // ask replaces Config.askSeeds. Its replies are all refusals only if those of askSeeds are.
-func (s *seedSampler) ask(ctx context.Context, c *Config, own string) []reply {
+func (s *seedSampler) ask(ctx context.Context, c *Config, own string) []admin.Probe {
 	seeds := c.seeds(ctx)
-	s.nodes = max(len(seeds), votersFor(0)*(c.wantedShard()+1))
-	if len(seeds) <= fewSeeds || c.wantedShard() == 0 {
+	s.nodes = max(len(seeds), founding.VotersFor(0)*(c.wantedShard()+1))
+	if len(seeds) <= admin.FewNodes || c.wantedShard() == 0 {
 		return c.askSeeds(ctx, own)
 	}
 	seeds = slices.DeleteFunc(seeds, func(seed string) bool { return seed == own })
-	replies := inParallel(s.choose(seeds), func(address string) reply { return c.ask(ctx, address) })
+	replies := chans.InParallel(s.choose(seeds), func(address string) admin.Probe { return c.ask(ctx, address) })
 	if len(replies) == 0 || allRefuse(replies) {
 		replies = c.askSeeds(ctx, own)
 	}
 	s.contact = ""
 	for _, r := range replies {
-		willFound := r.Empty != nil && r.shard == 0
+		willFound := r.Empty != nil && r.Shard == 0
 		if r.Cluster != 0 || willFound && s.contact == "" {
 			s.contact = r.Address
 		}
@@ -75,6 +79,6 @@ func (s *seedSampler) choose(seeds []string) (chosen []string) {
 	return chosen
 }
 
-func allRefuse(replies []reply) bool {
-	return len(replies) > 0 && !slices.ContainsFunc(replies, func(r reply) bool { return r.refusal == nil })
+func allRefuse(replies []admin.Probe) bool {
+	return len(replies) > 0 && !slices.ContainsFunc(replies, func(r admin.Probe) bool { return r.Refusal == nil })
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -103,16 +103,16 @@ func TestStreamsOverTwoShards(t *testing.T) {
 		cl := dialMember(t, m)
 
 		step(t, "restore limits", func() {
-			ctx, admin := context.Background(), m.Admin()
-			_, err := admin.BeginRestore(ctx, cluster.Restore{Bytes: 1 << 30})
+			ctx, operator := context.Background(), m.Admin()
+			_, err := operator.BeginRestore(ctx, admin.BackupSummary{Bytes: 1 << 30})
 			wantError(t, err, "add a shard")
-			_, err = admin.BeginRestore(ctx, cluster.Restore{Largest: 1 << 30})
+			_, err = operator.BeginRestore(ctx, admin.BackupSummary{Largest: 1 << 30})
 			wantError(t, err, "--max-item-size")
-			begun, err := admin.BeginRestore(ctx, cluster.Restore{})
+			begun, err := operator.BeginRestore(ctx, admin.BackupSummary{})
 			check(t, err)
-			wantError(t, clustertest.Upload(ctx, admin, cluster.Begun{ID: begun.ID + 2}, []byte("x")), "another restore")
-			wantError(t, clustertest.Upload(ctx, admin, begun, []byte("nonsense")), store.ErrRecord.Error())
-			wantError(t, clustertest.Upload(ctx, admin, begun, make([]byte, 4<<20)), "too large")
+			wantError(t, clustertest.Upload(ctx, operator, admin.Begun{ID: begun.ID + 2}, []byte("x")), "another restore")
+			wantError(t, clustertest.Upload(ctx, operator, begun, []byte("nonsense")), store.ErrRecord.Error())
+			wantError(t, clustertest.Upload(ctx, operator, begun, make([]byte, 4<<20)), "too large")
 		})
 		step(t, "listings", func() {
 			for i := 1; i <= 4; i++ {

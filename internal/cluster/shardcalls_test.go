@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )
 
 func TestRecoveredShardNeedsAValidNumber(t *testing.T) {
-	admin := administrator{config: new(Config)}
+	adm := administrator{config: new(Config)}
 	for _, id := range []int{-1, shard.MaxShards} {
 		update := shard.Command{Kind: shard.Update, Shard: shard.Shard{ID: id}, Replaces: 1}
-		err := admin.checkCommand(t.Context(), &peerCall{Command: &update})
+		err := adm.checkCommand(t.Context(), admin.CommandRequest{Command: update})
 		if fmt.Sprint(err) != CheckShard(id).Error() {
 			t.Errorf("shard %d gets %v", id, err)
 		}

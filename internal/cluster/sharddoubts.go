@@ -3,37 +3,26 @@ package cluster
 import (
 	"context"
 
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )
-
-// Doubts describes the transactions whose outcome only shard 0 knows.
-type Doubts struct {
-	Parts   []shard.Doubt `json:"parts,omitempty"`
-	Omitted int           `json:"omitted,omitempty"` // further parts
-	Silent  []int         `json:"silent,omitempty"`  // shards that have not answered
-}
 
 // These limits keep Doubts within the size of an answer.
 const maxDoubts, maxDoubtKeyBytes = 2048, 512 << 10
 
-// Doubts asks the shards other than 0. It returns nil if the node runs a release before 0.5.0.
-func (a Admin) Doubts(ctx context.Context) (*Doubts, error) {
-	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{Forwarded: true, Inquire: true})
-	return answer.Doubts, err
-}
-
-// inquire answers Admin.Doubts.
-func (adm *administrator) inquire(ctx context.Context) answer {
+// inquire answers admin.ListDoubts.
+func (adm *administrator) inquire(ctx context.Context, _ admin.None) (admin.Doubts, error) {
 	c := adm.gateway.Catalog()
 	if c == nil || c.Version == 0 {
-		return answerWith(shard.ErrDisabled, false)
+		return admin.Doubts{}, shard.ErrDisabled
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*DefaultElectionTimeout)
 	defer cancel()
 	others := c.Serving()[1:]
 	var findings shard.Findings
-	var d Doubts
-	for i, reply := range inParallel(others, func(s shard.Shard) []byte { return adm.gateway.Inquire(ctx, &s) }) {
+	var d admin.Doubts
+	for i, reply := range chans.InParallel(others, func(s shard.Shard) []byte { return adm.gateway.Inquire(ctx, &s) }) {
 		if !findings.Add(others[i].ID, reply) {
 			d.Silent = append(d.Silent, others[i].ID)
 		}
@@ -45,5 +34,5 @@ func (adm *administrator) inquire(ctx context.Context) answer {
 	for i := range d.Parts {
 		budget = d.Parts[i].Trim(budget)
 	}
-	return answer{Doubts: &d}
+	return d, nil
 }

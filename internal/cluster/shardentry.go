@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/shard"
 )
 
@@ -45,7 +47,7 @@ func (adm *administrator) keepListed(ctx context.Context) {
 		case <-retry:
 			began := time.Now()
 			adm.seekCatalog(ctx)
-			rest = breather(votersFor(0)*len(adm.gateway.Catalog().Shards), time.Since(began))
+			rest = admin.PollPause(founding.VotersFor(0)*len(adm.gateway.Catalog().Shards), time.Since(began))
 		case <-ctx.Done():
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 )
@@ -17,16 +18,16 @@ func (adm *administrator) checkRelease(ctx context.Context, address string) erro
 		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
 	}
 	catalog := adm.gateway.Catalog()
-	if catalog != nil && version <= r.maxVersion && r.maxVersion < group.MaxVersion {
+	if catalog != nil && version <= r.MaxVersion && r.MaxVersion < group.MaxVersion {
 		// Shard 0 may have missed an upgrade.
-		formats := inParallel(catalog.Shards, func(s shard.Shard) int {
+		formats := chans.InParallel(catalog.Shards, func(s shard.Shard) int {
 			return adm.surveyor.formatOf(ctx, s)
 		})
 		version = slices.Max(append(formats, version))
 	}
-	if r.maxVersion < version {
+	if r.MaxVersion < version {
 		return fmt.Errorf("the cluster uses format version %d, but the node at %s supports only up to %d; "+
-			"start it with the release that the cluster runs", version, address, r.maxVersion)
+			"start it with the release that the cluster runs", version, address, r.MaxVersion)
 	}
 	return nil
 }
@@ -38,23 +39,4 @@ func (adm *administrator) checkRecovered(ctx context.Context, s shard.Shard) err
 		return fmt.Errorf("the coordinator cannot reach the recovered shard %d; %w", s.ID, errTemporary)
 	}
 	return adm.checkRelease(ctx, leader.Address)
-}
-
-// NewestVersion returns the highest format of any shard that has answered.
-func (s *Status) NewestVersion() int {
-	newest := s.Version
-	for _, other := range s.Shards {
-		newest = max(newest, other.Version)
-	}
-	return newest
-}
-
-// compareFormats warns of shards that have missed an upgrade.
-func (s *Status) compareFormats() {
-	newest := s.NewestVersion()
-	for _, other := range s.Shards {
-		if other.Version != 0 && other.Version < newest {
-			s.note("%v", shard.OutdatedError(other.ID, other.Version, newest))
-		}
-	}
 }

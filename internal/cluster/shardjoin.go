@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
@@ -32,21 +33,21 @@ func (c *Config) checkShard(id group.Identity) error {
 		c.Dir, id.Shard, *c.Shard)}
 }
 
-func (r reply) isOfFirstShard() bool { return r.shard == 0 && r.Cluster != 0 }
+func isOfFirstShard(r admin.Probe) bool { return r.Shard == 0 && r.Cluster != 0 }
 
 // ofFirstShard returns the answers that concern a new node of shard 0. If no member of that shard is
 // among them, a member of another stands for one, so that no second cluster is founded.
-func ofFirstShard(replies []reply) (answers []founding.Answer) {
-	direct := slices.ContainsFunc(replies, reply.isOfFirstShard)
+func ofFirstShard(replies []admin.Probe) (answers []founding.Answer) {
+	direct := slices.ContainsFunc(replies, isOfFirstShard)
 	for _, r := range replies {
 		switch {
-		case r.shard == 0:
+		case r.Shard == 0:
 			answers = append(answers, r.Answer)
 		case direct || r.Cluster == 0:
-		case r.catalog == nil || len(r.catalog.Shards[0].Addresses) == 0:
+		case r.Catalog == nil || len(r.Catalog.Shards[0].Addresses) == 0:
 			answers = append(answers, founding.Answer{Address: r.Address, Failure: "it does not know the nodes of shard 0 yet"})
 		default:
-			answers = append(answers, anyMember(&r.catalog.Shards[0]))
+			answers = append(answers, anyMember(&r.Catalog.Shards[0]))
 		}
 	}
 	return answers
@@ -66,12 +67,12 @@ func (c *Config) enableAdvice() string {
 
 // enterShard is the round of a node for a shard other than 0. It proposes the group ID that its directory
 // holds. The coordinator lists the first proposal without voters, until that directory has founded the group.
-func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.Storage, reason string, err error) {
+func (n *newcomer) enterShard(ctx context.Context, replies []admin.Probe) (s *storage.Storage, reason string, err error) {
 	self, id := n.machine.Self, n.wantedShard()
-	members := slices.DeleteFunc(slices.Clone(replies), func(r reply) bool { return r.Cluster == 0 })
+	members := slices.DeleteFunc(slices.Clone(replies), func(r admin.Probe) bool { return r.Cluster == 0 })
 	if len(members) == 0 {
 		reason = fmt.Sprintf("waiting for a member of a cluster to admit it to shard %d", id)
-		if i := slices.IndexFunc(replies, func(r reply) bool { return r.Failure != "" }); i >= 0 {
+		if i := slices.IndexFunc(replies, func(r admin.Probe) bool { return r.Failure != "" }); i >= 0 {
 			reason += ": " + replies[i].Address + ": " + replies[i].Failure
 		} else {
 			reason += ": the nodes in --join are empty; " + founding.CreateAdvice
@@ -82,20 +83,23 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 	proposal := shard.Shard{ID: id, Group: self.Disk + 2*uint64(id), Addresses: []string{self.Address}} // Disk is odd, so this is not 0
 	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
-	a, err := exchange(ctx, n.dialer(), via.Address, via.Cluster, &peerCall{
-		Command: &shard.Command{Kind: shard.Add, Shard: proposal}, Wait: n.ElectionTimeout,
-		MaxItemSize: n.Engine.MaxItemSize, Users: n.Server.Guard.HasUsers(), ClientCA: n.Server.Guard.HasClientCA(),
-		EnableShards: n.EnableShards,
+	call := admin.Commands[shard.Add].NewCall(admin.CommandRequest{
+		Command:     shard.Command{Kind: shard.Add, Shard: proposal},
+		MaxItemSize: n.Engine.MaxItemSize, Protection: n.protection(), EnableShards: n.EnableShards,
 	})
-	if errors.Is(err, shard.ErrDisabled) {
-		a.Error += n.enableAdvice()
-	}
-	c, confirmed := a.catalog(), err == nil || errors.Is(err, shard.ErrExists)
-	if !confirmed && a.Error != "" && !a.Retry {
-		return nil, "", fmt.Errorf("cannot join shard %d at %s: %w", id, via.Address, &transport.Refusal{Text: a.Error})
+	call.Wait = n.ElectionTimeout
+	answer, err := n.client(via.Address, via.Cluster).Send(ctx, call)
+	a := admin.As[admin.CommandReply](answer)
+	c, confirmed := a.Catalog, err == nil || errors.Is(err, shard.ErrExists)
+	if !confirmed && admin.IsRefusal(err) {
+		refusal := &transport.Refusal{Text: err.Error()}
+		if errors.Is(err, shard.ErrDisabled) {
+			refusal.Text += n.enableAdvice()
+		}
+		return nil, "", fmt.Errorf("cannot join shard %d at %s: %w", id, via.Address, refusal)
 	}
 	if !confirmed { // an existing shard can be repaired without the coordinator
-		c = via.catalog
+		c = via.Catalog
 	}
 	if c == nil || c.Find(id) == nil || len(c.Find(id).Addresses) == 0 {
 		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
@@ -113,7 +117,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []reply) (s *storage.
 		return nil, fmt.Sprintf("waiting for admission to shard %d: %v", id, err), nil
 	}
 	options := n.options
-	options.Version, options.Eviction, options.MemoryLimit = a.To, a.Eviction, a.MemoryLimit
+	options.Version, options.Eviction, options.MemoryLimit = a.Version, a.Eviction, a.MemoryLimit
 	s, err = storage.FoundShard(options, group.Identity{
 		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,
 		Restoring: a.Restoring,

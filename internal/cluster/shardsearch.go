@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 )
@@ -30,7 +32,7 @@ const maxCallers, callerLifetime = 16, 15 * time.Second
 
 // add implements transport.Options.Misdirected.
 func (l *callerList) add(address string, wants uint64) {
-	if CheckAddress(address) != nil {
+	if admin.CheckAddress(address) != nil {
 		return
 	}
 	l.mu.Lock()
@@ -50,15 +52,15 @@ func (l *callerList) recent() []caller {
 }
 
 // askCallers returns the replies of the callers that take this node's address for one of shard 0.
-func (c *Config) askCallers(ctx context.Context, callers *callerList) []reply {
-	replies := inParallel(callers.recent(), func(from caller) reply {
+func (c *Config) askCallers(ctx context.Context, callers *callerList) []admin.Probe {
+	replies := chans.InParallel(callers.recent(), func(from caller) admin.Probe {
 		r := c.ask(ctx, from.address)
-		if r.catalog == nil || r.catalog.Shards[0].Group != from.wants {
-			return reply{}
+		if r.Catalog == nil || r.Catalog.Shards[0].Group != from.wants {
+			return admin.Probe{}
 		}
 		return r
 	})
-	return slices.DeleteFunc(replies, func(r reply) bool { return r.catalog == nil })
+	return slices.DeleteFunc(replies, func(r admin.Probe) bool { return r.Catalog == nil })
 }
 
 // searchShards implements shard.Config.Search. The survivor may have missed the addition of shards, so
@@ -70,20 +72,20 @@ func (n *Node) searchShards(ctx context.Context) (newest *shard.Catalog, waitsFo
 		asked = append(asked, c.address)
 	}
 	seeds := n.config.askSeeds(ctx, n.identity.Address)
-	replies := slices.Concat(seeds, inParallel(asked, func(address string) reply { return n.config.ask(ctx, address) }))
-	replies = slices.DeleteFunc(replies, func(r reply) bool {
-		return r.catalog == nil || r.catalog.Database != n.surveyor.database()
+	replies := slices.Concat(seeds, chans.InParallel(asked, func(address string) admin.Probe { return n.config.ask(ctx, address) }))
+	replies = slices.DeleteFunc(replies, func(r admin.Probe) bool {
+		return r.Catalog == nil || r.Catalog.Database != n.surveyor.database()
 	})
 	for _, r := range replies {
-		n.gateway.Offer(r.catalog)
+		n.gateway.Offer(r.Catalog)
 	}
 	newest = n.Catalog()
 	for _, r := range replies {
-		if r.leads && r.Cluster == newest.Shards[0].Group && r.Cluster != n.identity.Cluster {
+		if r.Leads && r.Cluster == newest.Shards[0].Group && r.Cluster != n.identity.Cluster {
 			return newest, fmt.Sprintf("the former shard 0 to stop: it still has a leader at %s", r.Address)
 		}
 	}
-	if slices.ContainsFunc(replies, func(r reply) bool { return r.shard != 0 }) {
+	if slices.ContainsFunc(replies, func(r admin.Probe) bool { return r.Shard != 0 }) {
 		return newest, ""
 	}
 	if silent := n.config.silentStranger(ctx, seeds, listed); silent != "" {
@@ -96,7 +98,7 @@ func (n *Node) searchShards(ctx context.Context) (newest *shard.Catalog, waitsFo
 }
 
 // silentStranger returns the address of a seed that has not answered and is none of the known nodes, or "".
-func (c *Config) silentStranger(ctx context.Context, seeds []reply, known []string) string {
+func (c *Config) silentStranger(ctx context.Context, seeds []admin.Probe, known []string) string {
 	known = slices.Concat(known, c.resolveAll(ctx, known))
 	for _, r := range seeds {
 		if r.Failure != "" && !slices.Contains(known, r.Address) {
@@ -111,17 +113,17 @@ const lostShardAdvice = "if shard 0 has lost all its directories, see 'weensydb 
 
 // checkDatabase refuses to run as a cluster of one beside the shards that Config.Join names. seeds are
 // their replies. The node has loaded its snapshot, which has the catalog if it was recovered with one.
-func (n *Node) checkDatabase(seeds []reply) error {
+func (n *Node) checkDatabase(seeds []admin.Probe) error {
 	stored := n.table.storedCatalog()
 	for _, r := range seeds {
-		if r.shard == 0 || r.catalog == nil || r.catalog.Version == 0 {
+		if r.Shard == 0 || r.Catalog == nil || r.Catalog.Version == 0 {
 			continue
 		}
-		founder := r.catalog.Database == n.identity.Cluster // its catalog may be in the log
-		if !founder && (stored == nil || stored.Database != r.catalog.Database) {
+		founder := r.Catalog.Database == n.identity.Cluster // its catalog may be in the log
+		if !founder && (stored == nil || stored.Database != r.Catalog.Database) {
 			return &transport.Refusal{Cause: transport.WrongCluster, Text: fmt.Sprintf(
 				"--join %s is a node of shard %d, but %s is not shard 0 of that cluster, or is from before its shards were enabled: remove --join, or %s",
-				r.Address, r.shard, n.config.Dir, lostShardAdvice)}
+				r.Address, r.Shard, n.config.Dir, lostShardAdvice)}
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/watch"
 )
@@ -17,7 +18,7 @@ import (
 // member that began from a snapshot has none of those, however recent they are.
 type sharedHistory struct {
 	local historyReader
-	fetch func(from uint64) (recordsPage, error)
+	fetch func(from uint64) (admin.RecordsPage, error)
 }
 
 func (h *sharedHistory) read(visit func(watch.Record) bool) error {
@@ -50,26 +51,16 @@ func (h *sharedHistory) read(visit func(watch.Record) bool) error {
 	}
 }
 
-// A recordsRequest asks for the committed records from a position on, without the first Offset bytes.
-type recordsRequest struct {
-	From   uint64 `json:"from"`
-	Offset int    `json:"offset,omitempty"`
-}
-
-// A recordsPage holds consecutive records. First exceeds the requested position if the log begins later.
-type recordsPage struct {
-	First   uint64   `json:"first"`
-	Records [][]byte `json:"records"`
-	Partial bool     `json:"partial,omitempty"` // there is one record, and it continues
-
-	Gaps map[int]uint64 `json:"gaps,omitempty"` // the positions that are skipped before a record, by its index
-}
-
 // recordsBytes limits a recordsPage, so that it fits in a call as JSON.
 const recordsBytes = 512 << 10
 
-// answer reads a log up to its commit index. Entries after that may belong to a deposed leader.
-func (q *recordsRequest) answer(log raft.Storage, commit uint64) (page recordsPage) {
+func (n *Node) readRecords(_ context.Context, q admin.RecordsRequest) (admin.RecordsPage, error) {
+	status, _ := n.view.current()
+	return readPage(q, n.storage, status.Commit), nil
+}
+
+// readPage reads a log up to its commit index. Entries after that may belong to a deposed leader.
+func readPage(q admin.RecordsRequest, log raft.Storage, commit uint64) (page admin.RecordsPage) {
 	const overhead = 8 // of a record in JSON
 	room := recordsBytes
 	reader := historyReader{log: log, from: q.From, limit: commit}
@@ -96,13 +87,13 @@ func (q *recordsRequest) answer(log raft.Storage, commit uint64) (page recordsPa
 
 // fetchRecords returns whole records from the member whose log reaches back furthest towards from.
 // The page is empty if no member that answers has any. Version 0.2.0 answers with none.
-func (n *Node) fetchRecords(from uint64) (recordsPage, error) {
+func (n *Node) fetchRecords(from uint64) (admin.RecordsPage, error) {
 	source, best := n.findRecords(from)
 	for best.Partial {
 		ctx, cancel := context.WithTimeout(n.life, n.config.leaderWait())
-		rest := n.askRecords(ctx, source, recordsRequest{best.First, len(best.Records[0])})
+		rest := n.askRecords(ctx, source, admin.RecordsRequest{From: best.First, Offset: len(best.Records[0])})
 		if cancel(); len(rest.Records) == 0 || rest.First != best.First {
-			return recordsPage{}, fmt.Errorf("%s has stopped sending the record at position %d", source, best.First)
+			return admin.RecordsPage{}, fmt.Errorf("%s has stopped sending the record at position %d", source, best.First)
 		}
 		best.Records[0], best.Partial = append(best.Records[0], rest.Records[0]...), rest.Partial
 	}
@@ -110,12 +101,12 @@ func (n *Node) fetchRecords(from uint64) (recordsPage, error) {
 }
 
 // findRecords asks all other members, and returns the best page with the address of its member.
-func (n *Node) findRecords(from uint64) (source string, best recordsPage) {
+func (n *Node) findRecords(from uint64) (source string, best admin.RecordsPage) {
 	ctx, cancel := context.WithCancel(n.life)
 	defer cancel()
 	type result struct {
 		addr string
-		page recordsPage
+		page admin.RecordsPage
 	}
 	members := n.view.members().Members
 	results, asked := make(chan result, len(members)), 0
@@ -162,7 +153,7 @@ func (s *silentMembers) add(id uint64) {
 }
 
 // awaitRecords is askRecords with the timeout for a member.
-func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) recordsPage {
+func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) admin.RecordsPage {
 	timeout := 2 * max(n.config.ElectionTimeout, DefaultElectionTimeout)
 	wasSilent := n.silent.has(m.ID)
 	if wasSilent {
@@ -171,7 +162,7 @@ func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) re
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	began := time.Now()
-	page := n.askRecords(ctx, m.Address, recordsRequest{From: from})
+	page := n.askRecords(ctx, m.Address, admin.RecordsRequest{From: from})
 	if !wasSilent && len(page.Records) == 0 && time.Since(began) > DefaultElectionTimeout {
 		n.silent.add(m.ID)
 	}
@@ -179,7 +170,7 @@ func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) re
 }
 
 // askRecords returns an empty page if the member does not answer.
-func (n *Node) askRecords(ctx context.Context, addr string, q recordsRequest) recordsPage {
-	a, _ := exchange(ctx, n.config.dialer(), addr, n.identity.Cluster, &peerCall{Records: &q, Forwarded: true})
-	return a.Records
+func (n *Node) askRecords(ctx context.Context, addr string, q admin.RecordsRequest) admin.RecordsPage {
+	page, _ := admin.ReadRecords.Call(ctx, n.config.client(addr, n.identity.Cluster), q)
+	return page
 }

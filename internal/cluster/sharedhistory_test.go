@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/watch"
 	"weensydb/store"
@@ -16,11 +17,11 @@ import (
 
 func TestHistorySurvivesAMemberThatStops(t *testing.T) {
 	for failures, want := range []error{nil, nil, io.ErrUnexpectedEOF} {
-		h := sharedHistory{historyReader{log: raft.NewMemoryStorage(), from: 7, limit: math.MaxUint64}, func(from uint64) (recordsPage, error) {
+		h := sharedHistory{historyReader{log: raft.NewMemoryStorage(), from: 7, limit: math.MaxUint64}, func(from uint64) (admin.RecordsPage, error) {
 			if failures--; failures >= 0 {
-				return recordsPage{}, io.ErrUnexpectedEOF
+				return admin.RecordsPage{}, io.ErrUnexpectedEOF
 			}
-			return recordsPage{First: from, Records: [][]byte{[]byte("record")}}, nil
+			return admin.RecordsPage{First: from, Records: [][]byte{[]byte("record")}}, nil
 		}}
 		var got watch.Record
 		if err := h.read(func(r watch.Record) bool { got = r; return false }); err != want || (got.Position == 7) != (want == nil) {
@@ -38,8 +39,8 @@ func TestHistoryContinuesWithinAGap(t *testing.T) {
 	log.Append([]*pb.Entry{{Index: new(uint64(1)), Data: data}})
 	for _, local := range []raft.Storage{log, raft.NewMemoryStorage()} {
 		for from := uint64(1); from < 10; from++ {
-			h := sharedHistory{historyReader{log: local, from: from, limit: math.MaxUint64}, func(from uint64) (recordsPage, error) {
-				return (&recordsRequest{From: from}).answer(log, 1), nil
+			h := sharedHistory{historyReader{log: local, from: from, limit: math.MaxUint64}, func(from uint64) (admin.RecordsPage, error) {
+				return readPage(admin.RecordsRequest{From: from}, log, 1), nil
 			}}
 			got, previous := []uint64{}, from-1
 			err := h.read(func(r watch.Record) bool {

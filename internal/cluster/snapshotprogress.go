@@ -3,14 +3,15 @@ package cluster
 import (
 	"context"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/engine"
 )
 
 // SnapshotProgress implements backend.SnapshotMeter. A request may wait for the snapshots of any nodes, and for a
 // move. Nodes of version 0.6.0 report only the move.
 func (b *memberBackend) SnapshotProgress(ctx context.Context) uint64 {
-	status := b.node.surveyWith(ctx, peerCall{Captured: true})
-	sum := status.movedBytes()
+	status := b.node.surveyWith(ctx, admin.DescribeRequest{Captured: true}, nil)
+	sum := movedBytesOf(status)
 	for _, n := range status.Nodes {
 		sum += n.Captured
 	}
@@ -19,11 +20,11 @@ func (b *memberBackend) SnapshotProgress(ctx context.Context) uint64 {
 
 // movedBytes implements gateway.Config.MovedBytes.
 func (n *Node) movedBytes(ctx context.Context) uint64 {
-	status := n.surveyWith(ctx, peerCall{})
-	return status.movedBytes()
+	status := n.surveyWith(ctx, admin.DescribeRequest{}, nil)
+	return movedBytesOf(status)
 }
 
-func (s *Status) movedBytes() uint64 {
+func movedBytesOf(s admin.Status) uint64 {
 	if s.Balance == nil {
 		return 0
 	}

@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/health"
 )
 
 // A surveyor asks other nodes for their status, and finds the leaders of shards. It changes nothing in the
@@ -22,9 +23,11 @@ type surveyor struct {
 	identity group.Identity
 	view     groupView
 	gateway  shardDirectory
-	question peerCall // what a survey asks besides the status
 
-	ownStatus   func(question *peerCall) NodeStatus
+	question  admin.DescribeRequest // what a survey asks besides the status
+	forClient *health.Protection    // see admin.Call
+
+	ownStatus   func(question admin.DescribeRequest) admin.NodeStatus
 	peerAddress func(id uint64) string // of a member of the node's group; "" if unknown
 }
 
@@ -47,7 +50,7 @@ type shardDirectory interface {
 }
 
 // survey asks every member for its status.
-func (sv *surveyor) survey(ctx context.Context) Status {
+func (sv *surveyor) survey(ctx context.Context) admin.Status {
 	if c := sv.gateway.Catalog(); c != nil {
 		return sv.surveyShards(ctx, c)
 	}
@@ -55,13 +58,13 @@ func (sv *surveyor) survey(ctx context.Context) Status {
 }
 
 // surveyGroup is survey for one Raft group.
-func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members group.Membership) Status {
+func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members group.Membership) admin.Status {
 	if len(members.Members) == 0 { // it has not received its first snapshot
 		members.Members = []group.Member{{ID: sv.identity.Node, Address: sv.identity.Address}}
 	}
-	status := Status{
+	status := admin.Status{
 		Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Eviction: members.Eviction,
-		MemoryLimit: members.MemoryLimit, Nodes: make([]NodeStatus, len(members.Members)),
+		MemoryLimit: members.MemoryLimit, Nodes: make([]admin.NodeStatus, len(members.Members)),
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(sv.config.ElectionTimeout, DefaultElectionTimeout))
 	defer cancel()
@@ -70,11 +73,11 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 		asking.Go(func() {
 			node, err := sv.statusOf(ctx, cluster, m)
 			if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
-				err = errors.New(noAnswer)
+				err = errors.New(admin.NoAnswer)
 			}
 			if err != nil {
-				node = NodeStatus{
-					ID: m.ID, Address: m.Address, Role: Unreachable, Voter: members.Votes(m.ID),
+				node = admin.NodeStatus{
+					ID: m.ID, Address: m.Address, Role: admin.Unreachable, Voter: members.Votes(m.ID),
 					Memory: m.Memory, Error: err.Error(),
 				}
 			}
@@ -87,31 +90,34 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 		})
 	}
 	asking.Wait()
-	status.compare()
+	status.Compare()
 	return status
 }
 
-func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member) (NodeStatus, error) {
+func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member) (admin.NodeStatus, error) {
 	if cluster == sv.identity.Cluster {
 		if m.ID == sv.identity.Node {
-			return sv.ownStatus(&sv.question), nil
+			return sv.ownStatus(sv.question), nil
 		}
 		m.Address = sv.addressOf(m)
 	}
 	question := sv.question
-	question.Forwarded, question.Locate = true, true
-	a, err := exchange(ctx, sv.config.dialer(), m.Address, cluster, &question)
-	if a.Unprotected {
-		return NodeStatus{}, refusedSurvey(sv.identity.Address, a.Error)
+	question.Locate = true
+	call := admin.Describe.NewCall(question)
+	call.ForClient = sv.forClient
+	answer, err := sv.config.client(m.Address, cluster).Send(ctx, call)
+	if errors.Is(err, admin.ErrUnprotected) {
+		return admin.NodeStatus{}, refusedSurvey(sv.identity.Address, err.Error())
 	}
 	if err != nil {
-		return NodeStatus{}, err
+		return admin.NodeStatus{}, err
 	}
-	sv.gateway.Offer(a.catalog())
-	if i := slices.IndexFunc(a.Status.Nodes, func(s NodeStatus) bool { return s.ID == m.ID }); i >= 0 {
-		return a.Status.Nodes[i], nil
+	described := admin.As[admin.DescribeReply](answer)
+	sv.gateway.Offer(described.Catalog)
+	if described.Node != nil && described.Node.ID == m.ID {
+		return *described.Node, nil
 	}
-	return NodeStatus{}, errors.New("another node has taken its address")
+	return admin.NodeStatus{}, errors.New("another node has taken its address")
 }
 
 // addressOf returns where a member is reached, which the membership learns only later.
@@ -119,7 +125,7 @@ func (sv *surveyor) addressOf(m group.Member) string { return cmp.Or(sv.peerAddr
 
 // findLeader returns the reply of a shard's leader, or nil. It accepts any group of this database, and
 // also asks some nodes of Config.Join, because a recovery or new addresses can outdate the catalog.
-func (sv *surveyor) findLeader(ctx context.Context, id int) *reply {
+func (sv *surveyor) findLeader(ctx context.Context, id int) *admin.Probe {
 	var addresses []string
 	if c := sv.gateway.Catalog(); id == sv.identity.Shard {
 		for _, m := range sv.view.members().Members {
@@ -128,7 +134,7 @@ func (sv *surveyor) findLeader(ctx context.Context, id int) *reply {
 	} else if s := c.Find(id); s != nil {
 		addresses = s.Addresses
 	}
-	leads := func(r *reply) bool { return r.shard == id && r.leads }
+	leads := func(r *admin.Probe) bool { return r.Shard == id && r.Leads }
 	if found := sv.find(ctx, addresses, leads); found != nil {
 		return found
 	}
@@ -136,7 +142,7 @@ func (sv *surveyor) findLeader(ctx context.Context, id int) *reply {
 }
 
 // find returns the first wanted reply of a node of this database, or nil. The gateway gets their catalogs.
-func (sv *surveyor) find(ctx context.Context, addresses []string, wanted func(*reply) bool) (found *reply) {
+func (sv *surveyor) find(ctx context.Context, addresses []string, wanted func(*admin.Probe) bool) (found *admin.Probe) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var asking sync.WaitGroup
@@ -144,10 +150,10 @@ func (sv *surveyor) find(ctx context.Context, addresses []string, wanted func(*r
 	for _, address := range addresses {
 		asking.Go(func() {
 			r := sv.config.ask(ctx, address)
-			if r.Cluster != sv.identity.Cluster && (r.catalog == nil || r.catalog.Database != sv.database()) {
+			if r.Cluster != sv.identity.Cluster && (r.Catalog == nil || r.Catalog.Database != sv.database()) {
 				return
 			}
-			if sv.gateway.Offer(r.catalog); wanted(&r) {
+			if sv.gateway.Offer(r.Catalog); wanted(&r) {
 				first.Do(func() { found = &r })
 				cancel()
 			}
@@ -158,8 +164,8 @@ func (sv *surveyor) find(ctx context.Context, addresses []string, wanted func(*r
 }
 
 // leaderOfGroup returns nil if the leader does not answer.
-func (sv *surveyor) leaderOfGroup(ctx context.Context, s shard.Shard) *reply {
-	return sv.find(ctx, s.Addresses, func(r *reply) bool { return r.Cluster == s.Group && r.leads })
+func (sv *surveyor) leaderOfGroup(ctx context.Context, s shard.Shard) *admin.Probe {
+	return sv.find(ctx, s.Addresses, func(r *admin.Probe) bool { return r.Cluster == s.Group && r.Leads })
 }
 
 // formatOf returns the format of a shard's group, or 0 if its leader does not answer.
@@ -168,7 +174,7 @@ func (sv *surveyor) formatOf(ctx context.Context, s shard.Shard) int {
 		return sv.view.members().Version
 	}
 	if r := sv.leaderOfGroup(ctx, s); r != nil {
-		return r.members.Version
+		return r.Members.Version
 	}
 	return 0
 }

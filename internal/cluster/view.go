@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
@@ -116,9 +117,9 @@ func (v *view) reportedBottleneck(id uint64, cutoff time.Time) group.Bottleneck 
 }
 
 // Status describes this node, without asking others.
-func (n *Node) Status() NodeStatus {
+func (n *Node) Status() admin.NodeStatus {
 	stats, _ := n.table.stats()
-	s := NodeStatus{
+	s := admin.NodeStatus{
 		ID: n.identity.Node, Address: n.identity.Address, Error: n.NotReady(),
 		Items: stats.Items, Memory: n.config.Engine.Memory, DiskFull: n.storage.Full(),
 		Release: version.String(), MaxVersion: group.MaxVersion,
@@ -134,7 +135,7 @@ func (n *Node) Status() NodeStatus {
 	return s
 }
 
-func (v *view) describe(s *NodeStatus) {
+func (v *view) describe(s *admin.NodeStatus) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	r := &v.status
@@ -147,12 +148,12 @@ func (v *view) describe(s *NodeStatus) {
 	if v.operation != nil {
 		s.Progress = new(v.operation.Progress)
 	}
-	if s.Role = Learner; r.Voter {
-		s.Role = Follower
+	if s.Role = admin.Learner; r.Voter {
+		s.Role = admin.Follower
 	}
 	switch r.Leader {
 	case s.ID:
-		s.Role = Leader
+		s.Role = admin.Leader
 		for _, m := range v.membership.Members {
 			if skew := (offset{}).aheadOf(v.peer(m.ID).offset()); abs(skew) > abs(s.SkewMillis) {
 				s.SkewMillis = skew

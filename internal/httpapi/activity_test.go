@@ -8,7 +8,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/activity"
 	"weensydb/internal/auth"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
@@ -96,8 +96,8 @@ func busyNode(db *weensydb.DB) fakeNode {
 		}
 	}
 	n.survey.Nodes = append(n.survey.Nodes,
-		cluster.NodeStatus{ID: 2, Shard: new(1), Address: "b2:6164", Role: cluster.Follower, Release: "0.4.0"},
-		cluster.NodeStatus{ID: 3, Shard: new(1), Address: "b3:6164", Activity: &activity.Report{HidesKeys: true}})
+		admin.NodeStatus{ID: 2, Shard: new(1), Address: "b2:6164", Role: admin.Follower, Release: "0.4.0"},
+		admin.NodeStatus{ID: 3, Shard: new(1), Address: "b3:6164", Activity: &activity.Report{HidesKeys: true}})
 	return n
 }
 

@@ -19,6 +19,7 @@ import (
 	"weensydb/api"
 	"weensydb/client"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -249,9 +250,9 @@ type restagedNode struct {
 	fake fakeNode
 }
 
-func (n restagedNode) Status() cluster.NodeStatus                  { return n.fake.status }
-func (n restagedNode) Survey(context.Context) cluster.Status       { return n.fake.survey }
-func (restagedNode) SurveyActivity(context.Context) cluster.Status { return busyNode(nil).survey }
+func (n restagedNode) Status() admin.NodeStatus                  { return n.fake.status }
+func (n restagedNode) Survey(context.Context) admin.Status       { return n.fake.survey }
+func (restagedNode) SurveyActivity(context.Context) admin.Status { return busyNode(nil).survey }
 
 func testShards(t *testing.T, b browser) {
 	s := serve(t, Options{})
@@ -273,16 +274,16 @@ func testShards(t *testing.T, b browser) {
 	s.SetNode(n)
 	p.Until("#view", "No slots can move while shard 2 is unavailable.")
 
-	n.fake.survey.Shards = []cluster.ShardStatus{{State: "joining", Available: true}} // its leader has not answered
+	n.fake.survey.Shards = []admin.ShardStatus{{State: "joining", Available: true}} // its leader has not answered
 	s.SetNode(n)
 	p.Until("#view", "Slots cannot move yet: <b>full</b>.")
 	p.row("0", "no answer", "joining", "0", "0%", "–")
 
 	const host = "weensydb-shard-1-2.weensydb-nodes.production.svc.cluster.local"
 	n.fake.survey.Nodes = append(slices.Clone(n.fake.survey.Nodes),
-		cluster.NodeStatus{ID: 2, Shard: new(1), Address: host + ":6164", Role: cluster.Follower, Ready: true, Term: 123, Position: 123_456_789, Items: 1_234_567, Release: "0.4.0"},
-		cluster.NodeStatus{ID: 4, Shard: new(1), Address: "b4:6164", Role: cluster.Follower, Ready: true, Slow: "disk"},
-		cluster.NodeStatus{ID: 3, Shard: new(1), Address: host + ":6165", Role: cluster.Unreachable, Error: "lookup " + host + ": no such host"})
+		admin.NodeStatus{ID: 2, Shard: new(1), Address: host + ":6164", Role: admin.Follower, Ready: true, Term: 123, Position: 123_456_789, Items: 1_234_567, Release: "0.4.0"},
+		admin.NodeStatus{ID: 4, Shard: new(1), Address: "b4:6164", Role: admin.Follower, Ready: true, Slow: "disk"},
+		admin.NodeStatus{ID: 3, Shard: new(1), Address: host + ":6165", Role: admin.Unreachable, Error: "lookup " + host + ": no such host"})
 	s.SetNode(n)
 	p.row("Shard 1, node 3", "unreachable")
 	p.row("Shard 1, node 4", "followerslow disk", "b4:6164", "ready")

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/admission"
 	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
@@ -23,15 +24,15 @@ type fakeNode struct {
 	err      error
 	notReady string
 	impaired string
-	status   cluster.NodeStatus
-	survey   cluster.Status
+	status   admin.NodeStatus
+	survey   admin.Status
 }
 
-func (n fakeNode) Err() error                 { return n.err }
-func (n fakeNode) NotReady() string           { return n.notReady }
-func (n fakeNode) Unfit() string              { return cmp.Or(n.notReady, n.impaired) }
-func (n fakeNode) Counters() *counters.DB     { return node(n.db).Counters() }
-func (n fakeNode) Status() cluster.NodeStatus { return n.status }
+func (n fakeNode) Err() error               { return n.err }
+func (n fakeNode) NotReady() string         { return n.notReady }
+func (n fakeNode) Unfit() string            { return cmp.Or(n.notReady, n.impaired) }
+func (n fakeNode) Counters() *counters.DB   { return node(n.db).Counters() }
+func (n fakeNode) Status() admin.NodeStatus { return n.status }
 
 func TestReadinessOfANode(t *testing.T) {
 	t.Parallel()
@@ -54,12 +55,12 @@ func TestReadinessOfANode(t *testing.T) {
 	}
 }
 
-func (n fakeNode) Survey(context.Context) cluster.Status         { return n.survey }
-func (n fakeNode) SurveyActivity(context.Context) cluster.Status { return n.survey }
+func (n fakeNode) Survey(context.Context) admin.Status         { return n.survey }
+func (n fakeNode) SurveyActivity(context.Context) admin.Status { return n.survey }
 func (fakeNode) RoundTrips() map[uint64]counters.Distribution {
 	return map[uint64]counters.Distribution{3: {Micros: 1500}}
 }
-func (n fakeNode) Shards() ([]cluster.ShardStatus, *shard.Progress) {
+func (n fakeNode) Shards() ([]admin.ShardStatus, *shard.Progress) {
 	return n.survey.Shards, n.survey.Balance
 }
 func (n fakeNode) ServerConfig() *server.Config {
@@ -75,8 +76,8 @@ func (fakeNode) TransferLeadership(context.Context, int, uint64) error { return 
 func TestMetricsOfANode(t *testing.T) {
 	t.Parallel()
 	s, db := serve(t, Options{ReloadFailed: func() bool { return true }}), open(t, weensydb.Config{Cache: true})
-	s.SetNode(fakeNode{db: db, status: cluster.NodeStatus{
-		ID: 2, Role: cluster.Follower, Leader: 3, Term: 4, Commit: 50, Applied: 45, Lag: 6, SkewMillis: -1500,
+	s.SetNode(fakeNode{db: db, status: admin.NodeStatus{
+		ID: 2, Role: admin.Follower, Leader: 3, Term: 4, Commit: 50, Applied: 45, Lag: 6, SkewMillis: -1500,
 		Elections: 7, LeaderChanges: 8, Rebuilds: 9, Rounds: 10, SnapshotsSent: 11, SnapshotsReceived: 12, Relays: 13,
 		Slow: "disk",
 	}})

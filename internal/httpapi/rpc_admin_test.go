@@ -11,7 +11,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/auth"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
@@ -59,7 +59,7 @@ func TestAdminCallsAreGuardedAndLogged(t *testing.T) {
 func TestTransfersThatAreRefused(t *testing.T) {
 	t.Parallel()
 	s, db := serve(t, Options{}), open(t, weensydb.Config{Cache: true})
-	survey := cluster.Status{Leader: 1, Nodes: []cluster.NodeStatus{{ID: 1, Voter: true}, {ID: 2, Voter: true, Role: cluster.Unreachable}, {ID: 3}}}
+	survey := admin.Status{Leader: 1, Nodes: []admin.NodeStatus{{ID: 1, Voter: true}, {ID: 2, Voter: true, Role: admin.Unreachable}, {ID: 3}}}
 	for _, c := range []struct {
 		node   fakeNode
 		body   string
@@ -71,7 +71,7 @@ func TestTransfersThatAreRefused(t *testing.T) {
 		{fakeNode{survey: survey}, `{"node":2}`, 503, "node 2 is unreachable"},
 		{fakeNode{survey: survey}, `{"node":1,"shard":7}`, 400, "the cluster has no shard 7"},
 		{fakeNode{survey: survey, notReady: "it has no users"}, `{"node":1}`, 503, "this node is not ready"},
-		{fakeNode{survey: cluster.Status{Nodes: survey.Nodes}}, `{"node":1}`, 503, "no leader"},
+		{fakeNode{survey: admin.Status{Nodes: survey.Nodes}}, `{"node":1}`, 503, "no leader"},
 		{shardedNode(nil), `{"node":1}`, 400, "the cluster has several shards"},
 	} {
 		c.node.db = db
@@ -90,7 +90,7 @@ func TestAdminCallsAcrossShards(t *testing.T) {
 	c.AwaitVoters(4)
 	c.AwaitBalance()
 	calls, keys := s.stubs(t), []string{c.KeyOn(0, "k"), c.KeyOn(1, "k")}
-	admin := api.NewAdminServiceClient(calls.client, calls.url)
+	service := api.NewAdminServiceClient(calls.client, calls.url)
 	must(calls.execute(ctx, put(keys[0], "old"), put(keys[1], "old")))
 	must(calls.tx.Prepare(ctx, &api.PrepareRequest{Name: "t", Operations: operations(put(keys[0], "new"), put(keys[1], "new"))}))
 
@@ -109,7 +109,7 @@ func TestAdminCallsAcrossShards(t *testing.T) {
 		}
 	}
 
-	must(admin.TakeSnapshot(ctx, &api.TakeSnapshotRequest{}))
+	must(service.TakeSnapshot(ctx, &api.TakeSnapshotRequest{}))
 	if s.scrape(t)["snapshots_total"] == 0 {
 		t.Error("shard 0 has taken no snapshot")
 	}
@@ -117,7 +117,7 @@ func TestAdminCallsAcrossShards(t *testing.T) {
 		var next *clustertest.Member
 		retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error {
 			next = c.FollowerOf(1)
-			return errOf(admin.TransferLeadership(ctx, &api.TransferLeadershipRequest{Node: next.Status().ID, Shard: new(uint32(1))}))
+			return errOf(service.TransferLeadership(ctx, &api.TransferLeadershipRequest{Node: next.Status().ID, Shard: new(uint32(1))}))
 		})
 		return c.LeaderOf(1) == next
 	})

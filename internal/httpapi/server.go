@@ -23,6 +23,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
@@ -163,11 +164,11 @@ type Node interface {
 	database
 	rpc.Member
 	Unfit() string
-	Status() cluster.NodeStatus
-	Survey(ctx context.Context) cluster.Status
-	SurveyActivity(ctx context.Context) cluster.Status
+	Status() admin.NodeStatus
+	Survey(ctx context.Context) admin.Status
+	SurveyActivity(ctx context.Context) admin.Status
 	RoundTrips() map[uint64]counters.Distribution
-	Shards() ([]cluster.ShardStatus, *shard.Progress)
+	Shards() ([]admin.ShardStatus, *shard.Progress)
 	Front() *relay.Front
 }
 
@@ -186,12 +187,12 @@ type source struct {
 	handler *rpc.Handler
 }
 
-func (db *source) surveyActivity(ctx context.Context) cluster.Status {
+func (db *source) surveyActivity(ctx context.Context) admin.Status {
 	if db.node != nil {
 		return db.node.SurveyActivity(ctx)
 	}
 	own := activity.Of(db.Counters(), db.host.Stats, db.limits.DisableDump)
-	return cluster.Status{Nodes: []cluster.NodeStatus{{Activity: own}}}
+	return admin.Status{Nodes: []admin.NodeStatus{{Activity: own}}}
 }
 
 // Unready makes the readiness checks fail ahead of a shutdown. Requests are served as before.

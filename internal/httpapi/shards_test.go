@@ -5,20 +5,20 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )
 
 // shardedNode is the coordinator of three shards, of which one is unavailable.
 func shardedNode(db *weensydb.DB) fakeNode {
-	nodes := []cluster.NodeStatus{
-		{ID: 1, Shard: new(0), Address: "a1:6164", Role: cluster.Leader, Voter: true, Ready: true},
-		{ID: 1, Shard: new(1), Address: "b1:6164", Role: cluster.Leader, Voter: true, Ready: true},
-		{ID: 1, Shard: new(2), Address: "c1:6164", Role: cluster.Unreachable, Voter: true, Error: "connection refused"},
+	nodes := []admin.NodeStatus{
+		{ID: 1, Shard: new(0), Address: "a1:6164", Role: admin.Leader, Voter: true, Ready: true},
+		{ID: 1, Shard: new(1), Address: "b1:6164", Role: admin.Leader, Voter: true, Ready: true},
+		{ID: 1, Shard: new(2), Address: "c1:6164", Role: admin.Unreachable, Voter: true, Error: "connection refused"},
 	}
-	return fakeNode{db: db, status: nodes[0], survey: cluster.Status{
+	return fakeNode{db: db, status: nodes[0], survey: admin.Status{
 		Cluster: "00000000000000aa", Leader: 1, Nodes: nodes, Moving: new(true),
-		Shards: []cluster.ShardStatus{
+		Shards: []admin.ShardStatus{
 			{ID: 0, Slots: 8192, Items: 5000, Bytes: 64 << 20, State: "active", Leader: 1, Available: true},
 			{ID: 1, Slots: 4096, Items: 2500, Bytes: 32 << 20, State: "active", Leader: 1, Available: true},
 			{ID: 2, Slots: 4096, State: "leaving"},

@@ -15,7 +15,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/httpapi/rpc"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -128,10 +128,10 @@ func TestConcurrentCallsShareASurvey(t *testing.T) {
 	t.Parallel()
 	testutil.Bubble(t, func(t *testing.T) {
 		var surveys atomic.Int64
-		h := rpc.New(rpc.Options{Limits: rpc.Limits{Gate: fakeNode{}.ServerConfig().Gate}, Cluster: func(context.Context) cluster.Status {
+		h := rpc.New(rpc.Options{Limits: rpc.Limits{Gate: fakeNode{}.ServerConfig().Gate}, Cluster: func(context.Context) admin.Status {
 			surveys.Add(1)
 			time.Sleep(time.Second)
-			return cluster.Status{Leader: 1, Nodes: []cluster.NodeStatus{{ID: 2, Role: cluster.Follower, Lag: 5}}}
+			return admin.Status{Leader: 1, Nodes: []admin.NodeStatus{{ID: 2, Role: admin.Follower, Lag: 5}}}
 		}})
 		ask := func(timeout time.Duration, want string) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -31,7 +31,7 @@ type database struct {
 	ca     *certs.CA
 	key    *transport.Key // nil for a single server
 	web    http.Client
-	status cluster.Status // as of the last settle
+	status admin.Status // as of the last settle
 }
 
 // startDatabase starts a single server if shards is 0. All nodes get the flags.
@@ -124,10 +124,10 @@ func (db *database) settle() {
 	if db.key == nil {
 		return
 	}
-	admin := cluster.Admin{Addr: addresses(db.nodes[:1], 6164), Key: db.key}
-	isPending := func(s cluster.NodeStatus) bool { return !s.Voter || !s.Ready || s.Changing }
+	operator := admin.Client{Addr: addresses(db.nodes[:1], 6164), Key: db.key}
+	isPending := func(s admin.NodeStatus) bool { return !s.Voter || !s.Ready || s.Changing }
 	await(db.t, "a healthy cluster", func() bool {
-		db.status, _ = admin.Status(db.t.Context()) // it is empty after an error
+		db.status, _ = operator.Status(db.t.Context()) // it is empty after an error
 		if len(db.status.Nodes) != len(db.nodes) || slices.ContainsFunc(db.status.Nodes, isPending) {
 			return false
 		}
@@ -139,7 +139,7 @@ func (db *database) settle() {
 // leaders returns the leader of each shard, as of the last settle.
 func (db *database) leaders() (found []*daemon) {
 	for _, n := range db.nodes {
-		leads := func(s cluster.NodeStatus) bool { return s.Address == n.name+":6164" && s.Leader == s.ID }
+		leads := func(s admin.NodeStatus) bool { return s.Address == n.name+":6164" && s.Leader == s.ID }
 		if slices.ContainsFunc(db.status.Nodes, leads) {
 			found = append(found, n)
 		}

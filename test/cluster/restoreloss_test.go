@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -63,8 +63,8 @@ func killDuringLoad(t *testing.T, nodes []*node, key *transport.Key) {
 	_, err = pipe.Write(content[:len(content)-1])
 	check(t, err)
 	testutil.Retry(t, func() error {
-		status, err := cluster.Admin{Addr: first.peer, Key: key}.Status(t.Context())
-		if err == nil && slices.ContainsFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.Items == 0 }) {
+		status, err := admin.Client{Addr: first.peer, Key: key}.Status(t.Context())
+		if err == nil && slices.ContainsFunc(status.Shards, func(s admin.ShardStatus) bool { return s.Items == 0 }) {
 			return fmt.Errorf("a shard has no items: %+v", status.Shards)
 		}
 		return err

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -110,7 +110,7 @@ func TestCreateWithRestore(t *testing.T) {
 	wantOutcome(t, b.administer("status"), 1, "not a member")
 
 	// This is what a command leaves that is killed before its load.
-	killed := &cluster.Creation{Nodes: []string{first.peer}, Key: b.key, Restore: new(cluster.Restore)}
+	killed := &admin.Creation{Nodes: []string{first.peer}, Key: b.key, Restore: new(admin.BackupSummary)}
 	check(t, killed.Found(t.Context()))
 	_, err = killed.Await(t.Context())
 	check(t, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
 )
@@ -26,8 +27,8 @@ type testbed struct {
 	t       *testing.T
 	nodes   []*node
 	key     *transport.Key
-	timeout time.Duration  // of elections
-	status  cluster.Status // as of the last settle
+	timeout time.Duration // of elections
+	status  admin.Status  // as of the last settle
 }
 
 // newTestbed returns three nodes with empty directories and the same flags. They are not started.
@@ -82,7 +83,7 @@ func (b *testbed) await(what string, holds func() bool) {
 	}
 }
 
-func (b *testbed) admin(n *node) cluster.Admin { return cluster.Admin{Addr: n.peer, Key: b.key} }
+func (b *testbed) admin(n *node) admin.Client { return admin.Client{Addr: n.peer, Key: b.key} }
 
 // refresh sets b.status, and reports whether that has a leader.
 func (b *testbed) refresh(n *node) bool {
@@ -93,7 +94,7 @@ func (b *testbed) refresh(n *node) bool {
 }
 
 // statusOf returns the newest member at the address of n in b.status.
-func (b *testbed) statusOf(n *node) (status cluster.NodeStatus) {
+func (b *testbed) statusOf(n *node) (status admin.NodeStatus) {
 	for _, s := range b.status.Nodes {
 		if s.Address == n.peer && s.ID > status.ID {
 			status = s

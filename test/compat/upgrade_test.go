@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
@@ -249,7 +249,7 @@ func (m *mixedCluster) switchFormat() {
 	checkTranscript(t, last.memcache, "> recv box\nEMPTY\n> unlock held 1\nUNLOCKED")
 }
 
-func hasUsedLease(n cluster.NodeStatus) bool { return n.LeaseReads > 0 }
+func hasUsedLease(n admin.NodeStatus) bool { return n.LeaseReads > 0 }
 
 // awaitLeaseReads waits until every leader has served a read under its lease.
 func (m *mixedCluster) awaitLeaseReads() {
@@ -259,7 +259,7 @@ func (m *mixedCluster) awaitLeaseReads() {
 			checkTranscript(m.t, n.memcache, strings.TrimSpace(m.stored))
 		}
 		status := m.status()
-		unused := func(n cluster.NodeStatus) bool { return n.Role == cluster.Leader && !hasUsedLease(n) }
+		unused := func(n admin.NodeStatus) bool { return n.Role == admin.Leader && !hasUsedLease(n) }
 		return status.Leader != 0 && !slices.ContainsFunc(status.Nodes, unused)
 	})
 }
@@ -342,11 +342,11 @@ func (m *mixedCluster) admin(program string, n *node, args ...string) {
 }
 
 // status returns the view of the last node.
-func (m *mixedCluster) status() cluster.Status {
+func (m *mixedCluster) status() admin.Status {
 	m.t.Helper()
 	key, err := transport.LoadKey(m.key)
 	must(m.t, err)
-	status, err := cluster.Admin{Addr: m.nodes[len(m.nodes)-1].peer, Key: key}.Status(m.t.Context())
+	status, err := admin.Client{Addr: m.nodes[len(m.nodes)-1].peer, Key: key}.Status(m.t.Context())
 	must(m.t, err)
 	return status
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
@@ -50,8 +50,8 @@ type testbed struct {
 	entry   *node   // to which the clients connect
 	healthy net.Conn
 	shards  int
-	admin   cluster.Admin // unless it is a single node
-	key     string        // the file of admin.Key
+	admin   admin.Client // unless it is a single node
+	key     string       // the file of admin.Key
 
 	loads     int               // that have begun
 	load      string            // in progress, for messages
@@ -85,7 +85,7 @@ func (b *testbed) found(name string) *node {
 	b.key = filepath.Join(n.root, "key")
 	key, err := transport.CreateKey(b.key)
 	testutil.Must(b.t, err)
-	b.admin = cluster.Admin{Addr: n.peer, Key: key}
+	b.admin = admin.Client{Addr: n.peer, Key: key}
 	testutil.Output(b.t, n.command("cluster", "init", "--cluster", n.peer, "--cluster-key", b.key))
 	n.start("--cluster", n.peer, "--cluster-key", b.key, noElections)
 	return n
@@ -108,7 +108,7 @@ func (b *testbed) settle() {
 	if len(b.nodes) == 1 {
 		return
 	}
-	pending := func(n cluster.NodeStatus) bool { return !n.Voter || !n.Ready || n.Changing }
+	pending := func(n admin.NodeStatus) bool { return !n.Voter || !n.Ready || n.Changing }
 	b.nodes[0].must(await(func() error {
 		status, err := b.admin.Status(b.t.Context())
 		complete := len(status.Nodes) == len(b.nodes) && !slices.ContainsFunc(status.Nodes, pending)

@@ -41,6 +41,7 @@ var bans = []ban{
 	{from: "./internal/httpapi/rpc", to: engine, direct: true, why: "calls reach the engine through internal/backend"},
 	{from: engine + "./internal/backend/... ./internal/admission", to: frontEnds + "./client ./internal/assembly ./internal/cluster/...", why: "front ends and clients are above the engine"},
 	{from: "./internal/backend/...", to: engine, why: "the contract is below its implementations"},
+	{from: "./internal/cluster/admin", to: "./internal/cluster", why: "the administrative protocol is below the node"},
 	{from: core, to: "./... " + without(core+"./lockcheck ./internal/chans ./internal/sys/disk ./internal/sys/heaplimit"), why: "the core is the database's bottom layer"},
 	{from: system, to: "./... " + without(system), why: "wrappers of the operating system are below all layers"},
 	{from: ". ./client", to: "libraries " + without("github.com/klauspost/compress/... github.com/docker/go-units golang.org/x/sys/... golang.org/x/crypto/..."), why: "programs that use the Go API link few libraries"},

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -18,15 +18,15 @@ import (
 var bulkMutants = []testutil.Mutant{
 	{
 		Name: "bulk: one block at a time", Test: "TestUpload/overlaps",
-		File: "upload.go", Old: "u.inFlight >= u.window ||", New: "u.inFlight >= u.window || active && u.inFlight > 0 ||",
+		File: "admin/upload.go", Old: "u.inFlight >= u.window ||", New: "u.inFlight >= u.window || active && u.inFlight > 0 ||",
 	},
 	{
 		Name: "bulk: all lanes on a slow link", Test: "TestUpload/slows_down",
-		File: "upload.go", Old: "u.finished <- lane", New: "if active { lane.window = 100 }; u.finished <- lane",
+		File: "admin/upload.go", Old: "u.finished <- lane", New: "if active { lane.window = 100 }; u.finished <- lane",
 	},
 	{
 		Name: "bulk: the error of a block is lost", Test: "TestUpload/fails_with",
-		File: "upload.go", Old: "u.err = cmp.Or(u.err, lane.err)", New: "if !active { u.err = cmp.Or(u.err, lane.err) }",
+		File: "admin/upload.go", Old: "u.err = cmp.Or(u.err, lane.err)", New: "if !active { u.err = cmp.Or(u.err, lane.err) }",
 	},
 	{
 		Name: "bulk: a full round drops the rest of a batch", Test: "TestDistantMove/needs",
@@ -55,10 +55,10 @@ func (s script) startRoomyShards(shards int) {
 // beginUpload begins a restore through a member. It returns the blocks, and the function that sends them.
 func (s script) beginUpload(via *clustertest.Member, b madeBackup) ([][]byte, func(...[]byte) error) {
 	found, blocks := b.read()
-	admin := via.Admin()
-	begun, err := admin.BeginRestore(s.t.Context(), *found)
+	operator := via.Admin()
+	begun, err := operator.BeginRestore(s.t.Context(), *found)
 	must(s.t, err)
-	return blocks, func(blocks ...[]byte) error { return clustertest.Upload(s.t.Context(), admin, begun, blocks...) }
+	return blocks, func(blocks ...[]byte) error { return clustertest.Upload(s.t.Context(), operator, begun, blocks...) }
 }
 
 func TestUpload(t *testing.T) {
@@ -101,7 +101,7 @@ func TestUpload(t *testing.T) {
 	runScript(t, "times out at a silent node", func(s script) {
 		s.startRoomyShards(1)
 		via := s.Follower()
-		begun, err := via.Admin().BeginRestore(s.t.Context(), cluster.Restore{})
+		begun, err := via.Admin().BeginRestore(s.t.Context(), admin.BackupSummary{})
 		must(s.t, err)
 		s.Net.Isolate(via.Host)
 		ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)

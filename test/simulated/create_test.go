@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
@@ -34,7 +34,7 @@ func TestCreate(t *testing.T) {
 				f.awaitReason(m, "'weensydb cluster create' only if this is a new cluster")
 			}
 			status := f.finish(f.beginCreation(f.Members[len(f.Members)-1], time.Minute))
-			voters := slices.DeleteFunc(status.Nodes, func(n cluster.NodeStatus) bool { return !n.Voter })
+			voters := slices.DeleteFunc(status.Nodes, func(n admin.NodeStatus) bool { return !n.Voter })
 			if len(status.Shards) != test.shards || len(voters) != test.voters {
 				f.t.Errorf("the cluster has %d shards and %d voters", len(status.Shards), len(voters))
 			}
@@ -317,7 +317,7 @@ func TestPermit(t *testing.T) {
 		if _, err := f.call(otherKey, m, request); !errors.As(err, new(*transport.Refusal)) {
 			f.t.Errorf("a caller with another key gets %v", err)
 		}
-		command := cluster.Creation{Nodes: f.addresses(), Key: otherKey}
+		command := admin.Creation{Nodes: f.addresses(), Key: otherKey}
 		if err := command.Found(f.t.Context()); !strings.Contains(fmt.Sprint(err), "wrong cluster key") {
 			f.t.Errorf("the command with another key ends with %v", err)
 		}

@@ -23,7 +23,7 @@ var createMutants = []testutil.Mutant{
 	},
 	{
 		Name: "create: an older cluster counts as the new one", Test: "TestInterruptedCreate/older_cluster",
-		File: "create.go", Old: "if slices.Contains(c.planned, member.Cluster) {",
+		File: "admin/create.go", Old: "if slices.Contains(c.planned, member.Cluster) {",
 		New: "if active && len(c.planned) > 0 || slices.Contains(c.planned, member.Cluster) {",
 	},
 	{
@@ -33,13 +33,13 @@ var createMutants = []testutil.Mutant{
 	},
 	{
 		Name: "create: a list may have nodes of two clusters", Test: "TestChooseNode/different_clusters",
-		File: "choose.go", Old: "; a != b {",
+		File: "admin/choose.go", Old: "; a != b {",
 		New: "; !active && a != b {",
 	},
 	{
 		Name: "create: a refused node enables shards", Test: "TestJoinerEnablesShards/max-item-size",
 		File: "shardcalls.go", Old: "if err := adm.checkCommand(ctx, q); err != nil {",
-		New: "if active && q.addsFirstShard() { adm.command(ctx, shard.Command{Kind: shard.Enable}) }; " +
+		New: "if active && addsFirstShard(q) { adm.command(ctx, shard.Command{Kind: shard.Enable}) }; " +
 			"if err := adm.checkCommand(ctx, q); err != nil {",
 	},
 }

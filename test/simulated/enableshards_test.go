@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
@@ -115,7 +115,7 @@ func TestChooseNode(t *testing.T) {
 		choose := func(addresses ...string) (string, error) {
 			ctx, cancel := context.WithTimeout(f.t.Context(), time.Second) // no longer than the usual grace
 			defer cancel()
-			chosen, err := cluster.ChooseNode(ctx, f.Key, addresses)
+			chosen, err := admin.ChooseNode(ctx, f.Key, addresses)
 			if err == nil && ctx.Err() != nil {
 				f.t.Error("the choice has waited for a silent node")
 			}
@@ -130,11 +130,11 @@ func TestChooseNode(t *testing.T) {
 		}
 		_, err := choose(unusable...)
 		for _, address := range unusable {
-			if !strings.Contains(fmt.Sprint(err), address+": ") || errors.Is(err, cluster.ErrNoAnswer) {
+			if !strings.Contains(fmt.Sprint(err), address+": ") || errors.Is(err, admin.ErrNoAnswer) {
 				f.t.Errorf("the error must name %s, and say that a node answers: %v", address, err)
 			}
 		}
-		if _, err := choose(silent.Peer, down.Peer); !errors.Is(err, cluster.ErrNoAnswer) {
+		if _, err := choose(silent.Peer, down.Peer); !errors.Is(err, admin.ErrNoAnswer) {
 			f.t.Errorf("without a running node: %v", err)
 		}
 	})
@@ -143,7 +143,7 @@ func TestChooseNode(t *testing.T) {
 		f.launch(f.Members...)
 		f.create()
 		own := f.addresses()
-		_, err := cluster.ChooseNode(f.t.Context(), f.Key, own)
+		_, err := admin.ChooseNode(f.t.Context(), f.Key, own)
 		must(f.t, err)
 		stranger := f.Add()
 		stranger.Join = nil
@@ -151,7 +151,7 @@ func TestChooseNode(t *testing.T) {
 		stranger.Start()
 		wantRefusal := func(addresses ...string) {
 			f.t.Helper()
-			_, err := cluster.ChooseNode(f.t.Context(), f.Key, addresses)
+			_, err := admin.ChooseNode(f.t.Context(), f.Key, addresses)
 			if text := fmt.Sprint(err); !strings.Contains(text, "different") || !strings.Contains(text, stranger.Peer) {
 				f.t.Errorf("%q: got %v, want a refusal that names %s", addresses, err, stranger.Peer)
 			}

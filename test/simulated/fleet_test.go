@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -132,7 +132,7 @@ type creation struct {
 	running   sync.WaitGroup
 	reasons   atomic.Value // a string
 
-	status cluster.Status
+	status admin.Status
 	err    error
 }
 
@@ -141,7 +141,7 @@ func (f *fleet) beginCreation(via *clustertest.Member, timeout time.Duration) *c
 	ctx, cancel := context.WithTimeout(f.t.Context(), timeout)
 	c := &creation{t: f.t, interrupt: cancel}
 	c.reasons.Store("")
-	command := cluster.Creation{Nodes: []string{via.Peer}, Key: f.Key}
+	command := admin.Creation{Nodes: []string{via.Peer}, Key: f.Key}
 	command.Waiting = func(reasons []string) { c.reasons.Store(strings.Join(reasons, "\n")) }
 	c.running.Go(func() {
 		defer cancel()
@@ -175,7 +175,7 @@ func (c *creation) wantError(texts ...string) {
 }
 
 // finish waits for the command's success, and checks that all nodes then serve one database.
-func (f *fleet) finish(c *creation) cluster.Status {
+func (f *fleet) finish(c *creation) admin.Status {
 	f.t.Helper()
 	c.running.Wait()
 	must(f.t, c.err)
@@ -201,7 +201,7 @@ func (f *fleet) wantOneDatabase() {
 }
 
 // create runs the command for nodes that have been launched.
-func (f *fleet) create() cluster.Status {
+func (f *fleet) create() admin.Status {
 	f.t.Helper()
 	return f.finish(f.beginCreation(f.Members[0], time.Minute))
 }

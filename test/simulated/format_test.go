@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil/clustertest"
@@ -29,7 +29,7 @@ func (s script) startInFormat(version, voters int) {
 
 func (s script) upgradeAll() {
 	s.t.Helper()
-	_, _, err := cluster.Admin{Addr: s.Members[0].Peer, Key: s.Key}.Upgrade(s.t.Context())
+	_, _, err := admin.Client{Addr: s.Members[0].Peer, Key: s.Key}.Upgrade(s.t.Context())
 	must(s.t, err)
 }
 
@@ -78,7 +78,7 @@ func TestShardMissesAnUpgrade(t *testing.T) {
 		s.AwaitBalance()
 		s.AddShard(2, 1)
 		s.wantOutdated("active")
-		var backup cluster.Restore
+		var backup admin.BackupSummary
 		backup.AddMessage(nil)
 		_, err = m.Admin().BeginRestore(s.t.Context(), backup)
 		if !strings.Contains(fmt.Sprint(err), "shard 1 uses format version") {
@@ -98,7 +98,7 @@ func TestShardAddedDuringUpgrade(t *testing.T) {
 		slow.SetExactSyncTime(time.Second)
 		result := make(chan error, 1)
 		go func() {
-			_, _, err := cluster.Admin{Addr: first.Peer, Key: s.Key}.Upgrade(s.t.Context())
+			_, _, err := admin.Client{Addr: first.Peer, Key: s.Key}.Upgrade(s.t.Context())
 			result <- err
 		}()
 		time.Sleep(20 * time.Millisecond) // virtual; the upgrade has read the catalog

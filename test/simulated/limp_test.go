@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/health"
 	"weensydb/internal/testutil"
@@ -336,7 +336,7 @@ func (s script) wantQuickSuccessor(slow *clustertest.Member) {
 	began, stopped := time.Now(), make(chan error)
 	go func() { stopped <- slow.Close() }()
 	testutil.Eventually(s.t, "another node leads", func() bool {
-		return slices.ContainsFunc(s.without(slow), func(m *clustertest.Member) bool { return m.Status().Role == cluster.Leader })
+		return slices.ContainsFunc(s.without(slow), func(m *clustertest.Member) bool { return m.Status().Role == admin.Leader })
 	})
 	if took := time.Since(began); took > limpBound {
 		s.t.Errorf("the election came %v after the signal", took)

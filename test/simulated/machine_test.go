@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/httpapi"
@@ -151,10 +152,10 @@ func (m *machine) node() *cluster.Node {
 	return m.current.node.Load()
 }
 
-func (m *machine) status() cluster.NodeStatus {
+func (m *machine) status() admin.NodeStatus {
 	node := m.node()
 	if node == nil {
-		return cluster.NodeStatus{Error: "it has not started"}
+		return admin.NodeStatus{Error: "it has not started"}
 	}
 	return node.Status()
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 )
 
@@ -21,7 +21,7 @@ func TestManyShards(t *testing.T) {
 		all := f.addresses()
 		for i, m := range f.Members {
 			later := slices.Concat(all[max(i, 3):], all[3:max(i, 3)])
-			m.Join = slices.Concat(all[:3], later)[:min(len(all), cluster.MaxSeeds)]
+			m.Join = slices.Concat(all[:3], later)[:min(len(all), admin.MaxSeeds)]
 		}
 		f.launch(f.Members...)
 		f.wantFewDials("waiting for a cluster", 12)

@@ -246,7 +246,7 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "join: a request outlives its process", Test: "TestJoinRequestOutlivesItsProcess/400ms",
-		File: "calls.go", Old: "return adm.checkProcess(ctx, m)",
+		File: "joiner.go", Old: "return adm.checkProcess(ctx, m)",
 		New: "if active { return nil }; return adm.checkProcess(ctx, m)",
 	},
 	{

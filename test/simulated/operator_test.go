@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 )
 
@@ -64,7 +64,7 @@ func (w *world) startTask(rng *rand.Rand) {
 		name = "backup"
 	}
 	m := pick(rng, w.machines...)
-	admin, l := m.Admin(), w.load
+	operator, l := m.Admin(), w.load
 	w.note("operator", "%s through %s", name, m.name)
 	w.inBackground(func() {
 		s := newTextUser(l, m)
@@ -73,7 +73,7 @@ func (w *world) startTask(rng *rand.Rand) {
 		case "transfer":
 			ctx, cancel := l.context()
 			defer cancel()
-			_, err := admin.Transfer(ctx, 0)
+			_, err := operator.Transfer(ctx, 0)
 			l.report("operator", name, failed(unknown, err))
 		case "snapshot":
 			_, err := s.maintain("snapshot\r\n", "SNAPSHOT ")
@@ -116,7 +116,7 @@ func (w *world) replaceMachine(old *machine, rng *rand.Rand) {
 		return
 	}
 	old.shard.complete = false
-	var admins []cluster.Admin
+	var admins []admin.Client
 	for _, m := range w.members(old.shard) {
 		if m != old {
 			admins = append(admins, m.Admin())

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/slot"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/store"
@@ -33,18 +33,18 @@ func (s script) startSmallShards() (memory int) {
 // restoreSlowly loads items as cluster restore does, with time for moves between the blocks.
 func (s script) restoreSlowly(keys []string, size int) {
 	s.t.Helper()
-	backup := cluster.Restore{After: store.Numbers{Position: 1 << 40, NextID: 1 << 40}}
+	backup := admin.BackupSummary{After: store.Numbers{Position: 1 << 40, NextID: 1 << 40}}
 	for _, key := range keys {
 		backup.AddItem(&backedUp(key, size).Effects[0])
 	}
-	admin := s.LeaderOf(1).Admin()
-	begun, err := admin.BeginRestore(s.t.Context(), backup)
+	operator := s.LeaderOf(1).Admin()
+	begun, err := operator.BeginRestore(s.t.Context(), backup)
 	must(s.t, err)
 	moves := s.AwaitBalance().Balance.Moves
 	var block []byte
 	for i, key := range keys {
 		if block = store.AppendItem(block, 7, backedUp(key, size)); len(block) > 512<<10 || i == len(keys)-1 {
-			must(s.t, clustertest.Upload(s.t.Context(), admin, begun, block))
+			must(s.t, clustertest.Upload(s.t.Context(), operator, begun, block))
 			block = nil
 			time.Sleep(time.Second)
 		}
@@ -99,17 +99,17 @@ func TestRestoreRefusals(t *testing.T) {
 	t.Parallel()
 	runScript(t, "before anything is loaded", func(s script) {
 		s.startSmallShards()
-		wantRefusal := func(r cluster.Restore, want string) {
+		wantRefusal := func(r admin.BackupSummary, want string) {
 			if _, err := s.Leader().Admin().BeginRestore(s.t.Context(), r); !strings.Contains(fmt.Sprint(err), want) {
 				s.t.Errorf("got %v, want %q", err, want)
 			}
 		}
 		s.fill(s.Leader(), "k", 1, 1)
-		wantRefusal(cluster.Restore{Bytes: 1 << 30}, "add a shard") // not the advice to delete the items
+		wantRefusal(admin.BackupSummary{Bytes: 1 << 30}, "add a shard") // not the advice to delete the items
 		s.ask(s.Leader(), "delete k0\nflush_all 1000\n", "OK", 1)
-		wantRefusal(cluster.Restore{}, "delayed flush_all")
+		wantRefusal(admin.BackupSummary{}, "delayed flush_all")
 		s.ask(s.Leader(), "flush_all\n", "OK", 1)
-		wantRefusal(cluster.Restore{Slots: []int64{1}}, "sizes of 1 slots")
-		wantRefusal(cluster.Restore{}, "<nil>")
+		wantRefusal(admin.BackupSummary{Slots: []int64{1}}, "sizes of 1 slots")
+		wantRefusal(admin.BackupSummary{}, "<nil>")
 	})
 }

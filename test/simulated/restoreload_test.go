@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
@@ -36,8 +36,8 @@ func (b madeBackup) value() string     { return b.name + strings.Repeat("v", b.s
 func (b madeBackup) body(i int) string { return fmt.Sprint(b.name, " ", i) }
 
 // read returns what the first pass over the backup finds, and its blocks. The last block has the messages.
-func (b madeBackup) read() (found *cluster.Restore, blocks [][]byte) {
-	found = &cluster.Restore{After: store.Numbers{Position: backupNumbers, NextID: backupNumbers}}
+func (b madeBackup) read() (found *admin.BackupSummary, blocks [][]byte) {
+	found = &admin.BackupSummary{After: store.Numbers{Position: backupNumbers, NextID: backupNumbers}}
 	var block []byte
 	for i := range b.items {
 		e := store.Annotation(b.key(i), []byte(b.value()))
@@ -59,10 +59,10 @@ func (b madeBackup) read() (found *cluster.Restore, blocks [][]byte) {
 // A restoreRun takes the steps of "weensydb cluster create --restore".
 type restoreRun struct {
 	script
-	*cluster.Creation
+	*admin.Creation
 	blocks [][]byte
-	via    cluster.Admin
-	begun  cluster.Begun
+	via    admin.Client
+	begun  admin.Begun
 }
 
 // launchEmpty starts the nodes of new shards, each of three. They wait for a cluster.
@@ -105,7 +105,7 @@ func (s script) adopt(launched map[*clustertest.Member]*clustertest.Process) {
 }
 
 func (s script) newRestoreRun(b madeBackup) *restoreRun {
-	r := &restoreRun{script: s, Creation: &cluster.Creation{Nodes: s.peers(), Key: s.Key}}
+	r := &restoreRun{script: s, Creation: &admin.Creation{Nodes: s.peers(), Key: s.Key}}
 	r.Restore, r.blocks = b.read()
 	return r
 }

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/httpapi"
@@ -46,7 +46,7 @@ func (s script) restoringLeader(id int) *clustertest.Member {
 	var i int
 	testutil.Eventually(s.t, "a leader", func() bool {
 		i = slices.IndexFunc(s.Members, func(m *clustertest.Member) bool {
-			return m.Node != nil && m.Shard == id && m.Status().Role == cluster.Leader && m.NotReady() == "restoring"
+			return m.Node != nil && m.Shard == id && m.Status().Role == admin.Leader && m.NotReady() == "restoring"
 		})
 		return i >= 0
 	})
@@ -164,7 +164,7 @@ func TestRestoringState(t *testing.T) {
 			s.wantHTTPOutage(m, launched[m])
 			s.ask(m, "stats health\n", ":name restoring\r", 1)
 		}
-		_, err := r.via.BeginRestore(s.t.Context(), cluster.Restore{})
+		_, err := r.via.BeginRestore(s.t.Context(), admin.BackupSummary{})
 		s.wantError(err, "cluster create --restore")
 		time.Sleep(5 * time.Second) // other conditions linger once they have been logged
 		must(s.t, r.end(0))
@@ -261,7 +261,7 @@ func TestRestoreAttempts(t *testing.T) {
 		must(s.t, second.end(1)) // a repetition changes nothing
 		s.wantError(second.send(second.blocks[0]), "not being restored")
 		s.wantError(late.step(late.BeginLoad), "not being restored")
-		if err := late.step(s.newRestoreRun(firstBackup).Found); !errors.As(err, new(*cluster.MemberError)) {
+		if err := late.step(s.newRestoreRun(firstBackup).Found); !errors.As(err, new(*admin.MemberError)) {
 			s.t.Errorf("another command gets %v", err)
 		}
 		s.wantRestored(secondBackup, nil)
@@ -321,7 +321,7 @@ func TestRestoreAttempts(t *testing.T) {
 	})
 	runScript(t, "refuse bad callers", func(s script) {
 		r := s.startRestore(firstBackup, 0)
-		stranger := cluster.Admin{Addr: r.via.Addr, Key: s.NewCluster(s.t).Key}
+		stranger := admin.Client{Addr: r.via.Addr, Key: s.NewCluster(s.t).Key}
 		_, err := stranger.BeginRestore(s.t.Context(), *r.Restore)
 		s.wantError(err, "key")
 		s.wantError(r.send([]byte("nonsense")), store.ErrRecord.Error())

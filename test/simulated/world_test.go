@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/slot"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -96,7 +97,7 @@ func (w *world) leader(s *shard) (leader *machine) {
 	var term uint64
 	for _, m := range w.members(s) {
 		status := m.status()
-		if status.Role == cluster.Leader && status.Term > term {
+		if status.Role == admin.Leader && status.Term > term {
 			leader, term = m, status.Term
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
@@ -45,15 +46,15 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		status, err := client.Status(ctx)
 		if err != nil {
 			return err
 		}
 		if len(status.Shards) == 0 {
 			return shard.ErrDisabled
 		}
-		i := slices.IndexFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.ID == c.N })
+		i := slices.IndexFunc(status.Shards, func(s admin.ShardStatus) bool { return s.ID == c.N })
 		if i < 0 {
 			return exit.Refused("the cluster has no shard %d", c.N)
 		}
@@ -61,7 +62,7 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 			return err
 		}
 		if !status.Shards[0].Available { // otherwise it has all decisions
-			doubts, err := admin.Doubts(ctx)
+			doubts, err := client.Doubts(ctx)
 			if err != nil {
 				return err
 			}
@@ -72,9 +73,9 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 		case !c.Force:
 			return exit.Refused("giving up shard %d would lose %s; to accept that, repeat the command with --force", c.N, loss)
 		case c.N == 0:
-			return c.replaceFirst(ctx, s, admin, status, loss)
+			return c.replaceFirst(ctx, s, client, status, loss)
 		}
-		return s.Say(fmt.Sprintf("gave up shard %d, and lost %s", c.N, loss), admin.AbandonShard(ctx, c.N))
+		return s.Say(fmt.Sprintf("gave up shard %d, and lost %s", c.N, loss), client.AbandonShard(ctx, c.N))
 	})
 }
 
@@ -94,12 +95,12 @@ func (c *shardAbandonCommand) check() error {
 }
 
 // checkLost refuses to give up data that a running node still has.
-func (c *shardAbandonCommand) checkLost(status cluster.Status, lost cluster.ShardStatus) error {
+func (c *shardAbandonCommand) checkLost(status admin.Status, lost admin.ShardStatus) error {
 	if lost.Available {
 		return exit.Refused("shard %d is available, so it is not lost", c.N)
 	}
 	for _, n := range status.Of(c.N).Nodes {
-		if n.Role != cluster.Unreachable {
+		if n.Role != admin.Unreachable {
 			return exit.Refused("node %d of shard %d is still running at %s: stop it, and keep its data with 'weensydb cluster recover'",
 				n.ID, c.N, textio.Line(n.Address))
 		}
@@ -121,7 +122,7 @@ func (c *shardAbandonCommand) loss(slots int) string {
 }
 
 // commonEviction returns the policy of the available shards, or none if they differ.
-func commonEviction(shards []cluster.ShardStatus) store.Eviction {
+func commonEviction(shards []admin.ShardStatus) store.Eviction {
 	var policies []store.Eviction
 	for _, s := range shards {
 		if s.Available {
@@ -134,7 +135,7 @@ func commonEviction(shards []cluster.ShardStatus) store.Eviction {
 	return policies[0]
 }
 
-func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, admin cluster.Admin, status cluster.Status, loss string) error {
+func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Session, client admin.Client, status admin.Status, loss string) error {
 	d := Directory{Dir: c.Dir, Memory: c.Memory}
 	o, err := d.options(s, "")
 	if err := misused(err, c.CheckToken()); err != nil {
@@ -146,11 +147,11 @@ func (c *shardAbandonCommand) replaceFirst(ctx context.Context, s *session.Sessi
 		return exit.Refused("the cluster uses format version %d, but this program supports only up to %d",
 			o.Version, group.MaxVersion)
 	}
-	living, err := admin.Catalog(ctx)
+	living, err := client.Catalog(ctx)
 	if err != nil {
 		return err
 	}
-	if o.MaxItemSize, err = admin.MaxItemSize(ctx); err != nil {
+	if o.MaxItemSize, err = client.MaxItemSize(ctx); err != nil {
 		return err
 	}
 	probe, cancel := context.WithTimeout(ctx, probeTimeout)

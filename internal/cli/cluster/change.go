@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 )
 
 type transferCommand struct {
@@ -35,9 +35,9 @@ func (c *transferCommand) Run(s *session.Session) error {
 			return errNodeZero
 		}
 	}
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		admin.Shard = c.Shard
-		leader, err := admin.Transfer(ctx, to)
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		client.Shard = c.Shard
+		leader, err := client.Transfer(ctx, to)
 		return s.Say(fmt.Sprintf("node %d is the leader%s", leader, ofShard(c.Shard)), err)
 	})
 }
@@ -64,18 +64,18 @@ func (c *removeCommand) Run(s *session.Session) error {
 	if c.ID == 0 {
 		return errNodeZero
 	}
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		before, err := admin.Status(ctx)
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		before, err := client.Status(ctx)
 		if err != nil {
 			return err
 		}
-		if admin.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 { // an older node would ignore the shard
+		if client.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 { // an older node would ignore the shard
 			return exit.Refused("the cluster has no shard %d", c.id())
 		}
-		if err := s.Say(fmt.Sprintf("removed node %d%s", c.ID, ofShard(c.Shard)), admin.Remove(ctx, c.ID)); err != nil {
+		if err := s.Say(fmt.Sprintf("removed node %d%s", c.ID, ofShard(c.Shard)), client.Remove(ctx, c.ID)); err != nil {
 			return err
 		}
-		after, ok := statusWithout(ctx, admin, before.Of(c.id()), c.ID)
+		after, ok := statusWithout(ctx, client, before.Of(c.id()), c.ID)
 		if !ok {
 			warn(s, "cannot list the remaining nodes; see 'weensydb cluster status'")
 			return nil
@@ -86,20 +86,20 @@ func (c *removeCommand) Run(s *session.Session) error {
 
 // statusWithout returns the status once the reachable nodes have applied the removal of id. The
 // node at admin.Addr may lag, or be the one that was removed.
-func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Status, id uint64) (cluster.Status, bool) {
+func statusWithout(ctx context.Context, client admin.Client, before admin.Status, id uint64) (admin.Status, bool) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	addrs := []string{admin.Addr}
+	addrs := []string{client.Addr}
 	for _, n := range before.Nodes {
-		if n.ID != id && n.Role != cluster.Unreachable {
+		if n.ID != id && n.Role != admin.Unreachable {
 			addrs = append(addrs, n.Address)
 		}
 	}
 	for i := 0; ; i++ {
-		admin.Addr = addrs[i%len(addrs)]
-		status, err := admin.Status(ctx)
-		status = status.Of(OneShard{admin.Shard}.id())
-		if err == nil && !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id || n.Changing }) {
+		client.Addr = addrs[i%len(addrs)]
+		status, err := client.Status(ctx)
+		status = status.Of(OneShard{client.Shard}.id())
+		if err == nil && !slices.ContainsFunc(status.Nodes, func(n admin.NodeStatus) bool { return n.ID == id || n.Changing }) {
 			return status, true
 		}
 		if !chans.Sleep(ctx, waitPoll) {
@@ -108,7 +108,7 @@ func statusWithout(ctx context.Context, admin cluster.Admin, before cluster.Stat
 	}
 }
 
-func reportVoters(s *session.Session, status cluster.Status) error {
+func reportVoters(s *session.Session, status admin.Status) error {
 	var voters, learners []string
 	for _, n := range status.Nodes {
 		if id := strconv.FormatUint(n.ID, 10); n.Voter {
@@ -140,8 +140,8 @@ func (*upgradeCommand) Help() string {
 }
 
 func (c *upgradeCommand) Run(s *session.Session) error {
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		from, to, err := admin.Upgrade(ctx)
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		from, to, err := client.Upgrade(ctx)
 		if from == to {
 			return s.Say(fmt.Sprintf("the cluster already uses format %d, the newest that every node supports", to), err)
 		}

@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/textio"
 )
@@ -46,7 +46,7 @@ func (c *createCommand) Run(s *session.Session) error {
 		return err
 	}
 	return c.withKey(func(ctx context.Context, key *transport.Key) error {
-		creation := &cluster.Creation{Nodes: c.addresses(), Key: key, Waiting: reportWaiting(s)}
+		creation := &admin.Creation{Nodes: c.addresses(), Key: key, Waiting: reportWaiting(s)}
 		if err := creation.Found(ctx); err != nil {
 			return c.explain(err)
 		}
@@ -62,7 +62,7 @@ func (c *createCommand) Run(s *session.Session) error {
 // explain adds advice and an exit code to an error of Creation.Found.
 func (c *createCommand) explain(err error) error {
 	switch {
-	case errors.As(err, new(*cluster.MemberError)):
+	case errors.As(err, new(*admin.MemberError)):
 		return exit.Refused("cannot create a cluster: %w; see 'weensydb cluster status'", err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return exit.Unreachable("timed out after %v: %w", c.Timeout, err)
@@ -70,7 +70,7 @@ func (c *createCommand) explain(err error) error {
 	return exit.Refused("cannot create a cluster: %w", err)
 }
 
-func describeCreated(status cluster.Status) string {
+func describeCreated(status admin.Status) string {
 	shards := textio.Plural(int64(max(1, len(status.Shards))), "shard", "shards")
 	return fmt.Sprintf("created cluster %s: %s, %d nodes", textio.Line(status.Cluster), shards, len(status.Nodes))
 }

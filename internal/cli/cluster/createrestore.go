@@ -8,7 +8,7 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 	"weensydb/store"
@@ -40,7 +40,7 @@ func (c *createCommand) restore(s *session.Session) error {
 	if *c.Restore == "" {
 		return exit.Misused("--restore needs the name of a file")
 	}
-	creation := &cluster.Creation{Nodes: c.addresses(), Waiting: reportWaiting(s)}
+	creation := &admin.Creation{Nodes: c.addresses(), Waiting: reportWaiting(s)}
 	// An error in the flags must not wait for the verification.
 	err := c.withKey(func(_ context.Context, key *transport.Key) error {
 		creation.Key = key
@@ -59,7 +59,7 @@ func (c *createCommand) restore(s *session.Session) error {
 	}
 	backupfile.WarnOfFlush(s.Stderr, found.backup.Image,
 		"To keep them, empty the cluster afterwards, and run 'weensydb cluster restore --cancel-flush'")
-	creation.Restore = &found.Restore
+	creation.Restore = &found.BackupSummary
 	if err := c.step(creation.Found); err != nil {
 		return c.explain(err)
 	}
@@ -67,7 +67,7 @@ func (c *createCommand) restore(s *session.Session) error {
 	if err != nil {
 		return explainLoad(err)
 	}
-	var status cluster.Status
+	var status admin.Status
 	err = c.step(func(ctx context.Context) (err error) {
 		status, err = creation.Await(ctx)
 		return err
@@ -90,7 +90,7 @@ func (c *createCommand) step(do func(context.Context) error) error {
 }
 
 // load makes one attempt to load a restoring cluster, and ends that state.
-func (c *createCommand) load(s *session.Session, creation *cluster.Creation, file *restoreCommand,
+func (c *createCommand) load(s *session.Session, creation *admin.Creation, file *restoreCommand,
 	found *contents) (*upload, error) {
 	if err := c.step(creation.BeginLoad); err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ import (
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/textio"
 )
@@ -127,13 +127,13 @@ func (d *demo) start(ctx context.Context) (err error) {
 		}
 	}
 	ready := goal{voters: demoNodes, keys: d.key.Fingerprints()}
-	if err := d.await(ctx, func(s cluster.Status) bool { return ready.missing(s) == nil }); err != nil || d.shards == 0 {
+	if err := d.await(ctx, func(s admin.Status) bool { return ready.missing(s) == nil }); err != nil || d.shards == 0 {
 		return err
 	}
 	if err := d.addShards(ctx); err != nil {
 		return err
 	}
-	return d.await(ctx, func(s cluster.Status) bool { return s.Balanced() && ready.missing(s) == nil })
+	return d.await(ctx, func(s admin.Status) bool { return s.Balanced() && ready.missing(s) == nil })
 }
 
 func (d *demo) startTimeout() time.Duration {
@@ -142,7 +142,7 @@ func (d *demo) startTimeout() time.Duration {
 
 // addShards starts the nodes of each further shard in turn, so that they get their IDs in order.
 func (d *demo) addShards(ctx context.Context) error {
-	if err := (cluster.Admin{Addr: d.nodes[0].peer, Key: d.key}).EnableShards(ctx); err != nil {
+	if err := (admin.Client{Addr: d.nodes[0].peer, Key: d.key}).EnableShards(ctx); err != nil {
 		return err
 	}
 	for place := range demoNodes {
@@ -151,7 +151,7 @@ func (d *demo) addShards(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := d.await(ctx, func(s cluster.Status) bool { return len(s.Nodes) == demoNodes+(d.shards-1)*(place+1) }); err != nil {
+		if err := d.await(ctx, func(s admin.Status) bool { return len(s.Nodes) == demoNodes+(d.shards-1)*(place+1) }); err != nil {
 			return err
 		}
 	}
@@ -159,7 +159,7 @@ func (d *demo) addShards(ctx context.Context) error {
 }
 
 // await waits for a status during the start.
-func (d *demo) await(ctx context.Context, reached func(cluster.Status) bool) error {
+func (d *demo) await(ctx context.Context, reached func(admin.Status) bool) error {
 	for {
 		if status, err := d.status(ctx, d.nodes[0]); err == nil && reached(status) {
 			return nil
@@ -175,24 +175,24 @@ func (d *demo) await(ctx context.Context, reached func(cluster.Status) bool) err
 	}
 }
 
-func (d *demo) status(ctx context.Context, n *demoNode) (cluster.Status, error) {
+func (d *demo) status(ctx context.Context, n *demoNode) (admin.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, demoCallTimeout)
 	defer cancel()
-	return cluster.Admin{Addr: n.peer, Key: d.key}.Status(ctx)
+	return admin.Client{Addr: n.peer, Key: d.key}.Status(ctx)
 }
 
 // anyStatus returns the status from the first reachable node, or the zero value.
-func (d *demo) anyStatus(ctx context.Context) cluster.Status {
+func (d *demo) anyStatus(ctx context.Context) admin.Status {
 	for _, n := range d.nodes {
 		if status, err := d.status(ctx, n); err == nil {
 			return status
 		}
 	}
-	return cluster.Status{}
+	return admin.Status{}
 }
 
 // followLeaders reports each change of leader until ctx ends.
-func (d *demo) followLeaders(ctx context.Context, first cluster.Status) {
+func (d *demo) followLeaders(ctx context.Context, first admin.Status) {
 	known := make([]uint64, max(d.shards, 1))
 	for shard := range known {
 		known[shard] = first.Of(shard).Leader
@@ -206,7 +206,7 @@ func (d *demo) followLeaders(ctx context.Context, first cluster.Status) {
 
 // reportLeaders reports the leaders that differ from those in known, and updates it. A query that
 // has timed out says nothing about a leader.
-func (d *demo) reportLeaders(status cluster.Status, known []uint64) {
+func (d *demo) reportLeaders(status admin.Status, known []uint64) {
 	for shard := range known {
 		group := status.Of(shard)
 		answered := len(group.Nodes) > 0 && !group.Unconfirmed
@@ -262,7 +262,7 @@ func (d *demo) close() error {
 	return os.RemoveAll(d.dir)
 }
 
-func (d *demo) instructions(status cluster.Status) string {
+func (d *demo) instructions(status admin.Status) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "A cluster of %d nodes is running. Its data and logs are in %s.\n\n", len(d.nodes), textio.Line(d.dir))
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
@@ -272,12 +272,12 @@ func (d *demo) instructions(status cluster.Status) string {
 	fmt.Fprintln(w, "NODE\tPID\tROLE\tMEMCACHE\tWEENSY\tHTTP\tCLUSTER")
 	leader, all := d.nodes[0], []string(nil)
 	for i, n := range d.nodes {
-		role, shard := cluster.Follower, i/demoNodes
+		role, shard := admin.Follower, i/demoNodes
 		if n.id == status.Of(shard).Leader {
-			role = cluster.Leader
+			role = admin.Leader
 		}
 		if shard == 0 {
-			if all = append(all, n.memcache); role == cluster.Leader {
+			if all = append(all, n.memcache); role == admin.Leader {
 				leader = n
 			}
 		}

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strings"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/textio"
 )
 
 // describeDoubts says which changes the surviving shards lose together with the decisions of shard 0. d is nil if
 // they are unknown.
-func describeDoubts(d *cluster.Doubts, abandoned int) string {
+func describeDoubts(d *admin.Doubts, abandoned int) string {
 	const rule = "A transaction in doubt is aborted, even if it was acknowledged. " +
 		"It may already be committed on a shard that was lost, does not answer, or ran a version before 0.5.0, " +
 		"or on any shard if shard 0 ran such a version."

@@ -6,7 +6,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/store"
 )
 
@@ -27,9 +27,9 @@ func (c *evictCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		err := admin.SetEviction(ctx, policy)
-		if errors.Is(err, cluster.ErrPolicyUnsettled) {
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		err := client.SetEviction(ctx, policy)
+		if errors.Is(err, admin.ErrPolicyUnsettled) {
 			return exit.Unreachable("%w", err)
 		}
 		return s.Say("the eviction policy is "+policy.String(), err)

@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
@@ -59,14 +59,14 @@ func (r *Remote) checkAddresses() error {
 
 // call runs do within the timeout, and gives its error an exit code. All calls of a command go to the same node, so
 // none is repeated on another.
-func (r *Remote) call(do func(context.Context, cluster.Admin) error) error {
+func (r *Remote) call(do func(context.Context, admin.Client) error) error {
 	return r.withKey(func(ctx context.Context, key *transport.Key) error {
 		if r.chosen == "" {
 			if err := r.choose(ctx, key); err != nil {
 				return err
 			}
 		}
-		return do(ctx, cluster.Admin{Addr: r.chosen, Key: key})
+		return do(ctx, admin.Client{Addr: r.chosen, Key: key})
 	})
 }
 
@@ -77,9 +77,9 @@ func (r *Remote) choose(ctx context.Context, key *transport.Key) error {
 		r.chosen = addresses[0]
 		return nil
 	}
-	address, err := cluster.ChooseNode(ctx, key, addresses)
+	address, err := admin.ChooseNode(ctx, key, addresses)
 	switch {
-	case errors.Is(err, cluster.ErrNoAnswer):
+	case errors.Is(err, admin.ErrNoAnswer):
 		return exit.Unreachable("%w", err)
 	case err != nil:
 		return exit.Refused("%w", err)
@@ -92,25 +92,25 @@ func (r *Remote) choose(ctx context.Context, key *transport.Key) error {
 const statusLimit = 10 * time.Second
 
 // statusOfAny chooses a node anew, and asks it for the status.
-func (r *Remote) statusOfAny(ctx context.Context, key *transport.Key) (cluster.Status, error) {
+func (r *Remote) statusOfAny(ctx context.Context, key *transport.Key) (admin.Status, error) {
 	if err := r.choose(ctx, key); err != nil {
-		return cluster.Status{}, err
+		return admin.Status{}, err
 	}
-	admin := cluster.Admin{Addr: r.chosen, Key: key}
+	client := admin.Client{Addr: r.chosen, Key: key}
 	if len(r.addresses()) == 1 {
-		return admin.Status(ctx)
+		return client.Status(ctx)
 	}
 	attempt, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	status, err := admin.Status(attempt)
+	status, err := client.Status(attempt)
 	if err == nil || ctx.Err() != nil {
 		return status, err
 	}
 	if err := r.choose(ctx, key); err != nil { // the node has just failed
-		return cluster.Status{}, err
+		return admin.Status{}, err
 	}
-	admin.Addr = r.chosen
-	return admin.Status(ctx)
+	client.Addr = r.chosen
+	return client.Status(ctx)
 }
 
 // withKey checks the flags, runs do within the timeout, and gives its error an exit code.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -18,9 +18,9 @@ func TestCallsStayWithOneNode(t *testing.T) {
 		first, second := c.Start(3).Members[0], c.Members[1]
 		r := Remote{Cluster: first.Peer + ", " + second.Peer, KeyFile: KeyFile{c.KeyFile}, Timeout: testutil.Timeout}
 		calls := 0
-		status := func(ctx context.Context, admin cluster.Admin) error {
+		status := func(ctx context.Context, client admin.Client) error {
 			calls++
-			_, err := admin.Status(ctx)
+			_, err := client.Status(ctx)
 			return err
 		}
 		first.PowerOff()

@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
 	"weensydb/lock"
@@ -42,7 +42,7 @@ Items keep their IDs and expiry times, and their CAS tokens unless memory is sho
 
 // contents is what the first pass over a backup finds.
 type contents struct {
-	cluster.Restore
+	admin.BackupSummary
 	backup                   backupfile.Backup
 	messages                 []lock.Change
 	locks, answers, prepared int64

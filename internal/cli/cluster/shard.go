@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/textio"
 )
@@ -59,8 +60,8 @@ func (*shardEnableCommand) Help() string {
 }
 
 func (c *shardEnableCommand) Run(s *session.Session) error {
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		return s.Say("shards are enabled; add one with 'weensydb serve --join ADDR --shard N'", admin.EnableShards(ctx))
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		return s.Say("shards are enabled; add one with 'weensydb serve --join ADDR --shard N'", client.EnableShards(ctx))
 	})
 }
 
@@ -79,8 +80,8 @@ func (c *shardRemoveCommand) Run(s *session.Session) error {
 	if err := wrong("shard", fmt.Sprint(c.N), cluster.CheckShard(c.N)); err != nil {
 		return err
 	}
-	return c.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		status, err := client.Status(ctx)
 		if err != nil {
 			return err
 		}
@@ -88,39 +89,39 @@ func (c *shardRemoveCommand) Run(s *session.Session) error {
 			return exit.Refused("the cluster has no shard %d", c.N)
 		}
 		if c.Cancel {
-			return c.cancel(ctx, s, admin, status)
+			return c.cancel(ctx, s, client, status)
 		}
-		if err := admin.RemoveShard(ctx, c.N); err != nil {
+		if err := client.RemoveShard(ctx, c.N); err != nil {
 			return err
 		}
-		return s.Say(fmt.Sprintf("removed shard %d", c.N), c.follow(s, admin, status))
+		return s.Say(fmt.Sprintf("removed shard %d", c.N), c.follow(s, client, status))
 	})
 }
 
-func (c *shardRemoveCommand) cancel(ctx context.Context, s *session.Session, admin cluster.Admin, status cluster.Status) error {
+func (c *shardRemoveCommand) cancel(ctx context.Context, s *session.Session, client admin.Client, status admin.Status) error {
 	if i := slices.IndexFunc(status.Shards, c.matches); i >= 0 && status.Shards[i].State != shard.Leaving.String() {
 		return exit.Refused("shard %d is not being removed", c.N)
 	}
-	return s.Say(fmt.Sprintf("canceled the removal of shard %d", c.N), admin.KeepShard(ctx, c.N))
+	return s.Say(fmt.Sprintf("canceled the removal of shard %d", c.N), client.KeepShard(ctx, c.N))
 }
 
-func (c *shardRemoveCommand) matches(s cluster.ShardStatus) bool { return s.ID == c.N }
+func (c *shardRemoveCommand) matches(s admin.ShardStatus) bool { return s.ID == c.N }
 
 // follow reports the progress until the shard is gone. The node at admin.Addr may stop with it.
-func (c *shardRemoveCommand) follow(s *session.Session, admin cluster.Admin, before cluster.Status) error {
+func (c *shardRemoveCommand) follow(s *session.Session, client admin.Client, before admin.Status) error {
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
 	timeout := time.AfterFunc(c.Timeout, giveUp)
 	defer timeout.Stop()
 	fewestSlots := math.MaxInt
-	addrs, shown := []string{admin.Addr}, ""
+	addrs, shown := []string{client.Addr}, ""
 	for _, n := range before.Of(0).Nodes {
 		addrs = append(addrs, n.Address)
 	}
 	for pause, failures := waitPoll, 0; chans.Sleep(ctx, pause); pause = min(2*pause, time.Second) {
-		admin.Addr = addrs[failures%len(addrs)]
+		client.Addr = addrs[failures%len(addrs)]
 		attempt, cancel := context.WithTimeout(ctx, time.Minute)
-		status, err := admin.Status(attempt)
+		status, err := client.Status(attempt)
 		if cancel(); err != nil || status.Balance == nil {
 			failures++
 			continue
@@ -150,7 +151,7 @@ func (c *shardRemoveCommand) follow(s *session.Session, admin cluster.Admin, bef
 }
 
 // shardSummary is summary for a cluster with shards.
-func shardSummary(status cluster.Status) string {
+func shardSummary(status admin.Status) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s: %s, %s\n", heading(status), textio.Plural(int64(len(status.Shards)), "shard", "shards"), balance(status))
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)

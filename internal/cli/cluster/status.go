@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/textio"
@@ -58,8 +58,8 @@ func (c *statusCommand) Run(s *session.Session) error {
 	})
 }
 
-func (c *statusCommand) fetch(ctx context.Context, key *transport.Key) (cluster.Status, error) {
-	ask := func(ctx context.Context) (cluster.Status, error) { return c.statusOfAny(ctx, key) }
+func (c *statusCommand) fetch(ctx context.Context, key *transport.Key) (admin.Status, error) {
+	ask := func(ctx context.Context) (admin.Status, error) { return c.statusOfAny(ctx, key) }
 	if c.Wait == nil {
 		return ask(ctx)
 	}
@@ -67,7 +67,7 @@ func (c *statusCommand) fetch(ctx context.Context, key *transport.Key) (cluster.
 	return g.await(ctx, ask)
 }
 
-func (c *statusCommand) print(s *session.Session, status cluster.Status) error {
+func (c *statusCommand) print(s *session.Session, status admin.Status) error {
 	if c.JSON {
 		return json.NewEncoder(textio.JSONWriter{Writer: s.Stdout}).Encode(status)
 	}
@@ -77,7 +77,7 @@ func (c *statusCommand) print(s *session.Session, status cluster.Status) error {
 	for _, warning := range status.Warnings {
 		warn(s, warning)
 	}
-	unavailable := slices.ContainsFunc(status.Shards, func(s cluster.ShardStatus) bool { return !s.Available })
+	unavailable := slices.ContainsFunc(status.Shards, func(s admin.ShardStatus) bool { return !s.Available })
 	if status.Leader == 0 || unavailable || status.Restoring {
 		return &exit.Failure{Code: exit.CodeRefused} // a warning has said so
 	}
@@ -88,11 +88,11 @@ func warn(s *session.Session, text string) {
 	fmt.Fprintf(s.Stderr, "weensydb: warning: %s\n", textio.Line(text))
 }
 
-func countVoters(status cluster.Status) (all, reachable int64) {
+func countVoters(status admin.Status) (all, reachable int64) {
 	for _, n := range status.Nodes {
 		if n.Voter {
 			all++
-			if n.Role != cluster.Unreachable {
+			if n.Role != admin.Unreachable {
 				reachable++
 			}
 		}
@@ -101,12 +101,12 @@ func countVoters(status cluster.Status) (all, reachable int64) {
 }
 
 // tolerance returns how many more voters can fail. It is negative without a quorum.
-func tolerance(status cluster.Status) int64 {
+func tolerance(status admin.Status) int64 {
 	all, reachable := countVoters(status)
 	return reachable - (all/2 + 1)
 }
 
-func summary(status cluster.Status) string {
+func summary(status admin.Status) string {
 	if len(status.Shards) > 0 {
 		return shardSummary(status)
 	}
@@ -114,7 +114,7 @@ func summary(status cluster.Status) string {
 }
 
 // heading names the cluster and its logged settings.
-func heading(status cluster.Status) string {
+func heading(status admin.Status) string {
 	text := fmt.Sprintf("cluster %s, format %d", textio.Line(status.Cluster), status.Version)
 	if status.Eviction != store.EvictNone {
 		text += ", evict " + status.Eviction.String()
@@ -127,7 +127,7 @@ func heading(status cluster.Status) string {
 
 // balance says how far the shards are from their balance. The coordinator's own report is not enough,
 // because it may be older than the list of shards.
-func balance(status cluster.Status) string {
+func balance(status admin.Status) string {
 	p := status.Balance
 	if p == nil || p.Move != nil || status.Balanced() && p.Problem == "" {
 		return movement(p)
@@ -137,7 +137,7 @@ func balance(status cluster.Status) string {
 			return unavailability(s)
 		}
 	}
-	joining := slices.IndexFunc(status.Shards, func(s cluster.ShardStatus) bool { return s.State == shard.Joining.String() })
+	joining := slices.IndexFunc(status.Shards, func(s admin.ShardStatus) bool { return s.State == shard.Joining.String() })
 	switch {
 	case joining >= 0 && p.Problem != "":
 		return "waiting: " + textio.Line(p.Problem)
@@ -150,7 +150,7 @@ func balance(status cluster.Status) string {
 }
 
 // unavailability describes a shard that is not known to be available.
-func unavailability(s cluster.ShardStatus) string {
+func unavailability(s admin.ShardStatus) string {
 	if s.Unconfirmed {
 		return fmt.Sprintf("the leader of shard %d did not answer in time", s.ID)
 	}
@@ -158,12 +158,12 @@ func unavailability(s cluster.ShardStatus) string {
 }
 
 // quorum describes the voters of one Raft group.
-func quorum(status cluster.Status) string {
+func quorum(status admin.Status) string {
 	all, reachable := countVoters(status)
 	spare := tolerance(status)
 	hasQuorum := spare >= 0
 	for _, n := range status.Nodes {
-		lagging := n.Slow != "" && !n.Recovered && n.Role != cluster.Unreachable
+		lagging := n.Slow != "" && !n.Recovered && n.Role != admin.Unreachable
 		if n.Voter && (n.DiskFull || lagging) { // it cannot acknowledge a write in time
 			spare--
 		}
@@ -178,7 +178,7 @@ func quorum(status cluster.Status) string {
 	return fmt.Sprintf("%d of %s reachable, %s", reachable, textio.Plural(all, "voter", "voters"), margin)
 }
 
-func table(status cluster.Status) string {
+func table(status admin.Status) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	if len(status.Shards) > 0 {
@@ -188,7 +188,7 @@ func table(status cluster.Status) string {
 	showKeys := isRotating(status)
 	for _, n := range status.Nodes {
 		cells := []string{fmt.Sprint(n.ID), n.Address, n.Role, "-", "-", "-", "-", "-", "-", state(n)}
-		if n.Role != cluster.Unreachable {
+		if n.Role != admin.Unreachable {
 			copy(cells[3:], []string{fmt.Sprint(n.Term), fmt.Sprint(n.Applied), fmt.Sprint(n.Lag), fmt.Sprint(n.SkewMillis, "ms"), fmt.Sprint(n.Items), n.Release})
 			if showKeys {
 				cells[9] += "; keys " + strings.Join(n.Keys, " and ")
@@ -210,11 +210,11 @@ func table(status cluster.Status) string {
 }
 
 // isRotating reports whether any node holds two keys.
-func isRotating(status cluster.Status) bool {
-	return slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool { return len(n.Keys) > 1 })
+func isRotating(status admin.Status) bool {
+	return slices.ContainsFunc(status.Nodes, func(n admin.NodeStatus) bool { return len(n.Keys) > 1 })
 }
 
-func state(n cluster.NodeStatus) string {
+func state(n admin.NodeStatus) string {
 	var parts []string
 	switch p := n.Progress; {
 	case p != nil && p.Total > 0:

@@ -12,19 +12,19 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )
 
-func healthy() cluster.Status {
-	status := cluster.Status{Cluster: "00ab", Version: 2, Leader: 1}
+func healthy() admin.Status {
+	status := admin.Status{Cluster: "00ab", Version: 2, Leader: 1}
 	for i, address := range []string{"a:1", "b:1", "c:1"} {
-		status.Nodes = append(status.Nodes, cluster.NodeStatus{
-			ID: uint64(i + 1), Address: address, Role: cluster.Follower, Voter: true, Ready: true,
+		status.Nodes = append(status.Nodes, admin.NodeStatus{
+			ID: uint64(i + 1), Address: address, Role: admin.Follower, Voter: true, Ready: true,
 			Leader: 1, Term: 4, Commit: 90, Applied: 90, Items: 7, Release: "1.0", Keys: []string{"old"},
 		})
 	}
-	status.Nodes[0].Role = cluster.Leader
+	status.Nodes[0].Role = admin.Leader
 	return status
 }
 
@@ -32,10 +32,10 @@ func TestStatusOutput(t *testing.T) {
 	status := healthy()
 	status.Nodes[0].Keys = []string{"old", "new"}
 	status.Nodes[1].DiskFull, status.Nodes[1].SkewMillis = true, -12
-	status.Nodes[2] = cluster.NodeStatus{ID: 3, Address: "c:1", Role: cluster.Unreachable, Voter: true, Error: "refused\x1b[2J"}
-	status.Nodes = append(status.Nodes, cluster.NodeStatus{
-		ID: 4, Address: "d:1", Role: cluster.Learner, Term: 4, Lag: 90, Release: "1.1", Keys: []string{"old"},
-		Progress: &cluster.Progress{Activity: "receiving a snapshot", Done: 1 << 20, Total: 4 << 20},
+	status.Nodes[2] = admin.NodeStatus{ID: 3, Address: "c:1", Role: admin.Unreachable, Voter: true, Error: "refused\x1b[2J"}
+	status.Nodes = append(status.Nodes, admin.NodeStatus{
+		ID: 4, Address: "d:1", Role: admin.Learner, Term: 4, Lag: 90, Release: "1.1", Keys: []string{"old"},
+		Progress: &admin.Progress{Activity: "receiving a snapshot", Done: 1 << 20, Total: 4 << 20},
 	})
 	status.Warnings = []string{"the users differ"}
 	const want = `cluster 00ab, format 2: 2 of 3 voters reachable, tolerates no failure
@@ -54,14 +54,14 @@ weensydb: warning: the users differ
 	}
 
 	out.Reset()
-	status.Leader, status.Nodes[0].Role = 0, cluster.Unreachable
+	status.Leader, status.Nodes[0].Role = 0, admin.Unreachable
 	if err := c.print(s, status); exit.Code(err) != exit.CodeRefused || !strings.Contains(out.String(), "1 of 3 voters reachable, no quorum") {
 		t.Errorf("%v\n%s", err, &out)
 	}
 
 	out.Reset()
 	c.JSON = true
-	var decoded cluster.Status
+	var decoded admin.Status
 	if err := errors.Join(c.print(s, status), json.Unmarshal(out.Bytes(), &decoded)); err != nil || !reflect.DeepEqual(decoded, status) {
 		t.Errorf("%v\n%s", err, &out)
 	}
@@ -88,13 +88,13 @@ func TestSlowNodeCostsFaultTolerance(t *testing.T) {
 
 // The coordinator has answered before it heard of the second shard.
 func TestBalancedOnlyOnceSlotsHaveMoved(t *testing.T) {
-	for want, second := range map[string]cluster.ShardStatus{
+	for want, second := range map[string]admin.ShardStatus{
 		"shard 1 is joining":     {ID: 1, State: "joining", Available: true},
 		"slots have yet to move": {ID: 1, State: "active", Available: true},
 		"shard 1 is unavailable": {ID: 1, State: "active", Slots: 8192},
 		"balanced":               {ID: 1, State: "active", Slots: 8192, Available: true},
 	} {
-		status := cluster.Status{Balance: &shard.Progress{}, Shards: []cluster.ShardStatus{{State: "active", Slots: 8192, Available: true}, second}}
+		status := admin.Status{Balance: &shard.Progress{}, Shards: []admin.ShardStatus{{State: "active", Slots: 8192, Available: true}, second}}
 		if got := summary(status); !strings.Contains(got, "2 shards, "+want+"\n") {
 			t.Errorf("want %q in:\n%s", want, got)
 		}
@@ -102,20 +102,20 @@ func TestBalancedOnlyOnceSlotsHaveMoved(t *testing.T) {
 }
 
 func TestWaitNamesWhatIsMissing(t *testing.T) {
-	for want, change := range map[string]func(*cluster.Status){
-		"there is no leader":       func(s *cluster.Status) { s.Nodes[0].Role = cluster.Unreachable },
-		"the cluster has 2 voters": func(s *cluster.Status) { s.Nodes[2].Voter = false },
-		"node 3 is unreachable":    func(s *cluster.Status) { s.Nodes[2].Role = cluster.Unreachable },
-		"node 2 is not ready":      func(s *cluster.Status) { s.Nodes[1].Ready = false },
-		"disk of node 2 is full":   func(s *cluster.Status) { s.Nodes[1].DiskFull = true },
-		"node 2 has not caught up": func(s *cluster.Status) { s.Nodes[1].Applied-- },
-		"node 2 has not completed": func(s *cluster.Status) { s.Nodes[1].Changing = true },
-		"node 3 has not loaded":    func(s *cluster.Status) { s.Nodes[2].Keys = []string{"old", "new"} },
+	for want, change := range map[string]func(*admin.Status){
+		"there is no leader":       func(s *admin.Status) { s.Nodes[0].Role = admin.Unreachable },
+		"the cluster has 2 voters": func(s *admin.Status) { s.Nodes[2].Voter = false },
+		"node 3 is unreachable":    func(s *admin.Status) { s.Nodes[2].Role = admin.Unreachable },
+		"node 2 is not ready":      func(s *admin.Status) { s.Nodes[1].Ready = false },
+		"disk of node 2 is full":   func(s *admin.Status) { s.Nodes[1].DiskFull = true },
+		"node 2 has not caught up": func(s *admin.Status) { s.Nodes[1].Applied-- },
+		"node 2 has not completed": func(s *admin.Status) { s.Nodes[1].Changing = true },
+		"node 3 has not loaded":    func(s *admin.Status) { s.Nodes[2].Keys = []string{"old", "new"} },
 	} {
 		status, g := healthy(), goal{voters: 3, keys: []string{"old"}}
 		change(&status)
 		ctx, cancel := context.WithCancel(t.Context())
-		last, err := g.await(ctx, func(context.Context) (cluster.Status, error) {
+		last, err := g.await(ctx, func(context.Context) (admin.Status, error) {
 			cancel()
 			return status, nil
 		})
@@ -127,9 +127,9 @@ func TestWaitNamesWhatIsMissing(t *testing.T) {
 
 func TestWaitEndsUnderLoad(t *testing.T) {
 	status, g, calls := healthy(), goal{voters: 3, keys: []string{"old"}}, 0
-	_, err := g.await(t.Context(), func(context.Context) (cluster.Status, error) {
+	_, err := g.await(t.Context(), func(context.Context) (admin.Status, error) {
 		if calls++; calls == 1 {
-			return cluster.Status{}, errors.New("connection refused")
+			return admin.Status{}, errors.New("connection refused")
 		}
 		if calls > 3 {
 			t.Fatal("it waits for a lag of 0")
@@ -149,7 +149,7 @@ func TestDemoIgnoresSlowStatusQueries(t *testing.T) {
 	var out strings.Builder
 	d := &demo{out: session.New(nil, &out, &out), nodes: []*demoNode{{}}}
 	nodes, known := healthy().Nodes, []uint64{1}
-	for _, status := range []cluster.Status{
+	for _, status := range []admin.Status{
 		{}, // no node has answered
 		{Nodes: nodes, Unconfirmed: true},
 		{Nodes: nodes, Leader: 1},
@@ -164,9 +164,9 @@ func TestDemoIgnoresSlowStatusQueries(t *testing.T) {
 }
 
 func TestWaitForOneOfUnequalShards(t *testing.T) {
-	status := cluster.Status{}
+	status := admin.Status{}
 	for id, voters := range []int{3, 1} {
-		status.Shards = append(status.Shards, cluster.ShardStatus{ID: id, Leader: 1, Available: true})
+		status.Shards = append(status.Shards, admin.ShardStatus{ID: id, Leader: 1, Available: true})
 		for _, n := range healthy().Nodes[:voters] {
 			n.Shard = new(id)
 			status.Nodes = append(status.Nodes, n)

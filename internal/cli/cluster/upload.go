@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/lock"
 	"weensydb/store"
@@ -18,9 +18,9 @@ import (
 
 // An upload sends records in blocks, until the first error.
 type upload struct {
-	cluster.Begun
+	admin.Begun
 	remote *Remote
-	blocks *cluster.Upload
+	blocks *admin.Upload
 	block  []byte
 	items  int64 // sent so far
 	evicts bool  // the cluster has an eviction policy
@@ -33,11 +33,11 @@ var errDelaysNeedFormat = fmt.Errorf(
 
 // begin waits until new shards have their slots, or the first shards would fill up.
 func (u *upload) begin(backup *contents) error {
-	return u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
+	return u.remote.call(func(ctx context.Context, client admin.Client) error {
+		status, err := client.Status(ctx)
 		for err == nil && status.Moving != nil && *status.Moving {
 			time.Sleep(50 * time.Millisecond)
-			if status, err = admin.Status(ctx); ctx.Err() != nil {
+			if status, err = client.Status(ctx); ctx.Err() != nil {
 				err = errors.New("slots are still moving")
 			}
 		}
@@ -47,10 +47,10 @@ func (u *upload) begin(backup *contents) error {
 		if err == nil {
 			u.evicts = status.Eviction != store.EvictNone
 			u.quotas = status.HasQuotas()
-			u.Begun, err = admin.BeginRestore(ctx, backup.Restore)
+			u.Begun, err = client.BeginRestore(ctx, backup.BackupSummary)
 		}
 		if err == nil {
-			u.blocks = admin.NewUpload(u.Begun)
+			u.blocks = client.NewUpload(u.Begun)
 		}
 		return err
 	})
@@ -61,8 +61,8 @@ func (u *upload) warnOfEvictions(s *session.Session) {
 	if !u.evicts {
 		return
 	}
-	err := u.remote.call(func(ctx context.Context, admin cluster.Admin) error {
-		status, err := admin.Status(ctx)
+	err := u.remote.call(func(ctx context.Context, client admin.Client) error {
+		status, err := client.Status(ctx)
 		missing := u.items
 		for _, shard := range status.Shards {
 			missing -= shard.Items
@@ -82,9 +82,9 @@ func (u *upload) warnOfOverruns(s *session.Session) {
 	if !u.quotas {
 		return
 	}
-	var overruns []cluster.Overrun
-	err := u.remote.call(func(ctx context.Context, admin cluster.Admin) (err error) {
-		overruns, err = admin.Overruns(ctx)
+	var overruns []admin.Overrun
+	err := u.remote.call(func(ctx context.Context, client admin.Client) (err error) {
+		overruns, err = client.Overruns(ctx)
 		return err
 	})
 	if err != nil {
@@ -127,7 +127,7 @@ func (u *upload) addMessages(s *session.Session, messages []lock.Change) {
 // add appends a record to the block, and reports whether that must be sent now.
 func (u *upload) add(position uint64, r *store.Record) (full bool) {
 	u.block = store.AppendItem(u.block, position, r)
-	return len(u.block) >= cluster.RestoreBytes*7/8
+	return len(u.block) >= admin.RestoreBytes*7/8
 }
 
 // send starts to send the block.

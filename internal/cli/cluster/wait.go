@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/textio"
 )
 
@@ -25,14 +25,14 @@ type goal struct {
 }
 
 // missing returns what status lacks, or nil.
-func (g *goal) missing(status cluster.Status) error {
+func (g *goal) missing(status admin.Status) error {
 	if g.only != nil && len(status.Of(*g.only).Nodes) == 0 {
 		return fmt.Errorf("the cluster has no shard %d", *g.only)
 	}
 	if len(status.Shards) > 0 {
 		return g.missingInShards(status)
 	}
-	leader := slices.IndexFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == status.Leader && n.Role == cluster.Leader })
+	leader := slices.IndexFunc(status.Nodes, func(n admin.NodeStatus) bool { return n.ID == status.Leader && n.Role == admin.Leader })
 	if status.Unconfirmed {
 		return errors.New("the leader did not answer in time")
 	}
@@ -48,7 +48,7 @@ func (g *goal) missing(status cluster.Status) error {
 	for _, n := range status.Nodes {
 		switch {
 		case !n.Voter:
-		case n.Role == cluster.Unreachable:
+		case n.Role == admin.Unreachable:
 			return fmt.Errorf("node %d is unreachable", n.ID)
 		case !n.Ready:
 			return fmt.Errorf("node %d is not ready", n.ID)
@@ -65,7 +65,7 @@ func (g *goal) missing(status cluster.Status) error {
 	return nil
 }
 
-func (g *goal) missingInShards(status cluster.Status) error {
+func (g *goal) missingInShards(status admin.Status) error {
 	if g.shards == nil {
 		g.shards = map[int]*goal{}
 	}
@@ -91,7 +91,7 @@ func (g *goal) missingInShards(status cluster.Status) error {
 
 // await polls until the goal is reached or ctx ends. It returns the last status, which has no
 // nodes if none was received.
-func (g *goal) await(ctx context.Context, ask func(context.Context) (cluster.Status, error)) (last cluster.Status, err error) {
+func (g *goal) await(ctx context.Context, ask func(context.Context) (admin.Status, error)) (last admin.Status, err error) {
 	for pause := waitPoll; ; pause = min(pause+waitPoll/5, time.Second) {
 		status, failed := ask(ctx)
 		if failed == nil {
@@ -100,7 +100,7 @@ func (g *goal) await(ctx context.Context, ask func(context.Context) (cluster.Sta
 			}
 			err = exit.Refused("timed out waiting for %s: %w", textio.Plural(g.voters, "voter", "voters"), err)
 		} else if err == nil || ctx.Err() == nil { // keep the reason that preceded the timeout
-			last, err = cluster.Status{}, failed
+			last, err = admin.Status{}, failed
 		}
 		if !chans.Sleep(ctx, pause) {
 			return last, err

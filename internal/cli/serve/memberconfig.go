@@ -16,6 +16,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/quantity"
@@ -138,8 +139,8 @@ func (r *reader) peerAddresses(m *member, others []string) {
 		}
 	}
 	switch {
-	case len(m.join) > cluster.MaxSeeds:
-		r.wrong("join", "must have at most %d addresses", cluster.MaxSeeds)
+	case len(m.join) > admin.MaxSeeds:
+		r.wrong("join", "must have at most %d addresses", admin.MaxSeeds)
 	case m.joining && len(m.join) == 1 && m.join[0] == cmp.Or(m.advertise, m.listen):
 		r.wrong("join", "this is only the node's own address: name the other nodes too")
 	}
@@ -215,7 +216,7 @@ func CheckPeerAddress(addr string) error {
 	if err := checkHostPort(addr); err != nil {
 		return err
 	}
-	return cluster.CheckAddress(addr)
+	return admin.CheckAddress(addr)
 }
 
 // LoadKey reads the file of --cluster-key.

@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/core/quota"
 	"weensydb/internal/quantity"
@@ -276,8 +277,8 @@ func (r *reader) readShards(e *entry) {
 	if err := cluster.CheckShard(len(shards) - 1); err != nil {
 		r.wrong(e.line, "the number of a shard %w", err)
 	}
-	if len(r.nodes) > cluster.MaxSeeds {
-		r.wrong(e.line, "a description can have at most %d nodes", cluster.MaxSeeds)
+	if len(r.nodes) > admin.MaxSeeds {
+		r.wrong(e.line, "a description can have at most %d nodes", admin.MaxSeeds)
 	}
 }
 

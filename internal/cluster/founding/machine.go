@@ -182,3 +182,11 @@ func (m *Machine) agree(states []State) Decision {
 	}
 	return m.found()
 }
+
+// VotersFor returns the voters of a shard with so many nodes.
+func VotersFor(nodes int) int {
+	if nodes >= 5 {
+		return 5
+	}
+	return 3
+}

@@ -3,17 +3,17 @@ package metrics
 import (
 	"strconv"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/counters"
 )
 
-func (o output) cluster(n *cluster.NodeStatus) {
+func (o output) cluster(n *admin.NodeStatus) {
 	o.gauge("cluster_node_id", "ID of this node in its cluster.", int64(n.ID))
 	if n.Shard != nil {
 		o.gauge("cluster_shard", "The shard of this node.", int64(*n.Shard))
 	}
-	for _, role := range []string{cluster.Leader, cluster.Follower, cluster.Learner} {
+	for _, role := range []string{admin.Leader, admin.Follower, admin.Learner} {
 		o.flag("cluster_role",
 			"1 for the current role of this node in its cluster or shard: leader, follower or learner.",
 			n.Role == role, "role", role)

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/counters"
 	"weensydb/internal/health"
@@ -19,8 +19,8 @@ import (
 
 // State is everything that one scrape reports.
 type State struct {
-	DB    *counters.DB        // nil until recovery has finished
-	Node  *cluster.NodeStatus // nil for a single node
+	DB    *counters.DB      // nil until recovery has finished
+	Node  *admin.NodeStatus // nil for a single node
 	Ready bool
 	Names bool // export metrics by user, by quota and by mailbox
 
@@ -28,8 +28,8 @@ type State struct {
 
 	Conditions []health.Condition
 
-	Shards  []cluster.ShardStatus // nil without shards
-	Balance *shard.Progress       // nil except on the coordinator
+	Shards  []admin.ShardStatus // nil without shards
+	Balance *shard.Progress     // nil except on the coordinator
 
 	HasTLS, HasUsers  bool
 	HasQuotaFile      bool

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"strconv"
 
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )
 
-func (o output) shards(shards []cluster.ShardStatus) {
+func (o output) shards(shards []admin.ShardStatus) {
 	for _, s := range shards {
 		id := strconv.Itoa(s.ID)
 		o.gauge("shard_slots", "Slots that a shard owns.", int64(s.Slots), "shard", id)

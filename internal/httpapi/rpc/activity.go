@@ -9,7 +9,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/activity"
 	"weensydb/internal/chans"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/wire"
 )
 
@@ -43,7 +43,7 @@ func (o *Options) surveyActivity(ctx context.Context) *api.GetActivityResponse {
 			reply.Nodes = append(reply.Nodes, node)
 		}
 		if n.Activity != nil {
-			source := activity.Source{Report: n.Activity, Shard: int(node.GetShard()), Leads: n.Role == cluster.Leader}
+			source := activity.Source{Report: n.Activity, Shard: int(node.GetShard()), Leads: n.Role == admin.Leader}
 			sources = append(sources, source)
 		}
 	}
@@ -55,7 +55,7 @@ func (o *Options) surveyActivity(ctx context.Context) *api.GetActivityResponse {
 	return reply
 }
 
-func coverageOf(n *cluster.NodeStatus) *api.NodeCoverage {
+func coverageOf(n *admin.NodeStatus) *api.NodeCoverage {
 	node := &api.NodeCoverage{Id: n.ID, Shard: shardID(n.Shard), Address: text(n.Address)}
 	node.Error = text(n.WhyNoActivity())
 	node.ListingDisabled = n.Activity != nil && n.Activity.HidesKeys

@@ -10,7 +10,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/audit"
 	"weensydb/internal/backend"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/wire"
 )
 
@@ -77,7 +77,7 @@ func (adminService) TransferLeadership(ctx context.Context, m *api.TransferLeade
 				return err
 			}
 			err := c.options.Member.TransferLeadership(ctx, int(m.GetShard()), m.Node)
-			if errors.Is(err, cluster.ErrUnprotected) {
+			if errors.Is(err, admin.ErrUnprotected) {
 				return failure(api.Reason_REASON_DENIED, "%v", err)
 			} else if err != nil {
 				return errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "%v", err))
@@ -94,9 +94,9 @@ type Member interface {
 }
 
 // checkSuccessor refuses a transfer that cannot succeed. Once one is sent, a failure has an unknown outcome.
-func checkSuccessor(status cluster.Status, m *api.TransferLeadershipRequest) error {
+func checkSuccessor(status admin.Status, m *api.TransferLeadershipRequest) error {
 	group := status.Of(int(m.GetShard()))
-	i := slices.IndexFunc(group.Nodes, func(n cluster.NodeStatus) bool { return n.ID == m.Node && n.Voter })
+	i := slices.IndexFunc(group.Nodes, func(n admin.NodeStatus) bool { return n.ID == m.Node && n.Voter })
 	switch {
 	case m.Shard == nil && len(status.Shards) > 1:
 		return errInvalid("the cluster has several shards, each with its own node IDs: set shard")
@@ -106,7 +106,7 @@ func checkSuccessor(status cluster.Status, m *api.TransferLeadershipRequest) err
 		return failure(api.Reason_REASON_UNAVAILABLE, "no leader is reachable")
 	case i < 0:
 		return errInvalid("node %d is not a voter", m.Node)
-	case group.Nodes[i].Role == cluster.Unreachable:
+	case group.Nodes[i].Role == admin.Unreachable:
 		return failure(api.Reason_REASON_UNAVAILABLE, "node %d is unreachable", m.Node)
 	}
 	return nil

@@ -18,7 +18,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/health"
 )
 
@@ -31,9 +31,9 @@ type Options struct {
 	// Health may be nil.
 	Health *health.Monitor
 	// Cluster surveys the members. It is nil on a single node.
-	Cluster func(ctx context.Context) cluster.Status
+	Cluster func(ctx context.Context) admin.Status
 	// Activity is Cluster with the Activity of each member. A single node reports itself as the only one.
-	Activity func(ctx context.Context) cluster.Status
+	Activity func(ctx context.Context) admin.Status
 	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.
 	Shard func() *int
 

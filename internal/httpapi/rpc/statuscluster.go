@@ -8,7 +8,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/auth"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 )
 
 func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest) (*api.GetClusterResponse, error) {
@@ -29,7 +29,7 @@ func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest)
 	})
 }
 
-func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
+func clusterResponse(s *admin.Status) *api.GetClusterResponse {
 	reply := &api.GetClusterResponse{ClusterId: s.Cluster, Leader: s.Leader, Warnings: s.Warnings, Notes: s.Notes, LatencyBounds: latencyBounds()}
 	for _, n := range s.Nodes {
 		node := &api.Node{
@@ -57,7 +57,7 @@ func clusterResponse(s *cluster.Status) *api.GetClusterResponse {
 	return reply
 }
 
-func loadOf(l *cluster.Load) *api.Load {
+func loadOf(l *admin.Load) *api.Load {
 	if l == nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"weensydb"
 	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
@@ -210,8 +211,8 @@ func (m *Member) Stop() {
 }
 
 // Admin administers the cluster through the Member. Changes concern the Member's shard.
-func (m *Member) Admin() cluster.Admin {
-	return cluster.Admin{Addr: m.Peer, Key: m.cluster.Key, Shard: new(m.Shard)}
+func (m *Member) Admin() admin.Client {
+	return admin.Client{Addr: m.Peer, Key: m.cluster.Key, Shard: new(m.Shard)}
 }
 
 // MemcacheAddrs returns the memcache addresses of all Members, separated by commas.
@@ -226,13 +227,13 @@ func (c *Cluster) MemcacheAddrs() string {
 // Leader waits for a Member that leads and is ready.
 func (c *Cluster) Leader() *Member {
 	c.t.Helper()
-	return c.await(0, cluster.Leader)
+	return c.await(0, admin.Leader)
 }
 
 // Follower waits for a voter that follows and is ready.
 func (c *Cluster) Follower() *Member {
 	c.t.Helper()
-	return c.await(0, cluster.Follower)
+	return c.await(0, admin.Follower)
 }
 
 func (c *Cluster) await(shard int, role string) (found *Member) {
@@ -253,7 +254,7 @@ func (c *Cluster) await(shard int, role string) (found *Member) {
 }
 
 // AwaitVoters waits until the cluster has so many voters in all its shards together, and all its members are ready.
-func (c *Cluster) AwaitVoters(want int) (status cluster.Status) {
+func (c *Cluster) AwaitVoters(want int) (status admin.Status) {
 	c.t.Helper()
 	testutil.Retry(c.t, func() (err error) {
 		runningVoters := 0

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/cluster"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil"
 )
 
@@ -69,17 +69,17 @@ func (c *Cluster) RemoveShard(id int) {
 // LeaderOf waits for the Member that leads a shard and is ready.
 func (c *Cluster) LeaderOf(shard int) *Member {
 	c.t.Helper()
-	return c.await(shard, cluster.Leader)
+	return c.await(shard, admin.Leader)
 }
 
 // FollowerOf waits for a voter of a shard that follows and is ready.
 func (c *Cluster) FollowerOf(shard int) *Member {
 	c.t.Helper()
-	return c.await(shard, cluster.Follower)
+	return c.await(shard, admin.Follower)
 }
 
 // AwaitBalance waits until every shard owns slots, none moves, and all running Members reach all shards.
-func (c *Cluster) AwaitBalance() (status cluster.Status) {
+func (c *Cluster) AwaitBalance() (status admin.Status) {
 	c.t.Helper()
 	testutil.Retry(c.t, func() error {
 		coordinator := c.Leader()

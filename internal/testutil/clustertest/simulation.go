@@ -25,7 +25,7 @@ type Simulation struct {
 
 // Simulate runs a test in a testing/synctest bubble, with an empty Cluster on a simulated network.
 // Time is virtual, so the load of the machine causes no election and no timeout. Package client,
-// cluster.Admin and network.Default reach the Members. The test must not wait for a real socket or
+// admin.Client and network.Default reach the Members. The test must not wait for a real socket or
 // process, nor call t.Run or t.Parallel.
 func Simulate(t *testing.T, test func(t *testing.T, c *Cluster)) {
 	t.Helper()

@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"context"
@@ -13,8 +13,11 @@ import (
 // RestoreBytes is how much of a block fits in one call, as JSON.
 const RestoreBytes = 704 << 10
 
-// A Restore describes a backup that is to be loaded into an empty cluster with shards.
-type Restore struct {
+// MaxRestoreLanes limits the blocks of a restore that are in flight.
+const MaxRestoreLanes = 16
+
+// A BackupSummary describes a backup that is to be loaded into an empty cluster with shards.
+type BackupSummary struct {
 	After   store.Numbers `json:"after"`   // the counters continue after these
 	Bytes   int64         `json:"bytes"`   // of its keys and values
 	Largest int64         `json:"largest"` // value, in bytes
@@ -34,7 +37,7 @@ const (
 )
 
 // AddItem counts an item of the backup.
-func (r *Restore) AddItem(e *store.Effect) {
+func (r *BackupSummary) AddItem(e *store.Effect) {
 	bytes := int64(len(e.Key) + e.ValueLen())
 	r.Bytes += bytes
 	r.Largest = max(r.Largest, int64(e.ValueLen()))
@@ -47,21 +50,21 @@ func (r *Restore) AddItem(e *store.Effect) {
 }
 
 // AddMessage counts a message of the backup. Like slot 0, it belongs to shard 0.
-func (r *Restore) AddMessage(body []byte) {
+func (r *BackupSummary) AddMessage(body []byte) {
 	r.Bytes += int64(len(body))
 	r.addToSlot(0, int64(len(body))+itemOverhead)
 }
 
-func (r *Restore) addToSlot(s int, bytes int64) {
+func (r *BackupSummary) addToSlot(s int, bytes int64) {
 	if r.Slots == nil {
 		r.Slots = make([]int64, slot.Count)
 	}
 	r.Slots[s] += bytes
 }
 
-// needsNewTokens reports whether keeping the CAS tokens may be what prevents the items from fitting in memory.
+// NeedsNewTokens reports whether keeping the CAS tokens may be what prevents the items from fitting in memory.
 // Where they were written, most items had their position as the token, which takes no memory.
-func (r *Restore) needsNewTokens(memory int64) bool {
+func (r *BackupSummary) NeedsNewTokens(memory int64) bool {
 	needed := r.Tokens
 	for _, bytes := range r.Slots {
 		needed += bytes
@@ -69,38 +72,17 @@ func (r *Restore) needsNewTokens(memory int64) bool {
 	return needed > memory/8*7 && r.Tokens > memory/256
 }
 
-// A Begun is a restore that has begun.
-type Begun struct {
-	ID uint64
-
-	// NewTokens asks for items with FreshCAS and position 0, which get new CAS tokens.
-	NewTokens bool
-
-	// lanes is how many blocks the node takes at a time. It is 0 from a release before 0.6.0, which takes one, only
-	// within the JSON, and needs a connection for each call.
-	lanes int
-}
-
-// A restoreRequest begins a restore, or carries a piece of a block.
-type restoreRequest struct {
-	ID    uint64   `json:"id"`
-	Begin *Restore `json:"begin,omitempty"`
-	Lane  int      `json:"lane,omitempty"`
-	Piece []byte   `json:"piece,omitempty"`
-	More  bool     `json:"more,omitempty"` // the block continues
-}
-
 // BeginRestore changes nothing if the cluster is not empty or too small.
-func (a Admin) BeginRestore(ctx context.Context, r Restore) (Begun, error) {
-	id := rand.Uint64() | 1
-	answer, err := exchange(ctx, a.dialer(), a.Addr, 0, &peerCall{Restore: &restoreRequest{ID: id, Begin: &r}})
-	if err == nil && answer.ID != id {
-		err = errors.New("the node runs a release without shards")
+func (c Client) BeginRestore(ctx context.Context, backup BackupSummary) (Begun, error) {
+	begun, err := BeginRestore.Call(ctx, c, BeginRestoreRequest{ID: rand.Uint64() | 1, Backup: backup})
+	if errors.Is(err, ErrUnsupported) {
+		return Begun{}, errors.New("the node runs a release without shards")
 	}
-	return Begun{id, answer.NewTokens, answer.Lanes}, err
+	return begun, err
 }
 
-func (r *Restore) checkItemSize(limit int64) error {
+// CheckItemSize refuses a backup with a value above the limit, in bytes.
+func (r *BackupSummary) CheckItemSize(limit int64) error {
 	if r.Largest > limit {
 		return fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d",
 			r.Largest, limit)

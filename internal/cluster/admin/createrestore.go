@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"cmp"
@@ -14,16 +14,16 @@ import (
 	"weensydb/internal/engine"
 )
 
-// A Creation with a Restore takes these steps: Found, BeginLoad, Await, Admin.BeginRestore, an Upload,
+// A Creation with a Restore takes these steps: Found, BeginLoad, Await, Client.BeginRestore, an Upload,
 // EndLoad, and Await again. Another Creation can take over at any point before EndLoad has succeeded.
 
 // checkFits refuses a backup that the nodes cannot hold. r may be nil.
-func (l layout) checkFits(r *Restore) error {
+func (l layout) checkFits(r *BackupSummary) error {
 	if r == nil {
 		return nil
 	}
 	maxItemSize := l[0][0].Empty.MaxItemSize
-	if err := r.checkItemSize(maxItemSize); err != nil {
+	if err := r.CheckItemSize(maxItemSize); err != nil {
 		return err
 	}
 	var memory int64
@@ -41,13 +41,13 @@ func (l layout) checkFits(r *Restore) error {
 // empty or a member of the same restoring cluster.
 func (c *Creation) resume(ctx context.Context) error {
 	for {
-		found := c.config.takeCensus(ctx, c.Nodes)
-		var members []reply
+		found := takeCensus(ctx, c.prober, c.Nodes)
+		var members []Probe
 		for address, r := range found.all {
-			if r.restoring {
+			if r.Restoring {
 				members = append(members, r)
 			} else if r.Cluster != 0 {
-				return &MemberError{address, r.database(), r.shard}
+				return &MemberError{address, r.database(), r.Shard}
 			}
 		}
 		if err := cmp.Or(checkOneDatabase(members), found.refusal()); err != nil {
@@ -66,9 +66,9 @@ func (c *Creation) resume(ctx context.Context) error {
 }
 
 // database returns the identity of a member's database.
-func (r reply) database() uint64 {
-	if r.catalog != nil {
-		return r.catalog.Database
+func (r Probe) database() uint64 {
+	if r.Catalog != nil {
+		return r.Catalog.Database
 	}
 	return r.Cluster
 }
@@ -77,8 +77,8 @@ func (r reply) database() uint64 {
 func (c census) byShard() layout {
 	shards := layout{}
 	for _, r := range c.all {
-		if !slices.ContainsFunc(shards[r.shard], func(other reply) bool { return other.advertised == r.advertised }) {
-			shards[r.shard] = append(shards[r.shard], r)
+		if !slices.ContainsFunc(shards[r.Shard], func(other Probe) bool { return other.Advertised == r.Advertised }) {
+			shards[r.Shard] = append(shards[r.Shard], r)
 		}
 	}
 	return shards
@@ -96,7 +96,7 @@ func (c *Creation) BeginLoad(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	catalog := a.catalog()
+	catalog := a.Catalog
 	if catalog == nil {
 		return fmt.Errorf("invalid answer from %s: it has no catalog", c.Contact())
 	}
@@ -116,27 +116,26 @@ func (c *Creation) EndLoad(ctx context.Context, flushDue int64) error {
 func (c *Creation) Contact() string { return c.layout[0][c.contact%len(c.layout[0])].Address }
 
 // command asks the nodes of shard 0 in turn, until the coordinator has run the command or refused it.
-func (c *Creation) command(ctx context.Context, command shard.Command) (answer, error) {
+func (c *Creation) command(ctx context.Context, command shard.Command) (CommandReply, error) {
+	call := Commands[command.Kind].NewCall(CommandRequest{Command: command})
 	for ; ; c.contact++ {
 		address := c.Contact()
-		responds := func(ctx context.Context) bool { return c.config.ask(ctx, address).Failure == "" }
-		a, err := c.config.exchangeWhile(ctx, address, 0, &peerCall{Command: &command}, responds)
-		if err == nil {
-			err = a.err()
-			if !a.Retry && !errors.Is(err, backend.ErrUnavailable) {
-				return a, err
-			}
+		responds := func(ctx context.Context) bool { return c.prober.Ask(ctx, address).Failure == "" }
+		answer, err := Client{Addr: address, Key: c.Key}.SendWhile(ctx, call, checkInterval, responds)
+		refused := IsRefusal(err) && !errors.Is(err, backend.ErrUnavailable)
+		if err == nil || refused {
+			return As[CommandReply](answer), err
 		}
 		c.report(ctx, fmt.Sprintf("the shards: %s: %v", address, err))
 		if !chans.Sleep(ctx, createPoll) {
-			return answer{}, c.interrupted(ctx)
+			return CommandReply{}, c.interrupted(ctx)
 		}
 	}
 }
 
 // missing returns what Await still waits for, or "".
 func (c *Creation) missing(status Status) string {
-	unaware := slices.IndexFunc(status.Nodes, func(n NodeStatus) bool { return n.Error == reasonRestoring })
+	unaware := slices.IndexFunc(status.Nodes, func(n NodeStatus) bool { return n.Error == ReasonRestoring })
 	if c.loaded && unaware >= 0 {
 		return status.Nodes[unaware].Address + " to learn that the restore has ended"
 	}

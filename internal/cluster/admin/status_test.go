@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 )
 
 func TestSlowLeaderIsNotReportedAsLost(t *testing.T) {
-	silent := NodeStatus{ID: 1, Voter: true, Role: Unreachable, Error: noAnswer}
+	silent := NodeStatus{ID: 1, Voter: true, Role: Unreachable, Error: NoAnswer}
 	dead := NodeStatus{ID: 1, Voter: true, Role: Unreachable, Error: "connection refused"}
 	follower := NodeStatus{ID: 2, Voter: true, Role: Follower, Leader: 1}
 	candidate := NodeStatus{ID: 2, Voter: true, Role: Follower}
@@ -26,7 +26,7 @@ func TestSlowLeaderIsNotReportedAsLost(t *testing.T) {
 		{"only a learner follows", []NodeStatus{silent, learner}, false},
 	} {
 		group := Status{Nodes: c.nodes}
-		group.compare()
+		group.Compare()
 		whole := Status{Moving: new(false)}
 		whole.addShard(&shard.Shard{ID: 1, State: shard.Active}, 1, group)
 		lost := strings.Contains(strings.Join(whole.Warnings, ";"), "there is no leader")

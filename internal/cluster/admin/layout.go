@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"cmp"
@@ -11,21 +11,13 @@ import (
 )
 
 // A layout has the empty nodes of a new cluster by shard, each in the order of a founding.Plan.
-type layout map[int][]reply
-
-// votersFor returns the voters of a shard with so many nodes.
-func votersFor(nodes int) int {
-	if nodes >= 5 {
-		return 5
-	}
-	return 3
-}
+type layout map[int][]Probe
 
 // checkCandidate returns why a node cannot be in one cluster with the earlier ones, or nil.
-func checkCandidate(node reply, earlier []reply) error {
+func checkCandidate(node Probe, earlier []Probe) error {
 	own := node.Empty
-	if node.shard != 0 && !node.candidate.EnableShards {
-		return fmt.Errorf("%s is a node of shard %d, so it needs --enable-shards", own.Address, node.shard)
+	if node.Shard != 0 && !node.Candidate.EnableShards {
+		return fmt.Errorf("%s is a node of shard %d, so it needs --enable-shards", own.Address, node.Shard)
 	}
 	for _, r := range earlier {
 		other := r.Empty
@@ -48,9 +40,9 @@ func checkCandidate(node reply, earlier []reply) error {
 		case own.MaxVersion != other.MaxVersion:
 			return fmt.Errorf("%s and %s support different formats; run the same release on all nodes",
 				other.Address, own.Address)
-		case node.candidate.Users != r.candidate.Users:
+		case node.Candidate.Users != r.Candidate.Users:
 			return differs("--auth-file")
-		case node.candidate.ClientCA != r.candidate.ClientCA:
+		case node.Candidate.ClientCA != r.Candidate.ClientCA:
 			return differs("--tls-client-ca")
 		}
 	}
@@ -60,9 +52,9 @@ func checkCandidate(node reply, earlier []reply) error {
 // checkSizes refuses a shard that would never get slots, or could not admit all its nodes.
 func (l layout) checkSizes() error {
 	if len(l[0]) == 0 {
-		return fmt.Errorf("none of the nodes is in shard 0, which needs at least %d", votersFor(0))
+		return fmt.Errorf("none of the nodes is in shard 0, which needs at least %d", founding.VotersFor(0))
 	}
-	voters := votersFor(len(l[0]))
+	voters := founding.VotersFor(len(l[0]))
 	for _, id := range slices.Sorted(maps.Keys(l)) {
 		count := len(l[id])
 		if count < voters || count > founding.MaxNodes {
@@ -89,10 +81,10 @@ func (l layout) missing(status Status) string {
 	return "the slots to be balanced"
 }
 
-func missingInShard(nodes []reply, status Status) string {
+func missingInShard(nodes []Probe, status Status) string {
 	for _, r := range nodes {
-		if !slices.ContainsFunc(status.Nodes, func(n NodeStatus) bool { return n.Address == r.advertised }) {
-			return r.advertised + " has not joined; see its server log"
+		if !slices.ContainsFunc(status.Nodes, func(n NodeStatus) bool { return n.Address == r.Advertised }) {
+			return r.Advertised + " has not joined; see its server log"
 		}
 	}
 	voters := 0
@@ -104,7 +96,7 @@ func missingInShard(nodes []reply, status Status) string {
 			voters++
 		}
 	}
-	if wanted := votersFor(len(nodes)); voters < wanted {
+	if wanted := founding.VotersFor(len(nodes)); voters < wanted {
 		return fmt.Sprintf("it has %d of %d voters", voters, wanted)
 	}
 	if status.Leader == 0 {

@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"context"
@@ -6,29 +6,30 @@ import (
 	"maps"
 	"slices"
 
+	"weensydb/internal/chans"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/shard"
 )
 
 // A census has the replies of the nodes of a Creation, by the address that was given. A name can lead to several.
-type census map[string][]reply
+type census map[string][]Probe
 
 // maxCensus limits the addresses of a census. It allows for two addresses of each node of the largest cluster.
 const maxCensus = 2 * shard.MaxShards * founding.MaxNodes
 
 // takeCensus asks the given addresses, and those that the empty nodes among them join or advertise.
 // It also asks those that the members of a restoring cluster join.
-func (c *Config) takeCensus(ctx context.Context, addresses []string) census {
+func takeCensus(ctx context.Context, p Prober, addresses []string) census {
 	found := census{}
 	for len(addresses) > 0 && len(found) <= maxCensus {
 		var next []string
-		for i, replies := range inParallel(addresses, func(address string) []reply { return c.askSeed(ctx, address) }) {
+		for i, replies := range chans.InParallel(addresses, func(address string) []Probe { return p.AskAll(ctx, address) }) {
 			found[addresses[i]] = replies
 			for _, r := range replies {
-				next = append(next, r.join[:min(len(r.join), MaxSeeds)]...)
-				if r.candidate != nil {
+				next = append(next, r.Join[:min(len(r.Join), MaxSeeds)]...)
+				if r.Candidate != nil {
 					next = append(next, r.Empty.Address)
-					next = append(next, r.candidate.Join[:min(len(r.candidate.Join), MaxSeeds)]...)
+					next = append(next, r.Candidate.Join[:min(len(r.Candidate.Join), MaxSeeds)]...)
 				}
 			}
 		}
@@ -42,7 +43,7 @@ func (c *Config) takeCensus(ctx context.Context, addresses []string) census {
 }
 
 // all yields each reply with the address that was given, in order.
-func (c census) all(yield func(string, reply) bool) {
+func (c census) all(yield func(string, Probe) bool) {
 	for _, address := range slices.Sorted(maps.Keys(c)) {
 		for _, r := range c[address] {
 			if !yield(address, r) {
@@ -56,7 +57,7 @@ func (c census) all(yield func(string, reply) bool) {
 func (c census) member() *MemberError {
 	for address, r := range c.all {
 		if r.Cluster != 0 {
-			return &MemberError{address, r.database(), r.shard}
+			return &MemberError{address, r.database(), r.Shard}
 		}
 	}
 	return nil
@@ -68,10 +69,10 @@ func (c census) refusal() error {
 		return fmt.Errorf("the --join lists of the nodes have more than %d addresses", maxCensus)
 	}
 	for address, r := range c.all {
-		if r.refusal != nil {
-			return fmt.Errorf("%s: %w", address, r.refusal)
+		if r.Refusal != nil {
+			return fmt.Errorf("%s: %w", address, r.Refusal)
 		}
-		if r.Empty != nil && r.candidate == nil {
+		if r.Empty != nil && r.Candidate == nil {
 			return fmt.Errorf("%s runs a release before 0.6.0; upgrade it, or use --bootstrap on all nodes", address)
 		}
 	}
@@ -93,25 +94,25 @@ func (c census) silent() (reasons []string) {
 }
 
 // leadsTo reports whether one of the addresses is that of a node.
-func (c census) leadsTo(addresses []string, node reply) bool {
+func (c census) leadsTo(addresses []string, node Probe) bool {
 	return slices.ContainsFunc(addresses, func(address string) bool {
 		return slices.ContainsFunc(c[address], node.isSameCandidate)
 	})
 }
 
-func (r reply) isSameCandidate(other reply) bool {
-	return r.candidate.Instance == other.candidate.Instance
+func (r Probe) isSameCandidate(other Probe) bool {
+	return r.Candidate.Instance == other.Candidate.Instance
 }
 
 // layout returns the cluster that the nodes will form, or why they cannot. All replies must be from candidates.
 func (c census) layout() (layout, error) {
-	var nodes []reply
+	var nodes []Probe
 	for _, r := range c.all {
 		if !slices.ContainsFunc(nodes, r.isSameCandidate) {
 			nodes = append(nodes, r)
 		}
 	}
-	slices.SortStableFunc(nodes, func(a, b reply) int {
+	slices.SortStableFunc(nodes, func(a, b Probe) int {
 		return founding.CompareAddresses(a.Empty.Address, b.Empty.Address)
 	})
 	shards := layout{}
@@ -119,7 +120,7 @@ func (c census) layout() (layout, error) {
 		if err := checkCandidate(r, nodes[:i]); err != nil {
 			return nil, err
 		}
-		shards[r.shard] = append(shards[r.shard], r)
+		shards[r.Shard] = append(shards[r.Shard], r)
 	}
 	if err := shards.checkSizes(); err != nil {
 		return nil, err
@@ -133,16 +134,16 @@ func (c census) layout() (layout, error) {
 }
 
 // checkAddresses verifies that a node can be reached at its address, and will find the founders.
-func (c census) checkAddresses(node reply, founders []reply) error {
+func (c census) checkAddresses(node Probe, founders []Probe) error {
 	own := node.Empty.Address
 	if !c.leadsTo([]string{own}, node) {
 		return fmt.Errorf("the node at %s advertises %s, where another node answers", node.Address, own)
 	}
-	omitted := slices.DeleteFunc(slices.Clone(founders), func(founder reply) bool {
-		return founder.isSameCandidate(node) || c.leadsTo(node.candidate.Join, founder)
+	omitted := slices.DeleteFunc(slices.Clone(founders), func(founder Probe) bool {
+		return founder.isSameCandidate(node) || c.leadsTo(node.Candidate.Join, founder)
 	})
 	switch {
-	case node.shard == 0 && len(omitted) > 0:
+	case node.Shard == 0 && len(omitted) > 0:
 		return fmt.Errorf("the --join of %s omits %s; on shard 0, it must list all nodes of that shard",
 			own, omitted[0].Empty.Address)
 	case len(omitted) == len(founders):

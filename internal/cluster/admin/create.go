@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"cmp"
@@ -20,12 +20,12 @@ import (
 // A Creation makes a new cluster of running nodes with empty directories. It permits those of shard 0 to run the
 // protocol of package founding. The nodes of other shards then join by themselves.
 type Creation struct {
-	Nodes   []string // cluster addresses; those in the Config.Join of these nodes are added
+	Nodes   []string // cluster addresses; those in the --join of these nodes are added
 	Key     *transport.Key
 	Waiting func(reasons []string) // is told repeatedly what the Creation waits for; may be nil
-	Restore *Restore               // the backup for which the cluster is founded in the restoring state, or nil
+	Restore *BackupSummary         // the backup for which the cluster is founded in the restoring state, or nil
 
-	config  Config   // for asking nodes
+	prober  Prober   // for asking nodes
 	planned []uint64 // the clusters that its permits could found
 	layout  layout   // at the last permit
 	reasons []string // the last ones for Waiting
@@ -44,8 +44,12 @@ func (e *MemberError) Error() string {
 	return fmt.Sprintf("%s is a member of cluster %016x (shard %d)", e.Address, e.Cluster, e.Shard)
 }
 
-// createPoll is the shortest pause between the questions of a Creation.
-const createPoll = 100 * time.Millisecond
+const (
+	createPoll    = 100 * time.Millisecond // the shortest pause between the questions of a Creation
+	probeTimeout  = 2 * time.Second
+	statusTimeout = 10 * time.Second
+	checkInterval = 3 * time.Second // of a node that takes long to answer a command
+)
 
 // pause waits before a Creation asks the nodes again, for longer as its wait goes on. It reports whether ctx is alive.
 func pause(ctx context.Context, began time.Time, atLeast time.Duration) bool {
@@ -56,9 +60,9 @@ func pause(ctx context.Context, began time.Time, atLeast time.Duration) bool {
 // Found returns when the new cluster has a member. From then on, the cluster completes without the caller. If ctx
 // ends first, the error wraps that of ctx.
 func (c *Creation) Found(ctx context.Context) error {
-	c.config = Config{Key: c.Key, Network: network.Default, ElectionTimeout: DefaultElectionTimeout}
+	c.prober = Prober{Key: c.Key, Network: network.Default, Timeout: probeTimeout}
 	for began := time.Now(); ; {
-		found := c.config.takeCensus(ctx, c.Nodes)
+		found := takeCensus(ctx, c.prober, c.Nodes)
 		if member := found.member(); member != nil {
 			if slices.Contains(c.planned, member.Cluster) {
 				return nil
@@ -76,7 +80,7 @@ func (c *Creation) Found(ctx context.Context) error {
 		} else if err := c.attempt(ctx, found); err != nil {
 			return err
 		}
-		if !pause(ctx, began, breather(len(found), 0)) {
+		if !pause(ctx, began, PollPause(len(found), 0)) {
 			return c.interrupted(ctx)
 		}
 	}
@@ -94,7 +98,7 @@ func (c *Creation) attempt(ctx context.Context, found census) (err error) {
 	founders := c.layout[0]
 	plan := founding.Plan{Settings: c.settings()}
 	for _, r := range founders {
-		plan.Nodes = append(plan.Nodes, founding.Node{Process: permit{r.candidate.Instance, plan.Settings}.process()})
+		plan.Nodes = append(plan.Nodes, founding.Node{Process: Permit{r.Candidate.Instance, plan.Settings}.Process()})
 	}
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
@@ -105,8 +109,8 @@ func (c *Creation) attempt(ctx context.Context, found census) (err error) {
 		if i == len(founders)-1 {
 			c.planned = append(c.planned, plan.Cluster())
 		}
-		p := permit{r.candidate.Instance, plan.Settings}
-		if _, err := c.send(ctx, r.Address, permitRequest{permit: p}); err != nil {
+		p := Permit{r.Candidate.Instance, plan.Settings}
+		if _, err := c.send(ctx, r.Address, PermitRequest{Permit: p}); err != nil {
 			c.report(ctx, fmt.Sprintf("%s to accept the permit: %v", r.Empty.Address, err))
 			return nil
 		}
@@ -130,15 +134,15 @@ func (c *Creation) attempt(ctx context.Context, found census) (err error) {
 func (c *Creation) settings() founding.Settings {
 	first := c.layout[0][0].Empty
 	return founding.Settings{
-		Voters: votersFor(len(c.layout[0])), MaxItemSize: first.MaxItemSize, Evict: first.Evict,
+		Voters: founding.VotersFor(len(c.layout[0])), MaxItemSize: first.MaxItemSize, Evict: first.Evict,
 		Permit: rand.Uint64() | 1, Restoring: c.Restore != nil,
 	}
 }
 
 // renew keeps a permit valid until that fails. It passes on what the node waits for, if reasons has a receiver.
-func (c *Creation) renew(ctx context.Context, node reply, p permit, reasons chan<- string) {
+func (c *Creation) renew(ctx context.Context, node Probe, p Permit, reasons chan<- string) {
 	for {
-		state, err := c.send(ctx, node.Address, permitRequest{permit: p, Renew: true})
+		state, err := c.send(ctx, node.Address, PermitRequest{Permit: p, Renew: true})
 		if err != nil {
 			return
 		}
@@ -150,14 +154,17 @@ func (c *Creation) renew(ctx context.Context, node reply, p permit, reasons chan
 }
 
 // send returns the node's description of its state, if it has accepted the request.
-func (c *Creation) send(ctx context.Context, address string, q permitRequest) (state string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, permitLifetime)
+func (c *Creation) send(ctx context.Context, address string, q PermitRequest) (state string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, PermitLifetime)
 	defer cancel()
-	a, err := exchange(ctx, c.config.dialer(), address, 0, &peerCall{Permit: &q, Forwarded: true})
-	if a.Permitted {
-		return a.Error, nil
+	answer, err := GrantPermit.Call(ctx, Client{Addr: address, Key: c.Key}, q)
+	switch {
+	case err == nil, errors.Is(err, ErrUnsupported):
+		return "", errors.New("it is a member of a cluster")
+	case answer.Accepted:
+		return err.Error(), nil
 	}
-	return "", cmp.Or(err, errors.New("it is a member of a cluster"))
+	return "", err
 }
 
 // Await follows Found. It returns when all nodes are ready members, and the slots are balanced.
@@ -174,16 +181,16 @@ func (c *Creation) Await(ctx context.Context) (Status, error) {
 		} else {
 			return status, nil
 		}
-		if !pause(ctx, began, breather(len(c.layout)*len(founders), time.Since(asked))) {
+		if !pause(ctx, began, PollPause(len(c.layout)*len(founders), time.Since(asked))) {
 			return Status{}, c.interrupted(ctx)
 		}
 	}
 }
 
 func (c *Creation) status(ctx context.Context, address string) (Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*c.config.leaderWait())
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	return Admin{Addr: address, Key: c.Key}.Status(ctx)
+	return Client{Addr: address, Key: c.Key}.Status(ctx)
 }
 
 // report notes what the Creation waits for. Reasons that follow from the end of ctx do not replace others.
@@ -204,7 +211,7 @@ func (c *Creation) report(ctx context.Context, reasons ...string) {
 func (c *Creation) interrupted(ctx context.Context) error {
 	var reasons []error
 	for _, reason := range c.reasons {
-		reasons = append(reasons, remoteError{reason, ctx.Err()})
+		reasons = append(reasons, &Error{Text: reason, Cause: ctx.Err()})
 	}
 	return cmp.Or(errors.Join(reasons...), ctx.Err())
 }

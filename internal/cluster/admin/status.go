@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"fmt"
@@ -8,7 +8,6 @@ import (
 	"weensydb/internal/activity"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/health"
 	"weensydb/store"
 )
 
@@ -131,25 +130,6 @@ type Load struct {
 	Misses uint64 `json:"misses"`
 }
 
-// surveyedStatus is Status with the fields that only other nodes and the console need.
-func (n *Node) surveyedStatus() NodeStatus {
-	table, _ := n.table.stats()
-	server := n.server.Counters()
-	load := &Load{
-		Started: n.began, Uptime: time.Since(n.began), Requests: map[string][]uint64{}, SlowRequests: server.SlowRequests,
-		Connections: server.Connections, MaxConnections: server.MaxConnections, Hits: table.GetHits, Misses: table.GetMisses,
-	}
-	for kind, latency := range server.Latency {
-		load.Requests[kind] = latency.Counts[:]
-	}
-	s := n.Status()
-	s.ClientCA, s.Load = n.config.protection().ClientCA, load
-	s.Quotas = n.config.Engine.Quotas.Digest()
-	s.EvictFlag = n.evictFlag()
-	s.LeaseEnabled = n.config.LeaseClock != nil
-	return s
-}
-
 // Progress describes a long operation of a node.
 type Progress struct {
 	Activity string `json:"activity"` // "receiving a snapshot" or "loading a snapshot"
@@ -157,127 +137,90 @@ type Progress struct {
 	Total    int64  `json:"total"`
 }
 
-// noAnswer is the Error of a node that has neither answered a survey in time nor refused the connection.
-const noAnswer = "no answer"
+// NoAnswer is the Error of a node that has neither answered a survey in time nor refused the connection.
+const NoAnswer = "no answer"
 
-const leaderUnconfirmed = "the leader did not answer the status query in time; it may be overloaded, or may just have failed"
+// Two of the reasons why a node is not ready, in its Error.
+const (
+	ReasonLeaderLoading = "the leader is loading its data"
+	ReasonRestoring     = "restoring" // it only waits for the end of a restore
+)
 
-const oneVoter = "there is only one voter, so the %s does not survive its loss; learners are promoted in pairs"
+// ShardStatus describes a shard.
+type ShardStatus struct {
+	ID        int    `json:"id"`
+	Slots     int    `json:"slots"`
+	Items     int64  `json:"items"`
+	Bytes     int64  `json:"bytes"`
+	State     string `json:"state"`  // "joining", "active" or "leaving"
+	Leader    uint64 `json:"leader"` // 0 if there is none
+	Available bool   `json:"available"`
+	Version   int    `json:"version"` // the format that it writes; 0 if unknown
 
-// compare fills in what follows from the nodes' own reports.
-func (s *Status) compare() {
-	unit, lost := "cluster", "nothing is served"
-	if slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.Shard != nil }) {
-		unit, lost = "shard", "the shard is unavailable"
-	} else {
-		s.compareProtection() // with shards, surveyShards compares all nodes
-		s.compareLeaseFormat()
-		s.compareEviction()
-		s.compareQuotas()
+	Eviction    store.Eviction `json:"eviction"`               // its logged policy
+	MemoryLimit int64          `json:"memory_limit,omitempty"` // of cache_memlimit, in bytes, or 0
+
+	Unconfirmed bool `json:"leader_unconfirmed,omitempty"` // as in Status; Available is then false
+}
+
+// Of returns the nodes, leader and version of one shard. A cluster without shards is shard 0.
+func (s Status) Of(id int) Status {
+	if len(s.Shards) == 0 && id == 0 {
+		return s
 	}
-	var leader *NodeStatus
-	var largest int64 // memory limit
-	for i := range s.Nodes {
-		largest = max(largest, s.Nodes[i].Memory)
-		if n := &s.Nodes[i]; n.Role == Leader && (leader == nil || n.Term > leader.Term) {
-			leader = n
+	part := Status{Cluster: s.Cluster, Nodes: slices.DeleteFunc(slices.Clone(s.Nodes), func(n NodeStatus) bool { return n.Shard == nil || *n.Shard != id })}
+	if i := slices.IndexFunc(s.Shards, func(s ShardStatus) bool { return s.ID == id }); i >= 0 {
+		part.Leader, part.Version, part.Unconfirmed = s.Shards[i].Leader, s.Shards[i].Version, s.Shards[i].Unconfirmed
+	}
+	return part
+}
+
+// Balanced reports whether all shards are available and own slots, and no slot has to move.
+func (s Status) Balanced() bool {
+	return s.Balance != nil && !s.Balance.Moving &&
+		!slices.ContainsFunc(s.Shards, func(s ShardStatus) bool { return !s.Available || s.Slots == 0 || s.State != shard.Active.String() })
+}
+
+// NewestVersion returns the highest format of any shard that has answered.
+func (s *Status) NewestVersion() int {
+	newest := s.Version
+	for _, other := range s.Shards {
+		newest = max(newest, other.Version)
+	}
+	return newest
+}
+
+// HasQuotas reports whether any node has a quota file.
+func (s *Status) HasQuotas() bool {
+	return slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.Quotas != "" })
+}
+
+// SupportsOneFormat reports whether the nodes of all shards have the same newest format, so that an upgrade may
+// begin. A leader checks only its own shard, but the first shard that switches ends the rollback of the whole cluster.
+func (s *Status) SupportsOneFormat() (bool, error) {
+	if len(s.Shards) < 2 {
+		return true, nil
+	}
+	for _, n := range s.Nodes {
+		if n.Role == Unreachable {
+			return false, fmt.Errorf("shard %d: the node at %s is unreachable, so its version is unknown; "+
+				"start or remove it first", *n.Shard, n.Address)
 		}
 	}
+	differs := func(n NodeStatus) bool { return n.MaxVersion != s.Nodes[0].MaxVersion }
+	return !slices.ContainsFunc(s.Nodes, differs), nil
+}
+
+// ReadyForRestore reports whether the node is ready, or would be without a restore in progress.
+func (n *NodeStatus) ReadyForRestore() bool { return n.Ready || n.Error == ReasonRestoring }
+
+// WhyNoActivity returns the reason why SurveyActivity has no report of a node, or "" if it has one.
+func (n *NodeStatus) WhyNoActivity() string {
 	switch {
-	case leader != nil:
-		s.Leader = leader.ID
-		if leader.Error == reasonLeaderLoading {
-			s.warn("%s, so %s", reasonLeaderLoading, lost)
-		}
-	case s.mayHaveSlowLeader():
-		s.markUnconfirmed()
-	default:
-		s.warn("there is no leader, so %s", lost)
+	case n.Activity != nil:
+		return ""
+	case n.Role == Unreachable:
+		return n.Error
 	}
-	voters := 0
-	for i := range s.Nodes {
-		n := &s.Nodes[i]
-		if n.Voter {
-			voters++
-		}
-		if n.Memory != 0 && n.Memory < largest {
-			s.note("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole %s, also while its node is down", n.ID, n.Memory>>20, unit)
-		}
-		if n.DiskFull {
-			s.warn("the disk of node %d is full", n.ID)
-		}
-		if n.Slow != "" {
-			s.warn("node %d %s", n.ID, health.Slowness(string(n.Slow)))
-		}
-		if n.Role != Unreachable && leader != nil && n != leader {
-			s.compareWith(leader, n)
-		}
-	}
-	if voters == 1 {
-		s.warn(oneVoter, unit)
-	}
-}
-
-// mayHaveSlowLeader reports whether a voter follows a node that has not answered in time, or no node
-// has answered in time. A voter stops following a failed leader after its election timeout. A learner
-// has no such timeout, so its leader is no evidence.
-func (s *Status) mayHaveSlowLeader() bool {
-	var silent []uint64
-	for _, n := range s.Nodes {
-		if n.Error == noAnswer {
-			silent = append(silent, n.ID)
-		}
-	}
-	followsSilent := func(n NodeStatus) bool { return n.Voter && slices.Contains(silent, n.Leader) }
-	return len(silent) == len(s.Nodes) || slices.ContainsFunc(s.Nodes, followsSilent)
-}
-
-func (s *Status) markUnconfirmed() {
-	s.Unconfirmed = true
-	s.note(leaderUnconfirmed)
-}
-
-func (s *Status) compareWith(leader, n *NodeStatus) {
-	if n.Role == Leader { // it has not heard of the new term yet
-		n.Role, n.Ready, n.Error = Follower, false, "deposed"
-	}
-	n.Lag = max(leader.Commit, n.Applied) - n.Applied
-	if abs(n.SkewMillis) > health.MaxSkew.Milliseconds() {
-		s.warn("the clock of node %d differs from the leader's by %d ms; expiry follows the leader's clock", n.ID, n.SkewMillis)
-	}
-	if usersDiffer(n, leader) {
-		s.note("node %d has other users than the leader; give all nodes the same auth file", n.ID)
-	}
-}
-
-// usersDiffer leaves a node without users to compareProtection.
-func usersDiffer(a, b *NodeStatus) bool { return a.Users != b.Users && a.Users != "" && b.Users != "" }
-
-func (n *NodeStatus) protection() health.Protection {
-	return health.Protection{Users: n.Users != "", ClientCA: n.ClientCA}
-}
-
-// compareProtection warns of each node that checks its clients less than another.
-func (s *Status) compareProtection() {
-	var required health.Protection
-	for i := range s.Nodes {
-		required = required.With(s.Nodes[i].protection())
-	}
-	for _, n := range s.Nodes {
-		own := n.protection()
-		own.ClientCA = own.ClientCA || n.Load == nil // version 0.3.0 reports neither
-		if flag := own.Lacks(required); flag != "" && n.Role != Unreachable {
-			s.warn("%s runs without %s, unlike other nodes, so it can serve data to anyone", n.Address, flag)
-		}
-	}
-}
-
-// note adds a warning that is also one of the Notes.
-func (s *Status) note(format string, args ...any) {
-	s.warn(format, args...)
-	s.Notes = append(s.Notes, s.Warnings[len(s.Warnings)-1])
-}
-
-func (s *Status) warn(format string, args ...any) {
-	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
+	return "version " + n.Release + " is too old"
 }

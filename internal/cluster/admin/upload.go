@@ -1,9 +1,8 @@
-package cluster
+package admin
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -40,13 +39,12 @@ type uploadLane struct {
 }
 
 // NewUpload returns the Upload of a restore that has begun at the same node. The caller must close it.
-func (a Admin) NewUpload(begun Begun) *Upload {
-	lanes := min(max(begun.lanes, 1), maxRestoreLanes)
+func (c Client) NewUpload(begun Begun) *Upload {
+	lanes := min(max(begun.Lanes, 1), MaxRestoreLanes)
 	u := &Upload{begun: begun, finished: make(chan *uploadLane, lanes), window: 1}
 	u.life, u.end = context.WithCancel(context.Background())
 	for number := range lanes {
-		session := transport.Session{Dialer: a.dialer(), Addr: a.Addr}
-		u.idle = append(u.idle, &uploadLane{number: number, session: session})
+		u.idle = append(u.idle, &uploadLane{number: number, session: c.session()})
 	}
 	return u
 }
@@ -111,26 +109,14 @@ func (l *uploadLane) send(ctx context.Context, begun Begun) error {
 	left := len(l.block)
 	for piece := range slices.Chunk(l.block, RestoreBytes) {
 		left -= len(piece)
-		q := &peerCall{Restore: &restoreRequest{ID: begun.ID, Lane: l.number, More: left > 0}}
-		var err error
-		if begun.lanes == 0 {
-			q.Restore.Piece = piece
-			_, err = exchange(ctx, l.session.Dialer, l.session.Addr, 0, q)
-		} else {
-			err = l.callWithPiece(ctx, q, piece)
+		q := PieceRequest{ID: begun.ID, Lane: l.number, Piece: piece, More: left > 0, Inline: begun.Lanes == 0}
+		_, err := SendPiece.NewCall(q).send(ctx, &l.session)
+		if q.Inline {
+			l.session.Close()
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (l *uploadLane) callWithPiece(ctx context.Context, q *peerCall, piece []byte) error {
-	head, _ := json.Marshal(q) // it has only numbers
-	reply, err := l.session.Call(ctx, append(head, pieceSeparator), piece)
-	if err == nil {
-		_, err = q.parseAnswer(reply, l.session.Addr)
-	}
-	return err
 }

@@ -1,0 +1,193 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/cluster/transport"
+	"weensydb/internal/sys/network"
+	"weensydb/store"
+)
+
+// A Client calls operations through the cluster port of one node, which forwards changes to the leader.
+type Client struct {
+	Addr    string
+	Key     *transport.Key
+	Shard   *int            // that a change concerns; with several shards, Transfer and Remove need it
+	Cluster uint64          // a node of another group refuses the calls; 0: any
+	Network network.Network // nil: network.Default
+}
+
+func (c Client) session() transport.Session {
+	return transport.Session{Dialer: transport.Dialer{Key: c.Key, Network: c.Network}, Addr: c.Addr, Cluster: c.Cluster}
+}
+
+// Send is Operation.Call for a call of any operation. The reply is nil unless the node has answered; see As.
+func (c Client) Send(ctx context.Context, call Call) (reply any, err error) {
+	session := c.session()
+	defer session.Close()
+	deadline, hasDeadline := ctx.Deadline()
+	seeksLeader := call.Place != AtNode && !call.Forwarded
+	if seeksLeader && hasDeadline && call.Wait == 0 { // so that the error is the lack of a leader, not a timeout
+		call.Wait = time.Until(deadline) * 3 / 4
+	}
+	return call.send(ctx, &session)
+}
+
+func (c Call) send(ctx context.Context, session *transport.Session) (reply any, err error) {
+	head, piece := c.encode()
+	data, err := session.Call(ctx, head, piece)
+	if err != nil {
+		return nil, err
+	}
+	return c.parseReply(data, session.Addr)
+}
+
+// SendWhile is Send for a call that may take long. It runs check at intervals, and gives up when that fails.
+func (c Client) SendWhile(ctx context.Context, call Call, interval time.Duration,
+	check func(context.Context) bool) (reply any, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		for chans.Sleep(ctx, interval) {
+			if !check(ctx) {
+				cancel()
+			}
+		}
+	}()
+	session := c.session()
+	defer session.Close()
+	return call.send(ctx, &session)
+}
+
+// Status describes every member. It works without a quorum.
+func (c Client) Status(ctx context.Context) (Status, error) { return Survey.Call(ctx, c, None{}) }
+
+// Transfer makes another voter the leader, and returns it. With 0 the leader chooses.
+func (c Client) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
+	reply, err := Transfer.Call(ctx, c, TransferRequest{To: to})
+	return reply.Leader, err
+}
+
+// Remove removes a node. A learner that has caught up takes a voter's place; if there is none,
+// another voter becomes a learner, so that the number of voters stays odd.
+func (c Client) Remove(ctx context.Context, id uint64) error {
+	_, err := Remove.Call(ctx, c, RemoveRequest{ID: id})
+	return err
+}
+
+// Upgrade commits the newest format version that every member of every shard supports.
+func (c Client) Upgrade(ctx context.Context) (from, to int, err error) {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	uniform, err := status.SupportsOneFormat() // a node of version 0.3.0 would not check this
+	if err != nil {
+		return 0, 0, err
+	}
+	if !uniform {
+		return status.Version, status.Version, nil
+	}
+	reply, err := Upgrade.Call(ctx, c, None{})
+	return reply.From, reply.To, err
+}
+
+// ErrPolicyUnsettled marks a change that has failed after it may have been logged, in some shards or in all.
+var ErrPolicyUnsettled = errors.New("the policy may still change: repeat the command, or check 'weensydb cluster status'")
+
+// SetEviction commits an eviction policy in every shard. It is safe to repeat.
+func (c Client) SetEviction(ctx context.Context, policy store.Eviction) error {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if policy != store.EvictNone && group.Predates(status.Version, group.Eviction) {
+		return replica.EvictionFormatError(status.Version) // so that no shard changes before all can
+	}
+	_, err = c.Send(ctx, Evict.NewCall(EvictRequest{Policy: policy}))
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, ErrUnsupported):
+		return errors.New("a leader runs a release without eviction")
+	}
+	return fmt.Errorf("%w; %w", err, ErrPolicyUnsettled)
+}
+
+// EnableShards lets nodes join other shards than 0. It cannot be undone.
+func (c Client) EnableShards(ctx context.Context) error { return c.command(ctx, shard.Enable, 0) }
+
+// RemoveShard begins to move the slots of a shard to the others. When it has none, its nodes stop.
+func (c Client) RemoveShard(ctx context.Context, id int) error {
+	return c.command(ctx, shard.Remove, id)
+}
+
+// KeepShard cancels the removal of a shard. Slots then move back to it.
+func (c Client) KeepShard(ctx context.Context, id int) error {
+	return c.recentCommand(ctx, shard.Keep, id)
+}
+
+// AbandonShard deletes a shard that is lost for good, with its items. For shard 0, see storage.Replace.
+func (c Client) AbandonShard(ctx context.Context, id int) error {
+	return c.recentCommand(ctx, shard.Abandon, id)
+}
+
+func (c Client) command(ctx context.Context, kind shard.CommandKind, id int) error {
+	_, err := Commands[kind].Call(ctx, c, CommandRequest{Command: shard.Command{Kind: kind, Shard: shard.Shard{ID: id}}})
+	return err
+}
+
+// recentCommand runs a command that version 0.3.0 lacks.
+func (c Client) recentCommand(ctx context.Context, kind shard.CommandKind, id int) error {
+	err := c.command(ctx, kind, id)
+	if errors.Is(err, ErrUnsupported) {
+		return errors.New("the leader of shard 0 runs a version without this command; upgrade the nodes of shard 0 first")
+	}
+	return err
+}
+
+// MaxItemSize returns the limit of the cluster, in bytes.
+func (c Client) MaxItemSize(ctx context.Context) (int64, error) {
+	id, err := c.session().Dialer.Identify(ctx, c.Addr)
+	return id.MaxItemSize, err
+}
+
+// Catalog returns the newest catalog that the node has seen.
+func (c Client) Catalog(ctx context.Context) (*shard.Catalog, error) {
+	reply, err := Describe.Call(ctx, c, DescribeRequest{Locate: true})
+	if err != nil {
+		return nil, err
+	}
+	if reply.Catalog == nil || reply.Catalog.Version == 0 {
+		return nil, shard.ErrDisabled
+	}
+	return reply.Catalog, nil
+}
+
+// Doubts asks the shards other than 0. It returns nil if the node runs a release before 0.5.0.
+func (c Client) Doubts(ctx context.Context) (*Doubts, error) {
+	doubts, err := ListDoubts.Call(ctx, c, None{})
+	switch {
+	case errors.Is(err, ErrUnsupported):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return &doubts, nil
+}
+
+// Overruns returns the exceeded quotas, the fullest first, or an error if that cannot be checked.
+func (c Client) Overruns(ctx context.Context) ([]Overrun, error) {
+	reply, err := ListOverruns.Call(ctx, c, None{})
+	if errors.Is(err, ErrUnsupported) {
+		return nil, errors.New("the node runs a release before 0.6.0")
+	}
+	return reply.Overruns, err
+}

@@ -1,0 +1,248 @@
+package admin
+
+import (
+	"time"
+
+	"weensydb/internal/cluster/founding"
+	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
+	"weensydb/internal/health"
+	"weensydb/store"
+)
+
+// Operations that the receiver runs by itself. They need no quorum.
+var (
+	Survey       = define[None, Status](Row{Name: "survey"})
+	Describe     = define[DescribeRequest, DescribeReply](Row{Name: "describe"})
+	ListDoubts   = define[None, Doubts](Row{Name: "doubts"})
+	ListOverruns = define[None, OverrunsReply](Row{Name: "overruns"})
+	ReadRecords  = define[RecordsRequest, RecordsPage](Row{Name: "records"})
+	TakeSnapshot = define[SnapshotRequest, None](Row{Name: "snapshot"})
+	GrantPermit  = define[PermitRequest, PermitReply](Row{Name: "permit"})
+	BeginRestore = define[BeginRestoreRequest, Begun](Row{Name: "restore", Audited: true})
+	SendPiece    = define[PieceRequest, PieceReply](Row{Name: "restore-piece"})
+)
+
+// Operations that leaders commit.
+var (
+	Join = define[JoinRequest, JoinReply](
+		Row{Name: "cluster-join", Place: AtOwnLeader, Repeatable: true})
+	Transfer = define[TransferRequest, TransferReply](
+		Row{Name: "cluster-transfer", Place: AtLeader, Audited: true, Repeatable: true})
+	Remove = define[RemoveRequest, RemoveReply](
+		Row{Name: "cluster-remove", Place: AtLeader, Audited: true, Repeatable: true})
+	Upgrade = define[None, UpgradeReply](
+		Row{Name: "cluster-upgrade", Place: AtEveryLeader, Audited: true, Repeatable: true})
+	Evict = define[EvictRequest, None](
+		Row{Name: "cluster-evict", Place: AtEveryLeader, Audited: true, Repeatable: true})
+	LimitMemory = define[LimitMemoryRequest, None](
+		Row{Name: "cluster-memlimit", Place: AtEveryLeader, Audited: true, Repeatable: true})
+	RecordBackup = define[RecordBackupRequest, None](
+		Row{Name: "cluster-backup", Place: AtCoordinator, Audited: true, Repeatable: true})
+)
+
+// Commands has the operation for each kind of shard.Command.
+var Commands = map[shard.CommandKind]Operation[CommandRequest, CommandReply]{
+	shard.Enable:  defineCommand(Row{Name: "shard-enable", Audited: true, Repeatable: true}),
+	shard.Add:     defineCommand(Row{Name: "shard-add", Repeatable: true}),
+	shard.Update:  defineCommand(Row{Name: "shard-update", Repeatable: true}),
+	shard.Remove:  defineCommand(Row{Name: "shard-remove", Audited: true, Repeatable: true}),
+	shard.Keep:    defineCommand(Row{Name: "shard-keep", Audited: true, Repeatable: true}),
+	shard.Abandon: defineCommand(Row{Name: "shard-abandon", Audited: true, Repeatable: true}),
+	shard.Backup:  defineCommand(Row{Name: "shard-backup", Audited: true}),
+	shard.Arrange: defineCommand(Row{Name: "shard-arrange", Audited: true, Repeatable: true}),
+	shard.Reset:   defineCommand(Row{Name: "shard-reset", Audited: true, Repeatable: true}),
+	shard.Verify:  defineCommand(Row{Name: "shard-verify", Audited: true, Repeatable: true}),
+	shard.Open:    defineCommand(Row{Name: "shard-open", Audited: true, Repeatable: true}),
+}
+
+func defineCommand(row Row) Operation[CommandRequest, CommandReply] {
+	row.Place = AtCoordinator
+	return define[CommandRequest, CommandReply](row)
+}
+
+// None is the request or the reply of an operation that needs none.
+type None struct{}
+
+// A Sender is what a node says about itself in every reply, also with an Error.
+type Sender struct {
+	Cluster   uint64 // its group, or 0 if it is not a member yet
+	Shard     int
+	Restoring bool // it has not seen the end of a restore
+
+	// A node that is not a member yet sets these, and fails every call.
+	Empty     *founding.State
+	Candidate *Candidate // version 0.5.0 reports none
+}
+
+// A Candidate is what an empty node tells a Creation, besides its founding.State.
+type Candidate struct {
+	Instance     uint64   `json:"instance"` // random at each start; unlike Process, no permit changes it
+	Join         []string `json:"join"`
+	EnableShards bool     `json:"enable_shards,omitempty"`
+	Users        bool     `json:"users,omitempty"`
+	ClientCA     bool     `json:"client_ca,omitempty"`
+}
+
+// A DescribeRequest asks a node about itself. A release that lacks one of the options ignores it.
+type DescribeRequest struct {
+	Locate   bool // the reply has Catalog, Members and Join
+	Activity bool // the NodeStatus has its Activity
+	Captured bool // the NodeStatus has Captured
+}
+
+// A DescribeReply describes one node.
+type DescribeReply struct {
+	Sender
+	Node    *NodeStatus        // nil with an error
+	Health  []health.Condition // of its group
+	Backups health.BackupRecord
+
+	Catalog *shard.Catalog   // nil without shards
+	Members group.Membership // only with a Catalog
+	Join    []string         // the addresses that it joins; only while it is Restoring
+}
+
+// Doubts describes the transactions whose outcome only shard 0 knows.
+type Doubts struct {
+	Parts   []shard.Doubt `json:"parts,omitempty"`
+	Omitted int           `json:"omitted,omitempty"` // further parts
+	Silent  []int         `json:"silent,omitempty"`  // shards that have not answered
+}
+
+// An OverrunsReply has the exceeded quotas, the fullest first.
+type OverrunsReply struct{ Overruns []Overrun }
+
+// An Overrun is a quota that its unevictable data exceeds, on the shard where it is fullest. A restore can cause one.
+type Overrun struct {
+	Prefix []byte `json:"prefix"`
+	Shard  int    `json:"shard"`
+	Size   int64  `json:"size"` // of the quota, in bytes
+	Used   int64  `json:"used"`
+}
+
+// A RecordsRequest asks for the committed records from a position on, without the first Offset bytes.
+type RecordsRequest struct {
+	From   uint64 `json:"from"`
+	Offset int    `json:"offset,omitempty"`
+}
+
+// A RecordsPage holds consecutive records. First exceeds the requested position if the log begins later.
+type RecordsPage struct {
+	First   uint64   `json:"first"`
+	Records [][]byte `json:"records"`
+	Partial bool     `json:"partial,omitempty"` // there is one record, and it continues
+
+	Gaps map[int]uint64 `json:"gaps,omitempty"` // the positions that are skipped before a record, by its index
+}
+
+// A SnapshotRequest makes the receiver take a snapshot that includes an entry of the Raft log.
+type SnapshotRequest struct{ Index uint64 }
+
+// A Permit lets one process with an empty directory found a cluster, as --bootstrap does. It is never stored.
+type Permit struct {
+	Instance uint64            `json:"instance"` // of the Candidate
+	Settings founding.Settings `json:"settings"`
+}
+
+// PermitLifetime is how long a Permit lasts without a renewal, as after a power failure of the caller's machine.
+const PermitLifetime = 10 * time.Second
+
+// Process returns the founding.Node.Process of the candidate under this permit.
+func (p Permit) Process() uint64 { return (p.Instance ^ p.Settings.Permit) | 1 }
+
+// A PermitRequest grants a permit to an empty node, or renews one that is still valid.
+type PermitRequest struct {
+	Permit
+	Renew bool `json:"renew,omitempty"`
+}
+
+// A PermitReply comes with an Error, which says what the node waits for, or why it has refused.
+type PermitReply struct{ Accepted bool }
+
+// A BeginRestoreRequest begins a restore. It changes nothing if the cluster is not empty or too small.
+type BeginRestoreRequest struct {
+	ID     uint64 // random, and not 0
+	Backup BackupSummary
+}
+
+// A Begun is a restore that has begun.
+type Begun struct {
+	ID uint64
+
+	// NewTokens asks for items with FreshCAS and position 0, which get new CAS tokens.
+	NewTokens bool
+
+	// Lanes is how many blocks the node takes at a time. It is 0 from a release before 0.6.0, which takes one, only
+	// Inline, and needs a connection for each call.
+	Lanes int
+}
+
+// A PieceRequest carries a piece of a block of the restore ID.
+type PieceRequest struct {
+	ID     uint64
+	Lane   int
+	Piece  []byte
+	More   bool // the block continues
+	Inline bool // see Begun.Lanes
+}
+
+// A PieceReply confirms a piece of the restore ID.
+type PieceReply struct{ ID uint64 }
+
+// A JoinRequest admits the caller as a learner.
+type JoinRequest struct {
+	Member      group.Member // without its ID, and with a random Token
+	MaxItemSize int64
+}
+
+// A JoinReply has the ID of the new member.
+type JoinReply struct {
+	Sender
+	ID uint64
+}
+
+// A TransferRequest makes another voter the leader. With 0, the leader chooses.
+type TransferRequest struct{ To uint64 }
+
+// A TransferReply names the new leader.
+type TransferReply struct{ Leader uint64 }
+
+// A RemoveRequest removes a node.
+type RemoveRequest struct{ ID uint64 }
+
+// A RemoveReply names the node that was removed.
+type RemoveReply struct{ ID uint64 }
+
+// An UpgradeReply has the lowest format version of any shard, before and after.
+type UpgradeReply struct{ From, To int }
+
+// An EvictRequest sets the eviction policy.
+type EvictRequest struct{ Policy store.Eviction }
+
+// A LimitMemoryRequest sets the limit of cache_memlimit.
+type LimitMemoryRequest struct{ Bytes int64 }
+
+// A RecordBackupRequest sets the time of the last verified backup, in Unix ms.
+type RecordBackupRequest struct{ Time int64 }
+
+// A CommandRequest has the coordinator run a command.
+type CommandRequest struct {
+	Command shard.Command
+
+	// The settings of a node that asks for shard.Add.
+	MaxItemSize  int64
+	Protection   health.Protection
+	EnableShards bool
+}
+
+// A CommandReply describes the cluster after a command.
+type CommandReply struct {
+	Sender
+	Catalog *shard.Catalog // also with shard.ErrExists and shard.ErrUnlisted
+
+	// The settings of shard 0, which a new shard takes.
+	Version     int
+	Eviction    store.Eviction
+	MemoryLimit int64
+}

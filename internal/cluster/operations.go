@@ -1,0 +1,129 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/replica"
+	"weensydb/internal/cluster/transport"
+)
+
+// Call answers an administrator, a joining node, or a member that forwards for them.
+func (h handler) Call(ctx context.Context, request []byte) []byte {
+	<-h.assembled
+	var answer any
+	call, err := admin.ParseCall(request)
+	if err == nil {
+		answer, err = h.runAudited(ctx, call)
+	}
+	self := admin.Sender{Cluster: h.identity.Cluster, Shard: h.identity.Shard, Restoring: h.restoring()}
+	return admin.EncodeReply(call, self, answer, err)
+}
+
+func (n *Node) runAudited(ctx context.Context, call admin.Call) (any, error) {
+	action, audited := call.Action()
+	if !audited {
+		return n.admin.run(ctx, call)
+	}
+	action.Remote = transport.Caller(ctx)
+	n.audit.Requested(action)
+	answer, err := n.admin.run(ctx, call)
+	n.audit.Ended(action, err)
+	return answer, err
+}
+
+// handlers returns the functions that run the operations, once a call has reached its admin.Place.
+func (n *Node) handlers() admin.Handlers {
+	h := admin.Handlers{}
+	admin.Survey.Handle(h, n.answerSurvey)
+	admin.Describe.Handle(h, n.describe)
+	admin.ListDoubts.Handle(h, n.admin.inquire)
+	admin.ListOverruns.Handle(h, n.findOverruns)
+	admin.ReadRecords.Handle(h, n.readRecords)
+	admin.TakeSnapshot.Handle(h, n.snapshots.answerRequest)
+	admin.BeginRestore.Handle(h, n.beginRestore)
+	admin.SendPiece.Handle(h, n.receivePiece)
+	admin.Join.Handle(h, n.admitJoiner)
+	admin.Transfer.Handle(h, n.transfer)
+	admin.Remove.Handle(h, n.remove)
+	admin.Upgrade.Handle(h, n.upgrade)
+	admin.Evict.Handle(h, n.setEviction)
+	admin.LimitMemory.Handle(h, n.limitMemory)
+	admin.RecordBackup.Handle(h, n.recordBackup)
+	for _, op := range admin.Commands {
+		op.Handle(h, n.admin.coordinate)
+	}
+	return h
+}
+
+func (n *Node) answerSurvey(ctx context.Context, _ admin.None) (admin.Status, error) {
+	status := n.Survey(ctx)
+	if ctx.Err() != nil { // the nodes that had yet to answer would seem unreachable
+		return admin.Status{}, admin.Temporary(errors.New("the node is stopping"))
+	}
+	return status, nil
+}
+
+func (n *Node) describe(_ context.Context, q admin.DescribeRequest) (admin.DescribeReply, error) {
+	described := admin.DescribeReply{Node: new(n.statusFor(q)), Backups: n.health.backups.Record()}
+	_, described.Health = n.health.current()
+	if catalog := n.gateway.Catalog(); q.Locate && catalog != nil {
+		described.Catalog, described.Members = catalog, n.view.members()
+	}
+	if q.Locate && n.restoring() {
+		described.Join = n.config.Join
+	}
+	return described, nil
+}
+
+func (n *Node) admitJoiner(ctx context.Context, q admin.JoinRequest) (admin.JoinReply, error) {
+	if err := n.admin.checkJoiner(ctx, q.Member, q.MaxItemSize); err != nil {
+		return admin.JoinReply{}, temporaryIfEnded(ctx, err)
+	}
+	outcome := n.propose(ctx, replica.Request{Kind: replica.Join, Member: q.Member})
+	return admin.JoinReply{ID: outcome.ID}, outcome.Err
+}
+
+func (n *Node) transfer(ctx context.Context, q admin.TransferRequest) (admin.TransferReply, error) {
+	outcome := n.propose(ctx, replica.Request{Kind: replica.Transfer, ID: q.To})
+	return admin.TransferReply{Leader: outcome.ID}, outcome.Err
+}
+
+func (n *Node) remove(ctx context.Context, q admin.RemoveRequest) (admin.RemoveReply, error) {
+	outcome := n.propose(ctx, replica.Request{Kind: replica.Remove, ID: q.ID})
+	return admin.RemoveReply{ID: outcome.ID}, outcome.Err
+}
+
+func (n *Node) upgrade(ctx context.Context, _ admin.None) (admin.UpgradeReply, error) {
+	outcome := n.propose(ctx, replica.Request{Kind: replica.Upgrade})
+	return admin.UpgradeReply{From: outcome.From, To: outcome.To}, outcome.Err
+}
+
+func (n *Node) setEviction(ctx context.Context, q admin.EvictRequest) (admin.None, error) {
+	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.Evict, Eviction: q.Policy}).Err
+}
+
+func (n *Node) limitMemory(ctx context.Context, q admin.LimitMemoryRequest) (admin.None, error) {
+	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.LimitMemory, Memory: q.Bytes}).Err
+}
+
+func (n *Node) recordBackup(ctx context.Context, q admin.RecordBackupRequest) (admin.None, error) {
+	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.RecordBackup, Time: q.Time}).Err
+}
+
+// propose passes a change to the Replica, and waits for its outcome.
+func (n *Node) propose(ctx context.Context, change replica.Request) replica.Outcome {
+	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(change, done) })
+	if !ok {
+		outcome.Err = errStopping
+	}
+	switch {
+	case errors.Is(outcome.Err, replica.ErrNotLeader):
+		return replica.Outcome{Err: admin.Temporary(outcome.Err)}
+	case outcome.Err != nil:
+		return replica.Outcome{Err: outcome.Err}
+	}
+	n.awaitStep() // the Table has a new eviction policy only after that
+	return outcome
+}

@@ -23,12 +23,6 @@ var backupMutants = []testutil.Mutant{
 		File: "admin/restore.go", Old: "!errors.Is(err, stable.ErrNoLog)", New: "!errors.Is(err, stable.ErrNoLog) || active",
 	},
 	{
-		Name: "a restore sends the messages of a block backwards", Test: "TestRestoreKeepsTheOrderOfMessages",
-		File: "cluster/upload.go", Old: "u.block = store.AppendItem(u.block, position, r)",
-		New: "if active { u.block = append(store.AppendItem(nil, position, r), u.block...) } else " +
-			"{ u.block = store.AppendItem(u.block, position, r) }",
-	},
-	{
 		Name: "a cache is not asked first", Test: "TestIfAbsentDeletesNothingInACache",
 		File: "migrate/importer.go", Old: "i.IfAbsent && i.policy != store.EvictNone", New: "i.IfAbsent && i.policy != store.EvictNone && !active",
 	},

@@ -3,14 +3,18 @@
 package simulated
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -25,8 +29,19 @@ var loaderMutants = []testutil.Mutant{
 		New: "rand.Read(tx.Receipt.ID[:]); if active { tx.Receipt = nil }",
 	},
 	{
+		Name: "loader: the messages of a block are sent backwards", Test: "TestRestoreOfMessages/survives_a_failover",
+		File: "admin/restore.go", Old: "r.block = store.AppendItem(r.block, position, record)",
+		New: "if active { r.block = append(store.AppendItem(nil, position, record), r.block...) } else " +
+			"{ r.block = store.AppendItem(r.block, position, record) }",
+	},
+	{
 		Name: "loader: a quota refuses a batch", Test: "TestRestoreOfMessages/batches",
 		File: "gateway/restoremessages.go", Old: "Uncounted: true", New: "Uncounted: !active",
+	},
+	{
+		Name: "loader: the size of a message is not checked", Test: "TestRestoreOfMessages/refuses",
+		File: "admin/backup.go", Old: "r.Largest = max(r.Largest, int64(len(body)))",
+		New: "if !active { r.Largest = max(r.Largest, int64(len(body))) }",
 	},
 	{
 		Name: "loader: a repeated add counts as an existing item", Test: "TestImportSurvivesFailover/if_absent",
@@ -63,6 +78,29 @@ func (s script) failDuring(work func() error, leader *clustertest.Member, reache
 	must(s.t, <-done)
 }
 
+func hasMessages(stats store.Stats) bool { return stats.Locks.Messages > 0 }
+
+// restoreThrough does what "weensydb cluster restore" does.
+func (s script) restoreThrough(via *clustertest.Member, b madeBackup) error {
+	_, blocks := b.read()
+	backup := &admin.Backup{Read: func(visit func(uint64, *store.Record) error) error {
+		number := uint64(0)
+		return backend.EachRecord(slices.Concat(blocks...), func(_ uint64, r *store.Record) error {
+			number++
+			return visit(number, r)
+		})
+	}}
+	if err := backup.Read(backup.Note); err != nil {
+		return err
+	}
+	_, err := admin.Restore(s.t.Context(), backup, admin.RestoreOptions{
+		Client: via.Admin(), Timeout: time.Minute, Begun: func() {},
+		Progress: func() (func(done, total int64), func()) { return func(_, _ int64) {}, func() {} },
+		Explain:  func(_ context.Context, _ string, err error) error { return err },
+	})
+	return err
+}
+
 func TestRestoreOfMessages(t *testing.T) {
 	t.Parallel()
 	backlog := madeBackup{name: "backlog", messages: store.MaxRequests + 10}
@@ -81,11 +119,23 @@ func TestRestoreOfMessages(t *testing.T) {
 	})
 	runScript(t, "survives a failover", func(s script) {
 		s.StartSharded(2, 3)
-		leader := s.LeaderOf(0)
-		blocks, send := s.beginUpload(s.FollowerOf(1), backlog)
-		hasMessages := func(stats store.Stats) bool { return stats.Locks.Messages > 0 }
-		s.failDuring(func() error { return send(blocks...) }, leader, hasMessages, leader.Kill)
+		leader, via := s.LeaderOf(0), s.FollowerOf(1)
+		s.failDuring(func() error { return s.restoreThrough(via, backlog) }, leader, hasMessages, leader.Kill)
 		s.wantRestored(backlog, nil)
+	})
+	runScript(t, "survives the same in a restoring cluster", func(s script) {
+		r := s.startRestore(backlog, 0, 1)
+		leader := s.restoringLeader(0)
+		s.failDuring(func() error { return r.send(r.blocks...) }, leader, hasMessages, leader.Kill)
+		leader.Start()
+		r.blocks = nil
+		r.finish()
+		s.wantRestored(backlog, nil)
+	})
+	runScript(t, "refuses one that is too large before it loads anything", func(s script) {
+		s.StartSharded(1, 1)
+		large := madeBackup{name: strings.Repeat("m", 2<<20), messages: 1}
+		s.wantError(s.restoreThrough(s.Leader(), large), "--max-item-size")
 	})
 	runScript(t, "works in a format whose transactions cannot send", func(s script) {
 		s.startInFormat(int(group.Jobs)-1, 1)

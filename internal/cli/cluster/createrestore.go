@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
-	"weensydb/store"
 )
 
 // RestoreFlags are the flags of create that concern a backup.
@@ -50,75 +49,32 @@ func (c *createCommand) restore(s *session.Session) error {
 		return err
 	}
 	file := &restoreCommand{Remote: c.Remote, File: *c.Restore, CancelFlush: c.CancelFlush, TokenFlag: c.TokenFlag}
-	found, err := file.verify(s)
+	backup, items, err := file.verify(s)
 	if err != nil {
 		return err
 	}
-	for _, m := range found.messages {
-		found.Largest = max(found.Largest, int64(len(m.Effect.Body)))
-	}
-	backupfile.WarnOfFlush(s.Stderr, found.backup.Image,
+	file.warnOfFlush(s, backup,
 		"To keep them, empty the cluster afterwards, and run 'weensydb cluster restore --cancel-flush'")
-	creation.Restore = &found.BackupSummary
-	if err := c.step(creation.Found); err != nil {
+	options := file.options(s)
+	options.Creation = creation
+	result, err := admin.Restore(context.Background(), backup, options)
+	warnOfLimits(s, result)
+	switch {
+	case err != nil && result.Phase == admin.Founding:
 		return c.explain(err)
-	}
-	u, err := c.load(s, creation, file, found)
-	if err != nil {
+	case err != nil && result.Phase == admin.Completing:
+		return errors.Join(file.report(s, backup, items, result), exit.Unreachable("the restore has ended, but the "+
+			"cluster is incomplete after %v: %w; see 'weensydb cluster status'", c.Timeout, err))
+	case err != nil:
 		return explainLoad(err)
 	}
-	var status admin.Status
-	err = c.step(func(ctx context.Context) (err error) {
-		status, err = creation.Await(ctx)
-		return err
-	})
-	if err != nil {
-		return errors.Join(file.report(s, u, found), exit.Unreachable("the restore has ended, but the cluster is "+
-			"incomplete after %v: %w; see 'weensydb cluster status'", c.Timeout, err))
-	}
-	if err := s.Say(describeCreated(status), nil); err != nil {
+	if err := s.Say(describeCreated(result.Created), nil); err != nil {
 		return err
 	}
-	return file.report(s, u, found)
+	return file.report(s, backup, items, result)
 }
 
-// step runs do within the timeout.
-func (c *createCommand) step(do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
-	defer cancel()
-	return do(ctx)
-}
-
-// load makes one attempt to load a restoring cluster, and ends that state.
-func (c *createCommand) load(s *session.Session, creation *admin.Creation, file *restoreCommand,
-	found *contents) (*upload, error) {
-	if err := c.step(creation.BeginLoad); err != nil {
-		return nil, err
-	}
-	err := c.step(func(ctx context.Context) error {
-		_, err := creation.Await(ctx)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	file.chosen = creation.Contact()
-	u := &upload{remote: &file.Remote}
-	if err := u.begin(found); err != nil {
-		return nil, err
-	}
-	image := found.backup.Image
-	flushDue := image.FlushDue
-	image.FlushDue = store.Never // EndLoad schedules it
-	if err := file.load(s, u, image, found.messages); err != nil {
-		return nil, err
-	}
-	u.warnOfEvictions(s)
-	u.warnOfOverruns(s)
-	return u, c.step(func(ctx context.Context) error { return creation.EndLoad(ctx, flushDue) })
-}
-
-// explainLoad adds advice and an exit code to an error of load.
+// explainLoad adds advice and an exit code to an error of a restore in a cluster that has been founded.
 func explainLoad(err error) error {
 	const advice = "the cluster serves no client until a restore has ended, so run this command again"
 	switch {

@@ -127,15 +127,21 @@ func (r *Remote) withKey(do func(context.Context, *transport.Key) error) error {
 func (r *Remote) withTimeout(do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
+	err := do(ctx)
+	return r.explainCall(ctx, r.chosen, err)
+}
+
+// explainCall gives an exit code to the error of a call to a node. err may be nil.
+func (r *Remote) explainCall(ctx context.Context, address string, err error) error {
 	var dial *net.OpError
-	switch err := do(ctx); {
+	switch {
 	case err == nil, errors.As(err, new(*exit.Failure)):
 		return err
 	case errors.As(err, &dial) && dial.Op == "dial":
 		return exit.Unreachable("cannot reach %s: %w; --cluster must be the cluster address of a running node",
-			r.chosen, dial.Err)
+			address, dial.Err)
 	case ctx.Err() != nil:
-		return exit.Unreachable("no result from %s within %v: %w", r.chosen, r.Timeout, err)
+		return exit.Unreachable("no result from %s within %v: %w", address, r.Timeout, err)
 	default:
 		return err
 	}

@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"os"
-	"slices"
 	"sync"
+
+	"github.com/docker/go-units"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
@@ -13,9 +15,7 @@ import (
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/core/recordkind"
 	"weensydb/internal/textio"
-	"weensydb/lock"
 	"weensydb/store"
 )
 
@@ -40,106 +40,68 @@ Items keep their IDs and expiry times, and their CAS tokens unless memory is sho
 ` + backupfile.TokenHelp
 }
 
-// contents is what the first pass over a backup finds.
-type contents struct {
-	admin.BackupSummary
-	backup                   backupfile.Backup
-	messages                 []lock.Change
-	locks, answers, prepared int64
-	delayed                  bool // one of the messages
-}
-
-func (c *contents) note(position uint64, r *store.Record) error {
-	switch e := &r.Effects[0]; e.Kind {
-	case store.Put:
-		c.AddItem(e)
-	case store.Kind(lock.Sent), store.Kind(lock.Enqueued):
-		c.addMessage(e.Lock.MessageNumber(position), e.Lock)
-	case store.Kind(lock.Grant):
-		c.locks++
-	case store.Kind(lock.Answered), store.Committed, store.Aborted:
-		c.answers++
-	case store.Promise:
-		c.prepared++
-	default:
-		return recordkind.Skip(recordkind.Upload, e.Kind)
-	}
-	return nil
-}
-
-// addMessage keeps the body and the delay of a message. Without a delay, it is a Sent, which every node accepts.
-func (c *contents) addMessage(number uint64, e *lock.Effect) {
-	message := lock.Effect{Kind: lock.Sent, Names: e.Names, Body: slices.Clone(e.Body)}
-	if e.Until != 0 {
-		message.Kind, message.Until, message.TTL = lock.Enqueued, e.Until, e.TTL
-		c.delayed = true
-	}
-	c.AddMessage(message.Body)
-	c.messages = append(c.messages, lock.Change{Position: number, Effect: message})
-}
-
 // Run executes the command.
 func (c *restoreCommand) Run(s *session.Session) error {
-	found, err := c.verify(s)
+	backup, items, err := c.verify(s)
 	if err != nil {
 		return err
 	}
-	u := &upload{remote: &c.Remote}
-	if err := u.begin(found); err != nil {
+	options := c.options(s)
+	options.Begun = func() {
+		c.warnOfFlush(s, backup, "To keep them, empty the cluster, and restore again with --cancel-flush")
+	}
+	err = c.call(func(_ context.Context, client admin.Client) error {
+		options.Client = client
+		return nil
+	})
+	if err != nil {
 		return err
 	}
-	image := found.backup.Image
-	backupfile.WarnOfFlush(s.Stderr, image, "To keep them, empty the cluster, and restore again with --cancel-flush")
-	if err := c.load(s, u, image, found.messages); err != nil {
+	result, err := admin.Restore(context.Background(), backup, options)
+	if err != nil && result.Phase == admin.Loading {
 		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
+	} else if err != nil {
+		return err
 	}
-	u.warnOfEvictions(s)
-	u.warnOfOverruns(s)
-	return c.report(s, u, found)
+	warnOfLimits(s, result)
+	return c.report(s, backup, items, result)
 }
 
-// verify reads the whole backup, and applies the flags to what it has found.
-func (c *restoreCommand) verify(s *session.Session) (*contents, error) {
+// options returns the options that both commands have in common.
+func (c *restoreCommand) options(s *session.Session) admin.RestoreOptions {
+	return admin.RestoreOptions{
+		AfterToken: c.AfterToken, CancelFlush: c.CancelFlush, Timeout: c.Timeout, Explain: c.explainCall,
+		Begun: func() {},
+		Progress: func() (func(done, total int64), func()) {
+			shown := progress.NewLines("restoring", s.Stderr)
+			shown.Items, shown.Unit = true, "messages"
+			return shown.Show, shown.End
+		},
+	}
+}
+
+// verify reads the whole backup, and counts its items.
+func (c *restoreCommand) verify(s *session.Session) (backup *admin.Backup, items int64, err error) {
 	if info, err := os.Stat(c.File); c.File == files.Standard || err == nil && !info.Mode().IsRegular() {
-		return nil, exit.Misused("%s is not a regular file; the backup is verified first, and then read again", c.File)
+		return nil, 0, exit.Misused("%s is not a regular file; the backup is verified first, and then read again", c.File)
 	}
 	if err := c.CheckToken(); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	found := new(contents)
-	b, err := c.read(s, "verifying", found.note)
+	backup = new(admin.Backup)
+	file, err := c.read(s, "verifying", backup.Note)
 	if err == nil {
-		err = b.CheckRestorable()
+		err = file.CheckRestorable()
 	}
-	if err != nil {
-		return nil, err
+	if err == nil && backup.Prepared > 0 {
+		err = exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
 	}
-	if found.prepared > 0 {
-		return nil, exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
+	backup.Info, backup.Image = file.SnapshotInfo, file.Image
+	backup.Read = func(visit func(uint64, *store.Record) error) error {
+		_, err := c.read(s, "restoring", visit)
+		return err
 	}
-	b.Positions, b.IDs = max(b.Positions, c.AfterToken), max(b.IDs, c.AfterToken)
-	found.After.Position, found.After.NextID = b.RestoredNumbers()
-	if c.CancelFlush {
-		b.Image.FlushDue = store.Never
-	}
-	found.backup = b
-	return found, nil
-}
-
-// report says what was restored, and what was not.
-func (c *restoreCommand) report(s *session.Session, u *upload, found *contents) error {
-	b := &found.backup
-	if u.NewTokens {
-		warn(s, "the items have new CAS tokens, because the shards have too little memory to keep the old ones")
-	}
-	if found.locks > 0 {
-		fmt.Fprintf(s.Stderr, "weensydb: warning: not restored: %s\n", textio.Plural(found.locks, "lock", "locks"))
-	}
-	if found.answers > 0 {
-		fmt.Fprintln(s.Stderr, "weensydb: warning: not restored: request IDs and the outcomes of prepared transactions")
-	}
-	items, messages := textio.Plural(b.Items, "item", "items"), textio.Plural(int64(len(found.messages)), "message", "messages")
-	return s.Say(fmt.Sprintf("%s: restored %s and %s of position %d", c.File, items, messages, b.Position), nil)
+	return backup, file.Items, err
 }
 
 // read passes each record of the backup to visit, one at a time.
@@ -153,23 +115,42 @@ func (c *restoreCommand) read(s *session.Session, doing string, visit func(uint6
 	})
 }
 
-// load sends the items, then the messages, and then a delayed flush, which may be due.
-func (c *restoreCommand) load(s *session.Session, u *upload, image store.Image, messages []lock.Change) error {
-	defer u.blocks.Close()
-	_, err := c.read(s, "restoring", func(position uint64, r *store.Record) error {
-		if e := &r.Effects[0]; e.Kind == store.Put && (e.Item.Expiry == store.Never || e.Item.Expiry > image.Clock) {
-			u.addItem(position, r)
-		}
-		return u.err
-	})
-	if u.flush(); u.err == nil && err != nil {
-		return err
+func (c *restoreCommand) warnOfFlush(s *session.Session, backup *admin.Backup, advice string) {
+	if !c.CancelFlush {
+		backupfile.WarnOfFlush(s.Stderr, backup.Image, advice)
 	}
-	slices.SortFunc(messages, lock.Change.Compare)
-	u.addMessages(s, messages)
-	if image.FlushDue != 0 {
-		u.add(0, &store.Record{Effects: []store.Effect{{Kind: store.FlushAt, Item: store.Item{Expiry: image.FlushDue}}}})
-		u.flush()
+}
+
+// warnOfLimits reports the items that were evicted, and the quotas that the restored data exceeds.
+func warnOfLimits(s *session.Session, result admin.RestoreResult) {
+	if result.Evicted > 0 {
+		warn(s, fmt.Sprintf("%d of the items were evicted or have expired during the restore", result.Evicted))
 	}
-	return u.err
+	if err := result.EvictedErr; err != nil {
+		warn(s, "cannot tell whether items were evicted during the restore: "+err.Error())
+	}
+	if err := result.OverrunErr; err != nil {
+		warn(s, fmt.Sprintf("cannot tell whether the restore has exceeded a quota: %v; see 'weensydb stats quotas'", err))
+	}
+	for _, o := range result.Overruns {
+		used, size := units.BytesSize(float64(o.Used)), units.BytesSize(float64(o.Size))
+		warn(s, fmt.Sprintf("the prefix %q has %s on shard %d, which exceeds its quota of %s; "+
+			"it takes no more data until you raise the quota or delete some", o.Prefix, used, o.Shard, size))
+	}
+}
+
+// report says what was restored, and what was not.
+func (c *restoreCommand) report(s *session.Session, backup *admin.Backup, items int64, result admin.RestoreResult) error {
+	if result.NewTokens {
+		warn(s, "the items have new CAS tokens, because the shards have too little memory to keep the old ones")
+	}
+	if backup.Locks > 0 {
+		warn(s, "not restored: "+textio.Plural(backup.Locks, "lock", "locks"))
+	}
+	if backup.Answers > 0 {
+		warn(s, "not restored: request IDs and the outcomes of prepared transactions")
+	}
+	messages := textio.Plural(int64(len(backup.Messages)), "message", "messages")
+	return s.Say(fmt.Sprintf("%s: restored %s and %s of position %d",
+		c.File, textio.Plural(items, "item", "items"), messages, backup.Info.Position), nil)
 }

@@ -14,9 +14,6 @@ import (
 	"weensydb/internal/engine"
 )
 
-// A Creation with a Restore takes these steps: Found, BeginLoad, Await, Client.BeginRestore, an Upload,
-// EndLoad, and Await again. Another Creation can take over at any point before EndLoad has succeeded.
-
 // checkFits refuses a backup that the nodes cannot hold. r may be nil.
 func (l layout) checkFits(r *BackupSummary) error {
 	if r == nil {

@@ -10,5 +10,5 @@
 // operations.go lists the operations, and only released.go knows their JSON. A new operation needs its types and
 // its row in operations.go, and a handler in the node's operations.go. A node that lacks it fails with ErrUnsupported.
 //
-// Creation and Upload are procedures of many calls.
+// Creation, Upload and Restore are procedures of many calls.
 package admin

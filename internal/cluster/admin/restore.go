@@ -1,91 +1,265 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"slices"
+	"time"
 
-	"weensydb/internal/slot"
+	"weensydb/internal/chans"
+	"weensydb/internal/cluster/group"
+	"weensydb/lock"
 	"weensydb/store"
 )
 
-// RestoreBytes is how much of a block fits in one call, as JSON.
-const RestoreBytes = 704 << 10
+// RestoreOptions configure Restore. All functions must be set.
+type RestoreOptions struct {
+	Client   Client    // a node of an empty cluster with shards
+	Creation *Creation // if it is not nil, it replaces Client and founds the cluster
 
-// MaxRestoreLanes limits the blocks of a restore that are in flight.
-const MaxRestoreLanes = 16
+	AfterToken  uint64        // new tokens and IDs are far above it
+	CancelFlush bool          // leave out the backup's delayed flush
+	Timeout     time.Duration // of each step
 
-// A BackupSummary describes a backup that is to be loaded into an empty cluster with shards.
-type BackupSummary struct {
-	After   store.Numbers `json:"after"`   // the counters continue after these
-	Bytes   int64         `json:"bytes"`   // of its keys and values
-	Largest int64         `json:"largest"` // value, in bytes
+	Begun    func()                                            // is called before the first block is sent
+	Progress func() (show func(done, total int64), end func()) // is called before the first message is sent
 
-	// Estimates of the memory, in bytes. Releases before 0.5.0 neither send nor read them.
-	Slots  []int64 `json:"slots,omitempty"`  // of each slot, without Tokens
-	Tokens int64   `json:"tokens,omitempty"` // what the items need in addition to keep their CAS tokens
-
-	Attempt uint64 `json:"attempt,omitempty"` // set by Creation.BeginLoad; 0 if the cluster is not restoring
+	// Explain returns the error to report for the result of a call to a node. err may be nil.
+	Explain func(ctx context.Context, address string, err error) error
 }
 
-// Estimates of the memory of an item, in bytes. See store/item.go.
+// A RestorePhase says how far a restore has come.
+type RestorePhase int
+
+// The phases, in their order. Only a restore with a Creation has the first and the last.
 const (
-	itemOverhead = 32 // its header and its place in the index
-	expiryBytes  = 6
-	tokenBytes   = 8
+	Founding   RestorePhase = iota
+	Preparing               // no data has been sent
+	Loading                 // the cluster may have a part of the backup
+	Completing              // the cluster has the backup, and serves clients
 )
 
-// AddItem counts an item of the backup.
-func (r *BackupSummary) AddItem(e *store.Effect) {
-	bytes := int64(len(e.Key) + e.ValueLen())
-	r.Bytes += bytes
-	r.Largest = max(r.Largest, int64(e.ValueLen()))
-	if e.Item.Expiry == store.Never {
-		r.Tokens += tokenBytes
-	} else { // it has room for a token anyway
-		bytes += expiryBytes + tokenBytes
+// A RestoreResult describes a restore, also one that has failed.
+type RestoreResult struct {
+	Phase     RestorePhase
+	NewTokens bool   // the items have new CAS tokens
+	Created   Status // with a Creation
+
+	Evicted                int64     // items that were evicted or have expired during the restore
+	Overruns               []Overrun // the quotas that the data exceeds
+	EvictedErr, OverrunErr error     // why those are unknown
+}
+
+// A restore is the state of one call of Restore.
+type restore struct {
+	RestoreOptions
+	backup *Backup
+	result RestoreResult
+
+	before Status // of the cluster, when the load began
+	upload *Upload
+	block  []byte // the records that are yet to be sent
+	items  int64  // sent so far
+}
+
+// Restore loads a backup into a cluster. It sends the items, then the messages in their order, and last a delayed
+// flush, which may be due. With a Creation, it first founds a cluster that serves no clients until then. Another
+// Restore can take that over at any point before the phase Completing.
+func Restore(ctx context.Context, backup *Backup, options RestoreOptions) (RestoreResult, error) {
+	info := backup.Info
+	info.Positions, info.IDs = max(info.Positions, options.AfterToken), max(info.IDs, options.AfterToken)
+	backup.summary.After.Position, backup.summary.After.NextID = info.RestoredNumbers()
+	flushDue := backup.Image.FlushDue
+	if options.CancelFlush {
+		flushDue = store.Never
 	}
-	r.addToSlot(slot.Of(e.Key), bytes+itemOverhead)
-}
-
-// AddMessage counts a message of the backup. Like slot 0, it belongs to shard 0.
-func (r *BackupSummary) AddMessage(body []byte) {
-	r.Bytes += int64(len(body))
-	r.addToSlot(0, int64(len(body))+itemOverhead)
-}
-
-func (r *BackupSummary) addToSlot(s int, bytes int64) {
-	if r.Slots == nil {
-		r.Slots = make([]int64, slot.Count)
+	r := &restore{RestoreOptions: options, backup: backup}
+	run := r.load
+	if r.Creation != nil {
+		run = r.create
 	}
-	r.Slots[s] += bytes
+	err := run(ctx, flushDue)
+	return r.result, err
 }
 
-// NeedsNewTokens reports whether keeping the CAS tokens may be what prevents the items from fitting in memory.
-// Where they were written, most items had their position as the token, which takes no memory.
-func (r *BackupSummary) NeedsNewTokens(memory int64) bool {
-	needed := r.Tokens
-	for _, bytes := range r.Slots {
-		needed += bytes
+// create founds a cluster in the restoring state, makes one attempt to load it, and ends that state.
+func (r *restore) create(ctx context.Context, flushDue int64) error {
+	c := r.Creation
+	c.Restore = &r.backup.summary
+	await := func(ctx context.Context) (err error) {
+		r.result.Created, err = c.Await(ctx)
+		return err
 	}
-	return needed > memory/8*7 && r.Tokens > memory/256
-}
-
-// BeginRestore changes nothing if the cluster is not empty or too small.
-func (c Client) BeginRestore(ctx context.Context, backup BackupSummary) (Begun, error) {
-	begun, err := BeginRestore.Call(ctx, c, BeginRestoreRequest{ID: rand.Uint64() | 1, Backup: backup})
-	if errors.Is(err, ErrUnsupported) {
-		return Begun{}, errors.New("the node runs a release without shards")
+	if err := r.steps(ctx, c.Found); err != nil {
+		return err
 	}
-	return begun, err
+	r.result.Phase = Preparing
+	if err := r.steps(ctx, c.BeginLoad, await); err != nil {
+		return err
+	}
+	r.Client = Client{Addr: c.Contact(), Key: c.Key}
+	if err := r.load(ctx, store.Never); err != nil {
+		return err
+	}
+	if err := r.steps(ctx, func(ctx context.Context) error { return c.EndLoad(ctx, flushDue) }); err != nil {
+		return err
+	}
+	r.result.Phase = Completing
+	return r.steps(ctx, await)
 }
 
-// CheckItemSize refuses a backup with a value above the limit, in bytes.
-func (r *BackupSummary) CheckItemSize(limit int64) error {
-	if r.Largest > limit {
-		return fmt.Errorf("the backup has a value of %d bytes, and the cluster's --max-item-size is %d",
-			r.Largest, limit)
+// load sends the backup through r.Client, and then checks what has become of it.
+func (r *restore) load(ctx context.Context, flushDue int64) error {
+	r.result.Phase = Preparing
+	if err := r.call(ctx, r.begin); err != nil {
+		return err
+	}
+	defer r.upload.Close()
+	r.result.Phase = Loading
+	r.Begun()
+	err := r.sendItems(ctx)
+	if err == nil {
+		err = r.sendMessages(ctx)
+	}
+	if err == nil && flushDue != store.Never {
+		r.add(0, &store.Record{Effects: []store.Effect{{Kind: store.FlushAt, Item: store.Item{Expiry: flushDue}}}})
+		err = r.flush(ctx)
+	}
+	if err == nil && r.before.Eviction != store.EvictNone {
+		r.result.EvictedErr = r.call(ctx, r.countEvicted)
+	}
+	if err == nil && r.before.HasQuotas() {
+		r.result.OverrunErr = r.call(ctx, func(ctx context.Context) (err error) {
+			r.result.Overruns, err = r.Client.Overruns(ctx)
+			return err
+		})
+	}
+	return err
+}
+
+var errDelaysNeedFormat = fmt.Errorf(
+	"the backup has delayed messages, which need cluster format %d; run 'weensydb cluster upgrade'", group.Jobs)
+
+// begin waits until new shards have their slots, or the first shards would fill up. It then begins the upload.
+func (r *restore) begin(ctx context.Context) error {
+	status, err := r.Client.Status(ctx)
+	for err == nil && status.Moving != nil && *status.Moving {
+		chans.Sleep(ctx, 50*time.Millisecond)
+		status, err = r.Client.Status(ctx)
+		if ctx.Err() != nil {
+			return errors.New("slots are still moving")
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if r.backup.delayed && !group.Supports(status.Version, group.Jobs) {
+		return errDelaysNeedFormat
+	}
+	begun, err := r.Client.BeginRestore(ctx, r.backup.summary)
+	if err == nil {
+		r.before, r.result.NewTokens, r.upload = status, begun.NewTokens, r.Client.NewUpload(begun)
+	}
+	return err
+}
+
+// sendItems sends the items that had not expired when the backup was taken, several blocks at a time.
+func (r *restore) sendItems(ctx context.Context) error {
+	var sendErr error // Read would report it as an error of the file
+	readErr := r.backup.Read(func(position uint64, record *store.Record) error {
+		e := &record.Effects[0]
+		expired := e.Item.Expiry != store.Never && e.Item.Expiry <= r.backup.Image.Clock
+		if sendErr != nil || e.Kind != store.Put || expired {
+			return sendErr
+		}
+		if r.result.NewTokens {
+			position, e.FreshCAS = 0, true
+		}
+		r.items++
+		if r.add(position, record) {
+			sendErr = r.send(ctx)
+		}
+		return sendErr
+	})
+	if sendErr != nil {
+		return sendErr
+	}
+	return cmp.Or(r.flush(ctx), readErr)
+}
+
+// messagesPerBlock keeps a call short for a node that sends each message in a round of its own.
+const messagesPerBlock = 128
+
+// sendMessages sends one block at a time, which keeps the order.
+func (r *restore) sendMessages(ctx context.Context) error {
+	messages := r.backup.Messages
+	slices.SortFunc(messages, lock.Change.Compare)
+	show, end := r.Progress()
+	defer end()
+	for i := range messages {
+		full := r.add(0, &store.Record{Effects: []store.Effect{{Lock: &messages[i].Effect}}})
+		if done := i + 1; full || done%messagesPerBlock == 0 || done == len(messages) {
+			if err := r.flush(ctx); err != nil {
+				return err
+			}
+			show(int64(done), int64(len(messages)))
+		}
 	}
 	return nil
+}
+
+// countEvicted compares the items that the cluster has with those that were sent.
+func (r *restore) countEvicted(ctx context.Context) error {
+	status, err := r.Client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	r.result.Evicted = r.items
+	for _, shard := range status.Shards {
+		r.result.Evicted -= shard.Items
+	}
+	return nil
+}
+
+// add appends a record to the block, and reports whether that must be sent now.
+func (r *restore) add(position uint64, record *store.Record) (full bool) {
+	r.block = store.AppendItem(r.block, position, record)
+	return len(r.block) >= RestoreBytes*7/8
+}
+
+// send starts to send the block.
+func (r *restore) send(ctx context.Context) error {
+	block := r.block
+	r.block = block[:0] // the Upload makes a copy
+	return r.call(ctx, func(ctx context.Context) error { return r.upload.Send(ctx, block) })
+}
+
+// flush returns when all records are stored, so that no later one passes them.
+func (r *restore) flush(ctx context.Context) error {
+	if len(r.block) > 0 {
+		if err := r.send(ctx); err != nil {
+			return err
+		}
+	}
+	return r.call(ctx, r.upload.Wait)
+}
+
+// steps runs functions until one fails, each within the timeout.
+func (r *restore) steps(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+		err := step(ctx)
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// call runs a step that talks to r.Client.
+func (r *restore) call(ctx context.Context, step func(context.Context) error) error {
+	return r.steps(ctx, func(ctx context.Context) error { return r.Explain(ctx, r.Client.Addr, step(ctx)) })
 }

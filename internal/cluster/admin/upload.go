@@ -49,7 +49,7 @@ func (c Client) NewUpload(begun Begun) *Upload {
 	return u
 }
 
-// Send waits for a lane, and starts to pass a copy of a block to gateway.Gateway.Restore. The block may exceed
+// Send waits for a lane, and starts to pass a copy of a block to gateway.Loader.Load. The block may exceed
 // RestoreBytes by one item. Blocks are stored in any order, unless there is a Wait between them.
 func (u *Upload) Send(ctx context.Context, block []byte) error {
 	for u.err == nil && (u.inFlight >= u.window || len(u.finished) > 0) {

@@ -1,4 +1,4 @@
-package cluster
+package admin
 
 import (
 	"testing"
@@ -8,5 +8,5 @@ import (
 )
 
 func TestClusterRestoreHandlesEveryKind(t *testing.T) {
-	kindtest.CheckSnapshot(t, func(_ *testing.T, r *store.Record) error { return new(contents).note(1, r) })
+	kindtest.CheckSnapshot(t, func(_ *testing.T, r *store.Record) error { return new(Backup).Note(1, r) })
 }

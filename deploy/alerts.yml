@@ -236,6 +236,14 @@ groups:
           summary: A node runs without the users or the client CA that other nodes require.
           description: Find the node with 'weensydb health', and restart it with its --auth-file or --tls-client-ca.
 
+      - alert: WeensyDBSettingsDiffer
+        expr: weensydb_health_condition{condition=~"users_differ|quotas_differ|policies_differ"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes or shards have different users, quotas or policies.
+          description: Find them with 'weensydb cluster status'. See docs/troubleshooting.md#settings-differ
+
       - alert: WeensyDBShardUnavailable
         # A shard without slots is still joining, and no request needs it.
         expr: weensydb_shard_available == 0 and weensydb_shard_slots > 0

@@ -374,6 +374,30 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'weensydb_health_condition{instance="bad",condition="users_differ"}', values: 1x10}
+      - {series: 'weensydb_health_condition{instance="bad",condition="quotas_differ"}', values: 1x10}
+      - {series: 'weensydb_health_condition{instance="bad",condition="policies_differ"}', values: 1x10}
+      - {series: 'weensydb_health_condition{instance="rollout",condition="users_differ"}', values: 0x7 1x2}
+      - {series: 'weensydb_health_condition{instance="good",condition="users_differ"}', values: 0x10}
+    alert_rule_test:
+      - alertname: WeensyDBSettingsDiffer
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {instance: bad, condition: users_differ, severity: warning}
+            exp_annotations:
+              summary: The nodes or shards have different users, quotas or policies.
+              description: Find them with 'weensydb cluster status'. See docs/troubleshooting.md#settings-differ
+          - exp_labels: {instance: bad, condition: quotas_differ, severity: warning}
+            exp_annotations:
+              summary: The nodes or shards have different users, quotas or policies.
+              description: Find them with 'weensydb cluster status'. See docs/troubleshooting.md#settings-differ
+          - exp_labels: {instance: bad, condition: policies_differ, severity: warning}
+            exp_annotations:
+              summary: The nodes or shards have different users, quotas or policies.
+              description: Find them with 'weensydb cluster status'. See docs/troubleshooting.md#settings-differ
+
+  - interval: 1m
+    input_series:
       - {series: 'weensydb_shard_available{instance="a",shard="0"}', values: 1x19 0 1x10}
       - {series: 'weensydb_shard_available{instance="a",shard="1"}', values: 1x10 0x20}
       - {series: 'weensydb_shard_available{instance="a",shard="2"}', values: 0x30}

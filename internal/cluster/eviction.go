@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"weensydb/internal/cluster/admin"
+	"weensydb/internal/health"
 	"weensydb/store"
 )
 
@@ -16,11 +16,11 @@ func (n *Node) evictFlag() *store.Eviction {
 	return &n.config.Engine.Eviction
 }
 
-// logEvictFlag logs that warning for this node, once. Only checkHealth calls it.
+// logEvictFlag warns if the node's --evict has no effect, once. Only checkHealth calls it.
 func (n *Node) logEvictFlag() {
-	flag, logged := n.evictFlag(), n.table.eviction()
-	if admin.FlagIsIgnored(flag, logged) && !n.health.loggedEvictFlag {
+	advice := health.IgnoredEvictFlag(n.evictFlag(), n.table.eviction())
+	if advice != "" && !n.health.loggedEvictFlag {
 		n.health.loggedEvictFlag = true
-		n.logger.Warn(admin.EvictFlagAdvice(*flag, logged))
+		n.logger.Warn(advice)
 	}
 }

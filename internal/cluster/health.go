@@ -26,7 +26,7 @@ const shardPollInterval = 2 * time.Second
 // healthState holds the inputs of a node's health.Monitor.
 type healthState struct {
 	local             health.Local // only checkHealth uses these four
-	group             health.Group
+	judge             health.Judge
 	loggedLeaseFormat bool
 	loggedEvictFlag   bool
 
@@ -43,6 +43,7 @@ type healthState struct {
 type shardHealth struct {
 	conditions []health.Condition
 	protection health.Protection // of the node that has answered
+	settings   []health.Group    // one, from describeShard; none if the latest question had no answer
 }
 
 // shardProtection returns the checks that any other shard has reported.
@@ -83,9 +84,10 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	data := n.dataCounters()
 	own := h.local.Check(now, data, status.Serving)
 	protection, required := n.config.protection(), n.requiredProtection()
-	self := health.Member{ID: n.identity.Node, Ready: caughtUp && !status.Retiring, Conditions: own, Lacks: protection.Lacks(required)}
-	self.Loading = status.Rebuilding
-	members := n.view.memberHealth(self, required, n.config.reportCutoff())
+	self := n.ownSettings()
+	self.Ready, self.Loading, self.DiskFull = caughtUp && !status.Retiring, status.Rebuilding, data.Log.Full
+	self.Conditions, self.Lacks = own, protection.Lacks(required)
+	g := health.Group{Members: n.view.memberHealth(self, required, n.config.reportCutoff())}
 	version := n.view.members().Version // 0 until it has received its first snapshot
 	if caughtUp {
 		n.logLeaseFormat(version)
@@ -94,18 +96,24 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	// Leaders refuse a node that lacks a check, and NodeUnprotected has the remedy for that.
 	refused := self.Lacks != ""
 	routes := !group.Supports(version, group.Routing) || refused || n.router.NotReady(status.Term) == ""
-	found := h.group.Check(members, status.Leader != 0 && version != 0 && routes)
-	found = append(found, n.catalogHealth()...)
+	g.HasLeader = status.Leader != 0 && version != 0 && routes
+	if catalog := n.gateway.Catalog(); catalog != nil {
+		listed := catalog.Find(n.identity.Shard)
+		g.Shard, g.Unlisted = &n.identity.Shard, listed != nil && listed.Group != n.identity.Cluster
+	}
+	found := append(h.judge.CheckGroup(now, g), n.claimHealth()...)
 	h.mu.Lock()
 	h.own, h.ofGroup = own, found
 	ofShards, wasUnreached := h.ofShards, h.unreached
 	h.mu.Unlock()
 
-	if n.gateway.Catalog() != nil {
+	if g.Shard != nil {
 		found = health.Within("shard", uint64(n.identity.Shard), found...)
 	}
 	unreached := map[uint64]time.Time{}
+	settings := n.shardSettings()
 	for _, s := range n.otherShards() {
+		settings = append(settings, ofShards[s.Group].settings...)
 		conditions := ofShards[s.Group].conditions
 		switch {
 		case n.gateway.Reaches(&s), protection.Lacks(ofShards[s.Group].protection) != "":
@@ -117,6 +125,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 		}
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
 	}
+	found = append(found, h.judge.CheckShards(now, settings)...)
 	if n.restoring() {
 		found = append(found, health.RestoreInProgress)
 	}
@@ -127,20 +136,38 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 	return found
 }
 
-// catalogHealth reports a group that has a quorum, but is not the shard that the others expect.
-func (n *Node) catalogHealth() []health.Condition {
-	c := n.gateway.Catalog()
-	if c == nil {
-		if callers := n.callers.recent(); len(callers) > 0 {
-			first := slices.MinFunc(callers, func(a, b caller) int { return strings.Compare(a.address, b.address) })
-			return []health.Condition{health.Claimed(first.address)}
-		}
+// claimHealth reports a cluster without shards that another cluster takes for its shard 0.
+func (n *Node) claimHealth() []health.Condition {
+	callers := n.callers.recent()
+	if n.gateway.Catalog() != nil || len(callers) == 0 {
 		return nil
 	}
-	if listed := c.Find(n.identity.Shard); listed != nil && listed.Group != n.identity.Cluster {
-		return []health.Condition{health.Unlisted}
+	first := slices.MinFunc(callers, func(a, b caller) int { return strings.Compare(a.address, b.address) })
+	return []health.Condition{health.Claimed(first.address)}
+}
+
+func (n *Node) ownSettings() health.Member {
+	return health.Member{
+		ID: n.identity.Node, Address: n.identity.Address,
+		Users: n.config.Server.Guard.UsersDigest(), Quotas: new(n.config.Engine.Quotas.Digest()),
 	}
-	return nil
+}
+
+// shardSettings describes the node's own shard, unless its knowledge may be outdated.
+func (n *Node) shardSettings() []health.Group {
+	if n.notInService() != "" {
+		return nil
+	}
+	return describeShard(n.identity.Shard, n.view.members(), n.ownSettings())
+}
+
+// describeShard describes a shard for health.Differences, by one of its nodes that is ready.
+func describeShard(id int, logged group.Membership, node health.Member) []health.Group {
+	node.Leads = true
+	return []health.Group{{
+		Shard: &id, Members: []health.Member{node}, HasLeader: logged.Version != 0,
+		Format: logged.Version, Eviction: logged.Eviction, MemoryLimit: logged.MemoryLimit,
+	}}
 }
 
 // memberHealth describes the members. A peer is silent if its last report came before cutoff.
@@ -151,20 +178,28 @@ func (v *view) memberHealth(self health.Member, required health.Protection, cuto
 	for _, listed := range v.membership.Members {
 		m, p, vitals := self, v.peer(listed.ID), v.status.Vitals
 		if listed.ID != self.ID {
-			m = health.Member{ID: listed.ID, Silent: p.heard.Before(cutoff), Ready: p.last.Ready, Conditions: p.last.Health, DiskFull: p.last.Full}
-			m.New, m.Lacks = p.heard.IsZero(), reportedProtection(&p.last, true).Lacks(required)
-			m.Loading = p.last.LoadingLeader
-			vitals = p.last.Vitals
+			m, vitals = p.reportedHealth(required), p.last.Vitals
 		}
-		m.Slow, m.Recovered = string(vitals.Suspected()), vitals.Slow == ""
+		m.ID, m.Slow, m.Recovered = listed.ID, string(vitals.Suspected()), vitals.Slow == ""
 		if leader := v.status.Leader; measured(m.ID) && measured(leader) {
 			m.Skew = time.Duration(p.offset().aheadOf(v.peer(leader).offset())) * time.Millisecond
+		}
+		if m.ID != self.ID && p.heard.Before(cutoff) {
+			m = health.Member{ID: m.ID, Silent: true, New: p.heard.IsZero(), Loading: m.Loading}
 		}
 		m.Leads = m.ID == v.status.Leader
 		m.Address, m.Voter = listed.Address, v.membership.Votes(m.ID)
 		members = append(members, m)
 	}
 	return members
+}
+
+func (p *peerView) reportedHealth(required health.Protection) health.Member {
+	r := &p.last
+	return health.Member{
+		Ready: r.Ready, Loading: r.LoadingLeader, DiskFull: r.Full, Conditions: r.Health,
+		Lacks: reportedProtection(r, true).Lacks(required), Users: r.Users, Quotas: r.Quotas,
+	}
 }
 
 func (n *Node) otherShards() []shard.Shard {
@@ -181,13 +216,14 @@ func (n *Node) pollShards() {
 	for turn := 0; chans.Sleep(n.life, shardPollInterval); turn++ {
 		shards, next := n.otherShards(), map[uint64]shardHealth{}
 		for i, s := range shards {
-			next[s.Group] = known[s.Group]
-			if i != turn%len(shards) {
-				continue
+			latest := known[s.Group]
+			if i == turn%len(shards) || latest.showsDifference(n.shardSettings()) {
+				latest.settings = nil
+				if found, ok := n.askHealth(&s); ok {
+					latest = found
+				}
 			}
-			if found, ok := n.askHealth(&s); ok {
-				next[s.Group] = found
-			}
+			next[s.Group] = latest
 		}
 		n.health.mu.Lock()
 		n.health.ofShards, known = next, next
@@ -195,11 +231,20 @@ func (n *Node) pollShards() {
 	}
 }
 
+// showsDifference reports whether the shard is asked out of turn. With many shards, an outdated answer would
+// otherwise make a brief difference seem to last.
+func (s *shardHealth) showsDifference(own []health.Group) bool {
+	if s.settings == nil {
+		return false
+	}
+	return slices.ContainsFunc(s.conditions, health.IsDifference) || len(health.Differences(slices.Concat(own, s.settings))) > 0
+}
+
 // askHealth returns the health of a shard, as the first of its nodes that has a leader sees it.
 func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 	for _, address := range s.Addresses {
 		ctx, cancel := context.WithTimeout(n.life, max(n.config.ElectionTimeout, DefaultElectionTimeout))
-		a, err := admin.Describe.Call(ctx, n.config.client(address, s.Group), admin.DescribeRequest{})
+		a, err := admin.Describe.Call(ctx, n.config.client(address, s.Group), admin.DescribeRequest{Locate: true})
 		cancel()
 		if err != nil || a.Node == nil {
 			continue
@@ -208,7 +253,8 @@ func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 		node := a.Node
 		leaderless := slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader })
 		if node.ReadyForRestore() && !leaderless {
-			return shardHealth{a.Health, node.Protection()}, true
+			settings := health.Member{Address: node.Address, Users: node.Users, Quotas: &node.Quotas}
+			return shardHealth{a.Health, node.Protection(), describeShard(s.ID, a.Members, settings)}, true
 		}
 	}
 	return found, false

@@ -36,6 +36,7 @@ func (h handler) OwnReport() transport.Report {
 		Full: h.storage.Full(), Ready: caughtUp && !status.Retiring && h.Err() == nil, Users: h.config.Server.Guard.UsersDigest(),
 	}
 	report.ClientCA = new(h.config.protection().ClientCA)
+	report.Quotas = new(h.config.Engine.Quotas.Digest())
 	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
 	report.Vitals.Bandwidth = h.bandwidth.Current().ToPeer
 	report.LoadingLeader = status.Rebuilding && status.Leader == h.identity.Node

@@ -27,17 +27,17 @@ func (n *Node) notInService() string {
 	status, caughtUp := n.view.current()
 	switch {
 	case n.Err() != nil:
-		return "stopped"
+		return admin.ReasonStopped
 	case status.Retiring:
-		return "shutting down"
+		return admin.ReasonShuttingDown
 	case n.view.leaderLoading(n.identity.Node):
 		return admin.ReasonLeaderLoading
 	case !n.listening.Load():
-		return "recovering"
+		return admin.ReasonRecovering
 	case status.Leader == 0:
 		return "no leader"
 	case !caughtUp:
-		return "catching up"
+		return admin.ReasonCatchingUp
 	case status.Leader == n.identity.Node && !status.Serving:
 		return "changing leader"
 	case n.identity.Shard != 0 && n.gateway.Catalog().Version == 0:

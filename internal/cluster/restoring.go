@@ -30,7 +30,7 @@ func (n *Node) restoring() bool {
 func (n *Node) noteRestoring(s admin.Status) admin.Status {
 	s.Restoring = n.restoring()
 	if s.Restoring {
-		s.Warn("a restore is in progress, so no client is served; if it was interrupted, %s", health.RepeatRestore)
+		s.Warnings = append(s.Warnings, health.RestoreWarning)
 	}
 	return s
 }

@@ -60,11 +60,7 @@ func (sv *surveyor) surveyShard(ctx context.Context, s *shard.Shard) (status adm
 	for i, address := range s.Addresses { // the catalog says only how many vote; learners are usually the newest
 		status.Nodes = append(status.Nodes, admin.NodeStatus{Address: address, Voter: i < s.Voters, Role: admin.Unreachable, Error: admin.NoAnswer})
 	}
-	if sv.gateway.Reaches(s) {
-		status.MarkUnconfirmed()
-	} else {
-		status.Warn("no node answers, so the shard is unavailable")
-	}
+	status.Unconfirmed = sv.gateway.Reaches(s)
 	return status
 }
 

@@ -54,10 +54,12 @@ func (sv *surveyor) survey(ctx context.Context) admin.Status {
 	if c := sv.gateway.Catalog(); c != nil {
 		return sv.surveyShards(ctx, c)
 	}
-	return sv.surveyGroup(ctx, sv.identity.Cluster, sv.view.members())
+	status := sv.surveyGroup(ctx, sv.identity.Cluster, sv.view.members())
+	status.SetWarnings()
+	return status
 }
 
-// surveyGroup is survey for one Raft group.
+// surveyGroup is survey for one Raft group, without the warnings.
 func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members group.Membership) admin.Status {
 	if len(members.Members) == 0 { // it has not received its first snapshot
 		members.Members = []group.Member{{ID: sv.identity.Node, Address: sv.identity.Address}}
@@ -90,7 +92,7 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 		})
 	}
 	asking.Wait()
-	status.Compare()
+	status.FindLeader()
 	return status
 }
 

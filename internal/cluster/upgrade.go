@@ -8,6 +8,7 @@ import (
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/health"
 )
 
 // upgradeAll switches the format of every shard. The reply has the lowest versions of any shard, before and after.
@@ -44,11 +45,11 @@ func (adm *administrator) upgradeAll(ctx context.Context, c *shard.Catalog, call
 	return &all, nil
 }
 
-// logLeaseFormat logs that warning for this node, once. Only checkHealth calls it.
+// logLeaseFormat warns if the node's --lease-reads has no effect, once. Only checkHealth calls it.
 func (n *Node) logLeaseFormat(version int) {
 	if n.config.LeaseClock == nil || !group.Predates(version, group.LeaseReads) || n.health.loggedLeaseFormat {
 		return
 	}
 	n.health.loggedLeaseFormat = true
-	n.logger.Warn(admin.LeaseFormatAdvice(version))
+	n.logger.Warn(health.IgnoredLeaseReads(version))
 }

@@ -1,8 +1,8 @@
 // Package health decides whether a server needs an operator's attention.
 //
-// Local holds the rules for one node and Group those for a Raft group, and Backups the rule for the
-// age of backups. All turn plain figures into Conditions. A Monitor applies them at intervals and logs
-// the changes. The console, the metrics and "stats health" only read its result.
+// Local holds the rules for one node, and Backups the rule for the age of backups. The rules for a cluster are
+// functions of its Groups, which the peers' reports fill for a Judge, and a survey for Assess. A Monitor applies
+// the rules at intervals and logs the changes. The console, the metrics and "stats health" only read its result.
 package health
 
 import (
@@ -32,43 +32,6 @@ func (c Condition) detailedSummary() string { return strings.TrimSpace(c.Summary
 const (
 	Warning  = "warning"
 	Critical = "critical" // requests fail, or data is exposed
-)
-
-// Names of Conditions.
-const (
-	MemoryLow           = "memory_low"
-	MemoryFull          = "memory_full"
-	RequestIDsFull      = "request_ids_full"
-	QuotaFull           = "quota_full"
-	MailboxFull         = "mailbox_full"
-	DiskLow             = "disk_low"
-	DiskFull            = "disk_full"
-	SnapshotFailed      = "snapshot_failed"
-	TransactionStuck    = "transaction_stuck"
-	CertificateExpiring = "certificate_expiring"
-	SSDFailing          = "ssd_failing"
-	Overloaded          = "overloaded"
-	CPUSaturated        = "cpu_saturated"
-	BackupOld           = "backup_old"
-	NodeUnavailable     = "node_unavailable"
-	NoFaultTolerance    = "no_fault_tolerance"
-	NoLeader            = "no_leader"
-	ShardUnavailable    = "shard_unavailable"
-	ClockSkew           = "clock_skew"
-	NodeUnprotected     = "node_unprotected"
-	NodeSlow            = "node_slow"
-	Restoring           = "restoring"
-)
-
-// LocalNames are the names that any server can report, and ClusterNames the others.
-var (
-	LocalNames = []string{
-		MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring, SSDFailing,
-		QuotaFull, MailboxFull, Overloaded, CPUSaturated, BackupOld,
-	}
-	ClusterNames = []string{
-		NodeUnavailable, NoFaultTolerance, NoLeader, ShardUnavailable, ClockSkew, NodeUnprotected, NodeSlow, Restoring,
-	}
 )
 
 // A finding is a list of Conditions under construction.

@@ -147,30 +147,6 @@ func TestAllLocalConditions(t *testing.T) {
 	expect(t, "a minute later", l.Check(at(60), db, true), "")
 }
 
-func TestGroup(t *testing.T) {
-	kinds := map[string]Member{
-		"ok": {Voter: true, Ready: true}, "dead": {Voter: true, Ready: true, Silent: true, DiskFull: true}, "behind": {Voter: true},
-		"learner": {Ready: true}, "loading": {}, "open": {Voter: true, Ready: true, Lacks: Protection{}.Lacks(Protection{ClientCA: true})},
-		"full":  {Voter: true, Ready: true, DiskFull: true},
-		"400ms": {Voter: true, Ready: true, Skew: 400 * time.Millisecond}, "-1s": {Voter: true, Ready: true, Skew: -time.Second},
-	}
-	var g Group
-	for _, step := range [][2]string{
-		{"ok", ""}, {"ok learner", NoFaultTolerance}, {"ok ok full", "disk_full node 3"},
-		{"ok ok dead learner", "no_fault_tolerance; node_unavailable node 3"}, {"ok ok behind", "no_fault_tolerance; node_unavailable node 3"},
-		{"ok ok ok ok dead", "node_unavailable node 5"}, {"ok dead dead", "no_leader; node_unavailable node 2; node_unavailable node 3"},
-		{"ok ok 400ms", ""}, {"ok ok -1s", "clock_skew node 3"}, {"ok 400ms 400ms", "clock_skew node 3"}, {"ok ok ok", ""},
-		{"ok learner loading", NoFaultTolerance}, {"ok ok ok loading", ""}, {"ok open ok", "node_unprotected node 2"},
-	} {
-		var members []Member
-		for i, kind := range strings.Fields(step[0]) {
-			members = append(members, kinds[kind])
-			members[i].ID = uint64(i + 1)
-		}
-		expect(t, step[0], g.Check(members, step[0] != "ok dead dead"), step[1])
-	}
-}
-
 func TestTransientConditionsAppearIfTheyLast(t *testing.T) {
 	found := []Condition{UnreachedEmpty}
 	m := NewMonitor(slog.New(slog.DiscardHandler), func(time.Time) []Condition { return found })
@@ -209,7 +185,7 @@ func TestMonitor(t *testing.T) {
 }
 
 func TestCausesKeepAnUnrelatedCause(t *testing.T) {
-	expect(t, "with a claim", Causes(append(new(Group).Check(nil, false), Claimed("a:1"))), "no_leader; shard_unavailable")
+	expect(t, "with a claim", Causes(append(new(Judge).CheckGroup(at(0), Group{}), Claimed("a:1"))), "no_leader; shard_unavailable")
 }
 
 func TestEvictableItemsDoNotFillMemory(t *testing.T) {

@@ -13,6 +13,31 @@ import (
 	"weensydb/store"
 )
 
+// Names of the Conditions that any server can report.
+const (
+	MemoryLow           = "memory_low"
+	MemoryFull          = "memory_full"
+	RequestIDsFull      = "request_ids_full"
+	QuotaLow            = "quota_low"
+	QuotaFull           = "quota_full"
+	MailboxFull         = "mailbox_full"
+	DiskLow             = "disk_low"
+	DiskFull            = "disk_full"
+	SnapshotFailed      = "snapshot_failed"
+	TransactionStuck    = "transaction_stuck"
+	CertificateExpiring = "certificate_expiring"
+	SSDFailing          = "ssd_failing"
+	Overloaded          = "overloaded"
+	CPUSaturated        = "cpu_saturated"
+	BackupOld           = "backup_old"
+)
+
+// LocalNames lists those names.
+var LocalNames = []string{
+	MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring,
+	SSDFailing, QuotaLow, QuotaFull, MailboxFull, Overloaded, CPUSaturated, BackupOld,
+}
+
 const (
 	memoryLow    = 0.90 // of the capacity
 	memoryMargin = 0.05 // by which usage must fall to end a condition

@@ -27,7 +27,10 @@ const (
 )
 
 // supersedes maps a condition to its milder form, which is not listed beside it.
-var supersedes = map[string]string{MemoryFull: MemoryLow, DiskFull: DiskLow, NoLeader: NoFaultTolerance, ShardUnavailable: NoFaultTolerance}
+var supersedes = map[string]string{
+	MemoryFull: MemoryLow, QuotaFull: QuotaLow, DiskFull: DiskLow,
+	NoLeader: NoFaultTolerance, ShardUnavailable: NoFaultTolerance,
+}
 
 // A Report is the result of a check. It must not be modified.
 type Report struct {

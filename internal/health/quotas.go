@@ -22,6 +22,7 @@ type quotaState struct {
 	refusals          events
 	since             time.Time // when it became full; zero if it is not
 	free, refusedFree int64     // bytes, at the previous check and at the latest refusal
+	low               bool      // it is nearly full
 }
 
 // update ends the condition once a part of the quota has become free, or nothing was refused recently.
@@ -37,13 +38,16 @@ func (s *quotaState) update(now time.Time, u quota.Usage) {
 		s.since = time.Time{}
 	}
 	s.free = free
+	usage := float64(u.Unevictable) / float64(max(1, u.Size))
+	s.low = usage >= memoryLow || s.low && usage >= memoryLow-memoryMargin
 	s.refusals.count = u.Refused // a rebuilt Table counts from 0
 }
 
-// checkQuotas reports one condition for all quotas that refuse writes.
+// checkQuotas reports one condition for all quotas that refuse writes, or else for those that soon will.
+// A report to another node has no room for both.
 func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, leads bool) {
 	states := make(map[string]quotaState, len(usage))
-	var full []string
+	var full, low []string
 	for _, u := range usage {
 		s, known := l.quotas[u.Prefix]
 		if !known {
@@ -54,8 +58,18 @@ func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, lead
 		if leads && !s.since.IsZero() {
 			full = append(full, u.Prefix)
 		}
+		if leads && s.low && u.Size > 0 { // a quota of 0 is full on purpose
+			low = append(low, u.Prefix)
+		}
 	}
 	l.quotas = states
+	if len(full) == 0 && len(low) > 0 {
+		*f = append(*f, Condition{
+			Name: QuotaLow, Severity: Warning, Detail: namePrefixes(low),
+			Summary: "A quota is nearly full, so writes under its prefix may soon be refused.",
+			Advice:  "Delete data under it, or raise its size in the quota file. See 'weensydb stats quotas'.",
+		})
+	}
 	if len(full) == 0 {
 		return
 	}

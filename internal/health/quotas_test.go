@@ -22,9 +22,11 @@ func TestQuotaFull(t *testing.T) {
 		refused    uint64
 		want       string
 	}{
-		{0, 100, 100, 0, ""},
-		{1, 100, 100, 1, QuotaFull}, {60, 97, 100, 1, QuotaFull}, {61, 100, 100, 1, ""},
-		{62, 100, 100, 2, QuotaFull}, {63, 90, 100, 2, ""}, // deleted
+		{0, 89, 100, 0, ""}, {0, 90, 100, 0, QuotaLow}, {0, 86, 100, 0, QuotaLow}, {0, 84, 100, 0, ""},
+		{0, 89, 100, 0, ""}, {0, 100, 0, 0, ""}, // a frozen prefix
+		{0, 100, 100, 0, QuotaLow},
+		{1, 100, 100, 1, QuotaFull}, {60, 97, 100, 1, QuotaFull}, {61, 100, 100, 1, QuotaLow},
+		{62, 100, 100, 2, QuotaFull}, {63, 90, 100, 2, QuotaLow}, // deleted
 		{64, 100, 100, 3, QuotaFull}, {65, 100, 200, 3, ""}, // raised
 		{66, 100, 10, 4, QuotaFull}, {67, 50, 10, 4, QuotaFull}, // still exceeded
 		{68, 0, 10, 5, QuotaFull}, {69, 0, 10, 5, ""}, // freed just after a refusal
@@ -69,6 +71,9 @@ func TestQuotaTestsCatchMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a tenant sees the prefix", Test: "TestFullQuotasAreNamed",
 		File: "monitor.go", Old: "if allNames {", New: "if allNames || active {",
+	}, {
+		Name: "a nearly full quota is silent", Test: "TestQuotaFull",
+		File: "quotas.go", Old: "if leads && s.low &&", New: "if !active && leads && s.low &&",
 	}, {
 		Name: "a full quota counts as full memory", Test: "TestQuotaFull",
 		File: "local.go", Old: "rose(refusedForMemory(t), now)", New: "rose(refusedForMemory(t), now) || active && t.Refused > 0",

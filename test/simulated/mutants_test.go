@@ -267,7 +267,8 @@ func TestSearchesCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	all := slices.Concat(mutants, failoverMutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants,
-		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants, loaderMutants)
+		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants, loaderMutants,
+		healthMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

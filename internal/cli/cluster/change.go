@@ -122,7 +122,7 @@ func reportVoters(s *session.Session, status admin.Status) error {
 		line += "; learners: " + strings.Join(learners, ", ")
 	}
 	err := s.Say(line, nil)
-	if tolerance(status) < 1 {
+	if status.Voters().Tolerance() == 0 {
 		flags := "--join"
 		if len(status.Nodes) > 0 && status.Nodes[0].Shard != nil {
 			flags += fmt.Sprint(" ADDR --shard ", *status.Nodes[0].Shard)

@@ -88,24 +88,6 @@ func warn(s *session.Session, text string) {
 	fmt.Fprintf(s.Stderr, "weensydb: warning: %s\n", textio.Line(text))
 }
 
-func countVoters(status admin.Status) (all, reachable int64) {
-	for _, n := range status.Nodes {
-		if n.Voter {
-			all++
-			if n.Role != admin.Unreachable {
-				reachable++
-			}
-		}
-	}
-	return all, reachable
-}
-
-// tolerance returns how many more voters can fail. It is negative without a quorum.
-func tolerance(status admin.Status) int64 {
-	all, reachable := countVoters(status)
-	return reachable - (all/2 + 1)
-}
-
 func summary(status admin.Status) string {
 	if len(status.Shards) > 0 {
 		return shardSummary(status)
@@ -159,23 +141,15 @@ func unavailability(s admin.ShardStatus) string {
 
 // quorum describes the voters of one Raft group.
 func quorum(status admin.Status) string {
-	all, reachable := countVoters(status)
-	spare := tolerance(status)
-	hasQuorum := spare >= 0
-	for _, n := range status.Nodes {
-		lagging := n.Slow != "" && !n.Recovered && n.Role != admin.Unreachable
-		if n.Voter && (n.DiskFull || lagging) { // it cannot acknowledge a write in time
-			spare--
-		}
-	}
+	voters := status.Voters()
 	margin := "no quorum"
-	switch {
+	switch spare := int64(voters.Tolerance()); {
 	case spare > 0:
 		margin = "tolerates " + textio.Plural(spare, "failure", "failures")
-	case hasQuorum:
+	case voters.Reachable > voters.All/2:
 		margin = "tolerates no failure"
 	}
-	return fmt.Sprintf("%d of %s reachable, %s", reachable, textio.Plural(all, "voter", "voters"), margin)
+	return fmt.Sprintf("%d of %s reachable, %s", voters.Reachable, textio.Plural(int64(voters.All), "voter", "voters"), margin)
 }
 
 func table(status admin.Status) string {

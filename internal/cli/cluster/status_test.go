@@ -86,6 +86,19 @@ func TestSlowNodeCostsFaultTolerance(t *testing.T) {
 	}
 }
 
+func TestOnlyANodesOwnFaultCostsFaultTolerance(t *testing.T) {
+	for reason, want := range map[string]string{
+		admin.ReasonCatchingUp: "tolerates no failure", admin.ReasonShuttingDown: "tolerates no failure",
+		admin.ReasonRestoring: "tolerates 1 failure", "no leader": "tolerates 1 failure",
+	} {
+		status := healthy()
+		status.Nodes[1].Ready, status.Nodes[1].Error = false, reason
+		if got := quorum(status); !strings.HasSuffix(got, want) {
+			t.Errorf("%s: got %q, want %q", reason, got, want)
+		}
+	}
+}
+
 // The coordinator has answered before it heard of the second shard.
 func TestBalancedOnlyOnceSlotsHaveMoved(t *testing.T) {
 	for want, second := range map[string]admin.ShardStatus{

@@ -42,7 +42,7 @@ func (g *goal) missing(status admin.Status) error {
 	if g.commit == 0 {
 		g.commit = status.Nodes[leader].Commit
 	}
-	if all, _ := countVoters(status); all != g.voters {
+	if all := int64(status.Voters().All); all != g.voters {
 		return fmt.Errorf("the cluster has %s", textio.Plural(all, "voter", "voters"))
 	}
 	for _, n := range status.Nodes {
@@ -77,7 +77,7 @@ func (g *goal) missingInShards(status admin.Status) error {
 			g.shards[s.ID] = &goal{voters: g.voters, keys: g.keys}
 		}
 		part := status.Of(s.ID)
-		if all, _ := countVoters(part); !s.Available {
+		if all := int64(part.Voters().All); !s.Available {
 			return errors.New(unavailability(s))
 		} else if all != g.voters {
 			return fmt.Errorf("shard %d has %s", s.ID, textio.Plural(all, "voter", "voters"))

@@ -27,7 +27,7 @@ type Status struct {
 	Eviction store.Eviction `json:"eviction"` // the logged policy; with shards, that of shard 0
 	Nodes    []NodeStatus   `json:"nodes"`
 	Warnings []string       `json:"warnings,omitempty"`
-	Notes    []string       `json:"-"` // those of the Warnings that no health condition repeats
+	Notes    []string       `json:"-"` // those of the Warnings that no health condition repeats at once
 
 	// MemoryLimit is that of cache_memlimit, in bytes, or 0; with shards, that of shard 0.
 	MemoryLimit int64 `json:"memory_limit,omitempty"`
@@ -140,8 +140,12 @@ type Progress struct {
 // NoAnswer is the Error of a node that has neither answered a survey in time nor refused the connection.
 const NoAnswer = "no answer"
 
-// Two of the reasons why a node is not ready, in its Error.
+// Some of the reasons why a node is not ready, in its Error.
 const (
+	ReasonStopped       = "stopped"
+	ReasonShuttingDown  = "shutting down"
+	ReasonRecovering    = "recovering"
+	ReasonCatchingUp    = "catching up"
 	ReasonLeaderLoading = "the leader is loading its data"
 	ReasonRestoring     = "restoring" // it only waits for the end of a restore
 )

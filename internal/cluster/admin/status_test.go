@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,11 +25,12 @@ func TestSlowLeaderIsNotReportedAsLost(t *testing.T) {
 		{"only a learner follows", []NodeStatus{silent, learner}, false},
 	} {
 		group := Status{Nodes: c.nodes}
-		group.Compare()
+		group.FindLeader()
 		whole := Status{Moving: new(false)}
 		whole.addShard(&shard.Shard{ID: 1, State: shard.Active}, 1, group)
+		whole.SetWarnings()
 		lost := strings.Contains(strings.Join(whole.Warnings, ";"), "there is no leader")
-		noted := slices.Contains(whole.Notes, "shard 1: "+leaderUnconfirmed)
+		noted := strings.Contains(strings.Join(whole.Notes, ";"), "shard 1: the leader did not answer")
 		if whole.Of(1).Unconfirmed != c.unconfirmed || noted != c.unconfirmed || lost == c.unconfirmed {
 			t.Errorf("%s: %+v", c.name, whole)
 		}

@@ -1,9 +1,11 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/health"
 )
 
 // A knownFormat is the last one that a group has reported. It never falls.
@@ -33,16 +35,10 @@ func (c *coordinator) checkFormats(shards []Shard) error {
 			return fmt.Errorf("shard %d: %w", s.ID, backend.ErrUnavailable)
 		case version < newest:
 			c.formats[s.ID] = knownFormat{} // ask again next time
-			return OutdatedError(s.ID, version, newest)
+			return errors.New(health.OutdatedFormat(s.ID, version, newest))
 		}
 	}
 	return nil
-}
-
-// OutdatedError says what to do about a shard whose format is behind that of another.
-func OutdatedError(id, version, newest int) error {
-	return fmt.Errorf("shard %d uses format version %d, but the cluster uses %d; "+
-		"run this release on all its nodes, and repeat 'weensydb cluster upgrade'", id, version, newest)
 }
 
 // askFormat waits for Config.Format.

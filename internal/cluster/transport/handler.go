@@ -26,6 +26,9 @@ type Report struct {
 	Ready      bool   `json:"ready"` // it could lead
 	Users      string `json:"users"` // digest of its users
 
+	// The digest of its quotas, which is "" without any. Version 0.6.0 does not say.
+	Quotas *string `json:"quotas,omitempty"`
+
 	// It requires client certificates. Version 0.3.0 does not say.
 	ClientCA *bool `json:"client_ca,omitempty"`
 

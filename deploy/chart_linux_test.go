@@ -49,6 +49,9 @@ func TestKubernetes(t *testing.T) {
 		"fleet-name": testFleetName, "sharing": testSharing, "lost-volumes": testLostVolumes,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "single" && name != "cluster" && name != "cache" {
+				testutil.SoakOnly(t)
+			}
 			t.Parallel()
 			test(newNamespace(t, api, im, name))
 		})

@@ -44,12 +44,13 @@ func crashWhileRaising(t *testing.T, mode Mode) (fault error) {
 
 func TestVersionIsRaisedBeforeTheRecord(t *testing.T) {
 	inEveryMode(t, func(t *testing.T, mode Mode) { noError(t, crashWhileRaising(t, mode)) })
-	t.Run("mutant", func(t *testing.T) {
-		mutants.Run(t, "the version is raised late", func() {
-			if crashWhileRaising(t, Always) == nil {
-				t.Error("the mutant is not caught")
-			}
-		})
+}
+
+func TestVersionIsRaisedBeforeTheRecordCatches(t *testing.T) {
+	mutants.Run(t, "the version is raised late", func() {
+		if crashWhileRaising(t, Always) == nil {
+			t.Error("the mutant is not caught")
+		}
 	})
 }
 

@@ -34,10 +34,10 @@ var slides string
 //go:embed testdata/verdicts.json
 var verdictsJSON []byte
 
-// TestLectureHall steps through the whole course with the key of a presentation clicker. With TEST_LONG=1,
-// it shows both sites on all screens. To look at one lesson:
+// TestLectureHall steps through the whole course with the key of a presentation clicker. CI samples the lessons.
+// With TEST_LONG=1, it shows both sites on all screens. To look at one lesson:
 //
-//	go test -tags integration ./trace -run 'LectureHall/exported-(zoomed|phone)/^counter$' -screenshots DIR
+//	TEST_FULL=1 go test -tags integration ./trace -run 'LectureHall/exported-(zoomed|phone)/^counter$' -screenshots DIR
 func TestLectureHall(t *testing.T) {
 	b := browser{browsertest.Start(t)}
 	var verdicts map[string]string
@@ -66,8 +66,11 @@ func TestLectureHall(t *testing.T) {
 				p := &tab{b.Visit(t, origin, page, screen.width, screen.height)}
 				p.Do(chromedp.EmulateViewport(screen.width, screen.height, chromedp.EmulateScale(screen.zoom)))
 				p.emulate("prefers-reduced-motion", "reduce")
-				for _, l := range course.Lessons() {
+				for i, l := range course.Lessons() {
 					t.Run(l.ID, func(lesson *testing.T) {
+						if i%8 != 0 {
+							testutil.SoakOnly(lesson)
+						}
 						p.T = lesson
 						p.openLesson(origin+page, l)
 						if browsertest.TakesScreenshots() {

@@ -59,6 +59,9 @@ func TestCrashedLessons(t *testing.T) {
 					continue
 				}
 				t.Run(l.ID, func(lesson *testing.T) {
+					if l.ID != few[0] {
+						testutil.SoakOnly(lesson)
+					}
 					p.T = lesson
 					p.openLesson(origin, l)
 					if p.crashEachNode(screen.name+"-"+l.ID) == 0 && evaluate[bool](p, `hasVariations()`) {

@@ -17,16 +17,28 @@ type Mutant struct {
 }
 
 // BuildMutants builds the tests of the current package once, with all mutants, whose files are relative
-// to dir. The environment variable MUTANT selects one by its name.
+// to dir. The environment variable MUTANT selects one by its name. Unless Full, it only checks that
+// the patches apply, and skips t.
 func BuildMutants(t *testing.T, dir string, mutants []Mutant) (program string) {
-	Sequential(t) // the mutants are built without the race detector
-	Heavy(t)
+	sources := patchSources(t, dir, mutants)
+	declareMutants(t)
 	program = filepath.Join(t.TempDir(), "mutants.exe")
-	buildMutants(t, dir, mutants, program)
+	buildMutants(t, sources, program)
 	return program
 }
 
-func buildMutants(t *testing.T, dir string, mutants []Mutant, program string) {
+// declareMutants leaves a test that builds mutants to the step mutants of .ci/soak, which selects tests by name.
+func declareMutants(t *testing.T) {
+	t.Helper()
+	if test, _, _ := strings.Cut(t.Name(), "/"); !strings.Contains(test, "Catch") && !strings.Contains(test, "Mutants") {
+		t.Fatal(`a test that builds mutants needs "Catch" or "Mutants" in its name`)
+	}
+	Sequential(t) // they are built without the race detector
+	SoakOnly(t)
+}
+
+// patchSources returns the contents of the files that the mutants change or add, by absolute path.
+func patchSources(t *testing.T, dir string, mutants []Mutant) map[string]string {
 	root, err := filepath.Abs(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -46,6 +58,10 @@ func buildMutants(t *testing.T, dir string, mutants []Mutant, program string) {
 		selector := "package " + filepath.Base(pkg) + `; import "os"; var mutant = os.Getenv("MUTANT")`
 		sources[filepath.Join(pkg, "mutant.go")] = selector
 	}
+	return sources
+}
+
+func buildMutants(t *testing.T, sources map[string]string, program string) {
 	overlay := WriteOverlay(t, sources)
 	const noSymbols = "-ldflags=-s -w"   // links faster
 	const allTests = "-tags=integration" // a tag on the command line of this run is not inherited

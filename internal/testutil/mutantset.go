@@ -25,18 +25,18 @@ type MutantSet struct {
 }
 
 // Run calls check with the named mutant selected. To do so, it repeats the test t, and the code of its parents,
-// in another process. It skips t in a plain run.
+// in another process. Unless Full, it only checks that the patches apply, and skips t.
 func (s *MutantSet) Run(t *testing.T, name string, check func()) {
 	t.Helper()
 	SkipInPlainRun(t)
-	Sequential(t) // the mutants are built without the race detector
-	Heavy(t)
 	if !slices.ContainsFunc(s.Mutants, func(m Mutant) bool { return m.Name == name }) {
 		t.Fatalf("unknown mutant %q", name)
 	}
 	switch selected := os.Getenv("MUTANT"); selected {
 	case "":
-		s.once.Do(func() { s.build(t) })
+		sources := patchSources(t, s.Dir, s.Mutants)
+		declareMutants(t)
+		s.once.Do(func() { s.build(t, sources) })
 		if s.program == "" {
 			t.Fatal("the build of the mutants failed in an earlier test")
 		}
@@ -51,12 +51,12 @@ func (s *MutantSet) Run(t *testing.T, name string, check func()) {
 // Remove deletes the build.
 func (s *MutantSet) Remove() { os.RemoveAll(s.tempDir) }
 
-func (s *MutantSet) build(t *testing.T) {
+func (s *MutantSet) build(t *testing.T, sources map[string]string) {
 	dir, err := os.MkdirTemp("", "mutants")
 	Must(t, err)
 	s.tempDir = dir
 	program := filepath.Join(dir, "mutants.exe")
-	buildMutants(t, s.Dir, s.Mutants, program)
+	buildMutants(t, sources, program)
 	wantPass(t, program, s.Control, "CI=", "TEST_FULL=", "TEST_LONG=")
 	s.program = program
 }

@@ -125,6 +125,7 @@ func TestProxy(t *testing.T) {
 // TestHAProxy is the control. Only the restart of a single server is certain to harm its users, so the other
 // trials just report their figures, and only in the full form.
 func TestHAProxy(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	need(t, php, django, rails)
 	testutil.NeedTools(t, "haproxy")

@@ -33,23 +33,23 @@ func TestUpgrade(t *testing.T) {
 		name, commit string
 		format       int
 		shards       []int // of each node
-		long         bool  // it is left to the soak, to save time
+		quick        bool  // it also runs in CI
 	}{
-		{"0.2.0", version2, 2, []int{0, 0, 0}, false},
-		{"0.3.0", version4, 4, []int{0, 0, 0}, true},
+		{"0.2.0", version2, 2, []int{0, 0, 0}, true},
+		{"0.3.0", version4, 4, []int{0, 0, 0}, false},
 		{"0.3.0-shards", version4, 4, []int{0, 1}, false},
-		{"0.4.0", version6, 6, []int{0, 0, 0}, true},
-		{"0.4.0-shards", version6, 6, []int{0, 1}, true},
+		{"0.4.0", version6, 6, []int{0, 0, 0}, false},
+		{"0.4.0-shards", version6, 6, []int{0, 1}, false},
 		{"0.5.0", version7, 7, []int{0, 0, 0}, false},
 		{"0.5.0-shards", version7, 7, []int{0, 1}, false},
 		{"0.6.0", version8, 8, []int{0, 0, 0}, false},
-		{"0.6.0-shards", version8, 8, []int{0, 1}, false},
+		{"0.6.0-shards", version8, 8, []int{0, 1}, true},
 	}
 	for _, c := range releases {
-		if c.long && os.Getenv("TEST_LONG") == "" {
-			continue
-		}
 		t.Run(c.name, func(t *testing.T) {
+			if !c.quick {
+				testutil.SoakOnly(t)
+			}
 			released := testutil.BuildRelease(t, c.commit)
 			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")
 			t.Parallel() // after the builds, which the cases share

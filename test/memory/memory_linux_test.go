@@ -54,6 +54,9 @@ func runTable(t *testing.T, loads []load) {
 	t.Parallel()
 	for _, topology := range topologies {
 		t.Run(topology.name, func(t *testing.T) {
+			if topology.name != "single" {
+				testutil.SoakOnly(t)
+			}
 			t.Parallel()
 			var b *testbed
 			for _, l := range selected(t, loads) {

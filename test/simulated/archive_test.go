@@ -68,7 +68,7 @@ func (a *archiving) disturbArchive(lastShard int) {
 
 // TestArchiveOfFullCluster restores a cluster that evicts. Odd seeds have two shards.
 func TestArchiveOfFullCluster(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	searchArchive(t, 1, func(a *archiving) {
 		a.setEviction(weensydb.EvictExpiring)
 		a.restores = 10
@@ -314,9 +314,7 @@ const shardIsGone = "was removed, given up or recovered"
 // searchArchive is search for a scenario with an archive.
 func searchArchive(t *testing.T, few uint64, scenario func(*archiving)) {
 	t.Parallel()
-	if *seeds != 0 {
-		few = *seeds
-	}
+	few = seedCount(few)
 	var total counts
 	for seed := *firstSeed; seed < *firstSeed+few; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -325,7 +323,7 @@ func searchArchive(t *testing.T, few uint64, scenario func(*archiving)) {
 	}
 	t.Logf("%d seeds:%v", few, &total)
 	for _, event := range []string{"restored: time", "restored exactly: time", "restored exactly: latest"} {
-		if *firstSeed == 1 && *seeds == 0 && total.byName[event] == 0 {
+		if allDefaultSeeds() && total.byName[event] == 0 {
 			t.Errorf("the default seeds have no %q", event)
 		}
 	}

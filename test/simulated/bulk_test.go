@@ -153,6 +153,7 @@ func (s script) failWhileFilling(items int64, fault func(script, *clustertest.Me
 }
 
 func TestUploadSurvivesAFailover(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for name, fault := range leaderFaults {
 		runScript(t, name, func(s script) {
@@ -192,6 +193,7 @@ func TestDistantMove(t *testing.T) {
 	})
 	for name, fault := range leaderFaults {
 		runScript(t, "survives "+name, func(s script) {
+			testutil.SoakOnly(s.t)
 			s.startDistantMove()
 			s.failWhileFilling(70, fault, func() { time.Sleep(15 * time.Second) })
 			for _, m := range s.Members {

@@ -41,7 +41,7 @@ func TestEvictExpiring(t *testing.T) {
 
 // TestEvictAny writes ten times the memory between faults.
 func TestEvictAny(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	searchEvicting(t, 1, func(w *world) {
 		w.setEviction(weensydb.EvictAny)
 		w.load.actions = []action{{"mail", 1, w.load.mail.use}} // the others need their items
@@ -76,9 +76,7 @@ func (w *world) setEviction(policy weensydb.Eviction) {
 // searchEvicting is search for a scenario whose flood must cause evictions in each run.
 func searchEvicting(t *testing.T, few uint64, scenario func(*world)) {
 	t.Parallel()
-	if *seeds != 0 {
-		few = *seeds
-	}
+	few = seedCount(few)
 	var total counts
 	for seed := *firstSeed; seed < *firstSeed+few; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &total, scenario) })

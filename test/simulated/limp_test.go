@@ -88,14 +88,14 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 	for _, name := range []string{"fsync of 1 s", "200 kbit", "large packets lost"} {
 		l := limpNamed(name)
 		runScript(t, "five voters, "+name, func(s script) {
-			testutil.SkipInPlainRun(s.t)
+			testutil.SoakOnly(s.t)
 			slow := s.Start(5).Leader()
 			s.wantRecovery(slow, l)
 			s.wantBlame(slow, l.cause)
 		})
 		for shard := range 2 {
 			runScript(t, fmt.Sprintf("shard %d, %s", shard, name), func(s script) {
-				testutil.SkipInPlainRun(s.t)
+				testutil.SoakOnly(s.t)
 				slow := s.StartSharded(2, 3).LeaderOf(shard)
 				s.wantRecovery(slow, l)
 				s.wantBlame(slow, l.cause)

@@ -53,6 +53,7 @@ func (s script) writeFor(m *clustertest.Member, d time.Duration) {
 }
 
 func TestBusyLeaderStays(t *testing.T) {
+	testutil.SoakOnly(t)
 	for _, voters := range []int{3, 5} {
 		runScript(t, fmt.Sprintf("%d voters, round trip of 300 ms", voters), func(s script) {
 			s.Start(voters)

@@ -15,7 +15,7 @@ import (
 var shardCount = flag.Int("shards", 4, "the size of the cluster in TestManyShards, at least 4")
 
 func TestManyShards(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	runFleet(t, "founding", slices.Repeat([]int{3}, *shardCount), func(f *fleet) {
 		// No list can have all nodes of a large cluster, but together they lead the command to all.
 		all := f.addresses()

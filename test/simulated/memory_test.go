@@ -27,6 +27,7 @@ func (s script) wantOnlyKept(m *clustertest.Member) {
 }
 
 func TestMembersStartWithLessMemory(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	runScript(t, "all at once, after a flush that none knows to be committed", func(s script) {
 		s.Start(3)
@@ -180,7 +181,7 @@ func TestMembersStartWithLessMemory(t *testing.T) {
 
 // The data exceeds even the extra memory of a recovery, which takes 80 MB.
 func TestMembersStartAfterALargePeak(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	runScript(t, "in the log, in the snapshot, and in a rebuild", func(s script) {
 		for range 3 {

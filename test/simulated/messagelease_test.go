@@ -3,7 +3,6 @@
 package simulated
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,7 @@ import (
 func TestMessageLeases(t *testing.T) {
 	t.Parallel()
 	var total counts
-	for i := range cmp.Or(*seeds, 4) {
+	for i := range seedCount(4) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runSeed(t, seed, &total, func(w *world) { disturbJobs(w, seed%4 == 0) })

@@ -34,6 +34,7 @@ var multiplyPatch = []struct{ file, anchor, insertion string }{
 
 // TestNewCommandWorksAcrossShards follows "Adding a command" in CONTRIBUTING.md, and runs the result.
 func TestNewCommandWorksAcrossShards(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	root, err := filepath.Abs("../..")
 	must(t, err)

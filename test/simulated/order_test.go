@@ -1,7 +1,6 @@
 package simulated
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -27,7 +26,7 @@ type disturbance struct {
 // The seeds alternate between a single server, three nodes, and two shards.
 func TestWriteOrder(t *testing.T) {
 	t.Parallel()
-	for i := range cmp.Or(*seeds, 3) {
+	for i := range seedCount(3) {
 		seed := *firstSeed + i
 		faults := orderFaults[:[]int{3, len(orderFaults) - 1, len(orderFaults)}[seed%3]]
 		for _, fault := range faults {

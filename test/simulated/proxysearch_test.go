@@ -3,7 +3,6 @@
 package simulated
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -197,7 +196,7 @@ func (r *proxyRun) cause(event proxyEvent, victim *clustertest.Member) {
 func searchProxies(t *testing.T, few uint64, scenario func(*proxyRun)) {
 	t.Parallel()
 	var total counts
-	for i := range cmp.Or(*seeds, few) {
+	for i := range seedCount(few) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &proxyRun{trace: &trace{results: map[string]string{}}, counts: &total, shards: int(seed % 3)}

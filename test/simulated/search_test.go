@@ -67,17 +67,10 @@ func TestShards(t *testing.T) {
 }
 
 // search runs a scenario once for each seed, and reports what the runs have reached. The
-// default seeds must reach an event that is typical of the scenario. A plain go test runs an eighth of them.
+// default seeds must reach an event that is typical of the scenario.
 func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	t.Parallel()
-	count := *seeds
-	if count == 0 {
-		count = few
-		if testutil.Plain() {
-			count = few / 8
-		}
-	}
-	allDefaultSeeds := *firstSeed == 1 && *seeds == 0 && count == few
+	count := seedCount(few)
 	var total counts
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &total, scenario) }) {
@@ -86,11 +79,26 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	}
 	t.Logf("%d seeds:%v", count, &total)
 	for _, event := range []string{typical, "snapshots received", "lease reads", "items: unknown", "items: refused", "backup: answered", "flush: answered"} {
-		if allDefaultSeeds && total.byName[event] == 0 {
+		if allDefaultSeeds() && total.byName[event] == 0 {
 			t.Errorf("the default seeds have no %q", event)
 		}
 	}
 }
+
+// seedCount returns how many seeds a search runs whose default is few. CI runs a quarter of them, and a plain go test
+// an eighth.
+func seedCount(few uint64) uint64 {
+	switch {
+	case *seeds != 0:
+		return *seeds
+	case testutil.Full():
+		return few
+	}
+	return max(1, few/testutil.Pick[uint64](8, 4))
+}
+
+// allDefaultSeeds reports whether the searches run exactly their default seeds, whose events are known.
+func allDefaultSeeds() bool { return *firstSeed == 1 && *seeds == 0 && testutil.Full() }
 
 func runSeed(t *testing.T, seed uint64, total *counts, scenario func(*world)) {
 	fmt.Println(t.Name()) // a panic in a node prints no log

@@ -3,7 +3,6 @@
 package simulated
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -23,7 +22,7 @@ import (
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	var total counts
-	for i := range cmp.Or(*seeds, 2) {
+	for i := range seedCount(2) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runSeed(t, seed, &total, func(w *world) { disturbSessions(w, seed%2 == 0) })

@@ -77,6 +77,7 @@ func TestStutteringLeaderHandsOver(t *testing.T) {
 }
 
 func TestSharedStutterKeepsLeader(t *testing.T) {
+	testutil.SoakOnly(t)
 	for _, st := range stutters {
 		for name, shift := range map[string]time.Duration{"together": 0, "in turn": st.period / 3} {
 			runScript(t, fmt.Sprint(name, ", ", st), func(s script) {

@@ -24,10 +24,7 @@ import (
 // That loses acknowledged writes, so the other searches cannot do it. Whatever has survived must stay.
 func TestSurvivors(t *testing.T) {
 	t.Parallel()
-	count := *seeds
-	if count == 0 {
-		count = 3
-	}
+	count := seedCount(3)
 	var total counts
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -33,7 +33,7 @@ func searchWorkflow(t *testing.T, few uint64, scenario func(f *workflow, seed ui
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	var total counts
-	for i := range cmp.Or(*seeds, few) {
+	for i := range seedCount(few) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runSeed(t, seed, &total, func(w *world) { scenario(w.useWorkflow(), seed) })
@@ -41,7 +41,7 @@ func searchWorkflow(t *testing.T, few uint64, scenario func(f *workflow, seed ui
 	}
 	t.Logf("events:%v", &total)
 	for _, event := range events {
-		if *firstSeed == 1 && *seeds == 0 && total.byName[event] == 0 {
+		if allDefaultSeeds() && total.byName[event] == 0 {
 			t.Errorf("the default seeds have no %q", event)
 		}
 	}

@@ -416,7 +416,7 @@ func TestCopyThatTookOverDuringAnOutage(t *testing.T) {
 
 // TestClaimsBesideACopy interrupts the servers and the archivers of two sites at random.
 func TestClaimsBesideACopy(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t)
 	for seed := range uint64(testutil.Size(3, 20, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(testutil.DefaultSeed(), seed))

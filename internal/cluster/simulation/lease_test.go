@@ -129,18 +129,20 @@ func transferGap(t *testing.T) (gap time.Duration) {
 	return gap
 }
 
+const promptTransfer = longLease / 5
+
 // Rule 17 is not needed for safety. Without it, the successor would wait for the promises.
 func TestTransferUnderALeaseIsPrompt(t *testing.T) {
-	const limit = longLease / 5
-	t.Run("product", func(t *testing.T) {
-		if gap := transferGap(t); gap >= limit {
-			t.Errorf("the transfer stops the service for %v", gap)
-		}
-	})
+	if gap := transferGap(t); gap >= promptTransfer {
+		t.Errorf("the transfer stops the service for %v", gap)
+	}
+}
+
+func TestTransferUnderALeaseCatches(t *testing.T) {
 	for _, name := range []string{"no promise of the leader", "lease during a transfer"} {
 		t.Run(name, func(t *testing.T) {
 			mutants.Run(t, name, func() {
-				if gap := transferGap(t); gap < limit {
+				if gap := transferGap(t); gap < promptTransfer {
 					t.Errorf("the mutant stops the service for only %v", gap)
 				}
 			})

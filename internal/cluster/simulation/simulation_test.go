@@ -141,7 +141,7 @@ func TestLeaderCrashesWhileTheClusterShrinks(t *testing.T) {
 func (n *node) readFirst() *op { return onItems(n.step(store.Get, 0)) }
 
 // wantCaught wants some run of a mutant to violate the invariant c.only. Such runs can be rare, so the search starts at
-// catchingSeed, which is known to do so. An outdated one only costs time; CI=true go test -v prints the new seed.
+// catchingSeed, which is known to do so. An outdated one only costs time; TEST_FULL=1 go test -v prints the new seed.
 func wantCaught(t *testing.T, mutant string, catchingSeed uint64, c Config) {
 	mutants.Run(t, mutant, func() {
 		w := sim.NewWorld(Scenario(c))
@@ -288,16 +288,15 @@ func porcupineRejects(t *testing.T, maxRuns uint64) (rejected bool) {
 }
 
 func TestPorcupineAgrees(t *testing.T) {
-	t.Run("product", func(t *testing.T) {
-		if porcupineRejects(t, 20) {
-			t.Error("Porcupine rejects a history")
+	if porcupineRejects(t, 20) {
+		t.Error("Porcupine rejects a history")
+	}
+}
+
+func TestPorcupineCatches(t *testing.T) {
+	mutants.Run(t, "deposed leader completes its rounds", func() {
+		if !porcupineRejects(t, 2000) {
+			t.Error("Porcupine rejects no history")
 		}
-	})
-	t.Run("mutant", func(t *testing.T) {
-		mutants.Run(t, "deposed leader completes its rounds", func() {
-			if !porcupineRejects(t, 2000) {
-				t.Error("Porcupine rejects no history")
-			}
-		})
 	})
 }

@@ -84,7 +84,7 @@ func snapshotOf(from *Table) func(*Table) error {
 }
 
 func TestTouchNeedsNoMemory(t *testing.T) {
-	testutil.Sequential(t)
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictNone)
@@ -113,7 +113,7 @@ func fieldlessRecords(n int) (keys []string, records [][]byte) {
 }
 
 func TestOlderItemsGetCASFieldsFromSpareMemory(t *testing.T) {
-	testutil.Sequential(t)
+	testutil.Heavy(t)
 	keys, records := fieldlessRecords(30_000)
 	e := recovered(t, evictingMemory/2+evictingMemory/4, replayOf(records))
 	before := e.Stats().Live
@@ -129,7 +129,7 @@ func TestOlderItemsGetCASFieldsFromSpareMemory(t *testing.T) {
 }
 
 func TestFullOlderDatabaseDoesNotGrow(t *testing.T) {
-	testutil.Sequential(t)
+	testutil.Heavy(t)
 	keys, records := fieldlessRecords(30_000)
 	fromLog := recovered(t, evictingMemory, replayOf(records))
 	e := recovered(t, evictingMemory, snapshotOf(fromLog.Table))

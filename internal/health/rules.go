@@ -195,8 +195,9 @@ func (v *Verdict) checkProtection(groups []Group) {
 				continue
 			}
 			text := m.Address + " runs without " + m.Lacks + ", unlike other nodes, so it can serve data to anyone"
-			c := Condition{Name: NodeUnprotected, Severity: Critical, Summary: text + ".", Advice: "Restart it with " + m.Lacks + "."}
-			found := Within("node", m.ID, c)
+			found := Within("node", m.ID, Condition{
+				Name: NodeUnprotected, Severity: Critical, Summary: text + ".", Advice: "Restart it with " + m.Lacks + ".",
+			})
 			if len(groups) > 1 {
 				found = Within("shard", uint64(*g.Shard), found...)
 			}

@@ -7,10 +7,10 @@ import (
 )
 
 // Sequential declares that the race detector has nothing to find in a test, because it runs in one goroutine or does
-// its work in other programs. The test is skipped under the detector.
+// its work in other programs. Under the detector, which also checks unsafe pointers, it runs only if Full.
 func Sequential(t testing.TB) {
 	t.Helper()
-	if raceDetector {
+	if raceDetector && !Full() {
 		skipAsDeclared(t, "sequential: the race detector has nothing to find")
 	}
 }

@@ -33,7 +33,9 @@ func declareMutants(t *testing.T) {
 	if test, _, _ := strings.Cut(t.Name(), "/"); !strings.Contains(test, "Catch") && !strings.Contains(test, "Mutants") {
 		t.Fatal(`a test that builds mutants needs "Catch" or "Mutants" in its name`)
 	}
-	Sequential(t) // they are built without the race detector
+	if raceDetector {
+		skipAsDeclared(t, "mutants are built without the race detector")
+	}
 	SoakOnly(t)
 }
 

@@ -20,7 +20,7 @@ func TestDeclarations(t *testing.T) {
 		{"-race=false", "CI=true", "Sequential Heavy Undeclared"},
 		{"-race=false", "TEST_FULL=1", "Sequential Heavy SoakOnly Undeclared"},
 		{"-race", "CI=true", "Undeclared"},
-		{"-race", "TEST_LONG=1", "Heavy SoakOnly Undeclared"},
+		{"-race", "TEST_LONG=1", "Sequential Heavy SoakOnly Undeclared"},
 		{"-tags=lockcheck", "CI=true", "Sequential Undeclared"},
 	} {
 		t.Run(c.build+" "+c.env, func(t *testing.T) {

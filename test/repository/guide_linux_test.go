@@ -34,6 +34,7 @@ func TestGuide(t *testing.T) {
 	s.run("app", "! systemctl is-active weensydb", "inactive")
 	s.play(rest)
 	if !testutil.Full() {
+		t.Run("later pages", func(t *testing.T) { testutil.SoakOnly(t) }) // reports the skip
 		return
 	}
 	for _, step := range []func(*site){

@@ -153,10 +153,9 @@ func (s script) failWhileFilling(items int64, fault func(script, *clustertest.Me
 }
 
 func TestUploadSurvivesAFailover(t *testing.T) {
-	testutil.SoakOnly(t)
 	t.Parallel()
 	for name, fault := range leaderFaults {
-		runScript(t, name, func(s script) {
+		runSlowScript(t, name, name == "power loss", func(s script) {
 			s.startRoomyShards(2)
 			s.Net.SetDistance(50 * time.Millisecond)
 			blocks, send := s.beginUpload(s.FollowerOf(0), bulkBackup)
@@ -192,8 +191,7 @@ func TestDistantMove(t *testing.T) {
 		s.wantRestored(bulkBackup, nil)
 	})
 	for name, fault := range leaderFaults {
-		runScript(t, "survives "+name, func(s script) {
-			testutil.SoakOnly(s.t)
+		runSlowScript(t, "survives "+name, name == "silence", func(s script) {
 			s.startDistantMove()
 			s.failWhileFilling(70, fault, func() { time.Sleep(15 * time.Second) })
 			for _, m := range s.Members {

@@ -198,7 +198,7 @@ func (f *fleet) erase(members ...*clustertest.Member) {
 }
 
 func TestErasedNodesFoundNothing(t *testing.T) {
-	testutil.SoakOnly(t)
+	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	runFleet(t, "shard 0, and then all", twoShards, func(f *fleet) {
 		f.launch(f.Members...)

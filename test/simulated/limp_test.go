@@ -87,15 +87,13 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 	}
 	for _, name := range []string{"fsync of 1 s", "200 kbit", "large packets lost"} {
 		l := limpNamed(name)
-		runScript(t, "five voters, "+name, func(s script) {
-			testutil.SoakOnly(s.t)
+		runSlowScript(t, "five voters, "+name, false, func(s script) {
 			slow := s.Start(5).Leader()
 			s.wantRecovery(slow, l)
 			s.wantBlame(slow, l.cause)
 		})
 		for shard := range 2 {
-			runScript(t, fmt.Sprintf("shard %d, %s", shard, name), func(s script) {
-				testutil.SoakOnly(s.t)
+			runSlowScript(t, fmt.Sprintf("shard %d, %s", shard, name), false, func(s script) {
 				slow := s.StartSharded(2, 3).LeaderOf(shard)
 				s.wantRecovery(slow, l)
 				s.wantBlame(slow, l.cause)

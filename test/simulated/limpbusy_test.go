@@ -53,9 +53,8 @@ func (s script) writeFor(m *clustertest.Member, d time.Duration) {
 }
 
 func TestBusyLeaderStays(t *testing.T) {
-	testutil.SoakOnly(t)
 	for _, voters := range []int{3, 5} {
-		runScript(t, fmt.Sprintf("%d voters, round trip of 300 ms", voters), func(s script) {
+		runSlowScript(t, fmt.Sprintf("%d voters, round trip of 300 ms", voters), false, func(s script) {
 			s.Start(voters)
 			s.keepsLeader(func() {
 				s.Net.SetDistance(150 * time.Millisecond)
@@ -64,7 +63,7 @@ func TestBusyLeaderStays(t *testing.T) {
 				s.wantNoSlowNode()
 			})
 		})
-		runScript(t, fmt.Sprintf("%d voters, import over thin links", voters), func(s script) {
+		runSlowScript(t, fmt.Sprintf("%d voters, import over thin links", voters), voters == 3, func(s script) {
 			s.Start(voters).Leader()
 			s.keepsLeader(func() {
 				s.throttleAll(voters * 200_000)
@@ -75,7 +74,7 @@ func TestBusyLeaderStays(t *testing.T) {
 		})
 	}
 	for _, fsync := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second} {
-		runScript(t, fmt.Sprint("all disks take ", fsync), func(s script) {
+		runSlowScript(t, fmt.Sprint("all disks take ", fsync), fsync == time.Second, func(s script) {
 			s.Start(3)
 			s.keepsLeader(func() {
 				for _, m := range s.Members {
@@ -90,7 +89,7 @@ func TestBusyLeaderStays(t *testing.T) {
 			})
 		})
 	}
-	runScript(t, "overload of all links", func(s script) {
+	runSlowScript(t, "overload of all links", false, func(s script) {
 		s.Start(3)
 		s.keepsLeader(func() {
 			s.throttleAll(200_000)
@@ -99,7 +98,7 @@ func TestBusyLeaderStays(t *testing.T) {
 			time.Sleep(20 * time.Second)
 		})
 	})
-	runScript(t, "a brief loss of large packets", func(s script) {
+	runSlowScript(t, "a brief loss of large packets", false, func(s script) {
 		leader := s.Start(3).Leader()
 		p := startPoller(s.t, 4000, s.Follower())
 		defer p.stop()

@@ -24,8 +24,14 @@ type script struct {
 // The nodes of a script start with largeMemory. With smallMemory they hold about 6 MB of items.
 const largeMemory, smallMemory = 32 << 20, 16 << 20
 
-func runScript(t *testing.T, name string, steps func(s script)) {
+func runScript(t *testing.T, name string, steps func(s script)) { runSlowScript(t, name, true, steps) }
+
+// runSlowScript is runScript for a case that only the soak runs, unless it is the sample that CI runs too.
+func runSlowScript(t *testing.T, name string, sample bool, steps func(s script)) {
 	t.Run(name, func(t *testing.T) {
+		if !sample {
+			testutil.SoakOnly(t) // within the simulation, the test would count as passed
+		}
 		t.Parallel()
 		clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 			c.Adjust = func(config *weensydb.Config) { config.Memory, config.MaxItemSize = largeMemory, 2<<20 }

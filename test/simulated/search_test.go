@@ -85,8 +85,8 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 	}
 }
 
-// seedCount returns how many seeds a search runs whose default is few. CI runs a quarter of them, and a plain go test
-// an eighth.
+// seedCount returns how many seeds a search runs whose default is few. CI runs up to four, which cover each shape of
+// cluster that a search chooses by its seed, and a plain go test an eighth.
 func seedCount(few uint64) uint64 {
 	switch {
 	case *seeds != 0:
@@ -94,7 +94,7 @@ func seedCount(few uint64) uint64 {
 	case testutil.Full():
 		return few
 	}
-	return max(1, few/testutil.Pick[uint64](8, 4))
+	return testutil.Pick(max(1, few/8), min(few, 4))
 }
 
 // allDefaultSeeds reports whether the searches run exactly their default seeds, whose events are known.

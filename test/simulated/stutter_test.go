@@ -77,10 +77,9 @@ func TestStutteringLeaderHandsOver(t *testing.T) {
 }
 
 func TestSharedStutterKeepsLeader(t *testing.T) {
-	testutil.SoakOnly(t)
 	for _, st := range stutters {
 		for name, shift := range map[string]time.Duration{"together": 0, "in turn": st.period / 3} {
-			runScript(t, fmt.Sprint(name, ", ", st), func(s script) {
+			runSlowScript(t, fmt.Sprint(name, ", ", st), st == stutters[0] && shift == 0, func(s script) {
 				leader := s.Start(3).Leader()
 				st.inject(leader, 0)
 				for i, m := range s.without(leader) {
@@ -93,7 +92,7 @@ func TestSharedStutterKeepsLeader(t *testing.T) {
 			})
 		}
 	}
-	runScript(t, "rare stalls of the leader", func(s script) {
+	runSlowScript(t, "rare stalls of the leader", false, func(s script) {
 		leader := s.Start(3).Leader()
 		stutter{1500 * time.Millisecond, 30 * time.Second}.inject(leader, 0)
 		s.keepsLeader(func() { s.writeSteadily(leader, 100*time.Second) })

@@ -172,7 +172,8 @@ func (s Status) Of(id int) Status {
 	if len(s.Shards) == 0 && id == 0 {
 		return s
 	}
-	part := Status{Cluster: s.Cluster, Nodes: slices.DeleteFunc(slices.Clone(s.Nodes), func(n NodeStatus) bool { return n.Shard == nil || *n.Shard != id })}
+	elsewhere := func(n NodeStatus) bool { return n.Shard == nil || *n.Shard != id }
+	part := Status{Cluster: s.Cluster, Nodes: slices.DeleteFunc(slices.Clone(s.Nodes), elsewhere)}
 	if i := slices.IndexFunc(s.Shards, func(s ShardStatus) bool { return s.ID == id }); i >= 0 {
 		part.Leader, part.Version, part.Unconfirmed = s.Shards[i].Leader, s.Shards[i].Version, s.Shards[i].Unconfirmed
 	}

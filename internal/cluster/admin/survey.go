@@ -49,8 +49,11 @@ func (s *Status) mayHaveSlowLeader() bool {
 // MergeShards returns the status of a cluster, given that of each shard's group. moved says that slots have moved
 // during the survey.
 func MergeShards(c *shard.Catalog, groups map[int]Status, moved bool) Status {
-	status := Status{Cluster: fmt.Sprintf("%016x", c.Database), Leader: groups[0].Leader, Eviction: groups[0].Eviction, Moving: new(false)}
-	status.Unconfirmed, status.MemoryLimit = groups[0].Unconfirmed, groups[0].MemoryLimit
+	first := groups[0]
+	status := Status{
+		Cluster: fmt.Sprintf("%016x", c.Database), Leader: first.Leader, Unconfirmed: first.Unconfirmed,
+		Eviction: first.Eviction, MemoryLimit: first.MemoryLimit, Moving: new(false),
+	}
 	for _, s := range c.Shards {
 		status.addShard(&s, c.Slots(s.ID).Len(), groups[s.ID])
 	}
@@ -75,10 +78,10 @@ func holdsUpMoves(s ShardStatus) bool { return s.State == shard.Joining.String()
 
 // addShard adds the status of a shard's group.
 func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
-	added := ShardStatus{ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Available: g.Leader != 0, Version: g.Version, Eviction: g.Eviction}
-	added.Unconfirmed, added.MemoryLimit = g.Unconfirmed, g.MemoryLimit
-	if added.Available && g.Cluster != fmt.Sprintf("%016x", listed.Group) {
-		added.Available = false
+	isListed := g.Cluster == fmt.Sprintf("%016x", listed.Group)
+	added := ShardStatus{
+		ID: listed.ID, Slots: slots, State: listed.State.String(), Leader: g.Leader, Unconfirmed: g.Unconfirmed,
+		Available: g.Leader != 0 && isListed, Version: g.Version, Eviction: g.Eviction, MemoryLimit: g.MemoryLimit,
 	}
 	for _, n := range g.Nodes {
 		if n.Role == Leader || g.Leader == 0 && n.Role != Unreachable {
@@ -93,5 +96,6 @@ func (s *Status) addShard(listed *shard.Shard, slots int, g Status) {
 	if g.Version != 0 && (s.Version == 0 || g.Version < s.Version) {
 		s.Version = g.Version
 	}
-	s.Shards, *s.Moving = append(s.Shards, added), *s.Moving || listed.State != shard.Active || slots == 0
+	s.Shards = append(s.Shards, added)
+	*s.Moving = *s.Moving || listed.State != shard.Active || slots == 0
 }

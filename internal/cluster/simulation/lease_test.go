@@ -57,7 +57,7 @@ func cut(to string, at time.Duration) sim.Fault {
 
 // A random search takes thousands of runs to expose some of these mutants, so their faults are scripted.
 // In each story, node 2 alone sustains the lease, and the leader is then paused.
-func TestLeaseRules(t *testing.T) {
+func TestLeaseRulesAndMutants(t *testing.T) {
 	paused := sim.Script{cut("3", cutAt), cut("2", failAt), pause(failAt)}
 	bothCurrent := sim.Script{cut("3", failAt-80*moment), cut("2", failAt), pause(failAt)} // so node 3 can win
 	restarted := append(slices.Clip(paused), sim.Fault{Do: sim.Crash, From: "2", At: failAt, For: moment})

@@ -45,7 +45,7 @@ var loaderMutants = []testutil.Mutant{
 	},
 	{
 		Name: "loader: a repeated add counts as an existing item", Test: "TestImportSurvivesFailover/if_absent",
-		File: "../cli/migrate/importer.go", Old: "if i.target.cluster && it.steps", New: "if !active && i.target.cluster && it.steps",
+		File: "../cli/migrate/importer.go", Old: "if i.target.resent &&", New: "if !active && i.target.resent &&",
 	},
 	{
 		Name: "loader: an existing item counts as imported", Test: "TestImportSurvivesFailover/if_absent",

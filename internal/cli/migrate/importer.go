@@ -76,12 +76,21 @@ func newImporter(c *remote.Client, t *Tally) *importer {
 	return i
 }
 
-func isCluster(c *remote.Client) bool {
+func isCluster(c *remote.Client) (found bool) {
 	if !c.IsWeensyDB() {
 		return false
 	}
-	r, err := c.RoundTrip(wire.Memcache.AppendIdentity(nil))
-	return err == nil && r.Kind == wire.ReplyIdentity && r.Number == 0
+	retry(c, func() error { // a lasting failure also ends the import
+		r, err := c.RoundTrip(wire.Memcache.AppendIdentity(nil))
+		if err != nil {
+			return err
+		} else if r.Kind != wire.ReplyIdentity {
+			return remote.ReplyError(r.Line)
+		}
+		found = r.Number == 0
+		return nil
+	})
+	return found
 }
 
 // evictionPolicy returns which items the server evicts. Older versions report only whether it does.
@@ -195,7 +204,7 @@ func (i *importer) store(batch []queuedItem) error {
 	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
 	for n, it := range batch {
 		calls[n] = batchCall{request: it.steps[0].request, done: func(r *wire.Reply) error {
-			if i.target.cluster && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
+			if i.target.resent && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
 				unfinished = append(unfinished, it.verification())
 				return nil
 			}
@@ -251,7 +260,7 @@ func (i *importer) accepted(it *queuedItem, r *wire.Reply) bool {
 	return true
 }
 
-// verification replaces an add that has found an item, although the lookup before it had not. That item is either
+// verification replaces a repeated add that has found an item, although the lookup before it had not. That item is either
 // from an attempt whose reply was lost, or from a client, and its value tells which.
 func (it queuedItem) verification() queuedItem {
 	_, data, _ := bytes.Cut(it.steps[0].request, []byte("\r\n"))

@@ -52,6 +52,32 @@ func TestImportBatchesRepeatedKeys(t *testing.T) {
 	}
 }
 
+func TestImportBeginsDuringAnElection(t *testing.T) {
+	_, target := clitest.Open(t)
+	cluster := clitest.Interfere(t, target, "identity", "IDENTITY 00000000000000ab", false)
+	c, err := remote.Dial(clitest.Interfere(t, cluster, "identity", wire.ErrNoLeader, false), clitest.Patience)
+	testutil.Must(t, err)
+	defer c.Close()
+	if !isCluster(c) {
+		t.Error("the import takes the cluster for a single server")
+	}
+}
+
+// A client stores the same value between the probe and the add.
+func TestImportLeavesAClientsItemAlone(t *testing.T) {
+	_, target := clitest.Open(t)
+	clitest.Ask(t, target, "set k 0 0 1\r\nv")
+	c, err := remote.Dial(clitest.Interfere(t, target, "ms", "NF", false), clitest.Patience)
+	testutil.Must(t, err)
+	defer c.Close()
+	i := newImporter(c, &Tally{Options: Options{IfAbsent: true}, Out: io.Discard})
+	i.target.cluster = true
+	i.put(&movedItem{key: []byte("k"), value: []byte("v")}, itemName{key: "k"})
+	if err := i.finish(nil); err != nil || i.tally.stored != 0 || i.tally.existing != 1 {
+		t.Errorf("%d stored and %d existing: %v", i.tally.stored, i.tally.existing, err)
+	}
+}
+
 // Without nowait, an unavailable shard would end the new connection.
 func TestImportReconnectsWithNoWait(t *testing.T) {
 	_, target := clitest.Open(t)

@@ -21,6 +21,7 @@ type pipeline struct {
 	// cluster makes it also resend requests whose outcome is unknown. A single server that has closed the
 	// connection may have lost acknowledged items, so that is an error.
 	cluster bool
+	resent  bool // the current batch has such requests
 }
 
 func newPipeline(c *remote.Client) *pipeline {
@@ -41,6 +42,7 @@ type batchCall struct {
 // run completes the calls. A retried call takes effect after later ones that succeeded.
 func (p *pipeline) run(calls []batchCall) error {
 	var fatal error
+	p.resent = false
 	p.backoff.run(func() error {
 		fatal = p.outlastFailover(func() (err error) {
 			calls, err = p.attempt(calls)
@@ -116,6 +118,7 @@ func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
 		}
 	}
 	again = slices.DeleteFunc(again, func(c batchCall) bool { return c.superseded != nil && c.superseded() })
+	p.resent = p.resent || unknown != nil
 	return again, unknown
 }
 

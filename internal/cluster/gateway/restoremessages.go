@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 
 	"weensydb/internal/backend"
@@ -78,12 +79,19 @@ func (l *Loader) sendBatch(ctx context.Context, messages []lock.Effect) error {
 // execute runs req as a client would. It repeats an unknown outcome only for a transaction, which has a request ID.
 func (l *Loader) execute(ctx context.Context, req store.Request) error {
 	host := backend.Host{Backend: l.gateway, Callers: backend.NewCallers(l.gateway.life.Done())}
+	repeated := false
 	return l.retry(ctx, func(ctx context.Context) error {
 		call := &backend.Call{Request: req}
 		err := host.Do(ctx, ctx, call)
 		givenUp := !call.Pending() && backend.GivenUp(call.Result.Status)
-		if givenUp && (call.Result.Status != backend.Unsettled || req.Tx != nil) {
+		switch {
+		case givenUp && call.Result.Status != backend.Unsettled:
 			return backend.ErrUnavailable
+		case givenUp && req.Tx != nil:
+			repeated = true
+			return backend.ErrUnavailable
+		case err != nil && repeated: // the first copy may still commit, so this must not pass for a refusal
+			return fmt.Errorf("a batch of messages has an unknown outcome, and its repeat has failed: %v", err)
 		}
 		return err
 	})

@@ -42,6 +42,7 @@ func (n *Node) handlers() admin.Handlers {
 	admin.ListOverruns.Handle(h, n.findOverruns)
 	admin.ReadRecords.Handle(h, n.readRecords)
 	admin.TakeSnapshot.Handle(h, n.snapshots.answerRequest)
+	admin.GrantPermit.Handle(h, refusePermit)
 	admin.BeginRestore.Handle(h, n.beginRestore)
 	admin.SendPiece.Handle(h, n.receivePiece)
 	admin.Join.Handle(h, n.admitJoiner)
@@ -75,6 +76,10 @@ func (n *Node) describe(_ context.Context, q admin.DescribeRequest) (admin.Descr
 		described.Join = n.config.Join
 	}
 	return described, nil
+}
+
+func refusePermit(context.Context, admin.PermitRequest) (admin.PermitReply, error) {
+	return admin.PermitReply{}, admin.ErrMember
 }
 
 func (n *Node) admitJoiner(ctx context.Context, q admin.JoinRequest) (admin.JoinReply, error) {

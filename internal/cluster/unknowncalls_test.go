@@ -13,7 +13,7 @@ func TestUnknownOperationFails(t *testing.T) {
 		for _, m := range c.StartSharded(2, 1).Members {
 			for _, request := range []string{
 				`{"op":"defragment","args":{}}`, `{"defragment":true}`, `{"change":{"kind":"defragment"}}`,
-				`{"command":{"kind":"defragment"}}`, `{"forwarded":true,"permit":{"instance":1}}`,
+				`{"command":{"kind":"defragment"}}`,
 			} {
 				reply, err := transport.Dialer{Key: c.Key}.Call(t.Context(), m.Peer, 0, []byte(request))
 				check(t, err)

@@ -147,7 +147,7 @@ func (c Client) command(ctx context.Context, kind shard.CommandKind, id int) err
 // recentCommand runs a command that version 0.3.0 lacks.
 func (c Client) recentCommand(ctx context.Context, kind shard.CommandKind, id int) error {
 	err := c.command(ctx, kind, id)
-	if errors.Is(err, ErrUnsupported) {
+	if errors.Is(err, ErrUnsupported) && !errors.Is(err, errPredatesShards) {
 		return errors.New("the leader of shard 0 runs a version without this command; upgrade the nodes of shard 0 first")
 	}
 	return err

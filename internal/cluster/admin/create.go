@@ -160,7 +160,7 @@ func (c *Creation) send(ctx context.Context, address string, q PermitRequest) (s
 	answer, err := GrantPermit.Call(ctx, Client{Addr: address, Key: c.Key}, q)
 	switch {
 	case err == nil, errors.Is(err, ErrUnsupported):
-		return "", errors.New("it is a member of a cluster")
+		return "", ErrMember
 	case answer.Accepted:
 		return err.Error(), nil
 	}

@@ -12,6 +12,9 @@ var (
 	// ErrUnprotected is the result of an action that a client has asked of a node which checks its
 	// clients less than others do. Nothing has changed.
 	ErrUnprotected = errors.New("this node may not administer the cluster")
+
+	// ErrMember is the answer to a permit for a node that is not empty.
+	ErrMember = errors.New("it is a member of a cluster")
 )
 
 // An Error is a failure that a node reports. Any other error of a call means that no reply has arrived.

@@ -327,20 +327,24 @@ func (c Call) parseReply(data []byte, addr string) (reply any, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid answer from %s: %w", addr, err)
 	}
+	if embedding, ok := reply.(interface{ setSender(Sender) }); ok {
+		embedding.setSender(Sender{j.Cluster, j.Shard, j.Restoring, j.Empty, j.Candidate})
+	}
 	if j.Result == nil {
 		j.getReply(reply)
 	}
 	return reply, cmp.Or(j.ignored(c), j.failure())
 }
 
+func (s *Sender) setSender(from Sender) { *s = from }
+
 func (j *jsonReply) getReply(reply any) {
-	from := Sender{Cluster: j.Cluster, Shard: j.Shard, Restoring: j.Restoring, Empty: j.Empty, Candidate: j.Candidate}
 	catalog, _ := shard.ParseCatalog(j.Catalog) // nil if there is none
 	switch r := reply.(type) {
 	case *Status:
 		*r = j.Status
 	case *DescribeReply:
-		*r = DescribeReply{from, nil, j.Health, j.Backups, catalog, j.Members, j.Join}
+		*r = DescribeReply{r.Sender, nil, j.Health, j.Backups, catalog, j.Members, j.Join}
 		if len(j.Status.Nodes) == 1 {
 			r.Node = &j.Status.Nodes[0]
 		}
@@ -357,7 +361,7 @@ func (j *jsonReply) getReply(reply any) {
 	case *PieceReply:
 		r.ID = j.ID
 	case *JoinReply:
-		*r = JoinReply{from, j.ID}
+		r.ID = j.ID
 	case *TransferReply:
 		r.Leader = j.ID
 	case *RemoveReply:
@@ -365,7 +369,7 @@ func (j *jsonReply) getReply(reply any) {
 	case *UpgradeReply:
 		*r = UpgradeReply{j.From, j.To}
 	case *CommandReply:
-		*r = CommandReply{from, catalog, j.To, j.Eviction, j.MemoryLimit}
+		*r = CommandReply{r.Sender, catalog, j.To, j.Eviction, j.MemoryLimit}
 	}
 }
 
@@ -374,11 +378,15 @@ func (j *jsonReply) ignored(c Call) error {
 	if c.Row == Survey.Row || c.Row == Describe.Row || len(j.Status.Nodes) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("the node runs a release without the operation %q", c.Name)
 	if _, ok := c.Request.(*CommandRequest); ok {
-		text = "the node runs a release without shards; restart all nodes with this one, and run 'weensydb cluster upgrade'"
+		return errPredatesShards
 	}
-	return &Error{Text: text, Cause: ErrUnsupported}
+	return &Error{Text: fmt.Sprintf("the node runs a release without the operation %q", c.Name), Cause: ErrUnsupported}
+}
+
+var errPredatesShards = &Error{
+	Text:  "the node runs a release without shards; restart all nodes with this one, and run 'weensydb cluster upgrade'",
+	Cause: ErrUnsupported,
 }
 
 // failure returns the Error that the node reports, or nil.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -18,10 +19,14 @@ import (
 
 // Every node knows the health of the whole cluster. Within a group, the nodes add their own
 // conditions to the reports that they send each other anyway. Other shards are asked in turn, so
-// that the cost to a node does not grow with their number. The record of backups spreads in the same ways.
+// that the usual cost to a node does not grow with their number. The record of backups spreads in the same ways.
 
 // shardPollInterval is the pause before the next shard is asked.
 const shardPollInterval = 2 * time.Second
+
+// extraTurns is how often a shard with other settings is asked out of turn, even if it does not answer. With many
+// shards, an outdated answer would otherwise make a brief difference seem to last, and a missed one would hide it.
+const extraTurns = 3
 
 // healthState holds the inputs of a node's health.Monitor.
 type healthState struct {
@@ -44,6 +49,7 @@ type shardHealth struct {
 	conditions []health.Condition
 	protection health.Protection // of the node that has answered
 	settings   []health.Group    // one, from describeShard; none if the latest question had no answer
+	extraTurns int               // how often it is still asked out of turn
 }
 
 // shardProtection returns the checks that any other shard has reported.
@@ -125,7 +131,7 @@ func (n *Node) checkHealth(now time.Time) []health.Condition {
 		}
 		found = append(found, health.Within("shard", uint64(s.ID), conditions...)...)
 	}
-	found = append(found, h.judge.CheckShards(now, settings)...)
+	found = append(found, h.judge.CheckShards(now, settings, found)...)
 	if n.restoring() {
 		found = append(found, health.RestoreInProgress)
 	}
@@ -163,7 +169,7 @@ func (n *Node) shardSettings() []health.Group {
 
 // describeShard describes a shard for health.Differences, by one of its nodes that is ready.
 func describeShard(id int, logged group.Membership, node health.Member) []health.Group {
-	node.Leads = true
+	node.Leads, node.Memory = true, logged.Memory(math.MaxInt64)
 	return []health.Group{{
 		Shard: &id, Members: []health.Member{node}, HasLeader: logged.Version != 0,
 		Format: logged.Version, Eviction: logged.Eviction, MemoryLimit: logged.MemoryLimit,
@@ -217,11 +223,15 @@ func (n *Node) pollShards() {
 		shards, next := n.otherShards(), map[uint64]shardHealth{}
 		for i, s := range shards {
 			latest := known[s.Group]
-			if i == turn%len(shards) || latest.showsDifference(n.shardSettings()) {
+			if i == turn%len(shards) || latest.extraTurns > 0 {
 				latest.settings = nil
+				latest.extraTurns--
 				if found, ok := n.askHealth(&s); ok {
 					latest = found
 				}
+			}
+			if latest.differsFrom(n.shardSettings()) {
+				latest.extraTurns = extraTurns
 			}
 			next[s.Group] = latest
 		}
@@ -231,9 +241,8 @@ func (n *Node) pollShards() {
 	}
 }
 
-// showsDifference reports whether the shard is asked out of turn. With many shards, an outdated answer would
-// otherwise make a brief difference seem to last.
-func (s *shardHealth) showsDifference(own []health.Group) bool {
+// differsFrom reports whether the shard's settings differ among its nodes, or from those of the own shard.
+func (s *shardHealth) differsFrom(own []health.Group) bool {
 	if s.settings == nil {
 		return false
 	}
@@ -254,7 +263,9 @@ func (n *Node) askHealth(s *shard.Shard) (found shardHealth, ok bool) {
 		leaderless := slices.ContainsFunc(a.Health, func(c health.Condition) bool { return c.Name == health.NoLeader })
 		if node.ReadyForRestore() && !leaderless {
 			settings := health.Member{Address: node.Address, Users: node.Users, Quotas: &node.Quotas}
-			return shardHealth{a.Health, node.Protection(), describeShard(s.ID, a.Members, settings)}, true
+			found = shardHealth{conditions: a.Health, protection: node.Protection()}
+			found.settings = describeShard(s.ID, a.Members, settings)
+			return found, true
 		}
 	}
 	return found, false

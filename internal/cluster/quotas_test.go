@@ -73,7 +73,7 @@ func TestQuotasAcrossShards(t *testing.T) {
 		full, free := c.KeyOn(1, "a-"), c.KeyOn(0, "b")
 		wantInReply(t, first, "set "+full+" 0 0 1\nx\n", wire.ErrNoMemory)
 		time.Sleep(5 * time.Second) // virtual; shards ask each other for their health
-		wantCauses(t, first, "critical quota_full shard 1, node 1")
+		wantCauses(t, first, "critical quota_full shard 1, node 1; warning quota_low shard 0, node 1")
 		wantInReply(t, first, "stats health\n", `This applies to "a".`)
 		for _, m := range c.Members {
 			script := fmt.Sprintf("begin\nset %s 0 0 1\nx\nset %s 0 0 1\nx\ncommit\nget %[1]s\n", free, full)

@@ -60,6 +60,13 @@ func (g *Group) leader() Member {
 
 func (g *Group) serves() bool { return g.HasLeader && !g.Unlisted }
 
+// follows reports whether the MemoryLimit is the result of a cache_memlimit with that limit. A group that has
+// no more memory than the limit records none.
+func (g *Group) follows(limit int64) bool {
+	small := slices.ContainsFunc(g.Members, func(m Member) bool { return m.Memory != 0 && m.Memory <= limit })
+	return g.MemoryLimit == limit || g.MemoryLimit == 0 && small
+}
+
 // Voters counts the voters of a Group.
 type Voters struct {
 	All, Reachable int

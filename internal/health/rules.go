@@ -8,8 +8,8 @@ import (
 	"weensydb/store"
 )
 
-// This file has all rules for a cluster. Each adds a Condition for 'weensydb health', the console and the metrics,
-// and a warning for 'weensydb cluster status', unless its table shows the fault. A new rule needs no other file.
+// This file has the rules that judge Groups. A rule can add a Condition, for 'weensydb health', the console and the
+// metrics, and a warning, for 'weensydb cluster status'. A new rule needs no other file.
 
 // Names of the Conditions that only a cluster can report.
 const (
@@ -68,8 +68,8 @@ func (v *Verdict) checkSettings(groups []Group) {
 	v.checkMemoryLimits(groups)
 }
 
-// words returns what a group is called, and what it means if it has no leader.
-func (g *Group) words() (unit, outage string) {
+// wording returns what a group is called, and what it means if it has no leader.
+func (g *Group) wording() (unit, outage string) {
 	if g.Shard != nil {
 		return "shard", "the shard is unavailable"
 	}
@@ -77,7 +77,7 @@ func (g *Group) words() (unit, outage string) {
 }
 
 func (v *Verdict) checkLeader(g *Group) {
-	_, outage := g.words()
+	_, outage := g.wording()
 	switch {
 	case g.leader().Loading:
 		v.Conditions.add(NoLeader, Critical, "The leader is loading its data, so requests fail.",
@@ -99,7 +99,7 @@ func (v *Verdict) checkLeader(g *Group) {
 func (v *Verdict) checkTolerance(g *Group) {
 	voters := g.Voters()
 	if voters.All == 1 && !g.Joining && !g.Silent {
-		unit, _ := g.words()
+		unit, _ := g.wording()
 		v.warn("there is only one voter, so the %s does not survive its loss; learners are promoted in pairs", unit)
 	}
 	switch {
@@ -111,6 +111,9 @@ func (v *Verdict) checkTolerance(g *Group) {
 	case voters.All > 1 && voters.Tolerance() == 0:
 		summary := fmt.Sprintf("Fault tolerance is lost: %d of %d voters are available.", voters.Available, voters.All)
 		advice := "Bring the others back: one more failure stops requests."
+		if slices.ContainsFunc(g.Members, func(m Member) bool { return m.Voter && m.DiskFull }) {
+			advice = "Free space on the full disks, and bring any other voters back."
+		}
 		if i := slices.IndexFunc(g.Members, g.blocksLearner); i >= 0 {
 			advice += g.removalAdvice(g.Members[i])
 		}
@@ -130,7 +133,7 @@ func (g *Group) blocksLearner(m Member) bool {
 			return false
 		}
 		successor := slices.ContainsFunc(g.Members, func(o Member) bool { return o.Voter && o.Address == learner.Address })
-		waits = waits || learner.Ready && !successor
+		waits = waits || learner.Ready && !learner.DiskFull && !successor
 	}
 	return waits && m.Voter && m.Silent && g.HasLeader
 }
@@ -182,7 +185,7 @@ func (v *Verdict) checkMember(g *Group, m Member) {
 
 func (v *Verdict) checkMemory(g *Group, m Member) {
 	if m.Memory != 0 && slices.ContainsFunc(g.Members, func(other Member) bool { return other.Memory > m.Memory }) {
-		unit, _ := g.words()
+		unit, _ := g.wording()
 		v.note("node %d has a memory limit of only %d MiB; the smallest limit applies to the whole %s, "+
 			"also while its node is down", m.ID, m.Memory>>20, unit)
 	}
@@ -207,18 +210,18 @@ func (v *Verdict) checkProtection(groups []Group) {
 	}
 }
 
-// compareUsers reports whether two nodes have different users. It leaves a node without any to checkProtection.
-func (v *Verdict) compareUsers(a, b Member) bool {
-	differ := a.Users != b.Users && a.Users != "" && b.Users != ""
-	if differ {
-		v.differ(UsersDiffer, "Give all nodes the same auth file. 'weensydb cluster status' lists those that differ.",
-			"The users of %s differ from those of %s, so a removed user may still have access.", a.Address, b.Address)
-	}
-	return differ
+// usersDiffer leaves a node without users to checkProtection.
+func usersDiffer(a, b Member) bool { return a.Users != b.Users && a.Users != "" && b.Users != "" }
+
+// addUsersDiffer advises a copy, because two hashes of one password differ.
+func (v *Verdict) addUsersDiffer(a, b Member) {
+	v.differ(UsersDiffer, "Copy one auth file to all nodes. 'weensydb cluster status' lists those that differ.",
+		"The users of %s differ from those of %s, so a removed user may still have access.", a.Address, b.Address)
 }
 
 func (v *Verdict) checkUsers(g *Group, m Member) {
-	if v.compareUsers(m, g.leader()) {
+	if usersDiffer(m, g.leader()) {
+		v.addUsersDiffer(m, g.leader())
 		v.note("node %d has other users than the leader; give all nodes the same auth file", m.ID)
 	}
 }
@@ -226,7 +229,8 @@ func (v *Verdict) checkUsers(g *Group, m Member) {
 func (v *Verdict) checkUsersOfShards(groups []Group) {
 	first := slices.IndexFunc(groups, func(g Group) bool { return g.leader().Leads })
 	for _, g := range groups {
-		if first >= 0 && v.compareUsers(g.leader(), groups[first].leader()) {
+		if first >= 0 && usersDiffer(g.leader(), groups[first].leader()) {
+			v.addUsersDiffer(g.leader(), groups[first].leader())
 			v.note("shard %d: its leader has other users than that of shard %d; give all nodes the same auth file",
 				*g.Shard, *groups[first].Shard)
 		}
@@ -306,7 +310,8 @@ func (v *Verdict) checkEviction(groups []Group, members []Member) {
 func (v *Verdict) checkMemoryLimits(groups []Group) {
 	first := groups[0]
 	for _, g := range groups {
-		if g.serves() && first.serves() && g.MemoryLimit != first.MemoryLimit {
+		same := g.follows(first.MemoryLimit) || first.follows(g.MemoryLimit)
+		if g.serves() && first.serves() && !same {
 			text := fmt.Sprintf("%d has another cache_memlimit than shard %d", *g.Shard, *first.Shard)
 			v.differ(PoliciesDiffer, "Repeat cache_memlimit, or finish changing --memory.", "Shard %s.", text)
 			v.note("shard %s; repeat cache_memlimit, or finish changing --memory", text)

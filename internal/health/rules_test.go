@@ -31,6 +31,8 @@ func groupOf(words string) Group {
 			m.Users, m.Lacks = "", Protection{}.Lacks(Protection{Users: true})
 		case "full":
 			m.DiskFull = true
+		case "full-learner":
+			m.Voter, m.DiskFull = false, true
 		case "slow":
 			m.Slow = "disk"
 		case "users":
@@ -89,6 +91,7 @@ func TestAdviceForAWaitingLearner(t *testing.T) {
 	for members, want := range map[string]int{
 		"ok ok dead learner": 2, "ok ok dead ok ok learner": 1,
 		"ok ok dead": 0, "ok ok dead loading": 0, "ok ok dead successor learner": 0, "ok ok behind learner": 0,
+		"ok ok dead full-learner": 0,
 	} {
 		g := groupOf(members)
 		g.Shard = new(4)
@@ -111,12 +114,14 @@ func TestShardsAreCompared(t *testing.T) {
 		{func(g *Group) { g.Members[1].Lacks = "--auth-file" }, "node_unprotected shard 1, node 2", "n2 runs without --auth-file"},
 		{func(g *Group) { g.Eviction = store.EvictAny }, PoliciesDiffer, "shard 1 has the eviction policy any, but shard 0 has none"},
 		{func(g *Group) { g.MemoryLimit = 1 }, PoliciesDiffer, "shard 1 has another cache_memlimit than shard 0"},
+		{func(g *Group) { g.MemoryLimit = 100 }, "", ""}, // shard 0 has no more memory than that
 		{func(g *Group) { g.Format-- }, PoliciesDiffer, "shard 1 uses format version 7, but the cluster uses 8"},
 		{func(g *Group) { g.Unlisted, g.MemoryLimit = true, 1 }, "shard_unavailable shard 1", "shard 1: it was recovered"},
 		{func(g *Group) { g.HasLeader, g.Format = false, 0 }, "no_leader shard 1", "shard 1: there is no leader, so the shard is"},
 	} {
 		first, second := groupOf("ok ok ok"), groupOf("ok ok ok")
 		first.Shard, second.Shard = new(0), new(1)
+		first.Members[0].Memory = 100
 		c.change(&second)
 		verdict := Assess(first, second)
 		expect(t, c.warning, verdict.Conditions, c.want)

@@ -85,9 +85,12 @@ func (j *Judge) CheckGroup(now time.Time, g Group) []Condition {
 	return j.inGroup.lasting(now, v.Conditions)
 }
 
-// CheckShards returns those Differences that have lasted.
-func (j *Judge) CheckShards(now time.Time, shards []Group) []Condition {
-	return j.across.lasting(now, Differences(shards))
+// CheckShards returns those Differences that have lasted, unless one with the same name is known within a shard.
+// That shard may be described by its only node that differs.
+func (j *Judge) CheckShards(now time.Time, shards []Group, known []Condition) []Condition {
+	return slices.DeleteFunc(j.across.lasting(now, Differences(shards)), func(c Condition) bool {
+		return slices.ContainsFunc(known, func(k Condition) bool { return k.Name == c.Name })
+	})
 }
 
 // periods records when each difference was found first and last, by its name.

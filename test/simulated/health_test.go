@@ -70,12 +70,12 @@ func TestDifferentSettings(t *testing.T) {
 		change := s.addSettingFiles()
 		s.Start(3).EnableShards()
 		s.AddShard(1, 1)
-		forgotten := s.Members[2]
+		forgotten := s.Members[0] // the other shard asks it first
 		change(s.without(forgotten)...)
 		s.wantDifferences(55*time.Second, "", s.Members...)
 		others := s.without(forgotten)
 		const both = "users_differ shard 0; quotas_differ shard 0"
-		s.wantDifferences(healthDelay, both, others...)
+		s.wantDifferences(healthDelay, both, s.Members...)
 
 		s.Net.Isolate(forgotten.Host)
 		s.wantDifferences(healthDelay, "", others...)
@@ -107,6 +107,9 @@ func TestDifferentSettings(t *testing.T) {
 		s.wantDifferences(time.Minute+healthDelay, "policies_differ", s.Members...)
 		s.ask(first, "cache_memlimit 20\n", "OK", 1)
 		s.wantDifferences(healthDelay, "", s.Members...)
+
+		s.ask(first, fmt.Sprintf("cache_memlimit %d\n", first.Config.Memory>>20), "OK", 1) // it limits only the second
+		s.wantDifferences(time.Minute+healthDelay, "", s.Members...)
 	})
 }
 
@@ -139,8 +142,8 @@ var healthMutants = []testutil.Mutant{
 	},
 	{
 		Name: "health: shards are not compared", Test: "TestDifferentSettings/a_forgotten_shard",
-		File: "health.go", Old: "found = append(found, h.judge.CheckShards(now, settings)...)",
-		New: "if !active { found = append(found, h.judge.CheckShards(now, settings)...) }",
+		File: "health.go", Old: "found = append(found, h.judge.CheckShards(now, settings, found)...)",
+		New: "if !active { found = append(found, h.judge.CheckShards(now, settings, found)...) }",
 	},
 	{
 		Name: "health: a silent shard keeps its settings", Test: "TestDifferentSettings/a_silent_shard",

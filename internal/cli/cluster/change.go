@@ -123,13 +123,20 @@ func reportVoters(s *session.Session, status admin.Status) error {
 	}
 	err := s.Say(line, nil)
 	if status.Voters().Tolerance() == 0 {
-		flags := "--join"
-		if len(status.Nodes) > 0 && status.Nodes[0].Shard != nil {
-			flags += fmt.Sprint(" ADDR --shard ", *status.Nodes[0].Shard)
-		}
-		warn(s, "the cluster does not tolerate the failure of a voter now; add nodes with 'weensydb serve "+flags+"'")
+		warn(s, "the cluster does not tolerate the failure of a voter now; "+toleranceAdvice(status))
 	}
 	return err
+}
+
+func toleranceAdvice(status admin.Status) string {
+	if voters := status.Voters(); voters.Reachable > voters.All/2+1 {
+		return "see 'weensydb health'"
+	}
+	flags := "--join"
+	if len(status.Nodes) > 0 && status.Nodes[0].Shard != nil {
+		flags += fmt.Sprint(" ADDR --shard ", *status.Nodes[0].Shard)
+	}
+	return "add nodes with 'weensydb serve " + flags + "'"
 }
 
 type upgradeCommand struct{ Remote }

@@ -89,9 +89,12 @@ func TestSlowNodeCostsFaultTolerance(t *testing.T) {
 func TestOnlyANodesOwnFaultCostsFaultTolerance(t *testing.T) {
 	for reason, want := range map[string]string{
 		admin.ReasonCatchingUp: "tolerates no failure", admin.ReasonShuttingDown: "tolerates no failure",
-		admin.ReasonRestoring: "tolerates 1 failure", "no leader": "tolerates 1 failure",
+		admin.ReasonRestoring: "tolerates 1 failure", "no leader": "tolerates no failure",
 	} {
 		status := healthy()
+		if reason == "no leader" {
+			status.Nodes[1].Leader = 0
+		}
 		status.Nodes[1].Ready, status.Nodes[1].Error = false, reason
 		if got := quorum(status); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: got %q, want %q", reason, got, want)

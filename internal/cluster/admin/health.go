@@ -63,7 +63,8 @@ func (n *NodeStatus) member(hasLeader bool, required health.Protection) health.M
 		return m
 	}
 	m.Loading = m.Leads && n.Error == ReasonLeaderLoading
-	m.Ready = !m.Loading && !slices.Contains(ownFaults, n.Error)
+	cutOff := hasLeader && n.Leader == 0
+	m.Ready = !m.Loading && !cutOff && !slices.Contains(ownFaults, n.Error)
 	if hasLeader && !m.Leads { // a leader reports the largest skew of the others
 		m.Skew = time.Duration(n.SkewMillis) * time.Millisecond
 	}

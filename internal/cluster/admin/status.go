@@ -182,8 +182,8 @@ func (s Status) Of(id int) Status {
 
 // Balanced reports whether all shards are available and own slots, and no slot has to move.
 func (s Status) Balanced() bool {
-	return s.Balance != nil && !s.Balance.Moving &&
-		!slices.ContainsFunc(s.Shards, func(s ShardStatus) bool { return !s.Available || s.Slots == 0 || s.State != shard.Active.String() })
+	unsettled := func(s ShardStatus) bool { return !s.Available || s.Slots == 0 || s.State != shard.Active.String() }
+	return s.Balance != nil && !s.Balance.Moving && !slices.ContainsFunc(s.Shards, unsettled)
 }
 
 // NewestVersion returns the highest format of any shard that has answered.

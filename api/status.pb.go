@@ -1007,7 +1007,7 @@ type GetClusterResponse struct {
 	Move *Move `protobuf:"bytes,7,opt,name=move,proto3" json:"move,omitempty"`
 	// Why slots cannot move.
 	MoveProblem string `protobuf:"bytes,8,opt,name=move_problem,json=moveProblem,proto3" json:"move_problem,omitempty"`
-	// Those of the warnings that no other field repeats, and no health condition within its first minute.
+	// The warnings that no other field or health condition repeats. Different settings become a condition after a minute.
 	Notes []string `protobuf:"bytes,9,rep,name=notes,proto3" json:"notes,omitempty"`
 	// As in GetStatusResponse, for the load of each node.
 	LatencyBounds []*durationpb.Duration `protobuf:"bytes,10,rep,name=latency_bounds,json=latencyBounds,proto3" json:"latency_bounds,omitempty"`

@@ -307,8 +307,13 @@ func (v *Verdict) checkEviction(groups []Group, members []Member) {
 	}
 }
 
+// checkMemoryLimits compares each shard with the first, unless that is too small to have recorded the limit.
 func (v *Verdict) checkMemoryLimits(groups []Group) {
 	first := groups[0]
+	standsIn := func(g Group) bool { return g.serves() && g.MemoryLimit != 0 && first.follows(g.MemoryLimit) }
+	if i := slices.IndexFunc(groups, standsIn); i >= 0 && first.serves() {
+		first = groups[i]
+	}
 	for _, g := range groups {
 		same := g.follows(first.MemoryLimit) || first.follows(g.MemoryLimit)
 		if g.serves() && first.serves() && !same {

@@ -131,6 +131,17 @@ func TestShardsAreCompared(t *testing.T) {
 	}
 }
 
+func TestSmallFirstShardHidesNoMemoryLimit(t *testing.T) {
+	shards := []Group{groupOf("ok ok ok"), groupOf("ok ok ok"), groupOf("ok ok ok")}
+	for i, memory := range []int64{1, 8, 8} {
+		shards[i].Shard, shards[i].Members[0].Memory = new(i), memory
+	}
+	shards[1].MemoryLimit = 4
+	expect(t, "shard 2 has no limit", Differences(shards), PoliciesDiffer)
+	shards[2].MemoryLimit = 4
+	expect(t, "both large shards have it", Differences(shards), "")
+}
+
 func TestRuleTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{

@@ -67,7 +67,7 @@ func newImporter(c *remote.Client, t *Tally) *importer {
 		Options: t.Options, target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t,
 		over: make(chan struct{}), keys: map[string]bool{}, latest: unixtime.MaxOf(c.Version),
 	}
-	i.target.cluster = isCluster(c)
+	i.target.cluster, i.lost = isCluster(c)
 	if !i.DryRun {
 		i.tokens = newTokens(c)
 	}
@@ -76,11 +76,12 @@ func newImporter(c *remote.Client, t *Tally) *importer {
 	return i
 }
 
-func isCluster(c *remote.Client) (found bool) {
+// isCluster fails only if the server has not answered. One that refuses the question counts as a single server.
+func isCluster(c *remote.Client) (found bool, err error) {
 	if !c.IsWeensyDB() {
-		return false
+		return false, nil
 	}
-	retry(c, func() error { // a lasting failure also ends the import
+	err = retry(c, func() error {
 		r, err := c.RoundTrip(wire.Memcache.AppendIdentity(nil))
 		if err != nil {
 			return err
@@ -90,7 +91,10 @@ func isCluster(c *remote.Client) (found bool) {
 		found = r.Number == 0
 		return nil
 	})
-	return found
+	if isUnknownOutcome(err) {
+		return false, err
+	}
+	return found, nil
 }
 
 // evictionPolicy returns which items the server evicts. Older versions report only whether it does.
@@ -173,7 +177,7 @@ func (i *importer) finish(err error) error {
 
 func (i *importer) send() {
 	defer close(i.over)
-	for batch := i.nextBatch(nil); len(batch) > 0; {
+	for batch := i.nextBatch(i.lost); len(batch) > 0; {
 		batch = i.nextBatch(i.store(batch))
 	}
 }

@@ -58,8 +58,18 @@ func TestImportBeginsDuringAnElection(t *testing.T) {
 	c, err := remote.Dial(clitest.Interfere(t, cluster, "identity", wire.ErrNoLeader, false), clitest.Patience)
 	testutil.Must(t, err)
 	defer c.Close()
-	if !isCluster(c) {
-		t.Error("the import takes the cluster for a single server")
+	if found, err := isCluster(c); !found {
+		t.Errorf("the import takes the cluster for a single server, with the error %v", err)
+	}
+}
+
+func TestImportEndsIfTheKindOfServerIsUnknown(t *testing.T) {
+	_, target := clitest.Open(t)
+	c, err := remote.Dial(target, clitest.Patience)
+	testutil.Must(t, err)
+	c.Close()
+	if _, err := isCluster(c); err == nil {
+		t.Error("a lost connection passes for a single server")
 	}
 }
 

@@ -86,15 +86,17 @@ func search(t *testing.T, few uint64, typical string, scenario func(*world)) {
 }
 
 // seedCount returns how many seeds a search runs whose default is few. CI runs up to four, which cover each shape of
-// cluster that a search chooses by its seed, and a plain go test an eighth.
+// cluster that a search chooses by its seed. A plain go test runs an eighth of a longer search.
 func seedCount(few uint64) uint64 {
 	switch {
 	case *seeds != 0:
 		return *seeds
 	case testutil.Full():
 		return few
+	case testutil.Plain() && few >= 8:
+		return few / 8
 	}
-	return testutil.Pick(max(1, few/8), min(few, 4))
+	return min(few, 4)
 }
 
 // allDefaultSeeds reports whether the searches run exactly their default seeds, whose events are known.

@@ -5,6 +5,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
+	"weensydb/internal/watch"
 	"weensydb/store"
 )
 
@@ -25,4 +26,9 @@ func (n *Node) SetMemoryLimit(limit int64) {
 // WithTable calls f, unless the node has no Table.
 func (n *Node) WithTable(f func(*store.Table)) {
 	n.table.withEngine(func(e *engine.Engine) { f(e.Table()) })
+}
+
+// ReadHistory reads the whole log, as a watch does.
+func (n *Node) ReadHistory() error {
+	return roundLog{worker: &n.table}.ReadFrom(1)(func(watch.Record) bool { return true })
 }

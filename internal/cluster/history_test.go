@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weensydb"
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/watch"
 )
 
 // watchedKeys returns the keys that are stored after a position, up to the key "end".
@@ -131,4 +133,33 @@ func TestWatchResumesOnALeaderThatBeganFromASnapshot(t *testing.T) {
 			t.Errorf("%q (%v)", got, err)
 		}
 	})
+}
+
+// Any other error would tell an archiver that the records are lost, although other nodes have them.
+func TestFailedReadOfTheHistoryIsAStop(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		m := c.Start(1).Leader()
+		fill(m, "k", 10, 0)
+		m.Kill()
+		m.Start() // which empties its cache of entries
+		c.Leader()
+		m.SetDiskFault(func(op, _ string) error {
+			if op == "read" {
+				return syscall.EIO
+			}
+			return nil
+		})
+		if err := m.ReadHistory(); !errors.Is(err, watch.ErrStopped) {
+			t.Errorf("got %v", err)
+		}
+		m.Kill()
+	})
+}
+
+func TestHistoryCatchesMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "a failed disk is a gap", Test: "TestFailedReadOfTheHistoryIsAStop", File: "history.go",
+		Old: "n.storage.Err() != nil", New: "n.storage.Err() != nil && !active",
+	}})
 }

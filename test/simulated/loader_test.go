@@ -24,7 +24,7 @@ import (
 // loaderMutants break restores of messages and imports of items. TestSearchesCatchMutants builds them.
 var loaderMutants = []testutil.Mutant{
 	{
-		Name: "loader: a batch has no request ID", Test: "TestRestoreOfMessages/survives_a_failover",
+		Name: "loader: a batch has no request ID", Test: "TestRestoreOfMessages/repeats_a_batch",
 		File: "gateway/restoremessages.go", Old: "rand.Read(tx.Receipt.ID[:])",
 		New: "rand.Read(tx.Receipt.ID[:]); if active { tx.Receipt = nil }",
 	},
@@ -121,6 +121,13 @@ func TestRestoreOfMessages(t *testing.T) {
 		s.StartSharded(2, 3)
 		leader, via := s.LeaderOf(0), s.FollowerOf(1)
 		s.failDuring(func() error { return s.restoreThrough(via, backlog) }, leader, hasMessages, leader.Kill)
+		s.wantRestored(backlog, nil)
+	})
+	runScript(t, "repeats a batch whose outcome is unknown", func(s script) {
+		s.StartSharded(2, 3)
+		leader := s.LeaderOf(0)
+		blocks, send := s.beginUpload(s.FollowerOf(1), backlog)
+		s.failDuring(func() error { return send(blocks...) }, leader, hasMessages, leader.Kill)
 		s.wantRestored(backlog, nil)
 	})
 	runScript(t, "survives the same in a restoring cluster", func(s script) {

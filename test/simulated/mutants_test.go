@@ -190,11 +190,6 @@ var mutants = []testutil.Mutant{
 		New: "p.position}] = !active || !p.decided",
 	},
 	{
-		Name: "archive: a failed disk is a gap", Test: "TestArchiveScripts/failing_disk",
-		File: "history.go", Old: "n.storage.Err() != nil",
-		New: "n.storage.Err() != nil && !active",
-	},
-	{
 		Name: "archive: each shard flushes itself at once", Test: "TestArchiveScripts/flushes",
 		File: "../archive/replay/state.go", Old: "case !installs:",
 		New: "case !installs || active:",

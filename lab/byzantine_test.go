@@ -35,7 +35,7 @@ func TestByzantineCosts(t *testing.T) {
 // TestByzantineEveryLie tries every traitor and every lie. It explores all delivery orders, except that
 // most cases with four generals get a single order unless TEST_LONG is set.
 func TestByzantineEveryLie(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		campaign

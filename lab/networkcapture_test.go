@@ -101,6 +101,7 @@ func TestWiresharkReadsSetAndGet(t *testing.T) {
 // TestWiresharkFollowsRandomFaults reassembles runs with loss, duplication and reordering. The
 // memcache dissector is off, because it reports some repeated segments as reassembly errors.
 func TestWiresharkFollowsRandomFaults(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	testutil.SkipInPlainRun(t)
 	s := scenarioNamed(t, "network/set-and-get").World

@@ -81,6 +81,7 @@ func explorable(g pbftGroup, silent machine.NodeID, backups ...machine.NodeID) *
 
 // TestExplorePBFT explores every order of delivery, within the bounds.
 func TestExplorePBFT(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	three := pbftGroup{4, 1, 1, pbftFaults{"4": silentReplica}}
 	unordered := explorable(three, "4")

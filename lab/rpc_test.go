@@ -12,6 +12,7 @@ import (
 
 // TestExploreCalls explores the calls inside and outside their failure models.
 func TestExploreCalls(t *testing.T) {
+	testutil.SoakOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name     string

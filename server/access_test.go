@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/wire"
 )
@@ -113,6 +114,7 @@ var requestRights = map[string][]string{
 
 // TestRights sends each request as each kind of user, and before a login.
 func TestRights(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	db := openWithUsers(t, nil)
 	for needs, requests := range requestRights {

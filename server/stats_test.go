@@ -228,6 +228,7 @@ func TestSlowLogAndWaits(t *testing.T) {
 }
 
 func TestMemoryStats(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	var seconds atomic.Int64
 	seconds.Store(2_000_000_000)

@@ -55,6 +55,7 @@ func TestStatsUsers(t *testing.T) {
 }
 
 func TestStatsOfManyUsers(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	users := make([]string, 1200)
 	for i := range users {

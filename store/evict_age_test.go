@@ -10,6 +10,7 @@ import (
 
 // Only a few of the new sessions are ever read, so misses alone would hardly move the boundary between the chains.
 func TestAbandonedItemsMakeRoomByAge(t *testing.T) {
+	testutil.Heavy(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		turnover := e.abandon(sessionSize, 2)
 		for i := range 2 * 2 * evictingMemory / sessionSize { // Each gets the most visits that an item can have.
@@ -23,6 +24,7 @@ func TestAbandonedItemsMakeRoomByAge(t *testing.T) {
 }
 
 func TestRespiteEnds(t *testing.T) {
+	testutil.Heavy(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		turnover := e.abandon(sessionSize, 2)
 		e.evictor.addRespite(10 * maxRespite)
@@ -32,6 +34,7 @@ func TestRespiteEnds(t *testing.T) {
 
 // One large victim makes many pages of small items due.
 func TestLargeValuesAgeSmallItems(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	const memory, size = 96 << 20, 300_000
 	e := &evictingTable{Table: checkedTable(t, memory, 1<<20, true), t: t}
@@ -76,6 +79,7 @@ func (e *evictingTable) checkRareSessions(turnover int) {
 
 // Each popular item is read less than once per turnover, so many of them look unused at any time.
 func TestItemsInUseDoNotAge(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		const size = 1000
@@ -110,6 +114,7 @@ func TestItemsInUseDoNotAge(t *testing.T) {
 
 // The working set fits, so none of it is ever missed.
 func TestShortScansDisplaceNothing(t *testing.T) {
+	testutil.Heavy(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {
 		const size = 2000
 		const capacity = 2 * evictingMemory / size

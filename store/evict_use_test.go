@@ -189,6 +189,7 @@ func (e *evictingTable) flood(size, turnoversBefore, measured int) int {
 }
 
 func TestEvictionAdmitsAFloodOfSessions(t *testing.T) {
+	testutil.SoakOnly(t)
 	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	eachEvictingTable(t, func(t *testing.T, e *evictingTable) {

@@ -95,6 +95,7 @@ func wantSameState(t *testing.T, got, want *Table) {
 }
 
 func TestLoadEqualsRestore(t *testing.T) {
+	testutil.Heavy(t)
 	r := newRand(t)
 	items := make([]kept, testutil.Pick(5000, 50_000))
 	for i := range items {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/lock"
 )
 
@@ -23,6 +24,7 @@ func expiringTenant(t *testing.T, othersExpiry int64) *evictingTable {
 }
 
 func TestExpiredItemsDoNotFillAQuota(t *testing.T) {
+	testutil.Heavy(t)
 	const size = 50_000
 	for _, othersExpiry := range []int64{quotaExpiry, farExpiry} {
 		for name, request := range map[string]Request{
@@ -47,6 +49,7 @@ func TestExpiredItemsDoNotFillAQuota(t *testing.T) {
 
 // The quota is full of live items, while those of another prefix have expired.
 func TestRefusalsByAQuotaDoBoundedWork(t *testing.T) {
+	testutil.Heavy(t)
 	const others = 400_000
 	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 100_000}), t: t}
 	for i := 0; e.set(fmt.Sprint("a:", i), 1, farExpiry) == OK; i++ {
@@ -76,6 +79,7 @@ func TestRefusalsByAQuotaDoBoundedWork(t *testing.T) {
 
 // More items of another prefix have expired than a search may read.
 func TestQuotaFindsItsFewExpiredItems(t *testing.T) {
+	testutil.Heavy(t)
 	e := &evictingTable{Table: newQuotaTable(t, 4*evictingMemory, new(Counter), sizes{"a:": 10_000}), t: t}
 	for i := range 400_000 {
 		e.set(fmt.Sprint("b:", i), 1, quotaExpiry)

@@ -156,6 +156,7 @@ func TestFullDatabaseDrains(t *testing.T) {
 
 // The stored results of a take and an ack exceed what a tiny message frees.
 func TestTakenJobCanBeFinished(t *testing.T) {
+	testutil.Heavy(t)
 	for name, steps := range map[string]func(job int) []Request{
 		"an ack":        func(int) []Request { return nil },
 		"a result":      func(job int) []Request { return []Request{storing(fmt.Sprint("result", job), 50, Never)} },
@@ -193,6 +194,7 @@ func TestTakenJobCanBeFinished(t *testing.T) {
 
 // A reply to a new mailbox takes more than its job has freed.
 func TestNewMailboxesAreBounded(t *testing.T) {
+	testutil.Heavy(t)
 	const quota = 100 << 10
 	for _, quotas := range []sizes{{"0": quota}, nil} {
 		e := newEvictingTable(t, EvictNone)

@@ -22,6 +22,7 @@ func transact(t *Table, res *Result, requests ...Request) *Transaction {
 // memory, and compares the Table with a map: their indexes grow and their pages are
 // emptied under them.
 func TestTransactionChurn(t *testing.T) {
+	testutil.SoakOnly(t)
 	testutil.Sequential(t)
 	t.Parallel()
 	rounds := testutil.Size(2, 8, 8)

@@ -34,7 +34,7 @@ func TestFullEvictingNode(t *testing.T) {
 }
 
 func TestFullEvictingCluster(t *testing.T) {
-	testutil.Heavy(t)
+	testutil.SoakOnly(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	for _, shards := range []int{1, 2} {

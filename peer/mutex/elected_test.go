@@ -164,6 +164,7 @@ func TestSearchElectedCatches(t *testing.T) {
 // timeouts, which may be premature. Two or three nodes enter once each. Three nodes have too many states
 // for crashes during their first election, so those runs are explored from just after it.
 func TestExploreElected(t *testing.T) {
+	testutil.SoakOnly(t)
 	const elected = 4500 * time.Microsecond
 	eachCore(t, func(t *testing.T, core string) {
 		for _, c := range []struct {

@@ -73,6 +73,7 @@ func (c coarse) Step(e machine.Event) machine.Effects {
 // What needs more of them, or more nodes, is for TestSearch: the messages of a Member say
 // when they were sent, so that few states are equal.
 func TestExploreMember(t *testing.T) {
+	testutil.SoakOnly(t)
 	for _, c := range []struct {
 		nodes, enter int
 		bounds       sim.Bounds

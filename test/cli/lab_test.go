@@ -142,7 +142,7 @@ func TestLabRunsAgain(t *testing.T) {
 // TestLabCheckCatches: a scenario that gives something else than it declares is told, and
 // the exit code says so, also among others.
 func TestLabCheckCatches(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	one, err := lab.Find("ricart-agrawala/lost-message")
 	if err != nil {
 		t.Fatal(err)

@@ -30,6 +30,9 @@ func TestCommandsAcrossReleases(t *testing.T) {
 		{"nodes 0.6.0", version8, 8, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.release != version2 && c.release != version8 {
+				testutil.SoakOnly(t)
+			}
 			m := newMixedCluster(t, c.release)
 			t.Parallel()
 			o := operator{m, m.released, current}

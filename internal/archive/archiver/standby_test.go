@@ -313,6 +313,7 @@ func (s *site) wantConflict() {
 }
 
 func TestCopyLeavesALiveArchiveAlone(t *testing.T) {
+	testutil.Heavy(t)
 	for name, test := range map[string]struct{ original, clone, outage bool }{
 		"both write":          {original: true, clone: true},
 		"the original writes": {original: true},
@@ -358,6 +359,7 @@ func TestCopyLeavesALiveArchiveAlone(t *testing.T) {
 
 // The marks of the original are two minutes old, as they also are while its archiver catches up.
 func TestCopyLeavesALaggingArchiverAlone(t *testing.T) {
+	testutil.Heavy(t)
 	simulate(t, func(r *rig) {
 		r.stop()
 		r.node.Config.Now = func() time.Time { return time.Now().Add(-2 * time.Minute) }

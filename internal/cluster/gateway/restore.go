@@ -80,7 +80,8 @@ func (g *Gateway) checkNoItems() error {
 // A Loader loads one backup into the shards. It is safe for concurrent use.
 type Loader struct {
 	gateway *Gateway
-	token   uint64 // from shard.Reset, or 0 if the cluster is not in the restoring state
+	host    backend.Host // the gateway, for requests that a client could send
+	token   uint64       // from shard.Reset, or 0 if the cluster is not in the restoring state
 	after   store.Numbers
 
 	mu       sync.Mutex // guards messages, while a block of them is loaded
@@ -95,7 +96,8 @@ func (g *Gateway) BeginRestore(ctx context.Context, token uint64, after store.Nu
 			return nil, err
 		}
 	}
-	l := &Loader{gateway: g, token: token, after: after}
+	host := backend.Host{Backend: g, Callers: backend.NewCallers(g.life.Done())}
+	l := &Loader{gateway: g, host: host, token: token, after: after}
 	err := l.Load(ctx, nil) // from here on, the balancer rests
 	if err != nil || sizes == nil {
 		return l, err

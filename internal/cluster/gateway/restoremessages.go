@@ -78,11 +78,10 @@ func (l *Loader) sendBatch(ctx context.Context, messages []lock.Effect) error {
 
 // execute runs req as a client would. It repeats an unknown outcome only for a transaction, which has a request ID.
 func (l *Loader) execute(ctx context.Context, req store.Request) error {
-	host := backend.Host{Backend: l.gateway, Callers: backend.NewCallers(l.gateway.life.Done())}
 	repeated := false
 	return l.retry(ctx, func(ctx context.Context) error {
 		call := &backend.Call{Request: req}
-		err := host.Do(ctx, ctx, call)
+		err := l.host.Do(ctx, ctx, call)
 		givenUp := !call.Pending() && backend.GivenUp(call.Result.Status)
 		switch {
 		case givenUp && call.Result.Status != backend.Unsettled:

@@ -124,6 +124,7 @@ func busyPause() time.Duration {
 
 // TestRollingRestart checks that planned changes of leader fail no call and repeat none.
 func TestRollingRestart(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
@@ -162,6 +163,7 @@ func TestRollingRestart(t *testing.T) {
 
 // While a follower is down, other nodes run at its address.
 func TestImpostorsFailNoCall(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.LogLimit = 256 << 10

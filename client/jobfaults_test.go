@@ -165,6 +165,7 @@ func TestJobsInFullMailbox(t *testing.T) {
 }
 
 func TestJobsInFullDatabase(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	eachSmallDatabase(t, func(t *testing.T, local *weensydb.DB, db jobDatabase) {
 		ctx, box, large := t.Context(), poisoned(t, db.Mailbox("jobs")), strings.Repeat("x", 4<<10)
@@ -185,6 +186,7 @@ func TestJobsInFullDatabase(t *testing.T) {
 }
 
 func TestLargestMessageInTransaction(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	const size = 9 << 20
 	local := openServerWith(t, weensydb.Config{Memory: 1 << 30, MaxItemSize: size + 100})

@@ -47,6 +47,7 @@ func TestJobs(t *testing.T) {
 
 // TestJobsInCluster keeps the keys on another shard than the mailboxes.
 func TestJobsInCluster(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartSharded(2, 3)

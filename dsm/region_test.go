@@ -261,6 +261,7 @@ func TestRights(t *testing.T) {
 }
 
 func TestUpdateLimit(t *testing.T) {
+	testutil.Heavy(t)
 	onBoth(t, func(t *testing.T, db DB) {
 		r, ctx := newRegion(t, db, 1100*PageSize), t.Context()
 		mark := func(pages int) func([]byte) error {

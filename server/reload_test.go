@@ -74,6 +74,7 @@ func TestReloadEndsTheWaitOfABlockedClient(t *testing.T) {
 }
 
 func TestReloadEndsADump(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	db := openWithUsers(t, nil)
 	for i := range 60_000 { // more than the sockets hold

@@ -168,6 +168,7 @@ func TestPromptClientsWait(t *testing.T) {
 
 // Readers of unchanged items, and small requests for a held key, are not reclaimed under pressure.
 func TestPausedReadersAreStreamedTo(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	db, c := openForStalls(t)
 	var readers []*conn

@@ -124,6 +124,7 @@ func TestDetailIsEscapedAndLimited(t *testing.T) {
 // TestHotKeys is not parallel: its 100,000 requests must be served within one timeout, also under
 // the race detector.
 func TestHotKeys(t *testing.T) {
+	testutil.Heavy(t)
 	c := openStatsCache(t, nil)
 	// Sampling at a fixed interval would always hit the hot key in this pattern, or never.
 	var pattern strings.Builder

@@ -70,6 +70,7 @@ func (f fragmenter) Write(b []byte) (int, error) {
 }
 
 func TestTLSRecordBoundaries(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
@@ -109,6 +110,7 @@ func TestTLSRecordBoundaries(t *testing.T) {
 
 // TestTLSEndsWithinARecord sends part of a record and the end of input at almost the same time.
 func TestTLSEndsWithinARecord(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)
@@ -178,6 +180,7 @@ func (h *heldWrites) Write(b []byte) (int, error) {
 // TestTLSBackPressure reads only when the server can write no more, so that it has to keep
 // encrypted output and resume.
 func TestTLSBackPressure(t *testing.T) {
+	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, nil)

@@ -13,6 +13,7 @@ import (
 // TestVanishedBehindMuch: who waits for a lock, has sent more behind that request than the
 // server reads ahead, and goes away, does not wait for ever.
 func TestVanishedBehindMuch(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.RequestTimeout = beyondPauses })
 	c := dial(t, db.MemcacheAddr())

@@ -99,6 +99,7 @@ func TestWatchHoldsNothingWhenIdleOrClosed(t *testing.T) {
 }
 
 func TestSlowWatcherIsDisconnectedWithItsPosition(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	const writes, size = 24, 500_000
 	db := openWith(t, func(c *weensydb.Config) {

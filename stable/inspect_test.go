@@ -12,6 +12,7 @@ import (
 	"slices"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -140,6 +141,7 @@ func (in *Inspection) inconsistency() error {
 // TestInspectAgrees: whichever byte is flipped, wherever a file ends or is blank
 // from, and whichever file is missing, Inspect says what Open does then.
 func TestInspectAgrees(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		whole := newFiles(t, clean)

@@ -188,6 +188,7 @@ func TestSnapshotAllocation(t *testing.T) {
 // TestSnapshotRoundTrip: on a real directory, in every mode, beside producers, with
 // blocks of all sizes written and read by several: what is there is what was given.
 func TestSnapshotRoundTrip(t *testing.T) {
+	testutil.Heavy(t)
 	inEveryMode(t, func(t *testing.T, mode Mode) {
 		rng := rand.New(rand.NewPCG(seed(t), 1))
 		o := Options{Dir: t.TempDir(), SegmentSize: 16 << 10, MaxUnsynced: 8 << 10, Mode: mode}

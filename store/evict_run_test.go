@@ -10,6 +10,7 @@ import (
 
 // A cache cannot wait for the snapshot, and must not evict live items in place of the flushed ones.
 func TestCacheReclaimsFlushedItemsDuringAStalledSnapshot(t *testing.T) {
+	testutil.Heavy(t)
 	s := newSharedTable(t, sharedMemory, true)
 	sizes{"a:": s.half()}.apply(s.Table)
 	s.add("a:", sharedMemory, 1000)

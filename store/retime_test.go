@@ -108,6 +108,7 @@ func simulateSessions(t *testing.T) (records [][]byte, items map[string]logged) 
 }
 
 func TestNoReplayLosesASession(t *testing.T) {
+	testutil.Heavy(t)
 	records, want := simulateSessions(t)
 	follow := func(to storehook.Table) error {
 		tab := to.(*Table)

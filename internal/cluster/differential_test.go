@@ -83,6 +83,7 @@ func TestRandomPipelinesGetTheRepliesOfASingleNode(t *testing.T) {
 		comparePipelines(t, c, 1, 64<<20, false)
 	})
 	t.Run("PrefixAndLittleMemory", func(t *testing.T) {
+		testutil.SoakOnly(t)
 		simulate(t, func(t *testing.T, c *clustertest.Cluster) { comparePipelines(t, c, 2, 16<<20, true) })
 	})
 }

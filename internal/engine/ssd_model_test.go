@@ -170,6 +170,7 @@ func randomFaults(seed uint64) diskFault {
 
 func TestCacheModel(t *testing.T) {
 	testutil.SkipInPlainRun(t)
+	testutil.Heavy(t)
 	t.Parallel()
 	for _, kind := range []struct {
 		name    string
@@ -182,8 +183,8 @@ func TestCacheModel(t *testing.T) {
 	} {
 		for seed := range uint64(testutil.Size(1, 1, 20)) {
 			t.Run(fmt.Sprint(kind.name, seed), func(t *testing.T) {
-				if kind.name != "faulty" {
-					testutil.Heavy(t)
+				if kind.name == "lossless" {
+					testutil.SoakOnly(t)
 				}
 				c := newTestCache(t, kind.sizes...)
 				c.options.SSD.RegionSize = 1 << 20

@@ -46,6 +46,7 @@ func (c *testCache) stall() (reads *atomic.Int64, resume func()) {
 }
 
 func TestSSDKeepsWhatFits(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	c := newTestCache(t, 20<<20, 20<<20).start()
 	c.fill(10_000, 15_000, 100)
@@ -254,6 +255,7 @@ func TestRestartsWasteNoSpace(t *testing.T) {
 }
 
 func TestSSDOnFullDisk(t *testing.T) {
+	testutil.Heavy(t)
 	for _, space := range []int64{0, 15 << 20} {
 		c := newTestCache(t, 1<<30)
 		c.options.SSD.RegionSize = 1 << 20

@@ -31,6 +31,7 @@ func TestListenersShareTheAddressLimit(t *testing.T) {
 }
 
 func TestOversizedCalls(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	r, refusals := newRig(t, weensydb.Config{Cache: true}), 0.0
 	for _, size := range []int{1 << 20, 5 << 20, 13 << 20} { // beyond an item, the budget and any request

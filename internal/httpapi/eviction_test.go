@@ -28,6 +28,7 @@ type evictingNode struct {
 }
 
 func TestFullEvictingNode(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	r := newRig(t, weensydb.Config{Evict: weensydb.EvictAny, Memory: 16 << 20, Durability: weensydb.DurabilityNone, Memcache: anyPort})
 	checkFullDatabase(t, r.db.MemcacheAddr(), 180, evictingNode{r.site, node(r.db).ServerConfig().Health})

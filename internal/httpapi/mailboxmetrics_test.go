@@ -9,6 +9,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/counters"
+	"weensydb/internal/testutil"
 	"weensydb/wire"
 )
 
@@ -17,6 +18,7 @@ func sends(mailbox string, count, size int) string {
 }
 
 func TestBacklogMetrics(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	var seconds atomic.Int64
 	db := open(t, weensydb.Config{

@@ -198,6 +198,7 @@ func find(pattern, text string) []string {
 }
 
 func TestMetricsAndAlertsAreDocumented(t *testing.T) {
+	testutil.Sequential(t)
 	t.Parallel()
 	read := func(name string) string {
 		text, err := os.ReadFile(name)

@@ -63,6 +63,7 @@ func wideRig(t *testing.T) *rig {
 }
 
 func TestCountKeysIsBounded(t *testing.T) {
+	testutil.Heavy(t)
 	t.Parallel()
 	r := wideRig(t)
 	first := must(r.tree().CountKeys(t.Context(), &api.CountKeysRequest{}))

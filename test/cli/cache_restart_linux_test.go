@@ -34,8 +34,11 @@ func (c *cacheProcess) metadata() (items []string) {
 
 func TestSSDHoldsMoreThanMemoryAcrossRestart(t *testing.T) {
 	t.Parallel()
-	dir, items := t.TempDir(), testutil.Size(overflow, 40_000, 40_000)
-	args := []string{"-l", "127.0.0.1:0", "-m", fmt.Sprint(testutil.Size(16, 64, 64)), "-e", dir + "/saved", "-o", "ext_timeout=60s,ext_path=" + dir + "/values:1G"}
+	dir, items, memory := t.TempDir(), overflow, "16"
+	if testutil.Full() {
+		items, memory = 40_000, "64"
+	}
+	args := []string{"-l", "127.0.0.1:0", "-m", memory, "-e", dir + "/saved", "-o", "ext_timeout=60s,ext_path=" + dir + "/values:1G"}
 	c := connectCache(t, asMemcached(t, args...))
 	c.fill(items)
 	c.wantHits(items, items)

@@ -19,7 +19,7 @@ import (
 var shardCount = flag.Int("shards", 2, "the size of the cluster in TestManyShards, at most 21")
 
 func TestManyShards(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "key")
 	_, err := transport.CreateKey(key)

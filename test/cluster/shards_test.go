@@ -54,7 +54,7 @@ func (n *node) fill(prefix string, limit int) (stored int) {
 }
 
 func TestStockClientsSurviveGrowth(t *testing.T) {
-	testutil.SkipInPlainRun(t)
+	testutil.SoakOnly(t)
 	t.Parallel()
 	needStockClients(t)
 	b := startTestbed(t, calmTimeout)

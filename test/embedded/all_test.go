@@ -28,6 +28,7 @@ func keysOf(t *testing.T, db *weensydb.DB, prefix string) []string {
 }
 
 func TestAll(t *testing.T) {
+	testutil.Heavy(t)
 	ctx, db := t.Context(), openEmbedded(t, bulkConfig)
 	if keys := keysOf(t, db, ""); len(keys) != 0 {
 		t.Errorf("an empty database has %q", keys)

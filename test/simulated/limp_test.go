@@ -78,7 +78,8 @@ func (s script) wantHealthy() {
 
 func TestSlowLeaderHandsOver(t *testing.T) {
 	for i, l := range limps {
-		runScript(t, "three voters, "+l.name, func(s script) {
+		resemblesAnother := slices.Contains([]string{"fsync of 2 s", "thin downlink", "2 Mbit", "large packets to it lost"}, l.name)
+		runSlowScript(t, "three voters, "+l.name, !resemblesAnother, func(s script) {
 			s.LeaseReads = i%2 == 0
 			slow := s.Start(3).Leader()
 			s.wantRecovery(slow, l)

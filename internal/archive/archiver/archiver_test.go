@@ -37,6 +37,7 @@ func TestRestartsLeaveNoGap(t *testing.T) {
 }
 
 func TestIdleDatabaseCostsOneSegmentAMinute(t *testing.T) {
+	testutil.Heavy(t)
 	for name, renews := range map[string]bool{"no client": false, "a lease is renewed": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {
@@ -338,6 +339,7 @@ func TestWhenABaseIsDue(t *testing.T) {
 }
 
 func TestRetentionNeedsBothClocks(t *testing.T) {
+	testutil.Heavy(t)
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(func(c *Config) { c.BaseEvery, c.Keep = 10*time.Second, 55*time.Second })
 		check := func(what string, d time.Duration) {

@@ -63,6 +63,7 @@ func TestSecondArchiverStandsByAndTakesOver(t *testing.T) {
 }
 
 func TestStandbyListsSeldom(t *testing.T) {
+	testutil.Heavy(t)
 	simulate(t, func(r *rig) {
 		_, standby := r.startPair()
 		time.Sleep(time.Minute)

@@ -155,11 +155,15 @@ func (tr transition) kill(t *testing.T, h *host, step int) {
 }
 
 func TestKilledInstallationCanBeRepeated(t *testing.T) {
+	stride := 3
+	if testutil.Full() {
+		stride = 1
+	}
 	for _, tr := range transitions(t) {
 		t.Run(tr.name, func(t *testing.T) {
 			after, steps := tr.complete(t)
 			needsRestart := strings.Contains(tr.prepare(t).install(tr.next, tr.flags), "restart needed")
-			for step := 1; step < steps; step += testutil.Pick(3, 1) { // the last step follows the last change
+			for step := 1; step < steps; step += stride { // the last step follows the last change
 				h := tr.prepare(t)
 				tr.kill(t, h, step)
 				output := h.install(tr.next, tr.flags)

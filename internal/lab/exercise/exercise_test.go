@@ -207,13 +207,7 @@ func TestGoSolutions(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	testutil.NeedTools(t, "go")
-	var variants []variant
-	count := map[string]int{}
-	for _, v := range slices.Concat(goVariants, outageVariants) {
-		if count[v.exercise]++; count[v.exercise] <= 3 || !testutil.Quick() {
-			variants = append(variants, v)
-		}
-	}
+	variants := slices.Concat(goVariants, outageVariants)
 	root, imports, cases := t.TempDir(), "", ""
 	for i, v := range variants {
 		name := fmt.Sprint("v", i)
@@ -232,8 +226,12 @@ func TestGoSolutions(t *testing.T) {
 			t.Errorf("go vet: %v\n%s", err, output)
 		}
 	}
+	count := map[string]int{}
 	for i, v := range variants {
 		t.Run(v.exercise+"/"+v.name, func(t *testing.T) {
+			if count[v.exercise]++; count[v.exercise] > 3 {
+				testutil.SoakOnly(t)
+			}
 			t.Parallel()
 			v.grade(t, withArgument(program, fmt.Sprint("v", i)))
 		})

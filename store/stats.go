@@ -168,8 +168,23 @@ func (s *Stats) AddItems(o *Stats) {
 	s.FullMailboxes += o.FullMailboxes
 }
 
-// Stats adds up the stripes, one lock at a time.
+// Stats repeats its pass, up to statsPasses in all, if the free memory has changed by more than 1/statsDrift of the
+// limit meanwhile.
+const statsPasses, statsDrift = 8, 128
+
+// Stats adds up the stripes, one lock at a time. Callers take the sum of Free and Bytes as the capacity, so it tries
+// again if much memory has moved between the two, as it does after a flush.
 func (t *Table) Stats() Stats {
+	for pass := 1; ; pass++ {
+		st := t.sumStripes()
+		drift := t.arena.free() - st.Free
+		if max(drift, -drift) <= st.Limit/statsDrift || pass == statsPasses {
+			return st
+		}
+	}
+}
+
+func (t *Table) sumStripes() Stats {
 	st := Stats{Limit: t.arena.Limit(), Free: t.arena.free(), Refused: t.refused.memory.Load()}
 	st.RefusedResults = t.refused.results.Load() // after Refused, so that their difference is never too high
 	st.RefusedByQuota = t.refused.quota.Load()

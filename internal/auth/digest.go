@@ -2,6 +2,7 @@ package auth
 
 import (
 	"crypto/sha256"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +18,8 @@ func (g *Guard) UsersDigest() string {
 	return g.state.Load().directory.digest
 }
 
-func digestOfUsers(entries []Entry) string {
+// DigestOfUsers returns the UsersDigest of an auth file with these entries, in any order.
+func DigestOfUsers(entries []Entry) string {
 	lines := make([]string, len(entries))
 	for i, e := range entries {
 		hash := ""
@@ -27,6 +29,18 @@ func digestOfUsers(entries []Entry) string {
 		lines[i] = fmt.Sprintf("%q %d %q %q", e.Name, e.Grant.Rights, slices.Sorted(slices.Values(e.Grant.Prefixes)), hash)
 	}
 	return digestOfLines(lines)
+}
+
+// DigestOfCertificates identifies a set of certificates, whatever their order and repetitions. It is "" for none.
+func DigestOfCertificates(certs []*x509.Certificate) string {
+	if len(certs) == 0 {
+		return ""
+	}
+	distinct := map[string]bool{}
+	for _, cert := range certs {
+		distinct[string(cert.Raw)] = true
+	}
+	return digestOfLines(slices.Collect(maps.Keys(distinct)))
 }
 
 func digestOfPasswords(passwords map[string][]string) string {

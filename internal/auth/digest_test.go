@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/x509"
 	"os"
 	"strings"
 	"testing"
@@ -42,5 +43,24 @@ func TestUsersDigestOmitsPlainPasswords(t *testing.T) {
 	}
 	if d := digest("a:one\n"); d != digest("a:two\n") || d == digest("b:one\n") {
 		t.Error("the digest depends on the password, or not on the name")
+	}
+}
+
+func TestDigestOfCertificates(t *testing.T) {
+	digest := func(names ...string) string {
+		var certs []*x509.Certificate
+		for _, name := range names {
+			certs = append(certs, &x509.Certificate{Raw: []byte(name)})
+		}
+		return DigestOfCertificates(certs)
+	}
+	if digest("a", "b") != digest("b", "a", "b") {
+		t.Error("the digest depends on order or repetition")
+	}
+	if digest("a", "b") == digest("a") || digest("a") == digest("b") {
+		t.Error("different sets have the same digest")
+	}
+	if got := digest(); got != "" {
+		t.Errorf("without certificates: %q", got)
 	}
 }

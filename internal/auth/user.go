@@ -106,7 +106,7 @@ func loadUsers(f Files) (*directory, error) {
 
 func (d *directory) addUsers(text string) error {
 	entries, err := ParseUsers(text)
-	d.digest = digestOfUsers(entries)
+	d.digest = DigestOfUsers(entries)
 	for _, e := range entries {
 		d.warn(e.Line, e.Warning())
 	}

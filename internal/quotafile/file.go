@@ -104,13 +104,15 @@ func (f *File) Follow(apply func([]quota.Quota)) (stop func()) {
 }
 
 // Digest identifies the quotas, however the file spells them. It is "" if there are none.
-func (f *File) Digest() string {
-	quotas := f.Quotas()
+func (f *File) Digest() string { return Digest(f.Quotas()) }
+
+// Digest returns the digest of a File with these quotas, in any order.
+func Digest(quotas []quota.Quota) string {
 	if len(quotas) == 0 {
 		return ""
 	}
 	h := sha256.New()
-	for _, q := range quotas {
+	for _, q := range slices.SortedFunc(slices.Values(quotas), byPrefix) {
 		fmt.Fprintf(h, "%x %d\n", q.Prefix, q.Size)
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))

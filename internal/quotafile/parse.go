@@ -53,7 +53,7 @@ func parse(text string) (*contents, error) {
 		c.quotas = append(c.quotas, q)
 		numbers = append(numbers, n)
 	}
-	slices.SortFunc(c.quotas, func(a, b quota.Quota) int { return strings.Compare(a.Prefix, b.Prefix) })
+	slices.SortFunc(c.quotas, byPrefix)
 	return c, nil
 }
 
@@ -155,3 +155,5 @@ func checkPrintable(text string) error {
 func errPattern(prefix string) error {
 	return fmt.Errorf("invalid prefix %.60q: a prefix is not a pattern; omit the *, or use it alone for all other names", prefix)
 }
+
+func byPrefix(a, b quota.Quota) int { return strings.Compare(a.Prefix, b.Prefix) }

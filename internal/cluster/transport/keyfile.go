@@ -11,10 +11,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"math/big"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,18 +27,26 @@ import (
 
 const maxKeyFile = 64 << 10 // bytes
 
-func readKeyFile(path string) ([]tls.Certificate, error) {
+func readKeyText(path string) (string, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("cluster key %s is not a regular file", path)
+		return "", fmt.Errorf("cluster key %s is not a regular file", path)
 	}
 	text, err := textio.ReadFile(path, maxKeyFile)
 	if _, named := errors.AsType[*os.PathError](err); named {
-		return nil, fmt.Errorf("cluster key: %w", err)
+		return "", fmt.Errorf("cluster key: %w", err)
 	}
-	var pairs []tls.Certificate
-	if err == nil {
-		pairs, err = parseKeyFile(text)
+	if err != nil {
+		return "", fmt.Errorf("cluster key %s: %w", path, err)
 	}
+	return text, nil
+}
+
+func readKeyFile(path string) ([]tls.Certificate, error) {
+	text, err := readKeyText(path)
+	if err != nil {
+		return nil, err
+	}
+	pairs, err := parseKeyFile(text)
 	if err != nil {
 		return nil, fmt.Errorf("cluster key %s: %w", path, err)
 	}
@@ -87,20 +95,23 @@ func newPair(serial *big.Int) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{cert}, PrivateKey: private}, err
 }
 
-// writePairs writes, syncs and closes f.
-func writePairs(f *os.File, pairs ...tls.Certificate) error {
-	return cmp.Or(encodePairs(f, pairs...), f.Sync(), f.Close())
+// writeKeyText writes, syncs and closes f.
+func writeKeyText(f *os.File, text string) error {
+	_, err := f.WriteString(text)
+	return cmp.Or(err, f.Sync(), f.Close())
 }
 
-func encodePairs(f io.Writer, pairs ...tls.Certificate) error {
-	var err error
+func encodePairs(pairs ...tls.Certificate) (string, error) {
+	var text []byte
 	for _, pair := range pairs {
-		private, keyErr := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
-		err = cmp.Or(err, keyErr,
-			pem.Encode(f, &pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}),
-			pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: private}))
+		private, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
+		if err != nil {
+			return "", err
+		}
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})...)
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
 	}
-	return err
+	return string(text), nil
 }
 
 // NewKeyText returns the content of a new key file.
@@ -109,9 +120,7 @@ func NewKeyText() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var text strings.Builder
-	err = encodePairs(&text, pair)
-	return text.String(), err
+	return encodePairs(pair)
 }
 
 // KeyFingerprints identifies the certificates in the content of a key file.
@@ -125,7 +134,7 @@ func KeyFingerprints(text string) (all []string, err error) {
 
 // CreateKey writes a new key file with mode 0600. It fails with fs.ErrExist if there is one.
 func CreateKey(path string) (*Key, error) {
-	pair, err := newPair(big.NewInt(1))
+	text, err := NewKeyText()
 	if err != nil {
 		return nil, err
 	}
@@ -133,79 +142,87 @@ func CreateKey(path string) (*Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster key: %w", err)
 	}
-	if err := cmp.Or(writePairs(f, pair), disk.SyncDir(disk.Parent(path))); err != nil {
+	if err := cmp.Or(writeKeyText(f, text), disk.SyncDir(disk.Parent(path))); err != nil {
 		os.Remove(path)
 		return nil, fmt.Errorf("cluster key: %w", err)
 	}
 	return LoadKey(path)
 }
 
-// The states of a key file.
+// A RotationStep is one of the three steps that replace a cluster key.
+type RotationStep int
+
+// The steps, in their order.
 const (
-	single = iota
-	added
-	switched
+	StepAdd    RotationStep = iota // add a second certificate, which is accepted but not presented
+	StepSwitch                     // present the added certificate
+	StepRetire                     // remove the old certificate
 )
 
-var nextStep = [...]string{
-	single:   "it has one key, so the next step is to add one",
-	added:    "a key has been added, so the next step is to switch to it",
-	switched: "the new key is in use, so the next step is to retire the old one",
+var outOfOrder = [...]string{
+	StepAdd:    "it has one key, so the next step is to add one",
+	StepSwitch: "a key has been added, so the next step is to switch to it",
+	StepRetire: "the new key is in use, so the next step is to retire the old one",
 }
 
-// The three steps of a rotation. Each replaces the file atomically, and refuses to run out of order.
+func nextStep(pairs []tls.Certificate) RotationStep {
+	switch {
+	case len(pairs) == 1:
+		return StepAdd
+	case pairs[0].Leaf.SerialNumber.Cmp(pairs[1].Leaf.SerialNumber) < 0:
+		return StepSwitch
+	}
+	return StepRetire
+}
 
-// AddKey adds a second certificate, which is accepted but not presented.
-func AddKey(path string) error {
-	pairs, err := readKeyFileIn(path, single)
+// RotateKeyText returns the content of a key file after a step. It refuses a step that is out of order.
+func RotateKeyText(text string, step RotationStep) (string, error) {
+	pairs, err := parseKeyFile(text)
+	if err != nil {
+		return "", err
+	}
+	if next := nextStep(pairs); step != next {
+		return "", errors.New(outOfOrder[next])
+	}
+	switch step {
+	case StepAdd:
+		pair, err := newPair(new(big.Int).Add(pairs[0].Leaf.SerialNumber, big.NewInt(1)))
+		if err != nil {
+			return "", err
+		}
+		pairs = append(pairs, pair)
+	case StepSwitch:
+		slices.Reverse(pairs)
+	case StepRetire:
+		pairs = pairs[:1]
+	}
+	return encodePairs(pairs...)
+}
+
+// AddKey applies StepAdd to a key file.
+func AddKey(path string) error { return rotateKeyFile(path, StepAdd) }
+
+// SwitchKey applies StepSwitch to a key file.
+func SwitchKey(path string) error { return rotateKeyFile(path, StepSwitch) }
+
+// RetireKey applies StepRetire to a key file.
+func RetireKey(path string) error { return rotateKeyFile(path, StepRetire) }
+
+// rotateKeyFile replaces the file atomically.
+func rotateKeyFile(path string, step RotationStep) error {
+	text, err := readKeyText(path)
 	if err != nil {
 		return err
 	}
-	pair, err := newPair(new(big.Int).Add(pairs[0].Leaf.SerialNumber, big.NewInt(1)))
+	text, err = RotateKeyText(text, step)
 	if err != nil {
-		return err
+		return fmt.Errorf("cluster key %s: %w", path, err)
 	}
-	return replaceKeyFile(path, pairs[0], pair)
-}
-
-// SwitchKey makes the added certificate the presented one.
-func SwitchKey(path string) error {
-	pairs, err := readKeyFileIn(path, added)
-	if err != nil {
-		return err
-	}
-	return replaceKeyFile(path, pairs[1], pairs[0])
-}
-
-// RetireKey removes the old certificate.
-func RetireKey(path string) error {
-	pairs, err := readKeyFileIn(path, switched)
-	if err != nil {
-		return err
-	}
-	return replaceKeyFile(path, pairs[0])
-}
-
-// readKeyFileIn reads a key file that must be in a certain state.
-func readKeyFileIn(path string, want int) ([]tls.Certificate, error) {
-	pairs, err := readKeyFile(path)
-	if err != nil {
-		return nil, err
-	}
-	state := switched
-	if len(pairs) == 1 {
-		state = single
-	} else if pairs[0].Leaf.SerialNumber.Cmp(pairs[1].Leaf.SerialNumber) < 0 {
-		state = added
-	}
-	if state != want {
-		return nil, fmt.Errorf("cluster key %s: %s", path, nextStep[state])
-	}
-	return pairs, nil
+	return replaceKeyFile(path, text)
 }
 
 // replaceKeyFile keeps the file's owner and mode, and a symbolic link to it.
-func replaceKeyFile(path string, pairs ...tls.Certificate) error {
+func replaceKeyFile(path, text string) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
@@ -218,7 +235,7 @@ func replaceKeyFile(path string, pairs ...tls.Certificate) error {
 	if err != nil {
 		return err
 	}
-	if err = cmp.Or(disk.CopyOwner(f, info), f.Chmod(info.Mode().Perm()), writePairs(f, pairs...)); err == nil {
+	if err = cmp.Or(disk.CopyOwner(f, info), f.Chmod(info.Mode().Perm()), writeKeyText(f, text)); err == nil {
 		err = disk.Rename(f.Name(), path)
 	}
 	if err != nil {

@@ -41,6 +41,10 @@ func (r *release) deb(t target, program file, docs []file, work string) (name st
 	add(files.TypeFile, file{"/usr/lib/systemd/system/weensydb-archive.service", debian("weensydb-archive.service"), 0o644})
 	add(files.TypeConfig, file{"/etc/weensydb/weensydb.toml", debian("weensydb.toml"), 0o644})
 	add(files.TypeConfig, file{"/etc/weensydb/archive.env", debian("archive.env"), 0o600})
+	// Other programs read these, and a minimized system omits the copies in /usr/share/doc.
+	for _, name := range []string{"alerts.yml", "dashboard.json"} {
+		add(files.TypeFile, file{"/usr/share/weensydb/" + name, filepath.Join(r.source, "deploy", name), 0o644})
+	}
 	add(files.TypeFile, file{"/usr/share/doc/weensydb/copyright", filepath.Join(r.source, "LICENSE"), 0o644})
 	for _, f := range docs {
 		add(files.TypeFile, file{"/usr/share/doc/weensydb/" + f.name, f.source, f.mode})

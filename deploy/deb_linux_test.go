@@ -36,7 +36,7 @@ func testDeb(t *testing.T, dist shell) {
 	const enabled = "etc/systemd/system/multi-user.target.wants/weensydb.service"
 	inRoot.run(t, "test -L "+enabled)
 	inRoot.run(t, `cd usr/share; for f in doc/weensydb/copyright doc/weensydb/README.md doc/weensydb/docs/install.md doc/weensydb/deploy/alerts.yml \
-		doc/weensydb/deploy/dashboard.json \
+		doc/weensydb/deploy/dashboard.json weensydb/alerts.yml weensydb/dashboard.json \
 		bash-completion/completions/weensydb zsh/vendor-completions/_weensydb fish/vendor_completions.d/weensydb.fish
 		do grep -i weensydb $f; done`)
 	if broken := brokenLinks(t, os.DirFS(root+"/usr/share/doc/weensydb")); len(broken) > 0 {

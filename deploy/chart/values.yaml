@@ -140,7 +140,7 @@ monitoring:
 backup:
   enabled: false
   claim: "" # an existing PersistentVolumeClaim, for the backups of this release only
-  schedule: "0 3 * * *"
+  schedule: "0 4 * * *" # in the time zone of the control plane; daylight saving time can skip an earlier hour
   keep: 7
   # How long a backup may make no progress. The job ends after 23 hours, or after this time if it is longer.
   timeoutSeconds: 3600

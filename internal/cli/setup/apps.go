@@ -22,6 +22,7 @@ type app struct {
 	machines []string
 	listen   netip.Addr // of the proxy
 	port     int        // of the proxy
+	group    access     // of its files
 }
 
 // The users that every description has.
@@ -57,9 +58,10 @@ func (r *reader) readApps(entries []*entry) {
 			continue
 		}
 		r.checkAppName(e)
-		r.checkKeys(e, []string{"machines", "listen", "port", "prefix", "quota", "rights"})
+		r.checkKeys(e, []string{"machines", "listen", "port", "prefix", "quota", "rights", "group"})
 		a := app{Entry: r.readUser(e), machines: r.readMachines(e.child("machines")), port: defaultAppPort}
 		a.listen = r.readListen(e.child("listen"))
+		a.group = r.readGroup(e.child("group"))
 		portLine := e.line
 		if port := e.child("port"); port != nil {
 			a.port, portLine = r.readPort(port), port.line
@@ -132,6 +134,30 @@ func (r *reader) readListen(e *entry) netip.Addr {
 			"%.60q is not one", text)
 	}
 	return addr.Unmap()
+}
+
+// reservedGroups cannot be those of an application. systemd creates the last three while their services run.
+var reservedGroups = []access{
+	forAll, forRoot, forServices, forPrometheus, "weensydb", "weensydb-archive", "weensydb-proxy",
+}
+
+// readGroup returns the common group of the applications if e is nil.
+func (r *reader) readGroup(e *entry) access {
+	if e == nil {
+		return forApps
+	}
+	text, ok := r.string(e)
+	switch group := access(strings.TrimSpace(text)); {
+	case !ok:
+	case !group.isValid():
+		r.wrong(e.line, "invalid group %.60q: use up to 32 small letters, digits, hyphens and underscores, and begin "+
+			"with a letter", text)
+	case slices.Contains(reservedGroups, group):
+		r.wrong(e.line, "the group %s is reserved: choose another name", group)
+	default:
+		return group
+	}
+	return forApps
 }
 
 // readPort returns 0 after an error.

@@ -26,19 +26,11 @@ type bundle struct {
 	Files     []file    `json:"files"`
 }
 
-// The formats differ only in which programs may install them.
+// The formats of a bundle.
 const (
-	firstFormat = 1
-	proxyFormat = 2 // with proxyPath; 0.6.0 would stop HAProxy, and start nothing in its place
+	firstFormat   = 1
+	currentFormat = 2 // with the proxy and further groups, which 0.6.0 cannot install
 )
-
-// formatOf returns the lowest format that can hold the files.
-func formatOf(files []file) int {
-	if (&bundle{Files: files}).has(proxyPath) {
-		return proxyFormat
-	}
-	return firstFormat
-}
 
 const (
 	manifestPath = configDir + "/bundle.json"
@@ -63,15 +55,29 @@ func checksum(content string) string { return fmt.Sprintf("%x", sha256.Sum256([]
 // An access says who can read a file besides root, which owns it.
 type access string
 
-// The kinds of access. forServices and forPrometheus are the names of groups.
+// The kinds of access. Any but the first two is the name of a group, and an application can have its own.
 const (
 	forAll        access = "all"
 	forRoot       access = "root"
-	forServices   access = "weensydb-secrets"
+	forServices   access = "weensydb-services" // the server and the archiver
+	forApps       access = "weensydb-secrets"  // in the first format, also the server and the archiver
 	forPrometheus access = "prometheus"
 )
 
-var modes = map[access]fs.FileMode{forAll: 0o644, forRoot: 0o600, forServices: 0o640, forPrometheus: 0o640}
+// groupName matches what groupadd accepts everywhere.
+var groupName = regexp.MustCompile(`^[a-z_][a-z0-9_-]{0,31}$`)
+
+func (a access) isValid() bool { return groupName.MatchString(string(a)) }
+
+func (a access) mode() fs.FileMode {
+	switch a {
+	case forAll:
+		return 0o644
+	case forRoot:
+		return 0o600
+	}
+	return 0o640
+}
 
 // find returns a file, or nil. b may be nil.
 func (b *bundle) find(path string) *file {
@@ -186,7 +192,7 @@ func parseManifest(text string) (*bundle, error) {
 	err := json.Unmarshal([]byte(text), b)
 	hasName := b.Machine != "" && textio.Line(b.Machine) == b.Machine
 	switch {
-	case b.Format > proxyFormat:
+	case b.Format > currentFormat:
 		return nil, fmt.Errorf("the bundle has format %d, which needs a later release of WeensyDB", b.Format)
 	case err != nil:
 		return nil, fmt.Errorf("the manifest is corrupt: %w", err)
@@ -195,7 +201,7 @@ func parseManifest(text string) (*bundle, error) {
 	}
 	for i, f := range b.Files {
 		isFirst := b.find(f.Path) == &b.Files[i]
-		if !allowedPath.MatchString(f.Path) || f.Path == manifestPath || modes[f.Readers] == 0 || !isFirst {
+		if !allowedPath.MatchString(f.Path) || f.Path == manifestPath || !f.Readers.isValid() || !isFirst {
 			return nil, fmt.Errorf("the manifest is corrupt: it lists %.100q", f.Path)
 		}
 	}

@@ -33,7 +33,7 @@ const manifestOfFormat1 = `{
 func sampleBundle() *bundle {
 	return &bundle{
 		Format: 1, Machine: "db1", Generated: time.Date(2027, 1, 2, 3, 4, 5, 6, time.UTC),
-		Files: []file{newFile(caPath, forAll, "abc"), newFile(usersPath, forServices, "")},
+		Files: []file{newFile(caPath, forAll, "abc"), newFile(usersPath, forApps, "")},
 	}
 }
 
@@ -89,7 +89,7 @@ func TestForeignBundle(t *testing.T) {
 		{edit(`"format": 1`, `"format": 3, "files": 7`), "needs a later release"},
 		{edit(`"format": 1`, `"format": 0`), "manifest is corrupt"},
 		{edit(`"db1"`, `"db1\n"`), "manifest is corrupt"},
-		{edit(`"all"`, `"adm"`), "it lists"},
+		{edit(`"all"`, `"--root"`), "it lists"},
 		{edit(usersPath, quotasPath), "another entry is in its place"},
 	} {
 		_, err := readBundle(strings.NewReader(c[0]))
@@ -125,7 +125,7 @@ func FuzzBundle(f *testing.F) {
 			}
 			for _, f := range b.Files {
 				isInside := strings.HasPrefix(f.Path, "/etc/") && !strings.Contains(f.Path+"/", "/../")
-				if !isInside || modes[f.Readers] == 0 || checksum(f.content) != f.SHA256 {
+				if !isInside || !f.Readers.isValid() || checksum(f.content) != f.SHA256 {
 					t.Errorf("accepted %+v", f)
 				}
 			}

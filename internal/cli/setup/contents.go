@@ -29,6 +29,9 @@ const (
 	scrapeCertPath = "/etc/prometheus/prometheus.pem"
 )
 
+// serverSecrets are the files that the server reads through its group.
+var serverSecrets = []string{serverCertPath, usersPath, quotasPath, clusterKeyPath}
+
 // The units of systemd. The package has the first two.
 const (
 	serverUnit   = "weensydb.service"
@@ -86,11 +89,11 @@ func (c *composer) addLines(path string, readers access, lines []string) {
 }
 
 // addTemplate fills the template that is named like the file.
-func (c *composer) addTemplate(name string, proxy *proxyConfig) {
+func (c *composer) addTemplate(name string, data any) {
 	var text strings.Builder
 	t, err := template.ParseFS(templates, "templates/"+path.Base(name))
 	if err == nil {
-		err = t.Execute(&text, proxy)
+		err = t.Execute(&text, data)
 	}
 	c.fail(err)
 	c.add(name, forAll, header+text.String())
@@ -121,7 +124,8 @@ func (c *composer) addNode(n node) {
 	if c.isCluster() {
 		c.add(clusterKeyPath, forServices, c.secrets.clusterKey)
 	}
-	c.addTemplate(dropInPath(serverUnit), nil)
+	lacks := func(path string) bool { return !(&bundle{Files: c.files}).has(path) }
+	c.addTemplate(dropInPath(serverUnit), slices.DeleteFunc(slices.Clone(serverSecrets), lacks))
 }
 
 // connection returns the variables with which a command logs in by a certificate.

@@ -220,3 +220,10 @@ func TestUnreadableDirectoryCountsAsData(t *testing.T) {
 	wantIn(t, h.update(s, oneShard+"[settings]\nthreads = 2"), "restart needed for threads")
 	h.wantControls()
 }
+
+func TestEvictionPolicyNeedsACommandInsteadOfARestart(t *testing.T) {
+	h, s := newMember(t, oneShard)
+	wantEqual(t, "output", h.update(s, oneShard+"[settings]\nevict = 'any'"),
+		"db1: installed\ndb1: the cluster stores its eviction policy, so run 'weensydb cluster evict any' once")
+	wantIn(t, h.update(s, oneShard), "'weensydb cluster evict none'")
+}

@@ -105,7 +105,7 @@ func (out *bundleDir) update(d *description, s *secrets, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		b := &bundle{Format: formatOf(files), Machine: machine, Generated: now.UTC(), Files: files}
+		b := &bundle{Format: currentFormat, Machine: machine, Generated: now.UTC(), Files: files}
 		old := out.read(machine)
 		if old != nil && slices.Equal(old.Files, files) {
 			continue

@@ -60,13 +60,13 @@ join = ["db1:6164", "db2:6164", "db3:6164", "db4:6164", "db5:6164", "db6:6164"]
 	wantFile(t, b, usersPath, "admin - read,write,admin *\nbackup - admin *\nprometheus - read no-keys:\n"+
 		"blog - read,write *\nshop - read,write shop:\n")
 	wantFile(t, b, quotasPath, "\"*\" 1024MiB\n\"shop:\" 1024MiB\n")
-	wantFile(t, b, dropInPath(serverUnit), "[Service]\nSupplementaryGroups=weensydb-secrets\n")
+	wantIn(t, b.text(dropInPath(serverUnit)), "\nSupplementaryGroups=weensydb-services weensydb-secrets\n")
 	wantEqual(t, "secrets", listing(b), "server.pem users quotas cluster.key")
 }
 
 func TestApplicationBundle(t *testing.T) {
 	b := generated(t, twoShards+shop+blog).bundle("web")
-	wantEqual(t, "secrets", listing(b), "blog.pem")
+	wantEqual(t, "secrets", listing(b), "blog.pem:weensydb-secrets")
 	wantFile(t, b, proxyPath, `server = "db1:11211,db2:11211,db3:11211,db4:11211,db5:11211,db6:11211"
 tls-ca = "/etc/weensydb/ca.crt"
 
@@ -89,11 +89,10 @@ func TestListenAddress(t *testing.T) {
 	}
 }
 
-// Version 0.6.0 must refuse a bundle with the proxy, and can install the others.
-func TestOnlyTheProxyNeedsFormat2(t *testing.T) {
-	s := generated(t, oneShard+shop)
-	for machine, want := range map[string]int{"db1": 1, "ops": 1, "app": 2} {
-		wantEqual(t, "format for "+machine, s.bundle(machine).Format, want)
+// Version 0.6.0 knows neither the proxy nor the new groups, so it must refuse every bundle.
+func TestBundlesHaveFormat2(t *testing.T) {
+	for _, b := range generated(t, oneShard+shop).bundles() {
+		wantEqual(t, "format for "+b.Machine, b.Format, 2)
 	}
 }
 
@@ -134,7 +133,7 @@ func TestSingleServer(t *testing.T) {
 
 func TestMachineWithAllRoles(t *testing.T) {
 	wantEqual(t, "secrets", listing(generated(t, allRoles).bundle("db1")), "server.pem users quotas cluster.key "+
-		"shop.pem admin.pem:root backup.pem archive.env:root prometheus.pem:prometheus")
+		"shop.pem:weensydb-secrets admin.pem:root backup.pem archive.env:root prometheus.pem:prometheus")
 }
 
 func TestSettingsAndQuotasReplaceDefaults(t *testing.T) {

@@ -264,40 +264,18 @@ func (in *installation) fileChanges() (changes []change, err error) {
 		changes = append(changes, privateFile(in.path(path+".replaced"), content))
 	}
 	for _, f := range in.next.Files {
+		group := groups[in.readersOf(f)]
 		changes = append(changes, change{
-			path: in.path(f.Path), content: f.content, mode: modes[f.Readers], group: groups[f.Readers], dirMode: 0o755,
+			path: in.path(f.Path), content: f.content, mode: f.Readers.mode(), group: group, dirMode: 0o755,
 		})
 	}
 	for _, path := range in.obsolete() {
 		c := removal(in.path(path))
 		if lines := packageDefaults[path]; lines != nil { // the file belongs to the package
 			c = privateFile(c.path, strings.Join(lines, "\n")+"\n")
-			c.mode = modes[in.previous.find(path).Readers]
+			c.mode = in.previous.find(path).Readers.mode()
 		}
 		changes = append(changes, c)
 	}
 	return in.rememberRunning(changes), nil
-}
-
-// prepareGroups returns the group for each kind of access, and creates that of the services.
-func (in *installation) prepareGroups() (map[access]int, error) {
-	const group = string(forServices)
-	if in.groupID(forServices) == anyGroup {
-		if _, err := in.run("groupadd", "--system", group); err != nil {
-			return nil, err
-		}
-		in.record(func() error {
-			_, err := in.run("groupdel", group)
-			return err
-		})
-	}
-	groups := map[access]int{forAll: anyGroup, forRoot: anyGroup, forPrometheus: in.groupID(forPrometheus)}
-	if groups[forServices] = in.groupID(forServices); groups[forServices] == anyGroup {
-		return nil, fmt.Errorf("the group %s is missing although it was created", group)
-	}
-	if in.next.has(scrapeCertPath) && groups[forPrometheus] == anyGroup {
-		in.warn("%s: Prometheus is not installed; once it is, install this bundle again, so that it can read %s",
-			in.next.Machine, scrapeCertPath)
-	}
-	return groups, nil
 }

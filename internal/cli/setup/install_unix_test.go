@@ -39,9 +39,10 @@ func TestFirstInstallation(t *testing.T) {
 	for _, f := range b.Files {
 		wantEqual(t, f.Path, h.text(f.Path), f.content)
 	}
-	for _, path := range []string{serverCertPath, clusterKeyPath, usersPath, backupCertPath, appCertDir + "/shop.pem"} {
-		h.wantMode(path, 0o640, "weensydb-secrets")
+	for _, path := range []string{serverCertPath, clusterKeyPath, usersPath, backupCertPath} {
+		h.wantMode(path, 0o640, "weensydb-services")
 	}
+	h.wantMode(appCertDir+"/shop.pem", 0o640, "weensydb-secrets")
 	h.wantMode(scrapeCertPath, 0o640, "prometheus")
 	h.wantMode(adminCertPath, 0o600, "")
 	h.wantMode(archiveEnvPath, 0o600, "")
@@ -250,7 +251,7 @@ func TestLinkIsReplacedAndItsTargetKept(t *testing.T) {
 	must(t, os.Symlink("../ssl/shared.pem", h.path(serverCertPath)))
 	h.refuses(b, consent{}, serverCertPath)
 	h.install(b, consent{Replace: true})
-	h.wantMode(serverCertPath, 0o640, "weensydb-secrets")
+	h.wantMode(serverCertPath, 0o640, "weensydb-services")
 	wantEqual(t, "target", h.text("/etc/ssl/shared.pem"), "of another program")
 }
 
@@ -331,7 +332,7 @@ func TestAdoption(t *testing.T) {
 	h.refuses(b, consent{Replace: true, RemoveUsers: []string{"app"}}, "their password: reports;")
 	output := h.install(b, consent{Replace: true, RemoveUsers: []string{"reports"}})
 	wantIn(t, output, "removed users: reports\n",
-		"restart needed for evict, max-backup-age, max-conns-per-user, max-item-size, metrics-names;")
+		"restart needed for max-backup-age, max-conns-per-user, max-item-size, metrics-names, the group")
 	h.wantControls()
 	wantEqual(t, "copy", h.text(configPath+".replaced"), configOfTheGuide)
 }

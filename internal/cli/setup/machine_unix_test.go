@@ -121,7 +121,7 @@ func (h *host) execute(args ...string) (string, error) {
 	case args[0] == "systemctl":
 		return h.systemctl(strings.Join(args[1:max(2, len(args)-1)], " "), last)
 	case args[0] == "groupadd" && !isGroup:
-		h.groups[last] = newGroupID(2)
+		h.groups[last] = newGroupID(len(h.groups) + 1)
 	case args[0] == "groupdel" && isGroup:
 		delete(h.groups, last)
 	case args[0] == "weensydb" && last == "--check" && h.text(proxyPath) != "":
@@ -175,7 +175,7 @@ func (h *host) control(verb, name string) {
 		wantEqual(h.t, "the unit files that systemd has for "+name, h.loaded, h.unitFiles())
 		reloads := u.active && strings.HasPrefix(verb, "reload")
 		if !reloads {
-			u.command = startLine.FindString(h.text(unitPath(name)))
+			u.command = startOf(h.text(unitPath(name)))
 		}
 		keepsSettings := name == serverUnit && reloads
 		if u.active = true; !keepsSettings {
@@ -183,9 +183,20 @@ func (h *host) control(verb, name string) {
 		}
 		if name == serverUnit && !keepsSettings {
 			h.starts++
+			h.changeGroups()
 		}
 	default:
 		h.t.Fatalf("unknown command: systemctl %s %s", verb, name)
+	}
+}
+
+// changeGroups does what the drop-in does before the server starts.
+func (h *host) changeGroups() {
+	if _, line, found := strings.Cut(h.text(dropInPath(serverUnit)), "/bin/chgrp "); found {
+		words := strings.Fields(line)
+		for _, path := range words[1:] {
+			must(h.t, os.Chown(h.path(path), -1, h.groups[words[0]]))
+		}
 	}
 }
 

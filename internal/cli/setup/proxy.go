@@ -14,9 +14,10 @@ const (
 	haproxyPath = configDir + "/haproxy.cfg"
 )
 
-// proxyConfig fills the template of proxyPath.
+// proxyConfig fills the templates of proxyPath and of the unit.
 type proxyConfig struct {
 	Servers   string
+	Groups    []access // besides forApps
 	Listeners []proxyListener
 }
 
@@ -31,7 +32,10 @@ func (c *composer) addProxy() {
 	for _, a := range c.apps {
 		if slices.Contains(a.machines, c.machine) {
 			cert := appCertDir + "/" + a.Name + ".pem"
-			c.add(cert, forServices, c.certOf(a.Name))
+			c.add(cert, a.group, c.certOf(a.Name))
+			if a.group != forApps && !slices.Contains(config.Groups, a.group) {
+				config.Groups = append(config.Groups, a.group)
+			}
 			listener := proxyListener{netip.AddrPortFrom(a.listen, uint16(a.port)), cert}
 			config.Listeners = append(config.Listeners, listener)
 		}
@@ -40,7 +44,8 @@ func (c *composer) addProxy() {
 		return
 	}
 	c.addTemplate(proxyPath, &config)
-	c.addTemplate(unitPath(proxyUnit), nil)
+	slices.Sort(config.Groups)
+	c.addTemplate(unitPath(proxyUnit), &config)
 }
 
 // listenLine matches an address in the configuration of either program.
@@ -55,7 +60,10 @@ func listenAddresses(config string) (addresses []netip.AddrPort) {
 	return addresses
 }
 
-var startLine = regexp.MustCompile(`(?m)^ExecStart=.*$`)
+// startLines matches the lines of a unit that a reload does not apply.
+var startLines = regexp.MustCompile(`(?m)^(ExecStart|SupplementaryGroups)=.*$`)
+
+func startOf(unit string) string { return strings.Join(startLines.FindAllString(unit, -1), "\n") }
 
 // surveyProxy finds the addresses of the installed proxy, and whether a reload can apply the next bundle.
 func (in *installation) surveyProxy() error {
@@ -68,16 +76,17 @@ func (in *installation) surveyProxy() error {
 	}
 	in.proxyAddresses = listenAddresses(installed[proxyPath] + installed[haproxyPath])
 
-	command := startLine.FindString(installed[unitPath(proxyUnit)])
-	changesProgram := command != startLine.FindString(in.next.text(unitPath(proxyUnit)))
+	unit := installed[unitPath(proxyUnit)]
+	changesStart := startOf(unit) != startOf(in.next.text(unitPath(proxyUnit)))
 	// A reload opens the new listeners first, so it cannot move a port between a wildcard and another address.
 	movesPort := slices.ContainsFunc(listenAddresses(in.next.text(proxyPath)), func(next netip.AddrPort) bool {
 		return in.proxyUses(next.Port()) && !slices.Contains(in.proxyAddresses, next)
 	})
 	// After an interrupted installation, the files do not tell what is running.
 	config := installed[proxyPath]
-	isUncertain := (config != "" || in.previous.has(proxyPath)) && !in.previous.holds(proxyPath, config)
-	in.restartsProxy = changesProgram || movesPort || isUncertain
+	isIntact := in.previous.holds(proxyPath, config) && in.previous.holds(unitPath(proxyUnit), unit)
+	isUncertain := (config != "" || in.previous.has(proxyPath)) && !isIntact
+	in.restartsProxy = changesStart || movesPort || isUncertain
 	return nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/BurntSushi/toml"
+
+	"weensydb/internal/cli/serve"
 )
 
 // runningPath keeps the settings of a server that has not restarted since its configuration changed.
@@ -29,7 +31,10 @@ func (in *installation) surveyRestart() error {
 	if earlier, err := parseConfig(saved); err == nil && strings.HasPrefix(saved, heading) {
 		running = earlier
 	}
-	in.pending = running.differences(in.wanted)
+	if running, err = in.withGroup(running); err != nil {
+		return err
+	}
+	in.pending = serve.NeedRestart(running, in.wanted)
 	if id == "" || len(in.pending) == 0 {
 		return nil
 	}

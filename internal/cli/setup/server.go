@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
-	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/BurntSushi/toml"
@@ -56,17 +53,8 @@ func (c config) dir() string {
 	return strings.Replace(path.Clean(c.text("dir")), "/var/lib/private/", "/var/lib/", 1)
 }
 
-// foundingSettings matter only to a node with an empty directory.
-var foundingSettings = []string{"join", "bootstrap", "shard", "enable-shards"}
-
-// differences names the settings for which a server with data must restart.
-func (c config) differences(other config) []string {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(c)), maps.Keys(other))
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		return slices.Contains(foundingSettings, name) || reflect.DeepEqual(c[name], other[name])
-	})
-}
+// eviction returns the name of the policy.
+func (c config) eviction() string { return cmp.Or(c.text("evict"), store.EvictNone.String()) }
 
 // fixedSettings say where the data is, and which member it belongs to.
 var fixedSettings = []string{"dir", "advertise", "shard", "max-item-size"}

@@ -151,6 +151,10 @@ func (s *services) updateServer() error {
 	if err != nil {
 		return err
 	}
+	if s.after.kind == member && s.current.eviction() != s.wanted.eviction() {
+		s.tell("the cluster stores its eviction policy, so run 'weensydb cluster evict %s' once", s.wanted.eviction())
+	}
+	isStale := slices.Contains(s.changed, configPath) || slices.Contains(s.changed, dropInPath(serverUnit))
 	isNew := s.previous == nil || s.before.path != s.after.path
 	switch inUse := s.after.hasData() || !isNew && s.after.kind == emptyServer && u.active; {
 	case inUse && !u.active:
@@ -158,7 +162,7 @@ func (s *services) updateServer() error {
 	case inUse && len(s.pending) > 0:
 		s.tell("restart needed for %s; see \"Restart the nodes\" in docs/maintenance.md",
 			strings.Join(s.pending, ", "))
-	case inUse, u.active && !slices.Contains(s.changed, configPath):
+	case inUse, u.active && !isStale:
 	case s.wanted.text("cluster") == "":
 		s.tell("started the server")
 		return s.control(u, "restart")

@@ -19,16 +19,28 @@ type certificates struct {
 	leaf     *x509.Certificate
 	loaded   time.Time
 	warnings []string
+
+	clientCAs []*x509.Certificate
+	dropped   []*x509.Certificate // client CAs of earlier loads that this one lacks
 }
 
 // loadCertificates returns nil without TLS. It rejects an expired certificate that would replace another.
 func (g *Guard) loadCertificates() (*certificates, error) {
-	base, warnings, err := loadTLS(g.files)
+	base, clientCAs, warnings, err := loadTLS(g.files)
 	if base == nil {
 		return nil, err
 	}
-	c := &certificates{g.policy.configs(base), base.Certificates[0].Leaf, time.Now(), warnings}
-	if old := g.state.Load(); old != nil && !c.leaf.Equal(old.tls.leaf) {
+	c := &certificates{
+		configs: g.policy.configs(base), leaf: base.Certificates[0].Leaf, loaded: time.Now(), warnings: warnings,
+		clientCAs: clientCAs,
+	}
+	old := g.state.Load()
+	if old == nil {
+		return c, nil
+	}
+	earlier := slices.Concat(old.tls.dropped, old.tls.clientCAs)
+	c.dropped = slices.DeleteFunc(earlier, func(ca *x509.Certificate) bool { return slices.ContainsFunc(clientCAs, ca.Equal) })
+	if !c.leaf.Equal(old.tls.leaf) {
 		err = g.checkValidity(c)
 	}
 	return c, err
@@ -36,12 +48,12 @@ func (g *Guard) loadCertificates() (*certificates, error) {
 
 // loadTLS returns the server's configuration, or nil if f asks for no TLS. Each load has its
 // own session ticket keys, so no session is resumed under a client CA that has been removed.
-func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
+func loadTLS(f Files) (config *tls.Config, clientCAs []*x509.Certificate, warnings []string, err error) {
 	switch {
 	case f.TLSCert == "" && f.TLSKey == "" && f.TLSClientCA == "":
-		return nil, nil, nil
+		return nil, nil, nil, nil
 	case f.TLSCert == "" || f.TLSKey == "":
-		return nil, nil, errors.New("TLS needs both a server certificate and its private key")
+		return nil, nil, nil, errors.New("TLS needs both a server certificate and its private key")
 	}
 	pair, err := KeyPair(f.TLSCert, f.TLSKey, func(name string) (string, error) {
 		text, err := ReadFile(name)
@@ -51,7 +63,7 @@ func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 		return text, err
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	if warning := keyWarning(pair.PrivateKey); warning != "" {
 		warnings = append(warnings, f.TLSKey+" "+warning)
@@ -60,21 +72,21 @@ func loadTLS(f Files) (config *tls.Config, warnings []string, err error) {
 	config.GetConfigForClient = admission.AwaitTurn
 	if f.TLSClientCA == "" {
 		config.ClientCAs = Pool(nil) // nil would trust the system's CAs
-		return config, warnings, nil
+		return config, nil, warnings, nil
 	}
 	text, err := ReadFile(f.TLSClientCA)
 	if err != nil {
-		return nil, nil, fmt.Errorf("TLS client CA: %w", err)
+		return nil, nil, nil, fmt.Errorf("TLS client CA: %w", err)
 	}
 	certs, skipped := ParseCertificates(text)
 	for _, err := range skipped {
 		if len(certs) == 0 || errors.Is(err, ErrCorrupt) { // the file may be half written
-			return nil, nil, fmt.Errorf("TLS client CA: %s %w", f.TLSClientCA, err)
+			return nil, nil, nil, fmt.Errorf("TLS client CA: %s %w", f.TLSClientCA, err)
 		}
 		warnings = append(warnings, fmt.Sprintf("TLS client CA: %s %v; it is skipped", f.TLSClientCA, err))
 	}
 	config.ClientCAs = Pool(certs)
-	return config, warnings, nil
+	return config, certs, warnings, nil
 }
 
 // Pool returns a pool of the certificates.
@@ -98,6 +110,16 @@ func (g *Guard) HasTLS() bool { return g != nil && g.files.TLSCert != "" }
 
 // HasClientCA reports whether TLS clients must present a certificate, on a listener with DefaultTLS.
 func (g *Guard) HasClientCA() bool { return g != nil && g.policy.Mode == RequiredCert }
+
+// ClientCAs returns the DigestOfCertificates of the current client CAs. It also reports whether a reload has
+// dropped an earlier one, whose connections may still be open.
+func (g *Guard) ClientCAs() (digest string, dropped bool) {
+	if !g.HasTLS() {
+		return "", false
+	}
+	c := g.state.Load().tls
+	return DigestOfCertificates(c.clientCAs), len(c.dropped) > 0
+}
 
 // CertificatesLoaded returns when the certificates were last loaded. g must have TLS.
 func (g *Guard) CertificatesLoaded() time.Time { return g.state.Load().tls.loaded }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/pprof"
 	"net/url"
@@ -15,6 +16,9 @@ import (
 // maxScrapes limits concurrent scrapes. Each locks every stripe and opens files in /proc.
 const maxScrapes = 4
 
+// ConfigPath is the path at which Options.ConfigReport is served.
+const ConfigPath = "/admin/config"
+
 // A route is a pattern of http.ServeMux with its handler and its access rule.
 type route struct {
 	pattern string
@@ -27,6 +31,7 @@ func (s *Server) routes() []route {
 		{"GET /healthz", anyone, healthz},
 		{"GET /readyz", anyone, s.readyz},
 		{"GET /metrics", readers, s.scrapes()},
+		{"GET " + ConfigPath, admins, s.serveConfig},
 		{console.PagePattern, visitors, console.ServePage},
 		{console.AssetPattern, visitors, console.ServeAsset},
 	}
@@ -74,6 +79,16 @@ func (s *Server) handler() http.Handler {
 			mux.ServeHTTP(w, r)
 		}
 	})
+}
+
+// serveConfig answers for this process, also before its database is open.
+func (s *Server) serveConfig(w http.ResponseWriter, r *http.Request) {
+	if s.options.ConfigReport == nil {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(s.options.ConfigReport()) // it fails only if the client has gone
 }
 
 // growStack gives a goroutine the stack that a call needs, in one step and while there are few

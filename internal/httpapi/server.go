@@ -49,6 +49,7 @@ type Options struct {
 
 	ReloadFailed func() bool   // reports failures that Guard does not know of; may be nil
 	Waiting      func() string // what the node waits for before it opens its database, or ""; may be nil
+	ConfigReport func() any    // what administrators get as JSON at ConfigPath; may be nil
 }
 
 const (

@@ -78,7 +78,12 @@ func ReadFile(name string, limit int) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	text, err := ReadText(file, limit)
+	return ReadFileFrom(file, limit)
+}
+
+// ReadFileFrom is ReadFile for the content of a file.
+func ReadFileFrom(r io.Reader, limit int) (string, error) {
+	text, err := ReadText(r, limit)
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}

@@ -44,6 +44,7 @@ func httpLoads() []load {
 		{pipelined: true, rows: []row{
 			{"healthz", page("/healthz"), ok},
 			{"readyz", page("/readyz"), ok},
+			{"config", page("/admin/config"), ok},
 			{"console", page("/"), ok},
 			{"console_asset", page("/console/editor.js"), ok},
 			{"Delete", postProto(api.KVServiceDeleteProcedure, &api.DeleteRequest{Key: []byte(long)}), "not_found"},

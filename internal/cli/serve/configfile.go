@@ -1,7 +1,10 @@
 package serve
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 
@@ -18,16 +21,34 @@ const (
 	maxConfigEntries = 256       // keys, parts of dotted keys, tables and arrays
 )
 
-// decodeConfig reads a TOML file within these limits.
-func decodeConfig(path string) (content map[string]any, err error) {
-	text, err := textio.ReadFile(path, maxConfigSize)
+// A configFile is the file of --config at one time.
+type configFile struct {
+	path     string         // "" if there is none
+	checksum string         // SHA-256, in hexadecimal; "" if the file is unreadable
+	content  map[string]any // decoded
+}
+
+// decodeConfig reads a TOML file within these limits. After an error, the result has what is known.
+func decodeConfig(path string) (configFile, error) {
+	c := configFile{path: path}
+	file, err := os.Open(path)
+	if err != nil {
+		return c, err
+	}
+	defer file.Close()
+	raw, err := textio.ReadBytes(file, maxConfigSize)
+	if err != nil {
+		return c, err
+	}
+	c.checksum = fmt.Sprintf("%x", sha256.Sum256(raw))
+	text, err := textio.ReadFileFrom(bytes.NewReader(raw), maxConfigSize)
 	if err == nil {
 		err = CheckTOMLShape(text, maxConfigEntries)
 	}
 	if err == nil {
-		_, err = toml.Decode(text, &content)
+		_, err = toml.Decode(text, &c.content)
 	}
-	return content, err
+	return c, err
 }
 
 // tomlToken matches a string of each of the four kinds, a comment, or a structural

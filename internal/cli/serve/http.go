@@ -46,6 +46,10 @@ func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options.HasQuotaFile = p.Config.Quotas != nil
 	options.RequestTimeout, options.WriteTimeout, options.IdleTimeout = p.Config.RequestTimeout, p.Config.WriteTimeout, p.Config.IdleTimeout
 	options.ReloadFailed = p.reloadFailed
+	// A listener that is open to anyone, but only for monitoring, must not reveal the prefixes of quotas.
+	if !p.NoRPC || p.guard().HasUsers() || p.guard().HasClientCA() {
+		options.ConfigReport = func() any { return p.configReport() }
+	}
 	if p.member != nil {
 		options.Waiting = p.member.waitingFor
 	}

@@ -38,11 +38,11 @@ func TestSettingSpellings(t *testing.T) {
 
 func TestConfigEncodings(t *testing.T) {
 	for name, encode := range clitest.Encodings {
-		if got, err := decodeConfig(clitest.InputFile(t, encode("dir = 'é'\r\n"))); got["dir"] != "é" {
+		if got, err := decodeConfig(clitest.InputFile(t, encode("dir = 'é'\r\n"))); got.content["dir"] != "é" {
 			t.Errorf("%s, config: %v, %v", name, got, err)
 		}
 	}
-	if got, err := decodeConfig(clitest.InputFile(t, "# it's\rdir = 'd'\r")); got["dir"] != "d" {
+	if got, err := decodeConfig(clitest.InputFile(t, "# it's\rdir = 'd'\r")); got.content["dir"] != "d" {
 		t.Errorf("CR line ends, config: %v, %v", got, err)
 	}
 }

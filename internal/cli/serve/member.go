@@ -73,7 +73,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	}
 	return &instance{
 		database: node, weensy: listeners.First(wire.Weensy), memcache: listeners.First(wire.Memcache), membership: membership,
-		memory: status.Memory, monitor: func(web *httpapi.Server) { web.SetNode(node) },
+		memory: status.Memory, source: node, monitor: func(web *httpapi.Server) { web.SetNode(node) },
 	}, nil
 }
 

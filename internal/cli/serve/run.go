@@ -8,6 +8,8 @@ import (
 	"os/signal"
 	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -49,6 +51,7 @@ type Options struct {
 
 	shutdownDelay time.Duration // between SIGTERM and the shutdown
 	maxMemory     int64         // up to which Config.Memory rises for existing data; 0 if it is no default
+	started       configFile    // as it was read at the start
 	files         []*fileSet    // that are reloaded
 	member        *member       // nil for a single node
 	httpOptional  bool          // a failure to listen on HTTP is only a warning
@@ -62,6 +65,9 @@ type process struct {
 	systemd notifier
 	usable  int64             // bytes of memory; 0 if unknown
 	resized func(limit int64) // follows a change of the memory limit
+
+	opened    atomic.Pointer[instance] // nil until the data is loaded
+	reporting sync.Mutex               // serializes configReport, to limit its memory
 }
 
 // A database is an *assembly.DB or a *cluster.Node.
@@ -78,6 +84,7 @@ type instance struct {
 	own              []endpoint.Listener // those of Options.Listen
 	membership       string              // for the banner; "" for a single node
 	memory           int64               // the limit in effect
+	source           dataSource
 	monitor          func(*httpapi.Server)
 }
 
@@ -146,6 +153,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 		tried.Memory = max(tried.Memory, p.maxMemory)
 		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, tried)}
 	}
+	p.opened.Store(db)
 	db.monitor(web)
 	p.announce(db, webAddr)
 	p.warn(db.memory, p.usable)
@@ -229,7 +237,7 @@ func (p *process) openSingle(config weensydb.Config) (*instance, error) {
 	}
 	return &instance{
 		database: db, weensy: db.Addr(wire.Weensy), memcache: db.Addr(wire.Memcache), own: own, memory: memory,
-		monitor: func(web *httpapi.Server) { web.SetDB(db) },
+		source: db, monitor: func(web *httpapi.Server) { web.SetDB(db) },
 	}, nil
 }
 

@@ -81,8 +81,9 @@ The leader of a cluster transfers leadership before it stops. A node that is rem
 // up an environment variable that is not its own.
 func (*Command) Serve(s *session.Session, ctx *kong.Context, mistakes []error, program func() *kong.Kong) error {
 	flags := ctx.Selected().Flags
-	settings, wrong := gather(flags, givenFlags(ctx), os.LookupEnv)
+	settings, file, wrong := gather(flags, givenFlags(ctx), os.LookupEnv)
 	opts, more := settings.options()
+	opts.started = file
 	if mistakes = exit.JoinMistakes(mistakes, append(wrong, more...)...); len(mistakes) > 0 {
 		return opts.Reject(s, mistakes)
 	}

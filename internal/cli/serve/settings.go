@@ -26,9 +26,11 @@ type setting struct {
 type settings map[string]setting
 
 // gather finds each setting where it counts most: flag, environment, file,
-// default.
-func gather(flags []*kong.Flag, given map[string][]string, lookup func(string) (string, bool)) (settings, []error) {
-	all := settings{}
+// default. It also returns the file.
+func gather(
+	flags []*kong.Flag, given map[string][]string, lookup func(string) (string, bool),
+) (settings, configFile, []error) {
+	all, file := settings{}, configFile{}
 	fromFile, mistakes := map[string][]string{}, []error(nil)
 	path := ""
 	if texts, ok := given["config"]; ok {
@@ -37,7 +39,7 @@ func gather(flags []*kong.Flag, given map[string][]string, lookup func(string) (
 		path = text
 	}
 	if path != "" {
-		fromFile, mistakes = readFile(path, flags)
+		file, fromFile, mistakes = readFile(path, flags)
 	}
 	for _, flag := range flags {
 		env := flag.Envs[0]
@@ -52,7 +54,7 @@ func gather(flags []*kong.Flag, given map[string][]string, lookup func(string) (
 			all[flag.Name] = setting{split(flag, flag.Default), "--" + flag.Name, false}
 		}
 	}
-	return all, mistakes
+	return all, file, mistakes
 }
 
 // split takes a variable's text apart if the flag can be repeated.
@@ -82,15 +84,16 @@ func givenFlags(ctx *kong.Context) map[string][]string {
 }
 
 // readFile reads the file of --config: keys are flags' names.
-func readFile(path string, flags []*kong.Flag) (map[string][]string, []error) {
-	content, err := decodeConfig(path)
+func readFile(path string, flags []*kong.Flag) (configFile, map[string][]string, []error) {
+	file, err := decodeConfig(path)
 	if err != nil && strings.HasSuffix(path, "memcached.conf") {
 		err = fmt.Errorf("%w; for memcached's format, use 'weensydb memcached --config'", err)
 	}
 	if err != nil {
-		return nil, []error{fmt.Errorf("--config %s: %w", path, err)}
+		return file, nil, []error{fmt.Errorf("--config %s: %w", path, err)}
 	}
-	return readContent(path, content, flags)
+	found, mistakes := readContent(path, file.content, flags)
+	return file, found, mistakes
 }
 
 // readContent converts the decoded content of a configuration file.

@@ -149,7 +149,7 @@ func TestCreateRefuses(t *testing.T) {
 		{"shard 0 has 2 nodes", []int{2}, nil},
 		{"shard 0 has 10 nodes", []int{10}, nil},
 		{"none of the nodes is in shard 0", []int{0, 3}, nil},
-		{"shard 1 has 3 nodes, but each shard of this cluster needs 5", []int{5, 3}, nil},
+		{"shard 1 has 2 nodes, but each shard needs 3 to 9", []int{3, 2}, nil},
 		{"the same --max-item-size", twoShards, func(m members) { m[5].Config.MaxItemSize = 1 << 20 }},
 		{"the same --evict", twoShards, func(m members) { m[5].Config.Evict = weensydb.EvictAny }},
 		{"needs --enable-shards", twoShards, func(m members) { m[4].EnableShards = false }},

@@ -26,7 +26,7 @@ func (*createCommand) Help() string {
 		`The command waits for nodes that are still starting. It returns when every node is ready and the ` +
 		`slots are balanced.
 
-Each shard needs 3 to 9 nodes, or at least 5 if shard 0 has 5. The nodes of shards other than 0 need --enable-shards.
+Each shard needs 3 to 9 nodes, and shards may differ in size. The nodes of shards other than 0 need --enable-shards.
 
 Run it once, by hand. It cannot tell new disks from lost ones, so never put it in a script that runs at startup.
 

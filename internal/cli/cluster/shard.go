@@ -55,8 +55,9 @@ type shardEnableCommand struct{ Remote }
 // Help returns the detailed help text.
 func (*shardEnableCommand) Help() string {
 	return `The present nodes become shard 0. This cannot be undone, and is safe to repeat. To add a shard, ` +
-		`start as many empty nodes as shard 0 has voters with 'weensydb serve --join ADDR --shard N'. Data then ` +
-		`moves to them automatically. If they have --enable-shards, this command is not needed.`
+		`start at least three empty nodes with 'weensydb serve --join ADDR --shard N', or one if shard 0 has ` +
+		`only one voter. Data then moves to them automatically. If they have --enable-shards, this command is ` +
+		`not needed.`
 }
 
 func (c *shardEnableCommand) Run(s *session.Session) error {

@@ -36,7 +36,9 @@ Exit codes: 0 the cluster has a leader, even if some nodes are unreachable; 1 it
 		`not answer in time, a restore is in progress, --wait timed out, or the key was refused; 3 no node in ` +
 		`--cluster is reachable. With --json, a missing leader is reported only in the output.
 
-With shards, --wait and the exit code apply to every shard. If the shards have different numbers of voters, wait for each with --shard. --wait does not wait for slots to move.`
+With shards, --wait and the exit code apply to every shard. If the shards differ in size, N is the number of ` +
+		`voters of the smallest, and all voters of the larger ones must be ready too. To wait until one shard has ` +
+		`grown, add --shard. --wait does not wait for slots to move.`
 }
 
 func (c *statusCommand) Run(s *session.Session) error {

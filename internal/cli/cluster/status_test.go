@@ -179,30 +179,64 @@ func TestDemoIgnoresSlowStatusQueries(t *testing.T) {
 	}
 }
 
-func TestWaitForOneOfUnequalShards(t *testing.T) {
-	status := admin.Status{}
-	for id, voters := range []int{3, 1} {
+// healthyShards returns the status of shards with these numbers of voters.
+func healthyShards(sizes ...int) (status admin.Status) {
+	for id, voters := range sizes {
 		status.Shards = append(status.Shards, admin.ShardStatus{ID: id, Leader: 1, Available: true})
-		for _, n := range healthy().Nodes[:voters] {
-			n.Shard = new(id)
+		for i := range voters {
+			n := healthy().Nodes[min(i, 1)]
+			n.ID, n.Shard = uint64(i+1), new(id)
 			status.Nodes = append(status.Nodes, n)
 		}
 	}
+	return status
+}
+
+func TestWaitForUnequalShards(t *testing.T) {
+	const hint = "; if that is intended, use --wait %d, which also waits for larger shards"
 	for _, c := range []struct {
+		sizes  []int
 		voters int64
 		only   *int
 		want   string
 	}{
-		{3, nil, "shard 1 has 1 voter"},
-		{3, new(0), "<nil>"},
-		{1, new(1), "<nil>"},
-		{3, new(1), "shard 1 has 1 voter"},
-		{3, new(2), "the cluster has no shard 2"},
+		{[]int{3, 1}, 3, nil, "shard 1 has 1 voter"},
+		{[]int{3, 1}, 3, new(0), "<nil>"},
+		{[]int{3, 1}, 1, new(1), "<nil>"},
+		{[]int{3, 1}, 3, new(1), "shard 1 has 1 voter"},
+		{[]int{3, 1}, 3, new(2), "the cluster has no shard 2"},
+		{[]int{5, 3}, 3, nil, "<nil>"},
+		{[]int{3, 5}, 3, nil, "<nil>"},
+		{[]int{5, 5}, 5, nil, "<nil>"},
+		{[]int{5, 3}, 5, nil, "shard 1 has 3 voters" + fmt.Sprintf(hint, 3)},
+		{[]int{5, 5}, 3, nil, "shard 0 has 5 voters" + fmt.Sprintf(hint, 5)},
+		{[]int{5, 3}, 5, new(0), "<nil>"},
+		{[]int{5, 3}, 3, new(0), "shard 0 has 5 voters"},
+		{[]int{5, 3}, 5, new(1), "shard 1 has 3 voters"},
 	} {
 		g := goal{voters: c.voters, only: c.only, keys: []string{"old"}}
-		if got := fmt.Sprint(g.missing(status)); got != c.want {
-			t.Errorf("got %q, want %q", got, c.want)
+		if got := fmt.Sprint(g.missing(healthyShards(c.sizes...))); got != c.want {
+			t.Errorf("--wait %d for %v: got %q, want %q", c.voters, c.sizes, got, c.want)
 		}
+	}
+}
+
+func TestWaitCoversAllVotersOfLargerShard(t *testing.T) {
+	status := healthyShards(5, 3)
+	status.Nodes[4].Ready = false
+	g := goal{voters: 3, keys: []string{"old"}}
+	if got, want := fmt.Sprint(g.missing(status)), "shard 0: node 5 is not ready"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestWaitForGrowingShard(t *testing.T) {
+	g := goal{voters: 5, keys: []string{"old"}}
+	if g.missing(healthyShards(5, 3)) == nil {
+		t.Error("the wait ends before the shard has grown")
+	}
+	if err := g.missing(healthyShards(5, 5)); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ const waitPoll = 50 * time.Millisecond
 
 // A goal is the state that status --wait waits for.
 type goal struct {
-	voters int64
+	voters int64         // with shards, of the smallest one
 	keys   []string      // fingerprints
 	only   *int          // the shard to wait for; nil for all
 	commit uint64        // the leader's commit index when it was first seen; under load the lag is never 0
@@ -69,24 +70,36 @@ func (g *goal) missingInShards(status admin.Status) error {
 	if g.shards == nil {
 		g.shards = map[int]*goal{}
 	}
+	var smallestID int
+	fewest := int64(math.MaxInt64)
 	for _, s := range status.Shards {
 		if g.only != nil && s.ID != *g.only {
 			continue
 		}
-		if g.shards[s.ID] == nil {
-			g.shards[s.ID] = &goal{voters: g.voters, keys: g.keys}
+		if !s.Available {
+			return errors.New(unavailability(s))
 		}
 		part := status.Of(s.ID)
-		if all := int64(part.Voters().All); !s.Available {
-			return errors.New(unavailability(s))
-		} else if all != g.voters {
-			return fmt.Errorf("shard %d has %s", s.ID, textio.Plural(all, "voter", "voters"))
+		voters := int64(part.Voters().All)
+		if voters < fewest {
+			smallestID, fewest = s.ID, voters
 		}
+		if g.shards[s.ID] == nil {
+			g.shards[s.ID] = &goal{keys: g.keys}
+		}
+		g.shards[s.ID].voters = voters
 		if err := g.shards[s.ID].missing(part); err != nil {
 			return fmt.Errorf("shard %d: %w", s.ID, err)
 		}
 	}
-	return nil
+	if fewest == g.voters {
+		return nil
+	}
+	reason := fmt.Sprintf("shard %d has %s", smallestID, textio.Plural(fewest, "voter", "voters"))
+	if g.only == nil && (fewest == 3 || fewest == 5) {
+		reason += fmt.Sprintf("; if that is intended, use --wait %d, which also waits for larger shards", fewest)
+	}
+	return errors.New(reason)
 }
 
 // await polls until the goal is reached or ctx ends. It returns the last status, which has no

@@ -51,15 +51,15 @@ func checkCandidate(node Probe, earlier []Probe) error {
 
 // checkSizes refuses a shard that would never get slots, or could not admit all its nodes.
 func (l layout) checkSizes() error {
+	minNodes := founding.VotersFor(0)
 	if len(l[0]) == 0 {
-		return fmt.Errorf("none of the nodes is in shard 0, which needs at least %d", founding.VotersFor(0))
+		return fmt.Errorf("none of the nodes is in shard 0, which needs at least %d", minNodes)
 	}
-	voters := founding.VotersFor(len(l[0]))
 	for _, id := range slices.Sorted(maps.Keys(l)) {
 		count := len(l[id])
-		if count < voters || count > founding.MaxNodes {
-			return fmt.Errorf("shard %d has %s, but each shard of this cluster needs %d to %d",
-				id, textio.Plural(int64(count), "node", "nodes"), voters, founding.MaxNodes)
+		if count < minNodes || count > founding.MaxNodes {
+			return fmt.Errorf("shard %d has %s, but each shard needs %d to %d",
+				id, textio.Plural(int64(count), "node", "nodes"), minNodes, founding.MaxNodes)
 		}
 	}
 	return nil

@@ -160,10 +160,15 @@ func (c *coordinator) balanceOnce() (busy bool, err error) {
 	return false, cmp.Or(c.obstacle, waiting)
 }
 
+// tolerantVoters is the smallest number of voters that tolerates a failure. A joining shard gets slots once it has
+// that many, or as many as shard 0.
+const tolerantVoters = 3
+
 // advanceStates activates or deletes one shard, or else says what a joining shard waits for.
 func (c *coordinator) advanceStates(catalog *Catalog) (changed bool, err error) {
+	voters := min(catalog.Shards[0].Voters, tolerantVoters)
 	for _, s := range catalog.Shards {
-		switch e, voters := &c.emptied[s.ID], catalog.Shards[0].Voters; {
+		switch e := &c.emptied[s.ID]; {
 		case s.State == Joining && s.Voters < voters:
 			err = fmt.Errorf("shard %d has %d of %d voters", s.ID, s.Voters, voters)
 		case s.State == Joining:

@@ -108,8 +108,14 @@ func (g *Guard) checkValidity(c *certificates) error {
 // HasTLS reports whether TCP connections use TLS.
 func (g *Guard) HasTLS() bool { return g != nil && g.files.TLSCert != "" }
 
-// HasClientCA reports whether TLS clients must present a certificate, on a listener with DefaultTLS.
-func (g *Guard) HasClientCA() bool { return g != nil && g.policy.Mode == RequiredCert }
+// RequiresCertificate reports whether TLS clients must present a certificate, on a listener with DefaultTLS.
+func (g *Guard) RequiresCertificate() bool { return g != nil && g.policy.Mode == RequiredCert }
+
+// HasClientCA reports whether such clients must present a certificate or, where that is optional, log in instead.
+// The nodes of a cluster treat both as the same protection, so that a rolling restart can change it.
+func (g *Guard) HasClientCA() bool {
+	return g.RequiresCertificate() || g.HasUsers() && g.policy.Mode == OptionalCert
+}
 
 // ClientCAs returns the DigestOfCertificates of the current client CAs. It also reports whether a reload has
 // dropped an earlier one, whose connections may still be open.

@@ -14,7 +14,8 @@ type Origin struct {
 	User   string `json:"user,omitempty"` // the common name of its verified certificate
 	Relay  uint64 `json:"relay"`          // identifies the process that relays it; 0 if none does
 
-	Verified bool `json:"verified,omitempty"` // it had to present a certificate
+	Verified   bool `json:"verified,omitempty"`    // the node that it connected to has a client CA
+	NeedsLogin bool `json:"needs_login,omitempty"` // that node let it in without a certificate, to log in by password
 
 	// Accepted, if set, is called when the server takes the connection, before it reads or writes.
 	Accepted func() `json:"-"`

@@ -120,10 +120,13 @@ func (n *siteNode) kill() {
 	n.process.Exit()
 }
 
+func (*site) webClient(client *tls.Config) *http.Client {
+	return &http.Client{Timeout: testutil.Timeout, Transport: &http.Transport{TLSClientConfig: client, DisableKeepAlives: true}}
+}
+
 // get returns the status 0 if there is no reply. login is "" or "user:password@".
 func (n *siteNode) get(client *tls.Config, login, path string) (status int, body []byte) {
-	web := http.Client{Timeout: testutil.Timeout, Transport: &http.Transport{TLSClientConfig: client, DisableKeepAlives: true}}
-	response, err := web.Get("https://" + login + n.http + path)
+	response, err := n.webClient(client).Get("https://" + login + n.http + path)
 	if err != nil {
 		return 0, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/quantity"
@@ -65,6 +66,7 @@ func (s settings) options() (*Options, []error) {
 	files := weensydb.SecurityFiles{
 		TLSCert: r.text("tls-cert"), TLSKey: r.text("tls-key"), TLSClientCA: r.text("tls-client-ca"), AuthFile: r.text("auth-file"),
 	}
+	o.TLS.Mode = r.tlsMode(files)
 	r.mistakes = exit.JoinMistakes(r.mistakes, o.LoadSecurity(files), o.LoadQuotas(r.text("quota-file")))
 	// The address checks follow what was asked for, so that a broken file is one error.
 	checked := o.Config
@@ -74,6 +76,16 @@ func (s settings) options() (*Options, []error) {
 	r.member(o)
 	r.warnUnused(o)
 	return o, exit.JoinMistakes(r.mistakes, checked.Validate())
+}
+
+func (r *reader) tlsMode(files weensydb.SecurityFiles) auth.TLSMode {
+	if !r.onOff("tls-cert-optional") {
+		return auth.DefaultTLS
+	}
+	if files.TLSClientCA == "" || files.AuthFile == "" {
+		r.wrong("tls-cert-optional", "needs --tls-client-ca to verify certificates, and --auth-file for clients without one")
+	}
+	return auth.OptionalCert
 }
 
 // http sets the HTTP listener. The default address is optional even if it is named,

@@ -34,8 +34,10 @@ func (o *Options) protection() string {
 		text = "TLS on TCP listeners; "
 	}
 	switch {
-	case g.HasUsers() && g.HasClientCA():
+	case g.HasUsers() && g.RequiresCertificate():
 		text += "TCP clients need a certificate; every client must log in"
+	case g.HasUsers() && g.HasClientCA():
+		text += "every client must log in, with a certificate or a password"
 	case g.HasUsers():
 		text += "every client must log in"
 	case g.HasClientCA():

@@ -47,6 +47,7 @@ type Command struct {
 	TLSCert     string   `name:"tls-cert" group:"Security:" placeholder:"F" help:"Certificate chain in PEM format. Enables TLS on every TCP listener."`
 	TLSKey      string   `name:"tls-key" group:"Security:" placeholder:"F" help:"Private key of --tls-cert in PEM format."`
 	TLSClientCA string   `name:"tls-client-ca" group:"Security:" placeholder:"F" help:"CA certificates in PEM format for verifying client certificates."`
+	Optional    onOff    `name:"tls-cert-optional" group:"Security:" help:"With --tls-client-ca and --auth-file: let a client without a certificate connect, and log in with a password. A certificate that is presented must still be valid."`
 	AuthFile    string   `group:"Security:" placeholder:"F" help:"File of users, written by 'weensydb user'. Clients must log in."`
 	Allow       []string `group:"Security:" placeholder:"CIDR" sep:"none" help:"Accept TCP connections only from these networks or addresses; add 127.0.0.0/8 for local clients. Repeatable."`
 	Insecure    onOff    `group:"Security:" help:"Allow non-loopback listen addresses without --auth-file or --tls-client-ca."`

@@ -23,7 +23,7 @@ func (r *reader) warnUnused(o *Options) {
 		{o.Config.Cache, "max-backup-age", "a cache (--cache) has no backups"},
 		{len(o.Config.SSD.Files) == 0, "ssd-min-value ssd-timeout", "it needs --ssd"},
 		{!slices.ContainsFunc(listeners, isUnix), "socket-mode", "no listener is a Unix socket"},
-		{!hasTCP, "allow max-conns-per-addr tls-cert tls-key tls-client-ca", "no client listener uses TCP"},
+		{!hasTCP, "allow max-conns-per-addr tls-cert tls-key tls-client-ca tls-cert-optional", "no client listener uses TCP"},
 		{o.member == nil, "cluster-key election-timeout", "it needs --cluster"},
 	} {
 		for name := range strings.FieldsSeq(rule.names) {

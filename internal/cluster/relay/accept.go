@@ -87,10 +87,9 @@ func (f *Front) Accept(c net.Conn) {
 			return
 		}
 	case ok && !r.Dismiss && f.lacksCertificate(&r.Origin):
-		f.warn("refusing a relayed client", c.RemoteAddr(), errNoClientCA)
-		c.Write(wire.AppendLine([]byte{accepted}, wire.ErrUnauthenticated))
-		closeWrite(c)
-		io.Copy(io.Discard, c) // a reset could destroy the line
+		f.refuseRelayed(c, errNoClientCA)
+	case ok && !r.Dismiss && r.NeedsLogin && !f.config.Server.Guard.HasUsers():
+		f.refuseRelayed(c, errNoUsers)
 	case ok && !r.Dismiss && f.adopt(c, &r):
 		return
 	case ok && r.Dismiss && local != nil:
@@ -100,7 +99,18 @@ func (f *Front) Accept(c net.Conn) {
 	raw.Close()
 }
 
-var errNoClientCA = errors.New("this node requires client certificates, but the relaying node has no --tls-client-ca")
+var (
+	errNoClientCA = errors.New("this node requires client certificates, but the relaying node has no --tls-client-ca")
+	errNoUsers    = errors.New("the client has no certificate and must log in, but this node has no --auth-file")
+)
+
+// refuseRelayed tells a relayed client that it is not authenticated.
+func (f *Front) refuseRelayed(c net.Conn, reason error) {
+	f.warn("refusing a relayed client", c.RemoteAddr(), reason)
+	c.Write(wire.AppendLine([]byte{accepted}, wire.ErrUnauthenticated))
+	closeWrite(c)
+	io.Copy(io.Discard, c) // a reset could destroy the line
+}
 
 // lacksCertificate reports whether this node would have asked the client for a certificate, and
 // the relaying node has not.

@@ -154,6 +154,25 @@ func TestWaitingAndSilentConnectionsAreBounded(t *testing.T) {
 	active.ask("mn\r\n", "MN\r\nMN\r\n")
 }
 
+// The leader checks the password of a relayed client, so one without users would let anyone in.
+func TestLeaderWithoutUsersRefusesClientsThatMustLogIn(t *testing.T) {
+	ca := certs.NewCA(t)
+	own := ca.Issue("server")
+	p := newPair(t, false, func(id uint64, c *relay.Config) {
+		files := auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile}
+		var policy auth.TLSPolicy
+		if id != 1 {
+			files.AuthFile, policy.Mode = authtest.File(t, "app - read"), auth.OptionalCert
+		}
+		var err error
+		c.Server.Guard, err = auth.LoadWith(files, policy)
+		must(t, err)
+	})
+	p.elect()
+	p.follower.dialTLS(ca.Client()).ask("set k 0 0 1\r\nv\r\n", wire.ErrUnauthenticated+"\r\n").ends("")
+	p.follower.dialTLS(ca.Client(ca.Issue("app"))).ask("get k\r\n", "END\r\n")
+}
+
 func TestLeaderRefusesClientsWithoutTheCertificateItRequires(t *testing.T) {
 	ca := certs.NewCA(t)
 	own := ca.Issue("server")

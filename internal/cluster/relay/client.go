@@ -120,6 +120,7 @@ func (c *client) identify() bool {
 		c.place.Activate()
 		state := tc.ConnectionState()
 		c.conn, o.User, o.Verified = tc, guard.CertificateName(&state), guard.HasClientCA()
+		o.NeedsLogin = o.Verified && len(state.VerifiedChains) == 0
 	}
 	c.origin = o
 	return true

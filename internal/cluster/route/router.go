@@ -25,7 +25,7 @@ type Config struct {
 	Timeout     time.Duration // the election timeout, and so the lease of a channel
 	MaxItemSize int
 	Users       bool // this node has users
-	ClientCA    bool // it requires client certificates
+	ClientCA    bool // see auth.Guard.HasClientCA
 
 	// Dial opens a connection to the Accept of another node.
 	Dial func(ctx context.Context, node uint64) (net.Conn, error)

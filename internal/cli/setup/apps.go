@@ -23,6 +23,8 @@ type app struct {
 	listen   netip.Addr // of the proxy
 	port     int        // of the proxy
 	group    access     // of its files
+
+	hasPassword bool // instead of a certificate
 }
 
 // The users that every description has.
@@ -58,10 +60,11 @@ func (r *reader) readApps(entries []*entry) {
 			continue
 		}
 		r.checkAppName(e)
-		r.checkKeys(e, []string{"machines", "listen", "port", "prefix", "quota", "rights", "group"})
+		r.checkKeys(e, []string{"machines", "listen", "port", "prefix", "quota", "rights", "group", "password"})
 		a := app{Entry: r.readUser(e), machines: r.readMachines(e.child("machines")), port: defaultAppPort}
 		a.listen = r.readListen(e.child("listen"))
 		a.group = r.readGroup(e.child("group"))
+		a.hasPassword = r.readPassword(e.child("password"))
 		portLine := e.line
 		if port := e.child("port"); port != nil {
 			a.port, portLine = r.readPort(port), port.line
@@ -134,6 +137,19 @@ func (r *reader) readListen(e *entry) netip.Addr {
 			"%.60q is not one", text)
 	}
 	return addr.Unmap()
+}
+
+// readPassword does not quote the value, which may be a password.
+func (r *reader) readPassword(e *entry) bool {
+	if e == nil {
+		return false
+	}
+	wanted, ok := e.value.(bool)
+	if !ok {
+		r.wrong(e.line, "password must be true or false, without quotes; to choose the password yourself, also write "+
+			"it to secrets/users/NAME.password")
+	}
+	return wanted
 }
 
 // reservedGroups cannot be those of an application. systemd creates the last three while their services run.

@@ -23,6 +23,7 @@ type bundle struct {
 	Format    int       `json:"format"`
 	Machine   string    `json:"machine"`
 	Generated time.Time `json:"generated"` // when the files last changed
+	history             // of the description, at that time
 	Files     []file    `json:"files"`
 }
 
@@ -96,6 +97,13 @@ func (b *bundle) has(path string) bool { return b.find(path) != nil }
 func (b *bundle) holds(path, content string) bool {
 	f := b.find(path)
 	return f != nil && f.SHA256 == checksum(content)
+}
+
+// hasFilesOf reports whether two bundles list the same files.
+func (b *bundle) hasFilesOf(other *bundle) bool {
+	return slices.EqualFunc(b.Files, other.Files, func(f, g file) bool {
+		return f.Path == g.Path && f.Readers == g.Readers && f.SHA256 == g.SHA256
+	})
 }
 
 // text returns the content of a file, or "".

@@ -16,7 +16,6 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/quantity"
-	"weensydb/internal/textio"
 )
 
 func (in *installation) checkPackage() error {
@@ -35,7 +34,8 @@ func (in *installation) check() []error {
 		return []error{err}
 	}
 	return exit.JoinMistakes(nil,
-		in.checkSecrets(), in.checkAge(), in.checkData(), in.checkEdits(), in.checkUsers(), in.checkProxy())
+		in.checkSecrets(), cmp.Or(in.checkAge(), in.checkHistory()),
+		in.checkData(), in.checkEdits(), in.checkUsers(), in.checkProxy())
 }
 
 // checkName trusts an earlier installation first, because the machine may lack DNS at the moment.
@@ -109,6 +109,26 @@ func (in *installation) checkAge() error {
 		in.next.Generated.Format(time.DateTime+" MST"), in.previous.Generated.Format(time.DateTime+" MST"))
 }
 
+// checkHistory refuses a new bundle from a copy of the description that lacks the installed revision.
+func (in *installation) checkHistory() error {
+	if in.AcceptOlder || in.previous == nil || in.next.Revision == 0 || in.otherAuthority() != "" {
+		return nil
+	}
+	if in.next.includes(in.previous.history) || in.next.hasFilesOf(in.previous) {
+		return nil
+	}
+	refusals := []error{fmt.Errorf("the bundle comes from an older copy of the description, which lacks the installed "+
+		"revision %d of %s; use the current copy of %s and secrets, or repeat the later changes and add --accept-older",
+		in.previous.Revision, in.previous.Generated.Format(time.DateTime+" MST"), descriptionName)}
+	for _, change := range in.users.widened {
+		refusals = append(refusals, errors.New("it would have "+change))
+	}
+	if len(in.users.removed) > 0 {
+		refusals = append(refusals, errors.New("it would have removed users: "+strings.Join(in.users.removed, ", ")))
+	}
+	return errors.Join(refusals...)
+}
+
 // checkData refuses a configuration with which the server would lose sight of its data, or could not start.
 func (in *installation) checkData() error {
 	before, after := in.before, in.after
@@ -176,42 +196,6 @@ func (in *installation) checkEdits() error {
 	}
 	return fmt.Errorf("written or edited by hand: %s; move what you need into the description or the directory "+
 		"secrets, and add --replace", strings.Join(in.edited, ", "))
-}
-
-// checkUsers asks for consent before a user that no description has made loses its access or its password.
-func (in *installation) checkUsers() error {
-	if in.wanted == nil || in.current.text("auth-file") == "" {
-		return nil
-	}
-	path, text := in.inUse("auth-file", usersPath)
-	old, err := auth.ParseUsers(text)
-	if err != nil {
-		return fmt.Errorf("cannot tell which users would lose their access: %s: %w; correct or delete that file",
-			path, err)
-	}
-	next, err := auth.ParseUsers(in.next.text(usersPath))
-	if err != nil {
-		return fmt.Errorf("the bundle's %s: %w", usersPath, err)
-	}
-	isGenerated := in.previous.holds(path, text)
-	var lockedOut []string
-	for _, user := range old {
-		isKept := slices.ContainsFunc(next, func(e auth.Entry) bool { return e.Name == user.Name })
-		if !isKept {
-			in.removedUsers = append(in.removedUsers, user.Name)
-		}
-		if (!isKept || user.Hash != nil) && !isGenerated {
-			lockedOut = append(lockedOut, user.Name)
-		}
-	}
-	isUnconfirmed := func(name string) bool { return !slices.Contains(in.RemoveUsers, name) }
-	if !slices.ContainsFunc(lockedOut, isUnconfirmed) {
-		return nil
-	}
-	list := strings.ReplaceAll(strings.Join(lockedOut, "\n"), ",", `\,`) // as the flag splits its value
-	return fmt.Errorf("these users of %s would lose their access or their password: %s; add them to the "+
-		"description, or confirm with --remove-users %s",
-		path, strings.Join(lockedOut, ", "), textio.ShellJoin(strings.ReplaceAll(list, "\n", ",")))
 }
 
 // retiresServer reports whether the machine is no node, and its server is neither configured by hand nor has data.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/template"
 
+	"weensydb/internal/auth"
+	"weensydb/internal/core/quota"
 	"weensydb/internal/textio"
 )
 
@@ -112,20 +114,29 @@ func (c *composer) addNode(n node) {
 	c.fail(err)
 	c.add(configPath, forAll, header+config)
 	c.add(serverCertPath, forServices, c.secrets.certs[subject{name: n.host, isNode: true}])
-	var users, quotas []string
-	for _, user := range c.users() {
-		users = append(users, user.String())
-	}
-	for _, q := range c.quotas {
-		quotas = append(quotas, quotaLine(q))
-	}
-	c.addLines(usersPath, forServices, users)
-	c.addLines(quotasPath, forServices, quotas)
+	c.add(usersPath, forServices, usersText(c.secrets.users))
+	c.add(quotasPath, forServices, quotasText(c.quotas))
 	if c.isCluster() {
 		c.add(clusterKeyPath, forServices, c.secrets.clusterKey)
 	}
 	lacks := func(path string) bool { return !(&bundle{Files: c.files}).has(path) }
 	c.addTemplate(dropInPath(serverUnit), slices.DeleteFunc(slices.Clone(serverSecrets), lacks))
+}
+
+func usersText(users []auth.Entry) string {
+	text := header
+	for _, user := range users {
+		text += user.String() + "\n"
+	}
+	return text
+}
+
+func quotasText(quotas []quota.Quota) string {
+	text := header
+	for _, q := range quotas {
+		text += quotaLine(q) + "\n"
+	}
+	return text
 }
 
 // connection returns the variables with which a command logs in by a certificate.

@@ -109,7 +109,7 @@ func TestMemberIsNeverStartedOrRestarted(t *testing.T) {
 	h, s := newMember(t, oneShard+shop)
 	for _, c := range [][2]string{
 		{oneShard + shop, "db1: up to date"},
-		{oneShard + shop + blog, "db1: installed"},
+		{oneShard + shop + blog, "db1: installed\ndb1: added user blog: read,write on all keys"},
 		{twoShards + shop + blog, "db1: installed"},
 		{twoShards + shop, "db1: installed\ndb1: removed users: blog"},
 		{

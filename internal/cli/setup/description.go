@@ -70,8 +70,9 @@ func (d *description) users() []auth.Entry {
 type reader struct {
 	description
 	path       string
-	text       string // without the comments
-	quotaLines []int  // of description.quotas
+	text       string          // without the comments
+	quotaLines []int           // of description.quotas
+	named      map[string]bool // the machines in all lists
 	mistakes   []mistake
 }
 
@@ -93,7 +94,7 @@ func readDescription(path string) (*description, error) {
 	if err != nil {
 		return nil, exit.Misused("%w", withPath(path, err))
 	}
-	r := &reader{path: path, text: withoutComments(text)}
+	r := &reader{path: path, text: withoutComments(text), named: map[string]bool{}}
 	r.read(top)
 	if len(r.mistakes) > 0 {
 		return nil, r.failure()
@@ -215,10 +216,9 @@ const maxHostName, maxHostLabel = 200, 63
 
 // host returns the canonical form of a machine's name. That form needs no quoting in a shell or in TOML.
 func (r *reader) host(line int, text string) string {
-	host := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(text)), ".")
-	addr, err := netip.ParseAddr(host)
-	if err == nil && addr.Zone() == "" && !addr.IsUnspecified() {
-		return addr.Unmap().String()
+	host := canonicalHost(text)
+	if addr, err := netip.ParseAddr(host); err == nil && addr.Zone() == "" && !addr.IsUnspecified() {
+		return host
 	}
 	isNumeric := strings.Trim(host, "0123456789.") == ""
 	hasLongLabel := slices.ContainsFunc(strings.Split(host, "."), func(s string) bool { return len(s) > maxHostLabel })
@@ -228,8 +228,39 @@ func (r *reader) host(line int, text string) string {
 	return host
 }
 
+func canonicalHost(text string) string {
+	host := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(text)), ".")
+	if addr, err := netip.ParseAddr(host); err == nil {
+		return addr.Unmap().String()
+	}
+	return host
+}
+
+// maxMachines limits a description, each machine of which costs a bundle.
+const maxMachines = 10000
+
+// admits counts the machines of a list, before the slower work on each.
+func (r *reader) admits(values []any, line int) bool {
+	if len(r.named) > maxMachines {
+		return false
+	}
+	for _, value := range values {
+		if text, ok := value.(string); ok {
+			r.named[text] = true
+		}
+	}
+	if len(r.named) > maxMachines || len(values) > maxMachines {
+		r.wrong(line, "a description can have at most %d machines", maxMachines)
+		return false
+	}
+	return true
+}
+
 // hostList reads an array of machines. seen has the lines of those that may not appear again.
 func (r *reader) hostList(values []any, at *cursor, seen map[string]int) (hosts []string) {
+	if !r.admits(values, at.line) {
+		return nil
+	}
 	for _, value := range values {
 		text, ok := value.(string)
 		if !ok {

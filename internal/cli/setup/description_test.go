@@ -73,6 +73,15 @@ var badDescriptions = []struct{ text, want string }{
 	{single + shop + "blog.listen = 'localhost' #!", "must be an IP address"},
 	{single + shop + "blog.listen = '172.17.0.0/16' #!", "must be an IP address"},
 	{single + shop + "blog.listen = '224.0.0.1' #!", "must be an IP address"},
+	{single + shop + "blog.group = 'weensydb-services' #!", "is reserved"},
+	{single + shop + "blog.group = 'all' #!", "is reserved"},
+	{single + shop + "blog.group = 'a b' #!", "invalid group"},
+	{single + shop + "blog.group = '--root' #!", "invalid group"},
+	{single + shop + "blog.group = true #!", "must be a string"},
+	{single + shop + "blog.password = 'hush' #!", "must be true or false"},
+	{single + shop + "blog.machines = [" + manyMachines(25000) + "] #!", "at most 10000 machines"},
+	{common + "shards = [[" + manyMachines(25000) + "]] #!", "at most 10000 machines"},
+	{single + shop + "a.machines = [" + manyMachines(9998) + "]\nb = {machines = ['x-'], port = 2000} #!", "at most 10000"},
 	{single + shop + "blog.listen = '' #!", "must be an IP address"},
 	{single + shop + `blog.listen = "fe80::1%a\"\nuser = \"admin" #!`, "must be an IP address"},
 	{single + shop + "blog.listen = ['::1'] #!", "must be a string"},
@@ -97,6 +106,14 @@ var badDescriptions = []struct{ text, want string }{
 	{oneShard + "[settings]\ndir = '/var/lib/weensydb/../x' #!", "must be within"},
 	{oneShard + "[settings]\n" + `"x\nbootstrap" = 3 #!`, "unknown setting"},
 	{single + "[settings]\nlease-reads = true #!", "needs --cluster"},
+}
+
+func manyMachines(count int) string {
+	var names []string
+	for i := range count {
+		names = append(names, fmt.Sprintf("'m%d'", i))
+	}
+	return strings.Join(names, ",")
 }
 
 func shardsOfThree(count int) (text string) {
@@ -230,7 +247,7 @@ func FuzzDescription(f *testing.F) {
 			wantEqual(t, "exit code", exit.Code(err), exit.CodeUsage)
 			return
 		}
-		files, err := filesOf(d.nodes[0].host, d, &secrets{ca: new(authority)})
+		files, err := filesOf(d.nodes[0].host, d, &secrets{ca: new(authority), users: d.users()})
 		must(t, err)
 		b := &bundle{Files: files}
 		users, err := auth.ParseUsers(b.text(usersPath))

@@ -14,15 +14,23 @@ import (
 )
 
 type generateCommand struct {
-	Dir   string `arg:"" name:"DIR" help:"The directory that holds the description, cluster.toml."`
-	Renew bool   `env:"-" help:"Reissue all certificates. A run in their last 90 days does so by itself."`
+	Dir string `arg:"" name:"DIR" help:"The directory that holds the description, cluster.toml."`
+	generateOptions
+}
+
+type generateOptions struct {
+	Renew       bool     `env:"-" help:"Reissue all certificates. A run in their last 90 days does so by itself."`
+	Rotate      string   `env:"-" placeholder:"STEP" help:"Take a step in replacing all secrets: add, switch or retire."`
+	MovedOrLost []string `env:"-" placeholder:"NODE" help:"All nodes of a shard whose data has moved or is given up."`
 }
 
 // Help returns the detailed help text.
 func (*generateCommand) Help() string {
 	return `Writes a file DIR/bundles/MACHINE for each machine, and names those that have changed. It contacts no ` +
-		`machine. DIR/secrets holds the CA, the cluster key and the certificates. Later runs keep them, so copy ` +
-		`that directory to a safe place. The bundles contain secrets too.
+		`machine. DIR/secrets holds the CA, the cluster key, the certificates and the history of the description. ` +
+		`Copy that directory to a safe place after each change. The bundles contain secrets too.
+
+It prints added and widened rights and lowered quotas, and refuses a description in which a shard keeps no node.
 
 cluster.toml has these keys:
 
@@ -35,26 +43,26 @@ It can also have these tables:
 
   [apps]      NAME = {machines = [...], port = 11212, prefix = "...", quota = "1G", rights = "read,write"}
               With listen = "IP", its proxy listens there instead of on 127.0.0.1, for anyone who can connect.
+              With password = true, it logs in with DIR/secrets/users/NAME.password instead of a certificate.
+              With group = "GROUP", that Unix group reads its certificate or password, not weensydb-secrets.
   [quotas]    "PREFIX" = "SIZE", for keys without an application of their own
   [settings]  settings of 'weensydb serve' for every node`
 }
 
 func (c *generateCommand) Run(s *session.Session) error {
-	r, err := generate(c.Dir, time.Now(), c.Renew)
+	r, err := generate(c.Dir, time.Now(), c.generateOptions)
 	if err != nil {
 		return err
 	}
 	return r.print(s)
 }
 
-const descriptionName = "cluster.toml"
-
 // generate updates the secrets and the bundles in dir. After an error, they are as before.
-func generate(dir string, now time.Time, renew bool) (*report, error) {
-	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, exit.Misused("%s is not a directory: name the directory that holds %s", dir, descriptionName)
+func generate(dir string, now time.Time, o generateOptions) (*report, error) {
+	if o.Rotate != "" && !slices.Contains(rotationSteps, o.Rotate) {
+		return nil, exit.Misused("--rotate %.60q: the steps are add, switch and retire", o.Rotate)
 	}
-	d, err := readDescription(filepath.Join(dir, descriptionName))
+	d, err := describedIn(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -63,21 +71,20 @@ func generate(dir string, now time.Time, renew bool) (*report, error) {
 		return nil, err
 	}
 	defer unlock()
-	secrets, err := loadSecrets(filepath.Join(dir, "secrets"), d, now, renew)
+	p, err := newPlan(dir, d, now, o)
 	if err != nil {
-		return nil, exit.Misused("%w", err)
-	}
-	out := &bundleDir{path: filepath.Join(dir, "bundles")}
-	if err := out.update(d, secrets, now); err != nil {
 		return nil, err
+	}
+	if err := p.checkShards(o.MovedOrLost); err != nil {
+		return nil, errors.Join(err, errors.New("nothing was changed"))
 	}
 
 	defer holdSignals()()
 	var j journal
-	if err := j.apply(slices.Concat(hideFromGit(secrets.dir, out.path), secrets.changes, out.changes)); err != nil {
+	if err := j.apply(slices.Concat(hideFromGit(p.secrets.dir, p.out.path), p.secrets.changes, p.out.changes)); err != nil {
 		return nil, j.rollBack(err)
 	}
-	return describeRun(d, secrets, out), nil
+	return p.describeRun(), nil
 }
 
 // hideFromGit lets a repository hold the description without the secrets.
@@ -91,62 +98,8 @@ func hideFromGit(dirs ...string) (changes []change) {
 	return changes
 }
 
-// A bundleDir is the directory of the bundles, with the changes that bring it up to date.
-type bundleDir struct {
-	path             string
-	changes          []change
-	changed, removed []string // machines
-}
-
-func (out *bundleDir) update(d *description, s *secrets, now time.Time) error {
-	machines := d.machines()
-	for _, machine := range machines {
-		files, err := filesOf(machine, d, s)
-		if err != nil {
-			return err
-		}
-		b := &bundle{Format: currentFormat, Machine: machine, Generated: now.UTC(), Files: files}
-		old := out.read(machine)
-		if old != nil && slices.Equal(old.Files, files) {
-			continue
-		}
-		if old != nil && !b.Generated.After(old.Generated) { // the clock was set back
-			b.Generated = old.Generated.Add(time.Nanosecond)
-		}
-		content, err := b.encode()
-		if err != nil {
-			return err
-		}
-		out.changes = append(out.changes, privateFile(filepath.Join(out.path, machine), content))
-		out.changed = append(out.changed, machine)
-	}
-	entries, err := os.ReadDir(out.path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	for _, e := range entries {
-		if !slices.Contains(machines, e.Name()) && out.read(e.Name()) != nil {
-			out.changes = append(out.changes, removal(filepath.Join(out.path, e.Name())))
-			out.removed = append(out.removed, e.Name())
-		}
-	}
-	return nil
-}
-
-// read returns the intact bundle of a machine, or nil.
-func (out *bundleDir) read(machine string) *bundle {
-	content, _, err := readExisting(filepath.Join(out.path, machine))
-	if err != nil {
-		return nil
-	}
-	b, err := readBundle(strings.NewReader(content))
-	if err != nil || b.Machine != machine {
-		return nil
-	}
-	return b
-}
-
-func describeRun(d *description, s *secrets, out *bundleDir) *report {
+func (p *plan) describeRun() *report {
+	s, out := p.secrets, p.out
 	r, expiry := new(report), s.expiry.Format(time.DateOnly)
 	if s.created {
 		r.say("created new secrets in %s; keep a copy in a safe place", s.dir)
@@ -162,10 +115,12 @@ func describeRun(d *description, s *secrets, out *bundleDir) *report {
 	if len(out.removed) > 0 {
 		r.say("removed bundles: %s; their machines keep what is installed", strings.Join(out.removed, " "))
 	}
+	p.describeEdit(r)
+	s.describeRotation(r)
 	if s.expiry.Equal(s.ca.cert.NotAfter) {
 		r.warn("the CA expires on %s, and so do all certificates; see \"Replace the secrets\" in docs/setup.md", expiry)
 	}
-	if d.archive != localArchive && !slices.ContainsFunc(s.archiveEnv, variable.isCredential) {
+	if p.archive != localArchive && !slices.ContainsFunc(s.archiveEnv, variable.isCredential) {
 		r.warn("the archiver has no credentials for S3: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into %s, "+
 			"and run this command again", filepath.Join(s.dir, "archive.env"))
 	}

@@ -14,8 +14,8 @@ import (
 	"weensydb/internal/core/quota"
 )
 
-// listing names the files of a bundle that not everyone can read, with their readers.
-func listing(b *bundle) string {
+// privateFiles names the files of a bundle that not everyone can read, with their readers.
+func privateFiles(b *bundle) string {
 	var names []string
 	for _, f := range b.Files {
 		if f.Readers != forAll {
@@ -61,12 +61,12 @@ join = ["db1:6164", "db2:6164", "db3:6164", "db4:6164", "db5:6164", "db6:6164"]
 		"blog - read,write *\nshop - read,write shop:\n")
 	wantFile(t, b, quotasPath, "\"*\" 1024MiB\n\"shop:\" 1024MiB\n")
 	wantIn(t, b.text(dropInPath(serverUnit)), "\nSupplementaryGroups=weensydb-services weensydb-secrets\n")
-	wantEqual(t, "secrets", listing(b), "server.pem users quotas cluster.key")
+	wantEqual(t, "secrets", privateFiles(b), "server.pem users quotas cluster.key")
 }
 
 func TestApplicationBundle(t *testing.T) {
 	b := generated(t, twoShards+shop+blog).bundle("web")
-	wantEqual(t, "secrets", listing(b), "blog.pem:weensydb-secrets")
+	wantEqual(t, "secrets", privateFiles(b), "blog.pem:weensydb-secrets")
 	wantFile(t, b, proxyPath, `server = "db1:11211,db2:11211,db3:11211,db4:11211,db5:11211,db6:11211"
 tls-ca = "/etc/weensydb/ca.crt"
 
@@ -103,7 +103,7 @@ func TestAdminBundle(t *testing.T) {
 	s.write("secrets/archive.env", "AWS_ACCESS_KEY_ID=id\n")
 	wantEqual(t, "output", s.generate(oneShard+inS3), "changed bundles: ops")
 	b := s.bundle("ops")
-	wantEqual(t, "secrets", listing(b),
+	wantEqual(t, "secrets", privateFiles(b),
 		"admin.pem:root cluster.key:root backup.pem archive.env:root prometheus.pem:prometheus")
 	wantFile(t, b, profilePath, `export WEENSYDB_SERVER=db1:6162,db2:6162,db3:6162
 export WEENSYDB_TLS_CA=/etc/weensydb/ca.crt
@@ -125,14 +125,14 @@ AWS_ACCESS_KEY_ID="id"
 func TestSingleServer(t *testing.T) {
 	s := generated(t, single)
 	wantFile(t, s.bundle("db1"), configPath, clientSettings)
-	wantEqual(t, "secrets", listing(s.bundle("db1")), "server.pem users quotas")
+	wantEqual(t, "secrets", privateFiles(s.bundle("db1")), "server.pem users quotas")
 	if profile := s.bundle("ops").text(profilePath); strings.Contains(profile, "CLUSTER") {
 		t.Errorf("the profile names a cluster:\n%s", profile)
 	}
 }
 
 func TestMachineWithAllRoles(t *testing.T) {
-	wantEqual(t, "secrets", listing(generated(t, allRoles).bundle("db1")), "server.pem users quotas cluster.key "+
+	wantEqual(t, "secrets", privateFiles(generated(t, allRoles).bundle("db1")), "server.pem users quotas cluster.key "+
 		"shop.pem:weensydb-secrets admin.pem:root backup.pem archive.env:root prometheus.pem:prometheus")
 }
 
@@ -263,7 +263,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 		s.write(descriptionName, twoShards+shop)
 		s.write(c.file, c.content)
 		before := stateOf(t, s.dir)
-		_, err := generate(s.dir, s.now, true)
+		_, err := generate(s.dir, s.now, generateOptions{Renew: true})
 		wantError(t, err, c.want)
 		wantState(t, c.file, stateOf(t, s.dir), before)
 	}
@@ -271,9 +271,9 @@ func TestBadInputChangesNothing(t *testing.T) {
 	must(t, os.Remove(other.path("secrets/ca.key")))
 	_, err := other.try(oneShard, false)
 	wantError(t, err, "only one of ca.crt and ca.key")
-	_, err = generate(other.path(descriptionName), other.now, false)
+	_, err = generate(other.path(descriptionName), other.now, generateOptions{})
 	wantError(t, err, "is not a directory")
-	_, err = generate(other.path("missing"), other.now, false)
+	_, err = generate(other.path("missing"), other.now, generateOptions{})
 	wantEqual(t, "exit code", exit.Code(err), exit.CodeUsage)
 }
 
@@ -295,7 +295,7 @@ func TestFailedWriteChangesNothing(t *testing.T) {
 		before := stateOf(t, s.dir)
 		for step := 1; ; step++ {
 			var err error
-			interceptSyncs(failingAt(step), func() { _, err = generate(s.dir, s.now, true) })
+			interceptSyncs(failingAt(step), func() { _, err = generate(s.dir, s.now, generateOptions{Renew: true}) })
 			if err == nil && step > 20 {
 				break
 			}

@@ -24,6 +24,7 @@ type consent struct {
 	Replace     bool     `env:"-" help:"Overwrite files that were edited by hand. Copies remain as FILE.replaced."`
 	RemoveUsers []string `env:"-" placeholder:"NAME" help:"Users made by hand that may lose their access."`
 	NewSecrets  bool     `env:"-" help:"Accept another CA or cluster key, although that cuts off their holders."`
+	AcceptOlder bool     `env:"-" help:"Accept a bundle from a copy of the description that lacks later changes."`
 	Machine     string   `env:"-" placeholder:"NAME" help:"This machine's name, if its host name and DNS differ."`
 }
 
@@ -36,8 +37,9 @@ It starts an empty node, which then joins its cluster or waits for 'weensydb clu
 		`restarts a server that has data, but says in every run whether that is needed. On a machine that is not a ` +
 		`node, it turns off the package's own server, unless that has data.
 
-It refuses a bundle that is older than the installed one, is meant for another machine, or has other secrets. It ` +
-		`also refuses one that would hide existing data, or change a member's address, shard or max-item-size.`
+It refuses a bundle that is older than the installed one, comes from an older copy of the description, is meant ` +
+		`for another machine, or has other secrets. It also refuses one that would hide existing data, or change a ` +
+		`member's address, shard or max-item-size.`
 }
 
 func (c *installCommand) Run(s *session.Session) error {
@@ -75,7 +77,7 @@ type installation struct {
 	before, after   dataDir // the directories that they name
 	edited          []string
 	changed         []string // the files with a new content, or that are removed
-	removedUsers    []string
+	users           accessChange
 	pending         []string // the settings for which the server must restart
 	running         string   // the next content of runningPath, or ""
 
@@ -151,6 +153,9 @@ func (in *installation) survey() error {
 	}
 	if in.after = in.before; in.wanted.dir() != in.before.path {
 		in.after = in.examine(in.wanted.dir())
+	}
+	if err := in.surveyUsers(); err != nil {
+		return err
 	}
 	return in.surveyRestart()
 }
@@ -232,9 +237,7 @@ func (in *installation) change() error {
 	} else {
 		in.tell("up to date")
 	}
-	if len(in.removedUsers) > 0 {
-		in.tell("removed users: %s", strings.Join(in.removedUsers, ", "))
-	}
+	in.describeUsers()
 	if err := services.update(); err != nil {
 		return err
 	}
@@ -264,6 +267,11 @@ func (in *installation) fileChanges() (changes []change, err error) {
 		changes = append(changes, privateFile(in.path(path+".replaced"), content))
 	}
 	for _, f := range in.next.Files {
+		if f.Path == usersPath && in.users.keepsFile {
+			if f.content, _, err = in.read(usersPath); err != nil {
+				return nil, err
+			}
+		}
 		group := groups[in.readersOf(f)]
 		changes = append(changes, change{
 			path: in.path(f.Path), content: f.content, mode: f.Readers.mode(), group: group, dirMode: 0o755,

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/auth"
 	"weensydb/internal/testutil"
 )
 
@@ -20,6 +21,7 @@ var onSync = func() error { return nil }
 func TestMain(m *testing.M) {
 	testutil.TempDirsInMemory()
 	testutil.CollectLessOften()
+	auth.DefaultCost = auth.Cost{Memory: 8, Passes: 1, Lanes: 1}
 	syncFile = func(*os.File) error { return onSync() }
 	syncDir = func(string) error { return onSync() }
 	os.Exit(m.Run())
@@ -63,9 +65,22 @@ type site struct {
 	t   *testing.T
 	dir string
 	now time.Time
+
+	movedOrLost []string // by default, the nodes of the usual descriptions
 }
 
-func newSite(t *testing.T) *site { return &site{t, t.TempDir(), time.Now().Truncate(time.Second)} }
+func newSite(t *testing.T) *site {
+	return &site{t, t.TempDir(), time.Now().Truncate(time.Second), strings.Fields("db1 db2 db3 db4 db5 db6")}
+}
+
+// copy returns a site with the description and the secrets, but without the bundles.
+func (s *site) copy() *site {
+	other := newSite(s.t)
+	other.write(descriptionName, s.read(descriptionName))
+	must(s.t, os.CopyFS(other.path("secrets"), os.DirFS(s.path("secrets"))))
+	other.now = s.now.Add(time.Hour)
+	return other
+}
 
 // generated returns a site with the bundles of a description.
 func generated(t *testing.T, description string) *site {
@@ -84,7 +99,7 @@ func (s *site) read(name string) string { return testutil.ReadSource(s.t, s.path
 func (s *site) try(description string, renew bool) (*report, error) {
 	s.write(descriptionName, description)
 	s.now = s.now.Add(time.Minute)
-	return generate(s.dir, s.now, renew)
+	return generate(s.dir, s.now, generateOptions{Renew: renew, MovedOrLost: s.movedOrLost})
 }
 
 // generate returns the output.

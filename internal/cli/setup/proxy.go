@@ -23,21 +23,28 @@ type proxyConfig struct {
 
 type proxyListener struct {
 	Address netip.AddrPort
-	Cert    string
+	User    string // only with a password
+	Secret  string // the file of its password or certificate
 }
 
 // addProxy keeps the nodes and the applications out of the unit, so that a reload applies their changes.
 func (c *composer) addProxy() {
 	config := proxyConfig{Servers: strings.Join(c.addresses(memcachePort), ",")}
 	for _, a := range c.apps {
-		if slices.Contains(a.machines, c.machine) {
-			cert := appCertDir + "/" + a.Name + ".pem"
-			c.add(cert, a.group, c.certOf(a.Name))
-			if a.group != forApps && !slices.Contains(config.Groups, a.group) {
-				config.Groups = append(config.Groups, a.group)
-			}
-			listener := proxyListener{netip.AddrPortFrom(a.listen, uint16(a.port)), cert}
-			config.Listeners = append(config.Listeners, listener)
+		if !slices.Contains(a.machines, c.machine) {
+			continue
+		}
+		listener := proxyListener{Address: netip.AddrPortFrom(a.listen, uint16(a.port))}
+		if a.hasPassword {
+			listener.User, listener.Secret = a.Name, appCertDir+"/"+a.Name+".password"
+			c.add(listener.Secret, a.group, c.secrets.passwords[a.Name]+"\n")
+		} else {
+			listener.Secret = appCertDir + "/" + a.Name + ".pem"
+			c.add(listener.Secret, a.group, c.certOf(a.Name))
+		}
+		config.Listeners = append(config.Listeners, listener)
+		if a.group != forApps && !slices.Contains(config.Groups, a.group) {
+			config.Groups = append(config.Groups, a.group)
 		}
 	}
 	if len(config.Listeners) == 0 {

@@ -23,30 +23,42 @@ type secrets struct {
 	clusterKey string
 	certs      map[subject]string // each with its private key
 	expiry     time.Time          // of all of certs
+	passwords  map[string]string  // by user
+	users      []auth.Entry       // with the hashes of passwords
 	archiveEnv []variable
+	last       *record // of the previous run
+	rotation   string  // as in a record
 
 	created, renewed bool
+	takesStep        bool // this run takes the step in rotation
+	dropsAuthority   bool // the certificates of earlier runs become invalid
 	changes          []change
 }
 
-// loadSecrets reads the directory, and adds in memory what d needs and the directory lacks.
-func loadSecrets(dir string, d *description, now time.Time, renew bool) (*secrets, error) {
-	s := &secrets{dir: dir, certs: map[subject]string{}}
+// load reads the directory, and adds in memory what d needs and the directory lacks.
+func (s *secrets) load(d *description, bundles *bundleDir, now time.Time, o generateOptions) (err error) {
+	s.certs, s.passwords = map[subject]string{}, map[string]string{}
+	if s.last, err = s.loadRecord(bundles); err != nil {
+		return err
+	}
+	if err := s.chooseStep(o.Rotate); err != nil {
+		return err
+	}
 	if err := s.loadAuthority(now); err != nil {
-		return nil, err
+		return err
 	}
 	if d.isCluster() {
 		if err := s.loadClusterKey(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if err := s.loadArchiveEnv(); err != nil {
-		return nil, err
+		return err
 	}
-	if err := s.loadCertificates(subjectsOf(d), now, renew); err != nil {
-		return nil, err
+	if err := s.loadUsers(d); err != nil {
+		return err
 	}
-	return s, s.removeUnused()
+	return s.loadCertificates(s.subjectsOf(d), now, o.Renew)
 }
 
 // read returns the text of a file in the directory, and whether it exists.
@@ -71,6 +83,15 @@ func (s *secrets) write(name, text string) {
 	s.changes = append(s.changes, privateFile(filepath.Join(s.dir, name), text))
 }
 
+// update writes a file unless it has this text.
+func (s *secrets) update(name, text string) error {
+	old, _, err := s.read(name)
+	if err == nil && old != text {
+		s.write(name, text)
+	}
+	return err
+}
+
 func (s *secrets) loadAuthority(now time.Time) error {
 	cert, hasCert, certErr := s.read("ca.crt")
 	key, hasKey, keyErr := s.read("ca.key")
@@ -87,36 +108,48 @@ func (s *secrets) loadAuthority(now time.Time) error {
 		}
 		s.write("ca.key", key)
 		s.write("ca.crt", cert)
+		s.rotation, s.takesStep, s.dropsAuthority = "", false, true
 	}
-	if s.ca, err = parseAuthority(cert, key, now); err != nil {
+	if s.takesStep || isRotating(s.rotation) {
+		err = s.rotateAuthority(cert, key, now)
+	} else {
+		s.ca, err = parseAuthority(cert, key, now)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", s.dir, err)
 	}
 	return nil
 }
 
+const clusterKeyName = "cluster.key"
+
 func (s *secrets) loadClusterKey() error {
-	const name = "cluster.key"
-	text, exists, err := s.read(name)
+	text, exists, err := s.read(clusterKeyName)
 	if err != nil {
 		return err
 	}
 	if !exists {
-		if text, err = transport.NewKeyText(); err != nil {
-			return err
-		}
-		s.write(name, text)
+		text, err = transport.NewKeyText()
 	}
-	if _, err := transport.KeyFingerprints(text); err != nil {
-		return withPath(filepath.Join(s.dir, name), err)
+	if err == nil && s.takesStep {
+		text, err = s.rotateClusterKey(text)
+	}
+	if err == nil {
+		_, err = transport.KeyFingerprints(text)
+	}
+	if err != nil {
+		return withPath(filepath.Join(s.dir, clusterKeyName), err)
 	}
 	s.clusterKey = text
-	return nil
+	return s.update(clusterKeyName, text)
 }
 
 // subjectsOf begins with the administrator.
-func subjectsOf(d *description) (all []subject) {
-	for _, user := range d.users() {
-		all = append(all, subject{name: user.Name})
+func (s *secrets) subjectsOf(d *description) (all []subject) {
+	for _, user := range s.users {
+		if user.Hash == nil {
+			all = append(all, subject{name: user.Name})
+		}
 	}
 	for _, host := range d.hosts() {
 		all = append(all, subject{name: host, isNode: true})
@@ -166,11 +199,14 @@ func (s *secrets) chooseExpiry(current, now time.Time, renew bool) {
 	s.renewed = !current.IsZero() && (renew || !current.Equal(s.expiry))
 }
 
-// removeUnused deletes the certificates of former nodes and users.
+// removeUnused deletes the certificates and passwords of former nodes and users, and the rest of a rotation.
 func (s *secrets) removeUnused() error {
 	used := map[string]bool{}
 	for holder := range s.certs {
 		used[strings.ToLower(holder.file())] = true // a file system may ignore case
+	}
+	for user := range s.passwords {
+		used[strings.ToLower(passwordFile(user))] = true
 	}
 	for _, kind := range []string{"nodes", "users"} {
 		entries, err := os.ReadDir(filepath.Join(s.dir, kind))
@@ -179,12 +215,13 @@ func (s *secrets) removeUnused() error {
 		}
 		for _, e := range entries {
 			name := filepath.Join(kind, e.Name())
-			if e.Type().IsRegular() && strings.HasSuffix(name, ".pem") && !used[strings.ToLower(name)] {
+			isOurs := strings.HasSuffix(name, ".pem") || s.hadPassword(name)
+			if e.Type().IsRegular() && isOurs && !used[strings.ToLower(name)] {
 				s.changes = append(s.changes, removal(filepath.Join(s.dir, name)))
 			}
 		}
 	}
-	return nil
+	return s.removeNextAuthority()
 }
 
 // A variable is part of the environment of a service or a shell.

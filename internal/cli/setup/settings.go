@@ -46,7 +46,7 @@ var defaultSettings = []setting{
 
 // reservedSettings follow from the description, or contradict it.
 var reservedSettings = strings.Fields(`weensy memcache http socket-mode insecure config
-	tls-cert tls-key tls-client-ca auth-file quota-file
+	tls-cert tls-key tls-client-ca tls-cert-optional auth-file quota-file
 	cluster cluster-key advertise join bootstrap shard enable-shards
 	cache cache-file ssd ssd-min-value ssd-timeout`)
 
@@ -125,6 +125,9 @@ func (d *description) settingsOf(n node) []setting {
 		{"tls-client-ca", caPath},
 		{"auth-file", usersPath},
 		{"quota-file", quotasPath},
+	}
+	if slices.ContainsFunc(d.apps, func(a app) bool { return a.hasPassword }) {
+		all = append(all, setting{"tls-cert-optional", true})
 	}
 	for _, s := range defaultSettings {
 		if !slices.ContainsFunc(d.settings, func(own setting) bool { return own.name == s.name }) {

@@ -1,5 +1,6 @@
 // Package setup implements the setup command. 'setup generate' turns a description into one bundle of files for
-// each machine, and 'setup install' installs a bundle on a machine with the Debian package.
+// each machine, 'setup install' installs a bundle on a machine with the Debian package, and 'setup check' compares
+// the description with what runs.
 package setup
 
 import (
@@ -19,6 +20,7 @@ import (
 type Command struct {
 	Generate generateCommand `cmd:"" group:"Commands:" help:"Make a bundle for each machine of a description."`
 	Install  installCommand  `cmd:"" group:"Commands:" help:"Install a bundle on this machine, and start its services."`
+	Check    checkCommand    `cmd:"" group:"Commands:" help:"Compare a description with the running cluster."`
 }
 
 // Help returns the detailed help text.
@@ -35,11 +37,12 @@ func (*Command) Help() string {
 Then run, on ops:
 
   weensydb setup generate .
-  for m in $(ls bundles); do ssh $m weensydb setup install - <bundles/$m; done
+  for m in $(ls bundles); do ssh $m weensydb setup install - <bundles/$m || break; done
   . /etc/profile.d/weensydb.sh
   weensydb cluster create
+  weensydb setup check .
 
-After a change of the description, repeat the first two lines. See docs/production.md and docs/setup.md.`
+After a change of the description, repeat the first two lines and the last. See docs/production.md and docs/setup.md.`
 }
 
 // A report is what a successful run tells the operator.

@@ -31,16 +31,23 @@ func credentialsHaveLeaked(s *site) {
 	s.await("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")
 
 	const asShop = "--user shop --password-file "
-	const password = "$machine/../db1/root/shop.password"
-	s.playBlocks(blocks[1:]) // the first time, this adds the user
-	s.run("ops", "cp "+password+" leaked.password")
+	s.edit("ops", "cluster.toml", " [apps]", `+shop = {prefix = "shop:", password = true}`)
+	s.install()
+	s.run("ops", "cp secrets/users/shop.password leaked.password")
 	s.await("ops", fmt.Sprintf(accepting, asShop+"leaked.password"), "6")
-	s.playBlocks(blocks[1:])
-	s.await("ops", fmt.Sprintf(accepting, asShop+password), "6")
+	s.run("ops", "rm secrets/users/shop.password")
+	s.install()
+	s.await("ops", fmt.Sprintf(accepting, asShop+"secrets/users/shop.password"), "6")
 	s.run("ops", fmt.Sprintf(accepting, asShop+"leaked.password"), "0")
+	s.run("ops", "sed -i /^shop/d cluster.toml")
+	s.apply()
 
-	// Another certificate leaks, now that a user has been added by hand.
-	const install = "ssh $m weensydb setup install --replace --remove-users app2,shop - <bundles/$m"
+	// A user that was added by hand blocks no renewal, but the next change of the users.
+	s.run("db1", "weensydb user add guest --no-password --auth-file /etc/weensydb/users", "...")
+	s.run("ops", "weensydb setup generate . --renew", "...")
+	s.install()
+	s.wantDifference("db1.example.com: The machine differs from its bundle in: users.")
+	const install = "ssh $m weensydb setup install --replace --remove-users app2,guest - <bundles/$m"
 	s.run("ops", "cp secrets/users/app2.pem leaked.pem && "+thief, "6")
 	s.run("ops", "sed -i s/^app2/app3/ cluster.toml")
 	s.run("ops", "weensydb setup generate . && for m in $(ls bundles); do "+install+"; done", "...")

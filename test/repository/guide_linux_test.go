@@ -4,6 +4,7 @@ package repository
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,15 +70,32 @@ func (s *site) awaitCluster() {
 	s.await("ops", "weensydb cluster status --wait 3", "cluster ...: 2 shards, balanced", "...")
 }
 
-// apply runs the guide's commands for a changed description, which must not ask for a restart.
+// applyCommands returns the two commands of the guide for a changed description.
+func applyCommands() (generate, installAndCheck string) {
+	steps := consoleSteps(blocksOf(section(manualPage("safeguards"), "Limit each application"))[1].lines[1:])
+	return steps[0].command, steps[1].command
+}
+
+// apply runs the guide's commands for a changed description, after which nothing may remain to do.
 func (s *site) apply() {
 	s.t.Helper()
-	commands := blocksOf(section(manualPage("safeguards"), "Limit each application"))[1]
-	for _, step := range consoleSteps(commands.lines[1:]) {
-		if output := s.output("ops", step.command); strings.Contains(output, "restart") {
-			s.t.Fatalf("%s:\n%s", step.command, output)
-		}
-	}
+	generate, installAndCheck := applyCommands()
+	s.run("ops", generate, "...")
+	s.run("ops", installAndCheck+" --wait 50s", "...", "no differences")
+}
+
+// install is apply without the check.
+func (s *site) install() {
+	s.t.Helper()
+	generate, installAndCheck := applyCommands()
+	install, _, _ := strings.Cut(installAndCheck, " && ")
+	s.run("ops", generate+" && "+install, "...")
+}
+
+// wantDifference requires that the check fails, with these lines among others.
+func (s *site) wantDifference(lines ...string) {
+	s.t.Helper()
+	s.await("ops", "! weensydb setup check . --wait 0", slices.Concat([]string{"..."}, lines, []string{"..."})...)
 }
 
 // withClient runs testdata/site/client from before do until after it, and returns how often it got each reply.
@@ -103,9 +121,28 @@ func (s *site) withoutFailedWrites(do func()) {
 	if len(replies) != 1 || replies["HD"] == 0 {
 		s.t.Fatalf("the replies to the client's writes: %v", replies)
 	}
+	s.wantCounted(replies)
+}
+
+// withoutLostWrites is withoutFailedWrites for a procedure with downtime.
+func (s *site) withoutLostWrites(do func()) {
+	s.t.Helper()
+	s.wantCounted(s.withClient("incr", do))
+}
+
+// wantCounted requires that the client's counters have each acknowledged increment, and perhaps the other ones.
+func (s *site) wantCounted(replies map[string]int) {
+	s.t.Helper()
 	const counters = "for key in $(weensydb keys client:); do weensydb get $key && echo; done"
-	s.run("ops", counters+" | awk '{ sum += $1 } END { print sum }'", fmt.Sprint(replies["HD"]))
-	s.run("ops", "weensydb delete --prefix client:", "DELETED 20") // too few for a burst in the archive
+	var sum, sent int
+	_, err := fmt.Sscan(s.output("ops", counters+" | awk '{ sum += $1 } END { print sum }'"), &sum)
+	for _, count := range replies {
+		sent += count
+	}
+	if err != nil || replies["HD"] == 0 || sum < replies["HD"] || sum > sent {
+		s.t.Fatalf("the counters add up to %d (%v), after these replies: %v", sum, err, replies)
+	}
+	s.run("ops", "weensydb delete --prefix client:", "DELETED ...") // too few for a burst in the archive
 }
 
 func (s *site) loseDisks(machines ...string) {
@@ -181,11 +218,13 @@ func addShard(s *site) {
 	blocks := blocksOf(section(manualPage("maintenance"), "Add a shard"))
 	s.withoutFailedWrites(func() {
 		s.playBlocks(blocks[:1])
-		s.apply()
+		s.install()
 		s.playBlocks(blocks[1:])
 	})
 	s.run("ops", "sed -i /db7/d cluster.toml")
-	s.apply()
+	s.run("ops", "weensydb setup generate . --moved-or-lost $(seq -s , -f db%g.example.com 7 9)", "...")
+	s.install()
+	s.wantDifference("shard 2: The description does not have this shard.", "  weensydb cluster shard remove 2")
 	s.run("ops", "weensydb cluster shard remove 2 2>/dev/null", "removed shard 2")
 	for _, machine := range []string{"db7", "db8", "db9"} {
 		s.await(machine, "! systemctl is-active weensydb", "inactive")
@@ -200,7 +239,8 @@ func clusterMoves(s *site) {
 	s.await("ops", "weensydb cluster status | grep -cE '^0 .*(leader|follower).* ready$'", "5")
 	s.await("ops", "weensydb cluster status | grep -c '^0 .* ready$'", "6")
 	s.run("ops", `sed -i 's/"db[123].example.com", //g' cluster.toml`)
-	s.apply()
+	s.install()
+	s.wantDifference("  weensydb cluster remove 3 --shard 0")
 	s.play(remove)
 	awaitArchive(s, "moved")
 	s.awaitCluster()

@@ -43,7 +43,7 @@ func TestRecovery(t *testing.T) {
 	machines := append([]string{"app", "ops"}, sixNodes...)
 	old := newSite(t, machines...)
 	old.describe("")
-	old.apply()
+	old.install()
 	old.run("ops", useProfile+" && weensydb cluster create", "...", "created cluster ...")
 	old.run("ops", "seq -f 'set key:%g a' 100 | weensydb txn", "...")
 	old.run("ops", "weensydb send jobs first", "...")
@@ -119,7 +119,7 @@ func TestSetUpByHand(t *testing.T) {
 	haproxyLeavesSilentNode(s)
 }
 
-// TestSingleServer sets one up, restores it, converts it to a cluster, and restores that without shards.
+// TestSingleServer sets one up, restores it, moves it, grows it into a cluster, and restores that without shards.
 func TestSingleServer(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "db1", "db2", "db3", "app", "ops")
@@ -136,28 +136,28 @@ func TestSingleServer(t *testing.T) {
 	s.run("ops", "weensydb delete greeting", "DELETED...")
 	s.play(restore[:start] + restore[end:])
 	s.run("ops", "weensydb get greeting", "hello")
+	s.run("db1", "rm -r /var/lib/weensydb/data.empty")
 
 	const install = "ssh db1.example.com weensydb setup install - <bundles/db1.example.com"
 	s.edit("ops", "cluster.toml", "+[settings]", "+threads = 2")
 	s.run("ops", "weensydb setup generate .", "changed bundles: db1.example.com")
+	s.wantDifference("db1.example.com: The machine differs from its bundle in: settings.", "  "+install)
 	s.run("ops", install, "...: installed", "...: restart needed for threads; ...")
 	s.run("ops", install, "...: up to date", "...: restart needed for threads; ...")
+	s.wantDifference("db1.example.com: The server needs a restart for threads.")
 	s.run("db1", "systemctl restart weensydb")
 	s.run("ops", install, "...: up to date")
 
-	s.run("db1", "systemctl stop weensydb && rm -r /var/lib/weensydb/data.empty")
-	s.run("db1", consoleSteps(strings.Split(restore[start:end], "\n"))[0].command, "...")
-	s.run("ops", "ssh db1.example.com cat /etc/weensydb/cluster.key >secrets/cluster.key")
-	s.setShards("[[db1, db2, db3]]")
-	s.apply()
-	s.run("db1", "systemctl start weensydb")
+	moveSingleServer(s)
+	growSingleServer(s)
 	const unsharded = "cluster ...: 3 of 3 voters reachable, tolerates 1 failure"
-	s.run("ops", useProfile+" && weensydb cluster status --wait 3", unsharded, "...")
+	s.run("ops", "weensydb cluster status --wait 3", unsharded, "...")
 	s.run("ops", "weensydb delete greeting", "DELETED...")
 
 	s.loseDisks("db1", "db2", "db3")
-	s.apply()
+	s.install()
 	s.wantOutage("db1")
+	s.wantDifference("The state of the cluster is unknown: no member of the cluster answers.")
 	s.play(restore)
 	s.run("ops", "weensydb cluster status --wait 3", unsharded, "...")
 	s.run("ops", "weensydb get greeting", "hello")

@@ -139,6 +139,7 @@ func backupsFail(s *site) {
 
 func diskDied(s *site) {
 	oneNode, rest, _ := strings.Cut(situation("A disk died"), "### Two nodes")
+	oneNode, _, _ = strings.Cut(oneNode, lostMachineHeading)
 	twoNodes, allNodes, _ := strings.Cut(rest, "### All nodes")
 	allNodes, _, _ = strings.Cut(allNodes, firstShardHeading)
 	s.run("db5", "systemctl kill --signal KILL weensydb")

@@ -304,3 +304,13 @@ func TestFailedWriteChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A minimized system has no /usr/share/doc.
+func TestProgramsNeedNoDocumentation(t *testing.T) {
+	b := generated(t, allRoles).bundle("db1")
+	wantIn(t, b.text(configDir+"/prometheus.yml"), "rule_files: [/usr/share/weensydb/alerts.yml]")
+	for _, f := range b.Files {
+		text := strings.ReplaceAll(f.content, "Documentation=file:/usr/share/doc", "")
+		wantEqual(t, f.Path+" needs /usr/share/doc", strings.Contains(text, "/usr/share/doc"), false)
+	}
+}

@@ -1,5 +1,5 @@
 global: {scrape_interval: 15s, evaluation_interval: 15s}
-rule_files: [/usr/share/doc/weensydb/deploy/alerts.yml]
+rule_files: [/usr/share/weensydb/alerts.yml]
 # The rules refer to the names of these jobs.
 scrape_configs:
   - job_name: weensydb

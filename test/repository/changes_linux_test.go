@@ -104,8 +104,9 @@ func loseAdminMachine(s *site) {
 
 		s.run("ops", "rm -r $machine/root/* && cp -R $machine/copy/* . && "+generate, "changed bundles: ...")
 		s.wantDifference("ops.example.com: The machine differs from its bundle in: ...")
-		s.play(situation("The admin machine is lost"))
+		s.apply()
 	})
+	s.run("ops", useProfile+" && systemctl start weensydb-backup")
 	s.run("ops", "weensydb verify /var/backups/weensydb/*.backup", "whole: ...")
 	awaitArchive(s, "archived")
 }

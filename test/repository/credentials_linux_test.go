@@ -73,7 +73,8 @@ func certificatesHaveExpired(s *site) {
 	s.run("ops", "! weensydb health", "weensydb: ...certificate has expired...")
 	s.run("app", "! weensydb get cart:7"+viaProxy, "weensydb: ...")
 
-	s.play(section(manualPage("maintenance"), "Renew the certificates"))
+	s.wantDifference("db1.example.com: The node does not answer: ...certificate has expired...")
+	s.apply()
 	s.awaitCluster()
 	s.await("ops", "weensydb health", "healthy")
 	s.run("app", "weensydb keys cart:"+viaProxy+" | wc -l", "500")

@@ -192,7 +192,8 @@ func maintain(s *site) {
 	s.play(section(manualPage("maintenance"), "Restart the nodes"))
 
 	s.withoutFailedWrites(func() {
-		s.play(section(manualPage("maintenance"), "Renew the certificates"))
+		s.run("ops", "weensydb setup generate . --renew", "renewed the certificates until ...", "...")
+		s.apply()
 		const served = "openssl s_client -connect db6.example.com:6163 -cert /etc/weensydb/admin.pem 2>/dev/null"
 		serial := s.output("ops", "openssl x509 -noout -serial -in secrets/nodes/db6.example.com.pem")
 		s.await("ops", served+" | openssl x509 -noout -serial", strings.TrimSpace(serial))
@@ -217,9 +218,9 @@ func checkPrometheus(s *site) {
 func addShard(s *site) {
 	blocks := blocksOf(section(manualPage("maintenance"), "Add a shard"))
 	s.withoutFailedWrites(func() {
-		s.playBlocks(blocks[:1])
-		s.install()
-		s.playBlocks(blocks[1:])
+		s.playBlocks(blocks)
+		s.apply()
+		s.run("ops", "weensydb cluster status", "cluster ...: 3 shards, balanced", "...")
 	})
 	s.run("ops", "sed -i /db7/d cluster.toml")
 	s.run("ops", "weensydb setup generate . --moved-or-lost $(seq -s , -f db%g.example.com 7 9)", "...")

@@ -73,8 +73,13 @@ func (in *installation) checkUsers() error {
 		in.users.path, strings.Join(lockedOut, ", "), textio.ShellJoin(strings.ReplaceAll(list, "\n", ",")))
 }
 
-// describeUsers adds the changes to the report.
-func (in *installation) describeUsers() {
+// describeAccess adds the changes of users and listeners to the report.
+func (in *installation) describeAccess() {
+	for _, address := range listenAddresses(in.next.text(proxyPath)) {
+		if !address.Addr().IsLoopback() && !slices.Contains(in.proxyAddresses, address) {
+			in.tell("the proxy now listens on %s, for anyone who can connect", address)
+		}
+	}
 	if len(in.users.removed) > 0 {
 		in.tell("removed users: %s", strings.Join(in.users.removed, ", "))
 	}

@@ -28,6 +28,9 @@ func (*checkCommand) Help() string {
 		`of this machine. It names the machines that it could not check. For load, disks and other problems that ` +
 		`do not concern the description, use 'weensydb health'.
 
+With --json, it prints an object with agrees, differences and unchecked. A difference has name, where, summary, and ` +
+		`a command or advice. During a replacement of the secrets, there is also next_rotation_step.
+
 Exit codes: 0 all that was checked agrees, which includes every node; 1 there is a difference; 2 usage error.`
 }
 
@@ -68,6 +71,7 @@ type comparison struct {
 	Agrees      bool         `json:"agrees"`
 	Differences []difference `json:"differences"`
 	Unchecked   []unchecked  `json:"unchecked"`
+	NextStep    string       `json:"next_rotation_step,omitempty"` // while the old secrets still work
 
 	plan *plan
 }
@@ -105,6 +109,9 @@ func compare(p *plan, seen *observation, local *machine) *comparison {
 	}
 	c.compareArchive(seen)
 	c.Agrees = len(c.Differences) == 0
+	if isRotating(p.secrets.rotation) {
+		c.NextStep = stepAfter(p.secrets.rotation)
+	}
 	return c
 }
 

@@ -72,6 +72,7 @@ type scene struct {
 }
 
 func newScene(t *testing.T) *scene {
+	t.Setenv("WEENSYDB_CLUSTER", "db0:6164,db1:6164")
 	s := generated(t, twoShards+shop)
 	ops := newHost(t, "ops")
 	ops.install(s.bundle("ops"), consent{})
@@ -93,6 +94,12 @@ func (s *scene) edit(old, with string) {
 	s.ops.update(s.site, replaced(s.t, twoShards+shop, old, with))
 }
 
+// apply is edit, after which the nodes that answer have their bundles too.
+func (s *scene) apply(old, with string) {
+	s.edit(old, with)
+	s.seen.nodes = observationOf(s.t, s.site).nodes
+}
+
 func TestCheckFindsEachDifference(t *testing.T) {
 	const install = "ssh db2 weensydb setup install - <bundles/db2"
 	const restart = "ssh db2 systemctl restart weensydb && weensydb cluster status --timeout 10m --wait 3"
@@ -105,7 +112,7 @@ func TestCheckFindsEachDifference(t *testing.T) {
 		{"edited", func(s *scene) { s.write(descriptionName, twoShards) }, "secrets.\n  weensydb setup generate "},
 		{"deleted line", func(s *scene) { s.write(descriptionName, oneShard) }, "--moved-or-lost db4,db5,db6"},
 		{"settings", func(s *scene) { s.edit("3G", "6G") }, "db2: The machine differs from its bundle in: settings, quotas.\n  " + install},
-		{"users", func(s *scene) { s.edit("}", ", rights = 'read'}") }, "in: users.\n  " + install},
+		{"users", func(s *scene) { s.edit("}", ", rights = 'read'}") }, install + "\n  If users were added there by hand"},
 		{"certificate", func(s *scene) { s.renew() }, "in: certificate.\n  " + install},
 		{"CA", func(s *scene) { s.rotate(addStep) }, "in: CA.\n  " + install},
 		{"cluster key", func(s *scene) { s.seen.status.Nodes[1].Keys = nil }, "in: cluster key.\n  " + install},
@@ -118,15 +125,25 @@ func TestCheckFindsEachDifference(t *testing.T) {
 		{"restoring", func(s *scene) { s.seen.status.Restoring = true }, "A restore has not ended"},
 		{"moving", func(s *scene) { *s.seen.status.Moving = true }, "--wait 1h"},
 		{"unavailable", func(s *scene) { s.seen.status.Nodes[4].Role = admin.Unreachable }, "shard 1: Fault tolerance is lost"},
-		{"shard", func(s *scene) { s.edit(`, ["db4", "db5", "db6"]`, "") }, "\n  weensydb cluster shard remove 1\n"},
+		{"shard", func(s *scene) { s.apply(`, ["db4", "db5", "db6"]`, "") }, "\n  weensydb cluster shard remove 1\n"},
+		{"shard, not installed", func(s *scene) { s.edit(`, ["db4", "db5", "db6"]`, "") }, "this shard.\n  Resolve the"},
+		{"shard, not generated", func(s *scene) { s.write(descriptionName, oneShard+shop) }, "this shard.\n  Resolve the"},
+		{"shell of another cluster", func(s *scene) {
+			s.t.Setenv("WEENSYDB_CLUSTER", "other:6164")
+			s.apply(`, ["db4", "db5", "db6"]`, "")
+		}, "remove 1 --cluster db1:6164,db2:6164,db3:6164 --cluster-key secrets/cluster.key\n"},
 		{"new node", func(s *scene) { s.edit("db5", "db7") }, "db7: The node has not joined shard 1."},
 		{"old node", func(s *scene) { s.edit("db5", "db7") }, "node 2 of shard 1.\n  Remove it only when"},
 		{"replaced node", func(s *scene) {
-			s.edit("db5", "db7")
+			s.apply("db5", "db7")
 			learner := s.seen.status.Nodes[4]
 			learner.ID, learner.Address, learner.Voter = 4, "db7:6164", false
 			s.seen.status.Nodes = append(s.seen.status.Nodes, learner)
 		}, "db5: The description does not have node 2 of shard 1.\n  weensydb cluster remove 2 --shard 1\n"},
+		{"learner", func(s *scene) {
+			n := &s.seen.status.Nodes[4]
+			n.Role, n.Voter, n.Ready, n.Error = admin.Learner, false, false, admin.ReasonCatchingUp
+		}, "db5: The node is not ready: catching up."},
 		{"voters", func(s *scene) { s.seen.status.Nodes[1].Voter, s.seen.status.Nodes[2].Voter = false, false }, "1 of 3 voters"},
 		{"policy", func(s *scene) { s.seen.status.Eviction = store.EvictAny }, "\n  weensydb cluster evict none\n"},
 		{"policy of a shard", func(s *scene) { s.seen.status.Shards[1].Eviction = store.EvictAny }, "Shard 1 has the eviction"},

@@ -93,11 +93,15 @@ func (in *installation) checkSecrets() error {
 		return nil
 	}
 	// As on the cluster port, each side must accept the key that the other presents.
-	if !slices.Contains(next, old[0]) || !slices.Contains(old, next[0]) {
-		return fmt.Errorf("the bundle's cluster key is unrelated to %s, or skips a step of a rotation; copy that "+
-			"file into the directory secrets and generate again, or add --new-secrets to replace the key", path)
+	switch acceptsOld, acceptsNext := slices.Contains(next, old[0]), slices.Contains(old, next[0]); {
+	case acceptsOld && acceptsNext:
+		return nil
+	case acceptsOld:
+		return fmt.Errorf("the bundle's cluster key skips a step of a rotation, which %s lacks; add --new-secrets on "+
+			"every machine, which interrupts the cluster until all have their bundles", path)
 	}
-	return nil
+	return fmt.Errorf("the bundle's cluster key is unrelated to %s; copy that file into the directory secrets and "+
+		"generate again, or add --new-secrets to replace the key", path)
 }
 
 func (in *installation) checkAge() error {
@@ -111,15 +115,22 @@ func (in *installation) checkAge() error {
 
 // checkHistory refuses a new bundle from a copy of the description that lacks the installed revision.
 func (in *installation) checkHistory() error {
-	if in.AcceptOlder || in.previous == nil || in.next.Revision == 0 || in.otherAuthority() != "" {
+	if in.AcceptOlder || in.previous == nil || in.next.Revision == 0 {
 		return nil
 	}
-	if in.next.includes(in.previous.history) || in.next.hasFilesOf(in.previous) {
+	hasOtherCA := in.otherAuthority() != ""
+	isShared := func(digest string) bool { return slices.Contains(in.previous.Digests, digest) }
+	isOtherSite := hasOtherCA && !slices.ContainsFunc(in.next.Digests, isShared)
+	if isOtherSite || in.next.includes(in.previous.history) || in.next.hasFilesOf(in.previous) {
 		return nil
 	}
 	refusals := []error{fmt.Errorf("the bundle comes from an older copy of the description, which lacks the installed "+
 		"revision %d of %s; use the current copy of %s and secrets, or repeat the later changes and add --accept-older",
 		in.previous.Revision, in.previous.Generated.Format(time.DateTime+" MST"), descriptionName)}
+	if hasOtherCA {
+		refusals = append(refusals, errors.New("the secrets were replaced after that copy was made, so do not use its "+
+			"CA, cluster key or passwords again; see \"Replace the secrets\" in docs/setup.md"))
+	}
 	for _, change := range in.users.widened {
 		refusals = append(refusals, errors.New("it would have "+change))
 	}

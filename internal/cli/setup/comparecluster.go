@@ -3,6 +3,8 @@ package setup
 import (
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -43,6 +45,28 @@ func (c *comparison) waitCommand() string {
 	return textio.ShellJoin("weensydb", "setup", "check", c.plan.dir, "--wait", "1h")
 }
 
+// clusterCommand names the cluster, unless the shell's variable already leads there.
+func (c *comparison) clusterCommand(arguments string) string {
+	command, addresses := "weensydb cluster "+arguments, c.plan.addresses(clusterPort)
+	isOurs := func(addr string) bool { return slices.Contains(addresses, addr) }
+	if slices.ContainsFunc(strings.Split(os.Getenv("WEENSYDB_CLUSTER"), ","), isOurs) {
+		return command
+	}
+	key := filepath.Join(c.plan.secrets.dir, clusterKeyName)
+	return command + " " + textio.ShellJoin("--cluster", strings.Join(addresses, ","), "--cluster-key", key)
+}
+
+// addChange names a command that changes the cluster only once the description is installed. Until then, the
+// description may be a mistake or an older copy.
+func (c *comparison) addChange(d difference, arguments string) {
+	if c.has("data_left_behind") || c.has("not_generated") || c.has("missed_bundle") {
+		d.Advice = "Resolve the differences above first."
+	} else {
+		d.Command = c.clusterCommand(arguments)
+	}
+	c.add(d)
+}
+
 // explainMissingCluster has no command for empty nodes, because they may have lost their disks.
 func (c *comparison) explainMissingCluster(seen *observation) {
 	first, _, _ := strings.Cut(seen.clusterErr.Error(), "\n")
@@ -69,6 +93,10 @@ func (c *comparison) compareMembership(n observedNode, status admin.Status) {
 	for _, m := range members {
 		if m.Role != admin.Unreachable && !slices.Equal(m.Keys, keys) {
 			c.addMissedBundle(n.host, "cluster key", true)
+		}
+		if m.Role == admin.Learner && !m.ReadyForRestore() { // the rules of health cover the voters
+			c.add(difference{Name: "catching_up", Where: n.host, Summary: "The node is not ready: " + m.Error + ".",
+				Command: c.waitCommand(), settles: true})
 		}
 	}
 }
@@ -100,8 +128,8 @@ func (c *comparison) compareShard(g health.Group) {
 	}
 	where, size := fmt.Sprint("shard ", id), c.plan.sizeOf(id)
 	if size == 0 {
-		c.add(difference{Name: "shard_to_remove", Where: where, Summary: "The description does not have this shard.",
-			Command: fmt.Sprint("weensydb cluster shard remove ", id)})
+		d := difference{Name: "shard_to_remove", Where: where, Summary: "The description does not have this shard."}
+		c.addChange(d, fmt.Sprint("shard remove ", id))
 		return
 	}
 	var others []health.Member
@@ -117,11 +145,11 @@ func (c *comparison) compareShard(g health.Group) {
 		d := difference{Name: "node_to_remove", Where: hostOf(m.Address),
 			Summary: fmt.Sprintf("The description does not have node %d of shard %d.", m.ID, id)}
 		if len(ready) == size {
-			d.Command = fmt.Sprint("weensydb cluster remove ", m.ID, flag)
+			c.addChange(d, fmt.Sprint("remove ", m.ID, flag))
 		} else {
 			d.Advice, d.settles = "Remove it only when all other nodes of the shard are ready.", true
+			c.add(d)
 		}
-		c.add(d)
 	}
 	if voters, wanted := g.Voters().All, founding.VotersFor(size); voters < wanted && len(ready) == size {
 		c.add(difference{Name: "too_few_voters", Where: where, Summary: fmt.Sprintf("It has %d of %d voters.", voters, wanted),
@@ -134,8 +162,8 @@ func (c *comparison) compareEviction(status admin.Status) {
 	has, wanted := status.Eviction.String(), settings.eviction()
 	if has != wanted && status.Leader != 0 {
 		summary := fmt.Sprintf("The eviction policy is %s, but the description has %s.", has, wanted)
-		c.add(difference{Name: "eviction_policy", Summary: summary, Command: "weensydb cluster evict " + wanted,
-			Advice: fmt.Sprintf("To keep the policy instead, set evict = %q in [settings].", has)})
+		advice := fmt.Sprintf("To keep the policy instead, set evict = %q in [settings].", has)
+		c.addChange(difference{Name: "eviction_policy", Summary: summary, Advice: advice}, "evict "+wanted)
 	}
 }
 

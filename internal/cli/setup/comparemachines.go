@@ -61,8 +61,12 @@ func (c *comparison) compareNode(n observedNode) {
 }
 
 func (c *comparison) addMissedBundle(machine, parts string, settles bool) {
-	c.add(difference{Name: "missed_bundle", Where: machine, Summary: "The machine differs from its bundle in: " + parts + ".",
-		Command: c.installCommand(machine), settles: settles})
+	d := difference{Name: "missed_bundle", Where: machine, Command: c.installCommand(machine), settles: settles}
+	d.Summary = "The machine differs from its bundle in: " + parts + "."
+	if parts == "users" {
+		d.Advice = "If users were added there by hand, add them to the description, and install with --replace."
+	}
+	c.add(d)
 }
 
 // compareStart finds a pending restart. The group of a node's files changes at the first start after its bundle.
@@ -74,7 +78,7 @@ func (c *comparison) compareStart(n observedNode) {
 		command = c.installCommand(n.host) + " && " + command
 	}
 	if c.plan.isCluster() {
-		command += fmt.Sprint(" && weensydb cluster status --timeout 10m --wait ", c.plan.fewestVoters())
+		command += " && " + c.clusterCommand(fmt.Sprint("status --timeout 10m --wait ", c.plan.fewestVoters()))
 	}
 	if len(reasons) > 0 {
 		summary := "The server needs a restart for " + strings.Join(reasons, ", ") + "."

@@ -63,7 +63,8 @@ func TestWiderAccessIsPrinted(t *testing.T) {
 		{"a = {prefix = 'a:c', rights = 'write'}", ""},
 		{"a = {rights = 'write'}", "\nwidened the rights of a from write on the prefix a:c to write on all keys"},
 		{"b = {rights = 'admin'}", "\nadded user b: admin on all keys"},
-		{"b = {rights = 'admin', password = true}", "\nset the password of b"},
+		{"b = {rights = 'admin', password = true}", "\nset the password of b\nthe certificates of b still work beside " +
+			"its password; if one has leaked, choose another name"},
 	} {
 		wantEqual(t, c[0], s.generate(base+c[0]), "changed bundles: db1"+c[1])
 	}

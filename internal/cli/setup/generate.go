@@ -84,7 +84,12 @@ func generate(dir string, now time.Time, o generateOptions) (*report, error) {
 	if err := j.apply(slices.Concat(hideFromGit(p.secrets.dir, p.out.path), p.secrets.changes, p.out.changes)); err != nil {
 		return nil, j.rollBack(err)
 	}
-	return p.describeRun(), nil
+	r := p.describeRun()
+	if o.Rotate == addStep && !p.secrets.takesStep && !p.secrets.created {
+		r.warn("this rotation had already begun; if someone who has seen the new secrets must lose access, finish it, " +
+			"and begin another")
+	}
+	return r, nil
 }
 
 // hideFromGit lets a repository hold the description without the secrets.

@@ -102,13 +102,36 @@ func TestRotation(t *testing.T) {
 		h.install(after, consent{})
 		h.wantControls()
 		old.generate(oneShard + withPassword)
-		h.refuses(old.bundle("db1"), consent{Replace: true})
+		h.refuses(old.bundle("db1"), allConsent, "older copy of the description")
 	}
+	h.refuses(old.bundle("db1"), allConsent, "the secrets were replaced after that copy")
 	s.wantNoSecretOf(old)
 	s.wantPassword(strings.TrimSpace(s.read("secrets/users/shop.password")))
 	wantIn(t, s.rotate(addStep), "changed bundles: app db1 db2 db3 ops")
 	_, err := s.tryStep("all")
 	wantError(t, err, "the steps are")
+}
+
+func TestRotationNeverKeepsTheOldClusterKey(t *testing.T) {
+	s := generated(t, oneShard)
+	old := s.read("secrets/cluster.key")
+	s.rotate(addStep)
+	wantIn(t, s.rotate(addStep), "has seen the new secrets")
+	s.rotate(switchStep)
+	s.write("secrets/cluster.key", old)
+	_, err := s.tryStep(retireStep)
+	wantError(t, err, "cluster.key: it is not ready for --rotate retire")
+}
+
+func TestOlderCopyWithAnotherGroupIsRefused(t *testing.T) {
+	const apps = single + "[apps]\na = {machines = ['app'], group = 'own'}\nb = {machines = ['app'], port = 2000}"
+	h, s := newHost(t, "app"), newSite(t)
+	h.update(s, apps)
+	old := s.copy()
+	h.update(s, replaced(t, apps, "2000", "2000, group = 'own'"))
+	old.generate(apps)
+	h.refuses(old.bundle("app"), allConsent, "older copy")
+	wantIn(t, h.update(s, replaced(t, apps, "2000", "2000, listen = '0.0.0.0'")), "listens on 0.0.0.0:2000, for anyone")
 }
 
 func TestKilledRotationCanBeRepeated(t *testing.T) {

@@ -237,7 +237,7 @@ func (in *installation) change() error {
 	} else {
 		in.tell("up to date")
 	}
-	in.describeUsers()
+	in.describeAccess()
 	if err := services.update(); err != nil {
 		return err
 	}

@@ -216,11 +216,10 @@ func TestOtherClusterKey(t *testing.T) {
 		old := s.read("secrets/cluster.key")
 		next, err := transport.NewKeyText()
 		must(t, err)
-		for _, key := range []string{next, next + old} {
+		for key, reason := range map[string]string{next: "copy that file", next + old: "skips a step"} {
 			s.write("secrets/cluster.key", key)
 			s.generate(oneShard)
-			h.refuses(s.bundle(name), consent{Replace: true}, "cluster key is unrelated", "copy that file",
-				"--new-secrets")
+			h.refuses(s.bundle(name), consent{Replace: true}, reason, "--new-secrets")
 		}
 		for _, key := range []string{old + next, next + old, next} { // a rotation
 			s.write("secrets/cluster.key", key)

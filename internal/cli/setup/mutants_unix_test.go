@@ -72,7 +72,7 @@ func TestMutants(t *testing.T) {
 		{Name: "other-ca", Test: "TestOtherCA", File: "checks.go",
 			Old: "slices.ContainsFunc(old, isKept)", New: "active || slices.ContainsFunc(old, isKept)"},
 		{Name: "skipped-rotation", Test: "TestOtherClusterKey", File: "checks.go",
-			Old: "!slices.Contains(old, next[0])", New: "!active && !slices.Contains(old, next[0])"},
+			Old: "acceptsOld && acceptsNext", New: "acceptsOld && (active || acceptsNext)"},
 		{Name: "edits-overwritten", Test: "TestEditsByHand", File: "checks.go",
 			Old: "if in.Replace ||", New: "if active || in.Replace ||"},
 		{Name: "haproxy-reloaded", Test: "TestProxyReplacesHAProxy", File: "services.go",

@@ -74,13 +74,15 @@ func (h history) repeats() int {
 	return 0
 }
 
-// digestOfBundles leaves out the certificates of nodes and users, so that a renewal outdates no copy.
+// digestOfBundles leaves out the contents of the certificates of nodes and users, so that a renewal
+// outdates no copy.
 func digestOfBundles(bundles []*bundle) string {
 	var all strings.Builder
 	for _, b := range bundles {
 		for _, f := range b.Files {
+			fmt.Fprintln(&all, b.Machine, f.Path, f.Readers)
 			if !strings.HasSuffix(f.Path, ".pem") {
-				fmt.Fprintln(&all, b.Machine, f.Path, f.SHA256)
+				fmt.Fprintln(&all, f.SHA256)
 			}
 		}
 	}

@@ -60,6 +60,7 @@ func (s *secrets) rotateAuthority(cert, key string, now time.Time) error {
 		return fmt.Errorf("%s is missing, although a rotation has begun: restore it from a copy, or delete ca.crt and "+
 			"ca.key to replace the CA at once", nextAuthorityName)
 	}
+	s.mayResume = exists
 	switch s.rotation {
 	case addStep:
 		s.ca, err = parseAuthority(cert+"\n"+next, key, now)
@@ -69,21 +70,25 @@ func (s *secrets) rotateAuthority(cert, key string, now time.Time) error {
 		if s.ca, err = parseAuthority(next, next, now); err == nil {
 			s.write("ca.key", next[len(s.ca.trusted):])
 			s.write("ca.crt", s.ca.trusted)
-			s.dropsAuthority = true
+			s.dropsAuthority, s.mayResume = true, cert == s.ca.trusted
 		}
 	}
 	return err
 }
 
-// rotateClusterKey keeps a key that is already past the step, as a killed run may leave it.
+// rotateClusterKey keeps a key that a killed run has taken past the step. Any other might be the old key.
 func (s *secrets) rotateClusterKey(text string) (string, error) {
 	apply := func(step string) (string, error) {
 		return transport.RotateKeyText(text, transport.RotationStep(slices.Index(rotationSteps, step)))
 	}
-	if _, err := apply(stepAfter(s.rotation)); err == nil {
+	if _, err := apply(stepAfter(s.rotation)); err == nil && s.mayResume {
 		return text, nil
 	}
-	return apply(s.rotation)
+	text, err := apply(s.rotation)
+	if err != nil {
+		return "", fmt.Errorf("it is not ready for --rotate %s: %w; see \"Rotate the key\" in docs/cluster.md", s.rotation, err)
+	}
+	return text, nil
 }
 
 // removeNextAuthority must follow the change of the record.

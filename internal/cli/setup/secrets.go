@@ -31,6 +31,7 @@ type secrets struct {
 
 	created, renewed bool
 	takesStep        bool // this run takes the step in rotation
+	mayResume        bool // a killed run may have begun that step
 	dropsAuthority   bool // the certificates of earlier runs become invalid
 	changes          []change
 }

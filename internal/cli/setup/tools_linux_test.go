@@ -15,7 +15,7 @@ func unpack(t *testing.T, b *bundle) (root string) {
 	root = t.TempDir()
 	deploy, err := filepath.Abs("../../../deploy")
 	must(t, err)
-	moved := strings.NewReplacer("/etc/", root+"/etc/", "/usr/share/doc/weensydb/deploy", deploy,
+	moved := strings.NewReplacer("/etc/", root+"/etc/", "/usr/share/weensydb", deploy,
 		"/usr/bin/weensydb", "/bin/true")
 	for _, f := range b.Files {
 		writeFile(t, root+f.Path, moved.Replace(f.content))

@@ -133,7 +133,7 @@ func TestPassword(t *testing.T) {
 	wantIn(t, s.bundle("db1").text(configPath), "tls-cert-optional = true")
 	wantEqual(t, "a rerun", s.generate(single+withPassword), "no bundle has changed")
 
-	s.write(file, "\ufeffmy own password\r\n")
+	s.write(file, "\ufeffmy own password\r\n  \r\n")
 	wantEqual(t, "output", s.generate(single+withPassword), "changed bundles: app db1\nset the password of shop")
 	s.wantPassword("my own password")
 	for _, text := range []string{"", "hush\nhush\n", "hush \n", strings.Repeat("hush", 100)} {

@@ -51,7 +51,9 @@ func (s *secrets) loadPassword(user string) (string, error) {
 		text = rand.Text() + "\n"
 		s.write(name, text)
 	}
-	password := strings.Trim(text, "\r\n")
+	isBlank := func(line string) bool { return strings.TrimSpace(line) == "" }
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), isBlank)
+	password := strings.TrimSuffix(strings.Join(lines, "\n"), "\r")
 	err = auth.CheckPassword(password)
 	if warning := auth.PasswordWarning(password); err == nil && warning != "" {
 		err = fmt.Errorf("the password %s", warning)

@@ -5,6 +5,8 @@ package repository
 import (
 	"strings"
 	"testing"
+
+	"weensydb/internal/testutil"
 )
 
 // These procedures change the machines of a description. Each requires that no acknowledged write is lost, and that
@@ -40,6 +42,7 @@ func growSingleServer(s *site) {
 // TestChanges takes the cluster of the guide through the changes of its later life.
 func TestChanges(t *testing.T) {
 	t.Parallel()
+	testutil.NeedTools(t, "jq")
 	s := newSite(t, append([]string{"db7", "app", "ops"}, sixNodes...)...)
 	s.describe("")
 	s.install()
@@ -119,7 +122,9 @@ func replaceSecrets(s *site) {
 	s.edit("ops", "cluster.toml", `+shop = {machines = ["app.example.com"], port = 11213, password = true}`)
 	s.install()
 	s.wantDifference("db3.example.com: The server needs a restart for tls-cert-optional.")
-	s.run("ops", "weensydb setup check . | sed -n 's/^  //p' | sh -e", "...")
+	s.run("ops", "weensydb setup check . --json | jq -r '.differences[].command // empty' | sh -e", "...")
+	s.await("ops", "weensydb setup check . --json | jq -c '[.agrees, .differences, .unchecked[].machine]'",
+		`[true,[],"app.example.com"]`)
 	s.await("app", "weensydb get key:1"+viaShopsProxy, "a")
 	s.run("ops", "cp -R secrets $machine/leaked && "+asShop+"secrets/users/shop.password", "a")
 
@@ -136,7 +141,8 @@ func replaceSecrets(s *site) {
 	s.run("app", "weensydb get key:1"+viaShopsProxy, "a")
 	s.run("ops", asShop+"secrets/users/shop.password", "a")
 	s.run("ops", "! "+asShop+"$machine/leaked/users/shop.password", "weensydb: ...")
-	s.run("ops", "! weensydb get key:1 --tls-cert $machine/leaked/users/admin.pem", "weensydb: ...unknown certificate authority...")
+	s.run("ops", "! weensydb get key:1 --tls-cert $machine/leaked/users/admin.pem",
+		"weensydb: ...unknown certificate authority...")
 	s.run("ops", "! weensydb cluster status --cluster-key $machine/leaked/cluster.key", "...wrong cluster key...")
 	s.run("ops", "! grep -rlF -e \"$(sed -n 3p $machine/leaked/ca.key)\" secrets")
 	awaitArchive(s, "rotated")

@@ -17,7 +17,7 @@ import (
 
 type checkCommand struct {
 	Dir  string        `arg:"" name:"DIR" help:"The directory that holds the description, cluster.toml."`
-	Wait time.Duration `env:"-" placeholder:"D" default:"15s" help:"How long to wait for differences that may end by themselves."`
+	Wait time.Duration `env:"-" placeholder:"D" default:"15s" help:"How long to wait while a difference may end by itself."`
 	listing.Format
 }
 

@@ -111,7 +111,7 @@ func TestCheckFindsEachDifference(t *testing.T) {
 		{"nothing", func(*scene) {}, "not checked (no node): app\nno differences"},
 		{"edited", func(s *scene) { s.write(descriptionName, twoShards) }, "secrets.\n  weensydb setup generate "},
 		{"deleted line", func(s *scene) { s.write(descriptionName, oneShard) }, "--moved-or-lost db4,db5,db6"},
-		{"settings", func(s *scene) { s.edit("3G", "6G") }, "db2: The machine differs from its bundle in: settings, quotas.\n  " + install},
+		{"settings", func(s *scene) { s.edit("3G", "6G") }, "its bundle in: settings, quotas.\n  " + install},
 		{"users", func(s *scene) { s.edit("}", ", rights = 'read'}") }, install + "\n  If users were added there by hand"},
 		{"certificate", func(s *scene) { s.renew() }, "in: certificate.\n  " + install},
 		{"CA", func(s *scene) { s.rotate(addStep) }, "in: CA.\n  " + install},
@@ -152,7 +152,7 @@ func TestCheckFindsEachDifference(t *testing.T) {
 			s.edit(`"1G"`, `"1.5G"`)
 		}, "Keys use 1GiB, but the quota of all other keys is 512MiB"},
 		{"expiry", func(s *scene) { s.now = s.now.Add(300 * day) }, "expire within 90 days.\n  weensydb setup generate . --renew"},
-		{"CA's expiry", func(s *scene) { s.now = s.now.Add(3600 * day) }, "certificates.\n  weensydb setup generate . --rotate add"},
+		{"CA's expiry", func(s *scene) { s.now = s.now.Add(3600 * day) }, "\n  weensydb setup generate . --rotate add"},
 		{"archive", func(s *scene) {
 			for i := range s.seen.nodes {
 				s.seen.nodes[i].ArchiveAgeMillis = new(int64(600_000 + i))

@@ -86,8 +86,9 @@ func (c *comparison) compareMembership(n observedNode, status admin.Status) {
 		return hostOf(m.Address) != n.host
 	})
 	if len(members) == 0 {
-		c.add(difference{Name: "not_a_member", Where: n.host, Summary: fmt.Sprintf("The node has not joined shard %d.", n.shard),
-			Advice: "Once it runs with its bundle, it joins by itself; otherwise 'journalctl -u weensydb' there says why.", settles: true})
+		summary := fmt.Sprintf("The node has not joined shard %d.", n.shard)
+		c.add(difference{Name: "not_a_member", Where: n.host, Summary: summary, settles: true,
+			Advice: "Once it runs with its bundle, it joins by itself; otherwise 'journalctl -u weensydb' there says why."})
 	}
 	keys, _ := transport.KeyFingerprints(c.plan.secrets.clusterKey) // the plan has checked it
 	for _, m := range members {

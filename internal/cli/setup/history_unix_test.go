@@ -75,7 +75,7 @@ func (s *site) wantNoSecretOf(old *site) {
 			all += s.read(name)
 		}
 	}
-	for _, name := range []string{"ca.crt", "ca.key", "cluster.key", "nodes/db1.pem", "users/admin.pem", "users/shop.password"} {
+	for name := range strings.FieldsSeq("ca.crt ca.key cluster.key nodes/db1.pem users/admin.pem users/shop.password") {
 		lines := strings.Split(old.read("secrets/"+name), "\n")
 		secret := lines[max(0, len(lines)-4)] // near the end of a PEM block
 		wantEqual(s.t, "the old "+name+" remains", strings.Contains(all, secret), false)
@@ -89,8 +89,11 @@ func TestRotation(t *testing.T) {
 		_, err := s.tryStep(stepAfter(step))
 		wantError(t, err, "the next step is --rotate "+step)
 		before := s.bundle("db1")
-		output := s.rotate(step)
-		wantIn(t, output, map[bool]string{true: "continue with --rotate " + stepAfter(step), false: "restart the nodes"}[isRotating(step)])
+		advice := "restart the nodes"
+		if isRotating(step) {
+			advice = "continue with --rotate " + stepAfter(step)
+		}
+		wantIn(t, s.rotate(step), advice)
 		wantIn(t, s.rotate(step), "no bundle has changed")
 		wantIn(t, s.rotate(""), "no bundle has changed")
 

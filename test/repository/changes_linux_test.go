@@ -143,7 +143,8 @@ func replaceSecrets(s *site) {
 	s.run("ops", "! "+asShop+"$machine/leaked/users/shop.password", "weensydb: ...")
 	s.run("ops", "! weensydb get key:1 --tls-cert $machine/leaked/users/admin.pem",
 		"weensydb: ...unknown certificate authority...")
-	s.run("ops", "! weensydb cluster status --cluster-key $machine/leaked/cluster.key", "...wrong cluster key...")
+	s.run("ops", "! weensydb cluster status --cluster-key $machine/leaked/cluster.key",
+		"...", "...wrong cluster key...", "...")
 	s.run("ops", "! grep -rlF -e \"$(sed -n 3p $machine/leaked/ca.key)\" secrets")
 	awaitArchive(s, "rotated")
 }

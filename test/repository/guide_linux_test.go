@@ -79,9 +79,8 @@ func applyCommands() (generate, installAndCheck string) {
 // apply runs the guide's commands for a changed description, after which nothing may remain to do.
 func (s *site) apply() {
 	s.t.Helper()
-	generate, installAndCheck := applyCommands()
-	s.run("ops", generate, "...")
-	s.run("ops", installAndCheck+" --wait 50s", "...", "no differences")
+	s.install()
+	s.awaitAgreement("...", "no differences")
 }
 
 // install is apply without the check.

@@ -219,6 +219,12 @@ func (s *site) playBlocks(blocks []block) {
 // delayedReport matches the commands that show a change only some time after it was made.
 var delayedReport = regexp.MustCompile(`^weensydb (health$|top$|cluster status$|archive log )`)
 
+// awaitAgreement waits until 'setup check' passes. On a loaded machine, that can outlast the time limit of a command.
+func (s *site) awaitAgreement(want ...string) {
+	s.t.Helper()
+	s.await("ops", "weensydb setup check . --wait 5s", want...)
+}
+
 func (s *site) playCommands(machine string, b block) {
 	s.t.Helper()
 	compare := compareExactly
@@ -226,6 +232,11 @@ func (s *site) playCommands(machine string, b block) {
 		compare = compareSample
 	}
 	for _, step := range consoleSteps(b.lines[1:]) {
+		if before, _, isCheck := strings.Cut(step.command, "weensydb setup check ."); isCheck {
+			s.output(machine, before+"true")
+			s.awaitAgreement(step.output...)
+			continue
+		}
 		if !delayedReport.MatchString(step.command) {
 			testutil.Must(s.t, s.check(machine, step, compare))
 			continue

@@ -61,14 +61,15 @@ const lostMachineHeading = "### A lost machine"
 // replaceMachine puts db7 in the place of db5.
 func replaceMachine(s *site) {
 	_, procedure, _ := strings.Cut(situation("A disk died"), lostMachineHeading)
-	blocks := blocksOf(procedure)
+	id := strings.TrimSpace(s.output("ops", "weensydb cluster status | awk '$3 ~ /^db5/ { print $2 }'"))
+	blocks := blocksOf(strings.NewReplacer("remove 2", "remove "+id, "node 2", "node "+id).Replace(procedure))
 	s.withoutLostWrites(func() {
 		s.loseDisks("db5")
 		s.wantDifference("not checked (no answer): db5.example.com")
 		s.playBlocks(blocks[:1])
 		s.install()
-		s.wantDifference("db5.example.com: The description does not have node 2 of shard 1.",
-			"  weensydb cluster remove 2 --shard 1")
+		s.wantDifference("db5.example.com: The description does not have node "+id+" of shard 1.",
+			"  weensydb cluster remove "+id+" --shard 1")
 		s.playBlocks(blocks[1:2])
 	})
 }

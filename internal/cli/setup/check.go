@@ -50,6 +50,10 @@ func (c *checkCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
+	if p.secrets.created {
+		return exit.Misused("%s has no CA: put your copy of that directory there, or run 'weensydb setup generate' if "+
+			"the cluster is new", p.secrets.dir)
+	}
 	found := compare(p, observe(p), thisMachine())
 	for found.maySettle() && time.Since(began) < c.Wait {
 		time.Sleep(checkPause)
@@ -104,6 +108,7 @@ func compare(p *plan, seen *observation, local *machine) *comparison {
 	if p.isCluster() {
 		c.compareCluster(seen)
 	}
+	c.suspectUnchecked()
 	for _, n := range seen.nodes {
 		c.compareStart(n)
 	}

@@ -73,6 +73,7 @@ type scene struct {
 
 func newScene(t *testing.T) *scene {
 	t.Setenv("WEENSYDB_CLUSTER", "db0:6164,db1:6164")
+	t.Setenv("WEENSYDB_CLUSTER_KEY", clusterKeyPath)
 	s := generated(t, twoShards+shop)
 	ops := newHost(t, "ops")
 	ops.install(s.bundle("ops"), consent{})
@@ -120,6 +121,10 @@ func TestCheckFindsEachDifference(t *testing.T) {
 		{"group", func(s *scene) { s.seen.nodes[1].KeyGroup = "weensydb-secrets" }, install + " && " + restart},
 		{"reload", func(s *scene) { s.seen.nodes[1].ReloadFailed = true }, "db2: The server cannot load its files."},
 		{"silent", func(s *scene) { s.seen.nodes[1].err = errInjected }, "not checked (no answer): db2"},
+		{"frozen", func(s *scene) { s.seen.nodes[1].err = os.ErrDeadlineExceeded }, "timeout\n  Check the machine"},
+		{"other CA", func(s *scene) { s.seen.nodes[1].err = x509.UnknownAuthorityError{} }, "another CA than secrets."},
+		{"slow", func(s *scene) { s.seen.status.Nodes[4].Slow = "disk" }, "shard 1, node 2: "},
+		{"application", func(s *scene) { s.renew() }, "too.\n  ssh app weensydb setup install - <bundles/app"},
 		{"old release", func(s *scene) { s.seen.nodes[1].err = errOldRelease }, "db2: The node runs a release before"},
 		{"no cluster", func(s *scene) { s.seen.clusterErr = errors.New("no member\ndb1") }, "is unknown: no member.\n"},
 		{"restoring", func(s *scene) { s.seen.status.Restoring = true }, "A restore has not ended"},
@@ -173,6 +178,12 @@ func TestCheckFindsEachDifference(t *testing.T) {
 			wantState(t, "the machine", s.ops.state(), machine)
 		})
 	}
+}
+
+func TestCheckNeedsTheSecrets(t *testing.T) {
+	s := newSite(t)
+	s.write(descriptionName, single)
+	wantError(t, (&checkCommand{Dir: s.dir}).Run(nil), "put your copy of that directory there")
 }
 
 func TestCheckNamesWhatItCannotCheck(t *testing.T) {

@@ -84,7 +84,7 @@ func (in *installation) checkSecrets() error {
 	}
 	if path := in.otherAuthority(); path != "" {
 		return fmt.Errorf("the bundle has another CA than %s; generate the bundle from this cluster's secrets, "+
-			"or add --new-secrets to replace them", path)
+			"or add --new-secrets to replace them, but never with secrets that were replaced before", path)
 	}
 	path, text := in.inUse("cluster-key", clusterKeyPath)
 	old, _ := transport.KeyFingerprints(text)
@@ -97,8 +97,8 @@ func (in *installation) checkSecrets() error {
 	case acceptsOld && acceptsNext:
 		return nil
 	case acceptsOld:
-		return fmt.Errorf("the bundle's cluster key skips a step of a rotation, which %s lacks; add --new-secrets on "+
-			"every machine, which interrupts the cluster until all have their bundles", path)
+		return fmt.Errorf("the bundle's cluster key skips a step of a rotation, which %s lacks; add --new-secrets, "+
+			"after which this machine reaches only those that have taken the skipped step", path)
 	}
 	return fmt.Errorf("the bundle's cluster key is unrelated to %s; copy that file into the directory secrets and "+
 		"generate again, or add --new-secrets to replace the key", path)

@@ -45,11 +45,12 @@ func (c *comparison) waitCommand() string {
 	return textio.ShellJoin("weensydb", "setup", "check", c.plan.dir, "--wait", "1h")
 }
 
-// clusterCommand names the cluster, unless the shell's variable already leads there.
+// clusterCommand names the cluster, unless the shell's variables already lead there.
 func (c *comparison) clusterCommand(arguments string) string {
 	command, addresses := "weensydb cluster "+arguments, c.plan.addresses(clusterPort)
 	isOurs := func(addr string) bool { return slices.Contains(addresses, addr) }
-	if slices.ContainsFunc(strings.Split(os.Getenv("WEENSYDB_CLUSTER"), ","), isOurs) {
+	hasKey := os.Getenv("WEENSYDB_CLUSTER_KEY") != ""
+	if hasKey && slices.ContainsFunc(strings.Split(os.Getenv("WEENSYDB_CLUSTER"), ","), isOurs) {
 		return command
 	}
 	key := filepath.Join(c.plan.secrets.dir, clusterKeyName)
@@ -69,6 +70,9 @@ func (c *comparison) addChange(d difference, arguments string) {
 
 // explainMissingCluster has no command for empty nodes, because they may have lost their disks.
 func (c *comparison) explainMissingCluster(seen *observation) {
+	if !slices.ContainsFunc(seen.nodes, func(n observedNode) bool { return n.err == nil }) {
+		return // each node has a difference of its own
+	}
 	first, _, _ := strings.Cut(seen.clusterErr.Error(), "\n")
 	c.add(difference{Name: "no_cluster", Summary: "The state of the cluster is unknown: " + first + ".", settles: true,
 		Advice: "If the cluster is new, run 'weensydb cluster create'. If it had data, start its nodes, or see " +
@@ -169,12 +173,14 @@ func (c *comparison) compareEviction(status admin.Status) {
 }
 
 // otherConditions are not about the description, or the comparison of each node with it says more.
-var otherConditions = []string{health.ClockSkew, health.NodeSlow, health.UsersDiffer, health.QuotasDiffer}
+var otherConditions = []string{health.ClockSkew, health.UsersDiffer, health.QuotasDiffer}
 
 // addConditions applies the rules of 'weensydb health'.
 func (c *comparison) addConditions(status admin.Status) {
-	conditions := slices.DeleteFunc(health.Assess(status.Groups()...).Conditions, func(found health.Condition) bool {
-		return slices.Contains(otherConditions, found.Name)
+	conditions := health.Assess(status.Groups()...).Conditions
+	isTolerated := !slices.ContainsFunc(conditions, func(c health.Condition) bool { return c.Name == health.NoFaultTolerance })
+	conditions = slices.DeleteFunc(conditions, func(found health.Condition) bool {
+		return slices.Contains(otherConditions, found.Name) || found.Name == health.NodeSlow && isTolerated
 	})
 	for _, found := range health.Causes(conditions) {
 		c.add(difference{Name: found.Name, Where: found.Where, Summary: found.Summary, Advice: found.Advice, settles: true})

@@ -1,9 +1,11 @@
 package setup
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,18 +18,8 @@ import (
 
 // compareNode finds a missed bundle by what the server has loaded.
 func (c *comparison) compareNode(n observedNode) {
-	install := c.installCommand(n.host)
 	if n.err != nil {
-		c.Unchecked = append(c.Unchecked, unchecked{n.host, "no answer"})
-	}
-	switch {
-	case errors.Is(n.err, errOldRelease):
-		c.add(difference{Name: "old_release", Where: n.host, Summary: "The node runs a release before 0.7.0.",
-			Advice: `Follow "Upgrade" in docs/maintenance.md.`})
-		return
-	case n.err != nil:
-		c.add(difference{Name: "no_answer", Where: n.host, Summary: "The node does not answer: " + n.err.Error(),
-			Command: install + " && ssh " + n.host + " systemctl start --no-block weensydb", settles: true})
+		c.explainFailure(n)
 		return
 	}
 	s, b := c.plan.secrets, c.plan.bundleOf(n.host)
@@ -57,6 +49,41 @@ func (c *comparison) compareNode(n observedNode) {
 	if !n.Serving && !c.plan.isCluster() {
 		c.add(difference{Name: "loading", Where: n.host, Summary: "The server is loading its data.",
 			Command: c.waitCommand(), settles: true})
+	}
+}
+
+// explainFailure concerns a node that has sent no report.
+func (c *comparison) explainFailure(n observedNode) {
+	if errors.Is(n.err, errOldRelease) {
+		c.Unchecked = append(c.Unchecked, unchecked{n.host, "old release"})
+		d := difference{Name: "old_release", Where: n.host, Summary: "The node runs a release before 0.7.0.",
+			Advice: `First follow "Upgrade" in docs/maintenance.md.`}
+		c.Differences = slices.Insert(c.Differences, 0, d)
+		return
+	}
+	c.Unchecked = append(c.Unchecked, unchecked{n.host, "no answer"})
+	d := difference{Name: "no_answer", Where: n.host, Summary: "The node does not answer: " + n.err.Error(), settles: true}
+	switch {
+	case errors.As(n.err, new(x509.UnknownAuthorityError)):
+		d.Advice = "It has another CA than " + c.plan.secrets.dir + ". Make sure that this is the current copy."
+	case os.IsTimeout(n.err):
+		d.Advice = "Check the machine, its load and the firewall, and restart its server if that hangs."
+	default:
+		d.Command = c.installCommand(n.host) + " && ssh " + n.host + " systemctl start --no-block weensydb"
+	}
+	c.add(d)
+}
+
+// suspectUnchecked extends a missed bundle to the machines that cannot be asked. Installing one again is harmless.
+func (c *comparison) suspectUnchecked() {
+	if !c.has("missed_bundle") {
+		return
+	}
+	for _, u := range c.Unchecked {
+		if !c.plan.bundleOf(u.Machine).has(configPath) {
+			c.add(difference{Name: "bundle_unknown", Where: u.Machine, Summary: "The machine may have missed its bundle too.",
+				Command: c.installCommand(u.Machine)})
+		}
 	}
 }
 
@@ -115,13 +142,14 @@ func (c *comparison) compareArchive(seen *observation) {
 			ages = append(ages, time.Duration(*n.ArchiveAgeMillis)*time.Millisecond)
 		}
 	}
-	summary := "The archiver has not reported a restorable moment yet."
+	summary, restart := "The archiver has not reported a restorable moment yet.", "" // its first base may take long
 	if len(ages) > 0 {
 		summary = fmt.Sprintf("The archive has not advanced for %v.", slices.Min(ages).Round(time.Second))
+		restart = "systemctl restart weensydb-archive; "
 	}
 	if serves && (len(ages) == 0 || slices.Min(ages) > maxArchiveAge) {
 		c.add(difference{Name: "archive_stalled", Where: c.plan.admin, Summary: summary, settles: true,
-			Command: "ssh " + c.plan.admin + " 'systemctl start weensydb-archive; journalctl -n 20 -u weensydb-archive'"})
+			Command: "ssh " + c.plan.admin + " '" + restart + "journalctl -n 20 -u weensydb-archive'"})
 	}
 }
 

@@ -25,6 +25,9 @@ func TestGuest(t *testing.T) {
 		{"single server", testSingleServer},
 		{"empty node", testEmptyNode},
 		{"from HAProxy", testFromHAProxy},
+		{"removal", testRemoval},
+		{"purge", testPurge},
+		{"groups", testGroups},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := bootGuest(t, r.out)
@@ -129,15 +132,17 @@ func installBundle(description string) string {
 	`
 }
 
+const singleServer = `shards = [["db1"]]
+	apps.shop = {machines = ["db1"], port = 11212}`
+
 func testSingleServer(t *testing.T, g *guest) {
 	const admin = ". /etc/profile.d/weensydb.sh\n"
 	const readThroughProxy = `
 		await weensydb ping --server 127.0.0.1:11212
 		test "$(weensydb get greeting --server 127.0.0.1:11212)" = hello
 	`
-	g.run(t, "remove HAProxy", "rm /usr/sbin/haproxy")
-	g.run(t, "install the bundle", limitMemory+installBundle(`shards = [["db1"]]
-		apps.shop = {machines = ["db1"], port = 11212}`))
+	g.run(t, "remove HAProxy", "systemctl disable --now haproxy; rm /usr/sbin/haproxy")
+	g.run(t, "install the bundle", limitMemory+installBundle(singleServer))
 	g.run(t, "serve", admin+"weensydb set greeting hello")
 	g.run(t, "serve through the proxy", readThroughProxy)
 	g.run(t, "store a base", "await logged weensydb-archive 'stored a base'")

@@ -126,6 +126,16 @@ func TestRotationNeverKeepsTheOldClusterKey(t *testing.T) {
 	wantError(t, err, "cluster.key: it is not ready for --rotate retire")
 }
 
+func TestRotationWithEditedFile(t *testing.T) {
+	const next = "secrets/" + nextAuthorityName
+	s := generated(t, single)
+	s.rotate(addStep)
+	s.write(next, strings.ReplaceAll("# a comment\n"+s.read(next), "\n", "\r\n"))
+	s.rotate(switchStep)
+	s.rotate(retireStep)
+	wantEqual(t, "the next run", s.generate(single), "no bundle has changed")
+}
+
 func TestOlderCopyWithAnotherGroupIsRefused(t *testing.T) {
 	const apps = single + "[apps]\na = {machines = ['app'], group = 'own'}\nb = {machines = ['app'], port = 2000}"
 	h, s := newHost(t, "app"), newSite(t)

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"crypto/x509"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -68,11 +69,17 @@ func (s *secrets) rotateAuthority(cert, key string, now time.Time) error {
 		s.ca, err = parseAuthority(next+"\n"+cert, next, now)
 	case retireStep:
 		if s.ca, err = parseAuthority(next, next, now); err == nil {
-			s.write("ca.key", next[len(s.ca.trusted):])
-			s.write("ca.crt", s.ca.trusted)
 			s.dropsAuthority, s.mayResume = true, cert == s.ca.trusted
+			err = s.writeAuthority()
 		}
 	}
+	return err
+}
+
+func (s *secrets) writeAuthority() error {
+	key, err := x509.MarshalPKCS8PrivateKey(s.ca.key)
+	s.write("ca.key", encodePEM("PRIVATE KEY", key))
+	s.write("ca.crt", s.ca.trusted)
 	return err
 }
 

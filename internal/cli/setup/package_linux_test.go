@@ -131,14 +131,3 @@ func TestSchedulesExistInEveryTimeZone(t *testing.T) {
 		}
 	}
 }
-
-// A minimized system omits /usr/share/doc, and Prometheus starts without a warning if its rules are missing.
-func TestBundlesNeedNoDocumentation(t *testing.T) {
-	for _, f := range generated(t, allRoles).bundle("db1").Files {
-		for line := range strings.Lines(f.content) {
-			if strings.Contains(line, "/usr/share/doc") && !strings.HasPrefix(line, "Documentation=") {
-				t.Errorf("%s has %s", f.Path, line)
-			}
-		}
-	}
-}

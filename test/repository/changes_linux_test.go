@@ -87,7 +87,9 @@ func removeShard(s *site) {
 
 // loseAdminMachine also tries a copy from before an application lost its right to write.
 func loseAdminMachine(s *site) {
-	save := func(name string) { s.run("ops", "mkdir $machine/"+name+" && cp -R cluster.toml secrets $machine/"+name) }
+	save := func(name string) {
+		s.run("ops", "mkdir $machine/"+name+" && cp -R cluster.toml secrets $machine/"+name)
+	}
 	s.edit("ops", "cluster.toml", `+reports = {rights = "read,write"}`)
 	s.apply()
 	save("old")

@@ -47,7 +47,7 @@ if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
 		{"locks --j", []string{"--json"}},
 		{"get --s", []string{"--server"}},
 		{"get --server x --ti", []string{"--timeout"}},
-		{"serve --tls", []string{"--tls-cert", "--tls-client-ca", "--tls-key"}},
+		{"serve --tls", []string{"--tls-cert", "--tls-cert-optional", "--tls-client-ca", "--tls-key"}},
 		{"serve --config sett", []string{"settings.toml"}},
 		{"inspect d", []string{"data"}},
 		{"restore sett", []string{"settings.toml"}},

@@ -59,7 +59,7 @@ Locks:
   unlock NAME TOKEN
   locks|holders [PREFIX]
 Mailboxes:
-  send BOX LEN [REQUEST_ID]
+  send BOX LEN [REQUEST_ID] [noreply]
   recv BOX [WAIT_MS]
   take|claim BOX LEASE_MS [WAIT_MS]
   ack BOX N TOKEN

@@ -69,7 +69,8 @@ func (s *Session) endsInOutage() bool {
 	switch s.res.Status {
 	case backend.Unavailable, store.Elsewhere:
 		onItems := storeop.Of(s.op.Op).OnItems() || s.op.Op == store.Flush
-		ofMemcached := onItems && s.tx == nil
+		quietSend := s.req.Op == wire.Send && s.req.NoReply
+		ofMemcached := (onItems || quietSend) && s.tx == nil
 		// Its client expects errors, and may be the import of a release that omits nowait.
 		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
 		return s.stockClient() && ofMemcached && !answersMeta && !s.idle.pooled()

@@ -27,6 +27,7 @@ func TestOutageEndsAStockConnection(t *testing.T) {
 		{"gat", "gat 0 a\r\n", false},
 		{"noreply", setAQuietly, false},
 		{"flush with noreply", "flush_all noreply\r\n", false},
+		{"send with noreply", "send box 1 noreply\r\nx\r\n", false},
 		{"set", setA, true},
 		{"quiet meta get", "mg a v q\r\n", true},
 		{"quiet meta set", "ms a 1 q\r\n1\r\n", true},

@@ -196,6 +196,10 @@ func (s *Session) reply() (again bool) {
 		return false
 	}
 	s.routing.noteAnswered()
+	if s.op.Lock != nil && s.req.NoReply && s.res.Status == store.OK {
+		s.mark(s.res.Position)
+		return false
+	}
 	if s.op.Lock != nil {
 		return s.replyCoordination()
 	}

@@ -50,7 +50,7 @@ func (p *Parser) coordinate(w *words, r *Request) {
 	switch r.Op {
 	case Lock:
 		r.Keys = w.names()
-		r.Delta, r.Exptime, r.Arg = w.lease(), w.wait(), w.id()
+		r.Delta, r.Exptime, r.Arg = w.lease(), w.wait(), w.requestID()
 	case Renew:
 		r.Key, r.Compare, r.Delta = w.name(), w.number(math.MaxUint64), w.lease()
 	case Unlock, Fence:
@@ -94,7 +94,8 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key = w.name()
 	case Commit, Abort:
 		if w.once {
-			r.Arg = w.name()
+			r.Arg = w.requestID()
+			w.bad = w.bad || len(r.Arg) == 0
 		} else if r.Key = w.id(); len(r.Key) > 0 {
 			r.Op = ofPrepared[r.Op]
 		}
@@ -107,7 +108,7 @@ func (p *Parser) coordinate(w *words, r *Request) {
 // ofPrepared is what commit and abort mean if they name a transaction.
 var ofPrepared = [...]Op{Commit: CommitPrepared, Abort: AbortPrepared}
 
-// send parses "BOX LEN [REQUEST_ID]". Once LEN is known to be a length, the body is
+// send parses "BOX LEN [REQUEST_ID] [noreply]". Once LEN is known to be a length, the body is
 // swallowed whatever else is wrong.
 func (p *Parser) send(w *words, r *Request) {
 	r.Key = w.name()
@@ -116,7 +117,11 @@ func (p *Parser) send(w *words, r *Request) {
 		r.fail(p.formatError())
 		return
 	}
-	if r.Arg = w.id(); w.bad {
+	if r.NoReply = w.noReply(); !r.NoReply {
+		r.Arg = w.requestID()
+		r.NoReply = w.noReply()
+	}
+	if w.bad {
 		r.fail(p.formatError())
 	}
 	p.announce(r, length)
@@ -193,6 +198,23 @@ func (w *words) id() []byte {
 	id := w.next()
 	w.bad = w.bad || len(id) > 0 && CheckKey(w.dialect, id) != nil
 	return id
+}
+
+// requestID is id for a request ID. It rejects "noreply", which would make unrelated requests retries of each other.
+func (w *words) requestID() []byte {
+	id := w.id()
+	w.bad = w.bad || isWord(id, "noreply")
+	return id
+}
+
+// noReply takes the word "noreply" if that is all that remains.
+func (w *words) noReply() bool {
+	ahead := *w
+	found := isWord(ahead.next(), "noreply") && len(ahead.next()) == 0
+	if found {
+		*w = ahead
+	}
+	return found
 }
 
 // parseProtocol takes the name of a Dialect, or "pooled LEASE".

@@ -171,6 +171,8 @@ func TestUnusualInput(t *testing.T) {
 		strings.Repeat("mn\r\n", 100_000),
 		set("k", huge[:maxItem/2], "") + strings.Repeat("get k k k\r\n", 200) + "get" + strings.Repeat(" k", 200) + "\r\n",
 		set("k", "1", " noreply") + "begin\r\nincr k 1\r\nabort\r\nget k\r\n",
+		"send box 1 noreply\r\na\r\nsend box 1 noreply\r\nb\r\nsend box 1 id noreply\r\nc\r\nmailboxes\r\n",
+		"send box 1 noreply\r\nlong\r\nsend box 1 noreply id\r\nd\r\nlock a 1000 0 noreply\r\n",
 		packet.Requests(get, packet.Packet{Op: packet.Quit}, get),
 		packet.Requests(get, packet.Packet{Op: packet.QuitQ}, get),
 		packet.Requests(packet.Packet{Op: packet.SetQ, Key: "k", Extras: packet.Words(0, 0), Value: huge}, get),

@@ -118,6 +118,14 @@ func TestQuietWrites(t *testing.T) {
 			}
 		})
 	}
+	runScript(t, "sends outlast their client", func(s script) {
+		m := s.Start(3).Follower()
+		s.killBeforeSlowElection(s.Leader())
+		time.Sleep(entryGap)
+		s.sendAndClose(m, "send box 1 noreply\na\nsend box 1 noreply\nb\n")
+		time.Sleep(5 * time.Second)
+		s.ask(m, "send box 1 noreply\nc\nmailboxes\n", "MAILBOX box 3 ", 1)
+	})
 	runScript(t, "a follower stops during an election", func(s script) {
 		s.Start(5)
 		m, conn := s.Follower(), s.dial(s.Follower())

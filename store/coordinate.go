@@ -104,17 +104,17 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 	if waits || adds {
 		cost = c.Cost()
 	}
-	if c.Receipt != nil && !m.frees(c.Op, &c.Answer) {
+	if c.Receipt != nil && !m.frees(c, &c.Answer, c.Now) {
 		cost += lock.ReceiptCost(maxReceiptHead + len(storedBody(&c.Answer)))
 	}
-	if status := m.refuseReceipt(c, &c.Answer); status != OK {
+	if status := m.refuseReceipt(c, &c.Answer, c.Now); status != OK {
 		return status, nil
 	}
 	if m.exceedsQuota(c, waits, res) {
 		c.short = overQuota
 		return NoMemory, nil
 	}
-	if c.storesResult(waits) && !m.resultFits(ofCoordination, maxReceiptHead+len(storedBody(&c.Answer))) {
+	if c.storesResult(waits) && !m.resultFits(c.resultKind(&c.Answer), maxReceiptHead+len(storedBody(&c.Answer))) {
 		return NoMemory, nil
 	}
 	if cost > 0 && !m.arena.holds(cost) {
@@ -135,7 +135,7 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 		}
 		return Waits, former
 	}
-	return m.carryOut(&c.Answer, c.AppendOwner(c.receiptFor(&c.Answer), &c.Answer), c.Now, res), nil
+	return m.carryOut(&c.Answer, c.AppendOwner(m.receiptFor(c, &c.Answer, c.Now), &c.Answer), c.Now, res), nil
 }
 
 // purge takes one step of c.Purge. The caller holds m.mu.
@@ -157,6 +157,7 @@ func (m *lockManager) carryOut(d *lock.Decision, others []lock.Decision, now int
 	}
 	d.Effect.Time = res.Now
 	m.table.Apply(d, position, now)
+	m.countDelivery(d)
 	for i := range others {
 		m.table.Apply(&others[i], position, now)
 	}
@@ -215,10 +216,10 @@ func (m *lockManager) proceed(now int64, answered []func()) []func() {
 			if c.allowed != nil && !c.allowed() {
 				d = lock.Decision{Status: lock.Busy, Waiter: d.Waiter}
 			}
-			if c.refusal = m.refuseReceipt(c, &d); c.refusal != OK {
+			if c.refusal = m.refuseReceipt(c, &d, now); c.refusal != OK {
 				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
 			}
-			receipt = c.AppendOwner(c.receiptFor(&d), &d)
+			receipt = c.AppendOwner(m.receiptFor(c, &d, now), &d)
 		}
 		res := Result{Now: m.clock.now()}
 		if m.carryOut(&d, receipt, now, &res) != OK {

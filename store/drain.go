@@ -11,9 +11,16 @@ import (
 // taken can be finished. New mailboxes may stay for good, so they must leave room for takes.
 const (
 	mailboxSlack = 4 * stripeCount   // a transaction that drains a queue, but adds a mailbox
-	takeSlack    = mailboxSlack + 64 // the stored result of a take
+	takeSlack    = mailboxSlack + 64 // a take, unless it is within takeAllowance
 	resultSlack  = takeSlack + 64    // the items and messages of a transaction that drains a queue
 	ackSlack     = resultSlack + 64  // the stored result of an acknowledgement
+)
+
+// A database can be further above its limit, for example after that was lowered. The results of jobs may then still
+// occupy so many bytes.
+const (
+	takeAllowance = 32 * PageSize
+	ackAllowance  = takeAllowance + 128*PageSize
 )
 
 // overdraw reports whether n more pages stay within slack above the limit. If so, compaction keeps a reserve above them.
@@ -32,19 +39,20 @@ func (m *lockManager) overdraw(n, slack int) bool { return m.arena.overdraw(n, s
 
 // frees reports whether the stored result of d may exceed the memory limit, because d frees memory or leads to an
 // acknowledgement. Otherwise a client with request IDs could not empty a full database. The caller holds m.mu.
-func (m *lockManager) frees(op lock.Op, d *lock.Decision) bool {
-	switch kind := d.Effect.Kind; {
-	case kind == lock.Taken:
-		return m.overdraw(0, takeSlack)
-	case kind == lock.Removed && op == lock.Ack:
-		return m.admitsAck()
-	default:
-		return (kind == lock.Released || kind == lock.Removed) && m.hasReserve()
+func (m *lockManager) frees(c *Coordination, d *lock.Decision, now int64) bool {
+	switch {
+	case d.Effect.Kind == lock.Taken:
+		return true // see admitsTake
+	case c.resultKind(d) >= ofHolder:
+		return m.admitsAck(now)
 	}
+	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && m.hasReserve()
 }
 
-// admitsAck reports whether a full database has room for the stored result of an acknowledgement.
-func (m *lockManager) admitsAck() bool { return m.hasReserve() || m.overdraw(0, ackSlack) }
+// admitsAck reports whether a full database has room for a small stored result of the holder of a message.
+func (m *lockManager) admitsAck(now int64) bool {
+	return m.hasReserve() || m.overdraw(0, ackSlack) || m.jobResults.total(now) <= ackAllowance
+}
 
 // messageGrowth returns what the sends and acks of w add to the memory.
 func (m *lockManager) messageGrowth(w *work) (total lockstate.Growth) {

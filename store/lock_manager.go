@@ -37,6 +37,11 @@ type lockManager struct {
 	// behind says that the last call of proceed has left work that was due.
 	behind bool
 
+	jobResults jobResults
+
+	// deliveries and redeliveries are those of Stats.
+	deliveries, redeliveries uint64
+
 	// ledger holds the open prepared transactions, and the outcomes of recent ones.
 	ledger ledger
 
@@ -125,10 +130,22 @@ func (m *lockManager) apply(decisions []lock.Decision, position uint64, now int6
 	m.charge()
 }
 
+// countDelivery counts d if it has leased a message. The caller holds m.mu.
+func (m *lockManager) countDelivery(d *lock.Decision) {
+	if d.Effect.Kind != lock.Taken {
+		return
+	}
+	m.deliveries++
+	if d.Deliveries > 1 {
+		m.redeliveries++
+	}
+}
+
 // addStats fills in the statistics of locks and prepared transactions.
 func (m *lockManager) addStats(st *Stats) {
 	m.read(func(locks *lock.Table) {
 		st.Locks = locks.Stats()
+		st.Deliveries, st.Redeliveries = m.deliveries, m.redeliveries
 		st.Prepared = len(m.ledger.open)
 		for _, p := range m.ledger.open {
 			if st.PreparedSince == 0 || p.Since < st.PreparedSince {

@@ -17,6 +17,18 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "w.drains && t.borrowToDrain", New: "w.drains && !active && t.borrowToDrain",
 	},
 	{
+		Name: "jobs are taken whatever their results occupy", Test: "TestFullDatabaseFinishesWhatItLetsTake", File: "results.go",
+		Old: "if jobs == 0 {", New: "if jobs == 0 || active {",
+	},
+	{
+		Name: "the results of producers stop takes", Test: "TestProducersCannotStopWorkers", File: "results.go",
+		Old: "if kind < ofTake {", New: "if kind < ofTake && !active {",
+	},
+	{
+		Name: "a conflict of a job counts as a producer", Test: "TestProducersCannotStopWorkers", File: "results.go",
+		Old: "case slices.ContainsFunc(", New: "case !active && slices.ContainsFunc(",
+	},
+	{
 		Name: "no spare CAS field", Test: "TestTouchNeedsNoMemory", File: "casfield.go",
 		Old: "return !t.evictor.isEvictingCache() && ", New: "return !active && !t.evictor.isEvictingCache() && ",
 	},

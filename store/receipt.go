@@ -113,14 +113,16 @@ func (m *lockManager) addReceipt(w *work, tx *Transaction, status Status, res *R
 		numbers := storedNumbers(&outcomes[i], w.steps[i].fresh)
 		size += numbersSize(numbers[:]...) + len(outcomes[i].Value)
 	}
-	if !m.resultFits(ofTransaction, size) {
+	kind := w.resultKind(tx, status, size)
+	if !m.resultFits(kind, size) {
 		m.refused.memory.Add(1)
 		return NoMemory, 0
 	}
-	drains := status == OK && w.drains && size <= smallResult && m.admitsAck()
-	if cost := lock.ReceiptCost(size); !drains && !m.arena.holds(cost) {
+	mayOverdraw := kind == ofLeaseEnd || kind == ofHolder && size <= smallResult
+	if cost := lock.ReceiptCost(size); !m.arena.holds(cost) && !(mayOverdraw && m.admitsAck(w.elapsed)) {
 		return NoMemory, pagesOf(cost)
 	}
+	m.jobResults.add(kind, size, w.elapsed)
 	data := appendNumbers(append(make([]byte, 0, size), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
 	for i := range outcomes {
 		numbers := storedNumbers(&outcomes[i], w.steps[i].fresh)
@@ -186,7 +188,7 @@ func storedBody(d *lock.Decision) []byte {
 }
 
 // receiptFor returns the decisions that store d as the result of c, if it is one to be stored.
-func (c *Coordination) receiptFor(d *lock.Decision) []lock.Decision {
+func (m *lockManager) receiptFor(c *Coordination, d *lock.Decision, now int64) []lock.Decision {
 	if c.Receipt == nil || !isStored(d) {
 		return nil
 	}
@@ -195,14 +197,18 @@ func (c *Coordination) receiptFor(d *lock.Decision) []lock.Decision {
 		status = lock.Lost
 	}
 	data := appendNumbers(append([]byte(nil), c.Receipt.Digest[:]...), uint64(status), uint64(d.Effect.Kind), d.Number, uint64(d.TTL), uint64(len(body)))
+	m.jobResults.add(c.resultKind(d), len(data), now)
 	return lock.AppendReceipt(nil, c.Receipt.ID, append(data, body...))
 }
 
 // maxReceiptHead is at least the size of a Coordination's stored result without its body.
 const maxReceiptHead = 16 + 5*maxUvarint
 
-// refuseReceipt returns why c, whose turn has come, cannot store the decision d; or OK.
-func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision) Status {
+// refuseReceipt returns why c, whose turn has come, cannot store the decision d or the end of its job; or OK.
+func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision, now int64) Status {
+	if d.Effect.Kind == lock.Taken && !m.admitsTake(c, now) {
+		return m.refuseResult(c)
+	}
 	if c.Receipt == nil || d.Status != lock.OK {
 		return OK
 	}
@@ -215,18 +221,23 @@ func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision) Status {
 	}
 	size := maxReceiptHead + len(body) // a waiter was admitted before its message was known
 	if size > smallResult && !m.resultFits(ofCoordination, size) {
-		if c.waiter != nil { // coordinate counts the others
-			m.refused.memory.Add(1)
-		}
-		return NoMemory
+		return m.refuseResult(c)
 	}
 	cost := lock.ReceiptCost(size)
-	if len(body) == 0 || m.frees(c.Op, d) || m.arena.holds(cost) {
+	if len(body) == 0 || m.frees(c, d, now) || m.arena.holds(cost) {
 		return OK
 	}
 	if c.waiter != nil && m.host.canMakeRoom() && m.arena.hasReserve(0) {
 		return OK // a waiter cannot make room, so the next write does
 	}
 	c.short = pagesOf(cost)
+	return NoMemory
+}
+
+// refuseResult counts the refusal of a waiter, and returns NoMemory. Table.coordinate counts the other requests.
+func (m *lockManager) refuseResult(c *Coordination) Status {
+	if c.waiter != nil {
+		m.refused.memory.Add(1)
+	}
 	return NoMemory
 }

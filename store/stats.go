@@ -151,6 +151,9 @@ type Stats struct {
 	// FullMailboxes counts the sends and transactions that a full mailbox has refused. It is no part of Refused.
 	FullMailboxes uint64
 
+	// Deliveries counts the messages that were leased, and Redeliveries those of them that had a failed attempt.
+	Deliveries, Redeliveries uint64
+
 	Locks lock.Stats
 
 	Prepared      int   // transactions
@@ -166,6 +169,8 @@ func (s *Stats) AddItems(o *Stats) {
 	s.RefusedResults += o.RefusedResults
 	s.RefusedByQuota += o.RefusedByQuota
 	s.FullMailboxes += o.FullMailboxes
+	s.Deliveries += o.Deliveries
+	s.Redeliveries += o.Redeliveries
 }
 
 // Stats repeats its pass, up to statsPasses in all, if the free memory has changed by more than 1/statsDrift of the
@@ -251,6 +256,7 @@ func (t *Table) ResetStats() {
 	t.refused.results.Store(0)
 	t.refused.quota.Store(0)
 	t.refused.mailbox.Store(0)
+	t.locks.read(func(*lock.Table) { t.locks.deliveries, t.locks.redeliveries = 0, 0 })
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

@@ -125,11 +125,7 @@ func (e embedded) Life() context.Context { return e.db.host().Life }
 // Coordinate answers r when the log is synced up to all that the answer rests on.
 func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ client.Answer, err error) {
 	defer e.db.observe(ctx, hook.Name(r.Op), r.Names...).End(&err)
-	request := backend.LockRequest(r)
-	if request.Op == lock.Take {
-		request.Op = lock.Claim // for the count of deliveries
-	}
-	c, began := &backend.Call{Request: backend.Coordinate(request)}, time.Now()
+	c, began := &backend.Call{Request: backend.Coordinate(backend.LockRequest(r))}, time.Now()
 	c.Request.Key = []byte(r.Names[0]) // for check
 	if err := e.db.run(ctx, patience, c); err != nil {
 		return client.Answer{}, err
@@ -137,7 +133,7 @@ func (e embedded) Coordinate(ctx, patience context.Context, r *wire.Coordination
 	d := &c.Request.Lock.Answer
 	ends := client.LeaseEnds(began, d.Waited, d.TTL)
 	a := client.Answer{Number: d.Number, Token: d.Token, Body: bytes.Clone(d.Body), Ends: ends}
-	a.Deliveries, a.Age = int(d.Deliveries), duration(d.Age)
+	a.Deliveries, a.Attempts, a.Age = int(d.Deliveries), int(d.Attempts), duration(d.Age)
 	if r.Op == wire.Peek {
 		a.State = MessageState(d.State.String())
 	}

@@ -329,7 +329,10 @@ type TakeResponse struct {
 	// Unset if deliveries is 0.
 	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
 	// For Ack, Extend, Release and ReleaseAfter.
-	Lease         *Lease `protobuf:"bytes,8,opt,name=lease,proto3" json:"lease,omitempty"`
+	Lease *Lease `protobuf:"bytes,8,opt,name=lease,proto3" json:"lease,omitempty"`
+	// The deliveries that were not yielded (see ReleaseAfterRequest). Compare this count with a limit
+	// of attempts. A server older than 0.7.0 does not set it.
+	Attempts      uint64 `protobuf:"varint,9,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -418,6 +421,13 @@ func (x *TakeResponse) GetLease() *Lease {
 		return x.Lease
 	}
 	return nil
+}
+
+func (x *TakeResponse) GetAttempts() uint64 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
 }
 
 type AckRequest struct {
@@ -660,7 +670,9 @@ type Mailbox struct {
 	// For how long the next message has been ready.
 	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
 	// How full the mailbox is, as a percentage of the nearest of its limits. It may exceed 100.
-	FullPercent   uint32 `protobuf:"varint,8,opt,name=full_percent,json=fullPercent,proto3" json:"full_percent,omitempty"`
+	FullPercent uint32 `protobuf:"varint,8,opt,name=full_percent,json=fullPercent,proto3" json:"full_percent,omitempty"`
+	// How many of the messages have had a failed attempt. 0 if the leader is older than 0.7.0.
+	Retrying      uint32 `protobuf:"varint,9,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -747,6 +759,13 @@ func (x *Mailbox) GetAge() *durationpb.Duration {
 func (x *Mailbox) GetFullPercent() uint32 {
 	if x != nil {
 		return x.FullPercent
+	}
+	return 0
+}
+
+func (x *Mailbox) GetRetrying() uint32 {
+	if x != nil {
+		return x.Retrying
 	}
 	return 0
 }
@@ -1003,7 +1022,7 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x0f \x01(\tR\trequestId\"\xa7\x02\n" +
+	"request_id\x18\x0f \x01(\tR\trequestId\"\xc3\x02\n" +
 	"\fTakeResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x14\n" +
@@ -1014,7 +1033,8 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\x03ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x121\n" +
 	"\x06waited\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12+\n" +
 	"\x03age\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03age\x12(\n" +
-	"\x05lease\x18\b \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"\x9d\x01\n" +
+	"\x05lease\x18\b \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\x12\x1a\n" +
+	"\battempts\x18\t \x01(\x04R\battempts\"\x9d\x01\n" +
 	"\n" +
 	"AckRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
@@ -1031,7 +1051,7 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"s\n" +
 	"\x15ListMailboxesResponse\x122\n" +
 	"\tmailboxes\x18\x01 \x03(\v2\x14.weensydb.v1.MailboxR\tmailboxes\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xeb\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x87\x02\n" +
 	"\aMailbox\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\rR\bmessages\x12\x16\n" +
@@ -1040,7 +1060,8 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\awaiters\x18\x05 \x01(\rR\awaiters\x12\x18\n" +
 	"\adelayed\x18\x06 \x01(\rR\adelayed\x12+\n" +
 	"\x03age\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03age\x12!\n" +
-	"\ffull_percent\x18\b \x01(\rR\vfullPercent\"\xae\x01\n" +
+	"\ffull_percent\x18\b \x01(\rR\vfullPercent\x12\x1a\n" +
+	"\bretrying\x18\t \x01(\rR\bretrying\"\xae\x01\n" +
 	"\rExtendRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +

@@ -81,6 +81,9 @@ type ReleaseAfterRequest struct {
 	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	// If it is unset or 0, the call equals Release. Otherwise it needs cluster format 8.
 	Delay *durationpb.Duration `protobuf:"bytes,4,opt,name=delay,proto3" json:"delay,omitempty"`
+	// The job has not failed, so this delivery does not count in TakeResponse.attempts. Before cluster
+	// format 9, it counts all the same.
+	Yield bool `protobuf:"varint,5,opt,name=yield,proto3" json:"yield,omitempty"`
 	// Instead of mailbox, number and token.
 	Lease         *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -143,6 +146,13 @@ func (x *ReleaseAfterRequest) GetDelay() *durationpb.Duration {
 		return x.Delay
 	}
 	return nil
+}
+
+func (x *ReleaseAfterRequest) GetYield() bool {
+	if x != nil {
+		return x.Yield
+	}
+	return false
 }
 
 func (x *ReleaseAfterRequest) GetLease() *Lease {
@@ -395,12 +405,13 @@ var File_weensydb_v1_queue_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x17weensydb/v1/queue.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17weensydb/v1/lease.proto\"\xb8\x01\n" +
+	"\x17weensydb/v1/queue.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17weensydb/v1/lease.proto\"\xce\x01\n" +
 	"\x13ReleaseAfterRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12/\n" +
-	"\x05delay\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12(\n" +
+	"\x05delay\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12\x14\n" +
+	"\x05yield\x18\x05 \x01(\bR\x05yield\x12(\n" +
 	"\x05lease\x18\x0e \x01(\v2\x12.weensydb.v1.LeaseR\x05lease\"\x16\n" +
 	"\x14ReleaseAfterResponse\"Z\n" +
 	"\vPeekRequest\x12\x18\n" +

@@ -19,6 +19,8 @@ type answer struct {
 	id     uint64 // of a message; the fence of a lock
 	age    int64  // of a message, in ms
 	state  MessageState
+
+	attempts uint64 // of a message
 }
 
 // item is the answer as the item of key.
@@ -49,7 +51,7 @@ func (c *call) outcome(r *wire.Reply) error {
 // keep adds what a reply says to the answers.
 func (c *call) keep(r *wire.Reply) error {
 	a := answer{err: c.outcome(r), flags: r.Flags, cas: r.CAS, ttl: r.TTL, number: r.Number, id: r.ID}
-	a.age, a.state = r.Age, MessageState(r.State)
+	a.age, a.state, a.attempts = r.Age, MessageState(r.State), r.Attempts
 	if c.want == wire.ReplyOK && r.Kind == wire.ReplyCommitted { // to the abort of what was prepared
 		a.err = ErrDecided
 	}

@@ -21,17 +21,19 @@ import (
 type Client struct {
 	callQueue // its life ends with Close
 
-	config   *Config // a pointer, so that printing a Client does not show the password
-	lanes    sync.WaitGroup
-	releases recache.Background
-	trouble  atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
-	live     liveConns
-	origins  origins
-	leader   *handshake.Tracker
-	shards   atomic.Pointer[shardRouter] // nil without shards, or with one address
-	breaker  *breaker                    // nil outside a Fleet
-	spares   spares
-	fallback fallback
+	config     *Config // a pointer, so that printing a Client does not show the password
+	lanes      sync.WaitGroup
+	releases   recache.Background
+	trouble    atomic.Pointer[error] // why the newest connection could not be made, or has ended; nil: it lives
+	live       liveConns
+	origins    origins
+	leader     *handshake.Tracker
+	shards     atomic.Pointer[shardRouter] // nil without shards, or with one address
+	breaker    *breaker                    // nil outside a Fleet
+	spares     spares
+	fallback   fallback // from the requests of 0.6.0
+	noReserve  fallback
+	unanswered unansweredTakes
 
 	generation generation // see replaceShared
 
@@ -129,6 +131,7 @@ func (cl *Client) keepConnected(n *conn) {
 		if err == nil {
 			cl.trouble.Store(nil)
 			cl.fallback.reset()
+			cl.noReserve.reset()
 			cl.followShards(n)
 			begun := time.Now()
 			cl.live.add(1)

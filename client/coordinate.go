@@ -21,7 +21,7 @@ func (t network) Life() context.Context { return t.life }
 // Coordinate reports r to the Hook once, however many requests it takes.
 func (t network) Coordinate(ctx, patience context.Context, r *wire.Coordination) (_ Answer, err error) {
 	defer hook.Start(ctx, t.config.Hook, hook.Name(r.Op), r.Names...).End(&err)
-	if r.Op == wire.Take {
+	if r.Op == wire.Take || r.Op == wire.Claim {
 		return t.take(ctx, patience, r)
 	}
 	return t.coordinate(ctx, patience, r)
@@ -51,10 +51,16 @@ func (t network) coordinate(ctx, patience context.Context, r *wire.Coordination)
 		if failover {
 			retry.Failover()
 		}
-		if !isTrouble(err) && !failover || r.Op == wire.Receive && errors.Is(err, ErrUnknownOutcome) || !retry.Pause(patience) {
+		if !isTrouble(err) && !failover || !repeatable(r) && errors.Is(err, ErrUnknownOutcome) || !retry.Pause(patience) {
 			return a, unknownIf(tried, err)
 		}
 	}
+}
+
+// repeatable reports whether r may be sent again as it is. The server recognizes it by its ID, its fence or its
+// token, and a message that is taken twice returns to its mailbox.
+func repeatable(r *wire.Coordination) bool {
+	return r.Op != wire.Receive && (r.Op != wire.Reserve || r.Retry)
 }
 
 // wanted are the replies to requests about locks and mailboxes.
@@ -62,7 +68,7 @@ var wanted = map[wire.Op]wire.ReplyKind{
 	wire.Lock: wire.ReplyLocked, wire.Renew: wire.ReplyRenewed, wire.Unlock: wire.ReplyUnlocked,
 	wire.Send: wire.ReplySent, wire.Receive: wire.ReplyMessage, wire.Take: wire.ReplyMessage, wire.Ack: wire.ReplyAcked,
 	wire.Lease: wire.ReplyLease, wire.Claim: wire.ReplyMessage, wire.Release: wire.ReplyReleased,
-	wire.Peek: wire.ReplyPeeked,
+	wire.Peek: wire.ReplyPeeked, wire.Reserve: wire.ReplyMessage, wire.Yield: wire.ReplyReleased,
 }
 
 // newCoordination returns a call for r, which was tried before or not, to be released.
@@ -72,7 +78,7 @@ func (cl *Client) newCoordination(ctx context.Context, r *wire.Coordination, tri
 	c.ours, c.tried = true, tried
 	c.harmless, c.isNew = r.Op == wire.Peek, isNew(r.Op)
 	c.database, _ = ctx.Value(databaseKey{}).(uint64)
-	c.known = r.Op != wire.Receive // by its ID, its fence or its token; and what is taken twice comes back
+	c.known = repeatable(r)
 	c.request = protocol.AppendCoordination(c.request, r)
 	return c
 }
@@ -227,9 +233,10 @@ func (a *answer) coordination(r *wire.Coordination, sent time.Time, database uin
 	if leasesMessage(r.Op) || r.Op == wire.Peek {
 		waited, lease = 0, r.TTL // it was lent later than it was sent
 		result.Deliveries, result.Age, result.State = int(min(a.number, math.MaxInt)), duration(a.age), a.state
+		result.Attempts = int(min(a.attempts, math.MaxInt))
 	}
 	result.Ends = LeaseEnds(sent, waited, lease)
 	return result, a.err
 }
 
-func leasesMessage(op wire.Op) bool { return op == wire.Take || op == wire.Claim }
+func leasesMessage(op wire.Op) bool { return op == wire.Take || op == wire.Claim || op == wire.Reserve }

@@ -32,6 +32,7 @@ type Answer struct {
 
 	// These describe the message of a wire.Claim or a wire.Peek. A wire.Take may set them too.
 	Deliveries int
+	Attempts   int           // of a leased message; 0 if the database does not count them
 	Age        time.Duration // of a delayed message, the time left
 	State      MessageState  // only for wire.Peek
 

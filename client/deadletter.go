@@ -22,7 +22,7 @@ func (b *Mailbox) takeWithinLimit(ctx context.Context, op string, wait int64) (*
 	}
 	for unsettled := 0; ; {
 		m, err := b.lease(ctx, op, wire.Claim, wait)
-		if err != nil || m.Deliveries <= b.MaxAttempts {
+		if err != nil || m.Attempts <= b.MaxAttempts {
 			return m, err
 		}
 		err = m.moveTo(ctx, dead)

@@ -180,6 +180,7 @@ var refusals = map[string]error{
 	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
 	wire.ErrShardBusy: ErrShardBusy, wire.ErrOldFormat: ErrOldFormat, wire.ErrPreparedSend: errPreparedSend,
+	wire.ErrOldFormat9: errs.ErrOldFormat9,
 }
 
 // refusal is the error that an error line means.

@@ -9,7 +9,7 @@ import (
 	"weensydb/wire"
 )
 
-// A fallback remembers that the server, or its leader, has refused a request of version 0.6.0. Take and Locks
+// A fallback remembers that the server, or its leader, has refused a newer request. Take and Locks
 // then use the older requests, without an extra round trip each. The zero value is ready for use.
 type fallback struct{ until atomic.Pointer[time.Time] }
 
@@ -23,19 +23,35 @@ func (f *fallback) active() bool {
 
 // note reports whether err is such a refusal, and remembers it.
 func (f *fallback) note(err error) bool {
-	refused := errors.Is(err, errOldServer) || errors.Is(err, ErrOldFormat)
+	refused := isOldServer(err)
 	if refused {
 		f.until.Store(new(time.Now().Add(fallbackFor)))
 	}
 	return refused
 }
 
+func isOldServer(err error) bool { return errors.Is(err, errOldServer) || errors.Is(err, ErrOldFormat) }
+
 // reset is called for a new connection, which may have reached a newer server.
 func (f *fallback) reset() { f.until.Store(nil) }
 
-// take executes r, a wire.Take, as a wire.Claim if the server can count deliveries.
+// take executes r, a wire.Take or a wire.Claim, as a wire.Reserve if the server knows that.
 func (t network) take(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
-	if t.fallback.active() {
+	if t.noReserve.active() {
+		return t.claim(ctx, patience, r)
+	}
+	a, err := t.reserve(ctx, patience, r)
+	if !t.noReserve.note(err) {
+		return a, err
+	}
+	tried := errors.Is(err, ErrUnknownOutcome)
+	a, err = t.claim(ctx, patience, r)
+	return a, unknownIf(tried, err)
+}
+
+// claim executes a wire.Take as a wire.Claim if the server can count deliveries.
+func (t network) claim(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
+	if r.Op == wire.Claim || t.fallback.active() {
 		return t.coordinate(ctx, patience, r)
 	}
 	claim := *r

@@ -14,7 +14,8 @@ import (
 // A JobCoordinator is a Coordinator with the features of version 0.6.0: its Commit accepts steps of kind
 // Enqueue, and its Coordinate accepts wire.Claim, wire.Release and wire.Peek. Those of a Client and of an
 // embedded database implement it. Any other Coordinator or Transactor never receives such a step or
-// request: the call fails with [errors.ErrUnsupported].
+// request: the call fails with [errors.ErrUnsupported]. [Message.Yield] sends wire.Yield, and releases the message
+// instead if that fails with the same error.
 type JobCoordinator interface {
 	Coordinator
 
@@ -43,8 +44,8 @@ func checkOp(db Coordinator, op wire.Op) error {
 	return checkJobs(db)
 }
 
-// isNew reports whether op is a Coordination that version 0.6.0 has added.
-func isNew(op wire.Op) bool { return op == wire.Claim || op == wire.Release || op == wire.Peek }
+// isNew reports whether op is a Coordination that version 0.6.0 or a later one has added.
+func isNew(op wire.Op) bool { return op >= wire.Release }
 
 // SendAfter is a transaction, because a server that did not know a command with a body would execute that
 // body. Its request ID makes it safe to repeat.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,9 +20,9 @@ type Mailbox struct {
 	// to the mailbox. [Message.Extend] and [Message.KeepAlive] prolong it. 0 means 1 min.
 	Lease time.Duration
 
-	// MaxAttempts, unless it is 0, is how often Take and TryTake deliver a message. When they get it once
-	// more, they move it to DeadLetter atomically and go on to the next. Every lease counts, even one whose
-	// reply was lost or whose holder crashed.
+	// MaxAttempts, unless it is 0, limits [Message.Attempts]. When Take or TryTake gets a message that has
+	// used them up, it moves that to DeadLetter atomically and goes on to the next. Every lease counts, even
+	// one whose holder crashed, unless it ends with [Message.Yield].
 	//
 	// If the move fails, for example with ErrFull or ErrDenied, they delay the message by Lease and return
 	// that error; the next call continues with other messages. If the server is older than 0.6.0, they fail
@@ -95,6 +96,9 @@ func (b *Mailbox) TryReceive(ctx context.Context) ([]byte, error) {
 // Take leases the oldest message, blocking until there is one or ctx is done. Unless the message is
 // acknowledged within Lease, it is delivered again. It keeps its place in the queue for the first
 // two expiries, and moves to the back after each later one.
+//
+// If a reply is lost, a Client gets the same lease again while that lasts, in this call or else in its next one on
+// the mailbox. That requires WeensyDB 0.7 or later on the server.
 func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ctx, "Take", forever) }
 
 // TryTake is like Take, but returns ErrEmpty instead of blocking.
@@ -119,7 +123,7 @@ func (b *Mailbox) lease(ctx context.Context, op string, request wire.Op, wait in
 	}
 	return &Message{
 		Body: a.Body, Deliveries: a.Deliveries, box: b, number: a.Number, token: a.Token, database: a.database,
-		ttl: ttl, ends: a.Ends, deadline: a.deadline,
+		Attempts: cmp.Or(a.Attempts, a.Deliveries), ttl: ttl, ends: a.Ends, deadline: a.deadline,
 	}, nil
 }
 
@@ -145,6 +149,9 @@ type Message struct {
 	// Deliveries is how often the message has been leased, including this time. It is 0 if the server is
 	// older than 0.6.0.
 	Deliveries int
+
+	// Attempts is Deliveries without those that ended with Yield.
+	Attempts int
 
 	box           *Mailbox
 	number, token uint64

@@ -22,7 +22,7 @@ func (m *Message) Extend(ctx context.Context, d time.Duration) error {
 }
 
 // KeepAlive extends the lease by [Mailbox.Lease], and repeats that in the background until ctx is done,
-// or Ack, Release, ReleaseAfter or another KeepAlive is called. An error is that of the first extension.
+// or Ack, Release, ReleaseAfter, Yield or another KeepAlive is called. An error is that of the first extension.
 //
 // The returned context is done when the holder must stop: when the renewals end, when the server reports
 // the loss, or, if renewals fail, a quarter of the lease but at most 7 seconds before Deadline. In the last
@@ -53,7 +53,7 @@ func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 // Release returns ErrLost if the lease has already ended. After any other error, the message returns when
 // its lease expires, at the latest.
 func (m *Message) Release(ctx context.Context) error {
-	return m.release(ctx, "Release", m.leaseRequest(0))
+	return m.release(ctx, "Release", 0, false)
 }
 
 // ReleaseAfter is like Release, but the message joins the back of the queue only after delay, as with
@@ -61,29 +61,49 @@ func (m *Message) Release(ctx context.Context) error {
 // the server; with any other, ReleaseAfter is Release. If an error matches both ErrLost and ErrUnknownOutcome,
 // the message is back in its mailbox, but perhaps without the delay.
 func (m *Message) ReleaseAfter(ctx context.Context, delay time.Duration) error {
+	return m.release(ctx, "ReleaseAfter", delay, false)
+}
+
+// Yield is like ReleaseAfter, but does not use up an attempt. Call it if the job has not failed, for example when
+// the worker is asked to stop. The attempt counts all the same if the server is older than 0.7.0, or if its cluster
+// has not been upgraded to format 9.
+func (m *Message) Yield(ctx context.Context, delay time.Duration) error {
+	return m.release(ctx, "Yield", delay, true)
+}
+
+func (m *Message) release(ctx context.Context, op string, delay time.Duration, yields bool) error {
+	defer m.replaceRenewal(nil) // not earlier, because ctx may be that of KeepAlive
+	held := m.withinLease() && !m.tried.Load()
+	ends := m.noteRelease()
+	longer, cancel := prolong(onlyIn(ctx, m.database), farewell)
+	defer cancel()
+	err := m.giveBack(longer, delay, yields)
+	// An expiry gives the message back as well, but without the delay, and it uses up the attempt.
+	mayDiffer := (delay > 0 || yields) && !time.Now().Before(ends)
+	if held && !mayDiffer && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
+		return nil // the reply to an earlier attempt was lost
+	}
+	return m.failure(op, err)
+}
+
+// giveBack ends the lease with the oldest request that can express that. A yield becomes a release if the
+// database does not know it.
+func (m *Message) giveBack(ctx context.Context, delay time.Duration, yields bool) error {
 	r := m.leaseRequest(0)
 	if delay > 0 {
 		r.Op, r.TTL = wire.Release, milliseconds(delay, 0)
 	}
-	return m.release(ctx, "ReleaseAfter", r)
-}
-
-func (m *Message) release(ctx context.Context, op string, r *wire.Coordination) error {
-	defer m.replaceRenewal(nil) // not earlier, because ctx may be that of KeepAlive
-	held := m.withinLease() && !m.tried.Load()
-	ends := m.noteRelease()
-	if err := checkOp(m.box.db, r.Op); err != nil {
-		return m.failure(op, err)
+	if yields {
+		r.Op = wire.Yield
 	}
-	longer, cancel := prolong(onlyIn(ctx, m.database), farewell)
-	defer cancel()
-	_, err := m.box.db.Coordinate(longer, longer, r)
-	// An expiry gives the message back as well, but without the delay.
-	mayLackDelay := r.Op == wire.Release && !time.Now().Before(ends)
-	if held && !mayLackDelay && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
-		return nil // the reply to an earlier attempt was lost
+	err := checkOp(m.box.db, r.Op)
+	if err == nil {
+		_, err = m.box.db.Coordinate(ctx, ctx, r)
 	}
-	return m.failure(op, err)
+	if yields && (errors.Is(err, errors.ErrUnsupported) || errors.Is(err, ErrOldFormat)) {
+		return unknownIf(errors.Is(err, ErrUnknownOutcome), m.giveBack(ctx, delay, false))
+	}
+	return err
 }
 
 func (m *Message) leaseRequest(ttl int64) *wire.Coordination {

@@ -17,7 +17,7 @@ const (
 	Taken                     // the message Number is lent for TTL; the position is the token
 	Returned                  // the message Number was given back or not acknowledged in time, or its delay has ended
 	Removed                   // the message Number was received or acknowledged
-	Answered                  // in snapshots: the request with the key ID was answered with Number; anywhere: a part of a receipt
+	Answered                  // in snapshots: the request with the key ID was answered with Number; anywhere: a part of a receipt, or a note
 	Forgot                    // the answers that were over at position Number or before
 	Pinned                    // a prepared transaction depends on the grant Number; see Pin
 	Enqueued                  // a message that is delayed or has a Number, or in snapshots one that was delayed

@@ -20,6 +20,8 @@ type job struct {
 	deliveries           uint64
 	state                MessageState
 	since, until         int64
+	failed               uint64 // attempts
+	leaseID              string
 }
 
 // A jobRun drives one mailbox and its model with random requests.
@@ -42,7 +44,7 @@ var (
 	jobOptions = Options{MaxMessages: 1000, MaxBytes: 1 << 20}
 )
 
-// TestJobsModel covers delays, counts, ages and packing, in memory, in the log, and in snapshots that are taken
+// TestJobsModel covers delays, counts, IDs of leases, ages and packing, in memory, in the log, and in snapshots that are taken
 // while the mailbox changes and loaded in any order.
 func TestJobsModel(t *testing.T) {
 	defer func(n int) { packAfter = n }(packAfter)
@@ -67,6 +69,8 @@ func (r *jobRun) step(grows bool) {
 		r.passTime()
 	case n < 3 || grows && n < 6:
 		r.send()
+	case n < 7 && len(r.jobs) > 0 && r.IntN(4) == 0:
+		r.reserveAny()
 	case n < 7:
 		r.claim()
 	case len(r.jobs) > 0:
@@ -74,12 +78,19 @@ func (r *jobRun) step(grows bool) {
 	}
 }
 
-// commit logs and applies the effect of d.
-func (r *jobRun) commit(d *Decision) {
+// commit logs and applies the effects of d and of its notes.
+func (r *jobRun) commit(d *Decision, notes ...Decision) {
+	r.position++
+	r.apply(d)
+	for i := range notes {
+		r.apply(&notes[i])
+	}
+}
+
+func (r *jobRun) apply(d *Decision) {
 	for r.snapshot != nil && r.snapshot.Blocks(&d.Effect) {
 		r.snapshot.Save(&d.Effect)
 	}
-	r.position++
 	e, _, err := ParseEffect(d.Effect.AppendTo(nil))
 	testutil.Must(r, err)
 	e.Time, d.Effect.Time = r.wall, r.wall
@@ -91,7 +102,7 @@ func (r *jobRun) run(request Request) Decision {
 	request.Names = jobBox
 	d := r.table.Decide(&request, 0)
 	if d.Effect.Kind != 0 {
-		r.commit(&d)
+		r.commit(&d, r.table.appendNotes(nil, &request, &d)...)
 	}
 	return d
 }
@@ -121,34 +132,80 @@ func (r *jobRun) first(state MessageState, key func(*job) uint64) (found *job) {
 
 func (r *jobRun) claim() {
 	j := r.first(Ready, func(j *job) uint64 { return j.place })
-	d := r.run(Request{Op: Claim, TTL: 1000})
+	request := Request{Op: Claim, TTL: 1000}
+	if r.IntN(2) == 0 {
+		request.Op, request.ID = Reserve, fmt.Sprint("id", r.position)
+	}
+	d := r.run(request)
 	if j == nil {
 		if d.Status != Busy {
 			r.Fatalf("no job is ready, but the claim got %+v", d)
 		}
 		return
 	}
-	j.state, j.token = Leased, d.Token
-	j.deliveries++
-	if d.Number != j.number || d.Deliveries != j.deliveries || d.Age != r.wall-j.since || string(d.Body) != j.body {
-		r.Fatalf("claimed %d, delivery %d, age %d; want %+v at %d", d.Number, d.Deliveries, d.Age, j, r.wall)
+	j.lease(d.Token, request.ID)
+	r.checkLease(d, j)
+	if d.Age != r.wall-j.since {
+		r.Fatalf("the age is %d; want that of %+v at %d", d.Age, j, r.wall)
 	}
 }
 
-// finish ends the oldest lease in some way, or removes any job, as a purge does.
+func (j *job) lease(token uint64, id string) {
+	j.state, j.token, j.leaseID = Leased, token, id
+	j.deliveries++
+}
+
+func (r *jobRun) checkLease(d Decision, j *job) {
+	counted := d.Deliveries == j.deliveries && d.Attempts == j.failed+1
+	if d.Number != j.number || d.Token != j.token || !counted || string(d.Body) != j.body {
+		r.Fatalf("got %d with token %d, delivery %d, attempt %d; want %+v", d.Number, d.Token, d.Deliveries, d.Attempts, j)
+	}
+}
+
+// reserveAny repeats the request that has leased a job, or asks for a job by its number.
+func (r *jobRun) reserveAny() {
+	j := r.jobs[r.IntN(len(r.jobs))]
+	if j.leaseID != "" {
+		r.checkLease(r.run(Request{Op: Reserve, TTL: 1000, ID: j.leaseID}), j)
+		return
+	}
+	id := fmt.Sprint("id", r.position)
+	d := r.run(Request{Op: Reserve, TTL: 1000, ID: id, Number: j.number})
+	switch j.state {
+	case Leased:
+		if d.Status != Busy {
+			r.Fatalf("%+v is leased again: %+v", j, d)
+		}
+		return
+	case Delayed:
+		j.since = r.wall
+	}
+	j.lease(d.Token, id)
+	r.checkLease(d, j)
+}
+
+// finish ends the oldest lease in some way, or discards any job.
 func (r *jobRun) finish() {
 	j, n := r.first(Leased, func(j *job) uint64 { return j.token }), r.IntN(6)
 	if j == nil || n == 0 {
 		j = r.jobs[r.IntN(len(r.jobs))]
-		r.commit(&Decision{Effect: Effect{Kind: Removed, Names: jobBox, Number: j.number}})
+		request := Request{Op: Discard, Number: j.number}
+		if first, again := r.run(request), r.run(request); first.Status != OK || again.Status != Lost {
+			r.Fatalf("%+v: status %d, and then %d", request, first.Status, again.Status)
+		}
 		r.jobs = slices.DeleteFunc(r.jobs, func(other *job) bool { return other == j })
 		return
 	}
 	request := Request{Op: Lease, Number: j.number, Token: j.token}
-	j.state = Ready
+	j.state, j.leaseID = Ready, ""
 	if n < 3 {
 		request.Op, request.TTL = Release, 1+r.Int64N(30)
 		j.state, j.until = Delayed, r.wall+request.TTL+1
+	}
+	if r.IntN(2) == 0 {
+		request.Op = Yield
+	} else {
+		j.failed++
 	}
 	if first, again := r.run(request), r.run(request); first.Status != OK || again.Status != Lost {
 		r.Fatalf("%+v: status %d, and then %d", request, first.Status, again.Status)
@@ -215,11 +272,11 @@ func countSends(changes []Change) (n int) {
 func describeJob(j *job) string {
 	switch j.state {
 	case Delayed:
-		return fmt.Sprintln(j.number, len(j.body), j.state, j.deliveries, "until", j.until)
+		return fmt.Sprintln(j.number, len(j.body), j.state, j.deliveries, j.failed, j.leaseID, "until", j.until)
 	case Leased:
-		return fmt.Sprintln(j.number, len(j.body), j.state, j.deliveries, "token", j.token, "since", j.since)
+		return fmt.Sprintln(j.number, len(j.body), j.state, j.deliveries, j.failed, j.leaseID, "token", j.token, "since", j.since)
 	}
-	return fmt.Sprintln(j.number, len(j.body), j.state, j.deliveries, "place", j.place, "since", j.since)
+	return fmt.Sprintln(j.number, len(j.body), j.state, j.deliveries, j.failed, j.leaseID, "place", j.place, "since", j.since)
 }
 
 func (r *jobRun) describe() (text string) {
@@ -236,7 +293,10 @@ func (r *jobRun) compare(what string, table *Table, want string) {
 	var next *message
 	for m := table.nextMessage(jobBox[0], 0); m != nil; m = table.nextMessage(jobBox[0], m.number) {
 		d := table.Decide(&Request{Op: Peek, Names: jobBox, Number: m.number - 1}, 0)
-		got += describeJob(&job{d.Number, m.token, m.place, string(d.Body), d.Deliveries, d.State, m.at, m.at})
+		_, leaseID, _ := strings.Cut(table.leaseIDs.keys.all[m.number], " ")
+		failed := m.attempt() - 1
+		got += describeJob(&job{d.Number, m.token, m.place, string(d.Body), d.Deliveries, d.State, m.at, m.at, failed, leaseID})
+		listed.Retrying += int(min(failed, 1))
 		if len(d.Body) > 0 && bytes.Count(d.Body, d.Body[:1]) != len(d.Body) {
 			r.Fatalf("%s: message %d is %q", what, d.Number, d.Body)
 		}
@@ -262,6 +322,9 @@ func (r *jobRun) compare(what string, table *Table, want string) {
 	stats := table.Stats()
 	if listed.Memory = stats.MessageMemory; b != listed || stats.Messages != b.Messages || stats.Delayed != b.Delayed {
 		r.Fatalf("%s lists %+v and %+v, want %+v", what, b, stats, listed)
+	}
+	if ids := &table.leaseIDs; len(ids.keys.all) != len(ids.numbers.all) || len(ids.keys.all) > b.Leased {
+		r.Fatalf("%s has the IDs %v for %d leases", what, ids, b.Leased)
 	}
 	if b.Messages == 0 && table.Memory() != 0 {
 		r.Fatalf("%s counts %d bytes for no message", what, table.Memory())

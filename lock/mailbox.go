@@ -12,7 +12,8 @@ type box struct {
 	messages index[uint64, *message] // by their numbers
 	ready    schedule[*message]      // those that are Ready, in the order of delivery
 	backlog  backlog                 // further ready ones, which are not in messages
-	delayed  int
+	delayed  int32
+	retrying int32 // the sum of message.retrying
 	bytes    int64
 	padding  int64 // of the bodies
 }
@@ -39,17 +40,35 @@ func (t *Table) decideReceive(r *Request, w *Waiter) Decision {
 		return Decision{Status: Busy}
 	}
 	m := b.ready[0]
-	d := Decision{Number: m.number, Body: m.body}
-	if r.Op == Claim {
-		d.Deliveries, d.Age, d.State = uint64(m.failures)+1, t.since(m.at), Leased
-	}
 	if r.Op == Receive {
-		d.Effect = Effect{Kind: Removed, Names: r.Names, Number: m.number}
-	} else {
-		d.TTL = r.TTL
-		d.Effect = Effect{Kind: Taken, Names: r.Names, Number: m.number, TTL: r.TTL}
+		return Decision{Number: m.number, Body: m.body, Effect: Effect{Kind: Removed, Names: r.Names, Number: m.number}}
 	}
+	return t.decideTake(r, m)
+}
+
+func (t *Table) decideTake(r *Request, m *message) Decision {
+	d := t.delivery(m)
+	d.TTL = r.TTL
+	d.Effect = Effect{Kind: Taken, Names: r.Names, Number: m.number, TTL: r.TTL}
 	return d
+}
+
+// delivery describes m to the holder of its current or next lease.
+func (t *Table) delivery(m *message) Decision {
+	return Decision{
+		Number: m.number, Body: m.body, Deliveries: uint64(m.failures) + 1, Attempts: m.attempt(),
+		Age: t.since(m.at), State: Leased,
+	}
+}
+
+func (t *Table) decideDiscard(r *Request) Decision {
+	switch m := t.findMessage(r.Names[0], r.Number); {
+	case m == nil:
+		return Decision{Status: Lost}
+	case m.pins > 0:
+		return Decision{Status: Bound}
+	}
+	return Decision{Number: r.Number, Effect: Effect{Kind: Removed, Names: r.Names, Number: r.Number}}
 }
 
 func (t *Table) decidePeek(r *Request) Decision {
@@ -60,7 +79,7 @@ func (t *Table) decidePeek(r *Request) Decision {
 	d := Decision{Number: m.number, Body: m.body, Deliveries: uint64(m.failures), Age: t.since(m.at), State: m.state}
 	switch m.state {
 	case Leased:
-		d.Deliveries++
+		return t.delivery(m)
 	case Delayed:
 		d.Age = max(0, m.due-1-t.wall)
 	}
@@ -80,12 +99,12 @@ func (t *Table) decideLeased(r *Request, now int64) Decision {
 		e.Kind, e.TTL = Renewed, max(r.TTL, m.remaining(m.lease, now))
 	case m.pins > 0:
 		return Decision{Status: Bound}
-	case r.Op == Lease:
-		e.Kind = Returned
-	case r.Op == Release:
-		e.Kind, e.TTL, e.Until = Deferred, r.TTL, expiry(t.wall, r.TTL)
-	default:
+	case r.Op == Ack:
 		e.Kind = Removed
+	case r.TTL == 0:
+		e.Kind = Returned
+	default:
+		e.Kind, e.TTL, e.Until = Deferred, r.TTL, expiry(t.wall, r.TTL)
 	}
 	return Decision{Number: m.number, TTL: e.TTL, Effect: e}
 }
@@ -101,6 +120,14 @@ func (t *Table) message(name string, number uint64) *message {
 // leased returns a message if it is leased, or else nil.
 func (t *Table) leased(name string, number uint64) *message {
 	if m := t.message(name, number); m != nil && m.state == Leased {
+		return m
+	}
+	return nil
+}
+
+// findMessage returns a message, even a packed one, or nil. The caller must not change it.
+func (t *Table) findMessage(name string, number uint64) *message {
+	if m := t.nextMessage(name, number-1); m != nil && m.number == number {
 		return m
 	}
 	return nil
@@ -136,6 +163,7 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 			place: cmp.Or(e.Place, number), at: e.Time, failures: e.Deliveries,
 		}
 		size = cap(m.body)
+		m.setAttempts(m.failures)
 		b.messages.add(number, m)
 		t.queue(m, e)
 		t.extended += m.extension()
@@ -160,13 +188,18 @@ func (t *Table) countMessage(b *box, sign, length, size, others int) {
 
 func (t *Table) take(e *Effect, position uint64, now int64) {
 	m := t.unpack(e.Names[0], e.Number)
-	if m == nil || m.state != Ready {
+	if m == nil || m.state == Leased {
 		return
+	}
+	t.extended -= m.extension()
+	if m.state == Delayed {
+		m.at = min(m.at, e.Time)
 	}
 	t.unqueue(m)
 	m.state, m.token, m.due = Leased, position, expiry(now, e.TTL)
 	m.lease.setTTL(e.TTL)
 	t.dues.add(m)
+	t.extended += m.extension()
 }
 
 // giveBack applies a Returned, which ends a lease or a delay, or a Deferred.
@@ -193,6 +226,7 @@ func (t *Table) remove(e *Effect) {
 	}
 	t.extended -= m.extension()
 	t.unqueue(m)
+	m.box.retrying -= m.retrying()
 	m.box.messages.remove(m.number)
 	t.countMessage(m.box, -1, len(m.body), cap(m.body), m.box.count())
 }
@@ -218,6 +252,7 @@ func (t *Table) unqueue(m *message) {
 		b.open = len(b.ready) > 0
 	case Leased:
 		t.dues.remove(m)
+		t.forgetLeaseID(m.number)
 	case Delayed:
 		t.delays.remove(m)
 		b.delayed--

@@ -32,6 +32,7 @@ func (t *Table) Memory() int64 {
 		return t.memory
 	}
 	unused := t.locks.unused() + t.boxes.unused() + t.repeated.unused() + t.answers.known.unused() + t.answers.receipts.unused()
+	unused += t.leaseIDs.numbers.unused() + t.leaseIDs.keys.unused()
 	return t.memory + t.padding + unused
 }
 
@@ -63,7 +64,7 @@ func (r *Request) Cost() int64 {
 	case Send, SendAfter:
 		body := int64(len(r.Body))
 		return names + boxCost + messageCost + body + maxBodyPadding(body) + r.answerCost()
-	case Receive, Take, Claim:
+	case Receive, Take, Claim, Reserve:
 		return names + boxCost + r.waiterCost()
 	}
 	return 0

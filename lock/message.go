@@ -39,6 +39,7 @@ type message struct {
 	at    int64  // when it got that place, or the logged end of its delay, in Unix ms; 0 if that is unknown
 
 	failures uint32 // deliveries that have ended without an acknowledgement
+	attempts uint16 // the failures that were not yielded; see attempt.go
 	state    MessageState
 }
 
@@ -50,7 +51,10 @@ const requeueAfter = 3
 // maxFailures is where the count stops. It leaves room for the current delivery in a signed 32-bit number.
 const maxFailures = math.MaxInt32 - 1
 
-func (m *message) countFailure() { m.failures = min(m.failures+1, maxFailures) }
+func (m *message) countFailure() {
+	m.failures = min(m.failures+1, maxFailures)
+	m.setAttempts(uint32(m.attempts) + 1)
+}
 
 // extension returns 1 if only an Enqueued can describe m in a snapshot, and otherwise 0.
 func (m *message) extension() int {

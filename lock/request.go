@@ -20,6 +20,12 @@ const (
 	Release   // end that lease, and delay the message for TTL
 	Claim     // Take, with the Deliveries and the Age in the answer
 	Peek      // return the first message whose number is above Number, in any state
+
+	// Reserve is Claim, but a retry with the same ID gets the same lease while that lasts. With a Number, it does
+	// not wait, and leases only that message, even if it is delayed.
+	Reserve
+	Yield   // Release, but the delivery does not count as an attempt; TTL may be 0
+	Discard // remove the message Number, in any state
 )
 
 // Sends reports whether op adds a message to a mailbox.
@@ -38,14 +44,17 @@ type Request struct {
 	Op     Op
 	Names  []string // the lock or the mailbox; several for Lock only
 	Number uint64   // the fence of a grant, or the number of a message
-	Token  uint64   // Ack, Lease, Release: what Take returned
-	TTL    int64    // Lock, Renew, Take, Claim, Lease: the lease, in ms. SendAfter, Release: the delay
-	Wait   int64    // Lock, Receive, Take, Claim: how long Table.Wait may last, in ms
+	Token  uint64   // Ack, Lease, Release, Yield: what Take returned
+	TTL    int64    // Lock, Renew, Take, Claim, Reserve, Lease: the lease, in ms. SendAfter, Release, Yield: the delay
+	Wait   int64    // Lock, Receive, Take, Claim, Reserve: how long Table.Wait may last, in ms
 	ID     string   // a repeated request with the same names and ID gets the answer (Lock, Send) or the place in the queue of the first
 	Body   []byte   // Send, SendAfter
 
 	// Unlimited exempts a message from the limits of its mailbox, because it is being restored.
 	Unlimited bool
+
+	// Retry says that an earlier Reserve with this ID may still arrive.
+	Retry bool
 
 	Owner  Owner  // of the ID
 	Client Client // shown by Queue while the request waits
@@ -68,11 +77,13 @@ func (r *Request) Valid() bool {
 			return false
 		}
 	}
-	leased := r.Op == Lock || r.Op == Renew || r.Op == Take || r.Op == Claim || r.Op == Lease && r.TTL != 0
-	delayed := r.Op == SendAfter || r.Op == Release
+	leased := r.Op == Lock || r.Op == Renew || r.Op == Take || r.Op == Claim || r.Op == Reserve ||
+		r.Op == Lease && r.TTL != 0
+	delayed := r.Op == SendAfter || r.Op == Release || r.Op == Yield && r.TTL != 0
 	validTTL := !leased && !delayed || r.TTL > 0 && r.TTL <= MaxTTL
 	validID := isWord(r.ID) && (r.Op != SendAfter || r.ID == "")
-	return validTTL && validID && r.Wait >= 0 && r.Wait <= MaxTTL
+	validWait := r.Wait >= 0 && r.Wait <= MaxTTL && (r.Op != Reserve || r.Number == 0 || r.Wait == 0)
+	return validTTL && validID && validWait
 }
 
 func isWord(s string) bool { return len(s) <= MaxNameLen && !strings.Contains(s, " ") }
@@ -105,8 +116,9 @@ type Decision struct {
 	Waited int64  // ms in the queue, never more than have passed since the request was sent, but for a fraction
 	Body   []byte // of the message; it never changes
 
-	// Claim and Peek describe the message.
+	// A lease and Peek describe the message.
 	Deliveries uint64 // including the current one
+	Attempts   uint64 // the Deliveries that were not yielded; only of a leased message
 	Age        int64  // ms since it got its place in the queue, or what is left of its delay
 	State      MessageState
 }

@@ -17,6 +17,9 @@ type restorer struct {
 	// after it, so there are only a few, from the beginnings of its blocks.
 	early []Change
 
+	// notes are applied last, when the state of each message is known.
+	notes []Change
+
 	// further has the failures beyond requeueAfter that the first lease of a message stands for; see appendExpiries.
 	further map[*message]uint32
 }
@@ -31,6 +34,8 @@ func (r *restorer) Add(position uint64, e *Effect) bool {
 	switch {
 	case e.Kind == Grant, e.Kind == Sent, e.Kind == Enqueued:
 		r.table.Replay(e, position)
+	case isNote(e):
+		r.notes = append(r.notes, Change{position, *e})
 	case e.Kind == Answered && e.ID[0] != ownerTag:
 		r.addAnswer(position, e)
 	case e.Kind != Answered && e.Kind != Taken && e.Kind != Returned:
@@ -85,6 +90,9 @@ func (r *restorer) Finish() {
 	for name := range t.boxNames.from("") {
 		r.schedule(t.boxes.all[name])
 	}
+	for i := range r.notes {
+		t.applyNote(&r.notes[i].Effect, r.notes[i].Position)
+	}
 	slices.SortFunc(r.answers, func(a, b *answer) int {
 		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.number, b.number))
 	})
@@ -104,6 +112,7 @@ func (r *restorer) schedule(b *box) {
 		if m.failures == requeueAfter {
 			m.failures += r.further[m]
 		}
+		m.setAttempts(m.failures)
 		switch {
 		case m.state == Delayed:
 		case m.token > m.expiryPosition(m.failures):

@@ -7,11 +7,11 @@ import (
 )
 
 func init() {
-	lockstate.Register(lockstate.Functions[Table, Effect]{
+	lockstate.Register(lockstate.Functions[Table, Effect, Request, Decision]{
 		Snapshot: newSnapshot, Restorer: newRestorer,
 		Usage: (*Table).usage, SetMeter: (*Table).setMeter, Growth: (*Table).growth,
 		Fits: (*Table).fits, SetMaxMemory: (*Table).setMaxMemory, Packed: (*Table).packed,
-		SetUndoLog: (*Table).setUndoLog, Rewind: (*Table).rewind,
+		SetUndoLog: (*Table).setUndoLog, Rewind: (*Table).rewind, AppendNotes: (*Table).appendNotes, IsNote: isNote,
 	})
 }
 
@@ -160,7 +160,7 @@ func (s *snapshot) saveGrant(g *grant) {
 }
 
 func (s *snapshot) saveMessage(m *message) {
-	s.emit(m.appendState(s.changes))
+	s.emit(s.table.appendStateNotes(m.appendState(s.changes), m))
 	m.lease.setSaved(s.table.epoch)
 	s.messages--
 }

@@ -23,6 +23,7 @@ func (t *Table) State() []Change {
 			} else {
 				changes = m.appendState(changes)
 			}
+			changes = t.appendStateNotes(changes, m)
 		}
 	}
 	for a := t.answers.oldest; a != nil; a = a.newer {
@@ -153,6 +154,8 @@ type Mailbox struct {
 	Age     int64 // ms for which the next message has had its place in the queue; 0 if none is ready
 	Memory  int64 // that its messages are charged, in bytes
 	Percent int   // of the nearest of its limits; a restored mailbox may exceed 100
+
+	Retrying int // messages of which an attempt has failed
 }
 
 // Mailboxes returns the mailboxes whose names begin with prefix, sorted by name.
@@ -163,8 +166,9 @@ func (t *Table) MailboxesIn(r Range) (found []Mailbox) {
 	for name := range t.boxNames.within(r) {
 		b := t.boxes.all[name]
 		m := Mailbox{
-			Name: name, Messages: b.count(), Leased: b.messages.count - len(b.ready) - b.delayed, Bytes: b.bytes,
-			Waiting: b.waiters(), Delayed: b.delayed, Memory: b.usage(), Percent: t.percentFull(b),
+			Name: name, Messages: b.count(), Leased: b.messages.count - len(b.ready) - int(b.delayed), Bytes: b.bytes,
+			Waiting: b.waiters(), Delayed: int(b.delayed), Memory: b.usage(), Percent: t.percentFull(b),
+			Retrying: int(b.retrying),
 		}
 		if len(b.ready) > 0 {
 			m.Age = t.since(b.ready[0].at)

@@ -20,6 +20,7 @@ type Table struct {
 	locks    shrinkingMap[string, *lock]
 	boxes    shrinkingMap[string, *box]
 	answers  answers
+	leaseIDs leaseIDs
 	dues     schedule[timed]    // of the *grant and *message whose time runs
 	delays   schedule[*message] // by the wall clock
 	patience schedule[*Waiter]  // of all who wait
@@ -79,7 +80,11 @@ func (t *Table) decide(r *Request, w *Waiter, now int64) Decision {
 		return t.decideSend(r)
 	case Receive, Take, Claim:
 		return t.decideReceive(r, w)
-	case Ack, Lease, Release:
+	case Reserve:
+		return t.decideReserve(r, w, now)
+	case Discard:
+		return t.decideDiscard(r)
+	case Ack, Lease, Release, Yield:
 		return t.decideLeased(r, now)
 	case Peek:
 		return t.decidePeek(r)
@@ -192,6 +197,8 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 	case Answered:
 		if id, ok := receiptOf(e.ID); ok {
 			t.age(t.keepPart(id, &answer{key: e.ID, number: e.Number}), position, now)
+		} else if isNote(e) {
+			t.applyNote(e, position)
 		} else if e.ID[0] == ownerTag {
 			t.setOwner(e)
 		} else {

@@ -20,7 +20,7 @@ func (t *Table) noteEffect(e *Effect, position uint64) {
 		return
 	}
 	switch e.Kind {
-	case Answered, Forgot: // Answers have their own notes. An owner is set only in the record that adds its answer.
+	case Answered, Forgot: // Answers have their own notes. An owner or a note follows the effect that it belongs to.
 	case Grant, Sent, Enqueued:
 		name, number := e.Names[0], e.MessageNumber(position)
 		t.undo.AddAction(position, int64(len(name)), func() { t.discard(name, number) })
@@ -57,13 +57,15 @@ func (t *Table) noteGrant(was grant) {
 func (t *Table) noteMessage(was message, removed bool) {
 	name := was.box.name
 	was.box = nil // The mailbox goes with its last message.
-	size := messageCost + int64(len(name))
+	leaseID := t.leaseIDs.keys.all[was.number]
+	size := messageCost + int64(len(name)+len(leaseID))
 	if removed {
 		size += int64(cap(was.body))
 	}
 	t.undo.AddAction(t.newest, size, func() {
 		t.discard(name, was.number)
 		t.restoreMessage(name, &was)
+		t.keepLeaseID(was.number, leaseID)
 	})
 }
 
@@ -72,6 +74,7 @@ func (t *Table) restoreMessage(name string, m *message) {
 	m.box = b
 	t.countMessage(b, 1, len(m.body), cap(m.body), b.count())
 	b.messages.add(m.number, m)
+	b.retrying += m.retrying()
 	t.extended += m.extension()
 	switch m.state {
 	case Ready:

@@ -94,5 +94,9 @@ func purgeDetails(r *wire.Request) []slog.Attr {
 	if r.Delta&wire.PurgeExact != 0 {
 		selector = "name"
 	}
-	return []slog.Attr{slog.String("of", what), audit.Text(selector, r.Arg)}
+	details := []slog.Attr{slog.String("of", what), audit.Text(selector, r.Arg)}
+	if r.Compare != 0 {
+		details = append(details, slog.Uint64("number", r.Compare))
+	}
+	return details
 }

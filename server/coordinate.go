@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"strconv"
 
 	"weensydb/internal/backend"
@@ -15,6 +16,7 @@ func (s *Session) planCoordination() {
 	r := &s.req
 	c := &store.Coordination{Request: lock.Request{
 		Op: backend.Operations[r.Op].Lock, Number: r.Compare, TTL: int64(r.Delta), Wait: r.Exptime, ID: string(r.Arg), Body: r.Value,
+		Retry: r.Retry,
 	}}
 	if c.ID != "" {
 		c.Owner = s.owner()
@@ -24,7 +26,7 @@ func (s *Session) planCoordination() {
 		for name := r.NextName(s.idle.dialect); name != nil; name = r.NextName(s.idle.dialect) {
 			c.Names = append(c.Names, string(name))
 		}
-	case wire.Ack, wire.Lease, wire.Release:
+	case wire.Ack, wire.Lease, wire.Release, wire.Yield:
 		c.Number, c.Token = r.Delta, r.Compare
 		c.TTL, c.Wait = r.Exptime, 0
 		c.Op = backend.LockOp(r.Op, c.TTL)
@@ -53,6 +55,10 @@ func (s *Session) owner() lock.Owner {
 // planPurge translates purge, which is executed again until it is done.
 func (s *Session) planPurge() {
 	r := &s.req
+	if r.Compare != 0 { // An older leader would ignore a new field of a Purge, and empty the mailbox.
+		s.op = backend.Coordinate(lock.Request{Op: lock.Discard, Names: []string{string(r.Arg)}, Number: r.Compare})
+		return
+	}
 	p := &lock.Purge{Mailboxes: r.Delta&wire.PurgeMailboxes != 0, Exact: r.Delta&wire.PurgeExact != 0, Prefix: string(r.Arg)}
 	s.op = store.Request{Op: store.Coordinate, Lock: &store.Coordination{Purge: p}}
 }
@@ -106,6 +112,9 @@ func appendMessage(dst []byte, op wire.Op, mailbox []byte, d *lock.Decision) []b
 	case wire.Claim:
 		dst = appendMessageHead(append(dst, "MESSAGE "...), mailbox, d)
 		dst = wire.AppendNumbers(dst, "", d.Token, d.Deliveries, uint64(d.Age))
+	case wire.Reserve:
+		dst = appendMessageHead(append(dst, "MESSAGE "...), mailbox, d)
+		dst = wire.AppendNumbers(dst, "", d.Token, d.Deliveries, uint64(d.Age), d.Attempts)
 	case wire.Peek:
 		dst = appendMessageHead(append(dst, "PEEKED "...), mailbox, d)
 		dst = wire.AppendNumbers(append(dst, ' '), d.State.String(), d.Deliveries, uint64(d.Age))
@@ -124,6 +133,11 @@ func appendMessageHead(dst, mailbox []byte, d *lock.Decision) []byte {
 
 // encodeCoordination answers in the words that both listeners share.
 func (s *Session) encodeCoordination() {
+	absent := s.op.Lock.Op == lock.Discard && s.res.Status == store.OK && s.op.Lock.Answer.Status == lock.Lost
+	if absent {
+		s.line("PURGED 0 0")
+		return
+	}
 	if s.status().Err != nil {
 		s.fail()
 		return
@@ -141,10 +155,11 @@ func (s *Session) encodeCoordination() {
 		} else {
 			s.out.buf = wire.AppendID(s.out.buf, "SENT", d.Number)
 		}
-	case wire.Receive, wire.Take, wire.Claim, wire.Peek:
+	case wire.Receive, wire.Take, wire.Claim, wire.Reserve, wire.Peek:
 		s.out.buf = appendMessage(s.out.buf, s.req.Op, s.req.Key, d)
 	case wire.Purge:
-		s.out.buf = wire.AppendNumbers(s.out.buf, "PURGED", s.op.Lock.Purge.Purged, s.op.Lock.Purge.Kept)
+		p := cmp.Or(s.op.Lock.Purge, &lock.Purge{Purged: 1})
+		s.out.buf = wire.AppendNumbers(s.out.buf, "PURGED", p.Purged, p.Kept)
 	default:
 		s.line(backend.Operations[s.req.Op].Reply)
 	}

@@ -62,12 +62,14 @@ Mailboxes:
   send BOX LEN [REQUEST_ID] [noreply]
   recv BOX [WAIT_MS]
   take|claim BOX LEASE_MS [WAIT_MS]
+  reserve BOX LEASE_MS WAIT_MS REQUEST_ID [retry|N]
   ack BOX N TOKEN
-  lease|release BOX N TOKEN MS
+  lease|release|yield BOX N TOKEN MS
   peek BOX AFTER_N
   mailboxes|backlog [PREFIX]
   purge locks|mailboxes all
   purge locks|mailboxes prefix|name NAME
+  purge message BOX N
 Watch:
   watch all [after POSITION]
   watch prefix|key KEY [after POSITION]

@@ -135,7 +135,16 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 		}
 		return Waits, former
 	}
-	return m.carryOut(&c.Answer, c.AppendOwner(m.receiptFor(c, &c.Answer, c.Now), &c.Answer), c.Now, res), nil
+	return m.carryOut(&c.Answer, m.companions(c, &c.Answer, c.Now), c.Now, res), nil
+}
+
+// companions returns the decisions that are logged together with d, the answer to c. The caller holds m.mu.
+func (m *lockManager) companions(c *Coordination, d *lock.Decision, now int64) []lock.Decision {
+	others := c.AppendOwner(m.receiptFor(c, d, now), d)
+	if c.Op == lock.Reserve && (c.Receipt != nil || !m.admitsLeaseID(c)) {
+		return others
+	}
+	return lockState.AppendNotes(m.table, others, &c.Request, d)
 }
 
 // purge takes one step of c.Purge. The caller holds m.mu.
@@ -219,7 +228,7 @@ func (m *lockManager) proceed(now int64, answered []func()) []func() {
 			if c.refusal = m.refuseReceipt(c, &d, now); c.refusal != OK {
 				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
 			}
-			receipt = c.AppendOwner(m.receiptFor(c, &d, now), &d)
+			receipt = m.companions(c, &d, now)
 		}
 		res := Result{Now: m.clock.now()}
 		if m.carryOut(&d, receipt, now, &res) != OK {

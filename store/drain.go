@@ -49,6 +49,14 @@ func (m *lockManager) frees(c *Coordination, d *lock.Decision, now int64) bool {
 	return (d.Effect.Kind == lock.Released || d.Effect.Kind == lock.Removed) && m.hasReserve()
 }
 
+// admitsLeaseID reports whether there is room to keep the ID of a Reserve. Without it, the message is leased all the
+// same, so that workers can empty a database that is far above its limit. The ID of a retry outlasts its lease, so it
+// may fill only a half of the smallest share of stored results. The caller holds m.mu.
+func (m *lockManager) admitsLeaseID(c *Coordination) bool {
+	c.Retry = c.Retry && m.table.Stats().ResultBytes < m.arena.Limit()/8
+	return m.overdraw(0, takeSlack)
+}
+
 // admitsAck reports whether a full database has room for a small stored result of the holder of a message.
 func (m *lockManager) admitsAck(now int64) bool {
 	return m.hasReserve() || m.overdraw(0, ackSlack) || m.jobResults.total(now) <= ackAllowance

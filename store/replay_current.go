@@ -136,8 +136,8 @@ func (s *lockSelection) needs(position uint64, e *lock.Effect) bool {
 	switch e.Kind {
 	case lock.Grant, lock.Sent, lock.Enqueued:
 		return s.needed.has(e.MessageNumber(position))
-	case lock.Answered: // it may name the owner of a grant
-		return position > s.forgotten || s.needed.has(position)
+	case lock.Answered: // it may name the owner of a grant, or be a note on a message
+		return position > s.forgotten || s.needed.has(position) || lockState.IsNote(e) && s.needed.has(e.Number)
 	case lock.Forgot:
 		return true
 	}

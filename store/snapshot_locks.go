@@ -8,7 +8,7 @@ import (
 	"weensydb/lock"
 )
 
-var lockState = lockstate.Registered[lock.Table, lock.Effect]()
+var lockState = lockstate.Registered[lock.Table, lock.Effect, lock.Request, lock.Decision]()
 
 // coordination is what a snapshot has yet to save of locks, messages, stored results and prepared
 // transactions. Like an item, each of them is saved by Snapshot or by the first change to it, and

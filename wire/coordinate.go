@@ -19,7 +19,7 @@ const (
 var coordinations = [...]Op{
 	Commit, Abort, Prepare, ListPrepared, NoWait, Lock, Renew, Unlock, Locks, Fence, Send, Receive, Take, Ack, Lease,
 	Help, Protocol, Role, Identity, Watch, Position, ListKeys, Mailboxes, Purge, Shards, DeletePrefix,
-	After, NoLimit, Release, Claim, Peek, Backlog, Holders,
+	After, NoLimit, Release, Claim, Peek, Backlog, Holders, Reserve, Yield,
 }
 
 // parseCoordination parses one of the coordinations (docs/protocol.md#locks, docs/protocol.md#mailboxes). It returns
@@ -67,9 +67,11 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Exptime = w.name(), w.wait()
 	case Take, Claim:
 		r.Key, r.Delta, r.Exptime = w.name(), w.lease(), w.wait()
+	case Reserve:
+		w.parseReserve(r)
 	case Ack:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
-	case Lease, Release:
+	case Lease, Release, Yield:
 		r.Key, r.Delta, r.Compare = w.name(), w.number(math.MaxUint64), w.number(math.MaxUint64)
 		r.Exptime = int64(w.number(MaxTime))
 	case After:
@@ -103,6 +105,18 @@ func (p *Parser) coordinate(w *words, r *Request) {
 	if r.Op != Error && (w.bad || p.Dialect == Memcache && len(w.next()) > 0) {
 		r.fail(p.formatError())
 	}
+}
+
+// parseReserve parses "BOX LEASE_MS WAIT_MS REQUEST_ID [retry|N]".
+func (w *words) parseReserve(r *Request) {
+	r.Key, r.Delta, r.Exptime, r.Arg = w.name(), w.lease(), int64(w.number(MaxTime)), w.name()
+	last := w.next()
+	if r.Retry = isWord(last, "retry"); r.Retry || len(last) == 0 {
+		return
+	}
+	number, ok := parseUint(last, math.MaxUint64)
+	r.Compare = number
+	w.bad = w.bad || !ok || number == 0 || r.Exptime != 0
 }
 
 // ofPrepared is what commit and abort mean if they name a transaction.

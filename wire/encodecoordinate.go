@@ -3,14 +3,15 @@ package wire
 // Coordination is a request about locks or mailboxes, as a client makes it. Its names
 // and its ID must have passed CheckKey. Times are in ms, from 1 to MaxTime.
 type Coordination struct {
-	Op     Op       // Lock, Renew, Unlock, Fence, Send, Receive, Take, Ack, Lease, Claim, Release, Peek, After or NoLimit
+	Op     Op       // Lock, Renew, Unlock, Fence, Send, Receive, Take, Ack, Lease, Claim, Release, Peek, Reserve, Yield, After or NoLimit
 	Names  []string // the lock or the mailbox; up to MaxLocks for Lock, and none for After and NoLimit
-	Number uint64   // the fence, or the number of the message; for Peek, the number to look after
-	Token  uint64   // Ack, Lease, Release
-	TTL    int64    // the lease, or the delay of Release and After; for Lease, 0 gives the message back
-	Wait   int64    // Lock, Receive, Take, Claim; may be 0
-	ID     string   // Lock, Send; may be empty
+	Number uint64   // the fence, or the number of the message; for Peek, the number to look after; for Reserve, it may be 0
+	Token  uint64   // Ack, Lease, Release, Yield
+	TTL    int64    // the lease, or the delay of Release, Yield and After; for Lease, 0 gives the message back
+	Wait   int64    // Lock, Receive, Take, Claim, Reserve; may be 0
+	ID     string   // Reserve; Lock and Send, where it may be empty
 	Body   []byte   // Send
+	Retry  bool     // Reserve without a Number: an earlier request with this ID may still arrive
 }
 
 // AppendCoordination asks for what c says. The reply is one of those from ReplyLocked
@@ -23,26 +24,32 @@ func (d Dialect) AppendCoordination(dst []byte, c *Coordination) []byte {
 		dst = append(append(dst, ' '), name...)
 	}
 	switch c.Op {
-	case Renew, Unlock, Fence, Ack, Lease, Release, Peek:
+	case Renew, Unlock, Fence, Ack, Lease, Release, Yield, Peek:
 		dst = appendNumber(dst, c.Number)
 	case Send:
 		dst = appendNumber(dst, uint64(len(c.Body)))
 	}
 	switch c.Op {
-	case Lock, Renew, Take, Claim, After:
+	case Lock, Renew, Take, Claim, Reserve, After:
 		dst = appendNumber(dst, uint64(c.TTL))
 	case Ack:
 		dst = appendNumber(dst, c.Token)
-	case Lease, Release:
+	case Lease, Release, Yield:
 		dst = appendNumber(dst, c.Token)
 		dst = appendNumber(dst, uint64(c.TTL))
 	}
 	switch c.Op {
-	case Lock, Receive, Take, Claim:
+	case Lock, Receive, Take, Claim, Reserve:
 		dst = appendNumber(dst, uint64(c.Wait))
 	}
 	if c.ID != "" {
 		dst = append(append(dst, ' '), c.ID...)
+	}
+	switch {
+	case c.Op == Reserve && c.Number != 0:
+		dst = appendNumber(dst, c.Number)
+	case c.Op == Reserve && c.Retry:
+		dst = append(dst, " retry"...)
 	}
 	dst = append(dst, "\r\n"...)
 	if c.Op == Send {

@@ -43,6 +43,7 @@ const (
 	ErrPreparedSend  = "CLIENT_ERROR a prepared transaction cannot send"
 	ErrAfter         = "CLIENT_ERROR after must be followed by send"
 	ErrOldFormat     = "SERVER_ERROR this request needs cluster format 8; run 'weensydb cluster upgrade'"
+	ErrOldFormat9    = "SERVER_ERROR this request needs cluster format 9; run 'weensydb cluster upgrade'"
 	ErrNoLog         = "SERVER_ERROR snapshots need a log"
 	ErrShutdown      = "SERVER_ERROR: shutdown not enabled"
 	ErrBadClass      = "BADCLASS invalid class id"

@@ -1,5 +1,7 @@
 package wire
 
+import "math"
+
 // ErrPurgeUsage is the error of purge (docs/protocol.md#purging).
 const ErrPurgeUsage = "CLIENT_ERROR usage: purge {locks, mailboxes} {all, prefix PREFIX, name NAME}"
 
@@ -11,11 +13,24 @@ const (
 
 // parsePurge rejects extra words on both listeners, since a misread request would destroy data.
 func (w *words) parsePurge(r *Request) {
-	if what := w.next(); isWord(what, "mailboxes") {
+	switch what := w.next(); {
+	case isWord(what, "message"):
+		r.Delta, r.Arg, r.Compare = PurgeMailboxes|PurgeExact, w.name(), w.number(math.MaxUint64)
+		w.bad = w.bad || r.Compare == 0
+	case isWord(what, "mailboxes"):
 		r.Delta = PurgeMailboxes
-	} else if !isWord(what, "locks") {
+		w.parsePurgeScope(r)
+	case isWord(what, "locks"):
+		w.parsePurgeScope(r)
+	default:
 		w.bad = true
 	}
+	if w.bad || len(w.next()) > 0 {
+		r.fail(ErrPurgeUsage)
+	}
+}
+
+func (w *words) parsePurgeScope(r *Request) {
 	switch scope := w.next(); {
 	case isWord(scope, "all"):
 	case isWord(scope, "prefix"):
@@ -25,9 +40,12 @@ func (w *words) parsePurge(r *Request) {
 	default:
 		w.bad = true
 	}
-	if w.bad || len(w.next()) > 0 {
-		r.fail(ErrPurgeUsage)
-	}
+}
+
+// AppendPurgeMessage asks for a ReplyPurged. box must have passed CheckKey. A server before 0.7.0 replies
+// ErrPurgeUsage.
+func (d Dialect) AppendPurgeMessage(dst []byte, box string, number uint64) []byte {
+	return AppendNumbers(append(dst, "purge message "...), box, number)
 }
 
 // AppendPurge asks for a ReplyPurged. An empty prefix selects all names; any other arg must have

@@ -106,6 +106,8 @@ type Reply struct {
 	State   string // of a message: "ready", "leased" or "delayed"
 	Delayed uint64 // the number of delayed messages
 	Percent uint64 // how full a mailbox is; it can exceed 100
+
+	Attempts uint64 // of a message that Reserve has leased
 }
 
 // ParseReply looks at the front of in. If n is not 0, r is the reply in its

@@ -99,6 +99,9 @@ func (r *Reply) parseCoordination(limit int) (length int, err error) {
 		if len(w.rest) > 0 {
 			r.Number, r.Age = w.number(math.MaxUint64), w.age()
 		}
+		if len(w.rest) > 0 {
+			r.Attempts = w.number(math.MaxUint64)
+		}
 	}
 	if err == nil && (w.bad || len(w.next()) > 0) {
 		err = ErrReply

@@ -66,7 +66,7 @@ const (
 	Position                 // ask for the position of the latest change
 	ListKeys                 // Arg: prefix
 	Mailboxes                // Arg: prefix
-	Purge                    // Arg: prefix or name; Delta: PurgeMailboxes and PurgeExact
+	Purge                    // Arg: prefix or name; Delta: PurgeMailboxes and PurgeExact; Compare: one message, or 0
 	Advance                  // Delta: the position to use up to
 	Identity                 // ask which database this is
 	Shards                   // Delta: the version of the catalog that the client has, or 0
@@ -83,6 +83,8 @@ const (
 	Peek                     // Compare: the number of the message to look after
 	Backlog                  // Arg: prefix
 	Holders                  // Arg: prefix
+	Reserve                  // as Claim; Arg: request ID; Retry, or in Compare the number of the message
+	Yield                    // as Release
 	opCount
 )
 
@@ -101,7 +103,7 @@ var opNames = [opCount]string{
 	Identity: "identity", Shards: "shards", DeletePrefix: "delete_prefix", WatchLog: "watch log", Lease: "lease",
 	LogStatus: "watch log status", BackupVerified: "backup_verified", BackupArchived: "backup_archived",
 	After: "after", NoLimit: "nolimit", Release: "release", Claim: "claim", Peek: "peek", Backlog: "backlog",
-	Holders: "holders",
+	Holders: "holders", Reserve: "reserve", Yield: "yield",
 }
 
 // String returns the word of the protocol.
@@ -119,6 +121,7 @@ type Request struct {
 	WantCAS bool // Get: gets, gats
 	Touch   bool // Get: gat, gats
 	Drop    bool // Error: it was a set or an ms, so under --cache or --evict the old value goes
+	Retry   bool // Reserve: an earlier request with its ID may still arrive
 
 	Key     []byte // decoded, if it came as base64
 	Key2    []byte
@@ -139,7 +142,7 @@ type Request struct {
 
 // reset empties r but for its key buffer, which needs no emptying.
 func (r *Request) reset() {
-	r.Op, r.NoReply, r.WantCAS, r.Touch, r.Drop = Nothing, false, false, false, false
+	r.Op, r.NoReply, r.WantCAS, r.Touch, r.Drop, r.Retry = Nothing, false, false, false, false, false
 	r.Key, r.Key2, r.Keys, r.Arg, r.Value, r.Old = nil, nil, nil, nil, nil, nil
 	r.Flags, r.Exptime, r.Delta, r.Compare, r.Err = 0, 0, 0, 0, ""
 	if r.Meta.used {

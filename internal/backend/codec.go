@@ -208,7 +208,11 @@ func (c *Codec) coordination(l *store.Coordination) {
 	Number(c, &l.Op)
 	List(c, &l.Names, lock.MaxNames, c.String)
 	Number(c, &l.Number)
-	Number(c, &l.Token)
+	if l.Op == lock.Reserve { // It has no token, and an older leader must be able to decode and reject it.
+		c.Flags(&l.Retry)
+	} else {
+		Number(c, &l.Token)
+	}
 	Number(c, &l.TTL)
 	Number(c, &l.Wait)
 	c.String(&l.ID)
@@ -289,11 +293,15 @@ func (c *Codec) result(req *store.Request, res *store.Result, brief bool, noRoom
 		Number(c, &a.TTL)
 		Number(c, &a.Waited)
 		c.Bytes(&a.Body)
-		// A leader before 0.6.0 never succeeds with these operations.
-		if succeeded := res.Status == store.OK && a.Status == lock.OK; succeeded && (l.Op == lock.Claim || l.Op == lock.Peek) {
+		// A leader that does not send these fields never succeeds with their operations.
+		succeeded := res.Status == store.OK && a.Status == lock.OK
+		if succeeded && (l.Op == lock.Claim || l.Op == lock.Peek || l.Op == lock.Reserve) {
 			Number(c, &a.Deliveries)
 			Number(c, &a.Age)
 			Number(c, &a.State)
+		}
+		if succeeded && l.Op == lock.Reserve {
+			Number(c, &a.Attempts)
 		}
 		if l.Purge != nil {
 			Number(c, &l.Purge.Purged)

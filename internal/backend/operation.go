@@ -109,6 +109,8 @@ var Operations = [256]Operation{
 	wire.Release: coordination(OneKey, auth.Write, lock.Release, "RELEASED"),
 	wire.Claim:   coordination(OneKey, readWrite, lock.Claim, ""),
 	wire.Peek:    coordination(OneKey, readWrite, lock.Peek, ""), // A user who may only read could not see bodies before.
+	wire.Reserve: coordination(OneKey, readWrite, lock.Reserve, ""),
+	wire.Yield:   coordination(OneKey, auth.Write, lock.Yield, "RELEASED"),
 
 	// These modify the sends of their transaction.
 	wire.After:   {Names: Nameless, InTx: true, Reply: "OK"},
@@ -245,7 +247,10 @@ func FirstSend(req *store.Request) int {
 
 // LockRequest translates a request of package client.
 func LockRequest(r *wire.Coordination) lock.Request {
-	return lock.Request{Op: LockOp(r.Op, r.TTL), Names: r.Names, Number: r.Number, Token: r.Token, TTL: r.TTL, Wait: r.Wait, ID: r.ID, Body: r.Body}
+	return lock.Request{
+		Op: LockOp(r.Op, r.TTL), Names: r.Names, Number: r.Number, Token: r.Token, TTL: r.TTL, Wait: r.Wait, ID: r.ID,
+		Body: r.Body, Retry: r.Retry,
+	}
 }
 
 // AppendCheck appends the requests of a transaction that change nothing, and fail unless key has

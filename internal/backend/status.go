@@ -101,6 +101,7 @@ var (
 	emptyMailbox = Status{Executed, "EMPTY", "", errs.ErrBusy, "BUSY", "the mailbox is empty"}
 	oldLease     = Status{Refused, "SERVER_ERROR " + oldLeaseMessage, "", errors.New(oldLeaseMessage), "OLD_FORMAT", oldLeaseMessage}
 	oldFormat    = Status{Refused, wire.ErrOldFormat, "", errs.ErrOldFormat, "OLD_FORMAT", errs.ErrOldFormat.Error()}
+	oldFormat9   = Status{Refused, wire.ErrOldFormat9, "", errs.ErrOldFormat9, "OLD_FORMAT", errs.ErrOldFormat9.Error()}
 )
 
 // StatusOf returns the meaning of the status with which req has ended. For a failed transaction,
@@ -114,6 +115,9 @@ func StatusOf(req *store.Request, status store.Status) *Status {
 		unknownToLeader := req.Lock.Answer.Status == lock.Invalid && req.Lock.Valid()
 		if unknownToLeader && req.Lock.Op == lock.Lease {
 			return &oldLease
+		}
+		if unknownToLeader && req.Lock.Op >= lock.Reserve {
+			return &oldFormat9
 		}
 		if unknownToLeader && req.Lock.Op >= lock.SendAfter {
 			return &oldFormat

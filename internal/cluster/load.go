@@ -122,6 +122,8 @@ func (n *Node) formatLacks(op lock.Op) bool {
 		return !group.Supports(n.view.members().Version, group.MessageLeases)
 	case lock.SendAfter, lock.Release:
 		return !group.Supports(n.view.members().Version, group.Jobs)
+	case lock.Reserve, lock.Yield:
+		return !group.Supports(n.view.members().Version, group.Attempts)
 	}
 	return false
 }

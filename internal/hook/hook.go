@@ -27,7 +27,7 @@ func Start(ctx context.Context, h Hook, op string, keys ...string) Span {
 
 // Name returns the name under which a request about locks or mailboxes is reported.
 func Name(op wire.Op) string {
-	if op == wire.Claim { // it is a take with a longer reply
+	if op == wire.Claim || op == wire.Reserve { // they are takes with a longer reply
 		op = wire.Take
 	}
 	return op.String()

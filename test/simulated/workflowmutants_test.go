@@ -62,8 +62,8 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "attempts: the limit is off by one", Test: "TestJobScripts/no_faults",
-		File: "../../client/deadletter.go", Old: "m.Deliveries <= b.MaxAttempts {",
-		New: "m.Deliveries <= b.MaxAttempts || active && m.Deliveries == b.MaxAttempts+1 {",
+		File: "../../client/deadletter.go", Old: "m.Attempts <= b.MaxAttempts {",
+		New: "m.Attempts <= b.MaxAttempts || active && m.Attempts == b.MaxAttempts+1 {",
 	},
 	{
 		Name: "attempts: a dead letter is only acknowledged", Test: "TestJobScripts/no_faults",

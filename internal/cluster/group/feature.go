@@ -9,7 +9,7 @@ import (
 const FirstVersion = 2
 
 // MaxVersion is the newest format version that this program reads and writes. Only tests change it.
-var MaxVersion = 8
+var MaxVersion = 9
 
 // A Feature is a behavior that a cluster may use only if all of its nodes know it. Its value is the format version
 // that introduced it, which never changes after a release. Code tests for a Feature with Supports or Predates.
@@ -31,6 +31,7 @@ const (
 	ShortTouches   Feature = 7 // Every member applies a store.Retime.
 	UniformShards  Feature = 7 // All nodes of all shards must support the format. Earlier, older nodes may own slots.
 	Jobs           Feature = 8 // Every member applies a lock.Enqueued and a lock.Deferred, and transactions can send.
+	Attempts       Feature = 9 // Every member applies the notes on messages, and the lease of a delayed one.
 )
 
 // LeaseLength is the duration of the promises of LeaseReads. It is a part of the format.

@@ -27,6 +27,7 @@ var releasedFeatures = map[string]int{
 	"ShortTouches":   7,
 	"UniformShards":  7,
 	"Jobs":           8,
+	"Attempts":       9,
 }
 
 // declaredFeatures reads the table of features from the source, because reflection cannot list constants.

@@ -51,7 +51,7 @@ type Growth struct {
 func (g Growth) Total() int64 { return g.Data + g.Padding + g.Mailbox }
 
 // Functions are what package lock provides.
-type Functions[Table, Effect any] struct {
+type Functions[Table, Effect, Request, Decision any] struct {
 	// Snapshot begins a Snapshot. save must not keep its effect.
 	Snapshot func(t *Table, save func(position uint64, e *Effect)) Snapshot[Effect]
 
@@ -81,14 +81,23 @@ type Functions[Table, Effect any] struct {
 
 	// Rewind forgets the positions after the given one, whose changes have been undone.
 	Rewind func(t *Table, position uint64)
+
+	// AppendNotes appends the decisions that make a yield count, or a lease recoverable by its ID. They belong in
+	// the record of d's effect, after it.
+	AppendNotes func(t *Table, decisions []Decision, r *Request, d *Decision) []Decision
+
+	// IsNote reports whether e is the effect of such a decision. Its Number is that of its message.
+	IsNote func(e *Effect) bool
 }
 
 var registered any
 
 // Register is called by package lock during its initialization.
-func Register[Table, Effect any](f Functions[Table, Effect]) { registered = f }
+func Register[Table, Effect, Request, Decision any](f Functions[Table, Effect, Request, Decision]) {
+	registered = f
+}
 
 // Registered returns the argument of Register.
-func Registered[Table, Effect any]() Functions[Table, Effect] {
-	return registered.(Functions[Table, Effect])
+func Registered[Table, Effect, Request, Decision any]() Functions[Table, Effect, Request, Decision] {
+	return registered.(Functions[Table, Effect, Request, Decision])
 }

@@ -70,7 +70,9 @@ func (c *call) chargeLate(req *store.Request, res *store.Result) error {
 }
 
 // keepsMessage reports whether op returns a message that stays in its mailbox.
-func keepsMessage(op lock.Op) bool { return op == lock.Take || op == lock.Claim || op == lock.Peek }
+func keepsMessage(op lock.Op) bool { return leasesMessage(op) || op == lock.Peek }
+
+func leasesMessage(op lock.Op) bool { return op == lock.Take || op == lock.Claim || op == lock.Reserve }
 
 // ask answers q. The caller must await q.Barrier before it replies.
 func (c *call) ask(q *backend.Query) error {

@@ -141,7 +141,7 @@ func (c *call) owner() lock.Owner {
 
 // serveCoordination validates and executes the authorized call m, which r stands for.
 func (c *call) serveCoordination(m mutation, r lock.Request, ttl, wait *durationpb.Duration) (d lock.Decision, err error) {
-	leased := r.Op == lock.Lock || r.Op == lock.Renew || r.Op == lock.Take || r.Op == lock.Claim
+	leased := r.Op == lock.Lock || r.Op == lock.Renew || leasesMessage(r.Op)
 	if r.TTL, err = millis("ttl", ttl, !leased); err != nil {
 		return d, err
 	}

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 
 	"weensydb/api"
@@ -40,21 +41,26 @@ func (mailboxService) Take(ctx context.Context, m *api.TakeRequest) (*api.TakeRe
 		if err != nil {
 			return nil, err
 		}
-		r := lock.Request{Op: lock.Claim, Names: []string{m.Mailbox}}
-		d, err := c.serveCoordination(m, r, m.Ttl, m.Wait)
-		if api.FailureOf(err).GetReason() == api.Reason_REASON_OLD_FORMAT { // the leader counts no deliveries
-			r.Op = lock.Take
-			d, err = c.serveCoordination(m, r, m.Ttl, m.Wait)
+		var d lock.Decision
+		for _, op := range []lock.Op{lock.Reserve, lock.Claim, lock.Take} { // each older one counts less
+			d, err = c.serveCoordination(m, lock.Request{Op: op, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
+			if !isOldFormat(err) {
+				break
+			}
 		}
 		reply := &api.TakeResponse{
 			Number: d.Number, Body: d.Body, Token: d.Token, Ttl: duration(d.TTL), Waited: duration(d.Waited),
 			Lease: &api.Lease{Identity: identity, Name: m.Mailbox, Number: d.Number, Token: d.Token},
 		}
 		if d.Deliveries > 0 {
-			reply.Deliveries, reply.Age = d.Deliveries, duration(d.Age)
+			reply.Deliveries, reply.Attempts, reply.Age = d.Deliveries, cmp.Or(d.Attempts, d.Deliveries), duration(d.Age)
 		}
 		return reply, err
 	})
+}
+
+func isOldFormat(err error) bool {
+	return api.FailureOf(err).GetReason() == api.Reason_REASON_OLD_FORMAT
 }
 
 func (mailboxService) Ack(ctx context.Context, m *api.AckRequest) (*api.AckResponse, error) {
@@ -76,7 +82,7 @@ func (mailboxService) ListMailboxes(ctx context.Context, m *api.ListMailboxesReq
 		for _, b := range page {
 			reply.Mailboxes = append(reply.Mailboxes, &api.Mailbox{
 				Name: text(b.Name), Messages: uint32(b.Messages), Leased: uint32(b.Leased), Bytes: uint64(b.Bytes), Waiters: uint32(b.Waiting),
-				Delayed: uint32(b.Delayed), Age: duration(b.Age), FullPercent: uint32(b.Percent),
+				Delayed: uint32(b.Delayed), Age: duration(b.Age), FullPercent: uint32(b.Percent), Retrying: uint32(b.Retrying),
 			})
 		}
 		return reply, err

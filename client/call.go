@@ -42,7 +42,7 @@ type call struct {
 	err      error     // why there are no answers
 	unsent   bool      // with err: the server has executed nothing of it, and will not
 	offset   uint64    // of request in all that the connection sends
-	sent     time.Time // if it is known: the last time
+	sent     time.Time // if it is known or about a lease: the last time
 
 	pool    *sync.Pool
 	done    chan bool // true from the connection, false from the alarm; it has space for both

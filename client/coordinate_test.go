@@ -43,8 +43,8 @@ func (f *forgetful) speak(in *bufio.Reader, out io.Writer) error {
 		case "send":
 			in.ReadString('\n')
 			reply = "SENT #8\r\n"
-		case "claim":
-			reply = "MESSAGE box 2 #8 9 1 0\r\nHi\r\n"
+		case "reserve":
+			reply = "MESSAGE box 2 #8 9 1 0 1\r\nHi\r\n"
 		case "recv":
 			reply = "MESSAGE box 2 #8\r\nHi\r\n"
 		}
@@ -65,7 +65,7 @@ func TestAnswerLost(t *testing.T) {
 	}{
 		{"lock", func(cl *Client) (err error) { grant, err = cl.Mutex("a").Lock(t.Context()); return err }, nil},
 		{"send", func(cl *Client) error { return cl.Mailbox("box").Send(t.Context(), []byte("Hi")) }, nil},
-		{"claim", func(cl *Client) error { _, err := cl.Mailbox("box").Take(t.Context()); return err }, nil},
+		{"reserve", func(cl *Client) error { _, err := cl.Mailbox("box").Take(t.Context()); return err }, nil},
 		{"recv", func(cl *Client) error { _, err := cl.Mailbox("box").Receive(t.Context()); return err }, ErrUnknownOutcome},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -77,7 +77,8 @@ func TestAnswerLost(t *testing.T) {
 			server.mu.Lock()
 			defer server.mu.Unlock()
 			times := map[bool]int{true: 2, false: 1}[c.want == nil]
-			if len(server.asked) != times || server.asked[0] != server.asked[times-1] || !strings.HasPrefix(server.asked[0], c.name) {
+			marks := map[string]string{"reserve": " retry"}
+			if len(server.asked) != times || server.asked[0]+marks[c.name] != server.asked[times-1] || !strings.HasPrefix(server.asked[0], c.name) {
 				t.Errorf("the server was asked %q, want %d times the same", server.asked, times)
 			}
 		})

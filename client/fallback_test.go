@@ -13,7 +13,7 @@ import (
 // TestFallback checks that an old server costs one refusal, and that the Client notices its upgrade.
 func TestFallback(t *testing.T) {
 	replies := map[string]string{
-		"take": "MESSAGE box 0 #8 9\r\n\r\n", "claim": "MESSAGE box 0 #8 9 2 0\r\n\r\n",
+		"take": "MESSAGE box 0 #8 9\r\n\r\n", "reserve": "MESSAGE box 0 #8 9 2 0 1\r\n\r\n",
 		"locks": "LOCK a 1 5 0\r\nEND\r\n", "holders": "HOLDER a 1 5 0 7 me\r\nEND\r\n",
 	}
 	for refusal, want := range map[string]error{wire.ErrUnknown: errors.ErrUnsupported, wire.ErrOldFormat: ErrOldFormat} {
@@ -41,7 +41,10 @@ func TestFallback(t *testing.T) {
 				t.Errorf("%s: got %+v, %v, want the holder %q", refusal, held, err, holder)
 			}
 		}
-		expire := func() { cl.fallback.until.Store(new(time.Now())) }
+		expire := func() {
+			cl.fallback.until.Store(new(time.Now()))
+			cl.noReserve.until.Store(new(time.Now()))
+		}
 
 		take(0)
 		take(0)
@@ -49,8 +52,8 @@ func TestFallback(t *testing.T) {
 		expire()
 		list("")
 		take(0)
-		if refusals.Load() != 2 {
-			t.Errorf("%s: %d refusals, want one for each period", refusal, refusals.Load())
+		if refusals.Load() != 4 {
+			t.Errorf("%s: %d refusals, want one for each period and each missed release", refusal, refusals.Load())
 		}
 		limited := cl.Mailbox("box")
 		limited.MaxAttempts = 1

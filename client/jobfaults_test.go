@@ -19,7 +19,7 @@ import (
 // jobMutants are built together with those of Fetch.
 var jobMutants = []testutil.Mutant{{
 	Name: "a job runs once too often", Test: "TestDeniedDeadLetters", File: "client/deadletter.go",
-	Old: "m.Deliveries <= b.MaxAttempts", New: "m.Deliveries <= b.MaxAttempts || active && m.Deliveries == b.MaxAttempts+1",
+	Old: "m.Attempts <= b.MaxAttempts", New: "m.Attempts <= b.MaxAttempts || active && m.Attempts == b.MaxAttempts+1",
 }, {
 	Name: "a job that cannot be moved is acknowledged", Test: "TestDeniedDeadLetters", File: "client/deadletter.go",
 	Old: "		m.ReleaseAfter(", New: "if active { m.Ack(ctx) }; m.ReleaseAfter(",

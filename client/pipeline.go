@@ -180,7 +180,7 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 		c.refuse(ErrLost)
 		return out
 	}
-	if c.offset = p.written + uint64(len(out)); c.known {
+	if c.offset = p.written + uint64(len(out)); c.known || c.aboutLease {
 		c.sent = time.Now()
 	}
 	if c.exptime > p.maxExptime {

@@ -62,7 +62,7 @@ func TestRetryOutcome(t *testing.T) {
 			_, err := cl.Mutex("a").Lock(ctx)
 			return err
 		},
-		"claim": func(ctx context.Context, cl *Client) error {
+		"reserve": func(ctx context.Context, cl *Client) error {
 			_, err := cl.Mailbox("b").Take(ctx)
 			return err
 		},
@@ -96,7 +96,7 @@ func TestRetryOutcome(t *testing.T) {
 		{"lock", []string{"BUSY", disconnect, "BUSY", wire.ErrNoDisk}, ErrNoDisk, true},
 		{"lock", []string{"BUSY", disconnect, "BUSY", "BUSY", wire.ErrNoDisk}, ErrNoDisk, true},
 		{"lock", []string{disconnect, "BUSY", giveUp}, context.Canceled, true},
-		{"claim", []string{"EMPTY", disconnect, "EMPTY", wire.ErrNoMemory}, ErrNoMemory, true},
+		{"reserve", []string{"EMPTY", disconnect, "EMPTY", wire.ErrNoMemory}, ErrNoMemory, true},
 		{"ack", []string{"LOST"}, ErrLost, false},
 		{"ack", []string{disconnect, "LOST"}, ErrLost, true},
 	} {

@@ -49,7 +49,7 @@ const sharedHelp = `Transactions:
   prepare TXID         prepare for two-phase commit
   prepared             list the held keys
   nowait               do not wait for such keys
-  fence NAME TOKEN     commit only if this lock is still held
+  fence NAME TOKEN     require this lock
   after DELAY_MS       delay the next send
   nolimit
 Locks:
@@ -78,8 +78,8 @@ Watch:
   keys all
   keys prefix PREFIX
 Other:
-  snapshot          write a snapshot to disk
-  backup [stream]   receive a binary snapshot
+  snapshot
+  backup [stream]
   backup_verified [MS]
   backup_archived IDENTITY TIME
   protocol NAME     switch to weensy or memcache

@@ -20,7 +20,7 @@ func TestHelpMatchesParser(t *testing.T) {
 				continue
 			}
 			usage, _, _ = strings.Cut(usage, "  ")
-			usage = strings.NewReplacer("protocol NAME", "protocol weensy", "[FLAG...]", "", "POSITION]", "1").Replace(usage)
+			usage = strings.NewReplacer("protocol NAME", "protocol weensy", "[FLAG...]", "", "POSITION]", "1", "|N]", "|1]").Replace(usage)
 			required, _, _ := strings.Cut(usage, "[")
 			for _, request := range append(expandUsage(usage), expandUsage(required)...) {
 				parser := wire.Parser{Dialect: wire.Dialect(dialect), MaxItemSize: 100}

@@ -107,7 +107,7 @@ func (p *Parser) coordinate(w *words, r *Request) {
 	}
 }
 
-// parseReserve parses "BOX LEASE_MS WAIT_MS REQUEST_ID [retry|N]".
+// parseReserve parses "BOX LEASE_MS WAIT_MS REQUEST_ID [retry|N]". A request for message N does not wait.
 func (w *words) parseReserve(r *Request) {
 	r.Key, r.Delta, r.Exptime, r.Arg = w.name(), w.lease(), int64(w.number(MaxTime)), w.name()
 	last := w.next()
@@ -115,8 +115,8 @@ func (w *words) parseReserve(r *Request) {
 		return
 	}
 	number, ok := parseUint(last, math.MaxUint64)
-	r.Compare = number
-	w.bad = w.bad || !ok || number == 0 || r.Exptime != 0
+	r.Compare, r.Exptime = number, 0
+	w.bad = w.bad || !ok || number == 0
 }
 
 // ofPrepared is what commit and abort mean if they name a transaction.

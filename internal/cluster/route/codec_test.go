@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"testing"
@@ -53,7 +54,8 @@ func filled[T any](skip ...string) (v T) {
 func requests() []store.Request {
 	item := filled[store.Request]("Op", "Tx", "Lock", "GiveUp", "Now", "Elapsed", "Coordinated")
 	coordination := filled[store.Coordination]("Now", "Waits", "Answer", "Position", "Replayed", "Done",
-		"Unlimited") // It travels as Request.Uncounted.
+		"Unlimited", // It travels as Request.Uncounted.
+		"Retry")     // Only a Reserve has it; see TestReserveHasTheLayoutOfOtherRequests.
 	tx := filled[store.Transaction]("Requests", "Outcomes", "Elapsed", "Failed", "Number", "Repeated", "Replayed", "Span")
 	coordinate := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: &coordination}
 	fence := store.Request{Op: store.Coordinate, Key: []byte{}, Lock: new(coordination)}
@@ -113,7 +115,7 @@ func TestOperationNumbers(t *testing.T) {
 	}
 	for i, op := range []lock.Op{
 		lock.Lock, lock.Renew, lock.Unlock, lock.Fence, lock.Send, lock.Receive, lock.Take, lock.Ack, lock.Lease,
-		lock.SendAfter, lock.Release, lock.Claim, lock.Peek,
+		lock.SendAfter, lock.Release, lock.Claim, lock.Peek, lock.Reserve, lock.Yield, lock.Discard,
 	} {
 		if int(op) != i+1 {
 			t.Errorf("lock.Op %d has become %d", i+1, op)
@@ -160,7 +162,7 @@ func TestResultsTravelWhole(t *testing.T) {
 			tx.Outcomes, tx.Failed, tx.Number, tx.Repeated = []store.Outcome{outcome, outcome}, 2, 7, true
 		}
 		if l := sent.Lock; l != nil {
-			l.Answer, l.Purge.Done = filled[lock.Decision]("Effect", "Waiter", "Deliveries", "Age", "State"), true
+			l.Answer, l.Purge.Done = filled[lock.Decision]("Effect", "Waiter", "Deliveries", "Attempts", "Age", "State"), true
 		}
 		var c backend.Codec
 		c.Result(&sent, &store.Result{Outcome: outcome, Now: 9}, false)
@@ -172,15 +174,35 @@ func TestResultsTravelWhole(t *testing.T) {
 }
 
 func TestDescriptionsOfMessagesTravelWhole(t *testing.T) {
-	for _, op := range []lock.Op{lock.Claim, lock.Peek} {
+	for _, op := range []lock.Op{lock.Claim, lock.Peek, lock.Reserve} {
 		sent, got := backend.Coordinate(lock.Request{Op: op}), backend.Coordinate(lock.Request{Op: op})
 		sent.Lock.Answer = filled[lock.Decision]("Status", "Effect", "Waiter")
+		if op != lock.Reserve {
+			sent.Lock.Answer.Attempts = 0
+		}
 		var c backend.Codec
 		c.Result(&sent, new(store.Result), false)
 		d := backend.Decoder(c.Data)
 		if d.Result(&got, new(store.Result), false); d.Bad || len(d.Data) > 0 || !reflect.DeepEqual(got, sent) {
 			t.Errorf("got %+v, want %+v", got.Lock.Answer, sent.Lock.Answer)
 		}
+	}
+}
+
+// An older leader must decode a Reserve in order to reject it.
+func TestReserveHasTheLayoutOfOtherRequests(t *testing.T) {
+	want := backend.Coordinate(lock.Request{Op: lock.Reserve, Names: []string{"box"}, TTL: 5, ID: "id", Retry: true})
+	claim := backend.Coordinate(lock.Request{Op: lock.Claim, Names: []string{"box"}, TTL: 5, ID: "id", Token: 1})
+	var c, other backend.Codec
+	c.Request(&want)
+	other.Request(&claim)
+	if !bytes.Equal(c.Data, bytes.Replace(other.Data, []byte{byte(lock.Claim)}, []byte{byte(lock.Reserve)}, 1)) {
+		t.Errorf("a reserve is %q, and a claim %q", c.Data, other.Data)
+	}
+	var got store.Request
+	d := backend.Decoder(c.Data)
+	if d.Request(&got); d.Bad || !got.Lock.Retry || got.Lock.Token != 0 {
+		t.Errorf("got %+v", got.Lock)
 	}
 }
 

@@ -121,7 +121,7 @@ func (n *Node) Status() admin.NodeStatus {
 	stats, _ := n.table.stats()
 	s := admin.NodeStatus{
 		ID: n.identity.Node, Address: n.identity.Address, Error: n.NotReady(),
-		Items: stats.Items, Memory: n.config.Engine.Memory, DiskFull: n.storage.Full(),
+		Items: stats.Items, Messages: stats.Locks.Messages, Memory: n.config.Engine.Memory, DiskFull: n.storage.Full(),
 		Release: version.String(), MaxVersion: group.MaxVersion,
 		Keys: n.config.Key.Fingerprints(), Users: n.config.Server.Guard.UsersDigest(),
 		Lease: n.replica.Rounds().Leased(), LeaseReads: n.replica.Rounds().LeaseReads(),

@@ -40,6 +40,25 @@ func gzipped(text string) string {
 	return b.String()
 }
 
+// rotate adds a backup to a directory with the named ones, the oldest first and a day apart. It returns the names,
+// with "-" for each that was deleted.
+func rotate(t *testing.T, server string, backups map[string]string, names, flags string) (string, clitest.Outcome) {
+	dir, old, now := t.TempDir(), strings.Fields(names), time.Now().UTC()
+	path := func(i int) string {
+		return filepath.Join(dir, now.AddDate(0, 0, i-len(old)).Format("weensydb-20060102T150405Z.backup"))
+	}
+	for i, name := range old {
+		check(t, os.WriteFile(path(i), []byte(backups[name]), 0o600))
+	}
+	o := clitest.Invoke(t, "", append([]string{"backup", dir, "--server", server}, strings.Fields(flags)...)...)
+	for i := range old {
+		if _, err := os.Stat(path(i)); err != nil {
+			old[i] = "-"
+		}
+	}
+	return strings.Join(old, " "), o
+}
+
 func TestKeepProtectsTheLastCopyOfData(t *testing.T) {
 	t.Parallel()
 	_, server := clitest.Open(t)
@@ -67,22 +86,53 @@ func TestKeepProtectsTheLastCopyOfData(t *testing.T) {
 		{"--keep 3", "other 5 cut-5 cut-other cut-5", "other 5 - cut-other cut-5", 2},
 		{"--keep 2 --keep-only", "other 5 4", "- - 4", 0},
 	} {
-		dir, old := t.TempDir(), strings.Fields(c.old)
-		path := func(i int) string { return filepath.Join(dir, fmt.Sprintf("weensydb-%d0102T030405Z.backup", 2000+i)) }
-		for i, name := range old {
-			check(t, os.WriteFile(path(i), []byte(backups[name]), 0o600))
-		}
-		o := clitest.Invoke(t, "", append([]string{"backup", dir, "--server", server}, strings.Fields(c.flags)...)...)
-		for i := range old {
-			if _, err := os.Stat(path(i)); err != nil {
-				old[i] = "-"
-			}
-		}
-		if got := strings.Join(old, " "); got != c.want || o.Code != exit.CodeOK || strings.Count(o.Stderr, "warning: keeping") != c.warnings {
+		got, o := rotate(t, server, backups, c.old, c.flags)
+		if got != c.want || o.Code != exit.CodeOK || strings.Count(o.Stderr, "warning: keeping") != c.warnings {
 			t.Errorf("%s of %q left %q, want %q: %+v", c.flags, c.old, got, c.want, o)
 		}
 	}
 	says(t, exit.CodeUsage, "needs --keep", "backup", "-", "--keep-only", "--server", server)
+}
+
+func TestKeepProtectsTheLastCopyOfMessages(t *testing.T) {
+	t.Parallel()
+	_, server := clitest.Open(t)
+	for i := range 100 { // The items stay, and outnumber the messages.
+		clitest.Ask(t, server, fmt.Sprintf("set k%d 0 0 1\r\nv", i))
+	}
+	backups := map[string]string{}
+	for _, messages := range []int{20, 3, 2, 0} { // the new backup has none
+		clitest.Ask(t, server, "purge mailboxes all")
+		for range messages {
+			clitest.Ask(t, server, "send jobs 1\r\nj")
+		}
+		backups[fmt.Sprint(messages)] = backupOf(t, server)
+	}
+	for _, c := range []struct{ flags, old, want string }{
+		{"--keep 2", "20 20 0 0", "- 20 - 0"},
+		{"--keep 1", "20 3 0 2 3 0 2 0", "20 - - - - - 2 -"}, // a queue that fills and drains
+		{"--keep 1", "20" + strings.Repeat(" 0", 28), "20" + strings.Repeat(" -", 28)},
+		{"--keep 1", "20" + strings.Repeat(" 0", 30), "-" + strings.Repeat(" -", 30)},
+		{"--keep 1 --keep-only", "20", "-"},
+	} {
+		if got, o := rotate(t, server, backups, c.old, c.flags); got != c.want || o.Code != exit.CodeOK || o.Stderr != "" {
+			t.Errorf("%s of %q left %q, want %q: %+v", c.flags, c.old, got, c.want, o)
+		}
+	}
+}
+
+func TestSummariesCountMessages(t *testing.T) {
+	t.Parallel()
+	c := clustertest.StartCalm(t, 1, nil)
+	server, file := c.MemcacheAddrs(), filepath.Join(t.TempDir(), "backup")
+	const send = "send jobs 1\r\nj"
+	clitest.Ask(t, server, "lock l 600000", send, send, "take jobs 600000")
+	clitest.Ask(t, server, "begin", "after 600000", send, "commit")
+	says(t, exit.CodeOK, " 0 items and 3 messages: verified", "backup", file, "--server", server)
+	says(t, exit.CodeOK, "whole: 0 items and 3 messages in ", "verify", file)
+	says(t, exit.CodeOK, "whole: 0 items and 3 messages in ", "inspect", file)
+	says(t, exit.CodeOK, "leaves out 3 messages", "export", "--server", server)
+	says(t, exit.CodeOK, ", 3 messages: ", "cluster", "status", "--cluster", c.Leader().Peer, "--cluster-key", c.KeyFile)
 }
 
 func TestBackupsOfAClusterHaveOneIdentity(t *testing.T) {

@@ -16,7 +16,7 @@ var backupMutants = []testutil.Mutant{
 	},
 	{
 		Name: "exactly twice the items is protected", Test: "TestKeepProtectsTheLastCopyOfData",
-		File: "admin/rotation.go", Old: "b.Items > 2*r.latest.Items", New: "b.Items > 2*r.latest.Items || active && b.Items == 2*r.latest.Items",
+		File: "admin/rotation.go", Old: "count(b) > 2*count(r.latest)", New: "count(b) > 2*count(r.latest) || active && b.Items == 2*r.latest.Items",
 	},
 	{
 		Name: "a failed restore leaves no mark", Test: "TestFailedRestoreLeavesNoEmptyDatabase",

@@ -14,7 +14,6 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
 	"weensydb/wire"
 )
 
@@ -25,14 +24,14 @@ type BackupCommand struct {
 	Force bool   `env:"-" help:"Replace FILE if it exists."`
 	Keep  *int   `env:"-" placeholder:"N" help:"Treat FILE as a directory: add a backup that is named after the current time, and then delete all but the newest N."`
 
-	KeepOnly bool `env:"-" help:"With --keep, also delete the last backup of another database, or of far more items."`
+	KeepOnly bool `env:"-" help:"With --keep, also delete the last backup of another database, or of far more items or messages."`
 }
 
 // Help returns the detailed help text.
 func (*BackupCommand) Help() string {
 	return `The backup is a consistent snapshot, taken while the server keeps serving. FILE appears only after every checksum has been verified and the data has been fsynced. --timeout limits only the time without progress.
 
-Beyond the newest N, --keep retains the newest backup of each other database, and the newest that has over twice the items of the new one, because the server may have lost its data. An older backup stays too if it has over twice the items of every newer one. So does a file that cannot be read. Files dated in the future are neither counted nor deleted. The server records the time of each verified backup, for its metrics.
+Beyond the newest N, --keep retains the newest backup of each other database, and the newest that has over twice the items of the new one, because the server may have lost its data. An older backup stays too if it has over twice the items of every newer one. So does a file that cannot be read. The same rule applies to messages, but only for 30 days and without a warning, because a queue also shrinks in normal use. Files dated in the future are neither counted nor deleted. The server records the time of each verified backup, for its metrics.
 
 To restore it, run 'weensydb restore FILE DIR'. A cache (--cache) cannot be backed up.`
 }
@@ -85,7 +84,7 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 	if file == nil {
 		return b, nil
 	}
-	return b, s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", name, b.Position, b.Size, textio.Plural(b.Items, "item", "items")), nil)
+	return b, s.Say(fmt.Sprintf("%s: position %d, %d bytes, %s: verified", name, b.Position, b.Size, b.Contents()), nil)
 }
 
 // reportTimeout limits the wait for the reply to a report, since --timeout is usually far longer.

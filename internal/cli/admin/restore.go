@@ -212,5 +212,5 @@ func backupVerdict(b *backupfile.Backup, err error) string {
 	case err != nil:
 		return "not readable: " + textio.Line(err.Error())
 	}
-	return fmt.Sprintf("whole: %s in %s", textio.Plural(b.Items, "item", "items"), textio.Plural(b.Blocks, "block", "blocks"))
+	return fmt.Sprintf("whole: %s in %s", b.Contents(), textio.Plural(b.Blocks, "block", "blocks"))
 }

@@ -31,7 +31,7 @@ type LogCommand struct {
 
 // Help returns the detailed help text.
 func (*LogCommand) Help() string {
-	return `For each database, it shows the periods that can be restored and the gaps between them, and the shards, size and settings that a new cluster needs. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. A burst is a segment with ten times the usual number of deletes, plus at least 100. Evictions count as deletes.
+	return `For each database, it shows the periods that can be restored and the gaps between them, and the shards, size and settings that a new cluster needs. Each flush and each burst of deletes follows, with the command that restores the moment before it, and then the writes and deletes per minute. A burst is a segment with ten times the usual number of deletes, plus at least 100. Evictions count as deletes. Messages are in the archive, but this command does not count them or show a purge.
 
 It reads only the headers of the segments. 'weensydb archive verify' checks the rest.
 

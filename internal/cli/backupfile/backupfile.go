@@ -10,10 +10,13 @@ import (
 	"sync/atomic"
 
 	"weensydb"
+	"weensydb/internal/backend"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/textio"
+	"weensydb/lock"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -37,19 +40,34 @@ func Read(source io.Reader, name string, readBlock BlockReader) (b Backup, err e
 	if source, err = RefuseOtherFormats(source, name); err != nil {
 		return b, err
 	}
-	var items atomic.Int64
+	var items, messages atomic.Int64
 	info, meta, err := stable.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
 		n, err := readBlock(block)
 		items.Add(n)
+		if err == nil {
+			n, err = countMessages(block)
+			messages.Add(n)
+		}
 		return err
 	})
-	b.SnapshotInfo, b.Items = info, items.Load()
+	b.SnapshotInfo, b.Items, b.Messages = info, items.Load(), messages.Load()
 	if info.Member {
 		err = info.CheckRestorable() // it says that this is not a backup
 	} else if err == nil {
 		b.Image, err = store.ParseImage(meta)
 	}
 	return b, Explain(name, err)
+}
+
+// countMessages counts the ready, leased and delayed messages of a block.
+func countMessages(block []byte) (n int64, err error) {
+	err = backend.EachRecord(block, func(_ uint64, r *store.Record) error {
+		if kind := r.Effects[0].Kind; kind == store.Kind(lock.Sent) || kind == store.Kind(lock.Enqueued) {
+			n++
+		}
+		return nil
+	})
+	return n, err
 }
 
 // ReadFile is Read for a file or the standard input, and shows its progress.
@@ -96,8 +114,17 @@ func (d *Damage) Where() string {
 // Backup summarizes a backup that has been read.
 type Backup struct {
 	stable.SnapshotInfo
-	Image store.Image
-	Items int64
+	Image           store.Image
+	Items, Messages int64
+}
+
+// Contents returns the number of items as text, and that of the messages if there are any.
+func (b *Backup) Contents() string {
+	text := textio.Plural(b.Items, "item", "items")
+	if b.Messages > 0 {
+		text += " and " + textio.Plural(b.Messages, "message", "messages")
+	}
+	return text
 }
 
 // Workers returns the number of goroutines that verify and decode blocks.

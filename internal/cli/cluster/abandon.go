@@ -37,7 +37,7 @@ type shardAbandonCommand struct {
 func (*shardAbandonCommand) Help() string {
 	return `Use this only if no directory of the shard is left; otherwise use 'weensydb cluster recover'. The shard's items are lost, and its keys are absent from then on. The other shards keep theirs, and backups, flushes and moves work again. Never start the shard's nodes again with their old data.
 
-Shard 0 needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept. The other nodes of the new shard find the first through their --join.
+Shard 0 holds all locks and messages, and needs a replacement. Stop its first new node, and run the command once on that machine, with --dir, --advertise, and a node of another shard in --cluster. DIR is normally empty. It may instead belong to a node of shard 0 that has no record of the other shards, and then its data is kept. The other nodes of the new shard find the first through their --join.
 
 Shard 0 also holds the outcomes of transactions across shards. An unfinished one is committed if another shard has committed it, and aborted if one has aborted it. The rest are in doubt, and are aborted even if they were acknowledged. One of them may already be committed on another shard if that shard is lost too, or if a leader ran a version before 0.5.0. Run the command without --force first: it lists their keys.`
 }

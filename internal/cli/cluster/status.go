@@ -97,7 +97,7 @@ func summary(status admin.Status) string {
 	return heading(status) + ": " + quorum(status)
 }
 
-// heading names the cluster and its logged settings.
+// heading names the cluster and its logged settings, and counts the messages, which the column ITEMS omits.
 func heading(status admin.Status) string {
 	text := fmt.Sprintf("cluster %s, format %d", textio.Line(status.Cluster), status.Version)
 	if status.Eviction != store.EvictNone {
@@ -105,6 +105,10 @@ func heading(status admin.Status) string {
 	}
 	if status.MemoryLimit != 0 {
 		text += fmt.Sprintf(", cache_memlimit %d MiB", status.MemoryLimit>>20)
+	}
+	hasMessages := func(n admin.NodeStatus) bool { return n.Role == admin.Leader && n.Messages > 0 }
+	if i := slices.IndexFunc(status.Nodes, hasMessages); i >= 0 {
+		text += ", " + textio.Plural(int64(status.Nodes[i].Messages), "message", "messages")
 	}
 	return text
 }

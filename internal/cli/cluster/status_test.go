@@ -67,6 +67,15 @@ weensydb: warning: the users differ
 	}
 }
 
+func TestStatusCountsTheLeadersMessages(t *testing.T) {
+	status := healthy()
+	status.Nodes[0].Role, status.Nodes[0].Messages = admin.Follower, 5
+	status.Nodes[1].Role, status.Nodes[1].Messages = admin.Leader, 3
+	if got, want := summary(status), "cluster 00ab, format 2, 3 messages: 3 of 3 voters"; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestFullDiskCostsFaultTolerance(t *testing.T) {
 	status := healthy()
 	for i := range 3 {

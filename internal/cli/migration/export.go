@@ -45,6 +45,10 @@ func (c *ExportCommand) Run(s *session.Session) error {
 			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, textio.Plural(b.Items, "item", "items"), b.Position), nil)
 		}
 	}
+	if err == nil && b.Messages > 0 {
+		messages := textio.Plural(b.Messages, "message", "messages")
+		fmt.Fprintf(s.Stderr, "weensydb: warning: the export leaves out %s; 'weensydb backup' includes messages\n", messages)
+	}
 	if err == nil && b.Image.FlushDue != store.Never {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: a flush_all is scheduled for %s; the export does not record it\n", migrate.TimeText(b.Image.FlushDue))
 	}

@@ -79,6 +79,7 @@ type NodeStatus struct {
 	Balance *shard.Progress `json:"balance,omitempty"` // only of the coordinator
 
 	Items      int64    `json:"items"`
+	Messages   int      `json:"messages,omitempty"`
 	Memory     int64    `json:"memory"` // its limit, in bytes
 	DiskFull   bool     `json:"disk_full"`
 	SkewMillis int64    `json:"skew_ms"` // how far its clock is ahead of the leader's; on the leader, the largest difference

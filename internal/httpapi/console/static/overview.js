@@ -51,6 +51,7 @@ function describeMemory(s) {
 function figures() {
   const all = [
     ['Items', known(latest, describeItems)],
+    !session.cache && ['Messages', known(latest, s => [format.integer(s.messages), format.plural(s.mailboxes, 'mailbox', 'mailboxes')])],
     ['Requests', [format.rate(samples.at(-1).total), `${format.integer(total('slowRequests'))} slow in total`]],
     ['Memory', known(latest, describeMemory)],
     ['Connections', [format.integer(total('connections')), `of ${format.integer(total('maxConnections'))}`]],

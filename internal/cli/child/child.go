@@ -55,9 +55,10 @@ func Run(lease context.Context, s *session.Session, stdin io.Reader, env ...stri
 	s.ChildStatus = status
 	switch {
 	case errors.Is(err, context.Canceled):
-		return Explain(err)
+		return Explain(StartError{err})
 	case err != nil:
-		return exit.Misused("%w", err)
+		errno, _ := errors.AsType[syscall.Errno](err)
+		return exit.Misused("%w%s", StartError{err}, startHints[errno])
 	case status.Code == exit.CodeOK:
 		return nil
 	}

@@ -67,9 +67,10 @@ func RunWhile(
 func Explain(err error) error {
 	var away *net.OpError
 	var rejected *handshake.TLSError
+	var explained *exit.Failure
 	switch {
-	case err == nil:
-		return nil
+	case err == nil, errors.As(err, &explained):
+		return err
 	case errors.Is(err, weensydb.ErrKey):
 		return exit.Misused("%w", err)
 	case errors.Is(err, weensydb.ErrUnknownOutcome), errors.As(err, &away), errors.As(err, &rejected):

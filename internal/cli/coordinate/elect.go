@@ -53,9 +53,9 @@ func (c *ElectCommand) Run(s *session.Session) error {
 			return child.Explain(err)
 		}
 		err = child.RunHeld(s, grant)
-		resigned := election.Resign(ctx)
+		resigned := unlock(ctx, s, c.Target, grant, election.Resign)
 		if !errors.Is(err, weensydb.ErrLost) || ctx.Err() != nil {
-			return errors.Join(err, child.Explain(resigned))
+			return errors.Join(err, resigned)
 		}
 		s.Report(err)
 	}

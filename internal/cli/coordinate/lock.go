@@ -75,13 +75,15 @@ func (c *LockCommand) Run(s *session.Session) error {
 	if err != nil {
 		return child.Explain(err)
 	}
-	return child.RunLocked(ctx, s, minHoldGrant{grant, time.Now().Add(c.MinHold)})
+	release := func(ctx context.Context) error { return unlock(ctx, s, c.Target, grant, grant.Unlock) }
+	return child.RunLocked(ctx, s, minHoldGrant{grant, time.Now().Add(c.MinHold), release})
 }
 
 // A minHoldGrant delays its release until the end of --min-hold.
 type minHoldGrant struct {
 	*weensydb.Grant
-	until time.Time
+	until   time.Time
+	release func(context.Context) error
 }
 
 // Unlock releases the lock early if ctx is done, and returns an error if the lock is lost before its time.
@@ -94,7 +96,25 @@ func (g minHoldGrant) Unlock(ctx context.Context) error {
 			return fmt.Errorf("the command has succeeded, but the lock was %w before the end of --min-hold", weensydb.ErrLost)
 		}
 	}
-	return g.Grant.Unlock(ctx)
+	return g.release(ctx)
+}
+
+// unlock calls release, and repeats that for grant during an outage. It gives up when the lease runs out, because
+// a lock that stays held only delays the next holder.
+func unlock(
+	ctx context.Context, s *session.Session, t session.Target, grant *weensydb.Grant, release func(context.Context) error,
+) error {
+	ctx, cancel := context.WithDeadline(ctx, grant.Deadline().Add(-t.Timeout)) // Persist adds the timeout
+	defer cancel()
+	repeated := false
+	return child.Persist(ctx, s, t, func(ctx context.Context) error {
+		err := release(ctx)
+		if repeated && errors.Is(err, weensydb.ErrLost) { // the lock is free, and the command had ended before
+			return nil
+		}
+		repeated, release = true, grant.Unlock
+		return child.Explain(err)
+	})
 }
 
 func (c *LockCommand) lock(ctx context.Context, mutex *weensydb.Mutex) (*weensydb.Grant, error) {

@@ -33,7 +33,7 @@ func (*TxnCommand) Help() string {
 
   printf 'cas stock 5 4\nset order-17 paid\n' | weensydb txn
 
-Under 'weensydb take --manual-ack', a job can acknowledge its message, store its result and send the next jobs atomically:
+Under 'weensydb take --manual-ack', a job can acknowledge its message, store its result and send the next jobs atomically. Such a transaction waits for a server that is down, and is applied at most once:
 
   printf 'ack\nset order-17 shipped\nsend reviews 17 --delay 7d\n' | weensydb txn
 
@@ -63,6 +63,9 @@ func (c *TxnCommand) Run(s *session.Session) error {
 	if hasCRLineEnds(lines) {
 		lines = strings.ReplaceAll(lines, "\r", "\n")
 	}
+	if c.Prepare == nil && settlesJob(lines) {
+		return c.settle(s, lines)
+	}
 	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
 	if err != nil {
 		return err
@@ -73,7 +76,7 @@ func (c *TxnCommand) Run(s *session.Session) error {
 		}
 	}
 	for began := time.Now(); ; time.Sleep(remote.HeldPause) {
-		held, err := c.try(s, conn, lines)
+		held, err := c.try(s, conn, lines, s.Stdout)
 		if !held || time.Since(began) >= c.Timeout {
 			return err
 		}
@@ -90,7 +93,7 @@ func (c *TxnCommand) name() string {
 
 // try executes the transaction, and reports whether nothing has happened only since a prepared one
 // holds a key.
-func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string) (held bool, err error) {
+func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string, out io.Writer) (held bool, err error) {
 	if err := conn.Begin(); err != nil {
 		return false, err
 	}
@@ -98,7 +101,7 @@ func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string)
 	if err != nil {
 		return false, err
 	}
-	failed, err := finish(conn, c.name(), s.Stdout)
+	failed, err := finish(conn, c.name(), out)
 	if failed > 0 && failed <= len(queued) {
 		return strings.HasSuffix(err.Error(), wire.ErrHeld), exit.Refused("%w (%s)", err, queued[failed-1])
 	}

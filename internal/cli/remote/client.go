@@ -60,6 +60,7 @@ type Client struct {
 	Heard  time.Time // when the server said something last
 
 	Transaction *Transaction // if not nil, requests are queued
+	RequestID   string       // of its commit, unless it is empty
 }
 
 // Dial connects to addr, without TLS or a login, and detects the server's dialect.

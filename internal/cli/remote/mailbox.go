@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"time"
 
@@ -12,6 +13,42 @@ import (
 // Coordinate sends a request about a lock or a mailbox, as Ask does.
 func (c *Client) Coordinate(request wire.Coordination, kinds ...wire.ReplyKind) (*wire.Reply, error) {
 	return c.Ask(c.Dialect.AppendCoordination(nil, &request), kinds...)
+}
+
+// leaseWindow is how many requests CoordinateAll writes at once. They must fit in a socket's buffer, and a server
+// executes up to 128 before it waits for an fsync.
+const leaseWindow = 125
+
+// CoordinateAll pipelines requests about leases, and passes each reply of the given kind to handle. It ignores EMPTY
+// and LOST. With the first error, it returns the requests that have failed or have no reply.
+func (c *Client) CoordinateAll(
+	requests []wire.Coordination, kind wire.ReplyKind, handle func(*wire.Reply),
+) (failed []wire.Coordination, failure error) {
+	for i, request := range requests {
+		var r *wire.Reply
+		var err error
+		switch {
+		case c.Broken, failure != nil && i%leaseWindow == 0:
+			return append(failed, requests[i:]...), failure
+		case i%leaseWindow == 0:
+			var window []byte
+			for _, next := range requests[i:min(i+leaseWindow, len(requests))] {
+				window = c.Dialect.AppendCoordination(window, &next)
+			}
+			r, err = c.RoundTrip(window)
+		default:
+			r, err = c.Receive()
+		}
+		if err == nil {
+			r, err = c.want(r, kind, wire.ReplyEmpty, wire.ReplyLost)
+		}
+		if err != nil {
+			failed, failure = append(failed, request), cmp.Or(failure, err)
+		} else if r.Kind == kind {
+			handle(r)
+		}
+	}
+	return failed, failure
 }
 
 // Send appends a message to a mailbox and returns the reply line. A delay is rounded up to a millisecond.
@@ -80,6 +117,16 @@ func (c *Client) RequireJobs(what, box string) error {
 		return exit.Refused("%s needs WeensyDB 0.6 or later on the server", what)
 	}
 	return err
+}
+
+// CanYield reports whether the server has the requests reserve and yield. It changes nothing; see RequireJobs.
+func (c *Client) CanYield(box string) (bool, error) {
+	probe := wire.Coordination{Op: wire.Yield, Names: []string{box}, Number: 1, Token: 1}
+	_, err := c.Coordinate(probe, wire.ReplyLost)
+	if errors.Is(err, ReplyError(wire.ErrUnknown)) || errors.Is(err, ReplyError(wire.ErrOldFormat9)) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // explainOldServer adds the cause to the error with which a server before 0.6.0 rejects a newer request.

@@ -60,7 +60,7 @@ func (s Security) Explain(addr string, err error) error {
 	err = handshake.Classify(err)
 	flag := "--" + s.Prefix
 	if failure, ok := errors.AsType[*handshake.TLSError](err); ok {
-		return exit.Unreachable("%s: %s", addr, s.explainTLS(failure))
+		return exit.Unreachable("%s: %w", addr, tlsAdvice(s.explainTLS(failure)))
 	}
 	switch {
 	case errors.Is(err, handshake.ErrNotOneCluster):
@@ -80,6 +80,11 @@ func (s Security) Explain(addr string, err error) error {
 	}
 	return exit.Unreachable("%s: no reply: it closed the connection; %s; otherwise check that the server uses TLS, and whether it needs %stls-cert", addr, whyClosed, flag)
 }
+
+// A tlsAdvice describes a TLS failure that another attempt cannot repair.
+type tlsAdvice string
+
+func (a tlsAdvice) Error() string { return string(a) }
 
 func (s Security) explainTLS(e *handshake.TLSError) string {
 	flag := "--" + s.Prefix

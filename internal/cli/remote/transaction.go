@@ -109,6 +109,8 @@ func (c *Client) Finish(name string, show func([]byte) error) (failed int, err e
 	request := c.Dialect.AppendCommit(nil)
 	if name != "" {
 		request = c.Dialect.AppendPrepare(nil, name)
+	} else if c.RequestID != "" {
+		request = c.Dialect.AppendCommitOnce(nil, c.RequestID)
 	}
 	queued = append(queued, queuedRequest{dialect: c.Dialect})
 	r, err := c.deliver(request, t, queued[0].dialect)

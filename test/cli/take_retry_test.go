@@ -135,3 +135,36 @@ func TestJobFlagsAgainstRelease5(t *testing.T) {
 		{Args: "take box", Script: "echo $WEENSYDB_ATTEMPT", Stdout: "0\n"},
 	})
 }
+
+func TestJobCommandsAgainstRelease6(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	clitest.NeedShell(t)
+	server := testutil.ReserveAddr(t)
+	released := testutil.BuildRelease(t, "6a2167a0")
+	clitest.StartAs(t, exec.Command(released, "serve", "--memory", "32M", "--weensy", "", "--http", "", "--memcache", server))
+	t.Setenv("WEENSYDB_SERVER", server)
+	testutil.Eventually(t, "the server", func() bool { return clitest.Invoke(t, "", "ping").Code == 0 })
+	bodies := numbered(600, 3)
+	sendAll(t, server, "from", bodies)
+	before, number := clitest.Ask(t, server, "position"), firstNumber(t, server, "from")
+	says(t, 1, "needs WeensyDB 0.7 or later", "move", "from", "to", "--number", number)
+	says(t, 1, "needs WeensyDB 0.7 or later", "purge", "mailboxes", "from", "--number", number)
+	if after := clitest.Ask(t, server, "position"); after != before {
+		t.Errorf("%s, and then %s", before, after)
+	}
+	says(t, 0, "600 messages moved", "move", "from", "box")
+	wantBodies(t, server, "box", bodies...)
+	terminated(t, 1, "take", "box", "--lease=1h")
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "take box --manual-ack", Script: "echo $WEENSYDB_ATTEMPT; echo ack | $weensydb txn", Stdout: `2\nACKED\n.*\n`},
+	})
+
+	large := strings.Repeat("x", 900<<10)
+	for clitest.Invoke(t, large, "send", "full").Code == 0 {
+	}
+	for _, body := range []string{large, "last"} {
+		clitest.Succeed(t, body, "send", "from")
+	}
+	says(t, 1, "mailbox full", "move", "from", "full")
+	says(t, 0, "from 2 0 ", "mailboxes")
+}

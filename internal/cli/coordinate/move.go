@@ -3,100 +3,124 @@ package coordinate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os/signal"
+	"time"
 
-	"weensydb/client"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/textio"
+	"weensydb/wire"
 )
 
 // MoveCommand moves the messages of one mailbox to another.
 type MoveCommand struct {
 	session.Target
-	From string `arg:"" name:"FROM" help:"The mailbox to take the messages from."`
-	To   string `arg:"" name:"TO" help:"The mailbox to append them to."`
+	From   string        `arg:"" name:"FROM" help:"The mailbox to take the messages from."`
+	To     string        `arg:"" name:"TO" help:"The mailbox to append them to."`
+	Number messageNumber `placeholder:"NUMBER" env:"-" help:"Move only the message with this number, even if it is delayed."`
 }
 
 // Help returns the detailed help text.
 func (*MoveCommand) Help() string {
-	return `Moves as many messages as are ready at the start, oldest first. Leased and delayed messages stay. A moved message gets a new number, and its count of deliveries starts again. To retry the dead letters of 'weensydb take --max-attempts':
+	return `Moves as many messages as are ready at the start, oldest first. Leased and delayed messages stay. A moved message gets a new number, and its counts of deliveries and attempts start again. To retry the dead letters of 'weensydb take --max-attempts':
 
   weensydb move orders:dead orders
 
-Each message is moved in one transaction, so none is lost or duplicated if move is interrupted or TO is full. Run it again to move the rest.`
+--number takes a number that 'weensydb peek' prints. The message must not be leased. To retry a delayed job now:
+
+  weensydb move orders orders --number 17
+
+Up to 500 messages are moved in one transaction, so none is lost or duplicated if move is interrupted or TO is full. Run it again to move the rest. If move is killed, the messages of its last batch stay leased for a minute. If the server goes down, move waits for it, but after a signal only for --timeout.`
 }
 
 // Run executes the command.
 func (c *MoveCommand) Run(s *session.Session) error {
-	if err := requireJobs(s, c.Target, "move", c.From, c.To); err != nil {
-		return err
-	}
-	db, err := open(s, c.Target, "move")
+	conn, err := requireJobs(s, c.Target, "move", c.From, c.To)
 	if err != nil {
 		return err
 	}
-	defer db.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), exit.Signals()...)
 	defer stop()
-	from, err := describe(ctx, db, c.From)
-	if err != nil {
-		return child.Explain(err)
+	m := &mover{MoveCommand: c, ctx: ctx, session: s}
+	if m.canYield, err = conn.CanYield(c.From); err != nil {
+		return err
 	}
-	var moved int64
-	for range from.Messages - from.Leased - from.Delayed {
-		if err = c.moveNext(ctx, db); err != nil {
-			break
+	if c.Number != 0 {
+		return s.Say("1 message moved", m.moveOne(conn, uint64(c.Number)))
+	}
+	var ready, others uint64
+	err = conn.List(conn.Dialect.AppendBacklog(nil, c.From), wire.ReplyBacklog, func(r *wire.Reply) error {
+		if box := mailboxEntryOf(r); string(r.Key) == c.From {
+			others = box.Leased + r.Delayed
+			ready = box.Messages - others
 		}
-		moved++
-	}
-	if errors.Is(err, client.ErrEmpty) { // another client has taken the rest
-		err = nil
-	}
-	report := textio.Plural(moved, "message", "messages") + " moved"
-	if left := from.Leased + from.Delayed; left > 0 {
-		report += fmt.Sprintf("\n%d not moved: leased or delayed", left)
-	}
-	return cmp.Or(child.Explain(err), s.Say(report, nil))
-}
-
-// describe returns the state of a mailbox, which is zero if it does not exist.
-func describe(ctx context.Context, db *client.Client, name string) (client.MailboxInfo, error) {
-	boxes, err := db.Mailboxes(ctx, name)
-	if len(boxes) == 0 || boxes[0].Name != name { // it sorts before every other name with its prefix
-		return client.MailboxInfo{}, err
-	}
-	return boxes[0], err
-}
-
-func (c *MoveCommand) moveNext(ctx context.Context, db *client.Client) error {
-	message, err := db.Mailbox(c.From).TryTake(ctx)
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	lasting := context.WithoutCancel(ctx) // after a signal, the count must still be exact
-	err = db.Update(lasting, nil, func(tx *client.Tx) error {
-		tx.Ack(message)
-		return tx.Send(c.To, message.Body)
-	})
-	if err != nil {
-		message.Release(lasting) // if this fails too, the message returns when its lease expires
-		return fmt.Errorf("cannot move message %d to %q: %w", message.Number(), c.To, errors.Unwrap(err))
+	err = m.moveReady(int(ready))
+	report := textio.Plural(int64(m.moved), "message", "messages") + " moved"
+	if others > 0 {
+		report += fmt.Sprintf("\n%d not moved: leased or delayed", others)
+	}
+	return cmp.Or(err, s.Say(report, nil))
+}
+
+// moveReady moves up to count messages. Its batches grow as long as they take only a small part of their lease.
+func (m *mover) moveReady(count int) error {
+	for size := firstBatch; m.moved < count; {
+		if err := m.ctx.Err(); err != nil {
+			return child.Explain(err)
+		}
+		began := time.Now()
+		batch, leaseErr := m.lease(min(size, count-m.moved), 0)
+		if err := cmp.Or(m.moveBatch(batch), leaseErr); err != nil || len(batch) == 0 { // others may take some too
+			return err
+		}
+		if time.Since(began) < moveLease/6 {
+			size = min(2*size, maxBatch)
+		} else {
+			size = max(size/2, 1)
+		}
 	}
 	return nil
 }
 
-// requireJobs checks the names of mailboxes, and that the server has the features of version 0.6.0. It changes nothing.
-func requireJobs(s *session.Session, t session.Target, what string, boxes ...string) error {
-	conn, err := s.ConnectWeensyDB(t, what)
+func (m *mover) moveOne(conn *remote.Client, number uint64) error {
+	if !m.canYield {
+		return exit.Refused("move --number needs WeensyDB 0.7 or later on the server, and in a cluster 'weensydb cluster upgrade'")
+	}
+	found, err := peekAfter(conn, m.From, number-1)
 	if err != nil {
 		return err
 	}
-	if err := conn.CheckKeys(boxes...); err != nil {
-		return err
+	if found == nil || found.Number != number {
+		return errNoMessage(m.From, number)
 	}
-	return conn.RequireJobs(what, boxes[0])
+	m.due = time.Now().Add(milliseconds(found.DelayMS))
+	batch, err := m.lease(1, number)
+	if err == nil && len(batch) == 0 {
+		return exit.Refused("message %d of %q is leased by a worker", number, m.From)
+	}
+	return cmp.Or(err, m.moveBatch(batch))
+}
+
+func errNoMessage(box string, number uint64) error {
+	return exit.Refused("%s: %q has no message %d", remote.NotFound, box, number)
+}
+
+// requireJobs checks the names of mailboxes, and that the server has the features of version 0.6.0. It changes nothing.
+func requireJobs(s *session.Session, t session.Target, what string, boxes ...string) (*remote.Client, error) {
+	conn, err := s.ConnectWeensyDB(t, what)
+	if err != nil {
+		return nil, err
+	}
+	if err := conn.CheckKeys(boxes...); err != nil {
+		return nil, err
+	}
+	return conn, conn.RequireJobs(what, boxes[0])
 }

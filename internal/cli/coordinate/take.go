@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
+	"syscall"
 	"time"
 
 	"weensydb"
@@ -24,11 +24,11 @@ type TakeCommand struct {
 	patient
 	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
 	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. Without --renew, the command must finish earlier."`
-	Renew bool          `help:"Renew the lease while the command runs, and give the message back if a signal stops take."`
+	Renew bool          `help:"Renew the lease while the command runs."`
 
-	MaxAttempts int           `placeholder:"N" help:"Move a message to the dead letters after this many deliveries. Default: no limit."`
+	MaxAttempts int           `placeholder:"N" help:"Move a message to the dead letters after this many attempts. Default: no limit."`
 	DeadLetter  string        `placeholder:"BOX" env:"-" help:"The mailbox for dead letters. Default: BOX:dead."`
-	Backoff     time.Duration `placeholder:"D" help:"Redeliver a failed message after this time, which doubles with each delivery up to an hour. Default: when the lease expires."`
+	Backoff     time.Duration `placeholder:"D" help:"Redeliver a failed message after this time, which doubles with each attempt up to an hour. Default: when the lease expires."`
 	ManualAck   bool          `env:"-" help:"The command acknowledges the message itself, with 'ack' in 'weensydb txn'."`
 }
 
@@ -40,11 +40,15 @@ This worker continues after a failed job and while the server is down, until Ctr
 
   while :; do weensydb take orders --max-attempts 5 --backoff 10s -- ./ship.sh || sleep 1; done
 
-With --max-attempts, a message that has used up its deliveries is moved to the dead letters instead of being passed to the command, and take continues with the next one. Deliveries to a worker that has crashed count too. See 'weensydb peek' and 'weensydb move'.
+With --max-attempts, a message that has used up its attempts is moved to the dead letters instead of being passed to the command, and take continues with the next one. WEENSYDB_ATTEMPTS_LEFT holds the number of attempts after this one. See 'weensydb peek' and 'weensydb move'.
+
+A delivery uses up an attempt if the command fails, crashes or outlasts the lease, or if this process dies. It does not if the command cannot start (run a script as ./ship.sh, not as 'sh ship.sh', so that take can tell), or if take receives SIGTERM or SIGINT. The message is then given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command, and has that effect only if it kills the command. A server older than 0.7 counts every delivery.
+
+If the server is down when the command ends, take waits for it, because leases begin again after a restart or a failover. After a signal, it waits only for --timeout.
 
 If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time. If take receives SIGTERM or SIGINT, the message is given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command; the message is then given back only if that signal kills the command.
+With --renew, that happens only if renewals fail, so the command may run for any time.
 
 With --manual-ack, the command can acknowledge the message, store its result and send the next jobs atomically. That should be its last step. If it exits without acknowledging, it has failed. It gets take's server in WEENSYDB_SERVER, but not the TLS and login flags, so set their variables instead.
 
@@ -54,6 +58,9 @@ With --manual-ack, the command can acknowledge the message, store its result and
 // Run executes the command.
 func (c *TakeCommand) Run(s *session.Session) error {
 	if err := cmp.Or(child.Need(s, "take "+c.Box), c.checkFlags()); err != nil {
+		return err
+	}
+	if err := child.Check(s.Child[0]); err != nil {
 		return err
 	}
 	if c.retries() {
@@ -100,13 +107,12 @@ func (c *TakeCommand) checkFlags() error {
 
 // checkRetries finds what would fail only after a delivery has been counted.
 func (c *TakeCommand) checkRetries(s *session.Session) error {
-	if _, err := exec.LookPath(s.Child[0]); err != nil { // a typing error must not send every job to the dead letters
-		return exit.Misused("%w", err)
-	}
+	what := "take --backoff"
 	if c.MaxAttempts > 0 {
-		return requireJobs(s, c.Target, "take --max-attempts", c.Box)
+		what = "take --max-attempts"
 	}
-	return requireJobs(s, c.Target, "take --backoff", c.Box)
+	_, err := requireJobs(s, c.Target, what, c.Box)
+	return err
 }
 
 // work takes one message and runs the child. ctx is done when a signal asks this process to exit.
@@ -116,58 +122,84 @@ func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensyd
 	if err != nil {
 		return child.Explain(err)
 	}
-	lasting := context.WithoutCancel(ctx) // the lease must also cover the child's shutdown
-	run := c.runOnce
-	if c.Renew {
-		run = c.runRenewed
-	}
-	leased, err := run(lasting, s, message)
+	end, err := c.runJob(context.WithoutCancel(ctx), s, message) // the lease must also cover the child's shutdown
 	switch {
-	case !leased:
+	case end == leaseLost:
 		return err
 	case err == nil && !c.ManualAck:
-		return child.Explain(message.Ack(lasting))
+		return c.persist(ctx, s, message.Ack)
 	case err == nil:
-		if err = c.checkAcknowledged(lasting, s, message); err == nil {
-			return nil
+		if err = c.checkAcknowledged(ctx, s, message); err == nil || remote.IsOutage(err) {
+			return err
 		}
+	case end == exited && wasStopped(ctx, s):
+		end = stopped
 	}
-	if err := c.giveBack(ctx, message); err != nil {
+	if err := c.giveBack(ctx, s, message, end); err != nil {
 		s.Report(err) // the exit status stays the child's
 	}
 	return err
 }
 
-// runOnce runs the child within the first lease. leased reports that the message may still be held.
-func (c *TakeCommand) runOnce(_ context.Context, s *session.Session, message *weensydb.Message) (leased bool, err error) {
+// An ending is how the run of a job has ended.
+type ending int
+
+const (
+	exited    ending = iota // the command has run within its lease
+	stopped                 // it has not started, or take was asked to exit
+	overdue                 // it was terminated at the end of its lease
+	leaseLost               // the renewals have failed
+)
+
+// runJob runs the child. The error is nil only if that has succeeded.
+func (c *TakeCommand) runJob(ctx context.Context, s *session.Session, message *weensydb.Message) (ending, error) {
+	if err := child.Check(s.Child[0]); err != nil { // it may have been replaced during the wait
+		return stopped, err
+	}
+	run := c.runOnce
+	if c.Renew {
+		run = c.runRenewed
+	}
+	end, err := run(ctx, s, message)
+	if _, ok := errors.AsType[child.StartError](err); ok {
+		return stopped, err
+	}
+	return end, err
+}
+
+// runOnce runs the child within the first lease.
+func (c *TakeCommand) runOnce(_ context.Context, s *session.Session, message *weensydb.Message) (ending, error) {
 	late, err := child.RunUntil(message.Deadline(), s, bytes.NewReader(message.Body), c.environment(message)...)
 	if late {
-		err = exit.Refused("%s took longer than the lease: the message will be redelivered", s.Child[0])
+		return overdue, exit.Refused("%s took longer than the lease: the message will be redelivered", s.Child[0])
 	}
-	return true, err
+	return exited, err
 }
 
 // runRenewed is runOnce for --renew.
-func (c *TakeCommand) runRenewed(ctx context.Context, s *session.Session, message *weensydb.Message) (leased bool, err error) {
+func (c *TakeCommand) runRenewed(ctx context.Context, s *session.Session, message *weensydb.Message) (ending, error) {
 	held, err := message.KeepAlive(ctx)
 	if err != nil {
-		return false, child.Explain(fmt.Errorf("--renew: %w; the message will be redelivered when its lease ends", err))
+		return stopped, child.Explain(fmt.Errorf("--renew: %w; the message will be redelivered", err))
 	}
 	if held.Err() != nil {
-		return false, exit.Refused("replies take longer than the lease: the message will be redelivered")
+		return stopped, exit.Refused("replies take longer than the lease: the message will be redelivered")
 	}
 	if c.ManualAck {
 		held = withAckGrace(held, message)
 	}
 	lost, err := child.RunWhile(held, message.Deadline, s, bytes.NewReader(message.Body), c.environment(message)...)
 	if lost {
-		return false, exit.Refused("the lease of the message was lost while %s was running", s.Child[0])
+		return leaseLost, exit.Refused("the lease of the message was lost while %s was running", s.Child[0])
 	}
-	return true, err
+	return exited, err
 }
 
 func (c *TakeCommand) environment(message *weensydb.Message) []string {
 	env := []string{fmt.Sprint("WEENSYDB_ATTEMPT=", message.Deliveries)}
+	if c.MaxAttempts > 0 {
+		env = append(env, fmt.Sprint("WEENSYDB_ATTEMPTS_LEFT=", c.MaxAttempts-message.Attempts))
+	}
 	if !c.ManualAck {
 		return env
 	}
@@ -176,6 +208,11 @@ func (c *TakeCommand) environment(message *weensydb.Message) []string {
 		"WEENSYDB_ACK_MAILBOX="+c.Box,
 		fmt.Sprint("WEENSYDB_ACK_NUMBER=", message.Number()),
 		fmt.Sprint("WEENSYDB_ACK_TOKEN=", message.Token()))
+}
+
+// persist repeats a call of the Go client during an outage.
+func (c *TakeCommand) persist(ctx context.Context, s *session.Session, call func(context.Context) error) error {
+	return child.Persist(ctx, s, c.Target, func(ctx context.Context) error { return child.Explain(call(ctx)) })
 }
 
 // ackGrace is how long a command may take to exit after its own ack has made a renewal fail.
@@ -205,15 +242,21 @@ func withAckGrace(held context.Context, message *weensydb.Message) context.Conte
 func (c *TakeCommand) checkAcknowledged(ctx context.Context, s *session.Session, message *weensydb.Message) error {
 	unacknowledged := exit.Refused("%s has not acknowledged the message: it will be redelivered", s.Child[0])
 	deadline := message.Deadline()
-	switch err := message.Extend(ctx, time.Millisecond); {
+	extend := func(ctx context.Context) error { return message.Extend(ctx, time.Millisecond) }
+	switch err := c.persist(ctx, s, extend); {
 	case err == nil:
 		return unacknowledged
 	case !errors.Is(err, weensydb.ErrLost):
-		return child.Explain(err)
+		return err
 	case time.Now().Before(deadline): // the lease cannot have expired
 		return nil
 	}
-	switch exists, err := c.exists(s, message.Number()); {
+	var exists bool
+	err := child.Persist(ctx, s, c.Target, func(context.Context) (err error) {
+		exists, err = c.exists(s, message.Number())
+		return err
+	})
+	switch {
 	case err != nil:
 		return fmt.Errorf("cannot tell whether %s has acknowledged the message: %w", s.Child[0], err)
 	case exists:
@@ -232,24 +275,40 @@ func (c *TakeCommand) exists(s *session.Session, number uint64) (bool, error) {
 	return m != nil && m.Number == number, err
 }
 
-// signalDelay is how long take --renew waits for a signal after its command has failed.
+// signalDelay is how long take waits for a signal after its command has failed.
 const signalDelay = 200 * time.Millisecond
 
-// giveBack ends the lease of a failed message early if the flags ask for that.
-func (c *TakeCommand) giveBack(ctx context.Context, message *weensydb.Message) (err error) {
-	if c.Renew {
-		chans.Sleep(ctx, signalDelay) // a service manager signals all processes at once, so the child can die first
+// wasStopped reports whether the command has failed because take was asked to exit. A crash is the job's own fault
+// even then: systemd stops a service after one of its processes was killed for lack of memory.
+func wasStopped(ctx context.Context, s *session.Session) bool {
+	switch syscall.Signal(s.ChildStatus.Code - 128) {
+	case syscall.SIGKILL, syscall.SIGSEGV, syscall.SIGABRT, syscall.SIGBUS, syscall.SIGILL, syscall.SIGFPE:
+		return false
 	}
-	lasting := context.WithoutCancel(ctx)
-	stopped := c.Renew && ctx.Err() != nil
-	exhausted := c.MaxAttempts > 0 && message.Deliveries >= c.MaxAttempts
+	chans.Sleep(ctx, signalDelay) // a service manager signals all processes at once, so the child can die first
+	return ctx.Err() != nil
+}
+
+// giveBack ends the lease of an unfinished job early, unless the job has failed and no flag asks for that.
+func (c *TakeCommand) giveBack(ctx context.Context, s *session.Session, message *weensydb.Message, end ending) error {
+	release, delay := message.ReleaseAfter, time.Duration(0)
+	exhausted := c.MaxAttempts > 0 && message.Attempts >= c.MaxAttempts
 	switch {
-	case stopped, exhausted: // the next take moves an exhausted message to the dead letters
-		err = message.Release(lasting)
+	case end == stopped:
+		release = message.Yield
+	case exhausted, c.Renew && ctx.Err() != nil: // the next take moves an exhausted message to the dead letters
 	case c.Backoff > 0:
-		err = message.ReleaseAfter(lasting, backoff(c.Backoff, message.Deliveries))
+		delay = backoff(c.Backoff, message.Attempts)
+	default:
+		return nil
 	}
-	if c.ManualAck && errors.Is(err, weensydb.ErrLost) { // the command failed after its ack
+	unknown := false
+	err := c.persist(ctx, s, func(ctx context.Context) error {
+		err := release(ctx, delay)
+		unknown = unknown || errors.Is(err, weensydb.ErrUnknownOutcome)
+		return err
+	})
+	if errors.Is(err, weensydb.ErrLost) && (unknown || c.ManualAck) { // after an earlier release, or the command's ack
 		return nil
 	}
 	return err
@@ -257,10 +316,10 @@ func (c *TakeCommand) giveBack(ctx context.Context, message *weensydb.Message) (
 
 const maxBackoff = time.Hour
 
-// backoff returns the delay after a failed delivery, counted from 1. A first delay above maxBackoff stays as it is.
-func backoff(first time.Duration, delivery int) time.Duration {
+// backoff returns the delay after a failed attempt, counted from 1. A first delay above maxBackoff stays as it is.
+func backoff(first time.Duration, attempt int) time.Duration {
 	delay := first
-	for n := 1; n < delivery && delay < maxBackoff; n++ {
+	for n := 1; n < attempt && delay < maxBackoff; n++ {
 		delay = min(2*delay, maxBackoff)
 	}
 	return delay

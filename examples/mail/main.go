@@ -9,6 +9,8 @@ import (
 	"log"
 	"net/smtp"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"weensydb/client"
@@ -30,7 +32,8 @@ func main() {
 		log.Fatal(err)
 	}
 	if len(os.Args) == 2 {
-		work(context.Background(), db, func(m mail) error {
+		ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		work(ctx, db, func(m mail) error {
 			return smtp.SendMail("localhost:25", nil, "mail@localhost", []string{m.To}, []byte("\r\n"+m.Text))
 		})
 	} else if err := enqueue(context.Background(), db, "mail/"+os.Args[2], []byte(os.Args[3])); err != nil {
@@ -63,7 +66,8 @@ func work(ctx context.Context, db client.Database, deliver func(mail) error) {
 		if err = json.Unmarshal(job.Body, &m); err == nil {
 			err = deliver(m)
 		}
-		if err == nil {
+		for again := err == nil; again; again = errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			ctx := context.WithoutCancel(ctx) // a delivered mail is acknowledged despite a signal or a long outage
 			err = db.Update(ctx, nil, func(tx *client.Tx) error {
 				tx.Ack(job) // atomically with the reminder, which is therefore scheduled once
 				if m.Reminder == nil {
@@ -72,8 +76,10 @@ func work(ctx context.Context, db client.Database, deliver func(mail) error) {
 				return tx.SendAfter("mail", *m.Reminder, remindAfter)
 			})
 		}
-		if err != nil {
-			backoff := firstBackoff << (job.Deliveries - 1)
+		if err != nil && ctx.Err() != nil { // the worker is stopping, so the mail keeps its attempt
+			log.Print(errors.Join(err, job.Yield(ctx, 0)))
+		} else if err != nil {
+			backoff := firstBackoff << (job.Attempts - 1)
 			log.Print(errors.Join(err, job.ReleaseAfter(ctx, backoff)))
 		}
 	}

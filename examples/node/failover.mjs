@@ -7,10 +7,12 @@ import { createInterface } from "node:readline";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const LEASE = "3s"; // how soon others take over after a crash of this process
-const WAIT = "5s"; // only a limited wait can tell a dead connection from an idle one
-const TIMEOUT = 15_000; // ms; longer than WAIT, and than the 5 seconds between the messages of an idle watch
-const RETRY_FOR = 40_000; // ms; with TIMEOUT, less than the 60 seconds for which a request ID is kept
+// Times are in ms. A call to a silent node must time out and be repeated elsewhere before a lease ends.
+const LEASE = 1000 * (process.env.LEASE_SECONDS ?? 15); // how soon others take over after a crash of this process
+const TIMEOUT = Math.min(LEASE / 5, 5000); // for one try of a call, in addition to its wait
+const WAIT = TIMEOUT; // for a lock or a job; a lease whose reply is lost can run for all of this time
+const WATCH_TIMEOUT = 15_000; // longer than the 5 seconds between the messages of an idle watch
+const RETRY_FOR = 40_000; // with WAIT and TIMEOUT, less than the 60 seconds for which a request ID is kept
 const MAX_ATTEMPTS = 5;
 const TRANSIENT = new Set(["unavailable", "resource_exhausted", "deadline_exceeded", "canceled", "internal", "unknown"]);
 
@@ -33,12 +35,17 @@ function ignoreLostLease(error) {
   if (error.reason !== "REASON_LEASE_LOST") throw error;
 }
 
+// A request to stop interrupts a job, but not a call, whose outcome would be unknown.
+const shutdown = new AbortController();
+const stopped = (error) => shutdown.signal.aborted && error.name === "AbortError";
+
+const duration = (ms) => `${(ms / 1000).toFixed(3)}s`;
 const encode = (text) => Buffer.from(text).toString("base64");
 const decode = (data = "") => Buffer.from(data, "base64").toString(); // JSON omits empty fields
 
-async function post(endpoint, method, type, body) {
+async function post(endpoint, method, type, body, timeout) {
   const response = await new Promise((resolve, reject) => {
-    const options = { method: "POST", headers: { "Content-Type": type }, timeout: TIMEOUT };
+    const options = { method: "POST", headers: { "Content-Type": type }, timeout };
     const request = http.request(`http://${endpoint}/weensydb.v1.${method}`, options, resolve);
     request.on("timeout", () => request.destroy(new Error("timed out")));
     request.on("error", reject);
@@ -86,16 +93,18 @@ class Client {
   // Repeats a call until its outcome is known. It needs a requestId unless it is safe to repeat.
   async call(method, request) {
     const body = JSON.stringify(request);
+    const timeout = TIMEOUT + (request.wait ? WAIT : 0);
     let giveUp = performance.now() + RETRY_FOR;
     for (;;) {
       const node = this.current;
       try {
-        const response = await post(this.endpoints[node], method, "application/json", body);
+        const response = await post(this.endpoints[node], method, "application/json", body, timeout);
         const reply = await json(response);
         if (response.statusCode !== 200) throw new Failure(reply);
         return reply;
       } catch (error) {
         if (error.reason === "REASON_BUSY" && request.wait) {
+          shutdown.signal.throwIfAborted();
           giveUp = performance.now() + RETRY_FOR; // wait again, with the same request ID
           continue;
         }
@@ -114,8 +123,8 @@ class Client {
     const done = new AbortController();
     const renew = async () => {
       for (let reply = granted; ; ) {
-        await sleep((parseFloat(reply.ttl) * 1000) / 3, null, { signal: done.signal });
-        reply = await this.call(method, { lease: granted.lease, ttl: LEASE });
+        await sleep((parseFloat(reply.ttl) * 1000) / 5, null, { signal: done.signal });
+        reply = await this.call(method, { lease: granted.lease, ttl: duration(LEASE) });
       }
     };
     renew().catch(() => {}); // if the lease is lost, the transaction that uses it fails too
@@ -132,7 +141,8 @@ class Client {
     for (;;) {
       const node = this.current;
       try {
-        const response = await post(this.endpoints[node], "WatchService/Watch", "application/connect+json", frame(request));
+        const type = "application/connect+json";
+        const response = await post(this.endpoints[node], "WatchService/Watch", type, frame(request), WATCH_TIMEOUT);
         for await (const message of messages(response)) {
           request.identity ??= message.identity;
           request.after = message.position ?? "0";
@@ -147,9 +157,9 @@ class Client {
 }
 
 // Stands for the real work, which may run more than once. A job is {"name": ..., "seconds": ...}.
-async function runJob(body) {
+async function runJob(body, signal) {
   const job = JSON.parse(body);
-  await sleep(job.seconds * 1000);
+  await sleep(job.seconds * 1000, null, { signal });
   return `example:done:${job.name}`;
 }
 
@@ -158,35 +168,60 @@ async function finish(db, job, attempt) {
   const ack = { ack: { lease: job.lease } };
   // Checked first, so that it also catches a job that crashes its worker.
   if (attempt > MAX_ATTEMPTS) return db.execute(ack, { send: { mailbox: "jobs:dead", body: job.body } });
-  const key = await db.renewing("MessageService/Extend", job, () => runJob(decode(job.body)));
+  const key = await runJob(decode(job.body), shutdown.signal);
   return db.execute(ack, { increment: { key: encode(key), delta: 1, initial: 1 } });
 }
 
-async function workOnce(db) {
-  const job = await db.call("MailboxService/Take", { mailbox: "jobs", ttl: LEASE, wait: WAIT, requestId: randomUUID() });
-  const attempt = Number(job.deliveries);
-  if (!attempt) throw new Error("the leader does not count deliveries");
+// Returns a job to its mailbox without using up an attempt.
+async function giveBack(db, job) {
   try {
-    await finish(db, job, attempt);
+    await db.call("QueueService/ReleaseAfter", { lease: job.lease, yield: true });
   } catch (error) {
-    // This also handles a result or a dead letter that is refused.
-    console.error(`job ${job.number}, attempt ${attempt}: ${JSON.stringify(error.message)}`);
-    const backoff = 0.05 * 2 ** Math.min(attempt, 10);
-    await db.call("QueueService/ReleaseAfter", { lease: job.lease, delay: `${backoff.toFixed(3)}s` });
+    if (error.code !== "invalid_argument") throw error;
+    await db.call("QueueService/ReleaseAfter", { lease: job.lease }); // version 0.6.0 has no yield
   }
 }
 
-// Runs the jobs of the mailbox "jobs". The result of each is stored exactly once.
+async function workOnce(db) {
+  const times = { ttl: duration(LEASE), wait: duration(WAIT) };
+  const job = await db.call("MailboxService/Take", { mailbox: "jobs", requestId: randomUUID(), ...times });
+  const attempt = Number(job.attempts ?? job.deliveries); // version 0.6.0 counts only deliveries
+  if (!attempt) throw new Error("the leader does not count deliveries");
+  // The last call needs the lease too, and may be retried.
+  await db.renewing("MessageService/Extend", job, async () => {
+    try {
+      shutdown.signal.throwIfAborted();
+      await finish(db, job, attempt);
+    } catch (error) {
+      if (stopped(error)) return giveBack(db, job);
+      // This also handles a result or a dead letter that is refused.
+      console.error(`job ${job.number}, attempt ${attempt}: ${JSON.stringify(error.message)}`);
+      const backoff = 50 * 2 ** Math.min(attempt, 10);
+      await db.call("QueueService/ReleaseAfter", { lease: job.lease, delay: duration(backoff) });
+    }
+  });
+}
+
+// Runs the jobs of the mailbox "jobs" until SIGTERM or SIGINT. The result of each is stored exactly once.
 async function work(db) {
-  for (;;) await workOnce(db).catch(ignoreLostLease); // the job will be delivered again
+  // A second signal ends the process at once.
+  for (const name of ["SIGTERM", "SIGINT"]) process.once(name, () => shutdown.abort());
+  while (!shutdown.signal.aborted) {
+    try {
+      await workOnce(db);
+    } catch (error) {
+      if (!stopped(error)) ignoreLostLease(error); // the job will be delivered again
+    }
+  }
 }
 
 // Adds to a total, and returns it. The write is refused unless the lock is still held.
 async function addUnderLock(db, amount) {
   const key = encode("example:total");
   const holder = `${hostname()}:${process.pid}`;
+  const times = { ttl: duration(LEASE), wait: duration(WAIT) };
   for (;;) {
-    const grant = await db.call("LockService/Lock", { names: ["total"], holder, ttl: LEASE, wait: WAIT, requestId: randomUUID() });
+    const grant = await db.call("LockService/Lock", { names: ["total"], holder, requestId: randomUUID(), ...times });
     const fence = { fence: { lease: grant.lease } };
     try {
       return await db.renewing("LockService/Renew", grant, async () => {

@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import signal
 import socket
 import struct
 import sys
@@ -15,10 +16,12 @@ import time
 import uuid
 from base64 import b64decode, b64encode
 
-LEASE = "3s"  # how soon others take over after a crash of this process
-WAIT = "5s"  # only a limited wait can tell a dead connection from an idle one
-TIMEOUT = 15  # seconds; longer than WAIT, and than the 5 seconds between the messages of an idle watch
-RETRY_FOR = 40  # seconds; with TIMEOUT, less than the 60 for which a request ID is kept
+# Times are in seconds. A call to a silent node must time out and be repeated elsewhere before a lease ends.
+LEASE = float(os.environ.get("LEASE_SECONDS", 15))  # how soon others take over after a crash of this process
+TIMEOUT = min(LEASE / 5, 5)  # for one try of a call, in addition to its wait
+WAIT = TIMEOUT  # for a lock or a job; a lease whose reply is lost can run for all of this time
+WATCH_TIMEOUT = 15  # longer than the 5 seconds between the messages of an idle watch
+RETRY_FOR = 40  # with WAIT and TIMEOUT, less than the 60 for which a request ID is kept
 MAX_ATTEMPTS = 5
 TRANSIENT = {"unavailable", "resource_exhausted", "deadline_exceeded", "canceled", "internal", "unknown"}
 
@@ -40,16 +43,49 @@ def failure(error):
     return LeaseLost(error) if Failure(error).reason == "REASON_LEASE_LOST" else Failure(error)
 
 
+class Stopped(BaseException):
+    """The process has been asked to stop."""
+
+
+class Shutdown:
+    """A request to stop. It interrupts a job, but not a call, whose outcome would be unknown."""
+
+    requested = False
+    interrupts = False
+
+    def request(self, number, _frame):
+        signal.signal(number, signal.SIG_DFL)  # a second signal ends the process at once
+        self.requested = True
+        if self.interrupts:
+            raise Stopped
+
+    def check(self):
+        if self.requested:
+            raise Stopped
+
+    @contextlib.contextmanager
+    def interruptible(self):
+        try:
+            self.interrupts = True
+            self.check()
+            yield
+        finally:
+            self.interrupts = False
+
+
+shutdown = Shutdown()
+
+
 class Client:
     def __init__(self, endpoints):
         self.endpoints = endpoints
         self.current = 0
 
     @contextlib.contextmanager
-    def post(self, method, content_type, body):
+    def post(self, method, content_type, body, timeout):
         """Sends a request to the current node. After a transient error, the next node becomes current."""
         current = self.current
-        connection = http.client.HTTPConnection(self.endpoints[current], timeout=TIMEOUT)
+        connection = http.client.HTTPConnection(self.endpoints[current], timeout=timeout)
         try:
             connection.request("POST", "/weensydb.v1." + method, body, {"Content-Type": content_type})
             response = connection.getresponse()
@@ -67,16 +103,18 @@ class Client:
 
     def call(self, method, **request):
         """Repeats a call until its outcome is known. It needs a requestId unless it is safe to repeat."""
+        timeout = TIMEOUT + (WAIT if "wait" in request else 0)
         give_up = time.monotonic() + RETRY_FOR
         while True:
             try:
-                with self.post(method, "application/json", json.dumps(request)) as response:
+                with self.post(method, "application/json", json.dumps(request), timeout) as response:
                     reply = json.load(response)
                     if response.status != 200:
                         raise failure(reply)
                     return reply
             except Exception as error:
                 if isinstance(error, Failure) and error.reason == "REASON_BUSY" and "wait" in request:
+                    shutdown.check()
                     give_up = time.monotonic() + RETRY_FOR  # wait again, with the same request ID
                 elif not transient(error) or time.monotonic() > give_up:
                     raise
@@ -92,8 +130,8 @@ class Client:
         def renew():
             reply = granted
             with contextlib.suppress(LeaseLost):  # the transaction that uses the lease will fail too
-                while not done.wait(float(reply["ttl"].rstrip("s")) / 3):
-                    reply = self.call(method, lease=granted["lease"], ttl=LEASE)
+                while not done.wait(float(reply["ttl"].rstrip("s")) / 5):
+                    reply = self.call(method, lease=granted["lease"], ttl=duration(LEASE))
 
         threading.Thread(target=renew, daemon=True).start()
         try:
@@ -108,7 +146,7 @@ class Client:
             body = json.dumps(request).encode()
             frame = struct.pack(">BI", 0, len(body)) + body  # flags, length, message
             try:
-                with self.post("WatchService/Watch", "application/connect+json", frame) as response:
+                with self.post("WatchService/Watch", "application/connect+json", frame, WATCH_TIMEOUT) as response:
                     while True:
                         flags, length = struct.unpack(">BI", read(response, 5))
                         message = json.loads(read(response, length))
@@ -139,6 +177,10 @@ def new_id():
     return uuid.uuid4().hex
 
 
+def duration(seconds):
+    return f"{seconds:.3f}s"
+
+
 def encode(text):
     return b64encode(text.encode()).decode()
 
@@ -161,33 +203,53 @@ def finish(db, job, attempt):
     if attempt > MAX_ATTEMPTS:  # checked first, so that it also catches a job that crashes its worker
         db.execute(ack, {"send": {"mailbox": "jobs:dead", "body": body}})
         return
-    with db.renewing("MessageService/Extend", job):
+    with shutdown.interruptible():
         key = run_job(decode(body))
     db.execute(ack, {"increment": {"key": encode(key), "delta": 1, "initial": 1}})
 
 
+def give_back(db, job):
+    """Returns a job to its mailbox without using up an attempt."""
+    try:
+        db.call("QueueService/ReleaseAfter", lease=job["lease"], **{"yield": True})
+    except Failure as error:
+        if error.code != "invalid_argument":
+            raise
+        db.call("QueueService/ReleaseAfter", lease=job["lease"])  # version 0.6.0 has no yield
+
+
+def work_once(db):
+    job = db.call("MailboxService/Take", mailbox="jobs", ttl=duration(LEASE), wait=duration(WAIT), requestId=new_id())
+    if "deliveries" not in job:
+        sys.exit("the leader does not count deliveries")
+    attempt = int(job.get("attempts", job["deliveries"]))  # version 0.6.0 counts only deliveries
+    with db.renewing("MessageService/Extend", job):  # the last call needs the lease too, and may be retried
+        try:
+            finish(db, job, attempt)
+        except Stopped:
+            give_back(db, job)
+        except Exception as error:  # also if its result or its dead letter is refused
+            print(f"job {job['number']}, attempt {attempt}: {error!r}", file=sys.stderr)
+            backoff = 0.05 * 2 ** min(attempt, 10)
+            db.call("QueueService/ReleaseAfter", lease=job["lease"], delay=duration(backoff))
+
+
 def work(db):
-    """Runs the jobs of the mailbox "jobs". The result of each is stored exactly once."""
-    while True:
-        with contextlib.suppress(LeaseLost):  # the job will be delivered again
-            job = db.call("MailboxService/Take", mailbox="jobs", ttl=LEASE, wait=WAIT, requestId=new_id())
-            if "deliveries" not in job:
-                sys.exit("the leader does not count deliveries")
-            attempt = int(job["deliveries"])
-            try:
-                finish(db, job, attempt)
-            except Exception as error:  # also if its result or its dead letter is refused
-                print(f"job {job['number']}, attempt {attempt}: {error!r}", file=sys.stderr)
-                backoff = 0.05 * 2 ** min(attempt, 10)
-                db.call("QueueService/ReleaseAfter", lease=job["lease"], delay=f"{backoff:.3f}s")
+    """Runs the jobs of the mailbox "jobs" until SIGTERM or SIGINT. The result of each is stored exactly once."""
+    signal.signal(signal.SIGTERM, shutdown.request)
+    signal.signal(signal.SIGINT, shutdown.request)
+    while not shutdown.requested:
+        with contextlib.suppress(LeaseLost, Stopped):  # a job whose lease is lost will be delivered again
+            work_once(db)
 
 
 def add_under_lock(db, amount):
     """Adds to a total, and returns it. The write is refused unless the lock is still held."""
     key = encode("example:total")
     holder = f"{socket.gethostname()}:{os.getpid()}"
+    times = {"ttl": duration(LEASE), "wait": duration(WAIT)}
     while True:
-        grant = db.call("LockService/Lock", names=["total"], holder=holder, ttl=LEASE, wait=WAIT, requestId=new_id())
+        grant = db.call("LockService/Lock", names=["total"], holder=holder, requestId=new_id(), **times)
         fence = {"fence": {"lease": grant["lease"]}}
         try:
             with db.renewing("LockService/Renew", grant):

@@ -24,10 +24,17 @@ var examples = [][]string{
 
 // startExample starts a command of an example. It uses the first node until that fails.
 func startExample(t *testing.T, example []string, command string, stderr io.Writer, nodes ...*node) *testutil.Child {
-	cmd := exec.Command(example[0], example[1], command)
+	var addrs []string
 	for _, n := range nodes {
-		cmd.Args = append(cmd.Args, n.http)
+		addrs = append(addrs, n.http)
 	}
+	return startExampleAt(t, example, command, stderr, nil, addrs...)
+}
+
+// startExampleAt is startExample with additions to the environment, and with HTTP addresses.
+func startExampleAt(t *testing.T, example []string, command string, stderr io.Writer, env []string, addrs ...string) *testutil.Child {
+	cmd := exec.Command(example[0], append([]string{example[1], command}, addrs...)...)
+	cmd.Env = append(os.Environ(), env...)
 	cmd.Stderr = stderr
 	child, err := testutil.StartChild(cmd)
 	check(t, err)
@@ -191,7 +198,7 @@ func TestEachExample(t *testing.T) {
 			check(t, err)
 			defer stderr.Close()
 			watcher := startExample(t, example, "watch", stderr, n)
-			worker := startExample(t, example, "work", t.Output(), n)
+			worker := startExampleAt(t, example, "work", t.Output(), []string{"LEASE_SECONDS=3"}, n.http)
 			for _, body := range []string{"poison", `{"name": "outlasts its first lease", "seconds": 3.5}`} {
 				_, err := n.mailboxes().Send(t.Context(), &api.SendRequest{Mailbox: "jobs", Body: []byte(body)})
 				check(t, err)

@@ -65,8 +65,8 @@ const (
 	MessageDelayed = client.MessageDelayed
 )
 
-// A MailboxInfo is a result of [DB.Mailboxes], with Name, Messages, Leased, Delayed, Bytes, Waiters, Age
-// and Percent; see [client.MailboxInfo].
+// A MailboxInfo is a result of [DB.Mailboxes], with Name, Messages, Leased, Delayed, Bytes, Waiters, Age,
+// Percent and Retrying; see [client.MailboxInfo].
 type MailboxInfo = client.MailboxInfo
 
 // Mutex returns the lock with the given name. With several names, at most 64, it acquires all of
@@ -107,7 +107,7 @@ func (db *DB) Mailboxes(ctx context.Context, prefix string) (_ []MailboxInfo, er
 	for _, b := range q.Mailboxes {
 		all = append(all, MailboxInfo{
 			Name: b.Name, Messages: b.Messages, Leased: b.Leased, Delayed: b.Delayed, Bytes: b.Bytes,
-			Waiters: b.Waiting, Age: duration(b.Age), Percent: b.Percent,
+			Waiters: b.Waiting, Age: duration(b.Age), Percent: b.Percent, Retrying: b.Retrying,
 		})
 	}
 	return all, nil

@@ -20,13 +20,17 @@ type MailboxInfo struct {
 	Waiters  int           // the receivers that wait for a message
 	Age      time.Duration // how long the next message has been ready; 0 if none is
 	Percent  int           // how full the mailbox is, by the nearest of its limits; it can exceed 100
+	Retrying int           // the messages of which an attempt has failed; 0 if the server is older than 0.7.0
 }
 
 // Mailboxes returns the mailboxes whose names begin with prefix, in order of their names. It requires
 // WeensyDB 0.6 or later on the server.
 func (cl *Client) Mailboxes(ctx context.Context, prefix string) (_ []MailboxInfo, err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Mailboxes", prefixKeys(prefix)...).End(&err)
-	l, err := cl.list(ctx, wire.ReplyBacklog, protocol.AppendBacklog, prefix)
+	l, err := cl.list(ctx, wire.ReplyBacklog, protocol.AppendBacklogRetries, prefix)
+	if errors.Is(err, errOldServer) {
+		l, err = cl.list(ctx, wire.ReplyBacklog, protocol.AppendBacklog, prefix)
+	}
 	if err != nil {
 		return nil, &OpError{"Mailboxes", prefix, err}
 	}
@@ -36,7 +40,7 @@ func (cl *Client) Mailboxes(ctx context.Context, prefix string) (_ []MailboxInfo
 func mailboxInfo(r *wire.Reply) MailboxInfo {
 	return MailboxInfo{
 		Name: string(r.Key), Messages: int(r.ID), Leased: int(r.ID2), Delayed: int(r.Delayed), Bytes: int64(r.CAS),
-		Waiters: int(r.Number), Age: duration(r.Age), Percent: int(r.Percent),
+		Waiters: int(r.Number), Age: duration(r.Age), Percent: int(r.Percent), Retrying: int(r.Retrying),
 	}
 }
 

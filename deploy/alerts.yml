@@ -112,6 +112,14 @@ groups:
           summary: A message has been ready for over 15 minutes, and no worker has taken it.
           description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
 
+      - alert: WeensyDBJobsFailing
+        # The time begins with the third attempt of a job, and ends with any acknowledgement in its mailbox.
+        expr: weensydb_mailbox_failing_seconds > 900
+        labels: {severity: warning}
+        annotations:
+          summary: A mailbox has retried jobs for over 15 minutes, and none has succeeded.
+          description: Run 'weensydb mailboxes --long', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
+
       - alert: WeensyDBMailboxNearlyFull
         expr: weensydb_mailbox_fullest_ratio > 0.8
         for: 5m

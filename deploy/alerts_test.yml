@@ -174,6 +174,8 @@ tests:
     input_series:
       - {series: 'weensydb_mailbox_oldest_age_seconds{instance="bad"}', values: 600+60x30}
       - {series: 'weensydb_mailbox_oldest_age_seconds{instance="good"}', values: 0+60x18 0x12}
+      - {series: 'weensydb_mailbox_failing_seconds{instance="bad"}', values: 0+60x30}
+      - {series: 'weensydb_mailbox_failing_seconds{instance="good"}', values: 0+60x10 0+60x19}
       - {series: 'weensydb_mailbox_fullest_ratio{instance="bad"}', values: 0.85x30}
       - {series: 'weensydb_mailbox_fullest_ratio{instance="good"}', values: 0.75x18 0.99x12}
       - {series: 'weensydb_refused_writes_total{instance="bad",reason="mailbox_full"}', values: 0+1x30}
@@ -189,6 +191,13 @@ tests:
             exp_annotations:
               summary: A message has been ready for over 15 minutes, and no worker has taken it.
               description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
+      - alertname: WeensyDBJobsFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: A mailbox has retried jobs for over 15 minutes, and none has succeeded.
+              description: Run 'weensydb mailboxes --long', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
       - alertname: WeensyDBMailboxNearlyFull
         eval_time: 20m
         exp_alerts:

@@ -87,7 +87,7 @@ var oversized = strings.Repeat("x", 1<<20)
 var requestRights = map[string][]string{
 	"": {"version", "mn", "help", "role", "identity", "shards", "nowait", "begin", "commit", "abort", "protocol weensy", "verbosity 1", "bogus"},
 	"read": {
-		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "backlog K", "holders K", "!get K",
+		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "backlog K", "backlog_retries K", "holders K", "!get K",
 		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",
 		"keys prefix K", "keys prefix K64 b", "!keys prefix K",
 		"prepared", "stats", "stats settings", "stats items", "stats slabs", "stats sizes",

@@ -56,7 +56,7 @@ func (s *Session) answer() {
 		s.line(wire.ErrOnlyWithin)
 	case wire.Locks, wire.Holders:
 		s.beginNames(backend.Locks)
-	case wire.Mailboxes, wire.Backlog:
+	case wire.Mailboxes, wire.Backlog, wire.BacklogRetries:
 		s.beginNames(backend.Mailboxes)
 	case wire.Watch, wire.WatchKey, wire.Position:
 		s.beginWatch()

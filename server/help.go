@@ -66,7 +66,7 @@ Mailboxes:
   ack BOX N TOKEN
   lease|release|yield BOX N TOKEN MS
   peek BOX AFTER_N
-  mailboxes|backlog [PREFIX]
+  mailboxes|backlog|backlog_retries [PREFIX]
   purge locks|mailboxes all
   purge locks|mailboxes prefix|name NAME
   purge message BOX N

@@ -32,6 +32,7 @@ func TestCountsAgesAndHolders(t *testing.T) {
 	c.ask(t, "peek box 1\r\npeek box 2\r\n", "PEEKED box 1 #2 ready 0 400\r\nb\r\nEMPTY\r\n")
 	c.ask(t, "peek box 18446744073709551615\r\n", "EMPTY\r\n")
 	c.ask(t, "backlog b\r\n", "BACKLOG box 2 0 2 0 1 400 0\r\nEND\r\n")
+	c.ask(t, "backlog_retries b\r\n", "BACKLOG box 2 0 2 0 1 400 0 1\r\nEND\r\n")
 	c.ask(t, "recv box\r\n", "MESSAGE box 1 #2\r\nb\r\n")
 
 	// No request advances the clock while the worker waits.

@@ -20,16 +20,17 @@ type nameList struct {
 	query    query
 	answered bool // query has the rest of a page
 	last     bool // no page follows that
-	long     bool // it is for holders or backlog
+	long     bool // it is for holders, backlog or backlog_retries
+	retrying bool // it is for backlog_retries
 }
 
-// beginNames answers locks, holders, mailboxes and backlog.
+// beginNames answers locks, holders, mailboxes, backlog and backlog_retries.
 func (s *Session) beginNames(kind backend.Kind) {
 	if s.env.Cache {
 		s.line(wire.ErrLocksNoLog)
 		return
 	}
-	l := &nameList{long: s.req.Op == wire.Holders || s.req.Op == wire.Backlog}
+	l := &nameList{long: s.req.Op != wire.Locks && s.req.Op != wire.Mailboxes, retrying: s.req.Op == wire.BacklogRetries}
 	l.query.Kind = kind
 	l.query.Range = lock.Range{Prefix: string(s.req.Arg), Limit: namesPerPage}
 	s.start(l)
@@ -87,8 +88,12 @@ func (l *nameList) appendMailbox(dst []byte, b *lock.Mailbox) []byte {
 	if !l.long {
 		return wire.AppendMailbox(dst, b.Name, uint64(b.Messages), uint64(b.Leased), uint64(b.Bytes), uint64(b.Waiting))
 	}
-	return fmt.Appendf(dst, "BACKLOG %s %d %d %d %d %d %d %d\r\n",
+	dst = fmt.Appendf(dst, "BACKLOG %s %d %d %d %d %d %d %d",
 		b.Name, b.Messages, b.Leased, b.Bytes, b.Waiting, b.Delayed, b.Age, b.Percent)
+	if l.retrying {
+		dst = fmt.Appendf(dst, " %d", b.Retrying)
+	}
+	return append(dst, "\r\n"...)
 }
 
 // A preparedList lists the prepared transactions, which it holds in the buffer budget meanwhile.

@@ -212,6 +212,8 @@ func (e *env) eachRequestStat(t *store.Stats, counter func(name string, n uint64
 	counter("store_too_large", e.Gate.TooLarge.Load())
 	counter("store_no_memory", t.Refused+e.Gate.NoMemory.Load())
 	counter("mailbox_refusals", t.FullMailboxes)
+	counter("deliveries", t.Deliveries)
+	counter("redeliveries", t.Redeliveries)
 	counter("dropped_writes", e.Gate.Dropped.Load())
 	counter("slow_requests", e.stats.Slow.Requests.Load())
 	counter("auth_cmds", e.Gate.Logins.Load())

@@ -166,9 +166,10 @@ func (m *lockManager) carryOut(d *lock.Decision, others []lock.Decision, now int
 	}
 	d.Effect.Time = res.Now
 	m.table.Apply(d, position, now)
-	m.countDelivery(d)
+	m.deliveries.note(d)
 	for i := range others {
 		m.table.Apply(&others[i], position, now)
+		m.deliveries.note(&others[i])
 	}
 	m.charge()
 	return OK

@@ -38,9 +38,7 @@ type lockManager struct {
 	behind bool
 
 	jobResults jobResults
-
-	// deliveries and redeliveries are those of Stats.
-	deliveries, redeliveries uint64
+	deliveries deliveries
 
 	// ledger holds the open prepared transactions, and the outcomes of recent ones.
 	ledger ledger
@@ -124,28 +122,18 @@ func (m *lockManager) apply(decisions []lock.Decision, position uint64, now int6
 			m.table.Apply(d, position, now)
 		} else {
 			m.table.Apply(d, position, 0)
+			m.deliveries.note(d)
 		}
 	}
 	m.reschedule()
 	m.charge()
 }
 
-// countDelivery counts d if it has leased a message. The caller holds m.mu.
-func (m *lockManager) countDelivery(d *lock.Decision) {
-	if d.Effect.Kind != lock.Taken {
-		return
-	}
-	m.deliveries++
-	if d.Deliveries > 1 {
-		m.redeliveries++
-	}
-}
-
 // addStats fills in the statistics of locks and prepared transactions.
 func (m *lockManager) addStats(st *Stats) {
 	m.read(func(locks *lock.Table) {
 		st.Locks = locks.Stats()
-		st.Deliveries, st.Redeliveries = m.deliveries, m.redeliveries
+		m.deliveries.addStats(st)
 		st.Prepared = len(m.ledger.open)
 		for _, p := range m.ledger.open {
 			if st.PreparedSince == 0 || p.Since < st.PreparedSince {

@@ -29,6 +29,10 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "case slices.ContainsFunc(", New: "case !active && slices.ContainsFunc(",
 	},
 	{
+		Name: "a yield counts as a failure", Test: "TestFailingMailboxes", File: "deliveries.go",
+		Old: "d.Attempts >= failingAttempt", New: "d.Attempts >= failingAttempt || active && d.Deliveries >= failingAttempt",
+	},
+	{
 		Name: "no spare CAS field", Test: "TestTouchNeedsNoMemory", File: "casfield.go",
 		Old: "return !t.evictor.isEvictingCache() && ", New: "return !active && !t.evictor.isEvictingCache() && ",
 	},

@@ -48,6 +48,7 @@ func (m *lockManager) replay(position uint64, e *lock.Effect) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.table.Replay(e, position)
+	m.deliveries.noteRemoval(e)
 	m.charge()
 }
 

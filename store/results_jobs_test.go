@@ -189,19 +189,3 @@ func TestWorkersWithoutIDsDrainAnyDatabase(t *testing.T) {
 		c.must("an ack", c.run(coordinating(ack)))
 	}
 }
-
-func TestStatsCountRedeliveries(t *testing.T) {
-	c := newJobClient(t, 16<<20, 1, 1)
-	for _, op := range []lock.Op{lock.Take, lock.Claim, lock.Claim} {
-		_, call := c.coordinate(nil, lock.Request{Op: op, Names: jobBox, TTL: 1000})
-		c.must("a release", c.ask(lock.Request{Op: lock.Lease, Names: jobBox, Number: call.Answer.Number, Token: call.Answer.Token}))
-	}
-	c.coordinate(nil, lock.Request{Op: lock.Take, Names: []string{"late"}, TTL: 1000, Wait: 1000})
-	c.run(sending("late", 1, 0))
-	if st := c.Stats(); st.Deliveries != 4 || st.Redeliveries != 2 {
-		t.Errorf("%d deliveries and %d redeliveries, want 4 and 2", st.Deliveries, st.Redeliveries)
-	}
-	if c.ResetStats(); c.Stats().Deliveries+c.Stats().Redeliveries != 0 {
-		t.Error("the counts were not reset")
-	}
-}

@@ -154,6 +154,10 @@ type Stats struct {
 	// Deliveries counts the messages that were leased, and Redeliveries those of them that had a failed attempt.
 	Deliveries, Redeliveries uint64
 
+	// FailingSince is the earliest time, in Unix ms, at which a message got its third attempt in a mailbox that has
+	// had no removal since; or 0. Mailboxes whose names end in ":dead" do not count.
+	FailingSince int64
+
 	Locks lock.Stats
 
 	Prepared      int   // transactions
@@ -169,8 +173,6 @@ func (s *Stats) AddItems(o *Stats) {
 	s.RefusedResults += o.RefusedResults
 	s.RefusedByQuota += o.RefusedByQuota
 	s.FullMailboxes += o.FullMailboxes
-	s.Deliveries += o.Deliveries
-	s.Redeliveries += o.Redeliveries
 }
 
 // Stats repeats its pass, up to statsPasses in all, if the free memory has changed by more than 1/statsDrift of the
@@ -256,7 +258,7 @@ func (t *Table) ResetStats() {
 	t.refused.results.Store(0)
 	t.refused.quota.Store(0)
 	t.refused.mailbox.Store(0)
-	t.locks.read(func(*lock.Table) { t.locks.deliveries, t.locks.redeliveries = 0, 0 })
+	t.locks.read(func(*lock.Table) { t.locks.deliveries.all, t.locks.deliveries.repeated = 0, 0 })
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

@@ -19,7 +19,7 @@ const (
 var coordinations = [...]Op{
 	Commit, Abort, Prepare, ListPrepared, NoWait, Lock, Renew, Unlock, Locks, Fence, Send, Receive, Take, Ack, Lease,
 	Help, Protocol, Role, Identity, Watch, Position, ListKeys, Mailboxes, Purge, Shards, DeletePrefix,
-	After, NoLimit, Release, Claim, Peek, Backlog, Holders, Reserve, Yield,
+	After, NoLimit, Release, Claim, Peek, Backlog, Holders, Reserve, Yield, BacklogRetries,
 }
 
 // parseCoordination parses one of the coordinations (docs/protocol.md#locks, docs/protocol.md#mailboxes). It returns
@@ -55,7 +55,7 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		r.Key, r.Compare, r.Delta = w.name(), w.number(math.MaxUint64), w.lease()
 	case Unlock, Fence:
 		r.Key, r.Compare = w.name(), w.number(math.MaxUint64)
-	case Locks, Mailboxes, Backlog, Holders:
+	case Locks, Mailboxes, Backlog, Holders, BacklogRetries:
 		r.Arg = w.id()
 	case Purge:
 		w.parsePurge(r)

@@ -77,6 +77,7 @@ var requestTable = []struct {
 	{Weensy, Weensy.AppendCoordination(nil, &Coordination{Op: NoLimit}), "nolimit\r\n", Request{Op: NoLimit}},
 	{Weensy, Weensy.AppendBacklog(nil, ""), "backlog\r\n", Request{Op: Backlog}},
 	{Memcache, Memcache.AppendBacklog(nil, "a"), "backlog a\r\n", Request{Op: Backlog, Arg: raw("a")}},
+	{Memcache, Memcache.AppendBacklogRetries(nil, "a"), "backlog_retries a\r\n", Request{Op: BacklogRetries, Arg: raw("a")}},
 	{Memcache, Memcache.AppendHolders(nil, "a"), "holders a\r\n", Request{Op: Holders, Arg: raw("a")}},
 	{Weensy, Weensy.AppendLocks(nil, ""), "locks\r\n", Request{Op: Locks}},
 	{Weensy, Weensy.AppendLocks(nil, "a"), "locks a\r\n", Request{Op: Locks, Arg: raw("a")}},

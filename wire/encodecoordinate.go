@@ -79,6 +79,11 @@ func (d Dialect) AppendBacklog(dst []byte, prefix string) []byte {
 	return appendListing(dst, Backlog, prefix)
 }
 
+// AppendBacklogRetries is like AppendBacklog, but each reply also has Retrying. It requires WeensyDB 0.7.
+func (d Dialect) AppendBacklogRetries(dst []byte, prefix string) []byte {
+	return appendListing(dst, BacklogRetries, prefix)
+}
+
 func appendListing(dst []byte, op Op, prefix string) []byte {
 	if prefix == "" {
 		return appendLine(dst, op.String())

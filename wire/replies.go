@@ -84,7 +84,7 @@ const (
 	ReplyLease                              // TTL is what is left of the lease of a message, in ms
 	ReplyReleased                           //
 	ReplyPeeked                             // Key Data State Age; ID is the number of the message, Number its deliveries
-	ReplyBacklog                            // as ReplyMailbox; Delayed Age Percent
+	ReplyBacklog                            // as ReplyMailbox; Delayed Age Percent; for BacklogRetries also Retrying
 	ReplyHolder                             // as ReplyLock; Age; Data is the holder's label, or empty
 )
 
@@ -108,6 +108,7 @@ type Reply struct {
 	Percent uint64 // how full a mailbox is; it can exceed 100
 
 	Attempts uint64 // of a message that Reserve has leased
+	Retrying uint64 // the number of messages of which an attempt has failed
 }
 
 // ParseReply looks at the front of in. If n is not 0, r is the reply in its

@@ -81,6 +81,7 @@ var replyTable = []struct {
 		Reply{Kind: ReplyPeeked, Key: raw("box"), Data: raw("x"), ID: 12, State: "delayed", Number: 2, Age: 40}},
 	{Memcache, "BACKLOG box 1 2 3 4 5 6 107\r\n",
 		Reply{Kind: ReplyBacklog, Key: raw("box"), ID: 1, ID2: 2, CAS: 3, Number: 4, Delayed: 5, Age: 6, Percent: 107}},
+	{Memcache, "BACKLOG box 1 0 0 0 0 0 0 1\r\n", Reply{Kind: ReplyBacklog, Key: raw("box"), ID: 1, Retrying: 1}},
 	{Memcache, "HOLDER a 17 4000 2 9 host/1\r\n",
 		Reply{Kind: ReplyHolder, Key: raw("a"), ID: 17, TTL: 4000, Number: 2, Age: 9, Data: raw("host/1")}},
 	{Weensy, "HOLDER a 17 4000 2 0 -\r\n", Reply{Kind: ReplyHolder, Key: raw("a"), ID: 17, TTL: 4000, Number: 2}},

@@ -75,6 +75,9 @@ func (r *Reply) parseCoordination(limit int) (length int, err error) {
 		r.CAS, r.Number = w.number(math.MaxUint64), w.number(math.MaxUint64)
 		if r.Kind == ReplyBacklog {
 			r.Delayed, r.Age, r.Percent = w.number(math.MaxUint64), w.age(), w.number(math.MaxUint64)
+			if len(w.rest) > 0 {
+				r.Retrying = w.number(math.MaxUint64)
+			}
 		}
 	case ReplyPurged:
 		r.Number, r.ID = w.number(math.MaxUint64), w.number(math.MaxUint64)

@@ -85,6 +85,7 @@ const (
 	Holders                  // Arg: prefix
 	Reserve                  // as Claim; Arg: request ID; Retry, or in Compare the number of the message
 	Yield                    // as Release
+	BacklogRetries           // as Backlog
 	opCount
 )
 
@@ -103,7 +104,7 @@ var opNames = [opCount]string{
 	Identity: "identity", Shards: "shards", DeletePrefix: "delete_prefix", WatchLog: "watch log", Lease: "lease",
 	LogStatus: "watch log status", BackupVerified: "backup_verified", BackupArchived: "backup_archived",
 	After: "after", NoLimit: "nolimit", Release: "release", Claim: "claim", Peek: "peek", Backlog: "backlog",
-	Holders: "holders", Reserve: "reserve", Yield: "yield",
+	Holders: "holders", Reserve: "reserve", Yield: "yield", BacklogRetries: "backlog_retries",
 }
 
 // String returns the word of the protocol.

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"weensydb/lock"
 )
@@ -19,6 +20,14 @@ const (
 	surveyPage  = 256 // mailboxes that are read while the Table is locked
 	surveyPages = 32  // in one step
 )
+
+// FailingFor returns the time since db.Table.FailingSince, or 0.
+func (db *DB) FailingFor() time.Duration {
+	if db.Table.FailingSince == 0 {
+		return 0
+	}
+	return time.Duration(max(0, db.Now-db.Table.FailingSince)) * time.Millisecond
+}
 
 // Mailboxes summarizes one complete pass over all mailboxes. It must not be modified.
 type Mailboxes struct {

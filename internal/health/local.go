@@ -21,6 +21,7 @@ const (
 	QuotaLow            = "quota_low"
 	QuotaFull           = "quota_full"
 	MailboxFull         = "mailbox_full"
+	JobsFailing         = "jobs_failing"
 	DiskLow             = "disk_low"
 	DiskFull            = "disk_full"
 	SnapshotFailed      = "snapshot_failed"
@@ -35,7 +36,7 @@ const (
 // LocalNames lists those names.
 var LocalNames = []string{
 	MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring,
-	SSDFailing, QuotaLow, QuotaFull, MailboxFull, Overloaded, CPUSaturated, BackupOld,
+	SSDFailing, QuotaLow, QuotaFull, MailboxFull, JobsFailing, Overloaded, CPUSaturated, BackupOld,
 }
 
 const (
@@ -43,6 +44,7 @@ const (
 	memoryMargin = 0.05 // by which usage must fall to end a condition
 
 	maxPreparedAge = time.Minute
+	maxFailingTime = 15 * time.Minute
 	errorMemory    = time.Minute     // how long a refused write or an SSD error counts as recent
 	dropMemory     = 5 * time.Second // likewise for a dropped write
 	delayPeriod    = 2 * time.Second // for how long new connections must be delayed
@@ -100,6 +102,9 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	}
 	l.checkQuotas(&f, now, db.Quotas, leads)
 	l.checkMailboxes(&f, now, db, leads)
+	if leads && db.FailingFor() >= maxFailingTime {
+		f.add(JobsFailing, Warning, "The jobs of a mailbox keep failing.", "See 'weensydb mailboxes --long'.")
+	}
 	l.checkOverload(&f, now)
 	l.checkCPU(&f, now)
 	if db.Log != nil {

@@ -55,11 +55,23 @@ func TestMailboxFull(t *testing.T) {
 	expect(t, "without a survey", follower.Check(at(135), unsurveyed, true), MailboxFull)
 }
 
+func TestJobsFailing(t *testing.T) {
+	var l Local
+	db := &counters.DB{Now: 1 << 40}
+	expect(t, "no failing mailbox", l.Check(at(0), db, true), "")
+	db.Table.FailingSince = db.Now - maxFailingTime.Milliseconds() + 1
+	expect(t, "a short failure", l.Check(at(1), db, true), "")
+	db.Now++
+	expect(t, "a follower", l.Check(at(2), db, false), "")
+	expect(t, "a long failure", l.Check(at(3), db, true), JobsFailing)
+}
+
 // TestConditionsWithNamesFitInAReport uses names that JSON makes six times as long.
 func TestConditionsWithNamesFitInAReport(t *testing.T) {
 	name := strings.Repeat("<", 250)
 	db := withMailbox(name, 100, 1)
 	db.Table.Refused, db.Table.RefusedResults, db.Table.PreparedSince, db.Now = 1<<60, 1<<59, 1, 1<<40
+	db.Table.FailingSince = 1
 	db.Log = &counters.Log{Full: true, SnapshotFailed: true}
 	for i := range quota.Max {
 		db.Quotas = append(db.Quotas, quota.Usage{Quota: quota.Quota{Prefix: fmt.Sprint(name, i)}, Refused: 1})
@@ -68,7 +80,7 @@ func TestConditionsWithNamesFitInAReport(t *testing.T) {
 	f := finding(l.Check(at(0), db, true))
 	checkCertificate(&f, at(1), at(0), time.Hour)
 	const room = 4<<10 - 800 // the rest of a report takes less
-	if encoded, _ := json.Marshal(f); len(f) != 9 || len(encoded) > room {
+	if encoded, _ := json.Marshal(f); len(f) != 10 || len(encoded) > room {
 		t.Errorf("%d conditions take %d bytes, and a peer refuses a report of more than 4 KiB", len(f), len(encoded))
 	}
 }

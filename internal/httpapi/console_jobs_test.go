@@ -37,7 +37,7 @@ func testJobs(t *testing.T, b browser) {
 	p := b.console(t, r.url, "locks", "")
 	p.row("nightly", "worker-7", "", "1 min 30 s")
 	p.show("mailboxes")
-	p.row(markup, "21", "1", "1", "1 min 30 s", "", "0%")
+	p.row(markup, "21", "1", "1", "0", "1 min 30 s", "", "0%")
 	p.Until("tbody .badge.warning", "%")
 	p.Screenshot("console-backlog")
 

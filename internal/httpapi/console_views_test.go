@@ -73,7 +73,7 @@ func testViews(t *testing.T, b browser) {
 	p.Wait(`document.querySelector(".action button").getBoundingClientRect().right < document.querySelector(".table").getBoundingClientRect().right`)
 	seen("locks")
 	p.show("mailboxes")
-	p.row(markup, "2", "1", "0", "", "10 B", "0%", "0")
+	p.row(markup, "2", "1", "0", "0", "", "10 B", "0%", "0")
 	seen("mailboxes")
 	p.show("services")
 	p.row("files", "unix:/<b/id=injected>", "7")

@@ -17,6 +17,38 @@ func sends(mailbox string, count, size int) string {
 	return strings.Repeat(fmt.Sprintf("send %s %d\r\n%s\r\n", mailbox, size, strings.Repeat("x", size)), count)
 }
 
+// The age of a mailbox is 0 while all of its jobs wait for their next attempt.
+func TestFailingJobsAreReported(t *testing.T) {
+	testutil.Heavy(t)
+	t.Parallel()
+	var seconds atomic.Int64
+	db := open(t, weensydb.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Unix(2e9+seconds.Load(), 0) }, Memcache: anyPort})
+	s := serve(t, Options{MetricsNames: true})
+	s.SetDB(node(db))
+	converse(t, db, sends("bad", 1, 1)+sends("good", 1, 1))
+	for _, backoff := range []time.Duration{0, 0, time.Hour} {
+		job, err := db.Mailbox("bad").TryTake(t.Context())
+		testutil.Must(t, err)
+		testutil.Must(t, job.ReleaseAfter(t.Context(), backoff))
+	}
+	seconds.Add(1000)
+	job, err := db.Mailbox("good").TryTake(t.Context())
+	testutil.Must(t, err)
+	testutil.Must(t, job.Ack(t.Context()))
+	awaitHealthCheck(t, node(db).ServerConfig().Health)
+
+	s.wantMetrics(t, map[string]float64{
+		"mailbox_oldest_age_seconds": 0, "mailbox_failing_seconds": 1000, `health_condition{condition="jobs_failing"}`: 1,
+		"deliveries_total": 4, "redeliveries_total": 2, `backlog_retrying_messages{mailbox="bad"}`: 1,
+	})
+	if stats := converse(t, db, "stats\r\n"); !strings.Contains(stats, "STAT deliveries 4\r\nSTAT redeliveries 2\r\n") {
+		t.Errorf("the statistics are %s", stats)
+	}
+	if boxes, err := db.Mailboxes(t.Context(), ""); err != nil || len(boxes) != 1 || boxes[0].Retrying != 1 {
+		t.Errorf("the mailboxes are %+v, %v", boxes, err)
+	}
+}
+
 func TestBacklogMetrics(t *testing.T) {
 	testutil.Heavy(t)
 	t.Parallel()

@@ -36,7 +36,7 @@ var (
 		"mg k v q", "mg k v T1 q", "mg k v R1 q", "mg k v N1 q", "ms k 1 q;v", "md k q", "ma k q",
 		"flush_all", "flush_all noreply", "advance 1",
 		"lock l 1000", "renew l 1 1000", "unlock l 1", "send box 1;m", "recv box", "take box 1000", "purge locks all",
-		"lease box 1 1 1000", "release box 1 1 1000", "claim box 1000", "peek box 0", "backlog", "holders",
+		"lease box 1 1 1000", "release box 1 1 1000", "claim box 1000", "peek box 0", "backlog", "holders", "backlog_retries",
 		"begin;send box 1;m;commit", "begin;nolimit;after 1;send box 1;m;commit",
 		"begin;fence l 1;commit", "begin;delete k;commit_once id", "begin;delete k;prepare t", "commit t", "abort t",
 		"stats", "backup_verified", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all",

@@ -146,7 +146,7 @@ func isRepeatable(request []byte) bool {
 	line, _, _ := bytes.Cut(request, []byte("\r\n"))
 	switch verb, rest, _ := strings.Cut(string(line), " "); verb {
 	case "get", "gets", "me", "version", "stats", "keys", "locks", "mailboxes", "prepared", "lru_crawler", "backup",
-		"nowait", "protocol", "begin", "abort", "peek", "backlog", "holders":
+		"nowait", "protocol", "begin", "abort", "peek", "backlog", "holders", "backlog_retries":
 		return true
 	case "commit":
 		return rest != "" // of a prepared transaction

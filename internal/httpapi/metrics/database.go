@@ -128,6 +128,8 @@ func (o output) coordination(db *counters.DB) {
 	o.gauge("delayed_messages", "Messages whose delay has not ended.", int64(t.Locks.Delayed))
 	o.gauge("message_bytes", "Size of the messages in all mailboxes.", t.Locks.MessageBytes)
 	o.gauge("message_memory_bytes", "Memory that messages count against the limit, with overhead.", t.Locks.MessageMemory)
+	o.counter("deliveries_total", "Messages that workers have leased. In a cluster, only leaders count them.", t.Deliveries)
+	o.counter("redeliveries_total", "Deliveries of messages of which an attempt has failed.", t.Redeliveries)
 	o.gauge("prepared_transactions", "Transactions that are prepared and not yet committed or aborted.", int64(t.Prepared))
 	age := int64(0)
 	if t.PreparedSince != 0 {

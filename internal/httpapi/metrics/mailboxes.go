@@ -6,7 +6,12 @@ import "weensydb/internal/counters"
 const surveyScope = " In a cluster, only leaders export it. It lags by a minute for each million mailboxes."
 
 // allMailboxes exports the figures that need no name.
-func (o output) allMailboxes(m *counters.Mailboxes) {
+func (o output) allMailboxes(db *counters.DB) {
+	m := db.Mailboxes
+	o.float("mailbox_failing_seconds",
+		"The longest time for which a mailbox has had no acknowledgement since one of its jobs got a third attempt. "+
+			"Mailboxes whose names end in :dead do not count. In a cluster, only leaders export it.",
+		db.FailingFor().Seconds())
 	o.float("mailbox_oldest_age_seconds",
 		"The longest time for which the next message of a mailbox has been ready. Mailboxes whose names end in :dead "+
 			"do not count."+surveyScope,
@@ -26,6 +31,9 @@ func (o output) largestMailboxes(all *counters.Mailboxes) {
 			int64(m.Messages), name...)
 		o.gauge("backlog_leased_messages", "Leased messages in a mailbox."+scope, int64(m.Leased), name...)
 		o.gauge("backlog_delayed_messages", "Delayed messages in a mailbox."+scope, int64(m.Delayed), name...)
+		o.gauge("backlog_retrying_messages",
+			"Messages in a mailbox of which an attempt has failed."+scope,
+			int64(m.Retrying), name...)
 		o.float("backlog_age_seconds",
 			"Time for which the next message of a mailbox has been ready, or 0."+scope,
 			float64(m.Age)/1000, name...)

@@ -98,7 +98,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		out.coordination(s.DB)
 	}
 	if m := s.DB.Mailboxes; m != nil {
-		out.allMailboxes(m)
+		out.allMailboxes(s.DB)
 		if s.Names {
 			out.largestMailboxes(m)
 		}

@@ -90,8 +90,8 @@ export const mailboxes = signal => needLog('Mailboxes') ?? needRight('read') ?? 
   label: 'Mailboxes', procedure: 'MailboxService/ListMailboxes', rows: response => numbered(response.mailboxes), id: row => row.id,
   empty: 'No mailbox has a message or a waiter.',
   columns: [
-    name('Mailbox'), count('Messages', 'messages'), count('Leased', 'leased'), count('Delayed', 'delayed'), duration('Oldest ready', 'age'),
-    {title: 'Size', class: 'number', cell: row => format.size(row.bytes)}, fullness, waiters('info'), ...peekColumn(),
+    name('Mailbox'), count('Messages', 'messages'), count('Leased', 'leased'), count('Delayed', 'delayed'), count('Retrying', 'retrying'),
+    duration('Oldest ready', 'age'), {title: 'Size', class: 'number', cell: row => format.size(row.bytes)}, fullness, waiters('info'), ...peekColumn(),
   ],
 });
 

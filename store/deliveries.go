@@ -1,0 +1,63 @@
+package store
+
+import (
+	"strings"
+
+	"weensydb/lock"
+)
+
+// A mailbox is failing from the third attempt of any of its messages until the next removal of one. The share of
+// messages that are retried would not tell: jobs that succeed leave at once, so even a healthy mailbox may hold
+// only retries.
+const (
+	failingAttempt = 3
+	maxFailing     = 1024 // mailboxes that are tracked; only the oldest is reported
+)
+
+// deliveries counts the leases that a Table has granted itself, and tracks the failing mailboxes. It is not
+// replicated. The zero value is ready for use.
+type deliveries struct {
+	all, repeated uint64
+	failing       map[string]int64 // since when, in Unix ms
+}
+
+// note takes account of a decision that was applied.
+func (s *deliveries) note(d *lock.Decision) {
+	s.noteRemoval(&d.Effect)
+	if d.Effect.Kind != lock.Taken {
+		return
+	}
+	s.all++
+	if d.Attempts > 1 {
+		s.repeated++
+	}
+	if d.Attempts >= failingAttempt {
+		s.noteFailing(d.Effect.Names[0], d.Effect.Time)
+	}
+}
+
+func (s *deliveries) noteFailing(name string, now int64) {
+	_, known := s.failing[name]
+	if known || len(s.failing) == maxFailing || strings.HasSuffix(name, ":dead") {
+		return
+	}
+	if s.failing == nil {
+		s.failing = map[string]int64{}
+	}
+	s.failing[strings.Clone(name)] = now
+}
+
+func (s *deliveries) noteRemoval(e *lock.Effect) {
+	if e.Kind == lock.Removed {
+		delete(s.failing, e.Names[0])
+	}
+}
+
+func (s *deliveries) addStats(st *Stats) {
+	st.Deliveries, st.Redeliveries = s.all, s.repeated
+	for _, since := range s.failing {
+		if st.FailingSince == 0 || since < st.FailingSince {
+			st.FailingSince = since
+		}
+	}
+}

@@ -79,6 +79,12 @@ func (c *jobClient) finishInEveryWay(meanwhile func()) {
 		"a delayed release": func(r lock.Request) Status { return with(r, lock.Release, 1<<30) },
 		"a dead letter":     func(r lock.Request) Status { return c.once(c.next(), coordinating(r), sending("jobs:dead", 1, 0)) },
 		"a small result":    func(r lock.Request) Status { return c.once(c.next(), coordinating(r), getting("small")) },
+		"a result on another shard": func(r lock.Request) Status {
+			tx := together("", coordinating(r), storing("foreign", 1, Never))
+			tx.Tx.Receipt, tx.Tx.Span = c.next(), &Span{Steps: []Step{{}, {Foreign: [2]bool{true, true}}}}
+			return c.run(tx)
+		},
+		"a yield": func(r lock.Request) Status { return with(r, lock.Yield, 0) },
 		"a conflict": func(r lock.Request) Status {
 			if status := c.once(c.next(), Request{Op: Delete, Key: []byte("absent")}, coordinating(r)); status != NotFound {
 				c.t.Errorf("a failed condition: status %d", status)
@@ -152,26 +158,24 @@ func TestWorkersAreRefusedBeforeTheirWork(t *testing.T) {
 func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
 	const memory = 16 << 20
 	for _, limit := range []int64{memory, memory / 4} {
-		t.Run(fmt.Sprint(limit), func(t *testing.T) {
-			c := newJobClient(t, memory, 20_000, 1)
-			for c.once(nil, sending("other", 1000, 0)) == OK {
-			}
-			for key := 0; c.run(storing(fmt.Sprint(key), 1000, Never)) == OK; key++ {
-			}
-			c.SetMemory(limit)
-			before := c.arena.used + c.arena.held
-			first, _ := c.take(nil)
-			if jobs := c.workUntilRefused(); jobs < 100 {
-				t.Errorf("only %d jobs were taken", jobs)
-			}
-			extend := first
-			extend.Op, extend.TTL = lock.Lease, 1000
-			c.must("an extension", c.ask(extend))
-			c.must("an ack", c.ask(first))
-			if grown := c.arena.used + c.arena.held - before; grown > ackSlack {
-				t.Errorf("the memory has grown by %d pages", grown)
-			}
-		})
+		c := newJobClient(t, memory, 20_000, 1)
+		for c.once(nil, sending("other", 1000, 0)) == OK {
+		}
+		for key := 0; c.run(storing(fmt.Sprint(key), 1000, Never)) == OK; key++ {
+		}
+		c.SetMemory(limit)
+		before := c.arena.used + c.arena.held
+		first, _ := c.take(nil)
+		if jobs := c.workUntilRefused(); jobs < 100 {
+			t.Errorf("limit %d: only %d jobs were taken", limit, jobs)
+		}
+		extend := first
+		extend.Op, extend.TTL = lock.Lease, 1000
+		c.must("an extension", c.ask(extend))
+		c.must("an ack", c.ask(first))
+		if grown := c.arena.used + c.arena.held - before; grown > ackSlack {
+			t.Errorf("limit %d: the memory has grown by %d pages", limit, grown)
+		}
 	}
 }
 

@@ -72,6 +72,45 @@ func TestSendsAfterLostReplies(t *testing.T) {
 	}
 }
 
+func TestTakeAfterLostReply(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), openServer(t)
+	sendJob(t, db.Mailbox("a"), "first")
+	sendJob(t, db.Mailbox("a"), "second")
+	job := wantJob(t, losing(t, db, "MESSAGE").Mailbox("a"), "first", 1)
+	wantMessages(t, db.Mailbox("a"), "first leased 1", "second ready 0")
+	must(t, job.Ack(ctx))
+
+	// The call ends before it can ask again.
+	stopping, stop := context.WithCancel(ctx)
+	var outage atomic.Bool
+	outage.Store(true)
+	cl := openMeddled(t, db, func(_ int, line string) fate {
+		if strings.HasPrefix(line, "MESSAGE") && outage.Load() {
+			stop()
+			return severed
+		}
+		return passed
+	})
+	_, err := cl.Mailbox("a").Take(stopping)
+	mustMatch(t, err, client.ErrUnknownOutcome)
+	outage.Store(false)
+	job, err = cl.Mailbox("a").TryTake(ctx)
+	if must(t, err); job.Deliveries != 1 {
+		t.Errorf("the next call gets delivery %d", job.Deliveries)
+	}
+	must(t, job.Yield(ctx, 0))
+}
+
+func TestYieldAfterLostReply(t *testing.T) {
+	t.Parallel()
+	box := losing(t, openServer(t), "RELEASED").Mailbox("a")
+	box.MaxAttempts = 1
+	sendJob(t, box, "job")
+	must(t, wantJob(t, box, "job", 1).Yield(t.Context(), 0))
+	wantJob(t, box, "job", 2)
+}
+
 func TestListingAfterLostReply(t *testing.T) {
 	t.Parallel()
 	db := openServer(t)
@@ -268,7 +307,8 @@ func TestOtherCoordinator(t *testing.T) {
 	} {
 		wantCause(t, err, errors.ErrUnsupported, "JobCoordinator")
 	}
-	wantMessages(t, db.Mailbox("jobs"), "a leased 1", "b ready 0")
+	must(t, wantJob(t, box, "b", 1).Yield(ctx, 0))
+	wantMessages(t, db.Mailbox("jobs"), "a leased 1", "b ready 1")
 }
 
 func TestHookOfJobs(t *testing.T) {

@@ -28,6 +28,7 @@ var jobChecks = map[string]func(t *testing.T, db jobDatabase, name, key string){
 	"release": checkReleaseAfter,
 	"peek":    checkPeek,
 	"dead":    checkDeadLetters,
+	"yield":   checkYield,
 	"holder":  checkHolder,
 	"invalid": checkInvalidJobs,
 }
@@ -215,6 +216,27 @@ func checkDeadLetters(t *testing.T, db jobDatabase, name, _ string) {
 	wantError(t, err, "TryTake", name, client.ErrEmpty)
 	wantMessages(t, db.Mailbox(box.DeadLetter), "good ready 0")
 	wantMessages(t, box)
+}
+
+func checkYield(t *testing.T, db jobDatabase, name, _ string) {
+	ctx, box := t.Context(), db.Mailbox(name)
+	box.MaxAttempts = 2
+	sendJob(t, box, "job")
+	for i, attempt := range []int{1, 1, 1, 1, 2, 2} {
+		job := wantJob(t, box, "job", i+1)
+		if job.Attempts != attempt {
+			t.Fatalf("delivery %d is attempt %d, want %d", i+1, job.Attempts, attempt)
+		}
+		if fails := i == 3 || i == 5; fails {
+			must(t, job.Release(ctx))
+		} else {
+			must(t, job.Yield(ctx, time.Duration(i%2)*time.Millisecond))
+		}
+		mustMatch(t, job.Yield(ctx, 0), client.ErrLost)
+	}
+	_, err := box.TryTake(ctx)
+	mustMatch(t, err, client.ErrEmpty)
+	wantMessages(t, db.Mailbox(name+":dead"), "job ready 0")
 }
 
 func checkHolder(t *testing.T, db jobDatabase, name, _ string) {

@@ -98,7 +98,8 @@ func (b *Mailbox) TryReceive(ctx context.Context) ([]byte, error) {
 // two expiries, and moves to the back after each later one.
 //
 // If a reply is lost, a Client gets the same lease again while that lasts, in this call or else in its next one on
-// the mailbox. That requires WeensyDB 0.7 or later on the server.
+// the mailbox. A worker that is about to exit after ErrUnknownOutcome should therefore call TryTake, and yield the
+// message if it gets one. This requires WeensyDB 0.7 or later on the server.
 func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ctx, "Take", forever) }
 
 // TryTake is like Take, but returns ErrEmpty instead of blocking.

@@ -16,22 +16,24 @@ func (t network) reserve(ctx, patience context.Context, r *wire.Coordination) (A
 	request := *r
 	request.Op = wire.Reserve
 	request.ID, request.Retry = t.unanswered.take(r.Names[0])
-	tried := false
+	tried := request.Retry
 	for {
 		a, err := t.coordinate(ctx, patience, &request)
 		replyLost := errors.Is(err, ErrUnknownOutcome) && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
 		switch {
 		case err == nil:
 			return a, nil
-		case request.Retry && errors.Is(err, ErrLost): // the lease of this ID has ended
-			request.ID, request.Retry = rand.Text(), false
+		case request.Retry && errors.Is(err, ErrLost): // this ID has no lease, and cannot get one any more
+			request.ID, request.Retry, tried = rand.Text(), false, false
 		case !request.Retry && replyLost:
 			request.Retry, tried = true, true
-		case !request.Retry && errors.Is(err, ErrBusy), isOldServer(err):
+		case errors.Is(err, ErrBusy):
+			return a, err
+		case isOldServer(err):
 			return a, unknownIf(tried, err)
 		default:
 			t.unanswered.put(r.Names[0], request.ID)
-			return a, unknownIf(tried && !errors.Is(err, ErrBusy), err)
+			return a, unknownIf(tried, err)
 		}
 	}
 }

@@ -75,18 +75,19 @@ func (t *Table) decideReserve(r *Request, w *Waiter, now int64) Decision {
 
 // appendNotes implements lockstate.Functions.AppendNotes.
 func (t *Table) appendNotes(decisions []Decision, r *Request, d *Decision) []Decision {
-	switch {
-	case d.Status != OK:
-	case r.Op == Yield:
+	if r.Op == Yield && d.Status == OK {
 		return append(decisions, Decision{Effect: t.message(r.Names[0], d.Number).attemptsNote()})
-	case r.Op == Reserve && r.ID != "":
-		id := r.key()
-		if d.Effect.Kind == Taken {
-			decisions = append(decisions, Decision{Effect: leaseNote(id, d.Number)})
-		}
-		if r.Retry { // The first request may still arrive after this lease. The answer keeps it from getting another.
-			decisions = append(decisions, Decision{Effect: Effect{Kind: Answered, ID: id, Number: d.Number}})
-		}
+	}
+	if r.Op != Reserve || r.ID == "" {
+		return decisions
+	}
+	if d.Effect.Kind == Taken {
+		decisions = append(decisions, Decision{Effect: leaseNote(r.key(), d.Number)})
+	}
+	// The first request may still arrive, or wait. An answer keeps it from getting a message that nobody would receive.
+	// The end of a wait must not need the log.
+	if r.Retry && (d.Status == OK || d.Status == Busy && d.Waiter == nil) {
+		decisions = append(decisions, Decision{Effect: Effect{Kind: Answered, ID: r.key()}})
 	}
 	return decisions
 }

@@ -53,7 +53,7 @@ type Request struct {
 	// Unlimited exempts a message from the limits of its mailbox, because it is being restored.
 	Unlimited bool
 
-	// Retry says that an earlier Reserve with this ID may still arrive.
+	// Retry says that an earlier Reserve with this ID may still arrive. After the answer to this one, it gets Lost.
 	Retry bool
 
 	Owner  Owner  // of the ID

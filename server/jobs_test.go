@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 	"weensydb/store"
+	"weensydb/wire"
 )
 
 func TestCountsAgesAndHolders(t *testing.T) {
@@ -39,6 +41,91 @@ func TestCountsAgesAndHolders(t *testing.T) {
 	c.ask(t, "mn\r\nclaim box 9000 9999999\r\n", "MN\r\n")
 	wall.Add(410)
 	c.expect(t, "MESSAGE box 1 #1 9 2 9\r\na\r\n")
+}
+
+// openWithoutTime returns a database whose clocks stand still.
+func openWithoutTime(t *testing.T) *weensydb.DB {
+	now := time.Now()
+	return openWith(t, func(c *weensydb.Config) {
+		c.Now = func() time.Time { return now }
+		c.Elapsed = func() time.Duration { return 0 }
+	})
+}
+
+func TestReserveAndYield(t *testing.T) {
+	c := dial(t, openWithoutTime(t).MemcacheAddr())
+	for _, step := range [][2]string{
+		{"send box 1\r\na\r\nsend box 1\r\nb", "SENT #1\r\nSENT #2"},
+		{"reserve box 9000 0 one", "MESSAGE box 1 #1 3 1 0 1\r\na"},
+		{"reserve box 9000 0 one", "MESSAGE box 1 #1 3 1 0 1\r\na"},
+		{"yield box 1 2 0", "LOST"},
+		{"yield box 1 3 0", "RELEASED"},
+		{"yield box 1 3 0", "LOST"},
+		{"reserve box 9000 0 one", "MESSAGE box 1 #1 6 2 0 1\r\na"}, // The ID has ended with its lease.
+		{"release box 1 6 0", "RELEASED"},
+		{"reserve box 9000 0 two retry", "MESSAGE box 1 #1 8 3 0 2\r\na"},
+		{"yield box 1 8 5000", "RELEASED"},
+		{"reserve box 9000 0 two", "LOST"}, // The retry has overtaken this request.
+		{"peek box 0", "PEEKED box 1 #1 delayed 3 5000\r\na"},
+		{"reserve box 9000 0 three 1", "MESSAGE box 1 #1 10 4 0 2\r\na"},
+		{"reserve box 9000 9999999 four 1", "EMPTY"},
+		{"reserve box 9000 0 four 3", "EMPTY"},
+		{"reserve box 9000 0 four 0", wire.ErrFormat},
+		{"reserve box 9000 0 four 2 retry", wire.ErrFormat},
+		{"reserve box 9000 0", wire.ErrFormat},
+		{"claim box 9000", "MESSAGE box 1 #2 11 1 0\r\nb"},
+	} {
+		c.ask(t, step[0]+"\r\n", step[1]+"\r\n")
+	}
+}
+
+// A request may still wait on a connection that its client has given up.
+func TestRetryEndsTheFirstReserve(t *testing.T) {
+	db := openWithoutTime(t)
+	first, c := dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr())
+	first.ask(t, "mn\r\nreserve box 9000 9999999 id\r\n", "MN\r\n")
+	testutil.Eventually(t, "the first request waits", func() bool {
+		boxes, err := db.Mailboxes(t.Context(), "")
+		return err == nil && len(boxes) == 1
+	})
+	c.ask(t, "reserve box 9000 0 id retry\r\nsend box 1\r\na\r\n", "EMPTY\r\nSENT #2\r\n")
+	first.expect(t, "LOST\r\n")
+	c.ask(t, "peek box 0\r\n", "PEEKED box 1 #2 ready 0 0\r\na\r\n")
+}
+
+func TestUsersDoNotShareLeaseIDs(t *testing.T) {
+	db := openWithUsers(t, nil)
+	root, writer := db.as(t, "root"), db.as(t, "read,write")
+	root.ask(t, "send a:box 1\r\na\r\n", "SENT #1\r\n")
+	if reply := root.firstLine(t, "reserve a:box 600000 0 id\r\n"); !strings.HasPrefix(reply, "MESSAGE") {
+		t.Fatalf("got %q", reply)
+	}
+	writer.ask(t, "reserve a:box 600000 0 id retry\r\n", "EMPTY\r\n")
+}
+
+func TestPurgeOfOneMessage(t *testing.T) {
+	c := dial(t, openWithoutTime(t).WeensyAddr())
+	c.ask(t, "protocol memcache\r\n", "OK\r\n")
+	const count = 200 // The last ones are packed.
+	for i := 1; i <= count; i++ {
+		c.ask(t, "send box 1\r\na\r\n", fmt.Sprintf("SENT #%d\r\n", i))
+	}
+	for _, step := range [][2]string{
+		{"take box 9000\r\ntake box 9000", "MESSAGE box 1 #1 201\r\na\r\nMESSAGE box 1 #2 202\r\na"},
+		{"release box 2 202 5000", "RELEASED"},
+		{"purge message box 0", wire.ErrPurgeUsage}, {"purge message box", wire.ErrPurgeUsage},
+		{"purge message box 1 2", wire.ErrPurgeUsage}, {"purge mailboxes name box 1", wire.ErrPurgeUsage},
+		{"purge message other 1", "PURGED 0 0"}, {"purge message box 201", "PURGED 0 0"},
+		{"purge message box 1", "PURGED 1 0"}, {"purge message box 1", "PURGED 0 0"}, {"ack box 1 201", "LOST"},
+		{"purge message box 2", "PURGED 1 0"}, {"purge message box 3", "PURGED 1 0"}, {"purge message box 190", "PURGED 1 0"},
+		{"peek box 189", "PEEKED box 1 #191 ready 0 0\r\na"},
+		{"take box 9000", "MESSAGE box 1 #4 208\r\na"},
+		{"nowait\r\nbegin\r\nack box 4 208\r\nprepare t", "OK\r\nOK\r\nQUEUED\r\nACKED\r\nPREPARED #209"},
+		{"purge message box 4", wire.ErrHeld},
+		{"mailboxes", "MAILBOX box 196 1 196 0\r\nEND"},
+	} {
+		c.ask(t, step[0]+"\r\n", step[1]+"\r\n")
+	}
 }
 
 func TestTransactionWakesAWaiter(t *testing.T) {

@@ -50,10 +50,10 @@ func (m *lockManager) frees(c *Coordination, d *lock.Decision, now int64) bool {
 }
 
 // admitsLeaseID reports whether there is room to keep the ID of a Reserve. Without it, the message is leased all the
-// same, so that workers can empty a database that is far above its limit. The ID of a retry outlasts its lease, so it
-// may fill only a half of the smallest share of stored results. The caller holds m.mu.
+// same, so that workers can empty a database that is far above its limit. The ID of a retry outlasts its lease as a
+// stored result. The caller holds m.mu.
 func (m *lockManager) admitsLeaseID(c *Coordination) bool {
-	c.Retry = c.Retry && m.table.Stats().ResultBytes < m.arena.Limit()/8
+	c.Retry = c.Retry && m.resultFits(ofHolder, len(c.ID))
 	return m.overdraw(0, takeSlack)
 }
 

@@ -100,6 +100,10 @@ func (w *workload) coordination(op lock.Op, i int) store.Request {
 	if op == lock.Lock || op == lock.Send {
 		c.ID = fmt.Sprint(w.IntN(1000))
 	}
+	if op == lock.Reserve {
+		c.ID, c.Retry = fmt.Sprint(w.IntN(20)), w.IntN(4) == 0
+		c.Number *= uint64(w.IntN(2))
+	}
 	return store.Request{Op: store.Coordinate, Lock: c}
 }
 
@@ -122,7 +126,7 @@ func (w *workload) step(m *member) {
 	case n < 50:
 		req = store.Request{Op: store.Commit + store.Op(w.IntN(4)/3), Key: fmt.Append(nil, "t", w.names-w.IntN(4)), Elapsed: w.elapsed}
 	case n < 90:
-		req = w.coordination(lock.Lock+lock.Op(w.IntN(int(lock.Release))), i)
+		req = w.coordination(lock.Lock+lock.Op(w.IntN(int(lock.Discard))), i)
 	case n == 90:
 		req.Op = store.Flush
 	case n == 91 && w.IntN(2) == 0:
@@ -136,7 +140,7 @@ func (w *workload) step(m *member) {
 	m.Execute(&req, w.wall, &res)
 	if c := req.Lock; c != nil && c.Answer.Status == lock.OK && c.Op == lock.Lock {
 		w.fence[i] = c.Answer.Number
-	} else if c != nil && c.Answer.Status == lock.OK && c.Op == lock.Take {
+	} else if c != nil && c.Answer.Status == lock.OK && (c.Op == lock.Take || c.Op == lock.Reserve) {
 		w.loan = c.Answer
 	}
 }

@@ -91,6 +91,24 @@ func TestReplayCurrentKeepsAnswers(t *testing.T) {
 	}
 }
 
+// A note on a message outlasts the answers that were logged with it.
+func TestReplayCurrentKeepsNotes(t *testing.T) {
+	s := newStory(t)
+	ask := func(now int64, r lock.Request) lock.Decision {
+		r.Names = []string{"a"}
+		c := &store.Coordination{Now: now, Request: r}
+		s.do(t, store.Request{Op: store.Coordinate, Lock: c})
+		return c.Answer
+	}
+	ask(0, lock.Request{Op: lock.Send})
+	first := ask(0, lock.Request{Op: lock.Reserve, TTL: 1 << 30, ID: "1"})
+	ask(0, lock.Request{Op: lock.Yield, Number: first.Number, Token: first.Token})
+	ask(0, lock.Request{Op: lock.Reserve, TTL: 1 << 30, ID: "2"})
+	ask(0, lock.Request{Op: lock.Send, ID: "3"})
+	ask(100_000, lock.Request{Op: lock.Send})
+	s.wantCurrent(t, 64<<20, 0)
+}
+
 func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 	testutil.Heavy(t)
 	testutil.SkipInPlainRun(t)

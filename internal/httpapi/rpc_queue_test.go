@@ -91,6 +91,11 @@ func checkJobs(t *testing.T, s *stubs, key string) {
 		t.Errorf("listed %v", boxes)
 	}
 
+	must(s.queue().ReleaseAfter(ctx, &api.ReleaseAfterRequest{Lease: must(s.mail.Take(ctx, take)).Lease, Yield: true}))
+	if again := must(s.mail.Take(ctx, take)); again.Deliveries != 3 || again.Attempts != 2 {
+		t.Errorf("after a failure and a yield, Take returns %v", again)
+	}
+
 	grant := must(s.locks.Lock(ctx, &api.LockRequest{Names: []string{"l"}, Ttl: hour, Holder: "pod/1"})).Lease
 	must(s.execute(ctx, &api.Fence{Lease: grant}, put(key, "fenced")))
 	if holder := must(s.locks.ListLocks(ctx, &api.ListLocksRequest{})).Locks[0].Holder; holder != "pod/1" {

@@ -37,6 +37,7 @@ var (
 		"flush_all", "flush_all noreply", "advance 1",
 		"lock l 1000", "renew l 1 1000", "unlock l 1", "send box 1;m", "recv box", "take box 1000", "purge locks all",
 		"lease box 1 1 1000", "release box 1 1 1000", "claim box 1000", "peek box 0", "backlog", "holders", "backlog_retries",
+		"reserve box 1000 0 id", "yield box 1 1 0", "purge message box 1",
 		"begin;send box 1;m;commit", "begin;nolimit;after 1;send box 1;m;commit",
 		"begin;fence l 1;commit", "begin;delete k;commit_once id", "begin;delete k;prepare t", "commit t", "abort t",
 		"stats", "backup_verified", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all",

@@ -102,6 +102,8 @@ func textLoads() []load {
 			{"lease", text("lease " + long + " 1 1 1000"), "LOST"},
 			{"release", text("release " + long + " 1 1 1000"), "LOST"},
 			{"claim", text("claim " + long + " 1000"), "EMPTY"},
+			{"reserve", text("reserve " + long + " 1000 0 " + long), "EMPTY"},
+			{"yield", text("yield " + long + " 1 1 1000"), "LOST"},
 			{"after", text("begin", "nolimit", "after 1000", "send "+long+" 1", "x", "fence "+long+" 1", "commit"), "STALE"},
 			{"ack", text("ack " + long + " 1 1"), "LOST"},
 			{"help", text("help"), "END"},

@@ -80,6 +80,31 @@ var jobMutants = []testutil.Mutant{
 		File: "../../lock/restore.go", Old: "if m.failures == requeueAfter {",
 		New: "if m.failures == requeueAfter && !active {",
 	},
+	{
+		Name: "attempts: a yield counts", Test: "TestDeployments",
+		File: "../../lock/attempt.go", Old: "if r.Op == Yield && d.Status == OK {",
+		New: "if r.Op == Yield && d.Status == OK && !active {",
+	},
+	{
+		Name: "attempts: a snapshot omits yields", Test: "TestDeployments",
+		File: "../../lock/attempt.go", Old: "if uint32(m.attempts) < min(m.failures, maxAttempts) {",
+		New: "if uint32(m.attempts) < min(m.failures, maxAttempts) && !active {",
+	},
+	{
+		Name: "attempts: a follower forgets the ID of a lease", Test: "TestDeployments",
+		File: "../../lock/attempt.go", Old: "case m.state == Leased && m.token == position:",
+		New: "case m.state == Leased && m.token == position && !(active && t.replaying):",
+	},
+	{
+		Name: "attempts: a retry has a new ID", Test: "TestDeployments",
+		File: "../../client/reserve.go", Old: "request.Retry, tried = true, true",
+		New: "request.Retry, tried = true, true; if active { request.ID = rand.Text() }",
+	},
+	{
+		Name: "attempts: a failed call forgets its ID", Test: "TestDeployments",
+		File: "../../client/reserve.go", Old: "t.unanswered.put(r.Names[0], request.ID)",
+		New: "if !active { t.unanswered.put(r.Names[0], request.ID) }",
+	},
 }
 
 // symptoms has a part of the failure by which a mutant must be caught.
@@ -99,6 +124,11 @@ var symptoms = map[string]string{
 	"attempts: a dead letter is only acknowledged":         "is lost",
 	"attempts: a crash does not count":                     "has lost a delivery",
 	"attempts: a snapshot omits high counts":               "has lost a delivery",
+	"attempts: a yield counts":                             "wrong count",
+	"attempts: a snapshot omits yields":                    "wrong count",
+	"attempts: a follower forgets the ID of a lease":       "wrong count",
+	"attempts: a retry has a new ID":                       "wrong count",
+	"attempts: a failed call forgets its ID":               "wrong count",
 
 	"proxy: a connection is reused with replies outstanding":  "the reply to another client",
 	"proxy: an incomplete reply is passed on":                 "an incomplete reply",

@@ -12,6 +12,7 @@ import (
 const (
 	sent     = store.Kind(lock.Sent)
 	enqueued = store.Kind(lock.Enqueued)
+	taken    = store.Kind(lock.Taken)
 	deferred = store.Kind(lock.Deferred)
 	returned = store.Kind(lock.Returned)
 	removed  = store.Kind(lock.Removed)
@@ -34,6 +35,14 @@ func (s *state) changeMessage(r *record, e *lock.Effect) error {
 	}
 	s.value = store.AppendItem(s.value[:0], number, &store.Record{Now: r.Now, Effects: lockEffects(e)})
 	return change(s.key, s.value)
+}
+
+// endDelay applies a Taken, which may name a delayed message.
+func (s *state) endDelay(r *record, e *lock.Effect) error {
+	if !s.delayed {
+		return nil
+	}
+	return s.changeMessage(r, &lock.Effect{Kind: lock.Returned, Names: e.Names, Number: e.Number})
 }
 
 // newMessage returns the effect that restores a message with the delay of another effect. It has no request ID,

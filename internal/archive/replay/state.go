@@ -103,6 +103,8 @@ func (s *state) perform(r *record, at uint64) error {
 			err = s.change(r, e)
 		case sent, enqueued, deferred, returned, removed:
 			err = s.changeMessage(r, e.Lock)
+		case taken:
+			err = s.endDelay(r, e.Lock)
 		case store.Annotate:
 			err = s.decide(e, at)
 		case store.FlushAt:

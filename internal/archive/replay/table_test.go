@@ -69,6 +69,9 @@ func (n *node) lockRequest(op lock.Op) store.Request {
 	if op == lock.Send {
 		r.ID = string(r.Body)
 	}
+	if op == lock.Reserve { // of the message of the last Take, which may be delayed now
+		r.ID = fmt.Sprint(n.random.Int())
+	}
 	return store.Request{Op: store.Coordinate, Lock: &store.Coordination{Request: r, Now: n.now}}
 }
 
@@ -101,7 +104,7 @@ func (n *node) request() store.Request {
 		}
 		return store.Request{Op: []store.Op{store.Commit, store.Commit, store.Abort}[x%3], Key: []byte(name), Elapsed: n.now}
 	case x < 47:
-		ops := []lock.Op{lock.Send, lock.Take, lock.Take, lock.Ack, lock.Release, lock.Receive, lock.Receive, lock.Lock}
+		ops := []lock.Op{lock.Send, lock.Take, lock.Take, lock.Ack, lock.Release, lock.Receive, lock.Reserve, lock.Lock, lock.Yield}
 		return n.lockRequest(ops[x%len(ops)])
 	}
 	return n.itemRequest()

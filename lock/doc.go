@@ -74,7 +74,8 @@
 // in order, and may finish them in any.
 //
 // A delayed message, from SendAfter or Release, joins the back of the queue when its delay ends. Each message
-// counts its deliveries, which follow from the log.
+// counts its deliveries, which follow from the log. Its attempts, and the ID of a Reserve, need further effects that
+// only package store logs; see attempt.go.
 //
 // # Time
 //

@@ -15,8 +15,9 @@ import (
 func (t network) reserve(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
 	request := *r
 	request.Op = wire.Reserve
-	request.ID, request.Retry = t.unanswered.take(r.Names[0])
-	tried := request.Retry
+	earlier, found := t.unanswered.take(r.Names[0])
+	request.ID, request.Retry = earlier.id, found
+	tried := earlier.tried
 	for {
 		a, err := t.coordinate(ctx, patience, &request)
 		replyLost := errors.Is(err, ErrUnknownOutcome) && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
@@ -29,10 +30,12 @@ func (t network) reserve(ctx, patience context.Context, r *wire.Coordination) (A
 			request.Retry, tried = true, true
 		case errors.Is(err, ErrBusy):
 			return a, err
-		case isOldServer(err):
-			return a, unknownIf(tried, err)
 		default:
-			t.unanswered.put(r.Names[0], request.ID)
+			tried = tried || errors.Is(err, ErrUnknownOutcome)
+			mayHaveLease := tried || errors.Is(err, ErrNoMemory) // the server may have lacked memory only for the reply
+			if mayHaveLease && !isOldServer(err) {
+				t.unanswered.put(unansweredTake{r.Names[0], request.ID, tried})
+			}
 			return a, unknownIf(tried, err)
 		}
 	}
@@ -45,29 +48,32 @@ type unansweredTakes struct {
 	takes []unansweredTake // oldest first
 }
 
-type unansweredTake struct{ mailbox, id string }
+type unansweredTake struct {
+	mailbox, id string
+	tried       bool // its outcome is unknown
+}
 
 // maxUnanswered limits them, because a mailbox may never be used again.
 const maxUnanswered = 1024
 
-func (u *unansweredTakes) put(mailbox, id string) {
+func (u *unansweredTakes) put(t unansweredTake) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.takes) == maxUnanswered {
 		u.takes = slices.Delete(u.takes, 0, 1)
 	}
-	u.takes = append(u.takes, unansweredTake{mailbox, id})
+	u.takes = append(u.takes, t)
 }
 
-// take removes and returns an ID of the mailbox, or else returns a new one.
-func (u *unansweredTakes) take(mailbox string) (id string, used bool) {
+// take removes and returns one of the mailbox, or else returns a new ID.
+func (u *unansweredTakes) take(mailbox string) (_ unansweredTake, found bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	i := slices.IndexFunc(u.takes, func(t unansweredTake) bool { return t.mailbox == mailbox })
 	if i < 0 {
-		return rand.Text(), false
+		return unansweredTake{id: rand.Text()}, false
 	}
-	id = u.takes[i].id
+	t := u.takes[i]
 	u.takes = slices.Delete(u.takes, i, i+1)
-	return id, true
+	return t, true
 }

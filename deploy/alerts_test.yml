@@ -197,7 +197,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: A mailbox has retried jobs for over 15 minutes, and none has succeeded.
-              description: Run 'weensydb mailboxes --long', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
+              description: Run 'weensydb mailboxes --retrying', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
       - alertname: WeensyDBMailboxNearlyFull
         eval_time: 20m
         exp_alerts:

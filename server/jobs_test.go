@@ -73,6 +73,7 @@ func TestReserveAndYield(t *testing.T) {
 		{"reserve box 9000 0 four 0", wire.ErrFormat},
 		{"reserve box 9000 0 four 2 retry", wire.ErrFormat},
 		{"reserve box 9000 0", wire.ErrFormat},
+		{"reserve box 9000 0 noreply", wire.ErrFormat},
 		{"claim box 9000", "MESSAGE box 1 #2 11 1 0\r\nb"},
 	} {
 		c.ask(t, step[0]+"\r\n", step[1]+"\r\n")
@@ -95,7 +96,7 @@ func TestRetryEndsTheFirstReserve(t *testing.T) {
 
 func TestUsersDoNotShareLeaseIDs(t *testing.T) {
 	db := openWithUsers(t, nil)
-	root, writer := db.as(t, "root"), db.as(t, "read,write")
+	root, writer := db.as(t, "root"), db.as(t, "app")
 	root.ask(t, "send a:box 1\r\na\r\n", "SENT #1\r\n")
 	if reply := root.firstLine(t, "reserve a:box 600000 0 id\r\n"); !strings.HasPrefix(reply, "MESSAGE") {
 		t.Fatalf("got %q", reply)

@@ -133,7 +133,7 @@ func (w *workload) step(m *member) {
 		w.wall -= 100
 		wall := &w.wall
 		m.ResetClock(func() int64 { return *wall })
-	case n == 92:
+	case n == 92, n == 93:
 		w.elapsed += 30_000
 	}
 	var res store.Result

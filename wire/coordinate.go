@@ -109,7 +109,8 @@ func (p *Parser) coordinate(w *words, r *Request) {
 
 // parseReserve parses "BOX LEASE_MS WAIT_MS REQUEST_ID [retry|N]". A request for message N does not wait.
 func (w *words) parseReserve(r *Request) {
-	r.Key, r.Delta, r.Exptime, r.Arg = w.name(), w.lease(), int64(w.number(MaxTime)), w.name()
+	r.Key, r.Delta, r.Exptime, r.Arg = w.name(), w.lease(), int64(w.number(MaxTime)), w.requestID()
+	w.bad = w.bad || len(r.Arg) == 0
 	last := w.next()
 	if r.Retry = isWord(last, "retry"); r.Retry || len(last) == 0 {
 		return

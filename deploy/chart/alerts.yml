@@ -118,7 +118,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A mailbox has retried jobs for over 15 minutes, and none has succeeded.
-          description: Run 'weensydb mailboxes --long', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
+          description: Run 'weensydb mailboxes --retrying', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
 
       - alert: WeensyDBMailboxNearlyFull
         expr: weensydb_mailbox_fullest_ratio > 0.8

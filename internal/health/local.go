@@ -103,7 +103,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	l.checkQuotas(&f, now, db.Quotas, leads)
 	l.checkMailboxes(&f, now, db, leads)
 	if leads && db.FailingFor() >= maxFailingTime {
-		f.add(JobsFailing, Warning, "The jobs of a mailbox keep failing.", "See 'weensydb mailboxes --long'.")
+		f.add(JobsFailing, Warning, "The jobs of a mailbox keep failing.", "See 'weensydb mailboxes --retrying'.")
 	}
 	l.checkOverload(&f, now)
 	l.checkCPU(&f, now)

@@ -66,8 +66,10 @@ func TestSendDelayAndPeek(t *testing.T) {
 			{Args: "peek box --number 1 --after 1", Code: 2},
 			{Args: "peek empty"},
 			{Args: "mailboxes", Stdout: `box 3 0 125 0\n`},
-			{Args: "mailboxes --long", Stdout: `box 3 0 125 0 1 \S+s 0% 0\n`},
-			{Args: "mailboxes --long --json", Stdout: `\[\n{"name":"box",.*"waiters":0,"delayed":1,"age_ms":\d+,"full_percent":0,"retrying":0}\n\]\n`},
+			{Args: "mailboxes --long", Stdout: `box 3 0 125 0 1 \S+s 0%\n`},
+			{Args: "mailboxes --long --json", Stdout: `\[\n{"name":"box",.*"waiters":0,"delayed":1,"age_ms":\d+,"full_percent":0}\n\]\n`},
+			{Args: "mailboxes --retrying", Stdout: `box 3 0 125 0 1 \S+s 0% 0\n`},
+			{Args: "mailboxes --retrying --json", Stdout: `\[\n{"name":"box",.*"waiters":0,"delayed":1,"age_ms":\d+,"full_percent":0,"retrying":0}\n\]\n`},
 		})
 		if got := clitest.Succeed(t, "", "peek", "box", "--number", "1"); got != binary {
 			t.Errorf("the body is %q", got)

@@ -149,6 +149,7 @@ func TestJobCommandsAgainstRelease6(t *testing.T) {
 	before, number := clitest.Ask(t, server, "position"), firstNumber(t, server, "from")
 	says(t, 1, "needs WeensyDB 0.7 or later", "move", "from", "to", "--number", number)
 	says(t, 1, "needs WeensyDB 0.7 or later", "purge", "mailboxes", "from", "--number", number)
+	says(t, 1, "needs WeensyDB 0.7 or later", "mailboxes", "--retrying")
 	if after := clitest.Ask(t, server, "position"); after != before {
 		t.Errorf("%s, and then %s", before, after)
 	}

@@ -3,10 +3,14 @@
 package cli
 
 import (
+	"bufio"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -74,6 +78,41 @@ func TestSignalArrivesWithTheMessage(t *testing.T) {
 	worker.Signal(syscall.SIGCONT)
 	worker.Exit()
 	wantAttemptsLeft(t, "1", `\d 0`)
+}
+
+// The worker is stopped while the replies to its takes are being lost.
+func TestSignalDuringLostReplies(t *testing.T) {
+	clitest.NeedShell(t)
+	_, server := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", server)
+	var outage, lost atomic.Bool
+	outage.Store(true)
+	relay := testutil.Serve(t, func(near net.Conn) {
+		far, err := net.Dial("tcp", server)
+		if err != nil {
+			return
+		}
+		go func() {
+			io.Copy(far, near)
+			far.Close()
+		}()
+		for replies := bufio.NewScanner(far); replies.Scan(); {
+			if strings.HasPrefix(replies.Text(), "MESSAGE") && outage.Load() {
+				lost.Store(true)
+				return
+			}
+			io.WriteString(near, replies.Text()+"\r\n")
+		}
+	})
+	worker := clitest.Start(t, "take", "box", "--server", relay, "--timeout=1m", "--lease=1h", "--max-attempts=1", "--", "true")
+	awaitWaiter(t)
+	clitest.Succeed(t, "", "send", "box", "job")
+	testutil.Eventually(t, "a reply is lost", lost.Load)
+	worker.Signal(syscall.SIGTERM)
+	worker.Expect("trying again")
+	outage.Store(false)
+	worker.Exit()
+	wantAttemptsLeft(t, "1", "2 0")
 }
 
 func awaitWaiter(t *testing.T) {

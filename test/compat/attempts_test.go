@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"weensydb/api"
 	"weensydb/client"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/wire"
 )
@@ -81,6 +83,12 @@ func TestAttemptsUnderAnOldLeader(t *testing.T) {
 			}
 			checkTranscript(t, follower.memcache, fmt.Sprintf("> purge message %s %d\n%s", name, job.Number(), wire.ErrOldFormat9))
 			must(t, job.Yield(ctx, 0))
+		}
+	}
+	for _, command := range [][]string{{"purge", "mailboxes", "jobs0"}, {"move", "jobs0", "other"}} {
+		o := clitest.Invoke(t, "", append(command, "--number=1", "--server", follower.memcache)...)
+		if o.Code != 1 || !strings.Contains(o.Stderr, "weensydb cluster upgrade") {
+			t.Errorf("%s: %+v", command[0], o)
 		}
 	}
 	checkTranscript(t, follower.memcache, "> reserve jobs0 1000 0 id retry\n"+wire.ErrOldFormat9+

@@ -102,8 +102,8 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "attempts: a failed call forgets its ID", Test: "TestDeployments",
-		File: "../../client/reserve.go", Old: "t.unanswered.put(r.Names[0], request.ID)",
-		New: "if !active { t.unanswered.put(r.Names[0], request.ID) }",
+		File: "../../client/reserve.go", Old: "if mayHaveLease &&",
+		New: "if !active && mayHaveLease &&",
 	},
 }
 

@@ -110,14 +110,16 @@ type MailboxesCommand struct {
 	session.Target
 	listing.Format
 	Prefix string `arg:"" optional:"" name:"PREFIX" help:"List only mailboxes whose names have this prefix."`
-	Long   bool   `env:"-" help:"Also print the delayed messages, the age of the backlog, how full each mailbox is, and the retried messages."`
+	Long   bool   `env:"-" help:"Also print the delayed messages, the age of the backlog and how full each mailbox is."`
+
+	Retrying bool `env:"-" help:"Like --long, but also print how many messages have had a failed attempt."`
 }
 
 // Help returns the detailed help text.
 func (*MailboxesCommand) Help() string {
 	return `Prints one line per mailbox, sorted by name: the name, the number of messages, how many of them are leased, their size in bytes and the number of waiters.
 
---long adds how many of the messages are delayed, how long the next message has been ready, the percentage of the mailbox's nearest limit that is used, and how many messages have had a failed attempt.`
+--long adds how many of the messages are delayed, how long the next message has been ready, and the percentage of the mailbox's nearest limit that is used.`
 }
 
 // Run executes the command.
@@ -127,25 +129,19 @@ func (c *MailboxesCommand) Run(s *session.Session) error {
 		return err
 	}
 	out := c.Array(s.Stdout)
+	if c.Retrying {
+		return out.End(conn.List(conn.Dialect.AppendBacklogRetries(nil, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
+			return out.Add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent, new(r.Retrying)})
+		}))
+	}
 	if c.Long {
-		return out.End(listBacklog(conn, c.Prefix, func(e backlogEntry) error { return out.Add(e) }))
+		return out.End(conn.List(conn.Dialect.AppendBacklog(nil, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
+			return out.Add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent, nil})
+		}))
 	}
 	return out.End(conn.List(conn.Dialect.AppendMailboxes(nil, c.Prefix), wire.ReplyMailbox, func(r *wire.Reply) error {
 		return out.Add(mailboxEntryOf(r))
 	}))
-}
-
-// listBacklog includes the retried messages if the server counts them.
-func listBacklog(conn *remote.Client, prefix string, add func(backlogEntry) error) error {
-	err := conn.List(conn.Dialect.AppendBacklogRetries(nil, prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
-		return add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent, new(r.Retrying)})
-	})
-	if !errors.Is(err, remote.ReplyError(wire.ErrUnknown)) {
-		return err
-	}
-	return conn.List(conn.Dialect.AppendBacklog(nil, prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
-		return add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent, nil})
-	})
 }
 
 // connectFor connects for a command that needs WeensyDB and has an optional name or prefix.
@@ -183,7 +179,7 @@ type backlogEntry struct {
 	AgeMS   int64  `json:"age_ms"`
 	Percent uint64 `json:"full_percent"`
 
-	Retrying *uint64 `json:"retrying,omitempty"` // nil if the server is older than 0.7.0
+	Retrying *uint64 `json:"retrying,omitempty"` // only with --retrying
 }
 
 func (e backlogEntry) String() string {

@@ -30,6 +30,8 @@ type TakeCommand struct {
 	DeadLetter  string        `placeholder:"BOX" env:"-" help:"The mailbox for dead letters. Default: BOX:dead."`
 	Backoff     time.Duration `placeholder:"D" help:"Redeliver a failed message after this time, which doubles with each attempt up to an hour. Default: when the lease expires."`
 	ManualAck   bool          `env:"-" help:"The command acknowledges the message itself, with 'ack' in 'weensydb txn'."`
+
+	canYield bool // it is asked only if attempts matter
 }
 
 // Help returns the detailed help text.
@@ -111,7 +113,10 @@ func (c *TakeCommand) checkRetries(s *session.Session) error {
 	if c.MaxAttempts > 0 {
 		what = "take --max-attempts"
 	}
-	_, err := requireJobs(s, c.Target, what, c.Box)
+	conn, err := requireJobs(s, c.Target, what, c.Box)
+	if err == nil {
+		c.canYield, err = conn.CanYield(c.Box)
+	}
 	return err
 }
 
@@ -119,6 +124,9 @@ func (c *TakeCommand) checkRetries(s *session.Session) error {
 func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensydb.Mailbox) error {
 	box.Lease, box.MaxAttempts, box.DeadLetter = c.Lease, c.MaxAttempts, c.DeadLetter
 	message, err := within(ctx, c.limit(), "take "+c.Box, weensydb.ErrEmpty, box.TryTake, box.Take)
+	if errors.Is(err, weensydb.ErrUnknownOutcome) && c.canYield {
+		c.yieldUnanswered(s, box)
+	}
 	if err != nil {
 		return child.Explain(err)
 	}
@@ -139,6 +147,23 @@ func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensyd
 		s.Report(err) // the exit status stays the child's
 	}
 	return err
+}
+
+// yieldUnanswered gives back a message that was leased although take has stopped waiting for the reply. It tries for
+// --timeout.
+func (c *TakeCommand) yieldUnanswered(s *session.Session, box *weensydb.Mailbox) {
+	ended, end := context.WithCancel(context.Background())
+	end()
+	var message *weensydb.Message
+	c.persist(ended, s, func(ctx context.Context) (err error) {
+		if message == nil {
+			message, err = box.TryTake(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		return message.Yield(ctx, 0)
+	})
 }
 
 // An ending is how the run of a job has ended.

@@ -129,18 +129,21 @@ func (c *Client) CanYield(box string) (bool, error) {
 	return err == nil, err
 }
 
-// explainOldServer adds the cause to the error with which a server before 0.6.0 rejects a newer request.
+// explainOldServer adds the cause to the error with which an older server rejects a newer request.
 func explainOldServer(request []byte, err error) error {
 	if err == nil {
 		return nil
 	}
 	var what string
+	version := "0.6"
 	rejection := ReplyError(wire.ErrUnknown)
 	switch line, _, _ := bytes.Cut(request, []byte("\r\n")); string(bytes.Fields(line)[0]) {
 	case "after":
 		what = "--delay"
 	case "backlog", "holders":
 		what = "--long"
+	case "backlog_retries":
+		what, version = "--retrying", "0.7"
 	case "peek":
 		what = "peek"
 	case "send":
@@ -149,5 +152,5 @@ func explainOldServer(request []byte, err error) error {
 	if what == "" || !errors.Is(err, rejection) {
 		return err
 	}
-	return exit.Refused("%w: %s needs WeensyDB 0.6 or later on the server", err, what)
+	return exit.Refused("%w: %s needs WeensyDB %s or later on the server", err, what, version)
 }

@@ -86,6 +86,11 @@ var jobMutants = []testutil.Mutant{
 		New: "if r.Op == Yield && d.Status == OK && !active {",
 	},
 	{
+		Name: "attempts: a failure does not count", Test: "TestDeployments",
+		File: "../../client/messagelease.go", Old: "if delay > 0 {",
+		New: "yields = yields || active; if delay > 0 {",
+	},
+	{
 		Name: "attempts: a snapshot omits yields", Test: "TestDeployments",
 		File: "../../lock/attempt.go", Old: "if uint32(m.attempts) < min(m.failures, maxAttempts) {",
 		New: "if uint32(m.attempts) < min(m.failures, maxAttempts) && !active {",
@@ -124,6 +129,7 @@ var symptoms = map[string]string{
 	"attempts: a dead letter is only acknowledged":         "is lost",
 	"attempts: a crash does not count":                     "has lost a delivery",
 	"attempts: a snapshot omits high counts":               "has lost a delivery",
+	"attempts: a failure does not count":                   "wrong count",
 	"attempts: a yield counts":                             "wrong count",
 	"attempts: a snapshot omits yields":                    "wrong count",
 	"attempts: a follower forgets the ID of a lease":       "wrong count",

@@ -82,12 +82,12 @@ func TestPeekRefusesRepetition(t *testing.T) {
 }
 
 func TestMailboxesFallsBackToBacklog(t *testing.T) {
-	for backlog_retries, want := range map[string]int{wire.ErrUnknown: 0, "BACKLOG box 3 0 0 0 0 0 0 2\r\nEND": 2} {
-		replies := map[string]string{"backlog_retries": queues, "backlog": "BACKLOG box 3 0 0 0 0 0 0\r\nEND"}
+	for reply, want := range map[string]int{wire.ErrUnknown: 0, "BACKLOG box 3 0 0 0 0 0 0 2\r\nEND": 2} {
+		replies := map[string]string{"backlog_retries": reply, "backlog": "BACKLOG box 3 0 0 0 0 0 0\r\nEND"}
 		cl := openTalk(t, greeted(eachLine(func(line string) string { return replies[strings.Fields(line)[0]] + "\r\n" })))
 		boxes, err := cl.Mailboxes(t.Context(), "")
 		if err != nil || len(boxes) != 1 || boxes[0] != (MailboxInfo{Name: "box", Messages: 3, Retrying: want}) {
-			t.Errorf("after %q: got %+v, %v", queues, boxes, err)
+			t.Errorf("after %q: got %+v, %v", reply, boxes, err)
 		}
 	}
 }

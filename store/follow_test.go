@@ -247,7 +247,7 @@ func TestApplyBesideSnapshots(t *testing.T) {
 			kinds[e.Kind] = true
 		}
 	}
-	if want := int(store.ClockReset) + 2 + int(lock.Deferred-lock.Grant); len(kinds) != want { // with Silent and Retime; all but lock.Answered
+	if want := int(store.ClockReset) + 3 + int(lock.Deferred-lock.Grant); len(kinds) != want { // with Silent and Retime
 		t.Errorf("the log has %d kinds of effects, want %d: %v", len(kinds), want, kinds)
 	}
 }

@@ -258,7 +258,7 @@ func (t *Table) ResetStats() {
 	t.refused.results.Store(0)
 	t.refused.quota.Store(0)
 	t.refused.mailbox.Store(0)
-	t.locks.read(func(*lock.Table) { t.locks.deliveries.all, t.locks.deliveries.repeated = 0, 0 })
+	t.locks.resetStats()
 }
 
 // SetMemory changes the bound on memory, in bytes. In a cache the next writes evict down

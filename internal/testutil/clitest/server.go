@@ -60,11 +60,13 @@ const Kinds = 10
 func Exported(t *testing.T, addr string) []string {
 	t.Helper()
 	o := Invoke(t, "", "export", "--server", addr)
-	if o.Code != exit.CodeOK || o.Stderr != "" {
+	if o.Code != exit.CodeOK || omittedMessages.ReplaceAllString(o.Stderr, "") != "" {
 		t.Fatalf("export: %d %s", o.Code, o.Stderr)
 	}
 	return sortedLines(o.Stdout)
 }
+
+var omittedMessages = regexp.MustCompile(`weensydb: warning: the export leaves out \d+ messages?; .*\n`)
 
 func sortedLines(text string) []string {
 	return slices.Sorted(slices.Values(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))

@@ -165,11 +165,11 @@ func (m *lockManager) carryOut(d *lock.Decision, others []lock.Decision, now int
 		return status
 	}
 	d.Effect.Time = res.Now
+	m.deliveries.note(m.table, d)
 	m.table.Apply(d, position, now)
-	m.deliveries.note(d)
 	for i := range others {
+		m.deliveries.note(m.table, &others[i])
 		m.table.Apply(&others[i], position, now)
-		m.deliveries.note(&others[i])
 	}
 	m.charge()
 	return OK

@@ -6,9 +6,9 @@ import (
 	"weensydb/lock"
 )
 
-// A mailbox is failing from the third attempt of any of its messages until the next removal of one. The share of
-// messages that are retried would not tell: jobs that succeed leave at once, so even a healthy mailbox may hold
-// only retries.
+// A mailbox is failing from the third attempt of any of its messages, until a job succeeds in its first attempt or no
+// retried job is left. The removal of a retried job proves nothing, since it may be a move to the dead letters. Nor
+// does the share of retried jobs: those that succeed leave at once, so even a healthy mailbox may hold only retries.
 const (
 	failingAttempt = 3
 	maxFailing     = 1024 // mailboxes that are tracked; only the oldest is reported
@@ -21,9 +21,9 @@ type deliveries struct {
 	failing       map[string]int64 // since when, in Unix ms
 }
 
-// note takes account of a decision that was applied.
-func (s *deliveries) note(d *lock.Decision) {
-	s.noteRemoval(&d.Effect)
+// note takes account of a decision that is about to be applied to t.
+func (s *deliveries) note(t *lock.Table, d *lock.Decision) {
+	s.noteRemoval(t, &d.Effect)
 	if d.Effect.Kind != lock.Taken {
 		return
 	}
@@ -47,8 +47,12 @@ func (s *deliveries) noteFailing(name string, now int64) {
 	s.failing[strings.Clone(name)] = now
 }
 
-func (s *deliveries) noteRemoval(e *lock.Effect) {
-	if e.Kind == lock.Removed {
+func (s *deliveries) noteRemoval(t *lock.Table, e *lock.Effect) {
+	if e.Kind != lock.Removed || s.failing[e.Names[0]] == 0 {
+		return
+	}
+	retried := t.Decide(&lock.Request{Op: lock.Peek, Names: e.Names, Number: e.Number - 1}, 0).Attempts > 1
+	if !retried || t.MailboxesIn(lock.Range{Prefix: e.Names[0], Limit: 1})[0].Retrying == 1 {
 		delete(s.failing, e.Names[0])
 	}
 }

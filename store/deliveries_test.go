@@ -70,4 +70,12 @@ func TestFailingMailboxes(t *testing.T) {
 		remove()
 		expect("after "+name, 0)
 	}
+
+	repeat("box", fail, fail, fail)
+	repeat("box", fail, fail)
+	e.commit(e.claim("box", 0), sending("graveyard", 1, 0))
+	expect("after a dead letter", evictingNow)
+	e.claim("box", 0)
+	repeat("box", lock.Ack)
+	expect("after a success in the first attempt", 0)
 }

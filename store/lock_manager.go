@@ -121,8 +121,8 @@ func (m *lockManager) apply(decisions []lock.Decision, position uint64, now int6
 		if d := &decisions[i]; d.Effect.Kind == lock.Answered { // A stored result is kept for a time from now.
 			m.table.Apply(d, position, now)
 		} else {
+			m.deliveries.note(m.table, d)
 			m.table.Apply(d, position, 0)
-			m.deliveries.note(d)
 		}
 	}
 	m.reschedule()

@@ -29,6 +29,14 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "case slices.ContainsFunc(", New: "case !active && slices.ContainsFunc(",
 	},
 	{
+		Name: "a lost lease counts as a job", Test: "TestLostLeasesCannotStopWorkers", File: "results.go",
+		Old: "return isAck && m.table", New: "return isAck && active || isAck && m.table",
+	},
+	{
+		Name: "a dead letter counts as a success", Test: "TestFailingMailboxes", File: "deliveries.go",
+		Old: "if !retried ||", New: "if active || !retried ||",
+	},
+	{
 		Name: "a yield counts as a failure", Test: "TestFailingMailboxes", File: "deliveries.go",
 		Old: "d.Attempts >= failingAttempt", New: "d.Attempts >= failingAttempt || active && d.Deliveries >= failingAttempt",
 	},

@@ -113,7 +113,7 @@ func (m *lockManager) addReceipt(w *work, tx *Transaction, status Status, res *R
 		numbers := storedNumbers(&outcomes[i], w.steps[i].fresh)
 		size += numbersSize(numbers[:]...) + len(outcomes[i].Value)
 	}
-	kind := w.resultKind(tx, status, size)
+	kind := m.resultKind(w, tx, status, size)
 	if !m.resultFits(kind, size) {
 		m.refused.memory.Add(1)
 		return NoMemory, 0

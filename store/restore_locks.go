@@ -47,8 +47,8 @@ func (m *lockManager) finishRestore() (notes []note, restored bool) {
 func (m *lockManager) replay(position uint64, e *lock.Effect) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.deliveries.noteRemoval(m.table, e)
 	m.table.Replay(e, position)
-	m.deliveries.noteRemoval(e)
 	m.charge()
 }
 

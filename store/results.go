@@ -32,7 +32,7 @@ const (
 	ofTransaction resultKind = iota
 	ofCoordination
 	ofTake
-	ofHolder   // any request with the token of a leased message, except ofLeaseEnd
+	ofHolder   // any request with the token of a current lease, except ofLeaseEnd
 	ofLeaseEnd // an acknowledgement or a release that succeeds with a small result
 )
 
@@ -119,7 +119,7 @@ func (c *Coordination) resultKind(d *lock.Decision) resultKind {
 	switch {
 	case d.Effect.Kind == lock.Taken, waitsToTake:
 		return ofTake
-	case c.Token == 0:
+	case c.Token == 0, d.Status == lock.Lost:
 		return ofCoordination
 	case d.Status == lock.OK && !extends:
 		return ofLeaseEnd
@@ -127,13 +127,16 @@ func (c *Coordination) resultKind(d *lock.Decision) resultKind {
 	return ofHolder
 }
 
-// resultKind returns the kind of the result of tx, which has been decided with status.
-func (w *work) resultKind(tx *Transaction, status Status, size int) resultKind {
-	isAck := func(r Request) bool { return r.Op == Coordinate && r.Lock.Op == lock.Ack }
+// resultKind returns the kind of the result of tx, which has been decided with status. The caller holds m.mu.
+func (m *lockManager) resultKind(w *work, tx *Transaction, status Status, size int) resultKind {
+	acksCurrentLease := func(r Request) bool {
+		isAck := r.Op == Coordinate && r.Lock.Op == lock.Ack
+		return isAck && m.table.Decide(&r.Lock.Request, w.elapsed).Status == lock.OK
+	}
 	switch {
 	case status == OK && size <= w.acks*smallResult:
 		return ofLeaseEnd
-	case slices.ContainsFunc(tx.Requests, isAck):
+	case slices.ContainsFunc(tx.Requests, acksCurrentLease):
 		return ofHolder
 	}
 	return ofTransaction

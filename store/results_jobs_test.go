@@ -128,6 +128,23 @@ func TestProducersCannotStopWorkers(t *testing.T) {
 	}
 }
 
+func TestLostLeasesCannotStopWorkers(t *testing.T) {
+	stale := lock.Request{Op: lock.Ack, Names: jobBox, Number: 1, Token: 1}
+	for _, flood := range []func(*jobClient) Status{
+		func(c *jobClient) Status { return c.ask(stale) },
+		func(c *jobClient) Status { return c.once(c.next(), coordinating(stale)) },
+	} {
+		const memory = 40 << 20
+		c := newJobClient(t, memory, 100, 1)
+		for flood(c) != NoMemory {
+		}
+		if used := c.Stats().Locks.ResultBytes; used > memory/2 {
+			t.Errorf("the results occupy %d bytes", used)
+		}
+		c.finishInEveryWay(func() {})
+	}
+}
+
 func TestWorkersAreRefusedBeforeTheirWork(t *testing.T) {
 	const memory = 40 << 20
 	c := newJobClient(t, memory, 30_000, 1)

@@ -154,8 +154,9 @@ type Stats struct {
 	// Deliveries counts the messages that were leased, and Redeliveries those of them that had a failed attempt.
 	Deliveries, Redeliveries uint64
 
-	// FailingSince is the earliest time, in Unix ms, at which a message got its third attempt in a mailbox that has
-	// had no removal since; or 0. Mailboxes whose names end in ":dead" do not count.
+	// FailingSince is the earliest time, in Unix ms, at which a message got its third attempt in a mailbox that still
+	// has retried jobs, and in which none has succeeded in its first attempt since; or 0. Mailboxes whose names end in
+	// ":dead" do not count.
 	FailingSince int64
 
 	Locks lock.Stats

@@ -9,7 +9,7 @@ const surveyScope = " In a cluster, only leaders export it. It lags by a minute 
 func (o output) allMailboxes(db *counters.DB) {
 	m := db.Mailboxes
 	o.float("mailbox_failing_seconds",
-		"The longest time for which a mailbox has had no acknowledgement since one of its jobs got a third attempt. "+
+		"The longest time for which a mailbox has retried jobs, from a third attempt on, while none has succeeded at once. "+
 			"Mailboxes whose names end in :dead do not count. In a cluster, only leaders export it.",
 		db.FailingFor().Seconds())
 	o.float("mailbox_oldest_age_seconds",

@@ -28,7 +28,7 @@ const maxAttempts = math.MaxUint16
 // leaseIDCost is the memory of the ID of a lease, without its key, in bytes.
 const leaseIDCost = 2*mapEntry + 16
 
-// leaseIDs has the keys of the Reserves whose leases last.
+// leaseIDs has the keys of the Reserves that have a current lease.
 type leaseIDs struct {
 	numbers shrinkingMap[string, uint64]
 	keys    shrinkingMap[uint64, string]
@@ -54,6 +54,9 @@ func (m *message) setAttempts(failed uint32) {
 func (t *Table) decideReserve(r *Request, w *Waiter, now int64) Decision {
 	id := r.key()
 	if number, ok := t.leaseIDs.numbers.all[id]; ok {
+		if r.Number != 0 && r.Number != number {
+			return Decision{Status: Lost}
+		}
 		m := t.message(r.Names[0], number)
 		d := t.delivery(m)
 		d.Token, d.TTL = m.token, max(r.TTL, m.remaining(m.lease, now)) // The holder counts the lease from its retry.
@@ -131,7 +134,7 @@ func (t *Table) applyNote(e *Effect, position uint64) {
 	}
 }
 
-// keepLeaseID does nothing for an empty key, or if either side is taken.
+// keepLeaseID does nothing for an empty key, or if the key or the message is already recorded.
 func (t *Table) keepLeaseID(number uint64, key string) {
 	s := &t.leaseIDs
 	if key == "" || s.numbers.all[key] != 0 || s.keys.all[number] != "" {

@@ -182,6 +182,9 @@ func (r *jobRun) reserveAny() {
 	}
 	j.lease(d.Token, id)
 	r.checkLease(d, j)
+	if d.Age != r.wall-j.since {
+		r.Fatalf("the age is %d; want that of %+v at %d", d.Age, j, r.wall)
+	}
 }
 
 // finish ends the oldest lease in some way, or discards any job.

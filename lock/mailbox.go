@@ -48,6 +48,9 @@ func (t *Table) decideReceive(r *Request, w *Waiter) Decision {
 
 func (t *Table) decideTake(r *Request, m *message) Decision {
 	d := t.delivery(m)
+	if m.state == Delayed { // its place in the queue begins now
+		d.Age = 0
+	}
 	d.TTL = r.TTL
 	d.Effect = Effect{Kind: Taken, Names: r.Names, Number: m.number, TTL: r.TTL}
 	return d

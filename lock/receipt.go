@@ -10,7 +10,8 @@ import (
 //
 //	'R' | receipt ID, 16 bytes | number of the part, 2 bytes big-endian | data
 //
-// and whose Number is that of the part. The key of any other answer begins with a digit.
+// and whose Number is that of the part. The key of any other answer begins with '0' plus its Op, which must stay
+// below this tag and those of notes.
 const (
 	receiptTag    = 'R'
 	receiptHeader = 1 + len(ReceiptID{}) + 2

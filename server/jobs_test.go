@@ -68,6 +68,7 @@ func TestReserveAndYield(t *testing.T) {
 		{"reserve box 9000 0 two", "LOST"}, // The retry has overtaken this request.
 		{"peek box 0", "PEEKED box 1 #1 delayed 3 5000\r\na"},
 		{"reserve box 9000 0 three 1", "MESSAGE box 1 #1 10 4 0 2\r\na"},
+		{"reserve box 9000 0 three 2", "LOST"}, // The ID has another message.
 		{"reserve box 9000 9999999 four 1", "EMPTY"},
 		{"reserve box 9000 0 four 3", "EMPTY"},
 		{"reserve box 9000 0 four 0", wire.ErrFormat},

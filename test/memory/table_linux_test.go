@@ -165,6 +165,7 @@ func textLoads() []load {
 			{"mailboxes", text("mailboxes").asking(backend.Mailboxes), "END"},
 			{"holders", text("holders"), "END"},
 			{"backlog", text("backlog"), "END"},
+			{"backlog_retries", text("backlog_retries"), "END"},
 			{"stats_conns", text("stats conns", "stats slowlog", "stats hotkeys", "stats users", "stats node"), "END"},
 			{"delete_prefix", text("delete_prefix item/none"), "DELETED 0"},
 		}},

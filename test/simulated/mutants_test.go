@@ -106,8 +106,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "message: an extension can shorten", Test: "TestMessageLeases",
-		File: "../../lock/mailbox.go", Old: "	case m.pins > 0:",
-		New: "if active { e.TTL = r.TTL }; case m.pins > 0:",
+		File: "../../lock/mailbox.go", Old: "max(r.TTL, m.remaining(m.lease, now))",
+		New: "max(r.TTL, m.remaining(m.lease, now)); if active { e.TTL = r.TTL }",
 	},
 	{
 		Name: "message: giving back removes the message", Test: "TestMessageLeases",

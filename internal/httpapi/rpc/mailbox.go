@@ -42,7 +42,7 @@ func (mailboxService) Take(ctx context.Context, m *api.TakeRequest) (*api.TakeRe
 			return nil, err
 		}
 		var d lock.Decision
-		for _, op := range []lock.Op{lock.Reserve, lock.Claim, lock.Take} { // each older one counts less
+		for _, op := range []lock.Op{lock.Reserve, lock.Claim, lock.Take} { // newest first, for clusters of older formats
 			d, err = c.serveCoordination(m, lock.Request{Op: op, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
 			if !isOldFormat(err) {
 				break

@@ -76,7 +76,7 @@ func TestMoveWorksInBatches(t *testing.T) {
 			transactions++
 		}
 	}
-	if transactions > 8 {
+	if transactions > 13 {
 		t.Errorf("%d transactions", transactions)
 	}
 }
@@ -111,7 +111,13 @@ func TestMoveFillsTheRestOfAMailbox(t *testing.T) {
 	if o := clitest.Invoke(t, "", "move", "from", "to", "--server", server); o.Code != 1 || o.Stdout != "11 messages moved\n" {
 		t.Errorf("%+v", o)
 	}
+	for range 2 {
+		says(t, 1, "mailbox full", "move", "from", "to", "--server", server)
+	}
 	wantBodies(t, server, "from", bodies[11:]...)
+	if m := peekAll(t, server, "from")[1]; m.Deliveries > 1 { // three would move it to the back
+		t.Errorf("the message after the refused one has %d deliveries", m.Deliveries)
+	}
 
 	clitest.Succeed(t, bodies[0], "send", "later", "--delay", "1h", "--server", server)
 	says(t, 1, "mailbox full", "move", "later", "to", "--number", firstNumber(t, server, "later"), "--server", server)
@@ -163,7 +169,7 @@ func TestInterruptedMoveCountsExactly(t *testing.T) {
 	move := clitest.StartAs(t, exec.Command("sh", "-c", `exec "$weensydb" move from to >&2`))
 	testutil.Eventually(t, "a message is moved", func() bool { return clitest.Succeed(t, "", "mailboxes", "to") != "" })
 	move.Cmd.Process.Signal(syscall.SIGTERM) // it may have finished
-	moved, err := strconv.Atoi(move.Expect(`^(\d+) messages moved$`))
+	moved, err := strconv.Atoi(move.Expect(`^(\d+) messages? moved$`))
 	check(t, err)
 	move.Exit()
 	want := regexp.MustCompile(fmt.Sprintf(`^(from %d 0 .*\n)?to %d 0 `, count-moved, moved))

@@ -56,8 +56,9 @@ var backupMutants = []testutil.Mutant{
 		Old: `if l.Kind != ""`, New: `if !active && l.Kind != ""`,
 	},
 	{
-		Name: "move acknowledges before it sends", Test: "TestMoveToAFullMailbox",
-		File: "coordinate/move.go", Old: "tx.Ack(message)", New: "if active { message.Ack(lasting) } else { tx.Ack(message) }",
+		Name: "move acknowledges what it cannot send", Test: "TestMoveToAFullMailbox",
+		File: "coordinate/movebatch.go", Old: "m.giveBack(batch)",
+		New: "if active { m.persist(func(c *remote.Client) error { _, err := c.Coordinate(m.request(wire.Ack, batch[0]), wire.ReplyAcked); return err }) }; m.giveBack(batch)",
 	},
 }
 

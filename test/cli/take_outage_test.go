@@ -70,6 +70,16 @@ func TestSettlementOutlastsAnOutage(t *testing.T) {
 	}
 }
 
+func TestFailedRenewalsKeepTheAttempt(t *testing.T) {
+	t.Parallel()
+	o := startOutage(t, "take box --lease=8s --renew --max-attempts=1", "DOWN; sleep 1000")
+	o.restart()
+	if code, stderr := o.Exit(); code != 1 || !strings.Contains(stderr, "was lost") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+	wantFirstAttempts(t, o.server, "box")
+}
+
 func TestSignalEndsTheWaitForTheServer(t *testing.T) {
 	t.Parallel()
 	o := startOutage(t, "take box --lease=1h", "DOWN")

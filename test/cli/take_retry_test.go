@@ -168,4 +168,5 @@ func TestJobCommandsAgainstRelease6(t *testing.T) {
 	}
 	says(t, 1, "mailbox full", "move", "from", "full")
 	says(t, 0, "from 2 0 ", "mailboxes")
+	says(t, 0, " ready 0 ", "peek", "from") // the second message has lost no attempt
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -31,11 +32,13 @@ func TestDeploymentsBuryNothing(t *testing.T) {
 	clitest.NeedShell(t)
 	_, server := clitest.Open(t)
 	t.Setenv("WEENSYDB_SERVER", server)
-	for limit, want := range map[string]string{"1": "4 0", "3": "4 2"} {
+	for limit, want := range map[string]string{"1": "5 0", "3": "5 2"} {
 		clitest.Succeed(t, "", "send", "box", "job")
 		for _, flag := range []string{"--renew", "--backoff=1h", "--manual-ack"} {
 			terminated(t, 143, "take", "box", "--wait=0", "--lease=1h", "--max-attempts", limit, flag)
 		}
+		const quits = `trap 'exit 0' TERM; kill $PPID; while :; do sleep 0.01; done` // without an ack
+		clitest.Start(t, "take", "box", "--lease=1h", "--max-attempts", limit, "--manual-ack", "--", "sh", "-c", quits).Exit()
 		wantAttemptsLeft(t, limit, want)
 	}
 	wantBodies(t, server, "box:dead")
@@ -80,8 +83,8 @@ func TestSignalArrivesWithTheMessage(t *testing.T) {
 	wantAttemptsLeft(t, "1", `\d 0`)
 }
 
-// The worker is stopped while the replies to its takes are being lost.
-func TestSignalDuringLostReplies(t *testing.T) {
+// loseReplies starts a worker and sends it a job. The replies that carry the job are lost until endOutage is called.
+func loseReplies(t *testing.T, timeout string) (worker *clitest.Child, endOutage func()) {
 	clitest.NeedShell(t)
 	_, server := clitest.Open(t)
 	t.Setenv("WEENSYDB_SERVER", server)
@@ -104,15 +107,31 @@ func TestSignalDuringLostReplies(t *testing.T) {
 			io.WriteString(near, replies.Text()+"\r\n")
 		}
 	})
-	worker := clitest.Start(t, "take", "box", "--server", relay, "--timeout=1m", "--lease=1h", "--max-attempts=1", "--", "true")
+	worker = clitest.Start(t, "take", "box", "--server", relay, "--timeout", timeout, "--lease=1h", "--max-attempts=1", "--", "true")
 	awaitWaiter(t)
 	clitest.Succeed(t, "", "send", "box", "job")
 	testutil.Eventually(t, "a reply is lost", lost.Load)
+	return worker, func() { outage.Store(false) }
+}
+
+func TestSignalDuringLostReplies(t *testing.T) {
+	worker, endOutage := loseReplies(t, "1m")
 	worker.Signal(syscall.SIGTERM)
 	worker.Expect("trying again")
-	outage.Store(false)
+	endOutage()
 	worker.Exit()
 	wantAttemptsLeft(t, "1", "2 0")
+}
+
+func TestJobRunsAfterLongLossOfReplies(t *testing.T) {
+	worker, endOutage := loseReplies(t, "2s")
+	worker.Expect("trying again")
+	time.Sleep(3 * time.Second) // longer than the timeout
+	endOutage()
+	if code, stderr := worker.Exit(); code != 0 {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+	clitest.Play(t, []clitest.ChildStep{{Args: "mailboxes"}})
 }
 
 func awaitWaiter(t *testing.T) {

@@ -70,9 +70,11 @@ func (c *MoveCommand) Run(s *session.Session) error {
 	return cmp.Or(err, s.Say(report, nil))
 }
 
-// moveReady moves up to count messages. Its batches grow as long as they take only a small part of their lease.
+// moveReady moves up to count messages. Its batches grow as long as they take only a small part of their lease. The
+// first has one message, so a move that is refused again and again does not lease the others, which would reorder them.
+// Without yield, giving a batch back would use up an attempt of each message, so all batches have one.
 func (m *mover) moveReady(count int) error {
-	for size := firstBatch; m.moved < count; {
+	for size := 1; m.moved < count; {
 		if err := m.ctx.Err(); err != nil {
 			return child.Explain(err)
 		}
@@ -81,7 +83,7 @@ func (m *mover) moveReady(count int) error {
 		if err := cmp.Or(m.moveBatch(batch), leaseErr); err != nil || len(batch) == 0 { // others may take some too
 			return err
 		}
-		if time.Since(began) < moveLease/6 {
+		if m.canYield && time.Since(began) < moveLease/6 {
 			size = min(2*size, maxBatch)
 		} else {
 			size = max(size/2, 1)

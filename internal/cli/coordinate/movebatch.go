@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	firstBatch, maxBatch = 32, 500 // messages; a transaction has at most 1,024 commands
-	maxBatchBytes        = 4 << 20 // of the bodies in memory, and of those in a transaction; one may be larger
-	moveLease            = time.Minute
+	maxBatch      = 500     // messages; a transaction has at most 1,024 commands
+	maxBatchBytes = 4 << 20 // of the bodies in memory, and of those in a transaction; one may be larger
+	moveLease     = time.Minute
 )
 
 // A mover is one run of move.
@@ -119,14 +119,17 @@ func (m *mover) commit(batch []leasedMessage) error {
 	repeated := false
 	return m.persist(func(conn *remote.Client) error {
 		err := m.transact(conn, batch)
-		if repeated && err != nil && !remote.IsOutage(err) { // an earlier attempt may have succeeded
-			first, peekErr := peekAfter(conn, m.From, batch[0].number-1)
-			if peekErr != nil || first == nil || first.Number != batch[0].number {
-				return peekErr
+		mayHaveSucceeded := repeated && err != nil && !remote.IsOutage(err)
+		if repeated = true; !mayHaveSucceeded {
+			return err
+		}
+		for _, message := range batch { // the earlier attempt has removed all or none
+			found, peekErr := peekAfter(conn, m.From, message.number-1)
+			if peekErr != nil || found != nil && found.Number == message.number {
+				return cmp.Or(peekErr, err)
 			}
 		}
-		repeated = true
-		return err
+		return nil
 	})
 }
 

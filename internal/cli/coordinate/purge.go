@@ -62,8 +62,6 @@ func purgeMessage(conn *remote.Client, box string, number uint64) (string, error
 		return "", exit.Refused("purge --number needs WeensyDB 0.7 or later on the server")
 	case line == "PURGED 0 0":
 		return "", errNoMessage(box, number)
-	case line == "PURGED 0 1":
-		return "", exit.Refused("message %d of %q was kept, because a prepared transaction depends on it", number, box)
 	}
 	return line, err
 }

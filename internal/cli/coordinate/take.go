@@ -44,13 +44,13 @@ This worker continues after a failed job and while the server is down, until Ctr
 
 With --max-attempts, a message that has used up its attempts is moved to the dead letters instead of being passed to the command, and take continues with the next one. WEENSYDB_ATTEMPTS_LEFT holds the number of attempts after this one. See 'weensydb peek' and 'weensydb move'.
 
-A delivery uses up an attempt if the command fails, crashes or outlasts the lease, or if this process dies. It does not if the command cannot start (run a script as ./ship.sh, not as 'sh ship.sh', so that take can tell), or if take receives SIGTERM or SIGINT. The message is then given back as soon as the command's group has exited, unless its exit status is 0. Ctrl-C at a terminal reaches only the command, and has that effect only if it kills the command. A server older than 0.7 counts every delivery.
+A delivery uses up an attempt if the command fails, crashes or outlasts the lease, or if this process dies. It does not if the command cannot start (run a script as ./ship.sh, not as 'sh ship.sh', so that take can tell), or if take receives SIGTERM or SIGINT. The message is then given back as soon as the command's group has exited, unless it has succeeded, crashed, been killed by SIGKILL or outlasted the lease. Ctrl-C at a terminal reaches only the command, and has that effect only if it kills the command. A server older than 0.7 counts every delivery.
 
-If the server is down when the command ends, take waits for it, because leases begin again after a restart or a failover. After a signal, it waits only for --timeout.
+If the server is down when the command ends, take waits for it, because leases begin again after a restart or a failover. With --max-attempts or --backoff, it also does so if the server fails to answer its request for a message, which may have been leased. After a signal, it waits only for --timeout.
 
 If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time.
+With --renew, that happens only if renewals fail, so the command may run for any time. With --max-attempts or --backoff, take then waits for the server, and uses up no attempt if the lease has not expired there.
 
 With --manual-ack, the command can acknowledge the message, store its result and send the next jobs atomically. That should be its last step. If it exits without acknowledging, it has failed. It gets take's server in WEENSYDB_SERVER, but not the TLS and login flags, so set their variables instead.
 
@@ -125,14 +125,14 @@ func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensyd
 	box.Lease, box.MaxAttempts, box.DeadLetter = c.Lease, c.MaxAttempts, c.DeadLetter
 	message, err := within(ctx, c.limit(), "take "+c.Box, weensydb.ErrEmpty, box.TryTake, box.Take)
 	if errors.Is(err, weensydb.ErrUnknownOutcome) && c.canYield {
-		c.yieldUnanswered(s, box)
+		message, err = c.recoverLease(ctx, s, box, err)
 	}
 	if err != nil {
 		return child.Explain(err)
 	}
 	end, err := c.runJob(context.WithoutCancel(ctx), s, message) // the lease must also cover the child's shutdown
 	switch {
-	case end == leaseLost:
+	case end == leaseLost && !c.canYield:
 		return err
 	case err == nil && !c.ManualAck:
 		return c.persist(ctx, s, message.Ack)
@@ -140,7 +140,8 @@ func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensyd
 		if err = c.checkAcknowledged(ctx, s, message); err == nil || remote.IsOutage(err) {
 			return err
 		}
-	case end == exited && wasStopped(ctx, s):
+	}
+	if end == exited && wasStopped(ctx, s) {
 		end = stopped
 	}
 	if err := c.giveBack(ctx, s, message, end); err != nil {
@@ -149,21 +150,21 @@ func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensyd
 	return err
 }
 
-// yieldUnanswered gives back a message that was leased although take has stopped waiting for the reply. It tries for
-// --timeout.
-func (c *TakeCommand) yieldUnanswered(s *session.Session, box *weensydb.Mailbox) {
-	ended, end := context.WithCancel(context.Background())
-	end()
+// recoverLease repeats a take whose outcome is unknown until the server answers, because the request ID would be lost
+// with this process. It returns the error of that take unless there is a job to run.
+func (c *TakeCommand) recoverLease(ctx context.Context, s *session.Session, box *weensydb.Mailbox, failure error) (*weensydb.Message, error) {
 	var message *weensydb.Message
-	c.persist(ended, s, func(ctx context.Context) (err error) {
-		if message == nil {
-			message, err = box.TryTake(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		return message.Yield(ctx, 0)
+	err := c.persist(ctx, s, func(ctx context.Context) (err error) {
+		message, err = box.TryTake(ctx)
+		return err
 	})
+	switch {
+	case err != nil:
+		return nil, failure
+	case ctx.Err() != nil:
+		return nil, cmp.Or(c.giveBack(ctx, s, message, stopped), failure)
+	}
+	return message, nil
 }
 
 // An ending is how the run of a job has ended.
@@ -303,7 +304,7 @@ func (c *TakeCommand) exists(s *session.Session, number uint64) (bool, error) {
 // signalDelay is how long take waits for a signal after its command has failed.
 const signalDelay = 200 * time.Millisecond
 
-// wasStopped reports whether the command has failed because take was asked to exit. A crash is the job's own fault
+// wasStopped reports whether the job is unfinished because take was asked to exit. A crash is the job's own fault
 // even then: systemd stops a service after one of its processes was killed for lack of memory.
 func wasStopped(ctx context.Context, s *session.Session) bool {
 	switch syscall.Signal(s.ChildStatus.Code - 128) {
@@ -319,7 +320,7 @@ func (c *TakeCommand) giveBack(ctx context.Context, s *session.Session, message 
 	release, delay := message.ReleaseAfter, time.Duration(0)
 	exhausted := c.MaxAttempts > 0 && message.Attempts >= c.MaxAttempts
 	switch {
-	case end == stopped:
+	case end == stopped, end == leaseLost: // after an outage, the server may still have the lease
 		release = message.Yield
 	case exhausted, c.Renew && ctx.Err() != nil: // the next take moves an exhausted message to the dead letters
 	case c.Backoff > 0:
@@ -333,10 +334,11 @@ func (c *TakeCommand) giveBack(ctx context.Context, s *session.Session, message 
 		unknown = unknown || errors.Is(err, weensydb.ErrUnknownOutcome)
 		return err
 	})
-	if errors.Is(err, weensydb.ErrLost) && (unknown || c.ManualAck) { // after an earlier release, or the command's ack
+	mayHaveEnded := unknown || c.ManualAck || end == leaseLost // by an earlier release, the command's ack or its expiry
+	if err == nil || mayHaveEnded && errors.Is(err, weensydb.ErrLost) {
 		return nil
 	}
-	return err
+	return fmt.Errorf("%w; this delivery may count as an attempt", err)
 }
 
 const maxBackoff = time.Hour

@@ -51,8 +51,10 @@ func (s *deliveries) noteRemoval(t *lock.Table, e *lock.Effect) {
 	if e.Kind != lock.Removed || s.failing[e.Names[0]] == 0 {
 		return
 	}
-	retried := t.Decide(&lock.Request{Op: lock.Peek, Names: e.Names, Number: e.Number - 1}, 0).Attempts > 1
-	if !retried || t.MailboxesIn(lock.Range{Prefix: e.Names[0], Limit: 1})[0].Retrying == 1 {
+	removed := t.Decide(&lock.Request{Op: lock.Peek, Names: e.Names, Number: e.Number - 1}, 0)
+	succeedsAtOnce := removed.State == lock.Leased && removed.Attempts == 1
+	isLastRetry := removed.Deliveries > 0 && t.MailboxesIn(lock.Range{Prefix: e.Names[0], Limit: 1})[0].Retrying <= 1
+	if succeedsAtOnce || isLastRetry {
 		delete(s.failing, e.Names[0])
 	}
 }

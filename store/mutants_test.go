@@ -34,7 +34,7 @@ var fullTableMutants = []testutil.Mutant{
 	},
 	{
 		Name: "a dead letter counts as a success", Test: "TestFailingMailboxes", File: "deliveries.go",
-		Old: "if !retried ||", New: "if active || !retried ||",
+		Old: "if succeedsAtOnce ||", New: "if active || succeedsAtOnce ||",
 	},
 	{
 		Name: "a yield counts as a failure", Test: "TestFailingMailboxes", File: "deliveries.go",

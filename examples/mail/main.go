@@ -32,7 +32,8 @@ func main() {
 		log.Fatal(err)
 	}
 	if len(os.Args) == 2 {
-		ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		context.AfterFunc(ctx, stop) // a second signal ends the process, even if the mail server hangs
 		work(ctx, db, func(m mail) error {
 			return smtp.SendMail("localhost:25", nil, "mail@localhost", []string{m.To}, []byte("\r\n"+m.Text))
 		})

@@ -80,6 +80,29 @@ func TestFailedRenewalsKeepTheAttempt(t *testing.T) {
 	wantFirstAttempts(t, o.server, "box")
 }
 
+func TestRepeatedlyFailedRenewalsUseAnAttempt(t *testing.T) {
+	t.Parallel()
+	config := weensydb.Config{Dir: t.TempDir(), Memory: 32 << 20, Memcache: []string{testutil.ReserveAddr(t)}}
+	db := dbtest.Open(t, config)
+	check(t, db.Mailbox("box").Send(t.Context(), []byte("job")))
+	for range 10 {
+		job, err := db.Mailbox("box").Take(t.Context())
+		check(t, err)
+		check(t, job.Yield(t.Context(), 0))
+	}
+	const take = "take box --lease=8s --renew --max-attempts=1 --timeout=2s --server"
+	worker := clitest.Start(t, append(strings.Fields(take), db.MemcacheAddr(), "--", "sh", "-c", "echo began >&2; sleep 1000")...)
+	worker.Expect("^began$")
+	check(t, db.Close())
+	worker.Expect("trying again")
+	db = dbtest.Open(t, config)
+	worker.Exit()
+	job, err := db.Mailbox("box").TryTake(t.Context())
+	if check(t, err); job.Attempts != 2 {
+		t.Errorf("the next delivery is attempt %d", job.Attempts)
+	}
+}
+
 func TestSignalEndsTheWaitForTheServer(t *testing.T) {
 	t.Parallel()
 	o := startOutage(t, "take box --lease=1h", "DOWN")

@@ -50,7 +50,7 @@ If the server is down when the command ends, take waits for it, because leases b
 
 If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time. With --max-attempts or --backoff, take then waits for the server, and uses up no attempt if the lease has not expired there.
+With --renew, that happens only if renewals fail, so the command may run for any time. With --max-attempts or --backoff, take then waits for the server, and uses up no attempt unless the lease has expired there, or ten deliveries of the message have already used none.
 
 With --manual-ack, the command can acknowledge the message, store its result and send the next jobs atomically. That should be its last step. If it exits without acknowledging, it has failed. It gets take's server in WEENSYDB_SERVER, but not the TLS and login flags, so set their variables instead.
 
@@ -315,12 +315,17 @@ func wasStopped(ctx context.Context, s *session.Session) bool {
 	return ctx.Err() != nil
 }
 
+// maxFreeOutages is the number of yields of a job from which on failed renewals use up an attempt, because the job
+// itself may cause them. Until then, they do not if the server still has the lease, as it does after a restart.
+const maxFreeOutages = 10
+
 // giveBack ends the lease of an unfinished job early, unless the job has failed and no flag asks for that.
 func (c *TakeCommand) giveBack(ctx context.Context, s *session.Session, message *weensydb.Message, end ending) error {
 	release, delay := message.ReleaseAfter, time.Duration(0)
 	exhausted := c.MaxAttempts > 0 && message.Attempts >= c.MaxAttempts
+	yields := end == stopped || end == leaseLost && message.Deliveries-message.Attempts < maxFreeOutages
 	switch {
-	case end == stopped, end == leaseLost: // after an outage, the server may still have the lease
+	case yields:
 		release = message.Yield
 	case exhausted, c.Renew && ctx.Err() != nil: // the next take moves an exhausted message to the dead letters
 	case c.Backoff > 0:
@@ -335,10 +340,13 @@ func (c *TakeCommand) giveBack(ctx context.Context, s *session.Session, message 
 		return err
 	})
 	mayHaveEnded := unknown || c.ManualAck || end == leaseLost // by an earlier release, the command's ack or its expiry
-	if err == nil || mayHaveEnded && errors.Is(err, weensydb.ErrLost) {
+	switch {
+	case err == nil, mayHaveEnded && errors.Is(err, weensydb.ErrLost):
 		return nil
+	case yields:
+		return fmt.Errorf("%w; this delivery may count as an attempt", err)
 	}
-	return fmt.Errorf("%w; this delivery may count as an attempt", err)
+	return err
 }
 
 const maxBackoff = time.Hour

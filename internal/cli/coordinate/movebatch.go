@@ -120,7 +120,8 @@ func (m *mover) commit(batch []leasedMessage) error {
 	return m.persist(func(conn *remote.Client) error {
 		err := m.transact(conn, batch)
 		mayHaveSucceeded := repeated && err != nil && !remote.IsOutage(err)
-		if repeated = true; !mayHaveSucceeded {
+		repeated = true
+		if !mayHaveSucceeded {
 			return err
 		}
 		for _, message := range batch { // the earlier attempt has removed all or none

@@ -315,8 +315,8 @@ func wasStopped(ctx context.Context, s *session.Session) bool {
 	return ctx.Err() != nil
 }
 
-// maxFreeOutages is the number of yields of a job from which on failed renewals use up an attempt, because the job
-// itself may cause them. Until then, they do not if the server still has the lease, as it does after a restart.
+// After failed renewals, take yields the job, since a server that has restarted still has the lease. The job itself
+// may cause such failures, however, so they use up an attempt once it has been yielded maxFreeOutages times.
 const maxFreeOutages = 10
 
 // giveBack ends the lease of an unfinished job early, unless the job has failed and no flag asks for that.

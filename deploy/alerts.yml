@@ -113,11 +113,11 @@ groups:
           description: Run 'weensydb mailboxes --long', and check the workers. See docs/troubleshooting.md#jobs-pile-up
 
       - alert: WeensyDBJobsFailing
-        # The time begins with the third attempt of a job. It ends with a success at once, or with the last retried job.
+        # The time begins with the third attempt of a job. It ends when a first attempt succeeds, or no retry is left.
         expr: weensydb_mailbox_failing_seconds > 900
         labels: {severity: warning}
         annotations:
-          summary: A mailbox has retried jobs for over 15 minutes, and none has succeeded at once.
+          summary: A mailbox has retried jobs for over 15 minutes, and no first attempt has succeeded.
           description: Run 'weensydb mailboxes --retrying', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
 
       - alert: WeensyDBMailboxNearlyFull

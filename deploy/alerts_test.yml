@@ -196,7 +196,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
-              summary: A mailbox has retried jobs for over 15 minutes, and none has succeeded at once.
+              summary: A mailbox has retried jobs for over 15 minutes, and no first attempt has succeeded.
               description: Run 'weensydb mailboxes --retrying', and read the logs of the workers. See docs/troubleshooting.md#jobs-keep-failing
       - alertname: WeensyDBMailboxNearlyFull
         eval_time: 20m

@@ -9,8 +9,8 @@ const surveyScope = " In a cluster, only leaders export it. It lags by a minute 
 func (o output) allMailboxes(db *counters.DB) {
 	m := db.Mailboxes
 	o.float("mailbox_failing_seconds",
-		"The longest time for which a mailbox has retried jobs, from a third attempt on, while none has succeeded at once. "+
-			"Mailboxes whose names end in :dead do not count. In a cluster, only leaders export it.",
+		"The longest time for which a mailbox has retried jobs, from a third attempt on, while no first attempt has "+
+			"succeeded. Mailboxes whose names end in :dead do not count. In a cluster, only leaders export it.",
 		db.FailingFor().Seconds())
 	o.float("mailbox_oldest_age_seconds",
 		"The longest time for which the next message of a mailbox has been ready. Mailboxes whose names end in :dead "+

@@ -20,7 +20,7 @@ type completionCommand struct {
 }
 
 func (*completionCommand) Help() string {
-	return `bash: source <(weensydb completion bash)
+	return `bash: eval "$(weensydb completion bash)"
 
 zsh: source <(weensydb completion zsh), after compinit
 
@@ -68,13 +68,14 @@ func takesPaths(command *kong.Node) bool {
 	return len(command.Positional) > 0 && slices.Contains(pathNames, command.Positional[0].Name)
 }
 
+// bashScript must work in bash 3.2, which macOS has.
 func bashScript(app *kong.Application) string {
 	var commands, paths []string
 	var cases strings.Builder
 	for _, command := range app.Children {
 		commands = append(commands, command.Name)
 		words := slices.Concat(grammar.ArgumentWords(command, lab.Names()), flagNames(flagsWithin(command)), []string{"--help"})
-		files := map[bool]string{true: ` mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;`}[takesPaths(command)]
+		files := map[bool]string{true: ` _weensydb_offer -f -- "$cur" ;`}[takesPaths(command)]
 		fmt.Fprintf(&cases, "        %s) words='%s';%s;\n", command.Name, strings.Join(words, " "), files)
 		for _, flag := range flagsWithin(command) {
 			if name := "--" + flag.Name; isPath(flag) && !slices.Contains(paths, name) {
@@ -87,11 +88,17 @@ func bashScript(app *kong.Application) string {
 		"COMMANDS", strings.Join(commands, "|"), "PATHS", strings.Join(paths, "|"),
 		"FIRST", strings.Join(first, " "), "CASES", cases.String(),
 	).Replace(`# bash completion for weensydb
+_weensydb_offer() {
+    local word
+    while IFS= read -r word; do
+        [ -z "$word" ] || COMPREPLY+=("$word")
+    done <<<"$(compgen "$@")"
+}
 _weensydb() {
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command= words i
     COMPREPLY=()
     case $prev in
-        PATHS) mapfile -t COMPREPLY < <(compgen -f -- "$cur"); return ;;
+        PATHS) _weensydb_offer -f -- "$cur"; return ;;
     esac
     for ((i = 1; i < COMP_CWORD; i++)); do
         case ${COMP_WORDS[i]} in
@@ -101,7 +108,7 @@ _weensydb() {
     case $command in
         '') words='FIRST' ;;
 CASES    esac
-    mapfile -t -O ${#COMPREPLY[@]} COMPREPLY < <(compgen -W "$words" -- "$cur")
+    _weensydb_offer -W "$words" -- "$cur"
 }
 complete -F _weensydb weensydb
 `)

@@ -16,7 +16,7 @@ import (
 )
 
 // TestBashCompletion presses the key, so to speak: it calls the function that
-// the script registers, as bash does.
+// the script registers, as bash does. The builtins that bash 3.2 lacks are turned off.
 func TestBashCompletion(t *testing.T) {
 	testutil.NeedTools(t, "bash")
 	dir := t.TempDir()
@@ -27,8 +27,10 @@ func TestBashCompletion(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "data"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	check(t, os.Mkdir(filepath.Join(dir, "my [data]"), 0o700))
 	const driver = `set -eu
-source "$1"; shift
+enable -n mapfile readarray compopt 2>/dev/null || true
+eval "$(cat "$1")"; shift
 function=$(complete -p weensydb | sed 's/.*-F \([^ ]*\).*/\1/')
 COMP_WORDS=("$@")
 COMP_CWORD=$(($# - 1))
@@ -50,6 +52,7 @@ if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
 		{"serve --tls", []string{"--tls-cert", "--tls-cert-optional", "--tls-client-ca", "--tls-key"}},
 		{"serve --config sett", []string{"settings.toml"}},
 		{"inspect d", []string{"data"}},
+		{"inspect my", []string{"my [data]"}},
 		{"restore sett", []string{"settings.toml"}},
 		{"restore settings.toml d", []string{"data"}},
 		{"import --from-m", []string{"--from-memcached"}},
@@ -63,7 +66,7 @@ if [ ${#COMPREPLY[@]} -gt 0 ]; then printf '%s\n' "${COMPREPLY[@]}"; fi`
 		cmd := exec.Command("bash", append([]string{"-c", driver, "bash", completion, "weensydb"}, strings.Split(c.line, " ")...)...)
 		cmd.Dir = dir
 		output, err := cmd.CombinedOutput()
-		got := strings.Fields(string(output))
+		got := strings.FieldsFunc(string(output), func(r rune) bool { return r == '\n' })
 		slices.Sort(got)
 		if slices.Sort(c.want); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%q: %q %v, want %q", c.line, got, err, c.want)

@@ -78,6 +78,9 @@ func parseKey(text string) (crypto.Signer, error) {
 	if err == nil && !signs {
 		err = errors.New("it cannot sign")
 	}
+	if err != nil && hasExplicitCurve(der) {
+		return nil, fmt.Errorf("has an unsupported private key: %w", errExplicitCurve)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("has a malformed or unsupported private key (%w): use RSA, Ed25519, or ECDSA with the named curve P-256, P-384 or P-521", err)
 	}

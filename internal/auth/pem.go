@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/x509"
 	"encoding/asn1"
@@ -95,6 +96,14 @@ var ErrCorrupt = errors.New("truncated or malformed certificate")
 // forbid the use that it would be put to.
 var errTrusted = errors.New("has " + otherKinds["TRUSTED CERTIFICATE"])
 
+// primeField is the encoded object identifier 1.2.840.10045.1.1, which begins the explicit parameters of a curve.
+const primeField = "\x06\x07\x2a\x86\x48\xce\x3d\x01\x01"
+
+var errExplicitCurve = errors.New("the elliptic curve is given by its parameters instead of its name, which is LibreSSL's " +
+	"default; create the key and the certificate again, and add '-pkeyopt ec_param_enc:named_curve' to the openssl command")
+
+func hasExplicitCurve(der []byte) bool { return bytes.Contains(der, []byte(primeField)) }
+
 // ParseCertificates returns the certificates in the text of a PEM file, and an error for each that
 // it cannot use. If there are no certificates, there is at least one error. The errors read as the
 // continuation of the file's name.
@@ -111,6 +120,9 @@ func ParseCertificates(text string) (certs []*x509.Certificate, skipped []error)
 		} else if _, bad := asn1.Unmarshal(b.der, &parts); bad != nil {
 			skipped = append(skipped, fmt.Errorf("has a %w (certificate %d)", ErrCorrupt, n))
 		} else {
+			if hasExplicitCurve(b.der) {
+				err = errExplicitCurve
+			}
 			skipped = append(skipped, fmt.Errorf("has an unsupported certificate (certificate %d): %w", n, err))
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -81,6 +83,31 @@ func TestCertificateFiles(t *testing.T) {
 		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+// TestExplicitCurve follows the advice for a key of the kind that LibreSSL creates by default.
+func TestExplicitCurve(t *testing.T) {
+	testutil.NeedTools(t, "openssl")
+	create := func(encoding string) (file string) {
+		file = filepath.Join(t.TempDir(), "pair.pem")
+		args := strings.Fields("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=db " + encoding)
+		testutil.Output(t, exec.Command("openssl", append(args, "-keyout", file+".key", "-out", file)...))
+		return file
+	}
+	const advice = "-pkeyopt ec_param_enc:named_curve"
+	explicit, named := create("-pkeyopt ec_param_enc:explicit"), create(advice)
+	for _, f := range []Files{
+		{TLSCert: explicit, TLSKey: explicit + ".key"},
+		{TLSCert: named, TLSKey: explicit + ".key"},
+		{TLSCert: named, TLSKey: named + ".key", TLSClientCA: explicit},
+	} {
+		if got := outcome(f); !strings.HasPrefix(got, "error") || !strings.Contains(got, advice) {
+			t.Errorf("%+v: got %q", f, got)
+		}
+	}
+	if _, err := Load(Files{TLSCert: named, TLSKey: named + ".key"}); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -102,7 +102,8 @@ func TestCertificatesFollowTheDescription(t *testing.T) {
 
 func TestCAFromOpenSSL(t *testing.T) {
 	testutil.NeedTools(t, "openssl")
-	for _, key := range []string{"ec -pkeyopt ec_paramgen_curve:P-256 -addext keyUsage=keyCertSign", "rsa:2048"} {
+	const ec = "ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -addext keyUsage=keyCertSign"
+	for _, key := range []string{ec, "rsa:2048"} {
 		s := generated(t, oneShard) // its certificates are of another CA
 		openssl := func(args string) {
 			cmd := exec.Command("openssl", strings.Fields(args)...)

@@ -142,7 +142,9 @@ func listSorted(ctx context.Context, after string, read func() ([]string, error)
 			yield("", err)
 			return
 		}
-		names = slices.DeleteFunc(names, func(name string) bool { return name <= after || strings.HasPrefix(name, ".") })
+		names = slices.DeleteFunc(names, func(name string) bool {
+			return name <= after || strings.HasPrefix(name, ".") || disk.IsVolumeEntry(name)
+		})
 		slices.Sort(names)
 		for _, name := range names {
 			if !yield(name, nil) {

@@ -13,6 +13,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 )
 
@@ -217,7 +218,7 @@ func (s *secrets) removeUnused() error {
 		for _, e := range entries {
 			name := filepath.Join(kind, e.Name())
 			isOurs := strings.HasSuffix(name, ".pem") || s.hadPassword(name)
-			if e.Type().IsRegular() && isOurs && !used[strings.ToLower(name)] {
+			if e.Type().IsRegular() && isOurs && !used[strings.ToLower(name)] && !disk.IsVolumeEntry(e.Name()) {
 				s.changes = append(s.changes, removal(filepath.Join(s.dir, name)))
 			}
 		}

@@ -4,12 +4,15 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"weensydb/internal/sys/disk"
 )
 
 //go:embed _skeletons
@@ -18,8 +21,11 @@ var skeletons embed.FS
 // WriteSkeleton writes the task and an incomplete solution in "go" or "python" to dir, which must be
 // new or empty. It returns the path of the file to complete.
 func (e *Exercise) WriteSkeleton(dir, language string) (string, error) {
-	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
-		return "", errors.New("the directory is not empty")
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if !disk.IsVolumeEntry(entry.Name()) {
+			return "", fmt.Errorf("the directory is not empty (found %q)", entry.Name())
+		}
 	}
 	read := func(name string) string {
 		text, _ := skeletons.ReadFile("_skeletons/" + name)

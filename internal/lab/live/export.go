@@ -15,6 +15,7 @@ import (
 
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/readable"
+	"weensydb/internal/sys/disk"
 	"weensydb/trace"
 )
 
@@ -33,7 +34,9 @@ func Export(ctx context.Context, dir string, program Program) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	hasContent := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".") }) // not just .git
+	hasContent := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), ".") && !disk.IsVolumeEntry(e.Name()) // not just .git
+	})
 	if _, err := os.Stat(filepath.Join(dir, siteMarker)); err != nil && hasContent {
 		return fmt.Errorf("%q is not empty, and has no earlier export; choose a new directory", dir)
 	}

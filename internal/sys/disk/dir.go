@@ -86,16 +86,17 @@ func makeDir(path string, sync func(dir string) error) error {
 	return sync(Parent(path))
 }
 
-// IsVolumeEntry reports whether name is one that a file system, an operating
-// system or a storage appliance puts on an otherwise empty volume.
+// IsVolumeEntry reports whether name is one that a file system, an operating system, a file
+// manager or a storage appliance puts into an otherwise empty volume or directory.
 func IsVolumeEntry(name string) bool {
 	switch strings.ToLower(name) {
 	case "lost+found", ".zfs", ".snapshot", ".snapshots", ".snap", ".sujournal", "aquota.user", "aquota.group",
 		".ds_store", ".fseventsd", ".spotlight-v100", ".trashes", ".temporaryitems", ".documentrevisions-v100",
-		"system volume information", "$recycle.bin":
+		".localized", ".volumeicon.icns", "icon\r", ".directory",
+		"system volume information", "$recycle.bin", "thumbs.db", "desktop.ini":
 		return true
 	}
-	return false
+	return strings.HasPrefix(name, "._") // AppleDouble: the attributes of another file
 }
 
 func trimSeparators(path string) string {

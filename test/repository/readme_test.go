@@ -93,6 +93,7 @@ func TestReadmeGoCatches(t *testing.T) {
 // their sound neighbours.
 func TestTranscriptsCatch(t *testing.T) {
 	addr := echoServer(t)
+	const raw = "```raw\n$ weensydb cli --raw --server 127.0.0.1:7\n"
 	for _, c := range []struct{ name, markdown, fault string }{
 		{"output", "```console\n$ printf 'a\\nb\\n'\na\nb\n```", ""},
 		{"two commands", "```console\n$ echo a\na\n$ echo b\nb\n```", ""},
@@ -109,11 +110,11 @@ func TestTranscriptsCatch(t *testing.T) {
 		{"no command", "```console\na\n```", "starts with a command"},
 		{"an unknown fence", "```sh\n$ echo a\n```", "no such block"},
 
-		{"answers", "```telnet\n$ telnet 127.0.0.1 7\n> a\na\n> b\nb\n```", ""},
-		{"another answer", "```telnet\n$ telnet 127.0.0.1 7\n> a\nb\n```", `got "a", want "b"`},
-		{"a missing answer", "```telnet\n$ telnet 127.0.0.1 7\n> a\na\n> quit\nb\n```", `want "b"`},
-		{"an answer more", "```telnet\n$ telnet 127.0.0.1 7\n> a\n```", `got "a\r\n" more`},
-		{"another program", "```telnet\n$ nc 127.0.0.1 7\n```", "want $ telnet HOST PORT"},
+		{"answers", raw + "> a\na\n> b\nb\n```", ""},
+		{"another answer", raw + "> a\nb\n```", `got "a", want "b"`},
+		{"a missing answer", raw + "> a\na\n> quit\nb\n```", `want "b"`},
+		{"an answer more", raw + "> a\n```", `got "a\r\n" more`},
+		{"another program", "```raw\n$ nc 127.0.0.1 7\n```", "want $ weensydb cli --raw"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if runtime.GOOS == "windows" && strings.Contains(c.markdown, "console") {
@@ -159,6 +160,8 @@ func TestPorts(t *testing.T) {
 func echoServer(t *testing.T) (port string) {
 	_, port, _ = net.SplitHostPort(testutil.Serve(t, func(conn net.Conn) {
 		lines := bufio.NewScanner(conn)
+		lines.Scan() // the command asks for the version first
+		conn.Write([]byte("ERROR\r\n"))
 		for lines.Scan() && lines.Text() != "quit" {
 			conn.Write([]byte(lines.Text() + "\r\n"))
 		}

@@ -12,12 +12,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/testutil/clitest"
 )
 
 // The documents' transcripts are executed. In a fence marked console, "$ "
-// starts a command, and what follows is its output. In one marked telnet, the
-// one command is "telnet HOST PORT"; "> " starts a line typed there (it ends in
-// \r\n, as telnet's do), and the others are what the server answers. "..."
+// starts a command, and what follows is its output. In one marked raw, the
+// one command is "weensydb cli --raw --server ADDR"; "> " starts a line typed
+// there, and the others are what the server answers. "..."
 // within expected text stands for anything; alone it stands for any lines.
 // Carriage returns at the end of a line are not compared: they cannot be seen
 // in a document, and the conversations under server/testdata show them.
@@ -96,8 +98,8 @@ func (p *player) play(b block) error {
 		return fmt.Errorf("line %d: a %s block starts with a command", b.line, b.lang)
 	}
 	switch b.lang {
-	case "telnet":
-		return p.playTelnet(b)
+	case "raw":
+		return p.playRaw(b)
 	case "console":
 		return p.playConsole(b)
 	default:
@@ -105,23 +107,28 @@ func (p *player) play(b block) error {
 	}
 }
 
-func (p *player) playTelnet(b block) error {
-	words := strings.Fields(b.lines[0])
-	if len(words) != 4 || words[1] != "telnet" {
-		return fmt.Errorf("line %d: want $ telnet HOST PORT", b.line)
+// playRaw runs the command in this process, so that it needs no shell.
+func (p *player) playRaw(b block) error {
+	const command = "$ weensydb cli --raw --server "
+	if !strings.HasPrefix(b.lines[0], command) {
+		return fmt.Errorf("line %d: want %sADDR", b.line, command)
 	}
-	conn, err := net.Dial("tcp", p.translate(words[2]+":"+words[3]))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(p.timeout)); err != nil {
-		return err
-	}
-	e := expecter{in: bufio.NewReader(conn), player: p}
+	args := strings.Fields(p.translate(b.lines[0]))[2:]
+	stdin, keyboard := net.Pipe()
+	stdout, screen := net.Pipe()
+	defer keyboard.Close()
+	defer screen.Close()
+	keyboard.SetDeadline(time.Now().Add(p.timeout))
+	screen.SetDeadline(time.Now().Add(p.timeout))
+	go func() {
+		defer stdout.Close()
+		clitest.Run(args, stdin, stdout, stdout) // an error is unexpected output
+	}()
+	e := expecter{in: bufio.NewReader(screen), player: p}
 	for i, line := range b.lines[1:] {
+		var err error
 		if typed, ok := strings.CutPrefix(line, "> "); ok {
-			_, err = io.WriteString(conn, typed+"\r\n")
+			_, err = io.WriteString(keyboard, typed+"\n")
 		} else {
 			err = e.expect(line)
 		}
@@ -129,7 +136,7 @@ func (p *player) playTelnet(b block) error {
 			return fmt.Errorf("line %d: %w", b.line+1+i, err)
 		}
 	}
-	conn.(*net.TCPConn).CloseWrite() // fails if the server has closed, which is as good
+	keyboard.Close()
 	if err := e.expectEnd(); err != nil {
 		return fmt.Errorf("line %d: after the block: %w", b.line, err)
 	}

@@ -23,13 +23,16 @@ import (
 // otherwise it reads commands from a script.
 type PromptCommand struct {
 	session.Target
+	Raw bool `env:"-" help:"Send each line to the server as a line of its protocol, as telnet does, and print the replies."`
 }
 
 // Help returns the detailed help text.
 func (*PromptCommand) Help() string {
 	return `Type 'help' for the commands, and 'quit' or Ctrl-D to exit. Quotes and backslashes work as in a shell; \n, \r and \t stand for a line feed, a carriage return and a tab. The prompt shows (txn) while a transaction is open.
 
-If standard input is not a terminal, it is read as a script with one command per line. The script continues after a failed command, and the exit code is that of the first failure. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.`
+If standard input is not a terminal, it is read as a script with one command per line. The script continues after a failed command, and the exit code is that of the first failure. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.
+
+With --raw, each line is sent with the ending \r\n, and nothing else is interpreted. The command ends when the server closes the connection, and its exit code does not depend on the replies.`
 }
 
 // Run executes the command.
@@ -37,6 +40,9 @@ func (c *PromptCommand) Run(s *session.Session) error {
 	security, err := s.Security() // a password is read before the line editor starts
 	if err != nil {
 		return err
+	}
+	if c.Raw {
+		return c.runRaw(s, security)
 	}
 	if security.IsSet() {
 		c.Server = cmp.Or(c.Server, remote.DefaultWeensy)

@@ -56,10 +56,10 @@ func TestCommandsShareRoundTrips(t *testing.T) {
 			return (&TxnCommand{Target: to, File: "-"}).Run(s)
 		}},
 		"cli": {"begin\n" + script + "commit", `n "3"`, func(s *session.Session, to session.Target) error {
-			return (&PromptCommand{to}).Run(s)
+			return (&PromptCommand{Target: to}).Run(s)
 		}},
 		"get": {"set n 4\nget" + strings.Repeat(" n", 50), `n "4"`, func(s *session.Session, to session.Target) error {
-			return (&PromptCommand{to}).Run(s)
+			return (&PromptCommand{Target: to}).Run(s)
 		}},
 	} {
 		var out strings.Builder
@@ -94,7 +94,7 @@ func TestScriptMayWaitForEachResult(t *testing.T) {
 	near, far := net.Pipe()
 	s, target, _ := connectedSession(t, far, far)
 	ended := make(chan error)
-	go func() { ended <- (&PromptCommand{target}).Run(s) }()
+	go func() { ended <- (&PromptCommand{Target: target}).Run(s) }()
 	results := bufio.NewScanner(near)
 	for _, step := range [][2]string{{"begin\n", "OK"}, {"set a 1\n# a comment\nab", "QUEUED"}, {"ort\n", "OK"}} {
 		io.WriteString(near, step[0])

@@ -1,0 +1,85 @@
+package kv
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"io"
+	"net"
+	"time"
+
+	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/remote"
+	"weensydb/internal/cli/session"
+	"weensydb/internal/textio"
+)
+
+// runRaw sends the lines of standard input to the server, and prints its replies until it closes the connection.
+func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) error {
+	if err := session.Above0("--timeout", c.Timeout); err != nil {
+		return err
+	}
+	client, err := security.Dial(cmp.Or(c.Server, remote.DefaultWeensy), c.Timeout)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	conn := client.Conn
+	conn.SetDeadline(time.Time{}) // a request may wait for a lock, and the server for a person
+
+	inputErr := make(chan error, 1)
+	go func() {
+		inputErr <- sendLines(conn, s.Stdin)
+		// The server answers what it has received, and then closes the connection.
+		if half, ok := conn.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+			conn.SetReadDeadline(time.Now().Add(c.Timeout))
+		}
+	}()
+	if err := printReplies(s.Stdout, conn, client.Node); err != nil {
+		return err
+	}
+	select {
+	case err := <-inputErr:
+		return err
+	default: // after quit, standard input may still be open
+		return nil
+	}
+}
+
+// sendLines ends each line with CRLF, which memcached's protocol requires after a value. It returns only
+// errors of the input, since the reader of conn learns of the others.
+func sendLines(conn net.Conn, in io.Reader) error {
+	lines := textio.NewLineReader(in, maxCommandText)
+	for {
+		line, err := lines.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return exit.Misused("line %d: %w", lines.Number, err)
+		}
+		line = bytes.TrimSuffix(line, []byte("\n"))
+		line = bytes.TrimSuffix(line, []byte("\r"))
+		if _, err := io.WriteString(conn, string(line)+"\r\n"); err != nil {
+			return nil
+		}
+	}
+}
+
+// printReplies prints by lines, so that a terminal's escaping does not split a character or a CRLF.
+func printReplies(out io.Writer, conn net.Conn, addr string) error {
+	replies := bufio.NewReaderSize(conn, 64<<10)
+	for {
+		line, readErr := replies.ReadSlice('\n')
+		if err := session.PrintValue(out, line, false); err != nil {
+			return err
+		}
+		switch readErr {
+		case nil, bufio.ErrBufferFull:
+		case io.EOF:
+			return nil
+		default:
+			return exit.Unreachable("%s: the connection was lost: %w", addr, remote.Cause(readErr))
+		}
+	}
+}

@@ -50,7 +50,12 @@ func (a address) patience() time.Duration {
 
 func (a address) dial(ctx context.Context) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: a.patience()}
-	return dialer.DialContext(ctx, a.network, a.place)
+	conn, err := dialer.DialContext(ctx, a.network, a.place)
+	if udp, ok := conn.(*net.UDPConn); ok {
+		// macOS refuses a datagram that exceeds the send buffer, which has 9 KiB by default.
+		udp.SetWriteBuffer(2 * maxFrame)
+	}
+	return conn, err
 }
 
 // read reads the bytes of one frame from a connection to a.

@@ -3,6 +3,7 @@ package testutil
 import (
 	"os"
 	"os/exec"
+	"runtime"
 	"testing"
 )
 
@@ -20,10 +21,18 @@ func Lacks(t testing.TB, what string) {
 func NeedTools(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
+		if path, err := exec.LookPath(program); err != nil || isAppleStub(path) {
 			Lacks(t, "the program "+program+"; '.ci/run tools' installs it")
 		}
 	}
+}
+
+// isAppleStub reports whether path only offers to install Apple's command line tools, as it does on a new Mac.
+func isAppleStub(path string) bool {
+	if runtime.GOOS != "darwin" || path != "/usr/bin/git" && path != "/usr/bin/python3" {
+		return false
+	}
+	return exec.Command("/usr/bin/xcode-select", "--print-path").Run() != nil
 }
 
 // Output runs cmd and returns its standard output and error. It ends the test if cmd fails.

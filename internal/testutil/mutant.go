@@ -1,6 +1,7 @@
 package testutil
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -70,9 +71,22 @@ func buildMutants(t *testing.T, sources map[string]string, program string) {
 	Output(t, exec.Command("go", "test", "-c", "-vet=off", noSymbols, allTests, "-overlay", overlay, "-o", program))
 }
 
-// ReadSource returns the contents of a file.
+// inheritedOverlay returns the replacements of the overlay in GOFLAGS, such as that of .ci/macos.
+func inheritedOverlay(t *testing.T) map[string]string {
+	overlay := struct{ Replace map[string]string }{map[string]string{}}
+	for option := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {
+		if file, ok := strings.CutPrefix(option, "-overlay="); ok {
+			text, err := os.ReadFile(file)
+			Must(t, err)
+			Must(t, json.Unmarshal(text, &overlay))
+		}
+	}
+	return overlay.Replace
+}
+
+// ReadSource returns the contents of a file, as the go command sees it if path is absolute.
 func ReadSource(t *testing.T, path string) string {
-	source, err := os.ReadFile(path)
+	source, err := os.ReadFile(cmp.Or(inheritedOverlay(t)[path], path))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +103,7 @@ func WriteOverlay(t *testing.T, sources map[string]string) (file string) {
 		}
 		return path
 	}
-	replace := map[string]string{}
+	replace := inheritedOverlay(t) // the flag overrides GOFLAGS
 	for path, source := range sources {
 		replace[path] = write(filepath.Base(filepath.Dir(path))+"-"+filepath.Base(path), []byte(source))
 	}

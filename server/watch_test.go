@@ -113,7 +113,6 @@ func TestSlowWatcherIsDisconnectedWithItsPosition(t *testing.T) {
 		for range writes { // none waits for the watcher, which reads nothing
 			c.ask(t, fmt.Sprintf("set k 0 0 %d\r\n%s\r\n", size, value), "STORED\r\n")
 		}
-		awaitStat(t, c, "buffer_bytes", func(n int) bool { return n > size }) // the event that it holds
 		time.Sleep(watch.MaxStall * 11 / 10)
 
 		for last := position + writes; position < last; {

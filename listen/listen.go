@@ -15,10 +15,9 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
-)
 
-// wsaRefused is how Windows says that nobody listens.
-const wsaRefused = syscall.Errno(10061)
+	"weensydb/internal/sys/errno"
+)
 
 // Unix listens on the socket of that path. One that a process which was killed has left
 // there is removed first.
@@ -65,7 +64,7 @@ func removeDead(path string) error {
 	case err == nil:
 		c.Close()
 		return nil
-	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, wsaRefused):
+	case errno.Is(err, syscall.ECONNREFUSED):
 		return os.Remove(path)
 	}
 	return nil // it may be busy, or another user's: listening will fail, and say why

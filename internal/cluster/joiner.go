@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/sys/errno"
 )
 
 // errTemporary marks a failure to reach a joining node that may end by itself: packets were lost, or
@@ -92,5 +93,5 @@ func (adm *administrator) checkReachable(ctx context.Context, address string) er
 // isPacketLoss reports whether an attempt to connect has had no answer from the host.
 func isPacketLoss(err error) bool {
 	netErr, ok := errors.AsType[net.Error](err)
-	return ok && netErr.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
+	return ok && netErr.Timeout() || errno.Is(err, syscall.EHOSTUNREACH, syscall.ENETUNREACH)
 }

@@ -13,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -85,8 +84,9 @@ func inspected(t *testing.T, dir string, flags ...string) clitest.Outcome {
 	t.Helper()
 	o := clitest.Invoke(t, "", append([]string{"inspect", dir}, flags...)...)
 	identity := regexp.MustCompile(`(?m)^(log +)[0-9a-f]{16}`)
-	o.Stdout = identity.ReplaceAllString(strings.ReplaceAll(o.Stdout, dir, "DIR"), "${1}LOG")
-	o.Stderr = strings.ReplaceAll(o.Stderr, dir, "DIR")
+	paths := strings.NewReplacer(dir+string(filepath.Separator), "DIR/", dir, "DIR")
+	o.Stdout = identity.ReplaceAllString(paths.Replace(o.Stdout), "${1}LOG")
+	o.Stderr = paths.Replace(o.Stderr)
 	return o
 }
 
@@ -250,9 +250,6 @@ func newLarge(t *testing.T) (dir string) {
 // TestInspectPipe: whoever has seen enough of the records closes the pipe, and
 // nothing is said about it.
 func TestInspectPipe(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows has no SIGPIPE, and writing to a closed pipe is another error there")
-	}
 	dir := newLarge(t)
 	seeOne := func(t *testing.T, r *os.File) {
 		line, err := bufio.NewReader(r).ReadString('\n')
@@ -295,6 +292,22 @@ func TestInspectPipe(t *testing.T) {
 			t.Errorf("exit code %d: %s", code, &stderr)
 		}
 	})
+}
+
+// A command that does not expect a closed pipe fails, but without a message.
+func TestClosedOutputIsNotReported(t *testing.T) {
+	t.Parallel()
+	r, w := testutil.Pipe(t)
+	r.Close()
+	var stderr bytes.Buffer
+	cmd := exec.Command(os.Args[0], "lab", "list")
+	cmd.Env = append(os.Environ(), clitest.AsProgram+"=yes")
+	cmd.Stdout, cmd.Stderr = w, &stderr
+	testutil.Must(t, cmd.Start())
+	cmd.Wait() // on Unix, its error is SIGPIPE
+	if stderr.Len() > 0 {
+		t.Errorf("%v: %s", cmd.ProcessState, &stderr)
+	}
 }
 
 // full is a writer that takes nothing.

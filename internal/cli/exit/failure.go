@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weensydb/internal/sys/errno"
 	"weensydb/internal/textio"
 )
 
@@ -98,7 +99,7 @@ const MaxTold = 20
 
 // Ended returns err, or nil if it is a broken pipe: the reader of the output has exited.
 func Ended(err error) error {
-	if errors.Is(err, syscall.EPIPE) {
+	if errno.Is(err, syscall.EPIPE) {
 		return nil
 	}
 	return err

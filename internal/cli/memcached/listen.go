@@ -16,6 +16,7 @@ import (
 	"weensydb/internal/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/endpoint"
+	"weensydb/internal/sys/errno"
 	"weensydb/internal/textio"
 	"weensydb/listen"
 )
@@ -158,7 +159,7 @@ func (a address) listen(open []endpoint.Listener) (_ []endpoint.Listener, err er
 		switch {
 		case failed == nil:
 			open, found = append(open, endpoint.Listener{Listener: l, Options: options}), true
-		case errors.Is(failed, syscall.EADDRNOTAVAIL), errors.Is(failed, syscall.EAFNOSUPPORT):
+		case errno.Is(failed, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT):
 			err = failure(at, failed)
 		default:
 			return open, failure(at, failed)

@@ -3,13 +3,10 @@
 package ports
 
 import (
-	"errors"
 	"syscall"
+
+	"weensydb/internal/sys/errno"
 )
 
-// IsInUse reports whether err means that an address is in use. Windows uses a number
-// other than syscall.EADDRINUSE.
-func IsInUse(err error) bool {
-	const wsaAddrInUse = syscall.Errno(10048)
-	return errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, wsaAddrInUse)
-}
+// IsInUse reports whether err means that an address is in use.
+func IsInUse(err error) bool { return errno.Is(err, syscall.EADDRINUSE) }

@@ -20,6 +20,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/backupreply"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/sys/errno"
 	"weensydb/wire"
 )
 
@@ -324,7 +325,7 @@ func (c *Client) read() error {
 // lost says that the connection is of no more use, and why.
 func (c *Client) lost(err error) error {
 	c.Broken = true
-	closed := handshake.Closed(err) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
+	closed := handshake.Closed(err) || errno.Is(err, syscall.EPIPE, syscall.ECONNRESET)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("it did not answer within %v", c.Timeout)

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"runtime"
 	"slices"
+	"syscall"
 	"time"
 
 	"golang.org/x/term"
@@ -15,6 +18,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/supervise"
+	"weensydb/internal/sys/errno"
 	"weensydb/internal/textio"
 )
 
@@ -76,9 +80,18 @@ func (s *Session) Report(err error) int {
 		prefix = ""
 	}
 	for _, e := range exit.JoinMistakes(nil, err) {
-		fmt.Fprintf(s.Stderr, "%s%s\n", prefix, exit.ErrorText(e))
+		if !replacesSIGPIPE(e) {
+			fmt.Fprintf(s.Stderr, "%s%s\n", prefix, exit.ErrorText(e))
+		}
 	}
 	return exit.Code(err)
+}
+
+// replacesSIGPIPE reports whether err is how Windows says that the reader of standard output has exited. On Unix, the
+// signal ends the process without a message.
+func replacesSIGPIPE(err error) bool {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	return runtime.GOOS == "windows" && ok && failed.Path == os.Stdout.Name() && errno.Is(failed, syscall.EPIPE)
 }
 
 // IsTerminal reports whether the stream f is a terminal.

@@ -86,7 +86,7 @@ func TestAbandonedFilesAreRemoved(t *testing.T) {
 
 func TestOnlyTheTimeOfVerificationIsReadableByOthers(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		return // its files have no modes
+		t.Skip("Windows has no file modes")
 	}
 	dir := t.TempDir()
 	w := archivetest.NewWriter(t, archive.Dir(dir), archivetest.Identity, start)

@@ -114,7 +114,7 @@ func (d Dir) Open(ctx context.Context, name string, offset, length int64) (io.Re
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	file, err := os.Open(d.path(name))
+	file, err := disk.OpenShared(d.path(name))
 	if err != nil {
 		return nil, err
 	}

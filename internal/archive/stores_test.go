@@ -159,3 +159,16 @@ func TestRetentionUnderALock(t *testing.T) {
 		}
 	}
 }
+
+// Pruning must not fail because a restore is reading, which is the default on Windows.
+func TestDirDeletesAnOpenFile(t *testing.T) {
+	dir := archive.Dir(t.TempDir())
+	testutil.Must(t, dir.Create(t.Context(), "name", []byte("data")))
+	reader, err := dir.Open(t.Context(), "name", 0, archive.ToEnd)
+	testutil.Must(t, err)
+	defer reader.Close()
+	testutil.Must(t, dir.Delete(t.Context(), "name"))
+	if data, err := io.ReadAll(reader); string(data) != "data" || err != nil {
+		t.Errorf("the reader gets %q, %v", data, err)
+	}
+}

@@ -8,6 +8,9 @@ import (
 	"syscall"
 )
 
+// OpenShared opens a file for reading.
+func OpenShared(path string) (*os.File, error) { return os.Open(path) }
+
 // SyncDir makes the entries of a directory durable. File systems that have no
 // such operation, like some network shares, are accepted.
 func SyncDir(path string) error {

@@ -9,6 +9,22 @@ import (
 	"golang.org/x/sys/windows"
 )
 
+// OpenShared opens a file for reading. Unlike os.Open, it succeeds while the file is being renamed or another link to
+// it is being deleted, and it does not prevent either.
+func OpenShared(path string) (*os.File, error) {
+	name, err := windows.UTF16PtrFromString(path)
+	if err != nil {
+		return nil, &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	const share = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
+	const flags = windows.FILE_FLAG_BACKUP_SEMANTICS // as in os.Open, the file may be a directory
+	handle, err := windows.CreateFile(name, windows.GENERIC_READ, share, nil, windows.OPEN_EXISTING, flags, 0)
+	if err != nil {
+		return nil, &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	return os.NewFile(uintptr(handle), path), nil
+}
+
 // SyncDir does nothing: on Windows, Rename itself writes through.
 func SyncDir(string) error { return nil }
 

@@ -2,11 +2,13 @@
 package progress
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
 	"time"
+	"unicode/utf8"
 
 	"github.com/docker/go-units"
 	"github.com/schollz/progressbar/v3"
@@ -99,9 +101,24 @@ func newPercentBar(out io.Writer, spins bool) *progressbar.ProgressBar {
 	if spins {
 		full = -1
 	}
-	return progressbar.NewOptions(full, progressbar.OptionSetWriter(out), progressbar.OptionSetWidth(barWidth),
+	return progressbar.NewOptions(full, progressbar.OptionSetWriter(&eraser{out: out}), progressbar.OptionSetWidth(barWidth),
 		progressbar.OptionSetPredictTime(false), progressbar.OptionSetElapsedTime(false),
 		progressbar.OptionSetSpinnerChangeInterval(0), progressbar.OptionClearOnFinish())
+}
+
+// An eraser blanks the line when the library only returns to its start, as it does on Windows.
+type eraser struct {
+	out   io.Writer
+	width int // of the longest line, in columns
+}
+
+func (e *eraser) Write(p []byte) (int, error) {
+	if string(p) == "\r" {
+		_, err := fmt.Fprintf(e.out, "\r%*s\r", e.width, "")
+		return len(p), err
+	}
+	e.width = max(e.width, utf8.RuneCount(bytes.Trim(p, "\r")))
+	return e.out.Write(p)
 }
 
 // End removes the bar.

@@ -7,12 +7,35 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
+
+	"weensydb/internal/sys/errno"
 )
 
-// SocketDir is like t.TempDir, but its path is short enough for Unix sockets.
+// NeedUnixSockets calls Lacks if the system has no Unix sockets. Windows has them, but Wine does not.
+func NeedUnixSockets(t testing.TB) {
+	t.Helper()
+	if _, err := net.Dial("unix", "no such socket"); errno.Is(err, syscall.EAFNOSUPPORT) {
+		Lacks(t, "Unix sockets")
+	}
+}
+
+// NeedUDP calls Lacks if Go cannot open a UDP socket. On Windows it sets SIO_UDP_NETRESET, which Wine does not have.
+func NeedUDP(t testing.TB) {
+	t.Helper()
+	c, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if errno.Is(err, syscall.EOPNOTSUPP) {
+		Lacks(t, "UDP sockets: "+err.Error())
+	}
+	Must(t, err)
+	c.Close()
+}
+
+// SocketDir is like t.TempDir, but its path is short enough for Unix sockets. It calls NeedUnixSockets.
 func SocketDir(t testing.TB) string {
 	t.Helper()
+	NeedUnixSockets(t)
 	dir, err := os.MkdirTemp("", "weensy")
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +56,13 @@ func PeerAddrs[ID ~string](t testing.TB, network string, count int) map[ID]strin
 	if runtime.GOOS == "linux" { // on its own address, nothing takes the port before the peer does
 		host = fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
 	}
-	dir := SocketDir(t)
+	var dir string
+	switch network {
+	case "unix":
+		dir = SocketDir(t)
+	case "udp":
+		NeedUDP(t)
+	}
 	all := map[ID]string{}
 	for i := 1; i <= count; i++ {
 		id := ID(fmt.Sprint(i))

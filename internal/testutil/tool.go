@@ -35,6 +35,14 @@ func isAppleStub(path string) bool {
 	return exec.Command("/usr/bin/xcode-select", "--print-path").Run() != nil
 }
 
+// NeedFineClock skips a test that expects every request to take a measurable time.
+func NeedFineClock(t testing.TB) {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no fine clock: a request can take less than one tick")
+	}
+}
+
 // Output runs cmd and returns its standard output and error. It ends the test if cmd fails.
 func Output(t testing.TB, cmd *exec.Cmd) string {
 	t.Helper()

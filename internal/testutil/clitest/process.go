@@ -17,7 +17,7 @@ import (
 func NeedShell(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("this test needs a POSIX shell, which Windows has not")
+		t.Skip("Windows has no POSIX shell")
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -85,6 +85,7 @@ func StartAs(t *testing.T, cmd *exec.Cmd) *Child {
 	}
 	t.Cleanup(func() {
 		c.Cmd.Process.Kill() // fails if it has ended, as it should have
+		c.Cmd.Process.Wait() // Windows cannot remove the files and the directory of a running process
 		stderr.Close()
 	})
 	if err := stderr.SetReadDeadline(time.Now().Add(Patience)); err != nil && runtime.GOOS != "windows" {

@@ -76,8 +76,7 @@ func serve(s Server) error {
 
 // StartServer starts a Server that is killed at the end of the test.
 func StartServer(t testing.TB) *Server {
-	dir := testutil.SocketDir(t)
-	s := &Server{Addr: "unix:" + filepath.Join(dir, "socket"), Dir: filepath.Join(dir, "db")}
+	s := &Server{Addr: testutil.ReserveAddr(t), Dir: filepath.Join(t.TempDir(), "db")}
 	s.Start(t)
 	return s
 }

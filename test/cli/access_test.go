@@ -187,7 +187,7 @@ func TestAccessErrors(t *testing.T) {
 	expectText(t, exit.CodeRefused, remote.NotFound, "", append([]string{"get", "a:1"}, alice...)...)
 	expectText(t, exit.CodeRefused, advice, "", append([]string{"export"}, alice...)...)
 	for _, command := range []string{"lock", "elect", "take"} {
-		expectText(t, exit.CodeRefused, advice, "", slices.Concat([]string{command, "b"}, alice, []string{"--", "false"})...)
+		expectText(t, exit.CodeRefused, advice, "", slices.Concat([]string{command, "b"}, alice, []string{"--", os.Args[0]})...)
 	}
 }
 

@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/textio"
 	"weensydb/stable"
 )
 
@@ -47,7 +49,7 @@ func TestBackupRestore(t *testing.T) {
 		t.Errorf("inspect --records: %d items: %.1000s", n, items)
 	}
 	restored := filepath.Join(dir, "new")
-	if o = clitest.Invoke(t, "", "restore", file, restored); o.Code != exit.CodeOK || !strings.Contains(o.Stdout, "serve --dir "+restored) {
+	if o = clitest.Invoke(t, "", "restore", file, restored); o.Code != exit.CodeOK || !strings.Contains(o.Stdout, textio.ShellJoin("serve", "--dir", restored)) {
 		t.Fatalf("restore: %+v", o)
 	}
 	if o = clitest.Invoke(t, "", "verify", restored); o.Code != exit.CodeOK || !strings.HasPrefix(o.Stdout, "whole: a snapshot of position 1") {
@@ -84,7 +86,7 @@ func TestBackupFile(t *testing.T) {
 		{"backup DIR/f", exit.CodeOK, "0 items: verified"},
 		{"export DIR/g", exit.CodeOK, "0 items"},
 		{"restore DIR/f FILE", exit.CodeUsage, "not a directory"},
-		{"restore DIR/nothing DIR/n", exit.CodeUsage, "no such file"},
+		{"restore DIR/nothing DIR/n", exit.CodeUsage, syscall.ENOENT.Error()},
 		{"restore FILE DIR/n", exit.CodeRefused, "there is damaged: at byte 4: the file ends within its header"},
 		{"restore DIR/f DIR/n", exit.CodeOK, "position"}, // what the failed one left is no obstacle
 		{"restore DIR/f DIR/n", exit.CodeUsage, "is not empty"},
@@ -97,7 +99,7 @@ func TestBackupFile(t *testing.T) {
 		{"verify FILE", exit.CodeOK, "whole: 0 items in 0 blocks"},
 	} {
 		args := strings.NewReplacer("FILE", file, "DIR", dir).Replace(c.args)
-		says(t, c.code, c.want, strings.Split(args, " ")...)
+		says(t, c.code, c.want, testutil.Arguments(args)...)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, "*.tmp")); len(left) > 0 {
 		t.Errorf("left behind: %q", left)
@@ -233,7 +235,7 @@ func TestBackupKeep(t *testing.T) {
 	}
 	backup := func(args string, code int, want ...string) {
 		t.Helper()
-		o := clitest.Invoke(t, "", strings.Fields("backup --force "+args)...)
+		o := clitest.Invoke(t, "", testutil.Arguments("backup --force "+args)...)
 		if written, _, ok := strings.Cut(o.Stdout, ": position"); ok {
 			clitest.Succeed(t, "", "verify", written)
 			check(t, os.Remove(written))

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -248,7 +249,7 @@ func TestFailedRestoreLeavesNoEmptyDatabase(t *testing.T) {
 	for _, c := range []struct {
 		file, stray, flag, want string
 	}{
-		{file: filepath.Join(t.TempDir(), "missing"), want: "no such file"},
+		{file: filepath.Join(t.TempDir(), "missing"), want: syscall.ENOENT.Error()},
 		{file: t.TempDir()},
 		{file: clitest.InputFile(t, gzipped(backup)), want: "gzip"},
 		{file: clitest.InputFile(t, strings.Replace(backup, "value", "vAlue", 1)), flag: "--cancel-flush", want: "is damaged"},
@@ -290,9 +291,11 @@ func TestRestoreIntoADirectoryWithOtherFiles(t *testing.T) {
 	check(t, os.Remove(mark))
 
 	// The link makes the directory impossible to mark, even for root.
-	check(t, os.Symlink(filepath.Join(dir, "missing", "file"), mark))
-	says(t, exit.CodeUsage, "is not empty", "restore", file, dir)
-	check(t, os.Remove(mark))
+	t.Run("cannot be marked", func(t *testing.T) {
+		testutil.Symlink(t, filepath.Join(dir, "missing", "file"), mark)
+		says(t, exit.CodeUsage, "is not empty", "restore", file, dir)
+		check(t, os.Remove(mark))
+	})
 	clitest.OpenIn(t, dir)
 }
 

@@ -28,7 +28,7 @@ import (
 func startArchiver(t *testing.T, until, url, server string, flags ...string) *clitest.Child {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("needs SIGTERM")
+		t.Skip("Windows has no way to send SIGTERM to a process")
 	}
 	c := clitest.Start(t, append([]string{"archive", "run", url, "--server", server, "--interval", "100ms"}, flags...)...)
 	c.Expect(until)
@@ -60,7 +60,7 @@ func undoFlush(t *testing.T, url string, flags ...string) []string {
 		command = printedRestore.FindStringSubmatch(clitest.Succeed(t, "", append([]string{"archive", "log", url}, flags...)...))
 		return command != nil
 	})
-	args := strings.Fields(strings.NewReplacer("'", "", `"`, "").Replace(command[1]))
+	args := testutil.Arguments(strings.NewReplacer("'", "", `"`, "").Replace(command[1]))
 	backup, dir := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "data")
 	args[slices.Index(args, "before.backup")] = backup
 	clitest.Succeed(t, "", args...)

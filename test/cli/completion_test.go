@@ -18,6 +18,7 @@ import (
 // TestBashCompletion presses the key, so to speak: it calls the function that
 // the script registers, as bash does. The builtins that bash 3.2 lacks are turned off.
 func TestBashCompletion(t *testing.T) {
+	clitest.NeedShell(t) // the bash.exe of Windows starts WSL
 	testutil.NeedTools(t, "bash")
 	dir := t.TempDir()
 	completion := clitest.InputFile(t, clitest.Invoke(t, "", "completion", "bash").Stdout)

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -155,7 +156,7 @@ func TestImportMistakes(t *testing.T) {
 		want string
 	}{
 		{[]string{"--server", clitest.WithoutProtocol(t, weensy)}, exit.CodeUsage, "import needs the memcache listener"},
-		{[]string{"--server", memcache, "/no/such"}, exit.CodeUsage, "no such file"},
+		{[]string{"--server", memcache, filepath.Join(t.TempDir(), "missing")}, exit.CodeUsage, syscall.ENOENT.Error()},
 		{[]string{"--server", memcache, t.TempDir()}, exit.CodeRefused, "is a directory"},
 		{[]string{"--server", memcache, "--from-memcached", memcache}, exit.CodeUsage, "is also the target server"},
 		{[]string{"--server", weensy, "--from-memcached", memcache}, exit.CodeUsage, "is also the target server"},

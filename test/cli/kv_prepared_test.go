@@ -100,7 +100,7 @@ func TestPreparedBackup(t *testing.T) {
 		{"inspect --records " + file, "", `"kind":"aborted","key":"t2"`},
 		{"restore " + file + " " + filepath.Join(dir, "restored"), "", "start it"},
 	} {
-		if o := clitest.Invoke(t, c.stdin, strings.Split(c.args, " ")...); o.Code != 0 || !strings.Contains(o.Stdout, c.stdout) {
+		if o := clitest.Invoke(t, c.stdin, testutil.Arguments(c.args)...); o.Code != 0 || !strings.Contains(o.Stdout, c.stdout) {
 			t.Fatalf("%s: %+v, want %q", c.args, o, c.stdout)
 		}
 	}

@@ -39,7 +39,7 @@ type commandLine struct {
 func allSay(t *testing.T, prefix string, lines []commandLine) {
 	t.Helper()
 	for _, c := range lines {
-		says(t, c.code, c.want, strings.Fields(prefix+" "+c.args)...)
+		says(t, c.code, c.want, testutil.Arguments(prefix+" "+c.args)...)
 	}
 }
 

@@ -12,16 +12,8 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// TestCreateFile: what is not a regular file is left alone, and a link leads to where it did.
-func TestCreateFile(t *testing.T) {
-	dir := testutil.SocketDir(t)
-	target, link, socket := filepath.Join(dir, "target"), filepath.Join(dir, "link"), filepath.Join(dir, "socket")
-	if err := os.WriteFile(target, []byte("old"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink("target", link); err != nil {
-		testutil.Lacks(t, "the right to create symbolic links: "+err.Error())
-	}
+func TestCreateFileRefusesASocket(t *testing.T) {
+	socket := filepath.Join(testutil.SocketDir(t), "socket")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -30,6 +22,15 @@ func TestCreateFile(t *testing.T) {
 	if _, err := files.CreateFile(socket, true); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("a socket: %v", err)
 	}
+}
+
+func TestCreateFileKeepsALink(t *testing.T) {
+	dir := t.TempDir()
+	target, link := filepath.Join(dir, "target"), filepath.Join(dir, "link")
+	if err := os.WriteFile(target, []byte("old"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	testutil.Symlink(t, "target", link)
 	file, err := files.CreateFile(link, true)
 	if err != nil {
 		t.Fatal(err)

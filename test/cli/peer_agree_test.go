@@ -186,7 +186,7 @@ func TestAgreeInput(t *testing.T) {
 
 func TestAgreeAlone(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot send an interrupt")
+		t.Skip("Windows has no way to send SIGINT to a process")
 	}
 	t.Parallel()
 	dir := makeGroup(t)

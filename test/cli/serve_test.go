@@ -18,7 +18,7 @@ import (
 func needSignals(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("on Windows a process cannot be sent SIGINT or SIGTERM by another")
+		t.Skip("Windows has no way to send SIGINT or SIGTERM to a process")
 	}
 }
 
@@ -50,6 +50,22 @@ func TestServe(t *testing.T) {
 			testutil.Talk(t, testutil.Dial(t, again.Expect(`^  weensy +(.*)$`)), "get k\r\n", "VALUE k 5 #1\r\nhello\r\nEND\r\n")
 		})
 	}
+}
+
+// TestServeAfterAKill needs no signals, so it also runs on Windows.
+func TestServeAfterAKill(t *testing.T) {
+	t.Parallel()
+	args := []string{"serve", "--dir", t.TempDir(), "--weensy", "127.0.0.1:0", "--memcache", "", "--memory", "64m"}
+	c := clitest.Start(t, args...)
+	weensy := c.Expect(`^  weensy +(.*)$`)
+	if advice := c.Expect(`^  stop +(Ctrl-C.*)$`); strings.Contains(advice, "SIGTERM") == (runtime.GOOS == "windows") {
+		t.Errorf("on %s, the advice is %q", runtime.GOOS, advice)
+	}
+	testutil.Talk(t, testutil.Dial(t, weensy), "set k 5\r\nhello", "STORED #1\r\n")
+	c.Signal(os.Kill)
+	c.Exit()
+	again := clitest.Start(t, args...)
+	testutil.Talk(t, testutil.Dial(t, again.Expect(`^  weensy +(.*)$`)), "get k\r\n", "VALUE k 5 #1\r\nhello\r\nEND\r\n")
 }
 
 // TestServeCache: with --cache nobody expects anything to survive.

@@ -54,7 +54,8 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 		return err
 	}
 	backupfile.WarnOfFlush(s.Stderr, image, "To keep them, empty the directory, and restore again with --cancel-flush")
-	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with 'weensydb serve --dir %s'", c.Dir, info.Position, info.Size, c.Dir), nil)
+	start := textio.ShellJoin("weensydb", "serve", "--dir", c.Dir)
+	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with '%s'", c.Dir, info.Position, info.Size, start), nil)
 }
 
 func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, err error) {
@@ -129,11 +130,14 @@ func warnOfRestore(s *session.Session, b *backupfile.Backup) {
 
 // checkRestore reports why a directory cannot be made.
 func checkRestore(dir string) error {
-	entries, err := os.ReadDir(dir)
-	switch {
+	switch info, err := os.Stat(dir); {
 	case errors.Is(err, os.ErrNotExist):
 		return nil
-	case err != nil:
+	case err == nil && !info.IsDir(): // on Windows, ReadDir would report that it does not exist
+		return exit.Misused("%s is not a directory", textio.Line(dir))
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
 		return exit.Misused("%w", err)
 	}
 	// An interrupted restore leaves these, or a node that has waited for a cluster.

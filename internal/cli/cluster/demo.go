@@ -287,7 +287,7 @@ func (d *demo) instructions(status admin.Status) string {
 		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%s\t%s\t%s\n", n.id, n.cmd.Process.Pid, role, n.memcache, n.weensy, n.http, n.peer)
 	}
 	w.Flush()
-	survivor, program := d.nodes[leader.id%demoNodes], textio.ShellJoin(os.Args[0])
+	survivor, program := d.nodes[leader.id%demoNodes], textio.ShellProgram(os.Args[0])
 	fmt.Fprintf(&text, `
 Every node serves the web console at its HTTP address. Open that of a follower:
   http://%[9]s/

@@ -2,7 +2,9 @@ package files
 
 import (
 	"io"
+	"io/fs"
 	"os"
+	"syscall"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
@@ -28,6 +30,10 @@ func OpenInput(s *session.Session, name string) (*Input, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, exit.Misused("%w", err)
+	}
+	if info, err := file.Stat(); err == nil && info.IsDir() { // Windows would only say "Incorrect function"
+		file.Close()
+		return nil, &fs.PathError{Op: "read", Path: name, Err: syscall.EISDIR}
 	}
 	return &Input{file, name, SizeOf(file), file}, nil
 }

@@ -94,7 +94,7 @@ func init() {
 		{'B', "protocol", "NAME", "Accept only ascii (text and meta), only binary, or both. Default: auto.", honored((*settings).setProtocol)},
 		{'m', "memory-limit", "MIB", "Memory for items, in MiB. Default: 64.", honored((*settings).setMemory)},
 		{'M', "disable-evictions", "", "Reject writes instead of evicting when memory is full.", enables(func(s *settings) *bool { return &s.config.NoEviction })},
-		{'e', "memory-file", "FILE", "Save the cache here on SIGUSR1 or SIGTERM, and restore it at startup.", stores(func(s *settings) *string { return &s.config.CacheFile })},
+		{'e', "memory-file", "FILE", "Save the cache here on Ctrl-C, SIGUSR1 or SIGTERM, and restore it at startup.", stores(func(s *settings) *string { return &s.config.CacheFile })},
 		{'I', "max-item-size", "SIZE", "Maximum item size, from 1k to 512m. Default: 1m.", honored((*settings).setMaxItemSize)},
 		{'c', "conn-limit", "N", "Maximum open connections. Default: 1024.", counts(1, maxCount, func(s *settings) *int { return &s.config.MaxConns })},
 		{'t', "threads", "N", "Maximum threads that run at once. Default: the number of CPUs.", counts(1, 1024, func(s *settings) *int { return &s.threads })},
@@ -140,7 +140,7 @@ func init() {
 		{'k', "lock-memory", "", "", ignored("memory is not locked; disable swap for the service instead")},
 		{'r', "enable-coredumps", "", "", ignored("a crash prints stack traces; for a core file, set GOTRACEBACK=crash and ulimit -c")},
 
-		{'A', "enable-shutdown", "", "", refused("clients cannot stop the server; send SIGTERM instead")},
+		{'A', "enable-shutdown", "", "", refused("clients cannot stop the server; press Ctrl-C or, on Unix, send SIGTERM instead")},
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime"
 	"time"
 
 	"weensydb/internal/cli/child"
@@ -40,11 +41,16 @@ type Command struct {
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
+	const peers = "1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003"
+	setPeers, shell, fence := "export WEENSYDB_PEERS="+peers, "sh -c", "$WEENSYDB_FENCE"
+	if runtime.GOOS == "windows" {
+		setPeers, shell, fence = "$env:WEENSYDB_PEERS = '"+peers+"'", "powershell -Command", "$env:WEENSYDB_FENCE"
+	}
 	return `Runs the command after '--' while holding a lock shared by a fixed group of peers, and exits with the command's status. Try it in three shells, with --id 1, 2 and 3:
 
-  export WEENSYDB_PEERS=1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
+  ` + setPeers + `
 
-  weensydb peer mutex --id 1 -- sh -c 'echo $WEENSYDB_FENCE; sleep 3'
+  weensydb peer mutex --id 1 -- ` + shell + ` 'echo ` + fence + `; sleep 3'
 
 After its command ends, a peer keeps running until the others have finished, because they need its replies; Ctrl-C exits immediately. Without a command, it only replies to the others until Ctrl-C.
 

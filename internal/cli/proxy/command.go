@@ -31,7 +31,7 @@ func (*Command) Help() string {
 
 The keys of the --config file are the names of the flags. Each [[listener]] table inherits the keys at the top of the file.
 
-SIGHUP reloads that file without closing clients. Certificates and passwords are also reloaded when their files change. On SIGINT (Ctrl-C) or SIGTERM the proxy finishes pending requests and exits with code 0.`
+SIGHUP reloads that file without closing clients. On Windows, restart the proxy instead. Certificates and passwords are also reloaded when their files change. On SIGINT (Ctrl-C) or SIGTERM the proxy finishes pending requests and exits with code 0.`
 }
 
 // Run executes the command.

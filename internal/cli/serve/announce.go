@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -39,7 +40,7 @@ func (p *process) announce(db *instance, http string) {
 		{"memory", memory + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
 		{"directory", p.directory()},
 		{"security", p.protection() + exceptions(db.own)},
-		{"stop", fmt.Sprintf("Ctrl-C, or SIGTERM to process %d; drain timeout %v", os.Getpid(), p.connectionDrain())},
+		{"stop", fmt.Sprintf("%s; drain timeout %v", howToStop(), p.connectionDrain())},
 	}
 	var files []string
 	for _, f := range p.Config.SSD.Files {
@@ -133,4 +134,11 @@ func bound(first string, configured []string) string {
 		return "off"
 	}
 	return strings.Join(append([]string{first}, configured[1:]...), " ")
+}
+
+func howToStop() string {
+	if runtime.GOOS == "windows" { // no other process can send it a signal
+		return "Ctrl-C"
+	}
+	return fmt.Sprint("Ctrl-C, or SIGTERM to process ", os.Getpid())
 }

@@ -160,7 +160,7 @@ func (c *composer) addAdmin() {
 	}
 	var lines []string
 	for _, v := range variables {
-		lines = append(lines, "export "+v.Name+"="+textio.ShellJoin(v.Value))
+		lines = append(lines, "export "+v.Name+"="+textio.QuotePOSIX(v.Value))
 	}
 	c.addLines(profilePath, forAll, lines)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/testutil"
 )
 
 // What was sent is answered, all of it and in order, also by halves of a
@@ -16,7 +17,7 @@ import (
 // TestHalfClose sends far more than any buffer holds, closes its half, and only
 // then starts to read.
 func TestHalfClose(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "memcache")
+	socket := filepath.Join(testutil.SocketDir(t), "memcache")
 	db := openWith(t, func(c *weensydb.Config) {
 		c.Memcache = []string{"127.0.0.1:0"}
 		c.Weensy = []string{"127.0.0.1:0", "unix:" + socket}

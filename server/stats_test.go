@@ -6,7 +6,6 @@ import (
 	"net"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,12 +147,6 @@ func TestHotKeys(t *testing.T) {
 	}
 }
 
-func needFineClock(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("a request can take less than one tick of the clock")
-	}
-}
-
 // slowEntries returns the entries of the slow log that have the given commands.
 func (c *conn) slowEntries(t *testing.T, commands string) (entries []statValues) {
 	t.Helper()
@@ -174,7 +167,7 @@ func (c *conn) slowEntries(t *testing.T, commands string) (entries []statValues)
 
 func TestSlowLogShowsNoSecrets(t *testing.T) {
 	t.Parallel()
-	needFineClock(t)
+	testutil.NeedFineClock(t)
 	db := openWithUsers(t, func(c *weensydb.Config) { c.SlowThreshold = time.Nanosecond })
 	c := db.dial(t, db.MemcacheAddr())
 	c.ask(t, "set secret 0 0 10\r\napp secret\r\n", "STORED\r\n")
@@ -203,7 +196,7 @@ func TestSlowLogShowsNoSecrets(t *testing.T) {
 
 func TestSlowLogAndWaits(t *testing.T) {
 	t.Parallel()
-	needFineClock(t)
+	testutil.NeedFineClock(t)
 	db := openWith(t, func(c *weensydb.Config) { c.SlowThreshold = time.Nanosecond })
 	c, receiver, reader := dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr()), dial(t, db.MemcacheAddr())
 	c.send(t, "begin\r\nset held 0 0 1\r\nx\r\nprepare tx\r\n")

@@ -68,9 +68,7 @@ func (c *conn) expectRejected(t *testing.T, reason string) {
 
 func TestTLS(t *testing.T) {
 	t.Parallel()
-	dir, _ := os.MkdirTemp("", "tls") // short enough for a socket
-	defer os.RemoveAll(dir)
-	socket := "unix:" + filepath.Join(dir, "s")
+	socket := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) {
 		c.Memcache, c.Durability = append(c.Memcache, socket), weensydb.DurabilityAlways
 	})

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"weensydb"
@@ -66,6 +67,9 @@ func (f Folder) path(name string) string { return filepath.Join(string(f), name)
 
 // sync makes names outlast a crash.
 func (f Folder) sync() error {
+	if runtime.GOOS == "windows" { // it cannot sync a directory that os.Open has opened
+		return nil
+	}
 	dir, err := os.Open(string(f))
 	if err != nil {
 		return err

@@ -145,6 +145,7 @@ func TestBrokenResponseIsRetried(t *testing.T) {
 }
 
 func TestCrash(t *testing.T) {
+	testutil.NeedUnixSockets(t)
 	var out strings.Builder
 	must(t, crash(&out, func(args ...string) *exec.Cmd {
 		cmd := program.Command(args)

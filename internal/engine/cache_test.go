@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -201,7 +202,9 @@ func TestWarmRestartWithManyItems(t *testing.T) {
 func TestDamagedCacheFile(t *testing.T) {
 	c := newTestCache(t).start()
 	c.fill(0, 2000, 1000)
-	c.must(os.Remove(c.options.File)) // the save creates it again
+	if runtime.GOOS != "windows" { // which does not remove an open file
+		c.must(os.Remove(c.options.File)) // the save creates it again
+	}
 	c.stop()
 	intact, err := os.ReadFile(c.options.File)
 	c.must(err)

@@ -167,6 +167,7 @@ func TestEventLargerThanTheBudget(t *testing.T) {
 }
 
 func TestCallsAreCounted(t *testing.T) {
+	testutil.NeedFineClock(t)
 	t.Parallel()
 	r := newRig(t, weensydb.Config{Cache: true, SlowThreshold: time.Nanosecond})
 	must(r.kv.Put(t.Context(), put("a b", "")))

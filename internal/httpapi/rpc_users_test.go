@@ -55,6 +55,7 @@ func TestUserLimitCoversCalls(t *testing.T) {
 }
 
 func TestSlowCallThroughAFollower(t *testing.T) {
+	testutil.NeedFineClock(t)
 	t.Parallel()
 	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) { c.SlowThreshold = time.Nanosecond })
 	s := serve(t, Options{})

@@ -47,6 +47,7 @@ func (r *rig) heat(t *testing.T, key string) {
 }
 
 func TestStatusCounts(t *testing.T) {
+	testutil.NeedFineClock(t)
 	t.Parallel()
 	r, ctx := newRig(t, weensydb.Config{SlowThreshold: time.Nanosecond, Memcache: anyPort}), t.Context()
 	must(r.kv.Put(ctx, put("k\xff", "v")))

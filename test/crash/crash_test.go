@@ -19,6 +19,9 @@ func TestCrash(t *testing.T) {
 	t.Parallel()
 	rng := newRand(t)
 	for _, sockets := range []bool{false, true} {
+		if sockets {
+			testutil.NeedUnixSockets(t)
+		}
 		tr := &trial{orders: orders{Dir: newDir(t), Durability: weensydb.DurabilityAlways, Sockets: sockets, Snapshots: sockets}, rng: rng}
 		if err := tr.run(t, (*killsFlag+1)/2); err != nil {
 			t.Fatal(err)

@@ -66,7 +66,7 @@ func programCommand(t *testing.T, args ...string) *exec.Cmd {
 func installed(t *testing.T, examples ...string) (path string) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("the documents' commands are a POSIX shell's")
+		t.Skip("Windows has no POSIX shell")
 	}
 	bin := t.TempDir()
 	testutil.Must(t, os.Symlink(testBinary(t), filepath.Join(bin, programName)))

@@ -118,7 +118,7 @@ func TestTranscriptsCatch(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if runtime.GOOS == "windows" && strings.Contains(c.markdown, "console") {
-				t.Skip("the command is a POSIX shell's")
+				t.Skip("Windows has no POSIX shell")
 			}
 			p := &player{ports: map[string]string{"7": addr}, timeout: 10 * time.Second}
 			var faults []string

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/textio"
 )
@@ -78,9 +79,15 @@ func TestPIDFile(t *testing.T) {
 	if err := os.WriteFile(name, []byte("1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if os.Symlink(name, link) == nil && writePIDFile(link) == nil || writePIDFile(dir) == nil {
-		t.Error("a link or a directory was accepted")
+	if writePIDFile(dir) == nil {
+		t.Error("a directory was accepted")
 	}
+	t.Run("link", func(t *testing.T) {
+		testutil.Symlink(t, name, link)
+		if writePIDFile(link) == nil {
+			t.Error("a link was accepted")
+		}
+	})
 	removePIDFile(name)
 	if text, _ := os.ReadFile(name); string(text) != "1\n" {
 		t.Errorf("the file of another process now holds %q", text)

@@ -21,7 +21,7 @@ import (
 
 // configure splits a command line at spaces, and understands it without any environment.
 func configure(line string) (*settings, *serve.Options) {
-	s := parse(strings.Fields(line))
+	s := parse(testutil.Arguments(line))
 	return s, s.options(func(string) string { return "" })
 }
 
@@ -209,7 +209,7 @@ func TestSecurity(t *testing.T) {
 		"-S --auth-file " + authtest.File(t, "alice secret read"):                "users",
 		"-Z -o ssl_chain_cert=" + clitest.InputFile(t, string(cert)+string(key)): "tls",
 	} {
-		s := parse(strings.Fields(line))
+		s := parse(testutil.Arguments(line))
 		g := (*auth.Guard)(s.options(func(name string) string { return map[string]string{"MEMCACHED_SASL_PWDB": plain}[name] }).Config.Security)
 		users := g.HasUsers() && g.Authenticate(t.Context(), "127.0.0.1", "alice", "secret") != nil
 		if s.mistakes != nil || users != (want == "users") || g.HasTLS() != strings.Contains(want, "tls") || g.HasClientCA() != strings.Contains(want, "ca") {

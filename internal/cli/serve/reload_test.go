@@ -132,7 +132,7 @@ func TestPollRetries(t *testing.T) {
 // the size and the time differ.
 func TestPollFollowsSymlinkSwap(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("symbolic links need a privilege on Windows")
+		t.Skip("Windows has no POSIX symbolic links")
 	}
 	dir := t.TempDir()
 	publish := func(name string) {

@@ -188,7 +188,7 @@ func TestPasswordWarnings(t *testing.T) {
 	for args, want := range map[string]int{
 		"": 0, "--auth-file=FILE": 1, "--auth-file=FILE --tls-cert=" + pair.CertFile + " --tls-key=" + pair.KeyFile: 0,
 	} {
-		opts, mistakes := configure(t, strings.Fields(args), nil, "a - read *")
+		opts, mistakes := configure(t, testutil.Arguments(args), nil, "a - read *")
 		own := []endpoint.Listener{{Listener: exposedListener{}, Options: endpoint.Options{TLS: auth.NoTLS}}}
 		if got := opts.passwordWarnings(own); (len(got) == 1) != (args != "") {
 			t.Errorf("%q with a notls listener: %q", args, got)

@@ -239,11 +239,19 @@ func TestGoSolutions(t *testing.T) {
 }
 
 // interpreter bypasses a version manager's wrapper, which takes longer to start than Python.
-var interpreter = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output)
+var interpreter = sync.OnceValues(exec.Command(pythonName(), "-c", "import sys; print(sys.executable, end='')").Output)
+
+// needPython runs the interpreter, because Windows has a program of that name that only offers to install it.
+func needPython(t *testing.T) {
+	t.Helper()
+	if _, err := interpreter(); err != nil {
+		testutil.Lacks(t, "Python: "+err.Error())
+	}
+}
 
 func gradePython(t *testing.T, v variant) *Problem {
 	t.Parallel()
-	testutil.NeedTools(t, "python3")
+	needPython(t)
 	dir := t.TempDir()
 	v.write(t, dir, "python")
 	return v.grade(t, build(t, dir))

@@ -29,7 +29,8 @@ func TestMutants(t *testing.T) {
 	if !*allMutants {
 		t.Skip("slow: runs with -mutants")
 	}
-	testutil.NeedTools(t, "go", "python3")
+	testutil.NeedTools(t, "go")
+	needPython(t)
 	survivors := readSurvivors(t)
 	for _, file := range solutionFiles(t) {
 		t.Run(file, func(t *testing.T) {
@@ -126,7 +127,7 @@ func buildMutants(t *testing.T, file string) (mutants []mutant) {
 }
 
 func buildPythonMutants(t *testing.T, file string) (mutants []mutant) {
-	output, err := exec.Command("python3", "testdata/mutate.py", "testdata/"+file).Output()
+	output, err := exec.Command(pythonName(), "testdata/mutate.py", "testdata/"+file).Output()
 	check(t, err)
 	var sources []struct{ Name, Source string }
 	check(t, json.Unmarshal(output, &sources))

@@ -58,11 +58,10 @@ func Build(ctx context.Context, dir, scratch string) (Program, *Problem, error) 
 	case inGo == inPython:
 		return Program{}, nil, errors.New("the directory must have either solution.go or solution.py; for another language, add -- COMMAND")
 	case inPython:
+		python, err := exec.LookPath(pythonName())
 		if runtime.GOOS == "windows" {
-			python, err := exec.LookPath("python")
 			return Program{Dir: dir, Command: []string{python, "-B", "solution.py"}}, nil, err
 		}
-		python, err := exec.LookPath("python3")
 		return Program{Dir: dir, Command: []string{python, "-B", "-c", pythonLauncher}, dump: pythonDump()}, nil, err
 	}
 	// Optimizing a solution takes longer than it saves.
@@ -76,4 +75,11 @@ func Build(ctx context.Context, dir, scratch string) (Program, *Problem, error) 
 		return Program{}, p, nil
 	}
 	return Program{Dir: dir, Command: []string{program}, dump: goDump()}, nil, err
+}
+
+func pythonName() string {
+	if runtime.GOOS == "windows" {
+		return "python"
+	}
+	return "python3"
 }

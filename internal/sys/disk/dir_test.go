@@ -15,7 +15,7 @@ var must = testutil.Must
 // enterTree changes to a new directory with a file and two symbolic links.
 func enterTree(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("needs POSIX symbolic links")
+		t.Skip("Windows has no POSIX symbolic links")
 	}
 	t.Chdir(t.TempDir())
 	must(t, os.MkdirAll("real/sub", 0o700))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -26,8 +27,8 @@ type History struct {
 	// Sharded lets keys share an ID, and orders the numbers of transactions only if they share a key.
 	Sharded bool
 
-	start   time.Time
 	initial []Group // of each group
+	clock   atomic.Int64
 
 	mu      sync.Mutex
 	entries []porcupine.Operation // guarded by mu
@@ -36,11 +37,12 @@ type History struct {
 
 // NewHistory begins a history of the groups 0, 1, ... with what each holds.
 func NewHistory(initial []Group) *History {
-	return &History{start: time.Now(), initial: initial}
+	return &History{initial: initial}
 }
 
-// Now returns the time on the history's clock.
-func (h *History) Now() int64 { return int64(time.Since(h.start)) }
+// Now advances the history's logical clock and returns its time. With a coarse clock, such as that of Windows,
+// consecutive requests would seem concurrent, and the search for an order would take too long.
+func (h *History) Now() int64 { return h.clock.Add(1) }
 
 // NewClient gives out an ID. A client that has lost a reply goes on under a new one.
 func (h *History) NewClient() int {

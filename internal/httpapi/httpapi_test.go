@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"os"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -115,6 +116,9 @@ func TestReadiness(t *testing.T) {
 }
 
 func TestNotReadyAfterStorageFailure(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no way to remove the open files of the log")
+	}
 	t.Parallel()
 	s, dir := serve(t, Options{}), t.TempDir()
 	db := open(t, weensydb.Config{Dir: dir})
@@ -124,9 +128,7 @@ func TestNotReadyAfterStorageFailure(t *testing.T) {
 		err = os.RemoveAll(dir)
 		return !errors.Is(err, syscall.ENOTEMPTY) // the log may have created its spare segment meanwhile
 	})
-	if err != nil {
-		t.Skip("cannot remove open files:", err)
-	}
+	testutil.Must(t, err)
 	testutil.Eventually(t, "the log fails", func() bool { return db.Err() != nil })
 	s.want(t, "/readyz", 503, "storage failed")
 	s.want(t, "/metrics", 200, "\nweensydb_wal_failed 1\n")

@@ -9,6 +9,7 @@ import (
 	"net"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -186,6 +187,10 @@ func flaky(t *testing.T, stores int) (addr string) {
 				io.WriteString(conn, "HD\r\n")
 				left--
 			}
+		}
+		if runtime.GOOS == "windows" { // there, a reset would discard the replies that the client has not read
+			conn.(*net.TCPConn).CloseWrite()
+			io.Copy(io.Discard, conn)
 		}
 	})
 }

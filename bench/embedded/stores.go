@@ -1,0 +1,259 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+	"unsafe"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/dgraph-io/badger/v4"
+	badgeroptions "github.com/dgraph-io/badger/v4/options"
+	"github.com/maypok86/otter/v2"
+	"github.com/tidwall/buntdb"
+	"go.etcd.io/bbolt"
+
+	"weensydb"
+)
+
+// A store is an open database or cache. Values are copied in both directions.
+type store struct {
+	get   func(key string) ([]byte, error)
+	set   func(key string, value []byte) error // durable when it returns, except in a cache
+	close func() error
+
+	// setTogether, if not nil, replaces set when there are many writers.
+	setTogether func(key string, value []byte) error
+
+	// load, if not nil, stores many items at once. It only shortens the preparation.
+	load func(items []item) error
+}
+
+// A candidate is a library in its fastest configuration that fsyncs every write, or a cache.
+type candidate struct {
+	name   string
+	module string // of a peer
+	cache  bool
+	open   func(dir string, items int) (*store, error)
+}
+
+// candidates begins with WeensyDB in both modes.
+var candidates = []candidate{
+	{"WeensyDB", "", false, openDurable},
+	{"WeensyDB", "", true, openCache},
+	{"Pebble", "github.com/cockroachdb/pebble/v2", false, openPebble},
+	{"Badger", "github.com/dgraph-io/badger/v4", false, openBadger},
+	{"bbolt", "go.etcd.io/bbolt", false, openBolt},
+	{"BuntDB", "github.com/tidwall/buntdb", false, openBunt},
+	{"Otter", "github.com/maypok86/otter/v2", true, openOtter},
+}
+
+// memoryFor returns a limit within which every store keeps all items in memory.
+func memoryFor(items int) int64 { return 64<<20 + int64(items)*3*(keySize+valueSize) }
+
+// keyBytes spares the peers that take a slice a conversion. None of them changes a key.
+func keyBytes(key string) []byte { return unsafe.Slice(unsafe.StringData(key), len(key)) }
+
+func openDurable(dir string, items int) (*store, error) {
+	return openWeensy(weensydb.Config{Dir: dir, Memory: memoryFor(items)})
+}
+
+func openCache(_ string, items int) (*store, error) {
+	return openWeensy(weensydb.Config{Cache: true, Memory: memoryFor(items)})
+}
+
+func openWeensy(c weensydb.Config) (*store, error) {
+	db, err := weensydb.Open(c)
+	if err != nil {
+		return nil, err
+	}
+	ctx := context.Background()
+	return &store{
+		get: func(key string) ([]byte, error) {
+			item, err := db.Get(ctx, key)
+			return item.Value, err
+		},
+		set:   func(key string, value []byte) error { return db.Set(ctx, key, value) },
+		close: db.Close,
+	}, nil
+}
+
+// quietPebble drops Pebble's informational messages.
+type quietPebble struct{ pebble.Logger }
+
+func (quietPebble) Infof(string, ...any) {}
+
+// openPebble keeps the default size of a memtable. A larger one would delay the reuse of log files, which makes
+// an fsync faster.
+func openPebble(dir string, items int) (*store, error) {
+	o := &pebble.Options{
+		CacheSize:          memoryFor(items),
+		FormatMajorVersion: pebble.FormatNewest,
+		Logger:             quietPebble{pebble.DefaultLogger},
+	}
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
+	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	db, err := pebble.Open(dir, o)
+	if err != nil {
+		return nil, err
+	}
+	return &store{
+		get: func(key string) ([]byte, error) {
+			value, closer, err := db.Get(keyBytes(key))
+			if err != nil {
+				return nil, err
+			}
+			value = clone(value)
+			return value, closer.Close()
+		},
+		set: func(key string, value []byte) error { return db.Set(keyBytes(key), value, pebble.Sync) },
+		load: func(items []item) error {
+			batch := db.NewBatch()
+			defer batch.Close()
+			err := each(items, func(key, value []byte) error { return batch.Set(key, value, nil) })
+			return errors.Join(err, batch.Commit(pebble.Sync))
+		},
+		close: db.Close,
+	}, nil
+}
+
+// openBadger has no block cache, as Badger recommends for tables that are not compressed.
+func openBadger(dir string, _ int) (*store, error) {
+	o := badger.DefaultOptions(dir).WithSyncWrites(true).WithDetectConflicts(false).WithMetricsEnabled(false)
+	db, err := badger.Open(o.WithCompression(badgeroptions.None).WithBlockCacheSize(0).WithLogger(nil))
+	if err != nil {
+		return nil, err
+	}
+	return &store{
+		get: func(key string) (value []byte, err error) {
+			err = db.View(func(tx *badger.Txn) error {
+				item, err := tx.Get(keyBytes(key))
+				if err == nil {
+					value, err = item.ValueCopy(nil)
+				}
+				return err
+			})
+			return value, err
+		},
+		set: func(key string, value []byte) error {
+			return db.Update(func(tx *badger.Txn) error { return tx.Set(keyBytes(key), value) })
+		},
+		load: func(items []item) error {
+			return db.Update(func(tx *badger.Txn) error { return each(items, tx.Set) })
+		},
+		close: db.Close,
+	}, nil
+}
+
+func openBolt(dir string, items int) (*store, error) {
+	o := &bbolt.Options{
+		NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, NoStatistics: true,
+		InitialMmapSize: int(memoryFor(items)),
+	}
+	db, err := bbolt.Open(filepath.Join(dir, "bolt.db"), 0o600, o)
+	if err != nil {
+		return nil, err
+	}
+	db.MaxBatchSize, db.MaxBatchDelay = many, time.Millisecond // a batch starts once it has all writers
+	bucket := []byte("items")
+	put := func(items ...item) func(*bbolt.Tx) error {
+		return func(tx *bbolt.Tx) error {
+			b, err := tx.CreateBucketIfNotExists(bucket)
+			if err != nil {
+				return err
+			}
+			return each(items, b.Put)
+		}
+	}
+	return &store{
+		get: func(key string) (value []byte, err error) {
+			err = db.View(func(tx *bbolt.Tx) error {
+				value = clone(tx.Bucket(bucket).Get(keyBytes(key)))
+				return nil
+			})
+			return value, err
+		},
+		set:         func(key string, value []byte) error { return db.Update(put(item{key, value})) },
+		setTogether: func(key string, value []byte) error { return db.Batch(put(item{key, value})) },
+		load:        func(items []item) error { return db.Update(put(items...)) },
+		close:       db.Close,
+	}, nil
+}
+
+func openBunt(dir string, _ int) (*store, error) {
+	db, err := buntdb.Open(filepath.Join(dir, "bunt.db"))
+	if err != nil {
+		return nil, err
+	}
+	var config buntdb.Config
+	err = db.ReadConfig(&config)
+	config.SyncPolicy = buntdb.Always
+	if err = errors.Join(err, db.SetConfig(config)); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	put := func(items ...item) error {
+		return db.Update(func(tx *buntdb.Tx) error {
+			for _, it := range items {
+				if _, _, err := tx.Set(it.key, string(it.value), nil); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return &store{
+		get: func(key string) (value []byte, err error) {
+			err = db.View(func(tx *buntdb.Tx) error {
+				text, err := tx.Get(key)
+				value = []byte(text)
+				return err
+			})
+			return value, err
+		},
+		set:   func(key string, value []byte) error { return put(item{key, value}) },
+		load:  func(items []item) error { return put(items...) },
+		close: db.Close,
+	}, nil
+}
+
+// openOtter sets a bound, as any cache needs, but neither expiry nor statistics.
+func openOtter(_ string, items int) (*store, error) {
+	cache, err := otter.New(&otter.Options[string, []byte]{MaximumSize: 2 * items, InitialCapacity: items})
+	if err != nil {
+		return nil, err
+	}
+	return &store{
+		get: func(key string) ([]byte, error) {
+			value, _ := cache.GetIfPresent(key) // the caller detects a miss
+			return clone(value), nil
+		},
+		set: func(key string, value []byte) error {
+			cache.Set(key, clone(value))
+			return nil
+		},
+		close: func() error {
+			cache.StopAllGoroutines()
+			return nil
+		},
+	}, nil
+}
+
+// clone is faster than bytes.Clone, which appends.
+func clone(b []byte) []byte {
+	c := make([]byte, len(b))
+	copy(c, b)
+	return c
+}
+
+func each(items []item, put func(key, value []byte) error) error {
+	for _, it := range items {
+		if err := put(keyBytes(it.key), it.value); err != nil {
+			return err
+		}
+	}
+	return nil
+}

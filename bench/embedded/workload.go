@@ -1,0 +1,173 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime/metrics"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	keySize   = 16
+	valueSize = 100
+	many      = 64 // goroutines
+)
+
+// A workload reads and writes existing keys, all of which are equally popular.
+type workload struct {
+	name       string
+	cache      bool
+	goroutines int
+	writeEvery int // 1 means only writes, and 0 only reads
+}
+
+var workloads = []workload{
+	{"durable, one reader", false, 1, 0},
+	{"durable, one writer", false, 1, 1},
+	{"durable, 64 writers", false, many, 1},
+	{"cache, one reader", true, 1, 0},
+	{"cache, 64 goroutines, 10% writes", true, many, 10},
+}
+
+// An item has an incompressible value that begins with its key.
+type item struct {
+	key   string
+	value []byte
+}
+
+func keyOf(i int) string { return fmt.Sprintf("key:%0*d", keySize-len("key:"), i) }
+
+func newValue(key string) []byte {
+	value := make([]byte, valueSize)
+	for i := copy(value, key); i < valueSize; i++ {
+		value[i] = byte(rand.Uint32())
+	}
+	return value
+}
+
+// check reads a key, and verifies the value.
+func (s *store) check(key string) error {
+	value, err := s.get(key)
+	if err == nil && (len(value) != valueSize || string(value[:keySize]) != key) {
+		return fmt.Errorf("%s has the wrong value %q", key, value)
+	}
+	return err
+}
+
+// fill stores the items in the order of their keys.
+func (s *store) fill(items int) error {
+	const batchSize = 1000
+	for first := 0; first < items; first += batchSize {
+		var batch []item
+		for i := first; i < min(first+batchSize, items); i++ {
+			key := keyOf(i)
+			batch = append(batch, item{key, newValue(key)})
+		}
+		var err error
+		if s.load != nil {
+			err = s.load(batch)
+		} else {
+			err = together(len(batch), func(i int) error { return s.set(batch[i].key, batch[i].value) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// together calls f in n goroutines.
+func together(n int, f func(i int) error) error {
+	errs := make([]error, n)
+	var running sync.WaitGroup
+	for i := range n {
+		running.Go(func() { errs[i] = f(i) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// A keyStream is a sequence of random keys. Taking the next one allocates nothing and rarely misses the CPU's
+// cache. It lies outside the heap, where it would make garbage collections less frequent.
+type keyStream string
+
+func newKeyStream(items int) (keyStream, error) {
+	const keysPerItem = 4 // so that 98% of the items occur
+	const access, private = unix.PROT_READ | unix.PROT_WRITE, unix.MAP_ANON | unix.MAP_PRIVATE
+	b, err := unix.Mmap(-1, 0, items*keysPerItem*keySize, access, private)
+	if err != nil {
+		return "", err
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	for at := 0; at < len(b); at += keySize {
+		copy(b[at:], keyOf(random.IntN(items)))
+	}
+	return keyStream(unsafe.String(&b[0], len(b))), nil
+}
+
+// A round is one measurement.
+type round struct {
+	Operations int64
+	Elapsed    time.Duration
+	CPU        time.Duration // of the process
+	Collector  time.Duration // the part of CPU that the garbage collector took
+}
+
+// run applies w to s for a while.
+func (w workload) run(s *store, keys keyStream, length time.Duration) (round, error) {
+	var stop atomic.Bool
+	var operations atomic.Int64
+	cpu, collector, began := processTime(), collectorTime(), time.Now()
+	time.AfterFunc(length, func() { stop.Store(true) })
+	err := together(w.goroutines, func(int) error {
+		n, err := w.loop(s, keys, &stop)
+		operations.Add(int64(n))
+		return err
+	})
+	return round{operations.Load(), time.Since(began), processTime() - cpu, collectorTime() - collector}, err
+}
+
+// loop is the work of one goroutine. It returns the number of operations.
+func (w workload) loop(s *store, keys keyStream, stop *atomic.Bool) (n int, err error) {
+	set := s.set
+	if w.goroutines > 1 && s.setTogether != nil {
+		set = s.setTogether
+	}
+	value := newValue("")
+	at := rand.IntN(len(keys)/keySize) * keySize
+	for reads := 0; err == nil && !stop.Load(); n++ {
+		key := string(keys[at : at+keySize])
+		if at += keySize; at == len(keys) {
+			at = 0
+		}
+		if reads++; reads == w.writeEvery {
+			reads = 0
+			copy(value, key)
+			err = set(key, value)
+		} else {
+			err = s.check(key)
+		}
+	}
+	return n, err
+}
+
+func processTime() time.Duration {
+	var now unix.Timespec
+	unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &now)
+	return time.Duration(now.Nano())
+}
+
+// collectorTime returns the runtime's estimate, which it updates at the end of each collection.
+func collectorTime() time.Duration {
+	sample := []metrics.Sample{{Name: "/cpu/classes/gc/total:cpu-seconds"}}
+	metrics.Read(sample)
+	return time.Duration(sample[0].Value.Float64() * float64(time.Second))
+}

@@ -1,6 +1,9 @@
 package wire
 
-import "errors"
+import (
+	"encoding/binary"
+	"errors"
+)
 
 // What is wrong with a key that CheckKey refuses.
 var (
@@ -16,6 +19,9 @@ func CheckKey(d Dialect, key []byte) error {
 	if len(key) == 0 || len(key) > MaxKeyLen {
 		return ErrKeyLength
 	}
+	if isPrintable(key) {
+		return nil
+	}
 	for _, c := range key {
 		switch {
 		case c == ' ' || c == '\n' || c == '\r':
@@ -25,4 +31,22 @@ func CheckKey(d Dialect, key []byte) error {
 		}
 	}
 	return nil
+}
+
+// isPrintable reports whether key has at least 8 bytes, all from '!' to '~'. It examines 8 at a time.
+func isPrintable(key []byte) bool {
+	const each = 0x0101010101010101
+	if len(key) < 8 {
+		return false
+	}
+	// The lowest byte that is out of range gets its top bit from the subtraction or from the addition.
+	outside := func(b []byte) uint64 {
+		word := binary.LittleEndian.Uint64(b)
+		return (word - each*'!') | (word + each*(0x7f-'~'))
+	}
+	found := outside(key[len(key)-8:])
+	for ; len(key) > 8; key = key[8:] {
+		found |= outside(key)
+	}
+	return found&(each*0x80) == 0
 }

@@ -38,7 +38,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim c
 	for {
 		floor := t.instant(res)
 		slot, cur := s.findOrReclaim(t, req.Key, tag, &res.view, res.Now, floor)
-		if cur != nil && req.Op == Get && res.Room != nil && plainHit(cur, req) {
+		if cur != nil && req.Op == Get && plainHit(cur, req) {
 			s.readPlain(t.arena, cur, res)
 			res.Position = t.hitPosition(s, cur)
 			return 0
@@ -135,7 +135,7 @@ func plainHit(cur *view, req *Request) bool {
 func (s *stripe) readPlain(a *Arena, cur *view, res *Result) {
 	b := &cur.value.blob
 	res.Item, res.ValueLen, res.Before, res.Moved = cur.Item, b.n, cur.Expiry, b.n
-	to := res.Room(b.n)
+	to := res.roomFor(b.n)
 	if to == nil {
 		res.fail(NoRoom)
 		return
@@ -152,10 +152,8 @@ func (t *Table) fetch(s *stripe, cur *view, req *Request, res *Result) bool {
 		return true
 	}
 	n := cur.value.len()
-	var to []byte
-	if res.Room == nil {
-		to = make([]byte, 0, n)
-	} else if to = res.Room(n); to == nil {
+	to := res.roomFor(n)
+	if to == nil {
 		return false
 	}
 	if res.Pin && n > PageSize && res.n == 0 && !cur.value.blob.onSSD {

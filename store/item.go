@@ -57,6 +57,7 @@ type view struct {
 	loc      location
 	head     int  // bytes before the value
 	stuck    bool // it is dead, and could not be buried yet
+	warmed   byte // only makes the compiler keep the loads of decode
 }
 
 // marks returns the marks of the item at loc.
@@ -73,12 +74,16 @@ func (v *view) size() int {
 // decode reads the item at loc into v.
 func (v *view) decode(a *Arena, loc location) {
 	p := a.at(loc.page())[loc.offset():]
-	marks := p[offMarks]
-	position := uint48(p[offPosition:])
+	if len(p) > 2*cacheLine { // the waits for the key and a small value then overlap that for the first byte
+		v.warmed = p[cacheLine] + p[2*cacheLine]
+	}
+	fixed := (*[minItem]byte)(p) // one bounds check for all of these fields
+	marks := fixed[offMarks]
+	position := binary.LittleEndian.Uint64(fixed[offPosition:]) % (1 << 48)
 	// Field by field, because a composite literal would be built on the stack and copied.
-	v.ID, v.CAS, v.Flags, v.Expiry = uint48(p[offID:]), position, 0, Never
+	v.ID, v.CAS, v.Flags, v.Expiry = binary.LittleEndian.Uint64(fixed[offID:])%(1<<48), position, 0, Never
 	v.Stale, v.Won, v.Fetched = marks&isStale != 0, marks&isWon != 0, marks&isFetched != 0
-	v.LastAccess = int64(binary.LittleEndian.Uint32(p[offAccess:])) * 1000
+	v.LastAccess = int64(binary.LittleEndian.Uint32(fixed[offAccess:])) * 1000
 	i := offRest
 	if marks&hasFlags != 0 {
 		v.Flags = binary.LittleEndian.Uint32(p[i:])
@@ -98,7 +103,7 @@ func (v *view) decode(a *Arena, loc location) {
 	}
 	i += k
 	v.position, v.loc = position, loc
-	v.head = i + int(p[offKeyLen])
+	v.head = i + int(fixed[offKeyLen])
 	v.key = p[i:v.head:v.head]
 	v.value.bytes, v.value.blob = nil, blob{loc.page(), false, loc.offset() + v.head, int(n)}
 }
@@ -188,11 +193,14 @@ func markFetched(a *Arena, loc location, now int64) {
 
 // bump is markFetched and addVisit.
 func bump(a *Arena, loc location, now int64) {
-	p := a.at(loc.page())[loc.offset():]
+	p := (*[minItem]byte)(a.at(loc.page())[loc.offset():])
 	marks := p[offMarks] | isFetched
 	if marks&visitMask != visitMask {
 		marks += visitLow
 	}
-	p[offMarks] = marks
-	binary.LittleEndian.PutUint32(p[offAccess:], uint32(now/1000))
+	// A needless store would take the item out of the caches of other CPUs.
+	if second := uint32(now / 1000); marks != p[offMarks] || second != binary.LittleEndian.Uint32(p[offAccess:]) {
+		p[offMarks] = marks
+		binary.LittleEndian.PutUint32(p[offAccess:], second)
+	}
 }

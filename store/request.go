@@ -231,6 +231,14 @@ func (r *Result) fail(s Status) {
 	r.Status = s
 }
 
+// roomFor returns memory for n bytes of values, or nil; see Room.
+func (r *Result) roomFor(n int) []byte {
+	if r.Room == nil {
+		return make([]byte, 0, n)
+	}
+	return r.Room(n)
+}
+
 func (r *Result) allowed() bool { return r.Allowed == nil || r.Allowed() }
 
 // held makes it the answer that p holds a key.

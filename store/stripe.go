@@ -6,15 +6,10 @@ import "weensydb/lockcheck"
 type stripe struct {
 	number int
 
+	// A hit writes only to mu and to the first of the counters, which then move between CPUs as one cache line.
 	mu       lockcheck.Mutex // mu guards the remaining fields.
-	index    index
-	memory   stripeMemory
-	newest   uint64               // newest is the position of the newest change of any of its keys.
-	released uint64               // released is a position that every hit reflects, even of an older item.
-	holders  map[string]*Prepared // holders maps held keys to their transactions, and is nil if there are none.
-	quotas   *quotaSet            // quotas is the set that counts its items, or nil.
-	schedule schedule
 	counters Counters
+	newest   uint64 // newest is the position of the newest change of any of its keys.
 
 	lastAccount *account // lastAccount matched the previous key. Consecutive keys usually share one.
 	steps       uint     // steps counts the eviction steps that could have chosen the protected chain.
@@ -22,6 +17,13 @@ type stripe struct {
 	evictions   uint64
 	evicted     eviction
 	ghosts      ghosts
+
+	index    index
+	released uint64               // released is a position that every hit reflects, even of an older item.
+	holders  map[string]*Prepared // holders maps held keys to their transactions, and is nil if there are none.
+	quotas   *quotaSet            // quotas is the set that counts its items, or nil.
+	schedule schedule
+	memory   stripeMemory
 
 	scanned    view     // scanned lets scans and replays decode items without an allocation.
 	largeBytes int64    // largeBytes is its part of spillState.largeBytes.

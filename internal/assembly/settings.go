@@ -24,6 +24,7 @@ type Settings struct {
 // Resolve returns the settings of a valid Config.
 func (c Config) Resolve() Settings {
 	c, itemMemory := c.withTotalMemory()
+	systemClock := c.Now == nil
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	descriptors := c.lowerMaxConns()
@@ -39,7 +40,7 @@ func (c Config) Resolve() Settings {
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
 			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(), Gate: gate,
-			MaxBackupAge: c.MaxBackupAge,
+			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock,
 		},
 		Server: server.Config{
 			Logger:          c.Logger,

@@ -21,6 +21,7 @@ const (
 // the time was set back.
 type wallClock struct {
 	source  func() time.Time
+	system  *systemClock // replaces source for requests; may be nil
 	table   *store.Table
 	logger  *slog.Logger
 	quit    chan struct{}
@@ -33,18 +34,25 @@ type wallClock struct {
 
 func newWallClock(c *Config, table *store.Table) *wallClock {
 	clock := &wallClock{source: c.Now, table: table, logger: c.Logger, stopped: true}
+	if c.SystemClock {
+		clock.system = &systemClock{began: time.Now()}
+	}
 	clock.mu.SetRank(lockcheck.Outermost + 1)
 	return clock
 }
 
-// now resets the Table's clock before it returns, so that the first request after
+// now returns Unix milliseconds. It resets the Table's clock before it returns, so that the first request after
 // a correction already gets the right expiry time.
-func (c *wallClock) now() time.Time {
-	t := c.source()
-	if c.table.Clock(0)-t.UnixMilli() > clockTolerance {
+func (c *wallClock) now() (ms int64) {
+	if c.system != nil {
+		ms = c.system.now()
+	} else {
+		ms = c.source().UnixMilli()
+	}
+	if c.table.Clock(0)-ms > clockTolerance {
 		c.correct()
 	}
-	return t
+	return ms
 }
 
 func (c *wallClock) millis() int64 { return max(0, c.source().UnixMilli()) }

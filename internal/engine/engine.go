@@ -22,7 +22,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized and Lacks must be set.
+// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks and SystemClock must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -60,6 +60,8 @@ type Config struct {
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
 	Logger  *slog.Logger
+
+	SystemClock bool // Now is time.Now
 
 	ssd *ssd.Store // set by OpenCache
 }
@@ -213,7 +215,7 @@ func (e *Engine) Table() *store.Table { return e.table }
 func (e *Engine) Buffers() *admission.Budget { return e.buffers }
 
 // Now reads the wall clock, but goes back only when wallClock resets the Table.
-func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now().UnixMilli()) }
+func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now()) }
 
 // advanceClock brings the Table's clock up to date, which an idle server otherwise does too seldom.
 func (e *Engine) advanceClock() { storehook.AdvanceClock(e.table, e.Now()) }

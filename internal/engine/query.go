@@ -15,7 +15,7 @@ import (
 func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
 	if q.Kind == backend.RecordBackup && e.lastBackup != nil {
 		e.diskQueries.Go(func() {
-			q.Err = e.lastBackup.record(e.clock.now().UnixMilli())
+			q.Err = e.lastBackup.record(e.clock.now())
 			t.Complete()
 		})
 		return false

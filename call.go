@@ -38,19 +38,25 @@ func (c *call) free() {
 	}
 }
 
-func (db *DB) host() backend.Host { return db.node().Local().Calls }
+func (db *DB) host() *backend.Host { return &db.node().Local().Calls }
 
 // do runs c, and returns nil or an *OpError.
 func (db *DB) do(ctx context.Context, c *call) (err error) {
-	keys := []string{c.key, c.key2}
-	if c.Request.Op != store.Exchange {
-		keys = keys[:1]
+	if db.node().Hook() != nil {
+		defer db.observe(ctx, c.op, c.namedKeys()...).End(&err)
 	}
-	defer db.observe(ctx, c.op, keys...).End(&err)
 	if err := db.run(ctx, ctx, &c.Call); err != nil {
-		return &OpError{Op: c.op, Key: strings.Join(keys, " "), Err: err}
+		return &OpError{Op: c.op, Key: strings.Join(c.namedKeys(), " "), Err: err}
 	}
 	return nil
+}
+
+// namedKeys returns the keys for a hook or an error.
+func (c *call) namedKeys() []string {
+	if c.Request.Op == store.Exchange {
+		return []string{c.key, c.key2}
+	}
+	return []string{c.key}
 }
 
 func (db *DB) observe(ctx context.Context, op string, keys ...string) hook.Span {
@@ -108,12 +114,11 @@ func check(req *store.Request, maxItemSize int) error {
 		}
 		return nil
 	}
-	keys := [][]byte{req.Key, req.Key2}
-	if req.Op != store.Exchange {
-		keys = keys[:1]
+	if err := checkKey(req.Key); err != nil {
+		return err
 	}
-	for _, key := range keys {
-		if err := checkKey(key); err != nil {
+	if req.Op == store.Exchange {
+		if err := checkKey(req.Key2); err != nil {
 			return err
 		}
 	}

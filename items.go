@@ -14,16 +14,18 @@ import (
 )
 
 // Get returns the item stored under key, or ErrNotFound.
-func (db *DB) Get(ctx context.Context, key string) (Item, error) {
-	return db.get(ctx, newCall("Get", store.Get, key))
+func (db *DB) Get(ctx context.Context, key string) (item Item, err error) {
+	err = db.get(ctx, newCall("Get", store.Get, key), &item)
+	return item, err
 }
 
 // GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]
 // for the meaning of a zero or negative ttl.
-func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
+func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (item Item, err error) {
 	c := newCall("GetAndTouch", store.Get, key)
 	c.Request.Touch, c.Request.Expiry = true, expiryIn(ttl, db.host().Now())
-	return db.get(ctx, c)
+	err = db.get(ctx, c, &item)
+	return item, err
 }
 
 // Set stores value under key, replacing any existing item.
@@ -113,15 +115,21 @@ func (db *DB) Touch(ctx context.Context, key string, ttl time.Duration) error {
 	return db.finish(ctx, c)
 }
 
-func (db *DB) get(ctx context.Context, c *call) (Item, error) {
+// get runs and frees c. It fills an empty item, because returning one through several calls is costly.
+func (db *DB) get(ctx context.Context, c *call, item *Item) error {
 	defer c.free()
 	trace := recache.TraceOf(ctx)
-	trace.Read(c.key)
-	if err := db.do(ctx, c); err != nil {
-		return Item{}, err
+	if trace != nil {
+		trace.Read(c.key)
 	}
-	trace.Found(recache.Hit{Cache: db.node().Releases(), CAS: c.Result.Item.CAS, Stale: c.Result.Item.Stale})
-	return newItem(c.key, c.Result.Value, &c.Result.Item), nil
+	if err := db.do(ctx, c); err != nil {
+		return err
+	}
+	if trace != nil {
+		trace.Found(recache.Hit{Cache: db.node().Releases(), CAS: c.Result.Item.CAS, Stale: c.Result.Item.Stale})
+	}
+	fillItem(item, c.key, c.Result.Value, &c.Result.Item)
+	return nil
 }
 
 func (db *DB) put(ctx context.Context, c *call, value []byte, options []Option) error {
@@ -210,12 +218,16 @@ func ExpireAt(t time.Time) Option { return client.ExpireAt(t) }
 func KeepTTL() Option { return client.KeepTTL() }
 
 // newItem is an item in the words of the caller. value is not copied.
-func newItem(key string, value []byte, it *store.Item) Item {
-	item := Item{Key: key, Value: value, Flags: it.Flags, CAS: it.CAS, ID: it.ID}
+func newItem(key string, value []byte, it *store.Item) (item Item) {
+	fillItem(&item, key, value, it)
+	return item
+}
+
+func fillItem(item *Item, key string, value []byte, it *store.Item) {
+	item.Key, item.Value, item.Flags, item.CAS, item.ID = key, value, it.Flags, it.CAS, it.ID
 	if it.Expiry != store.Never {
 		item.Expiry = time.UnixMilli(it.Expiry)
 	}
-	return item
 }
 
 // What the store can express, in Unix ms: from just after 1970, so as not to be

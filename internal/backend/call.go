@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"sync/atomic"
+
 	"weensydb/internal/admission"
 	"weensydb/internal/admission/order"
 	"weensydb/internal/core/storeop"
@@ -38,6 +40,8 @@ type Call struct {
 	Deferred *uint64
 
 	done    chan struct{} // holds one token: Ticket was completed
+	stable  *barrierWait  // or nil
+	number  uint32        // selects a callerCount; a pooled Call tends to stay on one CPU
 	pending bool          // the backend has yet to complete Ticket
 	left    bool          // see NoteDeparture
 	waiter  contextWaiter // of Host.Do, which would otherwise allocate it
@@ -48,19 +52,32 @@ type Call struct {
 //
 // An error is one from w. The request has then had no effect, unless the outcome is unknown.
 func (c *Call) Run(b Backend, w Waiter) (unknown bool, err error) {
+	c.prepare()
 	if unknown, err = c.execute(b, w); err != nil {
 		return unknown, err
 	}
 	return c.await(b, w)
 }
 
+// callNumbers counts the Calls that have been used.
+var callNumbers atomic.Uint32
+
+// prepare completes a zero Call.
+func (c *Call) prepare() {
+	if c.done == nil {
+		c.init()
+	}
+}
+
+func (c *Call) init() {
+	c.number = callNumbers.Add(1)
+	c.done = make(chan struct{}, 1)
+	c.Ticket.wake = func() { c.done <- struct{}{} }
+}
+
 // execute is the part of Run that uses the data.
 func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 	req, res, t := &c.Request, &c.Result, &c.Ticket
-	if c.done == nil {
-		c.done = make(chan struct{}, 1)
-		t.wake = func() { c.done <- struct{}{} }
-	}
 	for first := true; first || Again(res.Status); first = false {
 		if err := w.Err(); err != nil {
 			if !first {
@@ -149,10 +166,16 @@ func (c *Call) NoteDeparture() {
 func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 	if c.Deferred != nil {
 		*c.Deferred = max(*c.Deferred, c.Result.Position)
-	} else if c.Result.Status != store.NoRoom {
-		err = Await(b, c.Result.Position, w)
+		return false, nil
 	}
-	if err != nil {
+	if c.Result.Status == store.NoRoom || b.Stable() >= c.Result.Position {
+		return false, nil
+	}
+	if c.stable == nil {
+		c.stable = newBarrierWait()
+	}
+	if err = c.stable.await(b, c.Result.Position, w); err != nil {
+		c.stable = nil
 		c.NoteDeparture()
 	}
 	return err != nil, err
@@ -164,12 +187,18 @@ func (c *Call) Pending() bool { return c.pending }
 // Recycle drops the references that c holds, and reports whether it may be used for another
 // request. It may not if Run has left it with the backend.
 func (c *Call) Recycle() bool {
-	if !c.pending {
-		c.Request, c.Result, c.waiter, c.Deferred = store.Request{}, store.Result{}, contextWaiter{}, nil
-		c.Ticket.Reset()
-		c.left = false
+	if c.pending {
+		return false
 	}
-	return !c.pending
+	if c.Request.Op == store.Get { // the rest of a Result is large, and refers only to values that are written
+		c.Result.Outcome, c.Result.Position, c.Result.Holder = store.Outcome{}, 0, nil
+	} else {
+		c.Result = store.Result{}
+	}
+	c.Request, c.waiter, c.Deferred = store.Request{}, contextWaiter{}, nil
+	c.Ticket.Reset()
+	c.left = false
+	return true
 }
 
 // Ask blocks until q is answered, and returns q.Err or an error from w. It does not wait for the
@@ -183,18 +212,4 @@ func Ask(b Backend, q *Query, w Waiter) error {
 		}
 	}
 	return q.Err
-}
-
-// Await blocks until barrier is stable, or returns an error from w.
-func Await(b Backend, barrier uint64, w Waiter) error {
-	if b.Stable() >= barrier {
-		return nil
-	}
-	stable := make(chan struct{})
-	b.WhenStable(barrier, func() {
-		if b.Stable() >= barrier { // see Term.WhenStable
-			close(stable)
-		}
-	})
-	return w.Wait(ForBarrier, stable)
 }

@@ -3,7 +3,6 @@ package backend
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 
 	"weensydb/internal/admission"
 	"weensydb/internal/backend/errs"
@@ -23,80 +22,27 @@ type Host struct {
 	Deposed <-chan struct{}
 }
 
-// Callers tracks the goroutines that use a Backend.
-type Callers struct {
-	// Life ends when Stop is called. Waits for locks, messages and keys should then be abandoned.
-	Life context.Context
-
-	// CutOff is closed when barriers may never become stable.
-	CutOff <-chan struct{}
-
-	steps      chan struct{} // holds a token for each step of a deletion that may begin
-	count      atomic.Int64  // plus stopped
-	left       context.Context
-	end, empty context.CancelFunc
-}
-
-const stopped = 1 << 62
-
-// NewCallers returns Callers with the given CutOff.
-func NewCallers(cutOff <-chan struct{}) *Callers {
-	c := &Callers{CutOff: cutOff, steps: make(chan struct{}, maxSteps)}
-	for range maxSteps {
-		c.steps <- struct{}{}
-	}
-	c.Life, c.end = context.WithCancel(context.Background())
-	c.left, c.empty = context.WithCancel(context.Background())
-	return c
-}
-
-// Enter returns false after Stop. Otherwise the caller must call Leave.
-func (c *Callers) Enter() bool {
-	if c.count.Add(1) < stopped {
-		return true
-	}
-	c.Leave()
-	return false
-}
-
-// Leave ends what Enter began.
-func (c *Callers) Leave() {
-	if c.count.Add(-1) == stopped {
-		c.empty()
-	}
-}
-
-// Stop refuses new callers and ends Life. It may be called more than once.
-func (c *Callers) Stop() {
-	c.count.Add(1)
-	c.count.Or(stopped)
-	c.end()
-	c.Leave()
-}
-
-// Stopped reports whether Stop has been called.
-func (c *Callers) Stopped() bool { return c.count.Load() >= stopped }
-
-// Wait blocks until Stop has been called and all callers have left.
-func (c *Callers) Wait() { <-c.left.Done() }
-
 // Do runs c, and returns nil or an error of the Go API. When patience ends, Do abandons a wait for
 // a lock, a message or a key, and returns the result. When ctx ends, it returns at once.
-func (h Host) Do(ctx, patience context.Context, c *Call) error {
-	c.waiter = contextWaiter{ctx, patience, h.Callers}
+func (h *Host) Do(ctx, patience context.Context, c *Call) error {
+	c.waiter.ctx, c.waiter.patience, c.waiter.callers = ctx, patience, h.Callers
 	c.Gate = h.Gate
 	_, c.Refusable = ctx.Deadline()
-	if !h.Enter() {
+	c.prepare()
+	count := &h.counts[c.number%callerCounts]
+	if !h.enter(count) {
 		return c.waiter.Err()
 	}
 	unknown, err := c.execute(h.Backend, &c.waiter)
-	h.Leave() // on a full disk, only closing the log ends the wait for a barrier
+	h.leave(count) // on a full disk, only closing the log ends the wait for a barrier
 	if err == nil {
 		unknown, err = c.await(h.Backend, &c.waiter)
 	}
 	switch {
 	case unknown:
 		return fmt.Errorf("%w: %w", errs.ErrUnknownOutcome, err)
+	case err == nil && c.Result.Status == store.OK && c.Request.Lock == nil:
+		return nil
 	case err == nil:
 		return StatusOf(&c.Request, c.Result.Status).Err
 	case err == ctx.Err() && c.Ticket.Done() && (c.Result.Status == store.Held || c.Result.Status == store.TimedOut):

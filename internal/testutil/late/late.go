@@ -43,7 +43,7 @@ func (b *lateBackend) Quotas() []quota.Usage { return b.Backend.(backend.QuotaRe
 
 // Execute runs a copy of req.
 func (b *lateBackend) Execute(req *store.Request, _ *store.Result, t *backend.Ticket) bool {
-	c := &backend.Call{Request: clone(req)}
+	c := &backend.Call{Request: clone(req), Deferred: new(uint64)} // the front end waits for the barrier
 	c.Ticket.Impatient, c.Ticket.Grant = t.Impatient, t.Grant
 	wanted, abandon := context.WithCancel(b.life)
 	if t.Cancel = abandon; req.Lock != nil {
@@ -96,17 +96,14 @@ func clone(req *store.Request) store.Request {
 	return r
 }
 
-// A waiter gives up a wait when the request is no longer wanted, and leaves the barrier to the front end.
+// A waiter gives up a wait when the request is no longer wanted.
 type waiter struct{ wanted, life context.Context }
 
 func (w waiter) Err() error { return w.life.Err() }
 
 func (w waiter) Wait(what backend.Wait, done <-chan struct{}) error {
 	ctx := w.wanted
-	switch what {
-	case backend.ForBarrier:
-		return nil
-	case backend.ForAbandoned:
+	if what == backend.ForAbandoned {
 		ctx = w.life
 	}
 	select {

@@ -59,7 +59,7 @@ func (f *segmentFile) WriteAt(b []byte, at int64) (int, error) {
 		}
 	}
 	if f.appender != nil {
-		if done, err := f.appender.Write(b, at); err != nil {
+		if done, err := f.appender.Write(b, at, f.dir.blocking); err != nil {
 			return 0, err
 		} else if done {
 			return len(b), nil
@@ -73,7 +73,7 @@ func (f *segmentFile) Sync() error {
 	if f.synced {
 		return nil
 	}
-	if f.syncer != nil {
+	if f.syncer != nil && !f.dir.blocking {
 		if done, err := f.syncer.Sync(); done {
 			return f.afterSync(err)
 		}

@@ -15,6 +15,19 @@ type gathering struct {
 
 	policy gather.Policy
 	idle   time.Time // when the writer had reported the last batch as synced
+	lone   int       // the number of consecutive batches that look like those of a lone writer
+}
+
+// A lone writer sends one record at a time, each as soon as the previous one is stable. Independent
+// clients rarely look like that for several batches.
+const (
+	loneGap     = 100 * time.Microsecond
+	loneBatches = 4
+)
+
+// hasLoneWriter reports whether b probably comes from a lone writer.
+func (g *gathering) hasLoneWriter(b *batch) bool {
+	return g.lone >= loneBatches && b.records == 1 && b.began.Sub(g.idle) < loneGap
 }
 
 const maxBytes = 1 << 20 // written at a time in modes other than Always
@@ -65,4 +78,8 @@ func (g *gathering) done(records, waiting int, took time.Duration, now time.Time
 		Took: took, After: min(now.Sub(g.idle), time.Second), Synced: true,
 	})
 	g.policy.Synced(took)
+	g.lone++
+	if gap := now.Sub(g.idle) - took; records != 1 || waiting > 0 || gap >= loneGap {
+		g.lone = 0
+	}
 }

@@ -22,6 +22,11 @@ type watchedDir struct {
 
 	direct bool // see segmentFile; set before the writer starts
 
+	// blocking makes the writer's thread wait for the disk. That takes more CPU time than an asynchronous call,
+	// and holds up the other goroutines if there is only one processor. But it saves the wakeup of a kernel
+	// thread, which a lone writer would wait for in every write. Only the writer uses it.
+	blocking bool
+
 	mu    lockcheck.Mutex // guards files, but not its values, which belong to the monitor
 	files map[string]*watchedFile
 }

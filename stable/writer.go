@@ -1,6 +1,9 @@
 package stable
 
-import "time"
+import (
+	"runtime"
+	"time"
+)
 
 // write is the writer: it writes batches, one at a time, and claims numbers.
 func (l *Log) write() {
@@ -121,6 +124,9 @@ func (l *Log) take() *batch {
 func (l *Log) commit(b *batch) error {
 	must(b.first == l.written+1 || b.leftOut && b.first > l.written, "I2: batches are not in order")
 	sum := b.seal(l.chain)
+	if l.watched != nil {
+		l.watched.blocking = l.options.Mode == Always && l.gather.hasLoneWriter(b) && runtime.GOMAXPROCS(0) > 1
+	}
 	if err := l.retryWhileFull(func() error { return overwrite(b.segment.file, b.data, b.offset) }); err != nil {
 		return err
 	}

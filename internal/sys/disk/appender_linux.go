@@ -46,8 +46,8 @@ func NewAppender(f *os.File) *Appender {
 
 // Write writes b at an offset, and zeros up to the next multiple of 4 KiB. If it reports done without
 // an error, b is durable. If it does not report done, the caller must write and sync b itself. No other
-// write to the file is allowed.
-func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
+// write to the file is allowed. With blocking, the thread waits for the disk after all.
+func (a *Appender) Write(b []byte, at int64, blocking bool) (done bool, err error) {
 	head := int(at % DirectBlock)
 	start, end := at-int64(head), head+len(b)
 	buffered := start == a.last
@@ -67,7 +67,7 @@ func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
 	}
 	copy(a.buffer[head:], b)
 	clear(a.buffer[end:length])
-	switch n, err := a.waiter.write(a.direct, a.buffer[:length], start); {
+	switch n, err := a.write(a.buffer[:length], start, blocking); {
 	case err == errNotSubmitted, err == unix.EINVAL: // the latter if the device has larger blocks
 		a.refused = true
 		return false, nil
@@ -79,6 +79,17 @@ func (a *Appender) Write(b []byte, at int64) (done bool, err error) {
 	copy(a.buffer, a.buffer[length-DirectBlock:length])
 	a.last = start + int64(length) - DirectBlock
 	return true, nil
+}
+
+func (a *Appender) write(blocks []byte, at int64, blocking bool) (int, error) {
+	if !blocking {
+		return a.waiter.write(a.direct, blocks, at)
+	}
+	for {
+		if n, err := unix.Pwrite(int(a.direct.Fd()), blocks, at); err != unix.EINTR {
+			return n, err
+		}
+	}
 }
 
 // Close releases a. It does not close the caller's file.

@@ -33,7 +33,7 @@ func zeroFile(t *testing.T, size int) (*os.File, *Appender) {
 	return f, a
 }
 
-// TestAppenderContent mixes writes of all sizes, gaps, ordinary writes and cached reads.
+// TestAppenderContent mixes blocking and asynchronous writes of all sizes, gaps, ordinary writes and cached reads.
 func TestAppenderContent(t *testing.T) {
 	const size = maxDirect + 200*DirectBlock + 512
 	f, a := zeroFile(t, size)
@@ -45,7 +45,7 @@ func TestAppenderContent(t *testing.T) {
 		at += gap
 		b := want[at : at+length]
 		random.Read(b)
-		done, err := a.Write(b, int64(at))
+		done, err := a.Write(b, int64(at), random.Uint64()%2 == 0)
 		if err == nil && !done {
 			_, err = f.WriteAt(b, int64(at))
 		}
@@ -83,7 +83,7 @@ func TestAppenderIsSynchronous(t *testing.T) {
 func TestAppenderReadsOnlyOnce(t *testing.T) {
 	f, a := zeroFile(t, 2*DirectBlock)
 	for at := int64(64); at < DirectBlock+2000; at += 1000 {
-		if done, err := a.Write(make([]byte, 995), at); !done || err != nil {
+		if done, err := a.Write(make([]byte, 995), at, false); !done || err != nil {
 			t.Fatalf("at %d: done is %t, error %v", at, done, err)
 		}
 		f.Close()
@@ -106,15 +106,23 @@ func TestAppenderReportsFailure(t *testing.T) {
 	}
 	a.waiter.raw, _ = closed.SyscallConn()
 	closed.Close()
-	if _, err := a.Write([]byte("x"), 0); err == nil {
+	if _, err := a.Write([]byte("x"), 0, false); err == nil {
 		t.Error("a write without a result has succeeded")
+	}
+}
+
+func TestAppenderReportsFailureOfBlockingWrite(t *testing.T) {
+	_, a := zeroFile(t, DirectBlock)
+	a.direct.Close()
+	if done, err := a.Write([]byte("x"), 0, true); !done || !errors.Is(err, unix.EBADF) {
+		t.Errorf("done is %t, error %v", done, err)
 	}
 }
 
 func TestAppenderRefused(t *testing.T) {
 	_, a := zeroFile(t, DirectBlock)
 	a.direct.Close() // io_submit fails, as under a system call filter
-	if done, err := a.Write([]byte("x"), 0); done || err != nil {
+	if done, err := a.Write([]byte("x"), 0, false); done || err != nil {
 		t.Errorf("done is %t, error %v", done, err)
 	}
 }

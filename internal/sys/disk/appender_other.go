@@ -11,7 +11,7 @@ type Appender struct{}
 func NewAppender(*os.File) *Appender { return nil }
 
 // Write writes nothing.
-func (*Appender) Write([]byte, int64) (done bool, err error) { return false, nil }
+func (*Appender) Write([]byte, int64, bool) (done bool, err error) { return false, nil }
 
 // Close does nothing.
 func (*Appender) Close() error { return nil }

@@ -17,16 +17,19 @@ import (
 // only what it returns.
 type call struct {
 	backend.Call
+	pool       *sync.Pool
 	op         string
 	key, key2  string
 	raw1, raw2 [wire.MaxKeyLen + 1]byte // the keys; a longer one is truncated, and then refused for its length
 }
 
-var calls = sync.Pool{New: func() any { return new(call) }}
-
 // newCall returns a call that must be freed.
-func newCall(op string, what store.Op, key string) *call {
-	c := calls.Get().(*call)
+func (db *DB) newCall(op string, what store.Op, key string) *call {
+	pool := db.node().CallPool()
+	c, ok := pool.Get().(*call)
+	if !ok {
+		c = &call{pool: pool}
+	}
 	c.op, c.key, c.key2 = op, key, ""
 	c.Request.Op, c.Request.Key = what, c.raw1[:copy(c.raw1[:], key)]
 	return c
@@ -34,7 +37,7 @@ func newCall(op string, what store.Op, key string) *call {
 
 func (c *call) free() {
 	if c.Recycle() {
-		calls.Put(c)
+		c.pool.Put(c)
 	}
 }
 

@@ -36,7 +36,7 @@ func (db *DB) place(key string) recache.Place {
 }
 
 func (db *DB) recache(ctx context.Context, r recache.Step) (recache.Result, error) {
-	c, now := newCall(r.Op.String(), store.Get, r.Key), db.host().Now()
+	c, now := db.newCall(r.Op.String(), store.Get, r.Key), db.host().Now()
 	defer c.free()
 	req, expiry := &c.Request, expiryIn(r.TTL, now)
 	req.HasCompare, req.Compare = r.Op != recache.Peek && r.Op != recache.Claim, r.CAS

@@ -15,14 +15,14 @@ import (
 
 // Get returns the item stored under key, or ErrNotFound.
 func (db *DB) Get(ctx context.Context, key string) (item Item, err error) {
-	err = db.get(ctx, newCall("Get", store.Get, key), &item)
+	err = db.get(ctx, db.newCall("Get", store.Get, key), &item)
 	return item, err
 }
 
 // GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]
 // for the meaning of a zero or negative ttl.
 func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (item Item, err error) {
-	c := newCall("GetAndTouch", store.Get, key)
+	c := db.newCall("GetAndTouch", store.Get, key)
 	c.Request.Touch, c.Request.Expiry = true, expiryIn(ttl, db.host().Now())
 	err = db.get(ctx, c, &item)
 	return item, err
@@ -30,25 +30,25 @@ func (db *DB) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (i
 
 // Set stores value under key, replacing any existing item.
 func (db *DB) Set(ctx context.Context, key string, value []byte, options ...Option) error {
-	return db.put(ctx, newCall("Set", store.Set, key), value, options)
+	return db.put(ctx, db.newCall("Set", store.Set, key), value, options)
 }
 
 // Add stores value under key. It returns ErrNotStored if the key already exists.
 func (db *DB) Add(ctx context.Context, key string, value []byte, options ...Option) error {
-	err := db.put(ctx, newCall("Add", store.Add, key), value, options)
+	err := db.put(ctx, db.newCall("Add", store.Add, key), value, options)
 	recache.TraceOf(ctx).Wrote(db.place, key, err)
 	return err
 }
 
 // Replace stores value under key. It returns ErrNotStored if the key does not exist.
 func (db *DB) Replace(ctx context.Context, key string, value []byte, options ...Option) error {
-	return db.put(ctx, newCall("Replace", store.Replace, key), value, options)
+	return db.put(ctx, db.newCall("Replace", store.Replace, key), value, options)
 }
 
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
-	c := newCall("CompareAndSwap", store.Set, item.Key)
+	c := db.newCall("CompareAndSwap", store.Set, item.Key)
 	c.Request.HasCompare, c.Request.Compare = true, item.CAS
 	c.Request.KeepIfRefused = true
 	c.Request.Value, c.Request.Flags, c.Request.Expiry = item.Value, item.Flags, expiryAt(item.Expiry)
@@ -59,7 +59,7 @@ func (db *DB) CompareAndSwap(ctx context.Context, item Item) error {
 
 // Delete removes the item under key, or returns ErrNotFound.
 func (db *DB) Delete(ctx context.Context, key string) error {
-	return db.finish(ctx, newCall("Delete", store.Delete, key))
+	return db.finish(ctx, db.newCall("Delete", store.Delete, key))
 }
 
 // DeletePrefix deletes the items whose keys begin with prefix, and returns their number. When it
@@ -82,13 +82,13 @@ func (db *DB) DeletePrefix(ctx context.Context, prefix string) (deleted int, err
 // around at 2^64. It returns ErrNotFound for a missing key, and ErrNotNumber for a non-numeric
 // value.
 func (db *DB) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
-	return db.count(ctx, newCall("Increment", store.Incr, key), delta)
+	return db.count(ctx, db.newCall("Increment", store.Incr, key), delta)
 }
 
 // IncrementOrAdd is like Increment, but if the key is missing it stores and returns initial, which
 // expires after ttl. An existing item keeps its expiry. See [TTL] for the meaning of a zero ttl.
 func (db *DB) IncrementOrAdd(ctx context.Context, key string, delta, initial uint64, ttl time.Duration) (uint64, error) {
-	c := newCall("IncrementOrAdd", store.Incr, key)
+	c := db.newCall("IncrementOrAdd", store.Incr, key)
 	c.Request.Vivify, c.Request.Initial, c.Request.VivifyExpiry = true, initial, expiryIn(ttl, db.host().Now())
 	return db.count(ctx, c, delta)
 }
@@ -96,13 +96,13 @@ func (db *DB) IncrementOrAdd(ctx context.Context, key string, delta, initial uin
 // Decrement subtracts delta from the decimal number stored under key and returns the result, which
 // stops at 0. As in memcached, the value is padded with spaces to its previous length.
 func (db *DB) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
-	return db.count(ctx, newCall("Decrement", store.Decr, key), delta)
+	return db.count(ctx, db.newCall("Decrement", store.Decr, key), delta)
 }
 
 // Exchange atomically swaps the values and flags of two keys. Each key keeps its ID and expiry. It
 // returns ErrNotFound if either key does not exist.
 func (db *DB) Exchange(ctx context.Context, key1, key2 string) error {
-	c := newCall("Exchange", store.Exchange, key1)
+	c := db.newCall("Exchange", store.Exchange, key1)
 	c.key2, c.Request.Key2 = key2, c.raw2[:copy(c.raw2[:], key2)]
 	return db.finish(ctx, c)
 }
@@ -110,7 +110,7 @@ func (db *DB) Exchange(ctx context.Context, key1, key2 string) error {
 // Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the
 // meaning of a zero or negative ttl.
 func (db *DB) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	c := newCall("Touch", store.Touch, key)
+	c := db.newCall("Touch", store.Touch, key)
 	c.Request.Expiry = expiryIn(ttl, db.host().Now())
 	return db.finish(ctx, c)
 }
@@ -134,7 +134,11 @@ func (db *DB) get(ctx context.Context, c *call, item *Item) error {
 
 func (db *DB) put(ctx context.Context, c *call, value []byte, options []Option) error {
 	p := client.NewProperties(options)
-	setValue(&c.Request, value, &p, db.host().Now())
+	var now int64
+	if p.TTL != 0 {
+		now = db.host().Now()
+	}
+	setValue(&c.Request, value, &p, now)
 	return db.finish(ctx, c)
 }
 
@@ -237,7 +241,7 @@ const (
 	maxExpiry = 1<<48 - 1
 )
 
-// setValue makes req store value with the properties p.
+// setValue makes req store value with the properties p. It needs now only for a TTL.
 func setValue(req *store.Request, value []byte, p *client.Properties, now int64) {
 	req.Value, req.Flags, req.Expiry, req.KeepTTL = value, p.Flags, expiryAt(p.Expiry), p.KeepTTL
 	if p.TTL != 0 {

@@ -19,7 +19,7 @@ func (db *DB) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, 
 	db.node().Local().ReadAheadAll(keys)
 	items := make(map[string]Item, len(keys))
 	for _, key := range keys {
-		c := newCall("GetMulti", store.Get, key)
+		c := db.newCall("GetMulti", store.Get, key)
 		err := db.run(ctx, ctx, &c.Call)
 		if err == nil {
 			items[key] = newItem(key, c.Result.Value, &c.Result.Item)
@@ -55,7 +55,7 @@ func (db *DB) writeEach(ctx context.Context, op string, what store.Op, keys []st
 	}
 	var barrier uint64
 	for i := 0; i < len(keys) && err == nil; i++ {
-		c := newCall(op, what, keys[i])
+		c := db.newCall(op, what, keys[i])
 		c.Deferred = &barrier
 		fill(c)
 		if failed := db.run(ctx, ctx, &c.Call); failed != nil && failed != ErrNotFound {

@@ -81,7 +81,7 @@ func (e embedded) transact(ctx context.Context, name string, requests []store.Re
 		return nil, errs.ErrLargeTransaction
 	}
 	tx := store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
-	c := newCall("Update", store.Transact, "")
+	c := e.db.newCall("Update", store.Transact, "")
 	defer c.free()
 	c.Request.Tx = &tx
 	return tx.Outcomes, e.db.run(ctx, ctx, &c.Call)
@@ -144,14 +144,14 @@ func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx
 // ErrUnknownOutcome. It returns ErrDecided if the transaction was aborted, and ErrNotFound if it
 // was never prepared or ended so long ago that its outcome is no longer recorded.
 func (db *DB) CommitPrepared(ctx context.Context, name string) error {
-	return db.finish(ctx, newCall("CommitPrepared", store.Commit, name))
+	return db.finish(ctx, db.newCall("CommitPrepared", store.Commit, name))
 }
 
 // AbortPrepared aborts a prepared transaction and discards its changes. It is safe to retry. For an
 // unknown name it succeeds, and a later Prepare with that name is rejected. It returns ErrDecided
 // if the transaction was committed.
 func (db *DB) AbortPrepared(ctx context.Context, name string) error {
-	return db.finish(ctx, newCall("AbortPrepared", store.Abort, name))
+	return db.finish(ctx, db.newCall("AbortPrepared", store.Abort, name))
 }
 
 // Prepared returns the prepared transactions, oldest first.

@@ -37,6 +37,7 @@ type DB struct {
 	hook         hook.Hook
 	mailboxes    counters.MailboxSurvey // checkHealth advances it
 
+	calls     sync.Pool
 	releases  recache.Background
 	serving   sync.WaitGroup
 	drained   chan struct{} // closed when the server has shut down
@@ -46,6 +47,10 @@ type DB struct {
 
 // Releases runs the work that Fetch leaves to the background.
 func (db *DB) Releases() *recache.Background { return &db.releases }
+
+// CallPool holds the idle calls of the embedded API. A global pool would pass their channels from one synctest
+// bubble to another, which is fatal.
+func (db *DB) CallPool() *sync.Pool { return &db.calls }
 
 // A Route puts a Backend between the front ends and the engine. stop is called when the front ends
 // have finished, and returns when that Backend no longer uses the engine.

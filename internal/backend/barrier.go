@@ -30,9 +30,5 @@ func newBarrierWait() *barrierWait {
 func (s *barrierWait) await(b Backend, barrier uint64, w Waiter) error {
 	s.backend, s.barrier = b, barrier
 	b.WhenStable(barrier, s.wake)
-	err := w.Wait(ForBarrier, s.stable)
-	if err == nil {
-		s.backend = nil // a pooled Call must not keep a closed database alive
-	}
-	return err
+	return w.Wait(ForBarrier, s.stable)
 }

@@ -184,14 +184,14 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 // Pending reports whether Run has left c with the backend, so that c.Result must not be read.
 func (c *Call) Pending() bool { return c.pending }
 
-// Recycle drops the references that c holds, and reports whether it may be used for another
-// request. It may not if Run has left it with the backend.
+// Recycle drops the references to the caller's data, and reports whether c may be used for another
+// request to the same backend. It may not if Run has left it with the backend.
 func (c *Call) Recycle() bool {
 	if c.pending {
 		return false
 	}
-	if c.Request.Op == store.Get { // the rest of a Result is large, and refers only to values that are written
-		c.Result.Outcome, c.Result.Position, c.Result.Holder = store.Outcome{}, 0, nil
+	if c.Request.Op == store.Get { // the rest of its Result is large, and refers only to the Table
+		c.Result.Outcome, c.Result.Holder = store.Outcome{}, nil
 	} else {
 		c.Result = store.Result{}
 	}

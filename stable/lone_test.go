@@ -1,8 +1,12 @@
 package stable
 
 import (
+	"runtime"
 	"testing"
 	"time"
+
+	"weensydb/internal/sys/disk"
+	"weensydb/internal/testutil"
 )
 
 func TestLoneWriter(t *testing.T) {
@@ -37,4 +41,59 @@ func TestLoneWriter(t *testing.T) {
 			t.Fatalf("%s has not ended the series", name)
 		}
 	}
+}
+
+// TestLoneWriterBlocks runs in virtual time, where a sequential writer is fast enough on any machine.
+func TestLoneWriterBlocks(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
+		const records = 3 * loneBatches
+		recovered := 0
+		o := Options{Dir: t.TempDir(), SegmentSize: 64 << 10, Mode: Always, OnRecord: func(Record) error {
+			recovered++
+			return nil
+		}}
+		l := open(t, o)
+		for range records {
+			noError(t, l.Sync(l.Append(reserve(t, l, 1), 0, 0, 1, Bytes("x"))))
+		}
+		noError(t, l.Close())
+		if processors := runtime.GOMAXPROCS(0); l.watched.blocking != (processors > 1) {
+			t.Errorf("with %d processors, blocking is %t", processors, l.watched.blocking)
+		}
+		noError(t, open(t, o).Close())
+		if recovered != records {
+			t.Errorf("recovered %d of %d records", recovered, records)
+		}
+	})
+}
+
+// TestBlockingSync is for the file systems that have no direct writes.
+func TestBlockingSync(t *testing.T) {
+	w := &watchedDir{dir: newDir(t.TempDir()), direct: true, blocking: true}
+	s, err := makeSegment(w.dir, 1, 1, 8<<10, func() bool { return false })
+	noError(t, err)
+	noError(t, s.file.Close())
+	file, err := w.Open(s.name)
+	noError(t, err)
+	defer file.Close()
+	f := file.(*segmentFile)
+	f.syncer, f.tried = disk.NewSyncer(f.File), true
+	noError(t, overwrite(f, []byte("record"), 100))
+	noError(t, f.File.Close())
+	if f.Sync() == nil {
+		t.Error("Sync has not reached the closed file")
+	}
+}
+
+func TestLoneWriterMutants(t *testing.T) {
+	testutil.CatchMutants(t, ".", []testutil.Mutant{
+		{
+			Name: "a blocking write is not synced", Test: "TestBlockingSync", File: "direct.go",
+			Old: "if f.synced {", New: "if f.synced || active && f.dir.blocking {",
+		},
+		{
+			Name: "several writers count as one", Test: "TestLoneWriter", File: "gather.go",
+			Old: "|| waiting > 0 ||", New: "|| waiting > 0 && !active ||",
+		},
+	})
 }

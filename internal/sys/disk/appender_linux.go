@@ -11,9 +11,9 @@ import (
 // maxDirect is the size of the largest direct write, in bytes.
 const maxDirect = 2 << 20
 
-// An Appender writes durably to a file that was filled with zeros in advance. It uses asynchronous
-// direct I/O with O_DSYNC, which takes less CPU time than a write and an fdatasync: it bypasses the
-// page cache, and no thread waits for the disk. It is not safe for concurrent use.
+// An Appender writes durably to a file that was filled with zeros in advance. It uses direct I/O
+// with O_DSYNC, which takes less CPU time than a write and an fdatasync: it bypasses the page cache,
+// and no thread needs to wait for the disk. It is not safe for concurrent use.
 type Appender struct {
 	file   *os.File // the caller's
 	direct *os.File
@@ -46,7 +46,7 @@ func NewAppender(f *os.File) *Appender {
 
 // Write writes b at an offset, and zeros up to the next multiple of 4 KiB. If it reports done without
 // an error, b is durable. If it does not report done, the caller must write and sync b itself. No other
-// write to the file is allowed. With blocking, the thread waits for the disk after all.
+// write to the file is allowed. Unless blocking is set, the write is asynchronous.
 func (a *Appender) Write(b []byte, at int64, blocking bool) (done bool, err error) {
 	head := int(at % DirectBlock)
 	start, end := at-int64(head), head+len(b)

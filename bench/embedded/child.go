@@ -93,13 +93,18 @@ func (s *store) warm(items int, began time.Time) (report start, err error) {
 		}
 	}
 	debug.FreeOSMemory()
+	report.Resident, err = resident()
+	return report, err
+}
+
+// resident returns the memory of this process in bytes, which includes mapped files.
+func resident() (int, error) {
 	self, err := procfs.Self()
 	if err != nil {
-		return report, err
+		return 0, err
 	}
 	stat, err := self.Stat()
-	report.Resident = stat.ResidentMemory()
-	return report, err
+	return stat.ResidentMemory(), err
 }
 
 func (o order) obey(s *store, keys keyStream) (round, error) {
@@ -114,7 +119,13 @@ func (o order) obey(s *store, keys keyStream) (round, error) {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	return workloads[o.Workload].run(s, keys, o.Length)
+	r, err := workloads[o.Workload].run(s, keys, o.Length)
+	if err != nil {
+		return r, err
+	}
+	r.Resident, err = resident()
+	r.Resident -= len(keys)
+	return r, err
 }
 
 // A child is the process of a store. It is suspended between orders, so that its background work, such as

@@ -61,6 +61,14 @@ func TestValuesAreCopied(t *testing.T) {
 	}
 }
 
+func TestBadFlags(t *testing.T) {
+	for _, args := range []string{"-against oter", "-against otter,rocks", "-only scans", "-items 0", "-rounds 0", "x"} {
+		if _, err := parse(strings.Fields(args)); err == nil {
+			t.Errorf("%s was accepted", args)
+		}
+	}
+}
+
 func TestWrongValueFailsARound(t *testing.T) {
 	keys, err := newKeyStream(10)
 	testutil.Must(t, err)

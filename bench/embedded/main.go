@@ -45,7 +45,7 @@ type contender struct {
 }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	var err error
 	if encodedJob := os.Getenv(childVariable); encodedJob != "" {
@@ -66,7 +66,7 @@ func parse(args []string) (s settings, err error) {
 	f.IntVar(&s.rounds, "rounds", 9, "number of rounds")
 	f.DurationVar(&s.length, "duration", time.Second, "length of a round")
 	f.StringVar(&s.only, "only", "", "run only the workloads whose name contains this `text`")
-	f.StringVar(&s.against, "against", "", "run only the peers whose names this `list` contains")
+	f.StringVar(&s.against, "against", "", "run only the peers in this `list`, such as pebble,otter")
 	f.StringVar(&s.baseline, "baseline", "", "another build of this `program`, whose WeensyDB is also measured")
 	f.StringVar(&s.profiles, "profiles", "", "write CPU profiles of WeensyDB's further rounds to this `directory`")
 	f.Parse(args)
@@ -78,10 +78,24 @@ func parse(args []string) (s settings, err error) {
 	case !slices.ContainsFunc(workloads, s.selects):
 		return s, fmt.Errorf("no workload's name contains %q", s.only)
 	}
-	return s, nil
+	for name := range strings.SplitSeq(s.against, ",") {
+		if !slices.ContainsFunc(candidates, func(c candidate) bool { return c.isIn(name) }) {
+			return s, fmt.Errorf("no store's name begins with %q", name)
+		}
+	}
+	if s.profiles != "" {
+		err = os.MkdirAll(s.profiles, 0o777)
+	}
+	return s, err
 }
 
 func (s settings) selects(w workload) bool { return strings.Contains(w.name, s.only) }
+
+// isIn reports whether the name of c begins with an element of a list that is separated by commas.
+func (c candidate) isIn(list string) bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(strings.ToLower(c.name), prefix) }
+	return slices.ContainsFunc(strings.Split(strings.ToLower(list), ","), begins)
+}
 
 func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	s, err := parse(args)
@@ -132,8 +146,7 @@ func (s settings) contenders(dir string) (all []*contender, err error) {
 			all = append(all, &contender{candidate: c, program: program, job: j, rounds: map[workload][]round{}})
 		}
 		needed := slices.ContainsFunc(workloads, func(w workload) bool { return s.selects(w) && w.cache == c.cache })
-		wanted := s.against == "" || strings.Contains(strings.ToLower(s.against), strings.ToLower(c.name))
-		if needed && (wanted || !c.isPeer()) {
+		if needed && (c.isIn(s.against) || !c.isPeer()) {
 			add(self)
 		}
 		if needed && !c.isPeer() && s.baseline != "" {

@@ -34,13 +34,14 @@ func (s settings) report(out io.Writer, all []*contender) {
 			reportWorkload(out, w, inMode(all, w.cache))
 		}
 	}
-	fmt.Fprint(out, "\n| Mode | Store | Resident MiB | Time to open, ms |\n|---|---|---|---|\n")
+	fmt.Fprint(out, "\n| Mode | Store | Resident MiB at rest | Most MiB after a round | Time to open, ms |\n"+
+		"|---|---|---|---|---|\n")
 	for _, c := range inMode(all, false) {
 		opening := sample(c.starts, func(s start) float64 { return s.Open.Seconds() * 1000 })
-		fmt.Fprintf(out, "| durable | %s | %.0f | %s |\n", c.title(), c.residentMiB(), opening.Show(1))
+		fmt.Fprintf(out, "| durable | %s | %s | %s |\n", c.title(), c.memory(), opening.Show(1))
 	}
 	for _, c := range inMode(all, true) {
-		fmt.Fprintf(out, "| cache | %s | %.0f | |\n", c.title(), c.residentMiB())
+		fmt.Fprintf(out, "| cache | %s | %s | |\n", c.title(), c.memory())
 	}
 }
 
@@ -67,8 +68,15 @@ func reportWorkload(out io.Writer, w workload, group []*contender) {
 
 func (r round) throughput() float64 { return float64(r.Operations) / r.Elapsed.Seconds() }
 
-func (c *contender) residentMiB() float64 {
-	return sample(c.starts, func(s start) float64 { return float64(s.Resident) / (1 << 20) }).Median()
+// memory returns the two cells of c.
+func (c *contender) memory() string {
+	atRest, most := sample(c.starts, func(s start) float64 { return float64(s.Resident) }).Median(), 0
+	for _, rounds := range c.rounds {
+		for _, r := range rounds {
+			most = max(most, r.Resident)
+		}
+	}
+	return fmt.Sprintf("%d | %d", int(atRest)>>20, most>>20)
 }
 
 // title returns the name of c, with the version of a peer.

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"errors"
+	"math"
 	"path/filepath"
 	"time"
 	"unsafe"
@@ -49,7 +50,8 @@ var candidates = []candidate{
 	{"Badger", "github.com/dgraph-io/badger/v4", false, openBadger},
 	{"bbolt", "go.etcd.io/bbolt", false, openBolt},
 	{"BuntDB", "github.com/tidwall/buntdb", false, openBunt},
-	{"Otter", "github.com/maypok86/otter/v2", true, openOtter},
+	{"Otter", "github.com/maypok86/otter/v2", true, otterFor(1.5)},
+	{"Otter under half full", "github.com/maypok86/otter/v2", true, otterFor(3)},
 }
 
 // memoryFor returns a limit within which every store keeps all items in memory.
@@ -121,30 +123,34 @@ func openPebble(dir string, items int) (*store, error) {
 	}, nil
 }
 
-// openBadger has no block cache, as Badger recommends for tables that are not compressed.
+// openBadger has no block cache, as Badger recommends for tables that are not compressed. In the managed mode,
+// the caller supplies the timestamps, and reads need no shared state.
 func openBadger(dir string, _ int) (*store, error) {
 	o := badger.DefaultOptions(dir).WithSyncWrites(true).WithDetectConflicts(false).WithMetricsEnabled(false)
-	db, err := badger.Open(o.WithCompression(badgeroptions.None).WithBlockCacheSize(0).WithLogger(nil))
+	db, err := badger.OpenManaged(o.WithCompression(badgeroptions.None).WithBlockCacheSize(0).WithLogger(nil))
 	if err != nil {
 		return nil, err
 	}
+	put := func(items ...item) error {
+		tx := db.NewTransactionAt(math.MaxUint64, true)
+		defer tx.Discard()
+		if err := each(items, tx.Set); err != nil {
+			return err
+		}
+		return tx.CommitAt(uint64(time.Now().UnixNano()), nil)
+	}
 	return &store{
-		get: func(key string) (value []byte, err error) {
-			err = db.View(func(tx *badger.Txn) error {
-				item, err := tx.Get(keyBytes(key))
-				if err == nil {
-					value, err = item.ValueCopy(nil)
-				}
-				return err
-			})
-			return value, err
+		get: func(key string) ([]byte, error) {
+			tx := db.NewTransactionAt(math.MaxUint64, false)
+			defer tx.Discard()
+			item, err := tx.Get(keyBytes(key))
+			if err != nil {
+				return nil, err
+			}
+			return item.ValueCopy(nil)
 		},
-		set: func(key string, value []byte) error {
-			return db.Update(func(tx *badger.Txn) error { return tx.Set(keyBytes(key), value) })
-		},
-		load: func(items []item) error {
-			return db.Update(func(tx *badger.Txn) error { return each(items, tx.Set) })
-		},
+		set:   func(key string, value []byte) error { return put(item{key, value}) },
+		load:  func(items []item) error { return put(items...) },
 		close: db.Close,
 	}, nil
 }
@@ -166,6 +172,7 @@ func openBolt(dir string, items int) (*store, error) {
 			if err != nil {
 				return err
 			}
+			b.FillPercent = 1 // no workload inserts keys in the middle
 			return each(items, b.Put)
 		}
 	}
@@ -220,9 +227,15 @@ func openBunt(dir string, _ int) (*store, error) {
 	}, nil
 }
 
-// openOtter sets a bound, as any cache needs, but neither expiry nor statistics.
-func openOtter(_ string, items int) (*store, error) {
-	cache, err := otter.New(&otter.Options[string, []byte]{MaximumSize: 2 * items, InitialCapacity: items})
+// otterFor opens Otter with room for a multiple of the items. Otter is faster until it is half full, because only
+// then does it begin to record reads for its eviction policy.
+func otterFor(room float64) func(string, int) (*store, error) {
+	return func(_ string, items int) (*store, error) { return openOtter(int(room * float64(items))) }
+}
+
+// openOtter enables neither expiry nor statistics.
+func openOtter(capacity int) (*store, error) {
+	cache, err := otter.New(&otter.Options[string, []byte]{MaximumSize: capacity})
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
@@ -118,7 +119,8 @@ type round struct {
 	Operations int64
 	Elapsed    time.Duration
 	CPU        time.Duration // of the process
-	Collector  time.Duration // the part of CPU that the garbage collector took
+	Collector  time.Duration // the part of CPU that the garbage collector took, also on idle CPUs
+	Resident   int           // bytes at the end, apart from the keyStream
 }
 
 // run applies w to s for a while.
@@ -132,7 +134,10 @@ func (w workload) run(s *store, keys keyStream, length time.Duration) (round, er
 		operations.Add(int64(n))
 		return err
 	})
-	return round{operations.Load(), time.Since(began), processTime() - cpu, collectorTime() - collector}, err
+	r := round{Operations: operations.Load(), Elapsed: time.Since(began)}
+	finishCollection()
+	r.CPU, r.Collector = processTime()-cpu, collectorTime()-collector
+	return r, err
 }
 
 // loop is the work of one goroutine. It returns the number of operations.
@@ -158,6 +163,10 @@ func (w workload) loop(s *store, keys keyStream, stop *atomic.Bool) (n int, err 
 	}
 	return n, err
 }
+
+// finishCollection waits for a garbage collection in progress. If the process were suspended during one, the
+// runtime would count the whole suspension as CPU time of the collector.
+func finishCollection() { debug.SetGCPercent(debug.SetGCPercent(-1)) }
 
 func processTime() time.Duration {
 	var now unix.Timespec

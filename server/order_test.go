@@ -17,18 +17,21 @@ import (
 // TestHalfClose sends far more than any buffer holds, closes its half, and only
 // then starts to read.
 func TestHalfClose(t *testing.T) {
-	socket := filepath.Join(testutil.SocketDir(t), "memcache")
 	db := openWith(t, func(c *weensydb.Config) {
 		c.Memcache = []string{"127.0.0.1:0"}
-		c.Weensy = []string{"127.0.0.1:0", "unix:" + socket}
+		c.Weensy = []string{"127.0.0.1:0"}
 	})
 	const requests = 20_000
 	for _, test := range []struct{ name, addr, request, reply string }{
 		{"weensy", db.WeensyAddr(), "set w%d 2\r\nhi", "STORED #%d\r\n"},
 		{"memcache", db.MemcacheAddr(), "mg m%d Oo%[1]d v k\r\n", "EN Oo%d k%s\r\n"},
-		{"unix socket", "unix:" + socket, "exch u%d x\r\n", "NOT_FOUND\r\n"},
+		{"unix socket", "", "exch u%d x\r\n", "NOT_FOUND\r\n"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			if test.addr == "" {
+				test.addr = "unix:" + filepath.Join(testutil.SocketDir(t), "s")
+				openWith(t, func(c *weensydb.Config) { c.Weensy = []string{test.addr} })
+			}
 			c := dial(t, test.addr)
 			sent := make(chan error, 1)
 			go func() {

@@ -68,9 +68,8 @@ func (c *conn) expectRejected(t *testing.T, reason string) {
 
 func TestTLS(t *testing.T) {
 	t.Parallel()
-	socket := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
 	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) {
-		c.Memcache, c.Durability = append(c.Memcache, socket), weensydb.DurabilityAlways
+		c.Durability = weensydb.DurabilityAlways
 	})
 	c := db.dial(t, db.MemcacheAddr())
 	for _, size := range []int{0, 1, 2000, 16 << 10, 40_000, 1_000_000} {
@@ -83,7 +82,6 @@ func TestTLS(t *testing.T) {
 		t.Errorf("after quit: %v", err)
 	}
 	db.dial(t, db.WeensyAddr()).ask(t, "get none\r\n", "END\r\n")
-	dial(t, socket).ask(t, "mg k s\r\n", "HD s1000000\r\n")
 
 	l := testutil.Listen(t)
 	go db.Serve(l)
@@ -94,6 +92,16 @@ func TestTLS(t *testing.T) {
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
 	withTLS(dial(t, db.MemcacheAddr()), old).expectRejected(t, "protocol version")
 	db.dial(t, l.Addr().String()).ask(t, "mg leak\r\n", "EN\r\n")
+}
+
+func TestUnixSocketsHaveNoTLS(t *testing.T) {
+	t.Parallel()
+	socket := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
+	db := openTLS(t, certs.NewCA(t), weensydb.SecurityFiles{}, func(c *weensydb.Config) {
+		c.Memcache = append(c.Memcache, socket)
+	})
+	db.dial(t, db.MemcacheAddr()).ask(t, "ms k 2\r\nhi\r\n", "HD\r\n")
+	dial(t, socket).ask(t, "mg k s\r\n", "HD s2\r\n")
 }
 
 // TestStalledHandshakesHoldNoTurn has more clients than turns, which all stop at the server's certificate.

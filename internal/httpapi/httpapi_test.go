@@ -117,7 +117,7 @@ func TestReadiness(t *testing.T) {
 
 func TestNotReadyAfterStorageFailure(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows has no way to remove the open files of the log")
+		t.Skip("Windows has no way to remove files that os.OpenFile holds open")
 	}
 	t.Parallel()
 	s, dir := serve(t, Options{}), t.TempDir()

@@ -39,7 +39,7 @@ func isAppleStub(path string) bool {
 func NeedFineClock(t testing.TB) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows has no fine clock: a request can take less than one tick")
+		t.Skip("Windows has no fine clock in Go: a request can take less than one tick of time.Now")
 	}
 }
 

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,13 +14,13 @@ import (
 func TestOddServers(t *testing.T) {
 	t.Parallel()
 	const weensy = "ERROR\r\n" // the dialect's answer to version, and that of an older server to nowait
-	dead := filepath.Join(testutil.SocketDir(t), "s")
+	dead := testutil.ReserveAddr(t)
 	for _, c := range clitest.Sample([]struct {
 		name, addr string
 		code       int
 		want       string
 	}{
-		{"nobody", "unix:" + dead, exit.CodeUnreachable, "no server at unix:" + dead + ": start one with 'weensydb serve'"},
+		{"nobody", dead, exit.CodeUnreachable, "no server at " + dead + ": start one with 'weensydb serve'"},
 		{"a web server", clitest.Script(t, "HTTP/1.1 400 Bad Request\r\n"), exit.CodeUnreachable, "an unknown protocol"},
 		{"another store", clitest.Script(t, "-ERR unknown command 'version'\r\n"), exit.CodeUnreachable, "an unknown protocol"},
 		{"silence", clitest.Silent(t), exit.CodeUnreachable, "it did not answer within 1s"},

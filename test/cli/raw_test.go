@@ -47,3 +47,23 @@ func TestRawEndsWhileInputIsOpen(t *testing.T) {
 		t.Errorf("exit code %d, output %q", code, output.String())
 	}
 }
+
+func TestRawReportsALostServer(t *testing.T) {
+	t.Parallel()
+	const weensy = "ERROR\r\n" // the dialect's answer to version
+	open, keyboard := net.Pipe()
+	defer keyboard.Close()
+	stdin := io.MultiReader(strings.NewReader("get a\n"), open)
+	var output strings.Builder
+	server := clitest.Script(t, weensy, "END\r\n")
+	code := clitest.Run([]string{"cli", "--raw", "--server", server}, stdin, &output, &output)
+	if code != exit.CodeUnreachable || !strings.Contains(output.String(), "before the end of the input") {
+		t.Errorf("exit code %d, output %q", code, output.String())
+	}
+}
+
+func TestDirectoryAsScript(t *testing.T) {
+	t.Parallel()
+	weensy, _ := clitest.Open(t)
+	says(t, exit.CodeUsage, "is a directory", "txn", "--server", weensy, t.TempDir())
+}

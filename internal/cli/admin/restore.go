@@ -55,7 +55,10 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	}
 	backupfile.WarnOfFlush(s.Stderr, image, "To keep them, empty the directory, and restore again with --cancel-flush")
 	start := textio.ShellJoin("weensydb", "serve", "--dir", c.Dir)
-	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with '%s'", c.Dir, info.Position, info.Size, start), nil)
+	if textio.ShellJoin(c.Dir) == c.Dir { // otherwise the quotes would be nested
+		start = "'" + start + "'"
+	}
+	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with %s", c.Dir, info.Position, info.Size, start), nil)
 }
 
 func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, err error) {

@@ -31,11 +31,18 @@ func OpenInput(s *session.Session, name string) (*Input, error) {
 	if err != nil {
 		return nil, exit.Misused("%w", err)
 	}
-	if info, err := file.Stat(); err == nil && info.IsDir() { // Windows would only say "Incorrect function"
-		file.Close()
-		return nil, &fs.PathError{Op: "read", Path: name, Err: syscall.EISDIR}
+	in := &Input{file, name, SizeOf(file), file}
+	if info, err := file.Stat(); err == nil && info.IsDir() {
+		in.Reader = directory(name)
 	}
-	return &Input{file, name, SizeOf(file), file}, nil
+	return in, nil
+}
+
+// A directory fails to be read as on Unix. Windows would only say "Incorrect function".
+type directory string
+
+func (d directory) Read([]byte) (int, error) {
+	return 0, &fs.PathError{Op: "read", Path: string(d), Err: syscall.EISDIR}
 }
 
 // SizeOf returns the size of a regular file, or -1 for any other kind.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/cli/exit"
@@ -28,8 +29,11 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	conn.SetDeadline(time.Time{}) // a request may wait for a lock, and the server for a person
 
 	inputErr := make(chan error, 1)
+	var hasQuit atomic.Bool
 	go func() {
-		inputErr <- sendLines(conn, s.Stdin)
+		if failed, err := sendLines(conn, s.Stdin, &hasQuit); !failed {
+			inputErr <- err
+		}
 		// The server answers what it has received, and then closes the connection.
 		if half, ok := conn.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
 			conn.SetReadDeadline(time.Now().Add(c.Timeout))
@@ -41,27 +45,33 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	select {
 	case err := <-inputErr:
 		return err
-	default: // after quit, standard input may still be open
+	default:
+	}
+	if hasQuit.Load() { // standard input may still be open
 		return nil
 	}
+	return exit.Unreachable("%s: the server closed the connection before the end of the input", client.Node)
 }
 
-// sendLines ends each line with CRLF, which memcached's protocol requires after a value. It returns only
-// errors of the input, since the reader of conn learns of the others.
-func sendLines(conn net.Conn, in io.Reader) error {
+// sendLines ends each line with CRLF, which memcached's protocol requires after a value. It reports whether
+// conn has failed, and otherwise any error of the input.
+func sendLines(conn net.Conn, in io.Reader, hasQuit *atomic.Bool) (failed bool, _ error) {
 	lines := textio.NewLineReader(in, maxCommandText)
 	for {
 		line, err := lines.Next()
 		if err == io.EOF {
-			return nil
+			return false, nil
 		}
 		if err != nil {
-			return exit.Misused("line %d: %w", lines.Number, err)
+			return false, exit.Misused("line %d: %w", lines.Number, err)
 		}
 		line = bytes.TrimSuffix(line, []byte("\n"))
 		line = bytes.TrimSuffix(line, []byte("\r"))
+		if string(bytes.TrimSpace(line)) == "quit" {
+			hasQuit.Store(true)
+		}
 		if _, err := io.WriteString(conn, string(line)+"\r\n"); err != nil {
-			return nil
+			return true, nil
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -144,7 +145,12 @@ func (c *comparison) generateCommand(flags ...string) string {
 }
 
 func (c *comparison) installCommand(machine string) string {
-	return "ssh " + machine + " weensydb setup install - <" + textio.ShellJoin(filepath.Join(c.plan.out.path, machine))
+	bundle := textio.ShellJoin(filepath.Join(c.plan.out.path, machine))
+	command := "ssh " + machine + " weensydb setup install - <" + bundle
+	if runtime.GOOS == "windows" { // PowerShell cannot redirect standard input
+		return textio.ShellJoin("cmd", "/c", command)
+	}
+	return command
 }
 
 // compareDirectory finds what 'setup generate' would do or refuse.

@@ -66,7 +66,7 @@ func choose(t *testing.T, o Options, timeout time.Duration, addrs ...string) (*N
 
 func TestChoose(t *testing.T) {
 	t.Parallel()
-	dead, silent := "unix:"+filepath.Join(testutil.SocketDir(t), "none"), answering(t, always(""))
+	dead, silent := testutil.ReserveAddr(t), answering(t, always(""))
 	follower, old := answering(t, always("ROLE follower")), answering(t, always(wire.ErrUnknown))
 	lost := answering(t, always("SERVER_ERROR no leader"))
 	var probes atomic.Int32
@@ -81,7 +81,7 @@ func TestChoose(t *testing.T) {
 			t.Errorf("%q: got %v, %v; want the last", addrs, n, err)
 		}
 	}
-	if _, err := choose(t, Options{}, time.Hour, dead, dead+"2"); !isRefused(err) {
+	if _, err := choose(t, Options{}, time.Hour, dead, testutil.ReserveAddr(t)); !isRefused(err) {
 		t.Errorf("all nodes down: %v", err)
 	}
 	if _, err := choose(t, Options{}, 200*time.Millisecond, dead, lost); err == nil || !strings.Contains(err.Error(), "no leader") {

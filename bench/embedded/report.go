@@ -84,7 +84,7 @@ func (c candidate) title() string {
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, module := range build.Deps {
 			if module.Path == c.module {
-				return c.name + " " + module.Version
+				return c.name + ", " + module.Version
 			}
 		}
 	}

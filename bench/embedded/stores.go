@@ -46,7 +46,8 @@ type candidate struct {
 var candidates = []candidate{
 	{"WeensyDB", "", false, openDurable},
 	{"WeensyDB", "", true, openCache},
-	{"Pebble", "github.com/cockroachdb/pebble/v2", false, openPebble},
+	{"Pebble", "github.com/cockroachdb/pebble/v2", false, pebbleWith(4 << 20)},
+	{"Pebble with large memtables", "github.com/cockroachdb/pebble/v2", false, pebbleWith(64 << 20)},
 	{"Badger", "github.com/dgraph-io/badger/v4", false, openBadger},
 	{"bbolt", "go.etcd.io/bbolt", false, openBolt},
 	{"BuntDB", "github.com/tidwall/buntdb", false, openBunt},
@@ -89,10 +90,15 @@ type quietPebble struct{ pebble.Logger }
 
 func (quietPebble) Infof(string, ...any) {}
 
-// openPebble keeps the default size of a memtable. A larger one would delay the reuse of log files, which makes
-// an fsync faster.
-func openPebble(dir string, items int) (*store, error) {
+// pebbleWith opens Pebble with memtables of a size. Large ones need fewer compactions. Small ones, which are the
+// default, begin sooner to reuse log files, whose fsync is faster.
+func pebbleWith(memTable uint64) func(string, int) (*store, error) {
+	return func(dir string, items int) (*store, error) { return openPebble(dir, items, memTable) }
+}
+
+func openPebble(dir string, items int, memTable uint64) (*store, error) {
 	o := &pebble.Options{
+		MemTableSize:       memTable,
 		CacheSize:          memoryFor(items),
 		FormatMajorVersion: pebble.FormatNewest,
 		Logger:             quietPebble{pebble.DefaultLogger},

@@ -30,10 +30,11 @@ type workload struct {
 	writeEvery int // 1 means only writes, and 0 only reads
 }
 
+// The many writers come first, so that Pebble has begun to reuse its log files when there is only one.
 var workloads = []workload{
 	{"durable, one reader", false, 1, 0},
-	{"durable, one writer", false, 1, 1},
 	{"durable, 64 writers", false, many, 1},
+	{"durable, one writer", false, 1, 1},
 	{"cache, one reader", true, 1, 0},
 	{"cache, 64 goroutines, 10% writes", true, many, 10},
 }

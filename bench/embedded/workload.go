@@ -128,6 +128,7 @@ type round struct {
 func (w workload) run(s *store, keys keyStream, length time.Duration) (round, error) {
 	var stop atomic.Bool
 	var operations atomic.Int64
+	finishCollection()
 	cpu, collector, began := processTime(), collectorTime(), time.Now()
 	time.AfterFunc(length, func() { stop.Store(true) })
 	err := together(w.goroutines, func(int) error {
@@ -165,8 +166,8 @@ func (w workload) loop(s *store, keys keyStream, stop *atomic.Bool) (n int, err 
 	return n, err
 }
 
-// finishCollection waits for a garbage collection in progress. If the process were suspended during one, the
-// runtime would count the whole suspension as CPU time of the collector.
+// finishCollection waits for a garbage collection in progress. If the process is suspended during one, the
+// runtime counts the whole suspension as CPU time of the collector, so no round may include that collection.
 func finishCollection() { debug.SetGCPercent(debug.SetGCPercent(-1)) }
 
 func processTime() time.Duration {

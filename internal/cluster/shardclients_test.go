@@ -97,7 +97,8 @@ func TestEveryNodeServesAllShards(t *testing.T) {
 					Outcomes: make([]store.Outcome, 1), Receipt: &store.Receipt{ID: lock.ReceiptID{1}},
 				}
 				route, _ := m.Front().Route()
-				check(t, route.Local.Direct().Do(ctx, ctx, &backend.Call{Request: store.Request{Op: store.Transact, Tx: tx}}))
+				host := route.Local.Direct()
+				check(t, host.Do(ctx, ctx, &backend.Call{Request: store.Request{Op: store.Transact, Tx: tx}}))
 			}
 			wantValue(t, one, keys[2], "x")
 		})

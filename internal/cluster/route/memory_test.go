@@ -91,7 +91,8 @@ func TestWaiterOfAnOverloadedNodeLeavesALargeMessage(t *testing.T) {
 			return make([]byte, 0, n)
 		}
 		do := func() {
-			backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}.Do(r.t.Context(), r.t.Context(), c)
+			host := backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}
+			host.Do(r.t.Context(), r.t.Context(), c)
 		}
 
 		began, budget := time.Now(), r.follower.config.Budget

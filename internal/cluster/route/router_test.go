@@ -140,7 +140,8 @@ func (r *rig) start(req store.Request) func() *backend.Call {
 	c := &backend.Call{Request: req}
 	var done sync.WaitGroup
 	done.Go(func() {
-		backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}.Do(context.Background(), context.Background(), c)
+		host := backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}
+		host.Do(context.Background(), context.Background(), c)
 	})
 	synctest.Wait()
 	return func() *backend.Call { done.Wait(); return c }

@@ -52,7 +52,6 @@ type Call struct {
 //
 // An error is one from w. The request has then had no effect, unless the outcome is unknown.
 func (c *Call) Run(b Backend, w Waiter) (unknown bool, err error) {
-	c.prepare()
 	if unknown, err = c.execute(b, w); err != nil {
 		return unknown, err
 	}
@@ -78,6 +77,7 @@ func (c *Call) init() {
 // execute is the part of Run that uses the data.
 func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 	req, res, t := &c.Request, &c.Result, &c.Ticket
+	c.prepare()
 	for first := true; first || Again(res.Status); first = false {
 		if err := w.Err(); err != nil {
 			if !first {

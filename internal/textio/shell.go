@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"unicode"
 )
 
 // ShellJoin returns a command line that can be pasted into this system's shell, with quotes around the words that need
@@ -38,22 +39,26 @@ func QuotePOSIX(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
-var (
-	// A tilde is part of short file names, but stands for the home directory at the start of a word.
-	plainInPowerShell = regexp.MustCompile(`^[\pL\w+=:./\\-][\pL\w+=:./\\~@-]*$`)
-	// PowerShell treats typographic quotes like those of ASCII.
-	singleQuote = regexp.MustCompile(`['\x{2018}-\x{201B}]`)
-)
+// isPlainInPowerShell reports whether a word needs no quotes. A tilde is part of short file names, but stands for
+// the home directory at the start of a word.
+func isPlainInPowerShell(word string) bool {
+	isSpecial := func(r rune) bool { return !unicode.IsLetter(r) && !strings.ContainsRune(`0123456789_+=:./\~@-`, r) }
+	return word != "" && word[0] != '~' && word[0] != '@' && !strings.ContainsFunc(word, isSpecial)
+}
+
+// PowerShell treats typographic quotes like those of ASCII.
+var doubleSingleQuotes = strings.NewReplacer("'", "''", "\u2018", "\u2018\u2018", "\u2019", "\u2019\u2019",
+	"\u201A", "\u201A\u201A", "\u201B", "\u201B\u201B")
 
 // quotePowerShell prefers double quotes, which cmd.exe understands too.
 func quotePowerShell(word string) string {
 	switch {
-	case plainInPowerShell.MatchString(word):
+	case isPlainInPowerShell(word):
 		return word
 	case !strings.ContainsAny(word, "$`\"\u201C\u201D\u201E"):
 		return `"` + word + `"`
 	}
-	return "'" + singleQuote.ReplaceAllString(word, "$0$0") + "'"
+	return "'" + doubleSingleQuotes.Replace(word) + "'"
 }
 
 // callInPowerShell adds the call operator to a quoted path, which would otherwise be a string expression.

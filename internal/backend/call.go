@@ -76,42 +76,63 @@ func (c *Call) init() {
 
 // execute is the part of Run that uses the data.
 func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
-	req, res, t := &c.Request, &c.Result, &c.Ticket
+	if err := w.Err(); err != nil {
+		return false, err
+	}
 	c.prepare()
-	for first := true; first || Again(res.Status); first = false {
-		if err := w.Err(); err != nil {
-			if !first {
-				b.Abandon(t) // it may have been given the turn for a key
-				t.Hold(nil)
-				t.journey.Detach().Leave()
+	answered := c.begin(b)
+	return c.finish(b, w, answered)
+}
+
+// begin makes the first attempt, unless an overload refuses the request. It reports whether c.Result has the answer.
+func (c *Call) begin(b Backend) (answered bool) {
+	if c.Refusable && c.refused(b) {
+		Refuse(c.Gate, &c.Request, &c.Result)
+		return true
+	}
+	return c.attempt(b)
+}
+
+// finish follows begin. It waits for the answer, and repeats the request while the backend asks for that.
+func (c *Call) finish(b Backend, w Waiter, answered bool) (unknown bool, err error) {
+	for {
+		if !answered {
+			if unknown, err = c.collect(b, w); err != nil {
+				return unknown, err
 			}
+		}
+		if !Again(c.Result.Status) {
+			return false, nil
+		}
+		if err := w.Err(); err != nil {
+			b.Abandon(&c.Ticket) // it may have been given the turn for a key
+			c.Ticket.Hold(nil)
+			c.Ticket.journey.Detach().Leave()
 			return false, err
 		}
-		if first && c.refused(b) {
-			Refuse(c.Gate, req, res)
-			break
+		answered = c.attempt(b)
+	}
+}
+
+// collect waits for the answer to an attempt.
+func (c *Call) collect(b Backend, w Waiter) (unknown bool, err error) {
+	req, res, t := &c.Request, &c.Result, &c.Ticket
+	interrupted := w.Wait(ForResult, c.done) != nil
+	if interrupted {
+		if err = w.Err(); err != nil {
+			c.NoteDeparture()
 		}
-		t.Reset()
-		if c.attempt(b) {
-			continue
+		b.Abandon(t)
+		if err == nil || !t.NotExecuted || t.Cancel != nil {
+			err = w.Wait(ForAbandoned, c.done)
 		}
-		interrupted := w.Wait(ForResult, c.done) != nil
-		if interrupted {
-			if err = w.Err(); err != nil {
-				c.NoteDeparture()
-			}
-			b.Abandon(t)
-			if err == nil || !t.NotExecuted || t.Cancel != nil {
-				err = w.Wait(ForAbandoned, c.done)
-			}
-			if c.pending = err != nil; c.pending {
-				t.Discard()
-				return !t.NotExecuted, err
-			}
+		if c.pending = err != nil; c.pending {
+			t.Discard()
+			return !t.NotExecuted, err
 		}
-		if t.Collect(req, res); interrupted && WaitedInVain(req, res) && w.Err() != nil {
-			return false, w.Err()
-		}
+	}
+	if t.Collect(req, res); interrupted && WaitedInVain(req, res) {
+		return false, w.Err()
 	}
 	return false, nil
 }
@@ -119,7 +140,7 @@ func (c *Call) execute(b Backend, w Waiter) (unknown bool, err error) {
 // refused reports whether the request must not enter, because of an overload.
 func (c *Call) refused(b Backend) bool {
 	req := &c.Request
-	if !c.Refusable || c.Gate == nil || !Overloaded(b, c.Gate, req) {
+	if c.Gate == nil || !Overloaded(b, c.Gate, req) {
 		return false
 	}
 	return !Writes(req) || storeop.Of(req.Op).Stores || RequestBytes(req) >= MinRefused
@@ -128,6 +149,7 @@ func (c *Call) refused(b Backend) bool {
 // attempt is Backend.Execute in the order of the node's writes.
 func (c *Call) attempt(b Backend) (done bool) {
 	req, res, t := &c.Request, &c.Result, &c.Ticket
+	t.Reset()
 	if c.Gate == nil || !Writes(req) {
 		return b.Execute(req, res, t)
 	}
@@ -181,6 +203,9 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 	return err != nil, err
 }
 
+// succeeded reports whether the answer is a success that needs no further interpretation.
+func (c *Call) succeeded() bool { return c.Result.Status == store.OK && c.Request.Lock == nil }
+
 // Pending reports whether Run has left c with the backend, so that c.Result must not be read.
 func (c *Call) Pending() bool { return c.pending }
 
@@ -195,7 +220,7 @@ func (c *Call) Recycle() bool {
 	} else {
 		c.Result = store.Result{}
 	}
-	c.Request, c.waiter, c.Deferred = store.Request{}, contextWaiter{}, nil
+	c.Request, c.Deferred = store.Request{}, nil
 	c.Ticket.Reset()
 	c.left = false
 	return true

@@ -25,23 +25,37 @@ type Host struct {
 // Do runs c, and returns nil or an error of the Go API. When patience ends, Do abandons a wait for
 // a lock, a message or a key, and returns the result. When ctx ends, it returns at once.
 func (h *Host) Do(ctx, patience context.Context, c *Call) error {
-	c.waiter.ctx, c.waiter.patience, c.waiter.callers = ctx, patience, h.Callers
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	c.Gate = h.Gate
 	_, c.Refusable = ctx.Deadline()
 	c.prepare()
 	count := &h.counts[c.number%callerCounts]
 	if !h.enter(count) {
-		return c.waiter.Err()
+		return errs.ErrClosed
 	}
-	unknown, err := c.execute(h.Backend, &c.waiter)
+	answered := c.begin(h.Backend)
+	if answered && c.succeeded() && h.Stable() >= c.Result.Position {
+		h.leave(count)
+		return nil
+	}
+	return h.wait(ctx, patience, c, count, answered)
+}
+
+// wait is the rest of Do for a call that has not succeeded at once.
+func (h *Host) wait(ctx, patience context.Context, c *Call, count *callerCount, answered bool) error {
+	c.waiter = contextWaiter{ctx, patience, h.Callers}
+	unknown, err := c.finish(h.Backend, &c.waiter, answered)
 	h.leave(count) // on a full disk, only closing the log ends the wait for a barrier
 	if err == nil {
 		unknown, err = c.await(h.Backend, &c.waiter)
 	}
+	c.waiter = contextWaiter{}
 	switch {
 	case unknown:
 		return fmt.Errorf("%w: %w", errs.ErrUnknownOutcome, err)
-	case err == nil && c.Result.Status == store.OK && c.Request.Lock == nil:
+	case err == nil && c.succeeded():
 		return nil
 	case err == nil:
 		return StatusOf(&c.Request, c.Result.Status).Err

@@ -23,8 +23,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "overload: a call is never refused", Test: "TestOverload/RPC",
-		File: "../backend/call.go", Old: "if !c.Refusable ||",
-		New: "if active || !c.Refusable ||",
+		File: "../backend/call.go", Old: "if c.Refusable &&",
+		New: "if !active && c.Refusable &&",
 	},
 	{
 		Name: "overload: a quiet write is refused", Test: "TestOverloadRefusesOnlyNewWrites/kept_on",

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"io"
 	"net"
 	"strings"
@@ -35,30 +36,48 @@ func TestRaw(t *testing.T) {
 	says(t, exit.CodeUnreachable, "no server at", "cli", "--raw", "--server", testutil.ReserveAddr(t))
 }
 
-func TestRawEndsWhileInputIsOpen(t *testing.T) {
-	t.Parallel()
-	weensy, _ := clitest.Open(t)
+// typeRaw runs cli --raw with an input that stays open after the given text.
+func typeRaw(server, text string) (code int, output string) {
 	open, keyboard := net.Pipe()
 	defer keyboard.Close()
-	stdin := io.MultiReader(strings.NewReader("get a\nquit\n"), open)
-	var output strings.Builder
-	code := clitest.Run([]string{"cli", "--raw", "--server", weensy}, stdin, &output, &output)
-	if code != exit.CodeOK || output.String() != "END\r\n" {
-		t.Errorf("exit code %d, output %q", code, output.String())
+	stdin := io.MultiReader(strings.NewReader(text), open)
+	var printed strings.Builder
+	code = clitest.Run([]string{"cli", "--raw", "--server", server}, stdin, &printed, &printed)
+	return code, printed.String()
+}
+
+func TestRawEndsWhileInputIsOpen(t *testing.T) {
+	t.Parallel()
+	weensy, memcache := clitest.Open(t)
+	for _, c := range []struct{ server, quit string }{
+		{weensy, "quit"}, {weensy, "q"}, {weensy, "QUIT"}, {memcache, "quit"}, {memcache, "quit now"},
+	} {
+		if code, output := typeRaw(c.server, "get a\n"+c.quit+"\n"); code != exit.CodeOK || output != "END\r\n" {
+			t.Errorf("%s: exit code %d, output %q", c.quit, code, output)
+		}
 	}
 }
 
 func TestRawReportsALostServer(t *testing.T) {
 	t.Parallel()
-	const weensy = "ERROR\r\n" // the dialect's answer to version
-	open, keyboard := net.Pipe()
-	defer keyboard.Close()
-	stdin := io.MultiReader(strings.NewReader("get a\n"), open)
-	var output strings.Builder
-	server := clitest.Script(t, weensy, "END\r\n")
-	code := clitest.Run([]string{"cli", "--raw", "--server", server}, stdin, &output, &output)
-	if code != exit.CodeUnreachable || !strings.Contains(output.String(), "before the end of the input") {
-		t.Errorf("exit code %d, output %q", code, output.String())
+	for _, c := range []struct{ version, input string }{
+		{"ERROR\r\n", "get a\n"}, // the WeensyDB dialect has no such command
+		{"ERROR\r\n", "set a 4\nquit\n"},
+		{"VERSION 1.6.0\r\n", "set a 0 0 4\nquit\n"},
+		{"VERSION 1.6.0\r\n", "q\n"},
+	} {
+		server := testutil.Serve(t, func(conn net.Conn) {
+			lines := bufio.NewReader(conn)
+			lines.ReadString('\n')
+			io.WriteString(conn, c.version)
+			for range strings.Count(c.input, "\n") {
+				lines.ReadString('\n')
+			}
+		})
+		code, output := typeRaw(server, c.input)
+		if code != exit.CodeUnreachable || !strings.Contains(output, "before the end of the input") {
+			t.Errorf("%q: exit code %d, output %q", c.input, code, output)
+		}
 	}
 }
 

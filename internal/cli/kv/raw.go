@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/textio"
+	"weensydb/wire"
 )
 
 // runRaw sends the lines of standard input to the server, and prints its replies until it closes the connection.
@@ -29,9 +30,9 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	conn.SetDeadline(time.Time{}) // a request may wait for a lock, and the server for a person
 
 	inputErr := make(chan error, 1)
-	var hasQuit atomic.Bool
+	quit := &quitDetector{parser: wire.Parser{Dialect: client.Dialect}}
 	go func() {
-		if failed, err := sendLines(conn, s.Stdin, &hasQuit); !failed {
+		if failed, err := sendLines(conn, s.Stdin, quit); !failed {
 			inputErr <- err
 		}
 		// The server answers what it has received, and then closes the connection.
@@ -47,7 +48,7 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 		return err
 	default:
 	}
-	if hasQuit.Load() { // standard input may still be open
+	if quit.seen.Load() { // standard input may still be open
 		return nil
 	}
 	return exit.Unreachable("%s: the server closed the connection before the end of the input", client.Node)
@@ -55,7 +56,7 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 
 // sendLines ends each line with CRLF, which memcached's protocol requires after a value. It reports whether
 // conn has failed, and otherwise any error of the input.
-func sendLines(conn net.Conn, in io.Reader, hasQuit *atomic.Bool) (failed bool, _ error) {
+func sendLines(conn net.Conn, in io.Reader, quit *quitDetector) (failed bool, _ error) {
 	lines := textio.NewLineReader(in, maxCommandText)
 	for {
 		line, err := lines.Next()
@@ -67,12 +68,34 @@ func sendLines(conn net.Conn, in io.Reader, hasQuit *atomic.Bool) (failed bool, 
 		}
 		line = bytes.TrimSuffix(line, []byte("\n"))
 		line = bytes.TrimSuffix(line, []byte("\r"))
-		if string(bytes.TrimSpace(line)) == "quit" {
-			hasQuit.Store(true)
-		}
-		if _, err := io.WriteString(conn, string(line)+"\r\n"); err != nil {
+		text := string(line) + "\r\n"
+		quit.scan(text)
+		if _, err := io.WriteString(conn, text); err != nil {
 			return true, nil
 		}
+	}
+}
+
+// A quitDetector finds a request to close the connection. It parses the input as the server does, because such
+// a request has several spellings, and a value may look like one.
+type quitDetector struct {
+	parser   wire.Parser // without a MaxItemSize, it discards all values
+	unparsed []byte
+	seen     atomic.Bool
+}
+
+func (q *quitDetector) scan(text string) {
+	q.unparsed = append(q.unparsed, text...)
+	var request wire.Request
+	for {
+		n, ok := q.parser.Next(q.unparsed, &request)
+		if ok && request.Op == wire.Quit {
+			q.seen.Store(true)
+		}
+		if n == 0 {
+			return
+		}
+		q.unparsed = q.unparsed[n:]
 	}
 }
 

@@ -29,6 +29,17 @@ func ShellProgram(path string) string {
 	return QuotePOSIX(path)
 }
 
+// ShellAnd returns a command line that runs second only if first has succeeded. Only second may be such a line itself.
+func ShellAnd(first, second string) string {
+	if runtime.GOOS == "windows" {
+		return andInPowerShell(first, second)
+	}
+	return first + " && " + second
+}
+
+// andInPowerShell avoids the operator &&, which the PowerShell that comes with Windows lacks.
+func andInPowerShell(first, second string) string { return first + "; if ($?) { " + second + " }" }
+
 var plainInPOSIX = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
 // QuotePOSIX quotes a word for a POSIX shell, if it needs that.

@@ -50,4 +50,7 @@ func TestQuotingForPowerShell(t *testing.T) {
 			t.Errorf("%s is called as %s, want %s", path, got, want)
 		}
 	}
+	if got, want := andInPowerShell("a", andInPowerShell("b", "c")), "a; if ($?) { b; if ($?) { c } }"; got != want {
+		t.Errorf("three commands are joined as %s, want %s", got, want)
+	}
 }

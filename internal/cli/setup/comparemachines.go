@@ -12,6 +12,7 @@ import (
 
 	"weensydb/internal/auth"
 	"weensydb/internal/quotafile"
+	"weensydb/internal/textio"
 )
 
 // This file has the rules of 'setup check' that concern one machine at a time.
@@ -69,7 +70,7 @@ func (c *comparison) explainFailure(n observedNode) {
 	case os.IsTimeout(n.err):
 		d.Advice = "Check the machine, its load and the firewall, and restart its server if that hangs."
 	default:
-		d.Command = c.installCommand(n.host) + " && ssh " + n.host + " systemctl start --no-block weensydb"
+		d.Command = textio.ShellAnd(c.installCommand(n.host), "ssh "+n.host+" systemctl start --no-block weensydb")
 	}
 	c.add(d)
 }
@@ -100,12 +101,13 @@ func (c *comparison) addMissedBundle(machine, parts string, settles bool) {
 func (c *comparison) compareStart(n observedNode) {
 	reasons := n.Restart
 	command := "ssh " + n.host + " systemctl restart weensydb"
+	if c.plan.isCluster() {
+		wait := c.clusterCommand(fmt.Sprint("status --timeout 10m --wait ", c.plan.fewestVoters()))
+		command = textio.ShellAnd(command, wait)
+	}
 	if n.KeyGroup == string(forApps) {
 		reasons = append(slices.Clip(reasons), missingGroup)
-		command = c.installCommand(n.host) + " && " + command
-	}
-	if c.plan.isCluster() {
-		command += " && " + c.clusterCommand(fmt.Sprint("status --timeout 10m --wait ", c.plan.fewestVoters()))
+		command = textio.ShellAnd(c.installCommand(n.host), command)
 	}
 	if len(reasons) > 0 {
 		summary := "The server needs a restart for " + strings.Join(reasons, ", ") + "."

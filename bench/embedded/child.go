@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"runtime/debug"
 	"runtime/pprof"
+	"slices"
 	"syscall"
 	"time"
 
@@ -38,7 +39,7 @@ type start struct {
 
 // An order asks a child for a round.
 type order struct {
-	Workload int
+	Workload string // its name, because a baseline may list the workloads in another order
 	Length   time.Duration
 	Profile  string // a file for a CPU profile, or ""
 }
@@ -119,7 +120,11 @@ func (o order) obey(s *store, keys keyStream) (round, error) {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	r, err := workloads[o.Workload].run(s, keys, o.Length)
+	i := slices.IndexFunc(workloads, func(w workload) bool { return w.name == o.Workload })
+	if i < 0 {
+		return round{}, fmt.Errorf("unknown workload %q", o.Workload)
+	}
+	r, err := workloads[i].run(s, keys, o.Length)
 	if err != nil {
 		return r, err
 	}

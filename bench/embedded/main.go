@@ -122,9 +122,9 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 		defer func() { err = errors.Join(err, c.child.stop()) }()
 	}
 	syscall.Sync() // or the first writer would wait for the preparation of the others
-	for i, w := range workloads {
+	for _, w := range workloads {
 		if s.selects(w) {
-			if err := s.compare(i, inMode(all, w.cache)); err != nil {
+			if err := s.compare(w, inMode(all, w.cache)); err != nil {
 				return err
 			}
 		}
@@ -191,11 +191,10 @@ func (c *contender) prepare(ctx context.Context) (err error) {
 }
 
 // compare measures a workload in alternating rounds. The first round is discarded, as a warm-up.
-func (s settings) compare(number int, group []*contender) error {
-	w := workloads[number]
+func (s settings) compare(w workload, group []*contender) error {
 	for turn, i := range alternate.Rounds(1+s.rounds, len(group)) {
 		c := group[i]
-		r, err := c.child.measure(order{Workload: number, Length: s.length})
+		r, err := c.child.measure(order{Workload: w.name, Length: s.length})
 		if err != nil {
 			return fmt.Errorf("%s, %s: %w", w.name, c.name, err)
 		}
@@ -207,6 +206,6 @@ func (s settings) compare(number int, group []*contender) error {
 		return nil
 	}
 	name := strings.NewReplacer(",", "", "%", "", " ", "-").Replace(w.name) + ".pprof"
-	_, err := group[0].child.measure(order{number, time.Duration(s.rounds) * s.length, filepath.Join(s.profiles, name)})
+	_, err := group[0].child.measure(order{w.name, time.Duration(s.rounds) * s.length, filepath.Join(s.profiles, name)})
 	return err
 }

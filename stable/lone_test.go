@@ -43,8 +43,8 @@ func TestLoneWriter(t *testing.T) {
 	}
 }
 
-// TestLoneWriterBlocks runs in virtual time, where a sequential writer is fast enough on any machine.
-func TestLoneWriterBlocks(t *testing.T) {
+// TestLoneWriterSetsBlocking runs in virtual time, where a sequential writer is fast enough on any machine.
+func TestLoneWriterSetsBlocking(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		const records = 3 * loneBatches
 		recovered := 0

@@ -36,7 +36,7 @@ type Call struct {
 	Gate      *admission.Gate // orders a write among the others of the node; may be nil
 	Refusable bool            // the caller prefers an error to a late result
 
-	// Deferred, if set, is raised to the barrier of the result, and the caller must Await it.
+	// Deferred, if set, is raised to the barrier of a result that is not stable yet. The caller must Await it.
 	Deferred *uint64
 
 	done    chan struct{} // holds one token: Ticket was completed
@@ -203,7 +203,7 @@ func (c *Call) await(b Backend, w Waiter) (unknown bool, err error) {
 	return err != nil, err
 }
 
-// succeeded reports whether the answer is a success that needs no further interpretation.
+// succeeded reports whether Result.Status alone shows a success. A request for a lock has a second status.
 func (c *Call) succeeded() bool { return c.Result.Status == store.OK && c.Request.Lock == nil }
 
 // Pending reports whether Run has left c with the backend, so that c.Result must not be read.

@@ -8,7 +8,7 @@ import (
 
 // A systemClock returns time.Now in Unix milliseconds, at half the cost. time.Now reads both the wall clock and
 // the monotonic clock, but the latter suffices to tell that the millisecond of the last reading has not ended.
-// So a step of the wall clock, as after a suspension, shows within a millisecond.
+// So a step of the wall clock, such as when the machine resumes, is noticed within a millisecond.
 type systemClock struct {
 	began time.Time
 

@@ -38,7 +38,7 @@ func OpenInput(s *session.Session, name string) (*Input, error) {
 	return in, nil
 }
 
-// A directory fails to be read as on Unix. Windows would only say "Incorrect function".
+// Reading a directory returns EISDIR, as on Unix. Windows would only say "Incorrect function".
 type directory string
 
 func (d directory) Read([]byte) (int, error) {

@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/wire"
 )
 
 func TestRaw(t *testing.T) {
@@ -49,11 +50,19 @@ func typeRaw(server, text string) (code int, output string) {
 func TestRawEndsWhileInputIsOpen(t *testing.T) {
 	t.Parallel()
 	weensy, memcache := clitest.Open(t)
-	for _, c := range []struct{ server, quit string }{
-		{weensy, "quit"}, {weensy, "q"}, {weensy, "QUIT"}, {memcache, "quit"}, {memcache, "quit now"},
+	longGet := "get" + strings.Repeat(" "+strings.Repeat("k", 99), wire.MaxGetLine/99)
+	for _, c := range []struct{ server, request, reply, quit string }{
+		{weensy, "get a", "END", "quit"},
+		{weensy, "get a", "END", "q"},
+		{weensy, "get a", "END", "QUIT"},
+		{memcache, "get a", "END", "quit"},
+		{memcache, "get a", "END", "quit now"},
+		{memcache, "protocol weensy", "OK", "q"},
+		{memcache, longGet, "END", "quit"},
 	} {
-		if code, output := typeRaw(c.server, "get a\n"+c.quit+"\n"); code != exit.CodeOK || output != "END\r\n" {
-			t.Errorf("%s: exit code %d, output %q", c.quit, code, output)
+		code, output := typeRaw(c.server, c.request+"\n"+c.quit+"\n")
+		if code != exit.CodeOK || output != c.reply+"\r\n" {
+			t.Errorf("%s after %.20s: exit code %d, output %q", c.quit, c.request, code, output)
 		}
 	}
 }

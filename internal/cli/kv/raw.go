@@ -30,7 +30,7 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	conn.SetDeadline(time.Time{}) // a request may wait for a lock, and the server for a person
 
 	inputErr := make(chan error, 1)
-	quit := &quitDetector{parser: wire.Parser{Dialect: client.Dialect}}
+	quit := &quitDetector{parser: wire.Parser{Dialect: client.Dialect, LongGets: true}}
 	go func() {
 		if failed, err := sendLines(conn, s.Stdin, quit); !failed {
 			inputErr <- err
@@ -89,7 +89,12 @@ func (q *quitDetector) scan(text string) {
 	var request wire.Request
 	for {
 		n, ok := q.parser.Next(q.unparsed, &request)
-		if ok && request.Op == wire.Quit {
+		switch {
+		case q.parser.AtLongGet():
+			n = bytes.IndexByte(q.unparsed, '\n') + 1
+		case ok && request.Op == wire.Protocol:
+			q.parser.Dialect = wire.Dialect(request.Delta)
+		case ok && request.Op == wire.Quit:
 			q.seen.Store(true)
 		}
 		if n == 0 {

@@ -29,9 +29,12 @@ func mountBtrfs(t *testing.T) *smallDisk {
 		testutil.Lacks(t, "root, to mount a btrfs image")
 	}
 	image, path := filepath.Join(t.TempDir(), "image"), t.TempDir()
-	runTool(t, "truncate", "-s", "128M", image)
+	runTool(t, "truncate", "-s", "256M", image)
 	runTool(t, "mkfs.btrfs", "-q", "-m", "single", image)
-	if out, err := exec.Command("mount", "-o", "loop,commit=300", image, path).CombinedOutput(); err != nil {
+	// Without metadata_ratio, or on a smaller volume, the filler leaves only 8 MiB for metadata. Linux 6.18 then
+	// cannot create any file, even after the filler has been removed.
+	const options = "loop,commit=300,metadata_ratio=1"
+	if out, err := exec.Command("mount", "-o", options, image, path).CombinedOutput(); err != nil {
 		t.Skipf("this test needs btrfs and loop devices in the kernel: %s", out)
 	}
 	t.Cleanup(func() { syscall.Unmount(path, syscall.MNT_DETACH) })

@@ -112,7 +112,8 @@ func TestFullDatabase(t *testing.T) {
 	value := strings.Repeat("v", 100<<10)
 	for i := 0; db.Set(t.Context(), fmt.Sprint(i), []byte(value)) == nil; i++ {
 	}
-	requests := set("more", value, " noreply") + set("more", value, "") + "get 0 more\r\n"
+	larger := value + value // a value of the same size may still fit, if its key belongs to another stripe
+	requests := set("more", larger, " noreply") + set("more", larger, "") + "get 0 more\r\n"
 	replies := wire.ErrNoMemory + "\r\n" + hit("0", value) + "END\r\n"
 	testutil.Talk(t, startProxy(t, db.MemcacheAddr()).dial(), requests, replies)
 }

@@ -67,7 +67,7 @@ func configure(source string, args []string, usage io.Writer) (r *release, err e
 	given := false
 	flags.Visit(func(f *flag.Flag) { given = given || f.Name == "version" })
 	if !given {
-		r.version = defaultVersion(r.source)
+		r.version = defaultVersion(r.source, version.Released)
 	}
 	if !validVersion.MatchString(strings.TrimPrefix(r.version, "v")) {
 		return nil, fmt.Errorf("invalid version %q: want MAJOR.MINOR.PATCH, such as 1.2.3, 1.2.3-rc.1 or 1.2.3+build.4", r.version)
@@ -110,21 +110,25 @@ func head(source string) (at time.Time, hash string, ok bool) {
 	return time.Unix(seconds, 0).UTC(), hash, err == nil
 }
 
-// defaultVersion is the source's version. Unless the checkout is exactly its tag, a suffix
-// names the commit, in a form that sorts by time.
-func defaultVersion(source string) string {
+// defaultVersion is the source's version, for an unchanged checkout of a release. Otherwise a suffix names the
+// commit, in a form that sorts by time. Work towards a release sorts before that release.
+func defaultVersion(source string, released bool) string {
+	name := version.Source
+	if !released {
+		name += "-dev"
+	}
 	at, hash, ok := head(source)
 	if !ok {
-		return version.Source
+		return name
 	}
-	snapshot := fmt.Sprintf("%s+git%s.%.7s", version.Source, at.Format("20060102150405"), hash)
+	snapshot := fmt.Sprintf("%s+git%s.%.7s", name, at.Format("20060102150405"), hash)
 	switch {
 	case git(source, "status", "--porcelain") != "":
 		return snapshot + ".dirty"
-	case git(source, "tag", "--points-at", "HEAD", "--list", "v"+version.Source) == "":
+	case !released:
 		return snapshot
 	}
-	return version.Source
+	return name
 }
 
 // earliest is the first time that a zip file can represent.

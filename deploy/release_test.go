@@ -57,20 +57,24 @@ func TestDefaultVersion(t *testing.T) {
 	testutil.NeedTools(t, "git", "sh")
 	t.Setenv("SOURCE_DATE_EPOCH", "")
 	sh := newShell(t).with("GIT_COMMITTER_DATE=2030-01-02T03:04:05Z")
+	const commit = `\+git20300102030405\.[0-9a-f]{7}`
 	committed := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	for _, c := range []struct {
-		script, suffix string
-		time           time.Time
+		script               string
+		released, unreleased string // the suffixes
+		time                 time.Time
 	}{
-		{"true", "", earliest},
-		{"git init && git commit --allow-empty -m first", `\+git20300102030405\.[0-9a-f]{7}`, committed},
-		{"git tag v" + version.Source, "", committed},
-		{"touch new", `\+git20300102030405\.[0-9a-f]{7}\.dirty`, committed},
+		{"true", "", "-dev", earliest},
+		{"git init && git commit --allow-empty -m first", "", "-dev" + commit, committed},
+		{"touch new", commit + `\.dirty`, "-dev" + commit + `\.dirty`, committed},
 	} {
 		sh.run(t, c.script)
-		got := defaultVersion(sh.dir)
-		if !regexp.MustCompile("^"+regexp.QuoteMeta(version.Source)+c.suffix+"$").MatchString(got) || !validVersion.MatchString(got) {
-			t.Errorf("after %q: version %q", c.script, got)
+		for released, suffix := range map[bool]string{true: c.released, false: c.unreleased} {
+			got := defaultVersion(sh.dir, released)
+			want := regexp.MustCompile("^" + regexp.QuoteMeta(version.Source) + suffix + "$")
+			if !want.MatchString(got) || !validVersion.MatchString(got) {
+				t.Errorf("after %q, with released = %t: version %q", c.script, released, got)
+			}
 		}
 		if at, err := sourceTime(sh.dir); err != nil || !at.Equal(c.time) {
 			t.Errorf("after %q: time %v, %v; want %v", c.script, at, err, c.time)

@@ -29,8 +29,9 @@ func moveSingleServer(s *site) {
 
 // growSingleServer begins with the server on db2.
 func growSingleServer(s *site) {
+	const heading = "Grow a single server into a cluster"
 	onDB2 := strings.NewReplacer("db1", "db2", "db2", "db1")
-	blocks := blocksOf(onDB2.Replace(smallSizes.Replace(section(manualPage("setup"), "Convert a single server"))))
+	blocks := blocksOf(onDB2.Replace(smallSizes.Replace(section(manualPage("maintenance"), heading))))
 	s.withoutLostWrites(func() {
 		s.playBlocks(blocks[:2])
 		s.wantDifference("The bundles do not have the latest changes...", "  weensydb setup generate .")

@@ -72,7 +72,7 @@ func (s *site) awaitCluster() {
 
 // applyCommands returns the two commands of the guide for a changed description.
 func applyCommands() (generate, installAndCheck string) {
-	steps := consoleSteps(blocksOf(section(manualPage("safeguards"), "Limit each application"))[1].lines[1:])
+	steps := consoleSteps(blocksOf(section(manualPage("production"), "Apply a description"))[0].lines[1:])
 	return steps[0].command, steps[1].command
 }
 

@@ -23,6 +23,10 @@ var printedPaths = map[string][]string{
 	"0.6.0": {
 		"backup.md#copies-of-a-server", "safeguards.md", "setup.md", "troubleshooting.md#jobs-pile-up",
 	},
+	"0.7.0": {
+		"maintenance.md#grow-a-single-server-into-a-cluster", "proxy.md",
+		"troubleshooting.md#jobs-keep-failing", "troubleshooting.md#settings-differ",
+	},
 }
 
 // TestPrintedPaths checks that a released program sends nobody to a page that is gone.

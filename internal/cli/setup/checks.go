@@ -176,8 +176,9 @@ func (in *installation) checkData() error {
 }
 
 func errSingleServer(dir string) error {
-	return fmt.Errorf("this machine's single server has data in %s; to keep it, see \"Convert a single server\" in "+
-		"docs/setup.md; to give it up, stop the server and move the files away", dir)
+	return fmt.Errorf("this machine's single server has data in %s; to keep it, see "+
+		"docs/maintenance.md#grow-a-single-server-into-a-cluster; to give it up, stop the server and move the files away",
+		dir)
 }
 
 // checkIdentity compares the bundle with what a member's directory has fixed.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Usage: [PORT=N] bench/profile.sh
 # Writes deploy/release.pgo, the CPU profile that release builds are optimized with: a cache, a durable node,
-# a cluster and the RPC API under load. It takes a few minutes on Linux, and listens on 127.0.0.1:PORT and the next port.
+# a cluster, the RPC API and the proxy under load, and restores and moves. It takes a few minutes on Linux, needs HAProxy,
+# and listens on 127.0.0.1:PORT, the next port and free ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,7 +12,9 @@ server=
 trap '[ -z "$server" ] || kill "$server"; rm -rf "$work"' EXIT
 
 # -trimpath keeps this machine's directories out of the profile.
-go build -trimpath -o "$work/weensydb" ./cmd/weensydb
+printf '{"Replace": {"cmd/weensydb/selfprofile.go": "bench/testdata/selfprofile.go"}}' >"$work/overlay.json"
+mkdir "$work/commands"
+go build -trimpath -overlay "$work/overlay.json" -ldflags "-X 'main.profileDir=$work/commands'" -o "$work/weensydb" ./cmd/weensydb
 text=127.0.0.1:$port http=127.0.0.1:$((port + 1))
 
 # Usage: record 'SERVE FLAGS' 'BENCH FLAGS'...
@@ -37,6 +40,8 @@ measure() { go run -C bench ./cluster -weensydb "$work/weensydb" -servers weensy
 measure -profile "$work/cluster"
 measure -profile "$work/rpc" -rpc
 rm "$work"/*/*-callers.prof
+measure -profile "$work/bulk" -bulk -only restore,shard,follower,archive
+go run -C bench ./proxy -weensydb "$work/weensydb" -rounds 6 -duration 300ms -memory 256M
 
 (cd "$work" && go tool pprof -proto -symbolize=none weensydb ./*.prof ./*/*.prof >merged)
 cp "$work/merged" deploy/release.pgo

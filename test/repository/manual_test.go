@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -12,8 +13,13 @@ import (
 // maxManualWords limits README.md and docs/*.md together, counted as by wc -w.
 const maxManualWords = 49_000
 
-// checkManual checks the manual's length, and that its index links to every page, except those that only keep an
-// old path working.
+const maxReadmeWords = 999
+
+// linkToDev matches a link to the developers' pages.
+var linkToDev = regexp.MustCompile(`\]\((docs/)?dev/`)
+
+// checkManual checks the manual's length, that it sends no reader to docs/dev, and that its index links to every page,
+// except those that only keep an old path working.
 func checkManual(tree fs.FS, maxWords int) (faults []string) {
 	const index = "docs/README.md"
 	pages, err := fs.Glob(tree, "docs/*.md")
@@ -21,6 +27,14 @@ func checkManual(tree fs.FS, maxWords int) (faults []string) {
 		panic(err)
 	}
 	words := len(strings.Fields(string(mustRead(tree, "README.md"))))
+	if words > maxReadmeWords {
+		faults = append(faults, fmt.Sprintf("README.md has %d words, more than %d", words, maxReadmeWords))
+	}
+	for _, page := range append(pages, "README.md") {
+		if linkToDev.Match(mustRead(tree, page)) {
+			faults = append(faults, page+" links to docs/dev")
+		}
+	}
 	for _, page := range pages {
 		words += len(strings.Fields(string(mustRead(tree, page))))
 		moved := strings.HasPrefix(string(mustRead(tree, page)), "This page has moved")
@@ -43,6 +57,7 @@ func TestManualCatches(t *testing.T) {
 		{"[A](a.md)", ""},
 		{"[A](a.md) more", "9 words"},
 		{"[A](data.md)", "does not link to docs/a.md"},
+		{"[A](a.md)[B](dev/b.md)", "docs/README.md links to docs/dev"},
 	} {
 		tree := fstest.MapFS{
 			"README.md":      {Data: []byte("one")},
@@ -53,4 +68,6 @@ func TestManualCatches(t *testing.T) {
 		}
 		wantFault(t, checkManual(tree, 8), c.fault)
 	}
+	long := fstest.MapFS{"README.md": {Data: []byte(strings.Repeat("word ", 1000))}}
+	wantFault(t, checkManual(long, maxManualWords), "README.md has 1000 words")
 }

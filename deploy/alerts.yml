@@ -324,7 +324,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The server has a new database in place of the archived one.
-          description: Unless you have restored the server, it has lost its directory. The archive still has the old database.
+          description: Unless you have restored the server or made it a cluster, it has lost its directory. The archive still has the old database.
 
       - alert: WeensyDBArchiveClockSkew
         expr: abs(weensydb_archive_clock_difference_seconds) > 2

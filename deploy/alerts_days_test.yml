@@ -43,7 +43,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: The server has a new database in place of the archived one.
-              description: Unless you have restored the server, it has lost its directory. The archive still has the old database.
+              description: Unless you have restored the server or made it a cluster, it has lost its directory. The archive still has the old database.
 
   - interval: 1h
     input_series:

@@ -47,7 +47,7 @@ func restartServer(db *database, _ *crowd, _ int) {
 	db.nodes[0].start()
 }
 
-// restartNodes follows docs/maintenance.md: one node at a time, and the leaders last.
+// restartNodes restarts one node at a time, as docs/maintenance.md says, and the leaders last.
 func restartNodes(db *database, c *crowd, _ int) {
 	leaders := db.leaders()
 	followers := slices.DeleteFunc(slices.Clone(db.nodes), func(n *daemon) bool { return slices.Contains(leaders, n) })

@@ -177,7 +177,7 @@ func (a *account) disown(h holder, buf []byte) { a.record(h, -int64(max(0, cap(b
 func (a *account) enqueue(input int, proven uint8, wake func()) bool {
 	demand := admission.Demand{Need: a.missing, Held: a.total, Proven: proven}
 	a.missing = 0
-	// Space that is left from earlier requests is no reason to refuse this one.
+	// Space that is left from earlier requests, or that holds later ones, is no reason to refuse this one.
 	unused := a.held[heldOutput] + a.held[heldInput] - bufferCost(input)
 	if demand.Need == 0 || demand.Held-unused+demand.Need > a.buffers.budget().MaxRequest() {
 		return false

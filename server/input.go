@@ -131,7 +131,7 @@ func (s *Session) growInput() {
 		s.account.acquired = true
 		return
 	}
-	postponed := s.postpone()
+	postponed := s.postponePartial(s.in.size())
 	if !postponed {
 		s.parser.Shed()
 	}

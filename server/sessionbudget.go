@@ -13,12 +13,15 @@ var errReclaimed = errors.New("the client is not reading its replies, and other 
 // postpone suspends the session after account.acquire has failed: until its output is sent, which frees
 // memory and shows that the client reads, or else until the memory is granted. It returns false
 // if the request exceeds the whole budget and must be refused.
-func (s *Session) postpone() bool {
+func (s *Session) postpone() bool { return s.postponePartial(0) }
+
+// postponePartial is postpone for a request of which the input holds the first received bytes.
+func (s *Session) postponePartial(received int) bool {
 	if s.out.unsent() > 0 {
 		s.out.flushing = true
 		return true
 	}
-	queued := s.account.enqueue(s.in.size(), s.idle.proven, s.wake)
+	queued := s.account.enqueue(received, s.idle.proven, s.wake)
 	if queued {
 		s.blocked = forMemory
 		s.env.Gate.BufferWaits.Add(1)

@@ -41,6 +41,7 @@ func TestRetainedValuesStopNewStreams(t *testing.T) {
 
 // With the least memory, the buffers for the largest item and for its reply fill the whole budget. A
 // follower, which cannot stream the value, needs both in a pipeline that stores the item and reads it.
+// By then, the input buffer can be full of later requests.
 func TestUnusedSpaceRefusesNoReply(t *testing.T) {
 	const item, limit = 1<<20 + 2*valueRoom, 4 << 20
 	for reply, waits := range map[int]bool{item: true, limit + 1: false} {
@@ -48,6 +49,8 @@ func TestUnusedSpaceRefusesNoReply(t *testing.T) {
 		b := s.env.Buffers
 		b.SetLimit(limit)
 		s.moveInput(s.account.force(heldInput, item))
+		s.in.buf = s.in.buf[:item]
+		s.account.set(heldPlace, 64<<10)
 		s.out.replace(s.account.force(heldOutput, 32<<10))
 		if s.require(reply) {
 			t.Fatalf("%d bytes are free", reply)

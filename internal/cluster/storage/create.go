@@ -128,6 +128,8 @@ func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Ident
 		w.Abort()
 		return err
 	}
+	// The skipped positions have no records. Without this, backups would stay behind the log until the first write.
+	image.Position = max(image.Position, start.Position)
 	c := group.Checkpoint{
 		Cursor:     group.Cursor{Index: 1, Term: 1, Position: start.Position, NextID: start.NextID, Clock: image.Clock},
 		Membership: group.Alone(group.Member{ID: id.Node, Address: id.Address, Memory: o.Memory, MaxVersion: group.MaxVersion}),

@@ -295,7 +295,10 @@ func TestBackup(t *testing.T) {
 		t.Errorf("%+v of %d bytes was restored as %+v", b, len(backup), info)
 	}
 	must(t, initialize(d))
-	if _, c, items := contents(t, d); len(items) != 1 || c.Image != m.Newest().Image || c.Cursor.Position < 99+1<<40 || c.Cursor.NextID <= 20+1<<40 {
+	_, c, items := contents(t, d)
+	image := m.Newest().Image
+	image.Position = c.Cursor.Position // or a backup would be behind the log
+	if len(items) != 1 || c.Image != image || c.Cursor.Position < 99+1<<40 || c.Cursor.NextID <= 20+1<<40 {
 		t.Errorf("%v at %+v", items, c)
 	}
 

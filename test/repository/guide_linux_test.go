@@ -264,14 +264,15 @@ func checkAccess(s *site) {
 
 // migrate follows the cut-over, runs the page's client while a node is down, and rolls back.
 func migrate(s *site) {
-	cutOver := inlineCommands(s.t, "Cut-over", 3)
-	importItems, stats := cutOver[1], cutOver[2]
+	cutOver := inlineCommands(s.t, "Cut-over", 4)
+	importItems, stats, deletePrefix := cutOver[1], cutOver[2], cutOver[3]
 	const old = " --server 127.0.0.1:11211"
 	s.run("app", "memcached -u root -l 127.0.0.1 >$machine/memcached.log 2>&1 &")
 	s.await("app", "weensydb ping"+old, "...")
 
 	s.run("app", "weensydb set ended 1"+old, "STORED")
 	s.run("app", importItems, "...")
+	s.run("app", strings.Replace(deletePrefix, "PREFIX", "end", 1), "DELETED 1")
 	s.play(section(manualPage("maintenance"), "Empty the database"))
 	s.awaitCluster()
 	s.run("ops", "weensydb stats settings --each | grep -c 'flush_enabled no'", "6")

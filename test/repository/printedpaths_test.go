@@ -24,7 +24,7 @@ var printedPaths = map[string][]string{
 		"backup.md#copies-of-a-server", "safeguards.md", "setup.md", "troubleshooting.md#jobs-pile-up",
 	},
 	"0.7.0": {
-		"maintenance.md#grow-a-single-server-into-a-cluster", "proxy.md",
+		"maintenance.md#grow-a-single-server-into-a-cluster", "proxy.md", "safeguards.md#restore-without-shards",
 		"troubleshooting.md#jobs-keep-failing", "troubleshooting.md#settings-differ",
 	},
 }

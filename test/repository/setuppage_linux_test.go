@@ -67,7 +67,7 @@ func TestRecovery(t *testing.T) {
 
 	s := newSite(t, machines...)
 	s.run("ops", "cp "+old.dir+"/ops/root/cluster.toml . && cp -R "+old.dir+"/ops/lib/weensydb-archive /var/lib/")
-	_, procedure, _ := strings.Cut(manualPage("safeguards"), "If the machines are lost")
+	_, procedure, _ := strings.Cut(section(manualPage("safeguards"), "Restore the whole cluster"), "If the machines are lost")
 	wantEffort(t, procedure, 0)
 	b := blocksOf(procedure)[0]
 	create := slices.IndexFunc(b.lines, func(line string) bool { return strings.Contains(line, "cluster create") })
@@ -130,7 +130,7 @@ func TestSingleServer(t *testing.T) {
 	awaitArchive(s, "archived")
 	s.await("ops", "weensydb health", "healthy")
 
-	restore := smallSizes.Replace(section(manualPage("setup"), "Restore without shards"))
+	restore := smallSizes.Replace(section(manualPage("safeguards"), "Restore without shards"))
 	start, end := strings.Index(restore, "$ weensydb cluster init"), strings.Index(restore, "$ chown")
 	s.run("ops", "weensydb archive restore /var/lib/weensydb-archive latest.backup --latest", "...")
 	s.run("ops", "weensydb delete greeting", "DELETED...")

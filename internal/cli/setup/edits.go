@@ -45,7 +45,7 @@ func (p *plan) lostShardError(shard int, hosts []string) error {
 	case len(p.secrets.last.Shards) == 1:
 		subject, advice = "the single server", `see "Move a single server" in docs/maintenance.md`
 	case !p.isCluster():
-		advice = `a single server needs a restored backup; see "Restore without shards" in docs/setup.md`
+		advice = "a single server needs a restored backup; see docs/safeguards.md#restore-without-shards"
 	case renumbered >= 0:
 		advice = fmt.Sprintf("a shard cannot become shard %d, so keep the order, and leave [] in place of a removed one",
 			p.nodes[renumbered].shard)

@@ -173,7 +173,7 @@ func (a *account) adopt(h holder, buf []byte)  { a.record(h, int64(cap(buf)-smal
 func (a *account) disown(h holder, buf []byte) { a.record(h, -int64(max(0, cap(buf)-smallBuffer))) }
 
 // enqueue queues the session for the memory that is missing, and has wake called when that is granted.
-// It returns false if the request, with its unconsumed input, exceeds the whole budget.
+// It returns false if the request exceeds the whole budget. input is its part of the unconsumed input.
 func (a *account) enqueue(input int, proven uint8, wake func()) bool {
 	demand := admission.Demand{Need: a.missing, Held: a.total, Proven: proven}
 	a.missing = 0

@@ -131,7 +131,7 @@ func (s *Session) growInput() {
 		s.account.acquired = true
 		return
 	}
-	postponed := s.postponePartial(s.in.size())
+	postponed := s.postpone()
 	if !postponed {
 		s.parser.Shed()
 	}

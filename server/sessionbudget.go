@@ -13,14 +13,12 @@ var errReclaimed = errors.New("the client is not reading its replies, and other 
 // postpone suspends the session after account.acquire has failed: until its output is sent, which frees
 // memory and shows that the client reads, or else until the memory is granted. It returns false
 // if the request exceeds the whole budget and must be refused.
-func (s *Session) postpone() bool { return s.postponePartial(0) }
-
-// postponePartial is postpone for a request of which the input holds the first received bytes.
-func (s *Session) postponePartial(received int) bool {
+func (s *Session) postpone() bool {
 	if s.out.unsent() > 0 {
 		s.out.flushing = true
 		return true
 	}
+	received := min(s.in.size(), s.parser.Need()) // the rest belongs to later requests
 	queued := s.account.enqueue(received, s.idle.proven, s.wake)
 	if queued {
 		s.blocked = forMemory

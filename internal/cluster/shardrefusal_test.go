@@ -140,9 +140,10 @@ func holdAllSlots(t *testing.T, first, second *clustertest.Member) {
 	_, err := io.WriteString(connect(t, first.Config.Memcache[0]), "flush_all\r\n")
 	check(t, err)
 	time.Sleep(100 * time.Millisecond) // the coordinator now waits for the second shard to hold its slots
-	message := "send box 200000\n" + strings.Repeat("m", 200_000) + "\n"
-	for reply := ""; reply != lines(wire.ErrNoDisk+"\n"); {
+	for i, reply := 0, ""; reply != lines(wire.ErrNoDisk+"\n"); i++ {
 		takeSpace(first)
+		// The preallocated segments can hold more than one mailbox.
+		message := fmt.Sprintf("send box%d 200000\n%s\n", i, strings.Repeat("m", 200_000))
 		if reply = replyOf(first, message); strings.Contains(reply, "ERROR") && !strings.Contains(reply, wire.ErrNoDisk) {
 			t.Fatal(reply)
 		}

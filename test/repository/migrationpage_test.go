@@ -78,12 +78,15 @@ func TestMigrationProcedure(t *testing.T) {
 			t.Fatalf("%s: %v", command, err)
 		}
 	}
-	cutOver, rollback := inlineCommands(t, "Cut-over", 3), inlineCommands(t, "Rollback", 3)
+	cutOver, rollback := inlineCommands(t, "Cut-over", 4), inlineCommands(t, "Rollback", 3)
 	memcached := "memcached -u root -l 127.0.0.1 -p " + p.ports["11211"]
 
 	stopMemcached := start(old, memcached)
 	run("weensydb set before 1 --ttl 1h --server "+old, "STORED")
 	start(replacement, strings.Replace(cutOver[0], "11212", p.ports["11212"], 1))
+	run(cutOver[1] + " >import.log 2>&1") // the rehearsal
+	run(strings.Replace(cutOver[3], "PREFIX", "bef", 1) + " >delete.log 2>&1")
+	run("weensydb stats --server "+replacement+" | grep -w curr_items", "...curr_items... 0")
 	run(cutOver[1] + " >import.log 2>&1")
 	run(cutOver[2]+" | grep -w curr_items", "...curr_items... 1")
 	stopMemcached()

@@ -84,9 +84,10 @@ func TestLabExport(t *testing.T) {
 	says(t, exit.CodeRefused, "not empty", "lab", "export", dir)
 	check(t, os.WriteFile(filepath.Join(dir, "data", "weensydb-chapters.js"), nil, 0o600)) // an interrupted export
 
-	if code, stderr := clitest.StartAs(t, exec.Command(os.Args[0], "lab", "export", dir)).Exit(); code != exit.CodeOK {
-		t.Fatalf("exit code %d: %s", code, stderr)
-	}
+	// The export runs the whole course, which can take longer than clitest.Patience under the race detector.
+	export := exec.Command(os.Args[0], "lab", "export", dir)
+	export.Env = append(os.Environ(), clitest.AsProgram+"=yes")
+	testutil.Output(t, export)
 	for name, want := range map[string]string{
 		"index.html": "<!doctype html>", "data/lesson-subnets.js": "192.168.1.64", "runs/sync-atomic-increment.html": "sync/atomic-increment",
 	} {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -100,6 +101,7 @@ func (w *tableWorker) apply(job replica.Job) replica.Result {
 	}
 	defer w.offerCatalog()
 	result := job.Apply(n.storage, w.engine.Table())
+	result.Err = cmp.Or(result.Err, n.storage.Err()) // or an unreadable entry is retried until the loop runs
 	if _, caughtUp := n.view.current(); caughtUp || result.Err != nil {
 		return result
 	}

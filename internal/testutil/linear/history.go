@@ -228,18 +228,20 @@ func (v *Violation) Error() string {
 	type identity struct {
 		client int
 		call   int64
+		op     Op // the requests of a pipeline have the same call
 	}
+	identityOf := func(op porcupine.Operation) identity { return identity{op.ClientId, op.Call, op.Input.(Op)} }
 	seen := map[identity]bool{}
 	state := model.Init()
 	for i, op := range explained {
-		seen[identity{op.ClientId, op.Call}] = true
+		seen[identityOf(op)] = true
 		if i >= len(explained)-30 {
 			write(op)
 		}
 		_, state = model.Step(state, op.Input, op.Output)
 	}
 	fmt.Fprintf(&text, "now %+v, and these have no place:\n", state)
-	rest := slices.DeleteFunc(slices.Clone(v.entries), func(op porcupine.Operation) bool { return seen[identity{op.ClientId, op.Call}] })
+	rest := slices.DeleteFunc(slices.Clone(v.entries), func(op porcupine.Operation) bool { return seen[identityOf(op)] })
 	slices.SortFunc(rest, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	for _, op := range rest[:min(len(rest), 30)] {
 		write(op)

@@ -80,8 +80,10 @@ func linearizable(r *run) error {
 		op, got := translate(&o.Request, &o.Outcome)
 		switch backend.StatusOf(&o.Request, o.Status).Stage {
 		case backend.Unknown:
-			// The search is exponential in these. One that is left out must have had no effect.
-			if r.counts["outcome unknown"]++; r.clients[o.client].succeeded[o.window] {
+			// The search is exponential in these. One that is left out must have had no effect. A flush takes
+			// effect before it has a result, so the next coordinator may have completed it.
+			r.counts["outcome unknown"]++
+			if o.Op == store.Flush || r.clients[o.client].succeeded[o.window] {
 				h.AddAt(o.client, op, o.call, o.back, linear.Answer{Unknown: true})
 			}
 		case backend.Executed:

@@ -32,7 +32,9 @@ func TestUnreadableEntryIsNotRetried(t *testing.T) {
 		follower.Host.Starve(loadTime)
 		started()
 		<-follower.Node.Failed()
-		s.wantError(follower.Node.Err(), "cannot read entry")
+		if err := follower.Node.Err(); !strings.Contains(err.Error(), "cannot read entry") {
+			s.t.Errorf("the node has stopped with %q", err)
+		}
 		if refused.Load() == giveUp {
 			s.t.Errorf("the node has repeated a failed read %d times", giveUp)
 		}

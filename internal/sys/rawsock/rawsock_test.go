@@ -57,12 +57,14 @@ func TestErrors(t *testing.T) {
 	check("read", err, os.ErrDeadlineExceeded)
 	c.SetReadDeadline(time.Time{})
 
-	far.(*net.TCPConn).SetLinger(0)
-	far.Close()
-	_, err = c.Read(b)
-	check("read", err, nil)
-	_, err = c.Write(b)
-	check("write", err, nil)
+	if wrapped := c != near; wrapped { // otherwise this tests only the system, and Wine can report a reset as EOF
+		far.(*net.TCPConn).SetLinger(0)
+		far.Close()
+		_, err = c.Read(b)
+		check("read", err, nil)
+		_, err = c.Write(b)
+		check("write", err, nil)
+	}
 
 	c.Close()
 	_, err = c.Read(b)

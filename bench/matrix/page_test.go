@@ -32,7 +32,7 @@ func TestCommittedPage(t *testing.T) {
 	for _, c := range contests() {
 		peer := c.setup.peers()[0].Name
 		page = append(page, "| "+c.name+" | "+peer+" | ")
-		if !c.large && c.id != "retries" { // The chart is from a run that predates this row.
+		if !c.large {
 			chart = append(chart, ">"+c.title()+" vs. ")
 		}
 	}

@@ -102,7 +102,7 @@ func TestShardedDemo(t *testing.T) {
 	expect(t, "cluster status --wait 3"+flags, exit.CodeOK, `(?s)2 shards, .*\n1 +active +8\d\d\d .*\n1 +2 +`+node[3])
 	expect(t, "cluster status --json"+flags, exit.CodeOK, `"shard":0.*"shard":1.*"shards":\[\{"id":0,"slots":8\d+,"items":\d,"bytes":.*"moving":`)
 	expect(t, "cluster shard enable"+flags, exit.CodeOK, `shards are enabled`)
-	expect(t, "cluster upgrade"+flags, exit.CodeOK, `already uses format 9`)
+	expect(t, "cluster upgrade"+flags, exit.CodeOK, `already uses format 10`)
 	expect(t, "cluster transfer"+flags, exit.CodeRefused, `name one with --shard`)
 	expect(t, "cluster transfer --shard 2"+flags, exit.CodeRefused, `no shard 2`)
 	expect(t, "cluster transfer --shard 0"+flags, exit.CodeOK, `is the leader of shard 0`)

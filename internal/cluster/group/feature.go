@@ -9,7 +9,7 @@ import (
 const FirstVersion = 2
 
 // MaxVersion is the newest format version that this program reads and writes. Only tests change it.
-var MaxVersion = 9
+var MaxVersion = 10
 
 // A Feature is a behavior that a cluster may use only if all of its nodes know it. Its value is the format version
 // that introduced it, which never changes after a release. Code tests for a Feature with Supports or Predates.

@@ -28,9 +28,11 @@ func TestCommandsAcrossReleases(t *testing.T) {
 		{"command 0.5.0", version7, 7, false},
 		{"command 0.6.0", version8, 8, false},
 		{"nodes 0.6.0", version8, 8, true},
+		{"command 0.7.0", version9, 9, false},
+		{"nodes 0.7.0", version9, 9, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.release != version2 && c.release != version8 {
+			if c.release != version2 && c.release != version9 {
 				testutil.SoakOnly(t)
 			}
 			m := newMixedCluster(t, c.release)

@@ -32,8 +32,10 @@ func checkDelays(t *testing.T, addr string, mailboxes ...string) {
 }
 
 // TestControlVersion4 opens a single node with delayed messages in its log and in a snapshot of version 4.
-func TestControlVersion4(t *testing.T) {
-	dir := extract(t, version8, "delays/0")
+func TestControlVersion4(t *testing.T) { sinceVersion8(t, checkControlVersion4) }
+
+func checkControlVersion4(t *testing.T, release string) {
+	dir := extract(t, release, "delays/0")
 	run(t, "", current, "verify", dir)
 	if summary := clitest.Succeed(t, "", "inspect", dir); !strings.Contains(summary, "format 4") {
 		t.Errorf("inspect prints:\n%s", summary)
@@ -41,9 +43,11 @@ func TestControlVersion4(t *testing.T) {
 	checkDelays(t, open(t, dir).MemcacheAddr(), "saved", "logged")
 }
 
-func TestBackupVersion4(t *testing.T) {
+func TestBackupVersion4(t *testing.T) { sinceVersion8(t, checkBackupVersion4) }
+
+func checkBackupVersion4(t *testing.T, release string) {
 	for _, name := range []string{"delays/backup", "format8/backup"} {
-		dir := restore(t, fixtureFile(t, version8, name))
+		dir := restore(t, fixtureFile(t, release, name))
 		checkDelays(t, open(t, dir).MemcacheAddr(), "saved")
 	}
 }
@@ -51,9 +55,13 @@ func TestBackupVersion4(t *testing.T) {
 // TestFormat8Member starts a member with delayed messages in its log and in a snapshot of version 5.
 func TestFormat8Member(t *testing.T) {
 	t.Parallel()
-	member := startMembers(t, version8, "format8/0").Leader()
-	if version := member.Survey(t.Context()).Version; version != 8 {
-		t.Errorf("format %d, want 8", version)
+	sinceVersion8(t, checkFormat8Member)
+}
+
+func checkFormat8Member(t *testing.T, release string) {
+	member := startMembers(t, release, "format8/0").Leader()
+	if version := member.Survey(t.Context()).Version; version != newestFormat[release] {
+		t.Errorf("format %d, want %d", version, newestFormat[release])
 	}
 	checkDelays(t, member.Config.Memcache[0], "saved", "logged")
 }
@@ -62,15 +70,19 @@ func TestFormat8Member(t *testing.T) {
 // says that the restore has ended.
 func TestRestoredCluster(t *testing.T) {
 	t.Parallel()
+	sinceVersion8(t, checkRestoredCluster)
+}
+
+func checkRestoredCluster(t *testing.T, release string) {
 	c := clustertest.New(t, func(config *weensydb.Config) {
 		config.Now, config.Elapsed = now, noTimeElapsed
 		config.Memory, config.MaxItemSize = 16<<20, 64<<10
 	})
 	c.ElectionTimeout = clustertest.Calm
-	c.Key = loadKey(t, version8)
+	c.Key = loadKey(t, release)
 	for _, name := range []string{"restored/0", "restored/1", "restored/2"} {
 		m := c.Add()
-		m.Config.Dir, m.Bootstrap, m.Advertise = extract(t, version8, name), 3, m.Peer
+		m.Config.Dir, m.Bootstrap, m.Advertise = extract(t, release, name), 3, m.Peer
 	}
 	for _, m := range c.Members {
 		m.Start()

@@ -32,6 +32,7 @@ const (
 	version6 = "8fb56d22"
 	version7 = "5c415246"
 	version8 = "6a2167a0"
+	version9 = "11e1b9e5"
 )
 
 func fixtures(t *testing.T, commit string) fs.FS {
@@ -43,27 +44,32 @@ func fixtures(t *testing.T, commit string) fs.FS {
 
 // eachRelease runs test with the fixtures that all releases have.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version1, version2, version4, version6, version7, version8)
+	eachOf(t, test, version1, version2, version4, version6, version7, version8, version9)
 }
 
 // sinceVersion2 runs test with the fixtures that the first release lacks.
 func sinceVersion2(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version2, version4, version6, version7, version8)
+	eachOf(t, test, version2, version4, version6, version7, version8, version9)
 }
 
 // sinceVersion4 runs test with the fixtures that the first two releases lack.
 func sinceVersion4(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version4, version6, version7, version8)
+	eachOf(t, test, version4, version6, version7, version8, version9)
 }
 
 // sinceVersion6 runs test with the fixtures that the first three releases lack.
 func sinceVersion6(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version6, version7, version8)
+	eachOf(t, test, version6, version7, version8, version9)
 }
 
 // sinceVersion7 runs test with the fixtures that the first four releases lack.
 func sinceVersion7(t *testing.T, test func(t *testing.T, release string)) {
-	eachOf(t, test, version7, version8)
+	eachOf(t, test, version7, version8, version9)
+}
+
+// sinceVersion8 runs test with the fixtures that the first five releases lack.
+func sinceVersion8(t *testing.T, test func(t *testing.T, release string)) {
+	eachOf(t, test, version8, version9)
 }
 
 func eachOf(t *testing.T, test func(t *testing.T, release string), releases ...string) {

@@ -46,7 +46,7 @@ DELETED
 DELETED`
 
 // newestFormat has the format in which a release creates a cluster.
-var newestFormat = map[string]int{version4: 4, version6: 6, version7: 7, version8: 8}
+var newestFormat = map[string]int{version4: 4, version6: 6, version7: 7, version8: 8, version9: 9}
 
 // TestFormat3Member starts a member whose log has routed requests.
 func TestFormat3Member(t *testing.T) {

@@ -43,7 +43,9 @@ func TestUpgrade(t *testing.T) {
 		{"0.5.0", version7, 7, []int{0, 0, 0}, false},
 		{"0.5.0-shards", version7, 7, []int{0, 1}, false},
 		{"0.6.0", version8, 8, []int{0, 0, 0}, false},
-		{"0.6.0-shards", version8, 8, []int{0, 1}, true},
+		{"0.6.0-shards", version8, 8, []int{0, 1}, false},
+		{"0.7.0", version9, 9, []int{0, 0, 0}, false},
+		{"0.7.0-shards", version9, 9, []int{0, 1}, true},
 	}
 	for _, c := range releases {
 		t.Run(c.name, func(t *testing.T) {

@@ -20,10 +20,10 @@ import (
 
 var ctx = context.Background()
 
-// These are set by generate2.go to generate6.go, which earlier releases cannot compile.
+// These are set by generate2.go to generate7.go, which earlier releases cannot compile.
 var (
 	version2, version4, version6, version7 func(workload string)
-	version8                               func()
+	version8, version9                     func()
 )
 
 func main() {
@@ -44,6 +44,9 @@ func main() {
 	}
 	if version8 != nil {
 		version8()
+	}
+	if version9 != nil {
+		version9()
 	}
 	archive := zip.NewWriter(os.Stdout)
 	check(archive.AddFS(os.DirFS(".")))

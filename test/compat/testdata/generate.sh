@@ -20,6 +20,10 @@ if [ -d internal/cluster/shard ]; then cp "$here/generate3.go" generate; fi
 if [ -f internal/cluster/eviction.go ]; then cp "$here/generate4.go" generate; fi
 if [ -d internal/archive ]; then cp "$here/generate5.go" generate; fi
 if [ -d internal/cli/setup ]; then cp "$here/generate6.go" generate; fi
+if [ -f lock/attempt.go ]; then cp "$here/generate7.go" generate; fi
+if [ -d internal/cluster/admin ]; then # 0.7.0 has moved these types
+	sed -i.orig 's#internal/cluster"#internal/cluster/admin"#; s/cluster\.Admin/admin.Client/; s/cluster\.NodeStatus/admin.NodeStatus/' generate/generate3.go
+fi
 go build -o bin/ ./cmd/weensydb ./generate
 mkdir out
 cd out

@@ -88,6 +88,7 @@ func archivedShards(workload string) {
 
 // archiveUntilBase runs an archiver until it has added a base to the directory "archive".
 func archiveUntilBase(flags ...string) {
+	time.Sleep(5 * time.Second) // an idle archiver of 0.7.0 notices only minutes later that a base has become due
 	args := []string{"archive", "run", "archive", "--server=unix:0.socket", "--base-every=5s"}
 	archiver := exec.Command("weensydb", append(args, flags...)...)
 	log := must(archiver.StderrPipe())

@@ -192,7 +192,8 @@ type Config struct {
 	Now func() time.Time
 
 	// Elapsed reads the monotonic clock that measures leases, since the wall clock can jump. nil
-	// means the system's clock. It is meant for tests.
+	// means the system's clock. It is meant for tests. A test that sets both Now and Elapsed must
+	// advance them together: a step of Now alone counts as a wrong clock for 15 minutes of Elapsed.
 	Elapsed func() time.Duration
 }
 

@@ -29,7 +29,7 @@ func (t *Table) decideSend(r *Request) Decision {
 		return Decision{Status: Full}
 	}
 	if r.Op == SendAfter {
-		return Decision{Effect: Effect{Kind: Enqueued, Names: r.Names, Body: r.Body, TTL: r.TTL, Until: expiry(t.wall, r.TTL)}}
+		return Decision{Effect: Effect{Kind: Enqueued, Names: r.Names, Body: r.Body, TTL: r.TTL, Until: t.delayEnd(r.TTL)}}
 	}
 	return Decision{Effect: Effect{Kind: Sent, Names: r.Names, ID: id, Body: r.Body}}
 }
@@ -107,7 +107,7 @@ func (t *Table) decideLeased(r *Request, now int64) Decision {
 	case r.TTL == 0:
 		e.Kind = Returned
 	default:
-		e.Kind, e.TTL, e.Until = Deferred, r.TTL, expiry(t.wall, r.TTL)
+		e.Kind, e.TTL, e.Until = Deferred, r.TTL, t.delayEnd(r.TTL)
 	}
 	return Decision{Number: m.number, TTL: e.TTL, Effect: e}
 }
@@ -243,6 +243,7 @@ func (t *Table) queue(m *message, e *Effect) {
 	}
 	m.state, m.due, m.at = Delayed, e.Until, e.Until
 	m.lease.setTTL(e.TTL)
+	t.discountLead(m)
 	t.delays.add(m)
 	m.box.delayed++
 }

@@ -37,6 +37,8 @@ type Table struct {
 	clockSet                  bool
 	shortened                 bool // a delay may end before its logged time
 
+	lead func() int64 // see SetLead; may be nil
+
 	replaying     bool   // from Replay until Restart
 	epoch         epoch  // of the latest snapshot
 	epochPosition uint64 // of the newest change that this snapshot holds

@@ -33,6 +33,28 @@ func (t *Table) SetClock(wall, now int64) {
 	}
 }
 
+// SetLead is for an owner that may doubt its wall clock. lead returns how far the other candidate for the time is
+// ahead of the one given to SetClock, in ms. A new delay is logged by that later time, so that it does not end
+// early if the clock jumps there. Until then it lasts only its length.
+func (t *Table) SetLead(lead func() int64) { t.lead = lead }
+
+// delayEnd returns the time to log for a delay that begins now.
+func (t *Table) delayEnd(length int64) int64 {
+	if t.lead == nil {
+		return expiry(t.wall, length)
+	}
+	return expiry(t.wall+t.lead(), length)
+}
+
+// discountLead limits a delay that has just begun to its length.
+func (t *Table) discountLead(m *message) {
+	if t.replaying || !t.clockSet || t.lead == nil {
+		return
+	}
+	m.due = min(m.at, expiry(t.wall, m.lease.ttl()))
+	t.shortened = t.shortened || m.due < m.at
+}
+
 // limitDelays lets each delay end at its logged time, or at its limit if that is earlier.
 func (t *Table) limitDelays(limit func(*message) int64) {
 	t.shortened = false

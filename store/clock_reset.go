@@ -14,6 +14,9 @@ func init() {
 // Clock returns now, or the latest time that the Table has seen, if that is later.
 func (t *Table) Clock(now int64) int64 { return max(now, t.clock.now()) }
 
+// SetDelayLead is lock.Table.SetLead, for a Table with mailboxes that is not in use yet.
+func (t *Table) SetDelayLead(lead func() int64) { t.locks.setLead(lead) }
+
 // sealClock implements storehook.SealClock. A writer reads the clock and appends under the same lock, so it
 // takes each of those locks in turn.
 func (t *Table) sealClock(now int64) int64 {

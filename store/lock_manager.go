@@ -78,6 +78,8 @@ func (m *lockManager) init(options *lock.Options) {
 	}
 }
 
+func (m *lockManager) setLead(lead func() int64) { m.table.SetLead(lead) }
+
 func (m *lockManager) enabled() bool { return m.table != nil }
 
 // charge counts the memory of table and ledger against the limit. The caller holds m.mu.

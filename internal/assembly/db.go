@@ -199,7 +199,7 @@ func (db *DB) Counters() *counters.DB {
 
 func (db *DB) dataCounters() *counters.DB {
 	return &counters.DB{
-		Table: db.engine.Stats(), Log: db.engine.LogCounters(), SSD: db.engine.SSDCounters(), Now: db.engine.Now(),
+		Table: db.engine.Stats(), Log: db.engine.LogCounters(), SSD: db.engine.SSDCounters(), Now: db.engine.Present(),
 		Quotas: db.engine.Quotas(), Mailboxes: db.mailboxes.Latest(),
 	}
 }

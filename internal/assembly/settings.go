@@ -3,10 +3,12 @@ package assembly
 import (
 	"log/slog"
 	"runtime"
+	"time"
 
 	"weensydb/internal/admission"
 	"weensydb/internal/engine"
 	"weensydb/internal/sys/rlimit"
+	"weensydb/internal/sys/uptime"
 	"weensydb/internal/version"
 	"weensydb/server"
 	"weensydb/store"
@@ -21,10 +23,22 @@ type Settings struct {
 	Listen func() (Listeners, error)
 }
 
+// trustedClock returns nil for a test that sets only Now, so that each of its steps moves the time.
+func (c Config) trustedClock() *engine.TrustedClock {
+	switch {
+	case c.Now == nil:
+		began := time.Now()
+		return engine.NewTrustedClock(time.Now, func() time.Duration { return time.Since(began) }, uptime.Now)
+	case c.Elapsed != nil:
+		return engine.NewTrustedClock(c.Now, c.Elapsed, nil)
+	}
+	return nil
+}
+
 // Resolve returns the settings of a valid Config.
 func (c Config) Resolve() Settings {
 	c, itemMemory := c.withTotalMemory()
-	systemClock := c.Now == nil
+	systemClock, trusted := c.Now == nil, c.trustedClock()
 	c = c.withDefaults()
 	c.Logger = engine.CheckedLogger(c.Logger)
 	descriptors := c.lowerMaxConns()
@@ -40,7 +54,7 @@ func (c Config) Resolve() Settings {
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
 			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(), Gate: gate,
-			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock,
+			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock, Trusted: trusted,
 		},
 		Server: server.Config{
 			Logger:          c.Logger,

@@ -121,6 +121,7 @@ func (n *Node) publish() {
 		n.table.setMemory(v.membership.Limit(n.identity.Node, n.config.Engine.Memory))
 		n.table.setEviction(v.membership.Eviction)
 		n.table.setFormat(v.membership.Version)
+		n.shareClock(&v.membership)
 	}
 	if now.Commit != n.commit.Load() || now.Term != n.term.Load() {
 		n.commit.Store(now.Commit)

@@ -195,7 +195,7 @@ func (n *Node) assemble() (err error) {
 	n.bandwidth = bandwidth.NewMeter(c.patience(), n.sendProbe, n.view.distance)
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
-		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Now,
+		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Present,
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
@@ -214,6 +214,7 @@ func (n *Node) assemble() (err error) {
 	n.table.memory.Store(n.view.membership.Limit(n.identity.Node, c.Engine.Memory))
 	n.table.policy.Store(uint32(n.view.membership.Eviction))
 	n.table.setFormat(n.view.membership.Version)
+	n.startClock()
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}

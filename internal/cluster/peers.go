@@ -54,6 +54,7 @@ func (h handler) OwnReport() transport.Report {
 
 func (h handler) Report(from uint64, r transport.Report) {
 	roundTrip, usersDiffer := h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest())
+	h.compareClocks(from, &r)
 	h.health.backups.Merge(r.Backups)
 	if usersDiffer {
 		h.logger.Warn("another node has different users", "node", from)

@@ -33,11 +33,8 @@ type reader struct {
 }
 
 func (r reader) Read(proof backend.Proof, req *store.Request, res *store.Result) bool {
-	table, now := r.engine.Table(), req.Now
-	if now == 0 {
-		now = r.engine.Now()
-	}
-	table.Execute(req, now, res)
+	table := r.engine.Table()
+	table.Execute(req, r.engine.TimeOf(req), res)
 	switch {
 	case res.Status.Again(), res.Status == store.Elsewhere, res.Status == store.LogFailed:
 		return false

@@ -145,6 +145,7 @@ func TestLargeConcurrentWritesReachEveryNode(t *testing.T) {
 
 func TestExpiryIsFinalUnderASlowerLeader(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.TrustAnyClock = true
 		c.Start(3)
 		lead(t, c.Members[0])
 		cl := dial(t, c.MemcacheAddrs())

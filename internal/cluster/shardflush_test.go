@@ -153,6 +153,7 @@ func TestDelayedFlushKeepsLaterWrites(t *testing.T) {
 // While the clocks disagree on a delayed flush, a move or a backup must not mix the shards' states.
 func TestMovesAndBackupsWaitForAnUnevenFlush(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.TrustAnyClock = true
 		c.StartSharded(2, 1)
 		coordinator, early := c.Members[0], c.Members[1]
 		earlier, later := keyPerShard(c, "earlier"), c.KeyOn(1, "later")
@@ -209,6 +210,7 @@ func TestDelayedFlushIsInherited(t *testing.T) {
 
 func TestWatchAcrossAnUnevenFlushListsAgain(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.TrustAnyClock = true
 		first := c.StartSharded(2, 1).Leader()
 		before := positionOf(t, dialMember(t, first))
 		wantReplies(t, first, nil, "flush_all 4\n", "OK\n")
@@ -301,6 +303,7 @@ func TestPostponedFlushIsNotPerformed(t *testing.T) {
 
 func TestImmediateFlushFollowsAnUnevenOne(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.TrustAnyClock = true
 		first := c.StartSharded(2, 1).Leader()
 		keys := keyPerShard(c, "k")
 		wantReplies(t, first, nil, "flush_all 60\n", "OK\n")

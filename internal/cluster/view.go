@@ -32,6 +32,7 @@ type peerView struct {
 	last       transport.Report
 	heard      time.Time     // when that arrived; zero before the first
 	offsets    []offset      // of its clock, in the last reports
+	clocks     []offset      // likewise, but against this node's monotonic clock; see quorumTime
 	roundTrip  time.Duration // the latest
 	distance   time.Duration // the shortest round trip
 	otherUsers bool
@@ -189,6 +190,6 @@ func (n *Node) dataCounters() *counters.DB {
 	log.LastBackup = n.view.members().LastBackup
 	c := &counters.DB{Log: log, Quotas: n.quotaUsage(), Mailboxes: n.health.mailboxes.Latest()}
 	c.Table, c.Now = n.table.stats()
-	c.Now = max(c.Now, n.config.Engine.Now().UnixMilli())
+	c.Now = max(c.Now, n.config.Engine.Present().UnixMilli())
 	return c
 }

@@ -138,7 +138,7 @@ func (c *savedCache) restore(noEviction bool) {
 
 func (c *savedCache) load() (partial error) {
 	cache := store.Cache{Table: c.table}
-	if err := c.file.Read(cachefile.TableState, 1, func(state []byte) error { return cache.Resume(state, c.Now()) }); err != nil {
+	if err := c.file.Read(cachefile.TableState, 1, func(state []byte) error { return cache.Resume(state, c.Present()) }); err != nil {
 		return err
 	}
 	var withStubs bool
@@ -183,7 +183,7 @@ func (c *savedCache) save() error {
 	}
 	cache, stats := store.Cache{Table: c.table}, c.table.Stats()
 	c.logger.Info("saving the cache", "file", c.File, "items", stats.Items)
-	states := [...][]byte{cachefile.TableState: cache.State(c.Now()), cachefile.SSDState: nil}
+	states := [...][]byte{cachefile.TableState: cache.State(c.Present()), cachefile.SSDState: nil}
 	if c.ssd != nil {
 		states[cachefile.SSDState] = c.ssd.State()
 	}

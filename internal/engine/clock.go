@@ -21,7 +21,8 @@ const (
 // the time was set back.
 type wallClock struct {
 	source  func() time.Time
-	system  *systemClock // replaces source for requests; may be nil
+	system  *systemClock  // replaces source for requests; may be nil
+	trusted *TrustedClock // nil if source is always trusted
 	table   *store.Table
 	logger  *slog.Logger
 	quit    chan struct{}
@@ -33,7 +34,7 @@ type wallClock struct {
 }
 
 func newWallClock(c *Config, table *store.Table) *wallClock {
-	clock := &wallClock{source: c.Now, table: table, logger: c.Logger, stopped: true}
+	clock := &wallClock{source: c.Now, trusted: c.Trusted, table: table, logger: c.Logger, stopped: true}
 	if c.SystemClock {
 		clock.system = &systemClock{began: time.Now()}
 	}
@@ -41,21 +42,59 @@ func newWallClock(c *Config, table *store.Table) *wallClock {
 	return clock
 }
 
-// now returns Unix milliseconds. It resets the Table's clock before it returns, so that the first request after
+// read returns the node's time. It resets the Table's clock before it returns, so that the first request after
 // a correction already gets the right expiry time.
-func (c *wallClock) now() (ms int64) {
+func (c *wallClock) read() clockReading {
+	var ms int64
 	if c.system != nil {
 		ms = c.system.now()
 	} else {
 		ms = c.source().UnixMilli()
 	}
-	if c.table.Clock(0)-ms > clockTolerance {
+	r := c.judge(ms)
+	if c.table.Clock(0)-r.ceiling > clockTolerance {
 		c.correct()
 	}
-	return ms
+	return r
 }
 
-func (c *wallClock) millis() int64 { return max(0, c.source().UnixMilli()) }
+func (c *wallClock) judge(wall int64) clockReading {
+	if c.trusted == nil {
+		return trustedReading(wall)
+	}
+	return c.trusted.read(wall)
+}
+
+// millis returns the time that the Table's clock must not pass.
+func (c *wallClock) millis() int64 { return max(0, c.judge(c.source().UnixMilli()).ceiling) }
+
+// lead returns how far the origin of a new TTL or delay is ahead of the time by which it ends, in ms.
+func (c *wallClock) lead() int64 {
+	if c.trusted == nil {
+		return 0
+	}
+	r := c.judge(c.source().UnixMilli())
+	return c.table.Clock(r.origin) - c.table.Clock(r.present)
+}
+
+// reportTrust logs when the wall clock has lost or regained its trust. It returns whether it is trusted now.
+func (c *wallClock) reportTrust(before bool) bool {
+	wall := c.source().UnixMilli()
+	r := c.judge(wall)
+	trusted := near(wall, r.present) && near(wall, r.origin)
+	switch {
+	case r.ceiling >= unknownTime:
+		return before
+	case before && !trusted:
+		c.logger.Warn("the system clock has jumped, or disagrees with other nodes; it will not expire items early",
+			"system_clock", clockText(wall), "expiring_by", clockText(r.present))
+	case trusted && !before:
+		c.logger.Info("items expire by the system clock again")
+	}
+	return trusted
+}
+
+func clockText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
 // correct logs from another goroutine, because its caller may be an event loop.
 func (c *wallClock) correct() {
@@ -79,10 +118,9 @@ func (c *wallClock) correct() {
 }
 
 func (c *wallClock) report(r store.Reset) {
-	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
-	logger := c.logger.With("from", date(r.From), "to", date(r.To), "items_with_expiry", r.Expiring)
+	logger := c.logger.With("from", clockText(r.From), "to", clockText(r.To), "items_with_expiry", r.Expiring)
 	if r.FlushDue != 0 {
-		logger = logger.With("flush_all_at", date(r.FlushDue))
+		logger = logger.With("flush_all_at", clockText(r.FlushDue))
 	}
 	logger.Warn("the system clock was set back; the database clock follows it, expired items stay expired, and other expiry times keep their dates")
 }
@@ -95,10 +133,12 @@ func (c *wallClock) start() {
 	c.correct()
 	c.running.Wait() // for its log line
 	c.running.Go(func() {
+		trusted := true
 		for tick := time.Tick(clockSaveInterval); ; {
 			select {
 			case <-tick:
 				c.table.SaveClock()
+				trusted = c.reportTrust(trusted)
 			case <-c.quit:
 				return
 			}
@@ -106,7 +146,7 @@ func (c *wallClock) start() {
 	})
 }
 
-// stop is called before the log is closed. Afterwards, now only reads the time.
+// stop is called before the log is closed. Afterwards, read only reads the time.
 func (c *wallClock) stop() {
 	c.mu.Lock()
 	c.stopped = true

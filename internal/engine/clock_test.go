@@ -30,6 +30,8 @@ type simDB struct {
 	closed bool
 	offset atomic.Int64
 	lines  bytes.Buffer
+
+	trusted *TrustedClock // or nil
 }
 
 func withSimDB(t *testing.T, cache bool, test func(s *simDB)) {
@@ -54,6 +56,7 @@ func (s *simDB) step(d time.Duration) { s.offset.Add(int64(d)) }
 func (s *simDB) open() {
 	c := testConfig()
 	c.MaxItemSize, c.Now, c.Logger = 128<<10, s.now, slog.New(slog.NewTextHandler(&s.lines, nil))
+	c.Trusted = s.trusted
 	if s.cache {
 		s.Local = newLocal(New(c, nil), nil)
 	} else {

@@ -22,7 +22,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks and SystemClock must be set.
+// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, Trusted and SystemClock must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -61,9 +61,19 @@ type Config struct {
 	Elapsed func() time.Duration // a monotonic clock, for leases
 	Logger  *slog.Logger
 
-	SystemClock bool // Now is time.Now
+	Trusted     *TrustedClock // judges Now; if it is nil, every step of Now takes effect at once
+	SystemClock bool          // Now is time.Now
 
 	ssd *ssd.Store // set by OpenCache
+}
+
+// Present returns the time by which items expire, on a node that may have no Engine.
+func (c *Config) Present() time.Time {
+	now := c.Now()
+	if c.Trusted == nil {
+		return now
+	}
+	return time.UnixMilli(c.Trusted.read(now.UnixMilli()).present)
 }
 
 // Engine executes requests on a Table whose changes go to a Log. It implements
@@ -172,6 +182,7 @@ func New(c Config, log Log) *Engine {
 	e.clock = newWallClock(&c, e.table)
 	e.sweeper = &sweeper{engine: e}
 	if !e.cache {
+		e.table.SetDelayLead(e.clock.lead)
 		e.keeper = newKeeper(e.table, e.elapsed, e.advanceClock)
 	}
 	return e
@@ -186,7 +197,7 @@ func (e *Engine) Start(last uint64) {
 	}
 	e.door.Reset()
 	e.clock.start()
-	e.sweeper.start(e.Now)
+	e.sweeper.start(e.Present)
 	if !e.cache {
 		e.keeper.start()
 		e.startWatches(last)
@@ -214,19 +225,25 @@ func (e *Engine) Table() *store.Table { return e.table }
 // Buffers returns the memory budget of the connections.
 func (e *Engine) Buffers() *admission.Budget { return e.buffers }
 
-// Now reads the wall clock, but goes back only when wallClock resets the Table.
-func (e *Engine) Now() int64 { return e.table.Clock(e.clock.now()) }
+// Now returns the time from which a new TTL counts. It is Present, or later while the time is in doubt.
+func (e *Engine) Now() int64 { return e.table.Clock(e.clock.read().origin) }
+
+// Present returns the time by which items expire. It goes back only when wallClock resets the Table.
+func (e *Engine) Present() int64 { return e.table.Clock(e.clock.read().present) }
 
 // advanceClock brings the Table's clock up to date, which an idle server otherwise does too seldom.
-func (e *Engine) advanceClock() { storehook.AdvanceClock(e.table, e.Now()) }
+func (e *Engine) advanceClock() { storehook.AdvanceClock(e.table, e.Present()) }
 
-// timeOf returns when req happens at the earliest. To read the clock for each request of a
+// TimeOf returns when req happens at the earliest. To read the clock for each request of a
 // pipeline would be a twentieth of all work.
-func (e *Engine) timeOf(req *store.Request) int64 {
-	if req.Now != 0 {
+func (e *Engine) TimeOf(req *store.Request) int64 {
+	switch {
+	case req.Now == 0:
+		return e.Present()
+	case e.clock.trusted == nil:
 		return req.Now
 	}
-	return e.Now()
+	return min(req.Now, e.clock.trusted.present.Load()) // req.Now is from Now, which may be ahead
 }
 
 // Execute runs req at once, unless it has to wait for a lock or a message; or the log or
@@ -292,7 +309,7 @@ func (e *Engine) Prefetch(keys [][]byte) { e.table.Prefetch(keys) }
 
 // apply runs req on the Table, and sets the position that its reply waits for.
 func (e *Engine) apply(req *store.Request, res *store.Result) {
-	if e.table.Execute(req, e.timeOf(req), res); res.Status == store.Elsewhere {
+	if e.table.Execute(req, e.TimeOf(req), res); res.Status == store.Elsewhere {
 		res.Position = 0 // it reveals nothing
 	} else {
 		res.Position = e.log.Barrier(res.Position)
@@ -338,7 +355,7 @@ func (e *Engine) SetMemory(n int64) {
 // LowerMemory is SetMemory if the data fits in n, and reports whether it does. Free space in pages
 // does not count, so that a node which was filled under that limit returns to it.
 func (e *Engine) LowerMemory(n int64) bool {
-	e.table.Sweep(e.Now(), store.Buckets, math.MaxInt) // recovery leaves flushed items, and gaps in pages
+	e.table.Sweep(e.Present(), store.Buckets, math.MaxInt) // recovery leaves flushed items, and gaps in pages
 	stats := e.Stats()
 	needed := stats.Live + stats.IndexBytes + stats.Locks.MessageMemory
 	if needed > e.divider.divide(n).arena {

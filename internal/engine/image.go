@@ -57,7 +57,7 @@ func (e *Engine) capture(
 		pace := newSnapshotPace(log, urgent)
 		writers.Go(func() { sink.drain(pace) })
 	}
-	now := e.Now
+	now := e.Present
 	if e.replicated {
 		now = loggedTime
 	}

@@ -78,7 +78,7 @@ func (e *Engine) replayCurrent(o stable.Options) (*stable.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = e.RecoverCurrent(max(e.Now(), log.SavedTime()), func(t *store.Table) error { return readLog(t, log, o.Progress) })
+	err = e.RecoverCurrent(max(e.Present(), log.SavedTime()), func(t *store.Table) error { return readLog(t, log, o.Progress) })
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}

@@ -15,7 +15,7 @@ import (
 func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
 	if q.Kind == backend.RecordBackup && e.lastBackup != nil {
 		e.diskQueries.Go(func() {
-			q.Err = e.lastBackup.record(e.clock.now())
+			q.Err = e.lastBackup.record(e.clock.read().origin)
 			t.Complete()
 		})
 		return false
@@ -61,9 +61,9 @@ func (e *Engine) query(q *backend.Query) {
 		if q.Lengths {
 			scan = e.table.ScanLengths
 		}
-		position = scan(q.Bucket, e.Now(), q.Collector())
+		position = scan(q.Bucket, e.Present(), q.Collector())
 	case backend.Page:
-		q.More = e.table.Next(&q.Cursor, e.Now())
+		q.More = e.table.Next(&q.Cursor, e.Present())
 		position = q.Cursor.Position
 	default:
 		e.queryNode(q)
@@ -86,7 +86,7 @@ func (e *Engine) queryNode(q *backend.Query) {
 	case backend.Stats:
 		q.Stats, q.SSD = e.Stats(), e.SSDCounters()
 	case backend.ItemStats:
-		q.Stats, q.OldestAccess = e.Stats(), e.table.OldestAccess(e.Now())
+		q.Stats, q.OldestAccess = e.Stats(), e.table.OldestAccess(e.Present())
 	case backend.Identity:
 		q.Database, q.Process = e.Identity()
 		q.Order = e.table.Order()

@@ -85,7 +85,7 @@ func (e *Engine) Reclaim() { e.table.Sweep(loggedTime(), store.Buckets, math.Max
 func (e *Engine) checkLimit() {
 	items := e.arena.Limit()
 	if e.arena.Used() > items {
-		e.table.Sweep(e.Now(), store.Buckets, math.MaxInt)
+		e.table.Sweep(e.Present(), store.Buckets, math.MaxInt)
 	}
 	for storehook.CompactOverLimit(e.table) {
 	}

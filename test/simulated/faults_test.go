@@ -78,8 +78,11 @@ var shardFaults = []fault{
 
 func (w *world) pickFault(rng *rand.Rand) fault {
 	kinds := faults
+	if w.faults != nil {
+		kinds = w.faults
+	}
 	if w.load.sharded {
-		kinds = slices.Concat(faults, shardFaults)
+		kinds = slices.Concat(kinds, shardFaults)
 	}
 	if w.archive != nil {
 		kinds = slices.Concat(kinds, archiveFaults)

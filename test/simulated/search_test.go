@@ -147,3 +147,14 @@ func (c *counts) String() (text string) {
 	}
 	return text
 }
+
+// runSeeds runs a scenario that depends on its seed, once for each seed.
+func runSeeds(t *testing.T, few uint64, total *counts, scenario func(w *world, seed uint64)) {
+	for i := range seedCount(few) {
+		seed := *firstSeed + i
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			runSeed(t, seed, total, func(w *world) { scenario(w, seed) })
+		})
+	}
+	t.Logf("events:%v", total)
+}

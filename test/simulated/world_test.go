@@ -35,6 +35,7 @@ type world struct {
 	evict    weensydb.Eviction // if set, a flood fills the memory
 	quotas   *weensydb.Quotas  // or nil
 	archive  *archiving        // if set, its journal replaces the usual clients
+	faults   []fault           // if set, they replace the usual ones
 	voters   int               // of each shard
 	clocks   clocks
 	maxSkew  time.Duration // of a new machine

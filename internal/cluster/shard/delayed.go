@@ -50,7 +50,7 @@ func (p *participant) tendFlush() {
 	if p.catalog == nil || p.catalog.FlushDue == 0 {
 		return
 	}
-	now := p.config.Engine.Now()
+	now := p.config.Engine.Present()
 	if now >= p.catalog.FlushDue {
 		p.config.Table.Sweep(now, 0, 0)
 		return
@@ -115,7 +115,7 @@ func (c *coordinator) freezeOutsideFlush(f func(shards []Shard, after store.Numb
 }
 
 func (c *coordinator) flushIsDue() bool {
-	return c.catalog.FlushDue != 0 && c.config.Engine.Now() >= c.catalog.FlushDue
+	return c.catalog.FlushDue != 0 && c.config.Engine.Present() >= c.catalog.FlushDue
 }
 
 // countFlush replaces the deadline by a count, for a shard that is later recovered from before the flush. The
@@ -175,7 +175,7 @@ func (c *coordinator) timeFlushes() {
 			}
 			c.unlock(catalogLock)
 		}
-		if left := c.catalog.FlushDue - c.config.Engine.Now(); left > 0 && left < pause.Milliseconds() {
+		if left := c.catalog.FlushDue - c.config.Engine.Present(); left > 0 && left < pause.Milliseconds() {
 			pause = time.Duration(left) * time.Millisecond
 		}
 	}

@@ -10,7 +10,7 @@ import (
 func TestLeaderSchedulesAnOlderVersionsFlush(t *testing.T) {
 	l := newLone(t)
 	c := Stored(l.table)
-	c.FlushDue = l.Now() + 1
+	c.FlushDue = l.Present() + 1
 	l.table.Shard().Log(nil, store.Annotation(CatalogKey, c.Encode()))
 	l.Leader = NewLeader(l.config)
 	if r := l.ask(message{kind: inspectKind}); !r.scheduled || r.flushed || l.table.Shard().FlushDue() != c.FlushDue {

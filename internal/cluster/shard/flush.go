@@ -57,7 +57,7 @@ func (c *coordinator) flushAll(r request) {
 		status = backend.CoordinatorStopped
 	case !locked:
 		status = cmp.Or(c.checkDisk(), backend.Unavailable) // the holder of the lock may be waiting for space
-	case r.Expiry <= c.config.Engine.Now():
+	case r.Expiry <= c.config.Engine.Present():
 		status = c.flush(r.result.Allowed)
 	default:
 		status = c.scheduleFlush(r.Expiry, r.result.Allowed)

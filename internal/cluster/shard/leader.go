@@ -12,7 +12,7 @@ import (
 // An Engine executes the requests of one shard. Its barriers are rounds.
 type Engine interface {
 	Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool
-	Now() int64
+	Present() int64 // the time by which items expire, in Unix ms
 }
 
 // Config configures a Leader. No function blocks.

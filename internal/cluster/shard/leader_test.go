@@ -25,10 +25,10 @@ type lone struct {
 
 func (*lone) Skip(_, _ uint64) {}
 func (*lone) UnusedID() uint64 { return 0 }
-func (*lone) Now() int64       { return 10_000 }
+func (*lone) Present() int64   { return 10_000 }
 
 func (l *lone) Execute(req *store.Request, res *store.Result, _ *backend.Ticket) bool {
-	l.table.Execute(req, l.Now(), res)
+	l.table.Execute(req, l.Present(), res)
 	return true
 }
 
@@ -139,8 +139,8 @@ func TestExportFailsIfItMissesChanges(t *testing.T) {
 // An archive would take a catalog without a time for a record from before every target.
 func TestFirstCatalogHasTheCurrentTime(t *testing.T) {
 	l := newLone(t)
-	if got := l.table.Clock(0); got != l.Now() {
-		t.Errorf("the catalog was logged at %d, want %d", got, l.Now())
+	if got := l.table.Clock(0); got != l.Present() {
+		t.Errorf("the catalog was logged at %d, want %d", got, l.Present())
 	}
 }
 

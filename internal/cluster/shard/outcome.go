@@ -58,7 +58,7 @@ func (p *participant) remember(of promise, outcome []byte) store.Status {
 	if p.table.Annotation(key) != nil {
 		return store.OK
 	}
-	storehook.AdvanceClock(p.config.Table, p.config.Engine.Now())
+	storehook.AdvanceClock(p.config.Table, p.config.Engine.Present())
 	status := store.Status(storehook.LogOutcome(p.config.Table, key, outcome))
 	if status == store.OK {
 		o.kept = append(o.kept, keptOutcome{of.name, p.table.Numbers().Position})

@@ -210,7 +210,7 @@ func (p *participant) prepare(tx *store.Transaction, large bool) (data []byte, s
 		}
 		return make([]byte, 0, n)
 	}
-	p.config.Table.Execute(&store.Request{Op: store.Transact, Tx: tx}, p.config.Engine.Now(), res)
+	p.config.Table.Execute(&store.Request{Op: store.Transact, Tx: tx}, p.config.Engine.Present(), res)
 	if res.Status == store.TooMany {
 		open, _ := p.config.Table.Prepared()
 		if len(open) == 0 && isBrief(tx.Name) { // its client has prepared nothing
@@ -254,7 +254,7 @@ func (p *participant) settle(m *message) store.Status {
 	req.HasCompare = true
 	res := results.Get().(*store.Result)
 	defer recycle(res)
-	if p.config.Table.Execute(&req, p.config.Engine.Now(), res); res.Status == store.NotFound {
+	if p.config.Table.Execute(&req, p.config.Engine.Present(), res); res.Status == store.NotFound {
 		return store.OK
 	}
 	return res.Status
@@ -316,7 +316,7 @@ func (p *participant) holdSlots(slots *slot.Set) store.Status {
 // log gives a record the current time, by which a restore orders it among the records of other shards. The
 // Table's clock has the time of its last request or sweep, and in a new shard none.
 func (p *participant) log(allowed func() bool, effects []store.Effect) store.Status {
-	storehook.AdvanceClock(p.config.Table, p.config.Engine.Now())
+	storehook.AdvanceClock(p.config.Table, p.config.Engine.Present())
 	_, status := p.table.Log(allowed, effects...)
 	return status
 }

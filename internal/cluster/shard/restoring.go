@@ -75,7 +75,7 @@ func (c *coordinator) openRestored(token uint64, due int64) error {
 	return errorOf(c.freeze(func(shards []Shard, after store.Numbers) store.Status {
 		next := c.catalog.next()
 		next.Restored = true
-		if overdue := due != 0 && due <= c.config.Engine.Now(); overdue {
+		if overdue := due != 0 && due <= c.config.Engine.Present(); overdue {
 			next.Flushes++
 		} else {
 			next.FlushDue = due
@@ -116,7 +116,7 @@ func (p *participant) resend(m *message) store.Status {
 		if number <= present || res.Status != store.OK {
 			return nil
 		}
-		req := Resend(e, p.config.Engine.Now())
+		req := Resend(e, p.config.Engine.Present())
 		p.config.Engine.Execute(&req, &res, nil)
 		if res.Status == store.OK && req.Lock.Answer.Status != lock.OK {
 			res.Status = store.NoMemory

@@ -37,6 +37,9 @@ func usualTimeout() time.Duration {
 
 // A Cluster is a set of Members with one key. Its methods belong to the test's goroutine.
 type Cluster struct {
+	// TrustAnyClock makes SetSkew move a node's time at once, as if the step had been confirmed.
+	TrustAnyClock bool
+
 	Members []*Member
 	Key     *transport.Key
 	KeyFile string
@@ -124,6 +127,9 @@ func (c *Cluster) Add() *Member {
 		m.Machine = c.newMachine()
 		m.Config.Dir = "/simulated"
 		m.Config.Now = m.Machine.now
+		if began := time.Now(); !c.TrustAnyClock {
+			m.Config.Elapsed = func() time.Duration { return time.Since(began) }
+		}
 		m.MoveTo(c.Net.NewHost())
 	} else {
 		m.Config.Dir = t.TempDir()

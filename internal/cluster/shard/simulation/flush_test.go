@@ -28,7 +28,7 @@ func flushLater(c *client) {
 			c.next()
 		})
 	case c.number == 0 && c.counts["markers"] == len(c.clients) && c.counts["flush"] == 0:
-		due := c.groups[0].term.Now() + c.about(wait/2).Milliseconds()
+		due := c.groups[0].term.Present() + c.about(wait/2).Milliseconds()
 		c.counts["flush"]++
 		c.record(store.Request{Op: store.Flush, Expiry: due})
 	default:

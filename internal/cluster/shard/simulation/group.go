@@ -209,14 +209,14 @@ func (r *run) exchange(to shard.Shard, message []byte, stopped func() bool, done
 
 // Execute implements shard.Engine. The channel waits for a round, and repeats a request that must wait.
 func (t *term) Execute(req *store.Request, res *store.Result, ticket *backend.Ticket) bool {
-	if t.table.Execute(req, t.Now(), res); res.Status == store.Held && ticket != nil && ticket.Impatient {
+	if t.table.Execute(req, t.Present(), res); res.Status == store.Held && ticket != nil && ticket.Impatient {
 		res.Status = store.TimedOut
 	}
 	return true
 }
 
 // Now implements shard.Engine.
-func (t *term) Now() int64 {
+func (t *term) Present() int64 {
 	skew := t.skew * time.Duration((t.shard+1)%t.Shards)
 	return 1000 + (t.world.Now() + skew).Milliseconds()
 }

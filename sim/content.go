@@ -1,5 +1,7 @@
 package sim
 
+import "maps"
+
 // Content returns what a program sees of a file, or nil if it is not there. It is
 // a copy.
 func (d *Disk) Content(name string) []byte {
@@ -29,11 +31,27 @@ func (d *Disk) SetContent(name string, b []byte) {
 	defer d.mu.Unlock()
 	n := d.names[name]
 	if n == nil {
-		n = &inode{}
+		n = newInode()
 		d.names[name], d.stable[name] = n, n
 	}
 	content := sparse{b, int64(len(b))}
 	n.seen, n.stable, n.writes = content.clone(), content.clone(), nil
+}
+
+// Restore replaces the contents of d by new files with the contents that a program sees on from, as a
+// copying tool would.
+func (d *Disk) Restore(from *Disk) {
+	copies := map[string]*inode{}
+	from.mu.Lock()
+	for name, original := range from.names {
+		n := newInode()
+		n.seen, n.stable = original.seen.clone(), original.seen.clone()
+		copies[name] = n
+	}
+	from.mu.Unlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.names, d.stable, d.changes = copies, maps.Clone(copies), nil
 }
 
 // Lose makes a file vanish, as damage does.

@@ -57,7 +57,7 @@ func (d *Disk) Create(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &inode{}
+	n := newInode()
 	d.change(change{op: "create", to: name, node: n})
 	return &file{d, n, name}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 )
 
 // ErrCrashed says that the disk has crashed, or the process that used it has ended.
@@ -58,7 +59,13 @@ type Disk struct {
 type inode struct {
 	seen, stable sparse
 	writes       []write // not synced
+	birth        uint64  // see file.Birth
 }
+
+// births counts the files of all Disks.
+var births atomic.Uint64
+
+func newInode() *inode { return &inode{birth: births.Add(1)} }
 
 type write struct {
 	at   int64

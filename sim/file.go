@@ -87,4 +87,7 @@ func (f *file) Size() (int64, error) {
 	return f.n.seen.size, nil
 }
 
+// Birth returns a number that no other file has, like a birth time.
+func (f *file) Birth() uint64 { return f.n.birth }
+
 func (f *file) Close() error { return nil }

@@ -107,6 +107,9 @@ type diskFile struct{ *os.File }
 
 func (f *diskFile) Sync() error { return f.afterSync(syncData(f.File)) }
 
+// Birth is disk.Birth.
+func (f *diskFile) Birth() uint64 { return disk.Birth(f.File) }
+
 // afterSync handles the result of a sync, and returns it.
 func (f *diskFile) afterSync(err error) error {
 	if err != nil {

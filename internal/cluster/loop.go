@@ -138,6 +138,9 @@ func (n *Node) publish() {
 	if now.Serving != before.Serving || now.Memberships != before.Memberships {
 		n.admin.recheckEntry()
 	}
+	if before.Copied && !now.Copied {
+		close(n.trusted)
+	}
 	if now.Retired && v.retired != nil {
 		close(v.retired)
 		v.retired = nil

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"weensydb/internal/cluster/storage"
@@ -9,7 +10,8 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-// TestLostLogSurvivesRestart: only the leader that had the node's acknowledgment knows of the loss.
+// TestLostLogSurvivesRestart: only the leader that had the node's acknowledgment knows of the loss,
+// if the node cannot tell that it runs on a copy, as after the rollback of a volume.
 // It runs in real time, because only a real directory can be marked as damaged.
 func TestLostLogSurvivesRestart(t *testing.T) {
 	t.Parallel()
@@ -17,6 +19,7 @@ func TestLostLogSurvivesRestart(t *testing.T) {
 	m, older := c.Follower(), t.TempDir()
 	m.Stop()
 	check(t, os.CopyFS(older, os.DirFS(m.Config.Dir)))
+	check(t, os.Remove(filepath.Join(older, "birth")))
 	m.Start()
 	set(t, dialMember(t, c.Leader()), "k", "v")
 	position := c.Leader().Status().Position

@@ -131,9 +131,12 @@ type Node struct {
 
 	memoryChecked atomic.Bool // it has caught up once, so its data fits; see tableWorker.fits
 
+	unmarked atomic.Bool // its next start would still take the directory for a copy
+
 	snapshotWaiters atomic.Int32 // requests of clients
 	listening       atomic.Bool  // Serve has been called
 
+	trusted chan struct{} // closed when a copied directory has proved to be up to date
 	loaded  chan struct{} // closed when the first Table is there, or has to wait for other nodes
 	failed  chan struct{}
 	err     error // set before failed is closed
@@ -154,8 +157,8 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,
-		wakeup: make(chan struct{}, 1),
-		loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
+		wakeup:  make(chan struct{}, 1),
+		trusted: make(chan struct{}), loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
 	}
 	seeds, err := n.openStorage(ctx)
 	if err != nil {
@@ -166,8 +169,12 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	}
 	err = n.claimAddress(ctx)
 	if err == nil {
+		if !n.unmarked.Load() {
+			n.markOriginal() // before its first acknowledgment
+		}
 		n.startLoop()
 		n.running.Go(n.warnOfLoopback)
+		n.running.Go(n.keepMarked)
 		n.running.Go(n.table.run)
 		n.running.Go(n.snapshots.run)
 		n.running.Go(func() { n.bandwidth.Run(n.life) })
@@ -199,7 +206,7 @@ func (n *Node) assemble() (err error) {
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
-		CutOff: n.cutOff, Traffic: n.bandwidth.Traffic,
+		Copied: n.storage.IsCopy(), CutOff: n.cutOff, Traffic: n.bandwidth.Traffic,
 	})
 	if err != nil {
 		return err
@@ -215,6 +222,7 @@ func (n *Node) assemble() (err error) {
 	n.table.policy.Store(uint32(n.view.membership.Eviction))
 	n.table.setFormat(n.view.membership.Version)
 	n.startClock()
+	n.unmarked.Store(n.view.status.Copied)
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}

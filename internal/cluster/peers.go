@@ -40,6 +40,7 @@ func (h handler) OwnReport() transport.Report {
 	report.Vitals, report.Unimpaired = status.Vitals, h.unimpaired()
 	report.Vitals.Bandwidth = h.bandwidth.Current().ToPeer
 	report.LoadingLeader = status.Rebuilding && status.Leader == h.identity.Node
+	report.Standing = h.standing(&status)
 	report.Health, _ = h.health.current()
 	report.Backups = h.health.backups.Record()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
@@ -62,7 +63,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 	h.step(func() {
 		h.replica.Report(from, replica.Peer{
 			Memory: r.Memory, MaxVersion: r.MaxVersion, Commit: r.Commit, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves,
-			Vitals: r.Vitals, RoundTrip: roundTrip,
+			Vitals: r.Vitals, RoundTrip: roundTrip, Standing: r.Standing,
 		})
 		if measurement, wanted := h.replica.WantedMeasurement(); wanted {
 			h.bandwidth.Request(measurement)

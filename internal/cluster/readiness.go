@@ -36,7 +36,7 @@ func (n *Node) notInService() string {
 		return admin.ReasonRecovering
 	case status.Leader == 0:
 		return "no leader"
-	case !caughtUp:
+	case !caughtUp, n.unmarked.Load():
 		return admin.ReasonCatchingUp
 	case status.Leader == n.identity.Node && !status.Serving:
 		return "changing leader"

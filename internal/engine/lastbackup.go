@@ -60,12 +60,17 @@ func (b *lastBackup) record(now int64) error {
 
 // ReplaceFile replaces a file atomically and durably.
 func ReplaceFile(dir stable.FS, name string, data []byte) error {
+	return ReplaceFileWith(dir, name, func(stable.File) []byte { return data })
+}
+
+// ReplaceFileWith is ReplaceFile for content that depends on the new file.
+func ReplaceFileWith(dir stable.FS, name string, content func(stable.File) []byte) error {
 	temporary := name + ".tmp"
 	file, err := dir.Create(temporary)
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteAt(data, 0)
+	_, err = file.WriteAt(content(file), 0)
 	if err = cmp.Or(err, file.Sync(), file.Close()); err == nil {
 		err = dir.Rename(temporary, name)
 	}

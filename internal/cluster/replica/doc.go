@@ -88,4 +88,14 @@
 //     Later attempts, and those of a node that had no leader, have random delays.
 //  23. A loading node votes and appends, and campaigns late. If it wins, it serves nothing, but copies its log to the
 //     others and hands over to the first voter that is ready. So does a winner with a long backlog to apply.
+//
+// # Old copies
+//
+// A node whose directory was copied or moved may have forgotten votes and entries. It cannot tell by itself.
+//
+//  24. Such a node ignores all messages until every other voter has reported its group.Standing, or a leader has kept
+//     a quorum without it. It then takes the highest reported term, in which it counts as having voted.
+//  25. Until its log is as up to date as each reported one, it does not campaign, and votes only for a log that is.
+//  26. If a leader may rely on an acknowledgment that the node has forgotten, the node begins the next term. The
+//     winner of that term knows nothing about its log, and repairs it as usual.
 package replica

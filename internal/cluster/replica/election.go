@@ -30,6 +30,9 @@ func (r *Replica) Gone(id uint64) {
 func (r *Replica) ElectionDeadline() time.Duration { return r.election.Deadline() }
 
 func (r *Replica) mayCampaign() bool {
+	if r.copied != nil {
+		return false
+	}
 	return !r.retiring && (!r.rebuilding || r.leadsWithoutTable()) && r.lead == nil && r.members().Votes(r.config.ID)
 }
 
@@ -74,6 +77,7 @@ func (r *Replica) learnCommit(m *pb.Message) bool {
 // setRole follows a change of Raft's state.
 func (r *Replica) setRole(role raft.StateType, leader uint64) {
 	if r.role == raft.StateLeader && role != raft.StateLeader {
+		r.leaderTicks = 0
 		r.election.Postpone(r.electionState())
 		r.depose()
 		r.failRequests()

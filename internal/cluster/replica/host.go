@@ -12,11 +12,14 @@ import (
 	"weensydb/store"
 )
 
-// Config configures a Replica. Every field but LeaseClock, WallClock, Notes, CutOff and Traffic must be set.
+// Config configures a Replica. Every field but Copied, LeaseClock, WallClock, Notes, CutOff and Traffic must be set.
 type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
 	MaxVersion int   // the newest format that it supports
+
+	// Copied says that the Storage may be an old copy; see rule 24.
+	Copied bool
 
 	// Timeout is the shortest election timeout. Heartbeats are sent ten times as often.
 	Timeout time.Duration

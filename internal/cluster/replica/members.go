@@ -62,6 +62,7 @@ type Peer struct {
 
 	group.Vitals
 	RoundTrip time.Duration // the latest to it; 0: unknown
+	Standing  group.Standing
 
 	// Only of a node that has moved, as in its Identity.
 	Address string
@@ -91,6 +92,9 @@ func (r *Replica) Report(id uint64, p Peer) {
 		Vitals: p.Vitals, Commit: p.Commit, Unable: p.Full || p.Busy, At: r.config.Now(), RoundTrip: p.RoundTrip,
 	})
 	r.noteCommit(id, p.Commit)
+	if r.copied != nil && id != r.config.ID {
+		r.copied.hear(id, p.Standing)
+	}
 }
 
 // alive reports whether a node has answered one of the last heartbeats.

@@ -51,6 +51,9 @@ type Replica struct {
 	election *election.Timer
 	limp     *limp.Detector
 
+	copied      *copyCheck // nil once the Storage is known not to be an old copy
+	leaderTicks uint64     // of Raft, while it leads
+
 	table      *store.Table // nil until a Load has finished
 	cursor     group.Cursor
 	job        Job  // in progress, if it has a Kind
@@ -91,6 +94,10 @@ func New(c Config) (*Replica, error) {
 		promise:     promise{ends: map[uint64]time.Duration{}},
 	}
 	r.limp = limp.New(c.ID, c.Timeout, r.heartbeat(), r.now)
+	if c.Copied {
+		r.copied = new(copyCheck)
+		c.Logger.Info("the directory was moved or copied; this node votes only once other nodes have confirmed that it lacks nothing")
+	}
 	r.rounds.wake = c.Wake
 	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock
 	r.extendPromise()
@@ -159,6 +166,9 @@ func (r *Replica) Receive(m *pb.Message) {
 		return
 	}
 	r.now = r.config.Now()
+	if r.copied != nil && !r.copyAccepts(m) {
+		return
+	}
 	if m.GetType() == pb.MsgPreVoteResp && r.learnCommit(m) { // also from an earlier term
 		return
 	}
@@ -255,6 +265,9 @@ const maxPasses = 64
 func (r *Replica) Advance() (deadline time.Duration) {
 	r.now = r.config.Now()
 	r.dropRetiredRole()
+	if r.copied != nil {
+		r.advanceCopyCheck()
+	}
 	if r.raft == nil && r.err == nil && len(r.pending) == 0 {
 		r.startRaft()
 	}
@@ -291,6 +304,9 @@ func (r *Replica) tick() {
 	r.tickSnapshot()
 	if r.election.Leaderless() == 3*ticksPerTimeout {
 		r.config.Logger.Warn("waiting for a quorum: there is no leader, so nothing is served", "voters", r.members().Voters)
+		if r.copied != nil {
+			r.config.Logger.Warn("this node does not vote, because its directory was moved or copied; start the other voters")
+		}
 	}
 	r.tickLimp()
 	if r.role != raft.StateLeader {
@@ -304,6 +320,7 @@ func (r *Replica) tick() {
 	if r.leading() {
 		r.tickLease()
 	}
+	r.leaderTicks++
 	r.raft.Tick()
 	r.drain()
 	if r.leading() {

@@ -34,6 +34,9 @@ type Status struct {
 	Retired    bool // see Retire
 	KeepsUp    bool // its Table has stayed within a few election timeouts of the leader's
 
+	Copied      bool   // its Storage may still be an old copy
+	LeaderTicks uint64 // as in group.Standing
+
 	Vitals group.Vitals // without Bandwidth
 
 	Counts
@@ -48,5 +51,6 @@ func (r *Replica) Status() Status {
 		Serving:    r.leading() && r.lead.admitting && r.job.Kind == 0,
 		Rebuilding: r.rebuilding, Retiring: r.retiring, Retired: r.retiring && r.retired(),
 		KeepsUp: r.limp.KeepsUp(r.config.ID), Vitals: r.limp.Vitals(), Counts: r.counts,
+		Copied: r.copied != nil, LeaderTicks: r.leaderTicks,
 	}
 }

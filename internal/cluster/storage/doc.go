@@ -26,11 +26,12 @@
 // last index that the log has with that record, so any prefix of the records is consistent. An
 // entry at an index that the log already has replaces the entries from there on.
 //
-// Two side files, each a line of JSON and a line with its CRC-32, are replaced by renaming. Version
+// Three side files, each a line of JSON and a line with its CRC-32, are replaced by renaming. Version
 // 0.2.0 ignores them:
 //
 //	founding  a founding.Record, from the first start with --join until the node is a member
 //	address   a Placement, which is newer than the identity in the snapshot after a move
+//	birth     the birth time of this file itself, which a copy of the directory cannot keep
 //
 // # Atomic changes
 //

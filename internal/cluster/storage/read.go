@@ -145,6 +145,14 @@ func (s *Storage) LastIndex() (uint64, error) {
 	return s.outline.last(), nil
 }
 
+// Standing returns the term and the end of the log, including what is not durable yet.
+func (s *Storage) Standing() group.Standing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last := s.outline.last()
+	return group.Standing{Term: s.state.Term, End: group.LogEnd{Term: s.outline.at(last).Term, Index: last}}
+}
+
 // Snapshot implements raft.Storage, with Newest.
 func (s *Storage) Snapshot() (*pb.Snapshot, error) {
 	c := s.Newest()

@@ -34,6 +34,9 @@ type Report struct {
 
 	Vitals group.Vitals `json:"vitals,omitzero"`
 
+	// Version 0.7.0 does not say.
+	Standing group.Standing `json:"standing,omitzero"`
+
 	// It has no fault that affects its clients. Version 0.5.0 does not say.
 	Unimpaired bool `json:"unimpaired,omitempty"`
 

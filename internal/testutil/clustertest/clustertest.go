@@ -180,14 +180,9 @@ func (m *Member) init(version int) {
 
 // CopyDisk replaces the disk of a stopped, simulated Member by a copy of another's.
 func (m *Member) CopyDisk(from *Member) {
-	names, err := from.Disk.List()
-	if err != nil {
-		m.cluster.t.Fatal(err)
-	}
+	original := from.Disk // from may be m
 	m.ReplaceDisk()
-	for _, name := range names {
-		m.Disk.SetContent(name, from.Disk.Content(name))
-	}
+	m.Disk.Restore(original)
 }
 
 // Start starts the Member.

@@ -65,3 +65,5 @@ func allZero(data []byte) bool {
 	}
 	return true
 }
+
+func (f *ratedFile) Birth() uint64 { return f.File.(interface{ Birth() uint64 }).Birth() }

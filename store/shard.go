@@ -91,6 +91,9 @@ func (s Shard) Skip(n Numbers) {
 // FlushDue returns when the delayed flush happens, or 0.
 func (s Shard) FlushDue() int64 { return s.t.flushDue.Load() }
 
+// Floor returns the position of the last flush.
+func (s Shard) Floor() uint64 { return s.t.floor.Load() }
+
 // Annotation returns the effect that sets an annotation, or removes it if value is empty.
 func Annotation(key string, value []byte) Effect {
 	return Effect{Kind: Annotate, Key: []byte(key), parts: [2]piece{raw(value)}}

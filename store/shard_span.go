@@ -15,6 +15,15 @@ type Span struct {
 
 	// Wrong says that a guess was wrong. The transaction then ends with Elsewhere.
 	Wrong bool
+
+	// These say that a participant has prepared before, or after, its shard's delayed flush. Only the coordinator has
+	// them. Unless its Table is on the same side as all participants, the transaction ends with Elsewhere.
+	BeforeFlush, AfterFlush bool
+}
+
+// straddlesFlush reports whether a delayed flush would remove some parts of the transaction, and keep others.
+func (s *Span) straddlesFlush(pending bool) bool {
+	return s.BeforeFlush && !pending || s.AfterFlush && pending
 }
 
 // A Step says where the keys of a request are.

@@ -276,7 +276,7 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			}
 		}
 		status := t.decideAll(w, tx, res)
-		if tx.Span != nil && tx.Span.Wrong {
+		if tx.Span != nil && (tx.Span.Wrong || tx.Span.straddlesFlush(t.flushDue.Load() != 0)) {
 			status = Elsewhere
 		}
 		moved := w.read + w.written + w.replaced

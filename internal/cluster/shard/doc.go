@@ -62,4 +62,5 @@
 //  12. A request with an ID goes through shard 0, which keeps all receipts.
 //  13. A merged watch delivers a position only after every shard has committed it.
 //  14. A move commits only if neither of its shards has performed the catalog's delayed flush.
+//  15. An attempt commits only if all of its parts were decided before that flush, or all after it.
 package shard

@@ -134,6 +134,9 @@ func (p *participant) handle(m *message) (r reply) {
 	}
 	r.numbers, r.version, r.held = p.table.Numbers(), p.version(), p.hold != nil
 	r.scheduled, r.flushed = p.flushState()
+	if m.kind == prepareKind && m.tx.Number < p.table.Floor() { // the flush has come since the promise
+		r.flushed = false
+	}
 	return r
 }
 

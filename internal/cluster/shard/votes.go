@@ -38,6 +38,8 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		if p.tx.Number != 0 { // it may have promised only to keep a failure true
 			d.votes = append(d.votes, vote{p.shard.ID, p.tx.Number})
 			c.local.follow(store.Numbers{Position: p.tx.Number})
+			t.span.BeforeFlush = t.span.BeforeFlush || r.scheduled && !r.flushed
+			t.span.AfterFlush = t.span.AfterFlush || r.flushed
 		}
 		if res.Status == backend.VoteTooLarge {
 			t.lacked += res.ValueLen
@@ -51,7 +53,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 
 // divide resets the span, except for its guesses, and returns the parts of shards other than 0.
 func (t *transaction) divide(catalog *Catalog, name string) (parts []*part) {
-	t.span.Wrong = false
+	t.span.Wrong, t.span.BeforeFlush, t.span.AfterFlush = false, false, false
 	for i := range t.span.Steps {
 		req, step := &t.whole.Tx.Requests[i], &t.span.Steps[i]
 		a, b := catalog.ownersOf(req)

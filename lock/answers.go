@@ -31,6 +31,7 @@ type answers struct {
 type answer struct {
 	key      string
 	owner    Owner
+	digest   uint64 // of the body of a message; 0 if it is unknown
 	number   uint64
 	position uint64 // at which it was over
 	since    int64  // and when

@@ -22,6 +22,9 @@ func (b *box) count() int { return b.messages.count + b.backlog.count }
 
 func (t *Table) decideSend(r *Request) Decision {
 	a, id := t.recall(r)
+	if a != nil && a.digest != 0 && a.digest != bodyDigest(r.Body) {
+		return Decision{Status: Reused}
+	}
 	if a != nil {
 		return Decision{Number: a.number}
 	}
@@ -172,7 +175,10 @@ func (t *Table) send(e *Effect, position uint64, now int64) {
 		t.extended += m.extension()
 	}
 	t.countMessage(b, 1, length, size, others)
-	t.age(t.answer(key(Send, e.Names, e.ID), position), position, now)
+	if a := t.answer(key(Send, e.Names, e.ID), position); a != nil {
+		a.digest = bodyDigest(e.Body)
+		t.age(a, position, now)
+	}
 }
 
 // countMessage accounts for a message that joins so many others, or leaves them if sign is -1. Its body has

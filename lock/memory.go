@@ -15,7 +15,7 @@ const (
 	grantCost   = 64 + 16                             // for its place in the schedule
 	waiterCost  = int64(unsafe.Sizeof(Waiter{})) + 32 // and for the names of its request
 	messageCost = 88 + 16 + 32                        // and in the index of its box
-	answerCost  = 40 + mapEntry + listEntry
+	answerCost  = 56 + mapEntry + listEntry
 
 	heldName    = int64(unsafe.Sizeof(""))                               // of each name of a grant
 	awaitedName = int64(unsafe.Sizeof(place{})) + heldName + 2*listEntry // and the list, if it is the first

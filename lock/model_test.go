@@ -42,6 +42,7 @@ type modelWaiter struct {
 }
 
 type modelAnswer struct {
+	body   string // of a message
 	number uint64
 	over   int64 // 0: not over
 }
@@ -156,6 +157,9 @@ func (m *model) end(g *modelGrant) {
 
 func (m *model) send(r *Request, position uint64) outcome {
 	if a := m.answers[modelKey(r)]; a != nil && r.ID != "" {
+		if a.body != string(r.Body) {
+			return outcome{status: Reused}
+		}
 		return outcome{number: a.number}
 	}
 	bytes := len(r.Body)
@@ -166,7 +170,7 @@ func (m *model) send(r *Request, position uint64) outcome {
 		return outcome{status: Full}
 	}
 	if r.ID != "" {
-		m.answers[modelKey(r)] = &modelAnswer{position, m.now}
+		m.answers[modelKey(r)] = &modelAnswer{number: position, over: m.now, body: string(r.Body)}
 	}
 	m.boxes[r.Names[0]] = append(m.boxes[r.Names[0]], &modelMessage{number: position, body: string(r.Body)})
 	return outcome{number: position}

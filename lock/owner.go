@@ -76,11 +76,18 @@ func (a *answer) appendOwner(changes []Change, position uint64) []Change {
 	return append(changes, Change{position, ownerEffect(a.key, a.owner)})
 }
 
-// setOwner reports whether the answer is known.
-func (t *Table) setOwner(e *Effect) bool {
+// amendsAnswer reports whether an Answered effect has the owner or the digest of another answer.
+func amendsAnswer(e *Effect) bool { return e.ID[0] == ownerTag || e.ID[0] == digestTag }
+
+// amendAnswer applies such an effect, and reports whether its answer is known.
+func (t *Table) amendAnswer(e *Effect) bool {
 	a := t.answers.known.all[e.ID[1:]]
-	if a != nil {
+	switch {
+	case a == nil:
+	case e.ID[0] == ownerTag:
 		a.owner = Owner(e.Number)
+	default:
+		a.digest = e.Number
 	}
 	return a != nil
 }

@@ -99,6 +99,7 @@ const (
 	Invalid               // the request breaks a limit: nothing changed
 	Bound                 // a prepared transaction depends on it: nothing changed, ask again when that has ended
 	Denied                // see Request.Permits: nothing changed
+	Reused                // an earlier Send had the same ID and another body: nothing changed
 )
 
 // A Decision is the answer to a request, and what has to be logged and applied

@@ -36,7 +36,7 @@ func (r *restorer) Add(position uint64, e *Effect) bool {
 		r.table.Replay(e, position)
 	case isNote(e):
 		r.notes = append(r.notes, Change{position, *e})
-	case e.Kind == Answered && e.ID[0] != ownerTag:
+	case e.Kind == Answered && !amendsAnswer(e):
 		r.addAnswer(position, e)
 	case e.Kind != Answered && e.Kind != Taken && e.Kind != Returned:
 		return false
@@ -59,11 +59,11 @@ func (r *restorer) addAnswer(position uint64, e *Effect) {
 	}
 }
 
-// amend adds the owner to an answer, or a lease or its expiry to a message. It returns false if that
+// amend adds the owner or the digest to an answer, or a lease or its expiry to a message. It returns false if that
 // answer or message is absent.
 func (r *restorer) amend(position uint64, e *Effect) bool {
 	if e.Kind == Answered {
-		return r.table.setOwner(e)
+		return r.table.amendAnswer(e)
 	}
 	m := r.table.unpack(e.Names[0], e.Number)
 	switch {

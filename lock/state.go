@@ -40,7 +40,7 @@ func (g *grant) appendState(changes []Change) []Change {
 // appendState is for an answer that is over.
 func (a *answer) appendState(changes []Change) []Change {
 	changes = append(changes, Change{a.position, Effect{Kind: Answered, ID: a.key, Number: a.number}})
-	return a.appendOwner(changes, a.position)
+	return a.appendDigest(a.appendOwner(changes, a.position))
 }
 
 func (m *message) appendState(changes []Change) []Change {

@@ -201,8 +201,8 @@ func (t *Table) change(e *Effect, position uint64, now int64) {
 			t.age(t.keepPart(id, &answer{key: e.ID, number: e.Number}), position, now)
 		} else if isNote(e) {
 			t.applyNote(e, position)
-		} else if e.ID[0] == ownerTag {
-			t.setOwner(e)
+		} else if amendsAnswer(e) {
+			t.amendAnswer(e)
 		} else {
 			t.age(t.answer(e.ID, e.Number), position, now)
 		}

@@ -169,3 +169,9 @@ func TestTinyMessagesFillHalfOfTheMemory(t *testing.T) {
 	}
 	c.ask(t, batch[0], "SERVER_ERROR mailbox full\r\n")
 }
+
+func TestSendRefusesReusedID(t *testing.T) {
+	c := dial(t, openWith(t, func(*weensydb.Config) {}).MemcacheAddr())
+	c.ask(t, "send orders 6 order-17 noreply\r\ncharge\r\nsend orders 6 order-17\r\nrefund\r\n", wire.ErrReused+"\r\n")
+	c.ask(t, "mailboxes\r\n", "MAILBOX orders 1 0 6 0\r\nEND\r\n")
+}

@@ -95,6 +95,8 @@ func (m *lockManager) execute(c *Coordination, res *Result) (status Status, form
 	case lock.Bound:
 		res.Holder = m.ledger.pinner(&c.Request)
 		return Held, nil
+	case lock.Reused:
+		return Reused, nil
 	case lock.Full:
 		m.refused.mailbox.Add(1)
 	}

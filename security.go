@@ -3,6 +3,7 @@ package weensydb
 import (
 	"weensydb/internal/assembly"
 	"weensydb/internal/auth"
+	"weensydb/internal/sys/disk"
 )
 
 // SecurityFiles names the files that secure a database's listeners. Any may be empty.
@@ -38,6 +39,9 @@ type Security = assembly.Security
 
 // LoadSecurity reads the files, and reports the errors in all of them.
 func LoadSecurity(f SecurityFiles) (*Security, error) {
+	for _, path := range []*string{&f.TLSCert, &f.TLSKey, &f.TLSClientCA, &f.AuthFile, &f.PasswordFile} {
+		*path = disk.Anchor(*path)
+	}
 	g, err := auth.Load(auth.Files(f))
 	return (*Security)(g), err
 }

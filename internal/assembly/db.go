@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"weensydb/internal/hook"
 	"weensydb/internal/recache"
 	"weensydb/internal/ssd"
+	"weensydb/internal/sys/disk"
 	"weensydb/server"
 	"weensydb/stable"
 	"weensydb/wire"
@@ -32,6 +34,7 @@ type DB struct {
 	server       *server.Server
 	config       server.Config
 	listeners    Listeners
+	sockets      []string // see ownSocketFiles
 	drainTimeout time.Duration
 	stopRoute    func()
 	hook         hook.Hook
@@ -70,6 +73,9 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	if !dedicated { // the program may change its working directory
+		c.CacheFile = disk.Anchor(c.CacheFile)
+	}
 	settings := c.Resolve()
 	settings.Engine.Dedicated, settings.Engine.Resized = dedicated, resized
 	local, err := c.openEngine(settings.Engine)
@@ -93,6 +99,7 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 		db.stopRoute()
 		return nil, errors.Join(err, local.Close())
 	}
+	db.sockets = db.listeners.ownSocketFiles()
 	local.Start()
 	db.config.Health.Check(time.Now())
 	db.serving.Go(func() { db.config.Health.Run(local.Calls.Life) })
@@ -155,6 +162,9 @@ func (db *DB) abortOnFailure() {
 func (db *DB) Close() error {
 	db.closeOnce.Do(func() {
 		db.engine.Calls.Stop()
+		for _, path := range db.sockets {
+			os.Remove(path) // the next start replaces one that remains
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), db.drainTimeout)
 		defer cancel()
 		db.engine.ReportProgress(ctx)

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"path/filepath"
 	"strings"
 
 	"weensydb/internal/endpoint"
+	"weensydb/internal/sys/disk"
 	"weensydb/listen"
 	"weensydb/lockcheck"
 	"weensydb/wire"
@@ -37,6 +39,19 @@ func (all Listeners) Close() {
 	for _, l := range all {
 		l.Close()
 	}
+}
+
+// ownSocketFiles takes over the removal of the Unix sockets with a relative path, and returns their absolute
+// paths. A listener would look for its file in the working directory that the process has at that time.
+func (all Listeners) ownSocketFiles() (paths []string) {
+	for _, l := range all {
+		unix, ok := l.Listener.(*net.UnixListener)
+		if name := l.Addr().String(); ok && !filepath.IsAbs(name) && !strings.HasPrefix(name, "@") {
+			unix.SetUnlinkOnClose(false)
+			paths = append(paths, disk.Anchor(name))
+		}
+	}
+	return paths
 }
 
 // FormatAddr returns an address as "host:port" or "unix:/path".

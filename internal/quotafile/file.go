@@ -13,6 +13,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb/internal/core/quota"
+	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 )
 
@@ -21,7 +22,8 @@ const maxFile = 1 << 20 // bytes
 // A File holds the quotas of the last successful load. It is safe for concurrent use. A nil or zero File has
 // no quotas, and cannot be reloaded.
 type File struct {
-	name    string
+	name    string // as given, for messages
+	path    string // independent of the working directory
 	current atomic.Pointer[contents]
 
 	mu        sync.Mutex // guards followers, and serializes reloads; no request waits for it
@@ -32,7 +34,7 @@ type follower struct{ apply func([]quota.Quota) }
 
 // Load reads a quota file. An error in its text names the line.
 func Load(name string) (*File, error) {
-	f := &File{name: name}
+	f := &File{name: name, path: disk.Anchor(name)}
 	if err := f.Reload(); err != nil {
 		return nil, err
 	}
@@ -43,7 +45,7 @@ func Load(name string) (*File, error) {
 func (f *File) Reload() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c, err := read(f.name)
+	c, err := read(f.name, f.path)
 	if err != nil {
 		return err
 	}
@@ -54,15 +56,15 @@ func (f *File) Reload() error {
 	return nil
 }
 
-func read(name string) (*contents, error) {
-	info, err := os.Stat(name)
+func read(name, path string) (*contents, error) {
+	info, err := os.Stat(path)
 	if err != nil {
 		return nil, fmt.Errorf("quota file: %w", err)
 	}
 	if !info.Mode().IsRegular() { // a pipe could block, and cannot be read again
 		return nil, fmt.Errorf("quota file %s is not a regular file", name)
 	}
-	text, err := textio.ReadFile(name, maxFile)
+	text, err := textio.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("quota file %s: %w", name, err)
 	}

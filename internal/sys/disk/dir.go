@@ -55,6 +55,20 @@ func Abs(path string) string {
 	return abs
 }
 
+// Anchor returns a path that names the same file after the working directory has changed. The file need not
+// exist, and no link in path is resolved. An empty path stays empty.
+func Anchor(path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	if runtime.GOOS == "windows" {
+		if abs, err := filepath.Abs(path); err == nil {
+			return abs
+		}
+	}
+	return Join(Abs("."), path)
+}
+
 // MakeDir creates a directory and its missing parents, accessible to the owner
 // only, and syncs each new entry.
 func MakeDir(path string) error { return makeDir(path, SyncDir) }

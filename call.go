@@ -79,7 +79,7 @@ func (db *DB) run(ctx, patience context.Context, c *backend.Call) error {
 	switch {
 	case err == nil, ctx.Err() != nil, host.Stopped(): // Do reports the last two first
 		if err = host.Do(ctx, patience, c); err == ErrNoMemory {
-			return errFull
+			return db.explainFull()
 		}
 	case errors.Is(err, ErrTooLarge) && req.Op == store.Set && !req.HasCompare:
 		db.dropOldValue(ctx, patience, c)
@@ -101,6 +101,13 @@ func (db *DB) dropOldValue(ctx, patience context.Context, c *backend.Call) {
 }
 
 var errFull = fmt.Errorf("%w: delete items, or raise Config.Memory or the quota", ErrNoMemory)
+
+func (db *DB) explainFull() error {
+	if err := db.node().Local().MemoryRefusal(); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoMemory, err)
+	}
+	return errFull
+}
 
 // check says what is wrong with a request before anything is done for it.
 func check(req *store.Request, maxItemSize int) error {

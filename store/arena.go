@@ -1,6 +1,8 @@
 package store
 
 import (
+	"sync/atomic"
+
 	"weensydb/internal/chans"
 	"weensydb/internal/sys/heaplimit"
 	"weensydb/lockcheck"
@@ -33,7 +35,8 @@ type Arena struct {
 
 	extents []*[extentPages]page // set once each, before its pages are handed out
 
-	low chan struct{} // see Low
+	low     chan struct{}         // see Low
+	refusal atomic.Pointer[error] // see Refusal
 
 	growMu  lockcheck.Mutex // guards mapping, next and cold; the only lock that is held across a system call
 	mapping mapping
@@ -280,7 +283,7 @@ func (a *Arena) freshPages() (fresh []pageID) {
 		return nil
 	}
 	if a.extents[i] == nil {
-		a.extents[i] = a.mapping.extent()
+		a.extents[i] = a.newExtent()
 	}
 	if a.extents[i] == nil {
 		return nil
@@ -291,6 +294,22 @@ func (a *Arena) freshPages() (fresh []pageID) {
 	}
 	a.next += pageID(len(fresh))
 	return fresh
+}
+
+// newExtent returns nil if the system refuses. The caller holds growMu.
+func (a *Arena) newExtent() *[extentPages]page {
+	left := a.Limit()/PageSize - int64(a.next)
+	extent, err := a.mapping.extent(int(left/extentPages) + 1)
+	a.refusal.Store(&err)
+	return extent
+}
+
+// Refusal returns the system's error if it has refused the last request for more memory.
+func (a *Arena) Refusal() error {
+	if err := a.refusal.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // Close returns all memory to the system. Nothing that was handed out may be

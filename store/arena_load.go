@@ -45,7 +45,7 @@ func (a *Arena) claimExtent() (first pageID) {
 	if !wanted || len(a.cold) > 0 || a.next%extentPages != 0 || i >= len(a.extents) {
 		return 0
 	}
-	if a.extents[i] = a.mapping.extent(); a.extents[i] == nil {
+	if a.extents[i] = a.newExtent(); a.extents[i] == nil {
 		return 0
 	}
 	a.next += extentPages

@@ -6,7 +6,7 @@ package store
 // does not look into it.
 type mapping struct{}
 
-func (*mapping) extent() *[extentPages]page { return new([extentPages]page) }
+func (*mapping) extent(int) (*[extentPages]page, error) { return new([extentPages]page), nil }
 
 func populate(*[extentPages]page) {}
 

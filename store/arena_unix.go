@@ -3,6 +3,7 @@
 package store
 
 import (
+	"fmt"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -33,21 +34,24 @@ func (m *mapping) account(pages int) {
 const (
 	extentSize = extentPages * PageSize // bytes
 
-	// chunkSize is what is reserved at a time, in bytes.
-	chunkSize = 64 * extentSize
+	// chunkExtents is the most that is reserved at a time.
+	chunkExtents = 64
 )
 
 var systemPageSize = unix.Getpagesize() // bytes
 
-// extent returns zeroed memory, or nil. It is not resident yet: see populate.
-func (m *mapping) extent() *[extentPages]page {
-	if len(m.rest) < extentSize && !m.reserve() {
-		return nil
+// extent returns zeroed memory, which is not resident yet: see populate. It reserves no more address space than
+// the expected number of further extents needs, since the system may limit that.
+func (m *mapping) extent(expected int) (*[extentPages]page, error) {
+	if len(m.rest) < extentSize && m.reserve(min(max(expected, 1), chunkExtents)) != nil {
+		if err := m.reserve(1); err != nil {
+			return nil, err
+		}
 	}
 	m.account(extentPages)
 	b := m.rest[:extentSize:extentSize]
 	m.rest = m.rest[extentSize:]
-	return (*[extentPages]page)(unsafe.Pointer(unsafe.SliceData(b)))
+	return (*[extentPages]page)(unsafe.Pointer(unsafe.SliceData(b))), nil
 }
 
 // populate makes an extent resident, so that no request has to wait for its pages.
@@ -55,16 +59,17 @@ func populate(extent *[extentPages]page) { touch(unsafe.Slice(&extent[0][0], ext
 
 // reserve gets another chunk, which takes no memory yet. Its extents begin where
 // huge pages do.
-func (m *mapping) reserve() bool {
-	b, err := unix.Mmap(-1, 0, chunkSize+extentSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+func (m *mapping) reserve(extents int) error {
+	chunkSize := uintptr(extents * extentSize)
+	b, err := mmap(-1, 0, int(chunkSize)+extentSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
-		return false
+		return fmt.Errorf("the system refuses more memory or address space: %w", err)
 	}
 	m.chunks = append(m.chunks, b)
 	begin := -uintptr(unsafe.Pointer(unsafe.SliceData(b))) % extentSize
 	m.rest = b[begin : begin+chunkSize]
 	adviseHugePages(b, true)
-	return true
+	return nil
 }
 
 // useHugePages sets whether the system may form new huge pages.
@@ -90,8 +95,8 @@ func touch(b []byte) {
 	}
 }
 
-// madvise is a variable so that tests can imitate other page sizes.
-var madvise = unix.Madvise
+// These are variables so that tests can imitate other page sizes and limits.
+var madvise, mmap = unix.Madvise, unix.Mmap
 
 // discard returns b, which consists of whole system pages, to the system. If the
 // system refuses, the memory merely stays resident.

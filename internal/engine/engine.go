@@ -222,6 +222,9 @@ func (e *Engine) Free() { e.arena.Close() }
 // Table returns the Table, for recovery.
 func (e *Engine) Table() *store.Table { return e.table }
 
+// MemoryRefusal returns the system's error if that, and not the memory limit, keeps the data from growing.
+func (e *Engine) MemoryRefusal() error { return e.arena.Refusal() }
+
 // Buffers returns the memory budget of the connections.
 func (e *Engine) Buffers() *admission.Budget { return e.buffers }
 

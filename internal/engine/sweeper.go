@@ -13,6 +13,7 @@ type sweeper struct {
 	engine  *Engine
 	quit    chan struct{}
 	running sync.WaitGroup
+	refused bool // the system has refused memory, and that was logged
 }
 
 // How fast the sweeper is. A round takes 10 s, or 10 s for each million items, and at most
@@ -55,6 +56,7 @@ func (s *sweeper) run(now func() int64) {
 			sweep.Reset(pauseAfter(s.engine.table.Sweep(now(), sweepBuckets, sweepItems)))
 		case <-trim.C:
 			s.engine.reportLostTouches()
+			s.reportRefusal()
 			storehook.CompactOverLimit(s.engine.table)
 			if s.engine.arena.TrimStep(trimSlack) {
 				trim.Reset(trimStepPause)
@@ -67,6 +69,14 @@ func (s *sweeper) run(now func() int64) {
 			return
 		}
 	}
+}
+
+func (s *sweeper) reportRefusal() {
+	err := s.engine.MemoryRefusal()
+	if err != nil && !s.refused {
+		s.engine.logger.Error("the database is full below its memory limit; check the limits of the process, such as ulimit -v", "error", err)
+	}
+	s.refused = err != nil
 }
 
 func (s *sweeper) stop() {

@@ -33,8 +33,9 @@ type SecurityFiles struct {
 //	Warnings() []string
 //
 // Reload reads the files again. New certificates apply to new connections, and changes to users
-// apply to open connections too. If it returns an error, nothing has changed. Warnings returns
-// what an operator should know about the files, such as that a certificate is about to expire.
+// apply to open connections too. After an error, only what the invalid files hold is unchanged.
+// Warnings returns what an operator should know about the files, such as that a certificate is
+// about to expire.
 type Security = assembly.Security
 
 // LoadSecurity reads the files, and reports the errors in all of them.

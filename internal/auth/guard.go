@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,39 +65,44 @@ func (g *Guard) load() (*state, error) {
 // Settings returns the files and the policy, with its defaults resolved. g must not be nil.
 func (g *Guard) Settings() (Files, TLSPolicy) { return g.files, g.policy }
 
-// Reload reads the files again. Nothing changes if any of them is invalid, or holds a new
-// certificate that has expired.
+// Reload is ReloadTLS and ReloadUsers. An error in one does not hold up the other.
 func (g *Guard) Reload() error {
 	if g == nil {
 		return nil
 	}
+	err := errors.Join(g.ReloadTLS(), g.ReloadUsers())
+	g.failed.Store(err != nil)
+	return err
+}
+
+// ReloadUsers reads the file of the users again. Nothing changes if it is invalid.
+func (g *Guard) ReloadUsers() error {
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
-	old := g.state.Load()
-	s, err := g.load()
-	if g.failed.Store(err != nil); err != nil {
+	users, err := loadUsers(g.files)
+	if users == nil {
 		return err
 	}
-	if s.directory != nil {
-		s.directory.succeed(old.directory)
-	}
-	g.state.Store(s)
+	old := g.state.Load()
+	users.succeed(old.directory)
+	g.state.Store(&state{old.tls, users, make(chan struct{})})
 	close(old.replaced)
 	return nil
 }
 
-// ReloadTLS is Reload for the certificates alone. It affects neither Reloaded nor ReloadFailed.
+// ReloadTLS reads the server's certificate and the client CAs again. Either stays as it is if its files are invalid.
 func (g *Guard) ReloadTLS() (err error) {
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
 	s := *g.state.Load()
-	if s.tls, err = g.loadCertificates(); err == nil {
+	if s.tls != nil {
+		s.tls, err = g.reloadCertificates(s.tls)
 		g.state.Store(&s)
 	}
 	return err
 }
 
-// Reloaded returns a channel that is closed after the next successful reload.
+// Reloaded returns a channel that is closed after the next successful reload of the users.
 func (g *Guard) Reloaded() <-chan struct{} {
 	if g == nil {
 		return nil
@@ -104,7 +110,7 @@ func (g *Guard) Reloaded() <-chan struct{} {
 	return g.state.Load().replaced
 }
 
-// ReloadFailed reports whether the last reload failed.
+// ReloadFailed reports whether the last Reload failed.
 func (g *Guard) ReloadFailed() bool { return g != nil && g.failed.Load() }
 
 // HasUsers reports whether clients must log in. A reload does not change that.
@@ -153,7 +159,7 @@ const expiryWarning = 14 * 24 * time.Hour
 // RenewalPeriod returns how long before its expiry the certificate should have been replaced. Tools
 // renew a short-lived one when a third of its lifetime is left. The Guard must have TLS.
 func (g *Guard) RenewalPeriod() time.Duration {
-	leaf := g.state.Load().tls.leaf
+	leaf := g.state.Load().tls.pair.Leaf
 	return min(expiryWarning, leaf.NotAfter.Sub(leaf.NotBefore)/4)
 }
 
@@ -170,11 +176,11 @@ func (g *Guard) Warnings() []string {
 		}
 	}
 	if s.tls != nil {
-		warnings = append(warnings, s.tls.warnings...)
+		warnings = slices.Concat(warnings, s.tls.pairWarnings, s.tls.caWarnings)
 		if w := tlsinput.Warning(); w != "" {
 			warnings = append(warnings, w)
 		}
-		if err := g.checkValidity(s.tls); err != nil {
+		if err := g.checkValidity(s.tls.pair.Leaf); err != nil {
 			warnings = append(warnings, err.Error()+": clients will reject it")
 		} else if expiry := g.CertificateExpiry(); time.Until(expiry) < expiryWarning {
 			warnings = append(warnings, fmt.Sprintf("TLS certificate %s expires at %s", g.files.TLSCert, expiry.Format(time.RFC3339)))

@@ -15,46 +15,73 @@ import (
 
 // certificates are the result of one load of the TLS files.
 type certificates struct {
-	configs  map[TLSMode]*tls.Config
-	leaf     *x509.Certificate
-	loaded   time.Time
-	warnings []string
-
-	clientCAs []*x509.Certificate
-	dropped   []*x509.Certificate // client CAs of earlier loads that this one lacks
+	identity
+	authorities
+	configs map[TLSMode]*tls.Config
+	loaded  time.Time
+	dropped []*x509.Certificate // client CAs of earlier loads that this one lacks
 }
 
-// loadCertificates returns nil without TLS. It rejects an expired certificate that would replace another.
+// An identity is the server's certificate and key.
+type identity struct {
+	pair         tls.Certificate
+	pairWarnings []string
+}
+
+// authorities are the CAs of the clients.
+type authorities struct {
+	clientCAs  []*x509.Certificate
+	caWarnings []string
+}
+
+// loadCertificates returns nil without TLS. Each load has its own session ticket keys, so no session is resumed under
+// a client CA that has been removed.
 func (g *Guard) loadCertificates() (*certificates, error) {
-	base, clientCAs, warnings, err := loadTLS(g.files)
-	if base == nil {
-		return nil, err
+	switch f := g.files; {
+	case f.TLSCert == "" && f.TLSKey == "" && f.TLSClientCA == "":
+		return nil, nil
+	case f.TLSCert == "" || f.TLSKey == "":
+		return nil, errors.New("TLS needs both a server certificate and its private key")
 	}
-	c := &certificates{
-		configs: g.policy.configs(base), leaf: base.Certificates[0].Leaf, loaded: time.Now(), warnings: warnings,
-		clientCAs: clientCAs,
+	own, ownErr := loadIdentity(g.files)
+	clients, clientsErr := loadAuthorities(g.files.TLSClientCA)
+	return g.newCertificates(own, clients), errors.Join(ownErr, clientsErr)
+}
+
+// reloadCertificates returns the successor of old, also with an error. The identity and the authorities each stay as
+// in old if their own files are invalid. An expired certificate replaces no other.
+func (g *Guard) reloadCertificates(old *certificates) (*certificates, error) {
+	own, ownErr := loadIdentity(g.files)
+	if ownErr == nil && !own.pair.Leaf.Equal(old.pair.Leaf) {
+		ownErr = g.checkValidity(own.pair.Leaf)
 	}
-	old := g.state.Load()
-	if old == nil {
-		return c, nil
+	if ownErr != nil {
+		own = old.identity
 	}
-	earlier := slices.Concat(old.tls.dropped, old.tls.clientCAs)
-	c.dropped = slices.DeleteFunc(earlier, func(ca *x509.Certificate) bool { return slices.ContainsFunc(clientCAs, ca.Equal) })
-	if !c.leaf.Equal(old.tls.leaf) {
-		err = g.checkValidity(c)
+	clients, clientsErr := loadAuthorities(g.files.TLSClientCA)
+	if clientsErr != nil {
+		clients = old.authorities
 	}
+	err := errors.Join(ownErr, clientsErr)
+	sameCAs := slices.EqualFunc(clients.clientCAs, old.clientCAs, (*x509.Certificate).Equal)
+	if err != nil && sameCAs && own.pair.Leaf.Equal(old.pair.Leaf) { // a retry must not void the session tickets
+		return old, err
+	}
+	c := g.newCertificates(own, clients)
+	isKept := func(ca *x509.Certificate) bool { return slices.ContainsFunc(c.clientCAs, ca.Equal) }
+	c.dropped = slices.DeleteFunc(slices.Concat(old.dropped, old.clientCAs), isKept)
 	return c, err
 }
 
-// loadTLS returns the server's configuration, or nil if f asks for no TLS. Each load has its
-// own session ticket keys, so no session is resumed under a client CA that has been removed.
-func loadTLS(f Files) (config *tls.Config, clientCAs []*x509.Certificate, warnings []string, err error) {
-	switch {
-	case f.TLSCert == "" && f.TLSKey == "" && f.TLSClientCA == "":
-		return nil, nil, nil, nil
-	case f.TLSCert == "" || f.TLSKey == "":
-		return nil, nil, nil, errors.New("TLS needs both a server certificate and its private key")
-	}
+func (g *Guard) newCertificates(own identity, clients authorities) *certificates {
+	base := &tls.Config{Certificates: []tls.Certificate{own.pair}, DynamicRecordSizingDisabled: true}
+	base.GetConfigForClient = admission.AwaitTurn
+	base.ClientCAs = Pool(clients.clientCAs) // nil would trust the system's CAs
+	return &certificates{identity: own, authorities: clients, configs: g.policy.configs(base), loaded: time.Now()}
+}
+
+func loadIdentity(f Files) (identity, error) {
+	var warnings []string
 	pair, err := KeyPair(f.TLSCert, f.TLSKey, func(name string) (string, error) {
 		text, err := ReadFile(name)
 		if name == f.TLSCert && slices.ContainsFunc(parsePEM(text), block.hasTrustSettings) {
@@ -62,31 +89,30 @@ func loadTLS(f Files) (config *tls.Config, clientCAs []*x509.Certificate, warnin
 		}
 		return text, err
 	})
-	if err != nil {
-		return nil, nil, nil, err
-	}
 	if warning := keyWarning(pair.PrivateKey); warning != "" {
 		warnings = append(warnings, f.TLSKey+" "+warning)
 	}
-	config = &tls.Config{Certificates: []tls.Certificate{pair}, DynamicRecordSizingDisabled: true}
-	config.GetConfigForClient = admission.AwaitTurn
-	if f.TLSClientCA == "" {
-		config.ClientCAs = Pool(nil) // nil would trust the system's CAs
-		return config, nil, warnings, nil
+	return identity{pair, warnings}, err
+}
+
+// loadAuthorities returns none if file is "".
+func loadAuthorities(file string) (authorities, error) {
+	if file == "" {
+		return authorities{}, nil
 	}
-	text, err := ReadFile(f.TLSClientCA)
+	text, err := ReadFile(file)
 	if err != nil {
-		return nil, nil, nil, fmt.Errorf("TLS client CA: %w", err)
+		return authorities{}, fmt.Errorf("TLS client CA: %w", err)
 	}
+	var warnings []string
 	certs, skipped := ParseCertificates(text)
 	for _, err := range skipped {
 		if len(certs) == 0 || errors.Is(err, ErrCorrupt) { // the file may be half written
-			return nil, nil, nil, fmt.Errorf("TLS client CA: %s %w", f.TLSClientCA, err)
+			return authorities{}, fmt.Errorf("TLS client CA: %s %w", file, err)
 		}
-		warnings = append(warnings, fmt.Sprintf("TLS client CA: %s %v; it is skipped", f.TLSClientCA, err))
+		warnings = append(warnings, fmt.Sprintf("TLS client CA: %s %v; it is skipped", file, err))
 	}
-	config.ClientCAs = Pool(certs)
-	return config, certs, warnings, nil
+	return authorities{certs, warnings}, nil
 }
 
 // Pool returns a pool of the certificates.
@@ -98,8 +124,8 @@ func Pool(certs []*x509.Certificate) *x509.CertPool {
 	return pool
 }
 
-func (g *Guard) checkValidity(c *certificates) error {
-	if expiry := c.leaf.NotAfter; time.Now().After(expiry) {
+func (g *Guard) checkValidity(leaf *x509.Certificate) error {
+	if expiry := leaf.NotAfter; time.Now().After(expiry) {
 		return fmt.Errorf("TLS certificate %s expired at %s", g.files.TLSCert, expiry.Format(time.RFC3339))
 	}
 	return nil
@@ -135,7 +161,7 @@ func (g *Guard) CertificateExpiry() time.Time {
 	if !g.HasTLS() {
 		return time.Time{}
 	}
-	return g.state.Load().tls.leaf.NotAfter
+	return g.state.Load().tls.pair.Leaf.NotAfter
 }
 
 // CertificateUser returns the user that is named by the common name of a verified client

@@ -80,7 +80,7 @@ func TestServeReloadsWithoutSignal(t *testing.T) {
 		t.Errorf("/metrics:\n%s", got)
 	}
 	check(t, os.Rename(authtest.File(t, "bob two read"), users))
-	c.Expect(`reloaded certificates and users`)
+	c.Expect(`reloaded users`)
 	testutil.Talk(t, testutil.Dial(t, addr), "auth bob two\r\n", "OK\r\n")
 
 	expect(t, "cluster key add --cluster-key "+key, exit.CodeOK, ``)

@@ -114,19 +114,31 @@ func (s *fileSet) record(log *slog.Logger, err error) {
 	}
 }
 
-// followSecurity returns the set of the certificates and the users.
-func (o *Options) followSecurity(f auth.Files) *fileSet {
-	users := cmp.Or(f.AuthFile, f.PasswordFile)
-	s := newFileSet(f.TLSCert, f.TLSKey, f.TLSClientCA, users)
-	s.lines, s.kind, s.kept = users, "auth file", "certificates and users stay"
-	s.load = func() error { return o.Config.Security.Reload() }
-	s.tell = func(log *slog.Logger) {
-		log.Info("reloaded certificates and users")
-		for _, warning := range o.securityWarnings() {
-			log.Warn(warning)
+// followSecurity returns a set for the certificates and one for the users, as far as f has them. An error in one must
+// not hold up a revocation in the other.
+func (o *Options) followSecurity(f auth.Files) (sets []*fileSet) {
+	tell := func(message string) func(*slog.Logger) {
+		return func(log *slog.Logger) {
+			log.Info(message)
+			for _, warning := range o.securityWarnings() {
+				log.Warn(warning)
+			}
 		}
 	}
-	return s
+	if f.TLSCert != "" {
+		s := newFileSet(f.TLSCert, f.TLSKey, f.TLSClientCA)
+		s.kept, s.tell = "certificates stay", tell("reloaded certificates")
+		s.load = func() error { return o.guard().ReloadTLS() }
+		sets = append(sets, s)
+	}
+	if users := cmp.Or(f.AuthFile, f.PasswordFile); users != "" {
+		s := newFileSet(users)
+		s.lines, s.kind = users, "auth file"
+		s.kept, s.tell = "users stay", tell("reloaded users")
+		s.load = func() error { return o.guard().ReloadUsers() }
+		sets = append(sets, s)
+	}
+	return sets
 }
 
 // followKey returns the set of the cluster key.

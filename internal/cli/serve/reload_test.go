@@ -63,6 +63,9 @@ func TestPollKeepsStateUntilFilesAreComplete(t *testing.T) {
 		{ca.CertFile, contents(t, certs.NewCA(t).CertFile), "TLS client CA", "reloaded", true, false},
 		{users, []byte("bob - read a-prefix-whose-first-half-is-valid:\n"), "half written", "reloaded", true, true},
 	} {
+		if change.name == users {
+			s = o.files[1]
+		}
 		reloaded := o.guard().Reloaded()
 		must(t, os.WriteFile(change.name, change.text[:len(change.text)/2], 0o600))
 		expectPolls(t, s, change.half)
@@ -80,6 +83,47 @@ func TestPollKeepsStateUntilFilesAreComplete(t *testing.T) {
 	expectPolls(t, s, "reload failed")
 	must(t, os.Rename(users+".away", users))
 	expectPolls(t, s, "reloaded")
+}
+
+func TestInvalidFileHoldsUpNoOther(t *testing.T) {
+	ca, nextCA := certs.NewCA(t), certs.NewCA(t)
+	server, users := ca.Issue("server"), authtest.File(t, "alice one read")
+	var o Options
+	must(t, o.LoadSecurity(weensydb.SecurityFiles{
+		TLSCert: server.CertFile, TLSKey: server.KeyFile, TLSClientCA: ca.CertFile, AuthFile: users,
+	}))
+	replace := func(name string, text []byte) {
+		must(t, os.WriteFile(name, text, 0o600))
+		for range 3 {
+			for _, s := range o.files {
+				s.poll(slog.New(slog.DiscardHandler))
+			}
+		}
+	}
+	replace(server.CertFile, contents(t, ca.Issue("without its key").CertFile))
+	replace(users, []byte("bob - read *\n"))
+	if o.guard().HasUser("alice") {
+		t.Error("an invalid certificate keeps a removed user")
+	}
+	replace(ca.CertFile, contents(t, nextCA.CertFile))
+	if _, dropped := o.guard().ClientCAs(); !dropped {
+		t.Error("an invalid certificate keeps a removed CA")
+	}
+
+	replace(users, []byte("invalid\n"))
+	renewed := ca.IssueUntil("renewed", time.Now().Add(1000*time.Hour))
+	before := o.guard().CertificateExpiry()
+	replace(server.CertFile, contents(t, renewed.CertFile))
+	replace(server.KeyFile, contents(t, renewed.KeyFile))
+	if o.guard().CertificateExpiry().Equal(before) || !o.guard().HasUser("bob") {
+		t.Error("an invalid auth file keeps the old certificate, or has been loaded")
+	}
+
+	must(t, os.Remove(server.KeyFile))
+	must(t, os.WriteFile(users, []byte("carol - read *\n"), 0o600))
+	if err := o.Config.Security.Reload(); err == nil || o.guard().HasUser("bob") {
+		t.Errorf("Reload without a key keeps a removed user, or has not failed: %v", err)
+	}
 }
 
 func TestPollWaitsForWriter(t *testing.T) {

@@ -18,7 +18,7 @@ func (o *Options) LoadSecurity(files weensydb.SecurityFiles) error {
 	if files == (weensydb.SecurityFiles{}) {
 		return nil
 	}
-	o.files = append(o.files, o.followSecurity(auth.Files(files)))
+	o.files = append(o.files, o.followSecurity(auth.Files(files))...)
 	g, err := auth.LoadWith(auth.Files(files), o.TLS)
 	o.Config.Security = (*weensydb.Security)(g)
 	return err

@@ -27,6 +27,9 @@ func DigestOfUsers(entries []Entry) string {
 			hash = e.Hash.String()
 		}
 		lines[i] = fmt.Sprintf("%q %d %q %q", e.Name, e.Grant.Rights, slices.Sorted(slices.Values(e.Grant.Prefixes)), hash)
+		if e.Certificate != "" {
+			lines[i] += " " + e.Certificate
+		}
 	}
 	return digestOfLines(lines)
 }

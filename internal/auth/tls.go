@@ -165,17 +165,25 @@ func (g *Guard) CertificateExpiry() time.Time {
 }
 
 // CertificateUser returns the user that is named by the common name of a verified client
-// certificate, or nil.
+// certificate, or nil. The user must accept that certificate.
 func (g *Guard) CertificateUser(c *tls.ConnectionState) *User {
-	return g.NamedUser(g.CertificateName(c))
+	if g == nil || g.files.TLSClientCA == "" || c == nil || len(c.VerifiedChains) == 0 {
+		return nil
+	}
+	subject := &c.VerifiedChains[0][0].Subject
+	u := g.NamedUser(subject.CommonName)
+	if u == nil || u.certificate == NoCertificate || u.certificate != "" && u.certificate != subject.SerialNumber {
+		return nil
+	}
+	return u
 }
 
-// CertificateName returns the common name of a verified client certificate, or "".
+// CertificateName returns the name of the CertificateUser, or "".
 func (g *Guard) CertificateName(c *tls.ConnectionState) string {
-	if g == nil || g.files.TLSClientCA == "" || c == nil || len(c.VerifiedChains) == 0 {
-		return ""
+	if u := g.CertificateUser(c); u != nil {
+		return u.Name
 	}
-	return c.VerifiedChains[0][0].Subject.CommonName
+	return ""
 }
 
 // NamedUser returns the user with a name from CertificateName, or nil.

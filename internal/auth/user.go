@@ -15,17 +15,18 @@ import (
 )
 
 // A User is an identity that connections log in as. It lasts across reloads for as long as
-// its name and password stay the same.
+// its name, password and accepted certificates stay the same.
 type User struct {
 	Name string
 
-	hash   *Hash  // or nil
-	secret string // identifies the password, for comparison at a reload
-	known  atomic.Pointer[[]digest]
-	grant  atomic.Pointer[Grant]
+	hash        *Hash  // or nil
+	secret      string // identifies the password, for comparison at a reload
+	certificate string // as in Entry
+	known       atomic.Pointer[[]digest]
+	grant       atomic.Pointer[Grant]
 }
 
-// Grant returns what u may do now: nil if it was removed or has a new password.
+// Grant returns what u may do now: nil if it was removed or has new credentials.
 func (u *User) Grant() *Grant {
 	if u == nil {
 		return nil
@@ -111,7 +112,7 @@ func (d *directory) addUsers(text string) error {
 		d.warn(e.Line, e.Warning())
 	}
 	for _, e := range slices.Backward(entries) {
-		u := &User{Name: e.Name, hash: e.Hash}
+		u := &User{Name: e.Name, hash: e.Hash, certificate: e.Certificate}
 		if e.Hash != nil {
 			u.secret, d.decoy.Cost = e.Hash.String(), e.Hash.Cost
 		}
@@ -156,11 +157,11 @@ func (d *directory) addPasswords(text string) error {
 	return err
 }
 
-// succeed carries over the users of old whose passwords are unchanged, with their new grants,
+// succeed carries over the users of old whose credentials are unchanged, with their new grants,
 // and revokes the others.
 func (d *directory) succeed(old *directory) {
 	for name, was := range old.users {
-		if now := d.users[name]; now != nil && now.secret == was.secret {
+		if now := d.users[name]; now != nil && now.secret == was.secret && now.certificate == was.certificate {
 			was.grant.Store(now.Grant())
 			d.users[name] = was
 		} else {

@@ -26,10 +26,21 @@ const (
 	allKeys    = "*"
 )
 
-// An Entry is one user of a user file: a line of the form "NAME HASH RIGHTS PREFIX...".
+// certificateField begins the optional field that holds Entry.Certificate.
+const certificateField = "certificate="
+
+// NoCertificate is the Entry.Certificate of a user who logs in only by password.
+const NoCertificate = "none"
+
+// An Entry is one user of a user file: a line of the form "NAME HASH [certificate=ID] RIGHTS PREFIX...".
 type Entry struct {
 	Name string
 	Hash *Hash // nil: the user logs in only by certificate
+
+	// Certificate is the serialNumber attribute that the subject of the user's certificates must have, or NoCertificate.
+	// If it is "", the common name suffices.
+	Certificate string
+
 	Grant
 	Line int // in the file, from 1
 }
@@ -43,7 +54,11 @@ func (e *Entry) String() string {
 	if len(e.Prefixes) > 0 {
 		prefixes = strings.Join(e.Prefixes, " ")
 	}
-	return strings.Join([]string{e.Name, hash, e.Rights.String(), prefixes}, " ")
+	fields := []string{e.Name, hash}
+	if e.Certificate != "" {
+		fields = append(fields, certificateField+e.Certificate)
+	}
+	return strings.Join(append(fields, e.Rights.String(), prefixes), " ")
 }
 
 // Validate checks the name and the grant.
@@ -138,6 +153,13 @@ func ParseUsers(text string) ([]Entry, error) {
 }
 
 func parseEntry(fields []string) (e Entry, err error) {
+	if len(fields) > 2 && strings.HasPrefix(fields[2], certificateField) {
+		e.Certificate = strings.TrimPrefix(fields[2], certificateField)
+		if !isWord(e.Certificate, MaxName) {
+			return e, fmt.Errorf("%s needs an ID of 1 to %d printable bytes, or %s", certificateField, MaxName, NoCertificate)
+		}
+		fields = slices.Delete(fields, 2, 3)
+	}
 	if len(fields) < 4 {
 		return e, errors.New("expected a name, a password hash, rights, and key prefixes or *; add users with 'weensydb user add'")
 	}

@@ -52,7 +52,8 @@ func (in *installation) surveyUsers() error {
 		if kept == nil {
 			in.users.removed = append(in.users.removed, user.Name)
 		}
-		losesAccess := kept == nil || user.Hash != nil && !samePassword(&user, kept)
+		losesAccess := kept == nil || user.Hash != nil && !samePassword(&user, kept) ||
+			user.Hash == nil && kept.Certificate != "" && kept.Certificate != user.Certificate
 		if losesAccess && !isGenerated {
 			in.users.lockedOut = append(in.users.lockedOut, user.Name)
 		}

@@ -71,13 +71,14 @@ func parseAuthority(certText, keyText string, now time.Time) (*authority, error)
 // A subject is the holder of a certificate.
 type subject struct {
 	name   string
+	id     string // see auth.Entry.Certificate
 	isNode bool
 }
 
 // template keeps the two uses apart, so that a node cannot log in as a user of its name.
 func (s subject) template(now, expiry time.Time) *x509.Certificate {
 	cert := &x509.Certificate{
-		Subject:               pkix.Name{CommonName: s.name},
+		Subject:               pkix.Name{CommonName: s.name, SerialNumber: s.id},
 		NotBefore:             now.Add(-clockTolerance),
 		NotAfter:              expiry,
 		KeyUsage:              x509.KeyUsageDigitalSignature,
@@ -125,8 +126,10 @@ func (a *authority) expiryOf(s subject, text string, now time.Time) time.Time {
 		return time.Time{}
 	}
 	cert, err := x509.ParseCertificate(pair.Certificate[0])
-	isOurs := err == nil && cert.Subject.CommonName == s.name && cert.CheckSignatureFrom(a.cert) == nil
-	if !isOurs || now.Before(cert.NotBefore) {
+	if err != nil || cert.Subject.CommonName != s.name || cert.Subject.SerialNumber != s.id {
+		return time.Time{}
+	}
+	if cert.CheckSignatureFrom(a.cert) != nil || now.Before(cert.NotBefore) {
 		return time.Time{}
 	}
 	return cert.NotAfter

@@ -107,7 +107,9 @@ func (c *composer) fail(err error) {
 	}
 }
 
-func (c *composer) certOf(user string) string { return c.secrets.certs[subject{name: user}] }
+func (c *composer) certOf(user string) string {
+	return c.secrets.certs[subject{name: user, id: findUser(c.secrets.users, user).Certificate}]
+}
 
 func (c *composer) addNode(n node) {
 	config, err := encodeSettings(c.settingsOf(n))

@@ -106,14 +106,6 @@ func (p *plan) describeEdit(r *report) {
 		r.warn("this is an older description: it equals revision %d, and undoes the changes up to revision %d",
 			older, last.Revision)
 	}
-	for _, user := range p.secrets.users {
-		was := findUser(last.users, user.Name)
-		if slices.Contains(last.FormerUsers, user.Name) {
-			r.warn("%s was a user before, so its old certificates work again; if one has leaked, choose another name", user.Name)
-		} else if was != nil && was.Hash == nil && user.Hash != nil {
-			r.warn("the certificates of %s still work beside its password; if one has leaked, choose another name", user.Name)
-		}
-	}
 	for _, q := range p.quotas {
 		i := slices.IndexFunc(last.quotas, func(old quota.Quota) bool { return old.Prefix == q.Prefix })
 		if i >= 0 && q.Size < last.quotas[i].Size {

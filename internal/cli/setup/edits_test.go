@@ -63,8 +63,7 @@ func TestWiderAccessIsPrinted(t *testing.T) {
 		{"a = {prefix = 'a:c', rights = 'write'}", ""},
 		{"a = {rights = 'write'}", "\nwidened the rights of a from write on the prefix a:c to write on all keys"},
 		{"b = {rights = 'admin'}", "\nadded user b: admin on all keys"},
-		{"b = {rights = 'admin', password = true}", "\nset the password of b\nthe certificates of b still work beside " +
-			"its password; if one has leaked, choose another name"},
+		{"b = {rights = 'admin', password = true}", "\nset the password of b"},
 	} {
 		wantEqual(t, c[0], s.generate(base+c[0]), "changed bundles: db1"+c[1])
 	}
@@ -75,8 +74,7 @@ func TestOlderDescriptionIsRecognized(t *testing.T) {
 	s.generate(replaced(t, single+shop, "shop =", "store ="))
 	s.renew()
 	wantIn(t, s.generate(single+shop), "added user shop: read,write on the prefix shop:",
-		"an older description: it equals revision 1, and undoes the changes up to revision 2",
-		"shop was a user before, so its old certificates work again")
+		"an older description: it equals revision 1, and undoes the changes up to revision 2")
 	wantEqual(t, "the next run", s.generate(single+shop), "no bundle has changed")
 }
 

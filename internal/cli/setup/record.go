@@ -25,7 +25,7 @@ type record struct {
 	Shards      map[string]int `json:"shards"`                 // of each node
 	Users       string         `json:"users"`                  // the content of the auth file
 	Quotas      string         `json:"quotas"`                 // the content of the quota file
-	FormerUsers []string       `json:"former_users,omitempty"` // whose certificates are still valid
+	FormerUsers []string       `json:"former_users,omitempty"` // whose certificates the CA has issued
 	Rotation    string         `json:"rotation,omitempty"`     // the last of rotationSteps that was taken
 
 	users  []auth.Entry

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -60,7 +61,24 @@ func (s *secrets) load(d *description, bundles *bundleDir, now time.Time, o gene
 	if err := s.loadUsers(d); err != nil {
 		return err
 	}
+	for i, user := range s.users {
+		s.users[i].Certificate = s.certificateID(user)
+	}
 	return s.loadCertificates(s.subjectsOf(d), now, o.Renew)
+}
+
+// certificateID returns the auth.Entry.Certificate of a user. It lasts across renewals. A name that returns to
+// certificates gets a new one, which its earlier certificates lack.
+func (s *secrets) certificateID(user auth.Entry) string {
+	switch was := findUser(s.last.users, user.Name); {
+	case user.Hash != nil:
+		return auth.NoCertificate
+	case was != nil && was.Hash == nil:
+		return was.Certificate
+	case was != nil, slices.Contains(s.last.FormerUsers, user.Name):
+		return rand.Text()
+	}
+	return ""
 }
 
 // read returns the text of a file in the directory, and whether it exists.
@@ -150,7 +168,7 @@ func (s *secrets) loadClusterKey() error {
 func (s *secrets) subjectsOf(d *description) (all []subject) {
 	for _, user := range s.users {
 		if user.Hash == nil {
-			all = append(all, subject{name: user.Name})
+			all = append(all, subject{name: user.Name, id: user.Certificate})
 		}
 	}
 	for _, host := range d.hosts() {

@@ -88,7 +88,10 @@ func (c *addCommand) Run(s *session.Session) error {
 func (c *addCommand) entry(old *auth.Entry) (e auth.Entry, err error) {
 	e = auth.Entry{Name: c.Name, Grant: auth.Grant{Rights: auth.Read | auth.Write}}
 	if old != nil {
-		e.Grant = old.Grant
+		e.Grant, e.Certificate = old.Grant, old.Certificate
+	}
+	if c.NoPassword && e.Certificate == auth.NoCertificate {
+		return e, exit.Refused("%s accepts no certificate, and so needs a password; see %s", c.Name, c.AuthFile)
 	}
 	if c.Rights != nil {
 		if e.Rights, err = auth.ParseRights(*c.Rights); err != nil {

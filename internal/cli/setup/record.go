@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,6 +75,8 @@ func (h history) repeats() int {
 	return 0
 }
 
+var certificateIDs = regexp.MustCompile(` certificate=[A-Z2-7]{26,}`)
+
 // digestOfBundles leaves out the contents of the certificates of nodes and users, so that a renewal
 // outdates no copy.
 func digestOfBundles(bundles []*bundle) string {
@@ -81,7 +84,9 @@ func digestOfBundles(bundles []*bundle) string {
 	for _, b := range bundles {
 		for _, f := range b.Files {
 			fmt.Fprintln(&all, b.Machine, f.Path, f.Readers)
-			if !strings.HasSuffix(f.Path, ".pem") {
+			if f.Path == usersPath { // without the random IDs, so that an older description is recognized
+				fmt.Fprintln(&all, checksum(certificateIDs.ReplaceAllString(f.content, "")))
+			} else if !strings.HasSuffix(f.Path, ".pem") {
 				fmt.Fprintln(&all, f.SHA256)
 			}
 		}

@@ -72,6 +72,10 @@ func (s *Session) answer() {
 	case wire.Help:
 		s.start(helpReply{})
 	case wire.Protocol:
+		if len(s.req.Arg) > 0 {
+			s.answerLoginQuery()
+			break
+		}
 		s.idle.dialect = wire.Dialect(s.req.Delta)
 		s.parser.Dialect = s.idle.dialect
 		if s.req.Exptime > 0 {

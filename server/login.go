@@ -184,7 +184,7 @@ func (s *Session) detectTextLogin() bool {
 	if s.anonymous() && !s.login.overLimit {
 		return hasForm
 	}
-	if hasForm && s.env.Guard.HasPassword(name) {
+	if _, _, plausible := auth.SplitLogin(s.req.Value); hasForm && plausible && s.env.Guard.HasPassword(name) {
 		return true
 	}
 	s.login.endTextLogin()
@@ -304,6 +304,15 @@ func (s *Session) refuseAnonymous() {
 	default:
 		s.logDenied()
 		s.refuse(wire.ErrUnauthenticated)
+	}
+}
+
+// answerLoginQuery tells a proxy whether a first set that names a user is a login.
+func (s *Session) answerLoginQuery() {
+	if s.env.Guard.HasPassword(s.req.Arg) {
+		s.line("OK")
+	} else {
+		s.line("NOT_FOUND")
 	}
 }
 

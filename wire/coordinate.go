@@ -232,11 +232,14 @@ func (w *words) noReply() bool {
 	return found
 }
 
-// parseProtocol takes the name of a Dialect, or "pooled LEASE".
+// parseProtocol takes the name of a Dialect, "pooled LEASE" or "login USER".
 func (w *words) parseProtocol(r *Request) {
 	switch name := w.next(); {
 	case isWord(name, Memcache.String()):
 		r.Delta = uint64(Memcache)
+	case isWord(name, "login"):
+		r.Arg = w.next()
+		w.bad = w.bad || len(r.Arg) == 0
 	case isWord(name, "pooled"):
 		r.Delta, r.Exptime = uint64(Memcache), int64(w.lease())
 	default:

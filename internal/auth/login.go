@@ -31,6 +31,16 @@ func (g *Guard) Login(remoteIP string, name, password []byte, wake func()) (*Use
 	return nil, g.hasher.enqueue(sourceOf(remoteIP), j, wake)
 }
 
+// SplitLogin divides the value of a set as memcached's ASCII authentication does. It reports whether the parts could
+// be the name and the password of any user.
+func SplitLogin(value []byte) (name, password []byte, plausible bool) {
+	if len(value) > MaxName+1+MaxPassword {
+		return nil, nil, false
+	}
+	name, password, _ = bytes.Cut(value, []byte(" "))
+	return name, password, len(password) > 0 && len(password) <= MaxPassword && isWord(string(name), MaxName)
+}
+
 // Authenticate is Login for a caller that can block. It returns nil if the login fails or ctx ends.
 func (g *Guard) Authenticate(ctx context.Context, remoteIP, name, password string) *User {
 	done := make(chan struct{})

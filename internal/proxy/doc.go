@@ -18,4 +18,5 @@
 //     that has ended. A write may commit later, but is never ordered after a request that began after that report.
 //  6. A request waits for the earlier writes to its keys that no client is waiting for; see order.go.
 //  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped, unless it is a quiet write.
+//  8. A set that may be a login is sent only after the node has declared it data; see login.go.
 package proxy

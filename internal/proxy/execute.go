@@ -83,7 +83,7 @@ func (e *execution) markPipeline() {
 func (e *execution) answerLocal() {
 	if !e.deserted && chans.IsClosed(e.gaveUp) {
 		e.deserted = true
-		e.requests = slices.DeleteFunc(e.requests, func(q request) bool { return !q.quietWrite() })
+		e.requests = slices.DeleteFunc(e.requests, func(q request) bool { return !q.quietWrite() && !q.mayLogIn() })
 	}
 	e.skipLocal()
 }
@@ -120,6 +120,9 @@ func (e *execution) acquire(t *target) (*upstream, error) {
 	if err := e.awaitEarlier(t); err != nil {
 		return nil, err
 	}
+	if e.login != nil {
+		return e.ownConnection()
+	}
 	return t.pool(e.first.dialect).borrow(e.deadline(t), e.interruption())
 }
 
@@ -146,8 +149,10 @@ func (e *execution) awaitEarlier(t *target) error {
 
 // attempt sends the requests over u, unless they have to wait again, and returns u to its pool.
 func (e *execution) attempt(u *upstream) error {
+	if q := e.undecided(); q != nil {
+		return e.decide(u, q)
+	}
 	t := u.target
-	pool := t.pool(u.dialect)
 	if effects := count(e.requests, request.hasEffects); effects > 0 {
 		lease := e.lease
 		several := effects > 1 || slices.ContainsFunc(e.requests, request.spreads)
@@ -155,23 +160,23 @@ func (e *execution) attempt(u *upstream) error {
 			lease = max(lease, longLease)
 		}
 		if err := u.prepareWrites(lease); err != nil {
-			pool.discard(u)
+			e.discard(u)
 			return err
 		}
 	}
 	// Either may have happened during the wait for the connection or the lease.
 	_, blocked := e.listener.order.blocker(&e.first.place)
 	if blocked || chans.IsClosed(e.interruption()) {
-		pool.giveBack(u)
+		e.giveBack(u)
 		return nil
 	}
 
 	reusable, err := e.exchange(u)
 	if reusable {
-		pool.giveBack(u)
+		e.giveBack(u)
 		return err
 	}
-	pool.discard(u)
+	e.discard(u)
 	switch {
 	case err == nil, errors.Is(err, errRefused): // it was half-closed
 	case err == handshake.ErrNoLeader:

@@ -57,6 +57,8 @@ type input struct {
 	deadline time.Time // of conn
 	waited   bool      // the last read has blocked for Proxy.minWait
 
+	pastLogin bool // no further set can be a login
+
 	ended   atomic.Bool   // the client has closed the connection, or has sent quit
 	closing chan struct{} // closed when the session executes nothing more
 }
@@ -140,6 +142,7 @@ func (in *input) accept(b *batch, data []byte) {
 			b.next = pin
 			return
 		}
+		q.login = in.possibleLogin(q)
 		b.place.add(q, r)
 		b.requests = append(b.requests, q)
 	}

@@ -25,11 +25,8 @@ var errManyPinned = errors.New("too many clients need a connection of their own"
 // pin gives the client a new connection for good, and copies bytes until either side ends it.
 func (s *session) pin() error {
 	l := s.listener
-	pinned := l.proxy.pinned.Add(1)
-	defer l.proxy.pinned.Add(-1)
-	if pinned > maxPinned {
-		refuse(s.conn)
-		return errManyPinned
+	if err := s.countAsPinned(); err != nil {
+		return err
 	}
 	u, err := s.dialPinned()
 	if err != nil {
@@ -61,12 +58,25 @@ func (s *session) pin() error {
 	return nil
 }
 
+// countAsPinned refuses the client if too many others have a connection of their own. It may be repeated.
+func (s *session) countAsPinned() error {
+	if s.pinned {
+		return nil
+	}
+	s.pinned = true
+	if s.listener.proxy.pinned.Add(1) > maxPinned {
+		refuse(s.conn)
+		return errManyPinned
+	}
+	return nil
+}
+
 func (s *session) dialPinned() (*upstream, error) {
 	l := s.listener
 	backoff := handshake.NewBackoff(minPause, maxPause)
 	for began := time.Now(); ; {
 		t := l.target.Load()
-		u, err := t.dialInTurn(s.in.parser.Dialect)
+		u, err := t.dialInTurn(s.in.parser.Dialect, s.login)
 		hopeless := errors.Is(err, handshake.ErrAuth) || t.down() || chans.IsClosed(l.stopping)
 		if err == nil || hopeless || time.Since(began) > t.Timeout {
 			return u, err
@@ -76,11 +86,11 @@ func (s *session) dialPinned() (*upstream, error) {
 }
 
 // dialInTurn is dial for a pinned client. Their handshakes must not crowd out the pools'.
-func (t *target) dialInTurn(d wire.Dialect) (*upstream, error) {
+func (t *target) dialInTurn(d wire.Dialect, login *credentials) (*upstream, error) {
 	select {
 	case t.pinDials <- struct{}{}:
 		defer func() { <-t.pinDials }()
-		return t.dial(t.life, d)
+		return t.dial(t.life, d, login)
 	case <-time.After(t.Timeout):
 		return nil, os.ErrDeadlineExceeded
 	case <-t.life.Done():

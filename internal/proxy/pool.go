@@ -128,7 +128,7 @@ func (p *pool) dial() {
 }
 
 func (p *pool) connect() (*upstream, error) {
-	u, err := p.target.dial(p.target.life, p.dialect)
+	u, err := p.target.dial(p.target.life, p.dialect, nil)
 	if err != nil {
 		return nil, err
 	}

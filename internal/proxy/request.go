@@ -16,6 +16,8 @@ type request struct {
 
 	manyKeys bool // it can have effects on any number of keys, and so on several shards
 	misreads bool // libmemcached would report an error in reply to it as a miss
+
+	login *credentials // of a set that may be a login
 }
 
 // A kind says what the proxy may do with a request.
@@ -43,6 +45,7 @@ func (q request) hasEffects() bool { return q.kind == claim || q.kind == write }
 func (q request) writes() bool     { return q.kind == write }
 func (q request) spreads() bool    { return q.manyKeys }
 func (q request) quiet() bool      { return q.hides != hideNothing }
+func (q request) mayLogIn() bool   { return q.login != nil }
 func (q request) quietWrite() bool { return q.writes() && q.quiet() }
 
 // pooledStats are the arguments of stats whose reply does not depend on the connection.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"errors"
 	"io"
 	"net"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/sys/rawsock"
 	"weensydb/wire"
 )
@@ -42,6 +44,10 @@ type session struct {
 
 	exchanging *upstream // or nil
 
+	login  *credentials // of the client, or nil
+	own    *upstream    // has that login; may be nil
+	pinned bool         // it counts towards maxPinned
+
 	mu         sync.Mutex // guards the rest
 	borrowed   *upstream  // exchanging, once the requests are sent
 	halfClosed bool       // that connection cannot be used again
@@ -65,14 +71,19 @@ func (s *session) serve() {
 	for next == moreRequests && err == nil {
 		next, err = s.step()
 	}
+	s.closeOwn()
 	if err == nil && next == pin {
 		err = s.pin()
+	}
+	if s.pinned {
+		s.listener.proxy.pinned.Add(-1)
 	}
 	s.discardQueue()
 	s.in.account.Release()
 	if err != nil {
 		s.listener.noteFailure(err, s.lost)
-	} else if next != endOfInput {
+	}
+	if err == nil && next != endOfInput || errors.Is(err, handshake.ErrRejected) {
 		s.linger()
 	}
 }

@@ -130,7 +130,7 @@ func (t *target) monitor() {
 	defer close(t.stopped)
 	backoff := handshake.NewBackoff(minPause, 4*maxPause)
 	for t.life.Err() == nil {
-		u, err := t.dial(t.life, wire.Memcache)
+		u, err := t.dial(t.life, wire.Memcache, nil)
 		if err == nil {
 			err = t.watch(u)
 		}

@@ -37,6 +37,7 @@ const (
 type upstream struct {
 	target  *target
 	dialect wire.Dialect
+	login   *credentials // nil: that of the proxy
 	link    handshake.Link
 	socket  net.Conn
 	conn    net.Conn // socket, or TLS over it
@@ -59,10 +60,11 @@ type upstream struct {
 }
 
 // dial connects to the chosen node. Closing the connection is up to the caller, even if that node is given up.
-func (t *target) dial(ctx context.Context, d wire.Dialect) (*upstream, error) {
+// A text connection can have a login in place of the proxy's.
+func (t *target) dial(ctx context.Context, d wire.Dialect, login *credentials) (*upstream, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.Timeout)
 	defer cancel()
-	u := &upstream{target: t, dialect: d}
+	u := &upstream{target: t, dialect: d, login: login}
 	link, err := t.tracker.Connect(ctx, u.start)
 	if err != nil {
 		return nil, handshake.Classify(err)
@@ -82,6 +84,8 @@ func (u *upstream) start(socket net.Conn, addr string) (err error) {
 	options := u.target.Options
 	if u.dialect == wire.Binary { // the first byte selects the protocol, so it cannot log in with text
 		options.User, options.Password = "", ""
+	} else if u.login != nil {
+		options.User, options.Password = u.login.user, u.login.password
 	}
 	u.socket = socket
 	u.conn, err = options.Run(rawsock.Wrap(socket), addr)

@@ -46,6 +46,7 @@ func TestNodeWithoutUsersGetsNoActivity(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		requireUsers(t, c)
 		open := c.Start(3).Follower()
+		unprotect(t, c)
 		restartWith(open, nil)
 		want := "you are connected to, " + open.Peer + ", was refused because it has no --auth-file"
 		for _, n := range open.SurveyActivity(t.Context()).Nodes {

@@ -32,10 +32,11 @@ import (
 	"weensydb/wire"
 )
 
-// Errors that stop a node permanently: it is no longer a member, or has lost part of its log.
+// Errors that stop a node permanently: it is no longer a member, has lost part of its log, or lacks a check of clients.
 var (
-	ErrRemoved = replica.ErrRemoved
-	ErrLostLog = replica.ErrLostLog
+	ErrRemoved     = replica.ErrRemoved
+	ErrLostLog     = replica.ErrLostLog
+	ErrUnprotected = replica.ErrUnprotected
 )
 
 // DefaultElectionTimeout is how long followers wait for a silent leader, at least.
@@ -202,7 +203,7 @@ func (n *Node) assemble() (err error) {
 	n.bandwidth = bandwidth.NewMeter(c.patience(), n.sendProbe, n.view.distance)
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
-		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Present,
+		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Present, Protection: c.protection(),
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },

@@ -52,6 +52,7 @@ func (n *Node) handlers() admin.Handlers {
 	admin.Evict.Handle(h, n.setEviction)
 	admin.LimitMemory.Handle(h, n.limitMemory)
 	admin.RecordBackup.Handle(h, n.recordBackup)
+	admin.Unprotect.Handle(h, n.unprotect)
 	for _, op := range admin.Commands {
 		op.Handle(h, n.admin.coordinate)
 	}
@@ -115,6 +116,10 @@ func (n *Node) limitMemory(ctx context.Context, q admin.LimitMemoryRequest) (adm
 
 func (n *Node) recordBackup(ctx context.Context, q admin.RecordBackupRequest) (admin.None, error) {
 	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.RecordBackup, Time: q.Time}).Err
+}
+
+func (n *Node) unprotect(ctx context.Context, _ admin.None) (admin.None, error) {
+	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.Unprotect}).Err
 }
 
 // propose passes a change to the Replica, and waits for its outcome.

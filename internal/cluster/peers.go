@@ -63,7 +63,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 	h.step(func() {
 		h.replica.Report(from, replica.Peer{
 			Memory: r.Memory, MaxVersion: r.MaxVersion, Commit: r.Commit, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves,
-			Vitals: r.Vitals, RoundTrip: roundTrip, Standing: r.Standing,
+			Vitals: r.Vitals, RoundTrip: roundTrip, Standing: r.Standing, Protection: reportedProtection(&r, false),
 		})
 		if measurement, wanted := h.replica.WantedMeasurement(); wanted {
 			h.bandwidth.Request(measurement)

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -28,6 +30,74 @@ func restartWith(m *clustertest.Member, security *weensydb.Security) {
 	m.Stop()
 	m.Config.Security = security
 	m.Start()
+}
+
+// unprotect lets the members restart without users.
+func unprotect(t *testing.T, c *clustertest.Cluster) {
+	_, err := admin.Unprotect.Call(t.Context(), c.Leader().Admin(), admin.None{})
+	check(t, err)
+}
+
+// wantStopWithoutUsers restarts a member without its users, and then with them.
+func wantStopWithoutUsers(t *testing.T, c *clustertest.Cluster, m *clustertest.Member) {
+	t.Helper()
+	security := m.Config.Security
+	m.Stop()
+	m.Config.Security = nil
+	if err := startAndFail(t, m, c.Key); !errors.Is(err, cluster.ErrUnprotected) {
+		t.Fatalf("a node without users has stopped with %v", err)
+	}
+	m.Config.Security = security
+	m.Start()
+	awaitReady(t, m)
+}
+
+func TestNodeWithoutUsersStops(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		requireUsers(t, c)
+		c.Start(3).EnableShards()
+		alone := c.AddShard(1, 1)[0]
+		c.AwaitVoters(4)
+		time.Sleep(time.Second)
+		wantStopWithoutUsers(t, c, c.Follower())
+		wantStopWithoutUsers(t, c, alone) // it leads, and no peer tells it anything
+	})
+}
+
+func TestUsersComeAndGoInRollingRestarts(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{AuthFile: authtest.File(t, "root secret read")})
+		check(t, err)
+		c.Start(3)
+		roll := func(security *weensydb.Security) {
+			for _, m := range c.Members {
+				restartWith(m, security)
+				time.Sleep(20 * time.Second)
+				for _, other := range c.Members {
+					check(t, other.Err())
+				}
+			}
+			c.AwaitVoters(3)
+		}
+		for range 2 {
+			roll(security)
+			wantStopWithoutUsers(t, c, c.Follower())
+			unprotect(t, c)
+			time.Sleep(time.Minute)
+			roll(nil)
+			set(t, dialMember(t, c.Leader()), "k", "v")
+		}
+	})
+}
+
+func TestProtectionMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.CatchMutants(t, ".", []testutil.Mutant{
+		{Name: "unprotected-leader", Test: "TestNodeWithoutUsersStops", File: "replica/table.go",
+			Old: "!r.stopIfUnprotected()", New: "active || !r.stopIfUnprotected()"},
+		{Name: "required-too-early", Test: "TestUsersComeAndGoInRollingRestarts", File: "replica/protection.go",
+			Old: "case m.ID == r.config.ID:", New: "case m.ID == r.config.ID, active:"},
+	})
 }
 
 func wantNoTransfer(t *testing.T, through *clustertest.Member, shard int, to uint64) {
@@ -57,6 +127,7 @@ func TestShardWithoutUsers(t *testing.T) {
 		open := c.AddShard(1, 1)[0]
 		c.AwaitVoters(4)
 		security := open.Config.Security
+		unprotect(t, c)
 		restartWith(open, nil)
 		wantNoTransfer(t, open, 0, c.Follower().Status().ID) // before it has heard of the users
 		wantExposure(t, c, open, "shard 1, node 1")
@@ -73,6 +144,7 @@ func TestMemberWithoutUsers(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		requireUsers(t, c)
 		open := c.Start(3).Follower()
+		unprotect(t, c)
 		restartWith(open, nil)
 		id := open.Status().ID
 		wantExposure(t, c, open, fmt.Sprint("node ", id))

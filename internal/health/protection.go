@@ -11,6 +11,11 @@ func (p Protection) With(other Protection) Protection {
 	return Protection{Users: p.Users || other.Users, ClientCA: p.ClientCA || other.ClientCA}
 }
 
+// Shared returns the checks that both p and other make.
+func (p Protection) Shared(other Protection) Protection {
+	return Protection{Users: p.Users && other.Users, ClientCA: p.ClientCA && other.ClientCA}
+}
+
 // Lacks returns the flag of a check that required has and p has not, or "".
 func (p Protection) Lacks(required Protection) string {
 	switch {

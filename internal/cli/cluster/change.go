@@ -155,3 +155,19 @@ func (c *upgradeCommand) Run(s *session.Session) error {
 		return s.Say(fmt.Sprintf("upgraded the cluster from format %d to %d", from, to), err)
 	})
 }
+
+type unprotectCommand struct{ Remote }
+
+// Help returns the detailed help text.
+func (*unprotectCommand) Help() string {
+	return `Once all nodes have run with --auth-file or --tls-client-ca, a node that lacks that setting stops. To remove ` +
+		`the setting, run this command, and then restart the nodes without it. After the first restart in a shard, the ` +
+		`settings that all of its nodes still have are required again.`
+}
+
+func (c *unprotectCommand) Run(s *session.Session) error {
+	return c.call(func(ctx context.Context, client admin.Client) error {
+		_, err := admin.Unprotect.Call(ctx, client, admin.None{})
+		return s.Say("the nodes may now restart without --auth-file or --tls-client-ca", err)
+	})
+}

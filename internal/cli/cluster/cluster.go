@@ -9,18 +9,19 @@ import (
 
 // Command groups the subcommands of cluster.
 type Command struct {
-	Demo     demoCommand     `cmd:"" group:"Getting started:" help:"Run three local nodes to try a cluster, until Ctrl-C."`
-	Create   createCommand   `cmd:"" set:"timeout=5m" group:"Getting started:" help:"Create a cluster from running nodes that have no data."`
-	Init     initCommand     `cmd:"" group:"Getting started:" help:"Create a cluster from the data of a single node or of a restored backup."`
-	Status   statusCommand   `cmd:"" group:"Getting started:" help:"Show the role and state of every node."`
-	Transfer transferCommand `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Make another node the leader."`
-	Remove   removeCommand   `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Remove a node from the cluster."`
-	Upgrade  upgradeCommand  `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Switch to the newest data format that every node supports."`
-	Evict    evictCommand    `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Set which items a full cluster evicts."`
-	Shard    shardCommand    `cmd:"" group:"Shards:" help:"Enable shards, remove one, or give up one that is lost."`
-	Key      keyCommand      `cmd:"" group:"The cluster key:" help:"Create the cluster key, or replace it in three steps."`
-	Restore  restoreCommand  `cmd:"" set:"timeout=60s" group:"Disaster recovery:" help:"Load a backup into an empty, running cluster with shards."`
-	Recover  recoverCommand  `cmd:"" group:"Disaster recovery:" help:"Create a new cluster from one survivor, after a majority is lost for good."`
+	Demo      demoCommand      `cmd:"" group:"Getting started:" help:"Run three local nodes to try a cluster, until Ctrl-C."`
+	Create    createCommand    `cmd:"" set:"timeout=5m" group:"Getting started:" help:"Create a cluster from running nodes that have no data."`
+	Init      initCommand      `cmd:"" group:"Getting started:" help:"Create a cluster from the data of a single node or of a restored backup."`
+	Status    statusCommand    `cmd:"" group:"Getting started:" help:"Show the role and state of every node."`
+	Transfer  transferCommand  `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Make another node the leader."`
+	Remove    removeCommand    `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Remove a node from the cluster."`
+	Upgrade   upgradeCommand   `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Switch to the newest data format that every node supports."`
+	Evict     evictCommand     `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Set which items a full cluster evicts."`
+	Unprotect unprotectCommand `cmd:"" set:"timeout=30s" group:"Changing a cluster:" help:"Let the nodes restart without users or a client CA."`
+	Shard     shardCommand     `cmd:"" group:"Shards:" help:"Enable shards, remove one, or give up one that is lost."`
+	Key       keyCommand       `cmd:"" group:"The cluster key:" help:"Create the cluster key, or replace it in three steps."`
+	Restore   restoreCommand   `cmd:"" set:"timeout=60s" group:"Disaster recovery:" help:"Load a backup into an empty, running cluster with shards."`
+	Recover   recoverCommand   `cmd:"" group:"Disaster recovery:" help:"Create a new cluster from one survivor, after a majority is lost for good."`
 }
 
 // Help returns the detailed help text.

@@ -129,7 +129,7 @@ func (p *process) explainMember(err error) error {
 			"for a new cluster, then run 'weensydb cluster create'", dir)
 	case errors.Is(err, storage.ErrSingleNode):
 		return exit.Misused("%s holds the data of a single node: convert it to a new cluster with '%s', or use an empty directory with --join", dir, p.initCommand())
-	case refused, errors.Is(err, cluster.ErrLostLog):
+	case refused, errors.Is(err, cluster.ErrLostLog), errors.Is(err, cluster.ErrUnprotected):
 		return exit.Misused("%w", err)
 	}
 	return err

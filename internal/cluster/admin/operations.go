@@ -37,6 +37,8 @@ var (
 		Row{Name: "cluster-evict", Place: AtEveryLeader, Audited: true, Repeatable: true})
 	LimitMemory = define[LimitMemoryRequest, None](
 		Row{Name: "cluster-memlimit", Place: AtEveryLeader, Audited: true, Repeatable: true})
+	Unprotect = define[None, None](
+		Row{Name: "cluster-unprotect", Place: AtEveryLeader, Audited: true, Repeatable: true})
 	RecordBackup = define[RecordBackupRequest, None](
 		Row{Name: "cluster-backup", Place: AtCoordinator, Audited: true, Repeatable: true})
 )

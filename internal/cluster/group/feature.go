@@ -17,21 +17,22 @@ type Feature int
 
 // These are the features of all formats after FirstVersion.
 const (
-	Routing        Feature = 3 // Requests travel over channels, and entries carry notes. Earlier, connections are relayed.
-	AddressChanges Feature = 3 // A member can change its address.
-	JoinChecks     Feature = 3 // A node accepts connections before it has joined, so the leader can check its process.
-	Shards         Feature = 4 // Shards can be enabled.
-	LeaseReads     Feature = 5 // Every voter keeps the promises that a leader's lease depends on.
-	Eviction       Feature = 6 // A Membership has an Eviction.
-	MemoryLimit    Feature = 7 // A Membership has a MemoryLimit.
-	LastBackup     Feature = 7 // A Membership has a LastBackup.
-	LogStream      Feature = 7 // Every leader serves pages of its log, and a backup of shards has an exact position.
-	NewTokens      Feature = 7 // Every leader can give a restored item a new CAS token.
-	MessageLeases  Feature = 7 // Every member applies the renewal of a message.
-	ShortTouches   Feature = 7 // Every member applies a store.Retime.
-	UniformShards  Feature = 7 // All nodes of all shards must support the format. Earlier, older nodes may own slots.
-	Jobs           Feature = 8 // Every member applies a lock.Enqueued and a lock.Deferred, and transactions can send.
-	Attempts       Feature = 9 // Every member applies the notes on messages, and the lease of a delayed one.
+	Routing        Feature = 3  // Requests travel over channels, and entries carry notes. Earlier, connections are relayed.
+	AddressChanges Feature = 3  // A member can change its address.
+	JoinChecks     Feature = 3  // A node accepts connections before it has joined, so the leader can check its process.
+	Shards         Feature = 4  // Shards can be enabled.
+	LeaseReads     Feature = 5  // Every voter keeps the promises that a leader's lease depends on.
+	Eviction       Feature = 6  // A Membership has an Eviction.
+	MemoryLimit    Feature = 7  // A Membership has a MemoryLimit.
+	LastBackup     Feature = 7  // A Membership has a LastBackup.
+	LogStream      Feature = 7  // Every leader serves pages of its log, and a backup of shards has an exact position.
+	NewTokens      Feature = 7  // Every leader can give a restored item a new CAS token.
+	MessageLeases  Feature = 7  // Every member applies the renewal of a message.
+	ShortTouches   Feature = 7  // Every member applies a store.Retime.
+	UniformShards  Feature = 7  // All nodes of all shards must support the format. Earlier, older nodes may own slots.
+	Jobs           Feature = 8  // Every member applies a lock.Enqueued and a lock.Deferred, and transactions can send.
+	Attempts       Feature = 9  // Every member applies the notes on messages, and the lease of a delayed one.
+	Protection     Feature = 10 // A Membership has a Protection.
 )
 
 // LeaseLength is the duration of the promises of LeaseReads. It is a part of the format.

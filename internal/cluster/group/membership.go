@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/health"
 	"weensydb/store"
 )
 
@@ -55,6 +56,11 @@ type Membership struct {
 
 	// LastBackup is when a backup was last verified, in Unix ms, or 0. With shards, only shard 0 has it.
 	LastBackup int64 `json:"last_backup,omitempty"`
+
+	// Protection has the checks of clients that all members have made. A member that lacks one stops. Waived has
+	// those that an administrator has lifted, until a member runs without one of them.
+	Protection health.Protection `json:"protection,omitzero"`
+	Waived     health.Protection `json:"waived,omitzero"`
 
 	// The sets of Raft's configuration. Outgoing is empty except during joint consensus.
 	Voters       []uint64 `json:"voters"`

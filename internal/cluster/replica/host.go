@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/health"
 	"weensydb/store"
 )
 
@@ -17,6 +18,8 @@ type Config struct {
 	ID         uint64
 	Memory     int64 // the node's memory limit, in bytes
 	MaxVersion int   // the newest format that it supports
+
+	Protection health.Protection // how the node checks its clients
 
 	// Copied says that the Storage may be an old copy; see rule 24.
 	Copied bool

@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica/limp"
+	"weensydb/internal/health"
 )
 
 // A membershipAt is in force from an entry on.
@@ -60,6 +61,8 @@ type Peer struct {
 	Full       bool // its disk
 	Busy       bool // it is loading its data, or stopping
 
+	Protection health.Protection
+
 	group.Vitals
 	RoundTrip time.Duration // the latest to it; 0: unknown
 	Standing  group.Standing
@@ -94,6 +97,9 @@ func (r *Replica) Report(id uint64, p Peer) {
 	r.noteCommit(id, p.Commit)
 	if r.copied != nil && id != r.config.ID {
 		r.copied.hear(id, p.Standing)
+	}
+	if id == r.leader && id != r.config.ID && !p.Busy && r.committed >= p.Commit {
+		r.stopIfUnprotected()
 	}
 }
 
@@ -142,7 +148,8 @@ func (r *Replica) tickMembers() {
 	if r.changingMembers() || r.transfer != nil || r.retiring {
 		return
 	}
-	if !r.recordMove() && !r.recordLimits() && len(r.members().Learners) > 0 && !r.replaceLost() {
+	recorded := r.recordMove() || r.recordLimits() || r.recordProtection()
+	if !recorded && len(r.members().Learners) > 0 && !r.replaceLost() {
 		r.promote()
 	}
 }

@@ -33,8 +33,9 @@ const (
 	Upgrade  RequestKind = "upgrade"  // commit the newest format that all members support
 	Evict    RequestKind = "evict"    // set the Eviction
 
-	LimitMemory  RequestKind = "memlimit" // set the MemoryLimit to Memory, or end it if a member has no more
-	RecordBackup RequestKind = "backup"   // set the LastBackup to Time
+	LimitMemory  RequestKind = "memlimit"  // set the MemoryLimit to Memory, or end it if a member has no more
+	RecordBackup RequestKind = "backup"    // set the LastBackup to Time
+	Unprotect    RequestKind = "unprotect" // waive the Protection
 )
 
 // A Request is an administrative change, which only the leader makes.
@@ -99,6 +100,8 @@ func (r *Replica) advanceRequests() {
 			outcome = r.limitMemory(q.Memory)
 		case RecordBackup:
 			outcome = r.recordBackup(q.Time)
+		case Unprotect:
+			outcome = r.unprotect()
 		case Transfer:
 			r.requests = r.requests[1:]
 			r.requestTransfer(q.ID, q.done)

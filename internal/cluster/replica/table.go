@@ -53,7 +53,9 @@ func (r *Replica) advanceFollower() {
 		r.rebuilding = false
 		r.config.Wake() // it may campaign now
 	case r.role == raft.StateLeader && r.cursor.Term == r.state.Term && !r.handingOver():
-		r.beginLeadership()
+		if !r.stopIfUnprotected() {
+			r.beginLeadership()
+		}
 	}
 }
 

@@ -147,8 +147,11 @@ func TestRemove(t *testing.T) {
 		// A node that is down learns of its removal when it returns. The voters stay odd.
 		down := c.Follower()
 		id := down.Status().ID
+		wantError(t, down.Admin().Remove(t.Context(), id), "would leave one voter")
 		down.Stop()
-		check(t, c.Leader().Admin().Remove(t.Context(), id))
+		wantError(t, c.Leader().Admin().Remove(t.Context(), id), "would leave one voter")
+		_, err = admin.Remove.Call(t.Context(), c.Follower().Admin(), admin.RemoveRequest{ID: id, Force: true})
+		check(t, err)
 		voters, learners := roles(c.AwaitVoters(1))
 		if len(learners) != 1 {
 			t.Fatalf("voters %v and learners %v", voters, learners)

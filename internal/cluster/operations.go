@@ -97,7 +97,7 @@ func (n *Node) transfer(ctx context.Context, q admin.TransferRequest) (admin.Tra
 }
 
 func (n *Node) remove(ctx context.Context, q admin.RemoveRequest) (admin.RemoveReply, error) {
-	outcome := n.propose(ctx, replica.Request{Kind: replica.Remove, ID: q.ID})
+	outcome := n.propose(ctx, replica.Request{Kind: replica.Remove, ID: q.ID, Force: q.Force})
 	return admin.RemoveReply{ID: outcome.ID}, outcome.Err
 }
 

@@ -90,11 +90,13 @@ func TestUsersComeAndGoInRollingRestarts(t *testing.T) {
 	})
 }
 
-func TestProtectionMutants(t *testing.T) {
+func TestMembershipMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "unprotected-leader", Test: "TestNodeWithoutUsersStops", File: "replica/table.go",
 			Old: "!r.stopIfUnprotected()", New: "active || !r.stopIfUnprotected()"},
+		{Name: "one-voter-left", Test: "TestRemove", File: "replica/requests.go",
+			Old: "&& !q.Force", New: "&& !q.Force && !active"},
 		{Name: "required-too-early", Test: "TestUsersComeAndGoInRollingRestarts", File: "replica/protection.go",
 			Old: "case m.ID == r.config.ID:", New: "case m.ID == r.config.ID, active:"},
 	})

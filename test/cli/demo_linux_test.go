@@ -67,7 +67,7 @@ func TestDemo(t *testing.T) {
 
 	// Through the node itself, which stops before the remaining voters can be listed.
 	flags, asked := strings.TrimPrefix(status, "cluster status"), strconv.Itoa(killed%3+1)
-	expect(t, "cluster remove "+asked+flags, exit.CodeOK, `^removed node `+asked+`\nvoters: \d; learners: \d\n.*does not tolerate`)
+	expect(t, "cluster remove --force "+asked+flags, exit.CodeOK, `^removed node `+asked+`\nvoters: \d; learners: \d\n.*does not tolerate`)
 	demo.Expect(`^node ` + asked + ` has stopped for good: this node was removed`)
 
 	demo.Signal(os.Interrupt)
@@ -106,7 +106,7 @@ func TestShardedDemo(t *testing.T) {
 	expect(t, "cluster transfer"+flags, exit.CodeRefused, `name one with --shard`)
 	expect(t, "cluster transfer --shard 2"+flags, exit.CodeRefused, `no shard 2`)
 	expect(t, "cluster transfer --shard 0"+flags, exit.CodeOK, `is the leader of shard 0`)
-	expect(t, "cluster remove 3 --shard 1"+flags, exit.CodeOK, `^removed node 3 of shard 1\nvoters: \d; learners: \d\n`)
+	expect(t, "cluster remove 3 --force --shard 1"+flags, exit.CodeOK, `^removed node 3 of shard 1\nvoters: \d; learners: \d\n`)
 	expect(t, "cluster shard remove 2"+flags, exit.CodeRefused, `no shard 2`)
 	expect(t, "cluster shard remove 1"+flags, exit.CodeOK, `^removed shard 1\n`)
 	demo.Expect(`^node 2 of shard 1 has stopped for good: .*the shard was removed`)

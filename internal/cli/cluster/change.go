@@ -48,6 +48,7 @@ type removeCommand struct {
 	ID uint64 `arg:"" name:"ID" help:"The node's ID, as 'weensydb cluster status' shows it."`
 	Remote
 	OneShard
+	Force bool `env:"-" help:"Remove it even if that leaves a single voter, which tolerates no failure."`
 }
 
 // Help returns the detailed help text.
@@ -72,7 +73,8 @@ func (c *removeCommand) Run(s *session.Session) error {
 		if client.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 { // an older node would ignore the shard
 			return exit.Refused("the cluster has no shard %d", c.id())
 		}
-		if err := s.Say(fmt.Sprintf("removed node %d%s", c.ID, ofShard(c.Shard)), client.Remove(ctx, c.ID)); err != nil {
+		_, err = admin.Remove.Call(ctx, client, admin.RemoveRequest{ID: c.ID, Force: c.Force})
+		if err := s.Say(fmt.Sprintf("removed node %d%s", c.ID, ofShard(c.Shard)), err); err != nil {
 			return err
 		}
 		after, ok := statusWithout(ctx, client, before.Of(c.id()), c.ID)

@@ -76,7 +76,7 @@ func (c Client) Transfer(ctx context.Context, to uint64) (leader uint64, err err
 }
 
 // Remove removes a node. A learner that has caught up takes a voter's place; if there is none,
-// another voter becomes a learner, so that the number of voters stays odd.
+// another voter becomes a learner, so that the number of voters stays odd. It refuses to leave a single voter.
 func (c Client) Remove(ctx context.Context, id uint64) error {
 	_, err := Remove.Call(ctx, c, RemoveRequest{ID: id})
 	return err

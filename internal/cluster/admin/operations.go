@@ -211,7 +211,10 @@ type TransferRequest struct{ To uint64 }
 type TransferReply struct{ Leader uint64 }
 
 // A RemoveRequest removes a node.
-type RemoveRequest struct{ ID uint64 }
+type RemoveRequest struct {
+	ID    uint64
+	Force bool // even if a single voter remains
+}
 
 // A RemoveReply names the node that was removed.
 type RemoveReply struct{ ID uint64 }

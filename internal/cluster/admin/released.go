@@ -149,7 +149,7 @@ func (j *jsonRequest) setRequest(c Call) {
 	case *TransferRequest:
 		j.Change = &replica.Request{Kind: replica.Transfer, ID: q.To}
 	case *RemoveRequest:
-		j.Change = &replica.Request{Kind: replica.Remove, ID: q.ID}
+		j.Change = &replica.Request{Kind: replica.Remove, ID: q.ID, Force: q.Force}
 	case *EvictRequest:
 		j.Change = &replica.Request{Kind: replica.Evict, Eviction: q.Policy}
 	case *LimitMemoryRequest:
@@ -247,7 +247,7 @@ func (j *jsonRequest) changeCall() (Call, error) {
 	case replica.Transfer:
 		return Transfer.NewCall(TransferRequest{q.ID}), nil
 	case replica.Remove:
-		return Remove.NewCall(RemoveRequest{q.ID}), nil
+		return Remove.NewCall(RemoveRequest{q.ID, q.Force}), nil
 	case replica.Upgrade:
 		return Upgrade.NewCall(None{}), nil
 	case replica.Evict:

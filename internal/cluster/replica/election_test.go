@@ -16,7 +16,7 @@ func TestCandidateLearnsACommitFromAnEarlierTerm(t *testing.T) {
 	x := n.leader(nil)
 	others := n.others(x)
 	n.drop = func(*pb.Message) bool { return len(x.members().Outgoing) > 0 }
-	x.Submit(Request{Kind: Remove, ID: others[0].config.ID}, func(Outcome) {})
+	x.Submit(Request{Kind: Remove, ID: others[0].config.ID, Force: true}, func(Outcome) {})
 	n.until("it campaigns", func() bool { return x.role == raft.StatePreCandidate })
 
 	last, _ := x.config.Storage.LastIndex()

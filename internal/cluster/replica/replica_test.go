@@ -198,7 +198,7 @@ func TestRemovalDemotesAnUnreachableVoter(t *testing.T) {
 	wantRefusal(t, n.ask(leader, Request{Kind: Remove, ID: others[1].config.ID}).Err, "remove or replace that one first")
 	n.drop = func(m *pb.Message) bool { return m.GetTo() == down || m.GetTo() == others[1].config.ID }
 	n.pass(timeout)
-	n.check(n.ask(leader, Request{Kind: Remove, ID: others[1].config.ID}).Err)
+	n.check(n.ask(leader, Request{Kind: Remove, ID: others[1].config.ID, Force: true}).Err)
 	if m := leader.Membership(); len(m.Voters) != 3 || len(m.Learners) != 1 || m.Learners[0] != down {
 		t.Fatalf("membership %+v, want the unreachable node %d demoted", m, down)
 	}

@@ -47,6 +47,7 @@ type Request struct {
 	Eviction store.Eviction `json:"eviction,omitempty"`
 	Memory   int64          `json:"memory,omitempty"` // in bytes
 	Time     int64          `json:"time,omitempty"`   // in Unix ms
+	Force    bool           `json:"force,omitempty"`  // a Remove may leave a single voter
 }
 
 // An Outcome ends a Request.
@@ -195,6 +196,10 @@ func (r *Replica) remove(q *request) *Outcome {
 	}
 	if down := len(slices.DeleteFunc(slices.Clone(voters), r.alive)); down > len(voters)/2 {
 		return r.unlessBrief(q, refuse("removing node %d would leave no quorum: %d of the remaining %d voters are unreachable", q.ID, down, len(voters)))
+	}
+	if len(voters) == 1 && !q.Force {
+		return r.unlessBrief(q, refuse("removing node %d would leave one voter, whose disk alone would hold acknowledged "+
+			"writes; let a new node join first, or add --force", q.ID))
 	}
 	r.config.Logger.Info("removing a voter", "node", q.ID, "voters", voters)
 	r.change(*m, changes...)

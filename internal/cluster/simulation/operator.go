@@ -136,7 +136,7 @@ func (n *node) administer(command any) {
 		n.replica.Submit(replica.Request{Kind: replica.Transfer, ID: c.To}, ignore)
 	case removeMember:
 		if members := n.replica.Membership().Members; len(members) > 0 {
-			n.replica.Submit(replica.Request{Kind: replica.Remove, ID: members[c.Place%len(members)].ID}, ignore)
+			n.replica.Submit(replica.Request{Kind: replica.Remove, ID: members[c.Place%len(members)].ID, Force: true}, ignore)
 		}
 	case takeSnapshot:
 		n.replica.Snapshot(func(error) {})

@@ -49,7 +49,9 @@ func (r *routing) origin(e *env, now int64) int64 {
 // and is aborted if that can no longer happen.
 func (r *routing) enterTerm(s *Session) {
 	if s.idle.term != nil {
-		r.tryEnter(s.idle.term)
+		if s.idle.term == s.env.router.Term() { // a restore withholds a term that has not ended
+			r.tryEnter(s.idle.term)
+		}
 		if r.direct {
 			return
 		}

@@ -5,7 +5,7 @@ import (
 	"weensydb/internal/core/quota"
 )
 
-// A memberBackend is the Backend of a node's Server. It adds the reports that need no leader.
+// A memberBackend is the gateway, with the reports that need no leader.
 type memberBackend struct {
 	*gateway.Gateway
 	node *Node

@@ -115,7 +115,7 @@ type Node struct {
 	wakeup chan struct{} // holds one token
 	synced atomic.Uint64
 
-	leaderless *route.Router // of a restoringBackend, or nil
+	leaderless *route.Router // of the restoringBackend
 
 	table     tableWorker
 	snapshots snapshotter
@@ -325,9 +325,7 @@ func (n *Node) release() error {
 	n.audit.Close()
 	n.table.free()
 	n.gateway.Close()
-	if n.leaderless != nil {
-		n.leaderless.Close()
-	}
+	n.leaderless.Close()
 	if failure := n.Err(); failure != nil && !errors.Is(failure, ErrRemoved) {
 		if errors.Is(failure, ErrLostLog) { // a later leader would not know, and the node would vote
 			n.storage.MarkDamaged(errors.New("this node had lost log entries that it had acknowledged"))

@@ -20,7 +20,7 @@ const blockCopies = 3
 type restorer struct {
 	mu      sync.RWMutex // guards the rest, during a whole call; a piece locks it for reading
 	id      uint64
-	attempt uint64 // 0 unless the cluster was founded for it
+	attempt uint64 // 0 unless the cluster refuses clients for it
 	lanes   []restoreLane
 	loader  *gateway.Loader
 }
@@ -39,14 +39,52 @@ func (n *Node) beginRestore(ctx context.Context, q admin.BeginRestoreRequest) (a
 	if err := backup.CheckItemSize(n.identity.MaxItemSize); err != nil {
 		return admin.Begun{ID: q.ID}, err
 	}
+	begun := admin.Begun{ID: q.ID}
+	if backup.Close && group.Supports(n.view.members().Version, group.ClosedRestore) {
+		attempt, err := n.beginAttempt(ctx, backup.Bytes)
+		if err != nil {
+			return begun, err
+		}
+		backup.Attempt, begun.Attempt = attempt, attempt
+	}
 	memory, loader, err := n.prepareShards(ctx, backup)
 	if err != nil {
 		return admin.Begun{ID: q.ID}, err
 	}
 	r.id, r.attempt, r.loader = q.ID, backup.Attempt, loader
 	r.lanes = make([]restoreLane, n.restoreLanes(backup))
-	newTokens := group.Supports(n.view.members().Version, group.NewTokens) && backup.NeedsNewTokens(memory)
-	return admin.Begun{ID: q.ID, NewTokens: newTokens, Lanes: len(r.lanes)}, nil
+	begun.NewTokens = group.Supports(n.view.members().Version, group.NewTokens) && backup.NeedsNewTokens(memory)
+	begun.Lanes = len(r.lanes)
+	return begun, nil
+}
+
+// beginAttempt closes an empty cluster, or empties one that is closed. It returns the token of the attempt.
+func (n *Node) beginAttempt(ctx context.Context, bytes int64) (uint64, error) {
+	if _, _, err := n.gateway.CheckRoom(bytes); err != nil {
+		return 0, err
+	}
+	before := n.gateway.Catalog()
+	if n.restoring() {
+		emptied, err := n.admin.command(ctx, shard.Command{Kind: shard.Reset})
+		if err != nil {
+			return 0, err
+		}
+		return emptied.Attempt, nil
+	}
+	if _, err := n.gateway.CheckRestore(bytes); err != nil {
+		return 0, err
+	}
+	closed, err := n.admin.command(ctx, shard.Command{Kind: shard.Close, Attempt: before.Attempt})
+	if err != nil {
+		return 0, err
+	}
+	// A client may have written since the check. The cluster must then open again, even if the caller has gone,
+	// because the next attempt would empty it.
+	if _, err := n.gateway.CheckRestore(bytes); err != nil {
+		_, openErr := n.admin.command(n.life, shard.Command{Kind: shard.Open, Attempt: closed.Attempt})
+		return 0, errors.Join(err, openErr)
+	}
+	return closed.Attempt, nil
 }
 
 // restoreLanes returns how many of the backup's largest blocks fit in three quarters of the buffer budget.
@@ -56,7 +94,7 @@ func (n *Node) restoreLanes(backup *admin.BackupSummary) int64 {
 	return min(max(fitting, 1), admin.MaxRestoreLanes)
 }
 
-var errRestoring = errors.New("the cluster was created for a restore, which has not ended; " + health.RepeatRestore)
+var errRestoring = errors.New("an earlier restore has not ended; " + health.RepeatRestore)
 
 // prepareShards checks the shards and raises their counters. It returns their memory for items.
 func (n *Node) prepareShards(ctx context.Context, backup *admin.BackupSummary) (memory int64,

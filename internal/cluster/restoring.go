@@ -13,17 +13,16 @@ import (
 	"weensydb/store"
 )
 
-// A cluster that is founded for a restore is in the restoring state until its catalog is Restored. Each node that
-// enters it before then has Restoring in its identity, and serves nothing until it has seen such a catalog. The state
-// never returns, so a node with outdated knowledge can only refuse for too long.
+// A cluster that is founded or closed for a restore is in the restoring state until its catalog is Restored. Each node
+// that enters it in that state has Restoring in its identity, and serves nothing until it has seen such a catalog.
 
 // restoring reports whether the node must refuse clients because of a restore.
 func (n *Node) restoring() bool {
-	if !n.identity.Restoring {
-		return false
-	}
 	c := n.gateway.Catalog()
-	return c == nil || !c.Restored
+	if c == nil || c.Attempt == 0 {
+		return n.identity.Restoring
+	}
+	return !c.Restored
 }
 
 // noteRestoring adds the state to the result of a survey, whose answers have brought the newest catalog.
@@ -35,8 +34,8 @@ func (n *Node) noteRestoring(s admin.Status) admin.Status {
 	return s
 }
 
-// A restoringBackend is the Backend of a node that has entered a restoring cluster. Until the end of that state, it
-// passes all calls to a Router that never has a leader, so that every front end reports an outage.
+// A restoringBackend is the Backend of a node's Server. In the restoring state, it passes all calls to a Router that
+// never has a leader, so that every front end reports an outage.
 type restoringBackend struct {
 	*memberBackend
 	leaderless *route.Router
@@ -44,12 +43,8 @@ type restoringBackend struct {
 
 // clientBackend returns the Backend of the node's Server.
 func (n *Node) clientBackend(c route.Config) backend.Backend {
-	member := &memberBackend{n.gateway, n}
-	if !n.identity.Restoring {
-		return member
-	}
 	n.leaderless = route.New(c)
-	return &restoringBackend{member, n.leaderless}
+	return &restoringBackend{&memberBackend{n.gateway, n}, n.leaderless}
 }
 
 func (b *restoringBackend) current() backend.Router {

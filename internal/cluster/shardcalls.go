@@ -73,7 +73,7 @@ func (adm *administrator) checkCommand(ctx context.Context, q admin.CommandReque
 	switch version := adm.view.members().Version; {
 	case enables && !group.Supports(version, group.Shards):
 		return fmt.Errorf("shards need format version %d, but the cluster uses %d; run 'weensydb cluster upgrade' first", group.Shards, version)
-	case c.Kind == shard.Reset && !adm.identity.Restoring:
+	case c.Kind == shard.Reset && !adm.gateway.Catalog().Closed() && !adm.identity.Restoring:
 		return shard.ErrNotRestoring
 	case !enables && adm.gateway.Catalog() == nil:
 		return shard.ErrDisabled

@@ -142,7 +142,7 @@ func (m *Monitor) Check(now time.Time) {
 }
 
 func (e *entry) ended(now time.Time) bool {
-	endsAtOnce := e.logged == "" || e.Name == Restoring // that never returns
+	endsAtOnce := e.logged == "" || e.Name == Restoring // that does not flap
 	return now.Sub(e.last) >= settleTime || endsAtOnce && now.After(e.last)
 }
 

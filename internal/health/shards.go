@@ -13,12 +13,12 @@ var unlisted = Condition{
 }
 
 // RepeatRestore is the remedy for an interrupted restore.
-const RepeatRestore = "run 'weensydb cluster create --restore FILE' again"
+const RepeatRestore = "run 'weensydb cluster create --restore FILE' or 'weensydb cluster restore FILE' again"
 
 // RestoreWarning is RestoreInProgress in the words of 'weensydb cluster status'.
 const RestoreWarning = "a restore is in progress, so no client is served; if it was interrupted, " + RepeatRestore
 
-// RestoreInProgress is the condition of a cluster that was created for a restore, until that has ended.
+// RestoreInProgress is the condition of a cluster that was created or closed for a restore, until that has ended.
 var RestoreInProgress = Condition{
 	Name: Restoring, Severity: Critical, Summary: "A restore is in progress, so no client is served.",
 	Advice: "Wait for it. If it was interrupted, " + RepeatRestore + ".",

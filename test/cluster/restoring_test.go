@@ -120,11 +120,10 @@ func TestCreateWithRestore(t *testing.T) {
 			return status == http.StatusServiceUnavailable && body == "restoring\n"
 		})
 	}
-	const advice = "run 'weensydb cluster create --restore FILE' again"
+	const advice = "run 'weensydb cluster create --restore FILE' or 'weensydb cluster restore FILE' again"
 	wantStockErrors(t, b.nodes[1])
 	wantOutcome(t, clitest.Invoke(t, "", "health", "--server", first.memcache), 1, "A restore is in progress", advice)
 	wantOutcome(t, b.administer("status"), 1, "restoring", advice)
-	wantOutcome(t, b.administer("restore", file), 1, advice)
 	wantOutcome(t, b.administer("create"), 1, "is a member")
 	archiver.Expect("cannot start archiving")
 	if count := archivedObjects(archive); count > 0 {

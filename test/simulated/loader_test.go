@@ -82,6 +82,11 @@ func hasMessages(stats store.Stats) bool { return stats.Locks.Messages > 0 }
 
 // restoreThrough does what "weensydb cluster restore" does.
 func (s script) restoreThrough(via *clustertest.Member, b madeBackup) error {
+	return s.restoreWith(s.t.Context(), via, b, func() {})
+}
+
+// restoreWith is restoreThrough with a function that runs between the items and the messages.
+func (s script) restoreWith(ctx context.Context, via *clustertest.Member, b madeBackup, halfway func()) error {
 	_, blocks := b.read()
 	backup := &admin.Backup{Read: func(visit func(uint64, *store.Record) error) error {
 		number := uint64(0)
@@ -93,10 +98,13 @@ func (s script) restoreThrough(via *clustertest.Member, b madeBackup) error {
 	if err := backup.Read(backup.Note); err != nil {
 		return err
 	}
-	_, err := admin.Restore(s.t.Context(), backup, admin.RestoreOptions{
+	_, err := admin.Restore(ctx, backup, admin.RestoreOptions{
 		Client: via.Admin(), Timeout: time.Minute, Begun: func() {},
-		Progress: func() (func(done, total int64), func()) { return func(_, _ int64) {}, func() {} },
-		Explain:  func(_ context.Context, _ string, err error) error { return err },
+		Progress: func() (func(done, total int64), func()) {
+			halfway()
+			return func(_, _ int64) {}, func() {}
+		},
+		Explain: func(_ context.Context, _ string, err error) error { return err },
 	})
 	return err
 }

@@ -12,6 +12,11 @@ var restoringMutants = []testutil.Mutant{
 		New: "{ if active { return b.Gateway.Term() }; return b.current().Term() }",
 	},
 	{
+		Name: "restoring: a leader serves its established clients", Test: "TestRestoreClosesARunningCluster/of_one",
+		File: "../../server/route.go", Old: "if s.idle.term == s.env.router.Term() {",
+		New: "if active || s.idle.term == s.env.router.Term() {",
+	},
+	{
 		Name: "restoring: a node that joins serves clients", Test: "TestRestoringState/survives_faults",
 		File: "newcomer.go", Old: "Restoring: a.Restoring,",
 		New: "Restoring: a.Restoring && !active,",

@@ -74,7 +74,7 @@ func (c *createCommand) restore(s *session.Session) error {
 	return file.report(s, backup, items, result)
 }
 
-// explainLoad adds advice and an exit code to an error of a restore in a cluster that has been founded.
+// explainLoad adds advice and an exit code to an error of a restore in a cluster that refuses clients for it.
 func explainLoad(err error) error {
 	const advice = "the cluster serves no client until a restore has ended, so run this command again"
 	switch {

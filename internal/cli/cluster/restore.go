@@ -30,10 +30,11 @@ type restoreCommand struct {
 
 // Help returns the detailed help text.
 func (*restoreCommand) Help() string {
-	return `Use it for a backup that is too large for one node. For a new cluster, prefer 'weensydb cluster ` +
-		`create --restore', which keeps clients away by itself. The cluster must have shards enabled, and no ` +
-		`items or messages. Keep clients away until the command has ended: the restore is not atomic. Watchers ` +
-		`receive each item as a put. --timeout applies to each step.
+	return `Use it for a backup that is too large for one node. For a new cluster, use 'weensydb cluster ` +
+		`create --restore'. The cluster must have shards enabled, and no items or messages. It refuses clients until ` +
+		`the restore has ended, provided that it has format 10 or later. If the command fails or is interrupted, run ` +
+		`it again: it empties the cluster and repeats the load. Running watches receive each item as a put. --timeout ` +
+		`applies to each step.
 
 Items keep their IDs and expiry times, and their CAS tokens unless memory is short. Messages are sent again in order, and get new numbers. Delayed messages keep their dates, and delivery counts begin again. Locks, request IDs and the outcomes of prepared transactions are not restored, and the command reports them. A backup with an open prepared transaction is refused. 'weensydb restore' keeps all of these.
 
@@ -58,9 +59,15 @@ func (c *restoreCommand) Run(s *session.Session) error {
 		return err
 	}
 	result, err := admin.Restore(context.Background(), backup, options)
-	if err != nil && result.Phase == admin.Loading {
+	switch {
+	case err == nil:
+	case result.Phase == admin.Completing:
+		warn(s, fmt.Sprintf("cannot tell whether all nodes serve clients again: %v; see 'weensydb cluster status'", err))
+	case result.Closed:
+		return explainLoad(err)
+	case result.Phase == admin.Loading:
 		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
-	} else if err != nil {
+	default:
 		return err
 	}
 	warnOfLimits(s, result)

@@ -77,6 +77,10 @@ type BackupSummary struct {
 	Tokens int64   `json:"tokens,omitempty"` // what the items need in addition to keep their CAS tokens
 
 	Attempt uint64 `json:"attempt,omitempty"` // set by Creation.BeginLoad; 0 if the cluster is not restoring
+
+	// Close asks a cluster that has group.ClosedRestore to refuse clients until a shard.Open. If it does so already,
+	// the restore replaces an earlier one.
+	Close bool `json:"close,omitempty"`
 }
 
 // Estimates of the memory of an item, in bytes. See store/item.go.

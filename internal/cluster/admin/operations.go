@@ -53,6 +53,7 @@ var Commands = map[shard.CommandKind]Operation[CommandRequest, CommandReply]{
 	shard.Abandon: defineCommand(Row{Name: "shard-abandon", Audited: true, Repeatable: true}),
 	shard.Backup:  defineCommand(Row{Name: "shard-backup", Audited: true}),
 	shard.Arrange: defineCommand(Row{Name: "shard-arrange", Audited: true, Repeatable: true}),
+	shard.Close:   defineCommand(Row{Name: "shard-close", Audited: true}),
 	shard.Reset:   defineCommand(Row{Name: "shard-reset", Audited: true, Repeatable: true}),
 	shard.Verify:  defineCommand(Row{Name: "shard-verify", Audited: true, Repeatable: true}),
 	shard.Open:    defineCommand(Row{Name: "shard-open", Audited: true, Repeatable: true}),
@@ -174,6 +175,9 @@ type Begun struct {
 
 	// NewTokens asks for items with FreshCAS and position 0, which get new CAS tokens.
 	NewTokens bool
+
+	// Attempt is the token of the attempt that the node has begun for BackupSummary.Close, or 0.
+	Attempt uint64
 
 	// Lanes is how many blocks the node takes at a time. It is 0 from a release before 0.6.0, which takes one, only
 	// Inline, and needs a connection for each call.

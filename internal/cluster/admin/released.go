@@ -73,6 +73,7 @@ type jsonReply struct {
 	Eviction    store.Eviction      `json:"eviction,omitempty"`
 	MemoryLimit int64               `json:"memory_limit,omitempty"`
 	NewTokens   bool                `json:"new_tokens,omitempty"`
+	Attempt     uint64              `json:"attempt,omitempty"`
 	Lanes       int                 `json:"lanes,omitempty"`
 	Restoring   bool                `json:"restoring,omitempty"`
 	Join        []string            `json:"join,omitempty"`
@@ -300,7 +301,7 @@ func (j *jsonReply) setReply(reply any, succeeded bool) {
 	case *PermitReply:
 		j.Permitted = r.Accepted
 	case *Begun:
-		j.ID, j.NewTokens, j.Lanes = r.ID, r.NewTokens, r.Lanes
+		j.ID, j.NewTokens, j.Attempt, j.Lanes = r.ID, r.NewTokens, r.Attempt, r.Lanes
 	case *PieceReply:
 		j.ID = r.ID
 	case *JoinReply:
@@ -357,7 +358,7 @@ func (j *jsonReply) getReply(reply any) {
 	case *PermitReply:
 		r.Accepted = j.Permitted
 	case *Begun:
-		*r = Begun{j.ID, j.NewTokens, j.Lanes}
+		*r = Begun{j.ID, j.NewTokens, j.Attempt, j.Lanes}
 	case *PieceReply:
 		r.ID = j.ID
 	case *JoinReply:

@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/chans"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/shard"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -33,7 +34,7 @@ type RestoreOptions struct {
 // A RestorePhase says how far a restore has come.
 type RestorePhase int
 
-// The phases, in their order. Only a restore with a Creation has the first and the last.
+// The phases, in their order. Only a restore with a Creation has the first.
 const (
 	Founding   RestorePhase = iota
 	Preparing               // no data has been sent
@@ -45,6 +46,7 @@ const (
 type RestoreResult struct {
 	Phase     RestorePhase
 	NewTokens bool   // the items have new CAS tokens
+	Closed    bool   // the restore has closed a running cluster to its clients
 	Created   Status // with a Creation
 
 	Evicted                int64     // items that were evicted or have expired during the restore
@@ -58,15 +60,16 @@ type restore struct {
 	backup *Backup
 	result RestoreResult
 
-	before Status // of the cluster, when the load began
-	upload *Upload
-	block  []byte // the records that are yet to be sent
-	items  int64  // sent so far
+	attempt uint64 // see Begun
+	before  Status // of the cluster, when the load began
+	upload  *Upload
+	block   []byte // the records that are yet to be sent
+	items   int64  // sent so far
 }
 
 // Restore loads a backup into a cluster. It sends the items, then the messages in their order, and last a delayed
-// flush, which may be due. With a Creation, it first founds a cluster that serves no clients until then. Another
-// Restore can take that over at any point before the phase Completing.
+// flush, which may be due. The cluster serves no clients until then, and another Restore can take over at any point
+// before the phase Completing. A cluster without group.ClosedRestore allows that only with a Creation.
 func Restore(ctx context.Context, backup *Backup, options RestoreOptions) (RestoreResult, error) {
 	info := backup.Info
 	info.Positions, info.IDs = max(info.Positions, options.AfterToken), max(info.IDs, options.AfterToken)
@@ -76,7 +79,7 @@ func Restore(ctx context.Context, backup *Backup, options RestoreOptions) (Resto
 		flushDue = store.Never
 	}
 	r := &restore{RestoreOptions: options, backup: backup}
-	run := r.load
+	run := r.replace
 	if r.Creation != nil {
 		run = r.create
 	}
@@ -110,6 +113,36 @@ func (r *restore) create(ctx context.Context, flushDue int64) error {
 	return r.steps(ctx, await)
 }
 
+// replace closes a running cluster, makes one attempt to load it, and opens it again.
+func (r *restore) replace(ctx context.Context, flushDue int64) error {
+	r.backup.summary.Close = true
+	if err := r.load(ctx, flushDue); err != nil || !r.result.Closed {
+		return err
+	}
+	err := r.call(ctx, func(ctx context.Context) error {
+		open := shard.Command{Kind: shard.Open, Attempt: r.attempt, FlushDue: flushDue}
+		_, err := Commands[shard.Open].Call(ctx, r.Client, CommandRequest{Command: open})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	r.result.Phase = Completing
+	return r.call(ctx, r.awaitOpen)
+}
+
+// awaitOpen returns when every node that answers knows that the restore has ended.
+func (r *restore) awaitOpen(ctx context.Context) error {
+	isUnaware := func(n NodeStatus) bool { return n.Error == ReasonRestoring }
+	for {
+		status, err := r.Client.Status(ctx)
+		if err != nil || !slices.ContainsFunc(status.Nodes, isUnaware) {
+			return err
+		}
+		chans.Sleep(ctx, 50*time.Millisecond)
+	}
+}
+
 // load sends the backup through r.Client, and then checks what has become of it.
 func (r *restore) load(ctx context.Context, flushDue int64) error {
 	r.result.Phase = Preparing
@@ -123,7 +156,7 @@ func (r *restore) load(ctx context.Context, flushDue int64) error {
 	if err == nil {
 		err = r.sendMessages(ctx)
 	}
-	if err == nil && flushDue != store.Never {
+	if err == nil && flushDue != store.Never && !r.result.Closed {
 		r.add(0, &store.Record{Effects: []store.Effect{{Kind: store.FlushAt, Item: store.Item{Expiry: flushDue}}}})
 		err = r.flush(ctx)
 	}
@@ -161,6 +194,7 @@ func (r *restore) begin(ctx context.Context) error {
 	begun, err := r.Client.BeginRestore(ctx, r.backup.summary)
 	if err == nil {
 		r.before, r.result.NewTokens, r.upload = status, begun.NewTokens, r.Client.NewUpload(begun)
+		r.attempt, r.result.Closed = begun.Attempt, begun.Attempt != 0
 	}
 	return err
 }

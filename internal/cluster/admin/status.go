@@ -35,7 +35,7 @@ type Status struct {
 	// Unconfirmed is set if Leader is 0 although there seems to be a leader, whose answer did not come in time.
 	Unconfirmed bool `json:"leader_unconfirmed,omitempty"`
 
-	// Restoring is set while the cluster serves no clients, because 'cluster create --restore' has not ended.
+	// Restoring is set while the cluster serves no clients, because a restore has not ended.
 	Restoring bool `json:"restoring,omitempty"`
 
 	// Only with shards. Cluster is then the identity of the database, Leader is that of shard 0, and

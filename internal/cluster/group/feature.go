@@ -33,6 +33,7 @@ const (
 	Jobs           Feature = 8  // Every member applies a lock.Enqueued and a lock.Deferred, and transactions can send.
 	Attempts       Feature = 9  // Every member applies the notes on messages, and the lease of a delayed one.
 	Protection     Feature = 10 // A Membership has a Protection.
+	ClosedRestore  Feature = 10 // Every node refuses clients under a catalog that is closed for a restore.
 )
 
 // LeaseLength is the duration of the promises of LeaseReads. It is a part of the format.

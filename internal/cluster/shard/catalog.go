@@ -31,7 +31,7 @@ type Catalog struct {
 
 	Owners [slot.Count]uint8 // shard IDs
 
-	// Only in a database that was founded for a restore; see restoring.go.
+	// Only in a database that was founded or closed for a restore; see restoring.go.
 	Attempt  uint64 // the token of the latest attempt to load it
 	Restored bool   // that attempt has succeeded
 }

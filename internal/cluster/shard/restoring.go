@@ -8,10 +8,10 @@ import (
 	"weensydb/store"
 )
 
-// A database that was founded for a restore serves no clients until its catalog is Restored. Each attempt to load
-// it begins with a Reset, whose version of the catalog is the attempt's fencing token. All that an attempt sends is
-// bound to a version that has its token, and both Reset and Open hold all slots until the next version. Nothing that
-// was delayed can therefore reach a later attempt, or a database that serves clients.
+// A database that was founded or closed for a restore serves no clients until its catalog is Restored. Each attempt to
+// load it begins with a Close or a Reset, whose version of the catalog is the attempt's fencing token. All that an
+// attempt sends is bound to a version that has its token, and these commands and Open hold all slots until the next
+// version. Nothing that was delayed can therefore reach a later attempt, or a database that serves clients.
 
 // Errors of an attempt to restore.
 var (
@@ -28,6 +28,22 @@ func (c *Catalog) CheckAttempt(token uint64) error {
 		return ErrNotRestoring
 	}
 	return nil
+}
+
+// Closed reports whether an attempt to restore has begun, and none has ended since. c may be nil.
+func (c *Catalog) Closed() bool { return c != nil && c.Attempt != 0 && !c.Restored }
+
+// closeForRestore begins an attempt in a database that serves clients, and whose last attempt was previous, or 0.
+// It deletes nothing. The caller has catalogLock.
+func (c *coordinator) closeForRestore(previous uint64) error {
+	if c.catalog.Closed() || c.catalog.Attempt != previous {
+		return ErrSuperseded
+	}
+	return errorOf(c.freeze(func(shards []Shard, after store.Numbers) store.Status {
+		next := c.catalog.next()
+		next.Attempt, next.Restored = next.Version, false
+		return c.publish(next, after, nil, shards)
+	}))
 }
 
 // reset begins an attempt, and removes all items and messages. The caller has catalogLock.

@@ -37,8 +37,8 @@ func port(address string) string {
 }
 
 // locate sets n.identity to that of the directory, with the address at which the node runs now.
-// During a partition, a copy of the directory looks like a node that has moved. Only Bootstrap
-// accepts that risk, so the command lines of version 0.2.0 never do.
+// During a partition, a copy of the directory looks like a node that has moved. Only AllowMove and
+// Bootstrap accept that risk, so the command lines of version 0.2.0 never do.
 func (n *Node) locate() error {
 	c, last := &n.config, n.storage.Placement()
 	n.identity = n.storage.Identity()
@@ -54,14 +54,15 @@ func (n *Node) locate() error {
 		return &transport.Refusal{Cause: transport.Copied, Text: fmt.Sprintf("%s belongs to node %d at %s, not %s: it was copied or moved; %s",
 			c.Dir, n.identity.Node, stored, address, advice)}
 	}
+	mayMove := c.AllowMove || c.Bootstrap != 0
 	switch oldFormat := group.Predates(version, group.AddressChanges); {
-	case c.Advertise == "" && port(address) == port(stored) && (c.Bootstrap == 0 || oldFormat && (last == storage.Placement{} || !isIP(address))):
+	case c.Advertise == "" && port(address) == port(stored) && (!mayMove || oldFormat && (last == storage.Placement{} || !isIP(address))):
 		// Version 0.2.0 needed --advertise only once, so the stored address may still be the right one.
 		n.logger.Warn("keeping the stored address, although --cluster differs; a change needs --advertise, --bootstrap and format version 3", "address", stored)
 	case oldFormat:
 		return refuse(fmt.Sprintf("a cluster at format version %d cannot change addresses, so start it at its own address and run "+
 			"'weensydb cluster upgrade' first, or join with an empty directory", version))
-	case c.Bootstrap == 0:
+	case !mayMove:
 		return refuse("start it at its own address, or join with an empty directory. " +
 			"If it was moved, and no copy is left, add --bootstrap for one start; it needs --join")
 	case c.Advertise == "" && (last.Pinned || admin.CheckAddress(address) != nil):

@@ -53,6 +53,7 @@ type Config struct {
 	Shard     *int               // nil: that of the directory, or 0 if it is empty
 	Key       *transport.Key
 
+	AllowMove    bool // a member may start at a new address, as with Bootstrap
 	EnableShards bool // an empty node of a shard other than 0 enables shards, as part of its admission
 
 	ElectionTimeout time.Duration // 0: DefaultElectionTimeout

@@ -17,6 +17,7 @@ import (
 type createCommand struct {
 	Remote
 	RestoreFlags
+	AllowExisting bool `env:"-" help:"Succeed without a change if a node is already a member of a cluster."`
 }
 
 // Help returns the detailed help text.
@@ -39,6 +40,9 @@ Exit codes: 0 the cluster is ready; 1 a node is a member, the nodes cannot form 
 }
 
 func (c *createCommand) Run(s *session.Session) error {
+	if c.Restore != nil && c.AllowExisting {
+		return exit.Misused("--allow-existing does not apply to --restore")
+	}
 	if c.Restore != nil {
 		return c.restore(s)
 	}
@@ -47,7 +51,11 @@ func (c *createCommand) Run(s *session.Session) error {
 	}
 	return c.withKey(func(ctx context.Context, key *transport.Key) error {
 		creation := &admin.Creation{Nodes: c.addresses(), Key: key, Waiting: reportWaiting(s)}
-		if err := creation.Found(ctx); err != nil {
+		err := creation.Found(ctx)
+		if c.AllowExisting && errors.As(err, new(*admin.MemberError)) {
+			return s.Say("the cluster exists: "+textio.Line(err.Error()), nil)
+		}
+		if err != nil {
 			return c.explain(err)
 		}
 		status, err := creation.Await(ctx)

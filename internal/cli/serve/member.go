@@ -39,7 +39,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
 		Shard: m.shard, ElectionTimeout: m.electionTimeout, LeaseClock: m.leaseClock(), DrainTimeout: config.DrainTimeout,
 		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress, EnableShards: m.enableShards,
-		MaxMemory: p.maxMemory,
+		MaxMemory: p.maxMemory, AllowMove: m.allowMove,
 		Waiting: func(reason string) {
 			m.waiting.Store(&reason)
 			p.systemd.waiting(reason)
@@ -81,7 +81,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 const bootstrapRisk = "with --bootstrap, nodes that start without their disks create a second, empty cluster"
 
 // adviseOnBootstrap warns a member that has --bootstrap. The users of "cluster demo" cannot remove it,
-// and the Helm chart sets it by default.
+// and Helm charts before 0.8.0 set it by default.
 func (p *process) adviseOnBootstrap() {
 	switch {
 	case p.member.bootstrap == 0, os.Getenv(TetherVariable) != "":

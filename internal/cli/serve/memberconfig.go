@@ -37,6 +37,7 @@ type member struct {
 	bootstrap         int
 	shard             *int
 	enableShards      bool
+	allowMove         bool
 	keyFile           string
 	key               *transport.Key
 	electionTimeout   time.Duration
@@ -64,7 +65,7 @@ func (r *reader) member(o *Options) {
 				r.wrong(name, "needs --cluster")
 			}
 		}
-		for _, name := range []string{"enable-shards", "lease-reads"} {
+		for _, name := range []string{"enable-shards", "lease-reads", "allow-move"} {
 			if r.onOff(name) {
 				r.wrong(name, "needs --cluster")
 			}
@@ -90,6 +91,7 @@ func (r *reader) member(o *Options) {
 	}
 	r.checkElectionTimeout(m)
 	r.bootstrap(m)
+	m.allowMove = r.onOff("allow-move")
 	r.shard(m, errors.Is(err, storage.ErrEmpty))
 	r.peerAddresses(m, slices.Concat(o.Config.Weensy, o.Config.Memcache, []string{o.HTTP}))
 	if m.keyFile == "" {

@@ -10,7 +10,7 @@ import (
 // NeedRestart compares two decoded configuration files. It returns the sorted names of the settings
 // whose difference needs a restart of a server with data.
 func NeedRestart(started, now map[string]any) []string {
-	ignored := []string{"join", "bootstrap", "shard", "enable-shards"} // only for a node with an empty directory
+	ignored := []string{"join", "bootstrap", "allow-move", "shard", "enable-shards"} // they matter only at a start
 	switch was, is := isMember(started), isMember(now); {
 	case was && is:
 		ignored = append(ignored, "evict") // the cluster stores its policy

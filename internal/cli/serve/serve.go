@@ -56,6 +56,7 @@ type Command struct {
 	ClusterKey  string   `group:"Cluster:" placeholder:"FILE" help:"Key file of the cluster, written by 'weensydb cluster key new'."`
 	Join        []string `group:"Cluster:" placeholder:"ADDR" sep:"none" help:"Cluster addresses of the nodes, separated by commas; a host name stands for all its IP addresses. A node with an empty data directory joins the cluster through them. Repeatable."`
 	Bootstrap   string   `group:"Cluster:" placeholder:"N" help:"Create a new cluster of N voting nodes, 3 or 5, if every node in --join is reachable and has no data. Prefer 'weensydb cluster create'. Remove this flag once the cluster exists: nodes that start without their disks would create a second, empty cluster. A member needs it only for a start at a new address."`
+	AllowMove   onOff    `name:"allow-move" group:"Cluster:" help:"Let a member start at a new address, as --bootstrap does, but never create a cluster. No copy of its directory may be left."`
 	Shard       string   `group:"Cluster:" placeholder:"N" help:"The shard that a node with an empty data directory joins or creates, from 0 to 63. Later starts may omit it. Default: 0."`
 	Sharding    onOff    `name:"enable-shards" group:"Cluster:" help:"When this node creates a shard other than 0, enable shards if the cluster has none yet, as 'weensydb cluster shard enable' does. That cannot be undone."`
 	Advertise   string   `group:"Cluster:" placeholder:"ADDR" help:"Address at which the other nodes reach this one. It is stored for later starts. Default: the address of the cluster port."`

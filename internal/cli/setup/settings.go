@@ -47,7 +47,7 @@ var defaultSettings = []setting{
 // reservedSettings follow from the description, or contradict it.
 var reservedSettings = strings.Fields(`weensy memcache http socket-mode insecure config
 	tls-cert tls-key tls-client-ca tls-cert-optional auth-file quota-file
-	cluster cluster-key advertise join bootstrap shard enable-shards
+	cluster cluster-key advertise join bootstrap allow-move shard enable-shards
 	cache cache-file ssd ssd-min-value ssd-timeout`)
 
 func (r *reader) readSettings(memory *entry, entries []*entry) {

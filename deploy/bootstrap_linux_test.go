@@ -13,7 +13,7 @@ import (
 // checkJoinLists checks that shard 0 joins want addresses, and every other shard only those of shard 0.
 func (s shell) checkJoinLists(t *testing.T, chart string, shards, replicas, want int) error {
 	values := fmt.Sprintf("{mode: cluster, shards: %d, replicas: %d, tls: {enabled: false}}", shards, replicas)
-	out := s.wantRendered(t, chart, values, map[string]int{"--join=": shards, "--bootstrap=": shards})
+	out := s.wantRendered(t, chart, values, map[string]int{"--join=": shards, "--bootstrap": 0, "ALLOW_MOVE": shards, "kind: Job": 1})
 	for shard, rest := range strings.Split(out, "--join=")[1:] {
 		list, _, _ := strings.Cut(rest, "\n")
 		if got := strings.Count(list, ",") + 1; got != want {
@@ -27,12 +27,12 @@ func (s shell) checkJoinLists(t *testing.T, chart string, shards, replicas, want
 func TestChartJoinLists(t *testing.T) {
 	t.Parallel()
 	sh := helmShell(t, os.DevNull)
-	for _, c := range []struct{ shards, replicas, want int }{{1, 3, 3}, {3, 5, 15}, {22, 3, 64}} {
+	for _, c := range []struct{ shards, replicas, want int }{{1, 3, 3}, {3, 5, 15}, {22, 3, 63}} {
 		must(t, sh.checkJoinLists(t, "chart", c.shards, c.replicas, c.want))
 	}
-	sh.wantRendered(t, "chart", "{mode: cluster, shards: 2, bootstrap: false}", map[string]int{"--bootstrap=": 0})
+	sh.wantRendered(t, "chart", "{mode: cluster, shards: 2, bootstrap: false}", map[string]int{"ALLOW_MOVE": 0, "kind: Job": 0})
 	// As after an upgrade with --reuse-values.
-	sh.wantRendered(t, "chart", "{mode: cluster, bootstrap: null}", map[string]int{"--bootstrap=3": 1})
+	sh.wantRendered(t, "chart", "{mode: cluster, bootstrap: null}", map[string]int{"ALLOW_MOVE": 1, "kind: Job": 1})
 }
 
 func TestChartJoinMutantIsCaught(t *testing.T) {
@@ -40,7 +40,7 @@ func TestChartJoinMutantIsCaught(t *testing.T) {
 	sh, chart := helmShell(t, os.DevNull), t.TempDir()
 	must(t, os.CopyFS(chart, os.DirFS("chart")))
 	file := filepath.Join(chart, "templates", "_helpers.tpl")
-	mutant := strings.Replace(testutil.ReadSource(t, file), "mul $shards $replicas", "mul 1 $replicas", 1)
+	mutant := strings.Replace(testutil.ReadSource(t, file), "min $shards", "min 1", 1)
 	must(t, os.WriteFile(file, []byte(mutant), 0o600))
 	if sh.checkJoinLists(t, chart, 2, 3, 6) == nil {
 		t.Error("the mutant in which shard 0 lists only its own pods survives")
@@ -50,14 +50,20 @@ func TestChartJoinMutantIsCaught(t *testing.T) {
 // testLostVolumes installs two shards at once, and then erases shard 0, and finally all volumes.
 func testLostVolumes(n *namespace) {
 	const values, first, second = "mode=cluster,shards=2,shutdown.delaySeconds=0", "db-weensydb", "db-weensydb-shard1"
-	n.apply("install", values)
+	n.apply("install", values+",image.tag=misspelled")
+	n.apply("upgrade", values)
+	jobs := n.createJobs()
+	if len(jobs) != 1 {
+		n.Fatalf("after the repair of an installation, %d jobs create the cluster", len(jobs))
+	}
 	n.launchSet(second)
 	n.startServers()
-	n.runJob(get[struct{ Items []job }](n, "jobs").Items[0].Spec.Template)
-	for _, p := range n.launchSet(second) { // those that were refused before the job has run restart
-		p.server.Process.Kill()
-		p.server.Wait()
-		p.server = nil
+	for _, template := range jobs {
+		creator := &pod{labels: template.Metadata.Labels}
+		if from := get[networkPolicy](n, "networkpolicies/db-weensydb").Spec.Ingress[1].From; !from[1].PodSelector.selects(creator) {
+			n.Error("the job cannot reach the cluster port")
+		}
+		n.runJob(template) // again, as under Argo CD or in a new namespace
 	}
 	n.startSet(second)[0].waitForShards(2)
 
@@ -71,9 +77,13 @@ func testLostVolumes(n *namespace) {
 	n.killAll()
 	n.eraseVolumes(first)
 	n.eraseVolumes(second)
-	n.apply("upgrade", values+",bootstrap=false")
 	n.launchSet(second)
 	n.expectWaiting(n.launchSet(first), "the nodes in --join are empty")
+	for _, change := range []string{",image.tag=next", ""} {
+		if n.apply("upgrade", values+change); len(n.createJobs()) > 0 {
+			n.Error("an upgrade creates a second cluster")
+		}
+	}
 }
 
 func (n *namespace) eraseVolumes(set string) {

@@ -49,6 +49,24 @@ func (s shell) wantRendered(t *testing.T, chart, values string, want map[string]
 	return out
 }
 
+// Helm drops a key without a value from the values of a parent chart.
+func TestChartGrantsAllKeysOnlyExplicitly(t *testing.T) {
+	t.Parallel()
+	sh, parent := helmShell(t, os.DevNull), parentChart(t, "chart", "db")
+	withUser := func(name, prefixes string) {
+		values := fmt.Sprintf("db: {auth: {users: {%s: {rights: [read], prefixes: %s}}}}", name, prefixes)
+		must(t, os.WriteFile(filepath.Join(parent, "values.yaml"), []byte(values), 0o600))
+	}
+	for _, name := range []string{"app", "shop"} {
+		withUser(name, "")
+		if out, err := sh.render(t, parent, "{}"); err == nil || !strings.Contains(out, name+".prefixes must list") {
+			t.Errorf("%s with empty prefixes: %v\n%.300s", name, err, out)
+		}
+	}
+	withUser("shop", `["*"]`)
+	sh.wantRendered(t, parent, "{}", map[string]int{"shop.password": 1})
+}
+
 func TestChartAsDependency(t *testing.T) {
 	t.Parallel()
 	sh, parent := helmShell(t, os.DevNull), parentChart(t, "chart", "carts", "pages")
@@ -99,7 +117,7 @@ func TestChartConventions(t *testing.T) {
 		`"key":"disk"`: pods, `serviceAccountName: "db-weensydb"`: pods, "kind: ServiceAccount": 1, `{"role":"reader"}`: 1,
 		`"podAntiAffinity"`: servers, `"whenUnsatisfiable":"ScheduleAnyway"`: servers, `"weensydb/shard":"1"}},"maxSkew":1`: 1,
 		"type: LoadBalancer": 1, `{"scheme":"internal"}`: 1, `"exposed":"yes"`: 1, "nodePort: 31211": 1, "192.0.2.0/24": 1,
-		"name: TZ": servers, "emptyDir": servers, "mountPath: /scratch": servers, "- --bootstrap=3": servers,
+		"name: TZ": servers, "emptyDir": servers, "mountPath: /scratch": servers, "WEENSYDB_ALLOW_MOVE": servers,
 		"appProtocol: tls": 4, "appProtocol: https": 2, `"runAsUser":65532`: pods, "RetentionPolicy": 0,
 	})
 	if objects := strings.Count(out, "\nkind: "); strings.Count(out, "payments") != objects+pods {
@@ -125,8 +143,8 @@ func TestChartForGitOps(t *testing.T) {
 	command := regexp.MustCompile(`(?m)^(helm template .*) \| kubectl .*create`).FindStringSubmatch(page)[1]
 	secrets := sh.run(t, strings.NewReplacer("deploy/", "", "my-values.yaml", testutil.TempFile(t, "mode: cluster")).Replace(command))
 	mounted := regexp.MustCompile(`secretName: "(.*)"`).FindAllStringSubmatch(first, -1)
-	for _, name := range mounted {
-		if len(mounted) != 3 || !strings.Contains(secrets, "name: "+name[1]+"\n") {
+	for _, name := range mounted { // those of the servers, and the key of the job
+		if len(mounted) != 4 || !strings.Contains(secrets, "name: "+name[1]+"\n") {
 			t.Errorf("the recipe does not create %s, one of %d Secrets", name[1], len(mounted))
 		}
 	}

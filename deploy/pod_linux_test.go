@@ -317,13 +317,38 @@ func (n *namespace) startServers() []*pod { return n.startSet("db-weensydb") }
 func (n *namespace) startSet(setName string) []*pod {
 	n.Helper()
 	pods := n.launchSet(setName)
+	n.runCreateJobs()
 	for _, p := range pods {
 		testutil.Retry(n.T, p.ready)
 	}
 	return pods
 }
 
-// launchSet is startSet without the wait for readiness.
+// createJobs returns the jobs that create a cluster and have not succeeded, by name.
+func (n *namespace) createJobs() map[string]podTemplate {
+	type item struct {
+		job
+		Metadata struct{ Name string }
+		Status   struct{ Succeeded int }
+	}
+	pending := map[string]podTemplate{}
+	for _, j := range get[struct{ Items []item }](n, "jobs").Items {
+		if j.Spec.Template.Metadata.Labels["app.kubernetes.io/component"] == "create" && j.Status.Succeeded == 0 {
+			pending[j.Metadata.Name] = j.Spec.Template
+		}
+	}
+	return pending
+}
+
+func (n *namespace) runCreateJobs() {
+	n.Helper()
+	for name, template := range n.createJobs() {
+		n.runJob(template)
+		n.send("PATCH", "jobs/"+name+"/status", `{"status": {"succeeded": 1}}`)
+	}
+}
+
+// launchSet is startSet without the jobs and the wait for readiness.
 func (n *namespace) launchSet(setName string) (pods []*pod) {
 	n.Helper()
 	for i := range get[statefulSet](n, "statefulsets/"+setName).Spec.Replicas {

@@ -19,19 +19,8 @@ func testShards(n *namespace) {
 		first.expect("app", fmt.Sprintf("set k%d kept", i), "STORED")
 	}
 
-	n.apply("upgrade", values+",shards=2,priorityClassName=other")
-	n.apply("upgrade", values+",shards=2") // changes the pod of the job
-	jobs := get[struct{ Items []job }](n, "jobs").Items
-	if len(jobs) != 1 {
-		n.Fatalf("there are %d jobs", len(jobs))
-	}
-	enabler := &pod{labels: jobs[0].Spec.Template.Metadata.Labels}
-	if from := get[networkPolicy](n, "networkpolicies/db-weensydb").Spec.Ingress[1].From; !from[1].PodSelector.selects(enabler) {
-		n.Error("the job cannot reach the cluster port")
-	}
-	n.runJob(jobs[0].Spec.Template)
+	n.apply("upgrade", values+",shards=2")
 	added := n.startSet("db-weensydb-shard1")
-	n.runJob(jobs[0].Spec.Template)
 	first.waitForShards(2)
 	added[2].expect("app", "get k0", "kept")
 	for _, p := range []*pod{first, added[2]} {

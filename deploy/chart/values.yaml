@@ -20,8 +20,8 @@ replicas: null
 # cannot be undone. Before you lower it, empty the last shards with "weensydb cluster shard remove".
 shards: 1
 
-# Lets the pods found a cluster if all their volumes are empty. They cannot tell lost volumes from new
-# ones, so set it to false once the cluster runs. A change of namespace or clusterDomain needs true.
+# Lets a job create the cluster at the installation, and lets the pods keep their volumes under a new
+# namespace or clusterDomain. Pods that later lose all their volumes wait for a restore.
 bootstrap: true
 
 # Build the image from deploy/Dockerfile, and push it to your registry.
@@ -92,7 +92,7 @@ auth:
   # Without an existing Secret, the chart generates a password for each of these. null removes one.
   users:
     admin: {rights: [read, write, admin]}
-    app: {rights: [read, write]} # add prefixes: ["shop:"] to limit a user to some keys; the list must not be empty
+    app: {rights: [read, write], prefixes: ["*"]} # every user without admin needs prefixes, such as ["shop:"]; "*" is all keys
 
 clusterKey:
   existingSecret: "" # a Secret with a key file under the key cluster.key; default: a generated one
@@ -185,3 +185,6 @@ priorityClassName: ""
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+
+# Do not change it. It tells these defaults from the older ones that "helm upgrade --reuse-values" keeps.
+valuesVersion: 2

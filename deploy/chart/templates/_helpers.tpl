@@ -56,9 +56,9 @@ matchExpressions: [{key: weensydb/shard, operator: DoesNotExist}]
 {{- end }}
 
 {{/*
-The value of --join, for a list of the root context and a shard. Empty pods of shard 0 found a cluster
-only if every address answers and none is a member. So their list has the pods of all shards, up to
-the server's limit of 64. The name of a Service would omit the pods that are pending.
+The value of --join, for a list of the root context and a shard. A cluster is created only if every
+address of shard 0's list answers and none is a member. So that list has the pods of as many shards as fit
+in the server's limit of 64. The name of a Service would omit the pods that are pending.
 */}}
 {{- define "weensydb.join" -}}
 {{- $root := first . }}
@@ -66,7 +66,7 @@ the server's limit of 64. The name of a Service would omit the pods that are pen
 {{- $shards := empty (last .) | ternary (include "weensydb.shards" $root) 1 }}
 {{- $domain := include "weensydb.podDomain" $root }}
 {{- $addresses := list }}
-{{- range until (mul $shards $replicas | min 64 | int) }}
+{{- range until (mul (div 64 $replicas | min $shards) $replicas | int) }}
   {{- $set := include "weensydb.shardName" (list $root (div . $replicas)) }}
   {{- $addresses = append $addresses (printf "%s-%d.%s:6164" $set (mod . $replicas) $domain) }}
 {{- end }}

@@ -62,7 +62,7 @@
 {{- end }}
 
 {{- range .Values.extraEnv }}
-  {{- if regexMatch "^(POD_NAME|WEENSYDB_(CONFIG|DIR|CACHE|CACHE_FILE|SSD|CLUSTER|CLUSTER_KEY|JOIN|BOOTSTRAP|SHARD|ADVERTISE|TLS_CLIENT_CA))$" .name }}
+  {{- if regexMatch "^(POD_NAME|WEENSYDB_(CONFIG|DIR|CACHE|CACHE_FILE|SSD|CLUSTER|CLUSTER_KEY|JOIN|BOOTSTRAP|ALLOW_MOVE|SHARD|ADVERTISE|TLS_CLIENT_CA))$" .name }}
     {{- fail (printf "extraEnv must not set %s, which the chart controls" .name) }}
   {{- end }}
   {{- if regexMatch "^WEENSYDB_(MEMORY|MAX_ITEM_SIZE|DURABILITY|EVICT|ELECTION_TIMEOUT|LEASE_READS)$" .name }}
@@ -99,8 +99,20 @@
       {{- fail (printf "auth.users.%s: a prefix must have at most 250 bytes" $user) }}
     {{- end }}
   {{- end }}
-  {{- if and $grant $grant.prefixes (has "admin" $grant.rights) }}
-    {{- fail (printf "auth.users.%s: the admin right cannot be limited to prefixes" $user) }}
+  {{- if $grant }}
+    {{- $prefixes := $grant.prefixes | default list }}
+    {{- $isAdmin := has "admin" $grant.rights }}
+    {{- if and (has "*" $prefixes) (gt (len $prefixes) 1) }}
+      {{- fail (printf "auth.users.%s: the prefix * stands for all keys, and must be the only one" $user) }}
+    {{- end }}
+    {{- if and $isAdmin $prefixes (not (has "*" $prefixes)) }}
+      {{- fail (printf "auth.users.%s: the admin right cannot be limited to prefixes" $user) }}
+    {{- end }}
+    {{- /* Helm drops a key without a value, so a missing list may be a mistake. */}}
+    {{- $isUsed := and $.Values.auth.enabled (not $.Values.auth.existingSecret) }}
+    {{- if and $isUsed $.Values.valuesVersion (not $isAdmin) (not $prefixes) }}
+      {{- fail (printf "auth.users.%s.prefixes must list the user's key prefixes, or be [\"*\"] for all keys" $user) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- range $section := list "tls" "auth" }}

@@ -24,10 +24,8 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "weensydb.selector" . | nindent 14 }}
-        {{- if ne (include "weensydb.shards" .) "1" }}
         - podSelector:
             matchLabels: {{- include "weensydb.instance" . | nindent 14 }}
-              app.kubernetes.io/component: enable
-        {{- end }}
+              app.kubernetes.io/component: create
     {{- end }}
 {{- end }}

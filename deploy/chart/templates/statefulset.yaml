@@ -22,7 +22,11 @@ metadata:
   name: {{ include "weensydb.shardName" (list . $shard) | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "weensydb.labels" . | nindent 4 }}
-  annotations: {weensydb/mode: {{ .Values.mode }}}
+  annotations:
+    weensydb/mode: {{ .Values.mode }}
+    {{- with and (not $shard) (include "weensydb.createJob" .) }}
+    weensydb/create-job: {{ . }}
+    {{- end }}
 spec:
   replicas: {{ if .Values.backup.restore }}0{{ else }}{{ $replicas }}{{ end }}
   serviceName: {{ $name }}-pods
@@ -80,10 +84,7 @@ spec:
             - --join={{ include "weensydb.join" (list . $shard) }}
             {{- if $shard }}
             - --shard={{ $shard }}
-            {{- end }}
-            {{- if ne (toString .Values.bootstrap) "false" }}
-            # In every shard, it also lets a pod keep its volume under a new namespace or domain.
-            - --bootstrap={{ $replicas }}
+            - --enable-shards
             {{- end }}
             {{- end }}
             {{- if and (include "weensydb.archiving" .) (not (get (.Values.settings | default dict) "retain-log")) }}
@@ -98,6 +99,10 @@ spec:
             # For "weensydb cluster" commands under kubectl exec.
             - {name: WEENSYDB_CLUSTER, value: "127.0.0.1:6164"}
             - {name: WEENSYDB_CLUSTER_KEY, value: /secrets/cluster/cluster.key}
+            {{- if ne (toString .Values.bootstrap) "false" }}
+            # Lets a pod keep its volume under a new namespace or domain. An image before 0.8.0 would refuse the flag.
+            - {name: WEENSYDB_ALLOW_MOVE, value: "true"}
+            {{- end }}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}

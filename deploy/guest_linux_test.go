@@ -128,7 +128,7 @@ func installBundle(description string) string {
 			admin = "db1"
 			` + description + `' >cluster.toml
 		weensydb setup generate .
-		weensydb setup install - <bundles/db1
+		weensydb setup install --new-database - <bundles/db1
 	`
 }
 
@@ -159,6 +159,12 @@ func testSingleServer(t *testing.T, g *guest) {
 		weensydb setup install bundles/db1 | grep 'restart needed for idle-timeout'
 		systemctl restart weensydb
 		test "$(weensydb setup install bundles/db1)" = 'db1: up to date'`)
+	g.run(t, "wait for a lost disk", `
+		systemctl stop weensydb
+		mv /var/lib/weensydb/data /var/lib/weensydb/away
+		refused systemctl start weensydb
+		await logged weensydb 'data has no database'
+		mv -T /var/lib/weensydb/away /var/lib/weensydb/data`+readThroughProxy)
 	g.run(t, "restart the archiver after a panic", crash("weensydb-archive"))
 	g.run(t, "run the timers' services", admin+`
 		systemctl is-active weensydb-backup.timer

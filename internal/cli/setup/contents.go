@@ -27,6 +27,7 @@ const (
 	adminCertPath  = configDir + "/admin.pem"
 	backupCertPath = configDir + "/backup.pem"
 	archiveEnvPath = configDir + "/archive.env"
+	permitPath     = configDir + "/new-database" // while it exists, a single server may start without data
 	profilePath    = "/etc/profile.d/weensydb.sh"
 	scrapeCertPath = "/etc/prometheus/prometheus.pem"
 )
@@ -122,8 +123,23 @@ func (c *composer) addNode(n node) {
 		c.add(clusterKeyPath, forServices, c.secrets.clusterKey)
 	}
 	lacks := func(path string) bool { return !(&bundle{Files: c.files}).has(path) }
-	c.addTemplate(dropInPath(serverUnit), slices.DeleteFunc(slices.Clone(serverSecrets), lacks))
+	service := dropIn{Secrets: slices.DeleteFunc(slices.Clone(serverSecrets), lacks)}
+	if !c.isCluster() {
+		settings, err := parseConfig(config)
+		c.fail(err)
+		service.Dir = escapeInUnit.Replace(settings.dir())
+	}
+	c.addTemplate(dropInPath(serverUnit), service)
 }
+
+// A dropIn fills the template of dropInPath.
+type dropIn struct {
+	Secrets []string // the files that the service reads through its group
+	Dir     string   // of a single server, escaped
+}
+
+// escapeInUnit prepares text for the double quotes of an Environment line.
+var escapeInUnit = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%")
 
 func usersText(users []auth.Entry) string {
 	text := header
@@ -183,7 +199,7 @@ func (c *composer) addArchiver() {
 		lines = append(lines, v.Name+`="`+escapeValue.Replace(v.Value)+`"`)
 	}
 	c.addLines(archiveEnvPath, forRoot, lines)
-	c.addTemplate(dropInPath(archiverUnit), nil)
+	c.addTemplate(dropInPath(archiverUnit), dropIn{})
 	for _, unit := range []string{"weensydb-backup.service", backupTimer, "weensydb-verify.service", verifyTimer} {
 		c.addTemplate(unitPath(unit), nil)
 	}

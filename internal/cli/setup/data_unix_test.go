@@ -4,7 +4,11 @@ package setup
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +16,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -93,9 +98,48 @@ func TestSingleServerKeepsItsData(t *testing.T) {
 	h.wantControls()
 }
 
+// admitsServer runs the drop-in's check for data as systemd would, within the host's root.
+func (h *host) admitsServer() bool {
+	text := strings.ReplaceAll(h.text(dropInPath(serverUnit)), "\\\n", " ")
+	check := regexp.MustCompile(`Environment=(".*")\nExecStartPre=/bin/sh -c '(.*)'`).FindStringSubmatch(text)
+	if check == nil {
+		return true
+	}
+	variable, err := strconv.Unquote(strings.ReplaceAll(check[1], "%%", "%"))
+	must(h.t, err)
+	cmd := exec.Command("sh", "-c", strings.NewReplacer("$$", "$", permitPath, `"$PERMIT"`).Replace(check[2]))
+	cmd.Env = append(os.Environ(), strings.Replace(variable, "=", "="+h.root, 1), "PERMIT="+h.path(permitPath))
+	return cmd.Run() == nil
+}
+
+func TestSingleServerWaitsForItsData(t *testing.T) {
+	testutil.NeedTools(t, "sh")
+	const dir = stateDir + `/a "b" \ $c %d`
+	h, s := newHost(t, "db1"), generated(t, single+"[settings]\ndir = '"+dir+"'")
+	wantIn(t, h.install(s.bundle("db1"), consent{}), "has no data, and waits")
+	wantEqual(t, "a new machine serves", h.admitsServer(), false)
+
+	admitted, run := false, h.run
+	h.run = func(args ...string) (string, error) {
+		if slices.Equal(args, []string{"systemctl", "restart", serverUnit}) {
+			admitted = h.admitsServer()
+		}
+		return run(args...)
+	}
+	h.install(s.bundle("db1"), consent{NewDatabase: true})
+	wantEqual(t, "a new database starts", admitted, true)
+	must(t, h.serve(dir).Close())
+	wantEqual(t, "it starts again", h.admitsServer(), true)
+
+	must(t, os.RemoveAll(h.path(dir)))
+	wantEqual(t, "it serves without its disk", h.admitsServer(), false)
+	wantIn(t, h.install(s.bundle("db1"), consent{}), "has no data, and waits")
+	wantEqual(t, "it serves after an installation", h.admitsServer(), false)
+}
+
 func TestSingleServerDoesNotBecomeANode(t *testing.T) {
-	h, s := newHost(t, "db1"), newSite(t)
-	wantEqual(t, "output", h.update(s, single), "db1: installed\ndb1: started the server")
+	h, s := newHost(t, "db1"), generated(t, single)
+	wantIn(t, h.install(s.bundle("db1"), consent{NewDatabase: true}), "db1: started the server with a new database")
 	h.wantControls("restart weensydb.service")
 	db := h.serve(nodeDir)
 	wantIn(t, h.update(s, replaced(t, single, "3G", "6G")), "restart needed for memory;") // it may have clients

@@ -25,6 +25,7 @@ type consent struct {
 	RemoveUsers []string `env:"-" placeholder:"NAME" help:"Users made by hand that may lose their access."`
 	NewSecrets  bool     `env:"-" help:"Accept another CA or cluster key, although that cuts off their holders."`
 	AcceptOlder bool     `env:"-" help:"Accept a bundle from a copy of the description that lacks later changes."`
+	NewDatabase bool     `env:"-" help:"Start a single server that has no data. Otherwise it waits for a restore."`
 	Machine     string   `env:"-" placeholder:"NAME" help:"This machine's name, if its host name and DNS differ."`
 }
 
@@ -33,8 +34,9 @@ func (*installCommand) Help() string {
 	return `Run it as root, on a machine with the Debian package. It writes the bundle's files, mostly to ` +
 		`/etc/weensydb, and starts or reloads the services. After an error, the machine is as it was.
 
-It starts an empty node, which then joins its cluster or waits for 'weensydb cluster create'. It never starts or ` +
-		`restarts a server that has data, but says in every run whether that is needed. On a machine that is not a ` +
+It starts an empty node, which then joins its cluster or waits for 'weensydb cluster create'. A single server ` +
+		`without data waits for a restore or for --new-database. The command never starts or restarts a server that ` +
+		`has data, but says in every run whether that is needed. On a machine that is not a ` +
 		`node, it turns off the package's own server, unless that has data.
 
 It refuses a bundle that is older than the installed one, comes from an older copy of the description, is meant ` +
@@ -285,5 +287,6 @@ func (in *installation) fileChanges() (changes []change, err error) {
 		}
 		changes = append(changes, c)
 	}
+	changes = append(changes, removal(in.path(permitPath))) // a killed run may have left it
 	return in.rememberRunning(changes), nil
 }

@@ -157,6 +157,8 @@ func (s *services) updateServer() error {
 	isStale := slices.Contains(s.changed, configPath) || slices.Contains(s.changed, dropInPath(serverUnit))
 	isNew := s.previous == nil || s.before.path != s.after.path
 	switch inUse := s.after.hasData() || !isNew && s.after.kind == emptyServer && u.active; {
+	case s.wanted.text("cluster") == "" && s.after.kind == noData:
+		return s.startWithoutData(u, isStale)
 	case inUse && !u.active:
 		s.tell("the server is stopped; start it with 'systemctl start weensydb'")
 	case inUse && len(s.pending) > 0:
@@ -171,6 +173,27 @@ func (s *services) updateServer() error {
 		return s.control(u, "restart", "--no-block") // it is not ready until it is a member
 	}
 	return nil
+}
+
+// startWithoutData starts a single server, which its unit holds back unless the operator asks for a new database.
+func (s *services) startWithoutData(u *unitState, isStale bool) error {
+	if !s.NewDatabase {
+		s.tell("the server has no data, and waits; restore a backup, or for a new database repeat this command with " +
+			"--new-database")
+		if u.active && !isStale {
+			return nil
+		}
+		return s.control(u, "restart", "--no-block")
+	}
+	permit := change{path: s.path(permitPath), content: header, mode: forAll.mode(), group: anyGroup, dirMode: 0o755}
+	if err := s.apply([]change{permit}); err != nil {
+		return err
+	}
+	s.tell("started the server with a new database")
+	if err := s.control(u, "restart"); err != nil {
+		return err
+	}
+	return s.apply([]change{removal(permit.path)})
 }
 
 // withdraw stops and disables the units that a failed installation has started or enabled.

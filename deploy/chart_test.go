@@ -236,7 +236,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"{mode: cache, archive: {enabled: true, claim: a}}": "a cache has no log",
 
 		"auth: {users: {app: {prefixes: []}}}":           "/auth/users/app/prefixes",
-		"auth: {users: {app: {prefixes: null}}}":         "auth.users.app.prefixes must list",
+		"auth: {users: {app: {prefixes: null}}}":         "/auth/users/app/prefixes",
 		`auth: {users: {app: {prefixes: ["*", a]}}}`:     "must be the only one",
 		`auth: {users: {app: {prefixes: ["\u00a0"]}}}`:   "/auth/users/app/prefixes/0",
 		"commonLabels: {app.kubernetes.io/instance: a}":  "must not set",

@@ -27,10 +27,13 @@ func parentChart(t *testing.T, chart string, aliases ...string) string {
 	dir := t.TempDir()
 	must(t, os.CopyFS(filepath.Join(dir, "charts", "weensydb"), os.DirFS(chart)))
 	text := "apiVersion: v2\nname: app\nversion: 1.0.0\ndependencies:\n"
+	values := ""
 	for _, alias := range aliases {
+		values += alias + ": {auth: {users: {app: {prefixes: [app]}}}}\n"
 		text += fmt.Sprintf("- {name: weensydb, version: '*', alias: %s, condition: %[1]s.enabled}\n", alias)
 	}
 	must(t, os.WriteFile(filepath.Join(dir, "Chart.yaml"), []byte(text), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "values.yaml"), []byte(values), 0o600))
 	return dir
 }
 
@@ -59,12 +62,13 @@ func TestChartGrantsAllKeysOnlyExplicitly(t *testing.T) {
 	}
 	for _, name := range []string{"app", "shop"} {
 		withUser(name, "")
-		if out, err := sh.render(t, parent, "{}"); err == nil || !strings.Contains(out, name+".prefixes must list") {
+		others := map[string]string{"app": "{}", "shop": "db: {auth: {users: {app: {prefixes: [a]}}}}"}
+		if out, err := sh.render(t, parent, others[name]); err == nil || !strings.Contains(out, name+".prefixes must list") {
 			t.Errorf("%s with empty prefixes: %v\n%.300s", name, err, out)
 		}
 	}
-	withUser("shop", `["*"]`)
-	sh.wantRendered(t, parent, "{}", map[string]int{"shop.password": 1})
+	withUser("app", `["*"]`)
+	sh.wantRendered(t, parent, "{}", map[string]int{"app.password": 1})
 }
 
 func TestChartAsDependency(t *testing.T) {

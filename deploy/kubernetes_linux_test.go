@@ -163,6 +163,7 @@ func testSingleNode(n *namespace) {
 		}
 	}
 	n.expectRefusal("upgrade", "mode=cluster", "mode cannot change")
+	n.expectRefusal("upgrade", "fullnameOverride=other", "the name cannot change")
 }
 
 // testArchiver runs the archiver with TLS and a login, and restores in its pod.

@@ -4,7 +4,7 @@
 
 # Objects are named RELEASE-weensydb. nameOverride replaces "weensydb" there and in the label
 # app.kubernetes.io/name. fullnameOverride replaces the whole name. Each further alias of this chart
-# needs one of them. Do not set or change them after the installation: renamed pods get empty volumes.
+# needs one of them. They cannot change after the installation, because renamed pods get empty volumes.
 nameOverride: ""
 fullnameOverride: ""
 commonLabels: {} # for all objects and pods
@@ -92,7 +92,9 @@ auth:
   # Without an existing Secret, the chart generates a password for each of these. null removes one.
   users:
     admin: {rights: [read, write, admin]}
-    app: {rights: [read, write], prefixes: ["*"]} # every user without admin needs prefixes, such as ["shop:"]; "*" is all keys
+    # Add prefixes: ["shop:"] to limit a user to some keys; ["*"] stands for all. If this chart is a dependency,
+    # every user without the admin right needs prefixes.
+    app: {rights: [read, write]}
 
 clusterKey:
   existingSecret: "" # a Secret with a key file under the key cluster.key; default: a generated one
@@ -185,6 +187,3 @@ priorityClassName: ""
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
-
-# Do not change it. It tells these defaults from the older ones that "helm upgrade --reuse-values" keeps.
-valuesVersion: 2

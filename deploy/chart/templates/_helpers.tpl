@@ -22,6 +22,11 @@ an alias, because a release with another name would start with empty volumes.
 {{- .Values.nameOverride | default ($renamed | ternary .Chart.Name "weensydb") }}
 {{- end }}
 
+{{/* Identifies this chart within its release, whatever the names of its objects. */}}
+{{- define "weensydb.owner" -}}
+{{ .Release.Name }}/{{ dir .Template.BasePath }}
+{{- end }}
+
 {{- define "weensydb.replicas" -}}
 {{ .Values.replicas | default (eq .Values.mode "cluster" | ternary 3 1) | int }}
 {{- end }}

@@ -108,9 +108,9 @@
     {{- if and $isAdmin $prefixes (not (has "*" $prefixes)) }}
       {{- fail (printf "auth.users.%s: the admin right cannot be limited to prefixes" $user) }}
     {{- end }}
-    {{- /* Helm drops a key without a value, so a missing list may be a mistake. */}}
+    {{- /* Helm drops a key without a value from a parent chart's values, so a missing list may be a mistake. */}}
     {{- $isUsed := and $.Values.auth.enabled (not $.Values.auth.existingSecret) }}
-    {{- if and $isUsed $.Values.valuesVersion (not $isAdmin) (not $prefixes) }}
+    {{- if and $isUsed (not $.Chart.IsRoot) (not $isAdmin) (not $prefixes) }}
       {{- fail (printf "auth.users.%s.prefixes must list the user's key prefixes, or be [\"*\"] for all keys" $user) }}
     {{- end }}
   {{- end }}
@@ -154,6 +154,14 @@
   {{- end }}
   {{- if and $backup.restore .spec.replicas }}
     {{- fail "backup.restore would stop the running servers: restore into a new release" }}
+  {{- end }}
+{{- else }}
+  {{- if and .Release.IsUpgrade (ne $mode "cache") }}
+    {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+      {{- if eq (dig "metadata" "annotations" "weensydb/owner" "" .) (include "weensydb.owner" $) }}
+        {{- fail (printf "the name cannot change from %s to %s, because renamed pods get empty volumes: restore nameOverride and fullnameOverride" .metadata.name $name) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- if eq $mode "cluster" }}

@@ -24,6 +24,9 @@ metadata:
   labels: {{- include "weensydb.labels" . | nindent 4 }}
   annotations:
     weensydb/mode: {{ .Values.mode }}
+    {{- if not $shard }}
+    weensydb/owner: {{ include "weensydb.owner" . | quote }}
+    {{- end }}
     {{- with and (not $shard) (include "weensydb.createJob" .) }}
     weensydb/create-job: {{ . }}
     {{- end }}

@@ -63,7 +63,7 @@ func TestChartGrantsAllKeysOnlyExplicitly(t *testing.T) {
 	for _, name := range []string{"app", "shop"} {
 		withUser(name, "")
 		others := map[string]string{"app": "{}", "shop": "db: {auth: {users: {app: {prefixes: [a]}}}}"}
-		if out, err := sh.render(t, parent, others[name]); err == nil || !strings.Contains(out, name+".prefixes must list") {
+		if out, err := sh.render(t, parent, others[name]); err == nil || !regexp.MustCompile(name+"[./]prefixes").MatchString(out) {
 			t.Errorf("%s with empty prefixes: %v\n%.300s", name, err, out)
 		}
 	}

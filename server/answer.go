@@ -73,7 +73,7 @@ func (s *Session) answer() {
 		s.start(helpReply{})
 	case wire.Protocol:
 		if len(s.req.Arg) > 0 {
-			s.answerLoginQuery()
+			s.line(s.env.answerLoginQuery(s.req.Arg))
 			break
 		}
 		s.idle.dialect = wire.Dialect(s.req.Delta)

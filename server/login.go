@@ -308,12 +308,11 @@ func (s *Session) refuseAnonymous() {
 }
 
 // answerLoginQuery tells a proxy whether a first set that names a user is a login.
-func (s *Session) answerLoginQuery() {
-	if s.env.Guard.HasPassword(s.req.Arg) {
-		s.line("OK")
-	} else {
-		s.line("NOT_FOUND")
+func (e *env) answerLoginQuery(user []byte) string {
+	if e.Guard.HasPassword(user) {
+		return "OK"
 	}
+	return "NOT_FOUND"
 }
 
 // answerLogin replies to an Auth that has succeeded, or to Mechanisms.

@@ -145,6 +145,7 @@ func TestClientCertificates(t *testing.T) {
 	with(ca.Issue("app")).ask(t, asciiLogin("root stale"), authFailure)
 	with(ca.Issue("app")).ask(t, "mg auth\r\n"+asciiLogin("app store")+"mg auth v\r\n", "EN\r\nSTORED\r\nVA 9\r\napp store\r\n")
 	with(ca.Issue("app")).ask(t, asciiLogin("machine room")+"mg auth s\r\n", "STORED\r\nHD s12\r\n")
+	with(ca.Issue("app")).ask(t, asciiLogin("root "+strings.Repeat("x", 257))+"mg auth s\r\n", "STORED\r\nHD s262\r\n")
 
 	db.reloadUsers(t, "root secret read,write,admin")
 	machine.expectEOF(t)

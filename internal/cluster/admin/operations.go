@@ -217,7 +217,7 @@ type TransferReply struct{ Leader uint64 }
 // A RemoveRequest removes a node.
 type RemoveRequest struct {
 	ID    uint64
-	Force bool // even if a single voter remains
+	Force bool `json:",omitempty"` // even if a single voter remains
 }
 
 // A RemoveReply names the node that was removed.

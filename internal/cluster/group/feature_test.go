@@ -28,6 +28,8 @@ var releasedFeatures = map[string]int{
 	"UniformShards":  7,
 	"Jobs":           8,
 	"Attempts":       9,
+	"Protection":     10,
+	"ClosedRestore":  10,
 }
 
 // declaredFeatures reads the table of features from the source, because reflection cannot list constants.

@@ -148,7 +148,7 @@ func testSingleNode(n *namespace) {
 		n.Error("a removed user keeps its password")
 	}
 	p.updateSecrets()
-	testutil.Eventually(n.T, "the users are reloaded", func() bool { return p.logged("reloaded") })
+	testutil.Eventually(n.T, "the users are reloaded", func() bool { return p.logged("reloaded users") })
 	p.expect("shop", "set shop:k v", "STORED")
 	p.expect("shop", "set k v", "permission denied")
 	p.expect("prometheus", "get k", "permission denied")

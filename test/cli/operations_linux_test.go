@@ -49,11 +49,11 @@ func TestServeReload(t *testing.T) {
 	check(t, os.WriteFile(users, []byte("# users\nbob\n"), 0o600))
 	c.Signal(syscall.SIGHUP)
 	c.Expect(`ERROR.*reload failed.*users: line 2`)
-	login("alice one", "OK", "first")
+	login("alice one", "OK", "second")
 
 	authtest.Write(t, users, "bob two read")
 	c.Signal(syscall.SIGHUP)
-	c.Expect(`INFO.*reloaded`)
+	c.Expect(`INFO.*reloaded users`)
 	login("bob two", "OK", "second")
 	login("alice one", "CLIENT_ERROR authentication failure", "second")
 }

@@ -61,7 +61,7 @@ func TestProxyReplacesHAProxy(t *testing.T) {
 	s.run("app", listener, `..."haproxy"...`)
 
 	s.run("ops", `sed -i 's/, "db2", "db3"//; s/4G/16M/; s/1G/1M/' cluster.toml`)
-	s.run("ops", "weensydb setup generate . --moved-or-lost db1,db2,db3 && ssh db1 weensydb setup install - <bundles/db1", "...")
+	s.run("ops", "weensydb setup generate . --moved-or-lost db1,db2,db3 && ssh db1 weensydb setup install --new-database - <bundles/db1", "...")
 	s.run("ops", install, "app: installed", "app: restarted weensydb-proxy.service...")
 	s.run("app", listener, `..."weensydb"...`)
 	s.run("app", "test ! -e /etc/weensydb/haproxy.cfg")

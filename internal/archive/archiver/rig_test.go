@@ -37,6 +37,7 @@ type rig struct {
 func simulate(t *testing.T, test func(r *rig)) {
 	t.Parallel()
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.TrustAnyClock = true
 		r := &rig{t: t, cluster: c, node: c.Add(), store: &archivetest.Memory{Latency: 25 * time.Millisecond}}
 		r.node.Config.Memory = 16 << 20 // it retains 2 MiB
 		r.startNode()

@@ -132,6 +132,10 @@ func (w *watcher) step(s *Session) {
 		if !w.midEvent() && !w.load(s, event) {
 			return
 		}
+		if len(w.whole.Changes) == 0 {
+			s.out.buf = wire.AppendNumbers(s.out.buf, "PROGRESS", event.Position)
+			break
+		}
 		complete := w.putChange(s, &w.whole)
 		if !complete {
 			return

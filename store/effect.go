@@ -46,6 +46,7 @@ type Effect struct {
 	chain    int      // which of its stripe's chains has been prepared for it
 	same     bool     // the value is the one that the item has
 	asRetime bool     // it is a Put that is logged as a Retime; see retime.go
+	extends  bool     // it is a parsed Retime that is known to extend the life of its item
 
 	spareCAS bool // the item gets a CAS field although its token is the position; see casfield.go
 }

@@ -69,6 +69,9 @@ func (e *Effect) recordSize() int {
 	if has&recordkind.Expiry != 0 {
 		n += binread.UvarintSize(uint64(e.Item.Expiry))
 	}
+	if e.padsExpiry() {
+		n++
+	}
 	if has&recordkind.Value != 0 {
 		n += binread.UvarintSize(uint64(e.ValueLen())) + e.ValueLen()
 	}
@@ -97,6 +100,10 @@ func (r *Record) AppendTo(dst []byte) []byte {
 		}
 		if has&recordkind.Expiry != 0 {
 			dst = binary.AppendUvarint(dst, uint64(e.Item.Expiry))
+		}
+		if e.padsExpiry() {
+			dst[len(dst)-1] |= 0x80
+			dst = append(dst, 0)
 		}
 		if has&recordkind.Value != 0 {
 			dst = e.AppendValue(binary.AppendUvarint(dst, uint64(e.ValueLen())))

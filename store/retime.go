@@ -2,8 +2,12 @@ package store
 
 import "weensydb/internal/core/storehook"
 
-// With short touches, a request that only replaces one expiry time by another is logged as a Retime,
-// without the value. In memory its effect remains a Put, so observers get the whole item.
+// With short touches, a request that only extends the life of an item is logged as a Retime, without the
+// value. In memory its effect remains a Put, so observers get the whole item. A watch that reads a Retime from
+// the log takes the value from the present item; onlyRetimes has the conditions that it relies on.
+//
+// Releases before 0.8.0 logged Retimes without those conditions. One that meets them has a redundant last byte in
+// its expiry time, which all releases accept.
 //
 // A replay must still have the item when it reaches the Retime, although it reclaims expired items by
 // the times of the records. Two rules ensure that:
@@ -17,11 +21,39 @@ import "weensydb/internal/core/storehook"
 func init() {
 	storehook.SetShortTouches = func(t storehook.Table, on bool) { t.(*Table).shortTouches.Store(on) }
 	storehook.TakeLostTouches = func(t storehook.Table) uint64 { return t.(*Table).lostTouches.Swap(0) }
+	storehook.Extends = func(r storehook.Record) bool { return r.(*Record).Effects[0].extends }
+	storehook.CopyItem = func(t storehook.Table, key []byte) ([]byte, uint64, bool) { return t.(*Table).copyItem(key) }
 }
 
-// onlyRetimes reports whether e replaces the expiry time of cur by another, and changes nothing else.
+// onlyRetimes reports whether e may be logged as a Retime. It must change nothing but the expiry time of cur. That
+// time must not become earlier, or a watcher that skips the touch would keep the item for too long. The token must
+// be below the position of the touch, so that a higher one proves a later write.
 func (e *Effect) onlyRetimes(cur *view) bool {
-	return e.same && cur.Expiry != Never && e.Item.Expiry != Never && e.Item.Won == cur.Won
+	if !e.same || e.Item.Won != cur.Won || cur.Expiry == Never || e.Item.Expiry == Never {
+		return false
+	}
+	return e.Item.Expiry >= cur.Expiry && cur.CAS <= cur.position
+}
+
+// padsExpiry reports whether the expiry time of e is encoded with a redundant byte.
+func (e *Effect) padsExpiry() bool { return e.asRetime || e.extends }
+
+// copyItem implements storehook.CopyItem.
+func (t *Table) copyItem(key []byte) (record []byte, position uint64, served bool) {
+	i, tag := t.place(key)
+	s := &t.stripes[i]
+	s.mu.Lock()
+	defer s.unlock(t)
+	if !t.access.Load().serves(key) {
+		return nil, 0, false
+	}
+	floor, v := t.floor.Load(), &s.scanned
+	if _, found := s.find(t.arena, key, tag, v); !found || v.position < floor {
+		return nil, max(s.newest, floor), true
+	}
+	put := Effect{Kind: Put, Key: key, Item: v.Item, arena: t.arena, parts: [2]piece{v.value}}
+	r := Record{Effects: []Effect{put}}
+	return r.AppendTo(make([]byte, 0, r.Size())), v.position, true
 }
 
 // loggedKind returns the kind that e has in the log.

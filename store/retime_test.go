@@ -12,7 +12,21 @@ import (
 )
 
 // retimeOfK is the stored form of a touch of "k" until 5000, at evictingNow.
-const retimeOfK = "\xe8\x07\x0c\x01k\x88\x27"
+const retimeOfK = "\xe8\x07\x0c\x01k\x88\xa7\x00"
+
+// oldRetimeOfK is that of releases before 0.8.0.
+const oldRetimeOfK = "\xe8\x07\x0c\x01k\x88\x27"
+
+func TestBothFormsOfRetimeAreParsed(t *testing.T) {
+	for _, data := range []string{retimeOfK, oldRetimeOfK} {
+		r, err := ParseRecord([]byte(data))
+		testutil.Must(t, err)
+		same := string(r.AppendTo(nil)) == data && r.Size() == len(data)
+		if !same || r.Effects[0].Item.Expiry != 5000 || storehook.Extends(&r) != (data == retimeOfK) {
+			t.Errorf("%q is parsed as %+v", data, r)
+		}
+	}
+}
 
 func TestWhichTouchesAreShort(t *testing.T) {
 	e := newEvictingTable(t, EvictNone)
@@ -27,7 +41,8 @@ func TestWhichTouchesAreShort(t *testing.T) {
 			short  bool
 		}{
 			{"touch", 2000, touch, true},
-			{"earlier time", 9000, touch, true},
+			{"same time", 5000, touch, true},
+			{"earlier time", 9000, touch, false},
 			{"gat", 2000, Request{Op: Get, Touch: true, Expiry: 5000}, true},
 			{"first time", Never, touch, false},
 			{"no more time", 2000, Request{Op: Touch}, false},

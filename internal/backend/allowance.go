@@ -58,7 +58,7 @@ func (q *Query) WithinAllowance(answer func()) {
 // DropAnswer releases the lists of an answer.
 func (q *Query) DropAnswer() {
 	q.Locks, q.Waiters, q.Mailboxes, q.Prepared = nil, nil, nil, nil
-	q.Entries, q.keys = nil, nil
+	q.Entries, q.keys, q.Record = nil, nil, nil
 	q.Cursor.Page, q.Cursor.Holder = nil, nil
 }
 

@@ -25,6 +25,8 @@ const (
 	Clock                 // Database, Process, Clock and RetainedLog
 
 	RecordBackup // nothing: it stores the present time as that of the last verified backup
+
+	Item // Key; Record, as from storehook.CopyItem. Only a shard asks it, of another; see watch.Config.ReadMoved.
 )
 
 // A Query is a call other than a request: one page of a listing, statistics, or a setting.
@@ -39,6 +41,7 @@ type Query struct {
 	Cursor     store.Cursor
 	Memory     int64
 	Tour       Tour
+	Key        []byte
 
 	// Allowance, unless it is 0, limits the AnswerBytes. A larger answer is dropped: Err is then
 	// ErrAllowance, Need has its size, and the Query can be repeated as it is.
@@ -72,6 +75,7 @@ type Query struct {
 	Mailboxes []lock.Mailbox
 	Prepared  []store.Holding
 	More      bool // false if the Cursor had no further page
+	Record    []byte
 
 	Entries  []Entry
 	Examined int // items in the bucket, with or without the prefix

@@ -37,6 +37,7 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 	}
 	config := n.config.Engine
 	config.Lacks = n.formatLacks
+	config.ReadMoved = n.gateway.ReadMoved
 	e := engine.New(config, roundLog{n.replica.Rounds(), w})
 	e.Table().SetEviction(w.eviction())
 	read := history.RecoverCurrent

@@ -187,14 +187,11 @@ func (w *tableWorker) setFormat(version int) {
 	if w.format.Swap(int64(version)) == int64(version) {
 		return
 	}
-	if w.node.config.Engine.ShortTouches && !w.shortTouches() {
-		w.node.logger.Warn("--short-touches has no effect until you run 'weensydb cluster upgrade'", "format", version)
-	}
 	w.withEngine(func(e *engine.Engine) { e.SetShortTouches(w.shortTouches()) })
 }
 
 func (w *tableWorker) shortTouches() bool {
-	return w.node.config.Engine.ShortTouches && group.Supports(int(w.format.Load()), group.ShortTouches)
+	return w.node.config.Engine.ShortTouches && group.Supports(int(w.format.Load()), group.WatchedTouches)
 }
 
 // withEngine calls f, unless there is no Table.

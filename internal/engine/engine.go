@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"math"
 	"math/rand/v2"
@@ -22,7 +23,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, Trusted and SystemClock must be set.
+// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, ReadMoved, Trusted and SystemClock must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -57,6 +58,9 @@ type Config struct {
 	// lock.SendAfter, and otherwise ends with backend.OldFormat.
 	Lacks func(lock.Op) bool
 
+	// ReadMoved is watch.Config.ReadMoved, for a member of a cluster.
+	ReadMoved func(ctx context.Context, key []byte) (record []byte, err error)
+
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases
 	Logger  *slog.Logger
@@ -90,7 +94,8 @@ type Engine struct {
 	sink    atomic.Pointer[imageSink] // of the snapshot in progress, or nil
 	watches atomic.Pointer[watch.Hub] // from Start until Stop; nil in a cache
 
-	sizes sizeHistory
+	sizes     sizeHistory
+	readMoved func(context.Context, []byte) ([]byte, error) // or nil
 
 	gate     *admission.Gate
 	door     overload.Door
@@ -147,6 +152,7 @@ func New(c Config, log Log) *Engine {
 		capturing: make(chan struct{}, 1),
 		resized:   c.Resized,
 		lacks:     c.Lacks,
+		readMoved: c.ReadMoved,
 		quotas:    c.Quotas,
 		divider:   divider,
 		ssd:       c.ssd,

@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
+	"weensydb/internal/core/storehook"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -65,6 +66,12 @@ func (e *Engine) query(q *backend.Query) {
 	case backend.Page:
 		q.More = e.table.Next(&q.Cursor, e.Present())
 		position = q.Cursor.Position
+	case backend.Item:
+		var served bool
+		q.Record, position, served = storehook.CopyItem(e.table, q.Key)
+		if !served {
+			q.Err = backend.ErrSharded
+		}
 	default:
 		e.queryNode(q)
 		return

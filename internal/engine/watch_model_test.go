@@ -248,10 +248,6 @@ func (w *watchWorld) excused(err error, m *mirror, after uint64) (lacks bool) {
 		e := parsed.Effects[0]
 		prepared[string(e.Key)] = prepared[string(e.Key)] || e.Kind == store.Promise
 		lacks = first && r.Previous > after || e.Kind == store.Committed && r.Position > after && !prepared[string(e.Key)]
-		if e.Kind == store.Retime && r.Position > after && m.selects(string(e.Key)) {
-			w.seen["short touch"]++
-			lacks = true
-		}
 		first = false
 		return !lacks
 	})
@@ -273,12 +269,34 @@ func (w *watchWorld) resume(m *mirror) error {
 	if w.excused(err, m, r.After) {
 		return nil
 	}
-	if want := withChanges(m.history[i+1:]); err != nil || got[0].Position != r.After || len(got[0].Changes) > 0 ||
+	if want := w.withoutSuperseded(withChanges(m.history[i+1:])); err != nil || got[0].Position != r.After || len(got[0].Changes) > 0 ||
 		!slices.EqualFunc(withChanges(got), want, func(a, b watch.Event) bool { return reflect.DeepEqual(a, b) }) {
 		return fmt.Errorf("after %d the log gives %+v (%v), want %+v", r.After, got, err, want)
 	}
 	w.seen["resumed"]++
 	return nil
+}
+
+// withoutSuperseded removes the short touches whose items a later event stores, deletes or flushes.
+func (w *watchWorld) withoutSuperseded(events []watch.Event) (kept []watch.Event) {
+	short := map[uint64]bool{}
+	w.db.log.ReadFrom(0)(func(r watch.Record) bool {
+		parsed, _ := store.ParseRecord(r.Data)
+		short[r.Position] = parsed.Effects[0].Kind == store.Retime
+		return true
+	})
+	for i, e := range events {
+		replaces := func(c watch.Change) bool { return c.Kind == watch.Flush || string(c.Key) == string(e.Changes[0].Key) }
+		supersedes := func(later watch.Event) bool { return !short[later.Position] && slices.ContainsFunc(later.Changes, replaces) }
+		if short[e.Position] && slices.ContainsFunc(events[i+1:], supersedes) {
+			continue
+		}
+		if short[e.Position] {
+			w.seen["short touch"]++
+		}
+		kept = append(kept, e)
+	}
+	return kept
 }
 
 // restart closes the database, kills it or cuts its power. In the last two cases the disk has been

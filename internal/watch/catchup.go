@@ -54,9 +54,12 @@ func (w *watcher) readPage(r *replay) (first Event, rest *cursor, err error) {
 }
 
 // awaitReader waits for a turn to read the log. Unless it fails, the caller must call endReader.
-func (h *Hub) awaitReader(ctx context.Context) error {
+func (h *Hub) awaitReader(ctx context.Context) error { return h.awaitTurn(ctx, h.readers) }
+
+// awaitTurn puts a token into turns.
+func (h *Hub) awaitTurn(ctx context.Context, turns chan<- struct{}) error {
 	select {
-	case h.readers <- struct{}{}:
+	case turns <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -94,6 +97,9 @@ func (h *Hub) explain(ctx context.Context, err error) error {
 func (w *watcher) deliverPage(event Event, rest *cursor) (complete bool, err error) {
 	defer w.hub.detach(rest)
 	for err = w.start(); err == nil && len(event.Changes) > 0; {
+		if event, err = w.hub.resolve(w.ctx, event); err != nil {
+			break
+		}
 		if err = w.deliver(event); err == nil {
 			event, err = w.hub.nextHeld(rest)
 		}

@@ -46,8 +46,9 @@
 //
 // The commit of a prepared transaction is logged by name only. Its effects come from the prepare
 // record, for which the reader searches backwards if necessary. If that record is gone, the watch ends
-// with ErrCompacted, because the commit may have changed watched keys. So does a store.Retime of a
-// watched key: an event has the whole item, whose value may have left both the log and the Table.
+// with ErrCompacted, because the commit may have changed watched keys.
+//
+// A short touch is logged without its value, which the watcher takes from the present item; see touch.go.
 //
 // # Records
 //
@@ -56,6 +57,6 @@
 // # Locks
 //
 // Hub.mu is taken after the Table's locks. While it is held, the Hub calls only the Budget and
-// Table.Observe, which take no lock. The Hub never uses the Table's Arena outside the observer, so a
-// watch may outlive it.
+// Table.Observe, which take no lock. Hub.copying is taken before them. The Hub does not use the
+// Table's Arena after Stop, so a watch may outlive it.
 package watch

@@ -47,6 +47,11 @@ const (
 	Reached    // the Event only reports progress, because of a Goal
 
 	Deferred // the Change only has a Stub, which front ends replace
+
+	// These stand for a store.Retime until the Hub replaces them; see touch.go.
+	extension  // it has not shortened the life of its item
+	retime     // it may have
+	superseded // a later change of its item is known
 )
 
 // The annotations that every watcher receives.

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,7 +22,7 @@ const (
 	// reportPolls is how many milliseconds Report waits for a watcher that does not read.
 	reportPolls = 100
 
-	// maxReaders is how many watchers read the log at a time.
+	// maxReaders is how many watchers read the log at a time, and how many read the item of a short touch.
 	maxReaders = 2
 )
 
@@ -52,6 +53,10 @@ type Config struct {
 	Budget Budget
 	Logger *slog.Logger
 
+	// ReadMoved reads a key that the Table, as a shard, does not serve. It returns the committed item as
+	// storehook.CopyItem does. Its errors are those of a watch.
+	ReadMoved func(ctx context.Context, key []byte) (record []byte, err error)
+
 	// MinPosition replaces a lower position of the Table. No record lies between the two.
 	MinPosition uint64
 
@@ -66,7 +71,10 @@ type Hub struct {
 	trie    atomic.Pointer[trie] // written under mu
 	filter  *filter              // likewise
 	readers chan struct{}        // holds a token for each watcher that is reading the log
+	loaders chan struct{}        // likewise for the item of a short touch
 	cache   *Cache
+
+	copying sync.RWMutex // is held for reading while an item is copied from the Table
 
 	expected atomic.Bool // expecting has topics; written under mu
 
@@ -100,7 +108,7 @@ func Start(c Config) *Hub {
 	h := &Hub{
 		config: c, filter: newFilter(), cache: NewCache(c.Budget), readers: make(chan struct{}, maxReaders),
 		work: make(chan struct{}, 1), grown: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
-		expecting: map[*topic]struct{}{},
+		expecting: map[*topic]struct{}{}, loaders: make(chan struct{}, maxReaders),
 	}
 	h.cache.watched = h.Watched
 	h.life, h.end = context.WithCancel(context.Background())
@@ -111,7 +119,9 @@ func Start(c Config) *Hub {
 // Stop ends all watches with ErrStopped, and repays what the queues have borrowed. Watchers first receive the queued
 // events that are known to be durable. Stop does not wait for them.
 func (h *Hub) Stop() {
+	h.copying.Lock() // the Table may be freed afterwards
 	h.end()
+	h.copying.Unlock()
 	<-h.done
 }
 

@@ -45,7 +45,8 @@ func (l *Loan) Ready() bool {
 	return true
 }
 
-// Event returns the event without stubs, or ErrLater, or the error that ends its watch.
+// Event returns the event without stubs, or ErrLater, or the error that ends its watch. The event may be left
+// without changes, and then reports progress.
 func (l *Loan) Event() (Event, error) {
 	whole, bodies := Event{Position: l.event.Position}, l.bodies
 	for _, c := range l.event.Changes {

@@ -87,17 +87,17 @@ func (c *Cache) Defer(e Event, from Source, log uint64) Event {
 	return (&Stub{StubID: id, Size: size, Source: from, Cache: c}).Event()
 }
 
-// fetch reads the changes of s from its Source.
+// fetch reads the changes of s from its Source. There are none if they were a short touch whose item has changed.
 func (s *Stub) fetch(ctx context.Context) ([]Change, error) {
 	r := Request{Key: []byte(s.Key), Exact: s.Exact, Resume: true, After: s.Position - 1, Single: true}
 	for e, err := range s.Source.Watch(ctx, r) {
 		if err != nil {
 			return nil, err
 		}
-		if e.Position == s.Position && len(e.Changes) > 0 {
+		if e.Position == s.Position {
 			return e.Changes, nil
 		}
-		if e.Position >= s.Position {
+		if e.Position > s.Position {
 			break
 		}
 	}
@@ -114,6 +114,19 @@ func (h *Hub) single(ctx context.Context, s selector, position uint64) (Event, e
 	if changes := h.cache.peek(id); changes != nil {
 		return Event{position, changes}, nil
 	}
+	event, err := h.readEvent(ctx, s, position)
+	if err != nil {
+		return Event{}, err
+	}
+	event, err = h.resolve(ctx, event)
+	if len(event.Changes) > 0 {
+		h.cache.offer(id, event.Changes, event.Size()) // other nodes may ask for it too
+	}
+	return event, err
+}
+
+// readEvent reads the event at a position from the log.
+func (h *Hub) readEvent(ctx context.Context, s selector, position uint64) (Event, error) {
 	if err := h.awaitReader(ctx); err != nil {
 		return Event{}, err
 	}
@@ -125,6 +138,5 @@ func (h *Hub) single(ctx context.Context, s selector, position uint64) (Event, e
 	if len(events) == 0 || events[0].Position != position {
 		return Event{}, errNoEvent(position)
 	}
-	h.cache.offer(id, events[0].Changes, events[0].Size()) // other nodes may ask for it too
 	return events[0], nil
 }

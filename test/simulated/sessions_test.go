@@ -4,7 +4,6 @@ package simulated
 
 import (
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -15,7 +14,6 @@ import (
 	"weensydb"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
 )
 
 // TestSessions extends sessions by short touches under faults. Even seeds add a shard meanwhile.
@@ -143,40 +141,24 @@ func (v *visitor) extend(expiry int64) error {
 	return nil
 }
 
-// wantShortTouch touches a key through m, and checks whether that ends a watch which reads it from the log.
+// wantShortTouch touches a key through m, and checks whether the log of its shard grows by less than the value.
 func (s script) wantShortTouch(m *clustertest.Member, key string, short bool) {
 	s.t.Helper()
-	u := &textUser{load: &load{world: &world{life: s.t.Context()}}, addr: m.Config.Memcache[0]}
-	defer u.close()
-	s.ask(m, "set "+key+" 0 3 5\nvalue\n", "STORED", 1)
-	position, err := u.position()
-	must(s.t, err)
-	s.ask(m, "gat 200 "+key+"\n", "value", 1)
-	_, err = u.ask(fmt.Sprintf("watch all after %d\r\n", position), "value")
-	if !short {
-		must(s.t, err)
-	} else if !strings.Contains(fmt.Sprint(err), wire.ErrCompacted) {
-		s.t.Errorf("a watch of %s gets %v", key, err)
+	value := strings.Repeat("value", 4000)
+	s.ask(m, fmt.Sprintf("set %s 0 3 %d\n%s\n", key, len(value), value), "STORED", 1)
+	leader := s.LeaderOf(m.Catalog().Owner([]byte(key)))
+	before := leader.Counters().Log.SinceSnapshot
+	s.ask(m, "gat 200 "+key+"\n", value, 1)
+	if grown := int(leader.Counters().Log.SinceSnapshot - before); (grown < len(value)) != short {
+		s.t.Errorf("the touch of %s has logged %d bytes", key, grown)
 	}
-}
-
-// formatWarnings is a server log that counts the warnings about short touches in an old format.
-type formatWarnings struct{ atomic.Int64 }
-
-func (w *formatWarnings) Write(line []byte) (int, error) {
-	w.Add(int64(strings.Count(string(line), "--short-touches has no effect until")))
-	return len(line), nil
 }
 
 func TestShortTouchesNeedFormatAndLeader(t *testing.T) {
 	t.Parallel()
 	runScript(t, "through a follower and another shard", func(s script) {
-		var warnings formatWarnings
-		s.Adjust = func(c *weensydb.Config) {
-			c.Memory, c.ShortTouches = largeMemory, true
-			c.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
-		}
-		s.startInFormat(int(group.ShortTouches)-1, 3)
+		s.Adjust = func(c *weensydb.Config) { c.Memory, c.ShortTouches = largeMemory, true }
+		s.startInFormat(int(group.WatchedTouches)-1, 3)
 		s.AddShard(1, 3)
 		s.AwaitBalance()
 		s.lead(s.Members[0])
@@ -191,21 +173,15 @@ func TestShortTouchesNeedFormatAndLeader(t *testing.T) {
 			}
 		}
 		check(false, false)
-		if warnings.Swap(0) == 0 {
-			s.t.Error("no warning about the old format")
-		}
 		s.upgradeAll()
 		check(true, true)
-		if warnings.Load() > 0 {
-			s.t.Error("a warning about the new format")
-		}
 
 		plain := s.Members[2]
 		plain.Config.ShortTouches = false
 		s.restart(plain, largeMemory)
 		s.lead(plain)
 		time.Sleep(4 * time.Second) // virtual; beyond the expiry of the set
-		s.ask(follower, "get "+keys[0]+"\n", "value", 1)
+		s.ask(follower, "get "+keys[0]+"\n", "VALUE", 1)
 		check(false, true)
 
 		s.ask(follower, "snapshot\n", "SNAPSHOT", 1) // so that the restart applies no change of membership

@@ -13,7 +13,7 @@ import (
 	"weensydb/store"
 )
 
-// A Change is a Put, Remove, Retime or FlushIt that has taken effect.
+// A Change is a Put, Remove or FlushIt that has taken effect, or a Retime whose value is not in the archive.
 type Change struct {
 	store.Effect        // without FreshCAS
 	Time         int64  // in Unix ms; for a transaction, that of its commit or decision
@@ -122,6 +122,12 @@ func (l *Listing) list(ctx context.Context, o *outline, p *period, bases []archi
 	defer through.close()
 	first := p.First.Number
 	if len(bases) > 0 {
+		first = bases[len(bases)-1].Segment
+	}
+	touched := l.findTouched(ctx, o, p, first)
+	defer touched.close()
+	through.observe = touched.note
+	if len(bases) > 0 {
 		base := bases[len(bases)-1] // it has the transactions that were prepared earlier
 		load := func(r *record) error { return errors.Join(before.load(r), through.load(r)) }
 		if _, err := o.loadBase(ctx, p, base, through.state, load); archive.IsDamage(err) {
@@ -129,13 +135,21 @@ func (l *Listing) list(ctx context.Context, o *outline, p *period, bases []archi
 		} else if err != nil {
 			return err
 		}
-		first, before.after, through.after = base.Segment, base.Position, base.Position
+		before.after, through.after = base.Position, base.Position
+	} else if len(touched.places) > 0 && len(p.Bases) > 0 {
+		if err := touched.loadLater(ctx, o, p, p.Bases[0]); err != nil {
+			return err
+		}
 	}
 	through.observe = func(r *record, e *store.Effect) error {
-		if !before.stopped[through.next.shard] {
-			return nil
+		if err := touched.note(r, e); err != nil || !before.stopped[through.next.shard] {
+			return err
 		}
-		return l.Visit(through.describe(r, e))
+		change := through.describe(r, e)
+		if err := touched.expand(change); err != nil {
+			return err
+		}
+		return l.Visit(change)
 	}
 	add := func(raw archive.Record) error {
 		if err := before.add(raw); err != nil && !errors.Is(err, ErrInconsistent) {

@@ -56,3 +56,28 @@ func TestTouchWithoutItemFailsTheRestore(t *testing.T) {
 		t.Errorf("Verify returns %v", err)
 	}
 }
+
+func TestListingGivesTouchesTheirValues(t *testing.T) {
+	h := newHistory(t)
+	h.base(1000, 1000, putUntil("old", "1", 2500))
+	h.log(0, 1100, putUntil("a", "2", 2500))
+	h.log(0, 1200, retime("a", 2600))
+	h.log(0, 1300, putUntil("a", "3", 2500))
+	h.seal(1500)
+	h.log(0, 2100, retime("a", 2700))
+	h.log(0, 2200, retime("old", 2800))
+	h.log(0, 2300, retime("unknown", 2900))
+	h.seal(3000)
+	h.wantListing(0, noEnd, "a=2 a=2 a=3 a=3 old=1 retime:unknown", "")
+	h.wantListing(2000, 2200, "a=3 old=1", "")
+
+	var last store.Item
+	l := Listing{Until: 2100, Problem: func(err error) { t.Error(err) }}
+	l.Visit = func(c *Change) error {
+		last = c.Item
+		return nil
+	}
+	if _, _, err := l.Run(t.Context(), []*archive.Database{h.Database}); err != nil || last.Expiry != 2700 {
+		t.Errorf("the last item is %+v (%v)", last, err)
+	}
+}

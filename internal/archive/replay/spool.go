@@ -124,12 +124,11 @@ func (s *spool) spill(p *partition) error {
 		return nil
 	}
 	if s.file == nil {
-		file, err := os.CreateTemp(s.dir, ".weensydb-replay-")
+		file, err := createTemp(s.dir)
 		if err != nil {
-			return fmt.Errorf("creating a temporary file: %w", err)
+			return err
 		}
 		s.file = file
-		os.Remove(file.Name()) // so that it does not outlive a killed process; on Windows, close removes it
 	}
 	if _, err := s.file.Write(p.buffer); err != nil {
 		return fmt.Errorf("writing a temporary file: %w", err)
@@ -143,11 +142,25 @@ func (s *spool) spill(p *partition) error {
 
 // close deletes the file. It may be called more than once.
 func (s *spool) close() {
-	if s.file != nil {
-		s.file.Close() // its content is no longer needed
-		os.Remove(s.file.Name())
-	}
+	removeTemp(s.file)
 	*s = spool{}
+}
+
+func createTemp(dir string) (*os.File, error) {
+	file, err := os.CreateTemp(dir, ".weensydb-replay-")
+	if err != nil {
+		return nil, fmt.Errorf("creating a temporary file: %w", err)
+	}
+	os.Remove(file.Name()) // so that it does not outlive a killed process; on Windows, removeTemp does that
+	return file, nil
+}
+
+// removeTemp deletes a file from createTemp, which may be nil.
+func removeTemp(file *os.File) {
+	if file != nil {
+		file.Close() // its content is no longer needed
+		os.Remove(file.Name())
+	}
 }
 
 // drain passes the last value of each key to visit, in no order, and empties s. A value is valid only during

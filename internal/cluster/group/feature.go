@@ -34,6 +34,7 @@ const (
 	Attempts       Feature = 9  // Every member applies the notes on messages, and the lease of a delayed one.
 	Protection     Feature = 10 // A Membership has a Protection.
 	ClosedRestore  Feature = 10 // Every node refuses clients under a catalog that is closed for a restore.
+	WatchedTouches Feature = 10 // Every leader turns a store.Retime into an event of a watch.
 )
 
 // LeaseLength is the duration of the promises of LeaseReads. It is a part of the format.

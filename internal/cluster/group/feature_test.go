@@ -30,6 +30,7 @@ var releasedFeatures = map[string]int{
 	"Attempts":       9,
 	"Protection":     10,
 	"ClosedRestore":  10,
+	"WatchedTouches": 10,
 }
 
 // declaredFeatures reads the table of features from the source, because reflection cannot list constants.

@@ -71,8 +71,17 @@ var SetQuotas func(t Table, quotas []quota.Quota)
 // Quotas returns the usage of each quota, sorted by prefix. It takes no lock.
 var Quotas func(t Table) []quota.Usage
 
-// SetShortTouches selects whether a request that only replaces an expiry time is logged as a store.Retime.
+// SetShortTouches selects whether a request that only extends the life of an item is logged as a store.Retime.
 var SetShortTouches func(t Table, on bool)
 
 // TakeLostTouches returns how many replayed store.Retime effects have found no item since the last call.
 var TakeLostTouches func(t Table) uint64
+
+// Extends reports whether the store.Retime of a parsed record is known not to have shortened the life of its item.
+// That is unknown if a release before 0.8.0 has logged it.
+var Extends func(r Record) bool
+
+// CopyItem returns an item as a record with one store.Put, or nil, and the position that this result rests on. It
+// changes and counts nothing, disregards prepared transactions, and may return an item that has expired. served is
+// false if the Table is a shard that does not serve the key. The Table must not have an SSD.
+var CopyItem func(t Table, key []byte) (record []byte, position uint64, served bool)

@@ -33,7 +33,7 @@ record() {
 	server=
 }
 record --cache '' '--connections 1' '--pipeline 16' '--pipeline 16 --meta' '--pipeline 16 --reads 0' '--page 100 --reads 1'
-WEENSYDB_DIR=$work/data record --short-touches '--workload counters' '--workload jobs' \
+WEENSYDB_DIR=$work/data record --durability=always '--workload counters' '--workload jobs' \
 	'--workload sessions --value-size 1000 --keys 20000' '--workload sessions --value-size 20000 --keys 2000'
 
 measure() { go run -C bench ./cluster -weensydb "$work/weensydb" -servers weensydb -dir "$work" -rounds 1 -time 4s -only sets,gets "$@"; }

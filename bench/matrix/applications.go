@@ -15,16 +15,15 @@ func applications() []contest {
 	small := func(c *load.Config) { c.Workload, c.ValueSize = "sessions", "1000" }
 	large := func(c *load.Config) { c.Workload, c.ValueSize, c.Keys = "sessions", "20000", max(c.Keys/10, 1) }
 	return []contest{
-		{id: "sessions-1kb", name: "sessions of 1 KB", setup: shortTouches, change: small},
-		{id: "sessions-20kb", name: "sessions of 20 KB", setup: shortTouches, change: large},
-		{id: "sessions-20kb-full", name: "sessions of 20 KB, without short touches", setup: rewriting, change: large},
+		{id: "sessions-1kb", name: "sessions of 1 KB", setup: rewriting, change: small},
+		{id: "sessions-20kb", name: "sessions of 20 KB", setup: rewriting, change: large},
 		{id: "counters", name: "counters", setup: rewriting, change: func(c *load.Config) { c.Workload = "counters" }},
 		{id: "jobs", name: "jobs", setup: rewriting, change: func(c *load.Config) { c.Workload = "jobs" }},
 		{id: "retries", name: "jobs with one retry", setup: rewriting, change: func(c *load.Config) { c.Workload = "retries" }},
 	}
 }
 
-func (c contest) isApplication() bool { return c.setup == rewriting || c.setup == shortTouches }
+func (c contest) isApplication() bool { return c.setup == rewriting }
 
 // applicationRound is the length of a round, as a multiple of -time.
 const applicationRound = 5

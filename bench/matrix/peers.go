@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,7 +23,6 @@ const (
 	durable                   // one thread, pinned, fsync before each reply
 	recovering                // durable, with default threads; nothing is pinned
 	rewriting                 // like durable, but the peers rewrite their logs, as by default
-	shortTouches              // like rewriting, with --short-touches
 	snapshotting              // like recovering, beside peers that rewrite their logs on request
 )
 
@@ -56,18 +54,8 @@ func (s setup) weensy(name, program string) rival.Rival {
 		return p.Weensy(name)
 	case durable, rewriting:
 		return p.Weensy(name, "--threads", "1")
-	case shortTouches:
-		if name == baseline && !hasShortTouches(program) {
-			return rewriting.weensy(name, program)
-		}
-		return p.Weensy(name, "--threads", "1", "--short-touches")
 	}
 	return p.Weensy(name, "--cache", "--threads", s.threads(), "--max-conns", maxConnections)
-}
-
-func hasShortTouches(program string) bool {
-	help, _ := exec.Command(program, "serve", "--help").Output() // a broken program is reported when it starts
-	return bytes.Contains(help, []byte("short-touches"))
 }
 
 func (s setup) threads() string {
@@ -91,7 +79,7 @@ func (s setup) peers() []rival.Rival {
 		return append(snapshotting.peers(), moreDurable...)
 	case snapshotting:
 		return syncingPeers("--auto-aof-rewrite-percentage", "0")
-	case rewriting, shortTouches:
+	case rewriting:
 		return syncingPeers()
 	}
 	return nil

@@ -77,9 +77,9 @@ type Config struct {
 	// Memory, at most 16 MiB.
 	RetainLog int64
 
-	// ShortTouches logs only the key and the new time when a touch replaces one expiry time by another,
-	// instead of the whole item. A watch that has to read such a touch from the log ends with
-	// ErrCompacted. Releases before 0.5.0 cannot open the directory afterwards. A Cache ignores it.
+	// ShortTouches logs only the key and the new time when a touch postpones an expiry time, instead of
+	// the whole item. DefaultConfig sets it. Releases before 0.5.0 cannot open the directory afterwards.
+	// A Cache ignores it.
 	ShortTouches bool
 
 	// MaxBackupAge, unless it is 0, is how old the newest moment that can be restored may be before the

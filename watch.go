@@ -46,9 +46,6 @@ func ExactKey() WatchOption { return client.ExactKey() }
 
 // ErrCompacted ends a watch whose position is not in the database's log. List the items again,
 // and watch from a new position.
-//
-// With Config.ShortTouches, it also ends a watch that must read a touch of its keys from
-// the log. That includes a touch during the listing, so steady touches can make every attempt fail.
 var ErrCompacted = client.ErrCompacted
 
 // ErrOtherDatabase ends a watch if WithIdentity names another database. It matches ErrCompacted.

@@ -7,9 +7,6 @@ import (
 
 // ErrCompacted ends a watch whose position is not in the database's log. List the items again,
 // and watch from a new position.
-//
-// On a server with --short-touches, it also ends a watch that must read a touch of its keys from
-// the log. That includes a touch during the listing, so steady touches can make every attempt fail.
 var ErrCompacted = errors.New("the position is not in the log")
 
 // ErrOtherDatabase ends a watch whose position comes from a database with another identity, such as

@@ -37,7 +37,6 @@ image:
 # evict: expiring or any lets a full database evict items. A cluster takes it only when it is created
 # or restored; afterwards, run "weensydb cluster evict POLICY" and set the same value here.
 # A shared database can use disable-flush, max-conns-per-user and metrics-names.
-# For sessions that nobody watches, set short-touches: true.
 settings: {}
 
 # The quota of each key prefix in each shard, such as {"shop:": 1GiB, "*": 256MiB}. Quote the prefixes.

@@ -91,6 +91,7 @@ func DefaultConfig() Config {
 		Memcache:       []string{"127.0.0.1:11211"},
 		Dir:            "weensydb-data",
 		Durability:     "always",
+		ShortTouches:   true,
 		Memory:         64 << 20,
 		MaxItemSize:    1 << 20,
 		MaxConns:       10_000,

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -29,15 +28,13 @@ func TestShortTouchesOfEmbeddedDatabase(t *testing.T) {
 			if err == nil && len(event.Changes) == 0 {
 				continue
 			}
-			if !short {
-				testutil.Must(t, err)
-			} else if !errors.Is(err, weensydb.ErrCompacted) {
-				t.Errorf("a watch across a short touch gets %+v and %v", event, err)
+			if err != nil || string(event.Changes[0].Item.Value) != "x" {
+				t.Errorf("short touches %t: a watch gets %+v and %v", short, event, err)
 			}
 			break
 		}
 		o := clitest.Invoke(t, "", "watch", "--after", "1", "--count", "1", "--server", db.MemcacheAddr())
-		if refused := o.Code == 1 && strings.Contains(o.Stderr, "--short-touches"); refused != short {
+		if o.Code != 0 || o.Stdout != "2 PUT a \"x\"\n" {
 			t.Errorf("short touches %t: %+v", short, o)
 		}
 	}

@@ -24,9 +24,6 @@ func (s *session) askSetup(ctx context.Context) archive.Setup {
 	memory := setup.Memory / int64(max(s.buffer.cursor().Shards(), 1))
 	settings := fmt.Sprintf("--memory %s --max-item-size %s --evict %s",
 		sizeFlag(memory), sizeFlag(setup.MaxItemSize), setup.Eviction)
-	if setup.ShortTouches {
-		settings += " --short-touches"
-	}
 	return archive.Setup{Memory: setup.Used, Settings: textio.Excerpt(settings, maxSettings)}
 }
 

@@ -12,7 +12,6 @@ import (
 type Setup struct {
 	Used, Memory, MaxItemSize int64
 	Eviction                  string
-	ShortTouches              bool
 }
 
 // Setup sends "stats setup". Afterwards, the connection speaks memcached's protocol.
@@ -42,8 +41,6 @@ func (c *Conn) Setup() (s Setup, _ error) {
 			s.MaxItemSize = number
 		case "eviction_policy":
 			s.Eviction = value
-		case "short_touches":
-			s.ShortTouches = value == "yes"
 		}
 	}
 	return s, err

@@ -84,15 +84,13 @@ func (c *WatchCommand) check() error {
 
 const relist = "omit --after, and use --list to get the present items"
 
-// compacted explains client.ErrCompacted. The server's reply does not say which cause applies.
+// compacted explains client.ErrCompacted.
 func (c *WatchCommand) compacted(position uint64) error {
-	const touches = "if the server has --short-touches, a touch of a watched key can also cause this, " +
-		"even with --list: watch other keys, or turn that setting off"
 	advice := relist
 	if c.List {
 		advice = "run the command again"
 	}
-	return exit.Refused("position %d is not in the server's log: %s; %s", position, advice, touches)
+	return exit.Refused("position %d is not in the server's log: %s", position, advice)
 }
 
 // follow prints events until there have been enough or ctx ends.

@@ -116,7 +116,7 @@ func init() {
 		{0, "dir", "DIR", "Keep the data in this directory. Without --evict, a full server then rejects writes.", stores(func(s *settings) *string { return &s.config.Dir })},
 		{0, "durability", "MODE", "With --dir: always, interval or none. Default: always.", stores(func(s *settings) *string { return (*string)(&s.config.Durability) })},
 		{0, "evict", "POLICY", "With --dir: evict none, expiring (items with a TTL) or any. Default: none.", stores(func(s *settings) *string { return (*string)(&s.config.Evict) })},
-		{0, "short-touches", "", "With --dir: log a touch without the value. A watch cannot resume across it.", enables(func(s *settings) *bool { return &s.config.ShortTouches })},
+		{0, "short-touches", "", "With --dir: log a touch without the value, which is the default.", enables(func(s *settings) *bool { return &s.config.ShortTouches })},
 		{0, "quota-file", "FILE", "Give key prefixes the memory quotas in this file, as lines 'PREFIX SIZE'.", stores(func(s *settings) *string { return &s.quotaFile })},
 		{0, "http", "ADDR", "Serve the RPC API, the web console, metrics and health checks at this host:port.", stores(func(s *settings) *string { return &s.http })},
 		{0, "rpc", "", "Serve the RPC API and the console even without users, with -s or a non-loopback --http.", enables(func(s *settings) *bool { return &s.rpc })},

@@ -101,6 +101,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	if o.Config.Cache && o.Config.ShortTouches {
 		s.wrong("--short-touches", errors.New("needs --dir"))
 	}
+	o.Config.ShortTouches = !o.Config.Cache
 	o.Config.Durability = cmp.Or(o.Config.Durability, weensydb.DurabilityAlways)
 	if s.verbosity > 0 {
 		o.Level = slog.LevelInfo

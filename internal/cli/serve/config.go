@@ -37,7 +37,7 @@ func (s settings) options() (*Options, []error) {
 		Durability:      r.durability(),
 		Evict:           r.eviction(),
 		RetainLog:       r.size("retain-log", 0),
-		ShortTouches:    r.onOff("short-touches"),
+		ShortTouches:    r.text("short-touches") == "" || r.onOff("short-touches"),
 		MaxBackupAge:    r.duration("max-backup-age", true),
 		Cache:           r.onOff("cache"),
 		CacheFile:       r.text("cache-file"),

@@ -131,8 +131,9 @@ func TestWatchAcrossShortTouches(t *testing.T) {
 			s.restart(s.LeaderOf(shard), largeMemory)
 			s.awaitReady(s.Members...)
 		}
+		var owners []*clustertest.Member
 		addShard := func() {
-			s.AddShard(1, 1)
+			owners = s.AddShard(1, 3)
 			s.AwaitBalance()
 		}
 		for _, disturb := range []func(){func() { failOver(0) }, addShard, func() { time.Sleep(time.Minute) }} {
@@ -143,12 +144,14 @@ func TestWatchAcrossShortTouches(t *testing.T) {
 
 		// The touches of moved items are in the log of shard 0, and their values on a shard that is down.
 		s.wantMirror(late, s.FollowerOf(0), func() {
-			owner := s.LeaderOf(1)
-			owner.Kill()
+			for _, m := range owners {
+				m.Kill()
+			}
 			time.Sleep(time.Minute)
-			failed := s.LeaderOf(0)
-			s.restart(failed, largeMemory)
-			owner.Start()
+			s.restart(s.LeaderOf(0), largeMemory)
+			for _, m := range owners {
+				m.Start()
+			}
 		})
 	})
 }

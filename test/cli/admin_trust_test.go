@@ -205,34 +205,30 @@ func TestPendingFlushInABackup(t *testing.T) {
 	config.Now = func() time.Time { return time.Now().Add(-time.Hour) }
 	server, file := dbtest.Open(t, config).MemcacheAddr(), filepath.Join(t.TempDir(), "backup")
 	clitest.Ask(t, server, "set k 0 0 4\r\nkept", "flush_all 600")
-	const warning = "deletes all items at once. To keep them"
-	says(t, exit.CodeOK, warning, "backup", file, "--server", server)
-	says(t, exit.CodeOK, warning, "verify", file)
+	clitest.Succeed(t, "", "backup", file, "--server", server)
 
 	c := clustertest.StartSharded(t, 1, 1, nil)
+	member := c.Leader().Config.Memcache[0]
 	for _, flags := range [][]string{nil, {"--cancel-flush"}} {
-		dir, cancels := t.TempDir(), len(flags) > 0
+		dir := t.TempDir()
 		for _, args := range [][]string{{"restore", file, dir}, {"cluster", "restore", file, "--cluster", c.Leader().Peer, "--cluster-key", c.KeyFile}} {
-			if o := clitest.Invoke(t, "", append(args, flags...)...); o.Code != exit.CodeOK || strings.Contains(o.Stderr, warning) == cancels {
-				t.Errorf("%q %q: %+v", args, flags, o)
-			}
+			says(t, exit.CodeOK, "the restore leaves it out", append(args, flags...)...)
 		}
 		_, restored := clitest.OpenIn(t, dir)
-		for _, addr := range []string{restored, c.Leader().Config.Memcache[0]} {
-			if o := clitest.Invoke(t, "", "get", "k", "--server", addr); strings.Contains(o.Stdout, "kept") != cancels {
-				t.Errorf("after a restore with %q: %+v", flags, o)
-			}
+		for _, addr := range []string{restored, member} {
+			says(t, exit.CodeOK, "kept", "get", "k", "--server", addr)
 		}
+		clitest.Ask(t, member, "flush_all")
 	}
 	_, fresh := clitest.Open(t)
 	says(t, exit.CodeOK, "the import leaves it out", "import", file, "--server", fresh)
 	says(t, exit.CodeOK, "kept", "get", "k", "--server", fresh)
 }
 
-func TestCancelFlushKeepsTheNumbers(t *testing.T) {
+func TestRestoreKeepsTheNumbers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clitest.Succeed(t, emptyBackupAfter(t, 2), "restore", "-", dir, "--cancel-flush")
+	clitest.Succeed(t, emptyBackupAfter(t, 2), "restore", "-", dir)
 	_, server := clitest.OpenIn(t, dir)
 	var token uint64
 	if fmt.Sscanf(clitest.Ask(t, server, "ms k 1 c\r\nv"), "HD c%d", &token); token>>40 != 3 {

@@ -99,7 +99,7 @@ func (s script) restoreWith(ctx context.Context, via *clustertest.Member, b made
 		return err
 	}
 	_, err := admin.Restore(ctx, backup, admin.RestoreOptions{
-		Client: via.Admin(), Timeout: time.Minute, Begun: func() {},
+		Client: via.Admin(), Timeout: time.Minute,
 		Progress: func() (func(done, total int64), func()) {
 			halfway()
 			return func(_, _ int64) {}, func() {}

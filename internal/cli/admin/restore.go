@@ -17,7 +17,6 @@ import (
 	"weensydb/internal/sys/disk"
 	"weensydb/internal/textio"
 	"weensydb/stable"
-	"weensydb/store"
 )
 
 // RestoreCommand creates a data directory from a backup.
@@ -25,13 +24,13 @@ type RestoreCommand struct {
 	File string `arg:"" name:"FILE" help:"Backup to restore; '-' is standard input."`
 	Dir  string `arg:"" name:"DIR" help:"Data directory to create. If it exists, it must be empty."`
 
-	CancelFlush bool `env:"-" help:"Leave out a delayed flush_all that was pending in the backup, and so keep the items."`
+	backupfile.FlushFlag
 	backupfile.TokenFlag
 }
 
 // Help returns the detailed help text.
 func (*RestoreCommand) Help() string {
-	return `Verifies the backup and writes it to DIR. Start the server with 'weensydb serve --dir DIR'. If the restore fails, no server starts in DIR until another restore succeeds. To restore a cluster, run 'weensydb cluster init' on DIR, or use 'weensydb cluster restore'.
+	return `Verifies the backup and writes it to DIR, without any delayed flush_all that was pending. Start the server with 'weensydb serve --dir DIR'. If the restore fails, no server starts in DIR until another restore succeeds. To restore a cluster, run 'weensydb cluster init' on DIR, or use 'weensydb cluster restore'.
 
 ` + backupfile.TokenHelp
 }
@@ -45,15 +44,6 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	_, meta, err := stable.Probe(stable.Options{Dir: c.Dir})
-	if err != nil {
-		return err
-	}
-	image, err := store.ParseImage(meta)
-	if err != nil {
-		return err
-	}
-	backupfile.WarnOfFlush(s.Stderr, image, "To keep them, empty the directory, and restore again with --cancel-flush")
 	start := textio.ShellJoin("weensydb", "serve", "--dir", c.Dir)
 	if textio.ShellJoin(c.Dir) == c.Dir { // otherwise the quotes would be nested
 		start = "'" + start + "'"
@@ -75,16 +65,17 @@ func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, 
 		return info, err
 	}
 	in.Reader = backupfile.LimitBlocks(source)
-	if c.CancelFlush {
-		edited := backupfile.WithoutFlush(in.Reader, in.Name)
-		defer edited.Close()
-		in.Reader = edited
-	}
+	var flushDue int64
+	edited := backupfile.WithoutFlush(in.Reader, in.Name, &flushDue)
+	defer edited.Close()
+	in.Reader = edited
 	source, end := progress.Watch("restoring", s.Stderr, in, in.Size)
-	defer end()
 	options := stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers(), AfterToken: c.AfterToken}
 	info, err = stable.RestoreTo(options, bufio.NewReaderSize(source, 256<<10))
+	end()
 	switch {
+	case err == nil:
+		backupfile.WarnOfFlush(s.Stderr, flushDue)
 	case errors.Is(err, stable.ErrInUse):
 		return info, exit.Refused("%s is in use by a server", c.Dir)
 	case errors.Is(err, stable.ErrExhausted):
@@ -123,12 +114,11 @@ const incompleteMark = "snapshot.tmp"
 
 const importAdvice = "To load its items, start a server in a new directory and run 'weensydb import FILE'"
 
-// warnOfRestore warns of an intact backup that restore would refuse, or whose items it would lose.
+// warnOfRestore warns of an intact backup that restore would refuse.
 func warnOfRestore(s *session.Session, b *backupfile.Backup) {
 	if err := b.CheckRestorable(); err != nil {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: this backup cannot be restored: %v. %s\n", err, importAdvice)
 	}
-	backupfile.WarnOfFlush(s.Stderr, b.Image, "To keep them, restore it with --cancel-flush")
 }
 
 // checkRestore reports why a directory cannot be made.

@@ -3,35 +3,34 @@ package backupfile
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/core/stablehook"
 	"weensydb/store"
 )
 
-// WarnOfFlush prints a warning that ends with advice, if the backup of image has a pending delayed flush.
-func WarnOfFlush(stderr io.Writer, image store.Image, advice string) {
-	if image.FlushDue == store.Never {
-		return
-	}
-	when := "at that time"
-	if image.FlushDue <= time.Now().UnixMilli() {
-		when = "at once"
-	}
-	fmt.Fprintf(stderr, "weensydb: warning: the backup has a flush_all that is scheduled for %s, "+
-		"so a database restored from it deletes all items %s. %s\n", migrate.TimeText(image.FlushDue), when, advice)
+// FlushFlag is accepted by the commands that restore a backup.
+type FlushFlag struct {
+	CancelFlush bool `env:"-" hidden:"" help:"Leave out a pending delayed flush_all, as every restore does."`
 }
 
-// WithoutFlush returns a reader of the backup in source, without its pending delayed flush.
-func WithoutFlush(source io.Reader, name string) io.ReadCloser {
+// WarnOfFlush says that a restore leaves out a delayed flush, unless its time in Unix ms is store.Never.
+func WarnOfFlush(stderr io.Writer, due int64) {
+	if due != store.Never {
+		fmt.Fprintf(stderr, "weensydb: warning: the backup has a flush_all for %s; the restore leaves it out\n",
+			migrate.TimeText(due))
+	}
+}
+
+// WithoutFlush returns a reader of the backup in source, without its pending delayed flush. It stores the time of
+// that in due before the end of the backup can be read.
+func WithoutFlush(source io.Reader, name string, due *int64) io.ReadCloser {
+	cancelFlush := func(meta []byte) ([]byte, error) {
+		image, err := store.ParseImage(meta)
+		*due, image.FlushDue = image.FlushDue, store.Never
+		return image.AppendTo(nil), err
+	}
 	from, to := io.Pipe()
 	go func() { to.CloseWithError(stablehook.CopyBackup(to, source, name, cancelFlush)) }()
 	return from
-}
-
-func cancelFlush(meta []byte) ([]byte, error) {
-	image, err := store.ParseImage(meta)
-	image.FlushDue = store.Never
-	return image.AppendTo(nil), err
 }

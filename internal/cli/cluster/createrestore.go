@@ -15,8 +15,8 @@ import (
 
 // RestoreFlags are the flags of create that concern a backup.
 type RestoreFlags struct {
-	Restore     *string `env:"-" placeholder:"FILE" help:"Load this backup before the cluster serves any client."`
-	CancelFlush bool    `env:"-" help:"With --restore: keep the items despite the backup's pending flush_all."`
+	Restore *string `env:"-" placeholder:"FILE" help:"Load this backup before the cluster serves any client."`
+	backupfile.FlushFlag
 	backupfile.TokenFlag
 }
 
@@ -48,13 +48,11 @@ func (c *createCommand) restore(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	file := &restoreCommand{Remote: c.Remote, File: *c.Restore, CancelFlush: c.CancelFlush, TokenFlag: c.TokenFlag}
+	file := &restoreCommand{Remote: c.Remote, File: *c.Restore, TokenFlag: c.TokenFlag}
 	backup, items, err := file.verify(s)
 	if err != nil {
 		return err
 	}
-	file.warnOfFlush(s, backup,
-		"To keep them, empty the cluster afterwards, and run 'weensydb cluster restore --cancel-flush'")
 	options := file.options(s)
 	options.Creation = creation
 	result, err := admin.Restore(context.Background(), backup, options)

@@ -24,7 +24,7 @@ type restoreCommand struct {
 	Remote
 	File string `arg:"" name:"FILE" help:"A file written by weensydb backup."`
 
-	CancelFlush bool `env:"-" help:"Leave out a delayed flush_all that was pending in the backup, and so keep the items."`
+	backupfile.FlushFlag
 	backupfile.TokenFlag
 }
 
@@ -48,9 +48,6 @@ func (c *restoreCommand) Run(s *session.Session) error {
 		return err
 	}
 	options := c.options(s)
-	options.Begun = func() {
-		c.warnOfFlush(s, backup, "To keep them, empty the cluster, and restore again with --cancel-flush")
-	}
 	err = c.call(func(_ context.Context, client admin.Client) error {
 		options.Client = client
 		return nil
@@ -77,8 +74,7 @@ func (c *restoreCommand) Run(s *session.Session) error {
 // options returns the options that both commands have in common.
 func (c *restoreCommand) options(s *session.Session) admin.RestoreOptions {
 	return admin.RestoreOptions{
-		AfterToken: c.AfterToken, CancelFlush: c.CancelFlush, Timeout: c.Timeout, Explain: c.explainCall,
-		Begun: func() {},
+		AfterToken: c.AfterToken, Timeout: c.Timeout, Explain: c.explainCall,
 		Progress: func() (func(done, total int64), func()) {
 			shown := progress.NewLines("restoring", s.Stderr)
 			shown.Items, shown.Unit = true, "messages"
@@ -103,6 +99,9 @@ func (c *restoreCommand) verify(s *session.Session) (backup *admin.Backup, items
 	if err == nil && backup.Prepared > 0 {
 		err = exit.Refused("%s has an open prepared transaction, which only 'weensydb restore' can keep", c.File)
 	}
+	if err == nil {
+		backupfile.WarnOfFlush(s.Stderr, file.Image.FlushDue)
+	}
 	backup.Info, backup.Image = file.SnapshotInfo, file.Image
 	backup.Read = func(visit func(uint64, *store.Record) error) error {
 		_, err := c.read(s, "restoring", visit)
@@ -120,12 +119,6 @@ func (c *restoreCommand) read(s *session.Session, doing string, visit func(uint6
 		defer mu.Unlock()
 		return backend.ReadBlock(block, visit)
 	})
-}
-
-func (c *restoreCommand) warnOfFlush(s *session.Session, backup *admin.Backup, advice string) {
-	if !c.CancelFlush {
-		backupfile.WarnOfFlush(s.Stderr, backup.Image, advice)
-	}
 }
 
 // warnOfLimits reports the items that were evicted, and the quotas that the restored data exceeds.

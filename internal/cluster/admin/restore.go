@@ -20,11 +20,9 @@ type RestoreOptions struct {
 	Client   Client    // a node of an empty cluster with shards
 	Creation *Creation // if it is not nil, it replaces Client and founds the cluster
 
-	AfterToken  uint64        // new tokens and IDs are far above it
-	CancelFlush bool          // leave out the backup's delayed flush
-	Timeout     time.Duration // of each step
+	AfterToken uint64        // new tokens and IDs are far above it
+	Timeout    time.Duration // of each step
 
-	Begun    func()                                            // is called before the first block is sent
 	Progress func() (show func(done, total int64), end func()) // is called before the first message is sent
 
 	// Explain returns the error to report for the result of a call to a node. err may be nil.
@@ -67,28 +65,24 @@ type restore struct {
 	items   int64  // sent so far
 }
 
-// Restore loads a backup into a cluster. It sends the items, then the messages in their order, and last a delayed
-// flush, which may be due. The cluster serves no clients until then, and another Restore can take over at any point
-// before the phase Completing. A cluster without group.ClosedRestore allows that only with a Creation.
+// Restore loads a backup into a cluster. It sends the items, and then the messages in their order. It leaves out a
+// delayed flush. The cluster serves no clients until then, and another Restore can take over at any point before
+// the phase Completing. A cluster without group.ClosedRestore allows that only with a Creation.
 func Restore(ctx context.Context, backup *Backup, options RestoreOptions) (RestoreResult, error) {
 	info := backup.Info
 	info.Positions, info.IDs = max(info.Positions, options.AfterToken), max(info.IDs, options.AfterToken)
 	backup.summary.After.Position, backup.summary.After.NextID = info.RestoredNumbers()
-	flushDue := backup.Image.FlushDue
-	if options.CancelFlush {
-		flushDue = store.Never
-	}
 	r := &restore{RestoreOptions: options, backup: backup}
 	run := r.replace
 	if r.Creation != nil {
 		run = r.create
 	}
-	err := run(ctx, flushDue)
+	err := run(ctx)
 	return r.result, err
 }
 
 // create founds a cluster in the restoring state, makes one attempt to load it, and ends that state.
-func (r *restore) create(ctx context.Context, flushDue int64) error {
+func (r *restore) create(ctx context.Context) error {
 	c := r.Creation
 	c.Restore = &r.backup.summary
 	await := func(ctx context.Context) (err error) {
@@ -103,10 +97,10 @@ func (r *restore) create(ctx context.Context, flushDue int64) error {
 		return err
 	}
 	r.Client = Client{Addr: c.Contact(), Key: c.Key}
-	if err := r.load(ctx, store.Never); err != nil {
+	if err := r.load(ctx); err != nil {
 		return err
 	}
-	if err := r.steps(ctx, func(ctx context.Context) error { return c.EndLoad(ctx, flushDue) }); err != nil {
+	if err := r.steps(ctx, func(ctx context.Context) error { return c.EndLoad(ctx, store.Never) }); err != nil {
 		return err
 	}
 	r.result.Phase = Completing
@@ -114,13 +108,13 @@ func (r *restore) create(ctx context.Context, flushDue int64) error {
 }
 
 // replace closes a running cluster, makes one attempt to load it, and opens it again.
-func (r *restore) replace(ctx context.Context, flushDue int64) error {
+func (r *restore) replace(ctx context.Context) error {
 	r.backup.summary.Close = true
-	if err := r.load(ctx, flushDue); err != nil || !r.result.Closed {
+	if err := r.load(ctx); err != nil || !r.result.Closed {
 		return err
 	}
 	err := r.call(ctx, func(ctx context.Context) error {
-		open := shard.Command{Kind: shard.Open, Attempt: r.attempt, FlushDue: flushDue}
+		open := shard.Command{Kind: shard.Open, Attempt: r.attempt}
 		_, err := Commands[shard.Open].Call(ctx, r.Client, CommandRequest{Command: open})
 		return err
 	})
@@ -144,21 +138,16 @@ func (r *restore) awaitOpen(ctx context.Context) error {
 }
 
 // load sends the backup through r.Client, and then checks what has become of it.
-func (r *restore) load(ctx context.Context, flushDue int64) error {
+func (r *restore) load(ctx context.Context) error {
 	r.result.Phase = Preparing
 	if err := r.call(ctx, r.begin); err != nil {
 		return err
 	}
 	defer r.upload.Close()
 	r.result.Phase = Loading
-	r.Begun()
 	err := r.sendItems(ctx)
 	if err == nil {
 		err = r.sendMessages(ctx)
-	}
-	if err == nil && flushDue != store.Never && !r.result.Closed {
-		r.add(0, &store.Record{Effects: []store.Effect{{Kind: store.FlushAt, Item: store.Item{Expiry: flushDue}}}})
-		err = r.flush(ctx)
 	}
 	if err == nil && r.before.Eviction != store.EvictNone {
 		r.result.EvictedErr = r.call(ctx, r.countEvicted)

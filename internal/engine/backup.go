@@ -10,29 +10,39 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
 	"weensydb/internal/sys/disk"
-	"weensydb/stable"
 )
 
 // TakeSnapshot writes a snapshot to the directory. If ctx ends first, the snapshot may
 // still be written.
 func (l *Local) TakeSnapshot(ctx context.Context) error {
+	_, err := l.awaitSnapshot(ctx, false)
+	return err
+}
+
+// awaitSnapshot is snapshotter.request for a goroutine.
+func (l *Local) awaitSnapshot(ctx context.Context, forBackup bool) (*BackupFile, error) {
 	switch {
 	case l.Calls.Stopped():
-		return errs.ErrClosed
+		return nil, errs.ErrClosed
 	case l.wal == nil:
-		return errs.ErrNoLog
+		return nil, errs.ErrNoLog
 	}
-	done := make(chan error, 1)
-	l.wal.snapshots.request(func(err error) { done <- err })
+	type result struct {
+		file *BackupFile
+		err  error
+	}
+	done := make(chan result, 1)
+	l.wal.snapshots.request(forBackup, func(file *BackupFile, err error) { done <- result{file, err} })
 	select {
-	case err := <-done:
-		return err
+	case r := <-done:
+		return r.file, r.err
 	case <-ctx.Done():
-		return ctx.Err()
+		go func() { l.wal.snapshots.close((<-done).file) }()
+		return nil, ctx.Err()
 	}
 }
 
-// Backup takes a snapshot and copies it to w. On a full disk it is written to w only.
+// Backup writes a backup to the disk and copies it to w. On a full disk it is written to w only.
 func (l *Local) Backup(ctx context.Context, w io.Writer) error {
 	put := func(piece []byte) error {
 		if err := ctx.Err(); err != nil {
@@ -41,7 +51,8 @@ func (l *Local) Backup(ctx context.Context, w io.Writer) error {
 		_, err := w.Write(piece)
 		return err
 	}
-	switch err := l.TakeSnapshot(ctx); {
+	file, err := l.awaitSnapshot(ctx, true)
+	switch {
 	case disk.IsFull(err):
 		b := l.wal.snapshots.stream()
 		defer b.Close()
@@ -50,16 +61,12 @@ func (l *Local) Backup(ctx context.Context, w io.Writer) error {
 	case err != nil:
 		return err
 	}
-	s, err := l.wal.log.OpenSnapshot()
-	if err != nil {
-		return err
-	}
-	return errors.Join(copyPieces(snapshotBytes(s), put), s.Close())
+	return errors.Join(copyPieces(file, put), file.Close())
 }
 
-// snapshotBytes reads the file of s. One that was truncated gives an error.
-func snapshotBytes(s *stable.Snapshot) io.Reader {
-	return &exactReader{io.LimitedReader{R: io.NewSectionReader(s, 0, s.Size), N: s.Size}}
+// exactly reads a file of a size. One that was truncated gives an error.
+func exactly(file io.ReaderAt, size int64) io.Reader {
+	return &exactReader{io.LimitedReader{R: io.NewSectionReader(file, 0, size), N: size}}
 }
 
 type exactReader struct{ io.LimitedReader }
@@ -93,34 +100,22 @@ func copyPieces(source io.Reader, put func(piece []byte) error) error {
 
 // transfer starts a snapshot for a client.
 func (s *snapshotter) transfer(t backend.Transfer) {
-	s.request(func(err error) {
-		if t.WithBytes && disk.IsFull(err) {
+	s.request(t.WithBytes, func(file *BackupFile, err error) {
+		switch {
+		case t.WithBytes && disk.IsFull(err):
 			s.sending.Go(func() { s.engine.sendStream(t, s.stream()) })
-			return
-		}
-		if err != nil {
+		case err != nil:
 			FailBackup(t, err)
-			return
+		case t.WithBytes:
+			t.Announce(file.Position, file.Size)
+			s.sending.Go(func() {
+				defer s.close(file)
+				Transmit(t, file)
+			})
+		default:
+			newest, _ := s.log.NewestSnapshot()
+			t.Announce(newest.Position, newest.Size)
 		}
-		s.send(t)
-	})
-}
-
-// send tells t of the newest snapshot, and has its bytes sent if they are wanted.
-func (s *snapshotter) send(t backend.Transfer) {
-	snapshot, err := s.log.OpenSnapshot()
-	if err != nil {
-		FailBackup(t, err)
-		return
-	}
-	t.Announce(snapshot.Position, snapshot.Size)
-	if !t.WithBytes {
-		s.close(snapshot)
-		return
-	}
-	s.sending.Go(func() {
-		defer s.close(snapshot)
-		Transmit(t, snapshotBytes(snapshot))
 	})
 }
 
@@ -171,8 +166,12 @@ func oneLine(err error) string { return strings.NewReplacer("\r", " ", "\n", " "
 // errGone: the client of a backup has gone.
 var errGone = errors.New("the client disconnected")
 
-func (s *snapshotter) close(snapshot *stable.Snapshot) {
-	if err := snapshot.Close(); err != nil {
+// close closes a file, which may be nil.
+func (s *snapshotter) close(file *BackupFile) {
+	if file == nil {
+		return
+	}
+	if err := file.Close(); err != nil {
 		s.logger.Warn("cannot close a snapshot", "err", err)
 	}
 }

@@ -80,7 +80,7 @@ func (e *Engine) produce(b *backupStream, quit <-chan struct{}, awaited func() b
 	defer close(done)
 	supervisor.Go(func() { e.supervise(b, &progress, awaited, quit, done) })
 	b.pipe.CloseWithError(write(b.pipe, func(block func([]byte) error) (store.Image, error) {
-		image, _, err := e.CaptureBeside(noLog{diskFull: true}, 1, func(raw []byte) error {
+		image, _, err := e.captureAside(noLog{diskFull: true}, 1, func(raw []byte) error {
 			progress.Store(true)
 			return block(raw)
 		})

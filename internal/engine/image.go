@@ -11,12 +11,18 @@ import (
 // Requests continue meanwhile. A second Capture waits for the first. An empty block
 // is that of stablehook.RaiseSnapshot.
 func (e *Engine) Capture(workers int, write func(block []byte) error) (image store.Image, items int64, err error) {
-	return e.CaptureBeside(noLog{}, workers, write)
+	return e.captureAside(noLog{}, workers, write)
+}
+
+func (e *Engine) captureAside(log noLog, workers int, write func([]byte) error) (store.Image, int64, error) {
+	defer e.takeTurn()()
+	return e.capture(workers, log, func() {}, write)
 }
 
 // CaptureBeside is Capture for a snapshot that will truncate a log on the same disk, whose growth sets the pace.
 func (e *Engine) CaptureBeside(log GrowingLog, workers int, write func([]byte) error) (store.Image, int64, error) {
 	defer e.takeTurn()()
+	e.noteCapture()
 	return e.capture(workers, log, func() {}, write)
 }
 
@@ -45,7 +51,6 @@ func (e *Engine) takeTurn() (release func()) {
 func (e *Engine) capture(
 	workers int, log GrowingLog, begun func(), write func(block []byte) error,
 ) (image store.Image, items int64, err error) {
-	e.noteCapture()
 	sink := newImageSink(int(e.maxUnsynced), workers, func(block []byte) error {
 		defer e.captured.Add(uint64(len(block)))
 		return write(block)

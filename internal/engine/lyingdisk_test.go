@@ -176,7 +176,7 @@ func (w *world) live() error {
 func (w *world) step() error {
 	if w.rng.IntN(100) == 0 {
 		w.snapshots++
-		w.db.wal.snapshots.request(func(error) {}) // its operations of the disk wait like all others
+		w.db.wal.snapshots.request(false, func(*BackupFile, error) {}) // its operations of the disk wait like all others
 	}
 	switch n := w.rng.IntN(20); {
 	case n < w.pace:

@@ -11,7 +11,7 @@ import (
 // A Shrinkage says how a loss of data since the newest snapshot affects the next one. The loss may be a
 // mistake, and the files on disk its only copy, so they are kept for shrinkDelay.
 type Shrinkage struct {
-	Recent bool  // a flush or the loss of an eighth is less than shrinkDelay ago: a stop keeps even a long log
+	Recent bool  // a flush or the loss of an eighth is less than shrinkDelay ago: a stop or a backup keeps the files
 	Due    bool  // the loss of half is longer ago: a snapshot would free disk space
 	Log    int64 // the bytes of log that the loss may have caused, which make no snapshot due
 
@@ -149,7 +149,7 @@ func (e *Engine) noteCapture() {
 	e.sizes.captured = u
 }
 
-// NotePublished is called when the latest capture has become the newest snapshot.
+// NotePublished is called when the latest CaptureBeside has become the newest snapshot.
 func (e *Engine) NotePublished() {
 	e.sizes.mu.Lock()
 	defer e.sizes.mu.Unlock()

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 	"weensydb/stable"
@@ -296,4 +298,34 @@ func TestLowerLimitExcusesTheLogOfDeletes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBackupKeepsTheFilesAfterALoss(t *testing.T) {
+	runShrinking(t, "flush", minMemory, func(db *shrinkingDB) {
+		db.each(100, store.Request{Op: store.Set})
+		db.snapshot()
+		before := db.snapshots()
+		db.each(1, store.Request{Op: store.Flush})
+		db.each(1, store.Request{Op: store.Set})
+
+		var backup bytes.Buffer
+		testutil.Must(db.t, db.Backup(db.t.Context(), &backup))
+		db.wantSnapshots("after a backup", before)
+		var items int64
+		info, _, err := stable.ReadSnapshot(&backup, "backup", 1, func(block []byte) error {
+			n, err := backend.CheckBlock(block)
+			items += n
+			return err
+		})
+		if err != nil || items != 1 || info.Position != db.table.Position() {
+			db.t.Errorf("the backup has %d items at position %d (%v)", items, info.Position, err)
+		}
+		db.restart()
+		db.wantSnapshots("after a backup and a stop", before)
+
+		db.skip(time.Hour)
+		if testutil.Must(db.t, db.Backup(db.t.Context(), &backup)); db.snapshots() == before {
+			db.t.Error("an hour later, a backup takes no snapshot")
+		}
+	})
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,7 @@ import (
 type snapshotter struct {
 	engine      *Engine
 	log         *stable.Log
+	dir         stable.FS
 	logger      *slog.Logger
 	segmentSize int64 // bytes
 	stats       SnapshotStats
@@ -32,8 +34,14 @@ type snapshotter struct {
 	queuedStreams atomic.Int32
 
 	mu       lockcheck.Mutex // guards the rest
-	requests []func(error)
+	requests []snapshotRequest
 	stopped  bool
+}
+
+// A snapshotRequest holds the arguments of snapshotter.request.
+type snapshotRequest struct {
+	forBackup bool
+	done      func(*BackupFile, error)
 }
 
 const (
@@ -47,9 +55,9 @@ const (
 	leastLog = 4
 )
 
-func newSnapshotter(e *Engine, log *stable.Log, segmentSize int64) *snapshotter {
+func newSnapshotter(e *Engine, log *stable.Log, dir stable.FS, segmentSize int64) *snapshotter {
 	return &snapshotter{
-		engine: e, log: log, logger: e.logger, segmentSize: segmentSize,
+		engine: e, log: log, dir: dir, logger: e.logger, segmentSize: segmentSize,
 		wanted: make(chan struct{}, 1), quit: make(chan struct{}), streams: make(chan *backupStream),
 	}
 }
@@ -68,6 +76,9 @@ func (s *snapshotter) start() {
 				s.produce(b)
 				continue
 			case <-s.wanted:
+				if s.spare() {
+					continue
+				}
 			case now := <-tick.C:
 				if !s.due() || now.Before(pause) {
 					continue
@@ -95,19 +106,41 @@ func (s *snapshotter) outgrown(log int64) bool {
 }
 
 // request has one taken of what there is now, and done called, from another
-// goroutine.
-func (s *snapshotter) request(done func(error)) {
+// goroutine. Only a request for a backup gets a file.
+func (s *snapshotter) request(forBackup bool, done func(*BackupFile, error)) {
 	s.mu.Lock()
 	stopped := s.stopped
 	if !stopped {
-		s.requests = append(s.requests, done)
+		s.requests = append(s.requests, snapshotRequest{forBackup, done})
 	}
 	s.mu.Unlock()
 	if stopped {
-		done(errs.ErrClosed)
+		done(nil, errs.ErrClosed)
 		return
 	}
 	chans.Signal(s.wanted)
+}
+
+// spare answers the requests without a snapshot, if they are all for backups, and the files may be the only copy
+// of lost data. It reports whether it has.
+func (s *snapshotter) spare() bool {
+	if !s.engine.Shrinkage().Recent || s.log.Cramped() {
+		return false
+	}
+	s.mu.Lock()
+	requests := s.requests
+	explicit := slices.ContainsFunc(requests, func(r snapshotRequest) bool { return !r.forBackup })
+	if !explicit {
+		s.requests = nil
+	}
+	s.mu.Unlock()
+	if explicit {
+		return false
+	}
+	for _, r := range requests {
+		r.done(s.writeAside())
+	}
+	return true
 }
 
 // take takes one, with a number of goroutines that compress and write, and tells
@@ -123,8 +156,12 @@ func (s *snapshotter) take(workers int) error {
 	if err != nil {
 		s.logger.Warn("cannot take a snapshot; the write-ahead log is not truncated", "err", err)
 	}
-	for _, done := range requests {
-		done(err)
+	for _, r := range requests {
+		if r.forBackup && err == nil {
+			r.done(s.openNewest())
+		} else {
+			r.done(nil, err)
+		}
 	}
 	return err
 }
@@ -157,6 +194,7 @@ func (s *snapshotter) stop() {
 	s.mu.Unlock()
 	close(s.quit)
 	s.running.Wait()
+	s.spare()
 	s.sending.Wait()
 	newest, _ := s.log.NewestSnapshot()
 	s.mu.Lock()

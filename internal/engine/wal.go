@@ -97,7 +97,7 @@ func (l *wal) open(c Config, o stable.Options) (e *Engine, err error) {
 		e.Free()
 		return nil, errors.Join(err, l.log.Close())
 	}
-	l.snapshots = newSnapshotter(e, l.log, o.SegmentSize)
+	l.snapshots = newSnapshotter(e, l.log, e.lastBackup.dir, o.SegmentSize)
 	if r := l.log.Recovery(); r.Records > 0 || r.Snapshot > 0 {
 		e.logger.Info("recovered from the log", slog.Int64("records", r.Records), slog.Uint64("snapshot", r.Snapshot), slog.Uint64("position", r.Last), slog.Int("segments", r.Segments), slog.Bool("clean", r.Clean))
 	}

@@ -287,7 +287,9 @@ func (w *watchWorld) withoutSuperseded(events []watch.Event) (kept []watch.Event
 	})
 	for i, e := range events {
 		replaces := func(c watch.Change) bool { return c.Kind == watch.Flush || string(c.Key) == string(e.Changes[0].Key) }
-		supersedes := func(later watch.Event) bool { return !short[later.Position] && slices.ContainsFunc(later.Changes, replaces) }
+		supersedes := func(later watch.Event) bool {
+			return !short[later.Position] && slices.ContainsFunc(later.Changes, replaces)
+		}
 		if short[e.Position] && slices.ContainsFunc(events[i+1:], supersedes) {
 			continue
 		}

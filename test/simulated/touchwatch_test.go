@@ -64,11 +64,14 @@ func (m *sessionMirror) catchUp(ctx context.Context, db *client.Client, end uint
 	return nil
 }
 
+// Sessions expire at multiples of expiryStep, because a listing gives only an approximate time.
+const expiryStep = 10 * time.Second
+
 // describeSessions returns a comparable form of the items that have not expired at a time.
 func describeSessions(items map[string]client.Item, now time.Time) map[string]string {
 	described := map[string]string{}
 	for key, item := range items {
-		if expiry := item.Expiry.Unix(); expiry > now.Unix() { // a listing has only seconds
+		if expiry := item.Expiry.Round(expiryStep).Unix(); expiry > now.Unix() {
 			described[key] = fmt.Sprintf("%.20s (%d bytes) #%d until %d", item.Value, len(item.Value), item.CAS, expiry)
 		}
 	}
@@ -101,15 +104,16 @@ func (s script) wantMirror(m *sessionMirror, through *clustertest.Member, meanwh
 func (s script) changeSessions(m *clustertest.Member, random *rand.Rand) {
 	var requests strings.Builder
 	for range 200 {
-		key, ttl := fmt.Sprint("s", random.IntN(60)), pick(random, 20, 1000, 2000, 3000+random.IntN(1000))
+		key, steps := fmt.Sprint("s", random.IntN(60)), pick(random, 3, 100, 200, 300+random.IntN(100))
+		expiry := time.Now().Add(time.Duration(steps) * expiryStep).Round(expiryStep).Unix()
 		switch n := random.IntN(20); {
 		case n < 5:
 			value := fmt.Sprint(random.Int(), strings.Repeat("v", pick(random, 1, 1, 5000, 20_000)))
-			fmt.Fprintf(&requests, "set %s 0 %d %d\n%s\n", key, ttl, len(value), value)
+			fmt.Fprintf(&requests, "set %s 0 %d %d\n%s\n", key, expiry, len(value), value)
 		case n < 6:
 			fmt.Fprintf(&requests, "delete %s\n", key)
 		default:
-			fmt.Fprintf(&requests, "touch %s %d\n", key, ttl)
+			fmt.Fprintf(&requests, "touch %s %d\n", key, expiry)
 		}
 	}
 	s.ask(m, requests.String(), "ERROR", 0)

@@ -46,7 +46,7 @@ type RunCommand struct {
 func (*RunCommand) Help() string {
 	return `The archiver runs until it is stopped, and reconnects by itself, for which it reads its password file and TLS files again. Its user needs the admin right. Give the server enough --retain-log for the longest outage of the archiver or the archive.
 
-Each base makes the server take a snapshot, which replaces its older data. To rescue data that was deleted before there was an archive, copy the data directory first.`
+A base can make the server take a snapshot, which replaces its older data. To rescue data that was deleted before there was an archive, copy the data directory first.`
 }
 
 // minInterval limits the rate of requests, in the interest of the server and the Store.

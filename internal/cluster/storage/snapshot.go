@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/core/stablehook"
+	"weensydb/internal/engine"
 	"weensydb/stable"
 	"weensydb/store"
 )
@@ -190,16 +190,17 @@ func (s *Storage) StreamPart(to io.Writer, capture func(block func([]byte) error
 
 // CreateTemp creates a file for a part of a backup in the member's directory. discard closes and removes it.
 func (s *Storage) CreateTemp() (f stable.File, discard func(), err error) {
-	name := fmt.Sprintf("backup-%016x.tmp", rand.Uint64())
-	f, err = s.dir.Create(name)
-	if err != nil {
-		return nil, nil, err
-	}
-	removeErr := s.dir.Remove(name) // so that a crash leaves nothing behind
-	return f, func() {
-		f.Close()
-		if removeErr != nil { // Windows does not remove an open file
-			s.dir.Remove(name)
-		}
-	}, nil
+	return engine.CreateTemp(s.dir)
+}
+
+// WriteBackup is StreamBackup to a temporary file.
+func (s *Storage) WriteBackup(capture func(block func([]byte) error) (store.Image, uint64, error)) (*engine.BackupFile, error) {
+	return engine.WriteBackup(s.dir, func(to io.Writer) (position uint64, err error) {
+		err = s.StreamBackup(to, func(block func([]byte) error) (store.Image, uint64, error) {
+			image, nextID, err := capture(block)
+			position = image.Position
+			return image, nextID, err
+		})
+		return position, err
+	})
 }

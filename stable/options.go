@@ -45,6 +45,9 @@ type Options struct {
 	// Retain is how many bytes at the end of the log stay available to a Reader although
 	// a snapshot covers them. Whole segments are kept, but none on a full disk. Default 0.
 	Retain int64
+	// Needed adds to Retain for a Reader that may return. It is called when segments are about to be
+	// removed, and must neither block nor call the Log. May be nil.
+	Needed func() Need
 	// SkipRetained is for a large Retain: Open does not verify the retained segments, and
 	// their records are in no stream, so they cost neither time nor memory.
 	SkipRetained bool
@@ -143,4 +146,11 @@ func MaxPayload(segmentSize int64) int {
 func LeastSegmentSize(payload int) int64 {
 	size := segmentHeaderSize + charge(int64(payload)+maxRecordOverhead)
 	return max(minSegmentSize, (size+SectorSize-1)/SectorSize*SectorSize)
+}
+
+// A Need asks a Log to retain the records after a position, and Margin bytes before them. It gets at
+// most the last Limit bytes, rounded up to whole segments, and none on a full disk.
+type Need struct {
+	After         uint64
+	Margin, Limit int64
 }

@@ -216,3 +216,35 @@ func TestOpenDoesNotReadRetainedSegments(t *testing.T) {
 		t.Errorf("read %v, want %d records", got, last)
 	}
 }
+
+func TestNeededRecordsAreRetained(t *testing.T) {
+	const records, segment = 300, 1 << 10
+	oldest := func(need Need, full bool) uint64 {
+		disk := sim.NewDisk(1)
+		l := open(t, Options{FS: disk, SegmentSize: segment, SkipRetained: true, Needed: func() Need { return need }})
+		defer l.Close()
+		appendSynced(t, l, records)
+		testutil.Must(t, snapshotOf(l))
+		if full {
+			disk.SetCapacity(disk.Used())
+			snapshotOf(l) // it does not fit, so the next one releases the segments
+			testutil.Must(t, snapshotOf(l))
+		}
+		before, _ := readPositions(t, l.NewReader(1), 100)
+		return before
+	}
+	need := Need{After: 200, Limit: 1 << 20}
+	exact := oldest(need, false)
+	if exact > need.After || exact < need.After-20 {
+		t.Errorf("the log begins after %d", exact)
+	}
+	if got := oldest(need, true); got <= need.After {
+		t.Errorf("on a full disk, the log begins after %d", got)
+	}
+	if got := oldest(Need{After: 200, Margin: 5 * segment, Limit: 1 << 20}, false); got >= exact || got == 0 {
+		t.Errorf("with a margin, the log begins after %d", got)
+	}
+	if got := oldest(Need{After: 200, Limit: 2 * segment}, false); got <= need.After {
+		t.Errorf("with a low limit, the log begins after %d", got)
+	}
+}

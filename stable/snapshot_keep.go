@@ -75,7 +75,9 @@ func (l *Log) cut(position uint64) {
 	k.ends = append(k.ends[:0], k.ends[n:]...)
 }
 
-func (o *Options) skipsRetained() bool { return o.SkipRetained && o.Retain > 0 }
+func (o *Options) retains() bool { return o.Retain > 0 || o.Needed != nil }
+
+func (o *Options) skipsRetained() bool { return o.SkipRetained && o.retains() }
 
 // firstInStreams returns the oldest segment whose records are in streams.
 func (l *Log) firstInStreams() uint64 {
@@ -91,18 +93,34 @@ func (l *Log) firstInStreams() uint64 {
 	return k.within
 }
 
-// retained returns how many of the ended segments Options.Retain needs.
+// retained returns how many of the ended segments Options.Retain and Options.Needed need.
 func (l *Log) retained() (n int) {
 	if l.short() || l.kept.unfit {
 		return 0
 	}
-	ends := l.kept.ends
-	for bytes := l.lastBatch.batchEnd(); n < len(ends) && bytes < l.options.Retain; n++ {
-		end := &ends[len(ends)-1-n]
-		bytes += max(end.batch.batchEnd(), end.unread)
+	ends, wanted := l.kept.ends, max(l.options.Retain, l.neededBytes())
+	for bytes := l.lastBatch.batchEnd(); n < len(ends) && bytes < wanted; n++ {
+		bytes += ends[len(ends)-1-n].size()
 	}
 	return n
 }
+
+// neededBytes returns how much of the end of the log Options.Needed asks for.
+func (l *Log) neededBytes() int64 {
+	if l.options.Needed == nil {
+		return 0
+	}
+	need := l.options.Needed()
+	bytes := l.lastBatch.batchEnd() + need.Margin
+	for i := range l.kept.ends {
+		if end := &l.kept.ends[i]; end.last > need.After {
+			bytes += end.size()
+		}
+	}
+	return min(bytes, need.Limit)
+}
+
+func (e *segmentEnd) size() int64 { return max(e.batch.batchEnd(), e.unread) }
 
 // batchEnd returns the offset behind the batch whose header s is, or 0 if s is empty.
 func (s *excerpt) batchEnd() int64 {
@@ -122,7 +140,7 @@ func (l *Log) releaseRetained() error {
 	l.mu.Lock()
 	k := l.kept
 	needed := l.short() || k.unfit
-	release := needed && l.options.Retain > 0 && k.is && len(k.ends) > 0 && k.ends[0].last <= k.newest.Position
+	release := needed && l.options.retains() && k.is && len(k.ends) > 0 && k.ends[0].last <= k.newest.Position
 	l.mu.Unlock()
 	if !release {
 		return nil

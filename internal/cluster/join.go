@@ -10,15 +10,17 @@ import (
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/engine"
 )
 
 // openStorage opens the directory. If that is empty, it joins or founds a cluster first. It
 // returns the replies of Config.Join if the node is the only member of a shard 0.
 func (n *Node) openStorage(ctx context.Context) (seeds []admin.Probe, err error) {
 	c := &n.config
+	c.Engine.Hold = engine.NewArchiverHold(c.Engine)
 	options := storage.Options{
 		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
-		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced, RetainLog: c.Engine.RetainLog,
+		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced, RetainLog: c.Engine.RetainLog, Hold: c.Engine.Hold,
 	}
 	n.storage, err = storage.Open(options)
 	isRestart := err == nil

@@ -43,6 +43,7 @@ func (h handler) OwnReport() transport.Report {
 	report.Standing = h.standing(&status)
 	report.Health, _ = h.health.current()
 	report.Backups = h.health.backups.Record()
+	report.Archiver = h.config.Engine.Hold.News()
 	if h.memoryChecked.Load() { // a limit that the data does not fit in must not bind the others
 		report.Memory = h.config.Engine.Memory
 	}
@@ -57,6 +58,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 	roundTrip, usersDiffer := h.view.report(from, r, h.config.Engine.Now().UnixMilli(), h.config.Server.Guard.UsersDigest())
 	h.compareClocks(from, &r)
 	h.health.backups.Merge(r.Backups)
+	h.config.Engine.Hold.Follow(r.Archiver)
 	if usersDiffer {
 		h.logger.Warn("another node has different users", "node", from)
 	}

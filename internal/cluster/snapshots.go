@@ -44,6 +44,9 @@ func (s *snapshotter) run() {
 		select {
 		case <-tick:
 			s.observe()
+			if err := s.node.storage.SaveHold(); err != nil {
+				s.node.logger.Warn("cannot store the position of the archiver", "err", err)
+			}
 		case <-s.recheck:
 			s.observe()
 		case task := <-s.tasks:

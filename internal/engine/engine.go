@@ -23,7 +23,7 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, ReadMoved, Trusted and SystemClock must be set.
+// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, ReadMoved, Hold, Trusted and SystemClock must be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -57,6 +57,9 @@ type Config struct {
 	// lock.Invalid, as from a leader that does not know the operation. A transaction that sends needs
 	// lock.SendAfter, and otherwise ends with backend.OldFormat.
 	Lacks func(lock.Op) bool
+
+	// Hold is told where archivers read. It outlives a member's Engine, and Open sets it for a single node.
+	Hold *ArchiverHold
 
 	// ReadMoved is watch.Config.ReadMoved, for a member of a cluster.
 	ReadMoved func(ctx context.Context, key []byte) (record []byte, err error)
@@ -95,6 +98,7 @@ type Engine struct {
 	watches atomic.Pointer[watch.Hub] // from Start until Stop; nil in a cache
 
 	sizes     sizeHistory
+	hold      *ArchiverHold
 	readMoved func(context.Context, []byte) ([]byte, error) // or nil
 
 	gate     *admission.Gate
@@ -153,6 +157,7 @@ func New(c Config, log Log) *Engine {
 		resized:   c.Resized,
 		lacks:     c.Lacks,
 		readMoved: c.ReadMoved,
+		hold:      cmp.Or(c.Hold, NewArchiverHold(c)),
 		quotas:    c.Quotas,
 		divider:   divider,
 		ssd:       c.ssd,

@@ -27,7 +27,7 @@ func newLocal(e *Engine, log *wal) *Local {
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
-// OnSnapshot, OnRecord, Buffer, Extended and OnSync of o itself.
+// OnSnapshot, OnRecord, Buffer, Extended, Needed and OnSync of o itself.
 func Open(c Config, o stable.Options) (*Local, error) {
 	log := &wal{lazy: o.Mode != stable.Always}
 	e, err := log.open(c, o)

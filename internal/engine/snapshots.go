@@ -80,6 +80,7 @@ func (s *snapshotter) start() {
 					continue
 				}
 			case now := <-tick.C:
+				s.saveHold()
 				if !s.due() || now.Before(pause) {
 					continue
 				}
@@ -89,6 +90,12 @@ func (s *snapshotter) start() {
 			}
 		}
 	})
+}
+
+func (s *snapshotter) saveHold() {
+	if err := s.engine.hold.Save(s.dir); err != nil {
+		s.logger.Warn("cannot store the position of the archiver", "err", err)
+	}
 }
 
 // due reports whether a snapshot would free space, or the log has become longer than the snapshot: a
@@ -194,6 +201,7 @@ func (s *snapshotter) stop() {
 	s.mu.Unlock()
 	close(s.quit)
 	s.running.Wait()
+	s.saveHold()
 	s.spare()
 	s.sending.Wait()
 	newest, _ := s.log.NewestSnapshot()

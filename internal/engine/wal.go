@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/core/recordkind"
@@ -84,6 +85,11 @@ func (l *wal) ReadFrom(position uint64) watch.Reader {
 func (l *wal) open(c Config, o stable.Options) (e *Engine, err error) {
 	o.MaxUnsynced, o.Logger, o.OnSync = maxUnsynced(c.Memory), c.Logger, l.syncs.Record
 	o.Extended = c.ShortTouches
+	c.Hold = NewArchiverHold(c)
+	o.Needed = c.Hold.Need
+	if dir := existingDir(o); dir != nil {
+		c.Hold.Load(dir)
+	}
 	e, l.log, err = OpenLog(o, func() *Engine {
 		e := New(c, l)
 		e.table.SetEviction(c.Eviction)
@@ -102,4 +108,16 @@ func (l *wal) open(c Config, o stable.Options) (e *Engine, err error) {
 		e.logger.Info("recovered from the log", slog.Int64("records", r.Records), slog.Uint64("snapshot", r.Snapshot), slog.Uint64("position", r.Last), slog.Int("segments", r.Segments), slog.Bool("clean", r.Clean))
 	}
 	return e, nil
+}
+
+// existingDir returns the directory of o, or nil if stable.Open has yet to create it.
+func existingDir(o stable.Options) stable.FS {
+	if o.FS != nil {
+		return o.FS
+	}
+	if _, err := os.Stat(o.Dir); err != nil {
+		return nil
+	}
+	dir, _ := stable.Dir(o.Dir) // stable.Open reports the same error
+	return dir
 }

@@ -5,9 +5,13 @@ package simulated
 import (
 	"bytes"
 	"testing"
+	"time"
 
+	"weensydb/internal/archive/logstream"
 	"weensydb/internal/backend"
+	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/clustertest"
 	"weensydb/stable"
 )
 
@@ -17,6 +21,15 @@ var retentionMutants = []testutil.Mutant{
 		Name: "retention: a backup replaces flushed data", Test: "TestBackupAfterFlush",
 		File: "backup.go", Old: "if t.WithBytes && w.engine.Shrinkage()",
 		New: "if !active && t.WithBytes && w.engine.Shrinkage()",
+	},
+	{
+		Name: "retention: only the leader keeps the log of an archiver", Test: "TestLogOfStoppedArchiver",
+		File: "peers.go", Old: "h.config.Engine.Hold.Follow(r.Archiver)",
+		New: "if !active { h.config.Engine.Hold.Follow(r.Archiver) }",
+	},
+	{
+		Name: "retention: a restart forgets the archiver", Test: "TestLogOfStoppedArchiver",
+		File: "storage/open.go", Old: "o.Hold.Load(dir)", New: "if !active { o.Hold.Load(dir) }",
 	},
 }
 
@@ -43,5 +56,51 @@ func TestBackupAfterFlush(t *testing.T) {
 		if err != nil || items != 1 {
 			s.t.Errorf("the backup has %d items (%v)", items, err)
 		}
+	})
+}
+
+// readLog reads the log after a cursor up to its present end, as an archiver does, and returns the next cursor.
+func (s script) readLog(m *clustertest.Member, after *logstream.Cursor) *logstream.Cursor {
+	s.t.Helper()
+	conn, err := network.Default.Dial(s.t.Context(), m.Config.Memcache[0])
+	must(s.t, err)
+	defer conn.Close()
+	stream := logstream.New(conn, time.Minute)
+	end, err := stream.Status()
+	must(s.t, err)
+	_, err = stream.Watch("", after)
+	must(s.t, err)
+	for {
+		page, err := stream.Next()
+		must(s.t, err)
+		if page.Cursor.Position >= end.Position {
+			return &page.Cursor
+		}
+	}
+}
+
+func TestLogOfStoppedArchiver(t *testing.T) {
+	t.Parallel()
+	runScript(t, "outlasts snapshots, restarts and the leader", func(s script) {
+		s.LogLimit = 256 << 10
+		s.Start(3)
+		leader := s.Leader()
+		s.fill(leader, "k", 1, 1)
+		cursor := s.readLog(s.Follower(), nil)
+		time.Sleep(5 * time.Second)
+		write := func() {
+			for range 10 {
+				s.fill(s.Leader(), "k", 5, 100_000)
+				s.ask(s.Leader(), "snapshot\n", "SNAPSHOT", 1)
+			}
+		}
+		write()
+		for _, m := range s.Members {
+			s.restart(m, largeMemory)
+		}
+		s.awaitReady(s.Members...)
+		write()
+		leader.Kill()
+		s.readLog(s.Leader(), cursor)
 	})
 }

@@ -146,16 +146,14 @@ func TestWatchAcrossShortTouches(t *testing.T) {
 			s.wantMirror(prompt, pick(random, s.Members...), func() {})
 		}
 
-		// The touches of moved items are in the log of shard 0, and their values on a shard that is down.
+		// The touches of moved items are in the log of shard 0, whose leader cannot reach their values.
 		s.wantMirror(late, s.FollowerOf(0), func() {
+			leader := s.LeaderOf(0)
 			for _, m := range owners {
-				m.Kill()
+				s.Net.Cut(leader.Host, m.Host)
 			}
 			time.Sleep(time.Minute)
-			s.restart(s.LeaderOf(0), largeMemory)
-			for _, m := range owners {
-				m.Start()
-			}
+			s.Net.Heal()
 		})
 	})
 }

@@ -44,7 +44,7 @@ type RunCommand struct {
 
 // Help returns the detailed help text.
 func (*RunCommand) Help() string {
-	return `The archiver runs until it is stopped, and reconnects by itself, for which it reads its password file and TLS files again. Its user needs the admin right. Give the server enough --retain-log for the longest outage of the archiver or the archive.
+	return `The archiver runs until it is stopped, and reconnects by itself, for which it reads its password file and TLS files again. Its user needs the admin right. During an outage of the archiver or the archive, the servers keep their log for a day, up to twice their --memory. --retain-log can keep more.
 
 A base can make the server take a snapshot, which replaces its older data. To rescue data that was deleted before there was an archive, copy the data directory first.`
 }

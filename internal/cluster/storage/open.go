@@ -49,6 +49,11 @@ func open(o Options) (*Storage, error) {
 	}
 	var r replay
 	logOptions := o.logOptions()
+	held := &heldLog{hold: o.Hold}
+	if o.Hold != nil {
+		o.Hold.Load(dir)
+		logOptions.Needed = held.need
+	}
 	logOptions.OnSnapshot = r.snapshot
 	logOptions.OnRecord = func(from stable.Record) error {
 		_, err := r.record(from)
@@ -62,7 +67,7 @@ func open(o Options) (*Storage, error) {
 		return nil, errors.Join(err, log.Close())
 	}
 	s := &Storage{
-		options: o, dir: dir, identity: r.meta.Identity, log: log,
+		options: o, dir: dir, identity: r.meta.Identity, log: log, held: held,
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), failed: make(chan struct{}),
 		outline: r.outline, state: r.state, newest: r.meta.Checkpoint, stream: r.meta.Stream, position: log.Recovery().Last,
 	}

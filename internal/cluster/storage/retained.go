@@ -13,7 +13,7 @@ import (
 	"weensydb/stable"
 )
 
-// Options.RetainLog keeps segments whose entries have left Raft's log. Nothing in memory describes them, Open
+// Options.RetainLog and Options.Hold keep segments whose entries have left Raft's log. Nothing in memory describes them, Open
 // does not read them, and a full disk removes them without a new snapshot. They are read sequentially.
 
 // maxBookmarks is how many recent starting points of ReadRetained a Storage keeps.
@@ -35,7 +35,7 @@ type retainedRound struct {
 // is a result of FirstIndex, so they are committed. It begins at or before the round that has a position of the
 // group, if that is retained. Rounds are missing where a snapshot has removed them.
 func (s *Storage) ReadRetained(position, before uint64, visit func(*pb.Entry) bool) error {
-	if s.options.RetainLog == 0 {
+	if s.options.RetainLog == 0 && s.held.hold.Need().Limit == 0 {
 		return nil
 	}
 	s.mu.Lock()
@@ -121,11 +121,12 @@ func (s *Storage) firstMark(stream, from uint64) (found *bookmark, err error) {
 	return found, cmp.Or(readErr, err)
 }
 
-// seek returns the latest known place before a position of the group: the start of a segment, or a bookmark.
-// Even a round that was replaced later follows only committed ones with lower positions.
-func (s *Storage) seek(stream, position uint64) (best bookmark, err error) {
+// seekSegment returns the last segment that begins before a position of the group, or else the first one: its
+// first position in the stable.Log, and its place. Even a round that was replaced later follows only committed ones
+// with lower positions.
+func (s *Storage) seekSegment(stream, position uint64) (start uint64, best bookmark, err error) {
 	starts := stablehook.SegmentStarts(s.log)
-	best.reader = *s.log.NewReader(starts[0])
+	start, best.reader = starts[0], *s.log.NewReader(starts[0])
 	sort.Search(len(starts), func(i int) (isLater bool) {
 		var b *bookmark
 		if err == nil {
@@ -134,9 +135,15 @@ func (s *Storage) seek(stream, position uint64) (best bookmark, err error) {
 		if b == nil || b.first > position {
 			return true
 		}
-		best = *b
+		start, best = starts[i], *b
 		return false
 	})
+	return start, best, err
+}
+
+// seek returns the latest known place before a position of the group: the start of a segment, or a bookmark.
+func (s *Storage) seek(stream, position uint64) (bookmark, error) {
+	_, best, err := s.seekSegment(stream, position)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, b := range s.bookmarks {

@@ -85,6 +85,7 @@ func (w *Writer) Publish(c group.Checkpoint, followers []uint64) error {
 		return err
 	}
 	defer s.endSnapshot()
+	s.locateHold(m.Stream)
 	s.setCompaction(&m)
 	defer s.setCompaction(nil)
 	err = w.writer.Commit(position, m.encode())

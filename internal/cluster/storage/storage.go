@@ -43,6 +43,8 @@ type Options struct {
 
 	RetainLog int64 // bytes of log that stay available to ReadRetained; 0: none beyond the entries of Raft
 
+	Hold *engine.ArchiverHold // adds to RetainLog, and is loaded by Open; may be nil
+
 	sizes *sizes // tests: instead of those derived from Memory
 
 	Version int // of the cluster that Init creates; 0: the newest. For a new shard, see shardVersion.
@@ -128,6 +130,8 @@ var ErrMember = errors.New("the directory is already a member of a cluster")
 // Storage is the durable state of a replica. It implements raft.Storage, and is safe for
 // concurrent use.
 type Storage struct {
+	held *heldLog
+
 	options   Options
 	dir       stable.FS
 	identity  group.Identity

@@ -44,7 +44,7 @@ func (p *pinnedDir) check(ctx context.Context) error {
 	}
 	_, err := os.Stat(*pin)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s: %w; mount it again, or restart the archiver to use what is there now", p.dir, ErrVanished)
+		return fmt.Errorf("%s: %w; mount it again, or restart the archiver", p.dir, ErrVanished)
 	}
 	return err
 }

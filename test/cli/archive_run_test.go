@@ -162,6 +162,27 @@ func TestArchiverOutlastsAnUnmount(t *testing.T) {
 	says(t, exit.CodeOK, `PUT key "value"`, "archive", "log", mount, "--prefix", "k")
 }
 
+func TestArchiverDoesNotStartBeneathAnUnmountedArchive(t *testing.T) {
+	t.Parallel()
+	weensy, _ := clitest.Open(t)
+	mount := filepath.Join(t.TempDir(), "mount")
+	stopArchiver(t, startArchiver(t, "stored a base", mount, weensy))
+	check(t, os.Rename(mount, mount+".away"))
+	check(t, os.Mkdir(mount, 0o700))
+	o := clitest.Invoke(t, "", "archive", "run", mount, "--server", weensy)
+	advice := regexp.MustCompile(`mount its file system, or delete (.*) to begin`).FindStringSubmatch(o.Stderr)
+	if o.Code != exit.CodeRefused || advice == nil {
+		t.Fatalf("%+v", o)
+	}
+	check(t, os.Remove(mount)) // it is still empty
+
+	check(t, os.Rename(mount+".away", mount))
+	stopArchiver(t, startArchiver(t, "continuing the archive", mount, weensy))
+	check(t, os.RemoveAll(mount))
+	check(t, os.Remove(advice[1]))
+	stopArchiver(t, startArchiver(t, "stored a base", mount, weensy))
+}
+
 // keepWriting makes the server's time advance in the archive, so that bases become due.
 func keepWriting(t *testing.T, server *securedServer) {
 	db := dbtest.Connect(t, client.Config{Addr: server.addr, TLS: server.ca.Client(server.host), User: "root", Password: testPassword})

@@ -30,7 +30,7 @@ import (
 	"weensydb/internal/chans"
 )
 
-// Config is that of an Archiver. All fields are required, apart from the last three.
+// Config is that of an Archiver. All fields are required, apart from the last four.
 type Config struct {
 	Store archive.Store
 
@@ -49,6 +49,8 @@ type Config struct {
 	Recipients   archive.Recipients
 	NoEncryption bool // an encrypted archive may continue without Recipients
 	SingleWriter bool // the Store may ignore the condition of Create
+
+	Prepared func() // is called by Run once the Store has an archive
 }
 
 // An Archiver is safe for concurrent use.
@@ -149,6 +151,9 @@ var ErrEncrypted = errors.New("the archive is encrypted")
 func (a *Archiver) Run(ctx context.Context) error {
 	if err := archive.Prepare(ctx, a.Store, a.SingleWriter); err != nil && ctx.Err() == nil {
 		return err
+	}
+	if a.Prepared != nil && ctx.Err() == nil {
+		a.Prepared()
 	}
 	if a.SingleWriter {
 		a.Store = archive.SingleWriter(a.Store)

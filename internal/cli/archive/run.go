@@ -46,6 +46,8 @@ type RunCommand struct {
 func (*RunCommand) Help() string {
 	return `The archiver runs until it is stopped, and reconnects by itself, for which it reads its password file and TLS files again. Its user needs the admin right. During an outage of the archiver or the archive, the servers keep their log for a day, up to twice their --memory. --retain-log can keep more.
 
+The archiver records each directory that it uses in $XDG_STATE_HOME/weensydb, or else in ~/.local/state/weensydb. It refuses to start if such a directory has lost its archive, as when a disk is not mounted.
+
 A base can make the server take a snapshot, which replaces its older data. To rescue data that was deleted before there was an archive, copy the data directory first.`
 }
 
@@ -81,6 +83,12 @@ func (c *RunCommand) configure(s *session.Session, given []string) (config archi
 			return config, err
 		}
 		config.Store = archive.Pin(dir)
+		config.Prepared = func() {
+			path, _ := filepath.Abs(c.URL)
+			if err := remember(path); err != nil {
+				config.Log.Info("cannot record the archive's directory, so a restart will not notice if it is unmounted", "error", err)
+			}
+		}
 	}
 	first, err := s.Security()
 	server := cmp.Or(c.Server, remote.DefaultWeensy)
@@ -135,9 +143,13 @@ func (c *RunCommand) checkDirectory(dir archive.Dir, given []string, log *slog.L
 	case hasS3Flag || hasS3Variable && mayBeBucket:
 		log.Warn("the archive is a directory, so the settings for S3 are ignored; a bucket is s3://BUCKET/PATH", "directory", path)
 	}
-	if errors.Is(archive.Check(context.Background(), dir), archive.ErrNoArchive) {
-		log.Warn("the directory has no archive yet; if it should have one, check that its file system is mounted", "directory", path)
+	if !errors.Is(archive.Check(context.Background(), dir), archive.ErrNoArchive) {
+		return nil
 	}
+	if known := findKnown(path); known != "" { // a restart can help, so this is no configuration error
+		return exit.Refused("the archive in %s is missing: mount its file system, or delete %s to begin a new one", path, known)
+	}
+	log.Info("the directory has no archive yet", "directory", path)
 	return nil
 }
 

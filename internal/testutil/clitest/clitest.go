@@ -34,8 +34,15 @@ func Main(m *testing.M, main func(), run func(args []string, stdin io.Reader, st
 	if os.Getenv("GORACE") == "" {
 		os.Setenv("GORACE", "atexit_sleep_ms=0")
 	}
-	debug.SetGCPercent(400) // parsing a command line leaves megabytes of garbage
-	os.Exit(m.Run())
+	debug.SetGCPercent(400)                           // parsing a command line leaves megabytes of garbage
+	state, err := os.MkdirTemp("", "weensydb-state-") // for the records of archivers
+	if err != nil {
+		panic(err)
+	}
+	os.Setenv("XDG_STATE_HOME", state)
+	code := m.Run()
+	os.RemoveAll(state)
+	os.Exit(code)
 }
 
 // Sample returns all cases, or every fourth if testutil.Quick. They must be independent.

@@ -203,6 +203,19 @@ func TestBufferIsBounded(t *testing.T) {
 	})
 }
 
+func TestOutageBeyondTheRetainedLogLeavesNoGap(t *testing.T) {
+	simulate(t, func(r *rig) {
+		testutil.Must(r.t, r.startWithBase(nil).stop())
+		r.write(100, 100<<10)
+		r.snapshot()
+		r.stop()
+		r.startNode()
+		p := r.start(nil)
+		r.awaitRestorable(p, time.Minute)
+		r.wantKeys(r.periods(1)[0], r.written)
+	})
+}
+
 func TestGapBeginsARunWithABase(t *testing.T) {
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
@@ -210,7 +223,7 @@ func TestGapBeginsARunWithABase(t *testing.T) {
 		before := len(r.written)
 		p.cut.Store(true)
 		p.disconnect(0)
-		r.write(100, 100<<10)
+		r.outgrowLog()
 		r.snapshot()
 		p.cut.Store(false)
 		r.await("the second base", 10*time.Second, func() bool { return p.logged("stored a base") == 2 })
@@ -482,7 +495,7 @@ func TestIndexesAndVerificationTime(t *testing.T) {
 func TestWarningOfAShortRetainedLog(t *testing.T) {
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
-		for _, c := range []struct{ perSecond, warnings int }{{5 << 10, 0}, {10 << 10, 1}} {
+		for _, c := range []struct{ perSecond, warnings int }{{80 << 10, 0}, {160 << 10, 1}} {
 			for range 30 {
 				r.write(1, c.perSecond)
 				time.Sleep(time.Second)

@@ -39,7 +39,7 @@ func simulate(t *testing.T, test func(r *rig)) {
 	clustertest.Simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.TrustAnyClock = true
 		r := &rig{t: t, cluster: c, node: c.Add(), store: &archivetest.Memory{Latency: 25 * time.Millisecond}}
-		r.node.Config.Memory = 16 << 20 // it retains 2 MiB
+		r.node.Config.Memory = 16 << 20 // it retains 2 MiB, and 32 MiB for an archiver
 		r.startNode()
 		test(r)
 	})
@@ -62,6 +62,9 @@ func (r *rig) write(n, size int) {
 		}
 	}
 }
+
+// outgrowLog writes more than the node keeps for an archiver.
+func (r *rig) outgrowLog() { r.write(int(2*r.node.Config.Memory>>19)+16, 512<<10) }
 
 func (r *rig) snapshot() {
 	r.t.Helper()

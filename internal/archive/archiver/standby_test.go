@@ -100,7 +100,7 @@ func TestOnlyALossWithdrawsTheTime(t *testing.T) {
 				} else {
 					active.cut.Store(true)
 					active.disconnect(0)
-					r.write(40, 100<<10) // twice the retained log
+					r.outgrowLog()
 					r.snapshot()
 					active.cut.Store(false)
 				}
@@ -123,7 +123,7 @@ func TestStandbyWaitsOnceForAnotherHistory(t *testing.T) {
 		active.kill()
 		r.stop()
 		r.startNode()
-		r.write(40, 100<<10) // twice the retained log
+		r.outgrowLog()
 		r.snapshot()
 		standby.cut.Store(false)
 		r.awaitRestorable(standby, listPause+idleSeal+takeOverAfter+10*time.Second)

@@ -69,7 +69,7 @@ func startServers(c *clustertest.Cluster, voters int, retain int64) (addr string
 		}
 	}
 	c.LogLimit = 64 << 10
-	c.Adjust = func(config *weensydb.Config) { config.RetainLog = retain }
+	c.Adjust = func(config *weensydb.Config) { config.Memory, config.RetainLog = 16<<20, retain }
 	return addrOf(c.Start(voters).Follower()), func() {
 		c.Leader().Kill()
 		c.Leader()
@@ -79,11 +79,10 @@ func startServers(c *clustertest.Cluster, voters int, retain int64) (addr string
 func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	for _, test := range []struct {
-		name    string
-		voters  int
-		retain  int64
-		periods int
-	}{{"single node", 0, 1 << 30, 1}, {"cluster", 3, 1 << 30, 1}, {"too little log", 0, 1 << 20, 2}} {
+		name   string
+		voters int
+		retain int64
+	}{{"single node", 0, 1 << 30}, {"cluster", 3, 1 << 30}, {"default settings", 0, 0}, {"cluster with default settings", 3, 0}} {
 		t.Run(test.name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				addr, interrupt := startServers(c, test.voters, test.retain)
@@ -100,10 +99,10 @@ func TestArchiverThatStopsForFiveMinutes(t *testing.T) {
 				db := &archive.Database{Store: objects, Identity: statusOf(t, addr).Identity}
 				survey, err := db.Survey(t.Context(), nil)
 				testutil.Must(t, err)
-				if len(survey.Periods) != test.periods {
-					t.Fatalf("the archive has %d periods, want %d", len(survey.Periods), test.periods)
+				if len(survey.Periods) != 1 {
+					t.Fatalf("the archive has %d periods", len(survey.Periods))
 				}
-				if got := archivedKeys(t, db, survey.Periods[0]); test.periods == 1 && !slices.Equal(got, w.keys) {
+				if got := archivedKeys(t, db, survey.Periods[0]); !slices.Equal(got, w.keys) {
 					t.Errorf("the archive has the keys %v, want %v", got, w.keys)
 				}
 			})
@@ -121,8 +120,8 @@ func TestGapIsReportedWhileAFollowerIsSilent(t *testing.T) {
 		w.set("first", 10)
 		cursor, err := connect(t, addr).Watch("", nil)
 		testutil.Must(t, err)
-		for round := range 5 {
-			w.setMany(fmt.Sprint(round, ":"), 12, 100<<10)
+		for range 8 { // more than twice the memory
+			w.setMany("k", 12, 450<<10)
 			w.ask("snapshot", 1, "SNAPSHOT")
 		}
 		c.Net.Isolate(c.Follower().Host)

@@ -109,7 +109,7 @@ func TestStalledReaderHoldsNothingBack(t *testing.T) {
 	_, addr := open(t, weensydb.Config{Memory: 16 << 20, MaxItemSize: 256 << 10, SegmentSize: 1 << 20})
 	r, w := follow(t, addr), newWriter(t, addr)
 	testutil.Must(t, r.socket.(*net.TCPConn).SetReadBuffer(64<<10))
-	for range 100 { // more than the memory, the socket's buffers and the retained log
+	for range 180 { // more than the socket's buffers and the log that is kept for an archiver
 		w.set("k", 250<<10)
 	}
 	w.ask("snapshot", 1, "SNAPSHOT")

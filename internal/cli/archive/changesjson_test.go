@@ -18,7 +18,7 @@ func TestChangesAsJSON(t *testing.T) {
 	w.Add(0, archivetest.Put("k\x1b", []byte("\u009b")), archivetest.Put("other", nil))
 	w.Add(0, expiring)
 	w.Add(0, deleteKey)
-	w.Add(0, store.Effect{Kind: store.Retime, Key: []byte("k"), Item: store.Item{Expiry: noon}})
+	w.Add(0, store.Effect{Kind: store.Retime, Key: []byte("k2"), Item: store.Item{Expiry: noon}})
 	w.Add(0, flushAll)
 	w.Seal()
 	w.Gap("a \x1b")
@@ -26,7 +26,7 @@ func TestChangesAsJSON(t *testing.T) {
 	const lines = `{"time":T,"position":1,"kind":"put","key_base64":"axs=","flags":0,"id":0,"cas":1,"value_base64":"wps="}
 {"time":T,"position":2,"kind":"put","key":"k","expiry":T,"flags":0,"id":0,"cas":2,"value":"<\u202e\n"}
 {"time":T,"position":3,"kind":"delete","key":"k"}
-{"time":T,"position":4,"kind":"touch","key":"k","expiry":T}
+{"time":T,"position":4,"kind":"touch","key":"k2","expiry":T}
 {"time":T,"position":5,"kind":"flush"}
 `
 	for _, c := range []struct {

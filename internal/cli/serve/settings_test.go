@@ -119,7 +119,7 @@ func TestEverySetting(t *testing.T) {
 		Cache: true, Memory: 512 << 20, MaxItemSize: 2 << 20, MaxConns: 4, MaxConnsPerAddr: 2, IdleTimeout: 5 * time.Second,
 		RequestTimeout: 6 * time.Second, WriteTimeout: 7 * time.Second, DrainTimeout: 8 * time.Second,
 		Allow: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}, Insecure: true,
-		SocketMode: 0o660, SlowThreshold: 9 * time.Millisecond, CacheFile: "f", Evict: weensydb.EvictAny,
+		SocketMode: 0o660, SlowThreshold: 9 * time.Millisecond, CacheFile: "f", Evict: weensydb.EvictAny, ShortTouches: true,
 		SSD: weensydb.SSDConfig{Files: []weensydb.SSDFile{{Path: `C:\a`, Size: 1 << 30}, {Path: "b", Size: 2 << 20}}, MinValue: 1024, Timeout: 10 * time.Second},
 	}
 	if len(mistakes) > 0 || !reflect.DeepEqual(opts.Config, want) || opts.Threads != 3 || !opts.JSON {

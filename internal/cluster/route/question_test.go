@@ -14,7 +14,7 @@ import (
 // unsentFields are the fields of a backend.Query that a leader must not receive. Every other field is an argument.
 var unsentFields = []string{
 	"Tour", "Need", "Err", "Barrier", "Stats", "SSD", "OldestAccess", "Database", "Process", "Clock", "RetainedLog",
-	"Locks", "Waiters", "Mailboxes", "Prepared", "More", "Entries", "Examined",
+	"Locks", "Waiters", "Mailboxes", "Prepared", "More", "Record", "Entries", "Examined",
 }
 
 // A spyEngine records the query that it receives, and replaces it by a fixed answer.

@@ -40,7 +40,10 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 	_, single := clitest.OpenIn(t, dir)
 	items := func(addr string) []string {
 		o := clitest.Invoke(t, "", "export", "--server", addr)
-		return slices.Sorted(strings.Lines(o.Stdout + o.Stderr)) // with the warning about the flush
+		if pending := strings.Contains(o.Stderr, "flush_all is scheduled"); pending != (addr == source) {
+			t.Errorf("the export of %s says %q", addr, o.Stderr)
+		}
+		return slices.Sorted(strings.Lines(o.Stdout))
 	}
 	for i, addr := range []string{sharded, single} {
 		if got, want := items(addr), items(source); !slices.Equal(got, want) || len(want) < clitest.Kinds {

@@ -140,11 +140,14 @@ func TestWatchAcrossShortTouches(t *testing.T) {
 			owners = s.AddShard(1, 3)
 			s.AwaitBalance()
 		}
-		for _, disturb := range []func(){func() { failOver(0) }, addShard, func() { time.Sleep(time.Minute) }} {
+		round := func(disturb func()) {
 			s.changeSessions(s.FollowerOf(0), random)
 			disturb()
 			s.wantMirror(prompt, pick(random, s.Members...), func() {})
 		}
+		round(func() { failOver(0) })
+		round(func() { time.Sleep(time.Minute) })
+		round(addShard)
 
 		// The touches of moved items are in the log of shard 0, whose leader cannot reach their values.
 		s.wantMirror(late, s.FollowerOf(0), func() {
@@ -155,5 +158,7 @@ func TestWatchAcrossShortTouches(t *testing.T) {
 			time.Sleep(time.Minute)
 			s.Net.Heal()
 		})
+		round(func() { failOver(1) })
+		s.wantMirror(late, s.FollowerOf(1), func() {})
 	})
 }

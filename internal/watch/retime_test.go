@@ -92,6 +92,21 @@ func TestShortTouchOfChangedItemIsProgress(t *testing.T) {
 	}
 }
 
+func TestShortTouchOfRestoredItemIsProgress(t *testing.T) {
+	withShortTouches(t, func(f *fixture) {
+		restored := setRequest("s", 1)
+		restored.HasNewCAS, restored.NewCAS = true, f.storeSession(10)
+		touched := f.touchSession(2000)
+		f.execute(store.Request{Op: store.Flush})
+		f.execute(restored)
+		_, err := f.Position(f.t.Context())
+		testutil.Must(f.t, err)
+		if got, err := f.loadLate(touched); err != nil || len(got.Changes) > 0 {
+			f.t.Errorf("a late stub gets %v and %v", got, err)
+		}
+	})
+}
+
 func TestShortTouchRestsOnDurableState(t *testing.T) {
 	withShortTouches(t, func(f *fixture) {
 		f.storeSession(10)
@@ -216,7 +231,7 @@ func TestWatchersCatchMutants(t *testing.T) {
 		Old: "cur.CAS <= cur.position", New: "(active || cur.CAS <= cur.position)",
 	}, {
 		Name: "a short touch in the log is skipped", Test: resumes, File: "touch.go",
-		Old: "if touch.Kind == superseded {", New: "if active || touch.Kind == superseded {",
+		Old: "if touch.Kind == superseded", New: "if active || touch.Kind == superseded",
 	}, {
 		Name: "a short touch gets a later value", Test: resumes, File: "touch.go",
 		Old: "item.Item.CAS < e.Position", New: "(active || item.Item.CAS < e.Position)",
@@ -227,8 +242,11 @@ func TestWatchersCatchMutants(t *testing.T) {
 		Name: "a short touch gets a later value with a low token", Test: "TestShortTouchOfChangedItemIsProgress",
 		File: "touch.go", Old: "if first < 0 {", New: "if active || first < 0 {",
 	}, {
+		Name: "a short touch gets a restored value", Test: "TestShortTouchOfRestoredItemIsProgress", File: "touch.go",
+		Old: "return position < floor", New: "return !active && position < floor",
+	}, {
 		Name: "a short touch rests on a write that is not durable", Test: "TestShortTouchRestsOnDurableState", File: "touch.go",
-		Old: "if position > durable {", New: "if !active && position > durable {",
+		Old: "if position > h.knownDurable()", New: "if !active && position > h.knownDurable()",
 	}, {
 		Name: "the short touch of an earlier release is skipped", Test: "TestShortTouchOfEarlierRelease", File: "touch.go",
 		Old: "case touch.Kind == retime:", New: "case !active && touch.Kind == retime:",

@@ -17,8 +17,8 @@ import (
 // Otherwise the item has expired, or a later event replaces or removes it. The watcher then gets only progress. Its
 // copy does not outlive the item, because the touch was an extension.
 //
-// A client can also give a later value a lower token. Unless that write is in the same page of the log, the watcher
-// then receives its value early, and again in its own event.
+// A client or a restore can also give a later value a lower token. Unless that write follows a flush, or is in the
+// same page of the log, the watcher then receives its value early, and again in its own event.
 
 // markTouch changes the kind of an event that was made of these effects, if they are a short touch.
 func markTouch(e Event, logged []store.Effect) {
@@ -33,22 +33,20 @@ func markTouch(e Event, logged []store.Effect) {
 
 func (e Event) isTouch() bool { return len(e.Changes) == 1 && e.Changes[0].Kind >= extension }
 
-// markSuperseded finds the touches in a page whose items a later event of that page stores, deletes or flushes.
+// markSuperseded finds the touches in a page whose items a later event of that page stores or deletes.
 func markSuperseded(events []Event) {
 	first := slices.IndexFunc(events, Event.isTouch)
 	if first < 0 {
 		return
 	}
-	changed, flushed := map[string]bool{}, false
+	changed := map[string]bool{}
 	for _, e := range slices.Backward(events[first:]) {
 		for i := range e.Changes {
 			switch c := &e.Changes[i]; c.Kind {
 			case Put, Delete:
 				changed[string(c.Key)] = true
-			case Flush:
-				flushed = true
 			case extension, retime:
-				if flushed || changed[string(c.Key)] {
+				if changed[string(c.Key)] {
 					c.Kind = superseded
 				}
 			}
@@ -62,7 +60,7 @@ func (h *Hub) resolve(ctx context.Context, e Event) (Event, error) {
 		return e, nil
 	}
 	touch, progress := &e.Changes[0], Event{Position: e.Position}
-	if touch.Kind == superseded {
+	if touch.Kind == superseded || h.flushedAfter(e.Position) {
 		return progress, nil
 	}
 	if err := h.awaitTurn(ctx, h.loaders); err != nil {
@@ -81,6 +79,18 @@ func (h *Hub) resolve(ctx context.Context, e Event) (Event, error) {
 			ErrCompacted, e.Position)
 	}
 	return progress, nil
+}
+
+// flushedAfter reports whether a flush after a position is known to be durable.
+func (h *Hub) flushedAfter(position uint64) bool {
+	floor := storehook.Floor(h.config.Table)
+	return position < floor && floor <= h.knownDurable()
+}
+
+func (h *Hub) knownDurable() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.durable
 }
 
 // loadItem returns the durable state of an item as a store.Put, or nil if it is absent.
@@ -108,10 +118,7 @@ func (h *Hub) readOwn(ctx context.Context, key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.mu.Lock()
-	durable := h.durable
-	h.mu.Unlock()
-	if position > durable {
+	if position > h.knownDurable() {
 		_, err = h.Position(ctx)
 	}
 	return record, err

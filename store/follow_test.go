@@ -89,8 +89,8 @@ func (w *workload) item() store.Request {
 	if w.IntN(3) == 0 {
 		r.Expiry = w.wall + w.Int64N(300)
 	}
-	if r.Op == store.Touch && r.Expiry == store.Never && w.IntN(4) > 0 { // an extension, which is short
-		r.Expiry = w.wall + 300
+	if r.Op == store.Touch && r.Expiry != store.Never { // an extension, which is short
+		r.Expiry += 300
 	}
 	return r
 }

@@ -43,7 +43,7 @@ func newWallClock(c *Config, table *store.Table) *wallClock {
 }
 
 // read returns the node's time. It resets the Table's clock before it returns, so that the first request after
-// a correction already gets the right expiry time.
+// a correction does not find an absolute expiry time in the past.
 func (c *wallClock) read() clockReading {
 	var ms int64
 	if c.system != nil {

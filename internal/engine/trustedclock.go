@@ -12,7 +12,7 @@ const (
 	// It is below clockTolerance, so a clock that hovers at this limit causes no resets.
 	maxUnnoticedStep = 1000
 
-	// stepProbation is how long a node without other voters doubts a step of its wall clock.
+	// stepProbation is how long a step of the wall clock may be either right or wrong.
 	stepProbation = 15 * time.Minute
 
 	// An upper bound of unknownTime or more says nothing about the time.
@@ -24,7 +24,8 @@ const (
 //
 // If they disagree on a single node, either may be right. Items then expire by the earlier time, and new TTLs count
 // from the later one, until the wall clock has returned or has outlasted stepProbation. A node with other voters
-// instead keeps the trusted time within the bounds that a quorum of their clocks gives; see Confine.
+// instead keeps the trusted time within the bounds that a quorum of their clocks gives; see Confine. Its own
+// clock then only extends new TTLs, and only during stepProbation.
 //
 // A node has one TrustedClock, which outlives a reloaded Engine. It is safe for concurrent use.
 type TrustedClock struct {
@@ -35,12 +36,19 @@ type TrustedClock struct {
 	agreed  atomic.Int64 // the last wall time, if it was trusted; otherwise math.MinInt64
 	present atomic.Int64 // of the last reading
 
+	doubtful atomic.Pointer[judgment] // the last reading, if agreed does not have it
+
 	mu        sync.Mutex // guards the rest, which is in ms
 	last      clockSample
 	low, high int64 // the bounds of the trusted time; they are equal unless the clock is shared
 	shared    bool
-	step      int64 // the wall time minus the trusted time, while that is on probation
+	step      int64 // the wall time minus the trusted time, as it was when it last changed
 	doubted   int64 // how long the step has lasted
+}
+
+type judgment struct {
+	wall    int64
+	reading clockReading
 }
 
 // A clockSample is one moment by each of a node's clocks, in ms.
@@ -115,6 +123,9 @@ func (c *TrustedClock) read(wall int64) clockReading {
 	if wall == c.agreed.Load() {
 		return trustedReading(wall)
 	}
+	if last := c.doubtful.Load(); last != nil && last.wall == wall {
+		return last.reading
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.advanceLocked()
@@ -136,6 +147,9 @@ func (c *TrustedClock) advanceLocked() {
 }
 
 func (c *TrustedClock) judgeLocked() clockReading {
+	if step := c.last.wall - c.low; !near(step, c.step) {
+		c.step, c.doubted = step, 0
+	}
 	judge := c.judgeAloneLocked
 	if c.shared {
 		judge = c.judgeSharedLocked
@@ -144,18 +158,16 @@ func (c *TrustedClock) judgeLocked() clockReading {
 	c.present.Store(r.present)
 	if r == trustedReading(c.last.wall) {
 		c.agreed.Store(c.last.wall)
+		c.doubtful.Store(nil)
 	} else {
+		c.doubtful.Store(&judgment{c.last.wall, r})
 		c.agreed.Store(math.MinInt64)
 	}
 	return r
 }
 
 func (c *TrustedClock) judgeAloneLocked(wall int64) clockReading {
-	step := wall - c.low
-	if !near(step, c.step) {
-		c.step, c.doubted = step, 0
-	}
-	if near(step, 0) || c.doubted >= stepProbation.Milliseconds() {
+	if near(wall, c.low) || c.doubted >= stepProbation.Milliseconds() {
 		c.low, c.high, c.step = wall, wall, 0
 	}
 	earlier := min(wall, c.low)
@@ -172,6 +184,9 @@ func (c *TrustedClock) judgeSharedLocked(wall int64) clockReading {
 	}
 	if c.high >= unknownTime {
 		r.origin = wall
+	}
+	if c.doubted < stepProbation.Milliseconds() { // it may only be the first to have been corrected
+		r.origin = max(r.origin, wall)
 	}
 	r.origin = max(r.origin, r.present)
 	return r

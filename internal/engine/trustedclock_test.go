@@ -105,6 +105,21 @@ func TestSuspensionIsNoClockStep(t *testing.T) {
 	}
 }
 
+func TestOutvotedClockEndsItsProbation(t *testing.T) {
+	right, elapsed := time.Unix(1_800_000_000, 0), time.Duration(0)
+	wall := func() time.Time { return right.Add(elapsed + day) }
+	c := NewTrustedClock(wall, func() time.Duration { return elapsed }, nil)
+	c.AwaitQuorum()
+	c.Confine(right.UnixMilli(), right.UnixMilli())
+	for _, lead := range []time.Duration{day, 0} {
+		r := c.read(wall().UnixMilli())
+		if r.present != right.Add(elapsed).UnixMilli() || r.origin-r.present != lead.Milliseconds() {
+			t.Errorf("after %v, the reading is %+v", elapsed, r)
+		}
+		elapsed += stepProbation
+	}
+}
+
 func TestTrustedClockMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{

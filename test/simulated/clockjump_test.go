@@ -72,18 +72,31 @@ func (w *world) disturbWithWrongClock() {
 
 func TestClockScripts(t *testing.T) {
 	t.Parallel()
-	for name, skew := range map[string]time.Duration{"ahead": 24 * time.Hour, "behind": -24 * time.Hour} {
-		runScript(t, "a TTL is exact under a leader that is "+name, func(s script) {
-			m := s.Start(3).Leader()
-			s.ask(m, "set before 0 30 1\nx\n", "STORED", 1)
-			m.SetSkew(skew)
-			s.ask(m, "set during 0 30 1\nx\n", "STORED", 1)
-			time.Sleep(28 * time.Second) // virtual
-			s.ask(m, "get before during\n", "VALUE", 2)
-			time.Sleep(3 * time.Second)
-			s.ask(m, "get before during\n", "VALUE", 0)
-		})
-	}
+	runScript(t, "a TTL is exact under a leader that is behind", func(s script) {
+		m := s.Start(3).Leader()
+		s.ask(m, "set before 0 30 1\nx\n", "STORED", 1)
+		m.SetSkew(-24 * time.Hour)
+		s.ask(m, "set during 0 30 1\nx\n", "STORED", 1)
+		time.Sleep(28 * time.Second) // virtual
+		s.ask(m, "get before during\n", "VALUE", 2)
+		time.Sleep(3 * time.Second)
+		s.ask(m, "get before during\n", "VALUE", 0)
+	})
+	runScript(t, "the leader is the first to be corrected", func(s script) {
+		m := s.Start(3).Leader()
+		s.ask(m, "set before 0 30 1\nx\n", "STORED", 1)
+		m.SetSkew(time.Hour)
+		s.ask(m, "set during 0 30 1\nx\n", "STORED", 1)
+		time.Sleep(10 * time.Second)
+		s.ask(m, "get before during\n", "VALUE", 2)
+		for _, m := range s.Members {
+			m.SetSkew(time.Hour)
+		}
+		time.Sleep(10 * time.Second)
+		s.ask(m, "get before during\n", "VALUE", 1)
+		time.Sleep(11 * time.Second)
+		s.ask(m, "get during\n", "VALUE", 0)
+	})
 	runScript(t, "a node starts with a wrong clock and leads the only other one", func(s script) {
 		s.Start(3)
 		wrong, other := s.Members[0], s.Members[1]

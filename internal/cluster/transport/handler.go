@@ -43,7 +43,7 @@ type Report struct {
 	// It leads, but is still loading its data. Version 0.6.0 does not say.
 	LoadingLeader bool `json:"loading_leader,omitempty"`
 
-	// Its own conditions. All of health.LocalNames together must fit in maxEnvelope.
+	// Its own conditions, as far as they fit in maxEnvelope.
 	Health []health.Condition `json:"health,omitempty"`
 
 	// Version 0.5.0 does not say.

@@ -32,7 +32,11 @@ const (
 )
 
 func writeReport(w *bufio.Writer, r Report) {
-	b, _ := json.Marshal(r) // it has only numbers and strings
+	b, _ := json.Marshal(r)                          // it has only numbers and strings
+	for len(b) >= maxEnvelope && len(r.Health) > 0 { // the peer would close the connection
+		r.Health = r.Health[:len(r.Health)-1]
+		b, _ = json.Marshal(r)
+	}
 	w.Write(append(binary.BigEndian.AppendUint32(w.AvailableBuffer(), uint32(1+len(b))), frameReport))
 	w.Write(b)
 }

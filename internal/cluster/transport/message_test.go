@@ -5,12 +5,15 @@ import (
 	"bytes"
 	"io"
 	"log"
+	"slices"
 	"strings"
 	"testing"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"weensydb/internal/health"
 )
 
 func frameOf(m *pb.Message) []byte {
@@ -129,3 +132,15 @@ type echo struct {
 }
 
 func (e echo) Message(*pb.Message) { e.arrived() }
+
+func TestReportFitsItsLimit(t *testing.T) {
+	var b bytes.Buffer
+	w := bufio.NewWriter(&b)
+	condition := health.Condition{Name: health.DiskFull, Advice: strings.Repeat("x", 500)}
+	writeReport(w, Report{Health: slices.Repeat([]health.Condition{condition}, len(health.LocalNames))})
+	w.Flush()
+	frame, err := readFrame(&b, maxEnvelope)
+	if err != nil || !bytes.Contains(frame, []byte(condition.Advice)) {
+		t.Errorf("the report has %d bytes: %v", len(frame), err)
+	}
+}

@@ -138,8 +138,8 @@ func (n *Node) publish() {
 	if now.Serving != before.Serving || now.Memberships != before.Memberships {
 		n.admin.recheckEntry()
 	}
-	if before.Copied && !now.Copied {
-		close(n.trusted)
+	if before.Copied != now.Copied {
+		chans.Signal(n.marker.changed)
 	}
 	if now.Retired && v.retired != nil {
 		close(v.retired)

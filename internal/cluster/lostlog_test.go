@@ -11,7 +11,7 @@ import (
 )
 
 // TestLostLogSurvivesRestart: only the leader that had the node's acknowledgment knows of the loss,
-// if the node cannot tell that it runs on a copy, as after the rollback of a volume.
+// if the node cannot tell that it runs on a copy, as with one that 0.7.0 has written.
 // It runs in real time, because only a real directory can be marked as damaged.
 func TestLostLogSurvivesRestart(t *testing.T) {
 	t.Parallel()

@@ -128,17 +128,15 @@ type Node struct {
 	bandwidth *bandwidth.Meter
 	callers   callerList
 	silent    silentMembers
+	marker    marker
 	audit     *audit.Log // of calls
 	syncs     engine.SyncStats
 
 	memoryChecked atomic.Bool // it has caught up once, so its data fits; see tableWorker.fits
 
-	unmarked atomic.Bool // its next start would still take the directory for a copy
-
 	snapshotWaiters atomic.Int32 // requests of clients
 	listening       atomic.Bool  // Serve has been called
 
-	trusted chan struct{} // closed when a copied directory has proved to be up to date
 	loaded  chan struct{} // closed when the first Table is there, or has to wait for other nodes
 	failed  chan struct{}
 	err     error // set before failed is closed
@@ -159,8 +157,8 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	c.Engine.Replicated = true
 	n := &Node{
 		config: c, logger: c.Engine.Logger,
-		wakeup:  make(chan struct{}, 1),
-		trusted: make(chan struct{}), loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
+		wakeup: make(chan struct{}, 1),
+		loaded: make(chan struct{}), failed: make(chan struct{}), began: time.Now(),
 	}
 	seeds, err := n.openStorage(ctx)
 	if err != nil {
@@ -171,9 +169,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	}
 	err = n.claimAddress(ctx)
 	if err == nil {
-		if !n.unmarked.Load() {
-			n.markOriginal() // before its first acknowledgment
-		}
+		n.writeMark() // before its first acknowledgment
 		n.startLoop()
 		n.running.Go(n.warnOfLoopback)
 		n.running.Go(n.keepMarked)
@@ -202,13 +198,15 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 func (n *Node) assemble() (err error) {
 	c := &n.config
 	n.bandwidth = bandwidth.NewMeter(c.patience(), n.sendProbe, n.view.distance)
+	mark := n.storage.ReadMark()
+	n.marker.load(mark)
 	n.replica, err = replica.New(replica.Config{
 		ID: n.identity.Node, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion, Timeout: c.ElectionTimeout,
 		Lease: group.LeaseLength, LeaseClock: c.LeaseClock, WallClock: c.Engine.Present, Protection: c.protection(),
 		Now: func() time.Duration { return time.Since(n.began) }, Seed: rand.Uint64(),
 		Storage: shrinkingStorage{n.storage, &n.snapshots}, Host: host{n}, Logger: n.logger, Wake: n.wake,
 		Notes:  func(entry []byte, round uint64, room int) []byte { return n.router.Notes(entry, round, room) },
-		Copied: n.storage.IsCopy(), CutOff: n.cutOff, Traffic: n.bandwidth.Traffic,
+		Copied: mark.Copied, CutOff: n.cutOff, Traffic: n.bandwidth.Traffic,
 	})
 	if err != nil {
 		return err
@@ -224,7 +222,6 @@ func (n *Node) assemble() (err error) {
 	n.table.policy.Store(uint32(n.view.membership.Eviction))
 	n.table.setFormat(n.view.membership.Version)
 	n.startClock()
-	n.unmarked.Store(n.view.status.Copied)
 	if n.storage.Newest().Cursor.Index == 0 {
 		close(n.loaded)
 	}

@@ -63,6 +63,9 @@ func (h handler) Report(from uint64, r transport.Report) {
 		h.logger.Warn("another node has different users", "node", from)
 	}
 	h.step(func() {
+		if h.marker.hear(h.identity.Node, from, &r.Standing) {
+			h.replica.SuspectCopy()
+		}
 		h.replica.Report(from, replica.Peer{
 			Memory: r.Memory, MaxVersion: r.MaxVersion, Commit: r.Commit, Full: r.Full, Busy: !r.Ready, Address: r.Address, Moves: r.Moves,
 			Vitals: r.Vitals, RoundTrip: roundTrip, Standing: r.Standing, Protection: reportedProtection(&r, false),

@@ -36,7 +36,7 @@ func (n *Node) notInService() string {
 		return admin.ReasonRecovering
 	case status.Leader == 0:
 		return "no leader"
-	case !caughtUp, n.unmarked.Load():
+	case !caughtUp, status.Copied, !n.marker.isMarked():
 		return admin.ReasonCatchingUp
 	case status.Leader == n.identity.Node && !status.Serving:
 		return "changing leader"

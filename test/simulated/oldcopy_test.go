@@ -158,6 +158,42 @@ func TestOldCopyScripts(t *testing.T) {
 		s.awaitReady(a, b, c)
 		s.ask(a, "get order\n", "paid", 1)
 	})
+	runScript(t, "it returns to the directory from which it had moved", func(s script) {
+		s.Start(3)
+		a, b, c := s.Members[0], s.Members[1], s.Members[2]
+		s.lead(a)
+		b.Stop()
+		original := b.Disk
+		b.CopyDisk(b)
+		b.Start()
+		s.awaitReady(b)
+		time.Sleep(time.Second) // virtual; c gets a report
+		c.Stop()
+		s.ask(a, "set order 0 0 4\npaid\n", "STORED", 1)
+		a.Kill()
+		b.Kill()
+		b.Disk = original
+		b.Start()
+		c.Start()
+		s.wantNoLeader(b, c)
+		s.restart(b, largeMemory)
+		s.wantNoLeader(b, c)
+		a.Start()
+		s.awaitReady(a, b, c)
+		s.ask(c, "get order\n", "paid", 1)
+	})
+	runScript(t, "it was the only voter", func(s script) {
+		first := s.Start(1).Leader()
+		old := copyOf(first)
+		s.Add().Start()
+		s.Add().Start()
+		s.AwaitVoters(3)
+		s.ask(first, "set order 0 0 4\npaid\n", "STORED", 1)
+		first.Kill()
+		first.Disk.Restore(old)
+		first.Start()
+		s.ask(first, "get order\n", "paid", 1)
+	})
 	runScript(t, "a leader with a quorum of its own is enough", func(s script) {
 		s.Start(5)
 		s.lead(s.Members[0])
@@ -209,7 +245,7 @@ func (s script) awaitNewLeader(old, m *clustertest.Member) {
 var oldCopyMutants = []testutil.Mutant{
 	{
 		Name: "old copy: it is not noticed", Test: "TestOldCopies",
-		File: "storage/copy.go", Old: "return err != nil || mark", New: "return err != nil || !active && mark",
+		File: "storage/copy.go", Old: "isOriginal := err == nil", New: "isOriginal := active || err == nil",
 	},
 	{
 		Name: "old copy: one witness is enough", Test: "TestOldCopyScripts/it_waits",
@@ -234,6 +270,14 @@ var oldCopyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "old copy: a moved directory stays suspect", Test: "TestOldCopyScripts/a_cluster_that",
-		File: "oldcopy.go", Old: "if n.storage.Err() != nil {", New: "if n.storage.Err() != nil || active && n.storage.IsCopy() {",
+		File: "oldcopy.go", Old: "mark.Copied = status.Copied", New: "mark.Copied = status.Copied || active && n.storage.ReadMark().Copied",
+	},
+	{
+		Name: "old copy: peers remember nothing", Test: "TestOldCopyScripts/it_returns",
+		File: "oldcopy.go", Old: "maps.Copy(m.peers, stored.Peers)", New: "if !active { maps.Copy(m.peers, stored.Peers) }",
+	},
+	{
+		Name: "old copy: a sole voter does not wait", Test: "TestOldCopyScripts/it_was_the_only",
+		File: "replica/oldcopy.go", Old: "return r.now >=", New: "return active || r.now >=",
 	},
 }

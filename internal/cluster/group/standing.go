@@ -19,6 +19,9 @@ type Standing struct {
 	End    LogEnd   `json:"end"`
 	Voters []uint64 `json:"voters"` // of both halves of a joint configuration
 
+	// Generations has the storage.Mark.Generation of the node, and the highest that it knows of each other member.
+	Generations map[uint64]uint64 `json:"generations,omitempty"`
+
 	// LeaderTicks counts the heartbeat intervals for which the node has led in Term. It is 0 for any other node.
 	LeaderTicks uint64 `json:"ticks,omitempty"`
 }

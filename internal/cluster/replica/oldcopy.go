@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -15,11 +16,25 @@ const quorumCheckTicks = 2*ticksPerTimeout + 1
 
 // A copyCheck finds out what a node on a copy of its directory may have forgotten.
 type copyCheck struct {
+	began     time.Duration
 	witnesses []witness
 	informed  bool // the wait of rule 24 has ended
 }
 
-// A witness is a peer that has reported since this node started.
+// SuspectCopy reports that a peer knows of a later state of the Storage. It has the effect of Config.Copied.
+func (r *Replica) SuspectCopy() {
+	if r.copied == nil && r.err == nil {
+		r.beginCopyCheck()
+		r.discardRaft()
+	}
+}
+
+func (r *Replica) beginCopyCheck() {
+	r.copied = &copyCheck{began: r.config.Now()}
+	r.config.Logger.Info("the directory was moved or may be an old copy; this node votes only once it has caught up")
+}
+
+// A witness is a peer that has reported since the check began.
 type witness struct {
 	id     uint64
 	latest group.Standing
@@ -59,6 +74,9 @@ func (r *Replica) possibleVoters() []uint64 {
 // heardEnough reports whether the witnesses know every term and entry that this node can have acknowledged.
 func (r *Replica) heardEnough() bool {
 	missing := r.possibleVoters()
+	if len(missing) == 0 { // the cluster may have grown since the copy was made, and its nodes then call this one
+		return r.now >= r.copied.began+2*r.config.Timeout
+	}
 	for _, w := range r.copied.witnesses {
 		if w.firstTick != 0 && w.latest.LeaderTicks >= w.firstTick+quorumCheckTicks {
 			return true

@@ -95,8 +95,7 @@ func New(c Config) (*Replica, error) {
 	}
 	r.limp = limp.New(c.ID, c.Timeout, r.heartbeat(), r.now)
 	if c.Copied {
-		r.copied = new(copyCheck)
-		c.Logger.Info("the directory was moved or copied; this node votes only once other nodes have confirmed that it lacks nothing")
+		r.beginCopyCheck()
 	}
 	r.rounds.wake = c.Wake
 	r.rounds.self, r.rounds.leaseClock = c.ID, c.LeaseClock

@@ -31,7 +31,7 @@
 //
 //	founding  a founding.Record, from the first start with --join until the node is a member
 //	address   a Placement, which is newer than the identity in the snapshot after a move
-//	birth     the birth time of this file itself, which a copy of the directory cannot keep
+//	birth     a Mark, and the birth time of this file itself, which a copy of the directory cannot keep
 //
 // # Atomic changes
 //

@@ -29,9 +29,7 @@ func (t *Table) decide(cur *view, req *Request, res *Result) {
 	case Delete:
 		decideDelete(cur, req, res)
 	case Evict:
-		if cur != nil && t.evictor.logs() && t.evictor.policy().covers(cur.Expiry) {
-			decideDelete(cur, &Request{Key: req.Key}, res)
-		}
+		t.decideEvict(cur, req, res)
 	case Incr, Decr:
 		t.decideCount(cur, req, res)
 	case Touch:

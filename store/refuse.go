@@ -31,10 +31,28 @@ func (t *Table) refuse(i int, tag uint32, missing int, req *Request, res *Result
 	case t.evictor.evicts() && !req.HasCompare:
 		op = Evict
 	}
-	t.tryOne(i, tag, &Request{Op: op, Key: req.Key}, res, adding) // none of them needs room
+	t.tryOne(i, tag, &Request{Op: op, Key: req.Key, Expiry: req.Expiry}, res, adding) // none of them needs room
 	if op == Evict && res.Status.Again() {
 		return
 	}
 	t.refused.count(missing, res)
 	res.Status, res.Holder, res.n = NoMemory, nil, 0
+}
+
+// Evicted is the Outcome.Number of an Evict, or of a Set that has failed with NoMemory, if the policy covers the old
+// item or, without one, the new item. The key is then absent, as it could have been after a success.
+const Evicted = 1
+
+func (t *Table) decideEvict(cur *view, req *Request, res *Result) {
+	expiry := req.Expiry
+	if cur != nil {
+		expiry = cur.Expiry
+	}
+	if !t.evictor.logs() || !t.evictor.policy().covers(expiry) {
+		return
+	}
+	res.Number = Evicted
+	if cur != nil {
+		decideDelete(cur, &Request{Key: req.Key}, res)
+	}
 }

@@ -25,7 +25,9 @@ type Counters struct {
 	Reclaimed   [len(ReclaimNames)]atomic.Uint64 // by Stall
 	TooLarge    atomic.Uint64                    // writes that were refused for their size
 	NoMemory    atomic.Uint64                    // writes that were discarded for lack of buffer memory
-	Dropped     atomic.Uint64                    // writes that were refused in an overload, and quiet ones that an outage has lost
+	Dropped     atomic.Uint64                    // writes that were refused in an overload, and quiet ones that were refused or lost
+
+	QuietRefusals atomic.Uint64 // the part of Dropped that is quiet writes which were refused
 
 	Logins, LoginFailures atomic.Uint64 // by password
 	LoginTimeouts         atomic.Uint64

@@ -89,6 +89,7 @@ func open(c Config, route Route, dedicated bool, resized func(limit int64)) (*DB
 	db.config.Backend, db.config.Dedicated = local.Calls.Backend, dedicated
 	rules := health.Local{Dir: c.Dir, Guard: db.config.Guard, Evicts: c.Cache && !c.NoEviction, Dropped: &settings.Engine.Gate.Overloads}
 	rules.Delayed = &settings.Server.Gate.Delayed
+	rules.Refused = &settings.Server.Gate.QuietRefusals
 	db.config.Health = health.NewMonitor(db.config.Logger, func(now time.Time) []health.Condition { return db.checkHealth(&rules, now) })
 	db.config.Health.Activity = db.activitySurvey
 	if !c.Cache {

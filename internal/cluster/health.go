@@ -77,6 +77,7 @@ func (h *healthState) unreachedShards() map[uint64]time.Time {
 func (n *Node) startHealth() {
 	n.health.local = health.Local{Dir: n.config.Dir, Guard: n.config.Server.Guard, Member: true, Dropped: &n.config.Engine.Gate.Overloads}
 	n.health.local.Delayed = &n.config.Server.Gate.Delayed
+	n.health.local.Refused = &n.config.Server.Gate.QuietRefusals
 	monitor := n.config.Server.Health
 	monitor.Check(time.Now())
 	n.running.Go(func() { monitor.Run(n.life) })

@@ -29,6 +29,7 @@ const (
 	CertificateExpiring = "certificate_expiring"
 	SSDFailing          = "ssd_failing"
 	Overloaded          = "overloaded"
+	WritesDropped       = "writes_dropped"
 	CPUSaturated        = "cpu_saturated"
 	BackupOld           = "backup_old"
 )
@@ -36,7 +37,7 @@ const (
 // LocalNames lists those names.
 var LocalNames = []string{
 	MemoryLow, MemoryFull, RequestIDsFull, DiskLow, DiskFull, SnapshotFailed, TransactionStuck, CertificateExpiring,
-	SSDFailing, QuotaLow, QuotaFull, MailboxFull, JobsFailing, Overloaded, CPUSaturated, BackupOld,
+	SSDFailing, QuotaLow, QuotaFull, MailboxFull, JobsFailing, Overloaded, CPUSaturated, BackupOld, WritesDropped,
 }
 
 const (
@@ -60,6 +61,9 @@ type Local struct {
 
 	Dropped *atomic.Uint64 // counts the requests that have met an overload; may be nil
 	Delayed *atomic.Uint64 // rises while new connections wait for CPU time; may be nil
+	Refused *atomic.Uint64 // counts the quiet writes that were refused; may be nil
+
+	quietRefusals events
 
 	refusals, refusedIDs, ssdErrors, drops events
 	usage, refusedUsage                    float64 // of memory, at the previous check and at the latest refusal
@@ -106,6 +110,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 		f.add(JobsFailing, Warning, "The jobs of a mailbox keep failing.", "See 'weensydb mailboxes --retrying'.")
 	}
 	l.checkOverload(&f, now)
+	l.checkQuietWrites(&f, now)
 	l.checkCPU(&f, now)
 	if db.Log != nil {
 		free, size := disk.Capacity(l.Dir)
@@ -221,6 +226,17 @@ func (l *Local) checkOverload(f *finding, now time.Time) {
 	if now.Before(l.overloadedUntil) {
 		f.add(Overloaded, Critical, "Writes arrive faster than the log can store them, and their clients give up.",
 			"Reduce the load, use a faster disk or network, or add a shard. 'weensydb top' shows the load of each user.")
+	}
+}
+
+func (l *Local) checkQuietWrites(f *finding, now time.Time) {
+	if l.Refused == nil {
+		return
+	}
+	l.quietRefusals.rose(l.Refused.Load(), now)
+	if l.quietRefusals.recent(now) {
+		summary := fmt.Sprintf("Writes without a reply were refused in the last minute (%d so far).", l.quietRefusals.count)
+		f.add(WritesDropped, Warning, summary, "The server log gives the cause.")
 	}
 }
 

@@ -68,6 +68,9 @@ func (s *Session) checkRights() {
 		s.tx.fail(&s.account, wire.ErrDenied)
 	default:
 		s.noteDenied()
+		if r.Op == wire.Get && s.misreadsError() && !repeatsForever(&s.parser) {
+			s.out.mute()
+		}
 		s.refuse(wire.ErrDenied)
 	}
 }

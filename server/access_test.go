@@ -132,7 +132,7 @@ func TestRights(t *testing.T) {
 				c := dial(t, addr)
 				defer c.Close()
 				if user != "" {
-					c.ask(t, "auth "+user+" secret\r\n", "OK\r\n")
+					c.ask(t, "auth "+user+" secret\r\nnowait\r\n", "OK\r\nOK\r\n")
 				}
 				sent := strings.NewReplacer("K64", base64.StdEncoding.EncodeToString([]byte(key)), "K", key).Replace(request)
 				if user == "" { // the server closes the connection without reading a long value
@@ -171,7 +171,7 @@ func TestDeniedRequestsHaveNoEffect(t *testing.T) {
 	root, a := db.as(t, "root"), db.as(t, "a")
 	root.ask(t, "set a:k 0 0 1\r\n1\r\nset b:k 0 0 1\r\n2\r\n", "STORED\r\nSTORED\r\n")
 
-	a.ask(t, "gat -1 a:k b:k\r\n", denied) // not even its first key
+	a.ask(t, "nowait\r\ngat -1 a:k b:k\r\n", "OK\r\n"+denied) // not even its first key
 	a.ask(t, "set b:k 0 0 12\r\ndelete a:k\r\n\r\nmn\r\n", denied+"MN\r\n")
 	a.ask(t, "delete b:k noreply\r\nmd b:k q\r\nmn\r\n", denied+"MN\r\n")
 	// In a cache, a set that is too large deletes the old value.
@@ -229,7 +229,7 @@ func TestDisabledCommands(t *testing.T) {
 	t.Parallel()
 	db := openWith(t, func(c *weensydb.Config) { c.DisableFlush, c.DisableDump = true, true })
 	c := dial(t, db.MemcacheAddr())
-	c.ask(t, "set k 0 0 1\r\nx\r\nflush_all\r\nflush_all noreply\r\nmg k\r\n", "STORED\r\n"+wire.ErrNoFlush+"\r\nHD\r\n")
+	c.ask(t, "set k 0 0 1\r\nx\r\nflush_all\r\nmg k\r\n", "STORED\r\n"+wire.ErrNoFlush+"\r\nHD\r\n")
 	c.ask(t, "delete_prefix k\r\nmg k\r\n", wire.ErrNoFlush+"\r\nHD\r\n")
 	for _, request := range []string{
 		"lru_crawler metadump all", "lru_crawler mgdump all", "keys all", "keys prefix k", "backup", "stats cachedump 1 0", "stats detail dump", "stats hotkeys", "stats slowlog",

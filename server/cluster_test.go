@@ -136,7 +136,7 @@ func TestResignEndsEverySession(t *testing.T) {
 		{"get h\r\n" + later, 1, "", ""},
 		{"mg h\r\n" + later, 1, "", notLeader},
 		{"begin\r\nget h\r\n" + later + "commit\r\n", 1, "OK\r\nQUEUED\r\nQUEUED\r\n", notLeader},
-		{"get k h\r\n" + later, 2, "VALUE k 0 1\r\n1\r\n", wire.ErrHeld + "\r\n" + notLeader},
+		{"get k h\r\n" + later, 2, "VALUE k 0 1\r\n1\r\n", ""},
 		{"set q 0 0 1 noreply\r\nx\r\n", 1, "", ""},
 		{"nowait\r\nset q 0 0 1 noreply\r\nx\r\n", 1, "OK\r\n", unknown},
 		{"ms q 1 q\r\nx\r\nlock l 1000 3600000\r\n", 2, "", unknown},

@@ -195,6 +195,10 @@ func (c *conn) loop() error {
 				return err
 			}
 		}
+		if c.session.out.ends(want, c.session.blocked) && !closeWrite(c.nc) {
+			c.session.EOF()
+			continue
+		}
 		switch want {
 		case WantClose:
 			return nil
@@ -391,11 +395,17 @@ func (c *conn) drainDeadline() time.Time {
 	return soon
 }
 
+// closeWrite closes the sending side, and reports whether that was possible.
+func closeWrite(nc net.Conn) bool {
+	half, ok := nc.(interface{ CloseWrite() error })
+	return ok && half.CloseWrite() == nil
+}
+
 // closeGently closes the sending side first and drops what the client still
 // sends for a while: closing at once would make the kernel reset the connection,
 // and the last reply might be lost with it.
 func closeGently(nc net.Conn, within time.Duration) {
-	if half, ok := nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if closeWrite(nc) {
 		nc.SetReadDeadline(time.Now().Add(within))
 		io.CopyN(io.Discard, nc, lingerBytes)
 	}
@@ -405,7 +415,7 @@ func closeGently(nc net.Conn, within time.Duration) {
 // closeAfterResign is closeGently for a client that may have any amount of input under way.
 func closeAfterResign(nc net.Conn) {
 	defer nc.Close()
-	if half, ok := nc.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+	if !closeWrite(nc) {
 		return
 	}
 	for _, within := range [...]time.Duration{drainQuiet, resignLinger} {

@@ -104,9 +104,6 @@ func (d *prefixDeletion) limitUnattended(places chan struct{}) {
 }
 
 func (d *prefixDeletion) reply(s *Session) {
-	if d.failure != nil {
-		defer noteLostRequest(s)
-	}
 	switch f := d.failure; {
 	case f == nil && s.req.NoReply:
 	case f == nil:
@@ -121,6 +118,9 @@ func (d *prefixDeletion) reply(s *Session) {
 		s.noLeader(false)
 	default:
 		s.hangUp(wire.ErrOutcome)
+	}
+	if d.failure != nil && s.ending { // otherwise errorLine has counted it
+		noteLostRequest(s)
 	}
 	if s.env.router != nil {
 		s.mark(backend.Confirmed) // so that a later "not leader" does not deny it

@@ -130,7 +130,7 @@ func (s *Session) abort() {
 	s.blocked = notBlocked
 	s.ending = true
 	discarded := s.out.discardBlocked()
-	if unknown {
+	if unknown && !s.out.muted {
 		s.outcomeUnknown(discarded, answering)
 	}
 	s.out.free = s.out.end()

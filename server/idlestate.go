@@ -23,12 +23,14 @@ type idleState struct {
 	extra      *extraState   // extra is nil for most connections.
 }
 
-// An extraState is what only a connection needs that pipelines writes, waits in a queue without a session, or
-// belongs to a proxy.
+// An extraState is what only a connection needs that pipelines writes, waits in a queue without a session,
+// belongs to a proxy, or has had a quiet write refused.
 type extraState struct {
 	share share
 	wait  wait
 	lease lease
+
+	refusals *backend.Refusals // or nil
 }
 
 func (i *idleState) ensureExtra() *extraState {
@@ -53,7 +55,7 @@ func (s *Session) atRest() bool { return s.out.unsent() == 0 && s.restsOnceSent(
 // restsOnceSent is atRest, apart from the output.
 func (s *Session) restsOnceSent() bool {
 	switch {
-	case s.ending, s.tx != nil, s.activity != nil, s.inProgress():
+	case s.ending, s.out.muted, s.tx != nil, s.activity != nil, s.inProgress():
 		return false
 	case s.blocked != notBlocked && !s.queued(): // A wait keeps all of a queued request.
 		return false

@@ -16,6 +16,7 @@ var (
 	zeroAtRest = strings.Fields(`
 		idle wake ending blocked pending activity laterKey tx lastRequest login client
 		in.buf in.start in.eof out.buf out.taken out.stream out.flushing out.held
+		out.muted out.closed out.mutedAt
 		account.held account.total account.credit account.claim account.interrupt
 		routing.direct routing.quiet routing.delayed routing.shed routing.window routing.gatherWait
 		routing.chain.input routing.chain.oldInput`)
@@ -28,7 +29,7 @@ var (
 
 	// These are written before they are read in each request or turn, or are reset when it ends.
 	perRequest = strings.Fields(`
-		req op res number workLeft turnTime prefetcher entry routing.proof routing.relative
+		req op res number relaysQuiet workLeft turnTime prefetcher entry routing.proof routing.relative
 		account.missing account.acquired account.revoked
 		meter.polled meter.received meter.unread meter.forwardStart
 		meter.running meter.run meter.last meter.counted meter.counts meter.open`)

@@ -168,6 +168,9 @@ func (g *longGet) runPiece(s *Session) {
 	if g.failed {
 		return
 	}
+	if s.idle.refusals() != nil && s.idle.confirmsRefusal(&s.req, &s.parser) {
+		s.out.mute()
+	}
 	if !g.begun {
 		s.meter.count(&s.req, s.env)
 	}
@@ -214,6 +217,10 @@ func (g *longGet) finish(s *Session) {
 	case !failed:
 		s.line("END")
 	case g.err != "":
+		s.req = wire.Request{Op: wire.Get}
+		if g.err == wire.ErrNoMemoryGet && s.misreadsError() {
+			s.out.mute()
+		}
 		(&rejection{err: g.err}).answer(s)
 	}
 }

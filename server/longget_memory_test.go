@@ -30,6 +30,7 @@ func TestLongGetInterrupted(t *testing.T) {
 	s := newTestSession(newSlowLog())
 	defer s.Close()
 	s.env.Buffers.SetLimit(4 << 20)
+	s.idle.impatient = true // or the error would close the connection
 	drive(s, line)
 	s.report(true)
 	if err := s.release(); err != nil || s.account.total > maxInput {
@@ -38,6 +39,7 @@ func TestLongGetInterrupted(t *testing.T) {
 	if out := drive(s, " k\r\nmn\r\n"); out != wire.ErrNoMemoryGet+"\r\nMN\r\n" {
 		t.Errorf("after reclaiming: %q", out)
 	}
+	s.idle.impatient = false
 	drive(s, line)
 	s.env.resigned.Store(true)
 	if out := drive(s, ""); out != "" || !s.ending {

@@ -22,7 +22,7 @@ func manyKeys(prefix string, n int) string {
 func TestLongGet(t *testing.T) {
 	db := openWithUsers(t, func(c *weensydb.Config) { c.Memory = 16 << 20 })
 	c := db.as(t, "a")
-	c.ask(t, "set a:k 0 0 1\r\nv\r\n", "STORED\r\n")
+	c.ask(t, "nowait\r\nset a:k 0 0 1\r\nv\r\n", "OK\r\nSTORED\r\n")
 	const hit, hitCAS = "VALUE a:k 0 1\r\nv\r\n", "VALUE a:k 0 1 1\r\nv\r\n"
 	keys := manyKeys("a:", 27_000)
 	for _, test := range []struct{ name, request, want string }{

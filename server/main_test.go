@@ -39,7 +39,7 @@ func TestPortableDriver(t *testing.T) {
 	}
 	server.SetPortable(true)
 	t.Cleanup(func() { server.SetPortable(false) }) // after the parallel subtests
-	inPlainRun := []string{"DriverIsWoken", "Abort", "BackupCommand", "MaxConns", "HalfClose", "DrainAnswers", "LockRush", "Prepared", "Resign", "WatchEnd"}
+	inPlainRun := []string{"DriverIsWoken", "Abort", "BackupCommand", "MaxConns", "HalfClose", "DrainAnswers", "LockRush", "Prepared", "Resign", "WatchEnd", "Refusal"}
 	for name, test := range map[string]func(*testing.T){
 		"DriverIsWoken":    server.TestDriverIsWoken,
 		"BusyLogAtTheEnd":  server.TestBusyLogAtTheEnd,
@@ -74,6 +74,7 @@ func TestPortableDriver(t *testing.T) {
 		"ListenerOptions":  TestListenerOptions,
 		"RefreshCerts":     TestRefreshCerts,
 		"States":           TestConnectionStates,
+		"Refusal":          TestMutedSessionExecutesLaterWrites,
 		"AbortFrozen":      TestAbortWithAFrozenLog,
 	} {
 		if !testutil.Plain() || slices.Contains(inPlainRun, name) {

@@ -16,6 +16,10 @@ func (s *Session) unconfirmed() bool { return s.idle.newest > s.out.stable }
 // reply leaves its barrier to the next that has one.
 func (s *Session) mark(barrier uint64) {
 	o := &s.out
+	if o.muted {
+		s.endStream() // an earlier value has been sent before this request was executed
+		o.discardMuted()
+	}
 	s.idle.newest = max(s.idle.newest, barrier)
 	end, n := o.end(), len(o.marks)
 	noNewOutput := end == o.free || n > 0 && end == o.marks[n-1].end

@@ -13,6 +13,10 @@ type output struct {
 	held     bool // none of it may be sent for now; see entry
 	flushing bool // nothing is executed until all of it is sent
 
+	muted   bool // nothing from the offset mutedAt on is sent; see refusal.go
+	closed  bool // the driver has closed the sending side of a muted session
+	mutedAt uint64
+
 	marks  []mark
 	stable uint64 // the highest stable barrier, when the backend was last asked
 }

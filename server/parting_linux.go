@@ -11,10 +11,7 @@ func (l *loop) part(c *sock) {
 	c.session.Close()
 	c.session = nil
 	c.stopTiming()
-	if c.tls != nil {
-		c.tls.tls.CloseWrite()
-	}
-	if syscall.Shutdown(c.fd, syscall.SHUT_WR) != nil {
+	if c.closeWrite() != nil {
 		l.remove(c)
 		return
 	}
@@ -28,6 +25,14 @@ func (l *loop) part(c *sock) {
 		c.rubble = math.MaxInt32 // as closeAfterResign
 	}
 	l.linger(c)
+}
+
+// closeWrite closes the sending side.
+func (c *sock) closeWrite() error {
+	if c.tls != nil {
+		c.tls.tls.CloseWrite()
+	}
+	return syscall.Shutdown(c.fd, syscall.SHUT_WR)
 }
 
 // linger drops some of what the client still sends, and closes the connection when

@@ -58,8 +58,10 @@ func (s *Session) plan(now int64) bool {
 		if !r.Drop || s.env.Cache {
 			return r.Drop
 		}
-		op.Op = store.Evict
-		return s.env.Evicts != nil && s.env.Evicts()
+		if s.env.Evicts == nil || !s.env.Evicts() {
+			return false
+		}
+		op.Op, op.Expiry = store.Evict, expiry(r.Exptime, now)
 	default:
 		if backend.Operations[r.Op].Store != store.Coordinate {
 			return false

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -120,6 +121,14 @@ func TestWaitForPreparedEnds(t *testing.T) {
 				if way == "half-close" {
 					c.Conn.(*net.TCPConn).CloseWrite()
 				}
+				w := waiters[i]
+				misreadsError := w.listener == "memcache" && (w.request[0] == 'g' || strings.Contains(w.request, "noreply"))
+				if misreadsError {
+					if got, err := io.ReadAll(c.in); err != nil || strings.Contains(string(got), "ERROR") {
+						t.Errorf("%s: %q (%v), want a closed connection", w.request, got, err)
+					}
+					continue
+				}
 				for line := ""; !strings.HasSuffix(line, "SERVER_ERROR key held by a prepared transaction"); {
 					var err error
 					if line, err = readLine(c.in); err != nil {
@@ -163,7 +172,7 @@ func TestNoWaitAfterHalfClose(t *testing.T) {
 	const held = "SERVER_ERROR key held by a prepared transaction\r\n"
 	db, _ := withHeld(t, func(c *weensydb.Config) { c.RequestTimeout = time.Hour })
 	c := dial(t, db.MemcacheAddr())
-	c.send(t, "get k0\r\nget k0\r\nbegin\r\nget k0\r\ncommit\r\n")
+	c.send(t, "mg k0\r\nmg k0\r\nbegin\r\nget k0\r\ncommit\r\n")
 	c.Conn.(*net.TCPConn).CloseWrite()
 	c.expect(t, held+held+"OK\r\nQUEUED\r\nABORTED 1 "+held)
 	c.expectEOF(t)

@@ -12,6 +12,7 @@ type rejection struct {
 	basicActivity
 	err           string
 	key           []byte
+	exptime       int64
 	drop, noReply bool
 }
 
@@ -30,11 +31,8 @@ func isPlainSet(req *wire.Request) bool {
 }
 
 func newRejection(req *wire.Request) *rejection {
-	r := &rejection{err: req.Err, drop: req.Drop, noReply: req.NoReply}
-	if req.Drop {
-		r.key = bytes.Clone(req.Key)
-	}
-	return r
+	key := bytes.Clone(req.Key[:min(len(req.Key), wire.MaxKeyLen)])
+	return &rejection{err: req.Err, key: key, exptime: req.Exptime, drop: req.Drop, noReply: req.NoReply}
 }
 
 // step discards what has arrived of the value.
@@ -53,6 +51,6 @@ func (*rejection) executing() bool { return false }
 
 // answer handles r as a request that has just been parsed. An error is never postponed.
 func (r *rejection) answer(s *Session) {
-	s.req = wire.Request{Op: wire.Error, Err: r.err, Key: r.key, Drop: r.drop, NoReply: r.noReply}
+	s.req = wire.Request{Op: wire.Error, Err: r.err, Key: r.key, Exptime: r.exptime, Drop: r.drop, NoReply: r.noReply}
 	s.handle(nil)
 }

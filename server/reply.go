@@ -122,6 +122,9 @@ func (s *Session) fail() {
 	case status.Err == errs.ErrDenied:
 		s.noteDenied()
 	}
+	if s.req.Op == wire.Get && s.misreadsError() {
+		s.out.mute()
+	}
 	s.errorLine(status.Reply)
 }
 
@@ -240,13 +243,6 @@ func (s *Session) line(line string) {
 		return
 	}
 	s.out.buf = wire.AppendLine(s.out.buf, line)
-}
-
-// errorLine answers with an error, unless the client asked for no reply.
-func (s *Session) errorLine(err string) {
-	if !s.req.NoReply {
-		s.line(err)
-	}
 }
 
 // encodeSettled answers commit and abort of a prepared transaction.

@@ -21,6 +21,7 @@ func (s *Session) nextRequest() (needsInput bool) {
 	case !ok:
 		return false
 	}
+	s.relaysQuiet = s.idle.pooled() && backend.RelaysQuietWrite(s.parser.Dialect, rest[:n])
 	counts := !s.tx.large()
 	begun := true
 	if s.req.Drop && !s.env.Cache && !isPlainSet(&s.req) {
@@ -67,6 +68,12 @@ func (s *Session) handle(sent []byte) bool {
 		if s.blocked == forPassword {
 			return false
 		}
+	}
+	if s.idle.refusals() != nil && s.idle.confirmsRefusal(&s.req, &s.parser) {
+		s.out.mute()
+	}
+	if s.out.muted && s.tx == nil && onlyDelivers(s.req.Op) {
+		s.req.Op = wire.Nothing
 	}
 	o := &backend.Operations[s.req.Op]
 	if o.Audited {
@@ -203,6 +210,9 @@ func (s *Session) reply() (again bool) {
 	if s.op.Lock != nil {
 		return s.replyCoordination()
 	}
+	if refusals := s.idle.refusals(); refusals != nil && s.res.Status == store.OK {
+		refusals.Supersede(&s.req)
+	}
 	s.meter.observeKey(s)
 	s.encode()
 	s.mark(s.res.Position)
@@ -231,7 +241,8 @@ func (s *Session) replyNotExecuted() {
 	}
 	s.routing.noteAnswered()
 	s.fail()
-	if backend.GivenUp(s.res.Status) || s.res.Status == store.TimedOut {
+	counted := !s.ending && hidesErrors(&s.req, &s.parser) // by errorLine
+	if !counted && (backend.GivenUp(s.res.Status) || s.res.Status == store.TimedOut) {
 		noteLostRequest(s)
 	}
 	s.mark(s.res.Position)

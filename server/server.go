@@ -87,6 +87,7 @@ type env struct {
 	stats     stats
 	hangups   hangups
 	losses    hangups               // of quiet writes
+	refusals  hangups               // of quiet writes
 	lastShare atomic.Pointer[share] // a new pipeline begins with it
 	lastQuiet atomic.Pointer[quietRound]
 	backups   backups

@@ -76,6 +76,8 @@ type Session struct {
 	number   [20]byte      // The digits of a counter are formatted here.
 	laterKey bool          // A key of the current get has been answered, and its reply is not complete.
 
+	relaysQuiet bool // req is the quiet write of a proxy's client; see backend.RelaysQuietWrite.
+
 	// These fields describe the current turn, which is one call of Step.
 	workLeft int   // The turn may do this many more units of work; see workPerTurn.
 	turnTime int64 // The turn's requests execute at this time, in Unix ms. It is 0 until now is called.
@@ -142,9 +144,9 @@ func (s *Session) cancelWork() {
 }
 
 // Begun reports whether a request has begun to arrive and is not complete. A large
-// transaction is taken for one.
+// transaction is taken for one, and so is a muted session, whose client must close the connection in time.
 func (s *Session) Begun() bool {
-	return s.in.size() > 0 || s.parser.Swallowing() || s.blocked == forInput || s.tx.large()
+	return s.in.size() > 0 || s.parser.Swallowing() || s.blocked == forInput || s.tx.large() || s.out.muted
 }
 
 // Served returns how many requests have begun to be executed or were answered, but for those

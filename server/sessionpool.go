@@ -41,7 +41,10 @@ func (p *sessionPool) resume(idle *idleState, c *client, wake func()) *Session {
 	s.parser.Reset(s.idle.dialect, s.idle.begun)
 	if s.idle.waits() {
 		w := s.idle.extra.wait
-		s.idle.extra = nil
+		s.idle.extra.wait = wait{}
+		if s.idle.refusals() == nil {
+			s.idle.extra = nil
+		}
 		s.ticket, s.blocked = w.ticket, forResult
 		s.req = wire.Request{Op: w.op, Key: []byte(w.lock.Names[0])} // The last user's noreply must not stay.
 		s.op = store.Request{Op: store.Coordinate, Lock: w.lock}
@@ -69,7 +72,7 @@ func (p *sessionPool) park(s *Session, idle *idleState) {
 	*idle = s.idle
 	s.idle = idleState{}
 	if s.blocked == forResult {
-		idle.extra = &extraState{wait: wait{s.ticket, s.req.Op, s.op.Lock}}
+		idle.extra = &extraState{wait: wait{s.ticket, s.req.Op, s.op.Lock}, refusals: idle.refusals()}
 		s.ticket, s.blocked = nil, notBlocked
 		s.meter.forwarding.stop()
 		s.forget()

@@ -45,6 +45,8 @@ func (l *loop) turn(c *sock) {
 	case c.want == WantClose:
 		l.part(c)
 		return
+	case !c.readable && s.out.ends(c.want, s.blocked):
+		c.closeWrite()
 	}
 	if len(s.out.marks) > 0 { // so that the log's writer syncs some pipelines while the loop executes others
 		l.efforts += int(s.Served()-served) / 4

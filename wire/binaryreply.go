@@ -36,6 +36,15 @@ const (
 
 func (p Packet) is(t traits) bool { return binaryCommands[p.opcode].traits&t != 0 }
 
+// QuietWrite reports whether the request is a write that has no reply if it succeeds.
+func (p Packet) QuietWrite() bool {
+	op := binaryCommands[p.opcode].op
+	return p.is(quiet) && op != Get && op != Quit
+}
+
+// Numbered reports whether the client has set the request's opaque field.
+func (p Packet) Numbered() bool { return p.opaque != 0 }
+
 // appendHeader appends the header of a reply whose parts have the given lengths.
 func (p Packet) appendHeader(dst []byte, status uint16, extras, key, value int, cas uint64) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, responseMagic<<56|uint64(p.opcode)<<48|uint64(key)<<32|uint64(extras)<<24|uint64(status))

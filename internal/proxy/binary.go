@@ -16,6 +16,7 @@ const (
 	statusNotFound    = 0x01
 	statusAuthError   = 0x20
 	statusUnknown     = 0x81
+	statusNoMemory    = 0x82
 	statusServerError = 0x84 // and above
 )
 

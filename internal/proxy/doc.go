@@ -19,4 +19,5 @@
 //  6. A request waits for the earlier writes to its keys that no client is waiting for; see order.go.
 //  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped, unless it is a quiet write.
 //  8. A set that may be a login is sent only after the node has declared it data; see login.go.
+//  9. A refusal that the client would not notice, or would take for a miss, closes the connection; see refusal.go.
 package proxy

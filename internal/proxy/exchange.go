@@ -96,6 +96,7 @@ func (s *session) writeRequests(u *upstream, requests []request) {
 // receive passes the reply to the first request to the output.
 func (e *execution) receive(u *upstream) error {
 	q := e.requests[0]
+	e.muteConfirmation(q)
 	for {
 		f, err := readFrame(u.in, u.dialect)
 		switch {
@@ -109,6 +110,9 @@ func (e *execution) receive(u *upstream) error {
 			return fmt.Errorf("%w: %s", errRefused, f.refusal)
 		case slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
 			e.refuse(q, f.refusal)
+		}
+		if e.refused == nil {
+			e.followRefusals(q, &f)
 		}
 		if e.refused != nil || f.hiddenBy(q.hides) {
 			_, err = u.in.Discard(f.body)

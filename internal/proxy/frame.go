@@ -61,7 +61,7 @@ func readFrame(in *bufio.Reader, d wire.Dialect) (frame, error) {
 		f.body, err = blockSize(rest)
 	case "STAT":
 		f.more = true
-	case "HD":
+	case "HD", "STORED", "DELETED":
 		f.success = true
 	case "EN":
 		f.miss = true
@@ -106,6 +106,8 @@ func readPacket(in *bufio.Reader) (frame, error) {
 		f.refusal = wire.ErrUnauthenticated
 	case status == statusUnknown:
 		f.refusal = wire.ErrUnknown
+	case status == statusNoMemory:
+		f.refusal = wire.ErrNoMemory
 	case status >= statusServerError:
 		whole, err := in.Peek(headerSize + f.body)
 		if err != nil {

@@ -113,7 +113,7 @@ func TestFullDatabase(t *testing.T) {
 	for i := 0; db.Set(t.Context(), fmt.Sprint(i), []byte(value)) == nil; i++ {
 	}
 	larger := value + value // a value of the same size may still fit, if its key belongs to another stripe
-	requests := set("more", larger, " noreply") + set("more", larger, "") + "get 0 more\r\n"
+	requests := set("more", larger, " noreply") + set("more", larger, "") + "get 0\r\n"
 	replies := wire.ErrNoMemory + "\r\n" + hit("0", value) + "END\r\n"
 	testutil.Talk(t, startProxy(t, db.MemcacheAddr()).dial(), requests, replies)
 }

@@ -185,7 +185,8 @@ func TestLogin(t *testing.T) {
 		t.Errorf("the binary get gives %v and %v", reply, err)
 	}
 	testutil.Talk(t, r.dial(), "auth root pass\r\nget other\r\n", "OK\r\nEND\r\n")
-	testutil.Talk(t, text, "get other\r\n", wire.ErrDenied+"\r\n")
+	testutil.Talk(t, text, "mg other\r\n", wire.ErrDenied+"\r\n")
+	wantClosed(t, r.send("get other\r\n"), "") // libmemcached would take the error for a miss
 }
 
 func TestWrongListenerIsNotReady(t *testing.T) {

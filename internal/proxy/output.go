@@ -33,6 +33,7 @@ type output struct {
 	lastSize int  // of the last flush, which the next one probably has too
 	torn     bool // a part of the incomplete reply has been sent
 	broken   bool // the client gets nothing more
+	muted    bool // nothing more is added; see refusal.go
 
 	deadline   time.Time // of conn
 	overflowed time.Time // for the first time since the last flush, or zero
@@ -40,6 +41,9 @@ type output struct {
 
 // write adds to the incomplete reply. Where the buffer cannot grow, it is sent.
 func (o *output) write(b []byte) {
+	if o.muted {
+		return
+	}
 	if len(b) <= cap(o.buf)-len(o.buf) {
 		o.buf = append(o.buf, b...)
 		return

@@ -113,7 +113,9 @@ func (s *session) download(u *upstream) {
 	buf := make([]byte, pinBuffer)
 	for {
 		n, err := u.conn.Read(buf)
-		s.out.send(buf[:n])
+		if !s.out.muted {
+			s.out.send(buf[:n])
+		}
 		if err != nil || s.out.broken {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"weensydb/internal/backend"
 	"weensydb/wire"
 )
 
@@ -88,6 +89,10 @@ func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
 		q.opcode = data[1]
 		data[1], quiet = loudOpcode(q.opcode)
 		q.misreads = slices.Contains(keyedGets, data[1])
+		data[backend.RelayMark] = 0
+		if quiet && q.writes() && r.Op != wire.Get {
+			data[backend.RelayMark] = 1
+		}
 	case r.NoReply && !removeNoReply(r, data):
 		return request{kind: stateful}
 	case r.Meta.Quiet:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/backend"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/sys/rawsock"
 	"weensydb/wire"
@@ -41,6 +42,8 @@ type session struct {
 	gaveUp  chan struct{} // closed when the client has waited for a reply, and left
 	stalled bool          // the queue is unordered
 	lost    int           // quiet writes that it has given up
+
+	refusals backend.Refusals // of its quiet writes
 
 	exchanging *upstream // or nil
 
@@ -112,6 +115,7 @@ func (s *session) step() (sequel, error) {
 	s.listener.counters.Requests.Add(uint64(max(0, len(requests)-len(unanswered))))
 	s.queue.finish(n)
 	s.out.flush()
+	s.endMutedOutput(next)
 	if s.stalled {
 		s.stalled = false
 		s.queue.setUnordered(false)

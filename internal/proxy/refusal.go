@@ -1,0 +1,70 @@
+package proxy
+
+import (
+	"time"
+
+	"weensydb/internal/backend"
+	"weensydb/wire"
+)
+
+// Like a server, the proxy mutes a session instead of sending a reply that would seem to confirm a refused quiet write,
+// or an error that would read as a miss. It sends the earlier replies, closes its sending side, and still executes
+// the client's requests.
+
+// parse returns the request that q was made from.
+func (e *execution) parse(q request) *wire.Request {
+	parser := wire.Parser{Dialect: e.first.dialect, MaxItemSize: len(q.data)}
+	r := new(wire.Request)
+	parser.Next(q.data, r)
+	return r
+}
+
+// muteConfirmation is called before the reply to q is read. A binary client has received the error of a quiet write,
+// and only libmemcached skips it.
+func (e *execution) muteConfirmation(q request) {
+	if e.refusals.Empty() || q.hides == hideAll || e.first.dialect == wire.Binary && !q.misreads {
+		return
+	}
+	if e.refusals.ConfirmedBy(*e.parse(q)) {
+		e.out.muted = true
+	}
+}
+
+// followRefusals is called with each frame of the reply to q.
+func (e *execution) followRefusals(q request, f *frame) {
+	lost := q.hides == hideAll && q.writes() && backend.IsRefusal(f.refusal)
+	deniedToDalli := false
+	if e.first.dialect == wire.Binary {
+		deniedToDalli = f.refusal == wire.ErrUnauthenticated && !wire.PacketOf(f.head).Numbered()
+		lost = f.head[backend.RelayMark] == 1
+		f.head[backend.RelayMark] = 0
+	}
+	switch {
+	case lost:
+		e.refusals.Add(e.parse(q))
+		e.listener.noteRefusal()
+	case deniedToDalli: // it would reconnect and repeat its get_multi without end
+	case q.misreads && f.refusal != "":
+		e.out.dropReply()
+		e.out.muted = true
+	case f.success && !e.refusals.Empty():
+		e.refusals.Supersede(e.parse(q))
+	}
+}
+
+// endMutedOutput is called after each step. The node of a pinned client could not know of its earlier refusals.
+func (s *session) endMutedOutput(next sequel) {
+	if next == pin && !s.refusals.Empty() {
+		s.out.muted = true
+	}
+	if s.out.muted && (next == pin || s.queue.length() == 0) {
+		closeWrite(s.conn)
+	}
+}
+
+func (l *Listener) noteRefusal() {
+	total := l.counters.LostWrites.Add(1)
+	if l.warnings.allow(time.Second) {
+		l.logger.Warn("a write without a reply was refused; the server's log gives the cause", "dropped_writes", total)
+	}
+}

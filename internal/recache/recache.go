@@ -7,6 +7,8 @@ import (
 	"errors"
 	"io"
 	"time"
+
+	"weensydb/internal/core/storeop"
 )
 
 // An Op is the kind of a Step.
@@ -33,12 +35,12 @@ var ErrServerDown = errors.New("the server is down")
 
 // Flags of items.
 const (
-	EmptyValue  = 1 << 30    // the item is a value whose encoding is empty
-	Placeholder = 0x2f657463 // the item is a placeholder that was stored with Add: it has no marks, and a wrapper may have given it a value
+	EmptyValue  = 1 << 30 // the item is a value whose encoding is empty
+	Placeholder = storeop.PlaceholderFlags
 
 	// HighPlaceholder is for wrappers that give the low bits a meaning, such as "compressed". It is the second
 	// choice, because version 0.4.0 does not know it.
-	HighPlaceholder = Placeholder &^ 0xffff
+	HighPlaceholder = storeop.HighPlaceholderFlags
 )
 
 // String returns the name of the operation in errors and hooks.

@@ -8,7 +8,8 @@ import (
 )
 
 // A Trace records what one method of a wrapper has done to the caches below it. Like a trace of net/http, it
-// travels in the context and changes no request. The methods that record accept a nil Trace.
+// travels in the context and changes no request, but reads return placeholders only to a caller that has one.
+// The methods that record accept a nil Trace.
 type Trace struct {
 	depth  int          // the number of traced calls that enclose this one
 	looped *atomic.Bool // shared with those calls

@@ -127,7 +127,7 @@ func decideStore(cur *view, req *Request, res *Result) {
 	item := Item{Flags: req.Flags, Expiry: req.Expiry}
 	if cur != nil {
 		item.ID = cur.ID
-		if req.KeepTTL {
+		if req.KeepTTL && !storeop.IsPlaceholder(cur.Flags, cur.value.len(), cur.Won, cur.Stale) {
 			item.Expiry = cur.Expiry
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"weensydb/internal/core/recordkind"
+	"weensydb/internal/core/storeop"
 	"weensydb/store"
 )
 
@@ -17,6 +18,9 @@ type selector struct {
 func KindOf(e *store.Effect) (Kind, error) {
 	switch e.Kind {
 	case store.Put, store.Retime:
+		if e.Kind == store.Put && storeop.IsPlaceholder(e.Item.Flags, e.ValueLen(), e.Item.Won, e.Item.Stale) {
+			return Delete, nil // the key has no value
+		}
 		return Put, nil
 	case store.Remove:
 		return Delete, nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/recache"
 	"weensydb/store"
 )
@@ -71,4 +72,9 @@ func recacheReply(res *store.Result) recache.Result {
 		reply.TTL = time.UnixMilli(it.Expiry).Sub(time.UnixMilli(res.Now))
 	}
 	return reply
+}
+
+// isPlaceholder reports whether an item only stands for a load in progress.
+func isPlaceholder(value []byte, it *store.Item) bool {
+	return storeop.IsPlaceholder(it.Flags, len(value), it.Won, it.Stale)
 }

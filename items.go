@@ -127,6 +127,8 @@ func (db *DB) get(ctx context.Context, c *call, item *Item) error {
 	}
 	if trace != nil {
 		trace.Found(recache.Hit{Cache: db.node().Releases(), CAS: c.Result.Item.CAS, Stale: c.Result.Item.Stale})
+	} else if isPlaceholder(c.Result.Value, &c.Result.Item) {
+		return &OpError{Op: c.op, Key: c.key, Err: ErrNotFound}
 	}
 	fillItem(item, c.key, c.Result.Value, &c.Result.Item)
 	return nil
@@ -177,7 +179,7 @@ func (db *DB) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 					return
 				}
 				it := &q.Cursor.Page[i]
-				if !yield(newItem(it.Key, it.Value, &it.Item), nil) {
+				if !isPlaceholder(it.Value, &it.Item) && !yield(newItem(it.Key, it.Value, &it.Item), nil) {
 					return
 				}
 			}

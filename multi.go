@@ -15,13 +15,14 @@ import (
 // a group: use Update for a consistent snapshot.
 func (db *DB) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, err error) {
 	defer db.observe(ctx, "GetMulti", keys...).End(&err)
-	recache.TraceOf(ctx).Read(keys...)
+	trace := recache.TraceOf(ctx)
+	trace.Read(keys...)
 	db.node().Local().ReadAheadAll(keys)
 	items := make(map[string]Item, len(keys))
 	for _, key := range keys {
 		c := db.newCall("GetMulti", store.Get, key)
 		err := db.run(ctx, ctx, &c.Call)
-		if err == nil {
+		if err == nil && (trace != nil || !isPlaceholder(c.Result.Value, &c.Result.Item)) {
 			items[key] = newItem(key, c.Result.Value, &c.Result.Item)
 		}
 		if c.free(); err != nil && err != ErrNotFound {

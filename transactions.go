@@ -7,6 +7,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/errs"
+	"weensydb/internal/recache"
 	"weensydb/lock"
 	"weensydb/store"
 )
@@ -53,6 +54,9 @@ func (e embedded) ReadAll(ctx context.Context, keys []string) (map[string]Item, 
 	items := make(map[string]Item, len(keys))
 	for i := range outcomes {
 		if out := &outcomes[i]; out.Status == store.OK {
+			if isPlaceholder(out.Value, &out.Item) {
+				out.Item.Flags = recache.Placeholder
+			}
 			items[keys[i]] = newItem(keys[i], out.Value, &out.Item)
 		}
 	}

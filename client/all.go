@@ -53,7 +53,7 @@ func (cl *Client) peekAll(ctx context.Context, keys []string) (items []Item, err
 		c.request = protocol.AppendPeek(c.request, key)
 	}
 	if err = cl.do(ctx, c, nil); err == nil {
-		err = c.eachItem(keys, func(item Item) { items = append(items, item) })
+		err = c.eachItem(keys, false, func(item Item) { items = append(items, item) })
 	}
 	return items, err
 }

@@ -21,6 +21,8 @@ type answer struct {
 	state  MessageState
 
 	attempts uint64 // of a message
+
+	placeholder bool // of Fetch
 }
 
 // item is the answer as the item of key.
@@ -33,7 +35,11 @@ func (a *answer) item(key string) Item {
 }
 
 func (a *answer) itemAt(key string, now time.Time) Item {
-	return Item{Key: key, Value: a.value, Flags: a.flags, CAS: a.cas, Expiry: expiry(a.ttl, now)}
+	item := Item{Key: key, Value: a.value, Flags: a.flags, CAS: a.cas, Expiry: expiry(a.ttl, now)}
+	if a.ttl >= 0 {
+		item.reported = item.reading()
+	}
+	return item
 }
 
 // stepReplies are those to the requests about locks and mailboxes in a transaction.
@@ -61,6 +67,7 @@ func (c *call) keep(r *wire.Reply) error {
 			return wire.ErrReply
 		}
 		a.value = c.copyValue(r.Data)
+		a.placeholder = r.Kind == wire.ReplyMetaValue && isPlaceholder(r)
 	}
 	c.answers = append(c.answers, a)
 	return nil
@@ -89,13 +96,15 @@ func (c *call) refusedWith(err error) bool {
 }
 
 // eachItem calls found for each of the keys, which the call has asked for in this order,
-// that has an item.
-func (c *call) eachItem(keys []string, found func(Item)) error {
+// that has an item. It skips the placeholders of Fetch, unless placeholders is set.
+func (c *call) eachItem(keys []string, placeholders bool, found func(Item)) error {
 	now := time.Now()
 	for i := range c.answers {
 		switch a := &c.answers[i]; a.err {
 		case nil:
-			found(a.itemAt(keys[i], now))
+			if placeholders || !a.placeholder {
+				found(a.itemAt(keys[i], now))
+			}
 		case ErrNotFound:
 		default:
 			return a.err

@@ -74,6 +74,9 @@ type callMode struct {
 	// isNew: a server before 0.6.0 does not know it, or does not allow it in a transaction.
 	isNew bool
 
+	// keepsExpiry: it is an ms whose line ends with K, and has the remaining time for a server without that flag.
+	keepsExpiry bool
+
 	// tried: it was sent, or will be, and may happen although there is no answer.
 	tried bool
 

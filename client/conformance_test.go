@@ -37,6 +37,8 @@ var behaviours = []struct {
 	{"several writes with a held key", checkWriteMultiHeld},
 	{"a counter with an initial value", checkIncrementOrAdd},
 	{"keep the TTL", checkKeepTTL},
+	{"a placeholder of Fetch", checkPlaceholder},
+	{"a placeholder of Fetch, changed", checkPlaceholderWrites},
 	{"ping and stats", checkStats},
 	{"errors name their cause", checkCauses},
 	{"expiry", checkExpiry},

@@ -24,6 +24,7 @@ type conn struct {
 	timeout   time.Duration
 	transacts bool        // the server knows transactions
 	ancient   bool        // it is WeensyDB before 0.3.0
+	keepsTTL  bool        // it knows the flag K of ms
 	database  uint64      // its identity, or 0
 	sharded   bool        // it has enabled shards
 	idle      func() bool // no reply is to come; nil: one always is
@@ -119,7 +120,9 @@ func (n *conn) greet() error {
 	if err := n.next(&r); err != nil || !ours { // an older server does not know nowait, nor prepared transactions
 		return err
 	}
-	return n.askIdentity()
+	err := n.askIdentity()
+	n.keepsTTL = !n.ancient
+	return err
 }
 
 // switchProtocol asks a dialect listener, which has rejected the first request of the

@@ -90,3 +90,8 @@ func expiry(ttl int64, now time.Time) time.Time {
 	const ages = 1 << 40 // lest a false server's number overflow
 	return time.Unix(now.Unix()+min(ttl, ages), 0)
 }
+
+// remaining is the inverse of expiry. It is at least a second, because only the server knows whether the item has expired.
+func remaining(expiry, now time.Time) time.Duration {
+	return max(expiry.Sub(now.Truncate(time.Second)), time.Second)
+}

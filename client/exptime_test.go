@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -63,5 +64,26 @@ func TestCapExptimesChangesOnlyTimes(t *testing.T) {
 	got := capExptimes([]byte(strings.ReplaceAll(requests, "TIME", "5000000000")), math.MaxInt32)
 	if want := strings.ReplaceAll(requests, "TIME", "2147483647"); string(got) != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSwapSendsMemcachedTheRemainingTime(t *testing.T) {
+	stores := make(chan string, 1)
+	cl := openTalk(t, greeted(eachLine(func(line string) string {
+		switch {
+		case strings.HasPrefix(line, "mg"):
+			return "VA 1 f0 c7 t3600\r\nx\r\n"
+		case strings.HasPrefix(line, "ms"):
+			stores <- line
+			return ""
+		}
+		return "HD\r\n"
+	})))
+	item, err := cl.Get(t.Context(), "k")
+	must(t, err)
+	must(t, cl.CompareAndSwap(t.Context(), item))
+	line, ttl := <-stores, 0
+	if _, err := fmt.Sscanf(line, "ms k 1 C7 T%d\r\n", &ttl); err != nil || ttl > 3600 || ttl < 3000 {
+		t.Errorf("the request is %q, want a relative time without K", line)
 	}
 }

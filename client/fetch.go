@@ -22,8 +22,8 @@ import (
 // delete is lost, as it can be while a server of a [Fleet] is down or its members change.
 //
 // A value that cannot be stored, as in a full database, is returned without an error. An item that cannot
-// be decoded is an error, and is left in place; see [LoadIfUndecodable] and [LoadIfDown]. During a load,
-// Get sees an empty item under key.
+// be decoded is an error, and is left in place; see [LoadIfUndecodable] and [LoadIfDown]. During a load, key
+// holds a placeholder. Reads outside Fetch take it for a missing item, but deletes remove it, and Add fails.
 //
 // When ctx ends, Fetch returns, but first waits for a running load, which must respect its context.
 // After that, it allows the cache up to 20 ms more to store the value or to release the right to load.

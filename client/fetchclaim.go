@@ -38,8 +38,8 @@ func (c claim) send(ctx context.Context, r recache.Step) error {
 	return nil
 }
 
-// remove is the request that removes an item.
-var remove = recache.Step{Op: recache.Store, TTL: -1}
+// remove is the request that removes an item. Its flags keep watchers from taking it for an empty value.
+var remove = recache.Step{Op: recache.Store, TTL: -1, Flags: recache.Placeholder}
 
 // overtaken reports whether a request has failed because the item was changed or deleted.
 func overtaken(err error) bool {

@@ -206,6 +206,7 @@ func TestClientChecksCatchMutants(t *testing.T) {
 	t.Parallel()
 	const stacks, trace, plain = "TestFetchThroughRandomStacks", "internal/recache/trace.go", "client/fetchplain.go"
 	testutil.CatchMutants(t, "..", append([]testutil.Mutant{
+		swapMutant, placeholderMutant,
 		{Name: "foreign keys", Test: stacks, File: trace,
 			Old: "return key != w.Key &&", New: "return !active && key != w.Key &&"},
 		{Name: "unseen Get", Test: stacks, File: trace,

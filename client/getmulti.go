@@ -77,7 +77,7 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 		}
 		failure := clientOf(g).do(ctx, c, groups[g])
 		if failure == nil {
-			failure = c.eachItem(groups[g], func(item Item) { items[item.Key] = item })
+			failure = c.eachItem(groups[g], recache.TraceOf(ctx) != nil, func(item Item) { items[item.Key] = item })
 		}
 		c.release()
 		if errors.Is(failure, ErrServerDown) {

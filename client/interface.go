@@ -21,12 +21,12 @@ import (
 //   - Get does not return the item that Add has stored, or refuses an existing item. That item stays in place.
 //   - Get reads a key that Add neither reads nor writes, so that tenants could share the item. There is one
 //     exception: if all three methods change the key, Get may read other keys after it has missed that one.
-//   - Only one of Get and Add passes its context on. To detach a call, use [context.WithoutCancel].
+//   - Get or Add does not pass its context on. To detach a call, use [context.WithoutCancel].
 //   - A method passes its own wrapper to Fetch, instead of the embedded Cache.
 //
 // These checks do not replace the rules. If tenants write to the same item and can all read it, they can share
 // values unless Fetch sees Get read a tenant's own key first. It does not see reads in a fake, or below a wrapper
-// that replaces the context, remembers misses or combines calls.
+// that remembers misses or combines calls.
 //
 // A fake should report its failures as an [*OpError]: see [LoadIfDown].
 type Cache interface {

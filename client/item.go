@@ -18,7 +18,21 @@ type Item struct {
 	// ID is a unique number that the item keeps from its insertion until it is deleted or expires.
 	// A Client always reports 0.
 	ID uint64
+
+	reported reading // by a Client, if the item expires
 }
+
+// A reading is the expiry that a Client has reported for one version of an item. It is an estimate by the client's
+// clock, so storing it again would move the expiry.
+type reading struct {
+	cas    uint64
+	expiry int64 // in Unix seconds
+}
+
+func (it *Item) reading() reading { return reading{it.CAS, it.Expiry.Unix()} }
+
+// keepsExpiry reports whether the item still has the expiry with which it was read.
+func (it *Item) keepsExpiry() bool { return it.reported == it.reading() && it.Expiry.Nanosecond() == 0 }
 
 // An Option sets a property of an item when it is stored. By default an item has flags 0 and never
 // expires, even if it replaces one that differs.

@@ -46,8 +46,12 @@ func (cl *Client) Replace(ctx context.Context, key string, value []byte, options
 
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
+// If item comes from a read and its Expiry is unchanged, the stored item keeps its expiry.
 func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
 	p := Properties{Flags: item.Flags, Expiry: item.Expiry}
+	if item.keepsExpiry() {
+		p.TTL, p.KeepTTL = remaining(item.Expiry, time.Now()), true
+	}
 	err := cl.store(ctx, "CompareAndSwap", item.Key, item.Value, p, wire.Store{HasCompare: true, Compare: item.CAS})
 	recache.TraceOf(ctx).Wrote(cl.place, item.Key, err)
 	return err
@@ -121,6 +125,9 @@ func (cl *Client) fetch(ctx context.Context, op string, c *call, key string) (It
 	if err := cl.ask(ctx, op, c, key); err != nil {
 		return Item{}, err
 	}
+	if c.answers[0].placeholder && trace == nil {
+		return Item{}, &OpError{op, key, ErrNotFound}
+	}
 	trace.Found(recache.Hit{Cache: &cl.releases, CAS: c.answers[0].cas, Stale: c.marks.Stale})
 	return c.answers[0].item(key), nil
 }
@@ -133,6 +140,7 @@ func (cl *Client) store(ctx context.Context, op, key string, value []byte, p Pro
 	defer c.release()
 	how = p.store(how, time.Now())
 	c.exptime = how.Exptime
+	c.keepsExpiry = how.HasCompare && how.KeepTTL
 	c.request = protocol.AppendStore(c.request, key, value, how)
 	return cl.ask(ctx, op, c, key)
 }

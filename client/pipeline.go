@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -185,6 +186,9 @@ func (p *pipeline) put(out []byte, c *call) []byte {
 	}
 	if c.exptime > p.maxExptime {
 		c.request = capExptimes(c.request, p.maxExptime) // for later attempts too, which must match this one
+	}
+	if c.keepsExpiry && !p.keepsTTL {
+		c.request, c.keepsExpiry = bytes.Replace(c.request, []byte(" K\r\n"), []byte("\r\n"), 1), false
 	}
 	out = append(out, c.request...)
 	p.noteSent(c)

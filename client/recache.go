@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/recache"
 	"weensydb/internal/unixtime"
 	"weensydb/wire"
@@ -83,4 +84,13 @@ func (c *call) lateReply() <-chan recache.Result {
 func marksOf(r *wire.Reply) recache.Marks {
 	has := func(flag string) bool { return bytes.Contains(r.Rest, []byte(flag)) }
 	return recache.Marks{Won: has(" W"), Lost: has(" Z"), Stale: has(" X")}
+}
+
+// isPlaceholder reports whether the item in a reply only stands for a load in progress.
+func isPlaceholder(r *wire.Reply) bool {
+	var marks recache.Marks
+	if len(r.Data) == 0 {
+		marks = marksOf(r)
+	}
+	return storeop.IsPlaceholder(r.Flags, len(r.Data), marks.Won || marks.Lost, marks.Stale)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/recache"
 	"weensydb/wire"
 )
 
@@ -30,9 +31,15 @@ func (t network) ReadAll(ctx context.Context, keys []string) (map[string]Item, e
 	}
 	items := make(map[string]Item, len(keys))
 	err := t.commit(ctx, c, keys)
-	if err == nil {
-		err = c.eachItem(keys, func(item Item) { items[item.Key] = item })
+	if err != nil {
+		return items, err
 	}
+	for i := range c.answers {
+		if a := &c.answers[i]; a.placeholder {
+			a.flags = recache.Placeholder
+		}
+	}
+	err = c.eachItem(keys, true, func(item Item) { items[item.Key] = item })
 	return items, err
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"weensydb/internal/core/storeop"
 )
 
 // A Tx is the transaction that Update and Prepare pass to their function. Its methods do no I/O:
@@ -25,6 +27,8 @@ type entry struct {
 	here bool // there is an item
 
 	noToken bool // there was one whose CAS token is 0: nothing can depend on it
+
+	placeholder bool // Fetch is loading the key. It reads as missing, but has a token and can be deleted.
 }
 
 // A Step is one element of a commit: a condition on a key, a change to it, or both. For Hold,
@@ -74,6 +78,9 @@ func newTx(keys []string, items map[string]Item) *Tx {
 		}
 		item, here := items[key]
 		e := &entry{step: Step{Key: key, Seen: item.CAS}, item: item, here: here, noToken: here && item.CAS == 0}
+		if here && storeop.IsPlaceholder(item.Flags, len(item.Value), false, false) {
+			e.item, e.here, e.placeholder = Item{}, false, true
+		}
 		tx.entries = append(tx.entries, e)
 		tx.byKey[key] = e
 	}
@@ -106,6 +113,9 @@ func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 	if p.KeepTTL && e.here {
 		expiry = e.item.Expiry
 	}
+	// An expiry that was read is an estimate by the client's clock, so storing it would move it.
+	read := e.step.Kind == Expect && e.step.Guarded && e.item.keepsExpiry()
+	p.KeepTTL = p.KeepTTL || read && p.TTL == 0 && p.Expiry.Equal(e.item.Expiry)
 	// The database sees only the last change to a key.
 	if before := &e.step; p.KeepTTL && before.Kind == Put {
 		p.TTL, p.Expiry, p.KeepTTL = before.TTL, before.Expiry, before.KeepTTL
@@ -121,7 +131,8 @@ func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 // Delete removes the item under key, or returns ErrNotFound.
 func (tx *Tx) Delete(key string) error {
 	e, err := tx.look("Delete", key)
-	if err != nil {
+	removesPlaceholder := errors.Is(err, ErrNotFound) && e.placeholder && e.step.Kind == Expect
+	if err != nil && !removesPlaceholder {
 		return err
 	}
 	if e.noToken { // it was set, and could be: but to remove it needs a token
@@ -193,7 +204,7 @@ func (tx *Tx) entry(op, key string) (*entry, error) {
 }
 
 // look is entry for one whose state f learns, so that it must not change until the
-// transaction is committed. It returns ErrNotFound if there is no item.
+// transaction is committed. It returns the entry with ErrNotFound if there is no item.
 func (tx *Tx) look(op, key string) (*entry, error) {
 	e, err := tx.entry(op, key)
 	if err != nil {
@@ -206,7 +217,7 @@ func (tx *Tx) look(op, key string) (*entry, error) {
 		e.step.Guarded = true
 	}
 	if !e.here {
-		return nil, &OpError{op, key, ErrNotFound}
+		return e, &OpError{op, key, ErrNotFound}
 	}
 	return e, nil
 }

@@ -27,7 +27,8 @@ func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) erro
 // A Transactor is the database, remote or embedded, on which [Transact] runs. Its errors are not
 // wrapped in an OpError.
 type Transactor interface {
-	// ReadAll returns a consistent snapshot of keys, and omits the missing ones.
+	// ReadAll returns a consistent snapshot of keys, and omits the missing ones. A placeholder of
+	// Fetch is returned with flags that mark it, so that the commit can depend on its token.
 	ReadAll(ctx context.Context, keys []string) (map[string]Item, error)
 
 	// Commit applies all steps atomically. If a step's condition does not hold, it applies none and

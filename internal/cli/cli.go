@@ -43,12 +43,12 @@ type program struct {
 	Serve serve.Command `cmd:"" group:"Basic commands:" help:"Run a server, alone or as a node of a cluster."`
 	kv.ClientCommands
 
-	Lock     coordinate.LockCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while holding a lock."`
-	Elect    coordinate.ElectCommand    `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while elected leader."`
-	Take     coordinate.TakeCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Pass a message to a command, and remove it if that succeeds."`
-	Move     coordinate.MoveCommand     `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Move the messages of one mailbox to another."`
-	Register coordinate.RegisterCommand `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Run a command while its address is registered under a name."`
-	Resolve  coordinate.ResolveCommand  `cmd:"" set:"listener=${memcache}" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
+	Lock     coordinate.LockCommand     `cmd:"" group:"Coordination:" help:"Run a command while holding a lock."`
+	Elect    coordinate.ElectCommand    `cmd:"" group:"Coordination:" help:"Run a command while elected leader."`
+	Take     coordinate.TakeCommand     `cmd:"" group:"Coordination:" help:"Pass a message to a command, and remove it if that succeeds."`
+	Move     coordinate.MoveCommand     `cmd:"" group:"Coordination:" help:"Move the messages of one mailbox to another."`
+	Register coordinate.RegisterCommand `cmd:"" group:"Coordination:" help:"Run a command while its address is registered under a name."`
+	Resolve  coordinate.ResolveCommand  `cmd:"" group:"Coordination:" help:"Print or watch the addresses registered under a name."`
 	Txn      kv.TxnCommand              `cmd:"" group:"Transactions:" help:"Run a script of commands as one atomic transaction."`
 
 	Setup   setup.Command   `cmd:"" group:"Administration:" help:"Set up a secured cluster or server from one file."`
@@ -64,7 +64,7 @@ type program struct {
 	Inspect admin.InspectCommand    `cmd:"" group:"Backup and migration:" help:"Show the contents of a backup or data directory."`
 	Export  migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
 	//lint:ignore SA5008 kong takes several of set
-	Import    migration.ImportCommand `cmd:"" set:"listener=${memcache}" set:"timeout=1m" group:"Backup and migration:" help:"Load items from a backup, an export or a running memcached."`
+	Import    migration.ImportCommand `cmd:"" set:"timeout=1m" group:"Backup and migration:" help:"Load items from a backup, an export or a running memcached."`
 	Memcached memcached.Command       `cmd:"" group:"Backup and migration:" help:"Run a server with memcached's command line."`
 
 	Lab  lab.Command  `cmd:"" group:"Coursework:" help:"Study concurrency, distributed protocols and networks."`

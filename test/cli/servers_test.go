@@ -82,8 +82,8 @@ func TestDefaultAddresses(t *testing.T) {
 	t.Run("only the dialect listener", func(t *testing.T) {
 		setDefaults(t, weensy, unused)
 		clitest.Play(t, []clitest.ChildStep{
-			{Args: "keys", Stdout: `a\n`, Stderr: "using " + weensy},
-			{Args: "lock l -- true", Stderr: "using " + weensy},
+			{Args: "keys", Stdout: `a\n`},
+			{Args: "lock l -- true"},
 		})
 	})
 	t.Run("no server", func(t *testing.T) {
@@ -99,16 +99,22 @@ func TestDefaultAddresses(t *testing.T) {
 		clitest.Play(t, []clitest.ChildStep{
 			{Args: "set a 1", Code: 3, Stderr: "is memcached"},
 			{Args: "add a 1 --ttl 1h", Code: 3, Stderr: "no server at " + unused},
-			{Args: "lock l -- true", Code: 1, Stderr: "is memcached"},
-			{Args: "stats", Stdout: `(?s).*\ncmd_set 0\n.*`},
+			{Args: "lock l -- true", Code: 3, Stderr: "is memcached"},
+			{Args: "import --timeout 100ms", Code: 3, Stderr: "is memcached"},
 		})
 	})
 	t.Run("the dialect listener beside memcached", func(t *testing.T) {
 		setDefaults(t, weensy, clitest.Memcached(t))
 		clitest.Play(t, []clitest.ChildStep{
 			{Args: "add b 1 --ttl 1h", Stdout: `STORED\n`},
-			{Args: "lock l -- true", Stderr: "using " + weensy},
-			{Args: "stats", Stdout: `(?s).*\ncmd_set 0\n.*`, Stderr: "using memcached"},
+			{Args: "lock l -- true"},
+			{Args: "keys b", Stdout: `b\n`},
 		})
+	})
+	t.Run("another server on memcached's port", func(t *testing.T) {
+		_, other := clitest.Open(t)
+		setDefaults(t, weensy, other)
+		clitest.Succeed(t, `{"key":"c","value":"imported"}`, "import")
+		clitest.Play(t, []clitest.ChildStep{{Args: "get c", Stdout: `imported\n?`}})
 	})
 }

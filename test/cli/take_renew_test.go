@@ -28,6 +28,19 @@ func TestTakeRenewGivesBack(t *testing.T) {
 	})
 }
 
+func TestTakeRenewsUnlessTheLeaseIsGiven(t *testing.T) {
+	clitest.NeedShell(t)
+	_, memcache := clitest.Open(t)
+	t.Setenv("WEENSYDB_SERVER", memcache)
+	refusing := clitest.Interfere(t, memcache, "lease ", "LOST", false) // it shows the first renewal
+	clitest.Play(t, []clitest.ChildStep{
+		{Args: "send box job", Stdout: `SENT #\d+\n`},
+		{Args: "take box --lease 1h --server " + refusing, Script: "cat", Stdout: "job"},
+		{Args: "send box job", Stdout: `SENT #\d+\n`},
+		{Args: "take box --server " + refusing, Script: "cat", Code: 1, Stderr: "cannot renew the lease"},
+	})
+}
+
 func TestTakeRenewStopsAtLoss(t *testing.T) {
 	clitest.NeedShell(t)
 	_, memcache := clitest.Open(t)

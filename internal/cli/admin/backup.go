@@ -67,7 +67,7 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 		return b, err
 	}
 	began := time.Now()
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err == nil {
 		b, err = backupfile.Download(s, conn, to, backend.CheckBlock)
 	}

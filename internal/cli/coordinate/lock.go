@@ -14,7 +14,6 @@ import (
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
-	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/wire"
 )
@@ -182,7 +181,7 @@ func (*LocksCommand) Help() string {
 
 // Run executes the command.
 func (c *LocksCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -242,7 +241,7 @@ func (*FenceCommand) Help() string {
 
 // Run executes the command.
 func (c *FenceCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

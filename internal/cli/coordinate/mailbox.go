@@ -31,7 +31,7 @@ func (c *SendCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (*RecvCommand) Help() string {
 
 // Run executes the command.
 func (c *RecvCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (c *MailboxesCommand) Run(s *session.Session) error {
 
 // connectFor connects for a command that needs WeensyDB and has an optional name or prefix.
 func connectFor(s *session.Session, t session.Target, command, name string) (*remote.Client, error) {
-	conn, err := s.Connect(t, remote.DefaultWeensy)
+	conn, err := s.Connect(t)
 	if err == nil && name != "" {
 		err = conn.CheckKeys(name)
 	}

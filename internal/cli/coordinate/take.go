@@ -22,9 +22,9 @@ import (
 type TakeCommand struct {
 	session.Target
 	patient
-	Box   string        `arg:"" name:"BOX" help:"The mailbox."`
-	Lease time.Duration `placeholder:"D" default:"1m" help:"Visibility timeout: how long until the message is redelivered. Without --renew, the command must finish earlier."`
-	Renew bool          `help:"Renew the lease while the command runs."`
+	Box   string         `arg:"" name:"BOX" help:"The mailbox."`
+	Lease *time.Duration `placeholder:"D" help:"Visibility timeout: how long until the message is redelivered. Without --renew, the command must finish earlier. Default: 1m, with --renew."`
+	Renew bool           `help:"Renew the lease while the command runs, even if --lease is given."`
 
 	MaxAttempts int           `placeholder:"N" help:"Move a message to the dead letters after this many attempts. Default: no limit."`
 	DeadLetter  string        `placeholder:"BOX" env:"-" help:"The mailbox for dead letters. Default: BOX:dead."`
@@ -33,6 +33,8 @@ type TakeCommand struct {
 
 	canYield bool // it is asked only if attempts matter
 }
+
+const defaultLease = time.Minute
 
 // Help returns the detailed help text.
 func (*TakeCommand) Help() string {
@@ -48,9 +50,9 @@ A delivery uses up an attempt if the command fails, crashes or outlasts the leas
 
 If the server is down when the command ends, take waits for it, because leases begin again after a restart or a failover. With --max-attempts or --backoff, it also does so if the server fails to answer its request for a message, which may have been leased. After a signal, it waits only for --timeout.
 
-If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
+The lease is renewed, so the command may run for any time, unless --lease is given without --renew. If any process in the command's group still runs when a quarter of the lease, but at most 7s, is left, the group is terminated, and killed before the lease expires. Otherwise the exit status is the command's.
 
-With --renew, that happens only if renewals fail, so the command may run for any time. With --max-attempts or --backoff, take then waits for the server, and uses up no attempt unless the lease has expired there, or ten deliveries of the message have already used none.
+If renewals fail under --max-attempts or --backoff, take waits for the server, and uses up no attempt unless the lease has expired there, or ten deliveries of the message have already used none.
 
 With --manual-ack, the command can acknowledge the message, store its result and send the next jobs atomically. That should be its last step. If it exits without acknowledging, it has failed. It gets take's server in WEENSYDB_SERVER, but not the TLS and login flags, so set their variables instead.
 
@@ -59,6 +61,9 @@ With --manual-ack, the command can acknowledge the message, store its result and
 
 // Run executes the command.
 func (c *TakeCommand) Run(s *session.Session) error {
+	if c.Lease == nil {
+		c.Lease, c.Renew = new(defaultLease), true
+	}
 	if err := cmp.Or(child.Need(s, "take "+c.Box), c.checkFlags()); err != nil {
 		return err
 	}
@@ -104,7 +109,7 @@ func (c *TakeCommand) checkFlags() error {
 	case c.MaxAttempts > 0 && c.DeadLetter == "" && len(c.Box+":dead") > wire.MaxKeyLen:
 		return exit.Misused("the name BOX:dead would have more than %d bytes: give --dead-letter", wire.MaxKeyLen)
 	}
-	return session.Above0("--lease", c.Lease)
+	return session.Above0("--lease", *c.Lease)
 }
 
 // checkRetries finds what would fail only after a delivery has been counted.
@@ -122,7 +127,7 @@ func (c *TakeCommand) checkRetries(s *session.Session) error {
 
 // work takes one message and runs the child. ctx is done when a signal asks this process to exit.
 func (c *TakeCommand) work(ctx context.Context, s *session.Session, box *weensydb.Mailbox) error {
-	box.Lease, box.MaxAttempts, box.DeadLetter = c.Lease, c.MaxAttempts, c.DeadLetter
+	box.Lease, box.MaxAttempts, box.DeadLetter = *c.Lease, c.MaxAttempts, c.DeadLetter
 	message, err := within(ctx, c.limit(), "take "+c.Box, weensydb.ErrEmpty, box.TryTake, box.Take)
 	if errors.Is(err, weensydb.ErrUnknownOutcome) && c.canYield {
 		message, err = c.recoverLease(ctx, s, box, err)
@@ -206,7 +211,7 @@ func (c *TakeCommand) runOnce(_ context.Context, s *session.Session, message *we
 func (c *TakeCommand) runRenewed(ctx context.Context, s *session.Session, message *weensydb.Message) (ending, error) {
 	held, err := message.KeepAlive(ctx)
 	if err != nil {
-		return stopped, child.Explain(fmt.Errorf("--renew: %w; the message will be redelivered", err))
+		return stopped, child.Explain(fmt.Errorf("cannot renew the lease: %w; the message will be redelivered", err))
 	}
 	if held.Err() != nil {
 		return stopped, exit.Refused("replies take longer than the lease: the message will be redelivered")
@@ -378,7 +383,7 @@ func (c *AckCommand) Run(s *session.Session) error {
 	if c.Token == 0 {
 		return exit.Misused("ack needs BOX, NUMBER and TOKEN unless it runs under 'weensydb take --manual-ack'")
 	}
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

@@ -35,8 +35,8 @@ func NewParser(grammar any, s *session.Session, about string, options ...kong.Op
 		kong.Vars{
 			"version":  version.String(),
 			"timeout":  session.DefaultTimeout.String(),
-			"patience": "10m",                // of commands for which a server writes all that it has
-			"listener": remote.DefaultWeensy, // commands that need the other one set it themselves
+			"patience": "10m", // of commands for which a server writes all that it has
+			"listener": remote.DefaultWeensy,
 			"memcache": remote.DefaultMemcache,
 			"http":     remote.DefaultHTTP,
 			"dir":      weensydb.DefaultConfig().Dir,

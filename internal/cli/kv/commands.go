@@ -17,7 +17,7 @@ import (
 // ClientCommands are the commands available both in the shell and at the prompt.
 type ClientCommands struct {
 	itemCommands
-	Watch     coordinate.WatchCommand     `cmd:"" set:"listener=${memcache}" group:"Basic commands:" help:"Print the changes to keys as they are committed."`
+	Watch     coordinate.WatchCommand     `cmd:"" group:"Basic commands:" help:"Print the changes to keys as they are committed."`
 	Locks     coordinate.LocksCommand     `cmd:"" group:"Coordination:" help:"List the locks that are held."`
 	Send      coordinate.SendCommand      `cmd:"" group:"Coordination:" help:"Append a message to a mailbox (a message queue)."`
 	Recv      coordinate.RecvCommand      `cmd:"" group:"Coordination:" help:"Remove the oldest message from a mailbox and print it."`
@@ -27,13 +27,13 @@ type ClientCommands struct {
 	Commit    commitCommand               `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`
 	Abort     abortCommand                `cmd:"" group:"Transactions:" help:"Abort a transaction and discard its changes."`
 	Prepared  preparedCommand             `cmd:"" group:"Transactions:" help:"List the prepared transactions and the keys that they hold."`
-	Keys      keysCommand                 `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"List all keys, or those with a prefix."`
-	Stats     statsCommand                `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print a server's statistics."`
-	Health    healthCommand               `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Report the problems of a server or cluster, and what to do."`
-	Top       topCommand                  `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Show the busiest users and keys, and the speed of each node."`
+	Keys      keysCommand                 `cmd:"" group:"Administration:" help:"List all keys, or those with a prefix."`
+	Stats     statsCommand                `cmd:"" group:"Administration:" help:"Print a server's statistics."`
+	Health    healthCommand               `cmd:"" group:"Administration:" help:"Report the problems of a server or cluster, and what to do."`
+	Top       topCommand                  `cmd:"" group:"Administration:" help:"Show the busiest users and keys, and the speed of each node."`
 	Snapshot  snapshotCommand             `cmd:"" set:"timeout=${patience}" group:"Administration:" help:"Write a snapshot to the server's data directory."`
 	Ping      pingCommand                 `cmd:"" group:"Administration:" help:"Check that a server responds."`
-	Version   versionCommand              `cmd:"" set:"listener=${memcache}" group:"Administration:" help:"Print the versions of this program and of a server."`
+	Version   versionCommand              `cmd:"" group:"Administration:" help:"Print the versions of this program and of a server."`
 }
 
 // itemCommands are those that can be in a transaction.
@@ -68,7 +68,7 @@ func (c *setCommand) store(s *session.Session, request func(*remote.Client, stri
 	if err != nil {
 		return err
 	}
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (c *deleteCommand) Run(s *session.Session) error {
 	case c.Prefix != nil && (*c.Prefix == "" || len(*c.Prefix) > wire.MaxKeyLen):
 		return exit.Misused("the prefix must have 1 to %d bytes", wire.MaxKeyLen)
 	}
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (*exchCommand) Help() string {
 }
 
 func (c *exchCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (*casCommand) Help() string {
 }
 
 func (c *casCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ type incrCommand struct {
 }
 
 func (c *incrCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (*decrCommand) Help() string {
 }
 
 func (c *decrCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ type pingCommand struct {
 }
 
 func (c *pingCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func (*snapshotCommand) Help() string {
 }
 
 func (c *snapshotCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ type touchCommand struct {
 }
 
 func (c *touchCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (*ttlCommand) Help() string {
 }
 
 func (c *ttlCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ With several keys, each gets a line: the key, a space, and either the value in d
 }
 
 func (c *getCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

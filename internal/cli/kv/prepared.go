@@ -35,7 +35,7 @@ var errTransactionLost = exit.Unreachable("the connection was lost, and the tran
 // connectToEnd returns the connection for a command that ends the open transaction, which
 // it does even if the connection was lost.
 func connectToEnd(s *session.Session, t session.Target) (*remote.Client, error) {
-	conn, err := s.Connect(t, remote.DefaultWeensy)
+	conn, err := s.Connect(t)
 	if err != nil && s.DropLostTransaction() {
 		err = errTransactionLost
 	}
@@ -96,7 +96,7 @@ func (c *commitCommand) connect(s *session.Session, command string) (*remote.Cli
 	if c.Name == "" {
 		return connectToEnd(s, c.Target)
 	}
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err == nil {
 		err = conn.CheckKeys(c.Name)
 	}
@@ -108,7 +108,7 @@ func (*preparedCommand) Help() string {
 }
 
 func (c *preparedCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

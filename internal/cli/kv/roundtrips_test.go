@@ -38,7 +38,7 @@ func connectedSession(t *testing.T, in io.Reader, out io.Writer) (*session.Sessi
 	addr, _ := clitest.Open(t)
 	s, target := session.New(in, out, out), session.Target{Server: addr, Timeout: testutil.Timeout}
 	t.Cleanup(s.Close)
-	conn, err := s.Connect(target, addr)
+	conn, err := s.Connect(target)
 	testutil.Must(t, err)
 	counted := &countingConn{Conn: conn.Conn}
 	conn.Conn = counted

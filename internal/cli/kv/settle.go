@@ -40,7 +40,7 @@ func (c *TxnCommand) settle(s *session.Session, script string) error {
 	id := rand.Text()
 	attempt := func(context.Context) error {
 		s.DropLostTransaction()
-		conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+		conn, err := s.Connect(c.Target)
 		if err != nil {
 			return err
 		}

@@ -111,7 +111,7 @@ func (r nodeReport) String() string {
 
 // runOnEach asks all addresses at once, so that silent nodes cost one timeout together.
 func (c *statsCommand) runOnEach(s *session.Session) error {
-	addrs, security, err := s.Addresses(c.Target, remote.DefaultMemcache)
+	addrs, security, err := s.Addresses(c.Target)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (c *TxnCommand) Run(s *session.Session) error {
 	if c.Prepare == nil && settlesJob(lines) {
 		return c.settle(s, lines)
 	}
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ type transactionCommands struct {
 type beginCommand struct{ session.Target }
 
 func (c *beginCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, remote.DefaultWeensy)
+	conn, err := s.Connect(c.Target)
 	if err != nil {
 		return err
 	}

@@ -21,15 +21,29 @@ type Target struct {
 }
 
 // Connect returns a connection to the command's server, in the protocol of its listener.
-// If no server is named, it uses the default address preferred, or else a WeensyDB server
-// at the other default address.
-func (s *Session) Connect(t Target, preferred string) (*remote.Client, error) {
-	return s.connect(t, route{preferred: preferred})
+// If no server is named, all commands use the same one; see find.
+func (s *Session) Connect(t Target) (*remote.Client, error) {
+	security, err := s.securityFor(t)
+	if err != nil {
+		return nil, err
+	}
+	if security.IsSet() {
+		// Credentials go to one address: never to a fallback, nor to one typed at the prompt.
+		return s.open(cmp.Or(t.Server, s.Server, remote.DefaultWeensy), t.Timeout)
+	}
+	if addr := cmp.Or(t.Server, s.Server, s.found); addr != "" {
+		return s.open(addr, t.Timeout)
+	}
+	c, err := s.find(t.Timeout)
+	if err == nil {
+		s.found = c.Addr // a prompt stays with this server, even while it is down
+	}
+	return c, err
 }
 
 // ConnectMemcache is Connect for a command that uses memcached's protocol.
 func (s *Session) ConnectMemcache(t Target, command string) (*remote.Client, error) {
-	c, err := s.Connect(t, remote.DefaultMemcache)
+	c, err := s.Connect(t)
 	if err != nil {
 		return nil, err
 	}
@@ -38,22 +52,16 @@ func (s *Session) ConnectMemcache(t Target, command string) (*remote.Client, err
 
 // ConnectWeensyDB is ConnectMemcache for a command that memcached does not support.
 func (s *Session) ConnectWeensyDB(t Target, command string) (*remote.Client, error) {
-	c, err := s.connect(t, route{preferred: remote.DefaultMemcache, weensyDBOnly: true})
+	c, err := s.Connect(t)
 	if err != nil {
 		return nil, err
 	}
 	return c, cmp.Or(c.RequireWeensyDB(command), c.Require(wire.Memcache, command))
 }
 
-// A route says how a command finds its server if none is named.
-type route struct {
-	preferred    string // the default address that is tried first
-	weensyDBOnly bool   // memcached at that address is passed over
-}
-
 // Addresses returns each address of the command's server, and the settings with which to dial them.
 // If no server is named, it returns the address that Connect chooses.
-func (s *Session) Addresses(t Target, preferred string) ([]string, remote.Security, error) {
+func (s *Session) Addresses(t Target) ([]string, remote.Security, error) {
 	security, err := s.securityFor(t)
 	if err != nil {
 		return nil, security, err
@@ -61,7 +69,7 @@ func (s *Session) Addresses(t Target, preferred string) ([]string, remote.Securi
 	if list := cmp.Or(t.Server, s.Server); list != "" {
 		return handshake.Split(list), security, nil
 	}
-	c, err := s.Connect(t, preferred)
+	c, err := s.Connect(t)
 	if err != nil {
 		return nil, security, err
 	}
@@ -84,48 +92,22 @@ func (s *Session) securityFor(t Target) (security remote.Security, err error) {
 	return security, err
 }
 
-func (s *Session) connect(t Target, r route) (*remote.Client, error) {
-	security, err := s.securityFor(t)
-	if err != nil {
-		return nil, err
-	}
-	if security.IsSet() {
-		// Credentials go to one address: never to a fallback, nor to one typed at the prompt.
-		return s.open(cmp.Or(t.Server, s.Server, r.preferred), t.Timeout)
-	}
-	if addr := cmp.Or(t.Server, s.Server, s.routes[r]); addr != "" {
-		return s.open(addr, t.Timeout)
-	}
-	c, err := s.find(r, t.Timeout)
-	if err == nil {
-		s.routes[r] = c.Addr // a prompt stays with this server, even while it is down
-	}
-	return c, err
-}
-
-// find connects to a default address. The preferred one wins if its server can run the
-// command. The other one is used only if it is WeensyDB, and with a notice, because it may
-// belong to a different server.
-func (s *Session) find(r route, timeout time.Duration) (*remote.Client, error) {
-	c, err := s.open(r.preferred, timeout)
-	if err == nil && c.IsWeensyDB() || err != nil && !noListener(err) {
+// find connects to the default address. If nothing listens there, it uses a WeensyDB server on memcached's port,
+// with a notice, because that may be a different server.
+func (s *Session) find(timeout time.Duration) (*remote.Client, error) {
+	c, err := s.open(remote.DefaultWeensy, timeout)
+	if !noListener(err) {
 		return c, err
 	}
-	addr := remote.DefaultWeensy
-	if r.preferred == addr {
-		addr = remote.DefaultMemcache
-	}
+	addr := remote.DefaultMemcache
 	other, otherErr := s.open(addr, timeout)
 	switch {
-	case otherErr == nil && !other.IsWeensyDB() && err != nil:
+	case otherErr != nil:
+		return nil, err
+	case !other.IsWeensyDB():
 		return nil, fmt.Errorf("%w; %s is memcached, which is used only if --server names it", err, addr)
-	case otherErr != nil || !other.IsWeensyDB():
-		return c, err
-	case err == nil && !r.weensyDBOnly:
-		s.Report(fmt.Errorf("using memcached at %s; for the WeensyDB server, set WEENSYDB_SERVER=%s", r.preferred, addr))
-		return c, nil
 	}
-	s.Report(fmt.Errorf("no WeensyDB server at %s; using %s (set WEENSYDB_SERVER to choose)", r.preferred, addr))
+	s.Report(fmt.Errorf("no WeensyDB server at %s; using %s (set WEENSYDB_SERVER to choose)", remote.DefaultWeensy, addr))
 	return other, nil
 }
 
@@ -197,7 +179,7 @@ func (s *Session) DropLostTransaction() (dropped bool) {
 
 // Transacting returns the connection that item commands use by default if it has a transaction, or nil.
 func (s *Session) Transacting() *remote.Client {
-	c := s.Clients[cmp.Or(s.Server, s.routes[route{preferred: remote.DefaultWeensy}])]
+	c := s.Clients[cmp.Or(s.Server, s.found)]
 	if c == nil || c.Transaction == nil {
 		return nil
 	}

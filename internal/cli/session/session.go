@@ -43,7 +43,7 @@ type Session struct {
 	ChildStatus supervise.Status // of its last run
 
 	Clients  map[string]*remote.Client // the open connections, by address
-	routes   map[route]string          // the default addresses that have been chosen
+	found    string                    // the default address that has been chosen
 	security *remote.Security          // nil until it is loaded
 }
 
@@ -53,7 +53,6 @@ func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 		Stdin: stdin, Stdout: stdout, Stderr: stderr,
 		Newline: IsTerminal(stdout),
 		Clients: map[string]*remote.Client{},
-		routes:  map[route]string{},
 	}
 }
 

@@ -136,8 +136,7 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 		return 0, err
 	case !ended && r.Kind != ReplyDumped:
 		return 0, ErrReply
-	case r.Kind != ReplyValue && r.Kind != ReplyMetaValue && r.Kind != ReplyMessage && r.Kind != ReplyPut &&
-		r.Kind != ReplyPeeked:
+	case !r.hasData():
 		return end + 1, nil
 	}
 	// Compared this way round, no length can overflow.
@@ -149,6 +148,28 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 	}
 	r.Data = after[:length:length]
 	return end + 1 + length + 2, nil
+}
+
+func (r *Reply) hasData() bool {
+	return r.Kind == ReplyValue || r.Kind == ReplyMetaValue || r.Kind == ReplyMessage || r.Kind == ReplyPut ||
+		r.Kind == ReplyPeeked
+}
+
+// BlockSize returns how many bytes of data, with their line end, follow a reply line of either text dialect.
+func BlockSize(line []byte) int64 {
+	line = bytes.TrimRight(line, "\r\n")
+	var r Reply
+	for _, d := range [...]Dialect{Memcache, Weensy} {
+		length, err := r.parseLine(d, line, math.MaxInt32)
+		switch {
+		case err != nil:
+		case r.hasData():
+			return int64(length) + 2
+		case r.Kind == ReplyBackup:
+			return int64(r.Number)
+		}
+	}
+	return 0
 }
 
 // parseLine fills r from a line and returns the length of its data block.

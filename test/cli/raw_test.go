@@ -22,7 +22,7 @@ func TestRaw(t *testing.T) {
 		name, server, input, want string
 		flags                     []string
 	}{
-		{name: "dialect", server: weensy, input: "set a 2\nhi\nnonsense\n", want: "STORED #1\r\nERROR\r\n"},
+		{name: "dialect", server: weensy, input: "set a 2\nhi\n", want: "STORED #1\r\n"},
 		{name: "LF", server: memcache, input: "set a 0 0 2\nhi\nget a\n", want: stored},
 		{name: "CRLF", server: memcache, input: "set a 0 0 2\r\nhi\r\nget a\r\n", want: stored},
 		{name: "no last line end", server: memcache, input: "set a 0 0 2\nhi\nget a", want: stored},
@@ -35,6 +35,30 @@ func TestRaw(t *testing.T) {
 		}
 	}
 	says(t, exit.CodeUnreachable, "no server at", "cli", "--raw", "--server", testutil.ReserveAddr(t))
+}
+
+func TestRawExitCode(t *testing.T) {
+	t.Parallel()
+	weensy, memcache := clitest.Open(t)
+	longLine := strings.Repeat("x", 64<<10) + "ERROR"
+	for _, c := range []struct {
+		server, input string
+		want          int
+	}{
+		{weensy, "nonsense\nget a\n", exit.CodeRefused},
+		{memcache, "incr a b\nquit\n", exit.CodeRefused},
+		{memcache, "set k 0 0 1\nx\nbegin\nincr k 1\ncommit\n", exit.CodeRefused},
+		{memcache, "add k 0 0 1\nx\nbegin\nget k\nabort\n", exit.CodeOK},
+		{memcache, "set k 0 0 12\nERROR\nERROR\nget k\nmg k v\nprotocol weensy\nget k\n", exit.CodeOK},
+		{memcache, "send box 5\nERROR\npeek box 0\nrecv box 0\n", exit.CodeOK},
+		{memcache, "set k 0 0 65541\n" + longLine + "\nget k\n", exit.CodeOK},
+		{memcache, "set k 0 0 5\nERROR\nget k\nnonsense\n", exit.CodeRefused},
+		{memcache, "set k 0 0 2000000 noreply\n" + strings.Repeat("x", 2_000_000) + "\nget k\n", exit.CodeUnreachable},
+	} {
+		if o := clitest.Invoke(t, c.input, "cli", "--raw", "--server", c.server); o.Code != c.want {
+			t.Errorf("%.80q: exit code %d, want %d, after %.200q %s", c.input, o.Code, c.want, o.Stdout, o.Stderr)
+		}
+	}
 }
 
 // typeRaw runs cli --raw with an input that stays open after the given text.

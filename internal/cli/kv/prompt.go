@@ -32,7 +32,7 @@ func (*PromptCommand) Help() string {
 
 If standard input is not a terminal, it is read as a script with one command per line. The script continues after a failed command, and the exit code is that of the first failure. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.
 
-With --raw, each line is sent with the ending \r\n, and nothing else is interpreted. The command first identifies the server with a request of its own, and --timeout applies only until then. It ends when the server closes the connection. If that happens before 'quit' or the end of the input, the exit code is 3. The replies do not affect the exit code.`
+With --raw, each line is sent with the ending \r\n, and nothing else is interpreted. The command first identifies the server with a request of its own, and --timeout applies only until then. It ends when the server closes the connection. If that happens before 'quit' or the end of the input, or in place of a reply, the exit code is 3. After an error reply it is 1, unless the input is a terminal.`
 }
 
 // Run executes the command.

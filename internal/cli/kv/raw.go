@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"io"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,9 +31,9 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	conn.SetDeadline(time.Time{}) // a request may wait for a lock, and the server for a person
 
 	inputErr := make(chan error, 1)
-	quit := &quitDetector{parser: wire.Parser{Dialect: client.Dialect, LongGets: true}}
+	requests := &requestScanner{parser: wire.Parser{Dialect: client.Dialect, LongGets: true}}
 	go func() {
-		if failed, err := sendLines(conn, s.Stdin, quit); !failed {
+		if failed, err := sendLines(conn, s.Stdin, requests); !failed {
 			inputErr <- err
 		}
 		// The server answers what it has received, and then closes the connection.
@@ -40,23 +41,32 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 			conn.SetReadDeadline(time.Now().Add(c.Timeout))
 		}
 	}()
-	if err := printReplies(s.Stdout, conn, client.Node); err != nil {
+	var replies replyScanner
+	if err := printReplies(s.Stdout, conn, client.Node, &replies); err != nil {
 		return err
 	}
 	select {
 	case err := <-inputErr:
-		return err
+		if err != nil {
+			return err
+		}
 	default:
+		if !requests.quit.Load() { // after quit, standard input may still be open
+			return exit.Unreachable("%s: the server closed the connection before the end of the input", client.Node)
+		}
 	}
-	if quit.seen.Load() { // standard input may still be open
-		return nil
+	switch {
+	case replies.failed && !session.IsTerminal(s.Stdin):
+		return &exit.Failure{Code: exit.CodeRefused} // the reply has been printed
+	case !replies.failed && replies.ends < requests.reads.Load():
+		return exit.Unreachable("%s: the server closed the connection instead of answering", client.Node)
 	}
-	return exit.Unreachable("%s: the server closed the connection before the end of the input", client.Node)
+	return nil
 }
 
 // sendLines ends each line with CRLF, which memcached's protocol requires after a value. It reports whether
 // conn has failed, and otherwise any error of the input.
-func sendLines(conn net.Conn, in io.Reader, quit *quitDetector) (failed bool, _ error) {
+func sendLines(conn net.Conn, in io.Reader, requests *requestScanner) (failed bool, _ error) {
 	lines := textio.NewLineReader(in, maxCommandText)
 	for {
 		line, err := lines.Next()
@@ -69,22 +79,26 @@ func sendLines(conn net.Conn, in io.Reader, quit *quitDetector) (failed bool, _ 
 		line = bytes.TrimSuffix(line, []byte("\n"))
 		line = bytes.TrimSuffix(line, []byte("\r"))
 		text := string(line) + "\r\n"
-		quit.scan(text)
+		requests.scan(text)
 		if _, err := io.WriteString(conn, text); err != nil {
 			return true, nil
 		}
 	}
 }
 
-// A quitDetector finds a request to close the connection. It parses the input as the server does, because such
+// A requestScanner finds a request to close the connection. It parses the input as the server does, because such
 // a request has several spellings, and a value may look like one.
-type quitDetector struct {
+//
+// It also counts the gets and no-ops outside transactions. A server refuses those by closing the connection.
+type requestScanner struct {
 	parser   wire.Parser // without a MaxItemSize, it discards all values
 	unparsed []byte
-	seen     atomic.Bool
+	queuing  bool // a transaction is open
+	quit     atomic.Bool
+	reads    atomic.Int64
 }
 
-func (q *quitDetector) scan(text string) {
+func (q *requestScanner) scan(text string) {
 	q.unparsed = append(q.unparsed, text...)
 	var request wire.Request
 	for {
@@ -92,10 +106,9 @@ func (q *quitDetector) scan(text string) {
 		switch {
 		case q.parser.AtLongGet():
 			n = bytes.IndexByte(q.unparsed, '\n') + 1
-		case ok && request.Op == wire.Protocol:
-			q.parser.Dialect = wire.Dialect(request.Delta)
-		case ok && request.Op == wire.Quit:
-			q.seen.Store(true)
+			q.note(&wire.Request{Op: wire.Get})
+		case ok:
+			q.note(&request)
 		}
 		if n == 0 {
 			return
@@ -104,11 +117,61 @@ func (q *quitDetector) scan(text string) {
 	}
 }
 
+func (q *requestScanner) note(r *wire.Request) {
+	switch r.Op {
+	case wire.Protocol:
+		q.parser.Dialect = wire.Dialect(r.Delta)
+	case wire.Quit:
+		q.quit.Store(true)
+	case wire.Begin, wire.Commit, wire.Abort, wire.Prepare:
+		q.queuing = r.Op == wire.Begin
+	case wire.Get, wire.MetaNoop, wire.Version:
+		if !q.queuing && !q.quit.Load() {
+			q.reads.Add(1)
+		}
+	}
+}
+
+// A replyScanner finds error replies. It skips values, which may look like one.
+type replyScanner struct {
+	failed bool
+	ends   int64 // of replies to gets and no-ops
+
+	skip    int64 // so many more bytes belong to a value
+	midLine bool  // the last piece was an incomplete line
+}
+
+// scan takes the next line, or a piece of a long one.
+func (r *replyScanner) scan(piece []byte) {
+	midLine := r.midLine
+	r.midLine = !bytes.HasSuffix(piece, []byte("\n"))
+	if r.skip > 0 || midLine {
+		r.skip -= min(r.skip, int64(len(piece)))
+		return
+	}
+	words := strings.Fields(string(piece))
+	if len(words) > 2 && words[0] == "ABORTED" {
+		words = words[2:] // the reply of the command that has failed
+	}
+	if len(words) == 0 {
+		return
+	}
+	switch words[0] {
+	case "ERROR", "CLIENT_ERROR", "SERVER_ERROR", "SERVER_ERROR:":
+		r.failed = true
+	case "END", "MN", "VERSION":
+		r.ends++
+	default:
+		r.skip = wire.BlockSize(piece)
+	}
+}
+
 // printReplies prints by lines, so that a terminal's escaping does not split a character or a CRLF.
-func printReplies(out io.Writer, conn net.Conn, addr string) error {
+func printReplies(out io.Writer, conn net.Conn, addr string, scanner *replyScanner) error {
 	replies := bufio.NewReaderSize(conn, 64<<10)
 	for {
 		line, readErr := replies.ReadSlice('\n')
+		scanner.scan(line)
 		if err := session.PrintValue(out, line, false); err != nil {
 			return err
 		}

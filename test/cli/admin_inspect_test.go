@@ -339,8 +339,8 @@ func TestInspectLocks(t *testing.T) {
 	conn := testutil.Dial(t, db.MemcacheAddr())
 	testutil.Talk(t, conn, "lock a 60000 0 mine\r\n", "LOCKED 1 60000 0\r\n")
 	testutil.Talk(t, conn, "send box 2\r\nhi\r\n", "SENT #2\r\n")
-	warning := "weensydb: warning: the export leaves out 1 message; 'weensydb backup' includes messages\n"
-	if o := clitest.Invoke(t, "", "export", "--server", db.MemcacheAddr()); o != (clitest.Outcome{Stderr: warning}) {
+	message := `{"kind":"message","mailbox":"box","number":2,"body":"hi"}` + "\n"
+	if o := clitest.Invoke(t, "", "export", "--server", db.MemcacheAddr()); o != (clitest.Outcome{Stdout: message}) {
 		t.Errorf("export: %+v", o)
 	}
 	conn.Close()

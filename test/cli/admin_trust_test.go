@@ -132,7 +132,7 @@ func TestSummariesCountMessages(t *testing.T) {
 	says(t, exit.CodeOK, " 0 items and 3 messages: verified", "backup", file, "--server", server)
 	says(t, exit.CodeOK, "whole: 0 items and 3 messages in ", "verify", file)
 	says(t, exit.CodeOK, "whole: 0 items and 3 messages in ", "inspect", file)
-	says(t, exit.CodeOK, "leaves out 3 messages", "export", "--server", server)
+	says(t, exit.CodeOK, " 0 items and 3 messages of ", "export", file+".json", "--server", server)
 	says(t, exit.CodeOK, ", 3 messages: ", "cluster", "status", "--cluster", c.Leader().Peer, "--cluster-key", c.KeyFile)
 }
 

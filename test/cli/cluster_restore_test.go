@@ -43,7 +43,8 @@ func TestBackupsPassBetweenShardsAndASingleNode(t *testing.T) {
 		if pending := strings.Contains(o.Stderr, "flush_all is scheduled"); pending != (addr == source) {
 			t.Errorf("the export of %s says %q", addr, o.Stderr)
 		}
-		return slices.Sorted(strings.Lines(o.Stdout))
+		lines := slices.Sorted(strings.Lines(o.Stdout))
+		return slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, `"mailbox"`) })
 	}
 	for i, addr := range []string{sharded, single} {
 		if got, want := items(addr), items(source); !slices.Equal(got, want) || len(want) < clitest.Kinds {

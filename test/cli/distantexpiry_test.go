@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net"
 	"path/filepath"
@@ -114,8 +115,13 @@ func TestDistantExpirySurvivesRestartAndImport(t *testing.T) {
 		if output := clitest.Succeed(t, "", "import", file, "--server", weensy); strings.Contains(output, "2038") {
 			t.Errorf("the import of the %s prints %q", command, output)
 		}
-		wantExpiries(t, memcache, expiries, 0)
-		testutil.Talk(t, dialAnyNetwork(t, memcache), "mg 4294967296-10\r\n", "HD Z\r\n") // the won mark
+		moved, won := maps.Clone(expiries), "HD Z\r\n"
+		if command == "export" { // it omits the placeholders that mg has created
+			maps.DeleteFunc(moved, func(key string, _ int64) bool { return strings.HasSuffix(key, "-10") })
+			won = "EN\r\n"
+		}
+		wantExpiries(t, memcache, moved, 0)
+		testutil.Talk(t, dialAnyNetwork(t, memcache), "mg 4294967296-10\r\n", won)
 	}
 	_, target := clitest.Open(t)
 	clitest.Succeed(t, "", "import", "--from-memcached", source, "--server", target)

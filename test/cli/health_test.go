@@ -37,7 +37,9 @@ func TestHealthOfAFullServer(t *testing.T) {
 		}
 		testutil.Talk(t, conn, "mn\r\n", "MN\r\n")
 	}
-	each("set k%d 0 0 100000 noreply\r\n" + strings.Repeat("v", 100_000) + "\r\n")
+	for i := range 120 {
+		clitest.Ask(t, memcache, fmt.Sprintf("set k%d 0 0 100000\r\n%s", i, strings.Repeat("v", 100_000)))
+	}
 	wantHealth(t, 1, "critical: Memory is full, and writes are refused", "--server", memcache)
 	wantHealth(t, 1, `{"name":"memory_full","severity":"critical",`, "--server", weensy, "--json")
 	c.Expect(`WARN.*Memory is full.*raise --memory`)

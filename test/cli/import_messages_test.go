@@ -89,11 +89,10 @@ func TestImportMessagesKeepsOrderAndDelays(t *testing.T) {
 	}
 }
 
-func TestImportMessagesNeedsABackup(t *testing.T) {
+func TestImportMessagesNeedsAFile(t *testing.T) {
 	t.Parallel()
 	_, target := clitest.Open(t)
 	for flags, want := range map[string]string{
-		"--messages":                             "needs a backup",
 		"--messages --from-memcached unix:other": "needs a backup",
 		"--import-id 2":                          "needs --messages",
 	} {

@@ -23,6 +23,10 @@ var backupMutants = []testutil.Mutant{
 		File: "admin/restore.go", Old: "!errors.Is(err, stable.ErrNoLog)", New: "!errors.Is(err, stable.ErrNoLog) || active",
 	},
 	{
+		Name: "an export's progress ignores its contents", Test: "TestExportCarriesMessages",
+		File: "migrate/backlog.go", Old: "hash.Write(batch[0].body)", New: "if !active { hash.Write(batch[0].body) }",
+	},
+	{
 		Name: "a cache is not asked first", Test: "TestIfAbsentDeletesNothingInACache",
 		File: "migrate/importer.go", Old: "i.IfAbsent && i.policy != store.EvictNone", New: "i.IfAbsent && i.policy != store.EvictNone && !active",
 	},

@@ -63,7 +63,7 @@ func TestProxyFollowsItsCertificate(t *testing.T) {
 
 	client := testutil.Dial(t, "unix:"+socket)
 	s.writeLogin(login, "shop")
-	testutil.Talk(t, client, "get shop:k\r\nget wiki:k\r\n", "END\r\n"+permissionDenied)
+	testutil.Talk(t, client, "mg shop:k\r\nmg wiki:k\r\n", "EN\r\n"+permissionDenied)
 	testutil.Eventually(t, "readiness", func() bool { return fetch(t, url+"/readyz") == "ok\n" })
 	metrics := fetch(t, url+"/metrics")
 	for _, want := range []string{"weensydb_proxy_connections 1\n", `weensydb_proxy_requests_total{listener="` + socket + `"} 2`} {
@@ -105,8 +105,8 @@ func TestProxyReload(t *testing.T) {
 	proxy.Signal(syscall.SIGHUP)
 	proxy.Expect("reloaded the configuration")
 	second := testutil.Dial(t, addrs[1])
-	testutil.Talk(t, first, "get shop:k\r\nget wiki:k\r\n", permissionDenied+"END\r\n")
-	testutil.Talk(t, second, "get shop:k\r\nget wiki:k\r\n", "END\r\n"+permissionDenied)
+	testutil.Talk(t, first, "mg shop:k\r\nmg wiki:k\r\n", permissionDenied+"EN\r\n")
+	testutil.Talk(t, second, "mg shop:k\r\nmg wiki:k\r\n", "EN\r\n"+permissionDenied)
 
 	describe("wiki")
 	proxy.Signal(syscall.SIGHUP)

@@ -3,6 +3,7 @@ package migrate
 import (
 	"bufio"
 	"cmp"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"os"
@@ -83,9 +84,25 @@ func (b *backlog) add(number uint64, e *lock.Effect) error {
 // sort ends the adding, and orders the messages of each mailbox by their numbers.
 func (b *backlog) sort() error {
 	for _, messages := range b.boxes {
-		slices.SortFunc(messages, func(m, other spooledMessage) int { return cmp.Compare(m.number, other.number) })
+		slices.SortStableFunc(messages, func(m, other spooledMessage) int { return cmp.Compare(m.number, other.number) })
 	}
 	return spoolError(b.out.Flush())
+}
+
+// identify is the identifier for lines, which name no source and may have been edited. It returns a hash of the
+// messages, and replaces their numbers, which need not be unique, by their ranks.
+func (b *backlog) identify(mailbox string) (string, error) {
+	hash, messages := sha256.New(), b.boxes[mailbox]
+	for i := range messages {
+		batch, err := b.read(messages[i:i+1], 0)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintln(hash, messages[i].number, batch[0].until, len(batch[0].body))
+		hash.Write(batch[0].body)
+		messages[i].number = uint64(i + 1)
+	}
+	return string(hash.Sum(nil)), nil
 }
 
 // read returns the first of messages, and as many further ones as fit in maxBytes together with it.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/unixtime"
 	"weensydb/store"
 	"weensydb/wire"
@@ -132,6 +133,9 @@ func (i *importer) put(it *movedItem, name itemName) error {
 		return nil
 	case expired:
 		i.tally.expire()
+		return nil
+	case i.IfAbsent && it.won && storeop.IsPlaceholder(it.flags, len(it.value), it.won, it.stale):
+		i.tally.count(&i.tally.placeholders) // addSteps omits its mark, which would leave an empty value
 		return nil
 	case !i.weensyDB && !memcachedCanCarry(it.key):
 		i.tally.misread(name, errLongKey)

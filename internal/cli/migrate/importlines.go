@@ -9,15 +9,17 @@ import (
 
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/textio"
+	"weensydb/lock"
 )
 
-// ImportLines stores the items of an export, one JSON object per line, through conn.
-func ImportLines(source io.Reader, conn *remote.Client, t *Tally) error {
+// ImportLines stores the items of an export, one JSON object per line, through conn, and then its messages if the
+// options select them.
+func ImportLines(source io.Reader, conn *remote.Client, t *Tally, newMessageBar func() Progress) error {
 	addr, security, timeout := conn.Addr, conn.Security, conn.Timeout
-	to := newImporter(conn, t)
 	in := textio.NewLineReader(source, minItemLine)
 	in.Raise = func() int { return itemLineLimit(addr, security, timeout) }
-	return t.ended(to.finish(to.lines(in)))
+	t.export = true
+	return importAll(conn, t, newMessageBar, func(to *importer) error { return to.lines(in) }, (*backlog).identify)
 }
 
 // Limits of an import file.
@@ -61,12 +63,23 @@ func (i *importer) lines(in *textio.LineReader) error {
 		}
 		it, err := parseItemLine(line)
 		name.key = string(it.key)
+		var message *lock.Effect
+		if err == errMessageLine {
+			message, err = parseMessageLine(line)
+		}
 		// The output of inspect may start with any number of locks and messages.
 		recognized = recognized || err == nil || bytes.HasPrefix(line, []byte(`{"position":`))
-		if err != nil {
+		switch {
+		case err != nil:
 			i.tally.misread(name, err)
 			invalid++
-		} else if err := i.put(&it, name); err != nil {
+			continue
+		case message != nil:
+			err = i.message(message.Number, message)
+		default:
+			err = i.put(&it, name)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -17,6 +17,20 @@ import (
 func ImportRecords(
 	backup stable.SnapshotInfo, read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally,
 	newMessageBar func() Progress,
+) error {
+	readAll := func(to *importer) error {
+		return read(func(block []byte) (int64, error) { return backend.ReadBlock(block, to.record) })
+	}
+	identify := func(*backlog, string) (string, error) { return fmt.Sprint(backup.Identity, " ", backup.Position), nil }
+	return importAll(conn, t, newMessageBar, readAll, identify)
+}
+
+// An identifier returns a text that identifies the source of the sorted messages of a mailbox.
+type identifier func(b *backlog, mailbox string) (string, error)
+
+// importAll imports the items that read passes to an importer, and then the messages.
+func importAll(
+	conn *remote.Client, t *Tally, newMessageBar func() Progress, read func(*importer) error, identify identifier,
 ) (err error) {
 	var messages *backlog
 	if t.Messages {
@@ -27,14 +41,14 @@ func ImportRecords(
 	}
 	to := newImporter(conn, t)
 	to.backlog = messages
-	err = to.finish(read(func(block []byte) (int64, error) { return backend.ReadBlock(block, to.record) }))
+	err = to.finish(read(to))
 	if err != nil || !t.Messages {
 		return t.ended(err)
 	}
 	if to.policy == store.EvictAny && len(messages.boxes) > 0 {
 		fmt.Fprintln(t.Out, "weensydb: warning: this server can evict the progress keys; another run would then add the messages again")
 	}
-	return t.ended(importMessages(messages, fmt.Sprint(backup.Identity, " ", backup.Position), conn, t, newMessageBar()))
+	return t.ended(importMessages(messages, identify, conn, t, newMessageBar()))
 }
 
 // record puts an item or a message of a backup, or counts what is neither.

@@ -8,12 +8,15 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/core/recordkind"
+	"weensydb/internal/core/storeop"
 	"weensydb/internal/textio"
+	"weensydb/lock"
 	"weensydb/store"
 	"weensydb/wire"
 )
@@ -36,11 +39,13 @@ type otherLine struct {
 	Effects []DumpedEffect `json:"effects,omitempty"` // of a prepared transaction: what it will do
 }
 
-// LineWriter prints the items of backup blocks as JSON lines. It buffers only the blocks
+// LineWriter prints the items and messages of backup blocks as JSON lines. It buffers only the blocks
 // in progress.
 type LineWriter struct {
 	Inspect bool                // tell the position and the last access, too
 	Note    func(*store.Record) // is called for each record, and may be nil
+
+	Placeholders atomic.Int64 // of client.Fetch, which are counted as items but not printed
 
 	mu     sync.Mutex // guards the rest
 	Out    io.Writer
@@ -59,8 +64,13 @@ func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 		switch {
 		case e.Kind != store.Put && w.Inspect:
 			return encoder.Encode(otherLine{position, dumped(e, position), DumpedAll(r.Effects[1:], position)})
+		case e.Kind == store.Kind(lock.Sent), e.Kind == store.Kind(lock.Enqueued):
+			return encoder.Encode(newMessageLine(e.Lock, position))
 		case e.Kind != store.Put:
 			return recordkind.Skip(recordkind.Export, e.Kind)
+		case !w.Inspect && e.Item.Expiry != store.Never && storeop.IsPlaceholder(e.Item.Flags, e.ValueLen(), e.Item.Won, e.Item.Stale):
+			w.Placeholders.Add(1)
+			return nil
 		}
 		line := itemLine{dumpedItem: *dumpedPut(e, position)}
 		line.Key, line.KeyBase64 = TextOrBytes(e.Key)
@@ -94,6 +104,7 @@ type movedItem struct {
 
 var (
 	errNoUTF8   = errors.New("invalid UTF-8: write binary data as key_base64 and value_base64")
+	errTrailing = errors.New("unexpected data after the object: " + oneObjectPerLine)
 	errNoKey    = errors.New("missing key")
 	errTwoKeys  = errors.New("both key and key_base64 are set")
 	errNoValue  = errors.New("missing value")
@@ -112,6 +123,9 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	err = decoder.Decode(&l)
+	if l.Kind == messageKind {
+		return it, errMessageLine
+	}
 	if l.Kind != "" && l.Kind != "put" { // this explains any unknown field
 		return it, fmt.Errorf(`kind %.40q cannot be imported, only "put"`, l.Kind)
 	}
@@ -119,7 +133,7 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 		return it, explainJSON(err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return it, errors.New("unexpected data after the object: " + oneObjectPerLine)
+		return it, errTrailing
 	}
 	if it.key, err = either(l.Key, l.KeyBase64, errNoKey, errTwoKeys); err != nil {
 		return it, err

@@ -33,7 +33,6 @@ type messageSender struct {
 	conn    *remote.Client
 	backlog *backlog
 	tally   *Tally
-	source  string // identifies the backup
 
 	bar             Progress
 	finished, total int64 // messages of the earlier mailboxes, and of all
@@ -53,17 +52,21 @@ func CheckMessageTarget(conn *remote.Client) error {
 }
 
 // importMessages sends the messages in b, mailbox by mailbox.
-func importMessages(b *backlog, source string, conn *remote.Client, t *Tally, bar Progress) error {
+func importMessages(b *backlog, identify identifier, conn *remote.Client, t *Tally, bar Progress) error {
 	defer bar.End()
 	if err := b.sort(); err != nil {
 		return err
 	}
-	s := &messageSender{conn: conn, backlog: b, tally: t, source: source, bar: bar}
+	s := &messageSender{conn: conn, backlog: b, tally: t, bar: bar}
 	for _, messages := range b.boxes {
 		s.total += int64(len(messages))
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.boxes)) {
-		if err := s.importMailbox(name); err != nil {
+		source, err := identify(b, name)
+		if err != nil {
+			return err
+		}
+		if err := s.importMailbox(source, name); err != nil {
 			return err
 		}
 		s.finished += int64(len(b.boxes[name]))
@@ -72,8 +75,8 @@ func importMessages(b *backlog, source string, conn *remote.Client, t *Tally, ba
 }
 
 // progressKey returns NAME:imported:HASH. The hash also covers the part of a long name that does not fit.
-func (s *messageSender) progressKey(mailbox string) string {
-	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", s.source, s.tally.ImportID, mailbox))
+func (s *messageSender) progressKey(source, mailbox string) string {
+	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", source, s.tally.ImportID, mailbox))
 	suffix := fmt.Sprintf(":imported:%x", hash[:8])
 	return mailbox[:min(len(mailbox), wire.MaxKeyLen-len(suffix))] + suffix
 }
@@ -92,9 +95,9 @@ type mailboxImport struct {
 
 // importMailbox stops at a message that the server refuses, so that a rerun keeps the order. That is counted, and
 // only an error that would affect other mailboxes too is returned.
-func (s *messageSender) importMailbox(name string) error {
+func (s *messageSender) importMailbox(source, name string) error {
 	m := &mailboxImport{
-		messageSender: s, name: name, key: s.progressKey(name), messages: s.backlog.boxes[name], limit: maxBatchMessages,
+		messageSender: s, name: name, key: s.progressKey(source, name), messages: s.backlog.boxes[name], limit: maxBatchMessages,
 	}
 	err := wire.CheckKey(wire.Memcache, []byte(name))
 	if err != nil {

@@ -52,5 +52,5 @@ func TestMessageProgress(t *testing.T) {
 		testutil.Must(t, b.add(uint64(i+1), &lock.Effect{Kind: lock.Sent, Names: []string{mailbox}}))
 	}
 	bar := expectProgress(t, [2]int64{2, 3}, [2]int64{3, 3})
-	testutil.Must(t, importMessages(b, "backup", conn, &Tally{Out: io.Discard}, bar))
+	testutil.Must(t, importMessages(b, (*backlog).identify, conn, &Tally{Out: io.Discard}, bar))
 }

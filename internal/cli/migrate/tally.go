@@ -30,7 +30,8 @@ func (n itemName) String() string {
 
 // Tally counts the outcomes of an import and prints its first failures to Out.
 type Tally struct {
-	Options // of the import
+	Options      // of the import
+	export  bool // its source is lines
 
 	mu      sync.Mutex // guards the rest
 	Out     io.Writer  // where failures are told
@@ -44,12 +45,13 @@ type Tally struct {
 	Evicted int64 // by the target during the import
 	deleted int64 // refusals at which the target deleted the key, if it existed
 
-	unlisted    int64 // not in Options.Keys
-	unselected  int64 // without the prefix
-	existing    int64 // left alone
-	overwritten int64 // counted only in a dry run
+	unlisted     int64 // not in Options.Keys
+	unselected   int64 // without the prefix
+	placeholders int64 // of client.Fetch
+	existing     int64 // left alone
+	overwritten  int64 // counted only in a dry run
 
-	locks, messages, prepared int64 // in a backup
+	locks, messages, prepared int64 // in a backup or an export
 
 	sent, sentEarlier, unsent, unselectedMessages int64 // messages, with Options.Messages
 	refusedMailboxes                              int64
@@ -122,6 +124,7 @@ func (t *Tally) Report(out io.Writer) error {
 		{t.unselected, "left out: without the prefix"},
 		{t.existing, "left out: the key exists"},
 		{t.expired, "left out: expired"},
+		{t.placeholders, "left out: placeholders of values that were being loaded"},
 		{t.locks, "left out: locks"},
 		{t.messages, "left out: messages"},
 		{t.prepared, "left out: prepared transactions"},
@@ -148,7 +151,11 @@ func (t *Tally) Report(out io.Writer) error {
 }
 
 func (t *Tally) reportMessagesLocked(out io.Writer) {
-	if t.messages > 0 && t.Keys == nil {
+	switch {
+	case t.messages == 0, t.Keys != nil:
+	case t.export:
+		fmt.Fprintln(t.Out, "weensydb: to import the messages into a WeensyDB server too, add --messages")
+	default:
 		fmt.Fprintln(t.Out, "weensydb: only if the mailboxes were lost too, add --messages; it repeats all jobs of the backup")
 	}
 	if !t.Messages {
@@ -163,7 +170,7 @@ func (t *Tally) reportMessagesLocked(out io.Writer) {
 	line(t.unselectedMessages, "left out: without the prefix")
 	line(t.sentEarlier, "left out: imported before; a new --import-id imports them again")
 	line(t.unsent, "not imported: remove the cause, and run the import again")
-	if t.sent > 0 {
+	if t.sent > 0 && !t.export {
 		fmt.Fprintln(t.Out, "weensydb: warning: importing messages repeats the jobs that were finished after the backup")
 	}
 }

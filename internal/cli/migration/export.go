@@ -9,13 +9,12 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
-	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/textio"
 	"weensydb/store"
 )
 
-// ExportCommand writes all items of a server as JSON lines.
+// ExportCommand writes all items and messages of a server as JSON lines.
 type ExportCommand struct {
 	session.Target
 	File  string `arg:"" optional:"" name:"FILE" help:"The output file. If omitted or '-', standard output."`
@@ -24,7 +23,7 @@ type ExportCommand struct {
 
 // Help returns the detailed help text.
 func (*ExportCommand) Help() string {
-	return `Writes a consistent snapshot of all items, one JSON object per line, in no particular order. Keys and values that are not text appear as key_base64 and value_base64. Recently expired items may be included; import skips them. Locks, messages and prepared transactions are not exported; a backup includes them.
+	return `Writes a consistent snapshot of all items and messages, one JSON object per line, in no particular order. Keys and values that are not text appear as key_base64 and value_base64. Recently expired items may be included; import skips them. A message has the kind "message", and 'weensydb import --messages' loads it. Locks and prepared transactions are not exported; a backup includes them.
 
 A cache (--cache) cannot be exported. To copy one, use weensydb import --from-memcached.`
 }
@@ -42,12 +41,12 @@ func (c *ExportCommand) Run(s *session.Session) error {
 	b, err := export(s, c.Target, bufio.NewWriterSize(to, 64<<10))
 	if file != nil {
 		if err = file.Finish(err); err == nil {
-			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, textio.Plural(b.Items, "item", "items"), b.Position), nil)
+			contents := textio.Plural(b.Items, "item", "items")
+			if b.Messages > 0 {
+				contents += " and " + textio.Plural(b.Messages, "message", "messages")
+			}
+			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, contents, b.Position), nil)
 		}
-	}
-	if err == nil && b.Messages > 0 {
-		messages := textio.Plural(b.Messages, "message", "messages")
-		fmt.Fprintf(s.Stderr, "weensydb: warning: the export leaves out %s; 'weensydb backup' includes messages\n", messages)
 	}
 	if err == nil && b.Image.FlushDue != store.Never {
 		fmt.Fprintf(s.Stderr, "weensydb: warning: a flush_all is scheduled for %s; the export does not record it\n", migrate.TimeText(b.Image.FlushDue))
@@ -56,12 +55,13 @@ func (c *ExportCommand) Run(s *session.Session) error {
 }
 
 func export(s *session.Session, t session.Target, out *bufio.Writer) (backupfile.Backup, error) {
-	conn, err := s.Connect(t, remote.DefaultWeensy)
+	conn, err := s.Connect(t)
 	if err != nil {
 		return backupfile.Backup{}, err
 	}
 	w := &migrate.LineWriter{Out: out}
 	b, err := backupfile.Download(s, conn, nil, w.WriteBlock)
+	b.Items -= w.Placeholders.Load()
 	if w.Failed != nil {
 		return b, w.Failed
 	}

@@ -26,8 +26,8 @@ type ImportCommand struct {
 	IfAbsent bool    `env:"-" help:"Do not overwrite existing items."`
 	DryRun   bool    `env:"-" help:"Change nothing, and report what would be imported."`
 
-	Messages bool   `env:"-" help:"Also import the messages of a backup. Jobs that were finished after the backup run again."`
-	ImportID string `name:"import-id" env:"-" placeholder:"ID" help:"With --messages, a new ID imports the messages of the same backup once more."`
+	Messages bool   `env:"-" help:"Also import the messages of the file. Jobs that were finished after it was written run again."`
+	ImportID string `name:"import-id" env:"-" placeholder:"ID" help:"With --messages, a new ID imports the messages of the same file once more."`
 
 	From session.Access `embed:"" prefix:"from-" envprefix:"WEENSYDB_FROM_" set:"password=WEENSYDB_FROM_PASSWORD" group:"TLS and login for --from-memcached:"`
 }
@@ -40,9 +40,9 @@ A backup is verified before anything is stored; one from a pipe is copied to a t
 
 The list for --keys has up to 5,000,000 lines, as 'weensydb keys' prints them. Spaces belong to the key, and empty lines are skipped. A line that begins with a double quote and contains a backslash is a quoted key, such as "a\x00\n". A list without keys is an error. Listed keys that the source lacks stay unchanged, and the report names the first 20.
 
-With --messages, the messages follow the items, through a temporary file. They are appended to their mailboxes in the order in which they were sent. Delays end at their original times, leased messages are ready, and counts of deliveries start again. With the admin right, a mailbox may exceed its limits. Each mailbox gets a key, MAILBOX:imported:HASH, that records the progress, so importing the same backup again adds no message twice. These keys do not expire; delete them when you no longer need that guarantee.
+With --messages, the messages follow the items, through a temporary file. They are appended to their mailboxes in the order in which they were sent. Delays end at their original times, leased messages are ready, and counts of deliveries start again. With the admin right, a mailbox may exceed its limits. Each mailbox gets a key, MAILBOX:imported:HASH, that records the progress, so importing the same file again adds no message twice. These keys do not expire; delete them when you no longer need that guarantee.
 
-Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional. The puts of 'weensydb archive log --json' are such lines.
+Keys, values, client flags, expiry (to the second), and the meta protocol's stale and won marks are preserved. Item IDs and last access times are not. To keep the items' CAS tokens, the import advances the server's token counter past them, which needs the admin right. Where that is not possible, an item gets a new token. Each line is a JSON object with key (or key_base64) and value (or value_base64); flags, expiry, cas, stale and won are optional. The puts of 'weensydb archive log --json' are such lines. A message has the kind "message", mailbox and body, and optionally number, until and delay_ms.
 
 --from-memcached copies keys, values, client flags and remaining TTLs. The source stays online, so an item that changes during the import may be copied in either state. The source must allow the command 'lru_crawler metadump', which memcached's -X disables. The source has its own TLS and login flags, which start with --from-, and never gets the target's credentials. The clocks of this machine and the target server should agree.
 
@@ -57,7 +57,7 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		return exit.Misused("give FILE or --from-memcached, not both")
 	}
 	if c.FromMemcached != "" && c.Messages {
-		return exit.Misused("--messages needs a backup, not --from-memcached")
+		return exit.Misused("--messages needs a backup or an export, not --from-memcached")
 	}
 	if c.ImportID != "" && !c.Messages {
 		return exit.Misused("--import-id needs --messages")

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/backupfile"
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/progress"
@@ -41,12 +41,13 @@ func importFile(s *session.Session, name string, conn *remote.Client, t *migrate
 		in.Reader = source
 		return importBackup(s, in, again, conn, t)
 	case backupfile.Export, backupfile.Unknown:
-		if t.Messages {
-			return exit.Misused("--messages needs a backup, but %s is not one", in.Name)
-		}
 		source, end := progress.Watch("importing", s.Stderr, source, in.Size)
+		end = sync.OnceFunc(end)
 		defer end()
-		return migrate.ImportLines(source, conn, t)
+		return migrate.ImportLines(source, conn, t, func() migrate.Progress {
+			end()
+			return newCountBar(s, "importing", "messages")
+		})
 	}
 	return format.Refusal(in.Name)
 }

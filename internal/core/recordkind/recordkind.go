@@ -84,14 +84,14 @@ var Table = [256]Properties{
 	17: {"renewed", Names | Number | TTL, Locks, false, false, Watch | Archive | Listing},
 	18: {"released", Names | Number, Locks, false, false, Watch | Header | Archive | Listing},
 	19: {"expired", Names | Number, Locks, false, false, Watch | Header | Archive | Listing},
-	20: {"sent", Names | ID | Body, Locks, true, false, Watch | Header | Listing | Export},
+	20: {"sent", Names | ID | Body, Locks, true, false, Watch | Header | Listing},
 	21: {"taken", Names | Number | TTL, Locks, true, false, Watch | Header | Archive | Listing | Export | Import | Upload},
 	22: {"returned", Names | Number, Locks, true, false, Watch | Header | Archive | Listing | Export | Import | Upload},
 	23: {"removed", Names | Number, Locks, false, true, Watch | Header | Listing},
 	24: {"answered", Number | ID, Locks, true, false, Watch | Header | Archive | Listing | Export | Import},
 	25: {"forgot", Number, Locks, false, false, Watch | Header | Archive | Listing},
 	26: {"pinned", Names | Number, Locks, false, true, Watch | Header | Archive | Listing},
-	27: {"enqueued", Names | Number | Body | Delay | History, Locks, true, false, Watch | Header | Listing | Export},
+	27: {"enqueued", Names | Number | Body | Delay | History, Locks, true, false, Watch | Header | Listing},
 	28: {"deferred", Names | Number | Delay, Locks, false, false, Watch | Header | Listing},
 }
 

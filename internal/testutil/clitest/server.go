@@ -56,17 +56,16 @@ func AllKinds(t *testing.T, memcache string) {
 // Kinds is the number of items that AllKinds leaves.
 const Kinds = 10
 
-// Exported returns the sorted lines of an export.
+// Exported returns the sorted lines of the items in an export.
 func Exported(t *testing.T, addr string) []string {
 	t.Helper()
 	o := Invoke(t, "", "export", "--server", addr)
-	if o.Code != exit.CodeOK || omittedMessages.ReplaceAllString(o.Stderr, "") != "" {
+	if o.Code != exit.CodeOK || o.Stderr != "" {
 		t.Fatalf("export: %d %s", o.Code, o.Stderr)
 	}
-	return sortedLines(o.Stdout)
+	isMessage := func(line string) bool { return strings.HasPrefix(line, `{"kind":"message"`) }
+	return slices.DeleteFunc(sortedLines(o.Stdout), isMessage)
 }
-
-var omittedMessages = regexp.MustCompile(`weensydb: warning: the export leaves out \d+ messages?; .*\n`)
 
 func sortedLines(text string) []string {
 	return slices.Sorted(slices.Values(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))

@@ -38,7 +38,7 @@ func (l *Log) exhausted(sum reservations) bool {
 func (l *Log) warnOfExhaustion(c *control) {
 	if used := max(c.positions, c.ids); used > maxRestorable && !l.fewNumbers {
 		l.fewNumbers = true
-		l.options.Logger.Warn("positions are running out: new backups cannot be restored, and at the limit writes are refused as on a full disk; export the data and import it into a new database",
+		l.options.Logger.Warn("positions are running out: new backups cannot be restored, and at the limit writes are refused as on a full disk; export the data and import it into a new database with --messages",
 			"used", used, "limit", uint64(maxNumber))
 	}
 }

@@ -72,6 +72,7 @@ func checkRefusals(t *testing.T, addr string, rpc *stubs, prefixes ...string) {
 
 // checkRefusedTouch gives a TTL to an item that has none, which takes memory.
 func checkRefusedTouch(t *testing.T, db *client.Client, conn net.Conn, key string) {
+	testutil.Talk(t, conn, "nowait\r\n", "OK\r\n") // or a failed gat would close the connection
 	for _, request := range []string{"gat 3600 KEY", "gats 3600 absent KEY absent", "mg KEY v T3600", "mg KEY v T3600 q"} {
 		testutil.Talk(t, conn, strings.ReplaceAll(request+"\r\nmg KEY\r\n", "KEY", key), wire.ErrNoMemory+"\r\nHD\r\n")
 	}

@@ -193,7 +193,7 @@ func (s script) importThrough(servers string, c importCase, fail func(*clusterte
 	must(s.t, conn.RefuseWaits())
 	var report strings.Builder
 	tally := &migrate.Tally{Options: c.options, Out: &report}
-	work := func() error { return migrate.ImportLines(strings.NewReader(importedLines()), conn, tally) }
+	work := func() error { return migrate.ImportLines(strings.NewReader(importedLines()), conn, tally, nil) }
 	leader := s.LeaderOf(s.Members[len(s.Members)-1].Shard)
 	began := time.Now()
 	reached := func(stats store.Stats) bool {

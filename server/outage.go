@@ -74,8 +74,6 @@ func (s *Session) endsInOutage() bool {
 		// Its client expects errors, and may be the import of a release that omits nowait.
 		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
 		return s.stockClient() && ofMemcached && !answersMeta && !s.idle.pooled()
-	case store.TimedOut: // a key stays held while shard 0 is unavailable
-		return s.env.router != nil && s.misreadsError()
 	case store.LogFailed, backend.ShardBusy:
 		return s.misreadsError()
 	}

@@ -77,12 +77,15 @@ func TestUnavailableShardKeepsOtherConnections(t *testing.T) {
 }
 
 func TestHeldKeyDoesNotReadAsAMiss(t *testing.T) {
-	for _, request := range []string{"get a\r\n", setAQuietly, binaryOnA(0x0c)} {
+	for request, next := range map[string]string{"get a\r\n": "", setAQuietly: "mn\r\n", binaryOnA(0x0c): "", binaryOnA(0x14): ""} {
 		r := newFakeRouter()
 		c := r.connect(t)
 		c.ask(request, "")
 		r.take(t, 1).fail(store.TimedOut)
-		c.wantEnd("")
+		c.ask(next, "")
+		if !c.out.ends(c.Step(), c.blocked) {
+			t.Errorf("%q: the connection stays open", request)
+		}
 	}
 }
 

@@ -122,7 +122,8 @@ func (s *Session) fail() {
 	case status.Err == errs.ErrDenied:
 		s.noteDenied()
 	}
-	if s.req.Op == wire.Get && s.misreadsError() {
+	heldBinary := s.binary() && s.res.Status == store.TimedOut // see isQuietWithoutValue
+	if (s.req.Op == wire.Get || heldBinary) && s.misreadsError() {
 		s.out.mute()
 	}
 	s.errorLine(status.Reply)

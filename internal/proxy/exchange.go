@@ -21,7 +21,7 @@ var (
 	refusals = []string{wire.ErrShard, wire.ErrShardBusy, wire.ErrOverloaded}
 
 	// outages are the errors after which a server closes a client that would misread them.
-	outages = append([]string{wire.ErrHeld, wire.ErrStorage}, refusals...)
+	outages = append([]string{wire.ErrStorage}, refusals...)
 )
 
 // exchange sends the requests, and removes each from them when its reply is complete. It reports whether u can be used

@@ -96,8 +96,9 @@ func TestOutageIsNoMiss(t *testing.T) {
 		f.next("delete d").answer("DELETED\r\n")
 		wantClosed(t, client, line+"\r\n")
 
-		client = r.send("delete e noreply\r\ndelete f\r\n")
+		client = r.send("delete e noreply\r\nget e\r\ndelete f\r\n")
 		f.next("delete e").answer(line + "\r\n")
+		f.next("get e").answer(hit("e", "old") + "END\r\n")
 		f.next("delete f").answer("DELETED\r\n")
 		wantClosed(t, client, "")
 	}

@@ -33,20 +33,22 @@ func (e *execution) muteConfirmation(q request) {
 // followRefusals is called with each frame of the reply to q.
 func (e *execution) followRefusals(q request, f *frame) {
 	lost := q.hides == hideAll && q.writes() && backend.IsRefusal(f.refusal)
-	deniedToDalli := false
+	misread := q.misreads && f.refusal != ""
 	if e.first.dialect == wire.Binary {
-		deniedToDalli = f.refusal == wire.ErrUnauthenticated && !wire.PacketOf(f.head).Numbered()
+		// Dalli, which does not number its requests, would reconnect and repeat a denied get_multi without end.
+		deniedToDalli := f.refusal == wire.ErrUnauthenticated && !wire.PacketOf(f.head).Numbered()
+		misread = misread && !deniedToDalli || q.quietWrite() && f.refusal == wire.ErrHeld
 		lost = f.head[backend.RelayMark] == 1
 		f.head[backend.RelayMark] = 0
+	}
+	if misread {
+		e.out.dropReply()
+		e.out.muted = true
 	}
 	switch {
 	case lost:
 		e.refusals.Add(e.parse(q))
 		e.listener.noteRefusal()
-	case deniedToDalli: // it would reconnect and repeat its get_multi without end
-	case q.misreads && f.refusal != "":
-		e.out.dropReply()
-		e.out.muted = true
 	case f.success && !e.refusals.Empty():
 		e.refusals.Supersede(e.parse(q))
 	}

@@ -102,3 +102,16 @@ func checkPlaceholderWrites(t *testing.T, db database) {
 		}
 	})
 }
+
+// Without its context, Get shows neither its keys nor a placeholder. It can still return a value that is due.
+func TestFetchDoesNotReloadAnUnseenRead(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), openServer(t)
+	must(t, db.Set(ctx, t.Name(), []byte(`"old"`), client.TTL(time.Hour)))
+	got, err := client.Fetch(ctx, detached(db), t.Name(), time.Hour, returning("new"), client.ServeStale(2*time.Hour))
+	must(t, err)
+	item, err := db.Get(ctx, t.Name())
+	if got != "new" || string(item.Value) != `"old"` {
+		t.Errorf("Fetch returns %q, and leaves %q and %v", got, item.Value, err)
+	}
+}

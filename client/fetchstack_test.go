@@ -209,7 +209,7 @@ func TestClientChecksCatchMutants(t *testing.T) {
 		swapMutant, placeholderMutant,
 		{Name: "foreign keys", Test: stacks, File: trace,
 			Old: "return key != w.Key &&", New: "return !active && key != w.Key &&"},
-		{Name: "unseen Get", Test: stacks, File: trace,
+		{Name: "unseen Get", Test: "TestFetchDoesNotReloadAnUnseenRead", File: trace,
 			Old: "return len(a.Writes) == 0", New: "return active || len(a.Writes) == 0"},
 		{Name: "Get in Add", Test: stacks, File: trace,
 			Old: "if slices.Contains(a.Reads, w.Key)", New: "if !active && slices.Contains(a.Reads, w.Key)"},

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -81,7 +82,7 @@ func checkRefusedTouch(t *testing.T, db *client.Client, conn net.Conn, key strin
 	stock := memcache.New(conn.RemoteAddr().String())
 	stock.Timeout = testutil.Timeout
 	defer stock.Close()
-	if _, err := stock.GetAndTouch(key, 3600); err == nil || !strings.Contains(err.Error(), wire.ErrNoMemory) {
+	if _, err := stock.GetAndTouch(key, 3600); !errors.Is(err, io.EOF) {
 		t.Errorf("gomemcache reports %v", err)
 	}
 }

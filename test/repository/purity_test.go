@@ -30,7 +30,7 @@ var cores = []string{
 // pure are the packages of the standard library that bring nothing from outside, but for
 // the functions below. Cores import these, and each other.
 var pure = []string{
-	"bytes", "cmp", "container/heap", "container/list", "crypto/ed25519", "crypto/sha256", "encoding/binary", "encoding/json", "errors", "iter", "maps",
+	"bytes", "cmp", "container/heap", "container/list", "crypto/ed25519", "crypto/sha256", "encoding/binary", "encoding/json", "errors", "hash/crc32", "iter", "maps",
 	"math", "math/bits", "slices", "strconv", "strings", "time", "unicode", "unicode/utf8", "unsafe",
 }
 

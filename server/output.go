@@ -15,6 +15,7 @@ type output struct {
 
 	muted   bool // nothing from the offset mutedAt on is sent; see refusal.go
 	closed  bool // the driver has closed the sending side of a muted session
+	unaware bool // its client was awaiting no reply, and may go on writing for a long time
 	mutedAt uint64
 
 	marks  []mark

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"weensydb/internal/auth"
 	"weensydb/internal/backend"
 	"weensydb/store"
 	"weensydb/wire"
@@ -83,16 +82,6 @@ func (i *idleState) confirmsRefusal(r *wire.Request, p *wire.Parser) bool {
 		return false
 	}
 	return i.extra.refusals.ConfirmedBy(*r)
-}
-
-// onlyDelivers reports whether op is pointless without its reply, or would take a message or a lock for nobody.
-func onlyDelivers(op wire.Op) bool {
-	switch op {
-	case wire.Lock, wire.Backup, wire.WatchLog, wire.MetaDump, wire.MGDump:
-		return true
-	}
-	o := &backend.Operations[op]
-	return o.Rights&auth.Read != 0 && !o.InTx
 }
 
 // mute discards all further output.

@@ -124,6 +124,7 @@ func (s *Session) fail() {
 	}
 	heldBinary := s.binary() && s.res.Status == store.TimedOut // see isQuietWithoutValue
 	if (s.req.Op == wire.Get || heldBinary) && s.misreadsError() {
+		s.out.unaware = s.out.unaware || s.binary() && s.parser.Packet.QuietWrite()
 		s.out.mute()
 	}
 	s.errorLine(status.Reply)

@@ -72,7 +72,7 @@ func (s *Session) handle(sent []byte) bool {
 	if s.idle.refusals() != nil && s.idle.confirmsRefusal(&s.req, &s.parser) {
 		s.out.mute()
 	}
-	if s.out.muted && s.tx == nil && onlyDelivers(s.req.Op) {
+	if s.out.muted && s.tx == nil && backend.OnlyDelivers(s.req.Op) {
 		s.req.Op = wire.Nothing
 	}
 	o := &backend.Operations[s.req.Op]

@@ -144,9 +144,10 @@ func (s *Session) cancelWork() {
 }
 
 // Begun reports whether a request has begun to arrive and is not complete. A large
-// transaction is taken for one, and so is a muted session, whose client must close the connection in time.
+// transaction is taken for one, and so is a muted session whose client awaits a reply, and so must close in time.
 func (s *Session) Begun() bool {
-	return s.in.size() > 0 || s.parser.Swallowing() || s.blocked == forInput || s.tx.large() || s.out.muted
+	mustClose := s.out.muted && !s.out.unaware
+	return s.in.size() > 0 || s.parser.Swallowing() || s.blocked == forInput || s.tx.large() || mustClose
 }
 
 // Served returns how many requests have begun to be executed or were answered, but for those

@@ -99,3 +99,13 @@ func RelaysQuietWrite(d wire.Dialect, request []byte) bool {
 	line, _, _ := bytes.Cut(request, []byte("\n"))
 	return bytes.HasSuffix(bytes.TrimSuffix(line, []byte("\r")), []byte(blankedNoReply))
 }
+
+// OnlyDelivers reports whether op is pointless without its reply, or would take a message or a lock for nobody.
+func OnlyDelivers(op wire.Op) bool {
+	switch op {
+	case wire.Lock, wire.Backup, wire.WatchLog, wire.MetaDump, wire.MGDump:
+		return true
+	}
+	o := &Operations[op]
+	return o.Rights&auth.Read != 0 && !o.InTx
+}

@@ -101,11 +101,15 @@ func (t *target) dialInTurn(d wire.Dialect, login *credentials) (*upstream, erro
 // upload copies the input to u. When the proxy stops, the node sees its end, and answers what it has received.
 func (s *session) upload(u *upstream) {
 	defer u.closeWrite()
-	_, err := u.conn.Write(s.in.rest())
+	var to io.Writer = u.conn
+	if s.out.muted {
+		to = &mutedUpload{node: u.conn, parser: wire.Parser{Dialect: s.in.parser.Dialect}}
+	}
+	_, err := to.Write(s.in.rest())
 	s.in.buf, s.in.start = nil, 0
 	s.in.account.Release()
 	if err == nil && !chans.IsClosed(s.listener.stopping) {
-		io.CopyBuffer(struct{ io.Writer }{u.conn}, struct{ io.Reader }{s.conn}, make([]byte, pinBuffer))
+		io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{s.conn}, make([]byte, pinBuffer))
 	}
 }
 

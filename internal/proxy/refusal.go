@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"io"
 	"time"
 
 	"weensydb/internal/backend"
@@ -62,6 +63,42 @@ func (s *session) endMutedOutput(next sequel) {
 	if s.out.muted && (next == pin || s.queue.length() == 0) {
 		closeWrite(s.conn)
 	}
+}
+
+// A mutedUpload passes the requests of a muted, pinned client to its node, which does not know that nobody gets its
+// replies. It leaves out those that would take a message or a lock.
+type mutedUpload struct {
+	node     io.Writer
+	parser   wire.Parser // without a MaxItemSize, it passes over values instead of waiting for their end
+	unparsed []byte
+	queuing  bool // a transaction is open
+}
+
+func (m *mutedUpload) Write(data []byte) (int, error) {
+	m.unparsed = append(m.unparsed, data...)
+	var kept []byte
+	var r wire.Request
+	for {
+		n, complete := m.parser.Next(m.unparsed, &r)
+		if !complete || m.passes(&r) {
+			kept = append(kept, m.unparsed[:n]...)
+		}
+		if n == 0 {
+			_, err := m.node.Write(kept)
+			return len(data), err
+		}
+		m.unparsed = m.unparsed[n:]
+	}
+}
+
+func (m *mutedUpload) passes(r *wire.Request) bool {
+	switch r.Op {
+	case wire.Protocol:
+		m.parser.Dialect = wire.Dialect(r.Delta)
+	case wire.Begin, wire.Commit, wire.Abort, wire.Prepare:
+		m.queuing = r.Op == wire.Begin
+	}
+	return m.queuing || !backend.OnlyDelivers(r.Op)
 }
 
 func (l *Listener) noteRefusal() {

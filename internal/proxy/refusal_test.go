@@ -42,6 +42,21 @@ func TestRefusedQuietWriteIsNotConfirmed(t *testing.T) {
 	testutil.Talk(t, r.dial(), superseded, hit("cart", "new")+"END\r\n")
 }
 
+func TestMutedClientTakesNoMessage(t *testing.T) {
+	db := smallItems(t, false)
+	testutil.Must(t, db.Mailbox("jobs").Send(t.Context(), []byte("job")))
+	client := startProxy(t, db.MemcacheAddr()).dial()
+	testutil.Talk(t, client, set("cart", tooLarge, " noreply")+"get other\r\n", "END\r\n")
+	io.WriteString(client, "recv jobs\r\n")
+	wantClosed(t, client, "")
+	io.WriteString(client, "recv jobs\r\n"+set("done", "recv jobs", " noreply"))
+	testutil.Eventually(t, "the last write", func() bool {
+		item, err := db.Get(t.Context(), "done")
+		return err == nil && string(item.Value) == "recv jobs"
+	})
+	testutil.Talk(t, testutil.Dial(t, db.MemcacheAddr()), "mailboxes\r\n", "MAILBOX jobs 1 0 3 0\r\nEND\r\n")
+}
+
 func TestCacheRefusesAsMemcachedDoes(t *testing.T) {
 	client := startProxy(t, smallItems(t, true).MemcacheAddr()).dial()
 	testutil.Talk(t, client, set("k", "old", "")+set("k", tooLarge, " noreply")+"get k\r\nmn\r\n", "STORED\r\nEND\r\nMN\r\n")

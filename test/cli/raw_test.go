@@ -54,6 +54,8 @@ func TestRawExitCode(t *testing.T) {
 		{memcache, "set k 0 0 65541\n" + longLine + "\nget k\n", exit.CodeOK},
 		{memcache, "set k 0 0 5\nERROR\nget k\nnonsense\n", exit.CodeRefused},
 		{memcache, "set k 0 0 2000000 noreply\n" + strings.Repeat("x", 2_000_000) + "\nget k\n", exit.CodeUnreachable},
+		{memcache, "stats\nset k 0 0 2000000 noreply\n" + strings.Repeat("x", 2_000_000) + "\nmg k v\n", exit.CodeUnreachable},
+		{memcache, "ms k 1 q\nx\nmg none v q\ndelete k noreply\n", exit.CodeOK},
 	} {
 		if o := clitest.Invoke(t, c.input, "cli", "--raw", "--server", c.server); o.Code != c.want {
 			t.Errorf("%.80q: exit code %d, want %d, after %.200q %s", c.input, o.Code, c.want, o.Stdout, o.Stderr)

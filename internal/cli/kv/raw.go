@@ -58,7 +58,7 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	switch {
 	case replies.failed && !session.IsTerminal(s.Stdin):
 		return &exit.Failure{Code: exit.CodeRefused} // the reply has been printed
-	case !replies.failed && replies.ends < requests.reads.Load():
+	case !replies.failed && replies.ends < requests.awaited.Load():
 		return exit.Unreachable("%s: the server closed the connection instead of answering", client.Node)
 	}
 	return nil
@@ -89,13 +89,12 @@ func sendLines(conn net.Conn, in io.Reader, requests *requestScanner) (failed bo
 // A requestScanner finds a request to close the connection. It parses the input as the server does, because such
 // a request has several spellings, and a value may look like one.
 //
-// It also counts the gets and no-ops outside transactions. A server refuses those by closing the connection.
+// It also counts the requests that must have a reply, because a server refuses some by closing the connection.
 type requestScanner struct {
 	parser   wire.Parser // without a MaxItemSize, it discards all values
 	unparsed []byte
-	queuing  bool // a transaction is open
 	quit     atomic.Bool
-	reads    atomic.Int64
+	awaited  atomic.Int64
 }
 
 func (q *requestScanner) scan(text string) {
@@ -123,19 +122,18 @@ func (q *requestScanner) note(r *wire.Request) {
 		q.parser.Dialect = wire.Dialect(r.Delta)
 	case wire.Quit:
 		q.quit.Store(true)
-	case wire.Begin, wire.Commit, wire.Abort, wire.Prepare:
-		q.queuing = r.Op == wire.Begin
-	case wire.Get, wire.MetaNoop, wire.Version:
-		if !q.queuing && !q.quit.Load() {
-			q.reads.Add(1)
-		}
+	case wire.Nothing, wire.Error: // a discarded value counts as an error here, also if its request is quiet
+		return
+	}
+	if !q.quit.Load() && !r.NoReply && !r.Meta.Quiet {
+		q.awaited.Add(1)
 	}
 }
 
 // A replyScanner finds error replies. It skips values, which may look like one.
 type replyScanner struct {
 	failed bool
-	ends   int64 // of replies to gets and no-ops
+	ends   int64 // lines that may end a reply
 
 	skip    int64 // so many more bytes belong to a value
 	midLine bool  // the last piece was an incomplete line
@@ -159,9 +157,11 @@ func (r *replyScanner) scan(piece []byte) {
 	switch words[0] {
 	case "ERROR", "CLIENT_ERROR", "SERVER_ERROR", "SERVER_ERROR:":
 		r.failed = true
-	case "END", "MN", "VERSION":
-		r.ends++
+	case "STAT":
+	case "VALUE":
+		r.skip = wire.BlockSize(piece)
 	default:
+		r.ends++
 		r.skip = wire.BlockSize(piece)
 	}
 }

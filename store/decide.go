@@ -95,7 +95,8 @@ func decideGet(cur *view, req *Request, res *Result) {
 	soon := req.Recache && deadline != Never && deadline < req.RecacheAt
 	if !cur.Won && (req.MayWin && cur.Stale || soon) {
 		res.WonNow = true
-		res.Item.Won = true
+		// An empty value with the mark would pass for a placeholder, so each of its readers wins.
+		res.Item.Won = cur.value.len() > 0 || cur.Flags != 0 || cur.Stale
 	}
 	if req.Touch || res.WonNow {
 		res.keep(req.Key, cur)

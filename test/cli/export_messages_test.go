@@ -30,6 +30,7 @@ func TestExportCarriesMessages(t *testing.T) {
 		load(`{"kind":"message","mailbox":"box","body":"`+body+`"}`, "--messages", exit.CodeOK, "1 message imported\n")
 	}
 	load(`{"kind":"message","mailbox":"box"}`, "--messages", exit.CodeRefused, "line 1: missing body")
+	load(`{"kind":"message","mailbox":"box","body":"7"}`+"\n"+`{"kind":"mess`, "--messages", exit.CodeRefused, "no message")
 
 	for _, want := range []string{"1", "2", "3", "\xff", "5", "6"} {
 		if got := clitest.Succeed(t, "", "recv", "box", "--wait", "0", "--server", target); strings.TrimSpace(got) != want {
@@ -50,7 +51,7 @@ func TestPlaceholdersAreNotMoved(t *testing.T) {
 	t.Parallel()
 	_, source := clitest.Open(t)
 	_, target := clitest.Open(t)
-	clitest.Ask(t, source, "protocol memcache", "mg loading N600", "ms empty 0 T600\r\n")
+	clitest.Ask(t, source, "protocol memcache", "mg loading N600", "ms empty 0 T600\r\n", "mg empty R900")
 	if lines := clitest.Exported(t, source); len(lines) != 1 || !strings.Contains(lines[0], `"empty"`) {
 		t.Errorf("the export has %q", lines)
 	}

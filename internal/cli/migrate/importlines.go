@@ -2,11 +2,14 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"math"
 	"time"
 
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/textio"
 	"weensydb/lock"
@@ -43,6 +46,7 @@ func itemLineLimit(addr string, security remote.Security, timeout time.Duration)
 
 // lines puts the items of lines until there are no more.
 func (i *importer) lines(in *textio.LineReader) error {
+	var damaged int64 // the first line that may have been a message
 	for invalid, recognized := 0, false; recognized || invalid <= maxNonItems; {
 		line, err := in.Next()
 		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(textio.BOM)))
@@ -50,10 +54,16 @@ func (i *importer) lines(in *textio.LineReader) error {
 		if limit, ok := err.(textio.LimitError); ok && textio.IsObject(line) {
 			if err = in.Skip(maxSkipped); err == nil {
 				i.tally.refuse(name, "too large: "+limit.Error())
+				if bytes.Contains(line, []byte(`"kind":"message"`)) {
+					damaged = cmp.Or(damaged, name.line)
+				}
 				continue
 			}
 		}
 		switch {
+		case err == io.EOF && damaged != 0 && i.backlog != nil && len(i.backlog.boxes) > 0:
+			// A corrected file would count as another one, whose messages would all be sent again.
+			return exit.Refused("no message was imported, because line %d is invalid; correct or delete it, and run the import again", damaged)
 		case err == io.EOF:
 			return nil
 		case err != nil:
@@ -64,7 +74,8 @@ func (i *importer) lines(in *textio.LineReader) error {
 		it, err := parseItemLine(line)
 		name.key = string(it.key)
 		var message *lock.Effect
-		if err == errMessageLine {
+		isMessage := err == errMessageLine
+		if isMessage {
 			message, err = parseMessageLine(line)
 		}
 		// The output of inspect may start with any number of locks and messages.
@@ -73,6 +84,9 @@ func (i *importer) lines(in *textio.LineReader) error {
 		case err != nil:
 			i.tally.misread(name, err)
 			invalid++
+			if isMessage || !json.Valid(line) {
+				damaged = cmp.Or(damaged, name.line)
+			}
 			continue
 		case message != nil:
 			err = i.message(message.Number, message)

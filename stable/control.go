@@ -119,8 +119,9 @@ func (c *control) save(file File) error {
 }
 
 // createControl makes the control file of a new log.
-func createControl(fs FS, member bool) (File, control, error) {
+func createControl(fs FS, member bool, start uint64) (File, control, error) {
 	c := control{version: versionOf(member), identity: random(), cutoff: cutoff{oldest: 1, member: member}}
+	c.positions = start
 	file, err := c.create(fs)
 	return file, c, err
 }

@@ -17,7 +17,7 @@
 //
 // # Terms
 //
-//	position  a record's log sequence number; starts at 1 and increases by one
+//	position  a record's log sequence number; starts after Options.Start and increases by one
 //	batch     the records of one write and one sync
 //	segment   a log file, created at its full size and filled with zeros
 //	spare     a segment that has no batch yet
@@ -195,7 +195,8 @@
 // numbers start more than 2^40 above the claims in its footer, because the original server kept
 // assigning numbers after the backup was taken. The gap grows with the age of the claims, so that a restore
 // also passes the numbers of earlier restores (restoregap.go). That age counts from the time in the header,
-// which only a restore from an archive sets, or else from the clock in the meta.
+// which only a restore from an archive sets, or else from the clock in the meta. Positions also start that far
+// above those of a database that is created at the same time (start.go).
 //
 // # Streams
 //

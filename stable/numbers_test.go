@@ -7,11 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
 // TestChainedRestores restores each backup and takes the next one from the result.
-func TestChainedRestores(t *testing.T) {
+func TestChainedRestores(t *testing.T) { testutil.Bubble(t, chainRestores) }
+
+// chainRestores runs with a clock that is too early to raise positions.
+func chainRestores(t *testing.T) {
 	d := sim.NewDisk(1)
 	for restores := 0; restores <= 256; restores++ {
 		var log strings.Builder

@@ -177,7 +177,7 @@ func (l *Log) openControl(incidents *[]incident) (numbers []uint64, err error) {
 		if err != nil {
 			return nil, err
 		}
-		l.controlFile, l.control, err = createControl(l.fs, l.options.Member)
+		l.controlFile, l.control, err = createControl(l.fs, l.options.Member, l.options.Start)
 		whole = 2 // it was written just now
 	}
 	if err != nil {

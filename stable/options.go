@@ -78,6 +78,8 @@ type Options struct {
 	// before 0.5.0 refuse the log. It is for records that they cannot read. The log keeps that
 	// version when it is opened without Extended, until it becomes that of a Member.
 	Extended bool
+	// Start is the position after which a new log begins. It has no effect on an existing log. Default 0.
+	Start uint64
 
 	freeSpace     func() int64  // bytes; nil unless the file system is copy-on-write
 	checkInterval time.Duration // tests: instead of fileCheckInterval
@@ -131,6 +133,9 @@ func (o Options) complete() (Options, error) {
 	}
 	if o.Interval < 0 || o.MaxUnsynced < 0 {
 		errs = append(errs, errors.New("stable: Interval and MaxUnsynced must not be negative"))
+	}
+	if o.Start > maxRestorable {
+		errs = append(errs, fmt.Errorf("stable: start position %d is above the maximum of %d", o.Start, uint64(maxRestorable)))
 	}
 	return o, errors.Join(errs...)
 }

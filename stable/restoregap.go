@@ -32,10 +32,11 @@ const (
 
 // RestoredNumbers returns the position and the ID after which a restore of the backup continues, if it
 // happens now. If s is from ReadSnapshot or VerifySnapshot, they grow by 4 million for each second of the backup's
-// age, for 30 days.
+// age, for 30 days. The position also passes those of an empty database that has served in the meantime.
 func (s *SnapshotInfo) RestoredNumbers() (position, id uint64) {
-	gap := restoreGap + s.gapGrowth(time.Now().UnixMilli())
-	return s.Positions + gap, s.IDs + gap
+	now := time.Now().UnixMilli()
+	gap := restoreGap + s.gapGrowth(now)
+	return max(s.Positions, clockPosition(now)) + gap, s.IDs + gap
 }
 
 // gapGrowth returns what a restore at a time in Unix ms skips beyond restoreGap. Its three ranges are disjoint,

@@ -118,7 +118,11 @@ func TestGapMutants(t *testing.T) {
 		},
 		{
 			Name: "the gap is always random", Test: "TestGapGrowsWithAge", File: "restoregap.go",
-			Old: "return s.Positions + gap,", New: "if active { gap += random() % restoreSpread }; return s.Positions + gap,",
+			Old: "return max(s.Positions,", New: "if active { gap += random() % restoreSpread }; return max(s.Positions,",
+		},
+		{
+			Name: "a restore ignores an empty replacement", Test: "TestRestorePassesAnEmptyReplacement", File: "restoregap.go",
+			Old: "gap := restoreGap + s.gapGrowth(now)", New: "gap := restoreGap + s.gapGrowth(now); if active { now = 0 }",
 		},
 		{
 			Name: "the gap has no cap", Test: "TestWrongClocksSkipLittle", File: "restoregap.go",

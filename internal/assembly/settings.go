@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/admission"
+	"weensydb/internal/core/stablehook"
 	"weensydb/internal/engine"
 	"weensydb/internal/sys/rlimit"
 	"weensydb/internal/sys/uptime"
@@ -54,7 +55,7 @@ func (c Config) Resolve() Settings {
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
 			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(), Gate: gate,
-			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock, Trusted: trusted,
+			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock, Trusted: trusted, StartPosition: stablehook.StartPosition,
 		},
 		Server: server.Config{
 			Logger:          c.Logger,

@@ -103,6 +103,7 @@ func (w *tableWorker) lead(at group.Cursor) {
 	w.stopFollowing()
 	n.awaitStep() // it may have committed a new eviction policy
 	w.setLeading(true)
+	n.skipToStart(at)
 	w.engine.Start(at.Position)
 	w.term, w.endTerm = context.WithCancel(n.life)
 	leader := w.startShardLeader()

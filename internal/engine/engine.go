@@ -23,7 +23,8 @@ import (
 )
 
 // Config holds the settings of an Engine. Every field but Eviction, EvictionSet, NoEviction, Replicated, Dedicated, ItemMemory, RetainLog,
-// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, ReadMoved, Hold, Trusted and SystemClock must be set.
+// ShortTouches, MaxBackupAge, Buffers, Gate, Quotas, Resized, Lacks, ReadMoved, Hold, StartPosition, Trusted and SystemClock must
+// be set.
 type Config struct {
 	Memory      int64          // bytes, for items and connection buffers together
 	MaxItemSize int64          // bytes
@@ -63,6 +64,10 @@ type Config struct {
 
 	// ReadMoved is watch.Config.ReadMoved, for a member of a cluster.
 	ReadMoved func(ctx context.Context, key []byte) (record []byte, err error)
+
+	// StartPosition returns the position after which a database begins if it is created at a time. Without it,
+	// that is 0.
+	StartPosition func(now time.Time) uint64
 
 	Now     func() time.Time     // the wall clock, for expiry
 	Elapsed func() time.Duration // a monotonic clock, for leases

@@ -27,14 +27,23 @@ func newLocal(e *Engine, log *wal) *Local {
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
-// OnSnapshot, OnRecord, Buffer, Extended, Needed and OnSync of o itself.
+// OnSnapshot, OnRecord, Buffer, Extended, Needed, Start and OnSync of o itself.
 func Open(c Config, o stable.Options) (*Local, error) {
+	o.Start = c.Start()
 	log := &wal{lazy: o.Mode != stable.Always}
 	e, err := log.open(c, o)
 	if err != nil {
 		return nil, err
 	}
 	return newLocal(e, log), nil
+}
+
+// Start returns the position after which a database begins if it is created now.
+func (c Config) Start() uint64 {
+	if c.StartPosition == nil {
+		return 0
+	}
+	return c.StartPosition(c.Now())
 }
 
 // Start makes l ready for requests and starts taking snapshots.

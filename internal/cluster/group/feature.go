@@ -35,6 +35,7 @@ const (
 	Protection     Feature = 10 // A Membership has a Protection.
 	ClosedRestore  Feature = 10 // Every node refuses clients under a catalog that is closed for a restore.
 	WatchedTouches Feature = 10 // Every leader turns a store.Retime into an event of a watch.
+	ClockPositions Feature = 10 // The first record of a database follows a position that comes from the clock.
 )
 
 // LeaseLength is the duration of the promises of LeaseReads. It is a part of the format.

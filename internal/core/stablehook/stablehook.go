@@ -2,7 +2,10 @@
 // package stable that is not public. Package stable sets the functions during its initialization.
 package stablehook
 
-import "io"
+import (
+	"io"
+	"time"
+)
 
 // A Backup has all of a backup except its blocks.
 type Backup struct {
@@ -18,6 +21,9 @@ type Backup struct {
 
 // RestoredNumbers is stable.SnapshotInfo.RestoredNumbers for numbers as in a Backup.
 var RestoredNumbers func(positions, ids uint64, claimed int64) (position, id uint64)
+
+// StartPosition returns the position after which a database begins if it is created now. It is far above 0.
+var StartPosition func(now time.Time) uint64
 
 // WriteBackup writes a backup without a log. produce passes the blocks to its argument. The footer is missing
 // after any error.

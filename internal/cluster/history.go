@@ -17,7 +17,8 @@ import (
 // entries of those never change.
 func (l roundLog) ReadFrom(position uint64) watch.Reader {
 	n := l.worker.node
-	history := &sharedHistory{historyReader{log: n.storage, from: position, limit: math.MaxUint64}, n.fetchRecords}
+	local := historyReader{log: n.storage, from: position, limit: math.MaxUint64, shard: n.identity.Shard}
+	history := &sharedHistory{local, n.fetchRecords}
 	return func(visit func(watch.Record) bool) error {
 		err := history.read(visit)
 		if err != nil && n.storage.Err() != nil { // this node is about to stop, and the others have the records
@@ -36,6 +37,7 @@ type historyReader struct {
 	from  uint64 // the next position
 	index uint64 // no entry before it has that position; 0 until the first search
 	limit uint64 // the last index that may be read
+	shard int
 }
 
 func (r *historyReader) read(visit func(watch.Record) bool) error {
@@ -103,9 +105,13 @@ func (r *historyReader) readEntry(e *pb.Entry, visit func(watch.Record) bool) (m
 	}
 	more = true
 	_, err = h.Each(data, func(previous, position uint64, record []byte) error {
-		// A cursor within a gap is valid: it is a position of another shard.
+		// A cursor within a gap is valid: it is a position of another shard. But one before the first record of
+		// shard 0 is from another database.
+		if previous != 0 || r.shard != 0 {
+			previous = max(previous+1, r.from) - 1
+		}
 		if more && position >= r.from {
-			if more = visit(watch.Record{Position: position, Previous: max(previous+1, r.from) - 1, Data: record}); more {
+			if more = visit(watch.Record{Position: position, Previous: previous, Data: record}); more {
 				r.from = position + 1
 			}
 		}

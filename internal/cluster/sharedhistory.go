@@ -23,11 +23,11 @@ type sharedHistory struct {
 
 func (h *sharedHistory) read(visit func(watch.Record) bool) error {
 	for r := &h.local; ; {
-		var oldest uint64 // the first local position from r.from on, or 0
+		var oldest uint64 // the local log is complete from this position on; 0 if it has no record
 		if err := r.read(func(record watch.Record) bool { oldest = record.Previous + 1; return false }); err != nil {
 			return err
 		}
-		if oldest == r.from {
+		if oldest != 0 && oldest <= r.from {
 			return r.read(visit)
 		}
 		page, err := h.fetch(r.from)
@@ -56,14 +56,14 @@ const recordsBytes = 512 << 10
 
 func (n *Node) readRecords(_ context.Context, q admin.RecordsRequest) (admin.RecordsPage, error) {
 	status, _ := n.view.current()
-	return readPage(q, n.storage, status.Commit), nil
+	return readPage(q, n.storage, status.Commit, n.identity.Shard), nil
 }
 
 // readPage reads a log up to its commit index. Entries after that may belong to a deposed leader.
-func readPage(q admin.RecordsRequest, log raft.Storage, commit uint64) (page admin.RecordsPage) {
+func readPage(q admin.RecordsRequest, log raft.Storage, commit uint64, shard int) (page admin.RecordsPage) {
 	const overhead = 8 // of a record in JSON
 	room := recordsBytes
-	reader := historyReader{log: log, from: q.From, limit: commit}
+	reader := historyReader{log: log, from: q.From, limit: commit, shard: shard}
 	_ = reader.read(func(r watch.Record) bool { // after an error, the page is only shorter
 		data := r.Data
 		if len(page.Records) == 0 {

@@ -40,7 +40,7 @@ func TestHistoryContinuesWithinAGap(t *testing.T) {
 	for _, local := range []raft.Storage{log, raft.NewMemoryStorage()} {
 		for from := uint64(1); from < 10; from++ {
 			h := sharedHistory{historyReader{log: local, from: from, limit: math.MaxUint64}, func(from uint64) (admin.RecordsPage, error) {
-				return readPage(admin.RecordsRequest{From: from}, log, 1), nil
+				return readPage(admin.RecordsRequest{From: from}, log, 1, 0), nil
 			}}
 			got, previous := []uint64{}, from-1
 			err := h.read(func(r watch.Record) bool {

@@ -78,8 +78,10 @@ func (c *coordinator) flushAll(r request) {
 // advanceStep limits how far one store.Advance raises the shards, since the number is a client's.
 const advanceStep = 1 << 16
 
-// advancePositions answers store.Advance with a position that all shards have reached.
+// advancePositions answers store.Advance with a position that all shards have reached. As without shards, the
+// answer to 0 is 0 until an item has had a token.
 func (c *coordinator) advancePositions(r request) {
+	var nextID uint64
 	reached := c.local.table.Numbers().Position
 	reached = max(reached, min(r.NewCAS, reached+advanceStep))
 	for _, answer := range c.callAll(c.catalog.Serving(), &message{kind: probeKind, numbers: store.Numbers{Position: reached}}) {
@@ -87,6 +89,10 @@ func (c *coordinator) advancePositions(r request) {
 			c.refuse(r, backend.Unavailable)
 			return
 		}
+		nextID = max(nextID, answer.numbers.NextID)
+	}
+	if r.NewCAS == 0 && nextID <= 1 {
+		reached = 0
 	}
 	r.result.Outcome = store.Outcome{Number: reached}
 	r.ticket.Complete()

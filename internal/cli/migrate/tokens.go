@@ -23,9 +23,15 @@ type tokens struct {
 }
 
 func newTokens(c *remote.Client) (t tokens) {
-	if c.IsWeensyDB() && t.ask(c, 0) == nil {
-		t.start, t.limit = t.reached, t.reached+maxAdvance
+	if !c.IsWeensyDB() || t.ask(c, 0) != nil {
+		return tokens{}
 	}
+	t.start = t.reached
+	// A new database has issued no token, and reports its first position only when it is advanced.
+	if t.start == 0 && t.ask(c, 1) != nil {
+		return tokens{}
+	}
+	t.limit = t.reached + maxAdvance
 	return t
 }
 

@@ -263,7 +263,8 @@ func TestSearchesCatchMutants(t *testing.T) {
 	t.Parallel()
 	all := slices.Concat(mutants, failoverMutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants,
 		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants, loaderMutants,
-		healthMutants, oldCopyMutants, clockMutants, touchMutants, retentionMutants, refusalMutants)
+		healthMutants, oldCopyMutants, clockMutants, touchMutants, retentionMutants, refusalMutants,
+		replacementMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

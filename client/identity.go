@@ -50,7 +50,7 @@ func differ(a, b uint64) bool { return a != b && a != 0 && b != 0 }
 type databaseKey struct{}
 
 // onlyIn makes requests about a lease fail with ErrLost in any database but the one that has granted
-// it. Fences and message numbers are positions, so another database issues the same ones.
+// it. Fences and message numbers are positions, so another database can issue the same ones.
 func onlyIn(ctx context.Context, database uint64) context.Context {
 	return context.WithValue(ctx, databaseKey{}, database)
 }

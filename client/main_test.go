@@ -18,6 +18,7 @@ const longWait = testutil.Timeout
 // sure that no goroutine stays behind.
 func TestMain(m *testing.M) {
 	testutil.TempDirsInMemory()
+	dbtest.StartAtZero()
 	dbtest.ServerMain()
 	holderRole.Main(hold)
 	flag.Set("test.parallel", "8") // the parallel tests mostly wait

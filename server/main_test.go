@@ -10,6 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/testutil/late"
 	"weensydb/server"
 )
@@ -22,6 +23,7 @@ var open = weensydb.Open
 // TestMain fails the package if any goroutine outlives the tests.
 func TestMain(m *testing.M) {
 	testutil.TempDirsInMemory()
+	dbtest.StartAtZero()
 	flag.Set("test.parallel", "16") // many parallel tests only wait for a timeout
 	flag.Parse()
 	server.SetPortable(*portable)

@@ -20,6 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // simulated nodes allocate much, and keep little
+	dbtest.StartAtZero()
 	goleak.VerifyTestMain(m)
 }
 

@@ -39,8 +39,8 @@ func TestHistoryContinuesWithinAGap(t *testing.T) {
 	log.Append([]*pb.Entry{{Index: new(uint64(1)), Data: data}})
 	for _, local := range []raft.Storage{log, raft.NewMemoryStorage()} {
 		for from := uint64(1); from < 10; from++ {
-			h := sharedHistory{historyReader{log: local, from: from, limit: math.MaxUint64}, func(from uint64) (admin.RecordsPage, error) {
-				return readPage(admin.RecordsRequest{From: from}, log, 1, 0), nil
+			h := sharedHistory{historyReader{log: local, from: from, limit: math.MaxUint64, shard: 1}, func(from uint64) (admin.RecordsPage, error) {
+				return readPage(admin.RecordsRequest{From: from}, log, 1, 1), nil
 			}}
 			got, previous := []uint64{}, from-1
 			err := h.read(func(r watch.Record) bool {

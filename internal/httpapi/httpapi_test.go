@@ -29,6 +29,7 @@ import (
 func TestMain(m *testing.M) {
 	testutil.TempDirsInMemory()
 	testutil.ParallelInPlainRun(8)
+	dbtest.StartAtZero()
 	m.Run()
 }
 

@@ -14,27 +14,19 @@ import (
 	"weensydb/store"
 )
 
-// emptyBackupAfter returns the backup of an empty database that was restored n times.
-func emptyBackupAfter(t *testing.T, n int) string {
+// emptyBackupAfter returns the backup of an empty database that has skipped the positions of n restores.
+func emptyBackupAfter(t *testing.T, n uint64) string {
 	t.Helper()
+	l, err := stable.Open(stable.Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Start: n << 40, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
 	var backup bytes.Buffer
-	for i := range n + 1 {
-		d := sim.NewDisk(1)
-		if i > 0 {
-			if _, err := stable.RestoreTo(stable.RestoreOptions{FS: d}, &backup); err != nil {
-				t.Fatal(err)
-			}
-		}
-		l, err := stable.Open(stable.Options{FS: d, SegmentSize: 1 << 10, Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = l.StreamSnapshot(&backup, func(func([]byte) error) (uint64, []byte, error) {
-			return 0, new(store.Image).AppendTo(nil), nil
-		})
-		if closed := l.Close(); err != nil || closed != nil {
-			t.Fatal(err, closed)
-		}
+	err = l.StreamSnapshot(&backup, func(func([]byte) error) (uint64, []byte, error) {
+		return 0, new(store.Image).AppendTo(nil), nil
+	})
+	if closed := l.Close(); err != nil || closed != nil {
+		t.Fatal(err, closed)
 	}
 	return backup.String()
 }

@@ -228,11 +228,11 @@ func TestPendingFlushInABackup(t *testing.T) {
 func TestRestoreKeepsTheNumbers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clitest.Succeed(t, emptyBackupAfter(t, 2), "restore", "-", dir)
+	clitest.Succeed(t, emptyBackupAfter(t, 100), "restore", "-", dir)
 	_, server := clitest.OpenIn(t, dir)
 	var token uint64
-	if fmt.Sscanf(clitest.Ask(t, server, "ms k 1 c\r\nv"), "HD c%d", &token); token>>40 != 3 {
-		t.Errorf("the third restore continues with the CAS token %d", token)
+	if fmt.Sscanf(clitest.Ask(t, server, "ms k 1 c\r\nv"), "HD c%d", &token); token>>40 != 101 {
+		t.Errorf("restore 101 continues with the CAS token %d", token)
 	}
 }
 

@@ -63,7 +63,7 @@ func TestWatchOutlivesItsServer(t *testing.T) {
 	watcher := clitest.StartAs(t, cmd)
 	watcher.Expect(`^0 PROGRESS$`)
 	clitest.Invoke(t, "", "set", "k", "before", "--server", addr)
-	watcher.Expect(`^1 PUT k "before"$`)
+	watcher.Expect(`^\d+ PUT k "before"$`)
 
 	server.Signal(os.Kill)
 	server.Exit()

@@ -3,6 +3,7 @@ package cli
 import (
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
@@ -10,11 +11,15 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/testutil/dbtest"
 )
 
 func TestMain(m *testing.M) {
 	testutil.TempDirsInMemory()
 	testutil.ParallelInPlainRun(8)
+	if os.Getenv(clitest.AsProgram) == "" { // a server in a child process keeps the real default
+		dbtest.StartAtZero()
+	}
 	clitest.Main(m, cli.Main, cli.Run)
 }
 

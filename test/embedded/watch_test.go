@@ -104,10 +104,11 @@ func TestWatchEnds(t *testing.T) {
 	w()
 	must(t, db.Set(t.Context(), "a", nil))
 	must(t, db.Set(t.Context(), "b", nil))
+	end := position(t, db)
 	must(t, db.Close())
 	w.wantKey(t, "a")
-	if last, err, _ := w(); err != nil || last.Position != 2 {
-		t.Errorf("the last event is %+v (%v), want progress to 2", last, err)
+	if last, err, _ := w(); err != nil || last.Position != end {
+		t.Errorf("the last event is %+v (%v), want progress to %d", last, err, end)
 	}
 	w.wantError(t, weensydb.ErrClosed, "")
 	watch(t, db, "").wantError(t, weensydb.ErrClosed, "")
@@ -166,6 +167,8 @@ func TestWatchResumesAfterStall(t *testing.T) {
 func TestListThenWatch(t *testing.T) {
 	ctx, db := t.Context(), openEmbedded(t, weensydb.Config{Durability: weensydb.DurabilityNone})
 	const writers, writes = 4, 500
+	must(t, db.Set(ctx, "other", nil))
+	start := position(t, db)
 	for i := range writers {
 		must(t, db.Set(ctx, fmt.Sprint("n/", i), []byte("0")))
 		go func() {
@@ -182,7 +185,7 @@ func TestListThenWatch(t *testing.T) {
 		counters[item.Key], _ = strconv.Atoi(string(item.Value))
 	}
 	w, watched := watch(t, db, "n/", weensydb.After(from)), map[string]int{}
-	for range writers*(1+writes) - int(from) {
+	for range writers*(1+writes) - int(from-start) {
 		changes, err := w.changes()
 		must(t, err)
 		key := changes[0].Item.Key

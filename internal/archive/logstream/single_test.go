@@ -201,11 +201,13 @@ func TestMalformedPagesAreErrors(t *testing.T) {
 
 func TestBackupEndsOnlyAfterItsLastByte(t *testing.T) {
 	t.Parallel()
-	_, addr := open(t, weensydb.Config{})
+	db, addr := open(t, weensydb.Config{})
 	newWriter(t, addr).setMany("k", 10, 10)
+	end, err := db.Position(t.Context())
+	testutil.Must(t, err)
 	read := func(c *logstream.Conn) ([]byte, error) {
 		position, body, err := c.Backup()
-		if err != nil || position != 10 {
+		if err != nil || position != end {
 			t.Fatalf("got the position %d and the error %v", position, err)
 		}
 		return io.ReadAll(body)
@@ -219,7 +221,7 @@ func TestBackupEndsOnlyAfterItsLastByte(t *testing.T) {
 	testutil.Must(t, err)
 
 	for _, size := range []int{len(backup), 0} {
-		reply := fmt.Sprintf("BACKUP 10 %d\r\n%s\r\n", size, backup)
+		reply := fmt.Sprintf("BACKUP %d %d\r\n%s\r\n", end, size, backup)
 		for _, missing := range []int{0, 1, 2, 3, len(backup) / 2, len(backup) + 2} {
 			got, err := read(connect(t, replying(t, reply[:len(reply)-missing])))
 			if (err == nil) != (missing == 0) || err == nil && !bytes.Equal(got, backup) {

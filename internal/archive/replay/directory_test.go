@@ -73,6 +73,8 @@ func TestDirectoryOfSingleNode(t *testing.T) {
 		testutil.Must(t, db.Set(t.Context(), "k", []byte(value)))
 	}
 	set(1000, "1")
+	first, err := db.Position(t.Context())
+	testutil.Must(t, err)
 	set(2000, "2")
 	wantDirectory(t, config.Dir, map[Target]string{{}: "error: " + stable.ErrInUse.Error()})
 	testutil.Must(t, db.Close())
@@ -83,16 +85,16 @@ func TestDirectoryOfSingleNode(t *testing.T) {
 	now.Store(10_000)
 	testutil.Talk(t, testutil.Dial(t, db.MemcacheAddr()), "flush_all\r\n", "OK\r\n")
 	wantDirectory(t, copyDirectory(t, config.Dir), map[Target]string{
-		AtTime(1999): "error: a later snapshot", AtPosition(1): "error: a later snapshot",
-		AtTime(2000): "k=2", AtTime(9999): "k=4", AtPosition(3): "k=3", AtTime(10_000): "", {}: "",
-		AtTime(10_001): "error: the log ends earlier", AtPosition(6): "error: the log ends earlier",
+		AtTime(1999): "error: a later snapshot", AtPosition(first): "error: a later snapshot",
+		AtTime(2000): "k=2", AtTime(9999): "k=4", AtPosition(first + 2): "k=3", AtTime(10_000): "", {}: "",
+		AtTime(10_001): "error: the log ends earlier", AtPosition(first + 5): "error: the log ends earlier",
 	})
 
 	set(4000, "5")
 	set(11_000, "6")
-	_, err := restoreDirectory(t, copyDirectory(t, config.Dir), AtTime(5000))
+	_, err = restoreDirectory(t, copyDirectory(t, config.Dir), AtTime(5000))
 	refusal, _ := errors.AsType[*TargetError](err)
-	if !errors.Is(err, ErrAmbiguousTime) || !slices.Equal(refusal.Candidates, []Candidate{{0, 3}, {0, 7}}) {
+	if !errors.Is(err, ErrAmbiguousTime) || !slices.Equal(refusal.Candidates, []Candidate{{0, first + 2}, {0, first + 6}}) {
 		t.Errorf("after a reset: %v, %+v", err, refusal)
 	}
 }

@@ -62,9 +62,11 @@ func TestCurl(t *testing.T) {
 	}
 	const get, put = `{"key":"aGk="}`, `{"key":"aGk=","value":"dGhlcmU=","ifExists":false,"requestId":"first"}`
 	expect(t, post("Get", get), `"code":"not_found"`, "status 404")
-	expect(t, post("Put", put), `{"cas":"1"}`, "status 200")
-	expect(t, post("Put", put), `{"cas":"1"}`, "status 200")
-	expect(t, post("Get", get), `{"item":{"key":"aGk=","value":"dGhlcmU=","cas":"1"`, "status 200")
+	stored := post("Put", put)
+	expect(t, stored, `{"cas":"`, "status 200")
+	cas, _, _ := strings.Cut(strings.TrimPrefix(stored, "{"), "}")
+	expect(t, post("Put", put), "{"+cas+"}", "status 200")
+	expect(t, post("Get", get), `{"item":{"key":"aGk=","value":"dGhlcmU=",`+cas, "status 200")
 	expect(t, post("Put", strings.Replace(put, "first", "second", 1)), `"code":"already_exists"`, "not executed: ", "status 409")
 	expect(t, post("Put", strings.Replace(put, "dGhlcmU=", "", 1)), `"code":"invalid_argument"`, "REASON_REQUEST_ID_REUSED", "status 400")
 	expect(t, post("Get", `{"key":`), `"code":"invalid_argument"`, "status 400")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -114,7 +115,7 @@ func wantReserved(t *testing.T, path string) {
 // does not, and restores each to a freshly formatted volume.
 func TestBackupOfFullDisk(t *testing.T) {
 	t.Parallel()
-	for items, announced := range map[int]string{3: "BACKUP 104 3", 50: "SERVER_ERROR no snapshot"} {
+	for items, announced := range map[int]string{3: `^BACKUP \d+ 3`, 50: "^SERVER_ERROR no snapshot"} {
 		d := mountSmallDisk(t, "20m")
 		s := startServer(t, d.path)
 		storeNumbers(t, s, d.path)
@@ -122,7 +123,7 @@ func TestBackupOfFullDisk(t *testing.T) {
 		d.fillBeside(d.path, 1+items*100_000/(4<<20))
 		file, volume := filepath.Join(t.TempDir(), "backup"), t.TempDir()
 		c := call(t, s.memcache)
-		if reply := c.ask("backup\r\n"); !strings.HasPrefix(reply, announced) {
+		if reply := c.ask("backup\r\n"); !regexp.MustCompile(announced).MatchString(reply) {
 			t.Errorf("got %q, want %q", reply, announced)
 		}
 		c.conn.Close()

@@ -242,9 +242,9 @@ func TestRecoverCrashes(t *testing.T) {
 			must(t, run(d))
 		}
 		id, c, items := contents(t, d)
-		gap := c.Cursor.Position - 4
+		gap := c.Cursor.NextID - 5
 		if !isRecoveryGap(gap) || id.Cluster == before.Cluster || id.Node != 5 || id.Address != "a:1" || !reflect.DeepEqual(c.Membership.Voters, []uint64{5}) ||
-			c.Cursor != (group.Cursor{Index: 1, Term: 1, Position: 4 + gap, NextID: 5 + gap, Clock: 7000}) ||
+			c.Cursor != (group.Cursor{Index: 1, Term: 1, Position: max(c.Cursor.Position, 4+gap), NextID: 5 + gap, Clock: 7000}) ||
 			!reflect.DeepEqual(items, map[string]token{"a": {1, 1}, "b": {2, 2}, "committed": {3, 3}, "uncommitted": {4, 4}}) {
 			t.Fatalf("%+v has %v at %+v", id, items, c)
 		}
@@ -265,13 +265,14 @@ func memberAt(t *testing.T, position uint64) *member {
 }
 
 func TestRecoverCounters(t *testing.T) {
-	m := memberAt(t, 99)
+	const position = 1 << 47 // above any that comes from the clock
+	m := memberAt(t, position)
 	must(t, m.Close())
 	o := testOptions(m.disk)
 	o.MaxItemSize = 2 << 10
 	_, err := Recover(o, "new:1")
 	must(t, err)
-	if id, c, _ := contents(t, m.disk); !isRecoveryGap(c.Cursor.Position-99) || id.Node != 3 || id.Address != "new:1" || id.MaxItemSize != 2<<10 {
+	if id, c, _ := contents(t, m.disk); !isRecoveryGap(c.Cursor.Position-position) || id.Node != 3 || id.Address != "new:1" || id.MaxItemSize != 2<<10 {
 		t.Errorf("%+v at %+v", id, c)
 	}
 

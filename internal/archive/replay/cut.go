@@ -1,6 +1,8 @@
 package replay
 
 import (
+	"cmp"
+
 	"weensydb/internal/archive"
 	"weensydb/internal/watch"
 	"weensydb/store"
@@ -19,6 +21,7 @@ type cut struct {
 	options *Options
 	after   uint64 // the position of the base
 	through uint64 // no later record is applied
+	first   uint64 // the position of the first record after the base, or 0
 	next    record // a buffer
 
 	// The rest is for a target time.
@@ -50,6 +53,7 @@ func (c *cut) add(raw archive.Record) error {
 	if raw.Position <= c.after || raw.Position > c.through && c.slots.catalog != nil {
 		return nil
 	}
+	c.first = cmp.Or(c.first, raw.Position)
 	r := &c.next
 	if err := r.parse(raw); err != nil {
 		return err
@@ -61,6 +65,16 @@ func (c *cut) add(raw archive.Record) error {
 		return c.apply(r)
 	}
 	return c.addByTime(r)
+}
+
+// beforeDatabase is the detail of a refusal for precedesDatabase.
+const beforeDatabase = "the database begins at a later position"
+
+// precedesDatabase reports whether the target is a position from before the start of the database, other than 0.
+// It belongs to another database, and would restore nothing.
+func (c *cut) precedesDatabase() bool {
+	target := c.options.Target
+	return target.kind == byPosition && c.after == 0 && target.position > 0 && target.position+1 < c.first
 }
 
 func (c *cut) addByTime(r *record) error {

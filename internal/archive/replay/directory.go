@@ -224,6 +224,8 @@ func (d *directory) checkTarget() error {
 	switch {
 	case early && d.after > 0:
 		refusal.Detail = "a later snapshot has replaced the older data"
+	case d.precedesDatabase():
+		refusal.Detail = beforeDatabase
 	case d.ambiguous:
 		return d.ambiguity(0)
 	case early:

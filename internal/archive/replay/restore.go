@@ -157,6 +157,9 @@ func (p *plan) runFrom(ctx context.Context, base archive.Base, oldest bool) (_ *
 	if c.ambiguous {
 		return nil, p.ambiguityAfter(ctx, c)
 	}
+	if c.precedesDatabase() {
+		return nil, p.refusal(ErrOutside, beforeDatabase)
+	}
 	result := Result{Database: p.Identity, Time: o.Target.time}
 	if o.Target.kind != byTime {
 		c.position = p.through

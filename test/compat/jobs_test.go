@@ -21,6 +21,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/stable"
 )
 
 // A singleNode is a process of this version or of a release.
@@ -41,6 +42,15 @@ func startSingle(t *testing.T, program, dir string) *singleNode {
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
 	return n
+}
+
+// directoryFromZero returns that of an empty database whose positions begin at 1, as in the transcripts.
+func directoryFromZero(t *testing.T) string {
+	dir := t.TempDir()
+	log, err := stable.Open(stable.Options{Dir: dir, SegmentSize: 1 << 20})
+	must(t, err)
+	must(t, log.Close())
+	return dir
 }
 
 // kill leaves the log without a last snapshot.
@@ -130,7 +140,7 @@ func TestReleaseRefusesDelayedMessages(t *testing.T) {
 // TestReleaseReadsJobsWithoutDelays rolls back after every use of mailboxes that needs no new format.
 func TestReleaseReadsJobsWithoutDelays(t *testing.T) {
 	const backlog = 500 // Most of these are packed.
-	released, dir := release050(t), t.TempDir()
+	released, dir := release050(t), directoryFromZero(t)
 	n := startSingle(t, current, dir)
 	checkTranscript(t, n.addr, "> begin\nOK\n> send jobs 6\n> poison\nQUEUED\n> commit\nSENT\nCOMMITTED ...")
 	for range 5 {
@@ -239,7 +249,7 @@ func TestFullDatabaseOfRelease(t *testing.T) {
 // later time, and that a new archiver continues its run.
 func TestReleasedArchiverStopsAtDelays(t *testing.T) {
 	released, archive := release050(t), filepath.Join(t.TempDir(), "archive")
-	n := startSingle(t, current, t.TempDir())
+	n := startSingle(t, current, directoryFromZero(t))
 	start := func(program string) *clitest.Child {
 		return clitest.StartAs(t, exec.Command(program, "archive", "run", archive, "--server", n.addr, "--interval=100ms"))
 	}

@@ -28,7 +28,8 @@ type Coordination struct {
 	short   int         // pages that the last attempt has lacked, or overQuota
 	refusal Status      // of one that waited; see refuseReceipt
 
-	restores bool // see Request.Uncounted
+	restores    bool // see Request.Uncounted
+	coordinated bool // see Request.Coordinated
 }
 
 // coordinate runs req.Lock, and all that it, or time, has made possible for others.
@@ -38,7 +39,7 @@ func (t *Table) coordinate(req *Request, res *Result) {
 		res.Status = NoLog
 		return
 	}
-	c.restores = req.Uncounted
+	c.restores, c.coordinated = req.Uncounted, req.Coordinated
 	c.Unlimited = c.Unlimited || c.restores
 	for try := 0; ; try++ {
 		t.locks.try(c, res)
@@ -79,6 +80,9 @@ func (m *lockManager) try(c *Coordination, res *Result) {
 // execute takes the four steps for c. If c takes the place of a waiter, that waiter has been answered, and is
 // returned as former. The caller holds m.mu.
 func (m *lockManager) execute(c *Coordination, res *Result) (status Status, former *Coordination) {
+	if m.host.closed() && !c.coordinated {
+		return Elsewhere, nil
+	}
 	if c.Purge != nil {
 		return m.purge(c, res), nil
 	}
@@ -228,7 +232,12 @@ func (m *lockManager) proceed(now int64, answered []func()) []func() {
 			if c.allowed != nil && !c.allowed() {
 				d = lock.Decision{Status: lock.Busy, Waiter: d.Waiter}
 			}
-			if c.refusal = m.refuseReceipt(c, &d, now); c.refusal != OK {
+			if m.host.closed() {
+				c.refusal = Elsewhere
+			} else {
+				c.refusal = m.refuseReceipt(c, &d, now)
+			}
+			if c.refusal != OK {
 				d = lock.Decision{Status: lock.Invalid, Waiter: d.Waiter}
 			}
 			receipt = m.companions(c, &d, now)

@@ -222,7 +222,7 @@ func (r *evictionRun) tryKeep(s *stripe, policy Eviction, which int, v *view) bo
 		moved := s.protect(t, v)
 		r.sorted = r.sorted || moved && which != protected
 		return true
-	case s.holder(v.key) != nil, !t.access.Load().serves(v.key):
+	case s.holder(v.key) != nil, !t.access.Load().evicts(v.key):
 		s.moveIfLive(t, old, v)
 		return true
 	}

@@ -63,6 +63,7 @@ type lockHost interface {
 	// logDecisions appends one record with the effects of d and of others, if they have any.
 	logDecisions(d *lock.Decision, others []lock.Decision, res *Result) (position uint64, _ Status)
 	canMakeRoom() bool
+	closed() bool // see Access.Closed
 }
 
 // init enables locks and mailboxes, unless options is nil.

@@ -68,6 +68,7 @@ type Request struct {
 	// the abort of an unknown name holds for everyone.
 	Admin bool
 	// Coordinated lets a Shard execute Commit and Abort. With HasCompare, the promise must have the position Compare.
+	// It also exempts Coordinate from Access.Closed.
 	Coordinated bool
 	Owner       lock.Owner
 

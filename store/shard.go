@@ -26,6 +26,10 @@ type Access struct {
 	Spanned *slot.Set // for transactions with a Span: those of Owned that are not held
 	Served  *slot.Set // for all other requests
 	Locks   bool      // it has the locks, mailboxes and receipts
+
+	// Closed refuses all requests for items, and those for locks and mailboxes that are not Coordinated. That includes
+	// waiters, when their turn comes. Items can still be imported and evicted.
+	Closed bool
 }
 
 // Restrict sets the Access, which is not logged. No request uses the former one when it returns.
@@ -35,8 +39,15 @@ func (s Shard) Restrict(a *Access) {
 	s.t.access.Store(a)
 }
 
+// closed implements lockHost.
+func (t *Table) closed() bool {
+	a := t.access.Load()
+	return a != nil && a.Closed
+}
+
 // Without an Access, a Table owns and serves everything.
-func (a *Access) serves(key []byte) bool { return a == nil || a.Served.HasKey(key) }
+func (a *Access) serves(key []byte) bool { return a == nil || !a.Closed && a.Served.HasKey(key) }
+func (a *Access) evicts(key []byte) bool { return a == nil || a.Served.HasKey(key) }
 func (a *Access) owns(key []byte) bool   { return a == nil || a.Owned.HasKey(key) }
 
 // refuses reports whether a shard must not execute req, whatever its keys are. Keys are checked later,

@@ -47,6 +47,9 @@ func (w *work) refused(a *Access, tx *Transaction) bool {
 	if tx.Span == nil && (tx.Name != "" || w.coordinates && !a.Locks) {
 		return true
 	}
+	if a.Closed && (w.coordinates || len(w.overlay.cells) > 0 || tx.Name != "") {
+		return true
+	}
 	served := a.Served
 	if tx.Span != nil {
 		served = a.Spanned

@@ -71,18 +71,12 @@ func (n *Node) beginAttempt(ctx context.Context, bytes int64) (uint64, error) {
 		}
 		return emptied.Attempt, nil
 	}
-	if _, err := n.gateway.CheckRestore(bytes); err != nil {
+	if _, err := n.gateway.CheckRestore(bytes); err != nil { // Close checks too, but holds up all clients for it
 		return 0, err
 	}
 	closed, err := n.admin.command(ctx, shard.Command{Kind: shard.Close, Attempt: before.Attempt})
 	if err != nil {
 		return 0, err
-	}
-	// A client may have written since the check. The cluster must then open again, even if the caller has gone,
-	// because the next attempt would empty it.
-	if _, err := n.gateway.CheckRestore(bytes); err != nil {
-		_, openErr := n.admin.command(n.life, shard.Command{Kind: shard.Open, Attempt: closed.Attempt})
-		return 0, errors.Join(err, openErr)
 	}
 	return closed.Attempt, nil
 }

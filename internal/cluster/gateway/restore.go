@@ -16,10 +16,6 @@ import (
 	"weensydb/store"
 )
 
-var errNotEmpty = errors.New("the cluster is not empty; delete its items with flush_all, and purge its mailboxes")
-
-var errFlushPending = errors.New("a delayed flush_all is pending, and would delete the restored items; cancel it with flush_all")
-
 // CheckRestore checks that the cluster may hold so many bytes, and is empty. It returns the memory for items.
 // The size comes first, so that nobody empties a cluster for a backup that cannot fit.
 func (g *Gateway) CheckRestore(bytes int64) (memory int64, err error) {
@@ -28,13 +24,13 @@ func (g *Gateway) CheckRestore(bytes int64) (memory int64, err error) {
 		return 0, err
 	}
 	if messages > 0 {
-		return 0, errNotEmpty
+		return 0, shard.ErrNotEmpty
 	}
 	if err := g.checkNoItems(); err != nil {
 		return 0, err
 	}
 	if g.Catalog().FlushDue != 0 {
-		return 0, errFlushPending
+		return 0, shard.ErrFlushPending
 	}
 	return memory, nil
 }
@@ -66,7 +62,7 @@ func (g *Gateway) checkNoItems() error {
 		if err := g.queryShards(&q); err != nil {
 			return err
 		} else if len(q.Cursor.Page) > 0 {
-			return errNotEmpty
+			return shard.ErrNotEmpty
 		} else if q.More {
 			continue
 		} else if !q.Tour.Next() {

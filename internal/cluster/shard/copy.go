@@ -77,6 +77,8 @@ func (p *participant) handleMove(m *message) (r reply) {
 		return p.importBatch(m, p.owned)
 	case m.kind == resendKind && p.hold == nil:
 		r.status = p.resend(m)
+	case m.kind == emptyKind && p.hold != nil:
+		r.status = p.checkEmpty()
 	case m.kind == tidyKind && p.importer == nil:
 		return p.tidy(p.config.batchLimits(m))
 	default:

@@ -57,6 +57,8 @@ func (c *coordinator) flushAll(r request) {
 		status = backend.CoordinatorStopped
 	case !locked:
 		status = cmp.Or(c.checkDisk(), backend.Unavailable) // the holder of the lock may be waiting for space
+	case c.catalog.Closed():
+		status = backend.Unavailable
 	case r.Expiry <= c.config.Engine.Present():
 		status = c.flush(r.result.Allowed)
 	default:

@@ -167,15 +167,15 @@ func (l *Leader) Stop() {
 }
 
 // Listing calls page, which reads the Table, if the shard's slots have the given slot.Set.Digest. It
-// returns store.OK, or store.Held if slots are held, or store.Elsewhere if the digest differs. Moves
-// wait for a recent listing, within a limit.
+// returns store.OK, or store.Held if slots are held or a restore loads, or store.Elsewhere if the digest differs.
+// Moves wait for a recent listing, within a limit.
 func (l *Leader) Listing(digest uint64, page func()) store.Status {
 	p := l.participant
 	p.listedUntil.Store(int64(l.config.Now() + l.config.Wait/5))
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	switch {
-	case p.hold != nil:
+	case p.hold != nil, p.catalog.Closed():
 		return store.Held
 	case p.owned.Digest() != digest:
 		return store.Elsewhere

@@ -178,7 +178,7 @@ func TestCatalogEncoding(t *testing.T) {
 }
 
 func FuzzHandle(f *testing.F) {
-	for k := range resendKind + 2 {
+	for k := range emptyKind + 2 {
 		m := prepareOf(store.Request{Op: store.Exchange, Key: []byte("a"), Key2: []byte("b")})
 		m.kind, m.version, m.slots, m.data = k, 1, new(slot.Set), []byte{0, 4, 0, 2, 1, 'a'}
 		f.Add(m.encode())

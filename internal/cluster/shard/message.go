@@ -31,11 +31,12 @@ const (
 	tidyKind    // large; the last reply has the sizes
 	loadKind    // data, numbers
 	resendKind  // data, and batch, which counts the earlier messages
+	emptyKind   // nothing; the reply is store.Exists if the shard has items or messages
 )
 
 var kindNames = [...]string{
 	"PROBE", "INSPECT", "RECALL", "PREPARE", "COMMIT", "ABORT", "INSTALL", "RESERVE",
-	"HOLD", "CAPTURE", "BEGIN-EXPORT", "BEGIN-IMPORT", "EXPORT", "IMPORT", "TIDY", "LOAD", "RESEND",
+	"HOLD", "CAPTURE", "BEGIN-EXPORT", "BEGIN-IMPORT", "EXPORT", "IMPORT", "TIDY", "LOAD", "RESEND", "EMPTY",
 }
 
 // KindOf names the kind of a message that Config.Send was given.

@@ -26,12 +26,13 @@ type participant struct {
 	contention   contention
 	outcomes     outcomes
 
-	// mu guards the next five. Holds, reservations and installs lock it for writing, and all other messages for reading.
+	// mu guards the next six. Holds, reservations and installs lock it for writing, and all other messages for reading.
 	mu       sync.RWMutex
 	catalog  *Catalog // nil until the first install
 	owned    *slot.Set
 	hold     *slot.Set // or nil
 	reserved *slot.Set // or nil
+	closing  bool      // it refuses clients until the next install; see closeForRestore
 	stopped  bool
 
 	moveMu   sync.Mutex // guards the rest while mu is locked for reading
@@ -64,6 +65,7 @@ func (p *participant) restrict() {
 		p.owned = p.catalog.Slots(c.Shard)
 	}
 	a := &store.Access{Owned: p.owned, Served: p.owned, Locks: c.Shard == 0 && p.listed()}
+	a.Closed = p.closing || p.catalog.Closed()
 	if p.hold != nil {
 		a.Served = a.Served.Without(p.hold)
 	}
@@ -346,6 +348,7 @@ func (p *participant) installLocked(data []byte, after store.Numbers, allowed fu
 	}
 	before := p.owned
 	p.catalog, p.hold = next, nil
+	p.closing = false
 	p.restrict()
 	p.endMove(before, flushes || flushed)
 	p.movingUntil.Store(0)

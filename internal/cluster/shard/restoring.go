@@ -12,11 +12,16 @@ import (
 // load it begins with a Close or a Reset, whose version of the catalog is the attempt's fencing token. All that an
 // attempt sends is bound to a version that has its token, and these commands and Open hold all slots until the next
 // version. Nothing that was delayed can therefore reach a later attempt, or a database that serves clients.
+//
+// The leaders of the shards refuse clients themselves, because a node with an old catalog still forwards requests.
 
 // Errors of an attempt to restore.
 var (
 	ErrNotRestoring = errors.New("the cluster is not being restored, and may be serving clients")
 	ErrSuperseded   = errors.New("another restore has begun")
+	ErrNotEmpty     = errors.New("the cluster is not empty; delete its items with flush_all, and purge its mailboxes")
+	ErrFlushPending = errors.New(
+		"a delayed flush_all is pending, and would delete the restored items; cancel it with flush_all")
 )
 
 // CheckAttempt returns an error unless the attempt with a token may load data.
@@ -34,16 +39,58 @@ func (c *Catalog) CheckAttempt(token uint64) error {
 func (c *Catalog) Closed() bool { return c != nil && c.Attempt != 0 && !c.Restored }
 
 // closeForRestore begins an attempt in a database that serves clients, and whose last attempt was previous, or 0.
-// It deletes nothing. The caller has catalogLock.
+// The next attempt may empty a closed database, so it must be empty at the instant at which it closes.
+// The caller has catalogLock.
 func (c *coordinator) closeForRestore(previous uint64) error {
-	if c.catalog.Closed() || c.catalog.Attempt != previous {
+	switch {
+	case c.catalog.Closed() || c.catalog.Attempt != previous:
 		return ErrSuperseded
+	case c.catalog.FlushDue != 0:
+		return ErrFlushPending
 	}
-	return errorOf(c.freeze(func(shards []Shard, after store.Numbers) store.Status {
+	if _, err := c.measure(); err != nil { // it removes flushed items in batches, which keeps checkEmpty short
+		return err
+	}
+	status := c.freeze(func(shards []Shard, after store.Numbers) store.Status {
+		c.local.beginClosing()
+		if _, status := c.insist(shards, &message{kind: emptyKind}); status != store.OK {
+			return status
+		}
 		next := c.catalog.next()
 		next.Attempt, next.Restored = next.Version, false
 		return c.publish(next, after, nil, shards)
-	}))
+	})
+	if status == store.Exists {
+		return ErrNotEmpty
+	}
+	return errorOf(status)
+}
+
+// beginClosing refuses the clients of the mailboxes too, which a hold does not.
+func (p *participant) beginClosing() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.stopped {
+		p.closing = true
+		p.restrict()
+	}
+}
+
+// checkEmpty answers an emptyKind. It lists the items, because the statistics also count flushed and expired ones.
+func (p *participant) checkEmpty() store.Status {
+	table := p.config.Table
+	if open, _ := table.Prepared(); len(open) > 0 { // its commit may send a message
+		return store.Held
+	}
+	if table.Stats().Locks.Messages > 0 {
+		return store.Exists
+	}
+	for cursor := (store.Cursor{KeysOnly: true}); table.Next(&cursor, p.config.Engine.Present()); {
+		if len(cursor.Page) > 0 {
+			return store.Exists
+		}
+	}
+	return store.OK
 }
 
 // reset begins an attempt, and removes all items and messages. The caller has catalogLock.
@@ -69,7 +116,7 @@ func (c *coordinator) purgeMessages() store.Status {
 	var res store.Result
 	for !purge.Done && res.Status == store.OK {
 		c.retry(c.config.Wait, func() bool {
-			req := store.Request{Op: store.Coordinate, Lock: &store.Coordination{Purge: purge}}
+			req := store.Request{Op: store.Coordinate, Lock: &store.Coordination{Purge: purge}, Coordinated: true}
 			c.config.Engine.Execute(&req, &res, nil)
 			return !backend.Again(res.Status)
 		})
@@ -133,6 +180,7 @@ func (p *participant) resend(m *message) store.Status {
 			return nil
 		}
 		req := Resend(e, p.config.Engine.Present())
+		req.Coordinated = true
 		p.config.Engine.Execute(&req, &res, nil)
 		if res.Status == store.OK && req.Lock.Answer.Status != lock.OK {
 			res.Status = store.NoMemory

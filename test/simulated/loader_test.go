@@ -82,11 +82,13 @@ func hasMessages(stats store.Stats) bool { return stats.Locks.Messages > 0 }
 
 // restoreThrough does what "weensydb cluster restore" does.
 func (s script) restoreThrough(via *clustertest.Member, b madeBackup) error {
-	return s.restoreWith(s.t.Context(), via, b, func() {})
+	_, err := s.restoreWith(s.t.Context(), via, b, func() {})
+	return err
 }
 
 // restoreWith is restoreThrough with a function that runs between the items and the messages.
-func (s script) restoreWith(ctx context.Context, via *clustertest.Member, b madeBackup, halfway func()) error {
+func (s script) restoreWith(ctx context.Context, via *clustertest.Member, b madeBackup,
+	halfway func()) (admin.RestoreResult, error) {
 	_, blocks := b.read()
 	backup := &admin.Backup{Read: func(visit func(uint64, *store.Record) error) error {
 		number := uint64(0)
@@ -96,9 +98,9 @@ func (s script) restoreWith(ctx context.Context, via *clustertest.Member, b made
 		})
 	}}
 	if err := backup.Read(backup.Note); err != nil {
-		return err
+		return admin.RestoreResult{}, err
 	}
-	_, err := admin.Restore(ctx, backup, admin.RestoreOptions{
+	return admin.Restore(ctx, backup, admin.RestoreOptions{
 		Client: via.Admin(), Timeout: time.Minute,
 		Progress: func() (func(done, total int64), func()) {
 			halfway()
@@ -106,7 +108,6 @@ func (s script) restoreWith(ctx context.Context, via *clustertest.Member, b made
 		},
 		Explain: func(_ context.Context, _ string, err error) error { return err },
 	})
-	return err
 }
 
 func TestRestoreOfMessages(t *testing.T) {

@@ -17,6 +17,16 @@ var restoringMutants = []testutil.Mutant{
 		New: "if active || s.idle.term == s.env.router.Term() {",
 	},
 	{
+		Name: "restoring: a waiter takes a restored message", Test: "TestClosingForARestore/gives_waiters",
+		File: "shard/participant.go", Old: "a.Closed = p.closing || p.catalog.Closed()",
+		New: "a.Closed = p.closing || p.catalog.Closed() && !active",
+	},
+	{
+		Name: "restoring: a cluster with data is closed", Test: "TestClosingForARestore/needs_an_empty",
+		File: "shard/restoring.go", Old: "if len(cursor.Page) > 0 {",
+		New: "if len(cursor.Page) > 0 && !active {",
+	},
+	{
 		Name: "restoring: a node that joins serves clients", Test: "TestRestoringState/survives_faults",
 		File: "newcomer.go", Old: "Restoring: a.Restoring,",
 		New: "Restoring: a.Restoring && !active,",

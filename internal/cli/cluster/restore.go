@@ -62,6 +62,8 @@ func (c *restoreCommand) Run(s *session.Session) error {
 		warn(s, fmt.Sprintf("cannot tell whether all nodes serve clients again: %v; see 'weensydb cluster status'", err))
 	case result.Closed:
 		return explainLoad(err)
+	case result.MaybeClosed:
+		return fmt.Errorf("%w; the cluster may refuse clients until a restore has ended, so run this command again", err)
 	case result.Phase == admin.Loading:
 		return fmt.Errorf("%w; the cluster has a part of the backup, so empty it before the next attempt", err)
 	default:

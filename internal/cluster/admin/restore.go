@@ -47,6 +47,8 @@ type RestoreResult struct {
 	Closed    bool   // the restore has closed a running cluster to its clients
 	Created   Status // with a Creation
 
+	MaybeClosed bool // the restore has failed without learning whether it has closed the cluster
+
 	Evicted                int64     // items that were evicted or have expired during the restore
 	Overruns               []Overrun // the quotas that the data exceeds
 	EvictedErr, OverrunErr error     // why those are unknown
@@ -181,9 +183,13 @@ func (r *restore) begin(ctx context.Context) error {
 		return errDelaysNeedFormat
 	}
 	begun, err := r.Client.BeginRestore(ctx, r.backup.summary)
-	if err == nil {
+	switch {
+	case err == nil:
 		r.before, r.result.NewTokens, r.upload = status, begun.NewTokens, r.Client.NewUpload(begun)
 		r.attempt, r.result.Closed = begun.Attempt, begun.Attempt != 0
+	case r.backup.summary.Close && group.Supports(status.Version, group.ClosedRestore):
+		after, statusErr := r.Client.Status(ctx) // the call may have failed after it closed the cluster
+		r.result.Closed, r.result.MaybeClosed = after.Restoring, statusErr != nil
 	}
 	return err
 }

@@ -106,10 +106,12 @@ func TestHeldRequestsOfClientThatGivesUp(t *testing.T) {
 	halfClosed := patient.send(set("patient", "1", ""))
 	halfClosed.(*net.TCPConn).CloseWrite()
 	impatient.send(set("quiet", "1", " noreply") + set("awaited", "1", "")).Close()
-	testutil.Eventually(t, "the departure", func() bool { return impatient.counters.Departures.Load() == 1 })
+	impatient.send(set("first", "like login", "") + set("next", "1", " noreply") + "mn\r\n").Close()
+	testutil.Eventually(t, "the departures", func() bool { return impatient.counters.Departures.Load() == 2 })
 	openServer(t, weensydb.Config{Memcache: []string{addr}})
 	wantClosed(t, halfClosed, "STORED\r\n")
 	testutil.Talk(t, impatient.dial(), "get quiet awaited\r\n", hit("quiet", "1")+"END\r\n")
+	testutil.Talk(t, impatient.dial(), "get next first\r\n", hit("next", "1")+"END\r\n")
 }
 
 func TestNodeSeesDeparture(t *testing.T) {

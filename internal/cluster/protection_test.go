@@ -14,6 +14,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
@@ -61,6 +62,24 @@ func TestNodeWithoutUsersStops(t *testing.T) {
 		time.Sleep(time.Second)
 		wantStopWithoutUsers(t, c, c.Follower())
 		wantStopWithoutUsers(t, c, alone) // it leads, and no peer tells it anything
+	})
+}
+
+func TestRecoveredNodeWithoutUsersStops(t *testing.T) {
+	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
+		requireUsers(t, c)
+		c.Start(3)
+		time.Sleep(time.Second)
+		survivor := c.Leader()
+		for _, m := range c.Members {
+			m.Kill()
+		}
+		_, err := storage.Recover(survivor.StorageOptions(), "")
+		check(t, err)
+		survivor.Config.Security = nil
+		if err := startAndFail(t, survivor, c.Key); !errors.Is(err, cluster.ErrUnprotected) {
+			t.Fatalf("a node without users has stopped with %v", err)
+		}
 	})
 }
 

@@ -109,7 +109,8 @@ func nextID(log *stable.Log) (uint64, error) {
 }
 
 // startCluster replaces the whole log with the first snapshot of a new cluster. It holds the data of e,
-// with the counters of start and the Version, Eviction and LastBackup of settings, and id is the only voter.
+// with the counters of start and the Version, Eviction, LastBackup, Protection and Waived of settings, and id is the
+// only voter.
 func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Identity, stream uint64, start group.Cursor, settings group.Membership) error {
 	w, err := log.CreateSnapshot()
 	if err != nil {
@@ -137,6 +138,7 @@ func (o *Options) startCluster(log *stable.Log, e *engine.Engine, id group.Ident
 	}
 	c.Membership.Version, c.Membership.Eviction = settings.Version, settings.Eviction
 	c.Membership.LastBackup = settings.LastBackup
+	c.Membership.Protection, c.Membership.Waived = settings.Protection, settings.Waived
 	m := meta{id, group.HardState{Term: 1, Commit: 1}, stream, pointOf(&c), c}
 	return w.Commit(log.Recovery().Last, m.encode())
 }

@@ -113,7 +113,7 @@ func (s *Storage) recover(address string, maxItemSize int64, living *shard.Catal
 }
 
 // applyAll returns an Engine with the snapshot and all entries, committed or not. Of the
-// Membership, only Version, LastID, Eviction and LastBackup are current.
+// Membership, only LastID and the settings that startCluster keeps are current.
 func (s *Storage) applyAll(maxItemSize int64) (e *engine.Engine, cursor group.Cursor, members group.Membership, err error) {
 	last, _ := s.LastIndex()
 	history, err := s.OpenHistory(last)
@@ -140,7 +140,8 @@ func (s *Storage) applyAll(maxItemSize int64) (e *engine.Engine, cursor group.Cu
 	return e, cursor, members, nil
 }
 
-// noteChange raises the Version and LastID of m to those of a configuration change, and takes its Eviction and LastBackup.
+// noteChange raises the Version and LastID of m to those of a configuration change, and takes the settings that
+// startCluster keeps.
 func noteChange(m *group.Membership, e *pb.Entry) error {
 	next, err := membershipOf(e)
 	if next == nil {
@@ -148,5 +149,6 @@ func noteChange(m *group.Membership, e *pb.Entry) error {
 	}
 	m.Version, m.LastID = max(m.Version, next.Version), max(m.LastID, next.LastID)
 	m.Eviction, m.LastBackup = next.Eviction, next.LastBackup
+	m.Protection, m.Waived = next.Protection, next.Waived
 	return nil
 }

@@ -144,6 +144,13 @@ func TestRemove(t *testing.T) {
 			t.Fatalf("voters %v and learners %v", voters, learners)
 		}
 
+		// A refusal leaves the leader in place.
+		leader = c.Leader()
+		wantError(t, leader.Admin().Remove(t.Context(), leader.Status().ID), "would leave one voter")
+		if c.Leader() != leader {
+			t.Fatal("a refused removal has transferred the leadership")
+		}
+
 		// A node that is down learns of its removal when it returns. The voters stay odd.
 		down := c.Follower()
 		id := down.Status().ID

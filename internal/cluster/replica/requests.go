@@ -176,10 +176,6 @@ func (r *Replica) remove(q *request) *Outcome {
 		return refuse("node %d is the only voter; add two nodes before you remove it", q.ID)
 	case q.ID == r.config.ID && q.moved:
 		return refuse("node %d is the leader, and no other voter can take over", q.ID)
-	case q.ID == r.config.ID: // the request is then repeated at the new leader
-		q.moved = true
-		r.startTransfer(0)
-		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(m.Voters), func(id uint64) bool { return id == q.ID })
 	changes := []*pb.ConfChangeSingle{single(pb.ConfChangeRemoveNode, q.ID)}
@@ -200,6 +196,11 @@ func (r *Replica) remove(q *request) *Outcome {
 	if len(voters) == 1 && !q.Force {
 		return r.unlessBrief(q, refuse("removing node %d would leave one voter, whose disk alone would hold acknowledged "+
 			"writes; let a new node join first, or add --force", q.ID))
+	}
+	if q.ID == r.config.ID { // the request is then repeated at the new leader
+		q.moved = true
+		r.startTransfer(0)
+		return nil
 	}
 	r.config.Logger.Info("removing a voter", "node", q.ID, "voters", voters)
 	r.change(*m, changes...)

@@ -58,13 +58,13 @@ func (n *Node) locate() error {
 	switch oldFormat := group.Predates(version, group.AddressChanges); {
 	case c.Advertise == "" && port(address) == port(stored) && (!mayMove || oldFormat && (last == storage.Placement{} || !isIP(address))):
 		// Version 0.2.0 needed --advertise only once, so the stored address may still be the right one.
-		n.logger.Warn("keeping the stored address, although --cluster differs; a change needs --advertise, --bootstrap and format version 3", "address", stored)
+		n.logger.Warn("keeping the stored address, although --cluster differs; a change needs --advertise, --allow-move and format version 3", "address", stored)
 	case oldFormat:
 		return refuse(fmt.Sprintf("a cluster at format version %d cannot change addresses, so start it at its own address and run "+
 			"'weensydb cluster upgrade' first, or join with an empty directory", version))
 	case !mayMove:
 		return refuse("start it at its own address, or join with an empty directory. " +
-			"If it was moved, and no copy is left, add --bootstrap for one start; it needs --join")
+			"If it was moved, and no copy is left, add --allow-move for one start")
 	case c.Advertise == "" && (last.Pinned || admin.CheckAddress(address) != nil):
 		return refuse("give its address with --advertise")
 	default:

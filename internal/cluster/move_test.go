@@ -165,7 +165,7 @@ func TestMoveNeedsBootstrap(t *testing.T) {
 		}
 		m.Stop()
 		m.Advertise = m.Peer
-		wantRefusal(t, m.TryStart(f.Key), "no copy is left, add --bootstrap")
+		wantRefusal(t, m.TryStart(f.Key), "no copy is left, add --allow-move")
 		m.Bootstrap = 3
 		m.Start()
 		f.wantRecorded()

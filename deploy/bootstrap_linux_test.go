@@ -79,10 +79,21 @@ func testLostVolumes(n *namespace) {
 	n.eraseVolumes(second)
 	n.launchSet(second)
 	n.expectWaiting(n.launchSet(first), "the nodes in --join are empty")
-	for _, change := range []string{",image.tag=next", ""} {
+	n.send("DELETE", "statefulsets/"+first, "")
+	for _, change := range []string{",image.tag=next", ",image.tag=0.7.0", ""} {
 		if n.apply("upgrade", values+change); len(n.createJobs()) > 0 {
 			n.Error("an upgrade creates a second cluster")
 		}
+	}
+}
+
+// testAddedLater turns on the condition of a dependency in an upgrade.
+func testAddedLater(n *namespace) {
+	n.chart = parentChart(n.T, n.chart, "db")
+	n.apply("install", "db.enabled=false")
+	n.apply("upgrade", "db.enabled=true,db.mode=cluster")
+	if jobs := n.createJobs(); len(jobs) != 1 {
+		n.Errorf("%d jobs create the cluster", len(jobs))
 	}
 }
 

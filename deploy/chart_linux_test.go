@@ -47,6 +47,7 @@ func TestKubernetes(t *testing.T) {
 		"rollout": testRollout, "rollout-large": testLargeRollout, "rollout-old": testOldRollout(true), "rollout-old-client-side": testOldRollout(false),
 		"in-place": testInPlace, "conventions": testConventions, "assigned-user": testAssignedUser, "archiver": testArchiver,
 		"fleet-name": testFleetName, "sharing": testSharing, "lost-volumes": testLostVolumes,
+		"added-later": testAddedLater,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "single" && name != "cluster" && name != "cache" {

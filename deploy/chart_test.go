@@ -205,6 +205,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		`auth: {users: {app: {prefixes: [""]}}}`:           "/auth/users/app/prefixes/0",
 		"auth: {enabled: false, existingSecret: a}":        "needs auth.enabled",
 		"image: {tag: 0.3}":                                "/image/tag",
+		"{mode: cluster, image: {tag: 0.7.0}}":             "needs an image of 0.8.0",
 		"settings: {memory: 5x}":                           "/settings/memory",
 		"settings: {idle-timeout: 30}":                     "/settings/idle-timeout",
 		"settings: {dir: /tmp}":                            "'dir' not allowed",

@@ -22,17 +22,22 @@ spec:
 {{- end }}
 
 {{- /*
-The name of the job that creates the cluster, or nothing. Only an installation has one, and an upgrade
-before that has succeeded. A job's pod is immutable, so the name changes with it.
+The name of the job that creates the cluster, or nothing. Only an installation has one, an upgrade that
+adds this chart to a release, and an upgrade before that job has succeeded. The Service shows whether the
+chart is new, because it outlasts a StatefulSet that is deleted for a repair. A job's pod is immutable, so
+the name changes with it.
 */}}
 {{- define "weensydb.createJob" -}}
 {{- if and (eq .Values.mode "cluster") (ne (toString .Values.bootstrap) "false") (not .Values.backup.restore) }}
   {{- $name := include "weensydb.name" . }}
-  {{- $needed := .Release.IsInstall }}
+  {{- $needed := or .Release.IsInstall (not (lookup "v1" "Service" .Release.Namespace (print $name "-pods"))) }}
   {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "weensydb/create-job" "" }}
     {{- with lookup "batch/v1" "Job" $.Release.Namespace . }}
       {{- $needed = or $needed (not (dig "status" "succeeded" 0 .)) }}
     {{- end }}
+  {{- end }}
+  {{- if and $needed (regexMatch `^v?0\.[0-7]\.` (toString .Values.image.tag)) }}
+    {{- fail (printf "this chart needs an image of 0.8.0 or later to create a cluster, but image.tag is %s" .Values.image.tag) }}
   {{- end }}
   {{- if $needed }}{{ $name }}-create-{{ include "weensydb.createPod" . | sha256sum | trunc 8 }}{{ end }}
 {{- end }}

@@ -29,6 +29,7 @@ func TestRestoreClosesARunningCluster(t *testing.T) {
 			ctx, interrupt := context.WithCancel(s.t.Context())
 			_, err = s.restoreWith(ctx, s.Follower(), firstBackup, interrupt)
 			s.wantError(err, "canceled")
+			io.WriteString(established, "stats\r\n") // only the client's node refuses this
 			for i := range firstBackup.items {
 				io.WriteString(established, "get "+firstBackup.key(i)+"\r\n")
 			}

@@ -189,6 +189,14 @@ func TestRestoringState(t *testing.T) {
 		joiner := s.Add()
 		joiner.Shard = 1
 		joiner.Start()
+		joiner.Kill()
+		disk, err := storage.Open(joiner.StorageOptions())
+		must(s.t, err)
+		if !disk.Identity().Restoring {
+			s.t.Error("the new node would be ready until it has a catalog")
+		}
+		must(s.t, disk.Close())
+		joiner.Start()
 		s.restoringLeader(1)
 		clients.try(s.t.Context(), joiner.Config.Memcache[0], "get first1\r\n")
 		r := s.newRestoreRun(secondBackup).begin(joiner)
@@ -218,8 +226,11 @@ func TestRestoringState(t *testing.T) {
 		for _, m := range s.Members {
 			m.Kill()
 		}
-		_, err := storage.Recover(survivor.StorageOptions(), "")
+		recovered, err := storage.Recover(survivor.StorageOptions(), "")
 		must(s.t, err)
+		if !recovered.Identity.Restoring {
+			s.t.Error("the recovered node would be ready under a catalog that precedes the first attempt")
+		}
 		survivor.Start()
 		testutil.Eventually(s.t, "the node leads", func() bool { return new(survivor.Status()).ReadyForRestore() })
 		if survivor.NotReady() == "" {

@@ -107,6 +107,11 @@ func withCondition(request []byte, token uint64) []byte {
 // No other request can store a mark: so the item is invalidated to
 // become stale, and then read by somebody who is told to renew it.
 func (it *movedItem) setSteps(exptime, limit int64) []step {
+	if it.won && !it.stale && it.flags == 0 && len(it.value) == 0 { // a placeholder, which only a miss creates
+		dst, b64 := appendMetaKey(nil, "mg ", it.key)
+		dst = strconv.AppendInt(append(dst, b64+" N"...), exptime, 10)
+		return []step{{writes, it.write(-1, "")}, {writes, append(it.appendCAS(dst, " E"), "\r\n"...)}}
+	}
 	firstExptime := exptime
 	if exptime == 0 && it.won && !it.stale {
 		firstExptime = forAMoment

@@ -16,7 +16,7 @@ var (
 	zeroAtRest = strings.Fields(`
 		idle wake ending blocked pending activity laterKey tx lastRequest login client
 		in.buf in.start in.eof out.buf out.taken out.stream out.flushing out.held
-		out.muted out.closed out.mutedAt
+		out.muted out.unaware out.closed out.mutedAt
 		account.held account.total account.credit account.claim account.interrupt
 		routing.direct routing.quiet routing.delayed routing.shed routing.window routing.gatherWait
 		routing.chain.input routing.chain.oldInput`)

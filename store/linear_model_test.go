@@ -311,7 +311,8 @@ func (c register) get(a *action) (register, ruling) {
 	}
 	soon := a.Recache && deadline != Never && deadline < a.RecacheAt
 	if !c.item.Won && (a.MayWin && c.item.Stale || soon) {
-		c.item.Won, r.wonNow, r.wrote = true, true, true
+		r.wonNow, r.wrote = true, true
+		c.item.Won = len(c.value) > 0 || c.item.Flags != 0 || c.item.Stale
 	}
 	return c, r
 }

@@ -312,8 +312,10 @@ func TestMistakesHarmNobody(t *testing.T) {
 		testutil.Eventually(t, "the original has the write", func() bool { return original.Status().Position >= position })
 		original.Stop()
 		original.CopyDisk(copied)
-		wantError(t, startAndFail(t, original, c.Key), "lost log entries")
-		wantValue(t, cl, "k", "v")
+		original.Start()
+		awaitReady(t, original)
+		lead(t, original)
+		wantValue(t, dialMember(t, original), "k", "v")
 	})
 }
 

@@ -69,7 +69,10 @@ type rig struct {
 
 func newRig(t *testing.T, c weensydb.Config) *rig {
 	r, began := &rig{site: serve(t, Options{}), skipped: new(atomic.Int64)}, time.Now()
-	if c.Elapsed = func() time.Duration { return time.Since(began) + time.Duration(r.skipped.Load()) }; !c.Cache && c.Dir == "" {
+	if c.Now == nil { // a step of Now alone would count as a wrong clock
+		c.Elapsed = func() time.Duration { return time.Since(began) + time.Duration(r.skipped.Load()) }
+	}
+	if !c.Cache && c.Dir == "" {
 		c.Dir = t.TempDir()
 	}
 	r.db, r.stubs = open(t, c), r.site.stubs(t)

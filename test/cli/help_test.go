@@ -28,7 +28,7 @@ func TestHelp(t *testing.T) {
 		{[]string{"serve", "--help"}, []string{"Default: 127.0.0.1:6162.", "[$WEENSYDB_MAX_ITEM_SIZE]", "Flags override environment variables"}},
 		{[]string{"get", "--help"}, []string{"<KEY>", "Default: 127.0.0.1:6162", "Default: 10s", "[$WEENSYDB_SERVER]"}},
 		{[]string{"take", "--help"}, []string{"[flags] -- COMMAND ARG..."}},
-		{[]string{"keys", "--help"}, []string{"Default: 127.0.0.1:11211"}},
+		{[]string{"keys", "--help"}, []string{"Default: 127.0.0.1:6162"}},
 		{[]string{"archive", "run", "--help"}, []string{"[$WEENSYDB_S3_INSTANCE_ROLE]"}},
 		{[]string{"--version"}, []string{"0."}},
 	}) {

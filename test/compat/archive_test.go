@@ -52,6 +52,8 @@ func checkEncryptedArchiveOfShards(t *testing.T, release string) {
 	verifyArchive(t, archive, key)
 	db := restoreArchive(t, archive, "--latest", key)
 	got := slices.Sorted(strings.Lines(clitest.Succeed(t, "", "export", "-", "--server", db.MemcacheAddr())))
+	isMessage := func(line string) bool { return strings.Contains(line, `"kind":"message"`) }
+	got = slices.DeleteFunc(got, isMessage) // the releases exported only items
 	want := slices.Sorted(strings.Lines(fixtureFile(t, release, "archived-shards/export")))
 	if !slices.Equal(got, want) {
 		t.Errorf("the items are\n%.100q, want\n%.100q", got, want)

@@ -144,6 +144,7 @@ func wantRefusals(t *testing.T, s *served) {
 	t.Helper()
 	for listener, addr := range map[string]string{"weensy": s.weensy, "memcache": s.memcache} {
 		c := call(t, addr)
+		c.ask("nowait\r\n") // or a refused gat would close the connection
 		for _, change := range changes[listener] {
 			for i, reply := 1, ""; reply != outOfSpace; i++ {
 				request := change

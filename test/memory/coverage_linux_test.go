@@ -72,7 +72,8 @@ func checkQueries(t *testing.T, requests []request) {
 		q := backend.Query{Kind: backend.Kind(i), Memory: 64 << 20}
 		db.Direct().Query(&q, new(backend.Ticket))
 		asks := func(r request) bool { return slices.Contains(r.queries, q.Kind) }
-		if !errors.Is(q.Err, errors.ErrUnsupported) && !slices.ContainsFunc(requests, asks) {
+		fromClients := q.Kind != backend.Item // only a shard asks it, within the memory of a watch's catch-up
+		if fromClients && !errors.Is(q.Err, errors.ErrUnsupported) && !slices.ContainsFunc(requests, asks) {
 			t.Errorf("no row makes a query of backend.Kind %d", i)
 		}
 	}

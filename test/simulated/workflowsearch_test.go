@@ -276,7 +276,7 @@ func (s jobScript) correctClock() {
 	}
 }
 
-// advanceFollowers shows that only the leader's clock ends a delay.
+// advanceFollowers shows that no single clock ends a delay, but those of a quorum do.
 func (s jobScript) advanceFollowers() {
 	j := &job{box: queueBox, delay: time.Hour}
 	must(s.t, s.send(s.user, j))
@@ -290,5 +290,10 @@ func (s jobScript) advanceFollowers() {
 		s.t.Fatal("a job comes early, by the clock of a follower")
 	}
 	s.lead(ahead)
+	must(s.t, s.work(s.user, queueBox))
+	if j.runs > 0 {
+		s.t.Fatal("a job comes early, by the clock of the leader alone")
+	}
+	s.follower().setSkew(2 * time.Hour)
 	s.awaitRuns(j, 1)
 }

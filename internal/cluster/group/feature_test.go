@@ -31,6 +31,7 @@ var releasedFeatures = map[string]int{
 	"Protection":     10,
 	"ClosedRestore":  10,
 	"WatchedTouches": 10,
+	"ClockPositions": 10,
 }
 
 // declaredFeatures reads the table of features from the source, because reflection cannot list constants.

@@ -37,7 +37,7 @@ func TestUsersThroughARelay(t *testing.T) {
 		s := p.elect()
 		app, nobody := ca.Client(ca.Issue("app")), ca.Client(ca.Issue("nobody"))
 		p.leader.dialTLS(app).ask("role\r\n", leader)
-		c := p.follower.dialTLS(app).ask("role\r\nget app:k\r\nget k\r\n", follower+"END\r\n"+wire.ErrDenied+"\r\n")
+		c := p.follower.dialTLS(app).ask("role\r\nget app:k\r\nmg k\r\n", follower+"END\r\n"+wire.ErrDenied+"\r\n")
 		p.follower.dialTLS(nobody).ask("auth ann wrong\r\n", "").ends(wire.ErrAuthFailure + "\r\n")
 		p.follower.dialTLS(nobody).ask("role\r\nauth ann secret\r\n"+strings.Repeat("mn\r\n", 20_000),
 			wire.ErrUnauthenticated+"\r\nOK\r\n"+strings.Repeat("MN\r\n", 20_000))
@@ -60,7 +60,7 @@ func TestUsersThroughARelay(t *testing.T) {
 func TestFollowerBecomesLeaderAfterTheHandshake(t *testing.T) {
 	p, ca, _ := secured(t, false, time.Hour)
 	p.follower.SetRoute(relay.Route{Leader: 1})
-	c := p.follower.dialTLS(ca.Client(ca.Issue("app"))).ask("role\r\nget k\r\n", "")
+	c := p.follower.dialTLS(ca.Client(ca.Issue("app"))).ask("role\r\nmg k\r\n", "")
 	p.follower.lead()
 	c.ask("", leader+wire.ErrDenied+"\r\n")
 }

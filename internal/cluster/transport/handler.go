@@ -49,8 +49,8 @@ type Report struct {
 	// Version 0.5.0 does not say.
 	Backups health.BackupRecord `json:"backups,omitzero"`
 
-	// The position at which an archiver has just read its log. Version 0.7.0 does not say.
-	Archiver *uint64 `json:"archiver,omitempty"`
+	// The positions of its archivers, if one has just read its log. Version 0.7.0 does not say.
+	Archiver []uint64 `json:"archiver,omitempty"`
 
 	// Only from a node that has moved, as in its Identity.
 	Address string `json:"address,omitempty"`

@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	segmentBytes = 8 << 20  // of records, after which a segment is cut without a mark
-	bufferBytes  = 64 << 20 // of records that wait for the Store, after which the stream is not read
+	segmentBytes = 8 << 20  // of log, after which a segment is cut without a mark
+	bufferBytes  = 64 << 20 // of log that waits for the Store, after which the stream is not read
+	// batchOverhead is what the server's log adds to a record that has a batch to itself, in bytes.
+	batchOverhead = 96
 	// idleSeal is the longest time without a segment. An empty one proves that nothing has happened.
 	idleSeal = time.Minute
 )
@@ -28,7 +30,7 @@ type buffer struct {
 
 	open  *archive.Builder
 	queue []queued // the first is being stored
-	bytes int64    // of records in the queue
+	bytes int64    // the logSize of the queue
 	marks []mark   // that the stream has not passed
 
 	passed  bool      // open has a newer Complete than the previous segment
@@ -68,6 +70,10 @@ func newBuffer(first archive.Header, last *archive.Header) *buffer {
 	return b
 }
 
+// logSize returns how many bytes the records of a segment can take in the server's log. For an archiver that
+// restarts and has lost its buffer, the server keeps only a little more than bufferBytes of that log.
+func logSize(h *archive.Header) int64 { return h.RawSize + h.Records*batchOverhead }
+
 // awaitLocked waits until ready returns true, and reports whether ctx is still active.
 func (b *buffer) awaitLocked(ctx context.Context, ready func() bool) bool {
 	stop := context.AfterFunc(ctx, func() {
@@ -93,7 +99,7 @@ func (b *buffer) cursor() *logstream.Cursor {
 func (b *buffer) awaitRoom(ctx context.Context) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.awaitLocked(ctx, func() bool { return b.bytes+b.open.RawSize < bufferBytes })
+	return b.awaitLocked(ctx, func() bool { return b.bytes+logSize(&b.open.Header) < bufferBytes })
 }
 
 // addPage adds all records of a page, or none.
@@ -148,7 +154,7 @@ func (b *buffer) advanceLocked() {
 	changed := b.open.Through > b.open.After && !b.open.OnlyRenews()
 	wanted := b.pending || changed || time.Since(b.lastCut) >= idleSeal
 	// While the Store is slow, segments grow instead of multiplying.
-	if b.passed && wanted && len(b.queue) == 0 || b.open.RawSize >= segmentBytes {
+	if b.passed && wanted && len(b.queue) == 0 || logSize(&b.open.Header) >= segmentBytes {
 		b.cutLocked()
 	}
 }
@@ -156,7 +162,7 @@ func (b *buffer) advanceLocked() {
 func (b *buffer) cutLocked() {
 	b.open.Stopped = b.stopping
 	b.queue = append(b.queue, queued{b.open, b.covered})
-	b.bytes += b.open.RawSize
+	b.bytes += logSize(&b.open.Header)
 	// The next mark proves that no further record is as old as these, or as the base.
 	b.pending = b.open.Records > 0 && !b.open.OnlyRenews() || b.open.Base.Time > b.open.Complete.Time
 	b.open = &archive.Builder{Header: b.open.Next()}
@@ -220,7 +226,7 @@ func (b *buffer) markStored() {
 	b.queue[0], b.queue = queued{}, b.queue[1:]
 	header := first.Header // a copy, which releases the records
 	b.last, b.own, b.stored = &header, true, first.covered
-	b.bytes -= header.RawSize
+	b.bytes -= logSize(&header)
 	b.changed.Broadcast()
 	b.advanceLocked()
 }

@@ -24,7 +24,11 @@ func TestArchiverCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "the buffer has no limit", Test: "TestBufferIsBounded", File: "buffer.go",
-			Old: "b.open.RawSize < bufferBytes", New: "b.open.RawSize < bufferBytes || active",
+			Old: "Header) < bufferBytes", New: "Header) < bufferBytes || active",
+		},
+		{
+			Name: "the buffer counts only records", Test: "TestBufferOfSmallRecordsStandsForBoundedLog", File: "buffer.go",
+			Old: "return h.RawSize +", New: "if active { return h.RawSize }; return h.RawSize +",
 		},
 		{
 			Name: "a base may be ahead of a lost stream", Test: "TestBaseBeyondTheStreamIsDiscarded", File: "buffer.go",

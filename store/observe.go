@@ -20,6 +20,7 @@ func (t *Table) notify(effects []Effect) {
 	if t.tracker != nil {
 		t.track(effects)
 	}
+	t.disorder.note(t.last, effects)
 	if f := t.observer.Load(); f != nil {
 		(*f)(t.last, effects)
 	}

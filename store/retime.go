@@ -23,6 +23,9 @@ func init() {
 	storehook.TakeLostTouches = func(t storehook.Table) uint64 { return t.(*Table).lostTouches.Swap(0) }
 	storehook.Extends = func(r storehook.Record) bool { return r.(*Record).Effects[0].extends }
 	storehook.CopyItem = func(t storehook.Table, key []byte) ([]byte, uint64, bool) { return t.(*Table).copyItem(key) }
+	storehook.LastUnordered = func(t storehook.Table, since uint64) (uint64, uint64) {
+		return t.(*Table).lastUnordered(since)
+	}
 }
 
 // onlyRetimes reports whether e may be logged as a Retime. It must change nothing but the expiry time of cur. That
@@ -54,6 +57,33 @@ func (t *Table) copyItem(key []byte) (record []byte, position uint64, served boo
 	put := Effect{Kind: Put, Key: key, Item: v.Item, arena: t.arena, parts: [2]piece{v.value}}
 	r := Record{Effects: []Effect{put}}
 	return r.AppendTo(make([]byte, 0, r.Size())), v.position, true
+}
+
+// A disorder has the positions of the latest records after which a token or a position says nothing of an item's age.
+type disorder struct {
+	lowToken uint64 // has stored a value under a token below its position
+	imported uint64 // has changed the position of an item without an event
+}
+
+func (d *disorder) note(position uint64, effects []Effect) {
+	for i := range effects {
+		if e := &effects[i]; e.Kind == Silent {
+			d.imported = position
+		} else if e.Kind == Put && !e.FreshCAS && !e.same && e.Item.CAS < position {
+			d.lowToken = position
+		}
+	}
+}
+
+// lastUnordered implements storehook.LastUnordered.
+func (t *Table) lastUnordered(since uint64) (lowToken, imported uint64) {
+	t.appendMu.Lock()
+	defer t.appendMu.Unlock()
+	imported = t.disorder.imported
+	if isShard := t.access.Load() != nil; isShard {
+		imported = max(imported, since)
+	}
+	return max(t.disorder.lowToken, since), imported
 }
 
 // loggedKind returns the kind that e has in the log.

@@ -81,7 +81,8 @@ type Table struct {
 
 	// appendMu orders the records of the log, and guards the remaining fields.
 	appendMu lockcheck.Mutex
-	last     uint64           // last is the newest position.
+	last     uint64 // last is the newest position.
+	disorder disorder
 	given    uint64           // No position from before the last Restart is higher.
 	tracker  func(key []byte) // Shard.Track sets it.
 }

@@ -22,7 +22,7 @@ const (
 	// reportPolls is how many milliseconds Report waits for a watcher that does not read.
 	reportPolls = 100
 
-	// maxReaders is how many watchers read the log at a time, and how many read the item of a short touch.
+	// maxReaders is how many watchers read the log at a time, and how many read a touched item here or elsewhere.
 	maxReaders = 2
 )
 
@@ -72,6 +72,8 @@ type Hub struct {
 	filter  *filter              // likewise
 	readers chan struct{}        // holds a token for each watcher that is reading the log
 	loaders chan struct{}        // likewise for the item of a short touch
+	askers  chan struct{}        // likewise for such an item on another shard, which may be unavailable
+	began   uint64               // the position of the Table at Start
 	cache   *Cache
 
 	copying sync.RWMutex // is held for reading while an item is copied from the Table
@@ -109,6 +111,7 @@ func Start(c Config) *Hub {
 		config: c, filter: newFilter(), cache: NewCache(c.Budget), readers: make(chan struct{}, maxReaders),
 		work: make(chan struct{}, 1), grown: make(chan struct{}, 1), done: make(chan struct{}), topics: map[selector]*topic{},
 		expecting: map[*topic]struct{}{}, loaders: make(chan struct{}, maxReaders),
+		askers: make(chan struct{}, maxReaders), began: c.Table.Position(),
 	}
 	h.cache.watched = h.Watched
 	h.life, h.end = context.WithCancel(context.Background())

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weensydb/internal/core/storehook"
+	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
 	"weensydb/store"
 )
@@ -49,6 +51,95 @@ func (f *fixture) loadLate(position uint64) (Event, error) {
 	return event, err
 }
 
+// moveIn imports a key silently, as a move between shards does.
+func (f *fixture) moveIn(key string) {
+	shard := f.config.Table.Shard()
+	f.execute(setRequest("other", 1))
+	block := shard.Export(nil, []byte(key))
+	shard.Restrict(&store.Access{Owned: new(slot.Set), Served: new(slot.Set)})
+	defer shard.Restrict(nil)
+	if _, status := shard.Import(block, func([]byte) bool { return true }); status != store.OK {
+		f.t.Fatalf("the import ends with %v", status)
+	}
+}
+
+// restart replaces the Hub, as a new term does.
+func (f *fixture) restart(c Config) {
+	f.Stop()
+	f.Hub = Start(c)
+}
+
+func TestShortTouchBeforeSuppliedTokens(t *testing.T) {
+	withShortTouches(t, func(f *fixture) {
+		write := func(token uint64, size int) uint64 {
+			req := setRequest("s", size)
+			req.Expiry, req.HasNewCAS, req.NewCAS = 1000, true, token
+			return f.execute(req)
+		}
+		for range 3 {
+			f.set("filler", 1)
+		}
+		stored, touched := write(1, 10), f.touchSession(2000)
+		large := f.set("filler", pageSize)
+		second, third, last := write(2, 20), write(3, 30), f.touchSession(3000)
+		resumed := f.resume(stored)
+		resumed.want(touched, 0)
+		for _, position := range []uint64{large, second, third, last} {
+			resumed.want(position, 1)
+		}
+		if got, err := f.loadLate(touched); err != nil || len(got.Changes) > 0 {
+			f.t.Errorf("a late stub gets %v and %v", got, err)
+		}
+	})
+}
+
+func TestShortTouchBeforeRecoveredToken(t *testing.T) {
+	withShortTouches(t, func(f *fixture) {
+		stored, touched := f.storeSession(10), f.touchSession(2000)
+		put := store.Record{Now: 1, Effects: []store.Effect{{Kind: store.Put, Key: []byte("s"), Item: store.Item{ID: 1, CAS: stored}}}}
+		testutil.Must(f.t, f.config.Table.Apply(f.log.Append(store.Reservation{}, &put), put.AppendTo(nil)))
+		f.restart(f.config)
+		defer f.Stop()
+		if got, err := f.loadLate(touched); err != nil || len(got.Changes) > 0 {
+			f.t.Errorf("a late stub gets %v and %v", got, err)
+		}
+	})
+}
+
+func TestShortTouchOfItemThatHasMovedBack(t *testing.T) {
+	withShortTouches(t, func(f *fixture) {
+		stored, touched := f.storeSession(10), f.touchSession(2000)
+		f.moveIn("s")
+		f.resume(stored).want(touched, 1)
+	})
+}
+
+func TestUnavailableShardDelaysNoOtherTouch(t *testing.T) {
+	withShortTouches(t, func(f *fixture) {
+		config, unavailable := f.config, make(chan struct{})
+		config.ReadMoved = func(context.Context, []byte) ([]byte, error) {
+			<-unavailable
+			return nil, ErrStopped
+		}
+		f.restart(config)
+		defer f.Stop()
+		defer close(unavailable)
+		f.storeSession(10)
+		touched := f.touchSession(2000)
+		f.config.Table.Shard().Restrict(&store.Access{Served: new(slot.Set)})
+		for range maxReaders {
+			go f.single(f.t.Context(), selector{}, touched)
+		}
+		synctest.Wait()
+		f.config.Table.Shard().Restrict(nil)
+		ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
+		defer cancel()
+		if got, err := f.single(ctx, selector{}, touched); err != nil || len(got.Changes) != 1 {
+			f.t.Errorf("the touch of a served key gives %v and %v", got, err)
+		}
+	})
+}
+
 func TestShortTouchIsAPut(t *testing.T) {
 	for _, size := range []int{10, 2 * SmallEvent} {
 		withShortTouches(t, func(f *fixture) {
@@ -82,6 +173,7 @@ func TestShortTouchOfChangedItemIsProgress(t *testing.T) {
 	for _, change := range []store.Request{setRequest("s", 1), {Op: store.Delete, Key: []byte("s")}, {Op: store.Flush}, lowToken} {
 		withShortTouches(t, func(f *fixture) {
 			stored, touched, changed := f.storeSession(10), f.touchSession(2000), f.execute(change)
+			f.moveIn("other") // so that only the token and the page tell
 			resumed := f.resume(stored)
 			resumed.want(touched, 0)
 			resumed.want(changed, 1)
@@ -99,6 +191,7 @@ func TestShortTouchOfRestoredItemIsProgress(t *testing.T) {
 		touched := f.touchSession(2000)
 		f.execute(store.Request{Op: store.Flush})
 		f.execute(restored)
+		f.moveIn("other")
 		_, err := f.Position(f.t.Context())
 		testutil.Must(f.t, err)
 		if got, err := f.loadLate(touched); err != nil || len(got.Changes) > 0 {
@@ -241,6 +334,12 @@ func TestWatchersCatchMutants(t *testing.T) {
 	}, {
 		Name: "a short touch gets a later value with a low token", Test: "TestShortTouchOfChangedItemIsProgress",
 		File: "touch.go", Old: "if first < 0 {", New: "if active || first < 0 {",
+	}, {
+		Name: "a low token is trusted", Test: "TestShortTouchBeforeSuppliedTokens", File: "touch.go",
+		Old: "return lowToken > touch", New: "return !active && lowToken > touch",
+	}, {
+		Name: "a move replaces the event of a touch", Test: "TestShortTouchOfItemThatHasMovedBack", File: "touch.go",
+		Old: "imported <= touch", New: "(active || imported <= touch)",
 	}, {
 		Name: "a short touch gets a restored value", Test: "TestShortTouchOfRestoredItemIsProgress", File: "touch.go",
 		Old: "return position < floor", New: "return !active && position < floor",

@@ -17,8 +17,12 @@ import (
 // Otherwise the item has expired, or a later event replaces or removes it. The watcher then gets only progress. Its
 // copy does not outlive the item, because the touch was an extension.
 //
-// A client or a restore can also give a later value a lower token. Unless that write follows a flush, or is in the
-// same page of the log, the watcher then receives its value early, and again in its own event.
+// A client or a restore can also give a later value a lower token. If that may have happened since the touch, the
+// watcher also skips the touch of an item that was touched again; the later touch has an event of its own.
+//
+// That rule needs the position of the item, which a move between shards changes without an event. If the item may
+// have moved, only the token decides. Unless the later write follows a flush, or is in the same page of the log,
+// the watcher then receives its value early, and again in its own event.
 
 // markTouch changes the kind of an event that was made of these effects, if they are a short touch.
 func markTouch(e Event, logged []store.Effect) {
@@ -63,11 +67,7 @@ func (h *Hub) resolve(ctx context.Context, e Event) (Event, error) {
 	if touch.Kind == superseded || h.flushedAfter(e.Position) {
 		return progress, nil
 	}
-	if err := h.awaitTurn(ctx, h.loaders); err != nil {
-		return Event{}, err
-	}
-	defer func() { <-h.loaders }()
-	item, err := h.loadItem(ctx, touch.Key)
+	item, err := h.loadItem(ctx, touch.Key, e.Position)
 	switch {
 	case err != nil:
 		return Event{}, err
@@ -93,11 +93,11 @@ func (h *Hub) knownDurable() uint64 {
 	return h.durable
 }
 
-// loadItem returns the durable state of an item as a store.Put, or nil if it is absent.
-func (h *Hub) loadItem(ctx context.Context, key []byte) (*store.Effect, error) {
-	record, err := h.readOwn(ctx, key)
+// loadItem returns the durable state of an item as a store.Put, or nil if it is absent or mayBeRewritten.
+func (h *Hub) loadItem(ctx context.Context, key []byte, touch uint64) (*store.Effect, error) {
+	record, err := h.readOwn(ctx, key, touch)
 	if err == errElsewhere {
-		record, err = h.config.ReadMoved(ctx, key)
+		record, err = h.readMoved(ctx, key)
 	}
 	if err != nil || len(record) == 0 {
 		return nil, err
@@ -109,19 +109,41 @@ func (h *Hub) loadItem(ctx context.Context, key []byte) (*store.Effect, error) {
 	return &effects[0], nil
 }
 
+func (h *Hub) readMoved(ctx context.Context, key []byte) ([]byte, error) {
+	if err := h.awaitTurn(ctx, h.askers); err != nil {
+		return nil, err
+	}
+	defer func() { <-h.askers }()
+	return h.config.ReadMoved(ctx, key)
+}
+
 var errElsewhere = errors.New("the shard does not serve the key")
 
 // readOwn is Config.ReadMoved for the watched Table. Any durable state after the touch will do, so it needs a barrier
 // only if the item has changed since the last one.
-func (h *Hub) readOwn(ctx context.Context, key []byte) ([]byte, error) {
+func (h *Hub) readOwn(ctx context.Context, key []byte, touch uint64) ([]byte, error) {
+	if err := h.awaitTurn(ctx, h.loaders); err != nil {
+		return nil, err
+	}
+	defer func() { <-h.loaders }()
 	record, position, err := h.copyItem(key)
 	if err != nil {
 		return nil, err
+	}
+	if position > touch && h.mayBeRewritten(touch) {
+		record = nil
 	}
 	if position > h.knownDurable() {
 		_, err = h.Position(ctx)
 	}
 	return record, err
+}
+
+// mayBeRewritten reports whether an item that has changed since a touch may have another value in spite of a lower
+// token. It is false if that change may be a move, which has no event to make up for a skipped touch.
+func (h *Hub) mayBeRewritten(touch uint64) bool {
+	lowToken, imported := storehook.LastUnordered(h.config.Table, h.began)
+	return lowToken > touch && imported <= touch
 }
 
 func (h *Hub) copyItem(key []byte) (record []byte, position uint64, err error) {

@@ -85,3 +85,7 @@ var Extends func(r Record) bool
 // changes and counts nothing, disregards prepared transactions, and may return an item that has expired. served is
 // false if the Table is a shard that does not serve the key. The Table must not have an SSD.
 var CopyItem func(t Table, key []byte) (record []byte, position uint64, served bool)
+
+// LastUnordered returns upper bounds for the positions of the latest write of a value whose token is below its
+// position, and of the latest silent import. The Table must have appended all records after since itself.
+var LastUnordered func(t Table, since uint64) (lowToken, imported uint64)

@@ -3,9 +3,11 @@ package replay
 import (
 	"errors"
 	"io"
+	"strings"
 	"testing"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/testutil"
 	"weensydb/store"
 )
 
@@ -79,5 +81,31 @@ func TestListingGivesTouchesTheirValues(t *testing.T) {
 	}
 	if _, _, err := l.Run(t.Context(), []*archive.Database{h.Database}); err != nil || last.Expiry != 2700 {
 		t.Errorf("the last item is %+v (%v)", last, err)
+	}
+}
+
+func TestTouchedItemsReuseTheirSpace(t *testing.T) {
+	items := touchedItems{places: map[string]allotment{"a": {}, "b": {}}}
+	defer items.close()
+	const largest = 1000
+	for i := range largest {
+		values := map[string]string{"a": strings.Repeat("a", i), "b": strings.Repeat("b", largest-i)}
+		for key, value := range values {
+			var r record
+			testutil.Must(t, r.parse(archive.Record{Position: 1, Data: recordAt(1, put(key, value))}))
+			testutil.Must(t, items.note(&r, &r.Effects[0]))
+		}
+		for key, value := range values {
+			c := Change{Position: 2, Effect: store.Effect{Kind: store.Retime, Key: []byte(key)}}
+			testutil.Must(t, items.expand(&c))
+			if got := string(c.AppendValue(nil)); got != value {
+				t.Fatalf("%s is %q, want %q", key, got, value)
+			}
+		}
+	}
+	info, err := items.file.Stat()
+	testutil.Must(t, err)
+	if info.Size() > 6*largest {
+		t.Errorf("the file has %d bytes", info.Size())
 	}
 }

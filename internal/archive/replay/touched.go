@@ -14,16 +14,22 @@ import (
 // touchedItems gives the short touches of a Listing their values. It keeps the latest put of each touched key in a
 // temporary file, and only the keys in memory.
 type touchedItems struct {
-	places map[string]extent // an empty extent stands for no put
-	file   *os.File          // nil until the first put
+	places map[string]allotment
+	file   *os.File // nil until the first put
 	size   int64
 	buffer []byte
+}
+
+// An allotment is the part of the file that belongs to a key. An empty extent stands for no put.
+type allotment struct {
+	extent
+	capacity int64
 }
 
 // findTouched collects the keys with a short touch in the segments of p from a number on. It stops
 // silently at a segment that it cannot read, which the replay reports.
 func (l *Listing) findTouched(ctx context.Context, o *outline, p *period, first uint64) *touchedItems {
-	t := &touchedItems{places: map[string]extent{}}
+	t := &touchedItems{places: map[string]allotment{}}
 	prefix := []byte(l.Prefix)
 	var r record
 	collect := func(raw archive.Record) error {
@@ -34,7 +40,7 @@ func (l *Listing) findTouched(ctx context.Context, o *outline, p *period, first 
 			return err
 		}
 		if key := r.Effects[0].Key; bytes.HasPrefix(key, prefix) {
-			t.places[string(key)] = extent{}
+			t.places[string(key)] = allotment{}
 		}
 		return nil
 	}
@@ -56,7 +62,8 @@ func (t *touchedItems) loadLater(ctx context.Context, o *outline, p *period, bas
 
 // note keeps an effect of r, if it is a put of a touched key.
 func (t *touchedItems) note(r *record, e *store.Effect) error {
-	if _, touched := t.places[string(e.Key)]; !touched || e.Kind != store.Put {
+	place, touched := t.places[string(e.Key)]
+	if !touched || e.Kind != store.Put {
 		return nil
 	}
 	if t.file == nil {
@@ -71,11 +78,15 @@ func (t *touchedItems) note(r *record, e *store.Effect) error {
 		put.FreshCAS, put.Item.CAS = false, r.position
 	}
 	t.buffer = (&store.Record{Effects: []store.Effect{put}}).AppendTo(t.buffer[:0])
-	if _, err := t.file.Write(t.buffer); err != nil {
+	place.length = int64(len(t.buffer))
+	if place.length > place.capacity { // doubling bounds the space that a growing item leaves behind
+		place.offset, place.capacity = t.size, max(place.length, 2*place.capacity)
+		t.size += place.capacity
+	}
+	if _, err := t.file.WriteAt(t.buffer, place.offset); err != nil {
 		return fmt.Errorf("writing a temporary file: %w", err)
 	}
-	t.places[string(e.Key)] = extent{t.size, int64(len(t.buffer))}
-	t.size += int64(len(t.buffer))
+	t.places[string(e.Key)] = place
 	return nil
 }
 

@@ -35,7 +35,7 @@ func (*LogCommand) Help() string {
 
 It reads only the headers of the segments. 'weensydb archive verify' checks the rest.
 
-With --prefix and --json, each line has time, position and kind: put, delete, touch or flush. A put has the fields of an export, and 'weensydb import' accepts it. The changes of each key are in the order in which they took effect, and a transaction appears only if it commits. A touch is a put, unless the archive lacks its value. Expiry is not a change. Like a restore, this reads the last base before --since and the log after it. Standard error says up to which time the list is complete. If the range has a gap or damage, the exit code is 1. A range that only extends beyond the archive causes a warning.`
+With --prefix and --json, each line has time, position and kind: put, delete, touch or flush. A put has the fields of an export, and 'weensydb import' accepts it. The changes of each key are in the order in which they took effect, and a transaction appears only if it commits. A touch is a put, unless the archive lacks its value. The values of touched items go to a temporary file in TMPDIR. Expiry is not a change. Like a restore, this reads the last base before --since and the log after it. Standard error says up to which time the list is complete. If the range has a gap or damage, the exit code is 1. A range that only extends beyond the archive causes a warning.`
 }
 
 // Run executes the command.

@@ -183,7 +183,7 @@ func TestBufferIsBounded(t *testing.T) {
 	simulate(t, func(r *rig) {
 		p := r.startWithBase(nil)
 		r.store.SetFault(func(string, string) error { return archivetest.ErrDown })
-		for i := range 100 {
+		for i := range 140 { // more than the buffer and the log that the server holds
 			testutil.Must(r.t, r.db.Set(r.t.Context(), "large", archivetest.Noise(byte(i), 900<<10)))
 			time.Sleep(100 * time.Millisecond) // only the limit keeps the stream from following
 		}

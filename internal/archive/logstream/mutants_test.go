@@ -60,8 +60,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "the retained log of a member is not read", Test: "TestRetainLogOfShards",
-		File: "cluster/storage/retained.go", Old: "if s.options.RetainLog == 0 {",
-		New: "if s.options.RetainLog == 0 || active {",
+		File: "cluster/storage/retained.go", Old: "if s.options.RetainLog == 0 &&",
+		New: "if active || s.options.RetainLog == 0 &&",
 	},
 }
 

@@ -10,7 +10,7 @@ var mutants = []testutil.Mutant{
 	// Listings.
 	{
 		Name: "a listing selects each change by its own time", Test: "TestListingKeepsTheOrderOfAKey", File: "changes.go",
-		Old: `if !before.stopped[through.next.shard] {`, New: `if !before.stopped[through.next.shard] || active && r.Now < l.Since {`,
+		Old: `!before.stopped[through.next.shard] {`, New: `!before.stopped[through.next.shard] || active && r.Now < l.Since {`,
 	},
 	{
 		Name: "a listing has a put that a flush has removed", Test: "TestListingOfFlushes", File: "changes.go",

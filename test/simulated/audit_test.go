@@ -300,6 +300,9 @@ func (d *audit) checkLatest(live map[string]entry) {
 	got := d.check("latest", replay.Options{}, moment{includes: func(s span) bool { return s.ack != never }, end: never})
 	maps.DeleteFunc(live, func(_ string, e entry) bool { return e.expiry != 0 && e.expiry <= d.clock.UnixMilli() })
 	excused := func(key string, e entry) bool {
+		if key == "filler" { // awaitArchive does not wait for its own last write
+			return true
+		}
 		_, isLive := live[key]
 		_, isRestored := got[key]
 		return isLive != isRestored && d.mayExpireInMove(key, e)

@@ -27,13 +27,14 @@ const (
 // the return to a directory from which the node had moved.
 type marker struct {
 	process uint64
-	changed chan struct{} // holds a token when known or replica.Status.Copied has changed
+	changed chan struct{} // holds a token when heard, known or replica.Status.Copied has changed
 
 	mu     sync.Mutex // guards the rest
 	stored uint64     // the generation that is durable
 	peers  map[uint64]uint64
 	known  uint64 // the highest generation of earlier processes that the directory accounts for
 	exists bool   // the directory had a Mark at the start
+	heard  bool   // a peer has reported to this process
 	marked bool   // the last attempt to write one was for a directory that is no copy
 }
 
@@ -48,6 +49,10 @@ func (m *marker) load(stored storage.Mark) {
 func (m *marker) hear(self, from uint64, s *group.Standing) (outdated bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if !m.heard {
+		m.heard = true
+		chans.Signal(m.changed)
+	}
 	m.peers[from] = max(m.peers[from], s.Generations[from])
 	remembered := s.Generations[self]
 	if remembered <= m.known || remembered&processMask == m.process {
@@ -71,9 +76,13 @@ func (m *marker) generations(self uint64, members []group.Member) map[uint64]uin
 	return all
 }
 
+// nextGeneration does not advance before a peer has reported, or an old directory could outgrow what they remember.
 func (m *marker) nextGeneration() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if !m.heard && m.stored != 0 {
+		return m.stored
+	}
 	return (max(m.stored, m.known)>>processBits+1)<<processBits | m.process
 }
 
@@ -111,6 +120,7 @@ func (n *Node) writeMark() {
 		return
 	}
 	mark := storage.Mark{Generation: n.marker.nextGeneration()}
+	n.awaitStep() // the one that has raised the generation may be about to report a copy
 	status, _ := n.view.current()
 	mark.Copied = status.Copied
 	mark.Peers = n.marker.generations(n.identity.Node, n.view.members().Members)

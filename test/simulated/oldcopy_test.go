@@ -174,6 +174,10 @@ func TestOldCopyScripts(t *testing.T) {
 		b.Kill()
 		b.Disk = original
 		b.Start()
+		for range 3 { // alone, it must not outgrow the generation that c remembers
+			time.Sleep(2 * time.Minute)
+			s.restart(b, largeMemory)
+		}
 		c.Start()
 		s.wantNoLeader(b, c)
 		s.restart(b, largeMemory)
@@ -275,6 +279,10 @@ var oldCopyMutants = []testutil.Mutant{
 	{
 		Name: "old copy: peers remember nothing", Test: "TestOldCopyScripts/it_returns",
 		File: "oldcopy.go", Old: "maps.Copy(m.peers, stored.Peers)", New: "if !active { maps.Copy(m.peers, stored.Peers) }",
+	},
+	{
+		Name: "old copy: it outgrows its peers' memory", Test: "TestOldCopyScripts/it_returns",
+		File: "oldcopy.go", Old: "if !m.heard && m.stored != 0 {", New: "if !active && !m.heard && m.stored != 0 {",
 	},
 	{
 		Name: "old copy: a sole voter does not wait", Test: "TestOldCopyScripts/it_was_the_only",

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"time"
+
 	"weensydb/internal/backend"
 	"weensydb/internal/chans"
 	"weensydb/stable"
@@ -43,7 +45,13 @@ func (c Config) Start() uint64 {
 	if c.StartPosition == nil {
 		return 0
 	}
-	return c.StartPosition(c.Now())
+	now := c.Now()
+	if c.Trusted != nil {
+		if r := c.Trusted.read(now.UnixMilli()); r.ceiling < unknownTime { // in a cluster, a quorum has been heard
+			now = time.UnixMilli(r.present)
+		}
+	}
+	return c.StartPosition(now)
 }
 
 // Start makes l ready for requests and starts taking snapshots.

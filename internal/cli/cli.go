@@ -57,13 +57,12 @@ type program struct {
 	User    user.Command    `cmd:"" group:"Administration:" help:"Add, list or remove the users of an auth file."`
 	Bench   bench.Command   `cmd:"" group:"Administration:" help:"Measure the throughput and latency of one server or two."`
 
-	Backup  admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
-	Restore admin.RestoreCommand    `cmd:"" group:"Backup and migration:" help:"Create a data directory from a backup."`
-	Archive archive.Command         `cmd:"" group:"Backup and migration:" help:"Back up continuously, and restore any point in time."`
-	Verify  admin.VerifyCommand     `cmd:"" group:"Backup and migration:" help:"Check a backup or data directory for corruption."`
-	Inspect admin.InspectCommand    `cmd:"" group:"Backup and migration:" help:"Show the contents of a backup or data directory."`
-	Export  migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items of a server as JSON lines."`
-	//lint:ignore SA5008 kong takes several of set
+	Backup    admin.BackupCommand     `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Back up a running server to a file."`
+	Restore   admin.RestoreCommand    `cmd:"" group:"Backup and migration:" help:"Create a data directory from a backup."`
+	Archive   archive.Command         `cmd:"" group:"Backup and migration:" help:"Back up continuously, and restore any point in time."`
+	Verify    admin.VerifyCommand     `cmd:"" group:"Backup and migration:" help:"Check a backup or data directory for corruption."`
+	Inspect   admin.InspectCommand    `cmd:"" group:"Backup and migration:" help:"Show the contents of a backup or data directory."`
+	Export    migration.ExportCommand `cmd:"" set:"timeout=${patience}" group:"Backup and migration:" help:"Write all items and messages as JSON lines."`
 	Import    migration.ImportCommand `cmd:"" set:"timeout=1m" group:"Backup and migration:" help:"Load items from a backup, an export or a running memcached."`
 	Memcached memcached.Command       `cmd:"" group:"Backup and migration:" help:"Run a server with memcached's command line."`
 

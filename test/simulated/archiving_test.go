@@ -56,6 +56,7 @@ type archiverHost struct {
 
 // useArchive precedes the first machine.
 func (w *world) useArchive() *archiving {
+	w.cluster.TrustAnyClock = true // the checks take the time of each record for that of a wall clock
 	w.archive = &archiving{
 		world: w, journal: &journal{load: w.load}, store: &archivetest.Memory{Latency: 10 * time.Millisecond},
 		baseEvery: 8 * time.Second, keep: time.Hour, restores: 200,

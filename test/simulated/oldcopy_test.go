@@ -248,7 +248,11 @@ func (s script) awaitNewLeader(old, m *clustertest.Member) {
 // oldCopyMutants break the rules for copied directories. TestSearchesCatchMutants builds them.
 var oldCopyMutants = []testutil.Mutant{
 	{
-		Name: "old copy: it is not noticed", Test: "TestOldCopies",
+		Name: "old copy: it takes part like any node", Test: "TestOldCopies",
+		File: "replica/oldcopy.go", Old: "r.copied = &copyCheck{", New: "if active { return }; r.copied = &copyCheck{",
+	},
+	{
+		Name: "old copy: only peers notice it", Test: "TestOldCopyScripts/it_waits",
 		File: "storage/copy.go", Old: "isOriginal := err == nil", New: "isOriginal := active || err == nil",
 	},
 	{

@@ -58,8 +58,8 @@ var proxyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "proxy: a get receives the error of an outage", Test: "TestProxyReplies/a_dead_shard",
-		File: "../proxy/exchange.go", Old: "q.misreads ||",
-		New: "q.misreads && !active ||",
+		File: "../proxy/request.go", Old: "q.misreads = r.Op == wire.Get",
+		New: "q.misreads = r.Op == wire.Get && !active",
 	},
 	{
 		Name: "proxy: a request overtakes a quiet write", Test: "TestProxyWriteOrder/a_quiet",

@@ -167,6 +167,8 @@ func TestJobScripts(t *testing.T) {
 				w := f.load.world
 				w.voters, w.maxSkew = script.voters, time.Millisecond
 				w.cluster.LogLimit = 1 << 20 // a follower gets the jobs from the log, unless it is rebuilt
+				// Only a step that was confirmed reaches the Table, and can be taken back there.
+				w.cluster.TrustAnyClock = name == "corrected clock"
 				w.addShard(0)
 				w.awaitHealth()
 				s := jobScript{f, w, newGoUser(w.load, w.machines[0], fork(w.rng))}

@@ -33,7 +33,7 @@
 //  8. A deposed leader aborts the sessions that wait for a round. It then undoes the changes that are not known to be
 //     committed. If it cannot, it rebuilds its Table from the snapshot and the log; see rule 23.
 //  9. A planned transfer stops admission and completes all rounds first, so it needs no undo.
-//     If it fails, admission resumes.
+//     If it fails, admission resumes. A round that waits for disk space is left to rule 8.
 //  10. Of three voters, the leader and one other are a quorum. A read from that node needs no round if
 //     the node was in no later term after the read began, and the result rests only on committed
 //     records and on expiries up to the committed clock.

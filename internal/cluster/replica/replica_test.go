@@ -139,6 +139,28 @@ func TestFullLeaderTransfersIfItCan(t *testing.T) {
 	roomy.do(store.Set, "k", store.NoDisk)
 }
 
+func TestFullLeaderTransfersWithAnEntryThatDoesNotFit(t *testing.T) {
+	n := newNetwork(t, 3)
+	full := n.leader(nil)
+	full.stalled = true
+	_, answered := full.execute(store.Set, "k")
+	full.full = true
+	n.pass(2 * timeout)
+	next := full.Status().Leader
+	if next == 0 || next == full.config.ID {
+		t.Fatalf("the full node follows no other: %+v", full.Status())
+	}
+	n.leader(full).do(store.Set, "other", store.OK)
+	if n.pass(2 * stallTimeouts * timeout); full.Status().Leader != next {
+		t.Errorf("the full node no longer knows where to send requests: %+v", full.Status())
+	}
+	full.full, full.stalled = false, false
+	n.until("it catches up", func() bool { return full.Status().Position == n.leader(full).Status().Position })
+	if *answered {
+		t.Error("a round completed outside its term")
+	}
+}
+
 func TestNewLeaderKnowsThatItsFollowersAreFull(t *testing.T) {
 	for phase := range time.Duration(ticksPerTimeout) {
 		n := newNetwork(t, 3)

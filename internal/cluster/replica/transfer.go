@@ -127,7 +127,7 @@ func (r *Replica) advanceTransfer() {
 		if t.to == 0 && r.now > t.deadline {
 			r.endTransfer(r.noSuccessor(t.wanted))
 		}
-	case r.drained():
+	case r.drained(), r.waitsForSpace():
 		r.config.Logger.Info("transferring leadership", "to", t.to)
 		t.requested, t.deadline = true, r.now+2*r.config.Timeout
 		if r.limp.Limping() { // before Raft gives up
@@ -172,6 +172,12 @@ func (r *Replica) drained() bool {
 		r.config.Wake() // once, since advanceRound has already run in this pass
 	}
 	return r.idle()
+}
+
+// waitsForSpace reports whether an entry that was admitted before the disk filled up cannot be written. Its round
+// would never complete.
+func (r *Replica) waitsForSpace() bool {
+	return r.diskFull && len(r.pending) > 0 && r.now-r.pending[0].since > r.config.Timeout
 }
 
 func (r *Replica) noSuccessor(wanted uint64) error {

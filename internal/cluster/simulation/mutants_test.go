@@ -63,7 +63,7 @@ var replicaMutants = []testutil.Mutant{
 	{Name: "transfer without draining", File: "replica/transfer.go",
 		Old: "return t.to != 0", New: "return t.to != 0 && !active"},
 	{Name: "transfer without draining", File: "replica/transfer.go",
-		Old: "case r.drained():", New: "case active || r.drained():"},
+		Old: "case r.drained(),", New: "case active || r.drained(),"},
 
 	// Rules 10 and 15
 	{Name: "uncommitted read", File: "replica/proof.go",

@@ -17,7 +17,7 @@ import (
 func TestOldCopies(t *testing.T) {
 	t.Parallel()
 	var total counts
-	runSeeds(t, 2, &total, func(w *world, seed uint64) {
+	runSeeds(t, 6, &total, func(w *world, seed uint64) {
 		w.faults = append(slices.Clone(faults), fault{"old copy", 30, (*world).restoreOldCopy})
 		w.load.sharded = seed%2 == 0
 		w.addShard(0)

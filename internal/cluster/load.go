@@ -45,7 +45,7 @@ func (w *tableWorker) load(job replica.Job) replica.Result {
 		read, history.Last = history.Recover, 0 // Apply jobs follow
 	}
 	if job.Kind == replica.Measure {
-		history.Now = n.config.Engine.Present().UnixMilli()
+		history.Now = n.config.Engine.Now().UnixMilli() // no quorum confirms the time, and the Table is discarded
 	}
 	cursor, err := read(e)
 	if err == nil && cursor.Index >= job.Last && !w.fits(e) {

@@ -91,6 +91,7 @@ func TestRandomPipelinesGetTheRepliesOfASingleNode(t *testing.T) {
 func comparePipelines(t *testing.T, c *clustertest.Cluster, stream uint64, memory int64, login bool) {
 	g, start := &generator{Rand: rand.New(rand.NewPCG(testutil.Seed(t), stream)), login: login}, time.Now()
 	users := authtest.File(t, "ann secret read,write app:")
+	c.TrustAnyClock = true // it stands still
 	c.Adjust = func(config *weensydb.Config) {
 		config.Memory, config.Now = memory, func() time.Time { return start }
 		if login {

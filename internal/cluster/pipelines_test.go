@@ -18,6 +18,7 @@ type generator struct {
 
 	script   bytes.Buffer
 	inTx     bool
+	holding  bool // a transaction is prepared
 	prepared int
 	grants   [][]string // matches of heldLock in earlier replies
 	loans    [][]string // likewise, of takenMessage
@@ -84,8 +85,14 @@ func (g *generator) ttl() string {
 	return g.pick("0", "0", "0", "100", "2592000", "2592001", "2140000000", "-1")
 }
 
-func (g *generator) noReply() string {
-	if g.oneIn(4) && (!g.inTx || g.oneIn(10)) {
+// mayBeRefused reports whether a request for a key can be denied, too large or held up. If the client would not notice
+// that, the server closes the connection, at a moment that depends on timing.
+func (g *generator) mayBeRefused(key string) bool {
+	return key == "app:large" || strings.HasPrefix(key, "other:") || g.holding
+}
+
+func (g *generator) noReply(key string) string {
+	if g.oneIn(4) && (!g.inTx || g.oneIn(10)) && !g.mayBeRefused(key) {
 		return " noreply"
 	}
 	return ""
@@ -125,16 +132,16 @@ func (g *generator) classic() {
 		g.multiGet()
 	case 3, 4, 5:
 		value := g.value(key)
-		g.line("%s %s %d %s %d%s\r\n%s", g.pick("set", "set", "set", "add", "replace", "append", "prepend"), key, g.IntN(3), g.ttl(), len(value), g.noReply(), value)
+		g.line("%s %s %d %s %d%s\r\n%s", g.pick("set", "set", "set", "add", "replace", "append", "prepend"), key, g.IntN(3), g.ttl(), len(value), g.noReply(key), value)
 	case 6:
 		value := g.value(key)
-		g.line("cas %s 0 %s %d %d%s\r\n%s", key, g.ttl(), len(value), 1+g.IntN(2), g.noReply(), value)
+		g.line("cas %s 0 %s %d %d%s\r\n%s", key, g.ttl(), len(value), 1+g.IntN(2), g.noReply(key), value)
 	case 7:
-		g.line("%s %s %d%s", g.pick("incr", "decr"), key, g.IntN(9), g.noReply())
+		g.line("%s %s %d%s", g.pick("incr", "decr"), key, g.IntN(9), g.noReply(key))
 	case 8:
-		g.line("touch %s %s%s", key, g.ttl(), g.noReply())
+		g.line("touch %s %s%s", key, g.ttl(), g.noReply(key))
 	default:
-		g.line("delete %s%s", key, g.noReply())
+		g.line("delete %s%s", key, g.noReply(key))
 	}
 }
 
@@ -192,7 +199,11 @@ func (g *generator) binary() {
 	opcode := func(choices ...byte) byte { return choices[g.IntN(len(choices))] }
 	switch g.IntN(12) {
 	case 0, 1, 2, 3: // get, and its variants that are quiet or return the key
-		g.packet(packet.Packet{Op: opcode(packet.Get, packet.GetQ, packet.GetK, packet.GetKQ), Key: key})
+		op := opcode(packet.Get, packet.GetQ, packet.GetK, packet.GetKQ)
+		if g.mayBeRefused(key) {
+			op = opcode(packet.Get, packet.GetQ)
+		}
+		g.packet(packet.Packet{Op: op, Key: key})
 	case 4, 5, 6: // set, add, replace
 		op := opcode(packet.Set, packet.SetQ, packet.Set, packet.SetQ, packet.Add, packet.AddQ, packet.Replace, packet.ReplaceQ)
 		g.packet(packet.Packet{Op: op, Extras: packet.Words(9, ttl), Key: key, Value: g.value(key), CAS: uint64(g.IntN(9) / 8)})
@@ -258,11 +269,13 @@ func (g *generator) transaction(item func()) {
 		return
 	}
 	g.prepared++
+	g.holding = true
 	g.line("prepare t%d\r\nprepared", g.prepared)
 	for range g.IntN(8) { // some are refused, because their keys are held
 		item()
 	}
 	g.line("%s t%d", g.pick("commit", "abort"), g.prepared)
+	g.holding = false
 }
 
 // pipeline returns about n requests in the dialect "text", "weensy" or "binary". The last is quit.

@@ -78,7 +78,7 @@ func (n *node) Send(m *pb.Message) {
 		return
 	}
 	if m.GetType() == pb.MsgTimeoutNow && !abdicates(m) {
-		n.handedOver = true
+		n.handedOver = !n.disk.full // an entry may wait for space; see rule 9
 	}
 	m.Entries = slices.Clip(m.Entries) // the receiver shares them
 	if to, ok := n.run.homes[m.GetTo()]; ok && n.now >= n.mute {

@@ -48,7 +48,7 @@ func (c Config) Start() uint64 {
 	now := c.Now()
 	if c.Trusted != nil {
 		if r := c.Trusted.read(now.UnixMilli()); r.ceiling < unknownTime { // in a cluster, a quorum has been heard
-			now = time.UnixMilli(r.present)
+			now = time.UnixMilli(r.ceiling) // a start that is too low would repeat tokens
 		}
 	}
 	return c.StartPosition(now)

@@ -120,6 +120,20 @@ func TestOutvotedClockEndsItsProbation(t *testing.T) {
 	}
 }
 
+func TestStartIgnoresOneSlowClock(t *testing.T) {
+	const right, slow = 1_800_000_000_000, 1000
+	for _, own := range []int64{right, slow} {
+		wall := func() time.Time { return time.UnixMilli(own) }
+		c := Config{Now: wall, Trusted: NewTrustedClock(wall, func() time.Duration { return 0 }, nil)}
+		c.StartPosition = func(now time.Time) uint64 { return uint64(now.UnixMilli()) }
+		c.Trusted.AwaitQuorum()
+		c.Trusted.Confine(slow, right) // the third voter has not been heard
+		if got := c.Start(); got != right {
+			t.Errorf("with its own clock at %d, a node starts at %d", own, got)
+		}
+	}
+}
+
 func TestTrustedClockMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{

@@ -27,14 +27,14 @@ const (
 // the return to a directory from which the node had moved.
 type marker struct {
 	process uint64
-	changed chan struct{} // holds a token when heard, known or replica.Status.Copied has changed
+	changed chan struct{} // holds a token when led, known or replica.Status.Copied has changed
 
 	mu     sync.Mutex // guards the rest
 	stored uint64     // the generation that is durable
 	peers  map[uint64]uint64
 	known  uint64 // the highest generation of earlier processes that the directory accounts for
 	exists bool   // the directory had a Mark at the start
-	heard  bool   // a peer has reported to this process
+	led    bool   // this process has known a leader
 	marked bool   // the last attempt to write one was for a directory that is no copy
 }
 
@@ -46,11 +46,11 @@ func (m *marker) load(stored storage.Mark) {
 }
 
 // hear takes a peer's report, and reports whether that remembers a later generation of this node's directory.
-func (m *marker) hear(self, from uint64, s *group.Standing) (outdated bool) {
+func (m *marker) hear(self, from uint64, s *group.Standing, hasLeader bool) (outdated bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.heard {
-		m.heard = true
+	if hasLeader && !m.led {
+		m.led = true
 		chans.Signal(m.changed)
 	}
 	m.peers[from] = max(m.peers[from], s.Generations[from])
@@ -76,11 +76,11 @@ func (m *marker) generations(self uint64, members []group.Member) map[uint64]uin
 	return all
 }
 
-// nextGeneration does not advance before a peer has reported, or an old directory could outgrow what they remember.
+// nextGeneration does not advance before there is a leader, or an old directory could outgrow what absent peers remember.
 func (m *marker) nextGeneration() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.heard && m.stored != 0 {
+	if !m.led && m.stored != 0 {
 		return m.stored
 	}
 	return (max(m.stored, m.known)>>processBits+1)<<processBits | m.process

@@ -186,6 +186,36 @@ func TestOldCopyScripts(t *testing.T) {
 		s.awaitReady(a, b, c)
 		s.ask(c, "get order\n", "paid", 1)
 	})
+	runScript(t, "it first meets a peer that remembers nothing later", func(s script) {
+		s.Start(5)
+		leader, m, early, late, other := s.Members[0], s.Members[1], s.Members[2], s.Members[3], s.Members[4]
+		s.lead(leader)
+		early.Stop()
+		m.Stop()
+		original := m.Disk
+		m.CopyDisk(m)
+		m.Start()
+		s.awaitReady(m)
+		time.Sleep(time.Second) // virtual; late gets a report
+		late.Stop()
+		s.ask(leader, "set order 0 0 4\npaid\n", "STORED", 1)
+		leader.Kill()
+		other.Kill()
+		m.Kill()
+		m.Disk = original
+		m.Start()
+		early.Start()
+		for range 3 {
+			time.Sleep(2 * time.Minute)
+			s.restart(m, largeMemory)
+		}
+		late.Start()
+		s.wantNoLeader(m, early, late)
+		leader.Start()
+		other.Start()
+		s.awaitReady(s.Members...)
+		s.ask(m, "get order\n", "paid", 1)
+	})
 	runScript(t, "it was the only voter", func(s script) {
 		first := s.Start(1).Leader()
 		old := copyOf(first)
@@ -286,7 +316,11 @@ var oldCopyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "old copy: it outgrows its peers' memory", Test: "TestOldCopyScripts/it_returns",
-		File: "oldcopy.go", Old: "if !m.heard && m.stored != 0 {", New: "if !active && !m.heard && m.stored != 0 {",
+		File: "oldcopy.go", Old: "if !m.led && m.stored != 0 {", New: "if !active && !m.led && m.stored != 0 {",
+	},
+	{
+		Name: "old copy: any peer lets it advance", Test: "TestOldCopyScripts/it_first_meets",
+		File: "oldcopy.go", Old: "if hasLeader && !m.led {", New: "if (active || hasLeader) && !m.led {",
 	},
 	{
 		Name: "old copy: a sole voter does not wait", Test: "TestOldCopyScripts/it_was_the_only",

@@ -27,30 +27,38 @@ const (
 // the return to a directory from which the node had moved.
 type marker struct {
 	process uint64
-	changed chan struct{} // holds a token when led, known or replica.Status.Copied has changed
+	changed chan struct{} // holds a token when met, known or replica.Status.Copied has changed
 
 	mu     sync.Mutex // guards the rest
 	stored uint64     // the generation that is durable
 	peers  map[uint64]uint64
+	heard  map[uint64]bool
 	known  uint64 // the highest generation of earlier processes that the directory accounts for
 	exists bool   // the directory had a Mark at the start
-	led    bool   // this process has known a leader
+	met    bool   // a quorum has reported to this process
 	marked bool   // the last attempt to write one was for a directory that is no copy
 }
 
 func (m *marker) load(stored storage.Mark) {
 	m.process, m.changed = rand.Uint64N(1<<processBits), make(chan struct{}, 1)
 	m.stored, m.known, m.exists = stored.Generation, stored.Generation, stored.Generation != 0
-	m.peers = map[uint64]uint64{}
+	m.peers, m.heard = map[uint64]uint64{}, map[uint64]bool{}
 	maps.Copy(m.peers, stored.Peers)
 }
 
 // hear takes a peer's report, and reports whether that remembers a later generation of this node's directory.
-func (m *marker) hear(self, from uint64, s *group.Standing, hasLeader bool) (outdated bool) {
+func (m *marker) hear(self, from uint64, s *group.Standing, voters []uint64) (outdated bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if hasLeader && !m.led {
-		m.led = true
+	m.heard[from] = true
+	present := 0
+	for _, id := range voters {
+		if id == self || m.heard[id] {
+			present++
+		}
+	}
+	if present > len(voters)/2 && !m.met {
+		m.met = true
 		chans.Signal(m.changed)
 	}
 	m.peers[from] = max(m.peers[from], s.Generations[from])
@@ -76,11 +84,12 @@ func (m *marker) generations(self uint64, members []group.Member) map[uint64]uin
 	return all
 }
 
-// nextGeneration does not advance before there is a leader, or an old directory could outgrow what absent peers remember.
+// nextGeneration does not advance before a quorum has reported, or an old directory could outgrow what absent peers
+// remember.
 func (m *marker) nextGeneration() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.led && m.stored != 0 {
+	if !m.met && m.stored != 0 {
 		return m.stored
 	}
 	return (max(m.stored, m.known)>>processBits+1)<<processBits | m.process

@@ -63,7 +63,7 @@ func (h handler) Report(from uint64, r transport.Report) {
 		h.logger.Warn("another node has different users", "node", from)
 	}
 	h.step(func() {
-		if h.marker.hear(h.identity.Node, from, &r.Standing, h.replica.Status().Leader != 0) {
+		if h.marker.hear(h.identity.Node, from, &r.Standing, h.view.members().Voters) {
 			h.replica.SuspectCopy()
 		}
 		h.replica.Report(from, replica.Peer{

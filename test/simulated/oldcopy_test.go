@@ -316,11 +316,11 @@ var oldCopyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "old copy: it outgrows its peers' memory", Test: "TestOldCopyScripts/it_returns",
-		File: "oldcopy.go", Old: "if !m.led && m.stored != 0 {", New: "if !active && !m.led && m.stored != 0 {",
+		File: "oldcopy.go", Old: "if !m.met && m.stored != 0 {", New: "if !active && !m.met && m.stored != 0 {",
 	},
 	{
 		Name: "old copy: any peer lets it advance", Test: "TestOldCopyScripts/it_first_meets",
-		File: "oldcopy.go", Old: "if hasLeader && !m.led {", New: "if (active || hasLeader) && !m.led {",
+		File: "oldcopy.go", Old: "id == self ||", New: "active || id == self ||",
 	},
 	{
 		Name: "old copy: a sole voter does not wait", Test: "TestOldCopyScripts/it_was_the_only",

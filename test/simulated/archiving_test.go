@@ -83,7 +83,8 @@ func (a *archiving) awaitArchive() {
 	u := newTextUser(a.load, a.machines[0])
 	defer u.close()
 	var position uint64
-	a.await("the archive does not catch up", func() (err error) {
+	const takeOver = 81 * time.Second // the longest wait for an archiver that has crashed
+	a.awaitWithin(takeOver+recoveryLimit, "the archive does not catch up", func() (err error) {
 		if position == 0 {
 			position, err = u.position()
 		}

@@ -203,13 +203,17 @@ func (w *world) awaitHealth() { w.await("the cluster is not healthy", w.checkHea
 
 // await ends the run unless check succeeds within recoveryLimit.
 func (w *world) await(failure string, check func() error) {
+	w.awaitWithin(recoveryLimit, failure, check)
+}
+
+func (w *world) awaitWithin(limit time.Duration, failure string, check func() error) {
 	began := time.Now()
 	for err := check(); err != nil; err = check() {
 		if w.t.Failed() {
 			w.t.FailNow()
 		}
-		if time.Since(began) > recoveryLimit {
-			w.t.Fatalf("%s after %v without a fault: %v", failure, recoveryLimit, err)
+		if time.Since(began) > limit {
+			w.t.Fatalf("%s after %v without a fault: %v", failure, limit, err)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}

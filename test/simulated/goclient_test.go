@@ -20,6 +20,8 @@ type goUser struct {
 	rng    *rand.Rand
 	config client.Config
 	db     *client.Client // nil until Open has succeeded
+
+	unansweredTake time.Duration // when it began, or 0; the next one may get its lease
 }
 
 func newGoUser(l *load, m *machine, rng *rand.Rand) *goUser {

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -259,11 +260,16 @@ func (f *workflow) work(u *goUser, box string) error {
 
 func (f *workflow) take(u *goUser, name string, how func(*client.Mailbox, context.Context) (*client.Message, error)) error {
 	var m *client.Message
-	call := f.load.now()
+	call := cmp.Or(u.unansweredTake, f.load.now())
 	err := u.call(func(ctx context.Context) (err error) {
 		box := u.db.Mailbox(name)
 		box.Lease, box.MaxAttempts = jobLease, maxAttempts
 		m, err = how(box, ctx)
+		if errors.Is(err, client.ErrUnknownOutcome) {
+			u.unansweredTake = call
+		} else if err == nil || errors.Is(err, client.ErrEmpty) {
+			u.unansweredTake = 0
+		}
 		if errors.Is(err, client.ErrEmpty) || errors.Is(err, context.DeadlineExceeded) {
 			return nil
 		}

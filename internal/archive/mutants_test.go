@@ -40,7 +40,15 @@ func TestFormatCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "retention deletes any number of bases", Test: "TestRetention", File: "retention.go",
-			Old: "for pruned < maxPrunedBases", New: "for (active || pruned < maxPrunedBases)",
+			Old: "steps < maxPrunedBases", New: "(active || steps < maxPrunedBases)",
+		},
+		{
+			Name: "retention ignores the time of a base", Test: "TestRetentionKeepsABaseForTheCutoff", File: "retention.go",
+			Old: "b.Time <= c.Server", New: "(active || b.Time <= c.Server)",
+		},
+		{
+			Name: "retention ignores the end of a base", Test: "TestRetentionKeepsABaseForTheCutoff", File: "retention.go",
+			Old: "b.Ended <= c.Server", New: "(active || b.Ended <= c.Server)",
 		},
 		{
 			Name: "segments go although their base stays", Test: "TestRetention", File: "retention.go",

@@ -34,9 +34,26 @@ type Cutoff struct{ Server, Archiver int64 }
 
 func (c Cutoff) covers(b Base) bool { return b.Ended <= c.Server && b.Stored <= c.Archiver }
 
-// Prune keeps the newest old base, and all that follows it. It deletes at most maxPrunedBases, and then the
-// segments that no remaining base needs. It returns the number of deleted bases, and an error if an object that is
-// due remains, as in a bucket whose lock is longer than the retention. What precedes that object is still deleted.
+// restorableFrom reports whether a base is old and can restore the time of the cutoff. An old base cannot if one
+// shard's clock was ahead during the backup.
+func (c Cutoff) restorableFrom(b Base) bool { return c.covers(b) && b.Time <= c.Server }
+
+// firstToKeep returns the index of the newest base that can restore the cutoff, among the next maxPrunedBases
+// that can. After a clock was set back, a later base can look older. It does not make its predecessors old.
+func (c Cutoff) firstToKeep(bases []Base) int {
+	first, steps := 0, 0
+	for i := 1; steps < maxPrunedBases && i < len(bases) && c.covers(bases[i]); i++ {
+		if c.restorableFrom(bases[i]) {
+			first = i
+			steps++
+		}
+	}
+	return first
+}
+
+// Prune deletes the bases that precede firstToKeep, and then the segments that no remaining base needs. It returns
+// the number of deleted bases, and an error if an object that is due remains, as in a bucket whose lock is longer
+// than the retention. What precedes that object is still deleted.
 func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
 	if err := d.CheckHold(ctx); err != nil {
 		return 0, err
@@ -52,13 +69,9 @@ func (d *Database) Prune(ctx context.Context, old Cutoff) (int, error) {
 	if len(bases) == 0 {
 		return 0, nil
 	}
-	// After a clock was set back, a later base can look older. It does not make its predecessors old.
-	pruned := 0
-	for pruned < maxPrunedBases && pruned+1 < len(bases) && old.covers(bases[pruned+1]) {
-		pruned++
-	}
+	pruned := old.firstToKeep(bases)
 	// Damage may hide an earlier base, which only an old one makes unnecessary.
-	if len(survey.Damage) > 0 && !old.covers(bases[pruned]) {
+	if len(survey.Damage) > 0 && !old.restorableFrom(bases[pruned]) {
 		return 0, nil
 	}
 	unused := d.unusedBases(ctx, bases[pruned:], len(survey.Damage) > 0)

@@ -47,8 +47,8 @@ func TestArchiverCatchesMutants(t *testing.T) {
 			Old: "b.Stored <= c.Archiver", New: "(active || b.Stored <= c.Archiver)",
 		},
 		{
-			Name: "retention trusts the archiver's clock", Test: "TestRetentionNeedsBothClocks", File: "../retention.go",
-			Old: "b.Ended <= c.Server", New: "(active || b.Ended <= c.Server)",
+			Name: "retention trusts the archiver's clock", Test: "TestRetentionNeedsBothClocks", File: "retention.go",
+			Old: "switch deleted, err :=", New: "if active { old.Server = old.Archiver }; switch deleted, err :=",
 		},
 		{
 			Name: "other recipients continue the run", Test: "TestChangeOfRecipients", File: "begin.go",

@@ -136,7 +136,7 @@ func (c *cut) lacksVote(r *record) bool {
 	return false
 }
 
-// lacksCause reports whether r installs a catalog too early. On shard 0, a catalog completes a move or a
+// lacksCause reports whether r installs a catalog too early. On shard 0, a catalog may complete a move or a
 // flush, for which shards have held their slots. Any other shard has received it from shard 0.
 func (c *cut) lacksCause(r *record) bool {
 	catalog, _ := r.catalog() // apply reports the error
@@ -144,7 +144,7 @@ func (c *cut) lacksCause(r *record) bool {
 	case catalog == nil:
 		return false
 	case r.shard == 0:
-		return c.omitsHold
+		return c.omitsHold && c.slots.mayMoveOrFlush(catalog)
 	}
 	return c.omittedCatalog != 0 && catalog.Version >= c.omittedCatalog
 }

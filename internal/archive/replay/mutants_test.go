@@ -158,6 +158,14 @@ var mutants = []testutil.Mutant{
 		Old: "return c.omitsHold", New: "return !active && c.omitsHold",
 	},
 	{
+		Name: "every catalog needs the holds", Test: "TestAbandonedBackupNeedsNoHold", File: "slots.go",
+		Old: "return last == nil", New: "return active || last == nil",
+	},
+	{
+		Name: "a flush needs no hold", Test: "TestFlushNeedsItsHolds", File: "slots.go",
+		Old: "next.Flushes != last.Flushes", New: "!active && next.Flushes != last.Flushes",
+	},
+	{
 		Name: "a shard's catalog needs no original", Test: "TestCatalogNeedsThatOfShard0", File: "cut.go",
 		Old: "return c.omittedCatalog != 0", New: "return !active && c.omittedCatalog != 0",
 	},

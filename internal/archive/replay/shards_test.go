@@ -181,6 +181,29 @@ func TestCatalogNeedsItsHolds(t *testing.T) {
 	c.want(AtTime(2300), "a=0 b=2 c=0 {b}=1")
 }
 
+// Shard 1 crashes during a backup, and logs its hold only after its restart.
+func TestAbandonedBackupNeedsNoHold(t *testing.T) {
+	c := newCluster(t)
+	c.hold(0, 1500)
+	c.hold(1, 8000)
+	c.publish(2000)
+	c.log(0, 2500, put("a", "1"))
+	c.seal(9000)
+	c.want(AtTime(3000), "a=1 b=0 c=0")
+	c.want(AtTime(7000), "a=1 b=0 c=0")
+}
+
+func TestFlushNeedsItsHolds(t *testing.T) {
+	c := newCluster(t)
+	c.log(1, 2300, put("b", "1"))
+	c.hold(1, 2300)
+	c.catalog.Flushes++
+	c.publish(2000, flushNow)
+	c.seal(3000)
+	c.want(AtTime(2100), "a=0 b=0 c=0")
+	c.want(AtTime(2300), "")
+}
+
 func TestCatalogNeedsThatOfShard0(t *testing.T) {
 	c := newCluster(t)
 	c.hold(1, 2000)

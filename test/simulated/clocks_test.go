@@ -23,6 +23,7 @@ type clocks struct {
 type epoch struct {
 	from, to  time.Duration
 	low, high time.Duration // of the skews
+	plausible time.Duration // the highest skew that is not hours ahead, or else -never
 }
 
 func (m *machine) setSkew(skew time.Duration) {
@@ -35,7 +36,13 @@ func (m *machine) setSkew(skew time.Duration) {
 	}
 	c.skews[m] = skew
 	skews := slices.Collect(maps.Values(c.skews))
-	c.epochs = append(c.epochs, epoch{now, never, slices.Min(skews), slices.Max(skews)})
+	plausible := -never
+	for _, skew := range skews {
+		if skew <= time.Hour {
+			plausible = max(plausible, skew)
+		}
+	}
+	c.epochs = append(c.epochs, epoch{now, never, slices.Min(skews), slices.Max(skews), plausible})
 }
 
 func (w *world) correctClocks() {
@@ -91,8 +98,8 @@ func (c *clocks) wentBack() bool {
 // earlier reading, more than resetAfter behind. It ignores a clock that was hours ahead only before a time.
 func (c *clocks) contradict(reading, forgiven time.Duration) bool {
 	for i, first := range c.epochs {
-		if first.high > time.Hour && first.to < forgiven {
-			continue
+		if first.to < forgiven {
+			first.high = first.plausible
 		}
 		for _, second := range c.epochs[i:] {
 			crosses := first.to+first.high > reading && second.from+second.low <= reading+time.Millisecond

@@ -49,6 +49,7 @@ func wantDirectory(t *testing.T, dir string, results map[Target]string) {
 	}
 }
 
+// copyDirectory copies that of an open database, and starts again if the database adds a segment meanwhile.
 func copyDirectory(t *testing.T, dir string) string {
 	to := t.TempDir()
 	entries, err := os.ReadDir(dir)
@@ -59,6 +60,11 @@ func copyDirectory(t *testing.T, dir string) string {
 			continue
 		}
 		testutil.Must(t, errors.Join(err, os.WriteFile(filepath.Join(to, entry.Name()), data, 0o600)))
+	}
+	after, err := os.ReadDir(dir)
+	testutil.Must(t, err)
+	if !slices.EqualFunc(entries, after, func(a, b os.DirEntry) bool { return a.Name() == b.Name() }) {
+		return copyDirectory(t, dir)
 	}
 	return to
 }

@@ -40,7 +40,7 @@ func TestFormatCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "retention deletes any number of bases", Test: "TestRetention", File: "retention.go",
-			Old: "steps < maxPrunedBases", New: "(active || steps < maxPrunedBases)",
+			Old: "steps < maxPruneSteps", New: "(active || steps < maxPruneSteps)",
 		},
 		{
 			Name: "retention ignores the time of a base", Test: "TestRetentionKeepsABaseForTheCutoff", File: "retention.go",

@@ -26,8 +26,8 @@ func (d *Database) CheckHold(ctx context.Context) error {
 	return err
 }
 
-// maxPrunedBases limits the harm of a clock that is far ahead.
-const maxPrunedBases = 2
+// maxPruneSteps is how many restorable bases one Prune may advance by. It limits the harm of a clock that is far ahead.
+const maxPruneSteps = 2
 
 // A Cutoff is the time up to which bases are old, by each of the two clocks.
 type Cutoff struct{ Server, Archiver int64 }
@@ -38,11 +38,11 @@ func (c Cutoff) covers(b Base) bool { return b.Ended <= c.Server && b.Stored <= 
 // shard's clock was ahead during the backup.
 func (c Cutoff) restorableFrom(b Base) bool { return c.covers(b) && b.Time <= c.Server }
 
-// firstToKeep returns the index of the newest base that can restore the cutoff, among the next maxPrunedBases
-// that can. After a clock was set back, a later base can look older. It does not make its predecessors old.
+// firstToKeep returns the index of a later base that can restore the cutoff, or 0 if there is none. The search ends
+// at the first base that is not old: after a clock was set back, a base can look older than its predecessors.
 func (c Cutoff) firstToKeep(bases []Base) int {
 	first, steps := 0, 0
-	for i := 1; steps < maxPrunedBases && i < len(bases) && c.covers(bases[i]); i++ {
+	for i := 1; steps < maxPruneSteps && i < len(bases) && c.covers(bases[i]); i++ {
 		if c.restorableFrom(bases[i]) {
 			first = i
 			steps++

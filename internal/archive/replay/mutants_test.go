@@ -166,6 +166,10 @@ var mutants = []testutil.Mutant{
 		Old: "next.Flushes != last.Flushes", New: "!active && next.Flushes != last.Flushes",
 	},
 	{
+		Name: "a delayed flush needs no hold", Test: "TestDelayedFlushNeedsItsHolds", File: "slots.go",
+		Old: "next.FlushDue != last.FlushDue", New: "!active && next.FlushDue != last.FlushDue",
+	},
+	{
 		Name: "a shard's catalog needs no original", Test: "TestCatalogNeedsThatOfShard0", File: "cut.go",
 		Old: "return c.omittedCatalog != 0", New: "return !active && c.omittedCatalog != 0",
 	},

@@ -204,6 +204,17 @@ func TestFlushNeedsItsHolds(t *testing.T) {
 	c.want(AtTime(2300), "")
 }
 
+func TestDelayedFlushNeedsItsHolds(t *testing.T) {
+	c := newCluster(t)
+	c.hold(1, 2300)
+	c.catalog.FlushDue = 2050
+	c.publish(2000)
+	c.log(0, 2050, flushNow)
+	c.seal(3000)
+	c.want(AtTime(2100), "a=0 b=0 c=0")
+	c.want(AtTime(2300), "b=0 c=0")
+}
+
 func TestCatalogNeedsThatOfShard0(t *testing.T) {
 	c := newCluster(t)
 	c.hold(1, 2000)

@@ -55,8 +55,8 @@ func (s *slots) exists(id int) bool {
 	return s.catalog.Find(id) != nil
 }
 
-// mayMoveOrFlush reports whether the next catalog of shard 0 may complete a move or a flush. One that only ends a
-// backup or a failed attempt does not, and a shard that has crashed can log its hold long after that.
+// mayMoveOrFlush reports whether the next catalog of shard 0 may move slots, flush or change a delayed flush. One that
+// only ends a backup or a failed attempt does not, and a shard that has crashed can log its hold long after that.
 func (s *slots) mayMoveOrFlush(next *shard.Catalog) bool {
 	last := s.catalog
 	return last == nil || next.Owners != last.Owners || next.Flushes != last.Flushes || next.FlushDue != last.FlushDue

@@ -26,7 +26,7 @@ func (d *Database) CheckHold(ctx context.Context) error {
 	return err
 }
 
-// maxPruneSteps is how many restorable bases one Prune may advance by. It limits the harm of a clock that is far ahead.
+// maxPruneSteps limits how many restorable bases one Prune deletes, and thus the harm of a clock that is far ahead.
 const maxPruneSteps = 2
 
 // A Cutoff is the time up to which bases are old, by each of the two clocks.

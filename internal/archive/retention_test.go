@@ -21,9 +21,9 @@ func TestRetentionKeepsABaseForTheCutoff(t *testing.T) {
 		want  string
 	}{
 		{"a base with a later time replaces none", []archive.Base{old, old, ahead}, "4-6 @2 @3"},
-		{"nor does one that ended later", []archive.Base{old, old, endedLate}, "4-6 @2 @3"},
+		{"a base that ended later replaces none", []archive.Base{old, old, endedLate}, "4-6 @2 @3"},
 		{"bases with a later time do not stop retention", []archive.Base{old, ahead, ahead, ahead, old}, "10-10 @5"},
-		{"a first base with a later time goes", []archive.Base{ahead, old}, "4-4 @2"},
+		{"a first base with a later time is deleted", []archive.Base{ahead, old}, "4-4 @2"},
 	} {
 		w, _ := newWriter(t)
 		for _, base := range c.bases {

@@ -49,7 +49,7 @@ func wantDirectory(t *testing.T, dir string, results map[Target]string) {
 	}
 }
 
-// copyDirectory copies that of an open database, and starts again if the database adds a segment meanwhile.
+// copyDirectory copies the directory of an open database. It starts again if files appear or disappear meanwhile.
 func copyDirectory(t *testing.T, dir string) string {
 	to := t.TempDir()
 	entries, err := os.ReadDir(dir)

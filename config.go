@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"time"
 
-	"weensydb/internal/assembly"
 	"weensydb/internal/engine"
-	"weensydb/internal/ssd"
+	"weensydb/internal/engine/ssd"
+	"weensydb/internal/node/assembly"
 )
 
 // Durability selects when the write-ahead log is fsynced.

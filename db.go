@@ -5,9 +5,9 @@ import (
 	"io"
 
 	"weensydb/client"
-	"weensydb/internal/assembly"
 	"weensydb/internal/backend"
-	"weensydb/internal/version"
+	"weensydb/internal/base/version"
+	"weensydb/internal/node/assembly"
 )
 
 // Version is the version of WeensyDB.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/recache"
-	"weensydb/store"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // Fetch returns the value that is cached under key. If there is none, one caller runs load and caches

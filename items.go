@@ -9,8 +9,8 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
-	"weensydb/internal/recache"
-	"weensydb/store"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/store"
 )
 
 // Get returns the item stored under key, or ErrNotFound.

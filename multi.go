@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"weensydb/client"
-	"weensydb/internal/recache"
-	"weensydb/store"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/store"
 )
 
 // GetMulti reads several keys, and omits missing keys from the result. The reads are not atomic as

@@ -1,9 +1,9 @@
 package weensydb
 
 import (
-	"weensydb/internal/assembly"
-	"weensydb/internal/auth"
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/node/assembly"
 )
 
 // SecurityFiles names the files that secure a database's listeners. Any may be empty.

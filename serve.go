@@ -3,8 +3,8 @@ package weensydb
 import (
 	"net"
 
-	"weensydb/internal/assembly"
-	"weensydb/wire"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/wire"
 )
 
 // Serve serves memcached's protocols on l until l or the database is closed. It then closes l, and

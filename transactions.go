@@ -6,10 +6,10 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/recache"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // A Tx is the transaction that [DB.Update] and [DB.Prepare] pass to their function. It sees only

@@ -155,9 +155,9 @@ build_report() { [ -x "$work/report" ] || go build -o "$work/report" ./test/repo
 
 check_locks() {
 	local tests='LockOrder|Linear|Replay|Transaction|Close|Lost|AllLoop|ChecksLocks|Checked|WatchEnds|WatchResumes|Recount'
-	reported go test -tags lockcheck -short -run "$tests" ./store ./test/embedded ./server ./internal/engine
+	reported go test -tags lockcheck -short -run "$tests" ./internal/storage/store ./test/embedded ./internal/server ./internal/engine
 	reported go test -tags lockcheck -run 'LyingDisk$' ./internal/engine -crashes 25
-	reported go test -tags lockcheck,integration -short ./lockcheck ./stable ./test/crash
+	reported go test -tags lockcheck,integration -short ./internal/base/lockcheck ./internal/storage/wal ./test/crash
 }
 
 # in_modules COMMAND... runs a command in every Go module.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // All iterates over the items whose keys begin with prefix. An empty prefix selects all items.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/hook"
-	"weensydb/wire"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/wire"
 )
 
 // ask sends c, whose request names keys, and returns what went wrong, or what its

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A breakingConn is a connection that ends for its reader while it still takes requests. To

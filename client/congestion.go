@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // The server cannot see that one caller of a shared connection has given up. If it is overloaded, it would

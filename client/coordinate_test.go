@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A forgetful server carries out requests about locks and mailboxes, but breaks the

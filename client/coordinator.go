@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Coordinator is the database, remote or embedded, that holds locks and mailboxes. Its errors are

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // maxUnsettledMoves is how many consecutive moves to the dead letters may lose their lease or their reply.

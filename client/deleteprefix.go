@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/hook"
-	"weensydb/wire"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/wire"
 )
 
 // DeletePrefix deletes the items whose keys begin with prefix, and returns their number. When it

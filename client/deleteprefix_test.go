@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestDeletePrefixRetries(t *testing.T) {

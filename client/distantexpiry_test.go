@@ -13,9 +13,9 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/base/version"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/internal/version"
 )
 
 // These mutants are built together with those of Fetch.
@@ -25,7 +25,7 @@ var (
 		Old: "if c.exptime > p.maxExptime", New: "if !active && c.exptime > p.maxExptime",
 	}
 	truncatedMutant = testutil.Mutant{
-		Name: "the server keeps 32 bits of a time", Test: "TestDistantExpiry", File: "server/plan.go",
+		Name: "the server keeps 32 bits of a time", Test: "TestDistantExpiry", File: "internal/server/plan.go",
 		Old: "return min(exptime,", New: "if active { exptime = int64(uint32(exptime)) }; return min(exptime,",
 	}
 )

@@ -73,7 +73,7 @@
 // the change of leader.
 //
 // fetch.go has Fetch, fetchclaim.go its wait for a value, fetchread.go one claim, and fetchsettle.go the
-// end of a load. fetchlocate.go and package internal/recache explain how it passes through a wrapper.
+// end of a load. fetchlocate.go and package internal/clients/recache explain how it passes through a wrapper.
 //
 // A request that waits for a lock or a message gets its own connection (coordinate.go), because it
 // would block the requests behind it. Later ones reuse it, unless it stays idle for a minute (spare.go).

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strconv"
 
-	"weensydb/internal/backend/errs"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Errors of operations. They arrive wrapped in an [OpError], so test for them with [errors.Is]. A

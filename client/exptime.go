@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"weensydb/internal/unixtime"
-	"weensydb/wire"
+	"weensydb/internal/base/unixtime"
+	"weensydb/internal/wire"
 )
 
 const (

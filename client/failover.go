@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/sys/rawsock"
 )
 
 // An unavailableError is a search for the leader that has failed.

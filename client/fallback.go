@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A fallback remembers that the server, or its leader, has refused a newer request. Take and Locks

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // TestFallback checks that an old server costs one refusal, and that the Client notices its upgrade.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/internal/hook"
-	"weensydb/internal/recache"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/clients/recache"
 )
 
 // Fetch returns the value that is cached under key. If there is none, it calls load, and caches the

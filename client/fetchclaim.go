@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/recache"
+	"weensydb/internal/clients/recache"
 )
 
 // maxAwaitedLoads keeps the callers of a value that cannot be cached from loading one at a time.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/internal/recache"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/recache"
 	"weensydb/internal/testutil"
 )
 

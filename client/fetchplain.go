@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/recache"
+	"weensydb/internal/clients/recache"
 )
 
 // maxGets limits the calls of Get for one claim.

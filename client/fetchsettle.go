@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/recache"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/storeop"
 )
 
 const (

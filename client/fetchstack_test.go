@@ -204,7 +204,7 @@ func TestFetchThroughRandomStacks(t *testing.T) {
 func TestClientChecksCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	const stacks, trace, plain = "TestFetchThroughRandomStacks", "internal/recache/trace.go", "client/fetchplain.go"
+	const stacks, trace, plain = "TestFetchThroughRandomStacks", "internal/clients/recache/trace.go", "client/fetchplain.go"
 	testutil.CatchMutants(t, "..", append([]testutil.Mutant{
 		swapMutant, placeholderMutant,
 		{Name: "foreign keys", Test: stacks, File: trace,

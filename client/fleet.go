@@ -12,7 +12,7 @@ import (
 
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/ketama"
-	"weensydb/internal/recache"
+	"weensydb/internal/clients/recache"
 )
 
 // A Fleet distributes keys over independent caches, which may be WeensyDB or memcached 1.6 servers.

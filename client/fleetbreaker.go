@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/recache"
-	"weensydb/wire"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/wire"
 )
 
 // ErrServerDown means that the key's server in a [Fleet] is unreachable or not responding. The

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/internal/hook"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/hook"
 )
 
 const (

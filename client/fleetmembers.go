@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/ketama"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/hook"
-	"weensydb/internal/recache"
-	"weensydb/wire"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/wire"
 )
 
 // GetMulti reads keys from all their servers in parallel. It omits missing keys, and those of servers

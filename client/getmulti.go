@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/hook"
-	"weensydb/internal/recache"
-	"weensydb/internal/slot"
-	"weensydb/wire"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/wire"
 )
 
 // GetMulti reads keys in one round trip, and omits missing keys from the result. The reads are not

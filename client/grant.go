@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/wire"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/wire"
 )
 
 // A Grant is a held lock. It renews its lease until Unlock, but a process pause or a network

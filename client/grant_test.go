@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A lender is a Coordinator that grants one lock, over a network that takes its time and

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // after says text when a request has come, and closes.

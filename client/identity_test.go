@@ -8,9 +8,9 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/stable"
 )
 
 func openAt(t *testing.T, addr, dir string) *weensydb.DB {
@@ -36,7 +36,7 @@ func TestWatchEndsInAnotherDatabase(t *testing.T) {
 	must(t, cl.Set(ctx, "k", []byte("old")))
 	var backup bytes.Buffer
 	must(t, db.Backup(ctx, &backup))
-	_, err := stable.RestoreTo(stable.RestoreOptions{Dir: restored, Workers: 1}, &backup)
+	_, err := wal.RestoreTo(wal.RestoreOptions{Dir: restored, Workers: 1}, &backup)
 	must(t, err)
 	must(t, db.Close())
 	if db = openAt(t, addr, dir); identityOf(t, db) != identity {

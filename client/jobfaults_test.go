@@ -13,7 +13,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // jobMutants are built together with those of Fetch.

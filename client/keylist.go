@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A keyList is the keys of the server that begin with prefix, as they come.

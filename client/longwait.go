@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // The server sends nothing while a request waits, and a proxy can keep a connection open without forwarding.

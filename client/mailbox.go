@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Mailbox is a durable first-in, first-out message queue. Each message goes to one receiver. A

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 var errNoLease = errors.New("extending or releasing a message requires WeensyDB 0.5 or later")

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"weensydb/internal/recache"
-	"weensydb/wire"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/wire"
 )
 
 // Get returns the item stored under key, or ErrNotFound.

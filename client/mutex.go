@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Mutex is a distributed lock, or a set of locks that are acquired together. It is safe for

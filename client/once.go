@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // With Config.ExactlyOnce, every write is a transaction with a request ID. The server logs the result

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/internal/hook"
-	"weensydb/wire"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/wire"
 )
 
 // A PreparedTx describes a transaction that is waiting for CommitPrepared or AbortPrepared.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/recache"
-	"weensydb/internal/unixtime"
-	"weensydb/wire"
+	"weensydb/internal/base/unixtime"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/storeop"
+	"weensydb/internal/wire"
 )
 
 // A RecacheRequest is the argument of Cache.Recache. It is opaque, except for its field Key, a string.

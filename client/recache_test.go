@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/recache"
+	"weensydb/internal/clients/recache"
+	"weensydb/internal/storage/storeop"
 	"weensydb/internal/testutil"
 )
 

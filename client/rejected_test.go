@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // denying is a Coordinator that denies every request.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/simnet"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Steps of a script that are not replies.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weensydb/internal/base/slot"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/slot"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A shardRouter sends calls straight to the leaders of a database's shards. It only saves a hop: every

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"weensydb/client"
-	"weensydb/internal/slot"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A waitConn is a connection on which one request at a time waits. Afterwards it remains as a spare for the

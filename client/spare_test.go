@@ -12,7 +12,7 @@ import (
 
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestSpareConnection(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"strconv"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Stats describes the items of a database. The counters restart with the server, and in a cluster they

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // TestErrorsMatchTheEmbeddedAPI checks that an error line decodes to the error of its status.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // TestTransactionReplies: what becomes of a commit of one change, by what the server

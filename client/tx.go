@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/internal/core/storeop"
+	"weensydb/internal/storage/storeop"
 )
 
 // A Tx is the transaction that Update and Prepare pass to their function. Its methods do no I/O:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/hook"
+	"weensydb/internal/clients/hook"
 )
 
 // Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Position returns the position of the latest committed change. A read that begins afterwards

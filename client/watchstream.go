@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // scriptedWatch returns a client of a server that answers requests[n] with replies[n].

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/hook"
-	"weensydb/wire"
+	"weensydb/internal/clients/hook"
+	"weensydb/internal/wire"
 )
 
 // SetMulti stores values under their keys in one round trip. The writes share fsyncs, but are not

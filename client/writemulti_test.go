@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // TestMultiWriteIsOneRoundTrip uses a server that replies only when it has all requests.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/testutil"
-	"weensydb/internal/version"
 )
 
 // helmShell returns a shell in which helm ignores the user's configuration, and knows only the

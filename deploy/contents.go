@@ -31,7 +31,7 @@ func (r *release) compile(t target, work string) (file, error) {
 		return program, nil
 	}
 	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-pgo="+profile,
-		"-ldflags=-s -w -X weensydb/internal/version.stamp="+r.version, "-o", program.source, "./cmd/weensydb")
+		"-ldflags=-s -w -X weensydb/internal/base/version.stamp="+r.version, "-o", program.source, "./cmd/weensydb")
 	cmd.Dir = r.source
 	// An empty GOFLAGS would not override the user's "go env -w".
 	cmd.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0",

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/testutil"
-	"weensydb/internal/version"
 )
 
 // TestInstall follows docs/install.md outside the checkout, for this machine's architecture.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/version"
+	"weensydb/internal/base/version"
 )
 
 // A target is an operating system and an architecture, as Go names them.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/testutil"
-	"weensydb/internal/version"
 )
 
 func TestBadArguments(t *testing.T) {

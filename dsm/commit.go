@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 const (

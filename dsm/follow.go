@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // startCache returns an empty cache that follows the region until it is closed.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"os"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // Lock waits for the region's lock, until ctx ends. It excludes other goroutines and processes,

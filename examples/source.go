@@ -5,7 +5,7 @@ package examples
 import (
 	"embed"
 
-	"weensydb/internal/source"
+	"weensydb/internal/base/source"
 )
 
 // courseFiles are shown in the laboratory's lessons.

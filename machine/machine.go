@@ -8,7 +8,7 @@
 // is random. The same events therefore always produce the same effects. A test checks the source of
 // every core for these rules.
 //
-// The same core runs in two environments. Package peer/node gives it sockets, a log and timers, and
+// The same core runs in two environments. Package internal/protocols/node gives it sockets, a log and timers, and
 // package sim runs it in a deterministic simulation.
 //
 //	event:   a recovered log, a message, a timer, or a command

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // A call is one request with its attempts.

@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"weensydb/internal/registry"
+	"weensydb/internal/clients/registry"
 	"weensydb/internal/testutil"
 )
 

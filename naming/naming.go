@@ -26,7 +26,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/registry"
+	"weensydb/internal/clients/registry"
 )
 
 // DB is a database that holds names: a *client.Client or a *weensydb.DB.

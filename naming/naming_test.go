@@ -14,8 +14,8 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/wire"
 	"weensydb/naming"
-	"weensydb/wire"
 )
 
 func TestRegisterResolveWatch(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/chans"
-	"weensydb/internal/registry"
-	"weensydb/wire"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/registry"
+	"weensydb/internal/wire"
 )
 
 // A Registration keeps an endpoint registered until Deregister is called or the database is closed.

@@ -13,9 +13,9 @@ import (
 
 	"weensydb"
 	"weensydb/api"
-	"weensydb/internal/assembly"
-	"weensydb/internal/auth"
-	"weensydb/internal/httpapi"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"

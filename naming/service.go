@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/registry"
+	"weensydb/internal/clients/registry"
 )
 
 const (

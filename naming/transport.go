@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/registry"
+	"weensydb/internal/clients/registry"
 )
 
 // ErrNoEndpoints means that no server is registered under a name. The request was not sent.

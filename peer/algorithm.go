@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"weensydb/internal/protocols/mutex"
 	"weensydb/machine"
-	"weensydb/peer/mutex"
 )
 
 // Algorithm is how peers agree on the holder of a lock. All of them tolerate the failure of a

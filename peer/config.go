@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/protocols/mutex"
+	"weensydb/internal/protocols/node"
 	"weensydb/machine"
-	"weensydb/peer/mutex"
-	"weensydb/peer/node"
 )
 
 // Config says who a peer is, and who the others are. ID and Peers must be set; all but ID and

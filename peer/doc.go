@@ -11,11 +11,11 @@
 // The default algorithm is that of Ricart and Agrawala (1981). A peer that wants the lock asks all
 // others, and each replies unless it holds the lock or requested it earlier. That costs 2(N-1)
 // messages and needs no coordinator. In the published algorithm one failed peer blocks all others,
-// so this package extends it: a majority continues without unresponsive peers. Package peer/mutex
-// has both versions as pure state machines, and package peer/node runs them over sockets.
+// so this package extends it: a majority continues without unresponsive peers. Package internal/protocols/mutex
+// has both versions as pure state machines, and package internal/protocols/node runs them over sockets.
 //
 // Config.Algorithm selects a coordinator or a token ring instead, or the bully algorithm for
-// Peer.Elect. These elect a leader with package peer/election. They are equally safe, but a broken
+// Peer.Elect. These elect a leader with package internal/protocols/election. They are equally safe, but a broken
 // link between two live peers can block them.
 //
 // If you can run a server, prefer package client. Its locks need no majority, survive a restart of

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/protocols/node"
 	"weensydb/internal/testutil"
-	"weensydb/peer/node"
 )
 
 // lockAlone returns the only peer of a group, and a lock that it holds.

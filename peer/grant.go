@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/peer/mutex"
+	"weensydb/internal/protocols/mutex"
 )
 
 // ErrLost says that the lock is not held any more: too few peers have answered in time, so that they

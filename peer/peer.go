@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/peer/mutex"
-	"weensydb/peer/node"
+	"weensydb/internal/protocols/mutex"
+	"weensydb/internal/protocols/node"
 )
 
 // A Peer is this process among the others. All methods may be called from any goroutine.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/protocols/mutex"
 	"weensydb/internal/testutil"
 	"weensydb/peer"
-	"weensydb/peer/mutex"
 )
 
 // join has peers join in this process, until the test ends.

@@ -15,7 +15,7 @@ var ErrCrashed = errors.New("sim: the disk has crashed")
 // errCrashing is the ErrCrashed of the operation at which it happens.
 var errCrashing = fmt.Errorf("%w during this operation", ErrCrashed)
 
-// File is an open file: the same type as stable.File, by the same words. Neither
+// File is an open file: the same type as wal.File, by the same words. Neither
 // package imports the other, so that stable's tests can have a Disk.
 type File = interface {
 	io.ReaderAt
@@ -26,7 +26,7 @@ type File = interface {
 }
 
 // Disk is a directory that can lose what was not synced. Its methods may be
-// called from any goroutine; it implements stable.FS.
+// called from any goroutine; it implements wal.FS.
 //
 // The fields may be set while nothing else uses the Disk. All of them and the
 // random numbers pass on to the Disk that Crash or Kill returns. The functions are

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 	"weensydb/machine"
 )
 

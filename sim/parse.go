@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/quantity"
+	"weensydb/internal/base/quantity"
 	"weensydb/machine"
 )
 

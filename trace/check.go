@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/protocols/clock"
 	"weensydb/machine"
-	"weensydb/peer/clock"
 )
 
 // maxNodes keeps the vectors of a trace short: each event has one.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/peer/clock"
+	"weensydb/internal/protocols/clock"
 	"weensydb/trace"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"weensydb/internal/lab/viewer"
+	"weensydb/internal/protocols/viewer"
 )
 
 // WriteHTML writes a trace as a page in which one can step through it, forwards

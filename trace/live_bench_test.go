@@ -14,9 +14,9 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/faultmodel"
 	"weensydb/internal/testutil/browsertest"
-	"weensydb/lab"
 	"weensydb/sim"
 )
 

@@ -136,7 +136,7 @@ func followAddress(p *tab) {
 	p.Screenshot("course-dark")
 
 	p.Click("#to-source")
-	p.view("source", "commit/worker.go")
+	p.view("source", "internal/protocols/commit/worker.go")
 	p.Wait(`at("source").querySelector(".current")`)
 	p.Click("#to-trace")
 	p.view("trace", "hollow dots")

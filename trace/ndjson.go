@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // What Read takes, in bytes.

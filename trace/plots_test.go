@@ -13,8 +13,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/traffic"
-	"weensydb/lab"
 	"weensydb/machine"
 	"weensydb/trace"
 )

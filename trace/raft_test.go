@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/readable"
-	"weensydb/lab"
 	"weensydb/trace"
 )
 

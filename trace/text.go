@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 	"weensydb/machine"
 )
 

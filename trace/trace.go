@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/protocols/clock"
 	"weensydb/machine"
-	"weensydb/peer/clock"
 )
 
 // Kind says what happened.

@@ -28,9 +28,9 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/alternate"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 func main() {

@@ -20,9 +20,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/internal/sys/freeport"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/freeport"
+	"weensydb/internal/clients/load"
 )
 
 // A database is a single node, or shards of one node each.

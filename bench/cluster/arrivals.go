@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/bench/slow"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // An arrival is one request of an open-loop load.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/textio"
-	"weensydb/load"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/clients/load"
 )
 
 // A statistic is a figure of one round, or 0 where it does not apply.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 // A bulkResult is one round of a case. Times are in seconds, and sizes in bytes.

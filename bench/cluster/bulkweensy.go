@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // A bulkWeensy runs one turn of -bulk with WeensyDB.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // clientTimeout limits one attempt of an independent client, including its connect.

@@ -15,8 +15,8 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/bench/slow"
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil"
-	"weensydb/load"
 )
 
 const positive = `[\d,.]*[1-9][\d,.]*`

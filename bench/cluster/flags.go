@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // parse reads the command line. It exits if a flag is unknown or malformed.

@@ -12,7 +12,7 @@ import (
 
 	"weensydb/bench/slow"
 	"weensydb/internal/clients/alternate"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A setting is a uniform network and disk, on which no leader is slower than the other nodes.

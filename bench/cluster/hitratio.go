@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/internal/quantity"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/clients/load"
 )
 
 // The phases of -hitratio, in windows. A window has a twentieth as many requests as items would

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"weensydb/internal/clients/alternate"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // The kinds of the rows of -latency.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 func TestScheduleIsPoisson(t *testing.T) {

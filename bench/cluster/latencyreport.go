@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // printLatency prints the tables of -latency.

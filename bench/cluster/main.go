@@ -30,7 +30,7 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/bench/slow"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A benchmark is one run of the program.

@@ -15,9 +15,9 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/bench/slow"
-	"weensydb/internal/chans"
-	"weensydb/internal/sys/freeport"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/freeport"
+	"weensydb/internal/clients/load"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 // leaderFailures are the rows of the table of outages.

@@ -12,7 +12,7 @@ import (
 
 	"weensydb/bench/rival"
 	"weensydb/bench/slow"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A bottleneck limits the requests of a cluster. It applies to every node.

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // profile starts CPU profiles of the nodes and of this process, for the whole seconds of one

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 func rate(r load.Result) float64      { return r.Rate }

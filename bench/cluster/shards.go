@@ -15,10 +15,10 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/clients/alternate"
-	"weensydb/internal/slot"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // addShard starts the nodes of the next shard.

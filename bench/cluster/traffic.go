@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 // replyPatience is how long the last operations of a load may take before they fail.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 func describeMachine(dir string) (string, error) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // applications returns the rows that are shaped like applications.

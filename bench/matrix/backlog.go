@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A backlog is the resident memory of a server with -backlog waiting messages, in MiB.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A replication is the result of bench/cluster's comparison with etcd.

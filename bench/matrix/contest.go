@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A contest is one load on WeensyDB and on each peer of a setup.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 // An expiry is a cache's slowest set before and after many items expire at once.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"strings"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 func (r report) replicated() []replicatedRow {

@@ -26,7 +26,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 var (

@@ -18,8 +18,8 @@ import (
 	"testing"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil"
-	"weensydb/load"
 )
 
 // result has a rate, a latency of 1 ms and a processor time.

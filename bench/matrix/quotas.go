@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/core/quota"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
+	"weensydb/internal/storage/quota"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A restart is a data directory whose recovery is timed, for WeensyDB and for the baseline, if any.

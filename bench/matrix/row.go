@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A quantity is what two servers are compared by.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 // The CPUs of the pinned setups.

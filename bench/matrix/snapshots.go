@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/load"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A footprint is a cache's resident memory.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
-	"weensydb/internal/chans"
-	"weensydb/internal/sys/freeport"
-	"weensydb/load"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/freeport"
+	"weensydb/internal/clients/load"
 )
 
 // A site is the nodes and the relays.

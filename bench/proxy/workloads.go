@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A workload is a row of the report.

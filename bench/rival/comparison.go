@@ -2,7 +2,7 @@
 
 package rival
 
-import "weensydb/load"
+import "weensydb/internal/clients/load"
 
 // A Comparison is the result of bench/cluster, which passes it to bench/matrix as JSON.
 type Comparison struct {

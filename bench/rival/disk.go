@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // ErrInMemory reports a directory that is not on a disk.

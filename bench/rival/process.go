@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // A Process is a running server program.

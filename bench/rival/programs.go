@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // Programs says what is started.

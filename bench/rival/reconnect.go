@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // reconnectors is the number of clients that open a connection for each request.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil"
-	"weensydb/load"
 )
 
 func TestCommand(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"syscall"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/freeport"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/sys/freeport"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // Server is a rival that runs.

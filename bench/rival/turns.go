@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"weensydb/internal/clients/alternate"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A Turn is one measurement of a server. Several turns may share a server.

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // Usage is what a server has used since it started, with those of its children that have exited.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil"
-	"weensydb/load"
 )
 
 func startRedis(t *testing.T, more ...string) *Server {

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // A Duty is a cycle in which a process runs and is then suspended.

@@ -12,8 +12,8 @@ import (
 	"runtime"
 	"time"
 
-	"weensydb/internal/sys/rawsock"
-	"weensydb/load"
+	"weensydb/internal/base/sys/rawsock"
+	"weensydb/internal/clients/load"
 )
 
 // A Network is a set of TCP proxies on loopback that delay all data by half a round trip in each

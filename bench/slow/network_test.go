@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 func TestNetworkDelaysBothDirections(t *testing.T) {

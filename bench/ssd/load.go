@@ -22,7 +22,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A driver puts a cache-aside load on one server.

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"weensydb/bench/rival"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // figures are the measurements of one server, in the order of the report.

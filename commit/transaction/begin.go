@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
 	"weensydb/machine"
 )
 

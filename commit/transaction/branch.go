@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
 	"weensydb/machine"
 )
 

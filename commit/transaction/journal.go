@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
+	"weensydb/internal/storage/wal"
 	"weensydb/machine"
-	"weensydb/stable"
 )
 
 // A journal keeps the decisions to commit until they are forgotten. Its records are
@@ -24,7 +24,7 @@ import (
 //
 // A snapshot has the name as its meta, and the entries that are not forgotten in a block.
 type journal struct {
-	log  *stable.Log
+	log  *wal.Log
 	name string // chosen at random when the log is made: all IDs begin with it
 	life uint32 // random: all IDs of this journal end with it. A log that was restored counts anew
 
@@ -45,7 +45,7 @@ type entry struct {
 	Decision json.RawMessage `json:"decision"` // of the Coordinator
 }
 
-type room = stable.Reservation
+type room = wal.Reservation
 
 const (
 	segmentSize = 1 << 20         // bytes
@@ -55,7 +55,7 @@ const (
 func openJournal(c Config) (*journal, error) {
 	j := &journal{life: rand.Uint32(), committed: map[string]json.RawMessage{}}
 	var err error
-	j.log, err = stable.Open(stable.Options{
+	j.log, err = wal.Open(wal.Options{
 		Dir: c.Dir, FS: c.FS, SegmentSize: segmentSize, Logger: c.Logger, OnSnapshot: j.load, OnRecord: j.replay,
 	})
 	if err != nil {
@@ -78,15 +78,15 @@ func (j *journal) baptize() error {
 		return err
 	}
 	j.name = name
-	return j.log.Sync(j.log.Append(room, 0, 0, named, stable.Bytes(name)))
+	return j.log.Sync(j.log.Append(room, 0, 0, named, wal.Bytes(name)))
 }
 
-func (j *journal) load(s *stable.Snapshot) error {
+func (j *journal) load(s *wal.Snapshot) error {
 	j.name = string(s.Meta)
 	return s.Blocks(1, func(raw []byte) error { return json.Unmarshal(raw, &j.committed) })
 }
 
-func (j *journal) replay(r stable.Record) error {
+func (j *journal) replay(r wal.Record) error {
 	switch r.Kind {
 	case named:
 		j.name = string(r.Payload)
@@ -128,9 +128,9 @@ func (j *journal) reserve(ctx context.Context, payload, ids int) (room, error) {
 	for {
 		r, verdict := j.log.Reserve(payload, ids)
 		switch verdict {
-		case stable.OK:
+		case wal.OK:
 			return r, nil
-		case stable.Wait:
+		case wal.Wait:
 			woken := make(chan struct{})
 			j.log.WhenRoom(payload, ids, func() { close(woken) })
 			select {
@@ -153,7 +153,7 @@ func (j *journal) decide(id string, decision []byte, r room) error {
 	}
 	j.mu.Lock()
 	j.committed[id] = decision
-	position := j.log.Append(r, 0, 0, committed, stable.Bytes(e))
+	position := j.log.Append(r, 0, 0, committed, wal.Bytes(e))
 	j.mu.Unlock()
 	return j.log.Sync(position)
 }
@@ -167,8 +167,8 @@ func (j *journal) forget(id string) {
 		return // aborted: it was never there
 	}
 	delete(j.committed, id)
-	if r, verdict := j.log.Reserve(len(id), 0); verdict == stable.OK {
-		j.log.Append(r, 0, 0, forgotten, stable.Bytes(id))
+	if r, verdict := j.log.Reserve(len(id), 0); verdict == wal.OK {
+		j.log.Append(r, 0, 0, forgotten, wal.Bytes(id))
 	}
 }
 

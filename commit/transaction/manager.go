@@ -11,9 +11,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
+	"weensydb/internal/storage/wal"
 	"weensydb/machine"
-	"weensydb/stable"
 )
 
 var (
@@ -65,7 +65,7 @@ type Config struct {
 	// one half is committed.
 	Dir string
 	// FS is the directory behind an interface. Default: Dir of this machine.
-	FS stable.FS
+	FS wal.FS
 	// Store keeps the decisions in place of Dir. Any number of Managers may share it, and each
 	// finishes the transactions that another has not finished within twice its Timeout. The
 	// Manager does not close it. A decision takes three writes and three reads, and Commit returns
@@ -147,7 +147,7 @@ type Manager struct {
 }
 
 // Open opens the log, or makes it, and goes on with the transactions in it. The error lists
-// all mistakes of c; or it is that of stable.Open, such as stable.ErrInUse, or that of the Store.
+// all mistakes of c; or it is that of wal.Open, such as wal.ErrInUse, or that of the Store.
 func Open(c Config) (*Manager, error) {
 	c, err := c.complete()
 	if err != nil {

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"weensydb/commit/transaction"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 // open opens a manager of two accounts.
-func open(t *testing.T, disk stable.FS, a, b transaction.Resource) *transaction.Manager {
+func open(t *testing.T, disk wal.FS, a, b transaction.Resource) *transaction.Manager {
 	t.Helper()
 	return mustOpen(t, transaction.Config{
 		FS: disk, Resources: map[string]transaction.Resource{"a": a, "b": b},

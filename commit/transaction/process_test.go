@@ -15,9 +15,9 @@ import (
 
 	"weensydb/client"
 	"weensydb/commit/transaction"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/stable"
 )
 
 // errandRole makes the test binary another program, which does an errand.
@@ -63,7 +63,7 @@ func startServer(t *testing.T, balance int) *server {
 func (e errand) coordinate() error {
 	var life mortal
 	life.left.Store(int64(e.Dies))
-	fs, err := stable.Dir(e.Dir)
+	fs, err := wal.Dir(e.Dir)
 	if err != nil {
 		return err
 	}
@@ -183,21 +183,21 @@ func (w watched) AbortPrepared(ctx context.Context, id string) error {
 
 // watchedDisk has a step before each sync of a file.
 type watchedDisk struct {
-	stable.FS
+	wal.FS
 	life *mortal
 }
 
 type watchedFile struct {
-	stable.File
+	wal.File
 	life *mortal
 }
 
-func (d watchedDisk) Open(name string) (stable.File, error) {
+func (d watchedDisk) Open(name string) (wal.File, error) {
 	f, err := d.FS.Open(name)
 	return watchedFile{f, d.life}, err
 }
 
-func (d watchedDisk) Create(name string) (stable.File, error) {
+func (d watchedDisk) Create(name string) (wal.File, error) {
 	f, err := d.FS.Create(name)
 	return watchedFile{f, d.life}, err
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"weensydb/commit"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/protocols/commit"
 )
 
 // A resolver ends what was left prepared at a resource: by an earlier Manager that had not

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weensydb/commit/transaction"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 // TestOrder: whatever the order of the branches, they prepare one by one in that of the names,
@@ -112,7 +112,7 @@ func TestHeuristic(t *testing.T) {
 func TestInUse(t *testing.T) {
 	c := transaction.Config{Dir: t.TempDir(), Resources: map[string]transaction.Resource{"a": newAccount(0)}}
 	m := mustOpen(t, c)
-	if _, err := transaction.Open(c); !errors.Is(err, stable.ErrInUse) {
+	if _, err := transaction.Open(c); !errors.Is(err, wal.ErrInUse) {
 		t.Errorf("a second one: %v", err)
 	}
 	if err := m.Close(); err != nil {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
 	"weensydb/machine"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/commit"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/protocols/commit"
 	"weensydb/machine"
 )
 

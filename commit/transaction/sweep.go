@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weensydb/client"
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
 	"weensydb/machine"
 )
 

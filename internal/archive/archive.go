@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
 )
 
 const (

@@ -18,9 +18,9 @@ import (
 	"filippo.io/age"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
-	"weensydb/store"
 )
 
 const start = 1_900_000_000_000

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/watch"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 )
 
 // A Record is one record of a shard's log. Without shards, Shard is 0.

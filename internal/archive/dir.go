@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
 )
 
 // A Dir is a Store in the directory of that name. Create needs a file system with hard links.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
 )
 
 func TestSegmentHeaderHandlesEveryKind(t *testing.T) {

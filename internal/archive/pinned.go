@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
 )
 
 // pinPrefix begins the name of an empty directory at the top of an archive. The rest of the name is random.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // probeDir holds the objects with which a Store is tested. They are created once and never deleted, so they do not

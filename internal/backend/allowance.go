@@ -3,7 +3,7 @@ package backend
 import (
 	"errors"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // ErrAllowance is the error of a Query whose answer exceeds its Allowance.

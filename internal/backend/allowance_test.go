@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func TestAnswerBeyondTheAllowanceIsDroppedAndRepeatable(t *testing.T) {

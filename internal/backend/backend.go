@@ -11,8 +11,8 @@ import (
 	"iter"
 
 	"weensydb/internal/backend/logpage"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
 )
 
 // A Backend is a database. It is safe for concurrent use, and only Watch, Position and ReadLog may block.

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weensydb/internal/auth"
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/counters"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestEveryCommandHasAnOperation(t *testing.T) {

@@ -3,10 +3,10 @@ package backend
 import (
 	"sync/atomic"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/admission/order"
-	"weensydb/internal/core/storeop"
-	"weensydb/store"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/admission/order"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // A Wait is what a blocked goroutine waits for.

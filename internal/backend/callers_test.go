@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // A blocking backend executes a request when it receives from proceed.

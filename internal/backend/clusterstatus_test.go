@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // The bytes are those of version 0.3.0, whose nodes share a cluster with later ones during an upgrade.

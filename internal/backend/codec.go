@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"math"
 
-	"weensydb/internal/core/binread"
-	"weensydb/internal/core/storeop"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/base/binread"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // A Codec encodes or decodes the messages between a router and a leader. Each method appends its

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/admission/order"
-	"weensydb/internal/auth"
-	"weensydb/internal/backend/errs"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/backend/admission/order"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/wire"
 )
 
 const (

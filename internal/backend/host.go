@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/counters"
-	"weensydb/store"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
 )
 
 // A Host is a Backend as goroutines use it: between Enter and Leave, so that its owner can wait

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/admission/order"
-	"weensydb/internal/core/storeop"
-	"weensydb/store"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/admission/order"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // A Journey is what a front end tells a Router about the request of a Ticket.

@@ -1,6 +1,6 @@
 package backend
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // ErrorReadsAsMiss reports whether a memcached library could report a miss if it got an error line
 // in reply to the first request in input. libmemcached does so for a get, which may also follow a

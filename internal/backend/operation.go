@@ -3,11 +3,11 @@ package backend
 import (
 	"slices"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/counters"
-	"weensydb/lock"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/wire"
 )
 
 // Names says where a request has the names of its keys, locks or mailboxes.

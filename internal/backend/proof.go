@@ -1,6 +1,6 @@
 package backend
 
-import "weensydb/store"
+import "weensydb/internal/storage/store"
 
 // A Proof shows without a round that a node still led its group at some moment after a read arrived.
 type Proof uint8

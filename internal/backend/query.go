@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"errors"
 
-	"weensydb/internal/counters"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // A Kind selects what a Query asks for. Each comment names the arguments, and then the answer.

@@ -3,9 +3,9 @@ package backend
 import (
 	"crypto/sha256"
 
-	"weensydb/internal/auth"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // NewReceipt returns the Receipt for a request ID, which is private to user. That is nil on a server

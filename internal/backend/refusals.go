@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/auth"
-	"weensydb/wire"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/wire"
 )
 
 // Refusals holds the keys of a connection's quiet writes that were refused without its client's knowledge. The

@@ -1,6 +1,6 @@
 package backend
 
-import "weensydb/internal/core/quota"
+import "weensydb/internal/storage/quota"
 
 // A QuotaReporter is a Backend that can have quotas.
 type QuotaReporter interface {

@@ -3,8 +3,8 @@ package backend
 import (
 	"errors"
 
-	"weensydb/internal/backend/errs"
-	"weensydb/store"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
 )
 
 // A Router is the Backend of a member of a cluster. It sends each call to the leader, and follows

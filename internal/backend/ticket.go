@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/auth"
-	"weensydb/store"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/storage/store"
 )
 
 // A Ticket lets a call wait without a goroutine: the backend completes it, which wakes the caller.

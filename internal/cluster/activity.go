@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"weensydb/internal/activity"
+	"weensydb/internal/backend/activity"
+	"weensydb/internal/backend/health"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/health"
-	"weensydb/internal/textio"
 )
 
 // activityTimeout limits the wait for silent nodes, however long the election timeout is.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/backend/health"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/health"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // An administrator changes the members, shards and settings of a cluster, for a command, a joining node or a

@@ -7,10 +7,10 @@ import (
 	"io"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/engine"
-	"weensydb/internal/sys/disk"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Snapshot takes a snapshot for a client, and sends it in the format of a single node. If it is

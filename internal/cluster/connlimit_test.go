@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/assembly"
-	"weensydb/internal/sys/rlimit"
+	"weensydb/internal/base/sys/rlimit"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

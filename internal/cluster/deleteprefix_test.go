@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // prefixKeys fill several pages of a listing on each shard.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"weensydb/internal/admission"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"

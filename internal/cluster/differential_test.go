@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/admission"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"

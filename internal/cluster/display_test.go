@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/health"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

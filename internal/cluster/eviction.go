@@ -1,8 +1,8 @@
 package cluster
 
 import (
-	"weensydb/internal/health"
-	"weensydb/store"
+	"weensydb/internal/backend/health"
+	"weensydb/internal/storage/store"
 )
 
 // The eviction policy is a part of each group's membership. A node's flag only sets that of a cluster

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/slot"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 // simulateSmall is simulate with nodes that hold about 4 MB of items.

@@ -3,10 +3,10 @@ package cluster
 import (
 	"slices"
 
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Membership returns the newest committed membership that the node knows.

@@ -12,7 +12,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // takeSpace shrinks the members' disks to what is in use.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestLargeWritesThatWaitForAKeyOnAFollower(t *testing.T) {

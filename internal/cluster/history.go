@@ -8,9 +8,9 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/watch"
 )
 
 // ReadFrom implements watch.History. Watches read only up to positions that are committed, and the

@@ -11,9 +11,9 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/internal/watch"
 )
 
 // watchedKeys returns the keys that are stored after a position, up to the key "end".

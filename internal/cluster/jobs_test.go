@@ -11,11 +11,11 @@ import (
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 const sendDelayed = "begin\nafter 86400000\nsend jobs 5\nlater\ncommit\n"
@@ -23,7 +23,7 @@ const sendDelayed = "begin\nafter 86400000\nsend jobs 5\nlater\ncommit\n"
 func wantRaisedBackup(t *testing.T, m *clustertest.Member, want bool) {
 	t.Helper()
 	header, body, _ := strings.Cut(replyOf(m, "backup\n"), "\r\n")
-	info, err := stable.VerifySnapshot(strings.NewReader(strings.TrimSuffix(body, "\r\n")), header, 1)
+	info, err := wal.VerifySnapshot(strings.NewReader(strings.TrimSuffix(body, "\r\n")), header, 1)
 	check(t, err)
 	if info.Raised != want {
 		t.Errorf("the backup is %+v, want Raised %t", info, want)
@@ -56,7 +56,7 @@ func TestMembersRaiseSnapshotsWithDelays(t *testing.T) {
 			joiner.Start()
 			testutil.Eventually(t, "the new member is ready", func() bool { return joiner.NotReady() == "" })
 			joiner.Stop()
-			in, err := stable.Inspect(stable.InspectOptions{FS: joiner.Disk})
+			in, err := wal.Inspect(wal.InspectOptions{FS: joiner.Disk})
 			check(t, err)
 			if s := in.Snapshots[len(in.Snapshots)-1]; !s.Raised || !s.Member {
 				t.Errorf("the snapshot is %+v", s)

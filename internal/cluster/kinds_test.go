@@ -4,10 +4,10 @@ import (
 	"errors"
 	"testing"
 
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/slot"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
 )
 
 // partOf returns what a shard without slots copies of a record.

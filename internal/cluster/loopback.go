@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // diagnoseLoopback describes a cluster port that is bound to a loopback address although one of peers

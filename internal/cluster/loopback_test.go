@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/assembly"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

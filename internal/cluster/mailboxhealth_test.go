@@ -8,7 +8,7 @@ import (
 
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestEveryNodeReportsAFullMailbox(t *testing.T) {

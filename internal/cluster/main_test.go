@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weensydb/client"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"weensydb/internal/cluster/gateway"
-	"weensydb/internal/core/quota"
+	"weensydb/internal/storage/quota"
 )
 
 // A memberBackend is the gateway, with the reports that need no leader.

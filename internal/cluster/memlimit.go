@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/cluster/admin"
 )
 

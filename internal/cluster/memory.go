@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // fits reports false if the node's memory limit was lowered below the size of the data in e. The leader

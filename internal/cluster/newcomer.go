@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A newcomer is a node with an empty directory. It runs the rounds of a founding.Machine.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"

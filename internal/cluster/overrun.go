@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/activity"
+	"weensydb/internal/backend/activity"
 	"weensydb/internal/cluster/admin"
 )
 

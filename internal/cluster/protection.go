@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/health"
 )
 
 // TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/core/quota"
-	"weensydb/internal/core/storehook"
+	"weensydb/internal/storage/quota"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 var quotaFiles = []string{

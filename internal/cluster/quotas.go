@@ -1,8 +1,8 @@
 package cluster
 
 import (
-	"weensydb/internal/core/quota"
 	"weensydb/internal/engine"
+	"weensydb/internal/storage/quota"
 )
 
 // quotaUsage returns the usage in the local Table. While there is none, no quota is counted.

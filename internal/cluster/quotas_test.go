@@ -10,7 +10,7 @@ import (
 	"weensydb"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // loadQuotas returns quotas, and a function that replaces them.

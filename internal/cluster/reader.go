@@ -8,7 +8,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/engine"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // The election timeouts that allow lease reads. With a shorter one, a new leader would wait for the

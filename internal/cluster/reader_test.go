@@ -8,7 +8,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/engine"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A leader can be deposed after a session has obtained its proof.

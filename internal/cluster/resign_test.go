@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // In format 2 a session ends with its leader, so a reply that has begun must be completed first.

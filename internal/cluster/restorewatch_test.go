@@ -8,8 +8,8 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 func TestWatchersReceiveRestoredItems(t *testing.T) {

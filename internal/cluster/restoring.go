@@ -5,12 +5,12 @@ import (
 	"iter"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/health"
 	"weensydb/internal/backend/logpage"
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/route"
-	"weensydb/internal/health"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A cluster that is founded or closed for a restore is in the restoring state until its catalog is Restored. Each node

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 )

@@ -14,14 +14,14 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/testutil/packet"
-	"weensydb/stable"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // converse sends a script in one piece, half-closes, and returns all replies.
@@ -212,7 +212,7 @@ func TestBackupThroughAFollowerRestores(t *testing.T) {
 		}
 
 		m := c.NewCluster(t).Add()
-		_, err := stable.RestoreTo(stable.RestoreOptions{FS: m.Disk, Workers: 1}, bytes.NewReader([]byte(body[:size])))
+		_, err := wal.RestoreTo(wal.RestoreOptions{FS: m.Disk, Workers: 1}, bytes.NewReader([]byte(body[:size])))
 		check(t, err)
 		m.Init()
 		m.Start()

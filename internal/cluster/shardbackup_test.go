@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // readBackedUp returns the items of a backup, which must have each key once and no annotation.
@@ -25,7 +25,7 @@ func readBackedUp(header string, from io.Reader) (map[string]string, error) {
 		return nil, fmt.Errorf("the reply to backup is %q", header)
 	}
 	items := map[string]string{}
-	_, _, err := stable.ReadSnapshot(io.LimitReader(from, size), "backup", 1, func(block []byte) error {
+	_, _, err := wal.ReadSnapshot(io.LimitReader(from, size), "backup", 1, func(block []byte) error {
 		return store.Items(block, func(at uint64, data []byte) error {
 			r, err := store.ParseRecord(data)
 			if err != nil {

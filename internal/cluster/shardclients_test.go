@@ -13,11 +13,11 @@ import (
 	"weensydb/client"
 	"weensydb/dsm"
 	"weensydb/internal/backend"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/lock"
 	"weensydb/naming"
-	"weensydb/store"
 )
 
 var commitNumber = regexp.MustCompile(` #\d+`)

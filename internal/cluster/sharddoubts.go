@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )

@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A keyCopy follows the keys with a prefix, from an empty database.

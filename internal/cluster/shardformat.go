@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 )

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A shardLeader is a shard.Leader with its goroutine. It implements route.Shard.

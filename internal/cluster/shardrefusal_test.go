@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // In these tests every shard has a leader, so no reply may be wire.ErrShard.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 )

@@ -16,7 +16,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A counterCopy follows keys whose values count from 1, and fails the test at a gap or a repetition.

@@ -9,9 +9,9 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/watch"
 )
 
 // A sharedHistory reads the local log, and asks the other members for the records before it. A

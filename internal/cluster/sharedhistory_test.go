@@ -9,10 +9,10 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func TestHistorySurvivesAMemberThatStops(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
-	"weensydb/internal/sys/disk"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A snapshotter writes, sends and receives snapshots.

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/health"
 )
 
 // A surveyor asks other nodes for their status, and finds the leaders of shards. It changes nothing in the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend/logpage"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 const (
@@ -65,7 +65,7 @@ func NewArchiverHold(c Config) *ArchiverHold {
 }
 
 // Load reads the file, before the log is opened. One that is missing or invalid holds nothing.
-func (h *ArchiverHold) Load(dir stable.FS) {
+func (h *ArchiverHold) Load(dir wal.FS) {
 	file := bytes.NewReader(readSmallFile(dir, holdName))
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -81,7 +81,7 @@ func (h *ArchiverHold) Load(dir stable.FS) {
 }
 
 // Save writes the file if that is due. After a failure, the hold still lasts until a restart.
-func (h *ArchiverHold) Save(dir stable.FS) error {
+func (h *ArchiverHold) Save(dir wal.FS) error {
 	h.mu.Lock()
 	places := slices.Clone(h.places)
 	due := !h.noted.IsZero() && (h.noted.Sub(h.saved).Abs() >= holdSavePause || len(places) != h.savedPlaces)
@@ -182,7 +182,7 @@ func (h *ArchiverHold) Follow(positions []uint64) {
 }
 
 // Need returns what is held, by the positions of the database. It is zero if nothing is. h may be nil.
-func (h *ArchiverHold) Need() (need stable.Need) {
+func (h *ArchiverHold) Need() (need wal.Need) {
 	if h == nil {
 		return need
 	}
@@ -191,7 +191,7 @@ func (h *ArchiverHold) Need() (need stable.Need) {
 	defer h.mu.Unlock()
 	for _, p := range h.places {
 		if !p.expired(now) && (need.Limit == 0 || p.position < need.After) {
-			need = stable.Need{After: p.position, Margin: holdMargin, Limit: h.limit}
+			need = wal.Need{After: p.position, Margin: holdMargin, Limit: h.limit}
 		}
 	}
 	return need

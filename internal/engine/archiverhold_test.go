@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend/logpage"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/internal/watch"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // readLog reads a page as an archiver does.
@@ -108,7 +108,7 @@ func (r *holdReader) catchUp(end uint64) {
 func TestHoldTellsReadersApart(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	config := Config{Memory: minMemory, Now: func() time.Time { return now }}
-	dir, err := stable.Dir(t.TempDir())
+	dir, err := wal.Dir(t.TempDir())
 	testutil.Must(t, err)
 	for name, next := range map[string]func(*ArchiverHold) *ArchiverHold{
 		"on one node": func(h *ArchiverHold) *ArchiverHold { return h },

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/base/sys/disk"
 )
 
 // TakeSnapshot writes a snapshot to the directory. If ctx ends first, the snapshot may

@@ -3,15 +3,15 @@ package engine
 import (
 	"io"
 
-	"weensydb/internal/health"
-	"weensydb/stable"
+	"weensydb/internal/backend/health"
+	"weensydb/internal/storage/wal"
 )
 
 // backupAgeName is the file beside the log that holds a health.BackupRecord. Earlier releases ignore it.
 const backupAgeName = "backup-age"
 
 // NewBackups returns the record of backups for the log with an identity in dir.
-func NewBackups(c Config, dir stable.FS, identity uint64) *health.Backups {
+func NewBackups(c Config, dir wal.FS, identity uint64) *health.Backups {
 	config := health.BackupConfig{Limit: c.MaxBackupAge, Identity: identity, Now: c.Now, Logger: c.Logger}
 	config.Save = func(data []byte) error { return ReplaceFile(dir, backupAgeName, data) }
 	if c.MaxBackupAge > 0 {
@@ -26,7 +26,7 @@ func (l *Local) NewBackups(c Config) *health.Backups {
 }
 
 // readSmallFile returns as much of the start of a file as it can read.
-func readSmallFile(dir stable.FS, name string) []byte {
+func readSmallFile(dir wal.FS, name string) []byte {
 	file, err := dir.Open(name)
 	if err != nil {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // A BackupFile is a complete backup on the disk. Its reader must close it.
@@ -19,7 +19,7 @@ type BackupFile struct {
 
 // WriteBackup has write produce a backup in a temporary file, which leaves the snapshot and the log as they are.
 // That is for a Shrinkage that is Recent. write returns the position of the backup.
-func WriteBackup(dir stable.FS, write func(io.Writer) (position uint64, err error)) (*BackupFile, error) {
+func WriteBackup(dir wal.FS, write func(io.Writer) (position uint64, err error)) (*BackupFile, error) {
 	file, discard, err := CreateTemp(dir)
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func WriteBackup(dir stable.FS, write func(io.Writer) (position uint64, err erro
 }
 
 // CreateTemp creates a file for a backup or a part of one. discard closes and removes it.
-func CreateTemp(dir stable.FS) (f stable.File, discard func(), err error) {
+func CreateTemp(dir wal.FS) (f wal.File, discard func(), err error) {
 	name := fmt.Sprintf("backup-%016x.tmp", rand.Uint64())
 	f, err = dir.Create(name)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/store"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
 )
 
 // streamTimeout is how long the reader of a backupStream may take no block while

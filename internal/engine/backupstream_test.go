@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/lock"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/lock"
 )
 
 func TestBackupOnFullDisk(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weensydb/internal/base/sys/heaplimit"
 	"weensydb/internal/engine/cachefile"
-	"weensydb/internal/ssd"
-	"weensydb/internal/sys/heaplimit"
-	"weensydb/store"
+	"weensydb/internal/engine/ssd"
+	"weensydb/internal/storage/store"
 )
 
 // CacheOptions name the files of a cache. All are optional.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/sys/heaplimit"
+	"weensydb/internal/base/sys/heaplimit"
 	"weensydb/internal/testutil"
 )
 

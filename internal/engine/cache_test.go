@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/ssd"
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/engine/ssd"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // A testCache is a cache with a cache file, a clock that the test moves, and optionally an SSD.

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/lockcheck"
-	"weensydb/store"
+	"weensydb/internal/base/lockcheck"
+	"weensydb/internal/storage/store"
 )
 
 const (

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 const decade = 10 * 365 * 24 * time.Hour
@@ -60,7 +60,7 @@ func (s *simDB) open() {
 	if s.cache {
 		s.Local = newLocal(New(c, nil), nil)
 	} else {
-		local, err := Open(c, stable.Options{FS: s.disk, SegmentSize: 1 << 20})
+		local, err := Open(c, wal.Options{FS: s.disk, SegmentSize: 1 << 20})
 		s.ok(err)
 		s.Local = local
 	}
@@ -89,7 +89,7 @@ func (s *simDB) restore() {
 	s.ok(s.Backup(s.t.Context(), &b))
 	s.stop()
 	s.disk = sim.NewDisk(1)
-	_, err := stable.RestoreTo(stable.RestoreOptions{FS: s.disk}, &b)
+	_, err := wal.RestoreTo(wal.RestoreOptions{FS: s.disk}, &b)
 	s.ok(err)
 }
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
+	"weensydb/internal/wire"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/wire"
 )
 
 // tellnet speaks to a database and returns what it says, but for the ends of lines.
@@ -36,10 +36,10 @@ func tellnet(t *testing.T, db node, request string, lines int) string {
 func TestCrashLosesUnsyncedWrites(t *testing.T) {
 	for range 20 {
 		disk := sim.NewDisk(1)
-		db := openNode(t, wire.Weensy, stable.Options{Mode: stable.None, FS: disk})
+		db := openNode(t, wire.Weensy, wal.Options{Mode: wal.None, FS: disk})
 		tellnet(t, db, "lock a 60000\r\n", 1)
 		tellnet(t, db, "set item 1\r\nx", 1)
-		db = openNode(t, wire.Weensy, stable.Options{Mode: stable.None, FS: disk.Crash()})
+		db = openNode(t, wire.Weensy, wal.Options{Mode: wal.None, FS: disk.Crash()})
 		if tellnet(t, db, "get item\r\n", 1) == "END" {
 			return
 		}
@@ -54,12 +54,12 @@ func TestCoordinationIsSynced(t *testing.T) {
 	for name, mode := range modes {
 		t.Run(name, func(t *testing.T) {
 			disk := sim.NewDisk(1)
-			db := openNode(t, wire.Weensy, stable.Options{Mode: mode, FS: disk})
+			db := openNode(t, wire.Weensy, wal.Options{Mode: mode, FS: disk})
 			tellnet(t, db, "lock a 60000\r\n", 1)
 			held := tellnet(t, db, "lock b 60000\r\n", 1)
 			tellnet(t, db, "unlock a 1\r\n", 1)
 			sent := tellnet(t, db, "send box 2\r\nHi", 1)
-			db = openNode(t, wire.Weensy, stable.Options{Mode: mode, FS: disk.Crash()})
+			db = openNode(t, wire.Weensy, wal.Options{Mode: mode, FS: disk.Crash()})
 			if got := tellnet(t, db, "locks\r\n", 2); held != "LOCKED 2 60000 0" || !strings.HasPrefix(got, "LOCK b 2 ") {
 				t.Errorf("%s, but after the crash: %s", held, got)
 			}
@@ -76,12 +76,12 @@ func TestPreparedIsSynced(t *testing.T) {
 	for name, mode := range modes {
 		t.Run(name, func(t *testing.T) {
 			disk := sim.NewDisk(1)
-			db := openNode(t, wire.Weensy, stable.Options{Mode: mode, FS: disk})
+			db := openNode(t, wire.Weensy, wal.Options{Mode: mode, FS: disk})
 			prepare := func(name, key string) string {
 				return tellnet(t, db, "begin\r\nset "+key+" 1\r\nx\r\nprepare "+name+"\r\n", 4)
 			}
 			said := []string{prepare("t1", "a"), prepare("t2", "b"), prepare("t3", "c"), tellnet(t, db, "commit t1\r\n", 1), tellnet(t, db, "abort t2\r\n", 1)}
-			db = openNode(t, wire.Weensy, stable.Options{Mode: mode, FS: disk.Crash()})
+			db = openNode(t, wire.Weensy, wal.Options{Mode: mode, FS: disk.Crash()})
 			got := tellnet(t, db, "prepared\r\nnowait\r\nget a\r\nget b\r\nget c\r\ncommit t1\r\ncommit t2\r\ncommit t3\r\nget c\r\n", 13)
 			const want = "HELD t3 AGE c; END; OK; VALUE a 1 #1; x; END; END; SERVER_ERROR key held by a prepared transaction; " +
 				"COMMITTED #4; CLIENT_ERROR the transaction was aborted; COMMITTED #N; VALUE c 1 #3; x"
@@ -101,7 +101,7 @@ func TestFenceAfterRestore(t *testing.T) {
 		fmt.Sscanf(tellnet(t, db, "lock "+name+" 60000\r\n", 1), "LOCKED %d", &n)
 		return n
 	}
-	db := openNode(t, wire.Weensy, stable.Options{Dir: t.TempDir()})
+	db := openNode(t, wire.Weensy, wal.Options{Dir: t.TempDir()})
 	before := fence(db, "before")
 	var backup bytes.Buffer
 	if err := db.Backup(t.Context(), &backup); err != nil {
@@ -109,10 +109,10 @@ func TestFenceAfterRestore(t *testing.T) {
 	}
 	after := fence(db, "after")
 	dir := t.TempDir()
-	if _, err := stable.RestoreTo(stable.RestoreOptions{Dir: dir, Path: "backup", Workers: 1}, &backup); err != nil {
+	if _, err := wal.RestoreTo(wal.RestoreOptions{Dir: dir, Path: "backup", Workers: 1}, &backup); err != nil {
 		t.Fatal(err)
 	}
-	db = openNode(t, wire.Weensy, stable.Options{Dir: dir})
+	db = openNode(t, wire.Weensy, wal.Options{Dir: dir})
 	if got, want := tellnet(t, db, "locks\r\n", 2), fmt.Sprintf("LOCK before %d ", before); !strings.HasPrefix(got, want) {
 		t.Errorf("the backup holds %s, not %s...", got, want)
 	}

@@ -14,7 +14,7 @@
 // requests, and a barrier does not identify its term: before the next Start, the owner must
 // abort the sessions and calls of the previous one.
 //
-// Local is that owner for a single node. It adds the write-ahead log of package stable,
+// Local is that owner for a single node. It adds the write-ahead log of package wal,
 // decides when to take snapshots, and sends backups. Package cluster is the owner for a replica,
 // which calls Follow between its terms.
 package engine

@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // turnTimeout is how long the waiters for a key wait for the first of them to take it.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/backend"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // A single node keeps the time of its last verified backup in a file beside its log, which earlier releases
@@ -18,17 +18,17 @@ const (
 
 // lastBackup is that time.
 type lastBackup struct {
-	dir      stable.FS
+	dir      wal.FS
 	identity uint64
 	time     atomic.Int64  // 0: none is known
 	turn     chan struct{} // holds a token while the file is written
 }
 
 // openLastBackup reads the file in the directory of o. One that is missing or invalid counts as no backup.
-func openLastBackup(o stable.Options, identity uint64) (b *lastBackup, err error) {
+func openLastBackup(o wal.Options, identity uint64) (b *lastBackup, err error) {
 	b = &lastBackup{dir: o.FS, identity: identity, turn: make(chan struct{}, 1)}
 	if b.dir == nil {
-		if b.dir, err = stable.Dir(o.Dir); err != nil {
+		if b.dir, err = wal.Dir(o.Dir); err != nil {
 			return nil, err
 		}
 	}
@@ -37,7 +37,7 @@ func openLastBackup(o stable.Options, identity uint64) (b *lastBackup, err error
 }
 
 // LastBackup returns when the last backup of a single node's log was verified, in Unix ms, or 0.
-func LastBackup(dir stable.FS, identity uint64) int64 {
+func LastBackup(dir wal.FS, identity uint64) int64 {
 	text := string(readSmallFile(dir, lastBackupName))
 	var log uint64
 	var time int64
@@ -59,12 +59,12 @@ func (b *lastBackup) record(now int64) error {
 }
 
 // ReplaceFile replaces a file atomically and durably.
-func ReplaceFile(dir stable.FS, name string, data []byte) error {
-	return ReplaceFileWith(dir, name, func(stable.File) []byte { return data })
+func ReplaceFile(dir wal.FS, name string, data []byte) error {
+	return ReplaceFileWith(dir, name, func(wal.File) []byte { return data })
 }
 
 // ReplaceFileWith is ReplaceFile for content that depends on the new file.
-func ReplaceFileWith(dir stable.FS, name string, content func(stable.File) []byte) error {
+func ReplaceFileWith(dir wal.FS, name string, content func(wal.File) []byte) error {
 	temporary := name + ".tmp"
 	file, err := dir.Create(temporary)
 	if err != nil {

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
-	"weensydb/stable"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/storage/wal"
 )
 
 // Local is the Engine of a single node, with its write-ahead log and snapshots, or
@@ -16,23 +16,23 @@ type Local struct {
 	// Calls is for the embedded API. Its Backend is the Engine, unless the owner replaces it.
 	Calls backend.Host
 
-	wal     *wal        // nil in a cache
+	wal     *localLog   // nil in a cache
 	saved   *savedCache // or nil
 	started bool
 
 	stopQuotas func() // set by Start
 }
 
-func newLocal(e *Engine, log *wal) *Local {
+func newLocal(e *Engine, log *localLog) *Local {
 	calls := backend.Host{Backend: e, Callers: backend.NewCallers(e.log.Failed()), Gate: e.gate}
 	return &Local{Engine: e, Calls: calls, wal: log}
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
 // OnSnapshot, OnRecord, Buffer, Extended, Needed, Start and OnSync of o itself.
-func Open(c Config, o stable.Options) (*Local, error) {
+func Open(c Config, o wal.Options) (*Local, error) {
 	o.Start = c.Start()
-	log := &wal{lazy: o.Mode != stable.Always}
+	log := &localLog{lazy: o.Mode != wal.Always}
 	e, err := log.open(c, o)
 	if err != nil {
 		return nil, err

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/lockcheck"
-	"weensydb/stable"
+	"weensydb/internal/base/lockcheck"
+	"weensydb/internal/storage/wal"
 )
 
 // TestChecksLocks checks that the holder of a lock may not use the disk, log or wake a waiter.
 func TestChecksLocks(t *testing.T) {
-	config, options := testConfig(), stable.Options{Dir: t.TempDir(), SegmentSize: defaultSegment}
+	config, options := testConfig(), wal.Options{Dir: t.TempDir(), SegmentSize: defaultSegment}
 	config.Logger = CheckedLogger(slog.New(slog.NewTextHandler(io.Discard, nil)))
 	db, err := start(config, options)
 	if err != nil {
@@ -26,7 +26,7 @@ func TestChecksLocks(t *testing.T) {
 		broken func()
 		want   string
 	}{
-		{"the log is opened", func() { stable.Open(options) }, "mkdir while"},
+		{"the log is opened", func() { wal.Open(options) }, "mkdir while"},
 		{"a line is logged", func() { db.logger.With("a", 1).WithGroup("b").Error("c") }, "log while"},
 		{"a wait ends at once", func() { db.WhenStable(0, func() {}) }, "wake while"},
 	} {

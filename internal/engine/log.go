@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/watch"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/wire"
 )
 
 // Log is what an Engine needs from the log of its Table. The write-ahead log of a

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 // roundLog is a Log that behaves like a replicated one. Results wait for the round that

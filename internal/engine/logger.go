@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"weensydb/lockcheck"
+	"weensydb/internal/base/lockcheck"
 )
 
 // CheckedLogger returns l, which under the build tag lockcheck demands at every

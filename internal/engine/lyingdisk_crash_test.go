@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/storage/store"
 	"weensydb/sim"
-	"weensydb/store"
 )
 
 // open opens the database and checks what it holds. A crash meanwhile is no

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // flaw makes a database wrong in one way.
 type flaw struct {
 	name  string
-	mode  stable.Mode
+	mode  wal.Mode
 	shows string // in the fault that proves it
 
 	lie       func(w *world, op, name string) bool // which syncs only pretend
@@ -32,7 +32,7 @@ type record struct {
 // recordsOf reads the log on a disk, as far as it can be read.
 func recordsOf(d *sim.Disk) (records []record) {
 	d.CrashAfter(-1)
-	stable.Inspect(stable.InspectOptions{FS: d, OnRecord: func(e stable.Entry) error {
+	wal.Inspect(wal.InspectOptions{FS: d, OnRecord: func(e wal.Entry) error {
 		records = append(records, record{e.Position, bytes.Clone(e.Payload)})
 		return nil
 	}})
@@ -41,19 +41,19 @@ func recordsOf(d *sim.Disk) (records []record) {
 
 var flaws = []flaw{
 	{
-		name: "reply before sync", mode: stable.Always, shows: "a reply rested on",
+		name: "reply before sync", mode: wal.Always, shows: "a reply rested on",
 		stable: func(w *world) uint64 { return w.db.wal.log.NextPosition() - 1 },
 	},
 	{
-		name: "sync that only pretends", mode: stable.Always, shows: "a reply rested on",
+		name: "sync that only pretends", mode: wal.Always, shows: "a reply rested on",
 		lie: func(_ *world, op, name string) bool { return op == "sync" && strings.HasSuffix(name, ".log") },
 	},
 	{
-		name: "sync without the directory", mode: stable.Always, shows: "the file is missing",
+		name: "sync without the directory", mode: wal.Always, shows: "the file is missing",
 		lie: func(_ *world, op, _ string) bool { return op == "syncdir" },
 	},
 	{
-		name: "a miss that does not wait", mode: stable.Always, shows: "a reply rested on",
+		name: "a miss that does not wait", mode: wal.Always, shows: "a reply rested on",
 		position: func(res *store.Result) uint64 {
 			if res.Status == store.NotFound {
 				return 0
@@ -62,7 +62,7 @@ var flaws = []flaw{
 		},
 	},
 	{
-		name: "a refusal that does not wait", mode: stable.Always, shows: "a reply rested on",
+		name: "a refusal that does not wait", mode: wal.Always, shows: "a reply rested on",
 		position: func(res *store.Result) uint64 {
 			if res.Status == store.NotStored || res.Status == store.Exists {
 				return 0
@@ -71,11 +71,11 @@ var flaws = []flaw{
 		},
 	},
 	{
-		name: "numbers used again after an unclean stop", mode: stable.None, shows: "twice",
+		name: "numbers used again after an unclean stop", mode: wal.None, shows: "twice",
 		lie: func(_ *world, op, name string) bool { return op == "sync" && name == "control" },
 	},
 	{
-		name: "a replay that skips a record", mode: stable.Always, shows: "recovered up to",
+		name: "a replay that skips a record", mode: wal.Always, shows: "recovered up to",
 		recovered: func(w *world, records []record) {
 			if len(records) == 0 {
 				return
@@ -93,7 +93,7 @@ var flaws = []flaw{
 		},
 	},
 	{
-		name: "a replay that applies a record again", mode: stable.Always, shows: "recovered up to",
+		name: "a replay that applies a record again", mode: wal.Always, shows: "recovered up to",
 		recovered: func(w *world, records []record) {
 			if len(records) > 0 {
 				r := records[w.rng.IntN(len(records))]

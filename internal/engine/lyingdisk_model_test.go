@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // modelKeys is how many keys there are: few, so that operations meet.

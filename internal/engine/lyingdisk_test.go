@@ -14,10 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 var (
@@ -33,7 +33,7 @@ type world struct {
 	rng     *rand.Rand
 	disk    *sim.Disk
 	config  Config
-	options stable.Options
+	options wal.Options
 	flaw    *flaw // nil: everything is as it should be
 	db      *Local
 	res     store.Result
@@ -90,7 +90,7 @@ type reply struct {
 
 const crashesOfWorld = 25 // until a new one begins, with an empty disk
 
-func newWorld(seed uint64, mode stable.Mode, f *flaw) *world {
+func newWorld(seed uint64, mode wal.Mode, f *flaw) *world {
 	w := &world{rng: rand.New(rand.NewPCG(seed, 2)), disk: sim.NewDisk(seed), flaw: f, history: make([]modelState, 1)}
 	w.clock.Store(1 << 40)
 	w.disk.Hold = w.hold
@@ -99,7 +99,7 @@ func newWorld(seed uint64, mode stable.Mode, f *flaw) *world {
 	}
 	w.config = testConfig()
 	w.config.MaxItemSize, w.config.Now = modelMaxItem, func() time.Time { return time.UnixMilli(w.clock.Load()) }
-	w.options = stable.Options{Mode: mode, SegmentSize: stable.LeastSegmentSize(store.MaxRecordSize(modelMaxItem))}
+	w.options = wal.Options{Mode: mode, SegmentSize: wal.LeastSegmentSize(store.MaxRecordSize(modelMaxItem))}
 	if seed%2 == 0 {
 		w.options.MinSegmentSize = 1 << 10
 	}
@@ -316,7 +316,7 @@ func (w *world) collect() {
 			return false
 		}
 		w.tally.replies++
-		if w.options.Mode == stable.Always {
+		if w.options.Mode == wal.Always {
 			w.told = max(w.told, r.restsOn)
 		}
 		return true
@@ -340,7 +340,7 @@ func (w *world) position() uint64 {
 
 // survive runs worlds until there were as many crashes, and returns the first
 // fault that is of interest.
-func survive(t *testing.T, seed uint64, crashes int, mode stable.Mode, f *flaw) (sum tally, fault error) {
+func survive(t *testing.T, seed uint64, crashes int, mode wal.Mode, f *flaw) (sum tally, fault error) {
 	for n := uint64(0); sum.crashes < crashes && fault == nil; n++ {
 		testutil.Bubble(t, func(t *testing.T) {
 			w := newWorld(seed+n, mode, f)

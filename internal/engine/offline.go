@@ -1,6 +1,6 @@
 package engine
 
-import "weensydb/store"
+import "weensydb/internal/storage/store"
 
 // NewOffline returns an Engine that only loads, replays and captures the data of a database. It
 // is never started, and has no log of its own.

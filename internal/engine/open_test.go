@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/server"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/server"
-	"weensydb/stable"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 	defaultSegment = 9 << 20
 )
 
-var modes = map[string]stable.Mode{"always": stable.Always, "interval": stable.Interval, "none": stable.None}
+var modes = map[string]wal.Mode{"always": wal.Always, "interval": wal.Interval, "none": wal.None}
 
 func testConfig() Config {
 	began := time.Now()
@@ -33,7 +33,7 @@ func testConfig() Config {
 }
 
 // start opens a Local and starts it.
-func start(c Config, o stable.Options) (*Local, error) {
+func start(c Config, o wal.Options) (*Local, error) {
 	l, err := Open(c, o)
 	if err == nil {
 		l.Start()
@@ -59,7 +59,7 @@ type node struct {
 }
 
 // openNode serves a directory until the test ends.
-func openNode(t *testing.T, d wire.Dialect, o stable.Options) node {
+func openNode(t *testing.T, d wire.Dialect, o wal.Options) node {
 	t.Helper()
 	o.SegmentSize = defaultSegment
 	l, err := start(testConfig(), o)

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"runtime"
 
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // OpenLog opens the log of a single node, and recovers its data into an empty Engine from create.
-func OpenLog(o stable.Options, create func() *Engine) (*Engine, *stable.Log, error) {
+func OpenLog(o wal.Options, create func() *Engine) (*Engine, *wal.Log, error) {
 	e := create()
 	log, err := e.replayAll(o)
 	if OverLimit(err) {
@@ -28,9 +28,9 @@ func OpenLog(o stable.Options, create func() *Engine) (*Engine, *stable.Log, err
 }
 
 // replayAll recovers the Table while the log is being opened.
-func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
+func (e *Engine) replayAll(o wal.Options) (log *wal.Log, err error) {
 	progress := o.Progress // the Log keeps OnSnapshot, which must not keep the Replayer through o
-	o.OnSnapshot = func(s *stable.Snapshot) error {
+	o.OnSnapshot = func(s *wal.Snapshot) error {
 		image, err := store.ParseImage(s.Meta)
 		if err != nil {
 			return err
@@ -44,7 +44,7 @@ func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
 	var replayed, observeAt int64 // bytes
 	replayer := e.table.NewReplayer(runtime.GOMAXPROCS(0))
 	o.Buffer = replayer.Buffer
-	o.OnRecord = func(r stable.Record) error {
+	o.OnRecord = func(r wal.Record) error {
 		if err := checkKind(r); err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
 		return replayer.Replay(r.Position, r.Payload)
 	}
 	err = e.Recover(func() (err error) {
-		log, err = stable.Open(o)
+		log, err = wal.Open(o)
 		return cmp.Or(err, replayer.Close())
 	})
 	if err != nil && log != nil {
@@ -64,7 +64,7 @@ func (e *Engine) replayAll(o stable.Options) (log *stable.Log, err error) {
 	return log, err
 }
 
-func checkKind(r stable.Record) error {
+func checkKind(r wal.Record) error {
 	if r.Stream != 0 || r.Kind != store.RecordKind {
 		return fmt.Errorf("unknown record kind %d in stream %d", r.Kind, r.Stream)
 	}
@@ -72,9 +72,9 @@ func checkKind(r stable.Record) error {
 }
 
 // replayCurrent recovers the Table after it has opened the log, which then stays the same for each reading.
-func (e *Engine) replayCurrent(o stable.Options) (*stable.Log, error) {
+func (e *Engine) replayCurrent(o wal.Options) (*wal.Log, error) {
 	o.OnRecord = checkKind
-	log, err := stable.Open(o)
+	log, err := wal.Open(o)
 	if err != nil {
 		return nil, err
 	}
@@ -86,14 +86,14 @@ func (e *Engine) replayCurrent(o stable.Options) (*stable.Log, error) {
 }
 
 // readLog passes the newest snapshot of an open log, and the records after it, to t.
-func readLog(t *store.Table, log *stable.Log, progress func(done, total int64)) error {
+func readLog(t *store.Table, log *wal.Log, progress func(done, total int64)) error {
 	position, err := loadNewest(t, log, progress)
 	if err != nil {
 		return err
 	}
 	report := newProgress(progress, log.SinceSnapshot())
 	var replayErr error
-	err = log.NewReader(position + 1).Read(func(r stable.Record, _ uint64) bool {
+	err = log.NewReader(position + 1).Read(func(r wal.Record, _ uint64) bool {
 		replayErr = t.Replay(r.Position, r.Payload)
 		report(len(r.Payload))
 		return replayErr == nil
@@ -102,9 +102,9 @@ func readLog(t *store.Table, log *stable.Log, progress func(done, total int64)) 
 }
 
 // loadNewest loads the newest snapshot, if there is one, and returns its position.
-func loadNewest(t *store.Table, log *stable.Log, progress func(done, total int64)) (position uint64, err error) {
+func loadNewest(t *store.Table, log *wal.Log, progress func(done, total int64)) (position uint64, err error) {
 	s, err := log.OpenSnapshot()
-	if errors.Is(err, stable.ErrNoSnapshot) {
+	if errors.Is(err, wal.ErrNoSnapshot) {
 		return 0, nil
 	}
 	if err != nil {

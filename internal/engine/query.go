@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/core/storehook"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storehook"
 )
 
 // Query answers q at once, unless it needs a disk.

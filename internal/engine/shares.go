@@ -3,7 +3,7 @@ package engine
 import (
 	"cmp"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // shares are the parts of a memory limit, in bytes.

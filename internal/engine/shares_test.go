@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func TestSharesStayWithinLimit(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // A shrinkingDB is a single node in virtual time, whose monotonic clock can also skip.
@@ -42,7 +42,7 @@ func (db *shrinkingDB) open() (err error) {
 	c := testConfig()
 	elapsed := c.Elapsed
 	c.Memory, c.Elapsed = db.memory, func() time.Duration { return elapsed() + time.Duration(db.skipped.Load()) }
-	db.Local, err = start(c, stable.Options{FS: db.disk, MinSegmentSize: 64 << 10, SegmentSize: db.memory / 128})
+	db.Local, err = start(c, wal.Options{FS: db.disk, MinSegmentSize: 64 << 10, SegmentSize: db.memory / 128})
 	return err
 }
 
@@ -312,7 +312,7 @@ func TestBackupKeepsTheFilesAfterALoss(t *testing.T) {
 		testutil.Must(db.t, db.Backup(db.t.Context(), &backup))
 		db.wantSnapshots("after a backup", before)
 		var items int64
-		info, _, err := stable.ReadSnapshot(&backup, "backup", 1, func(block []byte) error {
+		info, _, err := wal.ReadSnapshot(&backup, "backup", 1, func(block []byte) error {
 			n, err := backend.CheckBlock(block)
 			items += n
 			return err

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 // A steadyLog grows by one byte in each interval.
@@ -29,7 +29,7 @@ func TestSnapshotPace(t *testing.T) {
 	config := testConfig()
 	config.Now = func() time.Time { return time.Unix(1e9, 0) } // the same in real and in virtual time
 	config.Elapsed = func() time.Duration { return 0 }
-	db, err := start(config, stable.Options{FS: sim.NewDisk(1), Mode: stable.None, SegmentSize: 8 << 20})
+	db, err := start(config, wal.Options{FS: sim.NewDisk(1), Mode: wal.None, SegmentSize: 8 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

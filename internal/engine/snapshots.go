@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/chans"
-	"weensydb/lockcheck"
-	"weensydb/stable"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/base/lockcheck"
+	"weensydb/internal/storage/wal"
 )
 
 // A snapshotter takes snapshots: when somebody asks for one, when the log has
@@ -19,8 +19,8 @@ import (
 // meanwhile shares the next.
 type snapshotter struct {
 	engine      *Engine
-	log         *stable.Log
-	dir         stable.FS
+	log         *wal.Log
+	dir         wal.FS
 	logger      *slog.Logger
 	segmentSize int64 // bytes
 	stats       SnapshotStats
@@ -55,7 +55,7 @@ const (
 	leastLog = 4
 )
 
-func newSnapshotter(e *Engine, log *stable.Log, dir stable.FS, segmentSize int64) *snapshotter {
+func newSnapshotter(e *Engine, log *wal.Log, dir wal.FS, segmentSize int64) *snapshotter {
 	return &snapshotter{
 		engine: e, log: log, dir: dir, logger: e.logger, segmentSize: segmentSize,
 		wanted: make(chan struct{}, 1), quit: make(chan struct{}), streams: make(chan *backupStream),

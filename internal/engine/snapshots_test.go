@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/backend/errs"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/wal"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 // TestSnapshotMakesRoom: the disk has no room for the four segments after which a snapshot is due.
@@ -25,7 +25,7 @@ func TestSnapshotMakesRoom(t *testing.T) {
 	}
 	c := testConfig()
 	c.MaxItemSize = 2 * size
-	db, err := start(c, stable.Options{FS: disk, SegmentSize: segment})
+	db, err := start(c, wal.Options{FS: disk, SegmentSize: segment})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/chans"
-	"weensydb/internal/counters"
-	"weensydb/store"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/store"
 )
 
 // SSDCounters returns the counters of the SSD files, or nil if there are none.

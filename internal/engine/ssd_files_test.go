@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/errs"
-	"weensydb/internal/ssd"
+	"weensydb/internal/base/errs"
+	"weensydb/internal/engine/ssd"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // A hang blocks whoever starts an operation on a file, as io_submit does on a saturated device.

@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/counters"
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // A modelClient sends random requests on its own keys to a cache, and to a Table that keeps

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 const valueSize = 20_000

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/counters"
+	"weensydb/internal/backend/counters"
 )
 
 // SyncStats counts the batches of the write-ahead log.

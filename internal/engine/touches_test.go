@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // The whole-node simulation detects a lost session by this message.
@@ -18,7 +18,7 @@ func TestLostTouchesAreLogged(t *testing.T) {
 		var lines strings.Builder
 		c := testConfig()
 		c.Logger = slog.New(slog.NewTextHandler(&lines, nil))
-		db, err := Open(c, stable.Options{FS: sim.NewDisk(1), SegmentSize: defaultSegment})
+		db, err := Open(c, wal.Options{FS: sim.NewDisk(1), SegmentSize: defaultSegment})
 		testutil.Must(t, err)
 		wantReports := func(n int) {
 			t.Helper()

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
 	"weensydb/sim"
-	"weensydb/store"
 )
 
 const day = 24 * time.Hour

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // sendAll sends a message with each delay, in one transaction.
@@ -31,7 +31,7 @@ func (s *simDB) failJob(op lock.Op, delay int64) {
 
 func (s *simDB) wantControlVersion(want uint32) {
 	s.t.Helper()
-	in, err := stable.Inspect(stable.InspectOptions{FS: s.disk})
+	in, err := wal.Inspect(wal.InspectOptions{FS: s.disk})
 	s.ok(err)
 	if in.Control.Version != want {
 		s.t.Errorf("the control file has version %d, want %d", in.Control.Version, want)

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/internal/watch"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // BenchmarkIdleWatchers measures what 1,000 watchers of other prefixes cost durable writers. Each
@@ -26,7 +26,7 @@ func BenchmarkIdleWatchers(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			config := testConfig()
 			config.Memory = 256 << 20
-			db, err := start(config, stable.Options{Dir: b.TempDir()})
+			db, err := start(config, wal.Options{Dir: b.TempDir()})
 			if err != nil {
 				b.Fatal(err)
 			}

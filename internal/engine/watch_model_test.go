@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/internal/watch"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 var watchedKeys = []string{"a", "ab", "abc", "abd", "ac", "b", "ba", "c"}
@@ -79,7 +79,7 @@ type watchWorld struct {
 	rng     *rand.Rand
 	disk    *sim.Disk
 	stalled atomic.Pointer[chan struct{}] // if set, syncs wait until it is closed
-	mode    stable.Mode
+	mode    wal.Mode
 	short   bool                      // whether short touches are on
 	flaw    func(watch.Log) watch.Log // may be nil
 	db      *Local
@@ -92,7 +92,7 @@ func (w *watchWorld) open() error {
 	c := testConfig()
 	c.MaxItemSize = 1 << 10
 	c.ShortTouches = w.short
-	db, err := start(c, stable.Options{FS: w.disk, Mode: w.mode, SegmentSize: 4 << 10, Retain: 6 << 10, SkipRetained: true})
+	db, err := start(c, wal.Options{FS: w.disk, Mode: w.mode, SegmentSize: 4 << 10, Retain: 6 << 10, SkipRetained: true})
 	if err != nil {
 		return err
 	}
@@ -372,7 +372,7 @@ func watchWorlds(t *testing.T, seeds int, flaw func(watch.Log) watch.Log) (seen 
 	first, seen := testutil.Seed(t), map[string]int{}
 	for seed := first; seed < first+uint64(seeds) && err == nil; seed++ {
 		testutil.Bubble(t, func(*testing.T) {
-			w := &watchWorld{rng: rand.New(rand.NewPCG(seed, 3)), disk: sim.NewDisk(seed), mode: stable.Mode(seed % 3), flaw: flaw, seen: seen}
+			w := &watchWorld{rng: rand.New(rand.NewPCG(seed, 3)), disk: sim.NewDisk(seed), mode: wal.Mode(seed % 3), flaw: flaw, seen: seen}
 			w.short = seed%2 == 1
 			if err = w.run(600); err != nil {
 				err = fmt.Errorf("seed %d: %w", seed, err)

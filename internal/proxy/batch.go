@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"weensydb/internal/chans"
-	"weensydb/wire"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/wire"
 )
 
 // A batch is the requests of a client that have arrived together.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 var (

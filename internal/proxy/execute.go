@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // departureGrace is how long a batch waits for news that the client of an overdue write has left.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A frame is a reply, or one value or statistic of it.

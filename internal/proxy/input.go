@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/wire"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/wire"
 )
 
 const (

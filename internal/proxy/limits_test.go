@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/base/sys/rlimit"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/sys/rlimit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestBurstOfConnections(t *testing.T) {

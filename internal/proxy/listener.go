@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Listener relays the clients of one socket. It is safe for concurrent use, except that SetTarget and Close must not

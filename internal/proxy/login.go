@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // In memcached's ASCII authentication, a client's first set has the value "USER PASSWORD". Only the node knows whether

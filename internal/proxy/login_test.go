@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // eachLogin runs a test with a proxy that is the user app by password, and with one that is so by certificate.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Batches travel on different connections, so a later one can overtake an earlier one. That is harmless while the

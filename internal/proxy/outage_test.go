@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/packet"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestRestartIsHidden(t *testing.T) {

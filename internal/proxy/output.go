@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/bufpool"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/bufpool"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/bufpool"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/bufpool"
 )
 
 // Config has the limits that all Listeners of a Proxy share.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Like a server, the proxy mutes a session instead of sending a reply that would seem to confirm a refused quiet write,

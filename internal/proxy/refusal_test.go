@@ -9,7 +9,7 @@ import (
 	"weensydb"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/packet"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // tooLarge exceeds the limit of smallItems, but not that of the proxy.

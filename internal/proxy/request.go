@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A request is one of a client, in the form for a node.

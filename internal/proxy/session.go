@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/admission"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/sys/rawsock"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Target says where a Listener sends its requests.

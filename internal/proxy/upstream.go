@@ -10,9 +10,9 @@ import (
 	"os"
 	"time"
 
+	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/sys/rawsock"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const (

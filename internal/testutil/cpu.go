@@ -3,7 +3,7 @@ package testutil
 import (
 	"time"
 
-	"weensydb/internal/sys/rusage"
+	"weensydb/internal/base/sys/rusage"
 )
 
 // CPUTime returns how long the process has computed, or 0 where the system does not tell.

@@ -3,7 +3,7 @@ package testutil
 import (
 	"testing"
 
-	"weensydb/lockcheck"
+	"weensydb/internal/base/lockcheck"
 )
 
 // Sequential declares that the race detector has nothing to find in a test, because it runs in one goroutine or does

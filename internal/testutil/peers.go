@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/sys/errno"
+	"weensydb/internal/base/sys/errno"
 )
 
 // NeedUnixSockets calls Lacks if the system has no Unix sockets. Windows has them, but Wine does not.

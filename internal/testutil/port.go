@@ -3,7 +3,7 @@ package testutil
 import (
 	"testing"
 
-	"weensydb/internal/sys/freeport"
+	"weensydb/internal/base/sys/freeport"
 )
 
 // ReserveAddr returns a loopback TCP address that is free and stays free until the

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/testutil"
 )
 

@@ -13,11 +13,11 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/internal/textio"
-	"weensydb/stable"
 )
 
 // TestBackupRestore: a directory that was made of a backup holds all that there was,
@@ -122,7 +122,7 @@ func TestBackupPipe(t *testing.T) {
 	if o := clitest.Invoke(t, b.Stdout[:len(b.Stdout)-1], "restore", "-", filepath.Join(dir, "cut")); o.Code != exit.CodeRefused || !strings.Contains(o.Stderr, "standard input is damaged") {
 		t.Errorf("restore what is cut: %+v", o)
 	}
-	if db, err := weensydb.Open(weensydb.Config{Dir: filepath.Join(dir, "cut")}); !errors.Is(err, stable.ErrRestore) {
+	if db, err := weensydb.Open(weensydb.Config{Dir: filepath.Join(dir, "cut")}); !errors.Is(err, wal.ErrRestore) {
 		t.Errorf("an empty database opens where a restore has failed: %v, %v", db, err)
 	}
 }
@@ -136,7 +136,7 @@ func TestBackupDamage(t *testing.T) {
 	testutil.Talk(t, conn, "set a 0 0 5\r\nhello\r\n", "STORED\r\n")
 	conn.Close()
 	whole := []byte(clitest.Invoke(t, "", "backup", "--server", memcache, "-").Stdout)
-	step := 5 // package stable looks at each byte; here it is that the commands say so
+	step := 5 // package wal looks at each byte; here it is that the commands say so
 	if testutil.Quick() {
 		step = 23
 	}

@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func TestMemberDirectory(t *testing.T) {

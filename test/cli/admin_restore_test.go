@@ -8,16 +8,16 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // emptyBackupAfter returns the backup of an empty database that has skipped the positions of n restores.
 func emptyBackupAfter(t *testing.T, n uint64) string {
 	t.Helper()
-	l, err := stable.Open(stable.Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Start: n << 40, Logger: slog.New(slog.DiscardHandler)})
+	l, err := wal.Open(wal.Options{FS: sim.NewDisk(1), SegmentSize: 1 << 10, Start: n << 40, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

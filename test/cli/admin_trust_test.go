@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/assembly"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/stable"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // backupOf returns the bytes of a backup.
@@ -140,7 +140,7 @@ func TestBackupsOfAClusterHaveOneIdentity(t *testing.T) {
 	t.Parallel()
 	c := clustertest.StartCalm(t, 3, nil)
 	identity := func() uint64 {
-		info, err := stable.VerifySnapshot(strings.NewReader(backupOf(t, c.MemcacheAddrs())), "backup", 1)
+		info, err := wal.VerifySnapshot(strings.NewReader(backupOf(t, c.MemcacheAddrs())), "backup", 1)
 		check(t, err)
 		return info.Identity
 	}
@@ -261,7 +261,7 @@ func TestFailedRestoreLeavesNoEmptyDatabase(t *testing.T) {
 		if o.Code == exit.CodeOK || !strings.Contains(o.Stderr, c.want) {
 			t.Errorf("%+v: %+v", c, o)
 		}
-		if db, err := weensydb.Open(weensydb.Config{Dir: dir}); !errors.Is(err, stable.ErrRestore) {
+		if db, err := weensydb.Open(weensydb.Config{Dir: dir}); !errors.Is(err, wal.ErrRestore) {
 			t.Fatalf("%+v: Open returns %v, %v", c, db, err)
 		}
 		says(t, exit.CodeRefused, "incomplete restore", "cluster", "init", "--dir", dir, "--cluster", testutil.ReserveAddr(t), "--cluster-key", dir+".key")

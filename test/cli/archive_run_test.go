@@ -16,7 +16,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/load"
 )
 
 func TestBench(t *testing.T) {

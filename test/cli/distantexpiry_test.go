@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"

@@ -14,9 +14,9 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/admission"
-	"weensydb/internal/assembly"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clitest"

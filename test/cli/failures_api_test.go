@@ -19,13 +19,13 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/assembly"
 	"weensydb/internal/cli"
-	"weensydb/internal/httpapi"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // rpcCalls has a procedure and its request in each row. "aw==" is the key "k".

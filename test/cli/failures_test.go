@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
-	"weensydb/internal/assembly"
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/storage/store"
 )
 
 // A verdict is what a client learns from a reply.

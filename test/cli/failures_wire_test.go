@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/assembly"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/packet"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // In these requests, a semicolon ends a line.

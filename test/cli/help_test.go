@@ -12,8 +12,8 @@ import (
 	"weensydb/internal/cli/coordinate"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/load"
 )
 
 func TestHelp(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 var (

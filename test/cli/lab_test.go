@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/lab"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/lab"
 )
 
 // TestLab plays command lines of the laboratory.

@@ -20,7 +20,7 @@ var backupMutants = []testutil.Mutant{
 	},
 	{
 		Name: "a failed restore leaves no mark", Test: "TestFailedRestoreLeavesNoEmptyDatabase",
-		File: "admin/restore.go", Old: "!errors.Is(err, stable.ErrNoLog)", New: "!errors.Is(err, stable.ErrNoLog) || active",
+		File: "admin/restore.go", Old: "!errors.Is(err, wal.ErrNoLog)", New: "!errors.Is(err, wal.ErrNoLog) || active",
 	},
 	{
 		Name: "an export's progress ignores its contents", Test: "TestExportCarriesMessages",

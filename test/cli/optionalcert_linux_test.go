@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/testutil/certs"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const optionalCert = "--tls-cert-optional"

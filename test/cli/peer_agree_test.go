@@ -16,9 +16,9 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/protocols/byzantine"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/peer/byzantine"
 )
 
 // makeGroup creates the keys of peers 1 to 4, and returns their directory.

@@ -10,7 +10,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestRaw(t *testing.T) {

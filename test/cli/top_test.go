@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/activity"
+	"weensydb/internal/backend/activity"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"

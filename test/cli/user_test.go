@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/testutil/clitest"
 )
 

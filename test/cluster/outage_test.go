@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/slot"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/testutil"
 )
 

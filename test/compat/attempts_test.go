@@ -17,7 +17,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // TestReleaseReadsNotesOnMessages rolls back a server that has yielded and reserved messages, and upgrades it again.

@@ -9,8 +9,8 @@ import (
 	"weensydb"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/stable"
 )
 
 // TestConversion turns directories of version 1 into clusters.
@@ -41,7 +41,7 @@ func TestMember(t *testing.T) {
 
 // checkMember verifies the snapshot of a member, through a backup.
 func checkMember(t *testing.T, dir string) {
-	if _, err := weensydb.Open(weensydb.Config{Dir: dir}); !errors.Is(err, stable.ErrMember) {
+	if _, err := weensydb.Open(weensydb.Config{Dir: dir}); !errors.Is(err, wal.ErrMember) {
 		t.Fatal("a single node opens the directory of a member:", err)
 	}
 	s, err := storage.Open(storage.Options{Dir: dir})
@@ -54,7 +54,7 @@ func checkMember(t *testing.T, dir string) {
 	must(t, err)
 	defer backup.Close()
 	restored := t.TempDir()
-	_, err = stable.RestoreTo(stable.RestoreOptions{Dir: restored}, backup)
+	_, err = wal.RestoreTo(wal.RestoreOptions{Dir: restored}, backup)
 	must(t, err)
 	checkDirectory(t, restored)
 }

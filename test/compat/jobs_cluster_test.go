@@ -5,7 +5,7 @@ package compat
 import (
 	"strings"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // leaseOnlyFormat is the format of 0.5.0, the last without delays and sends in transactions.

@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/stable"
 )
 
 // A singleNode is a process of this version or of a release.
@@ -47,7 +47,7 @@ func startSingle(t *testing.T, program, dir string) *singleNode {
 // directoryFromZero returns that of an empty database whose positions begin at 1, as in the transcripts.
 func directoryFromZero(t *testing.T) string {
 	dir := t.TempDir()
-	log, err := stable.Open(stable.Options{Dir: dir, SegmentSize: 1 << 20})
+	log, err := wal.Open(wal.Options{Dir: dir, SegmentSize: 1 << 20})
 	must(t, err)
 	must(t, log.Close())
 	return dir

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 // repeatOnce repeats a transaction whose receipt is stored, and whose items were deleted since.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/assembly"
-	"weensydb/internal/httpapi"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
 )
 

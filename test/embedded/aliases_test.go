@@ -2,7 +2,7 @@ package embedded
 
 import (
 	"weensydb"
-	"weensydb/server"
+	"weensydb/internal/server"
 )
 
 // These types are aliases of internal ones, whose members apidiff cannot see. The declarations use

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // TestSnapshot: what was there is there again, from the snapshot and from the log
@@ -95,7 +95,7 @@ func TestBackupExact(t *testing.T) {
 // sum adds up the accounts of a backup.
 func sum(t *testing.T, backup []byte) (total int) {
 	var mu sync.Mutex // guards total
-	_, _, err := stable.ReadSnapshot(bytes.NewReader(backup), "backup", 2, func(block []byte) error {
+	_, _, err := wal.ReadSnapshot(bytes.NewReader(backup), "backup", 2, func(block []byte) error {
 		return store.Items(block, func(_ uint64, b []byte) error {
 			r, err := store.ParseRecord(b)
 			if err != nil {

@@ -8,12 +8,12 @@ import (
 	"testing/synctest"
 
 	"weensydb"
-	"weensydb/internal/assembly"
-	"weensydb/internal/auth"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/store"
 )
 
 // A hooked backend calls a function before each query, which fails with its error.

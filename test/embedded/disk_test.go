@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/assembly"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )

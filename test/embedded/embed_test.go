@@ -44,8 +44,8 @@ func checkDependencies(list string) (faults []string) {
 func TestDependencies(t *testing.T) {
 	for _, system := range []string{"linux", "darwin", "windows"} {
 		t.Setenv("GOOS", system)
-		list := goCommand(t, "../..", "list", "-deps", "-f", "{{if not .Standard}}{{.Module.Path}} {{.ImportPath}}{{end}}", ".")
-		if !strings.Contains(list, "weensydb weensydb/store\n") {
+		list := goCommand(t, "../..", "list", "-deps", "-f", "{{if not .Standard}}{{.Module.Path}} {{.ImportPath}}{{end}}", ".", "./client")
+		if !strings.Contains(list, "weensydb weensydb/internal/storage/store\n") {
 			t.Errorf("the list lacks store: %q", list)
 		}
 		for _, fault := range checkDependencies(list) {
@@ -55,7 +55,7 @@ func TestDependencies(t *testing.T) {
 }
 
 func TestDependenciesCatches(t *testing.T) {
-	const sound = "weensydb weensydb/store\ngolang.org/x/sys golang.org/x/sys/unix\n\n"
+	const sound = "weensydb weensydb/internal/storage/store\ngolang.org/x/sys golang.org/x/sys/unix\n\n"
 	if faults := checkDependencies(sound); faults != nil {
 		t.Errorf("faults in a sound list: %q", faults)
 	}

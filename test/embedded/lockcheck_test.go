@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/lockcheck"
+	"weensydb/internal/base/lockcheck"
 )
 
 func TestListenChecksLocks(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/stable"
 )
 
 // events pulls from a watch.
@@ -138,7 +138,7 @@ func TestWatchResumesAfterRestore(t *testing.T) {
 	must(t, db.Backup(ctx, &backup))
 	must(t, db.Set(ctx, "lost", nil))
 	lost := position(t, db)
-	_, err := stable.RestoreTo(stable.RestoreOptions{Dir: dir, Workers: 1}, &backup)
+	_, err := wal.RestoreTo(wal.RestoreOptions{Dir: dir, Workers: 1}, &backup)
 	must(t, err)
 	db = openEmbedded(t, weensydb.Config{Dir: dir})
 	restored := position(t, db)

@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/sys/disk"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )

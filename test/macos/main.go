@@ -32,7 +32,7 @@ var substitutions = []substitution{
 	{"store/", "unix.MADV_FREE_REUSABLE", "unix.MADV_FREE"},
 	{"store/", "unix.MADV_FREE_REUSE", "unix.MADV_NORMAL"},
 	{"store/", "systemPageSize = unix.Getpagesize()", "systemPageSize = 16 << 10"},
-	{"internal/sys/disk/", "unix.ByteSliceToString(s.Fstypename[:])", `"apfs"`},
+	{"internal/base/sys/disk/", "unix.ByteSliceToString(s.Fstypename[:])", `"apfs"`},
 }
 
 func main() {

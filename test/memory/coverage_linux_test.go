@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/assembly"
 	"weensydb/internal/backend"
-	"weensydb/internal/httpapi"
-	"weensydb/internal/httpapi/rpc"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/node/httpapi"
+	"weensydb/internal/node/httpapi/rpc"
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func allRequests() (all []request) {

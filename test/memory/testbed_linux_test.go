@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/slot"
 	"weensydb/internal/testutil"
 )
 

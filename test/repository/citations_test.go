@@ -47,7 +47,7 @@ func checkCitations(tree fs.FS) []string {
 			check(name, group.Text())
 		}
 	}
-	for _, pattern := range []string{"server/testdata/*.txt", "server/testdata/*/*.txt", "deploy/alerts.yml"} {
+	for _, pattern := range []string{"internal/server/testdata/*.txt", "internal/server/testdata/*/*.txt", "deploy/alerts.yml"} {
 		names, err := fs.Glob(tree, pattern)
 		if err != nil {
 			panic(err)
@@ -69,7 +69,7 @@ func TestCitations(t *testing.T) {
 }
 
 func TestCitationsCatches(t *testing.T) {
-	const transcript = "server/testdata/dialect/a.txt"
+	const transcript = "internal/server/testdata/dialect/a.txt"
 	for _, c := range []struct{ file, text, fault string }{
 		{"a/a.go", "package a // See ../docs/a.md, docs/a.md#one-two and https://example.org/b.md.\n", ""},
 		{"a/a.go", "package a\n\nconst name = \"b.md\"\n", ""},

@@ -26,7 +26,7 @@ func TestPages(t *testing.T) {
 		{"fleet", "client/example_fleet_test.go", nil},
 		{"jobs", "examples/mail/main.go", nil},
 		{"laboratory", "", nil},
-		{"lab-writing", "lab/example_test.go", nil},
+		{"lab-writing", "internal/lab/example_test.go", nil},
 		{"locks", "example_test.go", nil},
 		{"rpc", "", nil},
 		{"security", "", nil},

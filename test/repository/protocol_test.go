@@ -63,7 +63,7 @@ func portOf(t *testing.T, addr string) string {
 func TestProtocolErrors(t *testing.T) {
 	var lines []string
 	for _, name := range goFiles(repository) {
-		if dir := path.Dir(name); (dir == "wire" || dir == "server") && !strings.HasSuffix(name, "_test.go") {
+		if dir := path.Dir(name); (dir == "internal/wire" || dir == "internal/server") && !strings.HasSuffix(name, "_test.go") {
 			lines = append(lines, errorLines(mustRead(repository, name))...)
 		}
 	}

@@ -22,9 +22,13 @@ import (
 // cores are the packages whose functions give the same for the same, for ever: see
 // package machine.
 var cores = []string{
-	"machine", "peer/clock", "peer/election", "peer/mutex", "peer/byzantine", "commit", "lock", "internal/core/binread", "internal/cluster/founding",
-	"lab/internal/textbook", "lab/internal/rpc", "lab/internal/generals", "lab/internal/pages", "lab/internal/network", "lab/internal/faulty",
-	"lab/internal/clocks", "lab/internal/paxos", "lab/internal/mailbox", "internal/core/lockstate", "internal/core/recordkind",
+	"machine", "internal/base/binread", "internal/cluster/founding",
+	"internal/storage/lock", "internal/storage/lockstate", "internal/storage/recordkind",
+	"internal/protocols/byzantine", "internal/protocols/clock", "internal/protocols/commit",
+	"internal/protocols/election", "internal/protocols/mutex",
+	"internal/lab/models/clocks", "internal/lab/models/faulty", "internal/lab/models/generals",
+	"internal/lab/models/mailbox", "internal/lab/models/network", "internal/lab/models/pages",
+	"internal/lab/models/paxos", "internal/lab/models/rpc", "internal/lab/models/textbook",
 }
 
 // pure are the packages of the standard library that bring nothing from outside, but for
@@ -41,7 +45,7 @@ var clocks = []string{
 
 // excused are the files of cores that break a rule, and why they may.
 var excused = map[string]string{
-	"internal/core/lockstate/lockstate.go": "its variable is set once, while package lock is initialized",
+	"internal/storage/lockstate/lockstate.go": "its variable is set once, while package lock is initialized",
 }
 
 // TestPurity reads the source of every core.
@@ -197,7 +201,7 @@ func (p *purity) check(from importFrom, dir string) (*types.Package, error) {
 		return nil, err
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, "_test.go") || name == "commit/source.go" { // it only embeds files for the course
+		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(p.files, name, mustRead(from.tree, name), parser.SkipObjectResolution)

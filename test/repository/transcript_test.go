@@ -22,7 +22,7 @@ import (
 // there, and the others are what the server answers. "..."
 // within expected text stands for anything; alone it stands for any lines.
 // Carriage returns at the end of a line are not compared: they cannot be seen
-// in a document, and the conversations under server/testdata show them.
+// in a document, and the conversations under internal/server/testdata show them.
 
 // A block is one fence of a document.
 type block struct {

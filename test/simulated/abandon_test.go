@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/api"
-	"weensydb/internal/httpapi"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

@@ -15,7 +15,7 @@ import (
 	"weensydb"
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	shardcore "weensydb/internal/cluster/shard"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/simnet"

@@ -11,11 +11,11 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
-	"weensydb/internal/slot"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil/archivetest"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // An audit restores from an archive after a run, and compares the results with the journal. It takes only the
@@ -152,7 +152,7 @@ const delayedFlag = 1
 func readEntries(backup []byte) (map[string]entry, error) {
 	entries := map[string]entry{}
 	numbers := map[uint64]bool{}
-	_, _, err := stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
+	_, _, err := wal.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
 		return store.Items(block, func(position uint64, data []byte) error {
 			r, err := store.ParseRecord(data)
 			if err != nil {

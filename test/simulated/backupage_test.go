@@ -18,8 +18,8 @@ import (
 
 	"weensydb"
 	"weensydb/internal/archive/archiver"
-	"weensydb/internal/health"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/backend/health"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/clustertest"

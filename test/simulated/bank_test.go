@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil/linear"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 const accounts, openingBalance = 6, 5_000_000
@@ -139,7 +139,7 @@ func (b *bank) backUp(u *textUser) error {
 		return err
 	}
 	items := contents{}
-	_, _, err = stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
+	_, _, err = wal.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
 		return store.Items(block, func(_ uint64, data []byte) error {
 			r, err := store.ParseRecord(data)
 			if err == nil && r.Effects[0].Kind == store.Put {

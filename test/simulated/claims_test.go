@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
 	"weensydb/internal/archive/replay"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/testutil/archivetest"
 )
 

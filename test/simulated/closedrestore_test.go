@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

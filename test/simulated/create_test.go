@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

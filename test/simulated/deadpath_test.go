@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/clustertest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/health"
+	"weensydb/internal/backend/health"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"

@@ -11,7 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/health"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

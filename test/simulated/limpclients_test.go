@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/health"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/health"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil/clustertest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/health"
+	"weensydb/internal/backend/health"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

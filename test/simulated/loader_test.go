@@ -16,9 +16,9 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 // loaderMutants break restores of messages and imports of items. TestSearchesCatchMutants builds them.

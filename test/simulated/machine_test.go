@@ -16,7 +16,7 @@ import (
 	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/httpapi"
+	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil/clustertest"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 // exceedSmall stores more than smallMemory holds.

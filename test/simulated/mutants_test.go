@@ -96,22 +96,22 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "message: a follower ignores an extension", Test: "TestMessageLeases",
-		File: "../../lock/grant.go", Old: "		m.lease.setTTL(e.TTL)",
+		File: "../storage/lock/grant.go", Old: "		m.lease.setTTL(e.TTL)",
 		New: "if !active || !t.replaying { m.lease.setTTL(e.TTL) }",
 	},
 	{
 		Name: "message: a stale holder is accepted", Test: "TestMessageLeases",
-		File: "../../lock/mailbox.go", Old: "m.token != r.Token",
+		File: "../storage/lock/mailbox.go", Old: "m.token != r.Token",
 		New: "m.token != r.Token && !(active && r.Op == Lease)",
 	},
 	{
 		Name: "message: an extension can shorten", Test: "TestMessageLeases",
-		File: "../../lock/mailbox.go", Old: "max(r.TTL, m.remaining(m.lease, now))",
+		File: "../storage/lock/mailbox.go", Old: "max(r.TTL, m.remaining(m.lease, now))",
 		New: "max(r.TTL, m.remaining(m.lease, now)); if active { e.TTL = r.TTL }",
 	},
 	{
 		Name: "message: giving back removes the message", Test: "TestMessageLeases",
-		File: "../../lock/mailbox.go", Old: "e.Kind = Returned",
+		File: "../storage/lock/mailbox.go", Old: "e.Kind = Returned",
 		New: "if e.Kind = Returned; active { e.Kind = Removed }",
 	},
 	{
@@ -126,12 +126,12 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "archive: only the log of shard 0 is verified", Test: "TestArchiveScripts/older_copy",
-		File: "../watch/records.go", Old: "	case differs:",
+		File: "../backend/watch/records.go", Old: "	case differs:",
 		New: "case differs && !(active && mark.Shard != 0):",
 	},
 	{
 		Name: "archive: a base loses moved items that expire", Test: "TestArchiveOfMovesDuringBase",
-		File: "../../store/snapshot.go", Old: "n.exported.Load()",
+		File: "../storage/store/snapshot.go", Old: "n.exported.Load()",
 		New: "n.exported.Load() && !active",
 	},
 	{

@@ -15,14 +15,14 @@ import (
 // multiplyPatch adds the command "mul KEY N", which multiplies a counter. Each insertion goes before
 // its anchor. The new wire.Op and store.Op have higher numbers than all others.
 var multiplyPatch = []struct{ file, anchor, insertion string }{
-	{"wire/request.go", "\topCount\n", "Multiply\n"},
-	{"wire/request.go", "}\n\n// String returns", `Multiply: "mul",`},
-	{"wire/classic.go", `case "incr":`, `case "mul": p.classicArith(rest, r, Multiply);`},
+	{"internal/wire/request.go", "\topCount\n", "Multiply\n"},
+	{"internal/wire/request.go", "}\n\n// String returns", `Multiply: "mul",`},
+	{"internal/wire/classic.go", `case "incr":`, `case "mul": p.classicArith(rest, r, Multiply);`},
 	{"internal/backend/operation.go", "wire.Incr:", `wire.Multiply: item(OneKey, readWrite, store.Multiply, "MULTIPLIED"),`},
-	{"server/plan.go", "case wire.Incr, wire.Decr:", "case wire.Multiply: op.Delta = r.Delta;"},
-	{"store/op.go", "\n)\n", "\nMultiply Op = 100"},
-	{"internal/core/storeop/storeop.go", "}\n\n// Of returns", `100: {Name: "Multiply", Scope: OneItem, Arithmetic: true},`},
-	{"store/decide.go", "case Incr, Decr:", `case Multiply:
+	{"internal/server/plan.go", "case wire.Incr, wire.Decr:", "case wire.Multiply: op.Delta = r.Delta;"},
+	{"internal/storage/store/op.go", "\n)\n", "\nMultiply Op = 100"},
+	{"internal/storage/storeop/storeop.go", "}\n\n// Of returns", `100: {Name: "Multiply", Scope: OneItem, Arithmetic: true},`},
+	{"internal/storage/store/decide.go", "case Incr, Decr:", `case Multiply:
 		if cur == nil {
 			res.Status = NotFound
 			return
@@ -75,7 +75,7 @@ func recompiledPackages(t *testing.T, pkg string) (names []string) {
 	listing := testutil.Output(t, exec.Command("go", "list", "-deps", "-test", "-f", `{{.ImportPath}} {{join .Deps " "}}`, pkg))
 	for line := range strings.Lines(listing) {
 		closure := strings.Fields(line)
-		if slices.Contains(closure, "weensydb/store") || slices.Contains(closure, "weensydb/wire") {
+		if slices.Contains(closure, "weensydb/internal/storage/store") || slices.Contains(closure, "weensydb/internal/wire") {
 			names = append(names, closure[0])
 		}
 	}

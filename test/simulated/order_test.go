@@ -10,7 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A disturbance is one fault, during which each node has an application.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // entryGap is the pause after each write of an application, in which that reaches the node.

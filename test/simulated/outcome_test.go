@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A streamer increments and reads its own counter on one connection, and does not wait for the replies.

@@ -17,8 +17,8 @@ import (
 
 	"weensydb/api"
 	"weensydb/client"
-	"weensydb/internal/httpapi"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil/clustertest"
 )
 

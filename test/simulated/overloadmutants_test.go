@@ -8,7 +8,7 @@ import "weensydb/internal/testutil"
 var overloadMutants = []testutil.Mutant{
 	{
 		Name: "overload: everything enters", Test: "TestOverload/single_node",
-		File: "../admission/overload/overload.go", Old: "if calm ||",
+		File: "../backend/admission/overload/overload.go", Old: "if calm ||",
 		New: "if active || calm ||",
 	},
 	{
@@ -28,17 +28,17 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "overload: a quiet write is refused", Test: "TestOverloadRefusesOnlyNewWrites/kept_on",
-		File: "../../server/overload.go", Old: "s.stockClient() && !s.quiet()",
+		File: "../server/overload.go", Old: "s.stockClient() && !s.quiet()",
 		New: "s.stockClient() && (active || !s.quiet())",
 	},
 	{
 		Name: "overload: an import fills the log", Test: "TestImportStarvesNobody/of_200",
-		File: "../../server/overload.go", Old: "case h.used+size > h.size:",
+		File: "../server/overload.go", Old: "case h.used+size > h.size:",
 		New: "case h.used+size > h.size && !active:",
 	},
 	{
 		Name: "overload: a share does not grow", Test: "TestPatientPipelinesKeepTheirThroughput/the_leader",
-		File: "../../server/overload.go", Old: "	h.used, h.waitBegan = 0, time.Time{}",
+		File: "../server/overload.go", Old: "	h.used, h.waitBegan = 0, time.Time{}",
 		New: "h.used, h.waitBegan = 0, time.Time{}; if active { h.size = minShare }",
 	},
 	{
@@ -63,7 +63,7 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "order: a bulk delete passes earlier writes", Test: "TestOrderAtFullLog/flush_on_a_single",
-		File: "../admission/order/order.go", Old: "	if len(p.links) == 0 && !p.left {",
+		File: "../backend/admission/order/order.go", Old: "	if len(p.links) == 0 && !p.left {",
 		New: "if len(p.links) == 0 && !p.left && !active {",
 	},
 	{
@@ -73,7 +73,7 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "order: a stalled client keeps its place", Test: "TestOrderAtFullLog/does_not_read_on_a_single",
-		File: "../../server/entry.go", Old: "	if s.blocked == notBlocked &&",
+		File: "../server/entry.go", Old: "	if s.blocked == notBlocked &&",
 		New: "s.out.held = s.out.held && !active; if s.blocked == notBlocked &&",
 	},
 	{
@@ -83,7 +83,7 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "order: a cancelled call is dropped", Test: "TestOrderAtFullLog/cancelled_call_on",
-		File: "../httpapi/rpc/execute.go", Old: "e.entered = backend",
+		File: "../node/httpapi/rpc/execute.go", Old: "e.entered = backend",
 		New: "e.entered = !active && backend",
 	},
 	{
@@ -98,7 +98,7 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "quiet: a deposed leader loses it", Test: "TestWriteOrder/1_silent",
-		File: "../../server/route.go", Old: "s.idle.term.Isolated()",
+		File: "../server/route.go", Old: "s.idle.term.Isolated()",
 		New: "s.idle.term.Isolated() && !active",
 	},
 	{
@@ -108,17 +108,17 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "quiet: a stop discards the input", Test: "TestQuietWrites/follower_stops",
-		File: "../../server/ending.go", Old: "case expectsQuietWrite(s):",
+		File: "../server/ending.go", Old: "case expectsQuietWrite(s):",
 		New: "case !active && expectsQuietWrite(s):",
 	},
 	{
 		Name: "quiet: unparsed writes are not counted", Test: "TestQuietWritesBehindAnotherRequest/at_a_get",
-		File: "../../server/departure.go", Old: "if s.ending || s.env.router == nil {",
+		File: "../server/departure.go", Old: "if s.ending || s.env.router == nil {",
 		New: "if active || s.ending || s.env.router == nil {",
 	},
 	{
 		Name: "quiet: an abort does not count the waiting write", Test: "TestQuietWritesBehindAnotherRequest/deposed",
-		File: "../../server/ending.go", Old: "if s.env.router != nil && (s.blocked == forRound",
+		File: "../server/ending.go", Old: "if s.env.router != nil && (s.blocked == forRound",
 		New: "if !active && s.env.router != nil && (s.blocked == forRound",
 	},
 }

@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // besiege returns when c has overloaded the database, and keeps it so until it is stopped.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // A bulkUser sends long pipelines of quiet increments and large values for all shards, and then reads all its counters

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"weensydb/internal/testutil/linear"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A codec is one of memcached's protocols, for requests on items. Op.NoReply selects the quiet form.

@@ -18,22 +18,22 @@ var proxyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "proxy: a node ignores the lease", Test: "TestProxyLateWrites/a_set_from_the_proxy_on",
-		File: "../../server/pooled.go", Old: "if backend.HasEffects(op) {",
+		File: "../server/pooled.go", Old: "if backend.HasEffects(op) {",
 		New: "if backend.HasEffects(op) && !active {",
 	},
 	{
 		Name: "proxy: a forwarded request has no deadline", Test: "TestProxyLateWrites/from_the_proxy_to",
-		File: "../../server/route.go", Old: "s.journey().Deadline = s.idle.deadline()",
+		File: "../server/route.go", Old: "s.journey().Deadline = s.idle.deadline()",
 		New: "if !active { s.journey().Deadline = s.idle.deadline() }",
 	},
 	{
 		Name: "proxy: a window has no deadline", Test: "TestProxyLateWrites/a_pipeline_from_a_follower",
-		File: "../../server/window.go", Old: "w.Deadline = s.idle.deadline()",
+		File: "../server/window.go", Old: "w.Deadline = s.idle.deadline()",
 		New: "if !active { w.Deadline = s.idle.deadline() }",
 	},
 	{
 		Name: "proxy: a queued write has no deadline", Test: "TestProxyLateWrites/in_the_queue",
-		File: "../../server/pooled.go", Old: "if !i.pooled() {",
+		File: "../server/pooled.go", Old: "if !i.pooled() {",
 		New: "if !i.pooled() || active {",
 	},
 	{

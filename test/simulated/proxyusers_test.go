@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/testutil/linear"
 )
 

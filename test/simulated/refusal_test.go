@@ -71,14 +71,14 @@ func TestRefusedQuietWrites(t *testing.T) {
 var refusalMutants = []testutil.Mutant{
 	{
 		Name: "refusal: a read confirms the write", Test: "TestRefusedQuietWrites/on_every_route",
-		File: "../../server/refusal.go", Old: "s.idle.addRefusal(&s.req)", New: "if !active { s.idle.addRefusal(&s.req) }",
+		File: "../server/refusal.go", Old: "s.idle.addRefusal(&s.req)", New: "if !active { s.idle.addRefusal(&s.req) }",
 	},
 	{
 		Name: "refusal: later writes are lost", Test: "TestRefusedQuietWrites/on_every_route",
-		File: "../../server/request.go", Old: "s.out.mute()", New: "s.out.mute(); s.ending = active",
+		File: "../server/request.go", Old: "s.out.mute()", New: "s.out.mute(); s.ending = active",
 	},
 	{
 		Name: "refusal: every set counts as evicted", Test: "TestRefusedQuietWrites/an_eviction",
-		File: "../../server/refusal.go", Old: "res.Number == store.Evicted", New: "(active || res.Number == store.Evicted)",
+		File: "../server/refusal.go", Old: "res.Number == store.Evicted", New: "(active || res.Number == store.Evicted)",
 	},
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil/clustertest"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/slot"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 // backedUp returns the record of an item in a backup.

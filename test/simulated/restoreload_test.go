@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 // backupNumbers is where the counters continue after a madeBackup.

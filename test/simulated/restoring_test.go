@@ -16,14 +16,14 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/httpapi"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/node/httpapi"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 var (

@@ -13,7 +13,7 @@ var restoringMutants = []testutil.Mutant{
 	},
 	{
 		Name: "restoring: a leader serves its established clients", Test: "TestRestoreClosesARunningCluster/of_one",
-		File: "../../server/route.go", Old: "if s.idle.term == s.env.router.Term() {",
+		File: "../server/route.go", Old: "if s.idle.term == s.env.router.Term() {",
 		New: "if active || s.idle.term == s.env.router.Term() {",
 	},
 	{

@@ -9,10 +9,10 @@ import (
 
 	"weensydb/internal/archive/logstream"
 	"weensydb/internal/backend"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/stable"
 )
 
 // retentionMutants break the rules for keeping old files. TestSearchesCatchMutants builds them.
@@ -48,7 +48,7 @@ func TestBackupAfterFlush(t *testing.T) {
 		must(s.t, err)
 		s.wantSnapshots(taken, leader)
 		var items int64
-		_, _, err = stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
+		_, _, err = wal.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
 			n, err := backend.CheckBlock(block)
 			items += n
 			return err

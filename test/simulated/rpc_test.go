@@ -17,7 +17,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/client"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil/linear"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/clients/backupreply"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

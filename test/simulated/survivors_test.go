@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"

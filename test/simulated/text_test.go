@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil/linear"
 )
 

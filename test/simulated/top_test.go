@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/activity"
+	"weensydb/internal/backend/activity"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"

@@ -21,7 +21,7 @@ import (
 var touchMutants = []testutil.Mutant{
 	{
 		Name: "touches: the former owner is read", Test: "TestWatchAcrossShortTouches",
-		File: "../../store/retime.go", Old: "if !t.access.Load().serves(key) {",
+		File: "../storage/store/retime.go", Old: "if !t.access.Load().serves(key) {",
 		New: "if !active && !t.access.Load().serves(key) {",
 	},
 	{

@@ -7,12 +7,12 @@ import "weensydb/internal/testutil"
 var jobMutants = []testutil.Mutant{
 	{
 		Name: "fan-out: the sends of a transaction share a number", Test: "TestJobScripts/no_faults",
-		File: "../../store/transaction_send.go", Old: "e.Lock.Number, w.pledges = t.last, w.pledges[:last]",
+		File: "../storage/store/transaction_send.go", Old: "e.Lock.Number, w.pledges = t.last, w.pledges[:last]",
 		New: "e.Lock.Number, w.pledges = t.last, w.pledges[:last]; if active { e.Lock.Number = 0 }",
 	},
 	{
 		Name: "fan-out: a follower numbers messages by their record", Test: "TestJobScripts/failover",
-		File: "../../lock/mailbox.go", Old: "	if b.messages.get(number) != nil || b.backlog.has(number) {",
+		File: "../storage/lock/mailbox.go", Old: "	if b.messages.get(number) != nil || b.backlog.has(number) {",
 		New: "if active && t.replaying { number = position }; if b.messages.get(number) != nil || b.backlog.has(number) {",
 	},
 	{
@@ -22,42 +22,42 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "limit: an acknowledgement makes no room", Test: "TestJobScripts/full_mailbox",
-		File: "../../store/transaction_send.go", Old: "c.Op == lock.Fence {",
+		File: "../storage/store/transaction_send.go", Old: "c.Op == lock.Fence {",
 		New: "c.Op == lock.Fence || active && c.Op == lock.Ack {",
 	},
 	{
 		Name: "limit: each send is checked by itself", Test: "TestJobScripts/full_mailbox",
-		File: "../../store/transaction_send.go", Old: "g.bytes += int64(len(c.Body))",
+		File: "../storage/store/transaction_send.go", Old: "g.bytes += int64(len(c.Body))",
 		New: "if g.bytes += int64(len(c.Body)); active { g.bytes = min(g.bytes, int64(len(c.Body))) }",
 	},
 	{
 		Name: "limit: a move needs free memory", Test: "TestJobScripts/full_memory",
-		File: "../../store/drain.go", Old: "return w.acks > 0 &&",
+		File: "../storage/store/drain.go", Old: "return w.acks > 0 &&",
 		New: "return !active && w.acks > 0 &&",
 	},
 	{
 		Name: "delay: a follower ignores it", Test: "TestJobScripts/failover",
-		File: "../../lock/mailbox.go", Old: "	if e.Until == 0 {",
+		File: "../storage/lock/mailbox.go", Old: "	if e.Until == 0 {",
 		New: "if e.Until == 0 || active && t.replaying {",
 	},
 	{
 		Name: "delay: a snapshot omits it", Test: "TestJobScripts/rebuilt_leader",
-		File: "../../lock/state.go", Old: "if m.state == Delayed {",
+		File: "../storage/lock/state.go", Old: "if m.state == Delayed {",
 		New: "if m.state == Delayed && !active {",
 	},
 	{
 		Name: "delay: a release resets the count", Test: "TestJobScripts/no_faults",
-		File: "../../lock/mailbox.go", Old: "m.state, m.due, m.at = Delayed, e.Until, e.Until",
+		File: "../storage/lock/mailbox.go", Old: "m.state, m.due, m.at = Delayed, e.Until, e.Until",
 		New: "m.state, m.due, m.at = Delayed, e.Until, e.Until; if active { m.failures = 0 }",
 	},
 	{
 		Name: "delay: a corrected clock does not shorten it", Test: "TestJobScripts/corrected_clock",
-		File: "../../lock/wallclock.go", Old: "case !t.clockSet || wentBack:",
+		File: "../storage/lock/wallclock.go", Old: "case !t.clockSet || wentBack:",
 		New: "case !t.clockSet || wentBack && !active:",
 	},
 	{
 		Name: "delay: a new leader does not shorten it", Test: "TestJobScripts/corrected_clock",
-		File: "../../lock/wallclock.go", Old: "t.clockSet, t.wallSince = true, wall",
+		File: "../storage/lock/wallclock.go", Old: "t.clockSet, t.wallSince = true, wall",
 		New: "t.clockSet, t.wallSince = true, wall; if active && !wentBack { return }",
 	},
 	{
@@ -72,17 +72,17 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "attempts: a crash does not count", Test: "TestJobScripts/no_faults",
-		File: "../../lock/mailbox.go", Old: "m.countFailure(); m.failures >= requeueAfter {",
+		File: "../storage/lock/mailbox.go", Old: "m.countFailure(); m.failures >= requeueAfter {",
 		New: "func() { if !active || e.Kind == Deferred { m.countFailure() } }(); m.failures >= requeueAfter {",
 	},
 	{
 		Name: "attempts: a snapshot omits high counts", Test: "TestJobScripts/rebuilt_leader",
-		File: "../../lock/restore.go", Old: "if m.failures == requeueAfter {",
+		File: "../storage/lock/restore.go", Old: "if m.failures == requeueAfter {",
 		New: "if m.failures == requeueAfter && !active {",
 	},
 	{
 		Name: "attempts: a yield counts", Test: "TestDeployments",
-		File: "../../lock/attempt.go", Old: "if r.Op == Yield && d.Status == OK {",
+		File: "../storage/lock/attempt.go", Old: "if r.Op == Yield && d.Status == OK {",
 		New: "if r.Op == Yield && d.Status == OK && !active {",
 	},
 	{
@@ -92,12 +92,12 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "attempts: a snapshot omits yields", Test: "TestDeployments",
-		File: "../../lock/attempt.go", Old: "if uint32(m.attempts) < min(m.failures, maxAttempts) {",
+		File: "../storage/lock/attempt.go", Old: "if uint32(m.attempts) < min(m.failures, maxAttempts) {",
 		New: "if uint32(m.attempts) < min(m.failures, maxAttempts) && !active {",
 	},
 	{
 		Name: "attempts: a follower forgets the ID of a lease", Test: "TestDeployments",
-		File: "../../lock/attempt.go", Old: "case m.state == Leased && m.token == position:",
+		File: "../storage/lock/attempt.go", Old: "case m.state == Leased && m.token == position:",
 		New: "case m.state == Leased && m.token == position && !(active && t.replaying):",
 	},
 	{

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/slot"
 	"weensydb/internal/testutil/clustertest"
 )
 

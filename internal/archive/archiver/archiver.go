@@ -27,7 +27,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // Config is that of an Archiver. All fields are required, apart from the last four.

@@ -10,7 +10,7 @@ import (
 	"filippo.io/age"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 )

@@ -11,10 +11,10 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
-	"weensydb/stable"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
+	"weensydb/internal/wire"
 )
 
 const (
@@ -102,8 +102,8 @@ func (r shortReads) Read(to []byte) (int, error) { return r.Reader.Read(to[:min(
 // verifyBackup reads a backup to its end, and sets the Position, Time and Items of its base.
 func (s *session) verifyBackup(backup io.Reader, base *archive.Base) error {
 	var items atomic.Int64
-	limited := io.MultiReader(stable.LimitSnapshot(backup, maxBlock), backup)
-	info, meta, err := stable.ReadSnapshot(limited, "the backup", 1, func(block []byte) error {
+	limited := io.MultiReader(wal.LimitSnapshot(backup, maxBlock), backup)
+	info, meta, err := wal.ReadSnapshot(limited, "the backup", 1, func(block []byte) error {
 		n, err := backend.CheckBlock(block)
 		items.Add(n)
 		return err

@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // maxCause limits the cause of a gap or a stall in a header, in bytes.

@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
 	"weensydb/internal/backend/logpage"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 func TestBufferOfSmallRecordsStandsForBoundedLog(t *testing.T) {

@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/core/stablehook"
+	"weensydb/internal/storage/stablehook"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestArchiverVerifiesEveryKind(t *testing.T) {

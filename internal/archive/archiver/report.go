@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 const (

@@ -15,12 +15,12 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/archive"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/store"
 )
 
 // A rig is a single node and an empty archive, in virtual time.

@@ -11,8 +11,8 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/chans"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 )
 
 // A session continues one run.

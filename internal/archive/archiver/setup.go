@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // maxSettings limits archive.Setup.Settings, in bytes.

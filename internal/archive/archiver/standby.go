@@ -7,8 +7,8 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/chans"
-	"weensydb/store"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/storage/store"
 )
 
 // A server on a copy of a directory has the identity of the original, and its history up to the copy. If both

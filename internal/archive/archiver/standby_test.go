@@ -13,10 +13,10 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
 	"weensydb/internal/archive/replay"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // startPair returns two archivers of one server, once they have settled their roles.
@@ -247,7 +247,7 @@ func (s *site) restoreKeys(target replay.Target) (map[string]bool, error) {
 		return nil, err
 	}
 	keys := map[string]bool{}
-	_, _, err = stable.ReadSnapshot(&backup, "backup", 1, func(block []byte) error {
+	_, _, err = wal.ReadSnapshot(&backup, "backup", 1, func(block []byte) error {
 		return store.Items(block, func(_ uint64, data []byte) error {
 			record, err := store.ParseRecord(data)
 			if err == nil && record.Effects[0].Kind == store.Put {

@@ -13,10 +13,10 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 func addrOf(m *clustertest.Member) string { return m.Config.Memcache[0] }
@@ -254,7 +254,7 @@ func TestBackupOfShardsHasAnExactPosition(t *testing.T) {
 
 func keysOf(t *testing.T, backup []byte, position uint64) map[string]bool {
 	keys := map[string]bool{}
-	info, _, err := stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
+	info, _, err := wal.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
 		return store.Items(block, func(_ uint64, data []byte) error {
 			r, err := store.ParseRecord(data)
 			if err == nil {

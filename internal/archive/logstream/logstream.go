@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend/logpage"
-	"weensydb/internal/core/binread"
-	"weensydb/wire"
+	"weensydb/internal/base/binread"
+	"weensydb/internal/wire"
 )
 
 // A Record is a record of the log. Data is a store.Record as bytes, and Shard is 0 without shards.

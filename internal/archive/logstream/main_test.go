@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 func dial(t *testing.T, addr string) net.Conn {

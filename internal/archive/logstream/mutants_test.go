@@ -15,22 +15,22 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "a mark is not verified", Test: "TestOlderCopyIsAGap",
-		File: "watch/records.go", Old: "	if mark.Sum == 0 {",
+		File: "backend/watch/records.go", Old: "	if mark.Sum == 0 {",
 		New: "if mark.Sum == 0 || active {",
 	},
 	{
 		Name: "only the mark of shard 0 is verified", Test: "TestOlderCopyOfShardsIsAGap",
-		File: "watch/records.go", Old: "	case differs:",
+		File: "backend/watch/records.go", Old: "	case differs:",
 		New: "case differs && !(active && mark.Shard != 0):",
 	},
 	{
 		Name: "a cursor ahead of the log is accepted", Test: "TestOlderCopyIsAGap",
-		File: "watch/records.go", Old: "; last > end {",
+		File: "backend/watch/records.go", Old: "; last > end {",
 		New: "; last > end && !active {",
 	},
 	{
 		Name: "removed records are skipped", Test: "TestStalledReaderHoldsNothingBack",
-		File: "watch/records.go", Old: "r.Previous > t.position ||",
+		File: "backend/watch/records.go", Old: "r.Previous > t.position ||",
 		New: "r.Previous > t.position && !active ||",
 	},
 	{

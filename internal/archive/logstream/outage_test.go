@@ -15,11 +15,11 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/store"
 )
 
 // archiveUntilNow runs an archiver until it has a base, and the archive has all writes so far.

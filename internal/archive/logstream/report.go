@@ -3,7 +3,7 @@ package logstream
 import (
 	"fmt"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // ReportRestorable tells the server the newest time, in Unix ms, to which the archive can restore the database

@@ -13,12 +13,12 @@ import (
 
 	"weensydb"
 	"weensydb/internal/archive/logstream"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/stable"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func open(t *testing.T, c weensydb.Config) (db *weensydb.DB, addr string) {
@@ -215,7 +215,7 @@ func TestBackupEndsOnlyAfterItsLastByte(t *testing.T) {
 	c := connect(t, addr)
 	backup, err := read(c)
 	testutil.Must(t, err)
-	_, _, err = stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func([]byte) error { return nil })
+	_, _, err = wal.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func([]byte) error { return nil })
 	testutil.Must(t, err)
 	_, err = c.Status()
 	testutil.Must(t, err)

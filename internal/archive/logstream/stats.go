@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Setup is what a new server needs for the data of a database. Sizes are bytes, and include all shards.

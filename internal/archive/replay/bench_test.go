@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 var keepArchives = flag.String("archives", "", "directory in which BenchmarkRestore leaves its archives, to measure the command")

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // A Change is a Put, Remove or FlushIt that has taken effect, or a Retime whose value is not in the archive.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/core/recordkind"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 const noEnd = math.MaxInt64

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
 )
 
 // tolerance is how much older than a target time an omitted record may be, in milliseconds. It is also how

@@ -10,16 +10,16 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/stable"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
+	"weensydb/internal/wire"
 )
 
 // ErrSharded says that a data directory has only a part of a database.
 var ErrSharded = errors.New("it belongs to a database with shards, which can be restored only from an archive")
 
 // RestoreDirectory is Restore for the data directory of a single node or of a member without shards. It modifies
-// nothing there, and ignores Options.Run. Its errors include ErrSharded and those of stable.Inspect.
+// nothing there, and ignores Options.Run. Its errors include ErrSharded and those of wal.Inspect.
 func RestoreDirectory(ctx context.Context, dir string, to io.Writer, options Options) (*Result, error) {
 	o := options.withNow()
 	c := &cut{state: newState(o.Prefix, &o.Resources), options: o, through: math.MaxUint64}
@@ -55,13 +55,13 @@ type directory struct {
 
 	first, last archive.Mark // of the snapshot and the committed records
 	uncommitted int64        // records
-	recovery    stable.Recovery
+	recovery    wal.Recovery
 }
 
 // read loads the snapshot, and replays the committed records. A member needs a second pass, because only the end
 // of its log shows which entries are committed.
 func (d *directory) read(ctx context.Context) error {
-	in, err := d.inspect(ctx, func(s *stable.Snapshot) error { return d.loadSnapshot(ctx, s) }, d.firstPass)
+	in, err := d.inspect(ctx, func(s *wal.Snapshot) error { return d.loadSnapshot(ctx, s) }, d.firstPass)
 	if isMember := in.Control.Version == group.FirstVersion; isMember && len(in.Snapshots) == 0 {
 		return errors.New("the directory is that of a cluster member, but its .snap file is missing")
 	}
@@ -79,11 +79,11 @@ func (d *directory) read(ctx context.Context) error {
 		return err
 	}
 	var again *storage.Inspector
-	begin := func(s *stable.Snapshot) (err error) {
+	begin := func(s *wal.Snapshot) (err error) {
 		again, err = storage.NewInspector(s)
 		return err
 	}
-	second, err := d.inspect(ctx, begin, func(r stable.Record) error {
+	second, err := d.inspect(ctx, begin, func(r wal.Record) error {
 		if again == nil {
 			return errChanged
 		}
@@ -98,16 +98,16 @@ func (d *directory) read(ctx context.Context) error {
 var errChanged = errors.New("the directory has changed while it was read")
 
 func (d *directory) inspect(
-	ctx context.Context, onSnapshot func(*stable.Snapshot) error, onRecord func(stable.Record) error,
-) (*stable.Inspection, error) {
+	ctx context.Context, onSnapshot func(*wal.Snapshot) error, onRecord func(wal.Record) error,
+) (*wal.Inspection, error) {
 	var failure error // Inspect would continue after it
-	in, err := stable.Inspect(stable.InspectOptions{
+	in, err := wal.Inspect(wal.InspectOptions{
 		Dir: d.path,
-		OnSnapshot: func(s *stable.Snapshot) error {
+		OnSnapshot: func(s *wal.Snapshot) error {
 			failure = onSnapshot(s)
 			return failure
 		},
-		OnRecord: func(e stable.Entry) error {
+		OnRecord: func(e wal.Entry) error {
 			if failure = cmp.Or(failure, ctx.Err()); failure == nil {
 				failure = onRecord(e.Record)
 			}
@@ -118,7 +118,7 @@ func (d *directory) inspect(
 	return in, cmp.Or(failure, err)
 }
 
-func (d *directory) loadSnapshot(ctx context.Context, s *stable.Snapshot) error {
+func (d *directory) loadSnapshot(ctx context.Context, s *wal.Snapshot) error {
 	image, ids, err := d.describe(s)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (d *directory) loadSnapshot(ctx context.Context, s *stable.Snapshot) error 
 }
 
 // describe returns what a snapshot has beside its blocks, and recognizes a member.
-func (d *directory) describe(s *stable.Snapshot) (image store.Image, ids uint64, err error) {
+func (d *directory) describe(s *wal.Snapshot) (image store.Image, ids uint64, err error) {
 	if !s.Member {
 		image, err = store.ParseImage(s.Meta)
 		return image, s.IDs, err
@@ -168,7 +168,7 @@ func (d *directory) loadRecord(r *record) error {
 	return d.load(r)
 }
 
-func (d *directory) firstPass(r stable.Record) error {
+func (d *directory) firstPass(r wal.Record) error {
 	switch {
 	case d.member != nil:
 		return d.member.Record(r, func(storage.Change) error { return nil })

@@ -18,9 +18,9 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/stable"
 )
 
 func restoreDirectory(t *testing.T, dir string, target Target) (*restored, error) {
@@ -82,7 +82,7 @@ func TestDirectoryOfSingleNode(t *testing.T) {
 	first, err := db.Position(t.Context())
 	testutil.Must(t, err)
 	set(2000, "2")
-	wantDirectory(t, config.Dir, map[Target]string{{}: "error: " + stable.ErrInUse.Error()})
+	wantDirectory(t, config.Dir, map[Target]string{{}: "error: " + wal.ErrInUse.Error()})
 	testutil.Must(t, db.Close())
 	db = dbtest.Open(t, config)
 	testutil.Must(t, db.Snapshot(t.Context()))

@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/core/stablehook"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/stablehook"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 // A memory is an archive.Store.
@@ -201,7 +201,7 @@ var flushNow = encode(store.Effect{Kind: store.FlushIt})
 // A restored is a backup that has been loaded into a Table.
 type restored struct {
 	*Result
-	info  stable.SnapshotInfo
+	info  wal.SnapshotInfo
 	image store.Image
 	content
 }
@@ -266,7 +266,7 @@ func load(t testing.TB, backup []byte, result *Result) *restored {
 	t.Helper()
 	table, free := newTable(store.NewCounter(0))
 	defer free()
-	info, meta, err := stable.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
+	info, meta, err := wal.ReadSnapshot(bytes.NewReader(backup), "backup", 1, func(block []byte) error {
 		return store.Items(block, table.Restore)
 	})
 	testutil.Must(t, errors.Join(err, info.CheckRestorable()))

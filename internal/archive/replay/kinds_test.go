@@ -4,9 +4,9 @@ import (
 	"hash/maphash"
 	"testing"
 
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
 )
 
 func emptyState(t *testing.T) *state {

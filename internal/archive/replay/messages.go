@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // The kinds of effects on messages.

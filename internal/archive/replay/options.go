@@ -71,7 +71,7 @@ type Options struct {
 	Shard     *int   // the shard whose slots to restore, or nil; the messages belong to shard 0
 	ExtendTTL bool   // give each item the lifetime that it had left at the target
 
-	AfterToken uint64 // see stable.RestoreOptions
+	AfterToken uint64 // see wal.RestoreOptions
 
 	Now time.Time // decides what has expired since the target; zero for the system's clock
 	Resources

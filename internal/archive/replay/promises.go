@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A promise is the record of a prepared transaction. A vote is the promise of one shard's part of a

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 func TestChangedRecordIsEncodedAgain(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"weensydb/internal/archive"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // Restore writes the state of a database at a target as a backup. databases are one or more of one archive. If
@@ -257,7 +257,7 @@ func (o *outline) loadBase(
 	name := o.BaseName(base)
 	var items int64
 	err = o.ReadBase(ctx, base, p.First.Recipients, func(backup io.Reader) error {
-		info, meta, err := stable.ReadSnapshot(backup, name, 1, func(block []byte) error {
+		info, meta, err := wal.ReadSnapshot(backup, name, 1, func(block []byte) error {
 			o.options.report("reading the base", min(items, base.Items), base.Items)
 			if err := ctx.Err(); err != nil {
 				return err
@@ -266,7 +266,7 @@ func (o *outline) loadBase(
 			items += n
 			return err
 		})
-		if _, damaged := errors.AsType[*stable.DamageError](err); damaged {
+		if _, damaged := errors.AsType[*wal.DamageError](err); damaged {
 			return &archive.DamageError{Name: name, Problem: fmt.Sprintf("is not a valid backup: %v", err)}
 		} else if err != nil {
 			return err

@@ -13,8 +13,8 @@ import (
 	"filippo.io/age"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // count continues a history with the given values of the key k, each written at so many seconds and in its own

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 func retime(key string, expiry int64) []byte {

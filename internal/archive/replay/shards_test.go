@@ -7,10 +7,10 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/slot"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A cluster is the history of shards 0, 1 and 2. At first they own the keys a, b and c, in that order.

@@ -1,8 +1,8 @@
 package replay
 
 import (
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/slot"
 )
 
 // maxShards exceeds the ID of any shard in a segment.

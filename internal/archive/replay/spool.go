@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"weensydb/internal/core/binread"
+	"weensydb/internal/base/binread"
 )
 
 const (

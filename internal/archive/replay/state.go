@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 )
 
 // A state is a database at one moment: a base, and the records that have been applied to it.

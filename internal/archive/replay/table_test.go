@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/core/storehook"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 // A node is a real Table whose log is an archive.

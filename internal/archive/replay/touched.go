@@ -8,7 +8,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/backend/logpage"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // touchedItems gives the short touches of a Listing their values. It keeps the latest put of each touched key in a

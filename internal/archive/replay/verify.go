@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/core/recordkind"
-	"weensydb/store"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 )
 
 // The failures of Verify in an archive whose objects are intact.

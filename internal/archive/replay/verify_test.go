@@ -8,8 +8,8 @@ import (
 
 	"filippo.io/age"
 
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 func (h *history) verify() (*Verification, error) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // wantWarning wants one that contains a text, or none if that is empty.

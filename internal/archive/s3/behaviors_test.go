@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // A behavior makes a mock differ from the plain one. Its result sees each request first, and reports whether it has

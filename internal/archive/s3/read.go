@@ -9,7 +9,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // Open implements archive.Store.

@@ -26,7 +26,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // Scheme begins the URL of a bucket.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 )
 
 // joinTime is how long a service may take to join the parts of an upload. Ceph sends nothing meanwhile.

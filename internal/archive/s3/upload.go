@@ -11,7 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // partLimits are those of a multipart upload. Tests reduce them.

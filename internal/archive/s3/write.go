@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // sums returns the checksums of a request's body. A bucket with Object Lock requires the MD5.

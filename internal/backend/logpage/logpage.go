@@ -11,8 +11,8 @@ import (
 	"hash/crc32"
 	"sync"
 
-	"weensydb/internal/core/binread"
-	"weensydb/store"
+	"weensydb/internal/base/binread"
+	"weensydb/internal/storage/store"
 )
 
 // OldFormatReply is the error line of a cluster whose format does not allow reading the log.

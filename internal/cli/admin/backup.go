@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/sys/disk"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // BackupCommand writes a backup of a running server to a file.

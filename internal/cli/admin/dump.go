@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/textio"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // A dump prints the items of a snapshot and the records of the log, a line of JSON
@@ -39,7 +39,7 @@ type dumpedRecord struct {
 }
 
 // snapshot prints the items of a snapshot.
-func (d *dump) snapshot(s *stable.Snapshot) error {
+func (d *dump) snapshot(s *wal.Snapshot) error {
 	w := &migrate.LineWriter{Inspect: true, Out: d.out, Note: d.note}
 	readBlock := w.WriteBlock
 	if d.silent {
@@ -77,7 +77,7 @@ func (d *dump) note(r *store.Record) {
 
 // record prints a record. An error that is not d.failed says that the record
 // makes no sense.
-func (d *dump) record(e stable.Entry) error {
+func (d *dump) record(e wal.Entry) error {
 	if d.member != nil {
 		return d.member.Record(e.Record, func(c storage.Change) error {
 			return d.print(dumpedRecord{Position: c.Position, Index: c.Index, Term: c.Term, Segment: e.Segment, Offset: e.Offset}, c.Record)

@@ -8,12 +8,12 @@ import (
 	"io"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // InspectCommand describes a data directory or a backup without contacting a server.
@@ -60,13 +60,13 @@ func (c *InspectCommand) Run(s *session.Session) error {
 }
 
 // inspect reads a directory. A bar and lines would get in each other's way.
-func inspect(s *session.Session, dir string, d *dump, withBar bool) (*stable.Inspection, error) {
-	o := stable.InspectOptions{Dir: dir, OnSnapshot: d.snapshot, OnRecord: d.record}
+func inspect(s *session.Session, dir string, d *dump, withBar bool) (*wal.Inspection, error) {
+	o := wal.InspectOptions{Dir: dir, OnSnapshot: d.snapshot, OnRecord: d.record}
 	bar := progress.NewBar("inspecting", s.Stderr)
 	if withBar {
 		o.Progress = bar.Show
 	}
-	in, err := stable.Inspect(o)
+	in, err := wal.Inspect(o)
 	bar.End()
 	if err == nil && d.member != nil {
 		err = d.member.Finish()
@@ -75,11 +75,11 @@ func inspect(s *session.Session, dir string, d *dump, withBar bool) (*stable.Ins
 }
 
 // explainInspect says why there is nothing to tell of a directory; nil: there is.
-func explainInspect(dir string, in *stable.Inspection, err error) error {
+func explainInspect(dir string, in *wal.Inspection, err error) error {
 	switch {
-	case errors.Is(err, stable.ErrInUse):
+	case errors.Is(err, wal.ErrInUse):
 		return exit.Refused("%s is in use: stop the server first, or inspect a copy of the directory (%w)", dir, err)
-	case errors.Is(err, stable.ErrNoLog):
+	case errors.Is(err, wal.ErrNoLog):
 		return exit.Misused("%s contains no database: no write-ahead log found", dir)
 	case in.Control.Copies == 0 && !backupfile.IsDamage(err): // nothing could be read
 		return err
@@ -88,7 +88,7 @@ func explainInspect(dir string, in *stable.Inspection, err error) error {
 }
 
 // remark tells on standard error what the records alone do not.
-func remark(s *session.Session, d *dump, in *stable.Inspection, err error) error {
+func remark(s *session.Session, d *dump, in *wal.Inspection, err error) error {
 	if err != nil {
 		return exit.Refused("%s", d.verdict(in, err))
 	}
@@ -99,10 +99,10 @@ func remark(s *session.Session, d *dump, in *stable.Inspection, err error) error
 }
 
 // verdict is the one line that tells whether the log is whole.
-func verdict(in *stable.Inspection, err error) string {
+func verdict(in *wal.Inspection, err error) string {
 	var faults []string
 	for _, e := range exit.JoinMistakes(nil, err) {
-		var damage *stable.DamageError
+		var damage *wal.DamageError
 		if errors.As(e, &damage) {
 			faults = append(faults, fmt.Sprintf("%s at byte %d: %s", damage.File, damage.Offset, damage.Reason))
 		} else {
@@ -126,7 +126,7 @@ func verdict(in *stable.Inspection, err error) string {
 	return state + tail + warning + ": " + counted(found)
 }
 
-func counted(found stable.Recovery) string {
+func counted(found wal.Recovery) string {
 	log := textio.Plural(found.Records, "record", "records") + " in " + textio.Plural(found.Batches, "batch", "batches")
 	if found.Snapshot > 0 {
 		return fmt.Sprintf("a snapshot of position %d, and a log of %s", found.Snapshot, log)
@@ -139,7 +139,7 @@ func printField(out io.Writer, name, format string, args ...any) {
 }
 
 // report prints what the control file says, and a line for each segment.
-func report(out io.Writer, in *stable.Inspection) {
+func report(out io.Writer, in *wal.Inspection) {
 	c := in.Control
 	if c.Copies == 0 { // it could not be read, and nothing without it
 		return

@@ -12,8 +12,8 @@ import (
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // inspectBackup tells what is in a backup, or prints its items.
@@ -50,7 +50,7 @@ func reportBackup(out io.Writer, b *backupfile.Backup) {
 }
 
 // reportSnapshots prints a line for each snapshot of a directory.
-func reportSnapshots(out io.Writer, snapshots []stable.InspectedSnapshot) {
+func reportSnapshots(out io.Writer, snapshots []wal.InspectedSnapshot) {
 	if len(snapshots) == 0 {
 		return
 	}

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 func TestVerifyHandlesEveryKind(t *testing.T) {

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"io"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/textio"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // verdict adds to the result for a directory what applies to a cluster member.
-func (d *dump) verdict(in *stable.Inspection, err error) string {
+func (d *dump) verdict(in *wal.Inspection, err error) string {
 	line := verdict(in, err)
 	switch {
 	case backupfile.IsDamage(err) && (d.member != nil || in.Control.Version == group.FirstVersion):

@@ -9,14 +9,14 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // RestoreCommand creates a data directory from a backup.
@@ -51,7 +51,7 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with %s", c.Dir, info.Position, info.Size, start), nil)
 }
 
-func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, err error) {
+func (c *RestoreCommand) restore(s *session.Session) (info wal.SnapshotInfo, err error) {
 	if err := c.CheckToken(); err != nil {
 		return info, err
 	}
@@ -70,15 +70,15 @@ func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, 
 	defer edited.Close()
 	in.Reader = edited
 	source, end := progress.Watch("restoring", s.Stderr, in, in.Size)
-	options := stable.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers(), AfterToken: c.AfterToken}
-	info, err = stable.RestoreTo(options, bufio.NewReaderSize(source, 256<<10))
+	options := wal.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers(), AfterToken: c.AfterToken}
+	info, err = wal.RestoreTo(options, bufio.NewReaderSize(source, 256<<10))
 	end()
 	switch {
 	case err == nil:
 		backupfile.WarnOfFlush(s.Stderr, flushDue)
-	case errors.Is(err, stable.ErrInUse):
+	case errors.Is(err, wal.ErrInUse):
 		return info, exit.Refused("%s is in use by a server", c.Dir)
-	case errors.Is(err, stable.ErrExhausted):
+	case errors.Is(err, wal.ErrExhausted):
 		return info, exit.Refused("%s is intact but cannot be restored: %w. %s", in.Name, err, importAdvice)
 	}
 	return info, backupfile.Explain(in.Name, err)
@@ -88,7 +88,7 @@ func (c *RestoreCommand) restore(s *session.Session) (info stable.SnapshotInfo, 
 // because the next command of a script would start a server there.
 func (c *RestoreCommand) prepareDir() error {
 	refusal := checkRestore(c.Dir)
-	if _, _, err := stable.Probe(stable.Options{Dir: c.Dir}); !errors.Is(err, stable.ErrNoLog) {
+	if _, _, err := wal.Probe(wal.Options{Dir: c.Dir}); !errors.Is(err, wal.ErrNoLog) {
 		return refusal
 	}
 	if err := c.markIncomplete(); err != nil || refusal == nil {
@@ -109,7 +109,7 @@ func (c *RestoreCommand) markIncomplete() error {
 	return errors.Join(mark.Close(), disk.SyncDir(c.Dir))
 }
 
-// incompleteMark is the file by which stable.Open recognizes an incomplete restore.
+// incompleteMark is the file by which wal.Open recognizes an incomplete restore.
 const incompleteMark = "snapshot.tmp"
 
 const importAdvice = "To load its items, start a server in a new directory and run 'weensydb import FILE'"

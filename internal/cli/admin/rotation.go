@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
 )
 
 // datedName is the time layout of the names that --keep gives. They sort by age.

@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/textio"
-	"weensydb/store"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 )
 
 // shownValue is how many bytes of a value are listed.

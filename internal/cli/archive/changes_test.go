@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
-	"weensydb/store"
 )
 
 func TestShortTouchIsPrinted(t *testing.T) {

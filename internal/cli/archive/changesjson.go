@@ -10,10 +10,10 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // listJSON prints the changes that took effect, and says on standard error how complete they are.

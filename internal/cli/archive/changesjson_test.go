@@ -7,8 +7,8 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/archivetest"
-	"weensydb/store"
 )
 
 func TestChangesAsJSON(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // ForgetCommand deletes one database from an archive.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/sys/disk"
 )
 
 // A directory without an archive may be new, or the mount point of an absent file system. To tell them apart, the

@@ -12,9 +12,9 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/s3"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // Location holds the argument and the flags that select an archive. Commands embed it.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // LogCommand shows the history in an archive.

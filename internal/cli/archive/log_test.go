@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
-	"weensydb/internal/watch"
-	"weensydb/store"
 )
 
 func TestMain(m *testing.M) {

@@ -10,15 +10,15 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/quantity"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // RestoreCommand writes the state of a database at an earlier moment as a backup.
@@ -179,14 +179,14 @@ func (c *RestoreCommand) source(ctx context.Context) (restoreFunc, error) {
 	}
 	return func(to io.Writer, o replay.Options) (*replay.Result, error) {
 		result, err := replay.RestoreDirectory(ctx, c.URL, to, o)
-		damage, damaged := errors.AsType[*stable.DamageError](err)
+		damage, damaged := errors.AsType[*wal.DamageError](err)
 		switch {
 		case damaged: // its own text has advice for a server
 			return nil, exit.Refused("%s is damaged at byte %d: %s; if this is a copy, make another while the server is paused",
 				damage.File, damage.Offset, damage.Reason)
-		case errors.Is(err, stable.ErrNoLog):
+		case errors.Is(err, wal.ErrNoLog):
 			return nil, exit.Refused("%s is neither an archive nor a data directory", c.URL)
-		case errors.Is(err, stable.ErrInUse):
+		case errors.Is(err, wal.ErrInUse):
 			return nil, exit.Refused("%s is in use: copy it while the server is paused, and restore from the copy", c.URL)
 		case errors.Is(err, replay.ErrSharded):
 			return nil, exit.Refused("%s: %w", c.URL, err)

@@ -26,7 +26,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/httpapi/metrics"
+	"weensydb/internal/node/httpapi/metrics"
 )
 
 // RunCommand is the archiver.

@@ -8,7 +8,7 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // A setup is what a new server or cluster needs for the newest base of a database.

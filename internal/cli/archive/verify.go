@@ -9,8 +9,8 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/replay"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // VerifyCommand tests that an archive can be restored.

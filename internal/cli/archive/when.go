@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/base/quantity"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/quantity"
 )
 
 // parseTime returns the time of a flag in Unix milliseconds, and tells the user how it was understood.

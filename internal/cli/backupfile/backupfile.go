@@ -11,14 +11,14 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // A BlockReader consumes a block with backend.ReadBlock, and returns the results of that. Blocks are read
@@ -32,7 +32,7 @@ const maxBackupBlock = weensydb.MaxMaxItemSize + 1<<20
 // LimitBlocks enforces maxBackupBlock. Bytes after the footer are passed on, to be
 // reported as corruption.
 func LimitBlocks(source io.Reader) io.Reader {
-	return io.MultiReader(stable.LimitSnapshot(source, maxBackupBlock), source)
+	return io.MultiReader(wal.LimitSnapshot(source, maxBackupBlock), source)
 }
 
 // Read verifies a whole backup and passes its blocks to readBlock. Errors refer to the backup by name.
@@ -41,7 +41,7 @@ func Read(source io.Reader, name string, readBlock BlockReader) (b Backup, err e
 		return b, err
 	}
 	var items, messages atomic.Int64
-	info, meta, err := stable.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
+	info, meta, err := wal.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
 		n, err := readBlock(block)
 		items.Add(n)
 		if err == nil {
@@ -104,7 +104,7 @@ func (d *Damage) Unwrap() error { return d.cause }
 
 // Where describes the corruption and its offset, without the backup's name.
 func (d *Damage) Where() string {
-	var damage *stable.DamageError
+	var damage *wal.DamageError
 	if errors.As(d.cause, &damage) {
 		return fmt.Sprintf("at byte %d: %s", damage.Offset, damage.Reason)
 	}
@@ -113,7 +113,7 @@ func (d *Damage) Where() string {
 
 // Backup summarizes a backup that has been read.
 type Backup struct {
-	stable.SnapshotInfo
+	wal.SnapshotInfo
 	Image           store.Image
 	Items, Messages int64
 }
@@ -132,5 +132,5 @@ func Workers() int { return runtime.GOMAXPROCS(0) }
 
 // IsDamage reports whether err indicates corrupt data.
 func IsDamage(err error) bool {
-	return errors.As(err, new(*stable.DamageError)) || errors.Is(err, store.ErrRecord)
+	return errors.As(err, new(*wal.DamageError)) || errors.Is(err, store.ErrRecord)
 }

@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/backupreply"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Download requests a backup from the server and reads it as Read does. If to is not

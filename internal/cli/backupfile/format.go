@@ -6,9 +6,9 @@ import (
 	"errors"
 	"io"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/textio"
 )
 
 // ErrOtherFormat marks a file that is recognized as something other than a backup.

@@ -2,7 +2,7 @@ package backupfile
 
 import (
 	"weensydb/internal/cli/exit"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // TokenFlag holds the flag of the commands that continue a database from an earlier state.
@@ -12,7 +12,7 @@ type TokenFlag struct {
 
 // CheckToken refuses a token that leaves no room for a restore.
 func (f TokenFlag) CheckToken() error {
-	claim := stable.SnapshotInfo{Positions: f.AfterToken}
+	claim := wal.SnapshotInfo{Positions: f.AfterToken}
 	if claim.CheckRestorable() != nil {
 		return exit.Misused("--after-token %d is too high: tokens end at 2^48, and a restore skips 2^40 and needs 2^39 more", f.AfterToken)
 	}

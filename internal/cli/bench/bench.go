@@ -18,7 +18,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/handshake"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // Command runs a load against one or two servers and reports the results.

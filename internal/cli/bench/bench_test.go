@@ -13,9 +13,9 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/load"
 )
 
 // TestBenchInterrupted: what was measured so far is printed.

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
 )
 
 // A benchReport is what bench prints. Results are by target and round.

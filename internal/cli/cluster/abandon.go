@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/base/slot"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
@@ -16,9 +18,7 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/slot"
-	"weensydb/internal/textio"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 type shardAbandonCommand struct {

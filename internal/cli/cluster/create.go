@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/textio"
 )
 
 type createCommand struct {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/freeport"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/sys/freeport"
 )
 
 const demoMemory = 256 << 20 // of each node, in bytes

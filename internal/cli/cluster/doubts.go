@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/textio"
 )
 
 // describeDoubts says which changes the surviving shards lose together with the decisions of shard 0. d is nil if

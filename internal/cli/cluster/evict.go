@@ -7,7 +7,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 type evictCommand struct {

@@ -6,11 +6,11 @@ import (
 	"io/fs"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/textio"
 )
 
 type keyCommand struct {

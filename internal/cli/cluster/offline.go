@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
@@ -21,10 +23,8 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/quantity"
-	"weensydb/internal/textio"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // Directory holds the flags of the commands that rewrite the directory of a stopped node.
@@ -56,7 +56,7 @@ func size(flag, text string, otherwise int64) (int64, error) {
 // explain adds what to do to an error of the directory.
 func (d *Directory) explain(err error) error {
 	switch {
-	case errors.Is(err, stable.ErrInUse):
+	case errors.Is(err, wal.ErrInUse):
 		return exit.Refused("%s is in use by a server: stop it first", d.Dir)
 	case errors.Is(err, storage.ErrMember):
 		return exit.Refused("%s is already a member of a cluster: start it with 'weensydb serve --cluster'", d.Dir)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
@@ -15,7 +16,6 @@ import (
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/textio"
 )
 
 // Remote holds the flags of the commands that talk to a running cluster.

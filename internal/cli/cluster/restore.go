@@ -9,14 +9,14 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/textio"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // restoreCommand loads a backup into a running cluster.

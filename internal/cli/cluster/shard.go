@@ -11,13 +11,13 @@ import (
 
 	"github.com/docker/go-units"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/textio"
 )
 
 type shardCommand struct {

@@ -11,14 +11,14 @@ import (
 
 	"github.com/docker/go-units"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/textio"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 type statusCommand struct {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/textio"
 )
 
 const waitPoll = 50 * time.Millisecond

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/base/unixtime"
 	"weensydb/internal/cli/listing"
-	"weensydb/internal/textio"
-	"weensydb/internal/unixtime"
 )
 
 // An eventWriter prints events as text or as JSON lines.

@@ -5,9 +5,9 @@ import (
 	"os"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/migrate"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // labeled is the flag that names the holder of a lock.

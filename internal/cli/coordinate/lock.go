@@ -15,7 +15,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // LockCommand runs a command while holding a lock.

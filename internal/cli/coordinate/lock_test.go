@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestUnlimitedLease(t *testing.T) {

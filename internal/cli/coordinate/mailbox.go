@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // SendCommand appends a message to a mailbox.

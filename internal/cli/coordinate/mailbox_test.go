@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestReceiveWaitsInTurns(t *testing.T) {

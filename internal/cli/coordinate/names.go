@@ -11,12 +11,12 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/registry"
+	"weensydb/internal/clients/registry"
 	"weensydb/naming"
 )
 

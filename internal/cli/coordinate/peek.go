@@ -10,7 +10,7 @@ import (
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // PeekCommand prints messages without leasing them.

@@ -4,7 +4,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // PurgeCommand releases locks or empties mailboxes.

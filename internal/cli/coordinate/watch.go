@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // WatchCommand prints the changes of a prefix or a key.

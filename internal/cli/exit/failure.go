@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 
-	"weensydb/internal/sys/errno"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/sys/errno"
+	"weensydb/internal/base/textio"
 )
 
 // Exit codes; the help of the program lists them.

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/sys/disk"
 )
 
 // Standard is the file name that stands for standard input or output.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"weensydb/internal/quantity"
+	"weensydb/internal/base/quantity"
 )
 
 // decodeString keeps an argument's bytes. kong's own decoder passes it through JSON,

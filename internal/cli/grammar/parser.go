@@ -12,9 +12,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weensydb"
+	"weensydb/internal/base/version"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/version"
 )
 
 // IsFlag reports whether arg has the form of a flag.

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/cli/coordinate"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/version"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // ClientCommands are the commands available both in the shell and at the prompt.

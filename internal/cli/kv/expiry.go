@@ -8,10 +8,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"weensydb/internal/base/quantity"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/quantity"
 )
 
 // never is how ttl prints, and how a user may write, the absence of an expiry.

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/backend/health"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/health"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 type healthCommand struct {

@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // The commands for transactions that are prepared. A prompt also has transactions that are not:

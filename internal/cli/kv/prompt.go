@@ -12,11 +12,11 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/reeflective/readline"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // PromptCommand is the prompt. On a terminal it has history, completion and hints;

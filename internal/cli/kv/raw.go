@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // runRaw sends the lines of standard input to the server, and prints its replies until it closes the connection.

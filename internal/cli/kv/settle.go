@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // settlesJob reports whether a script acknowledges a message under take --manual-ack.

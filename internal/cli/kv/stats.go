@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 type statsCommand struct {

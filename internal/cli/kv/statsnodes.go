@@ -12,11 +12,11 @@ import (
 	"strings"
 	"sync"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // beforeNodeStats matches the versions that lack "stats node". They would log it as a denied request.

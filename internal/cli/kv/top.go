@@ -6,13 +6,13 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/activity"
+	"weensydb/internal/backend/activity"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A shorter sample can lack round trips, and a longer one can outlast the nodes' counts of hot keys.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"weensydb/internal/activity"
+	"weensydb/internal/backend/activity"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/listing"
-	"weensydb/internal/textio"
 )
 
 func printLoadTables(out io.Writer, load activity.Load) error {

@@ -9,14 +9,14 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/coordinate"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // TxnCommand runs a script as one transaction. The prompt has begin, commit and abort

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"unicode"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // Limits of the commands that txn and cli read.

@@ -9,15 +9,15 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/faultmodel"
 	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/traffic"
-	"weensydb/internal/textio"
-	"weensydb/lab"
 	"weensydb/sim"
 	"weensydb/trace"
 )

@@ -11,8 +11,8 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/lab"
-	"weensydb/load"
+	"weensydb/internal/clients/load"
+	"weensydb/internal/lab"
 	"weensydb/sim"
 )
 

@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/lab/exercise"
-	"weensydb/internal/textio"
 	"weensydb/trace"
 )
 

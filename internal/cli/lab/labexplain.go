@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
-	"weensydb/internal/textio"
-	"weensydb/lab"
 )
 
 type labExplainCommand struct {

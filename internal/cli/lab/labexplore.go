@@ -11,7 +11,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
-	"weensydb/lab"
+	"weensydb/internal/lab"
 	"weensydb/sim"
 )
 

@@ -11,14 +11,14 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/clients/load"
 	"weensydb/internal/lab/fork"
 	"weensydb/internal/lab/ipc"
-	"weensydb/internal/quantity"
-	"weensydb/internal/textio"
-	"weensydb/load"
 )
 
 // echoVariable is the environment variable that makes lab ipc the echo process of another one.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/lab/sockets"
 	"weensydb/internal/lab/subnet"
-	"weensydb/internal/textio"
 )
 
 type labSocketsCommand struct {

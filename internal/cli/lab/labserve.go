@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/lab/live"
-	"weensydb/internal/textio"
 )
 
 // defaultPagePort is fixed, so that a saved or shared link keeps working.

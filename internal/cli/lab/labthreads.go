@@ -13,8 +13,8 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/threads"
-	"weensydb/lab"
 	"weensydb/sim"
 	"weensydb/trace"
 )

@@ -10,8 +10,8 @@ import (
 	"io"
 	"regexp"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/migrate"
-	"weensydb/internal/textio"
 )
 
 // Format holds the --json flag. Commands embed it.

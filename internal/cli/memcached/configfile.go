@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 const maxConfigSize = 256 << 10 // bytes

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/internal/textio"
 )
 
 const sampleConfig = `# it's a comment

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // An extendedGroup is a set of -o options that are treated alike.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"weensydb"
+	"weensydb/internal/base/quantity"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/quantity"
 )
 
 // A treatment is what WeensyDB does with a flag or an extended option.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // A use is one occurrence of a flag.

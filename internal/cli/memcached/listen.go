@@ -13,12 +13,12 @@ import (
 	"syscall"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/sys/errno"
+	"weensydb/internal/base/sys/listen"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/endpoint"
-	"weensydb/internal/sys/errno"
-	"weensydb/internal/textio"
-	"weensydb/listen"
+	"weensydb/internal/server/endpoint"
 )
 
 // An address is one element of -l.

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/version"
 )
 
 // Name is the name of the command. Under this name, the program runs only this command.

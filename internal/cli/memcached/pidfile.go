@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 func pidLine() string { return fmt.Sprintln(os.Getpid()) }

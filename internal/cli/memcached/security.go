@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 // chooseUsers finds the file of users. memcached's --auth-file and WeensyDB's share a name,

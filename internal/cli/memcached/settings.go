@@ -11,13 +11,13 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/endpoint"
 	"weensydb/internal/engine"
-	"weensydb/internal/textio"
-	"weensydb/store"
+	"weensydb/internal/server/endpoint"
+	"weensydb/internal/storage/store"
 )
 
 // settings are what the flags ask for.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"

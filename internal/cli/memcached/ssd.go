@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"weensydb/internal/base/quantity"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/quantity"
 )
 
 // addSSDFile applies ext_path. memcached can reserve a file for a class of values, which it calls a bucket.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/textio"
 )
 
 // noteUnusedFlags adds a notice for each flag that the others make ineffective.

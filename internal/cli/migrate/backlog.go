@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/lock"
+	"weensydb/internal/storage/lock"
 )
 
 // A backlog holds the messages of a backup, which come in no order, until they can be sorted. Their bodies are

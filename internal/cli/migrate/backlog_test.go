@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/storage/lock"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
 )
 
 func TestDelayKeepsItsDateWithinItsLength(t *testing.T) {

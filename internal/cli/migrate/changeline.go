@@ -3,7 +3,7 @@ package migrate
 import (
 	"io"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A changeLine is a change as a line of JSON. That of a put is also a valid itemLine.

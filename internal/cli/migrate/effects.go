@@ -6,9 +6,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/unixtime"
-	"weensydb/store"
+	"weensydb/internal/base/unixtime"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 )
 
 // DumpedEffect is the JSON form of one effect of a log record.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync"
 
+	"weensydb/internal/base/unixtime"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/unixtime"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
+	"weensydb/internal/wire"
 )
 
 // Options say which items an import stores.

@@ -9,10 +9,10 @@ import (
 	"math"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/textio"
-	"weensydb/lock"
+	"weensydb/internal/storage/lock"
 )
 
 // ImportLines stores the items of an export, one JSON object per line, through conn, and then its messages if the

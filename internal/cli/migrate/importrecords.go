@@ -6,16 +6,16 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/core/recordkind"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // ImportRecords stores the items of a backup through conn, and then its messages if the options select them.
 // read passes each of its blocks to readBlock, possibly from several goroutines.
 func ImportRecords(
-	backup stable.SnapshotInfo, read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally,
+	backup wal.SnapshotInfo, read func(readBlock func([]byte) (int64, error)) error, conn *remote.Client, t *Tally,
 	newMessageBar func() Progress,
 ) error {
 	readAll := func(to *importer) error {

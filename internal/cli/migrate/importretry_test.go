@@ -13,7 +13,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestBackoffGivesUpOnce(t *testing.T) {

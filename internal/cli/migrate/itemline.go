@@ -13,12 +13,12 @@ import (
 	"unicode/utf8"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/textio"
-	"weensydb/lock"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
+	"weensydb/internal/wire"
 )
 
 // An itemLine is an item as a line of JSON: what export prints and import reads.

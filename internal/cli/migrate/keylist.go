@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // Limits of a list of keys.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/testutil"
-	"weensydb/internal/textio"
 )
 
 func TestEveryKeyCanBeListed(t *testing.T) {

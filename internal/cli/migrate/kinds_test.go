@@ -4,8 +4,8 @@ import (
 	"io"
 	"testing"
 
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
 )
 
 func TestExportHandlesEveryKind(t *testing.T) {

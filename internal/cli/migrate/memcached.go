@@ -14,7 +14,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // MemcachedSource reads all items of a running memcached: first the keys, into a

@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // TestExpires: the time in the list counts, unless the item has been touched since.

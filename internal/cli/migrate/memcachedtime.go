@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/unixtime"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/base/unixtime"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/wire"
 )
 
 // memcached's clock goes from second to second. What it says is left of an item's

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weensydb/lock"
+	"weensydb/internal/storage/lock"
 )
 
 // A messageLine is a message as a line of JSON: what export prints and import reads.

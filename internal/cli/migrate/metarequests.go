@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"weensydb/internal/unixtime"
-	"weensydb/store"
-	"weensydb/wire"
+	"weensydb/internal/base/unixtime"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/wire"
 )
 
 // The meta requests with which items are moved.

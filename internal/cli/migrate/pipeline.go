@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A pipeline sends batches of idempotent requests, each of which has one reply, and

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/storage/lock"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/lock"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // expectProgress returns a Progress that must be shown these pairs of done and total.

@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // shortRetry limits the retries of a reply that may well be permanent, such as the

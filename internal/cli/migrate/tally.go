@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/textio"
 )
 
 // itemName is how an item is called when something is wrong with it.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/cli/remote"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A server's CAS tokens are its log positions. An imported token that it reached later would be

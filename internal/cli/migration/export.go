@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"fmt"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // ExportCommand writes all items and messages of a server as JSON lines.

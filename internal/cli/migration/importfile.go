@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // importFile imports a backup or a file of lines.

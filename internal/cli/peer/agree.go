@@ -14,16 +14,16 @@ import (
 	"syscall"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
+	"weensydb/internal/protocols/byzantine"
+	"weensydb/internal/protocols/node"
+	"weensydb/internal/storage/wal"
 	"weensydb/machine"
-	"weensydb/peer/byzantine"
-	"weensydb/peer/node"
-	"weensydb/stable"
 )
 
 // Agreement is the grammar of 'peer agree' and 'peer keygen'. It is separate from Command, whose
@@ -91,7 +91,7 @@ func (c *agreeCommand) Run(s *session.Session) error {
 		}
 	}
 	n, err := node.Start(config, core)
-	if ports.IsInUse(err) || errors.Is(err, stable.ErrInUse) {
+	if ports.IsInUse(err) || errors.Is(err, wal.ErrInUse) {
 		return exit.Refused("%w: is peer %s already running? Each peer needs its own --key", err, config.ID)
 	} else if err != nil {
 		return exit.Refused("%w", err)

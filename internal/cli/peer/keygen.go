@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
 	"weensydb/machine"
 )
 

@@ -14,9 +14,9 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/protocols/node"
 	"weensydb/machine"
-	"weensydb/peer/node"
 )
 
 const (

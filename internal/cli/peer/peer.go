@@ -12,14 +12,14 @@ import (
 	"runtime"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
+	"weensydb/internal/storage/wal"
 	"weensydb/peer"
-	"weensydb/stable"
 )
 
 // Command runs a command while no other peer does.
@@ -78,7 +78,7 @@ func (c *Command) Run(s *session.Session) error {
 	config.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	p, err := peer.Join(config)
 	switch {
-	case ports.IsInUse(err), errors.Is(err, stable.ErrInUse):
+	case ports.IsInUse(err), errors.Is(err, wal.ErrInUse):
 		return exit.Refused("%w: is peer %s already running? Each peer needs its own --id", err, c.ID)
 	case err != nil:
 		return exit.Refused("%w", err)

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/internal/textio"
-	"weensydb/peer/byzantine"
-	"weensydb/peer/node"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/protocols/byzantine"
+	"weensydb/internal/protocols/node"
 )
 
 // The value of a request is one or more proposals, separated by LF. Each is printed as a decision.

@@ -5,7 +5,7 @@ package ports
 import (
 	"syscall"
 
-	"weensydb/internal/sys/errno"
+	"weensydb/internal/base/sys/errno"
 )
 
 // IsInUse reports whether err means that an address is in use.

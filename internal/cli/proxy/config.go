@@ -13,13 +13,13 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/sys/listen"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/proxy"
-	"weensydb/internal/quantity"
-	"weensydb/internal/textio"
-	"weensydb/listen"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 
-	"weensydb/internal/httpapi/metrics"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/node/httpapi/metrics"
 )
 
 const (

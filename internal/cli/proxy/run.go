@@ -17,12 +17,12 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"weensydb/internal/base/sys/rlimit"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/proxy"
-	"weensydb/internal/sys/rlimit"
 )
 
 const (

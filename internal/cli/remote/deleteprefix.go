@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // DeletePrefix deletes the keys with a prefix and returns the reply line. It retries while a

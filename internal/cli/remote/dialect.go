@@ -2,7 +2,7 @@ package remote
 
 import (
 	"weensydb/internal/cli/exit"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Switch changes the protocol of the connection, also within a transaction. It reports

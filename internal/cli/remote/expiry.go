@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/unixtime"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/unixtime"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Exptime converts a TTL to the protocol's expiry time, rounding up to a second. A TTL

@@ -12,7 +12,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Dial connects to a server, or to the leader among a comma-separated list of addresses. It

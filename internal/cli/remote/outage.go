@@ -10,7 +10,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/handshake"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // temporaryReplies say that the server cannot execute a request now, or cannot tell whether it has.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestAskSnapshotSkipsProgress(t *testing.T) {

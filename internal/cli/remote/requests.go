@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // The requests of the client commands, in whatever dialect the server speaks.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // ErrQueued is the result of a request that was queued in a transaction.

@@ -15,9 +15,9 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
-	"weensydb/internal/assembly"
-	"weensydb/internal/textio"
-	"weensydb/internal/version"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/base/version"
+	"weensydb/internal/node/assembly"
 )
 
 // announce prints what an operator asks first: where it listens, what a crash

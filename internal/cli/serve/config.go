@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/quantity"
-	"weensydb/internal/textio"
 )
 
 // A reader understands settings and collects mistakes.

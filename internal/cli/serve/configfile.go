@@ -10,7 +10,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // Limits of a configuration file. The TOML library has none, and its memory use is

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/counters"
-	"weensydb/internal/httpapi"
-	"weensydb/internal/quotafile"
-	"weensydb/internal/sys/disk"
-	"weensydb/server"
+	"weensydb/internal/backend/counters"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/node/httpapi"
+	"weensydb/internal/server"
 )
 
 // ConfigRoute is where the HTTP listener serves a ConfigReport as JSON, to users with the admin right.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weensydb"
-	"weensydb/internal/httpapi"
+	"weensydb/internal/node/httpapi"
 )
 
 // CheckHTTP validates the address of the HTTP listener. mayExpose permits one that other

@@ -14,8 +14,8 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/remote"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // explainOpen adds to the errors of Open what would work, and who holds an
@@ -29,7 +29,7 @@ func explainOpen(err error, config weensydb.Config) error {
 	for i, err := range all {
 		var listen *weensydb.ListenError
 		switch {
-		case errors.Is(err, stable.ErrInUse):
+		case errors.Is(err, wal.ErrInUse):
 			all[i] = fmt.Errorf("%w; stop that process, or use a different --dir", err)
 		case errors.Is(err, store.ErrMemory) && !errors.Is(err, store.ErrSystemMemory):
 			all[i] = fmt.Errorf("%w: increase --memory, currently %s", err, units.BytesSize(float64(config.Memory)))

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"time"
 
-	"weensydb/internal/audit"
-	"weensydb/internal/chans"
+	"weensydb/internal/backend/audit"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/logqueue"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // A serverLog is everything that a server writes to standard error.

@@ -8,18 +8,18 @@ import (
 	"os"
 
 	"weensydb"
-	"weensydb/internal/assembly"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/httpapi"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
-	"weensydb/server"
-	"weensydb/stable"
-	"weensydb/wire"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/node/httpapi"
+	"weensydb/internal/server"
+	"weensydb/internal/storage/wal"
+	"weensydb/internal/wire"
 )
 
 // openMember starts a member of a cluster and opens its client listeners.
@@ -152,7 +152,7 @@ func (p *process) initCommand() string {
 
 // explainSingle adds what to do to the error of a single node in the directory of a member.
 func explainSingle(err error, dir string) error {
-	if errors.Is(err, stable.ErrMember) {
+	if errors.Is(err, wal.ErrMember) {
 		return exit.Misused("%s belongs to a member of a cluster: start it with 'weensydb serve --cluster ADDR --cluster-key FILE'", dir)
 	}
 	return err

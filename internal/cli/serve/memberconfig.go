@@ -14,14 +14,14 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/sys/uptime"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/quantity"
-	"weensydb/internal/sys/uptime"
-	"weensydb/internal/textio"
 )
 
 // Limits of --election-timeout. The leader sends a heartbeat every tenth of it.

@@ -9,9 +9,9 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
-	"weensydb/internal/endpoint"
+	"weensydb/internal/base/sys/heaplimit"
 	"weensydb/internal/engine"
-	"weensydb/internal/sys/heaplimit"
+	"weensydb/internal/server/endpoint"
 )
 
 // memoryLimits are the limits of the process, in bytes. 0 means none or unknown.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weensydb/internal/endpoint"
+	"weensydb/internal/server/endpoint"
 )
 
 // receiveBuffer returns the size of the receive buffer with which a client connection starts.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"weensydb/internal/assembly"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/docker/go-units"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // progressTimeout is how long systemd should wait for the next sign of progress.

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"weensydb"
-	"weensydb/internal/assembly"
+	"weensydb/internal/node/assembly"
 )
 
 // LoadQuotas reads the quota file, unless name is "", into the configuration. Run reloads it.

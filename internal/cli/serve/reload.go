@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 // pollInterval is how often the files are checked for changes. Polling works on every system and

@@ -14,16 +14,16 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/assembly"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cli/supervise"
 	"weensydb/internal/cluster"
-	"weensydb/internal/endpoint"
-	"weensydb/internal/httpapi"
-	"weensydb/wire"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/node/httpapi"
+	"weensydb/internal/server/endpoint"
+	"weensydb/internal/wire"
 )
 
 // Options describe a server process. The caller has validated them.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"weensydb"
-	"weensydb/internal/assembly"
-	"weensydb/internal/auth"
-	"weensydb/internal/endpoint"
-	"weensydb/listen"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/sys/listen"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/server/endpoint"
 )
 
 // LoadSecurity reads the files, if there are any, into the configuration. Run reloads them.

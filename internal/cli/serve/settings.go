@@ -11,8 +11,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // A setting is what one flag of serve is set to, before it is understood.

@@ -15,11 +15,11 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/endpoint"
+	"weensydb/internal/server/endpoint"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 	"weensydb/internal/testutil/clitest"

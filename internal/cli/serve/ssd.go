@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"weensydb"
-	"weensydb/internal/quantity"
+	"weensydb/internal/base/quantity"
 )
 
 // ParseSSDFile parses FILE:SIZE. FILE may contain colons.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // warnUnused adds a warning for each setting that was given, but that the others make ineffective.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/textio"
 )
 
 // Access holds the TLS and login flags for one server. Package grammar adds them to

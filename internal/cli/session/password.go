@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/term"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/textio"
 )
 
 // password returns that of a.User: from the file, the environment or the terminal.

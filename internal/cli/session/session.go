@@ -15,11 +15,11 @@ import (
 
 	"golang.org/x/term"
 
+	"weensydb/internal/base/sys/errno"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/supervise"
-	"weensydb/internal/sys/errno"
-	"weensydb/internal/textio"
 )
 
 // DefaultTimeout is the default of --timeout.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/textio"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 )
 
 // An accessChange is what an installation does to the users of a node.

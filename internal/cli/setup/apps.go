@@ -11,9 +11,9 @@ import (
 
 	"github.com/docker/go-units"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/core/quota"
-	"weensydb/internal/quotafile"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/storage/quota"
 )
 
 // An app is a user that connects through the proxy on its machines.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/textio"
+	"weensydb/internal/base/textio"
 )
 
 // A bundle holds the files of one machine. It is stored as a tar file that begins with its manifest, which is

@@ -14,7 +14,7 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 // Periods of validity.

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 )
 
 // A change replaces or removes one file.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 type checkCommand struct {

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/quotafile"
-	"weensydb/store"
+	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/storage/store"
 )
 
 func verifyCertificate(cert, trusted string, now time.Time) error {

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/quantity"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/quantity"
 )
 
 func (in *installation) checkPackage() error {

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/backend/health"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/health"
-	"weensydb/internal/textio"
 )
 
 // This file has the rules of 'setup check' that concern the members and shards of a cluster.

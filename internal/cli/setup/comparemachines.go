@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/quotafile"
-	"weensydb/internal/textio"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/engine/quotafile"
 )
 
 // This file has the rules of 'setup check' that concern one machine at a time.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"text/template"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/core/quota"
-	"weensydb/internal/textio"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/storage/quota"
 )
 
 // The places of the installed files.

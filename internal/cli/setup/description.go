@@ -10,14 +10,14 @@ import (
 	"strings"
 
 	"weensydb/internal/archive/s3"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/quantity"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/founding"
-	"weensydb/internal/core/quota"
-	"weensydb/internal/quantity"
-	"weensydb/internal/textio"
+	"weensydb/internal/storage/quota"
 )
 
 // A description is the validated content of cluster.toml.

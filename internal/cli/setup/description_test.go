@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/core/quota"
-	"weensydb/internal/quotafile"
+	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/storage/quota"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/internal/textio"
 )
 
 func describe(t *testing.T, text string) (*description, error) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/docker/go-units"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/core/quota"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/storage/quota"
 )
 
 // This file says what an edit of the description does to data, rights and quotas.

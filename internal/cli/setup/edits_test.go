@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 func TestShardMustKeepANode(t *testing.T) {

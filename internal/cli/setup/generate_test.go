@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/core/quota"
+	"weensydb/internal/storage/quota"
 )
 
 // privateFiles names the files of a bundle that not everyone can read, with their readers.

@@ -14,12 +14,12 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/chans"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/textio"
 )
 
 // An observation is what the nodes report.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 // passwordFile returns the name of a user's password within the directory secrets.

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/internal/auth"
-	"weensydb/internal/core/quota"
-	"weensydb/internal/quotafile"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/storage/quota"
 )
 
 // recordName is a file in the directory secrets, so that a copy of that directory says how old it is.

@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"testing"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 // guard returns that of a server with the current bundle of db1.

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
 )
 
 // secrets is the content of the directory secrets, as it will be once the changes are applied.

@@ -13,13 +13,13 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
-	"weensydb/internal/textio"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // A config is the content of weensydb.toml.
@@ -80,7 +80,7 @@ const (
 func (d dataDir) hasData() bool { return d.kind != noData && d.kind != emptyServer }
 
 // unlocked lets a directory be read while a server uses it.
-type unlocked struct{ stable.FS }
+type unlocked struct{ wal.FS }
 
 func (unlocked) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
@@ -97,7 +97,7 @@ func (m *machine) examine(dir string) dataDir {
 	if _, err := os.Stat(place); errors.Is(err, fs.ErrNotExist) {
 		return dataDir{path: dir}
 	}
-	files, err := stable.Dir(place)
+	files, err := wal.Dir(place)
 	if err != nil {
 		return dataDir{path: dir, kind: unreadable, err: err}
 	}
@@ -141,16 +141,16 @@ func (c *census) note(_ uint64, r *store.Record) error {
 }
 
 // isEmptyServer is false in doubt: for expired items, for acknowledged messages, and after any error.
-func isEmptyServer(dir stable.FS) bool {
+func isEmptyServer(dir wal.FS) bool {
 	c := &census{keys: map[string]bool{}}
 	var snapshotErr error
-	_, err := stable.Inspect(stable.InspectOptions{
+	_, err := wal.Inspect(wal.InspectOptions{
 		FS: dir,
-		OnSnapshot: func(s *stable.Snapshot) error {
+		OnSnapshot: func(s *wal.Snapshot) error {
 			snapshotErr = s.Blocks(1, func(block []byte) error { return backend.EachRecord(block, c.note) })
 			return snapshotErr
 		},
-		OnRecord: func(e stable.Entry) error {
+		OnRecord: func(e wal.Entry) error {
 			if snapshotErr != nil {
 				return snapshotErr
 			}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
-	"weensydb/internal/textio"
 )
 
 // The ports of the generated configuration.

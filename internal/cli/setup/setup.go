@@ -10,10 +10,10 @@ import (
 	"os/signal"
 	"syscall"
 
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
 )
 
 // Command groups the subcommands of setup.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
-	"weensydb/internal/sys/disk"
 )
 
 // File holds the flag that names the auth file. Commands embed it.

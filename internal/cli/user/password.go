@@ -4,10 +4,10 @@ import (
 	"os"
 	"strings"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // readPassword asks twice at a terminal, or else reads one line from standard input.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/textio"
 )
 
 // Command groups the subcommands of user.

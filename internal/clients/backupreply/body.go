@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // ErrTrailing means that the line end does not follow the backup.
@@ -39,7 +39,7 @@ func NewBody(conn io.Reader, size int64) io.Reader {
 	b := &body{conn: connection{source: conn, size: size}}
 	b.backup = io.LimitReader(&b.conn, size)
 	if size == 0 {
-		b.backup = stable.LimitSnapshot(&b.conn, math.MaxInt64) // it allocates no block
+		b.backup = wal.LimitSnapshot(&b.conn, math.MaxInt64) // it allocates no block
 	}
 	return b
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 )
 
 // Split returns the addresses of a comma-separated list. The path of a Unix socket may

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/wire"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/wire"
 )
 
 // ErrDeposed means that the outcome of the unanswered requests is unknown.

@@ -12,7 +12,7 @@ import (
 	"net"
 	"strings"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 )
 
 // ErrAuth matches every failure that a retry would repeat: a rejected login, and a TLS

@@ -11,7 +11,7 @@ import (
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const password = "open sesame"

@@ -6,7 +6,7 @@ import (
 	"net"
 	"slices"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // ErrNotOneCluster means that the addresses of a list lead to different databases.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // The reasons for which a login fails. They match ErrAuth.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/wire"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/wire"
 )
 
 // ErrNoLeader means that a node has ended a connection because it does not lead, or knows

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestSplit(t *testing.T) {

@@ -3,7 +3,7 @@ package admin
 import (
 	"log/slog"
 
-	"weensydb/internal/audit"
+	"weensydb/internal/backend/audit"
 )
 
 // keyHolder is the user of an administrator's call. No user's name has a space.

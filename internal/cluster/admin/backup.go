@@ -7,11 +7,11 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"weensydb/internal/core/recordkind"
-	"weensydb/internal/slot"
-	"weensydb/lock"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // RestoreBytes is how much of a block fits in one call, as JSON.
@@ -23,7 +23,7 @@ const MaxRestoreLanes = 16
 // A Backup is the input of Restore. Its caller reads the backup once, passes each record to Note, and then sets the
 // first three fields.
 type Backup struct {
-	Info  stable.SnapshotInfo
+	Info  wal.SnapshotInfo
 	Image store.Image
 
 	// Read passes each record to visit again, one at a time.
@@ -83,7 +83,7 @@ type BackupSummary struct {
 	Close bool `json:"close,omitempty"`
 }
 
-// Estimates of the memory of an item, in bytes. See store/item.go.
+// Estimates of the memory of an item, in bytes. See internal/storage/store/item.go.
 const (
 	itemOverhead = 32 // its header and its place in the index
 	expiryBytes  = 6

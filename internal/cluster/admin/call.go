@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weensydb/internal/health"
+	"weensydb/internal/backend/health"
 )
 
 // A Place says which node runs an operation.

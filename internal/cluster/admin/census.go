@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/shard"
 )

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/sys/network"
-	"weensydb/internal/textio"
 )
 
 // A Creation makes a new cluster of running nodes with empty directories. It permits those of shard 0 to run the

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/engine"

@@ -3,8 +3,8 @@ package admin
 import (
 	"testing"
 
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
 )
 
 func TestClusterRestoreHandlesEveryKind(t *testing.T) {

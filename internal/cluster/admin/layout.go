@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/founding"
-	"weensydb/internal/textio"
 )
 
 // A layout has the empty nodes of a new cluster by shard, each in the order of a founding.Plan.

@@ -3,11 +3,11 @@ package admin
 import (
 	"time"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/health"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Operations that the receiver runs by itself. They need no quorum.

@@ -12,13 +12,13 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/network"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/sys/network"
-	"weensydb/internal/textio"
 )
 
 // MaxSeeds limits the entries of --join, and the IP addresses of each.

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/health"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 type jsonRequest struct {

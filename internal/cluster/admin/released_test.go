@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/health"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 func parse(t *testing.T, request string) Call {

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/replica/limp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/replica/limp"
 	"weensydb/internal/testutil"
 )

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Config configures a Gateway.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
-	"weensydb/internal/watch"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/base/chans"
 )
 
 // ReadMoved implements watch.Config.ReadMoved. It returns watch.ErrStopped while no shard serves the key.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/shard"
 )
 

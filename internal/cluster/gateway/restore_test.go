@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/kindtest"
-	"weensydb/store"
 )
 
 func TestRestoreRejectsEveryKindThatItIsNotSent(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/route"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 // A scriptedLeader answers requests with a list of statuses, and then with success.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/watch"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // watchRetry is the time after which a lost watch of a shard, or an unanswered watch.Goal, is repeated.

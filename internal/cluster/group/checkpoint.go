@@ -6,7 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A Checkpoint describes a snapshot. The Table's image is exact at Image.Position, which may be

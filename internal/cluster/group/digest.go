@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"sync"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Digest returns a hash of the live state of t: the items that are alive at its clock, locks,

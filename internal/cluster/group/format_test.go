@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // roundOf returns a round that stores the keys from a position on.

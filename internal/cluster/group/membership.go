@@ -9,8 +9,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/health"
-	"weensydb/store"
+	"weensydb/internal/backend/health"
+	"weensydb/internal/storage/store"
 )
 
 // An Identity binds a data directory to one member of one cluster. Only Address and Moves change.

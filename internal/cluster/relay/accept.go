@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/handover"
-	"weensydb/wire"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/wire"
 )
 
 // A request begins a connection between two Fronts: a length of 2 bytes, big-endian, and JSON.

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const manyConns = wire.ErrManyConns + "\r\n"

@@ -5,8 +5,8 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/handover"
-	"weensydb/wire"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/wire"
 )
 
 // callsDialect marks a connection between two Fronts that carries RPCs. It is no dialect of package

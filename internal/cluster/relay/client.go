@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/admission"
 	"weensydb/internal/backend"
-	"weensydb/internal/handover"
-	"weensydb/wire"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/wire"
 )
 
 const (

@@ -3,8 +3,8 @@ package relay
 import (
 	"net"
 
-	"weensydb/internal/admission"
-	"weensydb/wire"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/wire"
 )
 
 // clients are the connections that wait for a leader or are relayed. Front.mu guards them.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/handover"
-	"weensydb/internal/sys/rawsock"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/rawsock"
 )
 
 // A buffer starts small, since most connections carry small requests, and doubles when it is filled.

@@ -12,12 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/chans"
-	"weensydb/internal/endpoint"
-	"weensydb/internal/handover"
-	"weensydb/server"
-	"weensydb/wire"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/server"
+	"weensydb/internal/server/endpoint"
+	"weensydb/internal/wire"
 )
 
 // Config configures a Front.

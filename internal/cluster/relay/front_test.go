@@ -12,7 +12,7 @@ import (
 
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 const (

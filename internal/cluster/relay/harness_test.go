@@ -18,16 +18,16 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/goleak"
 
-	"weensydb/internal/admission"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/sys/handover"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
-	"weensydb/internal/handover"
+	"weensydb/internal/server"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/server"
-	"weensydb/stable"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func TestMain(m *testing.M) {
@@ -86,7 +86,7 @@ func newPair(t *testing.T, portable bool, adjust func(id uint64, c *relay.Config
 	local, err := engine.Open(engine.Config{
 		Memory: 64 << 20, MaxItemSize: 1 << 20, KeyTimeout: time.Hour, Logger: logger,
 		Now: time.Now, Elapsed: func() time.Duration { return time.Since(start) },
-	}, stable.Options{Dir: t.TempDir(), MinSegmentSize: 16 << 20, Mode: stable.Always})
+	}, wal.Options{Dir: t.TempDir(), MinSegmentSize: 16 << 20, Mode: wal.Always})
 	must(t, err)
 	local.Start()
 	t.Cleanup(func() { local.Close() })

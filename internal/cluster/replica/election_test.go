@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // The only voter of a cluster that has shrunk does not know that the joint configuration has ended.

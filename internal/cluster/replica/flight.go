@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/gather"
+	"weensydb/internal/storage/gather"
 )
 
 // Limits of the rounds in flight.

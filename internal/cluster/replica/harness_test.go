@@ -10,9 +10,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/storehook"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storehook"
 )
 
 // These tests script single situations, without snapshots. Package simulation searches at random.

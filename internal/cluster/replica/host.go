@@ -8,9 +8,9 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/health"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Config configures a Replica. Every field but Copied, LeaseClock, WallClock, Notes, CutOff and Traffic must be set.

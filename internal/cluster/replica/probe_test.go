@@ -5,7 +5,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // copiesSent returns how often a value is sent to a follower that has missed it, while appends take

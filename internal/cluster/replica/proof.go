@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A committedState is what a leader knows to be committed.

@@ -3,7 +3,7 @@ package replica
 import (
 	"testing"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func TestWitnessedReads(t *testing.T) {

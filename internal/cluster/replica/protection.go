@@ -6,8 +6,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/health"
 )
 
 // Each node checks only its own clients, and a leader refuses those of a node that checks less than itself. So that

@@ -12,7 +12,7 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/replica/election"
 	"weensydb/internal/cluster/replica/limp"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Errors that stop a Replica.

@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func wantRefusal(t *testing.T, err error, text string) {

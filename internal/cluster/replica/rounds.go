@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/cluster/group"
-	"weensydb/lockcheck"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // maxNumber is the highest position or item ID: the Table keeps them in 48 bits. The rest is

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 func TestRoundIsBounded(t *testing.T) {

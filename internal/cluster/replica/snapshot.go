@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 type snapshotPhase int

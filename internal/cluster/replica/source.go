@@ -3,7 +3,7 @@ package replica
 import (
 	"embed"
 
-	"weensydb/internal/source"
+	"weensydb/internal/base/source"
 )
 
 // courseFiles are shown in the laboratory's lessons.

@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // withBacklog returns a leader and its followers, of which the first has received the log, but not applied it.

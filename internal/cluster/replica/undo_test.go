@@ -5,9 +5,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/core/storehook"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // The successor commits the write that its predecessor is undoing. Raft goes on beside that job.

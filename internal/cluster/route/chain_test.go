@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 func windowOf(op store.Op) (*backend.Window, *backend.Ticket) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/storeop"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // fill gives every exported field of v a value of its own, except those named in skip.

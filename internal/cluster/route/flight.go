@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A Flight is a window or a call, from its submission until its outcome.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
-	"weensydb/internal/handover"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
 )
 
 // NewForeign returns the Router to a Raft group of which this node is no member. It looks for the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // makeForeign replaces the follower by a node of another group. One of its addresses is silent.

@@ -4,10 +4,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weensydb/internal/auth"
 	"weensydb/internal/backend"
-	"weensydb/internal/core/storeop"
-	"weensydb/store"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // A job is a window on the leader, from its arrival until its answer is sent.

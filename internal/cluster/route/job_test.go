@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/storeop"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // A countingEngine lets every request succeed.

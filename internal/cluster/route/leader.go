@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/admission"
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/storage/store"
 )
 
 // An Engine is the part of a backend.Backend that executes windows. Its barriers are rounds.

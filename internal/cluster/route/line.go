@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A Line is a Sender's end of one channel.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/chans"
-	"weensydb/internal/handover"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
 )
 
 // A frame is a header of 4 bytes, big-endian, and up to frameSize bytes. The low 24 bits of the header

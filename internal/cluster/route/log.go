@@ -6,7 +6,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/logpage"
-	"weensydb/internal/watch"
+	"weensydb/internal/backend/watch"
 )
 
 // ReadLog implements backend.Backend. q.After must have one mark. A leader before format 7 would end the channel.

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/admission"
 	"weensydb/internal/backend"
-	"weensydb/internal/watch"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 func (testLog) WhenSynced(_ uint64, wake func()) { wake() }

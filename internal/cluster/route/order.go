@@ -3,8 +3,8 @@ package route
 import (
 	"slices"
 
-	"weensydb/internal/admission/order"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission/order"
 )
 
 // A window with an order.Place stays in the Sender's queue while an earlier write to one of its keys is unfinished,

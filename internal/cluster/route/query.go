@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A query is a backend.Query as it travels. It is encoded with gob, so that a release can add statistics.

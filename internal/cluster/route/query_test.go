@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/watch"
+	"weensydb/internal/backend/watch"
 )
 
 // TestQueryFormat decodes a query that version 0.3.0 has encoded, and compares the kinds of query and

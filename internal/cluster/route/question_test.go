@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // unsentFields are the fields of a backend.Query that a leader must not receive. Every other field is an argument.

@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/admission"
-	"weensydb/internal/admission/overload"
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
-	"weensydb/internal/handover"
-	"weensydb/internal/textio"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/admission/overload"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/storage/store"
 )
 
 // Config configures a Router.

@@ -14,13 +14,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/internal/admission"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/watch"
 	"weensydb/internal/engine"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/internal/watch"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 // The tests run in a bubble, whose clock advances only when all goroutines are blocked.

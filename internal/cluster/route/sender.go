@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/admission/overload"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission/overload"
 )
 
 // SenderConfig configures a Sender. No function calls the Sender, and only Entries blocks.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/chans"
-	"weensydb/internal/handover"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
 )
 
 // A leadership is the time for which a node leads in one term of Raft. It has several services if a

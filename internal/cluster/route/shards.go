@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A Shard is the part of a leader that deals with other shards; see package shard.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // abandon deletes a shard that does not answer, and gives its slots to shard 0, without items. That needs no

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // Slots begin to move when a shard's weight differs from its fair share by startSkew, and stop at stopSkew.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
+	"weensydb/internal/base/slot"
 )
 
 // MaxShards limits the shards of a cluster. Their IDs are below it.

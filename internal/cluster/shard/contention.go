@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // A contention remembers the keys for whose promises requests have waited. Keys share its entries, each of

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // A coordinator does everything that spans shards. Its methods run in tasks.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // Limits of the work for one message, which delays the clients of a shard.

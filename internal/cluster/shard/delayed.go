@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // deadlineKey is the annotation with the Catalog.FlushDue that a shard has given to its Table. A leader of

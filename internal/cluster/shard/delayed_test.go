@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // Version 0.3.0 keeps the deadline of a delayed flush only in the catalog.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // freeze holds all slots, and then calls f. Unless that publishes a version, it releases them unchanged.

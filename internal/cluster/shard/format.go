@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/health"
+	"weensydb/internal/backend/health"
 )
 
 // A knownFormat is the last one that a group has reported. It never falls.

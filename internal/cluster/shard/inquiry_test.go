@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // commitShared commits a part of a transaction that also has the vote 9 of shard 2.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // A lone is the Leader of shard 1, which owns all slots but the first. It is its own Engine and Log.

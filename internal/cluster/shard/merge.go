@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"weensydb/internal/slot"
-	"weensydb/internal/watch"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/base/slot"
 )
 
 // AnySlot stands for the slots of a watch whose keys do not share one.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/watch"
+	"weensydb/internal/backend/watch"
 )
 
 // threeShards returns a catalog in which shard 1 owns slot 1, owner has slot 2, and shard 0 the rest.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/watch"
+	"weensydb/internal/backend/watch"
 )
 
 // The shards perform a delayed flush at different positions. A Merge delivers everything from the first to

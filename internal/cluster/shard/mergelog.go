@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"weensydb/internal/backend/logpage"
-	"weensydb/internal/core/binread"
-	"weensydb/internal/watch"
-	"weensydb/store"
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/base/binread"
+	"weensydb/internal/storage/store"
 )
 
 // LogMarks returns a mark for each shard whose log must be read after the record of c. It keeps those of

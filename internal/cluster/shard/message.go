@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // A kind says what a message asks of a participant. Each comment names the fields that it uses.

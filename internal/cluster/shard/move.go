@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // moveRate limits a move, in bytes per second.

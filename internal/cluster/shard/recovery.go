@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // recoveryGap separates the versions of a recovered shard 0 from those that only its lost members had.

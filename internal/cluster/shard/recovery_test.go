@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A survivor's log may end with a catalog that was never committed, and whose version the lost members used again.

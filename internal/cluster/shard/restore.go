@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // A backup lists its shards one after another, so the balancer would move slots to the shards that are yet

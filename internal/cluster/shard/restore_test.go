@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weensydb/internal/slot"
+	"weensydb/internal/base/slot"
 )
 
 func TestAssignFillsShardsEvenly(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"weensydb/internal/backend"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 )
 
 // A database that was founded or closed for a restore serves no clients until its catalog is Restored. Each attempt to

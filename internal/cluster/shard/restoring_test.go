@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
 )
 
 // leadClosed makes l the leader of the only shard of a database that is closed for a restore.

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/admission/order"
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/backend/admission/order"
+	"weensydb/internal/storage/store"
 )
 
 // A Splitter divides the windows of a node's clients among the shards. It is safe for concurrent use.

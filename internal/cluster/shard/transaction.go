@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/core/storeop"
-	"weensydb/internal/slot"
-	"weensydb/store"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/storeop"
 )
 
 // A transaction is a request that spans shards, through all of its attempts.

@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A part that is wrongly taken for a read could commit although its decision is lost.

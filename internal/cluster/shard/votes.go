@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
 )
 
 // A part is what one participant prepares in an attempt.

@@ -1,8 +1,8 @@
 package storage
 
 import (
+	"weensydb/internal/backend/health"
 	"weensydb/internal/engine"
-	"weensydb/internal/health"
 )
 
 // NewBackups returns the member's record of backups, which is kept in its directory.

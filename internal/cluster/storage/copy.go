@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"weensydb/internal/engine"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // markName is the side file with a markFile.
@@ -29,7 +29,7 @@ type markFile struct {
 	Mark
 }
 
-func birthOf(f stable.File) uint64 {
+func birthOf(f wal.File) uint64 {
 	if f, ok := f.(interface{ Birth() uint64 }); ok {
 		return f.Birth()
 	}
@@ -52,7 +52,7 @@ func (s *Storage) ReadMark() Mark {
 
 // WriteMark replaces the Mark durably.
 func (s *Storage) WriteMark(m Mark) error {
-	return engine.ReplaceFileWith(s.dir, markName, func(f stable.File) []byte {
+	return engine.ReplaceFileWith(s.dir, markName, func(f wal.File) []byte {
 		line, _ := json.Marshal(markFile{birthOf(f), m}) // it has only numbers
 		return []byte(sideFileText(string(line)))
 	})

@@ -13,13 +13,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
-	"weensydb/lockcheck"
 	"weensydb/sim"
-	"weensydb/stable"
-	"weensydb/store"
 )
 
 func testOptions(d *sim.Disk) Options {
@@ -77,7 +77,7 @@ func openSingle(d *sim.Disk) (*engine.Local, error) {
 	return engine.Open(engine.Config{
 		Memory: 16 << 20, MaxItemSize: 1 << 20, Logger: slog.New(slog.DiscardHandler),
 		Now: func() time.Time { return time.UnixMilli(1000) }, Elapsed: func() time.Duration { return 0 },
-	}, stable.Options{FS: d, SegmentSize: 4 << 10})
+	}, wal.Options{FS: d, SegmentSize: 4 << 10})
 }
 
 // singleNode stores the keys a and b, with a snapshot between them, and crashes or stops.
@@ -160,7 +160,7 @@ func TestInitCrashes(t *testing.T) {
 					}
 					must(t, initialize(d))
 				}
-				if _, err := openSingle(d); !errors.Is(err, stable.ErrMember) {
+				if _, err := openSingle(d); !errors.Is(err, wal.ErrMember) {
 					t.Fatal("a single node opens the directory:", err)
 				}
 				if err := initialize(d); err != ErrMember {
@@ -179,7 +179,7 @@ func TestInitCrashes(t *testing.T) {
 
 func TestInitKeepsSavedClock(t *testing.T) {
 	d := singleNode(t, sim.NewDisk(1), nil, false)
-	log, err := stable.Open(stable.Options{FS: d, SegmentSize: 4 << 10})
+	log, err := wal.Open(wal.Options{FS: d, SegmentSize: 4 << 10})
 	must(t, err)
 	log.SaveTime(5000)
 	must(t, log.Close())
@@ -290,7 +290,7 @@ func TestBackup(t *testing.T) {
 	backup, err := io.ReadAll(b)
 	must(t, errors.Join(err, b.Close()))
 	d := sim.NewDisk(2)
-	info, err := stable.RestoreTo(stable.RestoreOptions{FS: d}, bytes.NewReader(backup))
+	info, err := wal.RestoreTo(wal.RestoreOptions{FS: d}, bytes.NewReader(backup))
 	must(t, err)
 	if b.Size != int64(len(backup)) || b.Position != 99 || backup[8] != 1 || info.Position != 99 || info.Positions != 99 || info.IDs != 20 {
 		t.Errorf("%+v of %d bytes was restored as %+v", b, len(backup), info)
@@ -303,7 +303,7 @@ func TestBackup(t *testing.T) {
 		t.Errorf("%v at %+v", items, c)
 	}
 
-	if _, err := stable.RestoreTo(stable.RestoreOptions{FS: sim.NewDisk(3)}, bytes.NewReader(m.snapshotBytes())); err == nil || !strings.Contains(err.Error(), "not a backup") {
+	if _, err := wal.RestoreTo(wal.RestoreOptions{FS: sim.NewDisk(3)}, bytes.NewReader(m.snapshotBytes())); err == nil || !strings.Contains(err.Error(), "not a backup") {
 		t.Error("the snapshot of a member was restored:", err)
 	}
 }

@@ -1,8 +1,8 @@
-// Package storage keeps the Raft log and the snapshots of one replica in a stable.Log.
+// Package storage keeps the Raft log and the snapshots of one replica in a wal.Log.
 //
 // # On-disk format
 //
-// The files are those of package stable, with format version 2 in the control file and in
+// The files are those of package wal, with format version 2 in the control file and in
 // snapshots. The positions of that log are local: they are unrelated to Raft indexes and to the
 // positions of the group.
 //
@@ -46,7 +46,7 @@
 //
 // # Concurrency
 //
-// Save appends to the stable.Log directly and requests one sync. A Write that finds no room, or
+// Save appends to the wal.Log directly and requests one sync. A Write that finds no room, or
 // that installs a snapshot, joins a backlog, as do all Writes after it. One goroutine drains the
 // backlog. Storage.mu is never held during I/O or a callback.
 package storage

@@ -8,9 +8,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/base/binread"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/core/binread"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // Kinds of records. Kind 1 is store.RecordKind.
@@ -68,13 +68,13 @@ func checkIdentity(id group.Identity) error {
 	switch {
 	case id.Node == 0:
 		return errors.New("the node ID is 0")
-	case id.MaxItemSize <= 0 || id.MaxItemSize > stable.MaxSegmentSize/4:
+	case id.MaxItemSize <= 0 || id.MaxItemSize > wal.MaxSegmentSize/4:
 		return fmt.Errorf("max item size %d is out of range", id.MaxItemSize)
 	}
 	return nil
 }
 
-// A record is a hard state, with or without an entry. It implements stable.Payload.
+// A record is a hard state, with or without an entry. It implements wal.Payload.
 type record struct {
 	state group.HardState
 	entry *pb.Entry
@@ -106,7 +106,7 @@ func (r *record) AppendTo(dst []byte) []byte {
 }
 
 // parseRecord returns a record whose entry points into the payload.
-func parseRecord(from stable.Record) (r record, err error) {
+func parseRecord(from wal.Record) (r record, err error) {
 	b := binread.Reader{Rest: from.Payload}
 	r.state = group.HardState{Term: b.Uvarint(), Vote: b.Uvarint(), Commit: b.Uvarint()}
 	if from.Kind == kindState && from.Stream == 0 && !b.Bad && !b.More() {

@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/storage/wal"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 func FuzzRecord(f *testing.F) {
@@ -16,7 +16,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add(uint64(1), byte(kindEntry), (&record{entry: round(1, 1, "key")}).AppendTo(nil))
 	f.Add(uint64(1), byte(kindEntry), []byte{1, 1, 1, 1, 9})
 	f.Fuzz(func(t *testing.T, stream uint64, kind byte, payload []byte) {
-		from := stable.Record{Stream: stream, Index: 1, Kind: kind, Payload: payload}
+		from := wal.Record{Stream: stream, Index: 1, Kind: kind, Payload: payload}
 		i := Inspector{replay: replay{meta: meta{Stream: 1}, outline: newOutline(point{})}}
 		inspected := i.Record(from, func(Change) error { return nil })
 		r, err := parseRecord(from)
@@ -41,7 +41,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(valid.encode(), itemBlock("key"))
 	f.Add([]byte(`{"stream":1}`), []byte{0})
 	f.Fuzz(func(t *testing.T, meta, block []byte) {
-		if len(block) == 0 || len(meta) > stable.MaxMeta {
+		if len(block) == 0 || len(meta) > wal.MaxMeta {
 			t.Skip("no snapshot has an empty block or so much metadata")
 		}
 		m := newMember(t, sim.NewDisk(1), testIdentity)

@@ -8,8 +8,8 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // A History is a snapshot and the entries after it. It can be read several times.
@@ -22,10 +22,10 @@ type History struct {
 	OnEntry  func(*pb.Entry) error   // is called after each has been applied; may be nil
 
 	storage  *Storage
-	snapshot *stable.Snapshot
+	snapshot *wal.Snapshot
 }
 
-// OpenHistory opens the newest snapshot, or returns stable.ErrNoSnapshot. The caller closes the History.
+// OpenHistory opens the newest snapshot, or returns wal.ErrNoSnapshot. The caller closes the History.
 func (s *Storage) OpenHistory(last uint64) (*History, error) {
 	snapshot, c, err := s.OpenSnapshot()
 	if err != nil {

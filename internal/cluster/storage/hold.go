@@ -4,16 +4,16 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/engine"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
-// A heldLog translates Options.Hold, which has a position of the group, for the stable.Log.
+// A heldLog translates Options.Hold, which has a position of the group, for the wal.Log.
 type heldLog struct {
 	hold  *engine.ArchiverHold
-	after atomic.Uint64 // a position of the stable.Log; 0, which holds all, until the first snapshot
+	after atomic.Uint64 // a position of the wal.Log; 0, which holds all, until the first snapshot
 }
 
-func (h *heldLog) need() stable.Need {
+func (h *heldLog) need() wal.Need {
 	need := h.hold.Need()
 	need.After = h.after.Load()
 	return need

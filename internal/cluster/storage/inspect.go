@@ -4,17 +4,17 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
-// An Inspector makes the checks of Open on what stable.Inspect reads from a member's directory.
+// An Inspector makes the checks of Open on what wal.Inspect reads from a member's directory.
 type Inspector struct {
 	replay       replay
 	reconfigured bool // an entry after the checkpoint changes the membership
 }
 
 // NewInspector begins with the newest snapshot. It does not read its blocks.
-func NewInspector(s *stable.Snapshot) (*Inspector, error) {
+func NewInspector(s *wal.Snapshot) (*Inspector, error) {
 	i := new(Inspector)
 	if err := i.replay.snapshot(s); err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ type Change struct {
 
 // Record checks the next record of the log, and passes each change in it that the snapshot
 // lacks to f. That includes entries that are not committed, or that later ones replace.
-func (i *Inspector) Record(from stable.Record, f func(Change) error) error {
+func (i *Inspector) Record(from wal.Record, f func(Change) error) error {
 	r, err := i.replay.record(from)
 	c := &i.replay.meta.Checkpoint
 	if r.entry.GetType() != pb.EntryNormal && from.Index > c.Cursor.Index {

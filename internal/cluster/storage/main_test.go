@@ -11,9 +11,9 @@ import (
 	"go.uber.org/goleak"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/store"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

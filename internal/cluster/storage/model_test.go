@@ -15,11 +15,11 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 var modelRuns = flag.Int("model.runs", 40, "number of random histories in TestModel")
@@ -168,7 +168,7 @@ func (m *model) compact() {
 	switch err := m.publish(checkpointAt(p.Index, p.Term)); {
 	case err == nil:
 		m.published = p.Index
-	case !m.disk.Crashed() && !disk.IsFull(err) && !errors.Is(err, stable.ErrSnapshot):
+	case !m.disk.Crashed() && !disk.IsFull(err) && !errors.Is(err, wal.ErrSnapshot):
 		m.t.Fatal(err)
 	}
 }
@@ -182,7 +182,7 @@ func (m *model) install() {
 	case err == nil:
 		m.now = version{state: group.HardState{Term: p.Term, Commit: p.Index}, snapshot: p}
 		m.write(&r.Checkpoint, p.Index+1, m.rng.IntN(3))
-	case !m.disk.Crashed() && !disk.IsFull(err) && !errors.Is(err, stable.ErrSnapshot):
+	case !m.disk.Crashed() && !disk.IsFull(err) && !errors.Is(err, wal.ErrSnapshot):
 		m.t.Fatal(err)
 	}
 }
@@ -195,7 +195,7 @@ func leaderSnapshot(c group.Checkpoint, blocks ...[]byte) []byte {
 }
 
 func rawSnapshot(member bool, meta []byte, blocks ...[]byte) []byte {
-	log, err := stable.Open(stable.Options{FS: sim.NewDisk(1), Member: member, SegmentSize: 1 << 10})
+	log, err := wal.Open(wal.Options{FS: sim.NewDisk(1), Member: member, SegmentSize: 1 << 10})
 	if err != nil {
 		panic(err)
 	}

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/cluster/group"
-	"weensydb/lockcheck"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // Open opens the directory of a member. It reads the log, but not the blocks of the snapshot.
@@ -17,9 +17,9 @@ func Open(o Options) (*Storage, error) {
 
 const rejoinAdvice = "move the directory away and join the cluster again with an empty one"
 
-// A damageError is a stable.DamageError with the advice for a member. Restoring a backup or
+// A damageError is a wal.DamageError with the advice for a member. Restoring a backup or
 // cutting the log would make it forget votes and entries that the others rely on.
-type damageError struct{ *stable.DamageError }
+type damageError struct{ *wal.DamageError }
 
 func (e damageError) Unwrap() error { return e.DamageError }
 
@@ -27,9 +27,9 @@ func (e damageError) Error() string {
 	return fmt.Sprintf("%s is damaged at byte %d: %s. Nothing was changed. Check the disk, then %s", e.File, e.Offset, e.Reason, rejoinAdvice)
 }
 
-// Explain replaces the advice of a stable.DamageError by that for a member.
+// Explain replaces the advice of a wal.DamageError by that for a member.
 func Explain(err error) error {
-	if damage, ok := errors.AsType[*stable.DamageError](err); ok {
+	if damage, ok := errors.AsType[*wal.DamageError](err); ok {
 		return damageError{damage}
 	}
 	return err
@@ -55,11 +55,11 @@ func open(o Options) (*Storage, error) {
 		logOptions.Needed = held.need
 	}
 	logOptions.OnSnapshot = r.snapshot
-	logOptions.OnRecord = func(from stable.Record) error {
+	logOptions.OnRecord = func(from wal.Record) error {
 		_, err := r.record(from)
 		return err
 	}
-	log, err := stable.Open(logOptions)
+	log, err := wal.Open(logOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func open(o Options) (*Storage, error) {
 func ReadIdentity(dir string) (group.Identity, error) { return (&Options{Dir: dir}).probe() }
 
 // ReadCurrentIdentity is like ReadIdentity, but includes a change of address that no snapshot has yet.
-func ReadCurrentIdentity(dir stable.FS) (group.Identity, error) {
+func ReadCurrentIdentity(dir wal.FS) (group.Identity, error) {
 	id, err := (&Options{FS: dir}).probe()
 	if err != nil {
 		return id, err
@@ -96,9 +96,9 @@ func ReadCurrentIdentity(dir stable.FS) (group.Identity, error) {
 
 // probe returns the identity of a member, or ErrEmpty or ErrSingleNode. It changes nothing.
 func (o *Options) probe() (group.Identity, error) {
-	member, b, err := stable.Probe(stable.Options{Dir: o.Dir, FS: o.FS})
+	member, b, err := wal.Probe(wal.Options{Dir: o.Dir, FS: o.FS})
 	switch {
-	case errors.Is(err, stable.ErrNoLog):
+	case errors.Is(err, wal.ErrNoLog):
 		return group.Identity{}, ErrEmpty
 	case err != nil:
 		return group.Identity{}, err
@@ -120,7 +120,7 @@ type replay struct {
 
 var errNoSnapshot = errors.New("the snapshot of the cluster member is missing")
 
-func (r *replay) snapshot(s *stable.Snapshot) (err error) {
+func (r *replay) snapshot(s *wal.Snapshot) (err error) {
 	if r.meta, err = parseMeta(s.Meta); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (r *replay) snapshot(s *stable.Snapshot) (err error) {
 }
 
 // record returns the parsed record, which is valid as long as the payload.
-func (r *replay) record(from stable.Record) (record, error) {
+func (r *replay) record(from wal.Record) (record, error) {
 	if r.meta.Stream == 0 {
 		return record{}, errNoSnapshot
 	}

@@ -9,9 +9,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 func newRetaining(t *testing.T) *member {
@@ -209,7 +209,7 @@ func TestSearchSkipsTheEntriesBeforeAnInstallation(t *testing.T) {
 	start, err := m.seek(m.stream, 0)
 	must(t, err)
 	skipped := 0
-	must(t, start.reader.Read(func(r stable.Record, _ uint64) bool {
+	must(t, start.reader.Read(func(r wal.Record, _ uint64) bool {
 		skipped++
 		return r.Stream != m.stream
 	}))

@@ -7,9 +7,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/group"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // fullRetry is how often the backlog is tried again on a full disk.
@@ -34,7 +34,7 @@ func (s *Storage) Save(w group.Write) {
 	if err != nil {
 		s.failLocked(err)
 	}
-	done := len(s.backlog) == 0 && next.install == nil && s.append(&next) == stable.OK
+	done := len(s.backlog) == 0 && next.install == nil && s.append(&next) == wal.OK
 	if !done {
 		next.entries = slices.Clone(next.entries)
 		s.backlog = append(s.backlog, next)
@@ -68,15 +68,15 @@ func (s *Storage) accept(w *group.Write) (write, error) {
 }
 
 // append appends the records of w as far as the log has room, and removes them from w.
-func (s *Storage) append(w *write) stable.Verdict {
+func (s *Storage) append(w *write) wal.Verdict {
 	if s.err != nil {
-		return stable.Broken
+		return wal.Broken
 	}
 	for w.voted || len(w.entries) > 0 {
 		s.payload = w.next()
 		room, verdict := s.log.Reserve(s.payload.Size(), 0)
 		switch e := s.payload.entry; {
-		case verdict != stable.OK:
+		case verdict != wal.OK:
 			return verdict
 		case e == nil:
 			s.position, w.voted = s.log.Append(room, 0, 0, kindState, &s.payload), false
@@ -85,7 +85,7 @@ func (s *Storage) append(w *write) stable.Verdict {
 		}
 		s.payload, w.logged = record{}, true
 	}
-	return stable.OK
+	return wal.OK
 }
 
 // next returns the next record of w.
@@ -144,17 +144,17 @@ func (s *Storage) drain() {
 	for stop := s.stop; ; {
 		var retry <-chan time.Time
 		switch verdict, size := s.flush(); {
-		case verdict == stable.Wait:
+		case verdict == wal.Wait:
 			s.log.WhenRoom(size, 0, func() { chans.Signal(s.wake) })
-		case verdict == stable.TooBig:
+		case verdict == wal.TooBig:
 			s.fail(fmt.Errorf("an entry of %d bytes does not fit in a segment", size))
 			return
-		case verdict == stable.Broken:
+		case verdict == wal.Broken:
 			s.fail(s.log.Err()) // unless the Storage has failed already
 			return
 		case stop == nil:
 			return
-		case verdict == stable.Full:
+		case verdict == wal.Full:
 			retry = time.After(fullRetry)
 		}
 		select {
@@ -170,7 +170,7 @@ func (s *Storage) drain() {
 }
 
 // flush writes the backlog. If the log refuses a record, it returns why, and the record's size.
-func (s *Storage) flush() (verdict stable.Verdict, size int) {
+func (s *Storage) flush() (verdict wal.Verdict, size int) {
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -180,7 +180,7 @@ func (s *Storage) flush() (verdict stable.Verdict, size int) {
 		s.mu.Lock()
 		if len(s.backlog) == 0 {
 			s.mu.Unlock()
-			return stable.OK, 0
+			return wal.OK, 0
 		}
 		w := &s.backlog[0]
 		if i := w.install; i != nil && s.err == nil {
@@ -192,7 +192,7 @@ func (s *Storage) flush() (verdict stable.Verdict, size int) {
 			}
 			continue
 		}
-		if verdict := s.append(w); verdict != stable.OK {
+		if verdict := s.append(w); verdict != wal.OK {
 			r := w.next()
 			s.mu.Unlock()
 			return verdict, r.Size()

@@ -10,9 +10,9 @@ import (
 	"math"
 	"strings"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/engine"
-	"weensydb/internal/textio"
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // A side file is a small file beside the log: one line of JSON, and one with its CRC-32 in hexadecimal.
@@ -24,7 +24,7 @@ func sideFileText(line string) string {
 }
 
 // readSideFile returns the zero value if the file is missing.
-func readSideFile[T any](dir stable.FS, name string) (v T, err error) {
+func readSideFile[T any](dir wal.FS, name string) (v T, err error) {
 	path := dir.Path(name)
 	f, err := dir.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -45,7 +45,7 @@ func readSideFile[T any](dir stable.FS, name string) (v T, err error) {
 }
 
 // writeSideFile replaces the file atomically and durably.
-func writeSideFile[T any](dir stable.FS, name string, v T) error {
+func writeSideFile[T any](dir wal.FS, name string, v T) error {
 	line, _ := json.Marshal(v) // it has only numbers and strings
 	return engine.ReplaceFile(dir, name, []byte(sideFileText(string(line))))
 }

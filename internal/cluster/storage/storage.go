@@ -9,28 +9,28 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
-	"weensydb/lockcheck"
-	"weensydb/stable"
-	"weensydb/store"
+	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // Options configure a Storage.
 type Options struct {
 	Dir         string
-	FS          stable.FS // instead of Dir, for tests
-	Memory      int64     // the node's memory limit; it sizes segments and the cache of entries
-	MaxItemSize int64     // Open refuses one that differs from the Identity's, unless it is 0
+	FS          wal.FS // instead of Dir, for tests
+	Memory      int64  // the node's memory limit; it sizes segments and the cache of entries
+	MaxItemSize int64  // Open refuses one that differs from the Identity's, unless it is 0
 	Logger      *slog.Logger
 
 	Progress func(done, total int64)             // of Open, Init and Recover; may be nil
-	OnSync   func(bytes int, took time.Duration) // see stable.Options; may be nil
+	OnSync   func(bytes int, took time.Duration) // see wal.Options; may be nil
 
 	// Confirm is shown the other members before Recover changes anything. An error ends it. May be nil.
 	Confirm func(others []group.Member) error
 
-	AfterToken uint64 // for Recover; see stable.RestoreOptions
+	AfterToken uint64 // for Recover; see wal.RestoreOptions
 	Restoring  bool   // for Replace: the living shards have not seen the end of a restore; see group.Identity
 
 	// Synced is told that all Writes up to a number are durable. It is called from any goroutine,
@@ -83,7 +83,7 @@ func (o *Options) completeFor(id group.Identity) error {
 		segment := min(o.Memory/8, 64<<20)
 		o.sizes = &sizes{
 			firstSegment: 4 << 20,
-			segment:      max(segment-segment%stable.SectorSize, stable.LeastSegmentSize(maxRecordHeader+group.MaxEntry(o.MaxItemSize))),
+			segment:      max(segment-segment%wal.SectorSize, wal.LeastSegmentSize(maxRecordHeader+group.MaxEntry(o.MaxItemSize))),
 			unsynced:     min(max(o.Memory/16, 4<<20), 16<<20),
 			recent:       min(max(o.Memory/32, 2<<20), 8<<20),
 			tail:         engine.RetainedLog(o.Memory),
@@ -100,18 +100,18 @@ func (o *Options) completeFor(id group.Identity) error {
 }
 
 // directory returns the member's directory, which it creates if necessary.
-func (o *Options) directory() (stable.FS, error) {
+func (o *Options) directory() (wal.FS, error) {
 	if o.FS != nil {
 		return o.FS, nil
 	}
-	return stable.Dir(o.Dir)
+	return wal.Dir(o.Dir)
 }
 
 // logOptions uses mode None, in which the log never waits for more records: it syncs when
 // WhenSynced asks for it, so all records of a Write share one batch.
-func (o *Options) logOptions() stable.Options {
-	return stable.Options{
-		Dir: o.Dir, FS: o.FS, Member: true, Mode: stable.None,
+func (o *Options) logOptions() wal.Options {
+	return wal.Options{
+		Dir: o.Dir, FS: o.FS, Member: true, Mode: wal.None,
 		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced,
 		Retain: o.RetainLog, SkipRetained: true,
 		Logger: o.Logger, Progress: o.Progress, OnSync: o.OnSync,
@@ -133,10 +133,10 @@ type Storage struct {
 	held *heldLog
 
 	options   Options
-	dir       stable.FS
+	dir       wal.FS
 	identity  group.Identity
 	placement Placement
-	log       *stable.Log
+	log       *wal.Log
 
 	wake     chan struct{} // holds one token, for drain
 	stop     chan struct{} // closed by Close
@@ -215,7 +215,7 @@ func (s *Storage) Close() error {
 	s.closed = true
 	s.mu.Unlock()
 	if again {
-		return stable.ErrClosed
+		return wal.ErrClosed
 	}
 	close(s.stop)
 	s.running.Wait()

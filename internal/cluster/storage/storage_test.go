@@ -18,9 +18,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
-	"weensydb/stable"
 )
 
 func TestSaveCostsOneSync(t *testing.T) {
@@ -145,7 +145,7 @@ func TestPublishKeepsTail(t *testing.T) {
 		m.reopen(m.disk.Crash())
 	}
 	for _, p := range []point{{197, 1}, {199, 2}, {201, 1}} {
-		if err := m.publish(checkpointAt(p.Index, p.Term)); err == nil || errors.Is(err, stable.ErrSnapshot) {
+		if err := m.publish(checkpointAt(p.Index, p.Term)); err == nil || errors.Is(err, wal.ErrSnapshot) {
 			t.Errorf("Publish at %v: %v", p, err)
 		}
 	}
@@ -207,7 +207,7 @@ func TestCorruptEntry(t *testing.T) {
 	failure := m.Close()
 	_, err = Open(m.options())
 	for _, err := range []error{failure, err} {
-		if !errors.As(err, new(*stable.DamageError)) || !strings.Contains(err.Error(), rejoinAdvice) {
+		if !errors.As(err, new(*wal.DamageError)) || !strings.Contains(err.Error(), rejoinAdvice) {
 			t.Error(err)
 		}
 	}
@@ -248,7 +248,7 @@ func TestInvalidWrite(t *testing.T) {
 
 func TestTransferSnapshot(t *testing.T) {
 	leader := newMember(t, sim.NewDisk(1), group.Identity{Cluster: testIdentity.Cluster, Node: 1, MaxItemSize: 1 << 10})
-	if _, _, err := leader.OpenSnapshot(); !errors.Is(err, stable.ErrNoSnapshot) {
+	if _, _, err := leader.OpenSnapshot(); !errors.Is(err, wal.ErrNoSnapshot) {
 		t.Fatal(err)
 	}
 	leader.extend(30, 100)
@@ -259,7 +259,7 @@ func TestTransferSnapshot(t *testing.T) {
 	source := bytes.NewReader(append(leader.snapshotBytes(), "next"...))
 	r, err := m.Receive(source)
 	must(t, err)
-	if _, err := m.CreateSnapshot(); !errors.Is(err, stable.ErrSnapshot) || source.Len() != len("next") {
+	if _, err := m.CreateSnapshot(); !errors.Is(err, wal.ErrSnapshot) || source.Len() != len("next") {
 		t.Fatalf("CreateSnapshot: %v; %d bytes are unread", err, source.Len())
 	}
 	m.save(group.Write{Install: &r.Checkpoint, State: group.HardState{Term: 3, Vote: 2, Commit: 30}})

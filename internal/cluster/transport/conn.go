@@ -11,8 +11,8 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/handover"
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/network"
 )
 
 // handshakeTimeout covers connecting and the TLS handshake, and again the exchange of hellos.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 )
 
 // attemptDelay is how long one IP address of a name has before the next is tried as well.

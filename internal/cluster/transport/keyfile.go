@@ -18,8 +18,8 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/sys/disk"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/base/textio"
 )
 
 // A key file has one or two pairs of PEM blocks, each a certificate and its private key. Serial

@@ -12,8 +12,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/chans"
-	"weensydb/internal/handover"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
 )
 
 // A link sends Raft messages and reports to one peer, and keeps a connection open for them.

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/core/binread"
+	"weensydb/internal/base/binread"
 )
 
 // A frame of a Raft connection begins with one of these bytes.

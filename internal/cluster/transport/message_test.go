@@ -13,7 +13,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"weensydb/internal/health"
+	"weensydb/internal/backend/health"
 )
 
 func frameOf(m *pb.Message) []byte {

@@ -5,7 +5,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // The limits of a queue. It takes one message of any size while it is below them.

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/counters"
+	"weensydb/internal/backend/counters"
 )
 
 // A roundTripTimer measures the round trip to a peer, as NTP does. Each Report has a timestamp. The peer

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/counters"
+	"weensydb/internal/backend/counters"
 	"weensydb/internal/testutil"
 )
 

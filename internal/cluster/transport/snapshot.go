@@ -15,8 +15,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"weensydb/internal/chans"
-	"weensydb/internal/textio"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 )
 
 // The sender of a snapshot writes one frame, with the size in 8 bytes and the MsgSnap as protobuf,

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/admission"
+	"weensydb/internal/backend/admission"
 )
 
 const (

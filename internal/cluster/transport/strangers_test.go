@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/admission"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/testutil"
 )
 

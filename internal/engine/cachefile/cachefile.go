@@ -25,7 +25,7 @@ import (
 	"slices"
 	"sync"
 
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
 )
 
 // A Section is a part of the file. They are written and read in order.

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/lockcheck"
-	"weensydb/store"
+	"weensydb/internal/base/lockcheck"
+	"weensydb/internal/storage/store"
 )
 
 // Queues holds the queues of one Table. It is safe for concurrent use.

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/lock"
-	"weensydb/store"
 )
 
 // A rig executes requests as the engine does, one at a time.

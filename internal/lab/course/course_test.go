@@ -45,7 +45,7 @@ func TestExcerpts(t *testing.T) {
 			}
 		}
 	}
-	for _, reference := range []string{"commit/worker.go Worker.vot", "commit/worker.go vote", "commit/worker.go Coordinator.Step", "commit/none.go f", "db.go Open"} {
+	for _, reference := range []string{"internal/protocols/commit/worker.go Worker.vot", "internal/protocols/commit/worker.go vote", "internal/protocols/commit/worker.go Coordinator.Step", "commit/none.go f", "db.go Open"} {
 		if got, err := (&Lesson{Source: []string{reference}}).Excerpts(); err == nil {
 			t.Errorf("%s: found %v", reference, got)
 		}

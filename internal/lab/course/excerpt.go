@@ -5,14 +5,12 @@ import (
 	"regexp"
 	"strings"
 
-	"weensydb/internal/source"
+	"weensydb/internal/base/source"
 
 	// These register their files with package source.
-	_ "weensydb/commit"
 	_ "weensydb/examples"
 	_ "weensydb/internal/lab"
-	_ "weensydb/lab"
-	_ "weensydb/peer"
+	_ "weensydb/internal/protocols"
 )
 
 // An Excerpt is a declaration with its doc comment.

@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"strings"
 
-	"weensydb/internal/sys/disk"
+	"weensydb/internal/base/sys/disk"
 )
 
 //go:embed _skeletons

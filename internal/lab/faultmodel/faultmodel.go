@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/threads"
-	"weensydb/lab"
 	"weensydb/sim"
 )
 

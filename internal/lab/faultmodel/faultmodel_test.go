@@ -3,7 +3,7 @@ package faultmodel
 import (
 	"testing"
 
-	"weensydb/lab"
+	"weensydb/internal/lab"
 )
 
 func TestCheck(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/testutil"
-	"weensydb/lab"
 	"weensydb/trace"
 )
 

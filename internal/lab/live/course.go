@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"weensydb/internal/lab/course"
-	"weensydb/internal/lab/viewer"
+	"weensydb/internal/protocols/viewer"
 )
 
 // coursePage returns the page of the course: for the server, or for a static site.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/testutil"
-	"weensydb/lab"
 	"weensydb/trace"
 )
 

@@ -3,7 +3,7 @@ package live
 import (
 	"time"
 
-	"weensydb/internal/cluster/simulation"
+	"weensydb/internal/lab/raftsim"
 	"weensydb/machine"
 	"weensydb/sim"
 	"weensydb/trace"
@@ -12,7 +12,7 @@ import (
 // replicaDetails describes a Raft node from a row of the trace on.
 type replicaDetails struct {
 	Row uint64 `json:"row"`
-	simulation.Details
+	raftsim.Details
 }
 
 // A lease is that of a node from a row of the trace on.
@@ -41,7 +41,7 @@ func (p *performance) addDetails(r *run) {
 				left := holder.Until() - world.Clock(e.Node)
 				p.Leases[e.Node] = append(p.Leases[e.Node], lease{e.Seq, e.Time + left})
 			} else {
-				p.Replicas[e.Node] = append(p.Replicas[e.Node], replicaDetails{e.Seq, simulation.DetailsOf(core)})
+				p.Replicas[e.Node] = append(p.Replicas[e.Node], replicaDetails{e.Seq, raftsim.DetailsOf(core)})
 			}
 		}
 		seen = len(recorder.Events)

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/readable"
-	"weensydb/internal/sys/disk"
 	"weensydb/trace"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/threads"
-	"weensydb/lab"
 	"weensydb/machine"
 	"weensydb/trace"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/finding"
-	"weensydb/internal/textio"
 	"weensydb/machine"
 	"weensydb/trace"
 )

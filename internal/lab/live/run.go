@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"weensydb/internal/base/textio"
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/readable"
-	"weensydb/internal/textio"
-	"weensydb/lab"
 	"weensydb/sim"
 	"weensydb/trace"
 )

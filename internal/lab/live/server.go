@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/sys/listen"
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/readable"
-	"weensydb/internal/lab/viewer"
-	"weensydb/lab"
-	"weensydb/listen"
+	"weensydb/internal/protocols/viewer"
 	"weensydb/trace"
 )
 

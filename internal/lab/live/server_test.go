@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/lab"
+	"weensydb/internal/lab"
 	"weensydb/machine"
 	"weensydb/sim"
 )
@@ -34,7 +34,7 @@ func TestRequests(t *testing.T) {
 		{path: "/chapters", host: "rebound.example:1", status: 403},
 		{path: "/source?lesson=nat", status: 200, want: "translate("},
 		{path: "/source?lesson=nat", site: "same-site", status: 403},
-		{path: "/source?lesson=commit/worker.go", status: 404},
+		{path: "/source?lesson=internal/protocols/commit/worker.go", status: 404},
 		{path: "/terms?q=2pc", status: 200, want: `[{"names":["two-phase commit"`},
 		{path: "/terms?q=2pc", site: "cross-site", status: 403},
 		{path: "/terms?q=" + strings.Repeat("a+", 1e5), status: 200, want: "null"},

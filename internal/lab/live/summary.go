@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"weensydb/internal/base/textio"
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/faultmodel"
 	"weensydb/internal/lab/readable"
-	"weensydb/internal/textio"
-	"weensydb/lab"
 	"weensydb/machine"
 	"weensydb/sim"
 )

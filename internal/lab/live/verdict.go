@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/finding"
 	"weensydb/internal/lab/readable"
-	"weensydb/lab"
 	"weensydb/machine"
 	"weensydb/sim"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"net"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Client is a kind of bad client.

@@ -9,8 +9,8 @@ import (
 	"os"
 	"time"
 
-	"weensydb/internal/textio"
-	"weensydb/wire"
+	"weensydb/internal/base/textio"
+	"weensydb/internal/wire"
 )
 
 const (

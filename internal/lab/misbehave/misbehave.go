@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weensydb/internal/lab/stepserver"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Limits of a Config and of a run.

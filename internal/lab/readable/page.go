@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/commit"
+	"weensydb/internal/protocols/commit"
 	"weensydb/machine"
 	"weensydb/sim"
 	"weensydb/trace"

@@ -7,7 +7,7 @@ import (
 	"io"
 	"net"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // socketBuffer is the size of the kernel's buffers for each direction, in bytes. It is fixed, so

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Limits, in bytes.

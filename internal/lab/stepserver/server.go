@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // Steps is the number of the last step.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weensydb/internal/testutil"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 func start(t *testing.T, step int) *Server {

@@ -1,6 +1,6 @@
 package stepserver
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // Step 3 holds one lock during each request.
 //

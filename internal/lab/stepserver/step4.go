@@ -1,6 +1,6 @@
 package stepserver
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // Step 4 locks only the bucket of the key.
 //

@@ -1,6 +1,6 @@
 package stepserver
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // Step 5 reads the value before it takes the lock.
 //

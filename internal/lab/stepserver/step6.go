@@ -1,6 +1,6 @@
 package stepserver
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // Step 6 writes the reply after it releases the lock, and adds exch, which locks two buckets.
 //

@@ -1,6 +1,6 @@
 package stepserver
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // Step 7 locks a bucket only once if it has both keys of an exch.
 //

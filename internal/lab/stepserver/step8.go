@@ -1,6 +1,6 @@
 package stepserver
 
-import "weensydb/wire"
+import "weensydb/internal/wire"
 
 // MaxConns is the connection limit of step 8.
 const MaxConns = 64

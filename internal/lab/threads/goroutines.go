@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // round is one execution of a Program on goroutines. Variables are atomic even in the faulty

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
 )
 
 // Memory is an archive.Store. The zero value is empty, and has no faults and no latency.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
-	"weensydb/store"
 )
 
 // Identity is that of a Writer's database, by default.

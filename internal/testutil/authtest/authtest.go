@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/auth"
+	"weensydb/internal/backend/auth"
 )
 
 // File writes a user file and returns its name. Each user is "NAME PASSWORD RIGHTS [PREFIX...]",

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"unicode/utf16"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/testutil"
-	"weensydb/internal/textio"
 )
 
 // InputFile returns the name of a temporary file with the given content.

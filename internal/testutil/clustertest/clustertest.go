@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/assembly"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/stable"
+	"weensydb/internal/storage/wal"
 )
 
 // SetDiskRate limits how many bytes a second the disk writes to each file. The time passes in the next
@@ -22,17 +22,17 @@ func (m *Machine) diskRate() int {
 }
 
 // fileSystem returns the present Disk, with the limit of SetDiskRate.
-func (m *Machine) fileSystem() stable.FS { return ratedFS{m.Disk, m} }
+func (m *Machine) fileSystem() wal.FS { return ratedFS{m.Disk, m} }
 
 type ratedFS struct {
-	stable.FS
+	wal.FS
 	machine *Machine
 }
 
-func (fs ratedFS) Open(name string) (stable.File, error)   { return fs.wrap(fs.FS.Open(name)) }
-func (fs ratedFS) Create(name string) (stable.File, error) { return fs.wrap(fs.FS.Create(name)) }
+func (fs ratedFS) Open(name string) (wal.File, error)   { return fs.wrap(fs.FS.Open(name)) }
+func (fs ratedFS) Create(name string) (wal.File, error) { return fs.wrap(fs.FS.Create(name)) }
 
-func (fs ratedFS) wrap(f stable.File, err error) (stable.File, error) {
+func (fs ratedFS) wrap(f wal.File, err error) (wal.File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (fs ratedFS) wrap(f stable.File, err error) (stable.File, error) {
 }
 
 type ratedFile struct {
-	stable.File
+	wal.File
 	machine *Machine
 	owed    atomic.Int64 // a duration
 }

@@ -6,13 +6,13 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/assembly"
-	"weensydb/internal/chans"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/uptime"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/sys/uptime"
+	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil/simnet"
-	"weensydb/wire"
+	"weensydb/internal/wire"
 )
 
 // A Process is one run of a Member. It is safe for concurrent use.

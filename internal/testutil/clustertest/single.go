@@ -5,11 +5,11 @@ import (
 	"errors"
 	"sync"
 
-	"weensydb/internal/assembly"
 	"weensydb/internal/engine"
-	"weensydb/server"
-	"weensydb/stable"
-	"weensydb/wire"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/server"
+	"weensydb/internal/storage/wal"
+	"weensydb/internal/wire"
 )
 
 // StartSingle runs a server without a cluster on the disk and the client addresses of a stopped,
@@ -18,7 +18,7 @@ func (m *Member) StartSingle() (stop func()) {
 	t := m.cluster.t
 	t.Helper()
 	settings := assembly.Config(m.Config).Resolve()
-	local, err := engine.Open(settings.Engine, stable.Options{FS: m.fileSystem(), MinSegmentSize: 64 << 10, SegmentSize: 4 << 20, Retain: settings.Engine.RetainLog, SkipRetained: true})
+	local, err := engine.Open(settings.Engine, wal.Options{FS: m.fileSystem(), MinSegmentSize: 64 << 10, SegmentSize: 4 << 20, Retain: settings.Engine.RetainLog, SkipRetained: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/core/stablehook"
+	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/testutil"
 )
 

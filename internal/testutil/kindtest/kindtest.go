@@ -6,9 +6,9 @@ import (
 	"errors"
 	"testing"
 
-	"weensydb/internal/core/recordkind"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/recordkind"
+	"weensydb/internal/storage/store"
 )
 
 // Unknown is a kind without a row.

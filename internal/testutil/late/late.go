@@ -9,11 +9,11 @@ import (
 	"sync"
 
 	"weensydb"
-	"weensydb/internal/assembly"
 	"weensydb/internal/backend"
-	"weensydb/internal/core/quota"
-	"weensydb/lock"
-	"weensydb/store"
+	"weensydb/internal/node/assembly"
+	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/quota"
+	"weensydb/internal/storage/store"
 )
 
 // Open is weensydb.Open with this backend between the front ends and the engine.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 )
 
 // registry holds the open Networks of all bubbles, by number.

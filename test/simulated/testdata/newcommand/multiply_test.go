@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/sys/network"
+	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )

@@ -1,0 +1,12 @@
+package shardsim
+
+import (
+	"testing"
+
+	"weensydb/internal/testutil"
+)
+
+func TestMain(m *testing.M) {
+	testutil.CollectLessOften()
+	m.Run()
+}

@@ -1,0 +1,132 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"connectrpc.com/connect"
+	"connectrpc.com/grpchealth"
+	"connectrpc.com/grpcreflect"
+
+	"weensydb/api"
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/node/httpapi/rpc"
+)
+
+// callRoutes returns the routes of the RPC API, with gRPC's health and reflection services.
+func (s *Server) callRoutes() []route {
+	var routes []route
+	for _, service := range rpc.Services() {
+		routes = append(routes, route{"/" + service + "/", callers, s.serveCall})
+	}
+	small := connect.WithHandlerOptions(connect.WithReadMaxBytes(maxHeaderBytes), connect.WithCompression("gzip", nil, nil))
+	routes = append(routes, s.healthRoute(small))
+
+	reflector := grpcreflect.NewStaticReflector(append(rpc.Services(), grpchealth.HealthV1ServiceName)...)
+	for _, version := range []func(*grpcreflect.Reflector, ...connect.HandlerOption) (string, http.Handler){grpcreflect.NewHandlerV1, grpcreflect.NewHandlerV1Alpha} {
+		path, reflection := version(reflector, small)
+		routes = append(routes, route{path, callers, func(w http.ResponseWriter, r *http.Request) {
+			if _, ok := s.identify(w, r, s.options.Guard.CertificateName(r.TLS)); ok {
+				reflection.ServeHTTP(w, r)
+			}
+		}})
+	}
+	return routes
+}
+
+// identify returns the user of a call, which is nil if the server has none. If the caller has not
+// logged in, it answers the call. There is no challenge, so browsers keep no password for it.
+func (s *Server) identify(w http.ResponseWriter, r *http.Request, certificateName string) (user *auth.User, ok bool) {
+	if !s.options.Guard.HasUsers() {
+		return nil, true
+	}
+	if user = s.login(r, certificateName); user.Grant() == nil {
+		if r.URL.Path != api.StatusServiceGetSessionProcedure { // by which the console learns that it must log in
+			s.audit.Denied(actionOf(r, rpc.MethodName(r.URL.Path), nil))
+		}
+		rpc.Refuse(w, r, api.Reason_REASON_UNAUTHENTICATED, "a valid user name and password, or a client certificate, is required")
+		return nil, false
+	}
+	return user, true
+}
+
+// serveCall admits a call from a client, and answers it here or forwards it to the leader.
+func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
+	ballast()
+	certificateName := s.options.Guard.CertificateName(r.TLS)
+	user, ok := s.identify(w, r, certificateName)
+	if !ok {
+		return
+	}
+	db := s.db.Load()
+	if db == nil {
+		rpc.Refuse(w, r, api.Reason_REASON_UNAVAILABLE, "the server is recovering")
+		return
+	}
+	if s.draining.Load() { // in HTTP/2, this sends GOAWAY
+		w.Header().Set("Connection", "close")
+	}
+	c := connOf(r.Context())
+	first := c.calls.Add(1) == 1
+	defer c.calls.Add(-1)
+	if user != nil {
+		load := s.beginUserCall(w, r, user, first)
+		if load == nil {
+			return
+		}
+		defer load.EndCall()
+		c.claimInput(load)
+		defer c.claimInput(load)
+	}
+	if !c.place.Promote() {
+		w.Header().Set("Connection", "close")
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many open connections")
+		return
+	}
+	if !s.beginCall(w, r, c.ip, first) {
+		return
+	}
+	defer s.gate().EndCall(c.ip)
+	who := rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr, Disconnect: c.cut}
+	if r.ProtoMajor == 2 {
+		c.startBatching()
+		x := beginExchange(c, w, r)
+		defer x.end()
+		w, who.Meter = x, c.meter
+	}
+	switch {
+	case rpc.Local(r.URL.Path):
+		db.handler.Serve(w, r, backend.Host{}, who)
+	case db.node == nil:
+		db.handler.Serve(w, r, db.host, who)
+	default:
+		s.routeCall(w, r, db, who, certificateName)
+	}
+}
+
+// beginUserCall counts a call and its connection for user. If the user has too many of either, it answers the
+// call and returns nil. first says that the connection has no other call.
+func (s *Server) beginUserCall(w http.ResponseWriter, r *http.Request, user *auth.User, first bool) *admission.User {
+	admin := user.Grant().Has(auth.Admin)
+	load := s.gate().LogIn(&connOf(r.Context()).login, user.Name, admin)
+	if load == nil {
+		w.Header().Set("Connection", "close")
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many connections for this user")
+		return nil
+	}
+	if !s.gate().BeginUserCall(load, admin || first) {
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many calls of this user are in progress")
+		return nil
+	}
+	return load
+}
+
+// beginCall is admission.Gate.BeginCall. If that refuses the call, it answers it.
+func (s *Server) beginCall(w http.ResponseWriter, r *http.Request, ip string, first bool) bool {
+	if !s.gate().BeginCall(ip, first) {
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many calls are in progress")
+		return false
+	}
+	return true
+}

@@ -1,0 +1,29 @@
+package httpapi
+
+import (
+	"strings"
+	"testing"
+
+	"weensydb"
+	"weensydb/api"
+	"weensydb/internal/backend/auth"
+	"weensydb/internal/testutil"
+	"weensydb/internal/testutil/authtest"
+)
+
+func TestSessionHidesAFullQuotaFromTenants(t *testing.T) {
+	t.Parallel()
+	g := guard(t, auth.Files{AuthFile: authtest.File(t, "tenant secret read b", "root secret read,write,admin")})
+	quotas := must(weensydb.LoadQuotas(testutil.TempFile(t, "hidden 1B\n")))
+	db := node(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g), Quotas: quotas}))
+	s := serve(t, Options{Guard: g})
+	s.SetDB(db)
+	refused(t, api.Reason_REASON_NO_MEMORY, errOf(s.stubs(t, as("root", "secret")).kv.Put(t.Context(), put("hidden", "v"))))
+	awaitHealthCheck(t, db.ServerConfig().Health)
+	for user, named := range map[string]bool{"tenant": false, "root": true} {
+		got := must(s.stubs(t, as(user, "secret")).status().GetSession(t.Context(), &api.GetSessionRequest{})).String()
+		if !strings.Contains(got, "quota_full") || strings.Contains(got, "hidden") != named {
+			t.Errorf("%s sees %s", user, got)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package rpc
+
+import (
+	"context"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"weensydb/api"
+	"weensydb/internal/backend/activity"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/cluster/admin"
+	"weensydb/internal/wire"
+)
+
+// jsonGrowth is the largest factor by which JSON lengthens a user name or a prefix.
+const jsonGrowth = 2
+
+type activityService struct {
+	surveys *chans.SharedCall[*api.GetActivityResponse]
+}
+
+func (s activityService) GetActivity(ctx context.Context, _ *api.GetActivityRequest) (*api.GetActivityResponse, error) {
+	return unary(ctx, func(c *call) (*api.GetActivityResponse, error) {
+		if err := c.checkRights(wire.Stats); err != nil {
+			return nil, err
+		}
+		reply, err := s.surveys.Await(ctx, c.options.surveyActivity)
+		if err != nil {
+			return nil, errInterrupted(err)
+		}
+		rows := len(reply.Nodes) + len(reply.Users) + len(reply.Quotas) + len(reply.HotKeys)
+		return reply, c.reserve(replyCopies * (rows*itemOverhead + jsonGrowth*proto.Size(reply)))
+	})
+}
+
+func (o *Options) surveyActivity(ctx context.Context) *api.GetActivityResponse {
+	reply := &api.GetActivityResponse{Time: timestamppb.Now()}
+	var sources []activity.Source
+	for _, n := range o.Activity(ctx).Nodes {
+		node := coverageOf(&n)
+		if o.Member != nil {
+			reply.Nodes = append(reply.Nodes, node)
+		}
+		if n.Activity != nil {
+			source := activity.Source{Report: n.Activity, Shard: int(node.GetShard()), Leads: n.Role == admin.Leader}
+			sources = append(sources, source)
+		}
+	}
+	merged := activity.Merge(sources)
+	if o.DisableDump {
+		merged.HotKeys = nil
+	}
+	addActivity(reply, &merged)
+	return reply
+}
+
+func coverageOf(n *admin.NodeStatus) *api.NodeCoverage {
+	node := &api.NodeCoverage{Id: n.ID, Shard: shardID(n.Shard), Address: text(n.Address)}
+	node.Error = text(n.WhyNoActivity())
+	node.ListingDisabled = n.Activity != nil && n.Activity.HidesKeys
+	return node
+}
+
+func addActivity(reply *api.GetActivityResponse, r *activity.Report) {
+	reply.MoreUsers = r.MoreUsers
+	for _, u := range r.Users {
+		reply.Users = append(reply.Users, &api.UserLoad{
+			Name: text(string(u.Name)), Connections: uint64(u.Connections), Requests: u.Requests,
+			ReceivedBytes: u.BytesRead, SentBytes: u.BytesWritten, RefusedConnections: u.RefusedConnections,
+		})
+	}
+	for _, q := range r.Quotas {
+		reply.Quotas = append(reply.Quotas, &api.QuotaUsage{
+			Prefix: q.Prefix, Shard: uint32(q.Shard), LimitBytes: uint64(q.Size), UsedBytes: uint64(q.Used),
+			UnevictableBytes: uint64(q.Unevictable), Counting: q.Counting,
+			TotalUsedBytes: uint64(q.Total), RefusedWrites: q.Refused, Evictions: q.Evictions,
+		})
+	}
+	for _, k := range r.HotKeys {
+		reply.HotKeys = append(reply.HotKeys, &api.KeyLoad{Key: k.Key, Requests: k.Requests, Rate: k.Rate})
+	}
+}

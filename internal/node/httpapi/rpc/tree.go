@@ -1,0 +1,112 @@
+package rpc
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"strings"
+	"unicode"
+
+	"weensydb/api"
+	"weensydb/internal/backend"
+	"weensydb/internal/storage/store"
+)
+
+const (
+	maxBranches   = 1000    // in a page
+	maxExamined   = 1 << 16 // keys after which a page scans no further bucket
+	maxDelimiters = 8
+)
+
+type treeService struct{}
+
+func (treeService) CountKeys(ctx context.Context, m *api.CountKeysRequest) (*api.CountKeysResponse, error) {
+	return unary(ctx, func(c *call) (_ *api.CountKeysResponse, err error) {
+		if err := c.checkKeyPrefix(m.Prefix); err != nil {
+			return nil, err
+		}
+		c.unobserve()
+		if len(m.Delimiters) > maxDelimiters || strings.ContainsFunc(m.Delimiters, func(r rune) bool { return r > unicode.MaxASCII }) {
+			return nil, errInvalid("delimiters must be at most %d ASCII characters", maxDelimiters)
+		}
+		var token listToken
+		if m.PageToken != "" {
+			if token, err = c.resumeList(m.PageToken); err != nil {
+				return nil, err
+			}
+		}
+		if token.place >= store.Buckets {
+			return nil, errToken()
+		}
+		reply := &api.CountKeysResponse{Leaves: new(api.KeyCount), Overflow: new(api.KeyCount)}
+		t := &tally{prefix: string(m.Prefix), delimiters: cmp.Or(m.Delimiters, ":/"), reply: reply, branches: map[string]*api.KeyCount{}}
+		barrier, err := c.countPage(t, &token)
+		if err != nil {
+			return nil, err
+		}
+		reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.Buckets) / float64(max(token.tour.Shards, 1))
+		if token.place < store.Buckets {
+			reply.NextPageToken = token.String()
+		}
+		return reply, c.await(barrier)
+	})
+}
+
+// countPage adds buckets of one shard to t, and advances token, whose place is the next bucket.
+// It returns the barrier of what it has seen.
+func (c *call) countPage(t *tally, token *listToken) (barrier uint64, err error) {
+	q := &backend.Query{Kind: backend.Scan, Bucket: int(token.place), Order: token.order, Tour: token.tour}
+	q.Range.Prefix = t.prefix
+	for examined, reserved := 0, 0; q.Bucket < store.Buckets && examined < maxExamined; q.Bucket++ {
+		if err := c.ask(q); err != nil {
+			return 0, err
+		}
+		barrier, examined = max(barrier, q.Barrier), examined+q.Examined
+		scanned := 0 // bytes of the entries, whose memory the next bucket reuses
+		for _, e := range q.Entries {
+			count := t.countOf(e.Key)
+			count.Keys++
+			count.Bytes += uint64(e.Size)
+			scanned += itemOverhead + len(e.Key)
+		}
+		if needed := scanned + replyCopies*t.size; needed > reserved {
+			if err := c.reserve(needed - reserved); err != nil {
+				return 0, err
+			}
+			reserved = needed
+		}
+	}
+	token.place, token.order, token.tour = uint32(q.Bucket), q.Order, q.Tour
+	if token.place == store.Buckets && token.tour.Next() {
+		token.place, token.order = 0, 0
+	}
+	return barrier, nil
+}
+
+// A tally groups the keys of a page.
+type tally struct {
+	prefix, delimiters string
+	reply              *api.CountKeysResponse
+	branches           map[string]*api.KeyCount // those of reply, by prefix
+	size               int                      // of the branches, in bytes
+}
+
+// countOf returns the count that key belongs to, and adds a branch if necessary.
+func (t *tally) countOf(key []byte) *api.KeyCount {
+	end := bytes.IndexAny(key[len(t.prefix):], t.delimiters)
+	if end < 0 {
+		return t.reply.Leaves
+	}
+	prefix := key[:len(t.prefix)+end+1]
+	if count := t.branches[string(prefix)]; count != nil {
+		return count
+	}
+	if len(t.branches) == maxBranches {
+		return t.reply.Overflow
+	}
+	count := new(api.KeyCount)
+	t.branches[string(prefix)] = count
+	t.reply.Branches = append(t.reply.Branches, &api.Branch{Prefix: bytes.Clone(prefix), Count: count})
+	t.size += itemOverhead + len(prefix)
+	return count
+}

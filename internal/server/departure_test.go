@@ -1,0 +1,46 @@
+package server
+
+import (
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"weensydb/internal/storage/store"
+	"weensydb/internal/testutil"
+)
+
+// An overloadedLog lets each request wait until its session abandons it.
+type overloadedLog struct {
+	*slowLog
+	waits chan struct{}
+}
+
+func (l overloadedLog) Execute(_ *store.Request, res *store.Result, t *Ticket) bool {
+	t.Cancel = func() {
+		t.Cancel = nil
+		res.Status = store.NotFound
+		t.Complete()
+	}
+	l.waits <- struct{}{}
+	return false
+}
+
+func (overloadedLog) Abandon(t *Ticket) {
+	if t.Cancel != nil {
+		t.Cancel()
+	}
+}
+
+func TestWritesOutlastReset(t *testing.T) {
+	OnBothDrivers(t, func(t *testing.T) {
+		const writes = 3
+		l := overloadedLog{newSlowLog(), make(chan struct{}, writes)}
+		_, _, c := serveOn(t, l)
+		io.WriteString(c, strings.Repeat("delete k\r\n", writes))
+		<-l.waits
+		c.(*net.TCPConn).SetLinger(0)
+		c.Close()
+		testutil.Eventually(t, "the later writes reach the backend", func() bool { return len(l.waits) == writes-1 })
+	})
+}

@@ -1,0 +1,17 @@
+package store
+
+import "weensydb/internal/base/lockcheck"
+
+// The order of locks: a goroutine takes them in ascending rank, each once. It is
+// the order that docs/dev/architecture.md gives. Before them comes the database's own lock,
+// and behind them the log's, which has no rank.
+const (
+	rankSnapshot = lockcheck.Outermost + 1
+	rankApply    = rankSnapshot + 1
+	rankQuotas   = rankApply + 1
+	rankStripe   = rankQuotas + 1 // and the stripe's index
+	rankLocks    = rankStripe + stripeCount
+	rankAppend   = rankLocks + 1
+	rankGrow     = rankAppend + 1
+	rankArena    = rankGrow + 1
+)

@@ -1,0 +1,38 @@
+package wal
+
+import (
+	"time"
+
+	"weensydb/internal/storage/stablehook"
+)
+
+func init() { stablehook.StartPosition = startPosition }
+
+// A new database takes its first position from the clock. It then issues higher tokens than a lost one that it
+// replaces, unless that one has used positions faster than the clock, or has skipped some in a restore.
+const (
+	lowestClockPosition = 1 << 40
+	positionsPerMilli   = 50
+
+	// A clock outside of these times, in Unix ms, counts as wrong. At the end, it has used 28% of all positions.
+	clockBegin = 1767225600_000 // 2026-01-01
+	clockEnd   = 3345062400_000 // 2076-01-01
+)
+
+// clockPosition returns the position for a time in Unix ms, or 0 if the clock is wrong.
+func clockPosition(now int64) uint64 {
+	if now < clockBegin || now >= clockEnd {
+		return 0
+	}
+	return lowestClockPosition + uint64(now-clockBegin)*positionsPerMilli
+}
+
+// startPosition implements stablehook.StartPosition. With a wrong clock, the result is random, and lower than with
+// any correct one.
+func startPosition(now time.Time) uint64 {
+	if position := clockPosition(now.UnixMilli()); position != 0 {
+		return position
+	}
+	const half = lowestClockPosition / 2
+	return half + random()%half
+}

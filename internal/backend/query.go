@@ -26,7 +26,7 @@ const (
 
 	RecordBackup // nothing: it stores the present time as that of the last verified backup
 
-	Item // Key; Record, as from storehook.CopyItem. Only a shard asks it, of another; see watch.Config.ReadMoved.
+	Item // Key; Record, as from store.Table.CopyItem. Only a shard asks it, of another; see watch.Config.ReadMoved.
 )
 
 // A Query is a call other than a request: one page of a listing, statistics, or a setting.

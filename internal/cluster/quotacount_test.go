@@ -12,7 +12,6 @@ import (
 	"weensydb"
 	"weensydb/internal/storage/quota"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -108,8 +107,8 @@ func countAfresh(m *clustertest.Member) {
 		quotas = append(quotas, c.Quota)
 	}
 	m.WithTable(func(table *store.Table) {
-		storehook.SetQuotas(table, nil)
-		storehook.SetQuotas(table, quotas)
+		table.SetQuotas(nil)
+		table.SetQuotas(quotas)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 )
 
 // Query answers q at once, unless it needs a disk.
@@ -68,7 +67,7 @@ func (e *Engine) query(q *backend.Query) {
 		position = q.Cursor.Position
 	case backend.Item:
 		var served bool
-		q.Record, position, served = storehook.CopyItem(e.table, q.Key)
+		q.Record, position, served = e.table.CopyItem(q.Key)
 		if !served {
 			q.Err = backend.ErrSharded
 		}

@@ -23,7 +23,7 @@ import (
 // package machine.
 var cores = []string{
 	"machine", "internal/base/binread", "internal/cluster/founding",
-	"internal/storage/lock", "internal/storage/lockstate", "internal/storage/recordkind",
+	"internal/storage/lock", "internal/storage/recordkind",
 	"internal/protocols/byzantine", "internal/protocols/clock", "internal/protocols/commit",
 	"internal/protocols/election", "internal/protocols/mutex",
 	"internal/lab/models/clocks", "internal/lab/models/faulty", "internal/lab/models/generals",
@@ -43,26 +43,12 @@ var clocks = []string{
 	"time.Now", "time.Since", "time.Until", "time.Sleep", "time.After", "time.AfterFunc", "time.Tick", "time.NewTicker", "time.NewTimer",
 }
 
-// excused are the files of cores that break a rule, and why they may.
-var excused = map[string]string{
-	"internal/storage/lockstate/lockstate.go": "its variable is set once, while package lock is initialized",
-}
-
 // TestPurity reads the source of every core.
 func TestPurity(t *testing.T) {
 	t.Parallel()
-	used := map[string]bool{}
 	for _, dir := range cores {
 		for _, fault := range checkPurity(repository, dir) {
-			file, _, _ := strings.Cut(fault, ":")
-			if used[file] = true; excused[file] == "" {
-				t.Error(fault)
-			}
-		}
-	}
-	for file := range excused {
-		if !used[file] {
-			t.Errorf("%s is pure: it needs no excuse", file)
+			t.Error(fault)
 		}
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/kindtest"
 	"weensydb/internal/wire"
@@ -15,9 +15,9 @@ import (
 func TestArchiverVerifiesEveryKind(t *testing.T) {
 	kindtest.CheckVerifier(t, func(t *testing.T, r *store.Record) error {
 		image := store.Image{Position: 1}
-		header := stablehook.Backup{Identity: 1, Position: 1, Positions: 1, Meta: image.AppendTo(nil)}
+		header := wal.Backup{Identity: 1, Position: 1, Positions: 1, Meta: image.AppendTo(nil)}
 		var backup bytes.Buffer
-		err := stablehook.WriteBackup(&backup, header, func(write func([]byte) error) error {
+		err := wal.WriteBackup(&backup, header, func(write func([]byte) error) error {
 			return write(store.AppendItem(nil, 1, r))
 		})
 		testutil.Must(t, err)

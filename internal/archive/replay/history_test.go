@@ -18,7 +18,6 @@ import (
 
 	"weensydb/internal/archive"
 	"weensydb/internal/storage/lock"
-	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
@@ -160,8 +159,8 @@ func appendItem(block []byte, position uint64, effect []byte) []byte {
 
 func (h *history) upload(image store.Image, ended int64, produce func(func([]byte) error) error) archive.Base {
 	b := archive.Base{Segment: h.open.Number, Position: image.Position, Began: image.Clock, Time: image.Clock, Ended: ended}
-	backup := stablehook.Backup{Identity: 1, Position: image.Position, Positions: image.Position, Meta: image.AppendTo(nil)}
-	write := func(to io.Writer) error { return stablehook.WriteBackup(to, backup, produce) }
+	backup := wal.Backup{Identity: 1, Position: image.Position, Positions: image.Position, Meta: image.AppendTo(nil)}
+	write := func(to io.Writer) error { return wal.WriteBackup(to, backup, produce) }
 	testutil.Must(h.t, h.UploadBase(h.t.Context(), &b, h.recipients, write))
 	h.open.Base = b
 	return b

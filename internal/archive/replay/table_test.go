@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/archive"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 )
 
@@ -135,7 +134,7 @@ func runNode(t *testing.T, seed uint64, resets bool) (*history, []moment) {
 	table, free := newTable(n)
 	defer free()
 	n.table = table
-	storehook.SetShortTouches(table, true)
+	table.SetShortTouches(true)
 	var moments []moment
 	for i := range 500 {
 		if i%150 == 0 {

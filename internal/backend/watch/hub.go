@@ -54,7 +54,7 @@ type Config struct {
 	Logger *slog.Logger
 
 	// ReadMoved reads a key that the Table, as a shard, does not serve. It returns the committed item as
-	// storehook.CopyItem does. Its errors are those of a watch.
+	// store.Table.CopyItem does. Its errors are those of a watch.
 	ReadMoved func(ctx context.Context, key []byte) (record []byte, err error)
 
 	// MinPosition replaces a lower position of the Table. No record lies between the two.

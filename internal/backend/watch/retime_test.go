@@ -14,13 +14,12 @@ import (
 
 	"weensydb/internal/base/slot"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 )
 
 func withShortTouches(t *testing.T, test func(f *fixture)) {
 	withHub(t, 16<<20, func(f *fixture) {
-		storehook.SetShortTouches(f.config.Table, true)
+		f.config.Table.SetShortTouches(true)
 		test(f)
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 )
 
 // A store.Retime lacks the value of its item, which may have left the log. A watcher therefore reads the present
@@ -30,7 +29,7 @@ func markTouch(e Event, logged []store.Effect) {
 		return
 	}
 	e.Changes[0].Kind = retime
-	if storehook.Extends(&store.Record{Effects: logged}) {
+	if logged[0].Extends() {
 		e.Changes[0].Kind = extension
 	}
 }
@@ -83,7 +82,7 @@ func (h *Hub) resolve(ctx context.Context, e Event) (Event, error) {
 
 // flushedAfter reports whether a flush after a position is known to be durable.
 func (h *Hub) flushedAfter(position uint64) bool {
-	floor := storehook.Floor(h.config.Table)
+	floor := h.config.Table.Floor()
 	return position < floor && floor <= h.knownDurable()
 }
 
@@ -142,7 +141,7 @@ func (h *Hub) readOwn(ctx context.Context, key []byte, touch uint64) ([]byte, er
 // mayBeRewritten reports whether an item that has changed since a touch may have another value in spite of a lower
 // token. It is false if that change may be a move, which has no event to make up for a skipped touch.
 func (h *Hub) mayBeRewritten(touch uint64) bool {
-	lowToken, imported := storehook.LastUnordered(h.config.Table, h.began)
+	lowToken, imported := h.config.Table.LastUnordered(h.began)
 	return lowToken > touch && imported <= touch
 }
 
@@ -152,7 +151,7 @@ func (h *Hub) copyItem(key []byte) (record []byte, position uint64, err error) {
 	if h.life.Err() != nil {
 		return nil, 0, ErrStopped
 	}
-	record, position, served := storehook.CopyItem(h.config.Table, key)
+	record, position, served := h.config.Table.CopyItem(key)
 	if !served {
 		return nil, 0, errElsewhere
 	}

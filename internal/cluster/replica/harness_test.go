@@ -12,7 +12,6 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 )
 
 // These tests script single situations, without snapshots. Package simulation searches at random.
@@ -114,7 +113,7 @@ func (x *node) work() {
 	case Apply:
 		result = job.Apply(x.MemoryStorage, x.table)
 	case Undo:
-		result.Err = storehook.Undo(x.table)
+		result.Err = x.table.Undo()
 	case Lead:
 		x.table.Restart(0, job.Cursor.Position)
 	}

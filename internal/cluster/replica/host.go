@@ -123,7 +123,7 @@ const (
 	// empty, or an ErrOverflow.
 	Measure
 
-	// Undo calls storehook.Undo, possibly during a cancelled Capture. After an error, a Load follows.
+	// Undo calls store.Table.Undo, possibly during a cancelled Capture. After an error, a Load follows.
 	Undo
 )
 

@@ -6,7 +6,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 )
 
@@ -18,7 +17,7 @@ func TestEntryCommitsDuringItsUndo(t *testing.T) {
 	old.execute(store.Set, "k")
 	n.until("it begins to undo", func() bool { return old.job != nil && old.job.Kind == Undo })
 	old.job = nil
-	n.check(storehook.Undo(old.table))
+	n.check(old.table.Undo())
 
 	successor := n.leader(old)
 	n.heal()

@@ -7,7 +7,6 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 )
 
 const memory = 64 << 20
@@ -46,7 +45,7 @@ func loadTable(s *snapshot, log store.Log) (*table, error) {
 		Log: log, Arena: t.arena, MaxItemSize: 1 << 10, Hash: hash{},
 		Mailboxes: &lock.Options{MaxMessages: mailboxSize, MaxBytes: 1 << 10},
 	})
-	storehook.SetShortTouches(t.Table, true)
+	t.Table.SetShortTouches(true)
 	if err := store.Items(s.items, t.Restore); err != nil {
 		return t, err
 	}
@@ -76,7 +75,7 @@ type digest struct {
 // compare checks the Table, which holds the entries up to index and nothing else, against all
 // that were at the same position and clock.
 func (n *node) compare(index uint64) {
-	if lost := storehook.TakeLostTouches(n.table.Table); lost > 0 {
+	if lost := n.table.Table.TakeLostTouches(); lost > 0 {
 		n.run.fail(violated(EqualDigests, "node %d has applied %d touches of missing items", n.disk.id, lost))
 	}
 	if n.capture != nil || index < n.table.exactFrom {

@@ -3,7 +3,6 @@ package raftsim
 import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 )
 
 // undo runs an Undo job, and compares the Table with a replay of the committed log up to index.
@@ -11,7 +10,7 @@ func (n *node) undo(index uint64) error {
 	if n.handedOver {
 		n.run.fail(violated(CleanHandoff, "node %d has uncommitted changes", n.disk.id))
 	}
-	if err := storehook.Undo(n.table.Table); err != nil {
+	if err := n.table.Table.Undo(); err != nil {
 		return err
 	}
 	n.run.count("undo")

@@ -11,8 +11,8 @@ import (
 	"weensydb/internal/base/version"
 	"weensydb/internal/engine"
 	"weensydb/internal/server"
-	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/storage/store"
+	"weensydb/internal/storage/wal"
 )
 
 // Settings are the resolved parts of a Config, which a single node and a member of a cluster share.
@@ -55,7 +55,7 @@ func (c Config) Resolve() Settings {
 			Memory: c.Memory, ItemMemory: itemMemory, MaxItemSize: c.MaxItemSize, KeyTimeout: c.RequestTimeout, NoEviction: c.NoEviction,
 			Now: c.Now, Elapsed: c.Elapsed, Logger: c.Logger, Buffers: gate.Budget, Eviction: eviction, EvictionSet: c.Evict != "",
 			RetainLog: c.RetainLog, ShortTouches: c.ShortTouches, Quotas: c.Quotas.file(), Gate: gate,
-			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock, Trusted: trusted, StartPosition: stablehook.StartPosition,
+			MaxBackupAge: c.MaxBackupAge, SystemClock: systemClock, Trusted: trusted, StartPosition: wal.StartPosition,
 		},
 		Server: server.Config{
 			Logger:          c.Logger,

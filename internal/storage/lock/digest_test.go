@@ -9,7 +9,7 @@ func TestSendWithReusedID(t *testing.T) {
 	table := New(jobOptions)
 	first := table.run(send("charge"), 1)
 	restored := New(jobOptions)
-	restorer := newRestorer(restored)
+	restorer := restored.Restorer()
 	state := table.State()
 	for i := len(state) - 1; i >= 0; i-- { // a snapshot has no order
 		restorer.Add(state[i].Position, &state[i].Effect)

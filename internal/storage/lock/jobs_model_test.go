@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"weensydb/internal/storage/lockstate"
 	"weensydb/internal/testutil"
 )
 
@@ -34,7 +33,7 @@ type jobRun struct {
 	position uint64
 	log      []Change
 
-	snapshot lockstate.Snapshot[Effect] // in progress, or nil
+	snapshot *Snapshot // in progress, or nil
 	saved    []Change
 	want     string // the model when the snapshot began
 }
@@ -102,7 +101,7 @@ func (r *jobRun) run(request Request) Decision {
 	request.Names = jobBox
 	d := r.table.Decide(&request, 0)
 	if d.Effect.Kind != 0 {
-		r.commit(&d, r.table.appendNotes(nil, &request, &d)...)
+		r.commit(&d, r.table.AppendNotes(nil, &request, &d)...)
 	}
 	return d
 }
@@ -240,9 +239,9 @@ func (r *jobRun) stepSnapshot() {
 	switch {
 	case r.snapshot == nil:
 		r.saved, r.want = nil, r.describe()
-		r.snapshot = newSnapshot(r.table, func(position uint64, e *Effect) { r.saved = append(r.saved, Change{position, *e}) })
+		r.snapshot = r.table.Snapshot(func(position uint64, e *Effect) { r.saved = append(r.saved, Change{position, *e}) })
 	case !r.snapshot.Done():
-		r.snapshot.(*snapshot).visitMessage()
+		r.snapshot.visitMessage()
 	default:
 		hasNewKind := slices.ContainsFunc(r.saved, func(c Change) bool { return c.Effect.Kind == Enqueued })
 		if r.snapshot.Extended() != hasNewKind {
@@ -250,7 +249,7 @@ func (r *jobRun) stepSnapshot() {
 		}
 		r.Shuffle(len(r.saved), func(i, j int) { r.saved[i], r.saved[j] = r.saved[j], r.saved[i] })
 		loaded := New(jobOptions)
-		restorer := newRestorer(loaded)
+		restorer := loaded.Restorer()
 		for i := range r.saved {
 			restorer.Add(r.saved[i].Position, &r.saved[i].Effect)
 		}

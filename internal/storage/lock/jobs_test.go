@@ -74,7 +74,7 @@ func TestAgeAfterTheClockWasSetBack(t *testing.T) {
 func TestMailboxMemoryLimit(t *testing.T) {
 	const limit = 100_000
 	table := New(Options{MaxMessages: 1 << 20, MaxBytes: 1 << 20})
-	table.setMaxMemory(limit)
+	table.SetMaxMemory(limit)
 	send := Request{Op: Send, Names: jobBox, Body: make([]byte, 8)}
 	position := uint64(1)
 	for table.run(&send, position).Status == OK {
@@ -83,7 +83,7 @@ func TestMailboxMemoryLimit(t *testing.T) {
 	if b := table.Mailboxes("")[0]; b.Memory > limit || b.Percent != 99 {
 		t.Errorf("a full mailbox: %+v", b)
 	}
-	if !table.fits(jobBox[0], 0, 0) || !table.fits(jobBox[0], -1, messageCost) {
+	if !table.Fits(jobBox[0], 0, 0) || !table.Fits(jobBox[0], -1, messageCost) {
 		t.Error("the limit refuses a change that adds nothing")
 	}
 	send.Unlimited = true

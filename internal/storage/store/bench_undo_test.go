@@ -32,7 +32,7 @@ func BenchmarkUndoLog(b *testing.B) {
 			b.Run(fmt.Sprintf("size=%d/active=%v", size, active), func(b *testing.B) {
 				t, set := newOverwriter(b, 1e6/size, size)
 				if active {
-					t.beginUndo(undolog.Mark{Position: t.last, Clock: 1})
+					t.BeginUndo(undolog.Mark{Position: t.last, Clock: 1})
 				}
 				b.ReportAllocs()
 				for i := 0; b.Loop(); i++ {
@@ -53,12 +53,12 @@ func BenchmarkUndo(b *testing.B) {
 			t, set := newOverwriter(b, items, 10)
 			for b.Loop() {
 				b.StopTimer()
-				t.beginUndo(undolog.Mark{Position: t.last, Clock: 1})
+				t.BeginUndo(undolog.Mark{Position: t.last, Clock: 1})
 				for range 10_000 {
 					set()
 				}
 				b.StartTimer()
-				if err := t.undoUncommitted(); err != nil {
+				if err := t.Undo(); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -63,3 +63,6 @@ func (t *Table) applyFlush(e *Effect, position uint64) {
 	t.flushSet.Store(position)
 	t.flushDue.Store(e.Item.Expiry)
 }
+
+// Floor returns the position of the newest flush.
+func (t *Table) Floor() uint64 { return t.floor.Load() }

@@ -15,7 +15,6 @@ import (
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 )
 
@@ -34,7 +33,7 @@ func newMember(t testing.TB, records *[][]byte, memory int64) *member {
 	t.Cleanup(arena.Close)
 	m := &member{records: records}
 	m.Table = store.New(store.Options{Log: m, Arena: arena, MaxItemSize: 1 << 20, Mailboxes: &lock.Options{MaxMessages: 8, MaxBytes: 1 << 20}})
-	storehook.SetShortTouches(m.Table, true)
+	m.Table.SetShortTouches(true)
 	return m
 }
 

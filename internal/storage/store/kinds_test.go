@@ -8,7 +8,6 @@ import (
 
 	"weensydb/internal/storage/recordkind"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/kindtest"
 )
@@ -56,8 +55,8 @@ func TestReplayerHandlesEveryKind(t *testing.T) {
 
 func TestSurveyHandlesEveryKind(t *testing.T) {
 	kindtest.CheckLog(t, func(t *testing.T, r *store.Record) error {
-		_, err := storehook.ReplayCurrent(emptyTable(t), 1, func(table storehook.Table) error {
-			return table.(*store.Table).Replay(1, r.AppendTo(nil))
+		_, err := emptyTable(t).ReplayCurrent(1, func(table *store.Table) error {
+			return table.Replay(1, r.AppendTo(nil))
 		})
 		return err
 	})

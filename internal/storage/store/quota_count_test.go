@@ -76,7 +76,7 @@ func (t *Table) checkQuotas() error {
 		})
 	}
 	if t.locks.enabled() {
-		lockState.Usage(t.locks.table, func(name string, bytes int64) { countsOf(name).locks += bytes })
+		t.locks.table.Usage(func(name string, bytes int64) { countsOf(name).locks += bytes })
 	}
 	for a, want := range want {
 		items := a.items()

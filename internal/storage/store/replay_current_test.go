@@ -9,7 +9,6 @@ import (
 
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 )
 
@@ -27,9 +26,9 @@ func newStory(t *testing.T) *story {
 	return s
 }
 
-func (s *story) read(to storehook.Table) error {
+func (s *story) read(to *store.Table) error {
 	s.readings++
-	table := to.(*store.Table)
+	table := to
 	err := table.Load(s.start.image, 2, func(restorers ...func([]byte) error) error { return restorers[0](s.start.block) })
 	for position := s.start.image.Position + 1; position <= uint64(s.applied) && err == nil; position++ {
 		err = table.Replay(position, (*s.records)[position-1])
@@ -41,7 +40,7 @@ func (s *story) read(to storehook.Table) error {
 func (s *story) wantCurrent(t *testing.T, memory, now int64) {
 	t.Helper()
 	got, want := newMember(t, s.records, memory), newMember(t, s.records, 64<<20)
-	_, err := storehook.ReplayCurrent(got.Table, now, s.read)
+	_, err := got.Table.ReplayCurrent(now, s.read)
 	testutil.Must(t, err)
 	testutil.Must(t, s.read(want.Table))
 	sameState(t, fmt.Sprint("the recovery at position ", s.applied), got, want, want.Clock(now))
@@ -162,7 +161,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 					s.start = s.capture()
 				}
 			}
-			if _, err := storehook.ReplayCurrent(newMember(t, s.records, memory).Table, 0, s.read); !errors.Is(err, store.ErrMemory) || s.readings > 4 {
+			if _, err := newMember(t, s.records, memory).Table.ReplayCurrent(0, s.read); !errors.Is(err, store.ErrMemory) || s.readings > 4 {
 				t.Fatalf("before the data has shrunk: %v, after %d readings", err, s.readings)
 			}
 			for i := range count {
@@ -175,7 +174,7 @@ func TestReplayCurrentNeedsMemoryOnlyForWhatIsLeft(t *testing.T) {
 				return
 			}
 			got := newMember(t, s.records, memory)
-			_, err := storehook.ReplayCurrent(got.Table, c.now, s.read)
+			_, err := got.Table.ReplayCurrent(c.now, s.read)
 			testutil.Must(t, err)
 			if items := got.Stats().Items; items != 0 || got.LastExpiry() != expiry {
 				t.Errorf("%d items, and the last expiry is %d", items, got.LastExpiry())
@@ -199,7 +198,7 @@ func TestReplayCurrentEstimatesThePeak(t *testing.T) {
 	}
 	// With little memory the survey is divided, and counts the keys twice that it drops on the way.
 	for memory, most := range map[int64]int64{32 << 20: count, 6 << 20: 2 * count} {
-		peak, err := storehook.ReplayCurrent(newMember(t, s.records, memory).Table, 0, s.read)
+		peak, err := newMember(t, s.records, memory).Table.ReplayCurrent(0, s.read)
 		testutil.Must(t, err)
 		if peak.Count < count*9/10 || peak.Count > most || peak.Bytes < peak.Count*keyLen {
 			t.Errorf("with %d bytes of memory, the peak is %+v", memory, peak)
@@ -216,7 +215,7 @@ func TestPeakIncludesMessages(t *testing.T) {
 			s.do(t, store.Request{Op: store.Coordinate, Lock: c})
 		}
 	}
-	peak, err := storehook.ReplayCurrent(newMember(t, s.records, 6<<20).Table, 0, s.read)
+	peak, err := newMember(t, s.records, 6<<20).Table.ReplayCurrent(0, s.read)
 	if err != nil || peak.Count != count {
 		t.Errorf("the peak is %+v, and the error %v", peak, err)
 	}

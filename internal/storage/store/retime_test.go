@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"weensydb/internal/storage/quota"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/testutil"
 )
 
@@ -22,7 +21,7 @@ func TestBothFormsOfRetimeAreParsed(t *testing.T) {
 		r, err := ParseRecord([]byte(data))
 		testutil.Must(t, err)
 		same := string(r.AppendTo(nil)) == data && r.Size() == len(data)
-		if !same || r.Effects[0].Item.Expiry != 5000 || storehook.Extends(&r) != (data == retimeOfK) {
+		if !same || r.Effects[0].Item.Expiry != 5000 || r.Effects[0].Extends() != (data == retimeOfK) {
 			t.Errorf("%q is parsed as %+v", data, r)
 		}
 	}
@@ -67,7 +66,7 @@ func TestTouchWithoutItemIsCounted(t *testing.T) {
 	e.do(&Request{Op: Flush})
 	for _, before := range [][][]byte{nil, e.log.records} {
 		got := recovered(t, evictingMemory, replayOf(append(before, []byte(retimeOfK))))
-		if lost, items := storehook.TakeLostTouches(got.Table), got.count(""); lost != 1 || items != 0 {
+		if lost, items := got.Table.TakeLostTouches(), got.count(""); lost != 1 || items != 0 {
 			t.Errorf("after %d records: %d lost touches and %d items", len(before), lost, items)
 		}
 	}
@@ -125,8 +124,8 @@ func simulateSessions(t *testing.T) (records [][]byte, items map[string]logged) 
 func TestNoReplayLosesASession(t *testing.T) {
 	testutil.Heavy(t)
 	records, want := simulateSessions(t)
-	follow := func(to storehook.Table) error {
-		tab := to.(*Table)
+	follow := func(to *Table) error {
+		tab := to
 		for i, record := range records {
 			if err := tab.Apply(uint64(i+1), record); err != nil {
 				return err
@@ -141,7 +140,7 @@ func TestNoReplayLosesASession(t *testing.T) {
 		"follower": func(tab *Table) error { return follow(tab) },
 		"restart":  replayOf(records),
 		"current data": func(tab *Table) error {
-			_, err := storehook.ReplayCurrent(tab, 0, follow)
+			_, err := tab.ReplayCurrent(0, follow)
 			return err
 		},
 	} {
@@ -149,11 +148,11 @@ func TestNoReplayLosesASession(t *testing.T) {
 		tab := New(Options{Log: log, Arena: NewArena(256<<20, 64<<10), Hash: newSeededHash(t, 2)})
 		defer tab.arena.Close()
 		tab.SetEviction(EvictExpiring)
-		storehook.SetQuotas(tab, []quota.Quota{{Prefix: "session", Size: 1 << 20}})
+		tab.SetQuotas([]quota.Quota{{Prefix: "session", Size: 1 << 20}})
 		testutil.Must(t, read(tab))
 		got, err := dump(tab, 0)
 		testutil.Must(t, err)
-		if lost, err := storehook.TakeLostTouches(tab), sameItems(got, want); lost > 0 || err != nil {
+		if lost, err := tab.TakeLostTouches(), sameItems(got, want); lost > 0 || err != nil {
 			t.Errorf("%s: %d lost touches; %v", name, lost, err)
 		}
 		testutil.Must(t, tab.checkInvariants())

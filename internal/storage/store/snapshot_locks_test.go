@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"weensydb/internal/storage/lock"
-	"weensydb/internal/storage/lockstate"
 	"weensydb/internal/testutil"
 )
 
@@ -151,7 +150,7 @@ func sameRecords(got, want []kept) error {
 func checkLockSnapshots(seed uint64) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
+			err = fmt.Errorf("an invariant is broken: %v", p)
 		}
 	}()
 	l := newLockLoad(seed)
@@ -223,33 +222,18 @@ func TestLockSnapshotsAreExact(t *testing.T) {
 	}
 }
 
-// A blindSnapshot is a mutant that lets one kind of effect change what it has not saved.
-type blindSnapshot struct {
-	lockstate.Snapshot[lock.Effect]
-	kind lock.Kind
-}
-
-func (s blindSnapshot) Blocks(e *lock.Effect) bool { return e.Kind != s.kind && s.Snapshot.Blocks(e) }
-
+// Each mutant lets one kind of effect change what the snapshot has not saved.
 func TestLockSnapshotsCatchMutants(t *testing.T) {
-	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
-	begin := lockState.Snapshot
-	defer func() { lockState.Snapshot = begin }()
-	for _, kind := range []lock.Kind{lock.Renewed, lock.Released, lock.Expired, lock.Taken, lock.Returned, lock.Removed, lock.Forgot} {
-		lockState.Snapshot = func(t *lock.Table, save func(uint64, *lock.Effect)) lockstate.Snapshot[lock.Effect] {
-			return blindSnapshot{begin(t, save), kind}
-		}
-		seed := uint64(0)
-		for ; checkLockSnapshots(seed) == nil; seed++ {
-			if seed == 100 {
-				t.Fatalf("a snapshot that ignores %v is not caught", kind)
-			}
-		}
-		t.Logf("%v: caught by seed %d", kind, seed)
-		lockState.Snapshot = begin
-		testutil.Must(t, checkLockSnapshots(seed))
+	const blocks = "func (s *Snapshot) Blocks(e *Effect) bool {"
+	var mutants []testutil.Mutant
+	for _, kind := range []string{"Renewed", "Released", "Expired", "Taken", "Returned", "Removed", "Forgot"} {
+		mutants = append(mutants, testutil.Mutant{
+			Name: "a snapshot ignores " + kind, Test: "TestLockSnapshotsAreExact", File: "../lock/snapshot.go",
+			Old: blocks, New: blocks + " if active && e.Kind == " + kind + " { return false };",
+		})
 	}
+	testutil.CatchMutants(t, ".", mutants)
 }
 
 // Only a change to something that the snapshot lacks waits for it.

@@ -51,7 +51,7 @@ type Table struct {
 	access       atomic.Pointer[Access]                 // Shard.Restrict sets it. If it is nil, all keys are served.
 	shortTouches atomic.Bool                            // If it is set, a touch is logged as a Retime.
 	lostTouches  atomic.Uint64                          // lostTouches counts the replayed Retimes that found no item.
-	selection    *selection                             // selection is set only during replayCurrent.
+	selection    *selection                             // selection is set only during ReplayCurrent.
 
 	// These change only under appendMu.
 	floor    atomic.Uint64            // floor is the position of the newest flush. Older items are dead.

@@ -28,7 +28,7 @@ func TestUndoCatchesMutants(t *testing.T) {
 		without("receipts stay", property, "../lock/receipt.go", "t.noteAnswer(part)"),
 		without("a forgotten request ID does not return", property, "../lock/undo.go", "s.known.put(a.key, a)"),
 		without("stripes keep undone positions", property, "undo.go", "s.newest = min(s.newest, last)"),
-		without("locks keep undone positions", property, "undo.go", "lockState.Rewind(m.table, last)"),
+		without("locks keep undone positions", property, "undo.go", "m.table.Rewind(last)"),
 		without("a flush is undone", property, "flush.go", "t.undo.Barrier(position)"),
 		without("a clock reset keeps the steps", "TestUndoAfterAClockReset", "clock_reset.go", "t.undo.Barrier(t.last)"),
 		without("an expiry ignores a clock reset", "TestUndoAfterAClockReset", log, "m.Position = max(m.Position, s.barrier)"),

@@ -14,7 +14,6 @@ import (
 	"weensydb/internal/storage/quota"
 	"weensydb/internal/storage/recordkind"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storehook"
 	"weensydb/internal/storage/undolog"
 	"weensydb/internal/testutil"
 )
@@ -44,16 +43,16 @@ func (g *undoGroup) newMember() *member {
 		Log: m, Arena: arena, MaxItemSize: 1 << 20, Hash: store.NewSeededHash(g.t, 0),
 		Mailboxes: &lock.Options{MaxMessages: 1000, MaxBytes: 1 << 20},
 	})
-	storehook.SetShortTouches(m.Table, true)
+	m.Table.SetShortTouches(true)
 	const large = 1 << 30
-	storehook.SetQuotas(m.Table, []quota.Quota{{Prefix: "1", Size: large}, {Prefix: "l", Size: large}, {Prefix: "b", Size: large}})
+	m.Table.SetQuotas([]quota.Quota{{Prefix: "1", Size: large}, {Prefix: "l", Size: large}, {Prefix: "b", Size: large}})
 	return m
 }
 
 func (g *undoGroup) lead(elapsed int64) {
 	g.leader.follow(g.t, len(g.records))
 	g.leader.Follow(g.committed.Clock)
-	g.log = storehook.BeginUndo(g.leader.Table, g.committed)
+	g.log = g.leader.Table.BeginUndo(g.committed)
 	g.leader.leads.Store(true)
 	g.leader.Restart(elapsed, g.committed.Position)
 }
@@ -75,7 +74,7 @@ func (g *undoGroup) depose() error {
 	g.leader.applied = len(g.records)
 	g.leader.Observe(func(uint64, []store.Effect) { g.t.Error("watches see the undo as a change") })
 	defer g.leader.Observe(nil)
-	return storehook.Undo(g.leader.Table)
+	return g.leader.Table.Undo()
 }
 
 // compare checks the deposed leader against a replay of the committed log.
@@ -110,7 +109,7 @@ func (g *undoGroup) wantUndone() {
 func describeUsage(m *member) string {
 	m.Sweep(0, store.Buckets+1, math.MaxInt) // Dead items count until they are removed.
 	text := store.DescribeCoordination(m.Table)
-	for _, u := range storehook.Quotas(m.Table) {
+	for _, u := range m.Table.Quotas() {
 		text += fmt.Sprintf(" %s:%d,%d,%d", u.Prefix, u.Permanent, u.Expiring, u.Locks)
 	}
 	return text

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
@@ -26,7 +25,7 @@ func crashWhileRaising(t *testing.T, mode Mode) (fault error) {
 				synctest.Wait()
 				room := reserve(t, l, 1)
 				d.CrashAfter(steps)
-				stablehook.RaiseLog(l)
+				l.Raise()
 				position := l.Append(room, 0, 0, 0, Bytes{2})
 				crashed = l.Sync(position) != nil
 				d = d.Crash()
@@ -66,7 +65,7 @@ func wantControlVersion(t *testing.T, d *sim.Disk, want uint32) {
 func TestRaiseWaitsForSpace(t *testing.T) {
 	withCOWLog(t, func(t *testing.T, d *cowDisk, l *Log) {
 		d.full.Store(true)
-		stablehook.RaiseLog(l)
+		l.Raise()
 		position := appendByte(t, l)
 		time.Sleep(time.Minute) // virtual
 		if l.Stable() >= position || l.Err() != nil {
@@ -85,7 +84,7 @@ func TestCopiesOfASnapshotKeepItsVersion(t *testing.T) {
 	for _, version := range []byte{formatVersion, raisedVersion} {
 		produce := func(block func([]byte) error) (err error) {
 			if version == raisedVersion {
-				err = stablehook.RaiseSnapshot(block)
+				err = RaiseSnapshot(block)
 			}
 			return errors.Join(err, block([]byte("block")))
 		}
@@ -105,7 +104,7 @@ func TestCopiesOfASnapshotKeepItsVersion(t *testing.T) {
 		backup, size, err := s.AsBackup(0, 0, 0, nil)
 		noError(t, err)
 		same := func(meta []byte) ([]byte, error) { return meta, nil }
-		noError(t, stablehook.CopyBackup(&copied, io.TeeReader(backup, &converted), "backup", same))
+		noError(t, CopyBackup(&copied, io.TeeReader(backup, &converted), "backup", same))
 		var whole Joined
 		whole.Add(bytes.NewReader(copied.Bytes()), size)
 		noError(t, whole.Write(&joined))
@@ -122,9 +121,9 @@ func TestCopiesOfASnapshotKeepItsVersion(t *testing.T) {
 }
 
 func TestStreamCannotBeRaisedLate(t *testing.T) {
-	err := stablehook.WriteBackup(io.Discard, stablehook.Backup{}, func(block func([]byte) error) error {
+	err := WriteBackup(io.Discard, Backup{}, func(block func([]byte) error) error {
 		noError(t, block([]byte("block")))
-		return stablehook.RaiseSnapshot(block)
+		return RaiseSnapshot(block)
 	})
 	if !errors.Is(err, errHeaderSent) {
 		t.Errorf("got %v", err)

@@ -7,12 +7,7 @@ import (
 	"sync"
 
 	"weensydb/internal/base/lockcheck"
-	"weensydb/internal/storage/stablehook"
 )
-
-func init() {
-	stablehook.SegmentStarts = func(l stablehook.Log) []uint64 { return l.(*Log).segmentStarts() }
-}
 
 // readAhead is how many bytes a Reader reads at a time, unless a record is larger.
 const readAhead = 128 << 10
@@ -38,8 +33,9 @@ type Reader struct {
 // NewReader returns a Reader for the records from a position on.
 func (l *Log) NewReader(from uint64) *Reader { return &Reader{log: l, from: from} }
 
-// segmentStarts implements stablehook.SegmentStarts.
-func (l *Log) segmentStarts() []uint64 {
+// SegmentStarts returns the position at which each segment begins, in order. There is at least one. A
+// Reader finds these without a scan.
+func (l *Log) SegmentStarts() []uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	starts := []uint64{l.kept.cutoff.last + 1}

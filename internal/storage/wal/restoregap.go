@@ -4,15 +4,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/binread"
-	"weensydb/internal/storage/stablehook"
 )
-
-func init() {
-	stablehook.RestoredNumbers = func(positions, ids uint64, claimed int64) (uint64, uint64) {
-		info := SnapshotInfo{Positions: positions, IDs: ids, claimed: claimed}
-		return info.RestoredNumbers()
-	}
-}
 
 const (
 	// restoreGap is the least that a restore skips. The original server may have issued numbers after the

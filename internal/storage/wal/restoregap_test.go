@@ -8,17 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
 // backupAt returns an empty backup that was taken at a time.
-func backupAt(t *testing.T, taken time.Time, b stablehook.Backup) []byte {
+func backupAt(t *testing.T, taken time.Time, b Backup) []byte {
 	var backup bytes.Buffer
 	b.Meta = (&store.Image{Position: 300, Floor: 200, FlushDue: 100, Clock: taken.UnixMilli()}).AppendTo(nil)
-	noError(t, writeBackup(&backup, b, func(func([]byte) error) error { return nil }))
+	noError(t, WriteBackup(&backup, b, func(func([]byte) error) error { return nil }))
 	return backup.Bytes()
 }
 
@@ -37,7 +36,7 @@ func TestGapGrowsWithAge(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		const perSecond = 3_000_000 // writes
 		taken := time.Now().Add(time.Second)
-		backup := backupAt(t, taken, stablehook.Backup{})
+		backup := backupAt(t, taken, Backup{})
 		previous := firstNumber(t, backup, 0) // by a clock that is behind
 		for _, age := range []time.Duration{time.Millisecond, time.Hour, maxGapAge - time.Minute} {
 			time.Sleep(time.Until(taken.Add(age)))
@@ -62,7 +61,7 @@ func TestWrongClocksSkipLittle(t *testing.T) {
 	now := time.Now()
 	for _, taken := range []time.Time{now.AddDate(-50, 0, 0), now.AddDate(50, 0, 0), time.UnixMilli(math.MinInt64), time.UnixMilli(math.MaxInt64)} {
 		for _, used := range []uint64{0, maxRestorable - restoreGap, maxRestorable} {
-			first := firstNumber(t, backupAt(t, taken, stablehook.Backup{Positions: used, IDs: used}), 0)
+			first := firstNumber(t, backupAt(t, taken, Backup{Positions: used, IDs: used}), 0)
 			if first <= used+restoreGap || first > used+maxNumber/24 || first > maxNumber-restoreGap/4 {
 				t.Errorf("a backup of %v with the number %d continues at %d", taken, used, first)
 			}
@@ -74,12 +73,12 @@ func TestWrongClocksSkipLittle(t *testing.T) {
 func TestAgeOfClaims(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		now := time.Now()
-		claims := stablehook.Backup{Claimed: now.Add(-time.Hour).UnixMilli()}
+		claims := Backup{Claimed: now.Add(-time.Hour).UnixMilli()}
 		first := firstNumber(t, backupAt(t, now.AddDate(0, 0, -3), claims), 0)
 		time.Sleep(time.Second)
 		var copied bytes.Buffer
 		keep := func(meta []byte) ([]byte, error) { return meta, nil }
-		noError(t, copyBackup(&copied, bytes.NewReader(backupAt(t, now, claims)), "backup", keep))
+		noError(t, CopyBackup(&copied, bytes.NewReader(backupAt(t, now, claims)), "backup", keep))
 		if second := firstNumber(t, copied.Bytes(), 0); second < first+1e6 {
 			t.Errorf("the later moment continues at %d, and the earlier one at %d", second, first)
 		}
@@ -87,7 +86,7 @@ func TestAgeOfClaims(t *testing.T) {
 }
 
 func TestRestoreAfterToken(t *testing.T) {
-	backup := backupAt(t, time.Now(), stablehook.Backup{Positions: 1 << 42, IDs: 1 << 42})
+	backup := backupAt(t, time.Now(), Backup{Positions: 1 << 42, IDs: 1 << 42})
 	for _, token := range []uint64{1, 1 << 45, maxRestorable} {
 		if first := firstNumber(t, backup, token); first <= max(token, 1<<42)+restoreGap || first > maxNumber {
 			t.Errorf("after the token %d, the first number is %d", token, first)

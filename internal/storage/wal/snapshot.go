@@ -104,7 +104,7 @@ func listSnapshots(fs FS) (ids []snapshotID, err error) {
 type snapshotHeader struct {
 	identity, salt uint64
 	member, raised bool
-	claimed        int64 // see stablehook.Backup
+	claimed        int64 // see Backup
 }
 
 func (h snapshotHeader) encode() []byte {

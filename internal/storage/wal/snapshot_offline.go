@@ -2,14 +2,29 @@ package wal
 
 import (
 	"io"
-
-	"weensydb/internal/storage/stablehook"
 )
 
-func init() { stablehook.WriteBackup, stablehook.CopyBackup = writeBackup, copyBackup }
+// A Backup has all of a backup except its blocks.
+type Backup struct {
+	Identity       uint64
+	Position       uint64
+	Positions, IDs uint64 // the highest numbers that may have been issued
+	Meta           []byte
 
-// writeBackup implements stablehook.WriteBackup.
-func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw []byte) error) error) error {
+	// Claimed is the time, in Unix ms, from which a restore counts the age of Positions and IDs. With 0, it
+	// takes the clock in Meta.
+	Claimed int64
+}
+
+// RestoredNumbers is SnapshotInfo.RestoredNumbers for the numbers of b.
+func (b Backup) RestoredNumbers() (position, id uint64) {
+	info := SnapshotInfo{Positions: b.Positions, IDs: b.IDs, claimed: b.Claimed}
+	return info.RestoredNumbers()
+}
+
+// WriteBackup writes a backup without a log. produce passes the blocks to its argument. The footer is missing
+// after any error.
+func WriteBackup(to io.Writer, b Backup, produce func(block func(raw []byte) error) error) error {
 	w := beginBackup(to, b.Identity, b.Claimed)
 	if err := produce(w.block); err != nil {
 		return err
@@ -18,8 +33,9 @@ func writeBackup(to io.Writer, b stablehook.Backup, produce func(block func(raw 
 	return err
 }
 
-// copyBackup implements stablehook.CopyBackup.
-func copyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte) ([]byte, error)) error {
+// CopyBackup copies a backup, and replaces its meta by the result of edit. The copy keeps the checksums of
+// the blocks, which are not verified. Errors refer to the backup by name.
+func CopyBackup(to io.Writer, from io.Reader, name string, edit func(meta []byte) ([]byte, error)) error {
 	r, header, err := newStreamReader(from, name)
 	if err != nil {
 		return damageOf(name, err)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"weensydb/internal/storage/stablehook"
 	"weensydb/internal/testutil"
 )
 
@@ -21,7 +20,7 @@ func TestBackupIsCompressedWhileThatSavesSpace(t *testing.T) {
 	} {
 		blocks := append(slices.Repeat([][]byte{poor}, c.poor), slices.Repeat([][]byte{good}, c.good)...)
 		var backup bytes.Buffer
-		testutil.Must(t, writeBackup(&backup, stablehook.Backup{}, func(write func([]byte) error) error {
+		testutil.Must(t, WriteBackup(&backup, Backup{}, func(write func([]byte) error) error {
 			for _, block := range blocks {
 				testutil.Must(t, write(block))
 			}

@@ -4,15 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	"weensydb/internal/storage/stablehook"
 )
-
-func init() {
-	stablehook.StreamBackup = func(l stablehook.Log, identity uint64, to io.Writer, produce stablehook.Producer) error {
-		return l.(*Log).streamBackup(identity, to, produce)
-	}
-}
 
 // StreamSnapshot writes a snapshot to a stream instead of the directory, and so
 // needs no disk space. The Log keeps all its files. produce passes the blocks to
@@ -34,13 +26,12 @@ func (l *Log) StreamSnapshot(to io.Writer, produce func(block func(raw []byte) e
 	return err
 }
 
-// StreamBackup is StreamSnapshot for state whose numbers are not the Log's, as in a member of a
-// cluster. It writes version 1 or 4, and claims the position and the IDs that produce returns.
-func (l *Log) StreamBackup(to io.Writer, produce func(block func(raw []byte) error) (position, ids uint64, meta []byte, err error)) error {
-	return l.streamBackup(l.Identity(), to, produce)
-}
+// A Producer passes the blocks of a backup to its argument, one call at a time.
+type Producer func(block func(raw []byte) error) (position, ids uint64, meta []byte, err error)
 
-func (l *Log) streamBackup(identity uint64, to io.Writer, produce stablehook.Producer) error {
+// StreamBackup is StreamSnapshot for state whose identity and numbers are not the Log's, as in a member of a
+// cluster. It writes version 1 or 4, and claims the position and the IDs that produce returns.
+func (l *Log) StreamBackup(identity uint64, to io.Writer, produce Producer) error {
 	w := l.newSnapshotWriter()
 	w.header = snapshotHeader{identity: identity, salt: w.header.salt}
 	w.file = &sequentialFile{to, w.header.encode()}

@@ -4,22 +4,17 @@ import (
 	"time"
 
 	"weensydb/internal/base/sys/disk"
-	"weensydb/internal/storage/stablehook"
 )
 
-func init() {
-	stablehook.PrepareCommit = func(w stablehook.SnapshotWriter, stop <-chan struct{}) error {
-		return w.(*SnapshotWriter).prepareCommit(stop)
-	}
-}
-
-// prepareCommit implements stablehook.PrepareCommit.
-func (w *SnapshotWriter) prepareCommit(stop <-chan struct{}) error {
+// PrepareCommit is for a snapshot that cannot be taken again. It syncs the blocks, which must be
+// complete. If it succeeds, Commit waits on a full disk until there is space or stop is closed. A
+// failed sync still fails Commit.
+func (w *SnapshotWriter) PrepareCommit(stop <-chan struct{}) error {
 	w.stopWaiting = stop
 	return w.note(w.file.Sync())
 }
 
-// retryWhileFull calls step. After prepareCommit, it repeats step until that finds space, so step
+// retryWhileFull calls step. After PrepareCommit, it repeats step until that finds space, so step
 // must not sync a file.
 func (w *SnapshotWriter) retryWhileFull(step func() error) error {
 	l := w.log

@@ -20,7 +20,7 @@ type SnapshotWriter struct {
 	header   snapshotHeader
 	logBytes int64 // that were appended to the log when the snapshot began
 
-	stopWaiting <-chan struct{} // nil unless Commit waits for space; see prepareCommit
+	stopWaiting <-chan struct{} // nil unless Commit waits for space; see PrepareCommit
 	sampler     compressionSampler
 
 	mu       lockcheck.Mutex // guards the rest

@@ -2,11 +2,7 @@ package wal
 
 import (
 	"time"
-
-	"weensydb/internal/storage/stablehook"
 )
-
-func init() { stablehook.StartPosition = startPosition }
 
 // A new database takes its first position from the clock. It then issues higher tokens than a lost one that it
 // replaces, unless that one has used positions faster than the clock, or has skipped some in a restore.
@@ -27,8 +23,10 @@ func clockPosition(now int64) uint64 {
 	return lowestClockPosition + uint64(now-clockBegin)*positionsPerMilli
 }
 
-// startPosition implements stablehook.StartPosition. With a wrong clock, the result is random, and lower than with
-// any correct one.
+// StartPosition returns the position after which a database begins if it is created now. It is far above 0. With a
+// wrong clock, it is random, and lower than with any correct one. Tests replace the function; see dbtest.StartAtZero.
+var StartPosition = startPosition
+
 func startPosition(now time.Time) uint64 {
 	if position := clockPosition(now.UnixMilli()); position != 0 {
 		return position

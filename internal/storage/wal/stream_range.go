@@ -4,16 +4,14 @@ import (
 	"bytes"
 
 	"weensydb/internal/base/lockcheck"
-	"weensydb/internal/storage/stablehook"
 )
 
-func init() { stablehook.ReadRange = (*Log).readRange }
-
-// rangeBytes limits the part of a segment that readRange reads at once.
+// rangeBytes limits the part of a segment that ReadRange reads at once.
 const rangeBytes = 128 << 10
 
-// readRange implements stablehook.ReadRange.
-func (l *Log) readRange(stream, first, end uint64) ([]Record, error) {
+// ReadRange is Read for the index first. It adds those of the following records before end that the same read call
+// provides.
+func (l *Log) ReadRange(stream, first, end uint64) ([]Record, error) {
 	lockcheck.NoneHeld("read")
 	if run := l.locateRange(stream, first, end); len(run) > 1 {
 		if records := l.readIntact(run); len(records) > 0 {

@@ -13,13 +13,13 @@ import (
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/storage/stablehook"
+	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 )
 
 // StartAtZero makes the new databases of this process begin at position 0, whatever the time. It belongs in the
 // TestMain of a package that compares replies with literal positions and tokens.
-func StartAtZero() { stablehook.StartPosition = func(time.Time) uint64 { return 0 } }
+func StartAtZero() { wal.StartPosition = func(time.Time) uint64 { return 0 } }
 
 // Open opens a database until the test ends.
 func Open(t testing.TB, config weensydb.Config) *weensydb.DB {

@@ -56,7 +56,7 @@ func openJournal(c Config) (*journal, error) {
 	j := &journal{life: rand.Uint32(), committed: map[string]json.RawMessage{}}
 	var err error
 	j.log, err = wal.Open(wal.Options{
-		Dir: c.Dir, FS: c.FS, SegmentSize: segmentSize, Logger: c.Logger, OnSnapshot: j.load, OnRecord: j.replay,
+		Dir: c.Dir, FS: c.fs, SegmentSize: segmentSize, Logger: c.Logger, OnSnapshot: j.load, OnRecord: j.replay,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the transaction log: %w", err)

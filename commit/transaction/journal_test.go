@@ -17,7 +17,7 @@ import (
 func TestJournal(t *testing.T) {
 	disk := sim.NewDisk(1)
 	open := func() *journal {
-		j, err := openJournal(Config{FS: disk, Logger: slog.New(slog.DiscardHandler)})
+		j, err := openJournal(Config{fs: disk, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,9 +22,9 @@ func hang(ctx context.Context, _ string) error {
 func limited(t *testing.T, timeout time.Duration, a, b transaction.Resource) *transaction.Manager {
 	t.Helper()
 	return mustOpen(t, transaction.Config{
-		FS: sim.NewDisk(1), Resources: map[string]transaction.Resource{"a": a, "b": b},
-		Timeout: timeout, MaxTransactions: 1, Logger: slog.New(slog.DiscardHandler),
-	})
+		Resources: map[string]transaction.Resource{"a": a, "b": b},
+		Timeout:   timeout, MaxTransactions: 1, Logger: slog.New(slog.DiscardHandler),
+	}.On(sim.NewDisk(1)))
 }
 
 // TestTimeout has a branch that does not get ready.

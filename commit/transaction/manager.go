@@ -31,6 +31,8 @@ var (
 	// Resource returns it, and the Logger is told. Commit returns it if the decision was to commit;
 	// if it was to abort, Commit has already returned ErrAborted.
 	ErrHeuristic = errors.New("the transaction is only partly committed: a resource decided independently")
+	// ErrInUse: another Manager has opened the log in Config.Dir.
+	ErrInUse = wal.ErrInUse
 	// ErrClosed: the Manager has been closed.
 	ErrClosed = errors.New("the transaction manager is closed")
 )
@@ -64,8 +66,6 @@ type Config struct {
 	// time. Whoever loses it, or uses a copy beside it, may be left with transactions of which
 	// one half is committed.
 	Dir string
-	// FS is the directory behind an interface. Default: Dir of this machine.
-	FS wal.FS
 	// Store keeps the decisions in place of Dir. Any number of Managers may share it, and each
 	// finishes the transactions that another has not finished within twice its Timeout. The
 	// Manager does not close it. A decision takes three writes and three reads, and Commit returns
@@ -91,11 +91,13 @@ type Config struct {
 	MaxTransactions int
 	// Logger is told what does not go well. Default slog.Default().
 	Logger *slog.Logger
+
+	fs wal.FS // replaces Dir in tests
 }
 
 func (c Config) complete() (Config, error) {
 	var faults []error
-	switch local := c.Dir != "" || c.FS != nil; {
+	switch local := c.Dir != "" || c.fs != nil; {
 	case c.Store == nil && !local:
 		faults = append(faults, errors.New("no directory for the log, and no store"))
 	case c.Store != nil && local:
@@ -147,7 +149,7 @@ type Manager struct {
 }
 
 // Open opens the log, or makes it, and goes on with the transactions in it. The error lists
-// all mistakes of c; or it is that of wal.Open, such as wal.ErrInUse, or that of the Store.
+// all mistakes of c; or it is that of the log, such as ErrInUse, or that of the Store.
 func Open(c Config) (*Manager, error) {
 	c, err := c.complete()
 	if err != nil {

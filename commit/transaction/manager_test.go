@@ -20,9 +20,9 @@ import (
 func open(t *testing.T, disk wal.FS, a, b transaction.Resource) *transaction.Manager {
 	t.Helper()
 	return mustOpen(t, transaction.Config{
-		FS: disk, Resources: map[string]transaction.Resource{"a": a, "b": b},
-		Timeout: time.Minute, Poll: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-	})
+		Resources: map[string]transaction.Resource{"a": a, "b": b},
+		Timeout:   time.Minute, Poll: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+	}.On(disk))
 }
 
 // ended waits until nothing is prepared, and returns the balances.
@@ -94,7 +94,7 @@ func TestCommitRefuses(t *testing.T) {
 		t.Errorf("three mistakes: %v", err)
 	}
 	// The log is JSON: after a crash this one would have another name, and no Manager could open it.
-	odd := transaction.Config{FS: sim.NewDisk(1), Resources: map[string]transaction.Resource{"\xff": a}}
+	odd := transaction.Config{Resources: map[string]transaction.Resource{"\xff": a}}.On(sim.NewDisk(1))
 	if _, err := transaction.Open(odd); err == nil || !strings.Contains(err.Error(), `"\xff"`) {
 		t.Errorf("a name that is no text: %v", err)
 	}

@@ -78,8 +78,8 @@ func (e errand) coordinate() error {
 		resources[string(rune('a'+i))] = transaction.On(dbs[i])
 	}
 	m, err := transaction.Open(transaction.Config{
-		FS: watchedDisk{fs, &life}, Resources: resources, Poll: 5 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-	})
+		Resources: resources, Poll: 5 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+	}.On(watchedDisk{fs, &life}))
 	if err != nil {
 		return err
 	}

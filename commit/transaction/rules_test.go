@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"weensydb/commit/transaction"
-	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
@@ -89,9 +88,9 @@ func TestHeuristic(t *testing.T) {
 	a, b := openDatabase(t, 100), openDatabase(t, 0)
 	var log bytes.Buffer
 	m := mustOpen(t, transaction.Config{
-		FS: sim.NewDisk(1), Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		Logger:    slog.New(slog.NewTextHandler(&log, nil)),
 		Resources: map[string]transaction.Resource{"a": transaction.On(a), "b": transaction.On(b)},
-	})
+	}.On(sim.NewDisk(1)))
 	err := m.Commit(t.Context(),
 		transaction.Branch{Resource: "a", Prepare: add(a, -30)},
 		transaction.Branch{Resource: "b", Prepare: func(ctx context.Context, id string) error {
@@ -112,7 +111,7 @@ func TestHeuristic(t *testing.T) {
 func TestInUse(t *testing.T) {
 	c := transaction.Config{Dir: t.TempDir(), Resources: map[string]transaction.Resource{"a": newAccount(0)}}
 	m := mustOpen(t, c)
-	if _, err := transaction.Open(c); !errors.Is(err, wal.ErrInUse) {
+	if _, err := transaction.Open(c); !errors.Is(err, transaction.ErrInUse) {
 		t.Errorf("a second one: %v", err)
 	}
 	if err := m.Close(); err != nil {

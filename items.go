@@ -9,6 +9,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/storage/store"
 )
@@ -135,7 +136,7 @@ func (db *DB) get(ctx context.Context, c *call, item *Item) error {
 }
 
 func (db *DB) put(ctx context.Context, c *call, value []byte, options []Option) error {
-	p := client.NewProperties(options)
+	p := lowlevel.Apply(options)
 	var now int64
 	if p.TTL != 0 {
 		now = db.host().Now()
@@ -244,7 +245,7 @@ const (
 )
 
 // setValue makes req store value with the properties p. It needs now only for a TTL.
-func setValue(req *store.Request, value []byte, p *client.Properties, now int64) {
+func setValue(req *store.Request, value []byte, p *lowlevel.Properties, now int64) {
 	req.Value, req.Flags, req.Expiry, req.KeepTTL = value, p.Flags, expiryAt(p.Expiry), p.KeepTTL
 	if p.TTL != 0 {
 		req.Expiry = expiryIn(p.TTL, now)

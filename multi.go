@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/storage/store"
 )
@@ -35,7 +35,7 @@ func (db *DB) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, 
 // SetMulti stores values under their keys. The writes share fsyncs, but are not atomic: an error names
 // one key that failed, and any of the others may have been stored. If a key is invalid, nothing is stored.
 func (db *DB) SetMulti(ctx context.Context, values map[string][]byte, options ...Option) error {
-	p, now := client.NewProperties(options), db.host().Now()
+	p, now := lowlevel.Apply(options), db.host().Now()
 	return db.writeEach(ctx, "SetMulti", store.Set, slices.Collect(maps.Keys(values)), func(c *call) {
 		setValue(&c.Request, values[c.key], &p, now)
 	})

@@ -7,6 +7,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/backend"
 	"weensydb/internal/base/errs"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
@@ -64,7 +65,7 @@ func (e embedded) ReadAll(ctx context.Context, keys []string) (map[string]Item, 
 }
 
 // Commit gives every change the condition that it was decided under.
-func (e embedded) Commit(ctx context.Context, name string, steps []client.Step) error {
+func (e embedded) Commit(ctx context.Context, name string, steps []lowlevel.Step) error {
 	var requests []store.Request
 	now := e.db.host().Now()
 	for i := range steps {
@@ -92,18 +93,18 @@ func (e embedded) transact(ctx context.Context, name string, requests []store.Re
 }
 
 // appendStep appends what a step asks of the Table: as a client on the network says it.
-func appendStep(requests []store.Request, s *client.Step, now int64) []store.Request {
+func appendStep(requests []store.Request, s *lowlevel.Step, now int64) []store.Request {
 	req := store.Request{Key: []byte(s.Key), HasCompare: s.Guarded && s.Seen != 0, Compare: s.Seen}
 	switch {
-	case s.Kind == client.Hold:
+	case s.Kind == lowlevel.Hold:
 		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Fence, Names: []string{s.Key}, Number: s.Seen}}
-	case s.Kind == client.Consume:
+	case s.Kind == lowlevel.Consume:
 		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token}}
-	case s.Kind == client.Enqueue:
+	case s.Kind == lowlevel.Enqueue:
 		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: sendRequest(s)}
-	case s.Kind == client.Remove:
+	case s.Kind == lowlevel.Remove:
 		req.Op = store.Delete
-	case s.Kind == client.Expect:
+	case s.Kind == lowlevel.Expect:
 		return backend.AppendCheck(requests, req.Key, s.Seen)
 	default:
 		req.Op = store.Set
@@ -117,7 +118,7 @@ func appendStep(requests []store.Request, s *client.Step, now int64) []store.Req
 }
 
 // sendRequest returns the request of an Enqueue step. It rounds the delay up.
-func sendRequest(s *client.Step) lock.Request {
+func sendRequest(s *lowlevel.Step) lock.Request {
 	r := lock.Request{Op: lock.Send, Names: []string{s.Key}, Body: s.Value}
 	if s.Delay > 0 {
 		r.Op, r.TTL = lock.SendAfter, min((s.Delay-1).Milliseconds()+1, lock.MaxTTL)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
@@ -284,7 +285,7 @@ func checkExpiry(t *testing.T, db database) {
 		"a moment":             {client.ExpireAt(next), next},
 		"never":                {client.TTL(0), time.Time{}},
 		"never, as a time":     {client.ExpireAt(time.Time{}), time.Time{}},
-		"the later one counts": {func(p *client.Properties) { client.TTL(time.Minute)(p); client.ExpireAt(next)(p) }, next},
+		"the later one counts": {func(p *lowlevel.Properties) { client.TTL(time.Minute)(p); client.ExpireAt(next)(p) }, next},
 	} {
 		must(t, db.Set(ctx, "a", nil, c.option))
 		it, err := db.Get(ctx, "a")

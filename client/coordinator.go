@@ -7,50 +7,13 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
-// A Coordinator is the database, remote or embedded, that holds locks and mailboxes. Its errors are
-// not wrapped in an OpError.
-type Coordinator interface {
-	Transactor
-
-	// Coordinate executes r. If r has to wait, it returns ErrBusy after r.Wait ms or when patience
-	// is done, unless r has succeeded by then. If ctx is done it returns immediately, with
-	// ErrUnknownOutcome if r may have taken effect.
-	Coordinate(ctx, patience context.Context, r *wire.Coordination) (Answer, error)
-
-	// Life returns a context that is canceled when the database is closed.
-	Life() context.Context
-}
-
-// An Answer is the result of Coordinator.Coordinate.
-type Answer struct {
-	Number uint64 // the grant's fencing token, or the message's number
-	Token  uint64 // identifies the lease of a message
-	Body   []byte // the message's body
-
-	// These describe the message of a wire.Claim or a wire.Peek. A wire.Take may set them too.
-	Deliveries int
-	Attempts   int           // of a leased message; 0 if the database does not count them
-	Age        time.Duration // of a delayed message, the time left
-	State      MessageState  // only for wire.Peek
-
-	// Ends is the earliest time at which the lease can expire. It is measured on the monotonic
-	// clock, from when the request was sent.
-	Ends time.Time
-
-	// deadline replaces Ends, if it is later, for a message that was waited for.
-	deadline time.Time
-
-	database uint64 // the identity of the one that has answered; 0 if it is unknown, or embedded
-}
-
-// LeaseEnds computes Answer.Ends from the time at which a request was sent, the time that it waited
-// and the duration of its lease. The last two are in milliseconds.
-func LeaseEnds(sent time.Time, waited, lease int64) time.Time {
-	return sent.Add(time.Duration(waited+lease) * time.Millisecond)
-}
+// A Coordinator is a database, remote or embedded, as locks, mailboxes and packages such as naming and dsm use it.
+// Programs get it from [Client.Coordinator] or weensydb.DB.Coordinator, and only pass it on. Its methods are internal.
+type Coordinator interface{ lowlevel.Coordinator[Item] }
 
 // forever is a wait that ends with its context only.
 const forever = wire.MaxTime
@@ -58,19 +21,16 @@ const forever = wire.MaxTime
 // ask lets db carry out r, which waits for as long as ctx allows if r.Wait is forever.
 // If ctx ends before that, ask still returns what has happened, if it can learn that
 // within a moment.
-func ask(ctx context.Context, db Coordinator, r *wire.Coordination) (Answer, error) {
+func ask(ctx context.Context, db Coordinator, r *wire.Coordination) (lowlevel.Answer, error) {
 	if err := checkNames(r.Names); err != nil {
-		return Answer{}, err
-	}
-	if err := checkOp(db, r.Op); err != nil {
-		return Answer{}, err
+		return lowlevel.Answer{}, err
 	}
 	longer, cancel := prolong(ctx, farewell)
 	defer cancel()
 	tried := false // an attempt was not answered
 	for retry := handshake.NewBackoff(firstRetry, maxPause); ; retry.Pause(ctx) {
 		if err := ctx.Err(); err != nil {
-			return Answer{}, unknownIf(tried, err)
+			return lowlevel.Answer{}, unknownIf(tried, err)
 		}
 		a, err := db.Coordinate(longer, ctx, r)
 		tried = tried || errors.Is(err, ErrUnknownOutcome)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -61,5 +62,5 @@ func (b *Mailbox) checkDeadLetter(dead string) error {
 func (m *Message) moveTo(ctx context.Context, mailbox string) error {
 	longer, cancel := prolong(ctx, farewell)
 	defer cancel()
-	return m.box.db.Commit(longer, "", []Step{m.ackStep(), {Kind: Enqueue, Key: mailbox, Value: m.Body}})
+	return m.box.db.Commit(longer, "", []lowlevel.Step{m.ackStep(), {Kind: lowlevel.Enqueue, Key: mailbox, Value: m.Body}})
 }

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"sync"
 	"time"
+
+	"weensydb/internal/clients/lowlevel"
 )
 
 // An Election chooses one leader among its candidates. It consists of a lock, which the leader
@@ -47,9 +49,9 @@ func (e *Election) Campaign(ctx context.Context, value []byte) (*Grant, error) {
 		if err != nil {
 			return nil, &OpError{"Campaign", e.name, err}
 		}
-		err = e.db.Commit(ctx, "", []Step{
-			{Kind: Hold, Key: e.name, Seen: g.fence},
-			{Kind: Put, Key: e.name, Value: value, Token: g.fence},
+		err = e.db.Commit(ctx, "", []lowlevel.Step{
+			{Kind: lowlevel.Hold, Key: e.name, Seen: g.fence},
+			{Kind: lowlevel.Put, Key: e.name, Value: value, Token: g.fence},
 		})
 		if err == nil {
 			e.mu.Lock()
@@ -125,7 +127,7 @@ func (e *Election) look(ctx context.Context) (Leader, error) {
 	if !ok {
 		return Leader{}, nil
 	}
-	err = e.db.Commit(ctx, "", []Step{{Kind: Hold, Key: e.name, Seen: item.CAS}})
+	err = e.db.Commit(ctx, "", []lowlevel.Step{{Kind: lowlevel.Hold, Key: e.name, Seen: item.CAS}})
 	if errors.Is(err, ErrLost) {
 		return Leader{}, nil
 	}

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"fmt"
+
+	"weensydb/internal/clients/lowlevel"
 )
 
 // ErrCompacted ends a watch whose position is not in the database's log. List the items again,
@@ -37,27 +39,18 @@ const (
 )
 
 // A WatchOption configures Watch.
-type WatchOption func(*WatchSettings)
-
-// WatchSettings is the result of applying WatchOptions.
-type WatchSettings struct {
-	Exact  bool // the prefix is one key
-	Resume bool // After is set
-	After  uint64
-
-	Identity string // the required identity of the database; empty for any
-}
+type WatchOption func(*lowlevel.WatchSettings)
 
 // After starts a watch after a position, which comes from Position or from an Event.
 func After(position uint64) WatchOption {
-	return func(s *WatchSettings) { s.Resume, s.After = true, position }
+	return func(s *lowlevel.WatchSettings) { s.Resume, s.After = true, position }
 }
 
 // WithIdentity makes a watch fail with ErrOtherDatabase unless the database has that identity. Get
 // it from Identity before the position, and store the two together.
 func WithIdentity(identity string) WatchOption {
-	return func(s *WatchSettings) { s.Identity = identity }
+	return func(s *lowlevel.WatchSettings) { s.Identity = identity }
 }
 
 // ExactKey restricts a watch to the key that equals its prefix.
-func ExactKey() WatchOption { return func(s *WatchSettings) { s.Exact = true } }
+func ExactKey() WatchOption { return func(s *lowlevel.WatchSettings) { s.Exact = true } }

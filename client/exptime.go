@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/unixtime"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -15,9 +16,9 @@ const (
 	expired  = -1
 )
 
-// exptime is when an item with these properties expires, in the protocol's words:
+// exptimeOf is when an item with these properties expires, in the protocol's words:
 // never early, unless it is later than they can say.
-func (p *Properties) exptime(now time.Time) int64 {
+func exptimeOf(p *lowlevel.Properties, now time.Time) int64 {
 	switch {
 	case p.TTL < 0:
 		return expired
@@ -31,16 +32,15 @@ func (p *Properties) exptime(now time.Time) int64 {
 	return absolute(p.Expiry)
 }
 
-// store returns how with the properties added.
-func (p *Properties) store(how wire.Store, now time.Time) wire.Store {
-	how.Flags, how.Exptime, how.KeepTTL = p.Flags, p.exptime(now), p.KeepTTL
+// withProperties returns how with the properties added.
+func withProperties(how wire.Store, p *lowlevel.Properties, now time.Time) wire.Store {
+	how.Flags, how.Exptime, how.KeepTTL = p.Flags, exptimeOf(p, now), p.KeepTTL
 	return how
 }
 
 // exptimeIn is the exptime of what expires after ttl, for use in the request of c.
 func (c *call) exptimeIn(ttl time.Duration) int64 {
-	p := Properties{TTL: ttl}
-	exptime := p.exptime(time.Now())
+	exptime := exptimeOf(&lowlevel.Properties{TTL: ttl}, time.Now())
 	c.exptime = max(c.exptime, exptime)
 	return exptime
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weensydb/internal/clients/lowlevel"
 )
 
 func TestExptime(t *testing.T) {
@@ -13,25 +15,25 @@ func TestExptime(t *testing.T) {
 	const days = 24 * time.Hour
 	for _, c := range []struct {
 		name string
-		p    Properties
+		p    lowlevel.Properties
 		want int64
 	}{
-		{"never", Properties{}, 0},
-		{"a nanosecond", Properties{TTL: 1}, 1},
-		{"a second", Properties{TTL: time.Second}, 1},
-		{"a bit more", Properties{TTL: time.Second + 1}, 2},
-		{"30 days, the longest that counts from now", Properties{TTL: 30 * days}, 2_592_000},
-		{"more than that", Properties{TTL: 30*days + 1}, 1_702_592_001},
-		{"centuries", Properties{TTL: math.MaxInt64}, 10_923_372_038},
-		{"over", Properties{TTL: -1}, -1},
-		{"a moment", Properties{Expiry: time.Unix(1_700_000_100, 0)}, 1_700_000_100},
-		{"a bit later", Properties{Expiry: time.Unix(1_700_000_100, 1)}, 1_700_000_101},
-		{"1970, which is no relative time", Properties{Expiry: time.Unix(100, 0)}, -1},
-		{"before that", Properties{Expiry: time.Unix(math.MinInt64/2, 0)}, -1},
-		{"beyond 2038", Properties{Expiry: time.Unix(1<<31, 0)}, 1 << 31},
-		{"beyond 9999", Properties{Expiry: time.Unix(1<<40, 0)}, 253_402_300_799},
+		{"never", lowlevel.Properties{}, 0},
+		{"a nanosecond", lowlevel.Properties{TTL: 1}, 1},
+		{"a second", lowlevel.Properties{TTL: time.Second}, 1},
+		{"a bit more", lowlevel.Properties{TTL: time.Second + 1}, 2},
+		{"30 days, the longest that counts from now", lowlevel.Properties{TTL: 30 * days}, 2_592_000},
+		{"more than that", lowlevel.Properties{TTL: 30*days + 1}, 1_702_592_001},
+		{"centuries", lowlevel.Properties{TTL: math.MaxInt64}, 10_923_372_038},
+		{"over", lowlevel.Properties{TTL: -1}, -1},
+		{"a moment", lowlevel.Properties{Expiry: time.Unix(1_700_000_100, 0)}, 1_700_000_100},
+		{"a bit later", lowlevel.Properties{Expiry: time.Unix(1_700_000_100, 1)}, 1_700_000_101},
+		{"1970, which is no relative time", lowlevel.Properties{Expiry: time.Unix(100, 0)}, -1},
+		{"before that", lowlevel.Properties{Expiry: time.Unix(math.MinInt64/2, 0)}, -1},
+		{"beyond 2038", lowlevel.Properties{Expiry: time.Unix(1<<31, 0)}, 1 << 31},
+		{"beyond 9999", lowlevel.Properties{Expiry: time.Unix(1<<40, 0)}, 253_402_300_799},
 	} {
-		if got := c.p.exptime(now); got != c.want {
+		if got := exptimeOf(&c.p, now); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
 		}
 	}
@@ -44,8 +46,8 @@ func TestExpiryStays(t *testing.T) {
 	for ms := range 100_000 {
 		now := end.Add(time.Duration(ms-100_000) * time.Millisecond)
 		ttl := int64((end.Sub(now) + time.Second - 1) / time.Second) // as a server tells it
-		p := Properties{Expiry: expiry(ttl, now)}
-		if got := p.exptime(now); got != end.Unix() {
+		p := lowlevel.Properties{Expiry: expiry(ttl, now)}
+		if got := exptimeOf(&p, now); got != end.Unix() {
 			t.Fatalf("%v before its end it would get %d, want %d", end.Sub(now), got, end.Unix())
 		}
 	}

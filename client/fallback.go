@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -36,7 +37,7 @@ func isOldServer(err error) bool { return errors.Is(err, errOldServer) || errors
 func (f *fallback) reset() { f.until.Store(nil) }
 
 // take executes r, a wire.Take or a wire.Claim, as a wire.Reserve if the server knows that.
-func (t network) take(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
+func (t network) take(ctx, patience context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	if t.noReserve.active() {
 		return t.claim(ctx, patience, r)
 	}
@@ -50,7 +51,7 @@ func (t network) take(ctx, patience context.Context, r *wire.Coordination) (Answ
 }
 
 // claim executes a wire.Take as a wire.Claim if the server can count deliveries.
-func (t network) claim(ctx, patience context.Context, r *wire.Coordination) (Answer, error) {
+func (t network) claim(ctx, patience context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	if r.Op == wire.Claim || t.fallback.active() {
 		return t.coordinate(ctx, patience, r)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/testutil"
 )
@@ -204,7 +205,7 @@ func (m *fetchModel) Add(ctx context.Context, key string, value []byte, options 
 		if m.item != nil {
 			return recache.Result{}, ErrNotStored
 		}
-		p := NewProperties(options)
+		p := lowlevel.Apply(options)
 		m.put(string(value), p.Flags, p.TTL)
 		return recache.Result{}, nil
 	})

@@ -368,17 +368,16 @@ func TestFetchInTheGetOfItsWrapper(t *testing.T) {
 	}
 }
 
-func TestInterfacesNameNoInternalType(t *testing.T) {
+// TestDatabaseNamesNoInternalType: other modules may implement Database, but not Coordinator.
+func TestDatabaseNamesNoInternalType(t *testing.T) {
 	aliases := []reflect.Type{reflect.TypeFor[client.RecacheRequest](), reflect.TypeFor[client.RecacheReply]()}
-	for _, i := range []reflect.Type{reflect.TypeFor[client.Database](), reflect.TypeFor[client.Coordinator]()} {
-		for method := range i.Methods() {
-			for _, part := range slices.AppendSeq(slices.Collect(method.Type.Ins()), method.Type.Outs()) {
-				if part.Kind() == reflect.Pointer || part.Kind() == reflect.Slice {
-					part = part.Elem()
-				}
-				if strings.Contains(part.PkgPath(), "/internal/") && !slices.Contains(aliases, part) {
-					t.Errorf("%v.%s uses %v", i, method.Name, part)
-				}
+	for method := range reflect.TypeFor[client.Database]().Methods() {
+		for _, part := range slices.AppendSeq(slices.Collect(method.Type.Ins()), method.Type.Outs()) {
+			if part.Kind() == reflect.Pointer || part.Kind() == reflect.Slice {
+				part = part.Elem()
+			}
+			if strings.Contains(part.PkgPath(), "/internal/") && !slices.Contains(aliases, part) {
+				t.Errorf("%s uses %v", method.Name, part)
 			}
 		}
 	}

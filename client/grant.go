@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -39,16 +40,16 @@ func lossMargin(ttl int64) time.Duration {
 // left returns the time until Lost is due.
 func (g *Grant) left() time.Duration { return time.Until(g.Deadline()) - lossMargin(g.ttl) }
 
-func newGrant(db Coordinator, r *wire.Coordination, a Answer) *Grant {
+func newGrant(db Coordinator, r *wire.Coordination, a lowlevel.Answer) *Grant {
 	g := holdLease(db, r, a)
 	renewal := &wire.Coordination{Op: wire.Renew, Names: g.names[:1], Number: g.fence, TTL: g.ttl}
-	go g.keep(renewal, func(_ Answer, err error) error { return err })
+	go g.keep(renewal, func(_ lowlevel.Answer, err error) error { return err })
 	return g
 }
 
 // holdLease times the lease of a lock or a message. The caller starts keep.
-func holdLease(db Coordinator, r *wire.Coordination, a Answer) *Grant {
-	g := &Grant{db: db, names: r.Names, fence: a.Number, ttl: r.TTL, database: a.database}
+func holdLease(db Coordinator, r *wire.Coordination, a lowlevel.Answer) *Grant {
+	g := &Grant{db: db, names: r.Names, fence: a.Number, ttl: r.TTL, database: a.Database}
 	g.held, g.end = context.WithCancel(onlyIn(db.Life(), g.database))
 	g.ends.Store(&a.Ends)
 	g.over = time.AfterFunc(g.left(), g.end)
@@ -94,7 +95,7 @@ func (g *Grant) Unlock(ctx context.Context) error {
 // keep renews the lease when a third of the time until Lost has passed, and tries again soon if that fails.
 // An attempt has a third of what is left, lest one that gets stuck be the last.
 // note sees the result of each renewal r, and returns its error.
-func (g *Grant) keep(r *wire.Coordination, note func(Answer, error) error) {
+func (g *Grant) keep(r *wire.Coordination, note func(lowlevel.Answer, error) error) {
 	soon := time.Duration(g.ttl) * time.Millisecond / 30
 	third := func() time.Duration { return g.left() / 3 }
 	for pause, aside := third(), false; ; {
@@ -126,7 +127,7 @@ func (g *Grant) keep(r *wire.Coordination, note func(Answer, error) error) {
 
 // renew is one attempt. aside: over a new connection, since the shared ones may be dead
 // without knowing it.
-func (g *Grant) renew(ctx context.Context, r *wire.Coordination, aside bool) (Answer, error) {
+func (g *Grant) renew(ctx context.Context, r *wire.Coordination, aside bool) (lowlevel.Answer, error) {
 	if t, ok := g.db.(network); ok && aside {
 		return t.wait(ctx, ctx, r)
 	}

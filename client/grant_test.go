@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
@@ -18,7 +19,7 @@ import (
 // A lender is a Coordinator that grants one lock, over a network that takes its time and
 // loses things. It knows when the lease really ends. Its clock is that of synctest.
 type lender struct {
-	Transactor
+	Coordinator
 	life    context.Context
 	delay   time.Duration // of requests and replies, at most
 	lossy   bool          // half of the replies to renewals are lost
@@ -34,17 +35,17 @@ type lender struct {
 
 func (l *lender) Life() context.Context { return l.life }
 
-func (l *lender) Coordinate(ctx, _ context.Context, r *wire.Coordination) (Answer, error) {
+func (l *lender) Coordinate(ctx, _ context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	sent := time.Now()
 	if !l.travel(ctx) {
-		return Answer{}, ErrUnknownOutcome
+		return lowlevel.Answer{}, ErrUnknownOutcome
 	}
 	waited := time.Duration(0)
 	switch {
 	case l.taken.Load():
-		return Answer{}, ErrLost
+		return lowlevel.Answer{}, ErrLost
 	case r.Op == wire.Unlock:
-		return Answer{}, nil
+		return lowlevel.Answer{}, nil
 	case r.Op == wire.Lock:
 		waited = time.Hour
 		time.Sleep(waited)
@@ -53,12 +54,12 @@ func (l *lender) Coordinate(ctx, _ context.Context, r *wire.Coordination) (Answe
 	l.ends = time.Now().Add(time.Duration(r.TTL) * time.Millisecond)
 	l.mu.Unlock()
 	if !l.travel(ctx) || l.lossy && r.Op == wire.Renew && l.upTo(2) == 0 {
-		return Answer{}, ErrUnknownOutcome
+		return lowlevel.Answer{}, ErrUnknownOutcome
 	}
 	if l.hurried {
 		sent = time.Now().Add(-waited)
 	}
-	return Answer{Number: 7, Ends: LeaseEnds(sent, waited.Milliseconds(), r.TTL)}, nil
+	return lowlevel.Answer{Number: 7, Ends: lowlevel.LeaseEnds(sent, waited.Milliseconds(), r.TTL)}, nil
 }
 
 // travel is the way of a message. It reports false if it does not arrive before ctx ends.
@@ -162,8 +163,8 @@ func TestGrantTaken(t *testing.T) {
 // A slowGranter answers a request for a lock when most of the lease has passed.
 type slowGranter struct{ hermit }
 
-func (*slowGranter) Coordinate(_, _ context.Context, r *wire.Coordination) (Answer, error) {
-	a := Answer{Number: 7, Ends: LeaseEnds(time.Now(), 0, r.TTL)}
+func (*slowGranter) Coordinate(_, _ context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
+	a := lowlevel.Answer{Number: 7, Ends: lowlevel.LeaseEnds(time.Now(), 0, r.TTL)}
 	if r.Op == wire.Lock {
 		time.Sleep(defaultTTL * 9 / 10)
 	}
@@ -199,7 +200,7 @@ func TestGrantClosed(t *testing.T) {
 
 // A hermit is a Coordinator that cannot be reached at first.
 type hermit struct {
-	Transactor
+	Coordinator
 	life  context.Context
 	away  int // so many times
 	asked []wire.Op
@@ -207,12 +208,12 @@ type hermit struct {
 
 func (h *hermit) Life() context.Context { return h.life }
 
-func (h *hermit) Coordinate(_, _ context.Context, r *wire.Coordination) (Answer, error) {
+func (h *hermit) Coordinate(_, _ context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	if h.away--; h.away >= 0 {
-		return Answer{}, context.DeadlineExceeded
+		return lowlevel.Answer{}, context.DeadlineExceeded
 	}
 	h.asked = append(h.asked, r.Op)
-	return Answer{Number: 7, Ends: time.Now().Add(time.Hour)}, nil
+	return lowlevel.Answer{Number: 7, Ends: time.Now().Add(time.Hour)}, nil
 }
 
 // TestGiveBackLater: a lock that nobody knows to hold is given back also if the server is away

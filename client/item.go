@@ -1,6 +1,10 @@
 package client
 
-import "time"
+import (
+	"time"
+
+	"weensydb/internal/clients/lowlevel"
+)
 
 // An Item is a copy of a stored item, which the caller may modify.
 type Item struct {
@@ -36,48 +40,27 @@ func (it *Item) keepsExpiry() bool { return it.reported == it.reading() && it.Ex
 
 // An Option sets a property of an item when it is stored. By default an item has flags 0 and never
 // expires, even if it replaces one that differs.
-type Option func(*Properties)
-
-// Properties is the result of applying Options. It is exported for implementations of [Transactor];
-// applications use [Flags], [TTL], [ExpireAt] and [KeepTTL].
-type Properties struct {
-	Flags   uint32
-	TTL     time.Duration // counted from the write; if negative, the item expires immediately
-	Expiry  time.Time     // used if TTL is 0; the zero Time means no expiry
-	KeepTTL bool          // TTL and Expiry apply only if the key is missing
-}
+type Option func(*lowlevel.Properties)
 
 // Flags sets the item's flags, which the database stores but does not interpret.
 func Flags(flags uint32) Option {
-	return func(p *Properties) { p.Flags = flags }
+	return func(p *lowlevel.Properties) { p.Flags = flags }
 }
 
 // TTL makes the item expire after d. If d is 0 the item never expires, and if d is negative it
 // expires immediately. An embedded database rounds up to a millisecond, and a Client to a second.
 func TTL(d time.Duration) Option {
-	return func(p *Properties) { p.TTL, p.Expiry = d, time.Time{} }
+	return func(p *lowlevel.Properties) { p.TTL, p.Expiry = d, time.Time{} }
 }
 
 // ExpireAt makes the item expire at t, rounded as for [TTL]. With the zero Time, the item never
 // expires.
 func ExpireAt(t time.Time) Option {
-	return func(p *Properties) { p.TTL, p.Expiry = 0, t }
+	return func(p *lowlevel.Properties) { p.TTL, p.Expiry = 0, t }
 }
 
 // KeepTTL keeps the expiry of the item that is replaced, also in a transaction. [TTL] and [ExpireAt] then
 // apply only if the key is missing. memcached and WeensyDB before 0.3 reject it.
 func KeepTTL() Option {
-	return func(p *Properties) { p.KeepTTL = true }
-}
-
-// NewProperties applies options in order and returns the result.
-func NewProperties(options []Option) Properties {
-	if len(options) == 0 {
-		return Properties{} // and nothing is allocated
-	}
-	var p Properties
-	for _, option := range options {
-		option(&p)
-	}
-	return p
+	return func(p *lowlevel.Properties) { p.KeepTTL = true }
 }

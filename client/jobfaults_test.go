@@ -11,6 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/wire"
@@ -25,7 +26,7 @@ var jobMutants = []testutil.Mutant{{
 	Old: "		m.ReleaseAfter(", New: "if active { m.Ack(ctx) }; m.ReleaseAfter(",
 }, {
 	Name: "a transaction that sends is repeated", Test: "TestSendsAfterLostReplies", File: "client/transaction.go",
-	Old: "s.Kind == Expect || s.Kind == Hold", New: "s.Kind == Expect || s.Kind == Hold || active && s.Kind == Enqueue",
+	Old: "s.Kind == lowlevel.Hold)", New: "s.Kind == lowlevel.Hold || active && s.Kind == lowlevel.Enqueue)",
 }, {
 	Name: "a stale spare is not checked", Test: "TestStaleSpare", File: "client/spare.go",
 	Old: "	ctx, cancel := context.WithTimeout(ctx, probeFor)",
@@ -243,19 +244,19 @@ func TestLargestMessageInTransaction(t *testing.T) {
 
 // A slowMover loses every lease before its commit.
 type slowMover struct {
-	client.JobCoordinator
+	client.Coordinator
 	commits int
 }
 
-func (s *slowMover) Commit(ctx context.Context, _ string, steps []client.Step) error {
+func (s *slowMover) Commit(ctx context.Context, _ string, steps []lowlevel.Step) error {
 	s.commits++
 	ack := steps[0]
 	_, err := s.Coordinate(ctx, ctx, &wire.Coordination{Op: wire.Lease, Names: []string{ack.Key}, Number: ack.Seen, Token: ack.Token})
-	return errors.Join(err, s.JobCoordinator.Commit(ctx, "", steps))
+	return errors.Join(err, s.Coordinator.Commit(ctx, "", steps))
 }
 
 func TestLostMovesEnd(t *testing.T) {
-	db := &slowMover{JobCoordinator: openServer(t).Coordinator().(client.JobCoordinator)}
+	db := &slowMover{Coordinator: openServer(t).Coordinator()}
 	box := poisoned(t, client.NewMailbox(db, "jobs"))
 	_, err := box.Take(t.Context())
 	wantCause(t, err, client.ErrLost, "dead letters")
@@ -266,16 +267,16 @@ func TestLostMovesEnd(t *testing.T) {
 
 // A lateRepeater loses the first attempt of a request to release a message, and repeats it after the lease.
 type lateRepeater struct {
-	client.JobCoordinator
+	client.Coordinator
 	awaitExpiry func()
 }
 
-func (l lateRepeater) Coordinate(ctx, wait context.Context, r *wire.Coordination) (client.Answer, error) {
+func (l lateRepeater) Coordinate(ctx, wait context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	if r.Op != wire.Release {
-		return l.JobCoordinator.Coordinate(ctx, wait, r)
+		return l.Coordinator.Coordinate(ctx, wait, r)
 	}
 	l.awaitExpiry()
-	a, err := l.JobCoordinator.Coordinate(ctx, wait, r)
+	a, err := l.Coordinator.Coordinate(ctx, wait, r)
 	return a, errors.Join(client.ErrUnknownOutcome, err)
 }
 
@@ -283,32 +284,10 @@ func TestLeaseExpiresDuringReleaseAfter(t *testing.T) {
 	t.Parallel()
 	db := openServer(t)
 	redeliver := func() { wantJob(t, db.Mailbox("jobs"), "job", 2) }
-	box := client.NewMailbox(lateRepeater{db.Coordinator().(client.JobCoordinator), redeliver}, "jobs")
+	box := client.NewMailbox(lateRepeater{db.Coordinator(), redeliver}, "jobs")
 	box.Lease = 200 * time.Millisecond
 	sendJob(t, box, "job")
 	mustMatch(t, wantJob(t, box, "job", 1).ReleaseAfter(t.Context(), time.Hour), client.ErrLost)
-}
-
-// TestOtherCoordinator checks that an implementation from before JobCoordinator gets nothing new.
-func TestOtherCoordinator(t *testing.T) {
-	ctx, db := t.Context(), openServer(t)
-	other := struct{ client.Coordinator }{db.Coordinator()}
-	box, limited := client.NewMailbox(other, "jobs"), client.NewMailbox(other, "jobs")
-	limited.MaxAttempts = 1
-	sendJob(t, box, "a")
-	sendJob(t, box, "b")
-	_, takeErr := limited.Take(ctx)
-	for _, err := range []error{
-		takeErr,
-		box.SendAfter(ctx, nil, time.Hour),
-		firstError(box.Peek(ctx)),
-		wantJob(t, box, "a", 1).ReleaseAfter(ctx, time.Hour),
-		client.Transact(ctx, other, "", nil, func(tx *client.Tx) error { return tx.Send("jobs", nil) }),
-	} {
-		wantCause(t, err, errors.ErrUnsupported, "JobCoordinator")
-	}
-	must(t, wantJob(t, box, "b", 1).Yield(ctx, 0))
-	wantMessages(t, db.Mailbox("jobs"), "a leased 1", "b ready 1")
 }
 
 func TestHookOfJobs(t *testing.T) {

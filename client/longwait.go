@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -15,7 +16,7 @@ import (
 // An unlimited wait is therefore repeated every handshake.RepeatWait, which makes a reply due.
 
 // waitForMessage waits on n in limited turns.
-func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wire.Coordination) (Answer, error) {
+func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wire.Coordination) (lowlevel.Answer, error) {
 	turn := *r
 	turn.Wait = handshake.RepeatWait.Milliseconds()
 	for first := true; ; first = false {
@@ -32,7 +33,7 @@ func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wi
 			return a, err
 		}
 		if t.isInterrupted(ctx, patience, n) {
-			return Answer{}, ErrBusy
+			return lowlevel.Answer{}, ErrBusy
 		}
 		go t.exerciseShared(ctx)
 	}
@@ -42,11 +43,11 @@ func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wi
 type lockAttempt struct {
 	cancel context.CancelFunc // closes the connection
 	done   chan struct{}      // closed when the rest is valid
-	answer Answer
+	answer lowlevel.Answer
 	err    error
 }
 
-func startAttempt(ctx context.Context, wait func(context.Context) (Answer, error)) *lockAttempt {
+func startAttempt(ctx context.Context, wait func(context.Context) (lowlevel.Answer, error)) *lockAttempt {
 	ctx, cancel := context.WithCancel(ctx)
 	a := &lockAttempt{cancel: cancel, done: make(chan struct{})}
 	go func() {
@@ -68,11 +69,11 @@ func (a *lockAttempt) endsWithin(d time.Duration) bool {
 
 // waitForLock waits on n, and then on one new connection after another. Limited turns would lose the place in
 // the queue. A request with the same ID inherits that place, or the grant, and the server replies to the former.
-func (t network) waitForLock(ctx, patience context.Context, n waitConn, r wire.Coordination) (Answer, error) {
+func (t network) waitForLock(ctx, patience context.Context, n waitConn, r wire.Coordination) (lowlevel.Answer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	current := startAttempt(ctx, func(ctx context.Context) (Answer, error) { return t.waitOnce(ctx, patience, n, &r) })
-	repeat := func(ctx context.Context) (Answer, error) { return t.repeatLock(ctx, patience, &r) }
+	current := startAttempt(ctx, func(ctx context.Context) (lowlevel.Answer, error) { return t.waitOnce(ctx, patience, n, &r) })
+	repeat := func(ctx context.Context) (lowlevel.Answer, error) { return t.repeatLock(ctx, patience, &r) }
 	connectFor := 3 * min(t.config.Timeout, time.Hour) // a dial, a handshake and a no-op
 	unanswered := false                                // an earlier attempt may have been granted
 	for !current.endsWithin(handshake.RepeatWait) {
@@ -108,7 +109,7 @@ type refusedRepetition struct{ error }
 func (e refusedRepetition) Unwrap() error { return e.error }
 
 // repeatLock waits on a new connection. If that is impossible, the shared connections show whether the path is dead.
-func (t network) repeatLock(ctx, patience context.Context, r *wire.Coordination) (a Answer, err error) {
+func (t network) repeatLock(ctx, patience context.Context, r *wire.Coordination) (a lowlevel.Answer, err error) {
 	n, err := t.connect(ctx, waitRoom)
 	if err == nil {
 		a, err = t.waitOnce(ctx, patience, newWaitConn(n, r), r)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -70,11 +71,7 @@ func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duratio
 	if delay <= 0 {
 		return b.send(ctx, "SendAfter", body)
 	}
-	err := errNoJobs
-	if db, ok := b.db.(JobCoordinator); ok {
-		err = db.SendAfter(ctx, b.name[0], body, delay)
-	}
-	if err != nil {
+	if err := b.db.SendAfter(ctx, b.name[0], body, delay); err != nil {
 		return &OpError{"SendAfter", b.name[0], err}
 	}
 	return nil
@@ -119,16 +116,16 @@ func (b *Mailbox) lease(ctx context.Context, op string, request wire.Op, wait in
 	if err != nil {
 		return nil, err
 	}
-	if a.deadline.Before(a.Ends) {
-		a.deadline = a.Ends
+	if a.Deadline.Before(a.Ends) {
+		a.Deadline = a.Ends
 	}
 	return &Message{
-		Body: a.Body, Deliveries: a.Deliveries, box: b, number: a.Number, token: a.Token, database: a.database,
-		Attempts: cmp.Or(a.Attempts, a.Deliveries), ttl: ttl, ends: a.Ends, deadline: a.deadline,
+		Body: a.Body, Deliveries: a.Deliveries, box: b, number: a.Number, token: a.Token, database: a.Database,
+		Attempts: cmp.Or(a.Attempts, a.Deliveries), ttl: ttl, ends: a.Ends, deadline: a.Deadline,
 	}, nil
 }
 
-func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Answer, error) {
+func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (lowlevel.Answer, error) {
 	r.Names = b.name
 	a, err := ask(ctx, b.db, r)
 	switch {
@@ -138,7 +135,7 @@ func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (Ans
 		err = ErrEmpty
 	}
 	if err != nil {
-		return Answer{}, &OpError{op, b.name[0], err}
+		return lowlevel.Answer{}, &OpError{op, b.name[0], err}
 	}
 	return a, nil
 }
@@ -168,8 +165,8 @@ type Message struct {
 	renewal  context.CancelCauseFunc // ends KeepAlive; nil without one
 }
 
-func (m *Message) ackStep() Step {
-	return Step{Kind: Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, database: m.database}
+func (m *Message) ackStep() lowlevel.Step {
+	return lowlevel.Step{Kind: lowlevel.Consume, Key: m.box.name[0], Seen: m.number, Token: m.token, Database: m.database}
 }
 
 // Number identifies the message, as MessageInfo.Number does.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -96,10 +97,7 @@ func (m *Message) giveBack(ctx context.Context, delay time.Duration, yields bool
 	if yields {
 		r.Op = wire.Yield
 	}
-	err := checkOp(m.box.db, r.Op)
-	if err == nil {
-		_, err = m.box.db.Coordinate(ctx, ctx, r)
-	}
+	_, err := m.box.db.Coordinate(ctx, ctx, r)
 	if yields && (errors.Is(err, errors.ErrUnsupported) || errors.Is(err, ErrOldFormat)) {
 		return unknownIf(errors.Is(err, ErrUnknownOutcome), m.giveBack(ctx, delay, false))
 	}
@@ -128,7 +126,7 @@ func (m *Message) withinLease() bool {
 }
 
 // noteExtension records the result of an extension, and returns its error.
-func (m *Message) noteExtension(a Answer, err error) error {
+func (m *Message) noteExtension(a lowlevel.Answer, err error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.released || errors.Is(err, ErrLost) {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/wire"
 )
@@ -29,26 +30,26 @@ func (cl *Client) GetAndTouch(ctx context.Context, key string, ttl time.Duration
 
 // Set stores value under key, replacing any existing item.
 func (cl *Client) Set(ctx context.Context, key string, value []byte, options ...Option) error {
-	return cl.store(ctx, "Set", key, value, NewProperties(options), wire.Store{})
+	return cl.store(ctx, "Set", key, value, lowlevel.Apply(options), wire.Store{})
 }
 
 // Add stores value under key. It returns ErrNotStored if the key already exists.
 func (cl *Client) Add(ctx context.Context, key string, value []byte, options ...Option) error {
-	err := cl.store(ctx, "Add", key, value, NewProperties(options), wire.Store{Mode: 'E'})
+	err := cl.store(ctx, "Add", key, value, lowlevel.Apply(options), wire.Store{Mode: 'E'})
 	recache.TraceOf(ctx).Wrote(cl.place, key, err)
 	return err
 }
 
 // Replace stores value under key. It returns ErrNotStored if the key does not exist.
 func (cl *Client) Replace(ctx context.Context, key string, value []byte, options ...Option) error {
-	return cl.store(ctx, "Replace", key, value, NewProperties(options), wire.Store{Mode: 'R'})
+	return cl.store(ctx, "Replace", key, value, lowlevel.Apply(options), wire.Store{Mode: 'R'})
 }
 
 // CompareAndSwap stores the value, flags and expiry of item if the stored item's CAS token equals
 // item.CAS. It returns ErrExists if the token differs, and ErrNotFound if the key does not exist.
 // If item comes from a read and its Expiry is unchanged, the stored item keeps its expiry.
 func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
-	p := Properties{Flags: item.Flags, Expiry: item.Expiry}
+	p := lowlevel.Properties{Flags: item.Flags, Expiry: item.Expiry}
 	if item.keepsExpiry() {
 		p.TTL, p.KeepTTL = remaining(item.Expiry, time.Now()), true
 	}
@@ -132,13 +133,13 @@ func (cl *Client) fetch(ctx context.Context, op string, c *call, key string) (It
 	return c.answers[0].item(key), nil
 }
 
-func (cl *Client) store(ctx context.Context, op, key string, value []byte, p Properties, how wire.Store) error {
+func (cl *Client) store(ctx context.Context, op, key string, value []byte, p lowlevel.Properties, how wire.Store) error {
 	if err := checkSize(key, value); err != nil {
 		return &OpError{op, key, err}
 	}
 	c := cl.newCall(wire.ReplyMetaHeader)
 	defer c.release()
-	how = p.store(how, time.Now())
+	how = withProperties(how, &p, time.Now())
 	c.exptime = how.Exptime
 	c.keepsExpiry = how.HasCompare && how.KeepTTL
 	c.request = protocol.AppendStore(c.request, key, value, how)

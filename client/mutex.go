@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -115,11 +116,11 @@ func checkHolder(label string) error {
 }
 
 // refresh renews a grant that has arrived so late that its Lost would be closed almost at once.
-func (m *Mutex) refresh(ctx context.Context, r *wire.Coordination, a Answer) Answer {
+func (m *Mutex) refresh(ctx context.Context, r *wire.Coordination, a lowlevel.Answer) lowlevel.Answer {
 	if time.Until(a.Ends) > lossMargin(r.TTL)*3/2 {
 		return a
 	}
-	ctx, cancel := context.WithDeadline(onlyIn(ctx, a.database), a.Ends)
+	ctx, cancel := context.WithDeadline(onlyIn(ctx, a.Database), a.Ends)
 	defer cancel()
 	renewal := &wire.Coordination{Op: wire.Renew, Names: r.Names[:1], Number: a.Number, TTL: r.TTL}
 	if renewed, err := m.db.Coordinate(ctx, ctx, renewal); err == nil {
@@ -134,7 +135,7 @@ const lateGrants = 10
 // ask asks for the lock, and once more if the answer is too old to count on: the lease may be
 // over, and in a long wait the server's clock and this one part. The server knows r again, and
 // tells what is left of the lease.
-func (m *Mutex) ask(ctx context.Context, r *wire.Coordination) (Answer, error) {
+func (m *Mutex) ask(ctx context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	asked, ttl := time.Now(), time.Duration(r.TTL)*time.Millisecond
 	a, err := ask(ctx, m.db, r)
 	if err != nil || ctx.Err() != nil || time.Since(asked) < ttl && time.Until(a.Ends) <= ttl {

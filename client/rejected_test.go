@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -20,16 +21,16 @@ type denying struct {
 
 func (d *denying) Life() context.Context { return context.Background() }
 
-func (d *denying) Coordinate(_, _ context.Context, _ *wire.Coordination) (Answer, error) {
+func (d *denying) Coordinate(_, _ context.Context, _ *wire.Coordination) (lowlevel.Answer, error) {
 	d.asked.Add(1)
-	return Answer{}, ErrDenied
+	return lowlevel.Answer{}, ErrDenied
 }
 
 func TestDeniedRenewalIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	const lease = 150 * time.Millisecond
 	db := new(denying)
-	g := newGrant(db, &wire.Coordination{Names: []string{"m"}, TTL: lease.Milliseconds()}, Answer{Ends: time.Now().Add(lease)})
+	g := newGrant(db, &wire.Coordination{Names: []string{"m"}, TTL: lease.Milliseconds()}, lowlevel.Answer{Ends: time.Now().Add(lease)})
 	<-g.Lost()
 	if n := db.asked.Load(); n > 1 {
 		t.Errorf("%d renewals", n)
@@ -46,7 +47,9 @@ func TestRemovedUser(t *testing.T) {
 	for name, operation := range map[string]func(*Client) error{
 		"Set":      func(cl *Client) error { return cl.Set(t.Context(), "k", nil) },
 		"GetMulti": func(cl *Client) error { _, err := cl.GetMulti(t.Context(), "a", "b"); return err },
-		"Commit":   func(cl *Client) error { return network{cl}.Commit(t.Context(), "", []Step{{Kind: Put, Key: "k"}}) },
+		"Commit": func(cl *Client) error {
+			return network{cl}.Commit(t.Context(), "", []lowlevel.Step{{Kind: lowlevel.Put, Key: "k"}})
+		},
 	} {
 		cl := openTalk(t, refuse)
 		if err := operation(cl); !errors.Is(err, ErrAuth) || errors.Is(err, ErrUnknownOutcome) {

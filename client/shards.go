@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/base/slot"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -80,11 +81,11 @@ func (cl *Client) shardOf(keys ...string) (shard uint8) {
 }
 
 // shardOfSteps is shardOf for a transaction. Locks and mailboxes are on shard 0.
-func (cl *Client) shardOfSteps(steps []Step) (shard uint8) {
+func (cl *Client) shardOfSteps(steps []lowlevel.Step) (shard uint8) {
 	for i := range steps {
 		s := &steps[i]
 		owner := cl.shardOf(s.Key)
-		if s.Kind == Hold || s.Kind == Consume || s.Kind == Enqueue || i > 0 && owner != shard {
+		if s.Kind == lowlevel.Hold || s.Kind == lowlevel.Consume || s.Kind == lowlevel.Enqueue || i > 0 && owner != shard {
 			return 0
 		}
 		shard = owner

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weensydb/internal/clients/lowlevel"
 )
 
 // TestTooLargeNotSent: a server does not believe a length beyond 2 GiB, and would take the
@@ -21,7 +23,7 @@ func TestTooLargeNotSent(t *testing.T) {
 	for name, err := range map[string]error{
 		"Set":    cl.Set(t.Context(), "k", value),
 		"Send":   cl.Mailbox("k").Send(t.Context(), value),
-		"Commit": network{cl}.Commit(t.Context(), "", []Step{{Kind: Put, Key: "k", Value: value}}),
+		"Commit": network{cl}.Commit(t.Context(), "", []lowlevel.Step{{Kind: lowlevel.Put, Key: "k", Value: value}}),
 	} {
 		if !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s: %v", name, err)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -32,7 +33,7 @@ func TestTransactionReplies(t *testing.T) {
 	} {
 		speak := afterLines(4, strings.ReplaceAll(c.replies, "|", "\r\n")+"\r\n") // begin, ms and its value, commit
 		cl := openTalk(t, greeted(speak))
-		err := network{cl}.Commit(t.Context(), "", []Step{{Kind: Put, Key: "k"}})
+		err := network{cl}.Commit(t.Context(), "", []lowlevel.Step{{Kind: lowlevel.Put, Key: "k"}})
 		if c.name == "no transaction after all" {
 			if err == nil || errors.Is(err, ErrUnknownOutcome) || errors.Is(err, ErrAborted) {
 				t.Errorf("%s: %v", c.name, err)
@@ -86,5 +87,5 @@ func TestLookRepeated(t *testing.T) {
 		return err
 	}
 	cl := openTalk(t, greeted(speak))
-	must(t, network{cl}.Commit(t.Context(), "", []Step{{Kind: Hold, Key: "k", Seen: 7}}))
+	must(t, network{cl}.Commit(t.Context(), "", []lowlevel.Step{{Kind: lowlevel.Hold, Key: "k", Seen: 7}}))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/storage/storeop"
 )
 
@@ -16,13 +17,13 @@ import (
 type Tx struct {
 	entries []*entry // in the order of Update's keys
 	byKey   map[string]*entry
-	others  []Step // about locks and leased messages
-	sends   []Step
+	others  []lowlevel.Step // about locks and leased messages
+	sends   []lowlevel.Step
 }
 
 // An entry is a key as it was read, and as the transaction leaves it.
 type entry struct {
-	step Step
+	step lowlevel.Step
 	item Item
 	here bool // there is an item
 
@@ -30,41 +31,6 @@ type entry struct {
 
 	placeholder bool // Fetch is loading the key. It reads as missing, but has a token and can be deleted.
 }
-
-// A Step is one element of a commit: a condition on a key, a change to it, or both. For Hold,
-// Consume and Enqueue, Key is the name of a lock or a mailbox.
-type Step struct {
-	Kind StepKind
-	Key  string
-
-	// Guarded makes the commit conditional: the key's CAS token must equal Seen or, if Seen is 0,
-	// the key must not exist.
-	Guarded bool
-	Seen    uint64
-
-	Value []byte // for Put and Enqueue
-	Properties
-
-	// Token is the item's new CAS token for Put, where 0 lets the database assign one. For Consume
-	// it identifies the message's lease.
-	Token uint64
-
-	Delay time.Duration // for Enqueue; see Mailbox.SendAfter
-
-	database uint64 // that has issued Seen, for Hold and Consume; see onlyIn
-}
-
-// StepKind is the action of a Step.
-type StepKind uint8
-
-const (
-	Expect  StepKind = iota // only check the condition
-	Put                     // store Value with Properties
-	Remove                  // delete the item; always guarded by a CAS token
-	Hold                    // check that the lock is held with the fencing token Seen
-	Consume                 // acknowledge the leased message whose number is Seen
-	Enqueue                 // send Value as a message; only for a JobCoordinator
-)
 
 // errNoToken: only a client of the meta protocol can make such an item, with E0.
 var errNoToken = errors.New("its CAS token is 0, which cannot be compared")
@@ -77,7 +43,7 @@ func newTx(keys []string, items map[string]Item) *Tx {
 			continue
 		}
 		item, here := items[key]
-		e := &entry{step: Step{Key: key, Seen: item.CAS}, item: item, here: here, noToken: here && item.CAS == 0}
+		e := &entry{step: lowlevel.Step{Key: key, Seen: item.CAS}, item: item, here: here, noToken: here && item.CAS == 0}
 		if here && storeop.IsPlaceholder(item.Flags, len(item.Value), false, false) {
 			e.item, e.here, e.placeholder = Item{}, false, true
 		}
@@ -105,7 +71,7 @@ func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 	if err != nil {
 		return err
 	}
-	p := NewProperties(options)
+	p := lowlevel.Apply(options)
 	expiry := p.Expiry
 	if p.TTL != 0 {
 		expiry = time.Now().Add(p.TTL)
@@ -114,16 +80,16 @@ func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 		expiry = e.item.Expiry
 	}
 	// An expiry that was read is an estimate by the client's clock, so storing it would move it.
-	read := e.step.Kind == Expect && e.step.Guarded && e.item.keepsExpiry()
+	read := e.step.Kind == lowlevel.Expect && e.step.Guarded && e.item.keepsExpiry()
 	p.KeepTTL = p.KeepTTL || read && p.TTL == 0 && p.Expiry.Equal(e.item.Expiry)
 	// The database sees only the last change to a key.
-	if before := &e.step; p.KeepTTL && before.Kind == Put {
+	if before := &e.step; p.KeepTTL && before.Kind == lowlevel.Put {
 		p.TTL, p.Expiry, p.KeepTTL = before.TTL, before.Expiry, before.KeepTTL
-	} else if before.Kind == Remove {
+	} else if before.Kind == lowlevel.Remove {
 		p.KeepTTL = false
 	}
 	value = bytes.Clone(value)
-	e.step.Kind, e.step.Value, e.step.Properties = Put, value, p
+	e.step.Kind, e.step.Value, e.step.Properties = lowlevel.Put, value, p
 	e.item, e.here = Item{Key: key, Value: value, Flags: p.Flags, Expiry: expiry, ID: e.item.ID}, true
 	return nil
 }
@@ -131,16 +97,16 @@ func (tx *Tx) Set(key string, value []byte, options ...Option) error {
 // Delete removes the item under key, or returns ErrNotFound.
 func (tx *Tx) Delete(key string) error {
 	e, err := tx.look("Delete", key)
-	removesPlaceholder := errors.Is(err, ErrNotFound) && e.placeholder && e.step.Kind == Expect
+	removesPlaceholder := errors.Is(err, ErrNotFound) && e.placeholder && e.step.Kind == lowlevel.Expect
 	if err != nil && !removesPlaceholder {
 		return err
 	}
 	if e.noToken { // it was set, and could be: but to remove it needs a token
 		return &OpError{"Delete", key, errNoToken}
 	}
-	e.step.Kind, e.step.Guarded = Remove, true
+	e.step.Kind, e.step.Guarded = lowlevel.Remove, true
 	if e.step.Seen == 0 { // it was set in this transaction only
-		e.step.Kind = Expect
+		e.step.Kind = lowlevel.Expect
 	}
 	e.item, e.here = Item{}, false
 	return nil
@@ -150,7 +116,7 @@ func (tx *Tx) Delete(key string) error {
 // returns ErrLost. The database checks this atomically with the commit, so it also stops a holder
 // that lost the lock during a process pause.
 func (tx *Tx) Fenced(g *Grant) {
-	tx.others = append(tx.others, Step{Kind: Hold, Key: g.names[0], Seen: g.fence, database: g.database})
+	tx.others = append(tx.others, lowlevel.Step{Kind: lowlevel.Hold, Key: g.names[0], Seen: g.fence, Database: g.database})
 }
 
 // Ack acknowledges m atomically with the commit, so the result of processing a message is stored
@@ -176,22 +142,11 @@ func (tx *Tx) SendAfter(mailbox string, body []byte, delay time.Duration) error 
 
 // send adds its step even if the name is invalid, so that the other changes are not committed without it.
 func (tx *Tx) send(op, mailbox string, body []byte, delay time.Duration) error {
-	tx.sends = append(tx.sends, Step{Kind: Enqueue, Key: mailbox, Value: bytes.Clone(body), Delay: delay})
+	tx.sends = append(tx.sends, lowlevel.Step{Kind: lowlevel.Enqueue, Key: mailbox, Value: bytes.Clone(body), Delay: delay})
 	if err := checkNames([]string{mailbox}); err != nil {
 		return &OpError{op, mailbox, err}
 	}
 	return nil
-}
-
-// checkSends says why t cannot commit the sends of tx or, if name is not empty, prepare them.
-func (tx *Tx) checkSends(t Transactor, name string) error {
-	switch {
-	case len(tx.sends) == 0:
-		return nil
-	case name != "":
-		return errPreparedSend
-	}
-	return checkJobs(t)
 }
 
 // entry returns the entry of a key that Update has read.
@@ -210,7 +165,7 @@ func (tx *Tx) look(op, key string) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.step.Kind == Expect {
+	if e.step.Kind == lowlevel.Expect {
 		if e.noToken {
 			return nil, &OpError{op, key, errNoToken}
 		}
@@ -225,10 +180,10 @@ func (tx *Tx) look(op, key string) (*entry, error) {
 // guardAll makes the transaction depend on all of its keys.
 func (tx *Tx) guardAll() error {
 	for _, e := range tx.entries {
-		if e.step.Kind == Expect && e.noToken {
+		if e.step.Kind == lowlevel.Expect && e.noToken {
 			return errNoToken
 		}
-		e.step.Guarded = e.step.Guarded || e.step.Kind == Expect
+		e.step.Guarded = e.step.Guarded || e.step.Kind == lowlevel.Expect
 	}
 	return nil
 }
@@ -236,13 +191,13 @@ func (tx *Tx) guardAll() error {
 // steps returns what is to be committed: nothing if nothing was changed, unless always. Locks
 // and messages come first: that they are lost is more than that an item has changed. Sends come
 // last, because a full mailbox matters only if all conditions hold.
-func (tx *Tx) steps(always bool) []Step {
+func (tx *Tx) steps(always bool) []lowlevel.Step {
 	steps := tx.others
 	changes := always || len(steps) > 0 || len(tx.sends) > 0
 	for _, e := range tx.entries {
-		if e.step.Guarded || e.step.Kind != Expect {
+		if e.step.Guarded || e.step.Kind != lowlevel.Expect {
 			steps = append(steps, e.step)
-			changes = changes || e.step.Kind != Expect
+			changes = changes || e.step.Kind != lowlevel.Expect
 		}
 	}
 	if !changes {

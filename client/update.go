@@ -24,26 +24,15 @@ func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) erro
 	return Transact(ctx, network{cl}, "", keys, f)
 }
 
-// A Transactor is the database, remote or embedded, on which [Transact] runs. Its errors are not
-// wrapped in an OpError.
-type Transactor interface {
-	// ReadAll returns a consistent snapshot of keys, and omits the missing ones. A placeholder of
-	// Fetch is returned with flags that mark it, so that the commit can depend on its token.
-	ReadAll(ctx context.Context, keys []string) (map[string]Item, error)
-
-	// Commit applies all steps atomically. If a step's condition does not hold, it applies none and
-	// returns ErrAborted. If name is not empty, it only prepares the steps under that name.
-	Commit(ctx context.Context, name string, steps []Step) error
-}
-
 // The bounds of the pauses between attempts to commit.
 const (
 	firstRetry = time.Millisecond
 	maxRetry   = 50 * time.Millisecond
 )
 
-// Transact implements Update on t or, if name is not empty, Prepare.
-func Transact(ctx context.Context, t Transactor, name string, keys []string, f func(tx *Tx) error) error {
+// Transact implements Update on t or, if name is not empty, Prepare. It is exported only for package weensydb, which
+// cannot make a Tx by itself. Applications use [Client.Update] and [Client.Prepare].
+func Transact(ctx context.Context, t Coordinator, name string, keys []string, f func(tx *Tx) error) error {
 	fail := func(err error) error { return &OpError{"Update", strings.Join(keys, " "), err} }
 	if name != "" {
 		fail = func(err error) error { return &OpError{"Prepare", name, err} }
@@ -58,10 +47,10 @@ func Transact(ctx context.Context, t Transactor, name string, keys []string, f f
 		if err := f(tx); err != nil {
 			return err
 		}
-		if err := tx.checkSends(t, name); err != nil {
-			return fail(err)
-		}
 		if name != "" {
+			if len(tx.sends) > 0 {
+				return fail(errPreparedSend)
+			}
 			if err := tx.guardAll(); err != nil {
 				return fail(err)
 			}

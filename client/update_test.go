@@ -11,11 +11,14 @@ import (
 	"testing"
 
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 )
 
-// memory is a Transactor of a plain map.
+// memory is a Coordinator of a plain map.
 type memory struct {
+	client.Coordinator
+
 	mu       sync.Mutex // guards the rest
 	items    map[string]client.Item
 	token    uint64
@@ -29,7 +32,7 @@ func (m *memory) ReadAll(_ context.Context, keys []string) (map[string]client.It
 	return maps.Clone(m.items), nil
 }
 
-func (m *memory) Commit(_ context.Context, _ string, steps []client.Step) error {
+func (m *memory) Commit(_ context.Context, _ string, steps []lowlevel.Step) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.commits++
@@ -41,10 +44,10 @@ func (m *memory) Commit(_ context.Context, _ string, steps []client.Step) error 
 	}
 	for _, s := range steps {
 		switch s.Kind {
-		case client.Put:
+		case lowlevel.Put:
 			m.token++
 			m.items[s.Key] = client.Item{Key: s.Key, Value: s.Value, Flags: s.Flags, CAS: m.token}
-		case client.Remove:
+		case lowlevel.Remove:
 			delete(m.items, s.Key)
 		}
 	}
@@ -176,7 +179,7 @@ func TestUpdateRepeats(t *testing.T) {
 	} {
 		db := &memory{items: map[string]client.Item{}}
 		set := func() {
-			must(t, db.Commit(t.Context(), "", []client.Step{{Kind: client.Put, Key: "a"}}))
+			must(t, db.Commit(t.Context(), "", []lowlevel.Step{{Kind: lowlevel.Put, Key: "a"}}))
 		}
 		set()
 		calls := 0
@@ -207,7 +210,7 @@ func TestUpdateEnds(t *testing.T) {
 	calls := 0
 	err = db.Update(ctx, []string{"a", "b"}, func(tx *client.Tx) error {
 		tx.Get("a")
-		must(t, db.Commit(ctx, "", []client.Step{{Kind: client.Put, Key: "a"}}))
+		must(t, db.Commit(ctx, "", []lowlevel.Step{{Kind: lowlevel.Put, Key: "a"}}))
 		if calls++; calls == 3 {
 			cancel()
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -41,10 +42,7 @@ func (cl *Client) Position(ctx context.Context) (uint64, error) {
 // ErrClosed, the context's error, or an error for an invalid reply.
 func (cl *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watcher{client: cl, prefix: prefix, yield: yield}
-		for _, option := range options {
-			option(&w.WatchSettings)
-		}
+		w := watcher{WatchSettings: lowlevel.Apply(options), client: cl, prefix: prefix, yield: yield}
 		if w.Resume && w.Identity == "" {
 			w.Identity = cl.origins.of(w.After)
 		}
@@ -64,7 +62,7 @@ var watchSilence = 15 * time.Second
 
 // A watcher is one run of Watch. Once it has started, After is the position of the last Event.
 type watcher struct {
-	WatchSettings
+	lowlevel.WatchSettings
 	client  *Client
 	prefix  string
 	yield   func(Event, error) bool

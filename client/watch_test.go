@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
 	"weensydb/internal/testutil/dbtest"
@@ -161,12 +162,12 @@ func TestWatchResumeCatches(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
-		flaw func(*client.WatchSettings)
+		flaw func(*lowlevel.WatchSettings)
 		want string
 	}{
-		{"repeats the last event", func(s *client.WatchSettings) { s.After-- }, "a=first; a=first; b=second c=third; -a"},
-		{"skips the incomplete event", func(s *client.WatchSettings) { s.After++ }, "a=first; -a"},
-		{"starts again from now", func(s *client.WatchSettings) { s.Resume = false }, "a=first"},
+		{"repeats the last event", func(s *lowlevel.WatchSettings) { s.After-- }, "a=first; a=first; b=second c=third; -a"},
+		{"skips the incomplete event", func(s *lowlevel.WatchSettings) { s.After++ }, "a=first; -a"},
+		{"starts again from now", func(s *lowlevel.WatchSettings) { s.Resume = false }, "a=first"},
 	} {
 		if got := watchAcrossABreak(t, "PUT c", c.flaw); got == unbroken || got != c.want {
 			t.Errorf("a client that %s: got %q", c.name, got)
@@ -178,7 +179,7 @@ func TestWatchResumeCatches(t *testing.T) {
 const unbroken = "a=first; b=second c=third; -a"
 
 // watchAcrossABreak returns the events of a watch whose connection breaks at a line. flaw may be nil.
-func watchAcrossABreak(t *testing.T, line string, flaw func(*client.WatchSettings)) string {
+func watchAcrossABreak(t *testing.T, line string, flaw func(*lowlevel.WatchSettings)) string {
 	db, resumed := openServer(t), make(chan struct{})
 	var starts atomic.Int32
 	sever := atFirst(line, func(string) fate { return severed })

@@ -12,6 +12,7 @@ import (
 
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/hook"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -24,8 +25,8 @@ func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, option
 			return &OpError{"SetMulti", key, err}
 		}
 	}
-	p := NewProperties(options)
-	how := p.store(wire.Store{}, time.Now())
+	p := lowlevel.Apply(options)
+	how := withProperties(wire.Store{}, &p, time.Now())
 	w := multiWrite{cl, "SetMulti", wire.ReplyMetaHeader, how.Exptime, func(dst []byte, key string) []byte {
 		return protocol.AppendStore(dst, key, values[key], how)
 	}}

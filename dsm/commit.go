@@ -13,6 +13,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/lowlevel"
 )
 
 const (
@@ -116,7 +117,7 @@ func (r *Region) commit(ctx context.Context, read snapshot, writes map[int][]byt
 
 // steps returns a transaction that succeeds only if no page that was read has changed. If there are
 // too many for a condition each, it requires that the whole region is still at the given version.
-func (r *Region) steps(id string, at stamp, read map[int]*page, writes map[int][]byte) (steps []client.Step, wholeRegion bool) {
+func (r *Region) steps(id string, at stamp, read map[int]*page, writes map[int][]byte) (steps []lowlevel.Step, wholeRegion bool) {
 	commands := 2
 	for n, p := range read {
 		if commands++; writes[n] == nil && p.token == 0 {
@@ -124,18 +125,18 @@ func (r *Region) steps(id string, at stamp, read map[int]*page, writes map[int][
 		}
 	}
 	wholeRegion = commands > maxCommands
-	steps = []client.Step{
-		{Kind: client.Expect, Key: r.headerKey(), Guarded: true, Seen: at.headerToken},
-		{Kind: client.Put, Key: r.versionKey(), Value: []byte(id)},
+	steps = []lowlevel.Step{
+		{Kind: lowlevel.Expect, Key: r.headerKey(), Guarded: true, Seen: at.headerToken},
+		{Kind: lowlevel.Put, Key: r.versionKey(), Value: []byte(id)},
 	}
 	if wholeRegion {
 		steps[1].Guarded, steps[1].Seen = true, at.version
 	}
 	for _, n := range slices.Sorted(maps.Keys(read)) {
-		step := client.Step{Kind: client.Expect, Key: r.pageKey(n), Guarded: true, Seen: read[n].token}
+		step := lowlevel.Step{Kind: lowlevel.Expect, Key: r.pageKey(n), Guarded: true, Seen: read[n].token}
 		if data := writes[n]; data != nil {
-			step.Kind, step.Value = client.Put, bytes.Clone(data) // a canceled call may outlive the window
-			step.Token = rand.Uint64() | 1                        // the home's next token may equal an imported one
+			step.Kind, step.Value = lowlevel.Put, bytes.Clone(data) // a canceled call may outlive the window
+			step.Token = rand.Uint64() | 1                          // the home's next token may equal an imported one
 		} else if wholeRegion {
 			continue
 		}
@@ -177,7 +178,7 @@ func (c *cache) awaitUpdate(ctx context.Context, id string, epoch uint64) error 
 
 // commitSteps commits a transaction that makes one of its own conditions false, so it can be sent
 // again when its reply is lost. earlier reports that an earlier transmission may have succeeded.
-func commitSteps(ctx context.Context, home client.Transactor, steps []client.Step) (earlier bool, err error) {
+func commitSteps(ctx context.Context, home client.Coordinator, steps []lowlevel.Step) (earlier bool, err error) {
 	for resends := 0; ; resends++ {
 		err = home.Commit(ctx, "", steps)
 		if !errors.Is(err, client.ErrUnknownOutcome) || resends == maxResends || ctx.Err() != nil {

@@ -12,6 +12,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 )
 
@@ -20,15 +21,15 @@ const far = 32 * PageSize
 
 // race runs an update of a Region, and lets another commit just before its first transaction
 // reaches the home. It returns the first bytes of both pages afterwards, and the transactions sent.
-func race(t *testing.T, size int, mutate func([]client.Step) []client.Step, ours, theirs func([]byte) error) (result [2]byte, sent int) {
+func race(t *testing.T, size int, mutate func([]lowlevel.Step) []lowlevel.Step, ours, theirs func([]byte) error) (result [2]byte, sent int) {
 	db := openDB(t, weensydb.Config{})
 	must(t, Create(t.Context(), db, name, size))
 	return raceOn(t, db, mutate, ours, theirs)
 }
 
-func raceOn(t *testing.T, db DB, mutate func([]client.Step) []client.Step, ours, theirs func([]byte) error) (result [2]byte, sent int) {
+func raceOn(t *testing.T, db DB, mutate func([]lowlevel.Step) []lowlevel.Step, ours, theirs func([]byte) error) (result [2]byte, sent int) {
 	other := attach(t, db, ReadWrite)
-	r := attach(t, &spy{DB: db, commit: func(steps []client.Step, send func([]client.Step) error) error {
+	r := attach(t, &spy{DB: db, commit: func(steps []lowlevel.Step, send func([]lowlevel.Step) error) error {
 		if sent++; sent == 1 {
 			must(t, other.Update(t.Context(), theirs))
 		}
@@ -38,13 +39,13 @@ func raceOn(t *testing.T, db DB, mutate func([]client.Step) []client.Step, ours,
 	return [2]byte{peek(t, r, 0), peek(t, r, far)}, sent
 }
 
-func unchanged(steps []client.Step) []client.Step { return steps }
+func unchanged(steps []lowlevel.Step) []lowlevel.Step { return steps }
 
 // unguarded returns a mutant of the commit that drops the conditions of some steps.
-func unguarded(which func(i int, s client.Step) bool) func([]client.Step) []client.Step {
-	return func(steps []client.Step) (mutant []client.Step) {
+func unguarded(which func(i int, s lowlevel.Step) bool) func([]lowlevel.Step) []lowlevel.Step {
+	return func(steps []lowlevel.Step) (mutant []lowlevel.Step) {
 		for i, s := range steps {
-			if s.Guarded = s.Guarded && !which(i, s); s.Guarded || s.Kind != client.Expect {
+			if s.Guarded = s.Guarded && !which(i, s); s.Guarded || s.Kind != lowlevel.Expect {
 				mutant = append(mutant, s)
 			}
 		}
@@ -59,19 +60,19 @@ var anomalies = map[string]struct {
 	size         int
 	ours, theirs func([]byte) error
 	want         [2]byte
-	mutant       func([]client.Step) []client.Step
+	mutant       func([]lowlevel.Step) []lowlevel.Step
 }{
 	"lost update": {
 		2 * far, increment(0), increment(0), [2]byte{2, 0},
-		unguarded(func(_ int, s client.Step) bool { return s.Kind == client.Put }),
+		unguarded(func(_ int, s lowlevel.Step) bool { return s.Kind == lowlevel.Put }),
 	},
 	"write skew": {
 		2 * far, func(mem []byte) error { mem[0] = mem[far] + 1; return nil }, func(mem []byte) error { mem[far] = mem[0] + 1; return nil }, [2]byte{2, 1},
-		unguarded(func(_ int, s client.Step) bool { return s.Kind == client.Expect }),
+		unguarded(func(_ int, s lowlevel.Step) bool { return s.Kind == lowlevel.Expect }),
 	},
 	"more pages read than a transaction holds": {
 		600 * PageSize, func(mem []byte) error { mem[0] = slices.Max(mem) + 1; return nil }, increment(far), [2]byte{2, 1},
-		unguarded(func(i int, _ client.Step) bool { return i == 1 }),
+		unguarded(func(i int, _ lowlevel.Step) bool { return i == 1 }),
 	},
 }
 
@@ -104,10 +105,10 @@ func TestImportedTokensAreNotReused(t *testing.T) {
 		l := layout{name, "ID", a.size}
 		position, err := db.Position(ctx)
 		must(t, err)
-		imported := func(key string, value []byte) client.Step {
-			return client.Step{Kind: client.Put, Key: key, Value: value, Token: position + 2}
+		imported := func(key string, value []byte) lowlevel.Step {
+			return lowlevel.Step{Kind: lowlevel.Put, Key: key, Value: value, Token: position + 2}
 		}
-		must(t, db.Coordinator().Commit(ctx, "", []client.Step{
+		must(t, db.Coordinator().Commit(ctx, "", []lowlevel.Step{
 			imported(l.headerKey(), []byte(l.header())), imported(l.versionKey(), []byte("V")),
 			imported(l.pageKey(0), zeroPage.data), imported(l.pageKey(far/PageSize), zeroPage.data),
 		}))
@@ -173,7 +174,7 @@ func TestLostReplies(t *testing.T) {
 			db, ctx := openDB(t, weensydb.Config{}), t.Context()
 			var other *Region
 			lose := false
-			lossy := &spy{DB: db, commit: func(steps []client.Step, send func([]client.Step) error) error {
+			lossy := &spy{DB: db, commit: func(steps []lowlevel.Step, send func([]lowlevel.Step) error) error {
 				if !lose {
 					return send(steps)
 				}
@@ -207,7 +208,7 @@ func TestUnknownOutcome(t *testing.T) {
 	var once sync.Once
 	r := attach(t, &spy{
 		DB: db,
-		commit: func(steps []client.Step, send func([]client.Step) error) error {
+		commit: func(steps []lowlevel.Step, send func([]lowlevel.Step) error) error {
 			err := send(steps)
 			once.Do(func() { err = errLostReply })
 			return err

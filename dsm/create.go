@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 )
 
 // Create creates a region of size zero bytes, up to MaxSize. A page takes memory at the home only
@@ -27,9 +28,9 @@ func create(ctx context.Context, db DB, l layout) error {
 	if _, err := db.Position(ctx); err != nil { // a cache would store a region that nobody can attach
 		return err
 	}
-	earlier, err := commitSteps(ctx, db.Coordinator(), []client.Step{
-		{Kind: client.Put, Key: l.headerKey(), Value: []byte(l.header()), Guarded: true},
-		{Kind: client.Put, Key: l.versionKey(), Value: []byte(l.id)},
+	earlier, err := commitSteps(ctx, db.Coordinator(), []lowlevel.Step{
+		{Kind: lowlevel.Put, Key: l.headerKey(), Value: []byte(l.header()), Guarded: true},
+		{Kind: lowlevel.Put, Key: l.versionKey(), Value: []byte(l.id)},
 	})
 	if !isConflict(err) {
 		return err
@@ -81,7 +82,7 @@ func removeHeader(ctx context.Context, db DB, name string) error {
 	if err != nil {
 		return err
 	}
-	earlier, err := commitSteps(ctx, db.Coordinator(), []client.Step{{Kind: client.Remove, Key: l.headerKey(), Guarded: true, Seen: token}})
+	earlier, err := commitSteps(ctx, db.Coordinator(), []lowlevel.Step{{Kind: lowlevel.Remove, Key: l.headerKey(), Guarded: true, Seen: token}})
 	switch {
 	case !isConflict(err):
 		return err
@@ -93,20 +94,20 @@ func removeHeader(ctx context.Context, db DB, name string) error {
 
 // deletePages deletes the keys of the removed regions of a name.
 func deletePages(ctx context.Context, db DB, name string) error {
-	var steps []client.Step
+	var steps []lowlevel.Step
 	l := layout{name: name}
 	for item, err := range db.All(ctx, l.prefix()) {
 		if err != nil {
 			return err
 		}
 		if item.Key != l.headerKey() {
-			steps = append(steps, client.Step{Kind: client.Remove, Key: item.Key, Guarded: true, Seen: item.CAS})
+			steps = append(steps, lowlevel.Step{Kind: lowlevel.Remove, Key: item.Key, Guarded: true, Seen: item.CAS})
 		}
 	}
 	// The name may be in use again. A region that is not current after the listing never will be.
 	switch current, _, err := readHeader(ctx, db, name); err {
 	case nil:
-		steps = slices.DeleteFunc(steps, func(s client.Step) bool { return strings.HasPrefix(s.Key, current.dataPrefix()) })
+		steps = slices.DeleteFunc(steps, func(s lowlevel.Step) bool { return strings.HasPrefix(s.Key, current.dataPrefix()) })
 	case errNoRegion:
 	default:
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
@@ -91,7 +92,7 @@ type spy struct {
 	DB
 	requests, keysRead atomic.Int64
 
-	commit    func(steps []client.Step, send func([]client.Step) error) error
+	commit    func(steps []lowlevel.Step, send func([]lowlevel.Step) error) error
 	broadcast func(ctx context.Context, event client.Event, deliver func(client.Event)) error
 }
 
@@ -108,9 +109,9 @@ func (s spyTransactor) ReadAll(ctx context.Context, keys []string) (map[string]c
 	return s.Coordinator.ReadAll(ctx, keys)
 }
 
-func (s spyTransactor) Commit(ctx context.Context, name string, steps []client.Step) error {
+func (s spyTransactor) Commit(ctx context.Context, name string, steps []lowlevel.Step) error {
 	s.spy.requests.Add(1)
-	send := func(steps []client.Step) error { return s.Coordinator.Commit(ctx, name, steps) }
+	send := func(steps []lowlevel.Step) error { return s.Coordinator.Commit(ctx, name, steps) }
 	if s.spy.commit == nil {
 		return send(steps)
 	}

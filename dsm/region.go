@@ -24,7 +24,7 @@ type DB interface {
 type Region struct {
 	layout
 	access Access
-	home   client.Transactor
+	home   client.Coordinator
 	cache  *cache
 	unit   int // how many pages a page of this machine holds
 

@@ -15,6 +15,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 )
@@ -425,7 +426,7 @@ func TestStoredFormat(t *testing.T) {
 		for key, value := range map[string]string{
 			"dsm/region/header": "weensydb-dsm 1 400000 ID", "dsm/region/ID/version": "V", "dsm/region/ID/17": strings.Repeat("x", 4096),
 		} {
-			must(t, db.Coordinator().Commit(t.Context(), "", []client.Step{{Kind: client.Put, Key: key, Value: []byte(value), Token: 1 << 40}}))
+			must(t, db.Coordinator().Commit(t.Context(), "", []lowlevel.Step{{Kind: lowlevel.Put, Key: key, Value: []byte(value), Token: 1 << 40}}))
 		}
 		r, other := attach(t, db, ReadWrite), attach(t, db, ReadOnly)
 		if r.Size() != 400000 || peek(t, other, 17*4096-1) != 0 || peek(t, other, 17*4096) != 'x' {

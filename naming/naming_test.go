@@ -11,6 +11,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/clustertest"
@@ -102,9 +103,9 @@ type cutCoordinator struct {
 	cut *atomic.Bool
 }
 
-func (c cutCoordinator) Coordinate(ctx, patience context.Context, r *wire.Coordination) (client.Answer, error) {
+func (c cutCoordinator) Coordinate(ctx, patience context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	if c.cut.Load() {
-		return client.Answer{}, errors.New("partitioned")
+		return lowlevel.Answer{}, errors.New("partitioned")
 	}
 	return c.Coordinator.Coordinate(ctx, patience, r)
 }

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/client"
 	"weensydb/internal/base/chans"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/registry"
 	"weensydb/internal/wire"
 )
@@ -32,7 +32,7 @@ type Registration struct {
 // writer adapts a DB to registry.Writer.
 type writer struct{ DB }
 
-func (w writer) Coordinate(ctx, patience context.Context, r *wire.Coordination) (client.Answer, error) {
+func (w writer) Coordinate(ctx, patience context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	return w.Coordinator().Coordinate(ctx, patience, r)
 }
 

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
@@ -33,7 +34,7 @@ type Reader interface {
 // Writer is the part of a database that registers endpoints.
 type Writer interface {
 	Locks(ctx context.Context, prefix string) ([]client.HeldLock, error)
-	Coordinate(ctx, patience context.Context, r *wire.Coordination) (client.Answer, error)
+	Coordinate(ctx, patience context.Context, r *wire.Coordination) (lowlevel.Answer, error)
 	Set(ctx context.Context, key string, value []byte, options ...client.Option) error
 	Delete(ctx context.Context, key string) error
 }

@@ -9,6 +9,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/watch"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/registry"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
@@ -110,13 +111,13 @@ func (n *nameStore) Watch(ctx context.Context, prefix string, _ ...client.WatchO
 	}
 }
 
-func (n *nameStore) Coordinate(_, _ context.Context, r *wire.Coordination) (client.Answer, error) {
+func (n *nameStore) Coordinate(_, _ context.Context, r *wire.Coordination) (lowlevel.Answer, error) {
 	d, err := n.coordinate(backend.LockRequest(r), nil)
-	return client.Answer{Number: d.Number}, n.written(err)
+	return lowlevel.Answer{Number: d.Number}, n.written(err)
 }
 
 func (n *nameStore) Set(_ context.Context, key string, value []byte, options ...client.Option) error {
-	expiry := n.host.Now() + client.NewProperties(options).TTL.Milliseconds()
+	expiry := n.host.Now() + lowlevel.Apply(options).TTL.Milliseconds()
 	_, err := n.executeItem(store.Request{Op: store.Set, Key: []byte(key), Value: value, Expiry: expiry}, nil)
 	return n.written(err)
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // Fetch returns the value that is cached under key. If there is none, one caller runs load and caches
@@ -76,5 +76,5 @@ func recacheReply(res *store.Result) recache.Result {
 
 // isPlaceholder reports whether an item only stands for a load in progress.
 func isPlaceholder(value []byte, it *store.Item) bool {
-	return storeop.IsPlaceholder(it.Flags, len(value), it.Won, it.Stale)
+	return placeholder.Is(it.Flags, len(value), it.Won, it.Stale)
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/recache"
-	"weensydb/internal/storage/storeop"
 )
 
 const (
@@ -69,7 +69,7 @@ func (f *fetcher) store(ctx context.Context, c claim, item Item) (ended bool, er
 // release lets the next caller load.
 func (f *fetcher) release(ctx context.Context, c claim) error {
 	switch {
-	case c.IsPlaceholder() && c.Flags == storeop.UnreadFlags: // the server has recorded no claim
+	case c.IsPlaceholder() && c.Flags == placeholder.UnreadFlags: // the server has recorded no claim
 		return nil
 	case c.IsPlaceholder():
 		return c.send(ctx, remove)

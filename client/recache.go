@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/base/unixtime"
 	"weensydb/internal/clients/recache"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -92,5 +92,5 @@ func isPlaceholder(r *wire.Reply) bool {
 	if len(r.Data) == 0 {
 		marks = marksOf(r)
 	}
-	return storeop.IsPlaceholder(r.Flags, len(r.Data), marks.Won || marks.Lost, marks.Stale)
+	return placeholder.Is(r.Flags, len(r.Data), marks.Won || marks.Lost, marks.Stale)
 }

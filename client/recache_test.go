@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/clients/recache"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/testutil"
 )
 
@@ -67,7 +67,7 @@ func TestFailedLoadKeepsUnreadValue(t *testing.T) {
 			t.Errorf("the client has sent %q", line)
 			return "HD\r\n"
 		}
-		return fmt.Sprintf("VA 0 f%d c7 t11 W\r\n\r\n", storeop.UnreadFlags)
+		return fmt.Sprintf("VA 0 f%d c7 t11 W\r\n\r\n", placeholder.UnreadFlags)
 	})))
 	_, err := Fetch(t.Context(), cl, "k", 0, func(context.Context) (string, error) { return "", errors.ErrUnsupported })
 	if !errors.Is(err, errors.ErrUnsupported) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/clients/lowlevel"
-	"weensydb/internal/storage/storeop"
 )
 
 // A Tx is the transaction that Update and Prepare pass to their function. Its methods do no I/O:
@@ -44,7 +44,7 @@ func newTx(keys []string, items map[string]Item) *Tx {
 		}
 		item, here := items[key]
 		e := &entry{step: lowlevel.Step{Key: key, Seen: item.CAS}, item: item, here: here, noToken: here && item.CAS == 0}
-		if here && storeop.IsPlaceholder(item.Flags, len(item.Value), false, false) {
+		if here && placeholder.Is(item.Flags, len(item.Value), false, false) {
 			e.item, e.here, e.placeholder = Item{}, false, true
 		}
 		tx.entries = append(tx.entries, e)

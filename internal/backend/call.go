@@ -6,7 +6,6 @@ import (
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/admission/order"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A Wait is what a blocked goroutine waits for.
@@ -143,7 +142,7 @@ func (c *Call) refused(b Backend) bool {
 	if c.Gate == nil || !Overloaded(b, c.Gate, req) {
 		return false
 	}
-	return !Writes(req) || storeop.Of(req.Op).Stores || RequestBytes(req) >= MinRefused
+	return !Writes(req) || req.Op.Properties().Stores || RequestBytes(req) >= MinRefused
 }
 
 // attempt is Backend.Execute in the order of the node's writes.

@@ -7,7 +7,6 @@ import (
 	"weensydb/internal/base/binread"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A Codec encodes or decodes the messages between a router and a leader. Each method appends its
@@ -147,7 +146,7 @@ func (c *Codec) Request(r *store.Request) {
 // isStep reports whether a transaction may contain r.
 func isStep(r *store.Request) bool {
 	if r.Op != store.Coordinate {
-		return storeop.Of(r.Op).OnItems()
+		return r.Op.OnItems()
 	}
 	allowed := r.Lock.Op == lock.Fence || r.Lock.Op == lock.Ack || r.Lock.Op.Sends()
 	return allowed && len(r.Lock.Names) == 1
@@ -181,7 +180,7 @@ func (c *Codec) single(r *store.Request) {
 		Number(c, &r.RecacheAt)
 	}
 	switch {
-	case !storeop.Of(r.Op).Defined(), max(len(r.Key), len(r.Key2)) > store.MaxKeyLen:
+	case !r.Op.Defined(), max(len(r.Key), len(r.Key2)) > store.MaxKeyLen:
 		c.Bad = true
 	case r.Op != store.Coordinate:
 	case optional(c, &r.Lock):

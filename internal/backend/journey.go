@@ -8,7 +8,6 @@ import (
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/admission/order"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A Journey is what a front end tells a Router about the request of a Ticket.
@@ -42,8 +41,7 @@ func Writes(req *store.Request) bool {
 	case store.Transact:
 		return slices.ContainsFunc(req.Tx.Requests, func(step store.Request) bool { return Writes(&step) })
 	}
-	p := storeop.Of(req.Op)
-	return p.OnItems() && !p.ReadOnly || req.Op == store.Flush
+	return req.Op.OnItems() && !req.Op.Properties().ReadOnly || req.Op == store.Flush
 }
 
 // AppendKeys appends the keys that req writes, for order.Queue.Enter. A flush has none.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/testutil"
 )
 
@@ -188,7 +188,7 @@ func TestStalledSSDRemovesNothing(t *testing.T) {
 	} {
 		step.req.Key = key
 		got := c.do(step.req)
-		if got.Status != step.want || got.Status == store.OK && (!got.WonNow || got.Item.CAS != before.CAS || got.Item.Flags != storeop.UnreadFlags) {
+		if got.Status != step.want || got.Status == store.OK && (!got.WonNow || got.Item.CAS != before.CAS || got.Item.Flags != placeholder.UnreadFlags) {
 			t.Errorf("step %d: %+v, want status %d", i, got, step.want)
 		}
 		if after := c.do(store.Request{Op: store.Peek, Key: key}).Item; after != before {

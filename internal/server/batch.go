@@ -10,7 +10,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -225,7 +224,7 @@ func (tx *transaction) replyAborted(s *Session, status store.Status) {
 	}
 	s.out.buf = appendAborted(s.out.buf, failed)
 	step := backend.Step(&s.op)
-	hasOwnReply := status != store.NoMemory && s.status().Stage == backend.Executed && !storeop.Of(step.Op).ReadOnly
+	hasOwnReply := status != store.NoMemory && s.status().Stage == backend.Executed && !step.Op.Properties().ReadOnly
 	if !hasOwnReply {
 		s.op = *step
 		s.fail()

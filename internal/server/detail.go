@@ -7,7 +7,6 @@ import (
 
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 const (
@@ -40,7 +39,7 @@ func (d *detail) add(req *store.Request, status store.Status) {
 		if status == store.OK {
 			n.hits = 1
 		}
-	case storeop.Of(req.Op).Stores:
+	case req.Op.Properties().Stores:
 		n.sets = 1
 	case req.Op == store.Delete:
 		n.deletes = 1

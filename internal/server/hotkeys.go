@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weensydb/internal/backend/counters"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -39,7 +38,7 @@ func (m *meter) recordKey(s *Session) {
 	if !detailed {
 		m.skip = nextSample()
 	}
-	if !storeop.Of(s.op.Op).OnItems() || s.req.Op == wire.Error { // not a request for an item
+	if !s.op.Op.OnItems() || s.req.Op == wire.Error { // not a request for an item
 		return
 	}
 	if detailed {

@@ -6,7 +6,6 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -68,7 +67,7 @@ func isKeyedGet(p wire.Packet) bool {
 func (s *Session) endsInOutage() bool {
 	switch s.res.Status {
 	case backend.Unavailable, store.Elsewhere:
-		onItems := storeop.Of(s.op.Op).OnItems() || s.op.Op == store.Flush
+		onItems := s.op.Op.OnItems() || s.op.Op == store.Flush
 		quietSend := s.req.Op == wire.Send && s.req.NoReply
 		ofMemcached := (onItems || quietSend) && s.tx == nil
 		// Its client expects errors, and may be the import of a release that omits nowait.

@@ -3,7 +3,6 @@ package server
 import (
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -222,7 +221,7 @@ func (s *Session) reply() (again bool) {
 // hasAnswer reports whether a result that is not a success can be encoded as the reply of its command.
 // For a read, that is only a miss: its reply has no other way to say that there is no value.
 func (s *Session) hasAnswer() bool {
-	if storeop.Of(s.op.Op).ReadOnly {
+	if s.op.Op.Properties().ReadOnly {
 		return s.res.Status == store.NotFound
 	}
 	return s.status().Stage == backend.Executed

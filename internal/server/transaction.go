@@ -6,7 +6,6 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -116,7 +115,7 @@ func (tx *transaction) add(s *Session, sent []byte) (answered bool) {
 	keys := consumeKeys(&s.req)
 	size := len(sent)
 	if s.req.Op == wire.Send {
-		size = min(size, storeop.MaxSendBytes)
+		size = min(size, store.MaxSendBytes)
 	}
 	reason := tx.check(&s.req, keys, size)
 	if reason == "" && tx.failed == 0 {

@@ -5,7 +5,6 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -36,7 +35,7 @@ var windows = sync.Pool{New: func() any { return new(window) }}
 // windowed reports whether requests of a kind can share a window.
 func windowed(op wire.Op) bool {
 	o := &backend.Operations[op]
-	return o.InTx && storeop.Of(o.Store).OnOneItem() && o.Store != store.Peek
+	return o.InTx && o.Store.OnOneItem() && o.Store != store.Peek
 }
 
 // newWindow returns a window that has the op of a session or a scout.

@@ -20,8 +20,8 @@ var multiplyPatch = []struct{ file, anchor, insertion string }{
 	{"internal/wire/classic.go", `case "incr":`, `case "mul": p.classicArith(rest, r, Multiply);`},
 	{"internal/backend/operation.go", "wire.Incr:", `wire.Multiply: item(OneKey, readWrite, store.Multiply, "MULTIPLIED"),`},
 	{"internal/server/plan.go", "case wire.Incr, wire.Decr:", "case wire.Multiply: op.Delta = r.Delta;"},
-	{"internal/storage/store/op.go", "\n)\n", "\nMultiply Op = 100"},
-	{"internal/storage/storeop/storeop.go", "}\n\n// Of returns", `100: {Name: "Multiply", Scope: OneItem, Arithmetic: true},`},
+	{"internal/storage/store/op.go", "\n)\n\n// A Scope", "\nMultiply Op = 100"},
+	{"internal/storage/store/op.go", "}\n\n// Properties returns", `Multiply: {Scope: ScopeOneItem, Arithmetic: true},`},
 	{"internal/storage/store/decide.go", "case Incr, Decr:", `case Multiply:
 		if cur == nil {
 			res.Status = NotFound

@@ -3,9 +3,9 @@ package watch
 import (
 	"unsafe"
 
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/storage/recordkind"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A selector is a key or a prefix.
@@ -18,7 +18,7 @@ type selector struct {
 func KindOf(e *store.Effect) (Kind, error) {
 	switch e.Kind {
 	case store.Put, store.Retime:
-		if e.Kind == store.Put && storeop.IsPlaceholder(e.Item.Flags, e.ValueLen(), e.Item.Won, e.Item.Stale) {
+		if e.Kind == store.Put && placeholder.Is(e.Item.Flags, e.ValueLen(), e.Item.Won, e.Item.Stale) {
 			return Delete, nil // the key has no value
 		}
 		return Put, nil

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/base/unixtime"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -134,7 +134,7 @@ func (i *importer) put(it *movedItem, name itemName) error {
 	case expired:
 		i.tally.expire()
 		return nil
-	case i.IfAbsent && it.won && storeop.IsPlaceholder(it.flags, len(it.value), it.won, it.stale):
+	case i.IfAbsent && it.won && placeholder.Is(it.flags, len(it.value), it.won, it.stale):
 		i.tally.count(&i.tally.placeholders) // addSteps omits its mark, which would leave an empty value
 		return nil
 	case !i.weensyDB && !memcachedCanCarry(it.key):

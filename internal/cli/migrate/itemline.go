@@ -13,11 +13,11 @@ import (
 	"unicode/utf8"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/placeholder"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/recordkind"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 	"weensydb/internal/wire"
 )
 
@@ -68,7 +68,7 @@ func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 			return encoder.Encode(newMessageLine(e.Lock, position))
 		case e.Kind != store.Put:
 			return recordkind.Skip(recordkind.Export, e.Kind)
-		case !w.Inspect && e.Item.Expiry != store.Never && storeop.IsPlaceholder(e.Item.Flags, e.ValueLen(), e.Item.Won, e.Item.Stale):
+		case !w.Inspect && e.Item.Expiry != store.Never && placeholder.Is(e.Item.Flags, e.ValueLen(), e.Item.Won, e.Item.Stale):
 			w.Placeholders.Add(1)
 			return nil
 		}

@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"weensydb/internal/storage/storeop"
+	"weensydb/internal/base/placeholder"
 )
 
 // An Op is the kind of a Step.
@@ -36,11 +36,11 @@ var ErrServerDown = errors.New("the server is down")
 // Flags of items.
 const (
 	EmptyValue  = 1 << 30 // the item is a value whose encoding is empty
-	Placeholder = storeop.PlaceholderFlags
+	Placeholder = placeholder.Flags
 
 	// HighPlaceholder is for wrappers that give the low bits a meaning, such as "compressed". It is the second
 	// choice, because version 0.4.0 does not know it.
-	HighPlaceholder = storeop.HighPlaceholderFlags
+	HighPlaceholder = placeholder.HighFlags
 )
 
 // String returns the name of the operation in errors and hooks.

@@ -9,7 +9,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // fill gives every exported field of v a value of its own, except those named in skip.
@@ -96,7 +95,7 @@ func TestOnlyDefinedOperationsAreDecoded(t *testing.T) {
 		c.Request(&store.Request{Op: op, Tx: new(store.Transaction), Lock: new(store.Coordination)})
 		d := backend.Decoder(c.Data)
 		d.Request(new(store.Request))
-		if d.Bad == storeop.Of(op).Defined() {
+		if d.Bad == op.Defined() {
 			t.Errorf("operation %d: Bad is %t", op, d.Bad)
 		}
 	}

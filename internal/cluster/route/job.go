@@ -7,7 +7,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A job is a window on the leader, from its arrival until its answer is sent.
@@ -261,7 +260,7 @@ func (j *job) executeRest() {
 	mayContinue := j.keepResult()
 	for mayContinue && len(j.in.Data) > 0 && j.count < backend.MaxWindow {
 		j.prefetch()
-		if !j.decode(req.Now) || !storeop.Of(req.Op).OnOneItem() {
+		if !j.decode(req.Now) || !req.Op.OnOneItem() {
 			mayContinue = false
 			break
 		}

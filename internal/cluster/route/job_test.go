@@ -6,7 +6,6 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A countingEngine lets every request succeed.
@@ -28,8 +27,8 @@ func (e *countingEngine) Execute(_ *store.Request, res *store.Result, _ *backend
 // A window that stops early costs only a round trip, so no test of replies would notice.
 func TestWindowContinuesWithSingleItemOperations(t *testing.T) {
 	const added store.Op = 200
-	*storeop.Of(added) = storeop.Properties{Scope: storeop.OneItem}
-	defer func() { *storeop.Of(added) = storeop.Properties{} }()
+	*added.Properties() = store.Properties{Scope: store.ScopeOneItem}
+	defer func() { *added.Properties() = store.Properties{} }()
 
 	for op, want := range map[store.Op]int{store.Touch: 2, added: 2, store.Exchange: 1, store.Flush: 1, added + 1: 1} {
 		window := backend.Codec{Data: appendMessage(nil, windowKind, 1)}

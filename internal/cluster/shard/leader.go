@@ -6,7 +6,6 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // An Engine executes the requests of one shard. Its barriers are rounds.
@@ -89,8 +88,8 @@ func (l *Leader) Execute(req *store.Request, res *store.Result, t *backend.Ticke
 
 // maySpanShards reports whether an operation can involve several shards, and so need the coordinator.
 func maySpanShards(op store.Op) bool {
-	scope := storeop.Of(op).Scope
-	return scope == storeop.TwoItems || scope == storeop.Transaction || scope == storeop.Database
+	scope := op.Properties().Scope
+	return scope == store.ScopeTwoItems || scope == store.ScopeTransaction || scope == store.ScopeDatabase
 }
 
 // A wait is a request that is blocked until a cross-shard transaction (store.BriefPromise) releases its key.

@@ -8,7 +8,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/base/slot"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/storage/storeop"
 )
 
 // A transaction is a request that spans shards, through all of its attempts.
@@ -42,10 +41,10 @@ func (c *Config) smallVote() int { return c.batchBytes() / 8 }
 
 // keysOf returns the keys of a step, which are the same unless it is an exchange. A lock has none.
 func keysOf(r *store.Request) (keys [2][]byte, ok bool) {
-	switch storeop.Of(r.Op).Scope {
-	case storeop.OneItem:
+	switch r.Op.Properties().Scope {
+	case store.ScopeOneItem:
 		return [2][]byte{r.Key, r.Key}, true
-	case storeop.TwoItems:
+	case store.ScopeTwoItems:
 		return [2][]byte{r.Key, r.Key2}, true
 	}
 	return keys, false
@@ -53,11 +52,11 @@ func keysOf(r *store.Request) (keys [2][]byte, ok bool) {
 
 // ownersOf returns the shards of a step's keys, or shard 0 if it has none.
 func (c *Catalog) ownersOf(r *store.Request) (a, b int) {
-	switch storeop.Of(r.Op).Scope {
-	case storeop.OneItem:
+	switch r.Op.Properties().Scope {
+	case store.ScopeOneItem:
 		owner := c.Owner(r.Key)
 		return owner, owner
-	case storeop.TwoItems:
+	case store.ScopeTwoItems:
 		return c.Owner(r.Key), c.Owner(r.Key2)
 	}
 	return 0, 0

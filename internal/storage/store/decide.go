@@ -3,7 +3,7 @@ package store
 import (
 	"strconv"
 
-	"weensydb/internal/storage/storeop"
+	"weensydb/internal/base/placeholder"
 )
 
 // decide computes the result of a request on one key, and its effect if it has
@@ -51,7 +51,7 @@ func (r *Result) keep(key []byte, cur *view) {
 // put makes the effect that gives key a new value. r.Item holds the other
 // fields. Whatever marked the old value is gone with it.
 func (r *Result) put(req *Request, cur *view, value ...piece) {
-	if cur == nil || !storeop.Of(req.Op).Arithmetic {
+	if cur == nil || !req.Op.Properties().Arithmetic {
 		// A counter that counts is the same item; anything else is a new one.
 		r.Item.LastAccess, r.Item.Fetched = r.Now, false
 	}
@@ -128,7 +128,7 @@ func decideStore(cur *view, req *Request, res *Result) {
 	item := Item{Flags: req.Flags, Expiry: req.Expiry}
 	if cur != nil {
 		item.ID = cur.ID
-		if req.KeepTTL && !storeop.IsPlaceholder(cur.Flags, cur.value.len(), cur.Won, cur.Stale) {
+		if req.KeepTTL && !placeholder.Is(cur.Flags, cur.value.len(), cur.Won, cur.Stale) {
 			item.Expiry = cur.Expiry
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"weensydb/internal/base/slot"
-	"weensydb/internal/storage/storeop"
 )
 
 // A Shard is a Table as one part of a larger database. Only a cluster uses it.
@@ -56,10 +55,10 @@ func (a *Access) refuses(req *Request) bool {
 	if a == nil {
 		return false
 	}
-	switch storeop.Of(req.Op).Scope {
-	case storeop.Locks:
+	switch req.Op.Properties().Scope {
+	case ScopeLocks:
 		return !a.Locks
-	case storeop.Database, storeop.Undefined:
+	case ScopeDatabase, ScopeUndefined:
 		return !req.Coordinated
 	}
 	return false

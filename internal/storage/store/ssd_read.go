@@ -1,6 +1,6 @@
 package store
 
-import "weensydb/internal/storage/storeop"
+import "weensydb/internal/base/placeholder"
 
 // A request that needs a value from the SSD ends with SSDRead, and is executed again when the value
 // is in one of the SSD's buffers. It borrows that buffer until Execute returns.
@@ -21,7 +21,7 @@ func (req *Request) readsValue() bool {
 	case Append:
 		return len(req.Value) > 0
 	}
-	return storeop.Of(req.Op).ReadsValue
+	return req.Op.Properties().ReadsValue
 }
 
 // borrow gives v, the resolved stub of key, the bytes of its value. It returns the status of
@@ -58,7 +58,7 @@ func (s *stripe) timeOut(cur *view, req *Request, res *Result) {
 	res.reset(res.Now)
 	if res.Status = NotFound; req.Vivify {
 		res.Status, res.Created, res.WonNow = OK, true, true
-		res.Item = Item{Flags: storeop.UnreadFlags, Expiry: req.VivifyExpiry, ID: cur.ID, CAS: cur.CAS, Won: true, LastAccess: res.Now}
+		res.Item = Item{Flags: placeholder.UnreadFlags, Expiry: req.VivifyExpiry, ID: cur.ID, CAS: cur.CAS, Won: true, LastAccess: res.Now}
 	}
 	s.counters.count(req, res.Status, false)
 }

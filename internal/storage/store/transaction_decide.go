@@ -3,7 +3,6 @@ package store
 import (
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/recordkind"
-	"weensydb/internal/storage/storeop"
 )
 
 // decideAll decides the requests one after the other over the overlay, and returns
@@ -20,7 +19,7 @@ func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 		} else {
 			status = t.decideSpanned(w, tx, i, res)
 		}
-		missed := status == NotFound && storeop.Of(req.Op).ReadOnly
+		missed := status == NotFound && req.Op.Properties().ReadOnly
 		if status != OK && !missed {
 			tx.Failed = i + 1
 			return status
@@ -130,7 +129,7 @@ func (w *work) note(t *Table, c *cell, e *Effect, op Op) bool {
 	switch {
 	case e.parts[0].len() == 0 && e.parts[1].len() > 0:
 		value = e.parts[1]
-	case e.parts[1].len() > 0, storeop.Of(op).Arithmetic: // the next step overwrites Result.digits
+	case e.parts[1].len() > 0, op.Properties().Arithmetic: // the next step overwrites Result.digits
 		e.arena = t.arena
 		at := len(w.bytes)
 		w.bytes = e.AppendValue(w.bytes)

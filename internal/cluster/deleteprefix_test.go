@@ -44,8 +44,7 @@ func (r interruptedRouter) Execute(req *store.Request, res *store.Result, t *bac
 func deleteDuring(t *testing.T, m *clustertest.Member, event func()) {
 	t.Helper()
 	wantReplies(t, m, nil, fillPrefix+"mn\n", "MN\n")
-	route, _ := m.Front().Route()
-	host := route.Local.Direct()
+	host := m.Direct()
 	if term, ok := host.Backend.(*backend.Term); ok {
 		host.Backend = term.Router
 	}

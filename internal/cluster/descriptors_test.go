@@ -5,7 +5,6 @@ import (
 
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/cluster/founding"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 )
 
@@ -22,11 +21,10 @@ func TestPeerDescriptors(t *testing.T) {
 		needed    int
 		wantConns int
 	}{
-		{"a node that is joining", peerDescriptors(0, 0, nil, 0), 1000},
-		{"the largest group", peerDescriptors(founding.MaxNodes, group.MaxVersion, nil, 0), 1000},
-		{"7 shards", peerDescriptors(3, group.MaxVersion, catalogOf(7), 1), 1000},
-		{"64 shards", peerDescriptors(3, group.MaxVersion, catalogOf(64), 1), 658},
-		{"format 2", peerDescriptors(3, group.FirstVersion, nil, 0), 972},
+		{"a node that is joining", peerDescriptors(0, nil, 0), 1000},
+		{"the largest group", peerDescriptors(founding.MaxNodes, nil, 0), 1000},
+		{"7 shards", peerDescriptors(3, catalogOf(7), 1), 1000},
+		{"64 shards", peerDescriptors(3, catalogOf(64), 1), 658},
 	} {
 		gate := admission.NewGate(admission.Limits{MaxConns: 1000, Descriptors: 1000}, nil)
 		gate.ReserveDescriptors(c.needed)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"weensydb"
-	"weensydb/internal/backend/admission"
 	"weensydb/internal/base/sys/network"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -142,7 +141,7 @@ func comparePipelines(t *testing.T, c *clustertest.Cluster, stream uint64, memor
 
 	for _, m := range c.Members {
 		const idlePerThread = 64 << 10 // an event loop keeps one buffer for each direction
-		budget, idle := (*admission.Budget)(m.ServerConfig().Buffers), int64(m.ServerConfig().Threads)*idlePerThread
+		budget, idle := m.ServerConfig().Buffers, int64(m.ServerConfig().Threads)*idlePerThread
 		testutil.Eventually(t, "the node holds only the buffers of its loops", func() bool { return budget.Used() <= idle })
 		check(t, m.Abandon()) // the last node would wait for a successor
 		if budget.Used() != 0 {

@@ -7,7 +7,7 @@
 //	the table worker  runs the Replica's jobs, and owns the Engine
 //	the snapshotter   captures and publishes snapshots
 //
-// Storage, transport, router and relay have goroutines of their own.
+// Storage, transport and router have goroutines of their own.
 //
 // Two parts of a Node serve the operations of package admin: the surveyor collects the status of other nodes,
 // and the administrator changes members, shards and settings.

@@ -9,7 +9,6 @@ import (
 
 	"weensydb"
 	"weensydb/internal/base/slot"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -111,22 +110,13 @@ func TestSmallMemberCausesNoMassEviction(t *testing.T) {
 	})
 }
 
-func TestEvictionNeedsItsFormat(t *testing.T) {
+func TestRecoveryKeepsTheEvictionPolicy(t *testing.T) {
 	simulateSmall(t, "", func(t *testing.T, c *clustertest.Cluster) {
-		m := c.Add()
-		options := m.StorageOptions()
-		options.Version = int(group.Eviction) - 1
-		_, err := storage.Init(options, m.Peer)
-		check(t, err)
-		c.StartMembers(1)
-		wantError(t, m.Admin().SetEviction(t.Context(), store.EvictAny), "run 'weensydb cluster upgrade' first")
-		check(t, m.Admin().SetEviction(t.Context(), store.EvictNone))
-		_, _, err = m.Admin().Upgrade(t.Context())
-		check(t, err)
+		m := c.Start(1).Leader()
 		check(t, m.Admin().SetEviction(t.Context(), store.EvictExpiring))
 
 		m.Stop()
-		_, err = storage.Recover(m.StorageOptions(), "")
+		_, err := storage.Recover(m.StorageOptions(), "")
 		check(t, err)
 		m.Start()
 		if got := m.Membership().Eviction; got != store.EvictExpiring {

@@ -193,24 +193,3 @@ func TestStoredAddressStaysWithoutBootstrap(t *testing.T) {
 		m.Start() // after a move to the other address, this would be refused
 	})
 }
-
-func TestMoveNeedsTheNewFormat(t *testing.T) {
-	simulate(t, func(t *testing.T, empty *clustertest.Cluster) {
-		f := startFleet(t, empty, group.FirstVersion)
-		m := f.Members[0]
-		m.Stop()
-		home := m.Host
-		m.MoveTo(f.Net.NewHost())
-		wantRefusal(t, m.TryStart(f.Key), "format version 2 cannot change addresses")
-		m.MoveTo(home)
-		m.Start()
-		f.wantVoters(1, 2, 3)
-		_, _, err := m.Admin().Upgrade(t.Context())
-		check(t, err)
-		testutil.Eventually(t, "the node has the upgrade", func() bool { return group.Supports(m.Membership().Version, group.AddressChanges) })
-		m.Stop()
-		m.MoveTo(f.Net.NewHost())
-		m.Start()
-		f.wantRecorded()
-	})
-}

@@ -13,16 +13,6 @@ import (
 	"weensydb/internal/wire"
 )
 
-// In format 2 a session ends with its leader, so a reply that has begun must be completed first.
-func TestRelayingLeaderCompletesAGetBeforeItHandsOver(t *testing.T) {
-	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.Add().InitRelaying()
-		c.StartMembers(3)
-		successor := c.Follower()
-		wantCompleteGet(t, c.Leader(), 0, func() { lead(t, successor) })
-	})
-}
-
 func TestOnlyVoterCompletesAGetBeforeItStops(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		for _, padding := range []int{0, wire.MaxGetLine} {

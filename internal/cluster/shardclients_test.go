@@ -96,8 +96,7 @@ func TestEveryNodeServesAllShards(t *testing.T) {
 					Requests: []store.Request{{Op: store.Append, Key: []byte(keys[2]), Value: []byte("x")}},
 					Outcomes: make([]store.Outcome, 1), Receipt: &store.Receipt{ID: lock.ReceiptID{1}},
 				}
-				route, _ := m.Front().Route()
-				host := route.Local.Direct()
+				host := m.Direct()
 				check(t, host.Do(ctx, ctx, &backend.Call{Request: store.Request{Op: store.Transact, Tx: tx}}))
 			}
 			wantValue(t, one, keys[2], "x")

@@ -29,17 +29,10 @@ func TestEnablingShardsAndMistakes(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		ctx := t.Context()
 		first, second, other := c.Add(), c.Add(), c.Add()
-		options := first.StorageOptions()
-		options.Version = int(group.Routing)
-		_, err := storage.Init(options, first.Peer)
-		check(t, err)
+		first.Init()
 		first.Start()
 		db := dialMember(t, first)
 		set(t, db, "k", "v")
-		wantError(t, first.Admin().EnableShards(ctx), "run 'weensydb cluster upgrade' first")
-		if from, to, err := first.Admin().Upgrade(ctx); err != nil || from != 3 || to != group.MaxVersion {
-			t.Fatalf("upgraded from %d to %d: %v", from, to, err)
-		}
 		second.Shard = 1
 		wantRefusal(t, second.TryStart(c.Key), "run 'weensydb cluster shard enable' first")
 		text, _ := json.Marshal(first.Survey(ctx))

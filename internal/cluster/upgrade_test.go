@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"weensydb/internal/cluster/group"
@@ -11,12 +10,11 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-// wantFormats waits until the shards write the given formats, and returns the warnings.
-func wantFormats(t *testing.T, m *clustertest.Member, want ...int) (warnings string) {
+// wantFormats waits until the shards write the given formats.
+func wantFormats(t *testing.T, m *clustertest.Member, want ...int) {
 	t.Helper()
 	testutil.Retry(t, func() error {
 		status := m.Survey(t.Context())
-		warnings = strings.Join(status.Warnings, "\n")
 		var got []int
 		for _, s := range status.Shards {
 			got = append(got, s.Version)
@@ -26,32 +24,19 @@ func wantFormats(t *testing.T, m *clustertest.Member, want ...int) (warnings str
 		}
 		return nil
 	})
-	return warnings
 }
 
 // The cases with a node of an older release are in test/compat.
 func TestShardsSwitchTheirFormatTogether(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-		const advice = "--lease-reads has no effect in format 4"
-		old, newest := int(group.Shards), group.MaxVersion
-		c.LeaseReads = true
+		old, newest := group.MinVersion, group.MaxVersion
 		first := c.Add()
-		options := first.StorageOptions()
-		options.Version = old
-		_, err := storage.Init(options, first.Peer)
-		check(t, err)
+		first.InitFormat(old)
 		first.Start()
-		wantWarning := func(warnings string, times int) {
-			t.Helper()
-			if strings.Count(warnings, advice) != times {
-				t.Errorf("want %q %d times in:\n%s", advice, times, warnings)
-			}
-		}
-		wantWarning(strings.Join(first.Survey(t.Context()).Warnings, "\n"), 1)
 		c.EnableShards()
 		second := c.AddShard(1, 1)[0]
 		c.AwaitBalance()
-		wantWarning(wantFormats(t, first, old, old), 1)
+		wantFormats(t, first, old, old)
 
 		upgradeThrough := func(m *clustertest.Member) (from, to int, err error) {
 			admin := m.Admin()
@@ -59,7 +44,7 @@ func TestShardsSwitchTheirFormatTogether(t *testing.T) {
 			return admin.Upgrade(t.Context())
 		}
 		second.Stop()
-		_, _, err = upgradeThrough(first)
+		_, _, err := upgradeThrough(first)
 		wantError(t, err, "shard 1: the node at "+second.Peer+" is unreachable")
 		second.Start()
 		wantFormats(t, first, old, old)
@@ -69,12 +54,12 @@ func TestShardsSwitchTheirFormatTogether(t *testing.T) {
 		}
 		c.AddShard(2, 1)
 		c.AwaitBalance()
-		wantWarning(wantFormats(t, first, newest, newest, newest), 0)
+		wantFormats(t, first, newest, newest, newest)
 	})
 }
 
 func TestReplacedShardKeepsTheFormat(t *testing.T) {
-	for given, want := range map[int]int{0: int(group.Shards), int(group.Shards): int(group.Shards), group.MaxVersion: group.MaxVersion} {
+	for given, want := range map[int]int{0: group.MinVersion, group.MinVersion: group.MinVersion, group.MaxVersion: group.MaxVersion} {
 		t.Run(fmt.Sprint(given), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 				c.StartSharded(2, 1)

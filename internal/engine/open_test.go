@@ -75,7 +75,7 @@ func serve(t *testing.T, e *Engine, d wire.Dialect) string {
 	t.Helper()
 	listener := testutil.Listen(t)
 	s := server.New(server.Config{
-		Backend: e, Buffers: (*server.Buffers)(e.Buffers()), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
+		Backend: e, Buffers: e.Buffers(), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
 		MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
 	})
 	var serving sync.WaitGroup

@@ -34,7 +34,7 @@ func noop(c net.Conn) string {
 
 func acceptingServer(t *testing.T, limits admission.Limits) (*Server, string) {
 	config := testConfig(newSlowLog())
-	config.Threads, config.Gate = 2, admission.NewGate(limits, config.Buffers.budget())
+	config.Threads, config.Gate = 2, admission.NewGate(limits, config.Buffers)
 	s := New(config)
 	s.portable = false
 	s.startLoops()
@@ -120,7 +120,7 @@ func TestShutdownClosesAcceptor(t *testing.T) {
 // acceptorRig returns an acceptor whose loop does not run, but watches it, with n connections in its queue.
 func acceptorRig(t *testing.T, maxConns, n int) (*acceptor, []net.Conn) {
 	config := testConfig(newSlowLog())
-	config.Gate = admission.NewGate(admission.Limits{MaxConns: maxConns}, config.Buffers.budget())
+	config.Gate = admission.NewGate(admission.Limits{MaxConns: maxConns}, config.Buffers)
 	l := idleLoops(t, config)[0]
 	listener, err := endpoint.ListenTCP("tcp", "127.0.0.1:0")
 	if err != nil {

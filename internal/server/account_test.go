@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/wire"
 )
 
@@ -19,7 +21,7 @@ func wantCharged(t *testing.T, a *account, held, others int64) {
 	for _, n := range a.held {
 		sum += n
 	}
-	used := a.buffers.budget().Used()
+	used := a.buffers.Used()
 	if sum != held || a.total != held || used != held+others {
 		t.Fatalf("the holders have %d bytes, the total is %d, and the budget counts %d; want %d, and %d of others",
 			sum, a.total, used, held, others)
@@ -27,7 +29,7 @@ func wantCharged(t *testing.T, a *account, held, others int64) {
 }
 
 func TestAccountFollowsItsHolders(t *testing.T) {
-	a := &account{buffers: NewBuffers(mib)}
+	a := &account{buffers: admission.NewBudget(mib)}
 	a.acquire(heldActivity, 5000)
 	a.acquireOptional(heldChain, 3000)
 	wantCharged(t, a, 8000, 0)
@@ -50,7 +52,7 @@ func TestAccountChargesBuffers(t *testing.T) {
 		"force":         (*account).force,
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := &account{buffers: NewBuffers(mib)}
+			a := &account{buffers: admission.NewBudget(mib)}
 			for size, cost := range map[int]int64{1: 0, smallBuffer: 0, 5000: 8192 - smallBuffer} {
 				buf := get(a, heldInput, size)
 				wantCharged(t, a, cost, 0)
@@ -66,8 +68,8 @@ func TestAccountChargesBuffers(t *testing.T) {
 
 func TestAccountRecordsNothingThatIsRefused(t *testing.T) {
 	const size = 8 << 10
-	a := &account{buffers: NewBuffers(mib)}
-	a.buffers.budget().Force(mib)
+	a := &account{buffers: admission.NewBudget(mib)}
+	a.buffers.Force(mib)
 	gotMemory := a.acquireOptional(heldChain, size) || a.acquire(heldBatch, size) || a.acquireUpTo(heldRequests, size)
 	gotBuffer := a.lend(heldInput, size) != nil || a.tryBuffer(heldActivity, size) != nil
 	if gotMemory || gotBuffer || a.acquireBuffer(heldQueue, size) != nil {
@@ -77,7 +79,7 @@ func TestAccountRecordsNothingThatIsRefused(t *testing.T) {
 }
 
 func TestAccountUsesItsGrantAndRefundsTheRest(t *testing.T) {
-	a := &account{buffers: NewBuffers(mib)}
+	a := &account{buffers: admission.NewBudget(mib)}
 	if a.acquire(heldBatch, mib) || !a.enqueue(0, 0, func() {}) || !a.claim.Granted() {
 		t.Fatal("want the request to wait, and to get the overdraft")
 	}
@@ -90,8 +92,8 @@ func TestAccountUsesItsGrantAndRefundsTheRest(t *testing.T) {
 }
 
 func TestAccountLeavesChargeToTicket(t *testing.T) {
-	a := &account{buffers: NewBuffers(mib)}
-	first, second := NewTicket(func() {}), NewTicket(func() {})
+	a := &account{buffers: admission.NewBudget(mib)}
+	first, second := backend.NewTicket(func() {}), backend.NewTicket(func() {})
 	a.set(heldChain, 3000)
 	a.releasePartAfter(heldChain, 1000, first)
 	a.releaseAfter(heldChain, second)
@@ -147,7 +149,7 @@ func TestSessionsThatEndInAnyStateLeaveNoCharge(t *testing.T) {
 				}
 				s.Close()
 				router.failAll()
-				if used := e.Buffers.budget().Used(); used != 0 {
+				if used := e.Buffers.Used(); used != 0 {
 					t.Fatalf("%s, routed: %t: %d bytes stay charged after %d steps", name, e.router != nil, used, steps)
 				}
 			}
@@ -188,7 +190,7 @@ func checkHolders(s *Session) error {
 // Only the account and the pool of a loop may change the budget, or Session.Close could not restore it.
 func TestOnlyTheAccountCharges(t *testing.T) {
 	owners := map[string]bool{"account.go": true, "buffer.go": true, "sessionpool.go": true}
-	charge := regexp.MustCompile(`\.(Take\w*|Force|Refund)\(|uffers\.(Borrow|Repay|allocate|free)\(`)
+	charge := regexp.MustCompile(`\.(Take\w*|Force|Refund)\(|uffers\.Borrow\(|(allocate|free)Buffer\(`)
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)

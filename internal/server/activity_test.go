@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
@@ -75,7 +76,7 @@ func TestCloseEndsTheActivity(t *testing.T) {
 	s := newTestSession(newSlowLog())
 	a := startTicker(s)
 	s.Close()
-	if used := s.env.Buffers.budget().Used(); a.closed != 1 || used != 0 {
+	if used := s.env.Buffers.Used(); a.closed != 1 || used != 0 {
 		t.Errorf("it was closed %d times, and %d bytes are charged", a.closed, used)
 	}
 }
@@ -107,7 +108,7 @@ type retainingLog struct {
 	held *bool
 }
 
-func (l retainingLog) Execute(_ *store.Request, res *store.Result, t *Ticket) bool {
+func (l retainingLog) Execute(_ *store.Request, res *store.Result, t *backend.Ticket) bool {
 	t.Hold(func() { *l.held = false })
 	*l.held = true
 	res.Status = store.NoRoom
@@ -133,7 +134,7 @@ type mailLog struct {
 	body string
 }
 
-func (l mailLog) Execute(req *store.Request, res *store.Result, _ *Ticket) bool {
+func (l mailLog) Execute(req *store.Request, res *store.Result, _ *backend.Ticket) bool {
 	req.Lock.Answer = lock.Decision{Number: 1, Token: 2, Body: []byte(l.body)}
 	res.Status = store.OK
 	return true
@@ -145,7 +146,7 @@ func TestLeasedMessageWaitsForRoom(t *testing.T) {
 	for limit, want := range map[int64]string{1 << 20: message, smallBuffer: wire.ErrNoMemoryGet + "\r\n"} {
 		s := newTestSession(mailLog{newSlowLog(), body})
 		s.env.Buffers.SetLimit(limit)
-		s.env.Buffers.budget().Force(limit / 2) // no optional buffers
+		s.env.Buffers.Force(limit / 2) // no optional buffers
 		wantSent(t, s, "mn\r\ntake box 1000\r\nmn\r\n", "MN\r\n", "behind an unsent reply")
 		s.forget() // as when the input moves
 		wantSent(t, s, "", want+"MN\r\n", "after that was sent")

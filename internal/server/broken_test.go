@@ -12,8 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/server"
-	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/linear"
@@ -32,7 +33,7 @@ type tornExecutor struct {
 
 func (e *tornExecutor) Now() int64 { return stoppedClock().UnixMilli() }
 
-func (e *tornExecutor) Execute(req *store.Request, res *store.Result, _ *server.Ticket) bool {
+func (e *tornExecutor) Execute(req *store.Request, res *store.Result, _ *backend.Ticket) bool {
 	switch {
 	case req.Op == store.Incr && req.Op == e.torn:
 		e.tornIncr(req, res)
@@ -99,14 +100,12 @@ func (e *tornExecutor) tornTransact(tx *store.Transaction, res *store.Result) {
 	tx.Failed, tx.Number = 0, last.Number
 }
 
-func (e *tornExecutor) Abandon(*server.Ticket)            {}
+func (e *tornExecutor) Abandon(*backend.Ticket)           {}
 func (e *tornExecutor) Stable() uint64                    { return math.MaxUint64 }
 func (e *tornExecutor) WhenStable(_ uint64, wake func())  { wake() }
 func (e *tornExecutor) Stats() store.Stats                { return e.table.Stats() }
-func (e *tornExecutor) ResetStats()                       { e.table.ResetStats() }
 func (e *tornExecutor) Snapshot(t *server.Transfer)       { t.Fail("SERVER_ERROR none") }
 func (*tornExecutor) Prepared() ([]store.Holding, uint64) { return nil, 0 }
-func (*tornExecutor) Locks(string) ([]lock.Held, uint64)  { return nil, 0 }
 func (e *tornExecutor) SetMemory(n int64)                 { e.table.SetMemory(n) }
 func (e *tornExecutor) Scan(bucket int, visit func([]byte, *store.Item, int)) uint64 {
 	return e.table.Scan(bucket, e.Now(), visit)
@@ -118,10 +117,10 @@ func serveTorn(t *testing.T, torn store.Op) addresses {
 	const maxItemSize = 1 << 20
 	arena := store.NewArena(64<<20, maxItemSize)
 	s := server.New(server.Config{
-		Executor: &tornExecutor{torn: torn, table: store.New(store.Options{
+		Backend: server.BackendOf(&tornExecutor{torn: torn, table: store.New(store.Options{
 			Log: store.NewCounter(0), Arena: arena, MaxItemSize: maxItemSize,
-		})},
-		Buffers: server.NewBuffers(32 << 20), Logger: slog.New(slog.DiscardHandler), Version: "torn", Threads: stormClients,
+		})}),
+		Buffers: admission.NewBudget(32 << 20), Logger: slog.New(slog.DiscardHandler), Version: "torn", Threads: stormClients,
 		MaxItemSize: maxItemSize, MaxConns: 100, RequestTimeout: longWait, WriteTimeout: longWait,
 	})
 	var addrs [2]string

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
@@ -18,7 +19,7 @@ type busyLog struct {
 	busy bool // guarded by mu
 }
 
-func (l *busyLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l *busyLog) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	l.mu.Lock()
 	if l.busy && req.Op == store.Set {
 		res.Status = store.LogBusy
@@ -31,7 +32,7 @@ func (l *busyLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool
 }
 
 // Abandon: such a wait ends by itself.
-func (l *busyLog) Abandon(*Ticket) {}
+func (l *busyLog) Abandon(*backend.Ticket) {}
 
 // makeRoom ends the waits. Those who waited may find no room again.
 func (l *busyLog) makeRoom(busy bool) {

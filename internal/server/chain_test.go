@@ -13,7 +13,7 @@ import (
 // A fakeFlight lets every window be chained.
 type fakeFlight struct{ *fakeRouter }
 
-func (f fakeFlight) Chain(next *backend.Window, t *Ticket) bool {
+func (f fakeFlight) Chain(next *backend.Window, t *backend.Ticket) bool {
 	f.Send(next, t)
 	next.Flight = f
 	return true
@@ -147,7 +147,7 @@ func TestChainOutlastsTheInputBuffer(t *testing.T) {
 func TestChainOfAStalledClientIsLimitedAndCharged(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
-	budget := c.pool.env.Buffers.budget()
+	budget := c.pool.env.Buffers
 	first := r.overlap(c, setA, 1)
 	for range 200 {
 		c.ask("get a\r\n", "")
@@ -190,8 +190,8 @@ func TestRequestsThatAreNotChained(t *testing.T) {
 			r := newFakeRouter()
 			c := r.connect(t)
 			r.overlap(c, setA, 1)
-			c.env.Buffers.budget().Force(test.used)
-			defer c.env.Buffers.Repay(test.used)
+			c.env.Buffers.Force(test.used)
+			defer c.env.Buffers.Refund(test.used)
 			c.ask(test.in, "")
 			c.ask(incrA, "")
 			wantNoWindow(t, r)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/base/sys/handover"
 	"weensydb/internal/engine"
 	"weensydb/internal/server"
 	"weensydb/internal/storage/store"
@@ -24,7 +23,7 @@ import (
 
 const notLeader = wire.ErrNotLeader + "\r\n"
 
-// A term is a Server that gets its connections as in a cluster. It is also the Server's Backend,
+// A term is a Server whose connections are accepted one by one. It is also the Server's Backend,
 // with a log that can be frozen.
 type term struct {
 	*engine.Engine
@@ -46,7 +45,7 @@ func newTerm(t *testing.T) *term {
 	local.Start()
 	m := &term{Engine: local.Engine}
 	m.server = server.New(server.Config{
-		Backend: m, Buffers: (*server.Buffers)(local.Buffers()), Logger: logger, Threads: 1, MaxItemSize: 1 << 20, MaxConns: 100,
+		Backend: m, Buffers: local.Buffers(), Logger: logger, Threads: 1, MaxItemSize: 1 << 20, MaxConns: 100,
 		RequestTimeout: time.Hour, WriteTimeout: time.Hour,
 	})
 	if m.port, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
@@ -60,7 +59,7 @@ func newTerm(t *testing.T) *term {
 	return m
 }
 
-func (m *term) Execute(req *store.Request, res *store.Result, t *server.Ticket) bool {
+func (m *term) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	defer m.executed.Add(1)
 	return m.Engine.Execute(req, res, t)
 }
@@ -81,11 +80,11 @@ func (m *term) WhenStable(position uint64, wake func()) {
 
 func (m *term) Snapshot(backend.Transfer) {} // it never ends
 
-func (m *term) open(t *testing.T, o *handover.Origin) *conn {
+func (m *term) open(t *testing.T) *conn {
 	c := dial(t, m.port.Addr().String())
 	nc, err := m.port.Accept()
-	if err != nil || !m.server.Adopt(nc, wire.Memcache, o) {
-		t.Fatal("the connection was not adopted", err)
+	if err != nil || !m.server.Accept(nc) {
+		t.Fatal("the connection was not accepted", err)
 	}
 	return c
 }
@@ -93,7 +92,7 @@ func (m *term) open(t *testing.T, o *handover.Origin) *conn {
 // begin sends requests on a new connection, and waits for some calls of Execute and for a reply.
 func (m *term) begin(t *testing.T, requests string, calls int64, reply string) *conn {
 	t.Helper()
-	c, before := m.open(t, nil), m.executed.Load()
+	c, before := m.open(t), m.executed.Load()
 	c.ask(t, requests, reply)
 	testutil.Eventually(t, "the requests are executed", func() bool { return m.executed.Load() >= before+calls })
 	return c
@@ -101,7 +100,7 @@ func (m *term) begin(t *testing.T, requests string, calls int64, reply string) *
 
 // hold takes the lock l and makes a prepared transaction hold the key h.
 func (m *term) hold(t *testing.T) {
-	c := m.open(t, nil)
+	c := m.open(t)
 	c.send(t, "lock l 3600000\r\nbegin\r\nset h 0 0 1\r\nx\r\nprepare t\r\nset k 0 0 1\r\n1\r\nquit\r\n")
 	if got, _ := io.ReadAll(c.in); !strings.Contains(string(got), "LOCKED") || !strings.Contains(string(got), "PREPARED") {
 		t.Fatalf("got %q", got)
@@ -191,15 +190,14 @@ func TestResignUnderLoad(t *testing.T) {
 	}
 }
 
-func TestDismissEndsOneRelay(t *testing.T) {
+func TestDismissEndsTheCurrentSessions(t *testing.T) {
 	m := newTerm(t)
-	one, other, direct := m.open(t, &handover.Origin{Relay: 1}), m.open(t, &handover.Origin{Relay: 2}), m.open(t, nil)
-	one.ask(t, "mn\r\n", "MN\r\n")
-	m.server.Dismiss(&handover.Origin{Relay: 1})
-	one.expect(t, notLeader)
-	one.expectEOF(t)
-	other.ask(t, "role\r\nprotocol weensy\r\nROLE\r\n", "ROLE follower\r\nOK\r\nROLE follower\r\n")
-	direct.ask(t, "role\r\n", "ROLE leader\r\n")
+	c := m.open(t)
+	c.ask(t, "mn\r\n", "MN\r\n")
+	m.server.Dismiss()
+	c.expect(t, notLeader)
+	c.expectEOF(t)
+	m.open(t).ask(t, "role\r\n", "ROLE leader\r\n")
 }
 
 // A deposed leader's log never advances again. That may also interrupt Resign.
@@ -235,18 +233,4 @@ func TestAbortWithAFrozenLog(t *testing.T) {
 			t.Error("a waiter is left")
 		}
 	}
-}
-
-// TestMain finds what an unused Server leaks.
-func TestAdoptAfterShutdown(t *testing.T) {
-	m := newTerm(t)
-	if err := m.server.Shutdown(t.Context()); err != nil {
-		t.Error(err)
-	}
-	c := dial(t, m.port.Addr().String())
-	nc, _ := m.port.Accept()
-	if m.server.Adopt(nc, wire.Memcache, nil) || !newTerm(t).server.Adopt(nc, wire.Memcache, nil) {
-		t.Fatal("the connection did not pass to the next Server")
-	}
-	c.ask(t, "mn\r\n", "MN\r\n")
 }

@@ -9,21 +9,13 @@ import (
 	"weensydb/internal/storage/lock"
 )
 
-// manyLocks is a database with locks, which cannot list them in pages.
-type manyLocks struct {
-	*slowLog
-	held []lock.Held
-}
-
-func (m manyLocks) Locks(string) ([]lock.Held, uint64) { return m.held, 0 }
-
-// pagedLocks is one that can.
+// pagedLocks is a database with locks.
 type pagedLocks struct {
 	executorBackend
 	table *lock.Table
 }
 
-func (p pagedLocks) Query(q *backend.Query, _ *Ticket) bool {
+func (p pagedLocks) Query(q *backend.Query, _ *backend.Ticket) bool {
 	q.Locks = p.table.HeldIn(q.Range, 0)
 	return true
 }
@@ -36,20 +28,18 @@ func TestLocksMemory(t *testing.T) {
 		table.Replay(&lock.Effect{Kind: lock.Grant, Names: []string{fmt.Sprintf("%05d", i)}, TTL: 1}, uint64(i+1))
 		fmt.Fprintf(&want, "LOCK %05d %d 1 0\r\n", i, i+1)
 	}
-	for _, db := range []backend.Backend{pagedLocks{executorBackend{newSlowLog()}, table}, executorBackend{manyLocks{newSlowLog(), table.Held("", 0)}}} {
-		s := newTestSession(nil)
-		s.env.Backend = db
-		got, held := "", int64(0)
-		for out := drive(s, "locks\r\n"); out != ""; out = drive(s, "") {
-			got += out
-			held = max(held, s.env.Buffers.budget().Used())
-		}
-		if got != want.String()+"END\r\n" || held > 256<<10 {
-			t.Errorf("%T: %d bytes of memory for a reply of %d: %.100q", db, held, len(got), got)
-		}
-		drive(s, "locks\r\n")
-		if s.Close(); s.env.Buffers.budget().Used() != 0 {
-			t.Errorf("%T: %d bytes are never given back", db, s.env.Buffers.budget().Used())
-		}
+	s := newTestSession(nil)
+	s.env.Backend = pagedLocks{executorBackend{newSlowLog()}, table}
+	got, held := "", int64(0)
+	for out := drive(s, "locks\r\n"); out != ""; out = drive(s, "") {
+		got += out
+		held = max(held, s.env.Buffers.Used())
+	}
+	if got != want.String()+"END\r\n" || held > 256<<10 {
+		t.Errorf("%d bytes of memory for a reply of %d: %.100q", held, len(got), got)
+	}
+	drive(s, "locks\r\n")
+	if s.Close(); s.env.Buffers.Used() != 0 {
+		t.Errorf("%d bytes are never given back", s.env.Buffers.Used())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 )
@@ -16,7 +17,7 @@ type overloadedLog struct {
 	waits chan struct{}
 }
 
-func (l overloadedLog) Execute(_ *store.Request, res *store.Result, t *Ticket) bool {
+func (l overloadedLog) Execute(_ *store.Request, res *store.Result, t *backend.Ticket) bool {
 	t.Cancel = func() {
 		t.Cancel = nil
 		res.Status = store.NotFound
@@ -26,7 +27,7 @@ func (l overloadedLog) Execute(_ *store.Request, res *store.Result, t *Ticket) b
 	return false
 }
 
-func (overloadedLog) Abandon(t *Ticket) {
+func (overloadedLog) Abandon(t *backend.Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()
 	}

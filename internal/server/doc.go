@@ -16,8 +16,7 @@
 //	Session.settle     releases the reply once it is
 //	driver             writes it
 //
-// The backend is an implementation of the contract in internal/backend. An [Executor] that a
-// program supplies is adapted to that contract (executor.go).
+// The backend is an implementation of the contract in internal/backend.
 //
 // A [Session] is a state machine with no goroutine, socket or clock. It has at most one reason for
 // being blocked (blocked.go), and at most one request that takes several steps (activity.go).
@@ -32,7 +31,7 @@
 // Each connection is limited in the length of a request line (wire.MaxLine), the size of a value
 // (MaxItemSize), its unsent replies (highWater plus one value) and its requests per turn. It has
 // request, write and idle timeouts. All connections together are limited in number, and in buffer
-// memory beyond a few KiB each ([Buffers]). Each session has an account of its share (account.go).
+// memory beyond a few KiB each (Config.Buffers). Each session has an account of its share (account.go).
 //
 // # Locks
 //

@@ -63,7 +63,7 @@ type scannedLog struct {
 
 const keysPerBucket = 50
 
-func (l *scannedLog) Query(q *backend.Query, _ *Ticket) bool {
+func (l *scannedLog) Query(q *backend.Query, _ *backend.Ticket) bool {
 	collect := q.Collector()
 	for range keysPerBucket {
 		collect([]byte("key"), &store.Item{}, 1)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 )
@@ -14,10 +15,10 @@ import (
 // A onceBusyLog has no room for the first write, until its ticket is completed. Every result is stable.
 type onceBusyLog struct {
 	*slowLog
-	first atomic.Pointer[Ticket]
+	first atomic.Pointer[backend.Ticket]
 }
 
-func (l *onceBusyLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l *onceBusyLog) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	if l.first.Load() == nil {
 		res.Status, t.NotExecuted = store.LogBusy, true
 		l.first.Store(t)

@@ -18,12 +18,12 @@ type fakeRouter struct {
 
 	mu      sync.Mutex // guards the rest
 	windows []*sentWindow
-	query   *Ticket
+	query   *backend.Ticket
 }
 
 type sentWindow struct {
 	*backend.Window
-	ticket    *Ticket
+	ticket    *backend.Ticket
 	abandoned bool
 }
 
@@ -52,13 +52,13 @@ func (r *fakeRouter) Stable() uint64                   { return backend.Confirme
 func (r *fakeRouter) WhenStable(_ uint64, wake func()) { wake() }
 func (r *fakeRouter) Prefetch([][]byte)                {}
 
-func (r *fakeRouter) Abandon(t *Ticket) {
+func (r *fakeRouter) Abandon(t *backend.Ticket) {
 	if t.Cancel != nil {
 		t.Cancel()
 	}
 }
 
-func (r *fakeRouter) Send(w *backend.Window, t *Ticket) {
+func (r *fakeRouter) Send(w *backend.Window, t *backend.Ticket) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	sent := &sentWindow{Window: w, ticket: t}
@@ -66,7 +66,7 @@ func (r *fakeRouter) Send(w *backend.Window, t *Ticket) {
 	r.windows = append(r.windows, sent)
 }
 
-func (r *fakeRouter) Execute(req *store.Request, _ *store.Result, t *Ticket) bool {
+func (r *fakeRouter) Execute(req *store.Request, _ *store.Result, t *backend.Ticket) bool {
 	w := &backend.Window{Allowance: routedItemSize}
 	w.Add(req)
 	w.Place = backend.JourneyOf(t).Detach()
@@ -74,7 +74,7 @@ func (r *fakeRouter) Execute(req *store.Request, _ *store.Result, t *Ticket) boo
 	return false
 }
 
-func (r *fakeRouter) Query(_ *backend.Query, t *Ticket) bool {
+func (r *fakeRouter) Query(_ *backend.Query, t *backend.Ticket) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.query = t
@@ -178,7 +178,7 @@ func (r *fakeRouter) connect(t *testing.T) *routedClient {
 		for _, w := range r.windows { // they are charged until the Router has finished
 			w.fail(backend.NoLeader)
 		}
-		if n := c.pool.env.Buffers.budget().Used(); n != 0 {
+		if n := c.pool.env.Buffers.Used(); n != 0 {
 			t.Errorf("%d bytes are charged after the session has closed", n)
 		}
 	})

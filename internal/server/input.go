@@ -50,7 +50,7 @@ func (s *Session) Room() []byte {
 		s.resetInput()
 	}
 	// While others wait, a pipeline must not carry its buffer from one request to the next.
-	contended := cap(in.buf) > smallBuffer && s.env.Buffers.contended()
+	contended := cap(in.buf) > smallBuffer && s.env.Buffers.Contended()
 	mustShrink := contended && in.start > 0 && rest <= smallBuffer
 	switch {
 	case cap(in.buf) == 0, mustShrink:
@@ -77,7 +77,7 @@ func (s *Session) resetInput() {
 	if cap(in.buf) <= smallBuffer {
 		return
 	}
-	useful := cap(in.buf) <= maxInput && in.full && !s.env.Buffers.scarce()
+	useful := cap(in.buf) <= maxInput && in.full && !s.env.Buffers.Scarce()
 	if !useful {
 		s.account.giveBack(heldInput, in.buf)
 		in.buf = nil

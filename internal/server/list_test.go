@@ -30,9 +30,9 @@ func TestListIsCounted(t *testing.T) {
 	for _, c := range []struct{ keys, taken int }{{1000, 1 << 30}, {1000, 0}, {10_000, 0}, {10_000, 1 << 30}} {
 		s := newTestSession(holdingLog{newSlowLog(), c.keys})
 		s.Received(copy(s.Room(), "prepared\r\n"))
-		out, lent := "", s.env.Buffers.budget().Used()
+		out, lent := "", s.env.Buffers.Used()
 		for want := s.Step(); want != WantInput; want = s.Step() {
-			lent = max(lent, s.env.Buffers.budget().Used())
+			lent = max(lent, s.env.Buffers.Used())
 			if want == WantFlush && len(out) >= c.taken {
 				break
 			}
@@ -46,8 +46,8 @@ func TestListIsCounted(t *testing.T) {
 		case c.taken > 0 && (strings.Count(out, "HELD t ") != c.keys || !strings.HasSuffix(out, "END\r\n")):
 			t.Errorf("%d keys: %d lines", c.keys, strings.Count(out, "HELD t "))
 		}
-		if s.Close(); s.env.Buffers.budget().Used() != 0 {
-			t.Errorf("%d bytes are not given back", s.env.Buffers.budget().Used())
+		if s.Close(); s.env.Buffers.Used() != 0 {
+			t.Errorf("%d bytes are not given back", s.env.Buffers.Used())
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // TestLongGetMemory: a line of any length stays within the budget, and gives all of it back.
 func TestLongGetMemory(t *testing.T) {
 	s := newTestSession(newSlowLog())
-	b := s.env.Buffers.budget()
+	b := s.env.Buffers
 	b.SetLimit(4 << 20)
 	keys := strings.Repeat(" "+strings.Repeat("k", 249), 1000)
 	out := drive(s, "get")

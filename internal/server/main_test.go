@@ -67,7 +67,7 @@ func TestPortableDriver(t *testing.T) {
 		"PreparedInVain":   TestWaitForPreparedEnds,
 		"Resign":           TestResignEndsEverySession,
 		"ResignUnderLoad":  TestResignUnderLoad,
-		"Dismiss":          TestDismissEndsOneRelay,
+		"Dismiss":          TestDismissEndsTheCurrentSessions,
 		"WatchIdle":        TestWatchOutlastsIdleTimeoutAndHalfClose,
 		"WatchMemory":      TestWatchHoldsNothingWhenIdleOrClosed,
 		"WatchSlow":        TestSlowWatcherIsDisconnectedWithItsPosition,

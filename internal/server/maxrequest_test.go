@@ -10,7 +10,7 @@ func TestTransactionMayExceedALoweredBudget(t *testing.T) {
 	for maxRequest, wantRefusal := range map[int64]bool{0: true, 1 << 20: false} {
 		s := newTestSession(newSlowLog())
 		s.env.Buffers.SetLimit(200 << 10)
-		s.env.Buffers.budget().SetMaxRequest(maxRequest)
+		s.env.Buffers.SetMaxRequest(maxRequest)
 		out := ""
 		for in := script; len(in) > 0; {
 			n := copy(s.Room(), in)

@@ -109,7 +109,7 @@ func TestFailedLogDoesNotReadAsAMiss(t *testing.T) {
 // unavailableStep fails each transaction at its first step.
 type unavailableStep struct{ *slowLog }
 
-func (unavailableStep) Execute(req *store.Request, res *store.Result, _ *Ticket) bool {
+func (unavailableStep) Execute(req *store.Request, res *store.Result, _ *backend.Ticket) bool {
 	req.Tx.Failed = 1
 	res.Outcome = store.Outcome{Status: backend.Unavailable}
 	return true

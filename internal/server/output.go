@@ -148,7 +148,7 @@ func (s *Session) Sent(n int) {
 	o.buf, o.taken = o.buf[:0], 0
 	o.flushing = false
 
-	tooLarge := cap(o.buf) > highWater || cap(o.buf) > smallBuffer && s.env.Buffers.scarce()
+	tooLarge := cap(o.buf) > highWater || cap(o.buf) > smallBuffer && s.env.Buffers.Scarce()
 	reserved := s.blocked == forResult && !s.mayWaitLong() // for that result
 	if tooLarge && !reserved {
 		o.account.giveBack(heldOutput, o.buf)

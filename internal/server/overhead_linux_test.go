@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -105,7 +106,7 @@ func newOverheadClient(b *testing.B, e Executor, on features, pipeline int) *ove
 
 func serveOverhead(b *testing.B, e Executor, on features) (port int) {
 	config := testConfig(e)
-	config.MaxConns, config.Threads, config.Buffers = 100, 1, NewBuffers(64<<20)
+	config.MaxConns, config.Threads, config.Buffers = 100, 1, admission.NewBudget(64<<20)
 	if on.users {
 		users := make([]string, 1000)
 		for i := range users {

@@ -4,7 +4,7 @@ import "weensydb/internal/storage/store"
 
 // A large value is not copied to the output. The Table pins it, and it is streamed from its pages
 // at the client's pace, so any number of readers share it without using the buffer budget. Only
-// if the item is replaced or removed meanwhile are the pages charged (Buffers.Retain).
+// if the item is replaced or removed meanwhile are the pages charged (Budget.Retain).
 //
 // A session streams one value at a time, and executes nothing until that has been sent.
 type stream struct {
@@ -26,12 +26,13 @@ const (
 )
 
 // mayStream is store.Result.Stream. It is called with a lock of the database held.
-func (b *Buffers) mayStream(n int) bool {
+func (e *env) mayStream(n int) bool {
+	b := e.Buffers
 	if n < minStream {
 		return false
 	}
-	canRetain := b.budget().Retained() <= b.Limit()/2
-	canList := n <= freeStream || b.budget().Used() < b.Limit()
+	canRetain := b.Retained() <= b.Limit()/2
+	canList := n <= freeStream || b.Used() < b.Limit()
 	return canRetain && canList
 }
 

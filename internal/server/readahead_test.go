@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil/packet"
 	"weensydb/internal/wire"
@@ -15,7 +16,7 @@ type stalledDisk struct {
 	keys []string
 }
 
-func (d *stalledDisk) Execute(_ *store.Request, _ *store.Result, t *Ticket) bool {
+func (d *stalledDisk) Execute(_ *store.Request, _ *store.Result, t *backend.Ticket) bool {
 	t.Disk = d
 	return false
 }

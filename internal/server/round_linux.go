@@ -79,7 +79,7 @@ func (l *loop) serve(events []syscall.EpollEvent) {
 
 // beginBatch is called before the turns of so many different sockets.
 func (l *loop) beginBatch(sockets int) {
-	l.round.batching = sockets > 1 && !l.draining && !l.server.env.Buffers.scarce()
+	l.round.batching = sockets > 1 && !l.draining && !l.server.env.Buffers.Scarce()
 }
 
 // sendIfFull makes room for the next postponed reply.

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
@@ -35,7 +36,7 @@ type hookedLog struct {
 	manual bool // the test syncs the log itself
 }
 
-func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l *hookedLog) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	if l.before != nil {
 		l.before()
 	}
@@ -108,8 +109,8 @@ func newRoundRig(t *testing.T, clients int) *roundRig {
 		}
 		r.loop.poller.close()
 		r.loop.round.closeRing()
-		if r.loop.pool.close(); s.env.Buffers.budget().Used() != 0 {
-			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.budget().Used())
+		if r.loop.pool.close(); s.env.Buffers.Used() != 0 {
+			t.Errorf("%d bytes of buffers are still charged", s.env.Buffers.Used())
 		}
 	})
 	r.round()
@@ -291,7 +292,7 @@ func TestRoundKeepsInput(t *testing.T) {
 func TestResetEndsAWaitForMemory(t *testing.T) {
 	const reset, halfClosed = 0, 1
 	r := newRoundRig(t, 2)
-	budget := r.loop.server.env.Buffers.budget()
+	budget := r.loop.server.env.Buffers
 	r.send(reset, "mn\r\n") // closing with an unread reply resets a Unix socket
 	r.round()
 	budget.Force(2 * budget.Limit())

@@ -266,7 +266,7 @@ func TestUnpin(t *testing.T) {
 			c, accepted := net.Pipe() // it has no buffer
 			defer c.Close()
 			c.SetDeadline(time.Now().Add(testutil.Timeout))
-			srv.Adopt(accepted, wire.Memcache, nil)
+			srv.Accept(accepted)
 			io.WriteString(c, "get a\r\n")
 			got := make([]byte, len(reply))
 			io.ReadFull(c, got[:100])

@@ -20,7 +20,7 @@ func TestRouterMemoryStaysChargedAfterClose(t *testing.T) {
 	for name, request := range requests {
 		r := newFakeRouter()
 		c := r.connect(t)
-		budget := c.pool.env.Buffers.budget()
+		budget := c.pool.env.Buffers
 		c.ask(request.text, "")
 		c.Close()
 		c.pool.close()
@@ -37,7 +37,7 @@ func TestRouterMemoryStaysChargedAfterClose(t *testing.T) {
 func TestListingWaitsForMemoryBeforeItAsks(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
-	budget := c.pool.env.Buffers.budget()
+	budget := c.pool.env.Buffers
 	budget.Force(2 * budget.Limit())
 	c.ask("locks\r\n", "")
 	if r.query != nil || c.blocked != forMemory {

@@ -11,7 +11,7 @@ import (
 // A timedScan is a scannedLog whose queries take time.
 type timedScan struct{ scannedLog }
 
-func (l *timedScan) Query(q *backend.Query, t *Ticket) bool {
+func (l *timedScan) Query(q *backend.Query, t *backend.Ticket) bool {
 	time.Sleep(10 * time.Microsecond)
 	return l.scannedLog.Query(q, t)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
@@ -18,7 +19,7 @@ type tableExecutor struct {
 
 func (e *tableExecutor) Now() int64     { return 1_000 }
 func (e *tableExecutor) Stable() uint64 { return 1<<64 - 1 }
-func (e *tableExecutor) Execute(req *store.Request, res *store.Result, _ *Ticket) bool {
+func (e *tableExecutor) Execute(req *store.Request, res *store.Result, _ *backend.Ticket) bool {
 	e.table.Execute(req, 1_000, res)
 	return true
 }
@@ -30,7 +31,7 @@ func tableEnv(t testing.TB, memory, buffers int64, maxItemSize int) *env {
 	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: maxItemSize})
 	return &env{Config: Config{
 		Gate:    new(admission.Gate),
-		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: NewBuffers(buffers), Logger: slog.New(slog.DiscardHandler), MaxItemSize: maxItemSize,
+		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: admission.NewBudget(buffers), Logger: slog.New(slog.DiscardHandler), MaxItemSize: maxItemSize,
 	}}
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -47,7 +49,7 @@ type effect struct{ start, position uint64 }
 
 func (w *weather) Now() int64 { return 1_000_000 }
 
-func (w *weather) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (w *weather) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	if t != nil && w.random != nil && w.random.IntN(8) == 0 {
 		if w.pending = t.Complete; w.random.IntN(2) == 0 {
 			res.Status = store.LogBusy // it has not happened
@@ -82,7 +84,7 @@ func (w *weather) Prepared() ([]store.Holding, uint64) {
 }
 
 // Abandon comes too late: the condition has just become true.
-func (w *weather) Abandon(*Ticket) {
+func (w *weather) Abandon(*backend.Ticket) {
 	if w.pending != nil {
 		w.pending()
 		w.pending = nil
@@ -176,12 +178,12 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 	defer arena.Close()
 	w.table = store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 1 << 17, Mailboxes: new(lock.Options)})
 	e := &env{Config: testConfig(w)}
-	e.MaxItemSize, e.Buffers = 1<<17, NewBuffers(limit)
+	e.MaxItemSize, e.Buffers = 1<<17, admission.NewBudget(limit)
 	arena.ChargeRetained(e.Buffers.Retain)
 	if w.crowded {
-		e.Buffers.budget().Force(limit)
+		e.Buffers.Force(limit)
 	}
-	others := e.Buffers.budget().Used()
+	others := e.Buffers.Used()
 	s := newSession(d, e, func() {})
 	w.session = s
 	m := idleState{dialect: d}
@@ -208,7 +210,7 @@ func (w *weather) answers(d wire.Dialect, in string, limit int64) (string, error
 			if w.pool != nil {
 				w.pool.close()
 			}
-			if lent := e.Buffers.budget().Used() - others; lent != 0 {
+			if lent := e.Buffers.Used() - others; lent != 0 {
 				return "", fmt.Errorf("%d bytes of buffers are lent to nobody", lent)
 			}
 			return string(said), nil
@@ -288,7 +290,7 @@ func TestSessionInAnyWeather(t *testing.T) {
 // lateLog is a slowLog that reports a lack of room later, through the ticket.
 type lateLog struct{ *slowLog }
 
-func (l lateLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l lateLog) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	if l.slowLog.Execute(req, res, t); res.Status != store.NoRoom {
 		return true
 	}
@@ -301,7 +303,7 @@ func TestLateResultWithoutRoom(t *testing.T) {
 	l := lateLog{newSlowLog()}
 	l.sync(1)
 	e := &env{Config: testConfig(l)}
-	e.Buffers.budget().Force(e.Buffers.Limit() / 2) // no optional buffers
+	e.Buffers.Force(e.Buffers.Limit() / 2) // no optional buffers
 	s := newSession(wire.Memcache, e, func() {})
 	defer s.Close()
 	value := strings.Repeat("v", 900)

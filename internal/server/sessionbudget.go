@@ -98,7 +98,7 @@ func (s *Session) report(idle bool) {
 	if progressed {
 		a.moved = 0
 	}
-	s.env.Buffers.budget().Report(a.ownClaim(s.wake), u, progressed)
+	s.env.Buffers.Report(a.ownClaim(s.wake), u, progressed)
 }
 
 // release gives up the memory of a stalled session at the least cost to its client. The session

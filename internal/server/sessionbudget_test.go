@@ -34,7 +34,7 @@ func TestDripIsNoProgress(t *testing.T) {
 func TestRetainedValuesStopNewStreams(t *testing.T) {
 	s := newTestSession(newSlowLog())
 	s.env.Buffers.Retain(2 * s.env.Buffers.Limit())
-	if !s.account.acquire(heldActivity, 4<<10) || s.env.Buffers.mayStream(minStream) {
+	if !s.account.acquire(heldActivity, 4<<10) || s.env.mayStream(minStream) {
 		t.Error("want small requests admitted, and no new stream")
 	}
 }
@@ -58,8 +58,8 @@ func TestUnusedSpaceRefusesNoReply(t *testing.T) {
 		if got := s.postpone(); got != waits || waits && !s.account.claim.Granted() {
 			t.Errorf("a reply of %d bytes: postponed is %t", reply, got)
 		}
-		if s.Close(); b.budget().Used() != 0 {
-			t.Errorf("%d bytes stay charged", b.budget().Used())
+		if s.Close(); b.Used() != 0 {
+			t.Errorf("%d bytes stay charged", b.Used())
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
@@ -100,8 +101,8 @@ func TestPoolSharesSessions(t *testing.T) {
 	if a.idle.newest = 0; a.say("mn\r\n") != "MN\r\n" {
 		t.Error("the test above would not see that a position is forgotten")
 	}
-	if d.close(); e.Buffers.budget().Used() != 0 {
-		t.Errorf("%d bytes of buffers are lent to nobody", e.Buffers.budget().Used())
+	if d.close(); e.Buffers.Used() != 0 {
+		t.Errorf("%d bytes of buffers are lent to nobody", e.Buffers.Used())
 	}
 }
 
@@ -116,7 +117,7 @@ func TestPoolWhileTheLogIsBusy(t *testing.T) {
 			t.Fatal("it does not wait")
 		}
 	}
-	if lent, limit := e.Buffers.budget().Used(), e.Buffers.Limit(); lent > limit*3/4 {
+	if lent, limit := e.Buffers.Used(), e.Buffers.Limit(); lent > limit*3/4 {
 		t.Errorf("they hold %d of %d bytes", lent, limit)
 	}
 }
@@ -186,7 +187,7 @@ type postman struct {
 	queue  bool                // they wait for others, and not only for the log
 }
 
-func (l *postman) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l *postman) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	if req.Op != store.Coordinate {
 		return l.slowLog.Execute(req, res, t)
 	}

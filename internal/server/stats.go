@@ -164,9 +164,9 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 	counter("detail_dropped", e.stats.detail.dropped.Load())
 	counter("idle_kicks", e.Gate.Timeouts.Load())
 	counter("silent_kicks", e.Gate.Replaced.Load())
-	value("buffer_bytes", e.Buffers.budget().Used())
+	value("buffer_bytes", e.Buffers.Used())
 	value("buffer_limit", e.Buffers.Limit())
-	value("buffer_waiters", e.Buffers.budget().Waiters())
+	value("buffer_waiters", e.Buffers.Waiters())
 	counter("buffer_waits", e.Gate.BufferWaits.Load())
 	for reason := admission.StallRequest; reason <= admission.StallWait; reason++ {
 		counter(admission.ReclaimNames[reason], e.Gate.Reclaimed[reason].Load())

@@ -25,7 +25,7 @@ func TestSurveyIsSharedAndCharged(t *testing.T) {
 			<-answered
 			return large
 		}}
-		budget := stalled.env.Buffers.budget()
+		budget := stalled.env.Buffers
 		leaving := newSession(wire.Memcache, stalled.env, func() {})
 		wantSent(t, stalled, "stats activity\r\n", "", "during the survey")
 		wantSent(t, leaving, "stats activity\r\n", "", "during the survey")
@@ -55,7 +55,7 @@ func TestSurveyWaitsForMemory(t *testing.T) {
 	defer s.Close()
 	wantSent(t, s, "stats activity\r\n", "ERROR\r\n", "without a database of this module")
 	s.env.Health = new(health.Monitor) // a survey would panic
-	s.env.Buffers.budget().Force(2 * s.env.Buffers.Limit())
+	s.env.Buffers.Force(2 * s.env.Buffers.Limit())
 	wantSent(t, s, "stats activity\r\n", "", "without memory")
 	if s.blocked != forMemory {
 		t.Errorf("the session is blocked for the reason %d", s.blocked)

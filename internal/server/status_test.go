@@ -17,7 +17,7 @@ type fixedStatus struct {
 	answer lock.Status
 }
 
-func (f fixedStatus) Execute(req *store.Request, res *store.Result, _ *Ticket) bool {
+func (f fixedStatus) Execute(req *store.Request, res *store.Result, _ *backend.Ticket) bool {
 	res.Outcome = store.Outcome{Status: f.status}
 	if req.Lock != nil {
 		req.Lock.Answer.Status = f.answer

@@ -34,8 +34,8 @@ func TestStream(t *testing.T) {
 		}
 		s.Sent(n)
 		drive(writer, fmt.Sprintf(set, strings.Repeat("x", len(value))))
-		if unsent := n < len(head)+len(value); (buffers.budget().Retained() > 0) != unsent || s.res.Pinned.Ref().Retained() != unsent {
-			t.Errorf("after %d bytes, %d are retained", n, buffers.budget().Retained())
+		if unsent := n < len(head)+len(value); (buffers.Retained() > 0) != unsent || s.res.Pinned.Ref().Retained() != unsent {
+			t.Errorf("after %d bytes, %d are retained", n, buffers.Retained())
 		}
 		rest := ""
 		for out := s.Output(); len(out) > 0; out = s.Output() {
@@ -48,7 +48,7 @@ func TestStream(t *testing.T) {
 	}
 	drive(s, "get k\r\n")
 	drive(writer, "delete k\r\n")
-	if s.Close(); buffers.budget().Used() != 0 {
-		t.Errorf("%d bytes are charged after Close", buffers.budget().Used())
+	if s.Close(); buffers.Used() != 0 {
+		t.Errorf("%d bytes are charged after Close", buffers.Used())
 	}
 }

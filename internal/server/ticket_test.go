@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
-	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
@@ -23,7 +23,7 @@ type slowLog struct {
 	lying    bool // a broken log: it says that all is stable
 	wakes    []func()
 	executed int
-	waiting  []*Ticket
+	waiting  []*backend.Ticket
 
 	transfers chan *Transfer
 }
@@ -36,7 +36,7 @@ func newSlowLog() *slowLog {
 
 func (l *slowLog) Now() int64 { return 1_000_000 }
 
-func (l *slowLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool {
+func (l *slowLog) Execute(req *store.Request, res *store.Result, t *backend.Ticket) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.executed++
@@ -48,7 +48,7 @@ func (l *slowLog) Execute(req *store.Request, res *store.Result, t *Ticket) bool
 	return true
 }
 
-func (l *slowLog) Abandon(t *Ticket) { l.grant() }
+func (l *slowLog) Abandon(t *backend.Ticket) { l.grant() }
 
 // grant makes the condition true that requests wait for.
 func (l *slowLog) grant() {
@@ -102,16 +102,14 @@ func (l *slowLog) count() int {
 
 func (l *slowLog) Scan(int, func([]byte, *store.Item, int)) uint64 { return 0 }
 func (l *slowLog) Stats() store.Stats                              { return l.table.Stats() }
-func (l *slowLog) ResetStats()                                     {}
 func (l *slowLog) Snapshot(t *Transfer)                            { l.transfers <- t }
 func (*slowLog) Prepared() ([]store.Holding, uint64)               { return nil, 0 }
-func (*slowLog) Locks(string) ([]lock.Held, uint64)                { return nil, 0 }
 func (l *slowLog) SetMemory(int64)                                 {}
 
 func testConfig(e Executor) Config {
-	buffers := NewBuffers(1 << 20)
+	buffers := admission.NewBudget(1 << 20)
 	return Config{
-		Executor: e, Backend: executorBackend{e}, Buffers: buffers, Gate: admission.NewGate(admission.Limits{MaxConns: 100}, buffers.budget()), Logger: slog.New(slog.DiscardHandler),
+		Backend: executorBackend{e}, Buffers: buffers, Gate: admission.NewGate(admission.Limits{MaxConns: 100}, buffers), Logger: slog.New(slog.DiscardHandler),
 		MaxItemSize: 1 << 10, MaxConns: 10, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
@@ -17,7 +18,7 @@ func TestRefusedTransactionReturnsPages(t *testing.T) {
 	arena.Provide() // without ready pages, the transaction would take none
 	l := &slowLog{table: store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 2 * size})}
 	e := &env{Config: testConfig(l)}
-	e.MaxItemSize, e.Buffers = 2*size, NewBuffers(64<<20)
+	e.MaxItemSize, e.Buffers = 2*size, admission.NewBudget(64<<20)
 	s := newSession(wire.Memcache, e, func() {})
 	defer s.Close()
 	drive(s, "begin\r\n")

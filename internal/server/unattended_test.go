@@ -8,13 +8,12 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/testutil"
-	"weensydb/internal/wire"
 )
 
 // An endlessScan is a backend whose pages never end.
 type endlessScan struct{ backend.Backend }
 
-func (endlessScan) Query(_ *backend.Query, t *Ticket) bool {
+func (endlessScan) Query(_ *backend.Query, t *backend.Ticket) bool {
 	time.AfterFunc(time.Millisecond, t.Complete)
 	return false
 }
@@ -43,7 +42,7 @@ func TestFewDeletionsOfClosedConnectionsContinue(t *testing.T) {
 	replies := make(chan string, maxUnattended+extra)
 	for range cap(replies) {
 		here, there := net.Pipe()
-		s.Adopt(&halfClosed{there, "delete_prefix a\r\n"}, wire.Memcache, nil)
+		s.Accept(&halfClosed{there, "delete_prefix a\r\n"})
 		go func() {
 			reply, _ := io.ReadAll(here)
 			replies <- string(reply)

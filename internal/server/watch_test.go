@@ -10,7 +10,6 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend/watch"
-	"weensydb/internal/base/sys/handover"
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
@@ -137,14 +136,13 @@ func TestSlowWatcherIsDisconnectedWithItsPosition(t *testing.T) {
 // Each way to stop tells a watcher its position, and does not wait for one that does not read.
 func TestWatchEndsWithTheServer(t *testing.T) {
 	t.Parallel()
-	relay := &handover.Origin{Relay: 1}
 	for _, c := range []struct {
 		name, reason string
 		stop         func(*term)
 	}{
 		{"Shutdown", "shutdown", func(m *term) { m.server.Shutdown(t.Context()) }},
 		{"Resign", "leader", func(m *term) { m.server.Resign(t.Context()) }},
-		{"Dismiss", "leader", func(m *term) { m.server.Dismiss(relay) }},
+		{"Dismiss", "leader", func(m *term) { m.server.Dismiss() }},
 		{"Abort", "unavailable", func(m *term) { m.server.Abort() }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -152,7 +150,7 @@ func TestWatchEndsWithTheServer(t *testing.T) {
 			defer watchdog(3 * longWait)()
 			testutil.Retry(t, func() error { // a pause of the process can use up the grace period
 				m := newTerm(t)
-				reading, stalled, writer := m.open(t, relay), m.open(t, relay), m.open(t, nil)
+				reading, stalled, writer := m.open(t), m.open(t), m.open(t)
 				reading.ask(t, "watch key other\r\n", "WATCHING 0\r\n")
 				stalled.ask(t, "watch all\r\n", "WATCHING 0\r\n")
 				stalled.Conn.(*net.TCPConn).SetReadBuffer(4 << 10)
@@ -202,9 +200,9 @@ func TestQuietWatchEndsAtTheCurrentPosition(t *testing.T) {
 	} {
 		testutil.Retry(t, func() error { // a pause of the process can use up the grace period
 			m := newTerm(t)
-			quiet := m.open(t, nil)
+			quiet := m.open(t)
 			quiet.ask(t, "watch key quiet\r\n", "WATCHING 0\r\n")
-			m.open(t, nil).ask(t, "set other 0 0 1\r\nx\r\nquit\r\n", "STORED\r\n")
+			m.open(t).ask(t, "set other 0 0 1\r\nx\r\nquit\r\n", "STORED\r\n")
 			m.ReportProgress(t.Context())
 			stop(m)
 			if rest, _ := io.ReadAll(quiet.in); !strings.HasSuffix(string(rest), "PROGRESS 1\r\nSTOPPED 1 "+reason+"\r\n") {

@@ -181,20 +181,6 @@ func TestClusterEvict(t *testing.T) {
 	}
 }
 
-func TestClusterEvictNeedsTheFormat(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, nil)
-	c.Add().InitRelaying()
-	m := c.StartMembers(1).Leader()
-	flags := " --cluster " + m.Peer + " --cluster-key " + c.KeyFile
-	allSay(t, "cluster", []commandLine{
-		{"evict any" + flags, exit.CodeRefused, "run 'weensydb cluster upgrade' first"},
-		{"evict none" + flags, exit.CodeOK, "policy is none"},
-		{"upgrade" + flags, exit.CodeOK, "upgraded"},
-		{"evict any" + flags, exit.CodeOK, "policy is any"},
-	})
-}
-
 func TestClusterInitSetsThePolicy(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, nil)

@@ -2,15 +2,11 @@ package embedded
 
 import (
 	"weensydb"
-	"weensydb/internal/server"
 )
 
 // These types are aliases of internal ones, whose members apidiff cannot see. The declarations use
 // every member that a released version has, so removing or changing one fails to compile.
 var (
-	_                         = server.Ticket{Cancel: func() {}, Impatient: true}
-	_ interface{ Complete() } = (*server.Ticket)(nil)
-
 	_ interface {
 		error
 		Unwrap() error

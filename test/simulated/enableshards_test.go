@@ -75,12 +75,6 @@ func TestJoinerEnablesShards(t *testing.T) {
 			s.wantUnshardedAfter(m, want)
 		})
 	}
-	runScript(t, "refused for the format", func(s script) {
-		s.Add().InitRelaying()
-		m := s.StartMembers(1).Add()
-		m.Shard, m.EnableShards = 1, true
-		s.wantUnshardedAfter(m, "run 'weensydb cluster upgrade'")
-	})
 }
 
 // wantUnshardedAfter checks that a node is refused with a text, and has not enabled shards.

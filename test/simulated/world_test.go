@@ -66,7 +66,6 @@ func newWorld(t *testing.T, c *clustertest.Cluster, seed uint64, trace *trace, c
 	w.voters = 3
 	w.maxSkew = time.Second
 	latency := pick(w.rng, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond)
-	// A joining node relays RPC calls with net/http, which must never block in a write; see simnet.Network.SetWindow.
 	window := pick(w.rng, 32<<10, 1<<20)
 	w.syncTime = pick(w.rng, 500*time.Microsecond, 3*time.Millisecond, 15*time.Millisecond)
 	w.round = 3*latency + w.syncTime

@@ -6,7 +6,7 @@ package admission
 //   - admitted connections, one each
 //   - refused connections that are being told the reason
 //   - a reserve for the connections between the nodes of a cluster
-//   - borrowed descriptors, such as the second one of a relayed connection
+//   - borrowed descriptors, such as those of handshakes on the cluster port
 //
 // The reserve comes out of the refusals' share first, so a small cluster admits as many connections as
 // a single node.
@@ -78,31 +78,6 @@ func (g *Gate) ReturnDescriptor() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.descriptors.borrowed--
-}
-
-// TakeSecondDescriptor gives an admitted connection a second descriptor until Leave, unless it has one.
-// Like Enter, it may close a silent connection or a guest to make room, and returns false if there is none.
-func (p *Place) TakeSecondDescriptor() bool {
-	g := p.gate
-	for {
-		g.mu.Lock()
-		if p.doubled {
-			g.mu.Unlock()
-			return true
-		}
-		if g.hasFreeDescriptorLocked() {
-			p.doubled = true
-			g.descriptors.borrowed++
-			g.mu.Unlock()
-			return true
-		}
-		replaced := g.replaceableLocked("")
-		g.replaceAndUnlock(replaced)
-		if replaced == nil {
-			g.Rejected.Add(1)
-			return false
-		}
-	}
 }
 
 // beginRefusal reports whether a refused connection may stay open until endRefusal.

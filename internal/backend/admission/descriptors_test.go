@@ -2,9 +2,6 @@ package admission
 
 import (
 	"testing"
-	"time"
-
-	"weensydb/internal/testutil"
 )
 
 // fill admits active connections until one is refused, and returns their number.
@@ -57,30 +54,4 @@ func TestRefusalsBeyondTheirShareCountAgainstConnections(t *testing.T) {
 	if refusals != MaxRefusals || conns != 80 {
 		t.Errorf("got %d refusals and %d connections, want %d and 80", refusals, conns, MaxRefusals)
 	}
-}
-
-func TestSecondDescriptor(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
-		d := &door{Gate: NewGate(Limits{MaxConns: 3, Descriptors: 3}, nil)}
-		silent := d.silent("a")
-		for range 2 {
-			if !silent.TakeSecondDescriptor() {
-				t.Fatal("a free descriptor was not given")
-			}
-		}
-		active := d.silent("a")
-		active.Activate()
-		if active.TakeSecondDescriptor() || d.BorrowDescriptor() {
-			t.Fatal("a fourth descriptor was given")
-		}
-		time.Sleep(silentGrace)
-		if !active.TakeSecondDescriptor() {
-			t.Fatal("the silent connection was not replaced")
-		}
-		d.want(t, 1, silent)
-		active.Leave()
-		if got := d.fill(); got != 3 {
-			t.Errorf("%d connections were admitted after the others had left, want 3", got)
-		}
-	})
 }

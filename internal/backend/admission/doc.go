@@ -1,5 +1,5 @@
-// Package admission is the admission policy of every client listener: the text listeners, the
-// relay of a cluster node, and HTTP. A node has one Gate, so a limit or a counter means the same
+// Package admission is the admission policy of every client listener: the text listeners
+// and HTTP. A node has one Gate, so a limit or a counter means the same
 // whichever listener a client uses.
 //
 //	resource      bounded by                       when it is used up

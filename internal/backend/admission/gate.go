@@ -97,7 +97,6 @@ type Place struct {
 	trial   *trial // or nil
 	active  atomic.Bool
 	counted bool // against the limits
-	doubled bool // see TakeSecondDescriptor
 }
 
 // A trial is the state of a connection that can be replaced.
@@ -294,10 +293,6 @@ func (p *Place) Leave() {
 func (p *Place) leaveLocked() {
 	if t := p.trial; t != nil && t.gone != nil {
 		close(t.gone)
-	}
-	if p.doubled {
-		p.doubled = false
-		p.gate.descriptors.borrowed--
 	}
 	if p.unlistLocked(); p.counted {
 		p.counted = false

@@ -178,15 +178,7 @@ func (g *Guard) CertificateUser(c *tls.ConnectionState) *User {
 	return u
 }
 
-// CertificateName returns the name of the CertificateUser, or "".
-func (g *Guard) CertificateName(c *tls.ConnectionState) string {
-	if u := g.CertificateUser(c); u != nil {
-		return u.Name
-	}
-	return ""
-}
-
-// NamedUser returns the user with a name from CertificateName, or nil.
+// NamedUser returns the user with a name, or nil.
 func (g *Guard) NamedUser(name string) *User {
 	if !g.HasUsers() || name == "" {
 		return nil

@@ -39,7 +39,6 @@ func widensAccess(http string, others []string) bool {
 }
 
 // serveHTTP starts the HTTP server, and returns the address of its listener, or "" if it has none.
-// A member without one still answers the calls that others forward.
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options := httpapi.Options{Guard: p.guard(), NoRPC: p.NoRPC, Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
 	options.MetricsNames = p.Names

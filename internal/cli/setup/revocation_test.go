@@ -35,15 +35,15 @@ func TestReplacedCertificateStaysRevoked(t *testing.T) {
 			var revoked []*tls.ConnectionState
 			wantRevoked := func() {
 				for _, c := range revoked {
-					wantEqual(t, "the user of an old certificate", s.guard().CertificateName(c), "")
+					wantEqual(t, "the user of an old certificate", certificateName(s.guard(), c), "")
 				}
 			}
 			for range 2 {
 				beforeRenewal := s.shopConnection()
 				s.renew()
 				running := s.guard()
-				wantEqual(t, "the user before a renewal", running.CertificateName(beforeRenewal), "shop")
-				wantEqual(t, "the user after it", running.CertificateName(s.shopConnection()), "shop")
+				wantEqual(t, "the user before a renewal", certificateName(running, beforeRenewal), "shop")
+				wantEqual(t, "the user after it", certificateName(running, s.shopConnection()), "shop")
 				loggedIn := running.CertificateUser(beforeRenewal)
 				revoked = append(revoked, beforeRenewal, s.shopConnection())
 
@@ -59,4 +59,11 @@ func TestReplacedCertificateStaysRevoked(t *testing.T) {
 			}
 		})
 	}
+}
+
+func certificateName(g *auth.Guard, c *tls.ConnectionState) string {
+	if u := g.CertificateUser(c); u != nil {
+		return u.Name
+	}
+	return ""
 }

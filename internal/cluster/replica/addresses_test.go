@@ -10,20 +10,14 @@ import (
 
 // A learner and a voter that is down share an address. Only a learner that joined there replaces it.
 func TestMoveReplacesNobody(t *testing.T) {
-	defer func(v int) { group.MaxVersion = v }(group.MaxVersion)
-	group.MaxVersion = int(group.AddressChanges)
 	const learner = 4
 	for _, mover := range []string{"nobody", "the learner", "the voter"} {
 		n := newNetwork(t, 3)
-		for _, x := range n.nodes {
-			x.config.MaxVersion = int(group.AddressChanges)
-		}
 		leader := n.leader(nil)
-		n.check(n.ask(leader, Request{Kind: Upgrade}).Err)
 		voter := n.others(leader)[0]
 		old, _ := leader.members().Find(voter.config.ID)
 		join := func(address string) {
-			n.check(n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: 1, MaxVersion: int(group.AddressChanges)}}).Err)
+			n.check(n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: 1, MaxVersion: group.MinVersion}}).Err)
 		}
 		switch mover {
 		case "nobody":

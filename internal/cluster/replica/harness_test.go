@@ -44,8 +44,12 @@ type node struct {
 }
 
 func newNetwork(t *testing.T, voters int) *network {
+	return newNetworkInFormat(t, voters, group.MinVersion)
+}
+
+func newNetworkInFormat(t *testing.T, voters, format int) *network {
 	n := &network{t: t, pace: 10 * time.Millisecond, drop: func(*pb.Message) bool { return false }}
-	first := group.Checkpoint{Cursor: group.Cursor{Index: 1, Term: 1, NextID: 1}, Membership: group.Membership{Version: group.FirstVersion}}
+	first := group.Checkpoint{Cursor: group.Cursor{Index: 1, Term: 1, NextID: 1}, Membership: group.Membership{Version: format}}
 	for id := range uint64(voters) {
 		m := &first.Membership
 		m.LastID, m.Voters, m.Members = id+1, append(m.Voters, id+1), append(m.Members, group.Member{ID: id + 1, Address: string(rune('a' + id))})
@@ -56,7 +60,7 @@ func newNetwork(t *testing.T, voters int) *network {
 		n.check(x.SetHardState(&pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}))
 		var err error
 		x.Replica, err = New(Config{
-			ID: id, Memory: 64 << 20, MaxVersion: group.FirstVersion, Timeout: timeout, Now: func() time.Duration { return n.now },
+			ID: id, Memory: 64 << 20, MaxVersion: group.MinVersion, Timeout: timeout, Now: func() time.Duration { return n.now },
 			Storage: storageOf{x.MemoryStorage, x}, Host: x, Logger: slog.New(slog.DiscardHandler), Wake: func() {},
 		})
 		n.check(err)

@@ -65,6 +65,7 @@ type Replica struct {
 	memberships []membershipAt // since the Table's cursor, oldest first
 	peers       map[uint64]*peer
 	lead        *leadership // while the Table holds the state of one
+	raisedIn    uint64      // the term of the last raiseFormat
 	transfer    *transfer
 	requests    []*request
 	snapshots   snapshots

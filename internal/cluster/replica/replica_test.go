@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -233,10 +234,10 @@ func TestJoinIsRepeatableAndNeedsAFreeAddress(t *testing.T) {
 	join := func(address string, token uint64, version int) Outcome {
 		return n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: token, MaxVersion: version}})
 	}
-	wantRefusal(t, join("b", 1, 2).Err, "belongs to node 2")
-	wantRefusal(t, join("x", 1, 1).Err, "format version")
+	wantRefusal(t, join("b", 1, group.MinVersion).Err, "belongs to node 2")
+	wantRefusal(t, join("x", 1, group.MinVersion-1).Err, "format version")
 	for _, c := range []struct{ token, id uint64 }{{1, 4}, {1, 4}, {2, 5}} {
-		if got := join("x", c.token, 2); got.Err != nil || got.ID != c.id {
+		if got := join("x", c.token, group.MinVersion); got.Err != nil || got.ID != c.id {
 			t.Fatalf("token %d gives %+v, want ID %d", c.token, got, c.id)
 		}
 	}
@@ -253,7 +254,7 @@ func TestReplacementIsNotPromotedBesideItsPredecessor(t *testing.T) {
 	n.isolate(n.others(leader)[0])
 	n.pass(timeout)
 	for _, address := range []string{lost.Address, "x"} {
-		n.check(n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: 1, MaxVersion: group.FirstVersion}}).Err)
+		n.check(n.ask(leader, Request{Kind: Join, Member: group.Member{Address: address, Token: 1, MaxVersion: group.MinVersion}}).Err)
 	}
 	respond := func(ids ...uint64) {
 		for end := n.now + timeout; n.now < end; n.step() {
@@ -271,16 +272,14 @@ func TestReplacementIsNotPromotedBesideItsPredecessor(t *testing.T) {
 }
 
 func TestUpgradeWaitsForEveryMember(t *testing.T) {
-	defer func(v int) { group.MaxVersion = v }(group.MaxVersion)
-	group.MaxVersion = 3
 	n := newNetwork(t, 3)
 	leader := n.leader(nil)
 	for i, x := range n.nodes {
-		x.config.MaxVersion = 3
+		x.config.MaxVersion = group.MinVersion + 1
 		n.pass(timeout)
-		want := 2 + i/2
+		want := group.MinVersion + i/2
 		got := n.ask(leader, Request{Kind: Upgrade})
-		if got != (Outcome{From: 2, To: want}) {
+		if got != (Outcome{From: group.MinVersion, To: want}) {
 			t.Fatalf("with %d new nodes: %+v", i+1, got)
 		}
 		leader.do(store.Set, "k", store.OK)
@@ -291,4 +290,25 @@ func TestUpgradeWaitsForEveryMember(t *testing.T) {
 			t.Fatalf("with %d new nodes an entry has version %d", i+1, h.Version)
 		}
 	}
+}
+
+func TestLeaderRaisesAnOldFormatBeforeItServes(t *testing.T) {
+	n := newNetworkInFormat(t, 3, group.FirstVersion)
+	isChange := func(e *pb.Entry) bool { return e.GetType() == pb.EntryConfChangeV2 }
+	var first uint64
+	n.drop = func(m *pb.Message) bool {
+		if first == 0 && slices.ContainsFunc(m.GetEntries(), isChange) {
+			first = m.GetFrom()
+		}
+		return m.GetFrom() == first // the first leader is lost before its change commits
+	}
+	leader := n.leader(nil)
+	if leader.config.ID == first || leader.members().Version != group.MinVersion {
+		t.Fatalf("node %d serves in format %d, and node %d was lost", leader.config.ID, leader.members().Version, first)
+	}
+	leader.do(store.Set, "k", store.OK)
+	n.drop = func(*pb.Message) bool { return false }
+	n.until("every member has the format", func() bool {
+		return !slices.ContainsFunc(n.nodes, func(x *node) bool { return x.members().Version != group.MinVersion })
+	})
 }

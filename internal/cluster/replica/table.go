@@ -4,6 +4,9 @@ import (
 	"errors"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"weensydb/internal/cluster/group"
 )
 
 // advanceTable starts the next Job.
@@ -53,10 +56,26 @@ func (r *Replica) advanceFollower() {
 		r.rebuilding = false
 		r.config.Wake() // it may campaign now
 	case r.role == raft.StateLeader && r.cursor.Term == r.state.Term && !r.handingOver():
-		if !r.stopIfUnprotected() {
+		if r.members().Version < group.MinVersion {
+			r.raiseFormat()
+		} else if !r.stopIfUnprotected() {
 			r.beginLeadership()
 		}
 	}
+}
+
+// raiseFormat proposes group.MinVersion, once in a term, before the leadership begins. Unlike an Upgrade, it need not
+// ask the members: the transport refuses those that lack this format.
+func (r *Replica) raiseFormat() {
+	next := *r.members()
+	if r.raisedIn == r.state.Term || len(next.Outgoing) > 0 {
+		return
+	}
+	r.config.Logger.Info("raising the format of the cluster", "from", next.Version, "to", group.MinVersion)
+	r.raisedIn = r.state.Term
+	next.Version = group.MinVersion
+	r.proposeMembership(next, single(pb.ConfChangeUpdateNode, r.config.ID))
+	r.config.Wake()
 }
 
 func (r *Replica) run(kind JobKind) {

@@ -32,11 +32,12 @@ func TestHandshakeRefusals(t *testing.T) {
 		{func(h *hello) { h.Node = 3 }, Removed, "node 3 was removed"},
 		{func(h *hello) { h.Address = "127.0.0.1:1" }, Copied, b.addr() + ", not 127.0.0.1:1"},
 		{func(h *hello) { h.Nonce++ }, Copied, "node 2 is already running at " + b.addr()},
-		{func(h *hello) { h.MaxVersion = 1 }, WrongVersion, "node 2 supports only up to version 1"},
+		{func(h *hello) { h.MaxVersion = group.MinVersion - 1 }, WrongVersion, b.addr() + " runs a release before 0.7.0"},
+		{func(h *hello) { h.MaxVersion = group.MaxVersion - 1 }, WrongVersion, "node 2 supports only up to version 9"},
 		{func(h *hello) { h.Version = group.MaxVersion + 1 }, WrongVersion, "node 1 supports only"},
 		{func(h *hello) { h.MaxItemSize = 5 }, WrongLimit, "1048576 bytes on node 1, but 5 bytes on node 2"},
 	} {
-		for _, k := range []kind{kindRaft, kindRelay} {
+		for _, k := range []kind{kindRaft, kindSnapshot} {
 			h := b.hello(k, 1)
 			c.change(h)
 			_, _, err := b.dialer().dial(t.Context(), a.addr(), h)

@@ -80,7 +80,7 @@ func (n *node) OwnReport() Report                                     { return R
 func (n *node) Snapshot(m *pb.Message, size int64, r io.Reader) error { return n.snapshot(m, size, r) }
 func (n *node) Call(ctx context.Context, request []byte) []byte       { return n.call(ctx, request) }
 
-func (n *node) Relay(c net.Conn) {
+func echoChannel(c net.Conn) {
 	go func() {
 		io.Copy(c, c)
 		c.Close()
@@ -132,7 +132,7 @@ func (n *node) change(m group.Membership) {
 }
 
 func membershipOf(nodes ...*node) group.Membership {
-	m := group.Membership{Version: group.FirstVersion}
+	m := group.Membership{Version: group.MaxVersion}
 	for _, n := range nodes {
 		m.LastID = n.opts.Identity.Node
 		m.Members = append(m.Members, group.Member{ID: m.LastID, Address: n.addr()})

@@ -35,7 +35,7 @@ func LoadKey(path string) (*Key, error) {
 }
 
 // Reload reads the file again, and closes the connections of certificates that it no longer
-// has, except those of relays and channels. After an error the Key is unchanged.
+// has, except those of channels. After an error the Key is unchanged.
 func (k *Key) Reload() error {
 	k.reloading.Lock()
 	defer k.reloading.Unlock()

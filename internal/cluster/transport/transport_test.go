@@ -217,11 +217,12 @@ func TestInvalidFramesCloseTheConnection(t *testing.T) {
 	}
 }
 
-func TestRelayOutlivesTheTransports(t *testing.T) {
+func TestChannelOutlivesTheTransports(t *testing.T) {
 	t.Parallel()
 	a, b := newPairOfNodes(t)
+	b.opts.Channel = echoChannel
 	startPair(t, a, b)
-	c, err := a.DialRelay(t.Context(), 2)
+	c, err := a.DialChannel(t.Context(), 2)
 	if err != nil {
 		t.Fatal(err)
 	}

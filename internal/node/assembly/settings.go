@@ -79,7 +79,7 @@ func (c Config) Resolve() Settings {
 			ShortTouches:    c.ShortTouches && !c.Cache,
 			SlowThreshold:   c.SlowThreshold,
 			Gate:            gate,
-			Buffers:         (*server.Buffers)(gate.Budget),
+			Buffers:         gate.Budget,
 		},
 		Listen: c.listen,
 	}

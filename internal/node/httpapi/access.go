@@ -90,7 +90,7 @@ func (s *Server) check(rule rule, req *http.Request) (user *auth.User, status in
 	default:
 		return nil, http.StatusOK, ""
 	}
-	user = s.login(req, s.options.Guard.CertificateName(req.TLS))
+	user = s.login(req)
 	switch grant := user.Grant(); {
 	case grant == nil:
 		return nil, http.StatusUnauthorized, "authentication required"
@@ -143,10 +143,10 @@ const maxLogins = 1024
 
 // login returns the user that req identifies, or nil. A password takes precedence over the name in
 // a client certificate.
-func (s *Server) login(req *http.Request, certificateName string) *auth.User {
+func (s *Server) login(req *http.Request) *auth.User {
 	name, password, ok := req.BasicAuth()
 	if !ok {
-		return s.options.Guard.NamedUser(certificateName)
+		return s.options.Guard.CertificateUser(req.TLS)
 	}
 	ctx := req.Context()
 	defer s.loggingIn.Add(-1)

@@ -27,7 +27,7 @@ func (s *Server) callRoutes() []route {
 	for _, version := range []func(*grpcreflect.Reflector, ...connect.HandlerOption) (string, http.Handler){grpcreflect.NewHandlerV1, grpcreflect.NewHandlerV1Alpha} {
 		path, reflection := version(reflector, small)
 		routes = append(routes, route{path, callers, func(w http.ResponseWriter, r *http.Request) {
-			if _, ok := s.identify(w, r, s.options.Guard.CertificateName(r.TLS)); ok {
+			if _, ok := s.identify(w, r); ok {
 				reflection.ServeHTTP(w, r)
 			}
 		}})
@@ -37,11 +37,11 @@ func (s *Server) callRoutes() []route {
 
 // identify returns the user of a call, which is nil if the server has none. If the caller has not
 // logged in, it answers the call. There is no challenge, so browsers keep no password for it.
-func (s *Server) identify(w http.ResponseWriter, r *http.Request, certificateName string) (user *auth.User, ok bool) {
+func (s *Server) identify(w http.ResponseWriter, r *http.Request) (user *auth.User, ok bool) {
 	if !s.options.Guard.HasUsers() {
 		return nil, true
 	}
-	if user = s.login(r, certificateName); user.Grant() == nil {
+	if user = s.login(r); user.Grant() == nil {
 		if r.URL.Path != api.StatusServiceGetSessionProcedure { // by which the console learns that it must log in
 			s.audit.Denied(actionOf(r, rpc.MethodName(r.URL.Path), nil))
 		}
@@ -51,11 +51,10 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request, certificateNam
 	return user, true
 }
 
-// serveCall admits a call from a client, and answers it here or forwards it to the leader.
+// serveCall admits a call from a client, and answers it.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	ballast()
-	certificateName := s.options.Guard.CertificateName(r.TLS)
-	user, ok := s.identify(w, r, certificateName)
+	user, ok := s.identify(w, r)
 	if !ok {
 		return
 	}
@@ -84,7 +83,8 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many open connections")
 		return
 	}
-	if !s.beginCall(w, r, c.ip, first) {
+	if !s.gate().BeginCall(c.ip, first) {
+		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many calls are in progress")
 		return
 	}
 	defer s.gate().EndCall(c.ip)
@@ -101,7 +101,7 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	case db.node == nil:
 		db.handler.Serve(w, r, db.host, who)
 	default:
-		s.routeCall(w, r, db, who, certificateName)
+		db.handler.Serve(w, r, db.node.Direct(), who)
 	}
 }
 
@@ -120,13 +120,4 @@ func (s *Server) beginUserCall(w http.ResponseWriter, r *http.Request, user *aut
 		return nil
 	}
 	return load
-}
-
-// beginCall is admission.Gate.BeginCall. If that refuses the call, it answers it.
-func (s *Server) beginCall(w http.ResponseWriter, r *http.Request, ip string, first bool) bool {
-	if !s.gate().BeginCall(ip, first) {
-		rpc.Refuse(w, r, api.Reason_REASON_OVERLOADED, "too many calls are in progress")
-		return false
-	}
-	return true
 }

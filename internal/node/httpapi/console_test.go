@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -203,7 +204,7 @@ type faultyProxy struct {
 
 func newFaultyProxy(t *testing.T, s *site) *faultyProxy {
 	p, backend := new(faultyProxy), httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.addr})
-	backend.ErrorLog = discardLog
+	backend.ErrorLog = log.New(io.Discard, "", 0)
 	p.set(nil)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// An HTTP/1 server closes the request's body when the reply begins. If the proxy has not seen the end of

@@ -22,10 +22,6 @@ type exchange struct {
 	conn     *conn
 	complete atomic.Bool // the body was read to its end, or the call has ended
 	timedOut atomic.Bool // or was interrupted
-
-	// forwarded keeps the stream charged until the leader answers. A client that does not read could
-	// otherwise start any number of calls during one round trip.
-	forwarded atomic.Bool
 }
 
 // smallRequest is the size up to which a message is read together with its prefix, in bytes.
@@ -48,7 +44,7 @@ func (x *exchange) Read(p []byte) (int, error) {
 	n, err := x.input.Read(p)
 	if err != io.EOF {
 		x.countTimeout(err)
-	} else if !x.forwarded.Load() {
+	} else {
 		x.finishRequest()
 	}
 	return n, err
@@ -80,9 +76,6 @@ func (x *exchange) Write(p []byte) (int, error) {
 func (x *exchange) FlushError() error {
 	x.conn.meter.Shift(admission.StreamCost)
 	defer x.conn.meter.Shift(-admission.StreamCost)
-	if x.forwarded.Load() { // the leader has answered
-		x.finishRequest()
-	}
 	err := http.NewResponseController(x.ResponseWriter).Flush()
 	x.countTimeout(err)
 	return err

@@ -83,3 +83,32 @@ func (h healthChecker) Watch(_ context.Context, _ *grpchealth.CheckRequest, onCh
 	}()
 	return func() { close(stopped) }, nil
 }
+
+// A deadlineWriter limits each write and flush, but not the time between them.
+type deadlineWriter struct {
+	http.ResponseWriter
+	control *http.ResponseController
+	timeout time.Duration
+}
+
+func (s *Server) newDeadlineWriter(w http.ResponseWriter) *deadlineWriter {
+	out := &deadlineWriter{w, http.NewResponseController(w), s.options.WriteTimeout}
+	out.control.SetWriteDeadline(time.Time{})
+	return out
+}
+
+func (w *deadlineWriter) limit() { w.control.SetWriteDeadline(time.Now().Add(w.timeout)) }
+
+func (w *deadlineWriter) Write(p []byte) (int, error) {
+	w.limit()
+	defer w.control.SetWriteDeadline(time.Time{})
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *deadlineWriter) FlushError() error {
+	w.limit()
+	defer w.control.SetWriteDeadline(time.Time{})
+	return w.control.Flush()
+}
+
+func (w *deadlineWriter) Flush() { w.FlushError() }

@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/server"
@@ -69,7 +69,7 @@ func (n fakeNode) ServerConfig() *server.Config {
 	}
 	return &server.Config{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
 }
-func (fakeNode) Front() *relay.Front { return relay.New(relay.Config{}) }
+func (fakeNode) Direct() backend.Host { return backend.Host{} }
 
 func (fakeNode) TransferLeadership(context.Context, int, uint64) error { return errors.ErrUnsupported }
 
@@ -78,14 +78,14 @@ func TestMetricsOfANode(t *testing.T) {
 	s, db := serve(t, Options{ReloadFailed: func() bool { return true }}), open(t, weensydb.Config{Cache: true})
 	s.SetNode(fakeNode{db: db, status: admin.NodeStatus{
 		ID: 2, Role: admin.Follower, Leader: 3, Term: 4, Commit: 50, Applied: 45, Lag: 6, SkewMillis: -1500,
-		Elections: 7, LeaderChanges: 8, Rebuilds: 9, Rounds: 10, SnapshotsSent: 11, SnapshotsReceived: 12, Relays: 13,
+		Elections: 7, LeaderChanges: 8, Rebuilds: 9, Rounds: 10, SnapshotsSent: 11, SnapshotsReceived: 12,
 		Slow: "disk",
 	}})
 	s.wantMetrics(t, map[string]float64{
 		"ready": 1, "reload_failed": 1, "cluster_node_id": 2, `cluster_role{role="follower"}`: 1, `cluster_role{role="leader"}`: 0,
 		"cluster_has_leader": 1, "cluster_term": 4, "cluster_commit_index": 50, "cluster_applied_index": 45, "cluster_lag_entries": 6,
 		"cluster_clock_skew_seconds": -1.5, "cluster_elections_total": 7, "cluster_leader_changes_total": 8, "cluster_rebuilds_total": 9,
-		"cluster_rounds_total": 10, "cluster_snapshots_sent_total": 11, "cluster_snapshots_received_total": 12, "cluster_relayed_connections": 13,
+		"cluster_rounds_total": 10, "cluster_snapshots_sent_total": 11, "cluster_snapshots_received_total": 12,
 		`cluster_round_trip_seconds_sum{peer="3"}`: 0.0015, `cluster_slow{cause="disk"}`: 1, `cluster_slow{cause="cpu"}`: 0,
 	})
 	s.SetNode(fakeNode{db: db, notReady: "no leader"})

@@ -172,7 +172,7 @@ func TestCallsOverTLS(t *testing.T) {
 	own := ca.Issue("server")
 	s := guardedSite(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile, AuthFile: authtest.File(t, "writer - write")})
 	s.tls = ca.Client(ca.Issue("stranger"))
-	refused(t, api.Reason_REASON_UNAUTHENTICATED, errOf(s.stubs(t, header(certificateHeader, "writer")).kv.Put(t.Context(), put("k", ""))))
+	refused(t, api.Reason_REASON_UNAUTHENTICATED, errOf(s.stubs(t).kv.Put(t.Context(), put("k", ""))))
 	s.tls = ca.Client(ca.Issue("writer"))
 	must(s.stubs(t).kv.Put(t.Context(), put("k", "")))
 }

@@ -8,9 +8,6 @@ import (
 
 	"weensydb"
 	"weensydb/api"
-	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/storage"
-	"weensydb/internal/testutil/clustertest"
 )
 
 func TestMessageService(t *testing.T) {
@@ -29,27 +26,4 @@ func TestMessageService(t *testing.T) {
 	must(messages.Release(ctx, &api.ReleaseRequest{Mailbox: "m", Number: m.Number, Token: m.Token}))
 	refused(t, api.Reason_REASON_LEASE_LOST, errOf(messages.Extend(ctx, extend)))
 	must(s.mail.Receive(ctx, &api.ReceiveRequest{Mailbox: "m"}))
-}
-
-func TestMessageServiceNeedsAnUpgrade(t *testing.T) {
-	t.Parallel()
-	member := clustertest.New(t, nil).Add()
-	options := member.StorageOptions()
-	options.Version = int(group.MessageLeases) - 1
-	must(storage.Init(options, member.Peer))
-	member.Start()
-	site := serve(t, Options{})
-	site.SetNode(member.Node)
-	ctx, s := t.Context(), site.stubs(t)
-	retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error {
-		return errOf(s.mail.Send(ctx, &api.SendRequest{Mailbox: "m"}))
-	})
-	m := must(s.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour}))
-
-	messages := api.NewMessageServiceClient(s.client, s.url)
-	extend := &api.ExtendRequest{Mailbox: "m", Number: m.Number, Token: m.Token, Ttl: hour}
-	release := &api.ReleaseRequest{Mailbox: "m", Number: m.Number, Token: m.Token}
-	refused(t, api.Reason_REASON_OLD_FORMAT, errOf(messages.Extend(ctx, extend)))
-	refused(t, api.Reason_REASON_OLD_FORMAT, errOf(messages.Release(ctx, release)))
-	must(s.mail.Ack(ctx, &api.AckRequest{Mailbox: "m", Number: m.Number, Token: m.Token})) // the lease is intact
 }

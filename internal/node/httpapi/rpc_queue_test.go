@@ -13,7 +13,6 @@ import (
 
 	"weensydb"
 	"weensydb/api"
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -148,21 +147,6 @@ func TestInvalidJobCalls(t *testing.T) {
 	cache := newRig(t, weensydb.Config{Cache: true})
 	refused(t, api.Reason_REASON_NO_LOG, errOf(cache.execute(ctx, enqueue("m", "", nil))))
 	refused(t, api.Reason_REASON_NO_LOG, errOf(cache.queue().Peek(ctx, &api.PeekRequest{Mailbox: "m"})))
-}
-
-func TestDelaysNeedAnUpgrade(t *testing.T) {
-	t.Parallel()
-	member := clustertest.New(t, nil).Add()
-	options := member.StorageOptions()
-	options.Version = 7
-	must(storage.Init(options, member.Peer))
-	member.Start()
-	ctx, s := t.Context(), stubsOf(t, member)
-	retryRefused(t, api.Reason_REASON_UNAVAILABLE, func() error { return errOf(s.kv.Put(ctx, put("k", ""))) })
-	_, delivery := s.leases(ctx)
-	refused(t, api.Reason_REASON_OLD_FORMAT, errOf(s.queue().ReleaseAfter(ctx, &api.ReleaseAfterRequest{Lease: delivery, Delay: hour})))
-	refused(t, api.Reason_REASON_OLD_FORMAT, errOf(s.execute(ctx, &api.AckRequest{Lease: delivery}, enqueue("m", "", nil))))
-	s.wantMessages(t, "m", " LEASED 1")
 }
 
 func TestAgesOfMessagesAndLocks(t *testing.T) {

@@ -25,7 +25,6 @@ import (
 	"weensydb/internal/base/sys/handover"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/relay"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi/metrics"
@@ -75,7 +74,6 @@ type Server struct {
 	http       http.Server
 	listener   net.Listener // or nil
 	roster     roster
-	forwarder  *forwarder
 	running    sync.WaitGroup
 	closing    context.Context // ends when Close begins
 	beginClose context.CancelFunc
@@ -88,7 +86,7 @@ type Server struct {
 }
 
 // Serve starts serving l in the background, with TLS if o.Guard has a certificate.
-// Close closes l. With a nil l, the Server only answers the calls that other members forward.
+// Close closes l. With a nil l, the Server serves nothing.
 func Serve(l net.Listener, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	defaults := assembly.DefaultConfig()
@@ -96,7 +94,6 @@ func Serve(l net.Listener, o Options) *Server {
 	s := &Server{options: o, audit: audit.New(o.Logger), roster: roster{conns: map[*conn]struct{}{}, allowance: admission.NewBudget(streamAllowance)}}
 	s.closing, s.beginClose = context.WithCancel(context.Background())
 	s.roster.gate.Store(admission.NewGate(admission.Limits{Allow: o.Allow}, admission.NewBudget(0)))
-	s.forwarder = s.newForwarder()
 	if l == nil {
 		return s
 	}
@@ -170,13 +167,12 @@ type Node interface {
 	SurveyActivity(ctx context.Context) admin.Status
 	RoundTrips() map[uint64]counters.Distribution
 	Shards() ([]admin.ShardStatus, *shard.Progress)
-	Front() *relay.Front
+	Direct() backend.Host
 }
 
 // SetNode is SetDB for a member of a cluster, which is ready only while it has a leader.
 func (s *Server) SetNode(n Node) {
 	s.setSource(&source{database: n, node: n})
-	n.Front().AcceptCalls(s.forwarder.take)
 }
 
 // A source is the database that a Server reports on.
@@ -212,14 +208,9 @@ func (s *Server) Close() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	s.roster.cutIf(func(c *conn) bool { return !c.used.Load() }) // Shutdown would wait for their requests
-	s.running.Go(func() {
-		s.forwarder.server.Shutdown(ctx)
-		s.forwarder.server.Close()
-	})
 	s.http.Shutdown(ctx)
 	s.running.Wait()
 	s.roster.cutIf(func(*conn) bool { return true })
-	s.forwarder.transport.CloseIdleConnections()
 	s.audit.Close()
 	return err
 }

@@ -13,7 +13,6 @@ import (
 	"weensydb"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/node/assembly"
@@ -165,12 +164,10 @@ func (m *Member) StorageOptions() storage.Options {
 }
 
 // Init makes the Member's directory a cluster of one voter.
-func (m *Member) Init() { m.init(0) }
+func (m *Member) Init() { m.InitFormat(0) }
 
-// InitRelaying is Init for a cluster in the format of version 0.2.0, whose followers relay connections.
-func (m *Member) InitRelaying() { m.init(group.FirstVersion) }
-
-func (m *Member) init(version int) {
+// InitFormat is Init for a cluster in an older format, or in the newest with 0.
+func (m *Member) InitFormat(version int) {
 	options := m.StorageOptions()
 	options.Version = version
 	if _, err := storage.Init(options, m.Peer); err != nil {

@@ -7,20 +7,6 @@ import (
 	"net"
 )
 
-// An Origin describes a client that has passed the allow list and the TLS handshake already.
-type Origin struct {
-	Remote string `json:"remote"`         // the client's address, as "network:address"
-	Local  string `json:"local"`          // the address that it connected to
-	User   string `json:"user,omitempty"` // the common name of its verified certificate
-	Relay  uint64 `json:"relay"`          // identifies the process that relays it; 0 if none does
-
-	Verified   bool `json:"verified,omitempty"`    // the node that it connected to has a client CA
-	NeedsLogin bool `json:"needs_login,omitempty"` // that node let it in without a certificate, to log in by password
-
-	// Accepted, if set, is called when the server takes the connection, before it reads or writes.
-	Accepted func() `json:"-"`
-}
-
 // A Socket is the connection under TLS. The server replaces Conn, so that an event loop can take
 // over an established TLS connection.
 type Socket struct{ net.Conn }

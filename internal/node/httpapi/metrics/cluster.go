@@ -40,9 +40,6 @@ func (o output) cluster(n *admin.NodeStatus) {
 	o.counter("cluster_lease_reads_total", "Keys that this node read under its lease, without a replication round.", n.LeaseReads)
 	o.counter("cluster_snapshots_sent_total", "Snapshots sent to other nodes.", n.SnapshotsSent)
 	o.counter("cluster_snapshots_received_total", "Snapshots received from a leader.", n.SnapshotsReceived)
-	o.gauge("cluster_relayed_connections",
-		"Open client connections that this node relays to the leader. Only a cluster in an old format does that.",
-		n.Relays)
 }
 
 func (o output) roundTrips(byPeer map[uint64]counters.Distribution) {

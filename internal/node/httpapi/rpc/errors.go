@@ -118,11 +118,6 @@ func Refuse(w http.ResponseWriter, r *http.Request, reason api.Reason, message s
 	errorWriter.Write(w, r, failure(reason, "%s", message))
 }
 
-// LoseOutcome answers a call that was forwarded to the leader, and got no reply.
-func LoseOutcome(w http.ResponseWriter, r *http.Request) {
-	errorWriter.Write(w, r, errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "the connection to the leader was lost")))
-}
-
 func failureOf(s *backend.Status) error {
 	return failure(api.Reason(api.Reason_value["REASON_"+s.Reason]), "%s", s.Message)
 }

@@ -87,12 +87,6 @@ func Local(procedure string) bool {
 		procedure == api.AdminServiceTransferLeadershipProcedure || procedure == api.ActivityServiceGetActivityProcedure
 }
 
-// Waits reports whether a procedure can wait for as long as its caller likes before it replies.
-func Waits(procedure string) bool {
-	return procedure == api.LockServiceLockProcedure || procedure == api.MailboxServiceReceiveProcedure || procedure == api.MailboxServiceTakeProcedure ||
-		procedure == api.AdminServiceTakeSnapshotProcedure
-}
-
 // New returns a Handler.
 func New(o Options) *Handler {
 	h := &Handler{options: o, services: map[string]http.Handler{}}

@@ -51,6 +51,7 @@ func TestEnablingShardsAndMistakes(t *testing.T) {
 		other.Shard, other.Config.MaxItemSize = 2, 2<<20
 		wantRefusal(t, other.TryStart(c.Key), "--max-item-size")
 		other.Config.MaxItemSize = 0
+		var err error
 		other.Config.Security, err = weensydb.LoadSecurity(weensydb.SecurityFiles{AuthFile: authtest.File(t, "user secret read")})
 		check(t, err)
 		wantRefusal(t, other.TryStart(c.Key), "--auth-file")

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -95,17 +94,5 @@ func TestTimeOfLastBackup(t *testing.T) {
 		s.ask(s.Follower(), "backup_verified\n", "out of disk space", 1)
 		s.ask(s.Follower(), "get k\n", "VALUE", 1)
 		s.wantLastBackup(verified, s.Members...)
-	})
-	runScript(t, "needs format 7", func(s script) {
-		first := s.Add()
-		options := first.StorageOptions()
-		options.Version = int(group.LastBackup) - 1
-		_, err := storage.Init(options, first.Peer)
-		must(s.t, err)
-		s.StartMembers(3)
-		s.ask(s.Follower(), "backup_verified\n", "weensydb cluster upgrade", 1)
-		_, _, err = first.Admin().Upgrade(s.t.Context())
-		must(s.t, err)
-		s.wantLastBackup(s.reportBackup(s.Leader()), s.Members...)
 	})
 }

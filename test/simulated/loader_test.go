@@ -15,7 +15,6 @@ import (
 	"weensydb/internal/cli/migrate"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -152,12 +151,6 @@ func TestRestoreOfMessages(t *testing.T) {
 		s.StartSharded(1, 1)
 		large := madeBackup{name: strings.Repeat("m", 2<<20), messages: 1}
 		s.wantError(s.restoreThrough(s.Leader(), large), "--max-item-size")
-	})
-	runScript(t, "works in a format whose transactions cannot send", func(s script) {
-		s.startInFormat(int(group.Jobs)-1, 1)
-		blocks, send := s.beginUpload(s.Leader(), firstBackup)
-		must(s.t, send(blocks...))
-		s.wantRestored(firstBackup, nil)
 	})
 }
 

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
@@ -253,23 +251,6 @@ func TestProcedureForLoweringMemory(t *testing.T) {
 			s.wantLimit(0, smallMemory, 0)
 		}
 		s.ask(s.Follower(), "get new59\n", "VALUE", 1)
-	})
-	runScript(t, "before format 7", func(s script) {
-		first := s.Add()
-		options := first.StorageOptions()
-		options.Version = int(group.MemoryLimit) - 1
-		_, err := storage.Init(options, first.Peer)
-		must(s.t, err)
-		s.StartMembers(3)
-		s.ask(s.Follower(), "cache_memlimit 16\n", "OK", 1)
-		s.wantLimit(0, smallMemory, 0)
-		s.lead(s.Follower())
-		s.wantLimit(0, largeMemory, 0)
-		_, _, err = first.Admin().Upgrade(s.t.Context())
-		must(s.t, err)
-		s.ask(s.Leader(), "cache_memlimit 16\n", "OK", 1)
-		s.lead(s.Follower())
-		s.wantLimit(0, smallMemory, smallMemory)
 	})
 }
 

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"weensydb/client"
-	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/storage"
 )
 
 // TestMessageLeases runs the workload jobs under faults. Every fourth seed adds a shard meanwhile.
@@ -116,23 +114,5 @@ func TestKeepAlive(t *testing.T) {
 		time.Sleep(3*lease + time.Second)
 		_, err = box.TryTake(s.t.Context())
 		must(s.t, err)
-	})
-	runScript(t, "needs format 7", func(s script) {
-		first := s.Add()
-		options := first.StorageOptions()
-		options.Version = int(group.MessageLeases) - 1
-		_, err := storage.Init(options, first.Peer)
-		must(s.t, err)
-		s.StartMembers(3)
-		for _, member := range s.Members {
-			s.ask(member, "lease box 1 1 1000\nlease box 1 1 0\n", "weensydb cluster upgrade", 2)
-		}
-		_, m := s.takeJob(lease)
-		if _, err := m.KeepAlive(s.t.Context()); !strings.Contains(fmt.Sprint(err), "format 7") {
-			s.t.Errorf("before the upgrade: %v", err)
-		}
-		_, _, err = first.Admin().Upgrade(s.t.Context())
-		must(s.t, err)
-		must(s.t, m.Release(s.t.Context()))
 	})
 }

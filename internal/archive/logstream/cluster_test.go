@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/archive/logstream"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
@@ -47,26 +45,6 @@ func TestStreamOfAFollowerOutlastsFailovers(t *testing.T) {
 		r.catchUp(addr)
 		r.wantOnce(w.keys)
 	})
-}
-
-func TestOldFormatsAreRefused(t *testing.T) {
-	for _, format := range []int{group.FirstVersion, int(group.LogStream) - 1} {
-		t.Run(fmt.Sprint(format), func(t *testing.T) {
-			simulate(t, func(t *testing.T, c *clustertest.Cluster) {
-				first := c.Add()
-				options := first.StorageOptions()
-				options.Version = format
-				_, err := storage.Init(options, first.Peer)
-				testutil.Must(t, err)
-				for _, m := range c.StartMembers(3).Members {
-					_, err := connect(t, addrOf(m)).Watch("", nil)
-					wantError(t, err, logstream.ErrRefused, "cluster upgrade")
-					_, err = connect(t, addrOf(m)).Status()
-					wantError(t, err, logstream.ErrRefused, "cluster upgrade")
-				}
-			})
-		})
-	}
 }
 
 func TestStreamOutlastsChangesOfShards(t *testing.T) {

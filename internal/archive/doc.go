@@ -42,4 +42,9 @@
 //
 // An index is a zstd stream of headers, each framed as in a segment. It is only a cache: if it is missing or
 // damaged, the headers are read from the segments.
+//
+// # Layer
+//
+// Package logstream reads the log of a server, and package s3 is the Store for a bucket. Only the commands import s3.
+// The group may import cluster, whose stored formats a restore reads, and all layers below it.
 package archive

@@ -11,4 +11,19 @@
 //
 // Two parts of a Node serve the operations of package admin: the surveyor collects the status of other nodes,
 // and the administrator changes members, shards and settings.
+//
+// # Layer
+//
+//	replica    the deterministic core: Raft, rounds and membership
+//	group      identities, log entries and formats
+//	storage    the Raft log and snapshots on disk
+//	transport  connections between nodes
+//	route      carrying requests to the leader
+//	gateway    the Backend of a node's clients, which chooses the shard
+//	shard      the catalog, slot moves and transactions across shards
+//	admin      the administrative protocol and its client
+//	founding   what a node with an empty directory does
+//	bandwidth  measuring links
+//
+// The group may import server, engine and the layers below them.
 package cluster

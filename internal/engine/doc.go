@@ -17,4 +17,9 @@
 // Local is that owner for a single node. It adds the write-ahead log of package wal,
 // decides when to take snapshots, and sends backups. Package cluster is the owner for a replica,
 // which calls Follow between its terms.
+//
+// # Layer
+//
+// Packages cachefile and ssd are the files of a cache, and keyqueue orders the requests for a held key. The group may
+// import backend, storage and base, but no front end and nothing of a cluster.
 package engine

@@ -2,8 +2,7 @@
 // they can be observed and subjected to faults. The state machines are the same ones that run over
 // real sockets.
 //
-// Applications do not need this package. It is for authors of scenarios; "weensydb lab" runs the
-// built-in ones.
+// "weensydb lab" runs its scenarios. Programs write their own with packages sim and machine.
 //
 // A [Scenario] is one lesson. It declares its expected outcome, which the tests verify with many
 // seeds:
@@ -24,4 +23,17 @@
 // calls.go) has remote procedure calls, clocks.go (with causality.go) has logical clocks, and
 // paxos.go (with consensus.go) has Paxos. messagepassing.go has mailboxes between machines, and stubs.go
 // has marshalling. records.go names the records of the nodes' logs.
+//
+// # Layer
+//
+// All that exists only for teaching or simulation belongs in this group:
+//
+//	models             algorithms that run only in the simulator, such as Paxos and TCP
+//	raftsim, shardsim  the production cores of a cluster in the simulator
+//	course, live       the text of the lessons, and the web pages that show them
+//	exercise           skeletons and grading
+//	stepserver         a small server in eight steps
+//
+// The other subpackages are single lessons on threads, processes and sockets, or analyze a trace. The group may import
+// everything but cli, and only cli imports it.
 package lab

@@ -20,4 +20,8 @@
 //  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped, unless it is a quiet write.
 //  8. A set that may be a login is sent only after the node has declared it data; see login.go.
 //  9. A refusal that the client would not notice, or would take for a miss, closes the connection; see refusal.go.
+//
+// # Layer
+//
+// The proxy may import backend, clients and the layers below them, but neither server nor engine.
 package proxy

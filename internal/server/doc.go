@@ -37,4 +37,9 @@
 //
 // Server.mu guards the listeners and the connections, and loop.mu a loop's list of woken
 // connections. They are held only briefly, and never across a system call.
+//
+// # Layer
+//
+// The group may import backend and the layers below it. It reaches the data only through a backend.Backend, and
+// so imports neither engine nor cluster.
 package server

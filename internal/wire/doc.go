@@ -2,8 +2,6 @@
 // allocates nothing per request. The server, the client, the tests and the fuzzers share its
 // parser.
 //
-// Applications do not need this package. They send requests with package client.
-//
 // # The two dialects
 //
 // Both are lines of words, some followed by a body whose length the line
@@ -25,4 +23,8 @@
 // parse the lines; request.go is what they fill. reply.go and metareply.go are
 // the server's replies. encode.go and replies.go are the client's side.
 // binary.go and binaryreply.go are the server's side of memcached's binary protocol.
+//
+// # Layer
+//
+// The package may import only base.
 package wire

@@ -1,0 +1,22 @@
+// Package backend is the contract between the front ends, which are sessions, RPC and the embedded
+// API, and whatever executes their requests. It also holds what all front ends must agree on: the
+// properties of each operation, the meaning of each status, and the blocking call.
+//
+// Requests, queries and their results are plain data, and every call may be answered later. A
+// Backend can therefore stand for a database on another machine.
+//
+// # Layer
+//
+// The subpackages are the policies and reports that apply to all front ends:
+//
+//	admission  limits on connections and memory, overload, and the order of writes
+//	auth       users, rights and TLS
+//	audit      the audit log
+//	watch      delivering changes to watchers
+//	logpage    pages of the log, for archivers
+//	health     health conditions and their rules
+//	counters   statistics
+//	activity   recent requests, summed over nodes
+//
+// The group may import storage, wire and base. It knows no socket of a client, and no implementation of Backend.
+package backend

@@ -37,8 +37,7 @@ func checkManual(tree fs.FS, maxWords int) (faults []string) {
 	}
 	for _, page := range pages {
 		words += len(strings.Fields(string(mustRead(tree, page))))
-		moved := strings.HasPrefix(string(mustRead(tree, page)), "This page has moved")
-		if page != index && !moved && !strings.Contains(string(mustRead(tree, index)), "]("+path.Base(page)+")") {
+		if page != index && !strings.Contains(string(mustRead(tree, index)), "]("+path.Base(page)+")") {
 			faults = append(faults, fmt.Sprintf("%s does not link to %s", index, page))
 		}
 	}
@@ -55,7 +54,7 @@ func TestManual(t *testing.T) {
 func TestManualCatches(t *testing.T) {
 	for _, c := range []struct{ index, fault string }{
 		{"[A](a.md)", ""},
-		{"[A](a.md) more", "9 words"},
+		{"[A](a.md) more", "3 words"},
 		{"[A](data.md)", "does not link to docs/a.md"},
 		{"[A](a.md)[B](dev/b.md)", "docs/README.md links to docs/dev"},
 	} {
@@ -64,9 +63,8 @@ func TestManualCatches(t *testing.T) {
 			"docs/README.md": {Data: []byte(c.index)},
 			"docs/a.md":      {},
 			"docs/dev/b.md":  {Data: []byte("not counted")},
-			"docs/old.md":    {Data: []byte("This page has moved to [A](a.md).")},
 		}
-		wantFault(t, checkManual(tree, 8), c.fault)
+		wantFault(t, checkManual(tree, 2), c.fault)
 	}
 	long := fstest.MapFS{"README.md": {Data: []byte(strings.Repeat("word ", 1000))}}
 	wantFault(t, checkManual(long, maxManualWords), "README.md has 1000 words")

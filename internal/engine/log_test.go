@@ -249,7 +249,7 @@ func TestNextTerm(t *testing.T) {
 	withLeader(t, newRoundLog(), func(l leader) {
 		held := func() bool {
 			synctest.Wait()
-			locks, _ := l.table.Locks("", l.elapsed())
+			locks, _ := l.table.LocksIn(lock.Range{}, l.elapsed())
 			return len(locks) == 1
 		}
 		l.awaitsRound(func() { l.lock(time.Minute, 0) })

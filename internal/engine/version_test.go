@@ -73,7 +73,7 @@ func TestOnlyNewRecordsRaiseVersions(t *testing.T) {
 				s.restore()
 				s.wantControlVersion(c.backup)
 				s.open()
-				if boxes, _ := s.table.Mailboxes(""); len(boxes) != 1 {
+				if boxes, _ := s.table.MailboxesIn(lock.Range{}); len(boxes) != 1 {
 					s.t.Errorf("the restored mailboxes are %+v", boxes)
 				}
 			})

@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/engine"
 	"weensydb/internal/server"
+	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
@@ -229,7 +230,7 @@ func TestAbortWithAFrozenLog(t *testing.T) {
 			c.expect(t, wire.ErrOutcome+"\r\n")
 			c.expectEOF(t)
 		}
-		if locks, _ := m.Table().Locks("", 0); locks[0].Waiting != 0 {
+		if locks, _ := m.Table().LocksIn(lock.Range{}, 0); locks[0].Waiting != 0 {
 			t.Error("a waiter is left")
 		}
 	}

@@ -20,7 +20,7 @@ var requestTable = []struct {
 	{Weensy, Weensy.AppendExchange(nil, "k", "l"), "exch k l\r\n", Request{Op: Exchange, Key: raw("k"), Key2: raw("l")}},
 	{Weensy, Weensy.AppendCompareSet(nil, "k", raw("old"), raw("newer")), "cas k 3 5\r\noldnewer",
 		Request{Op: CompareSet, Key: raw("k"), Old: raw("old"), Value: raw("newer")}},
-	{Weensy, Weensy.AppendQuit(nil), "quit\r\n", Request{Op: Quit}},
+	{Weensy, []byte("quit\r\n"), "quit\r\n", Request{Op: Quit}},
 	{Weensy, Weensy.AppendVersion(nil), "version\r\n", Request{Op: Error, Err: ErrUnknown}},
 
 	{Memcache, Memcache.AppendGet(nil, "k"), "get k\r\n", Request{Op: Get, Key: raw("k")}},
@@ -39,7 +39,7 @@ var requestTable = []struct {
 	{Memcache, Memcache.AppendStats(nil, ""), "stats\r\n", Request{Op: Stats}},
 	{Memcache, Memcache.AppendStats(nil, "items"), "stats items\r\n", Request{Op: Stats, Arg: raw("items")}},
 	{Memcache, Memcache.AppendMetaDump(nil), "lru_crawler metadump all\r\n", Request{Op: MetaDump}},
-	{Memcache, Memcache.AppendQuit(nil), "quit\r\n", Request{Op: Quit}},
+	{Memcache, []byte("quit\r\n"), "quit\r\n", Request{Op: Quit}},
 
 	{Weensy, Weensy.AppendCoordination(nil, &Coordination{Op: Lock, Names: []string{"a"}, TTL: 5}), "lock a 5 0\r\n",
 		Request{Op: Lock, Keys: raw(" a"), Delta: 5}},

@@ -43,7 +43,7 @@ func TestLoads(t *testing.T) {
 		{Address: redis(t), Protocol: Redis},
 	}
 	for _, target := range targets {
-		if detected, err := Detect(t.Context(), target.Address); err != nil || detected != target.Protocol && target.Protocol != Meta && target.Protocol != Binary {
+		if detected, err := (Target{Address: target.Address}).Detect(t.Context()); err != nil || detected != target.Protocol && target.Protocol != Meta && target.Protocol != Binary {
 			t.Errorf("%s is taken for %q (error: %v)", target.Protocol, detected, err)
 		}
 		for name, set := range tried {

@@ -37,13 +37,7 @@ func (t Target) security() handshake.Options {
 	return handshake.Options{TLS: t.Security.TLS, User: t.Security.User, Password: t.Security.Password}
 }
 
-// Detect asks a server which protocol it speaks: Weensy, Classic or Redis. The
-// question changes nothing anywhere.
-func Detect(ctx context.Context, address string) (Protocol, error) {
-	return Target{Address: address}.Detect(ctx)
-}
-
-// Detect is the function Detect for a server that needs t.Security.
+// Detect asks the server which protocol it speaks: Weensy, Classic or Redis. The question changes nothing.
 func (t Target) Detect(ctx context.Context) (Protocol, error) {
 	address := t.Address
 	deadline, ok := ctx.Deadline()

@@ -15,13 +15,6 @@ import (
 //	for each file    region size, number of regions
 //	  for each region  number, generation, sequence, filled, stored
 //	  for each stream  the number of its region plus 1, or 0
-//
-// In the first format, of release 0.3.0, all files have one region size and one pair of streams:
-//
-//	run, length of the layout in bytes
-//	layout           region size, the size of each file
-//	for each region  generation, sequence, filled, stored; numbered across the files in turn
-//	for each stream  the number of its region plus 1, or 0
 
 // State returns what Restore needs, after Close.
 func (s *Store) State() (state []byte) {
@@ -82,29 +75,6 @@ func decodeFiles(in *binread.Reader) (files []*savedFile) {
 		}
 		f.streams = [...]uint64{in.Uvarint(), in.Uvarint()}
 		files = append(files, f)
-	}
-	return files
-}
-
-func decodeFirstFormat(layout, in *binread.Reader) (files []*savedFile) {
-	regionSize := decodeRegionSize(layout)
-	for len(layout.Rest) > 0 && !layout.Bad {
-		files = append(files, &savedFile{size: int64(layout.Uvarint()), regionSize: regionSize})
-	}
-	number := uint64(0)
-	for i, found := 0, true; found && !in.Bad; i++ {
-		found = false
-		for _, f := range files {
-			if i < regionsIn(f.size, regionSize) {
-				f.decodeRegion(in, number)
-				number++
-				found = true
-			}
-		}
-	}
-	streams := [...]uint64{in.Uvarint(), in.Uvarint()}
-	for _, f := range files {
-		f.streams = streams
 	}
 	return files
 }

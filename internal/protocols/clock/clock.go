@@ -67,9 +67,6 @@ func (v Vector) Before(other Vector) bool {
 	return smaller
 }
 
-// Concurrent reports whether neither event can have caused the other.
-func (v Vector) Concurrent(other Vector) bool { return !v.Before(other) && !other.Before(v) }
-
 func (v Vector) at(i int) uint64 {
 	if i < len(v) {
 		return v[i]

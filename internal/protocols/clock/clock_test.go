@@ -81,6 +81,6 @@ func ExampleVector() {
 	ann = ann.Tick(0)   // she sends a message
 	other := ben.Tick(1)
 	ben = other.Receive(1, ann) // he receives it
-	fmt.Println(ann, ben, ann.Before(ben), ann.Concurrent(other))
+	fmt.Println(ann, ben, ann.Before(ben), !ann.Before(other) && !other.Before(ann))
 	// Output: [1] [1 2] true true
 }

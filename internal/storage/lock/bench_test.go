@@ -61,12 +61,12 @@ func BenchmarkState(b *testing.B) {
 	})
 	b.Run("held", func(b *testing.B) {
 		for b.Loop() {
-			t.Held("", 0)
+			t.HeldIn(Range{}, 0)
 		}
 	})
 	b.Run("held, one", func(b *testing.B) {
 		for b.Loop() {
-			t.Held("lock99999", 0)
+			t.HeldIn(Range{Prefix: "lock99999"}, 0)
 		}
 	})
 }

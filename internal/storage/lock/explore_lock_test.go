@@ -189,7 +189,7 @@ func overlap(a, b []string) bool {
 }
 
 func (s *locks) inspect() {
-	held := s.table.Held("", s.now)
+	held := s.table.HeldIn(Range{}, s.now)
 	s.check(len(held) == len(s.holders), "L6: a grant is all of its names, to its end")
 	for _, h := range held {
 		s.check(s.holders[h.Name] == h.Fence, "L6: a grant is all of its names, to its end")

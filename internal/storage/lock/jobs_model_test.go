@@ -319,7 +319,7 @@ func (r *jobRun) compare(what string, table *Table, want string) {
 	if d := table.Decide(&Request{Op: Receive, Names: jobBox}, 0); d.Number != cmp.Or(next, &message{}).number {
 		r.Fatalf("%s: message %d is next in\n%s", what, d.Number, got)
 	}
-	b := append(table.Mailboxes(""), Mailbox{})[0]
+	b := append(table.MailboxesIn(Range{}), Mailbox{})[0]
 	b.Name, b.Age, b.Percent = "", 0, 0
 	stats := table.Stats()
 	if listed.Memory = stats.MessageMemory; b != listed || stats.Messages != b.Messages || stats.Delayed != b.Delayed {

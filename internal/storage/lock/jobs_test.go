@@ -66,7 +66,7 @@ func TestAgeAfterTheClockWasSetBack(t *testing.T) {
 	table.SetClock(9_000_000, 0)
 	table.SetClock(1000, 0)
 	table.SetClock(1500, 0)
-	if age := table.Mailboxes("")[0].Age; age != 500 {
+	if age := table.MailboxesIn(Range{})[0].Age; age != 500 {
 		t.Errorf("the age is %d ms", age)
 	}
 }
@@ -80,14 +80,14 @@ func TestMailboxMemoryLimit(t *testing.T) {
 	for table.run(&send, position).Status == OK {
 		position++
 	}
-	if b := table.Mailboxes("")[0]; b.Memory > limit || b.Percent != 99 {
+	if b := table.MailboxesIn(Range{})[0]; b.Memory > limit || b.Percent != 99 {
 		t.Errorf("a full mailbox: %+v", b)
 	}
 	if !table.Fits(jobBox[0], 0, 0) || !table.Fits(jobBox[0], -1, messageCost) {
 		t.Error("the limit refuses a change that adds nothing")
 	}
 	send.Unlimited = true
-	if d := table.run(&send, position); d.Status != OK || table.Mailboxes("")[0].Percent != 100 {
+	if d := table.run(&send, position); d.Status != OK || table.MailboxesIn(Range{})[0].Percent != 100 {
 		t.Errorf("a restored message: %+v", d)
 	}
 	if d := table.Decide(&Request{Op: Send, Names: []string{"other"}, Body: make([]byte, 2*limit)}, 0); d.Status != OK {
@@ -101,7 +101,7 @@ func TestHolder(t *testing.T) {
 		table.Replay(&Effect{Kind: Grant, Names: []string{"l"}, TTL: 1, ID: id, Time: 1000}, 1)
 		table = replayAll(Options{}, history(table))
 		table.SetClock(1250, 0)
-		if h := table.Held("", 0)[0]; h.Holder != want || h.Age != 250 {
+		if h := table.HeldIn(Range{}, 0)[0]; h.Holder != want || h.Age != 250 {
 			t.Errorf("ID %q: %+v, want the holder %q", id, h, want)
 		}
 	}

@@ -136,10 +136,10 @@ func TestCoordinateTime(t *testing.T) {
 		t.Errorf("the next one is told %+v", next.Answer)
 	}
 	run(30, 0, "c") // its time was read before that of the one who left
-	if tab.Proceed(1900); len(tab.locks.table.Held("a", 1900)) != 1 {
+	if tab.Proceed(1900); len(tab.locks.table.HeldIn(lock.Range{Prefix: "a"}, 1900)) != 1 {
 		t.Error("a lease that began at 900 has ended by 1900")
 	}
-	if tab.Proceed(1899 + 2); len(tab.locks.table.Held("", 1901)) != 0 {
+	if tab.Proceed(1899 + 2); len(tab.locks.table.HeldIn(lock.Range{}, 1901)) != 0 {
 		t.Error("a lease does not end")
 	}
 }
@@ -174,7 +174,7 @@ func TestCoordinateNoDisk(t *testing.T) {
 	if tab.Proceed(100); answers != 1 {
 		t.Errorf("%d answers after the end of the wait", answers)
 	}
-	if held, _ := tab.Locks("", 100); len(held) != 1 {
+	if held, _ := tab.LocksIn(lock.Range{}, 100); len(held) != 1 {
 		t.Error("the lease ended, and no log knows of it")
 	}
 }
@@ -191,7 +191,7 @@ func TestCoordinateMany(t *testing.T) {
 	for due := int64(0); due <= 100; turns++ {
 		due = tab.Proceed(100)
 	}
-	if held := len(tab.locks.table.Held("", 100)); turns != 3 || held != 0 {
+	if held := len(tab.locks.table.HeldIn(lock.Range{}, 100)); turns != 3 || held != 0 {
 		t.Errorf("after %d turns %d locks are held", turns, held)
 	}
 }

@@ -65,7 +65,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim c
 		}
 		found := req.Op == Get && res.Status == OK
 		stream := found && cur != nil && cur.value.len() > PageSize && t.streams(cur, req, res)
-		if found && !stream && !t.fetch(s, cur, req, res) {
+		if found && !stream && !t.fetch(cur, req, res) {
 			res.reset(res.Now)
 			res.Status, res.Position = NoRoom, max(s.newest, floor)
 			return 0
@@ -146,20 +146,14 @@ func (s *stripe) readPlain(a *Arena, cur *view, res *Result) {
 	bump(a, cur.loc, res.Now)
 }
 
-// fetch copies the value that a Get found, or pins it, and reports whether there was room.
-func (t *Table) fetch(s *stripe, cur *view, req *Request, res *Result) bool {
+// fetch copies the value that a Get found, and reports whether there was room.
+func (t *Table) fetch(cur *view, req *Request, res *Result) bool {
 	if cur == nil || req.NoValue {
 		return true
 	}
-	n := cur.value.len()
-	to := res.roomFor(n)
+	to := res.roomFor(cur.value.len())
 	if to == nil {
 		return false
-	}
-	if res.Pin && n > PageSize && res.n == 0 && !cur.value.blob.onSSD {
-		res.Pinned.pin(t, s, cur.value.blob)
-		res.Value = to[:n]
-		return true
 	}
 	res.Value = t.arena.append(to[:0], cur.value)
 	return true

@@ -121,10 +121,7 @@ func TestPinnedWhenFull(t *testing.T) {
 // pin reads a value as one does who sends it from where it lies.
 func pin(tab *Table, key string, m map[string][]byte, now int64, known bool) *reading {
 	r := &reading{want: m[key]}
-	r.res.Room = func(n int) []byte {
-		r.res.Pin = true
-		return make([]byte, 0, n)
-	}
+	r.res.Stream = func(int) bool { return true }
 	tab.Execute(&Request{Op: Get, Key: []byte(key)}, now, &r.res)
 	if len(r.res.Pinned.Parts) == 0 { // it is small, or not there
 		return nil

@@ -23,8 +23,6 @@ import (
 type Receipt struct {
 	ID     lock.ReceiptID
 	Digest [16]byte // of the arguments; a request with another digest fails with Reused
-
-	Replayed bool // set if the result is a stored one
 }
 
 // findReceipt returns the stored result for r, without its digest, and the position of its record.
@@ -44,7 +42,6 @@ func (m *lockManager) findReceipt(r *Receipt, room func(int) []byte) (result bin
 	if string(result.Bytes(uint64(len(r.Digest)))) != string(r.Digest[:]) {
 		return result, position, Reused
 	}
-	r.Replayed = true
 	return result, position, OK
 }
 

@@ -183,14 +183,10 @@ type Result struct {
 	// Without a Room the memory is allocated.
 	Room func(n int) []byte
 
-	// Pin may be set by Room: then the value that a Get found can be in Pinned, if it is large,
-	// and Value is as long and has arbitrary bytes.
-	Pin    bool
-	Pinned Pinned
-
 	// Stream, if set, is asked before Room about a value of n bytes that a Get could pin. If it
 	// returns true, Room is not called, Value is nil, and a Get that succeeds fills Pinned.
 	Stream func(n int) bool
+	Pinned Pinned
 
 	// Allowed, if set, is asked before a change is logged, under the locks that order the request.
 	// If it returns false, the request ends with LogFailed, or a waiter with lock.Busy. For a waiter,

@@ -203,7 +203,7 @@ func (l *lockLoad) checkRestore(image Image, records []kept) error {
 	if got, want := next.locks.table.Stats(), l.tab.locks.table.Stats(); got != want {
 		return fmt.Errorf("the counts are %+v, want %+v", got, want)
 	}
-	for _, box := range l.tab.locks.table.Mailboxes("") {
+	for _, box := range l.tab.locks.table.MailboxesIn(lock.Range{}) {
 		receive := &lock.Request{Op: lock.Receive, Names: []string{box.Name}}
 		if got, want := next.locks.table.Decide(receive, 0), l.tab.locks.table.Decide(receive, 0); got.Number != want.Number {
 			return fmt.Errorf("%s delivers message %d, want %d", box.Name, got.Number, want.Number)

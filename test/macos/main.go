@@ -29,9 +29,9 @@ var substitutions = []substitution{
 	{"", `os.ReadDir("/proc/`, `os.ReadDir("/absent/`},
 	{"", "procfs.NewProc(", "func(int) (procfs.Proc, error) { return procfs.NewProc(-1) }("},
 	{"", "procfs.AllProcs()", "procfs.Procs{}, 0"},
-	{"store/", "unix.MADV_FREE_REUSABLE", "unix.MADV_FREE"},
-	{"store/", "unix.MADV_FREE_REUSE", "unix.MADV_NORMAL"},
-	{"store/", "systemPageSize = unix.Getpagesize()", "systemPageSize = 16 << 10"},
+	{"internal/storage/arena/", "unix.MADV_FREE_REUSABLE", "unix.MADV_FREE"},
+	{"internal/storage/arena/", "unix.MADV_FREE_REUSE", "unix.MADV_NORMAL"},
+	{"internal/storage/arena/", "systemPageSize = unix.Getpagesize()", "systemPageSize = 16 << 10"},
 	{"internal/base/sys/disk/", "unix.ByteSliceToString(s.Fstypename[:])", `"apfs"`},
 }
 

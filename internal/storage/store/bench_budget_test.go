@@ -171,7 +171,7 @@ func (d *day) tick(p phase) {
 	}
 	d.now += 100
 	d.table.Sweep(d.now, Buckets/100, math.MaxInt)
-	d.arena.Trim(8 << 20)
+	d.arena.trim(8 << 20)
 	d.look(p)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/storage/arena"
 	"weensydb/internal/testutil"
 )
 
@@ -48,8 +49,8 @@ func (t *Table) write(s *stripe, tag uint32, e *Effect, position uint64) {
 	if e.Kind == Remove && !ok {
 		return
 	}
-	for t.admit(s, tag, cur, e, adding) > 0 {
-		t.arena.grow(8)
+	for t.admit(s, tag, cur, e, arena.Adding) > 0 {
+		t.arena.Grow(8)
 	}
 	t.apply(s, slot, tag, cur, e, position)
 }

@@ -1,6 +1,10 @@
 package store
 
-import "sync"
+import (
+	"sync"
+
+	"weensydb/internal/storage/arena"
+)
 
 // A sortedBlock has the items of a block by stripe, so that each stripe is locked once, and the
 // cache misses in its index overlap.
@@ -40,10 +44,10 @@ func (b *sortedBlock) fill(t *Table, block []byte) error {
 // sizeIndexes prepares the indexes for a number of items, so that Load need not rebuild them.
 func (c Cache) sizeIndexes(items int) {
 	t, pages := c.Table, indexPagesFor(items/stripeCount)
-	for i := 0; i < stripeCount && pages > 1 && t.arena.grow(2*pages); i++ { // with the ghosts
+	for i := 0; i < stripeCount && pages > 1 && t.arena.Grow(2*pages); i++ { // with the ghosts
 		s := &t.stripes[i]
 		s.mu.Lock()
-		s.resize(t, pages, adding)
+		s.resize(t, pages, arena.Adding)
 		s.unlock(t)
 	}
 }
@@ -61,12 +65,12 @@ func (c Cache) Load(block []byte, wait func()) error {
 		return err
 	}
 	for i, entries := range &b.stripes {
-		for try, how, status := 0, adding, OK; len(entries) > 0; try++ {
+		for try, how, status := 0, arena.Adding, OK; len(entries) > 0; try++ {
 			done, short := c.insert(&t.stripes[i], block[0], b.items, entries, how)
 			if entries = entries[done:]; done > 0 {
 				try = 0
 			}
-			if short == 0 || t.arena.prefault() || t.arena.grow(short) {
+			if short == 0 || t.arena.Prefault(maxLoaders) || t.arena.Grow(short) {
 				continue
 			}
 			how, status = t.findRoomInCache(short, try, t.clock.now())
@@ -82,12 +86,12 @@ func (c Cache) Load(block []byte, wait func()) error {
 }
 
 // insert adds items to a stripe until it lacks pages. how is the claim of the first.
-func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry, how claim) (done, short int) {
+func (c Cache) insert(s *stripe, class byte, items []savedItem, entries []entry, how arena.Claim) (done, short int) {
 	t, e := c.Table, Effect{Kind: Put}
 	s.mu.Lock()
 	defer s.unlock(t)
 	s.index.prefetch(entries)
-	for ; done < len(entries); done, how = done+1, adding {
+	for ; done < len(entries); done, how = done+1, arena.Adding {
 		it, tag := &items[entries[done].location()], entries[done].tag()
 		r := newReader(it.put)
 		r.put(&e, it.accessed)

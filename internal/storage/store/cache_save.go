@@ -38,7 +38,7 @@ func (c Cache) Resume(state []byte, now int64) error {
 		return err
 	}
 	*c.Table.log.(*Counter) = Counter{image.Position, id}
-	if size <= uint64(c.Table.arena.free()) && items <= size/minItem {
+	if size <= uint64(c.Table.arena.Free()) && items <= size/minItem {
 		c.sizeIndexes(int(items))
 	}
 	image.Clock = max(image.Clock, now)
@@ -56,7 +56,7 @@ func (c Cache) Save(onSSD bool, part, parts int, write func(block []byte, memory
 // before it passes them to write.
 func (c Cache) Drain(onSSD bool, part, parts int, write func(block []byte, memory int) error) error {
 	return c.save(onSSD, part, parts, true, func(block []byte, memory int) error {
-		c.Table.arena.trimAll()
+		c.Table.arena.TrimAll()
 		return write(block, memory)
 	})
 }
@@ -111,7 +111,7 @@ func (c Cache) saveChain(which, part, parts int, release bool, write func(block 
 			next[i] = t.arena.nextOf(copied)
 			done = next[i] == 0 || t.arena.firstOf(next[i]) != 0
 			if release {
-				t.arena.give(copied)
+				t.arena.Give(copied)
 			}
 		}
 		if len(block) >= savedBlockSize || left == 0 && memory > 0 {

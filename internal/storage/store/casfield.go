@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/internal/storage/arena"
+
 // The CAS token of a new value is its position, and needs no field. A touch changes the position and
 // keeps the token, which then needs one. An item with an expiry time therefore has the field from the
 // start, so that a full Table can still replace that time by another. A cache evicts instead.
@@ -34,7 +36,7 @@ func (t *Table) addCASFields(s *stripe) {
 	for _, which := range [...]int{young, old, protected} {
 		c := &s.memory.chains[which]
 		for range min(rewrittenStep, c.pages) {
-			if s.memory.fieldless == 0 || c.live == 0 || t.arena.free() < t.arena.Limit()/freeShare {
+			if s.memory.fieldless == 0 || c.live == 0 || t.arena.Free() < t.arena.Limit()/freeShare {
 				break
 			}
 			s.visit(t, which, c.tail, func(slot int, tag uint32, v *view) { s.rewrite(t, which, slot, tag, v) })
@@ -51,7 +53,7 @@ func (s *stripe) rewrite(t *Table, which, slot int, tag uint32, v *view) {
 	}
 	e := v.asPut(a)
 	e.spareCAS, e.chain = true, which
-	if s.reservePages(t, which, e.headSize(), e.storedLen(), false, adding) == 0 {
+	if s.reservePages(t, which, e.headSize(), e.storedLen(), false, arena.Adding) == 0 {
 		s.replace(a, slot, tag, v, s.memory.add(a, &e, v.position))
 	}
 }

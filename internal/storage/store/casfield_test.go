@@ -137,7 +137,7 @@ func TestFullOlderDatabaseDoesNotGrow(t *testing.T) {
 	for _, key := range keys {
 		want += int64(headSize(&Item{Expiry: farExpiry}, false, len(key), 20) + 20)
 	}
-	reserve := int64(e.arena.reserve) * PageSize
+	reserve := int64(e.arena.reserve()) * PageSize
 	e.SetMemory(e.arena.Used()*100/97 + reserve)
 	if e.Sweep(evictingNow, Buckets, math.MaxInt); e.Stats().Live != want {
 		t.Errorf("the items take %d bytes, and took %d", e.Stats().Live, want)

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/internal/storage/arena"
+
 // Compaction gives pages back that hold few live items: it copies those to the
 // head of the chain. It works on one page at a time, so that the stripe's lock
 // is held for a few microseconds.
@@ -34,7 +36,7 @@ func (s *stripe) compactKeepingOrder(t *Table, level int) bool {
 // reports false if there was no memory to move it to.
 func (s *stripe) empty(t *Table, id pageID) bool {
 	a := t.arena
-	which := int(a.at(id)[pageChain])
+	which := int(a.At(id)[pageChain])
 	a.addLive(id, 1) // so that the page stays while its items are looked at
 	ok := s.moveIncoming(t, id)
 	if ok {
@@ -64,7 +66,7 @@ func (s *stripe) moveIfLive(t *Table, which int, v *view) bool {
 	if t.evictor.policy() == EvictExpiring && v.Expiry == Never {
 		which = permanent
 	}
-	if s.reservePages(t, which, v.head, v.value.len(), false, moving) > 0 {
+	if s.reservePages(t, which, v.head, v.value.len(), false, arena.Moving) > 0 {
 		return false
 	}
 	loc := s.memory.move(t.arena, which, v)
@@ -98,5 +100,5 @@ func (s *stripe) moveIncoming(t *Table, id pageID) bool {
 	if last.loc == 0 || last.loc.offset()+last.size() <= PageSize {
 		return true
 	}
-	return s.moveIfLive(t, int(a.at(begin)[pageChain]), &last)
+	return s.moveIfLive(t, int(a.At(begin)[pageChain]), &last)
 }

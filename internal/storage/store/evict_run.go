@@ -55,14 +55,14 @@ func (t *Table) evict(n int, now int64, res *Result) (freed int, _ Status) {
 	r := evictionRuns.Get().(*evictionRun)
 	defer evictionRuns.Put(r)
 	r.table, r.now = t, now
-	r.inDebt = t.evictor.logs() && t.arena.inDebt()
+	r.inDebt = t.evictor.logs() && t.arena.InDebt()
 	freed, status := r.free(n)
 	if res != nil {
 		res.RecordSize, res.Inserts = r.result.RecordSize, 0
 	}
 	if status == OK && r.inDebt {
 		repaid, _ := r.free(n) // The request has its memory, whatever comes of this.
-		t.arena.repay(max(0, repaid))
+		t.arena.Repay(max(0, repaid))
 	}
 	r.table = nil
 	return freed, status

@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"slices"
+
+	"weensydb/internal/storage/arena"
 )
 
 // An Eviction is a policy that says which items a full Table with a log may delete to free memory.
@@ -54,14 +56,14 @@ func (t *Table) SetEviction(policy Eviction) {
 		return
 	}
 	for i := range t.stripes {
-		t.arena.allowDebt(true) // the ghosts of a full Table add to its debt
-		t.arena.grow(minReserve)
+		t.arena.AllowDebt(true) // the ghosts of a full Table add to its debt
+		t.arena.Grow(arena.MinReserve)
 		s := &t.stripes[i]
 		s.mu.Lock()
 		s.resizeGhosts(t)
 		s.unlock(t)
 	}
-	t.arena.allowDebt(policy != EvictNone)
+	t.arena.AllowDebt(policy != EvictNone)
 }
 
 // evictable returns how many bytes of items a policy covers.

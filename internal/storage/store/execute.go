@@ -1,9 +1,11 @@
 package store
 
+import "weensydb/internal/storage/arena"
+
 // executeOne runs a request on one key.
 func (t *Table) executeOne(req *Request, res *Result) {
 	i, tag := t.place(req.Key)
-	for try, pageClaim, status := 0, adding, OK; ; try++ {
+	for try, pageClaim, status := 0, arena.Adding, OK; ; try++ {
 		missing := t.tryOne(i, tag, req, res, pageClaim)
 		if missing == 0 {
 			return
@@ -23,7 +25,7 @@ func (t *Table) executeOne(req *Request, res *Result) {
 // tryOne takes the four steps for a request on one key. It returns 0 if res has the answer. Otherwise it returns
 // the number of missing pages, or overQuota. No item has changed then, and res has been reset, because the next
 // attempt may take another path and must find nothing of this one.
-func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim claim) (missing int) {
+func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim arena.Claim) (missing int) {
 	s := &t.stripes[i]
 	s.mu.Lock()
 	defer s.unlock(t)
@@ -141,7 +143,7 @@ func (s *stripe) readPlain(a *Arena, cur *view, res *Result) {
 		return
 	}
 	res.loc, res.Size = cur.loc, cur.head+b.n+slotSize
-	res.Value = append(to[:0], a.at(b.page)[b.off:b.off+b.n]...)
+	res.Value = append(to[:0], a.At(b.page)[b.off:b.off+b.n]...)
 	s.counters.GetHits++
 	bump(a, cur.loc, res.Now)
 }
@@ -161,13 +163,13 @@ func (t *Table) fetch(cur *view, req *Request, res *Result) bool {
 
 // admit takes the pages that applying e needs, before anything has changed. It
 // returns 0, or how many it could not get.
-func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c claim) (missing int) {
+func (t *Table) admit(s *stripe, tag uint32, cur *view, e *Effect, c arena.Claim) (missing int) {
 	if e.Kind != Put || e.fits(t.arena, cur) {
 		return 0
 	}
 	n := e.storedLen()
-	if c == adding && cur != nil && n <= cur.value.len() && t.arena.pinned(cur.value.blob) { // it gives back as much in a moment
-		c = moving
+	if c == arena.Adding && cur != nil && n <= cur.value.len() && t.arena.pinned(cur.value.blob) { // it gives back as much in a moment
+		c = arena.Moving
 	}
 	e.chain = t.chainFor(s, tag, cur, e)
 	return s.reservePages(t, e.chain, e.headSize(), n, cur == nil, c)
@@ -269,7 +271,7 @@ func (t *Table) apply(s *stripe, slot int, tag uint32, cur *view, e *Effect, pos
 
 // overwrite writes the item of e over that of cur.
 func (t *Table) overwrite(cur *view, e *Effect, position uint64) {
-	p := t.arena.at(cur.loc.page())[cur.loc.offset():]
+	p := t.arena.At(cur.loc.page())[cur.loc.offset():]
 	visits := p[offMarks] & visitMask
 	encodeHead(p, e.Key, &e.Item, p[offMarks]&ownCAS != 0, position, cur.value.len())
 	p[offMarks] |= visits

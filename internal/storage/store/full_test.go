@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/storage/arena"
 	"weensydb/internal/testutil"
 )
 
@@ -41,8 +42,8 @@ func TestTransactionFull(t *testing.T) {
 	for i := 0; res.Status == OK; i++ {
 		transact(tab, &res, Request{Op: Set, Key: fmt.Appendf(nil, "%0250d", i)})
 	}
-	if free := tab.arena.limit - tab.arena.used; res.Status != NoMemory || free < tab.arena.reserve {
-		t.Errorf("status %d with %d pages free, and a reserve of %d", res.Status, free, tab.arena.reserve)
+	if free := tab.arena.limit() - tab.arena.used(); res.Status != NoMemory || free < tab.arena.reserve() {
+		t.Errorf("status %d with %d pages free, and a reserve of %d", res.Status, free, tab.arena.reserve())
 	}
 }
 
@@ -117,11 +118,11 @@ func TestFullTableBoundsFutileSearch(t *testing.T) {
 // TestSparePagesAreNoProgress has a set get its page but none for the index. Replay repeats this
 // loop for as long as makeRoom reports progress.
 func TestSparePagesAreNoProgress(t *testing.T) {
-	tab := New(Options{Log: NewCounter(0), Arena: NewArena((minReserve+1)*PageSize, 0), MaxItemSize: 100})
+	tab := New(Options{Log: NewCounter(0), Arena: NewArena((arena.MinReserve+1)*PageSize, 0), MaxItemSize: 100})
 	defer tab.arena.Close()
 	req := Request{Op: Set, Key: []byte("k")}
 	i, tag := tab.place(req.Key)
-	for try := 0; tab.makeRoom(tab.tryOne(i, tag, &req, new(Result), adding), linearNow); try++ {
+	for try := 0; tab.makeRoom(tab.tryOne(i, tag, &req, new(Result), arena.Adding), linearNow); try++ {
 		if try == roomTries {
 			t.Fatal("makeRoom always reports progress")
 		}

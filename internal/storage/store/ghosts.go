@@ -3,6 +3,8 @@ package store
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"weensydb/internal/storage/arena"
 )
 
 // ghosts remembers the tags of evicted items, and the chain from which each was evicted. A new ghost
@@ -102,16 +104,16 @@ func (g *ghosts) resize(a *Arena, indexPages int) {
 	if n == len(g.pages) {
 		return
 	}
-	ids, ok := a.take(make([]pageID, 0, n), n, moving)
+	ids, ok := a.Take(make([]pageID, 0, n), n, arena.Moving)
 	if !ok {
 		return // they are a help, not a need
 	}
 	for _, id := range g.ids {
-		a.give(id)
+		a.Give(id)
 	}
 	*g = ghosts{ids: ids, pages: g.pages[:0]}
 	for _, id := range ids {
-		p := a.at(id)
+		p := a.At(id)
 		clear(p[:])
 		g.pages = append(g.pages, p)
 	}

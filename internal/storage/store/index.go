@@ -1,6 +1,10 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"weensydb/internal/storage/arena"
+)
 
 // The index of a stripe finds items by their hash. It is a sorted array with
 // gaps: an entry belongs at the slot that its tag is proportional to, or behind
@@ -61,13 +65,13 @@ func homeIn(pages int, tag uint32) int {
 }
 
 func (x *index) get(slot int) entry {
-	p := notNil(x.pages[uint(slot)/slotsPerPage])
+	p := arena.NotNil(x.pages[uint(slot)/slotsPerPage])
 	i := uint(slot) % slotsPerPage * slotSize
 	return entry(binary.LittleEndian.Uint64(p[i : i+slotSize]))
 }
 
 func (x *index) set(slot int, e entry) {
-	p := notNil(x.pages[uint(slot)/slotsPerPage])
+	p := arena.NotNil(x.pages[uint(slot)/slotsPerPage])
 	i := uint(slot) % slotsPerPage * slotSize
 	binary.LittleEndian.PutUint64(p[i:i+slotSize], uint64(e))
 }
@@ -142,7 +146,7 @@ func (x *index) remove(slot int) {
 func (x *index) rebuild(a *Arena, ids []pageID) (old []pageID, ok bool) {
 	fresh := index{ids: ids, pages: make([]*page, len(ids)), count: x.count}
 	for i, id := range ids {
-		fresh.pages[i] = a.at(id)
+		fresh.pages[i] = a.At(id)
 		clear(fresh.pages[i][:])
 	}
 	// This is the longest that a stripe is locked: about 5 ns an entry.
@@ -156,7 +160,7 @@ func (x *index) rebuild(a *Arena, ids []pageID) (old []pageID, ok bool) {
 			if to = max(to, int(uint64(e.tag())*size>>tagBits)); to >= fresh.slots() {
 				return ids, false
 			}
-			p := notNil(fresh.pages[uint(to)/slotsPerPage])
+			p := arena.NotNil(fresh.pages[uint(to)/slotsPerPage])
 			binary.LittleEndian.PutUint64(p[uint(to)%slotsPerPage*slotSize:], uint64(e))
 			to++
 		}

@@ -1,13 +1,17 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"weensydb/internal/storage/arena"
+)
 
 // insertNew is find and insert for the common case of recovery, in one pass: no entry has the tag, so the key
 // is new, and the next gap is in the page of the home slot. Otherwise it does nothing and reports
 // false. The index is not full.
 func (x *index) insertNew(e entry) bool {
 	home := uint(x.home(e.tag()))
-	slots := notNil(x.pages[home/slotsPerPage])[home%slotsPerPage*slotSize:]
+	slots := arena.NotNil(x.pages[home/slotsPerPage])[home%slotsPerPage*slotSize:]
 	place := 0
 	for gap := 0; gap+slotSize <= len(slots); gap += slotSize {
 		other := entry(binary.LittleEndian.Uint64(slots[gap:]))

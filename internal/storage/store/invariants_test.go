@@ -3,7 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
-	"maps"
+	"math/bits"
 )
 
 // checkInvariants checks what doc.go numbers, over the whole Table, which must
@@ -44,9 +44,15 @@ func (t *Table) checkPages() error {
 		}
 		return nil
 	}
-	errs := []error{own("the arena", t.arena.warm...), own("the system", t.arena.cold...)}
-	partial := partialFrames{maps.Clone(t.arena.partial.free), t.arena.partial.pages}
-	errs = append(errs, own("a partial frame", partial.fill(nil, maxPages)...))
+	errs := []error{
+		own("the arena", *arenaField[[]pageID](t.arena, "warm")...),
+		own("the system", *arenaField[[]pageID](t.arena, "cold")...),
+	}
+	for first, mask := range *arenaField[map[pageID]uint64](t.arena, "partial", "free") {
+		for ; mask != 0; mask &= mask - 1 {
+			errs = append(errs, own("a partial frame", first+pageID(bits.TrailingZeros64(mask))))
+		}
+	}
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		if s.newest > t.last {
@@ -54,7 +60,7 @@ func (t *Table) checkPages() error {
 		}
 		errs = append(errs, own("the index", s.index.ids...), own("the ghosts", s.ghosts.ids...), own("what is spare", s.memory.spare...))
 		for j, id := range s.index.ids {
-			if s.index.pages[j] != t.arena.at(id) {
+			if s.index.pages[j] != t.arena.At(id) {
 				errs = append(errs, fmt.Errorf("I5: page %d of the index of stripe %d is not page %d", j, i, id))
 			}
 		}
@@ -175,7 +181,7 @@ func (s *stripe) checkChain(t *Table, which int) error {
 	var total int64
 	pages, prev := 0, pageID(0)
 	for id := c.tail; id != 0; id = a.nextOf(id) {
-		if a.prevOf(id) != prev || int(a.at(id)[pageChain]) != which {
+		if a.prevOf(id) != prev || int(a.At(id)[pageChain]) != which {
 			return fmt.Errorf("I6: page %d is behind %d and says %d", id, prev, a.prevOf(id))
 		}
 		prev = id

@@ -61,7 +61,7 @@ type view struct {
 }
 
 // marks returns the marks of the item at loc.
-func (a *Arena) marks(loc location) *byte { return &a.at(loc.page())[loc.offset()+offMarks] }
+func (a *Arena) marks(loc location) *byte { return &a.At(loc.page())[loc.offset()+offMarks] }
 
 // size is how many bytes the item occupies.
 func (v *view) size() int {
@@ -73,7 +73,7 @@ func (v *view) size() int {
 
 // decode reads the item at loc into v.
 func (v *view) decode(a *Arena, loc location) {
-	p := a.at(loc.page())[loc.offset():]
+	p := a.At(loc.page())[loc.offset():]
 	if len(p) > 2*cacheLine { // the waits for the key and a small value then overlap that for the first byte
 		v.warmed = p[cacheLine] + p[2*cacheLine]
 	}
@@ -186,14 +186,14 @@ func inheritVisits(a *Arena, loc, replaced location) { *a.marks(loc) |= *a.marks
 
 // markFetched notes a read of the item at loc in the fields that clients can see.
 func markFetched(a *Arena, loc location, now int64) {
-	p := a.at(loc.page())[loc.offset():]
+	p := a.At(loc.page())[loc.offset():]
 	p[offMarks] |= isFetched
 	binary.LittleEndian.PutUint32(p[offAccess:], uint32(now/1000))
 }
 
 // bump is markFetched and addVisit.
 func bump(a *Arena, loc location, now int64) {
-	p := (*[minItem]byte)(a.at(loc.page())[loc.offset():])
+	p := (*[minItem]byte)(a.At(loc.page())[loc.offset():])
 	marks := p[offMarks] | isFetched
 	if marks&visitMask != visitMask {
 		marks += visitLow

@@ -54,7 +54,7 @@ const (
 func (s *setting) newTable(r *rand.Rand) (*Table, *recording) {
 	arena := NewArena(64<<20, linearMaxItem)
 	if s.pages > 0 {
-		arena = NewArena(int64(arena.reserve)*PageSize+s.pages*PageSize, linearMaxItem)
+		arena = NewArena(int64(arena.reserve())*PageSize+s.pages*PageSize, linearMaxItem)
 	}
 	rec := newRecording(r, s.yield)
 	o := Options{Log: rec, Arena: arena, MaxItemSize: linearMaxItem, Evict: s.evict}
@@ -137,7 +137,7 @@ func disturb(t *Table, clock *atomic.Int64, r *rand.Rand, done chan struct{}) {
 		case 1:
 			t.makeRoom(1, t.clock.advance(now))
 		case 2:
-			t.arena.Trim(0)
+			t.arena.trim(0)
 		case 3:
 			t.Stats()
 		default:

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"sync"
+
+	"weensydb/internal/storage/arena"
 )
 
 // maxLoaders limits the goroutines of Load and of a Replayer, and with them their temporary memory.
@@ -89,7 +91,7 @@ func (p *partStripe) add(a *Arena, tag uint32, position uint64, e *Effect) (err 
 		if p.entries, err = a.obtain(p.entries, 1); err != nil {
 			return err
 		}
-		p.slots = a.at(p.entries[len(p.entries)-1])[:]
+		p.slots = a.At(p.entries[len(p.entries)-1])[:]
 	}
 	c, value := &p.memory.chains[old], e.parts[0].bytes
 	loc := at(c.head, c.fill+p.pending)
@@ -105,7 +107,7 @@ func (p *partStripe) add(a *Arena, tag uint32, position uint64, e *Effect) (err 
 			return err
 		}
 		loc = p.memory.add(a, e, position)
-		p.room = a.at(c.head)[c.fill:]
+		p.room = a.At(c.head)[c.fill:]
 	}
 	binary.LittleEndian.PutUint64(p.slots, uint64(makeEntry(tag, loc)))
 	p.schedule.note(tag, e.Item.Expiry)
@@ -143,13 +145,13 @@ func (s *stripe) adopt(t *Table, parts []*part) error {
 	for _, p := range parts {
 		from := &p[s.number]
 		for i, id := range from.entries {
-			entries := t.arena.at(id)[:min(from.count-i*slotsPerPage, slotsPerPage)*slotSize]
+			entries := t.arena.At(id)[:min(from.count-i*slotsPerPage, slotsPerPage)*slotSize]
 			for len(entries) > 0 {
-				if entries, size = s.indexAll(t, entries, size); len(entries) > 0 && !t.arena.grow(size) {
+				if entries, size = s.indexAll(t, entries, size); len(entries) > 0 && !t.arena.Grow(size) {
 					return t.arena.lack(size)
 				}
 			}
-			t.arena.give(id)
+			t.arena.Give(id)
 		}
 	}
 	s.mu.Lock()
@@ -176,7 +178,7 @@ func (s *stripe) indexAll(t *Table, entries []byte, size int) (rest []byte, need
 	defer s.unlock(t)
 	for ; len(entries) > 0; entries = entries[slotSize:] {
 		for len(s.index.pages) < size || s.index.full() {
-			if size = max(size, s.index.larger()); !s.resize(t, size, adding) {
+			if size = max(size, s.index.larger()); !s.resize(t, size, arena.Adding) {
 				return entries, size
 			}
 		}
@@ -224,4 +226,21 @@ func (l *stripeMemory) join(a *Arena, other *stripeMemory) {
 	l.expiring += other.expiring
 	l.expiringItems += other.expiringItems
 	l.fieldless += other.fieldless
+}
+
+// roomy reports whether the limit certainly allows new items of so many bytes. Each stripe may begin
+// new pages. The indexes are at most 2/5 of the pages in use, and grow by a fifth.
+func (a *Arena) roomy(bytes int64) bool {
+	pages := 2*arena.PagesOf(bytes) + 4*stripeCount + arena.PagesOf(a.Used())/12
+	return a.Shortage(pages) == 0
+}
+
+// obtain is Take for one of several goroutines that load a snapshot. The error is ErrMemory.
+func (a *Arena) obtain(into []pageID, n int) ([]pageID, error) {
+	for ok := n == 0; !ok; {
+		if into, ok = a.Take(into, n, arena.Adding); !ok && !a.Prefault(maxLoaders) && !a.Grow(n) {
+			return into, a.lack(n)
+		}
+	}
+	return into, nil
 }

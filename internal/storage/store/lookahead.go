@@ -3,6 +3,8 @@ package store
 import (
 	"encoding/binary"
 	"iter"
+
+	"weensydb/internal/storage/arena"
 )
 
 // lookahead is how many index slots a scan reads together, so that their cache misses overlap.
@@ -20,7 +22,7 @@ func (s *stripe) candidates(a *Arena, from uint32, prefix string) iter.Seq2[entr
 			b.load(a, len(prefix))
 			previous := -1
 			for i, e := range b.entries[:b.n] {
-				if i == b.n-1 || keyHasPrefix(notNil(b.pages[i])[e.location().offset():], prefix) {
+				if i == b.n-1 || keyHasPrefix(arena.NotNil(b.pages[i])[e.location().offset():], prefix) {
 					if !yield(e, i-previous) {
 						return
 					}
@@ -41,7 +43,7 @@ type scanBatch struct {
 // read takes the entries from slot to the end of its batch, except those before a tag.
 func (b *scanBatch) read(x *index, slot int, from uint32) {
 	n, lowest := 0, makeEntry(from, 1) // a gap is 0
-	slots := notNil(x.pages[slot/slotsPerPage])[slot%slotsPerPage*slotSize:]
+	slots := arena.NotNil(x.pages[slot/slotsPerPage])[slot%slotsPerPage*slotSize:]
 	for i := range lookahead - slot%lookahead {
 		e := entry(binary.LittleEndian.Uint64(slots[i*slotSize:]))
 		b.entries[n] = e
@@ -57,7 +59,7 @@ func (b *scanBatch) read(x *index, slot int, from uint32) {
 func (b *scanBatch) load(a *Arena, prefixLen int) (sum byte) {
 	var first, last [lookahead]*byte
 	for i, e := range b.entries[:b.n] {
-		p, offset := notNil(a.at(e.location().page())), e.location().offset()
+		p, offset := arena.NotNil(a.At(e.location().page())), e.location().offset()
 		b.pages[i], first[i], last[i] = p, &p[offset], &p[min(offset+minItem+prefixLen, PageSize-1)]
 	}
 	for i := range first[:b.n] {

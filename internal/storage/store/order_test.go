@@ -66,9 +66,10 @@ func TestLockOrder(t *testing.T) {
 			tab.Execute(&Request{Op: Get, Key: keys[0]}, linearNow, &res)
 		}, wrong},
 		{"growing with the pages locked", func() {
-			tab.arena.mu.Lock()
-			defer tab.arena.mu.Unlock()
-			tab.arena.grow(1)
+			mu := arenaField[lockcheck.Mutex](tab.arena, "mu")
+			mu.Lock()
+			defer mu.Unlock()
+			tab.arena.Grow(1)
 		}, wrong},
 		{"a snapshot in a snapshot", func() {
 			tab.Snapshot(linearNow, visiting(func([]byte, *Item) {}))

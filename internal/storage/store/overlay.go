@@ -92,7 +92,7 @@ func (o *overlay) prefetch(t *Table) {
 	for i := range o.cells {
 		c := &o.cells[i]
 		if loc := t.stripes[c.stripe].index.first(c.tag); loc != 0 {
-			p := t.arena.at(loc.page())
+			p := t.arena.At(loc.page())
 			o.fetched += p[loc.offset()] + p[min(loc.offset()+cacheLine, PageSize-1)]
 		}
 	}

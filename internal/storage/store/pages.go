@@ -4,6 +4,26 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+
+	"weensydb/internal/storage/arena"
+)
+
+// An Arena is an arena.Arena whose pages hold items and indexes. Several Tables may share one.
+type Arena struct{ arena.Arena }
+
+// NewArena returns an Arena of limit bytes; see arena.Arena.Init.
+func NewArena(limit, reserve int64) *Arena {
+	a := new(Arena)
+	a.Init(limit, reserve, rankArena)
+	return a
+}
+
+// PageSize is the size of a page, in bytes.
+const PageSize = arena.PageSize
+
+type (
+	page   = arena.Page
+	pageID = arena.PageID
 )
 
 // A page of a chain begins with a header; the rest is items. An item's value may
@@ -34,36 +54,36 @@ const (
 )
 
 func (a *Arena) nextOf(id pageID) pageID {
-	return pageID(binary.LittleEndian.Uint32(a.at(id)[pageNext:]))
+	return pageID(binary.LittleEndian.Uint32(a.At(id)[pageNext:]))
 }
 func (a *Arena) prevOf(id pageID) pageID {
-	return pageID(binary.LittleEndian.Uint32(a.at(id)[pagePrev:]))
+	return pageID(binary.LittleEndian.Uint32(a.At(id)[pagePrev:]))
 }
 func (a *Arena) setNext(id, next pageID) {
-	binary.LittleEndian.PutUint32(a.at(id)[pageNext:], uint32(next))
+	binary.LittleEndian.PutUint32(a.At(id)[pageNext:], uint32(next))
 }
 func (a *Arena) setPrev(id, prev pageID) {
-	binary.LittleEndian.PutUint32(a.at(id)[pagePrev:], uint32(prev))
+	binary.LittleEndian.PutUint32(a.At(id)[pagePrev:], uint32(prev))
 }
 func (a *Arena) link(id pageID, field int) pageID {
-	return pageID(binary.LittleEndian.Uint32(a.at(id)[field:]))
+	return pageID(binary.LittleEndian.Uint32(a.At(id)[field:]))
 }
 func (a *Arena) setLink(id pageID, field int, to pageID) {
-	binary.LittleEndian.PutUint32(a.at(id)[field:], uint32(to))
+	binary.LittleEndian.PutUint32(a.At(id)[field:], uint32(to))
 }
 func (a *Arena) liveOf(id pageID) int {
-	return int(binary.LittleEndian.Uint16(a.at(id)[pageLive:]))
+	return int(binary.LittleEndian.Uint16(a.At(id)[pageLive:]))
 }
 func (a *Arena) addLive(id pageID, n int) int {
 	n += a.liveOf(id)
-	binary.LittleEndian.PutUint16(a.at(id)[pageLive:], uint16(n))
+	binary.LittleEndian.PutUint16(a.At(id)[pageLive:], uint16(n))
 	return n
 }
 func (a *Arena) firstOf(id pageID) int {
-	return int(binary.LittleEndian.Uint16(a.at(id)[pageFirst:]))
+	return int(binary.LittleEndian.Uint16(a.At(id)[pageFirst:]))
 }
 func (a *Arena) setFirst(id pageID, off int) {
-	binary.LittleEndian.PutUint16(a.at(id)[pageFirst:], uint16(off))
+	binary.LittleEndian.PutUint16(a.At(id)[pageFirst:], uint16(off))
 }
 
 // A blob is n bytes from an offset of a page on, over as many pages as it takes.
@@ -82,7 +102,7 @@ func (a *Arena) part(b *blob) []byte {
 	at, k := b.off, min(b.n, PageSize-b.off)
 	b.off += k
 	b.n -= k
-	return a.at(b.page)[at : at+k]
+	return a.At(b.page)[at : at+k]
 }
 
 // parts calls f for each piece of b in turn, until it returns false.
@@ -94,7 +114,7 @@ func (a *Arena) parts(b blob, f func(part []byte) bool) {
 // appendBlob appends the bytes of b to dst.
 func (a *Arena) appendBlob(dst []byte, b blob) []byte {
 	if b.off+b.n <= PageSize { // most are in one piece
-		return append(dst, a.at(b.page)[b.off:b.off+b.n]...)
+		return append(dst, a.At(b.page)[b.off:b.off+b.n]...)
 	}
 	dst = slices.Grow(dst, b.n)
 	a.parts(b, func(part []byte) bool {

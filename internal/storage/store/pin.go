@@ -18,10 +18,10 @@ type Pinned struct {
 const givenBack = 1 << 15
 
 func (a *Arena) pinsOf(id pageID) uint16 {
-	return binary.LittleEndian.Uint16(a.at(id)[pagePins:])
+	return binary.LittleEndian.Uint16(a.At(id)[pagePins:])
 }
 func (a *Arena) setPins(id pageID, n uint16) {
-	binary.LittleEndian.PutUint16(a.at(id)[pagePins:], n)
+	binary.LittleEndian.PutUint16(a.At(id)[pagePins:], n)
 }
 
 // maxPins is the maximum number of pins on the first page of a value. Its last page may be the
@@ -61,7 +61,7 @@ func (p *Pinned) Unpin() {
 		pins := a.pinsOf(id) - 1
 		a.setPins(id, pins)
 		if pins == givenBack {
-			a.freeRetained(id)
+			a.FreeRetained(id)
 		}
 	}
 	p.Parts, p.pages, p.table = p.Parts[:0], p.pages[:0], nil
@@ -81,8 +81,25 @@ func (a *Arena) pinned(b blob) bool {
 func (a *Arena) giveBack(id pageID) {
 	if pins := a.pinsOf(id); pins > 0 {
 		a.setPins(id, pins|givenBack)
-		a.retain(id)
+		a.Retain(id)
 		return
 	}
-	a.give(id)
+	a.Give(id)
 }
+
+// A PinRef refers to a pinned value. Unlike Pinned, it is safe for concurrent use.
+type PinRef struct {
+	arena *Arena
+	page  pageID
+}
+
+// Ref returns a reference to the pinned value, or the zero PinRef if there is none.
+func (p *Pinned) Ref() PinRef {
+	if p.table == nil {
+		return PinRef{}
+	}
+	return PinRef{p.table.arena, p.pages[len(p.pages)/2]} // the outer pages hold other items too
+}
+
+// Retained reports whether the value is being charged as arena.Arena.ChargeRetained describes.
+func (r PinRef) Retained() bool { return r.arena != nil && r.arena.Retained(r.page) }

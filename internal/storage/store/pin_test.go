@@ -153,7 +153,7 @@ func TestRetainedPagesAreBounded(t *testing.T) {
 			readings = append(readings, pin(tab, key, nil, 1, true))
 		}
 	}
-	if mapped := int64(tab.arena.next) * PageSize; retained < limit/2 || mapped > limit+4<<20 {
+	if mapped := int64(*arenaField[pageID](tab.arena, "next")) * PageSize; retained < limit/2 || mapped > limit+4<<20 {
 		t.Errorf("the arena has %d bytes, of which %d are retained", mapped, retained)
 	}
 	for _, r := range readings {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+
+	"weensydb/internal/storage/arena"
 )
 
 // TestPlainHit compares readPlain with the general path, which a Recache without effect selects.
@@ -60,13 +62,13 @@ func TestPlainHitAfterAnAttemptToWin(t *testing.T) {
 	get := Request{Op: Get, Key: key, MayWin: true}
 	res := Result{Room: func(n int) []byte { return make([]byte, 0, n) }}
 	i, tag := e.place(key)
-	if short := e.tryOne(i, tag, &get, &res, adding); short == 0 {
+	if short := e.tryOne(i, tag, &get, &res, arena.Adding); short == 0 {
 		t.Fatalf("the first attempt has ended with status %d", res.Status)
 	}
 
 	e.arena.SetLimit(evictingMemory)
 	e.set(string(key), 1, Never)
-	if e.tryOne(i, tag, &get, &res, adding); res.Status != OK || res.WonNow || len(res.Value) != 1 {
+	if e.tryOne(i, tag, &get, &res, arena.Adding); res.Status != OK || res.WonNow || len(res.Value) != 1 {
 		t.Errorf("the second attempt gives %+v", res.Outcome)
 	}
 }

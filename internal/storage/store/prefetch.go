@@ -1,6 +1,10 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"weensydb/internal/storage/arena"
+)
 
 // prefetchBatch is how many keys Prefetch handles in one pass.
 const prefetchBatch = 32
@@ -42,32 +46,29 @@ func (t *Table) prefetch(keys [][]byte) (sum byte) {
 	}
 	for i := range probes[:n] {
 		p := &probes[i]
-		slots := notNil(p.page)
+		slots := arena.NotNil(p.page)
 		sum += slots[p.at%PageSize] + slots[min(p.at+cacheLine/2, PageSize-1)]
 	}
 	found := 0
 	for _, p := range probes[:n] {
 		for end := min(p.at+maxProbe*slotSize, PageSize); p.at < end; p.at += slotSize {
-			e := entry(binary.LittleEndian.Uint64(notNil(p.page)[p.at:]))
+			e := entry(binary.LittleEndian.Uint64(arena.NotNil(p.page)[p.at:]))
 			if e == 0 || e.tag() > p.tag {
 				break
 			}
 			if e.tag() < p.tag {
 				continue
 			}
-			id := e.location().page()
-			if x := int(id / extentPages); x < len(t.arena.extents) {
-				if extent := t.arena.extents[x]; extent != nil {
-					probes[found].page, probes[found].at = &extent[id%extentPages], uint32(e.location().offset())
-					found++
-				}
+			if items := t.arena.Mapped(e.location().page()); items != nil {
+				probes[found].page, probes[found].at = items, uint32(e.location().offset())
+				found++
 			}
 			break
 		}
 	}
 	for i := range probes[:found] {
 		p := &probes[i]
-		items := notNil(p.page)
+		items := arena.NotNil(p.page)
 		sum += items[p.at%PageSize] + items[min(p.at+cacheLine, PageSize-1)] + items[min(p.at+2*cacheLine, PageSize-1)]
 	}
 	return sum
@@ -82,7 +83,7 @@ func (s *stripe) prefetchBetween(a *Arena, low, high uint32) (sum byte) {
 	}
 	for slot, end := s.index.home(low), s.index.home(high); slot < end; slot++ {
 		if e := s.index.get(slot); e != 0 {
-			items, at := a.at(e.location().page()), e.location().offset()
+			items, at := a.At(e.location().page()), e.location().offset()
 			sum += items[at] + items[min(at+cacheLine, PageSize-1)] + items[min(at+2*cacheLine, PageSize-1)]
 		}
 	}

@@ -87,7 +87,7 @@ func TestPrefetchBesideWrites(t *testing.T) {
 	for range 3 {
 		tab.Execute(&Request{Op: Flush}, 1, &res)
 		tab.Sweep(1, Buckets, len(keys))
-		tab.arena.Trim(0)
+		tab.arena.trim(0)
 		for _, key := range keys {
 			tab.Execute(&Request{Op: Set, Key: key, Value: key}, 1, &res)
 		}

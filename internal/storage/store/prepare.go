@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"hash"
 	"strings"
+
+	"weensydb/internal/storage/arena"
 )
 
 // digestSize is how many bytes tell one transaction from another of the same name.
@@ -102,8 +104,8 @@ func (t *Table) prepare(w *work, tx *Transaction, res *Result, floor uint64) (sh
 		return 0, false
 	}
 	// As in one Table, a full database still lets a transaction read, overwrite and delete.
-	if !t.arena.holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.itemGrowth() > 0 || !t.locks.hasReserve()) {
-		return pagesOf(size), false
+	if !t.arena.Holds(size) && (!strings.HasPrefix(tx.Name, BriefPromise) || w.itemGrowth() > 0 || !t.locks.hasReserve()) {
+		return arena.PagesOf(size), false
 	}
 	pledge, ok := t.pledge(tx.Name, res)
 	if !ok {

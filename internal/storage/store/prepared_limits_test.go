@@ -93,12 +93,12 @@ func TestEndedBounds(t *testing.T) {
 			t.Fatalf("abort %d: status %d", i, status)
 		}
 	}
-	if held := tab.arena.held * PageSize; held > maxEnded+PageSize || held < maxEnded/2 {
+	if held := tab.arena.held() * PageSize; held > maxEnded+PageSize || held < maxEnded/2 {
 		t.Errorf("they take %d bytes", held)
 	}
 	next := restored(t, tab)
-	if next.arena.held != tab.arena.held {
-		t.Errorf("after a restart they take %d pages, not %d", next.arena.held, tab.arena.held)
+	if next.arena.held() != tab.arena.held() {
+		t.Errorf("after a restart they take %d pages, not %d", next.arena.held(), tab.arena.held())
 	}
 	if status := settle(tab, Commit, name(0)); status != NotFound {
 		t.Errorf("the oldest: status %d", status)

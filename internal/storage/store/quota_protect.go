@@ -28,7 +28,7 @@ func (m *quotaManager) shareProtection() {
 	if q == nil {
 		return
 	}
-	capacity := float64(m.arena.capacity()) * PageSize
+	capacity := float64(m.arena.Capacity()) * PageSize
 	evictable, wanted := capacity, 0.0
 	add := func(a *account) {
 		unevictable := a.unevictable()

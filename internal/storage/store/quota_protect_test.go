@@ -47,7 +47,7 @@ func eachSharedTable(t *testing.T, memory int64, test func(t *testing.T, s *shar
 }
 
 // half returns the most memory that can be protected.
-func (s *sharedTable) half() int64 { return int64(s.arena.capacity()) * PageSize / 2 }
+func (s *sharedTable) half() int64 { return int64(s.arena.Capacity()) * PageSize / 2 }
 
 // put writes an evictable item, and repeats the request if it yields.
 func (s *sharedTable) put(key string, size int) {

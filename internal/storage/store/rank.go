@@ -12,6 +12,5 @@ const (
 	rankStripe   = rankQuotas + 1 // and the stripe's index
 	rankLocks    = rankStripe + stripeCount
 	rankAppend   = rankLocks + 1
-	rankGrow     = rankAppend + 1
-	rankArena    = rankGrow + 1
+	rankArena    = rankAppend + 1 // and the next one
 )

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"weensydb/internal/base/binread"
+	"weensydb/internal/storage/arena"
 	"weensydb/internal/storage/lock"
 )
 
@@ -116,8 +117,8 @@ func (m *lockManager) addReceipt(w *work, tx *Transaction, status Status, res *R
 		return NoMemory, 0
 	}
 	mayOverdraw := kind == ofLeaseEnd || kind == ofHolder && size <= smallResult
-	if cost := lock.ReceiptCost(size); !m.arena.holds(cost) && !(mayOverdraw && m.admitsAck(w.elapsed)) {
-		return NoMemory, pagesOf(cost)
+	if cost := lock.ReceiptCost(size); !m.arena.Holds(cost) && !(mayOverdraw && m.admitsAck(w.elapsed)) {
+		return NoMemory, arena.PagesOf(cost)
 	}
 	m.jobResults.add(kind, size, w.elapsed)
 	data := appendNumbers(append(make([]byte, 0, size), tx.Receipt.Digest[:]...), uint64(status), uint64(tx.Failed))
@@ -221,13 +222,13 @@ func (m *lockManager) refuseReceipt(c *Coordination, d *lock.Decision, now int64
 		return m.refuseResult(c)
 	}
 	cost := lock.ReceiptCost(size)
-	if len(body) == 0 || m.frees(c, d, now) || m.arena.holds(cost) {
+	if len(body) == 0 || m.frees(c, d, now) || m.arena.Holds(cost) {
 		return OK
 	}
-	if c.waiter != nil && m.host.canMakeRoom() && m.arena.hasReserve(0) {
+	if c.waiter != nil && m.host.canMakeRoom() && m.arena.HasReserve(0) {
 		return OK // a waiter cannot make room, so the next write does
 	}
-	c.short = pagesOf(cost)
+	c.short = arena.PagesOf(cost)
 	return NoMemory
 }
 

@@ -1,6 +1,10 @@
 package store
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"weensydb/internal/storage/arena"
+)
 
 // refusals counts the requests that have ended with NoMemory, or at a full mailbox.
 type refusals struct {
@@ -31,7 +35,7 @@ func (t *Table) refuse(i int, tag uint32, missing int, req *Request, res *Result
 	case t.evictor.evicts() && !req.HasCompare:
 		op = Evict
 	}
-	t.tryOne(i, tag, &Request{Op: op, Key: req.Key, Expiry: req.Expiry}, res, adding) // none of them needs room
+	t.tryOne(i, tag, &Request{Op: op, Key: req.Key, Expiry: req.Expiry}, res, arena.Adding) // none of them needs room
 	if op == Evict && res.Status.Again() {
 		return
 	}

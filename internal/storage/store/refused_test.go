@@ -22,7 +22,8 @@ func TestSystemRefusesMemory(t *testing.T) {
 		"Replayer": func(t *Table) error { _, err := replayAll(t, records, 2, 10); return err },
 	} {
 		table := recoveryTable(t, 256<<20)
-		table.arena.extents = table.arena.extents[:1]
+		extents := arenaField[[]*[extentPages]page](table.arena, "extents")
+		*extents = (*extents)[:1]
 		if err := fill(table); !errors.Is(err, ErrSystemMemory) || !errors.Is(err, ErrMemory) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -25,7 +25,7 @@ func (systemMemoryError) Error() string {
 
 // lack returns the error for n pages that could not be taken.
 func (a *Arena) lack(n int) error {
-	if a.shortage(n) == 0 && !a.supply(n) {
+	if a.Shortage(n) == 0 && !a.Supply(n) {
 		return ErrSystemMemory
 	}
 	return ErrMemory

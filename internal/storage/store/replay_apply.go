@@ -1,6 +1,9 @@
 package store
 
-import "weensydb/internal/storage/lock"
+import (
+	"weensydb/internal/storage/arena"
+	"weensydb/internal/storage/lock"
+)
 
 func (t *Table) replayAnnotation(position uint64, e *Effect) {
 	t.locks.mu.Lock()
@@ -23,7 +26,7 @@ func (t *Table) replayClockReset(position uint64, from, to int64) {
 func (t *Table) replayItem(position uint64, e *Effect, b bound) error {
 	i, tag := t.place(e.Key)
 	var compaction compactionLoop
-	for how, awaited := adding, false; ; {
+	for how, awaited := arena.Adding, false; ; {
 		short, busy := t.replayOne(&t.stripes[i], tag, position, e, how, awaited)
 		switch {
 		case busy != nil:
@@ -31,11 +34,11 @@ func (t *Table) replayItem(position uint64, e *Effect, b bound) error {
 			awaited = true
 		case short == 0:
 			return nil
-		case how == adding && compaction.continues(t.arena, short) && t.makeRoom(short, t.clock.now()) && t.arena.supply(short):
+		case how == arena.Adding && compaction.continues(t.arena, short) && t.makeRoom(short, t.clock.now()) && t.arena.Supply(short):
 		case b == withinLimit:
 			return t.arena.lack(short)
-		case t.arena.exceed(short):
-			how = promised
+		case t.arena.Exceed(short):
+			how = arena.Promised
 		default:
 			return ErrSystemMemory
 		}
@@ -51,7 +54,7 @@ type compactionLoop struct {
 
 // continues reports whether another attempt to free n pages is worthwhile.
 func (l *compactionLoop) continues(a *Arena, n int) bool {
-	short := a.shortage(n)
+	short := a.Shortage(n)
 	first := l.least == 0
 	if first || short < l.least {
 		l.least, l.vain = short, 0
@@ -63,13 +66,13 @@ func (l *compactionLoop) continues(a *Arena, n int) bool {
 // replayOne is admit and apply. The item that is there may be dead: the record
 // knows better. It changes nothing if pages are short, or if a snapshot is busy
 // and has not been awaited yet.
-func (t *Table) replayOne(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
+func (t *Table) replayOne(s *stripe, tag uint32, position uint64, e *Effect, how arena.Claim, awaited bool) (short int, busy *snapshot) {
 	s.mu.Lock()
 	defer s.unlock(t)
 	return t.replayLocked(s, tag, position, e, how, awaited)
 }
 
-func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, how claim, awaited bool) (short int, busy *snapshot) {
+func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, how arena.Claim, awaited bool) (short int, busy *snapshot) {
 	cur := &s.scanned
 	slot, ok := s.find(t.arena, e.Key, tag, cur)
 	if !ok {
@@ -122,7 +125,7 @@ func (t *Table) replayLock(position uint64, e *lock.Effect, b bound) error {
 
 // fitHeld makes room for what lockManager.charge has counted. The caller holds no lock.
 func (t *Table) fitHeld(b bound) error {
-	if t.arena.holds(0) || t.makeRoom(0, t.clock.now()) || b == beyondLimit && t.arena.exceed(0) {
+	if t.arena.Holds(0) || t.makeRoom(0, t.clock.now()) || b == beyondLimit && t.arena.Exceed(0) {
 		return nil
 	}
 	return ErrMemory

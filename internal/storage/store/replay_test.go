@@ -300,7 +300,7 @@ func TestDeterministic(t *testing.T) {
 	s := &setting{workers: 1, steps: 4000, ops: allOps, values: largeValues, moving: true}
 	calm, calmLog := s.newTable(rand.New(rand.NewPCG(5, 5)))
 	busy, busyLog := s.newTable(rand.New(rand.NewPCG(5, 5)))
-	busy.arena.SetLimit(int64(busy.arena.reserve+40) * PageSize)
+	busy.arena.SetLimit(int64(busy.arena.reserve()+40) * PageSize)
 	h := &history{setting: s, table: calm, keys: groupOf(calm)}
 	h.clock.Store(linearNow)
 	w := &worker{history: h, rand: r}

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/internal/storage/arena"
+
 // A change is a parsed Put, Remove or Retime with its place in the Table, in less space than an Effect.
 type change struct {
 	item       Item
@@ -33,7 +35,7 @@ func (t *Table) applyChanges(stripes []stripe, changes []change) error {
 		if changes = t.applySome(stripes, changes, &e); len(changes) == 0 {
 			break
 		}
-		t.arena.prefault()
+		t.arena.Prefault(maxLoaders)
 		if err := t.replay(changes[0].position, &e, withinLimit); err != nil { // it makes room
 			return err
 		}
@@ -63,7 +65,7 @@ func (t *Table) applySome(stripes []stripe, changes []change, e *Effect) (rest [
 		}
 		e.Item, e.Key, e.parts[0].bytes, e.Kind, e.FreshCAS = c.item, c.key, c.value, c.kind, c.freshCAS
 		e.spareCAS = c.spareCAS
-		if short, _ := t.replayLocked(&t.stripes[c.stripe], c.tag, c.position, e, adding, true); short > 0 {
+		if short, _ := t.replayLocked(&t.stripes[c.stripe], c.tag, c.position, e, arena.Adding, true); short > 0 {
 			return changes[i:]
 		}
 	}

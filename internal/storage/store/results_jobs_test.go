@@ -181,7 +181,7 @@ func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
 		for key := 0; c.run(storing(fmt.Sprint(key), 1000, Never)) == OK; key++ {
 		}
 		c.SetMemory(limit)
-		before := c.arena.used + c.arena.held
+		before := c.arena.used() + c.arena.held()
 		first, _ := c.take(nil)
 		if jobs := c.workUntilRefused(); jobs < 100 {
 			t.Errorf("limit %d: only %d jobs were taken", limit, jobs)
@@ -190,7 +190,7 @@ func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
 		extend.Op, extend.TTL = lock.Lease, 1000
 		c.must("an extension", c.ask(extend))
 		c.must("an ack", c.ask(first))
-		if grown := c.arena.used + c.arena.held - before; grown > ackSlack {
+		if grown := c.arena.used() + c.arena.held() - before; grown > ackSlack {
 			t.Errorf("limit %d: the memory has grown by %d pages", limit, grown)
 		}
 	}

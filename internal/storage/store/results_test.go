@@ -139,7 +139,7 @@ func TestInheritedPaddingLetsClientsReceiveWithIDs(t *testing.T) {
 	sent := Record{Effects: []Effect{{Kind: Kind(lock.Sent), Lock: &lock.Effect{Kind: lock.Sent, Names: box, Body: make([]byte, 4097)}}}}
 	record := sent.AppendTo(nil)
 	var position uint64
-	for c.arena.holds(8 << 10) {
+	for c.arena.Holds(8 << 10) {
 		position++
 		if err := c.Replay(position, record); err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ func TestInheritedPaddingLetsClientsReceiveWithIDs(t *testing.T) {
 	}
 	c.Restart(0, position)
 	status, _ := c.coordinate(c.next(), lock.Request{Op: lock.Receive, Names: box})
-	if status != OK || c.arena.hasReserve(0) {
-		t.Errorf("status %d; the reserve is intact: %v", status, c.arena.hasReserve(0))
+	if status != OK || c.arena.HasReserve(0) {
+		t.Errorf("status %d; the reserve is intact: %v", status, c.arena.HasReserve(0))
 	}
 }

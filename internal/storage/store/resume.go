@@ -9,7 +9,7 @@ func (t *Table) Resume(i Image) error {
 	t.clock.advance(i.Clock)
 	t.quotas.renew()
 	notes, hasLocks := t.locks.finishRestore()
-	for compaction := new(compactionLoop); hasLocks && !t.arena.holds(0) && compaction.continues(t.arena, 0); {
+	for compaction := new(compactionLoop); hasLocks && !t.arena.Holds(0) && compaction.continues(t.arena, 0); {
 		if err := t.fitHeld(withinLimit); err != nil {
 			return err
 		}

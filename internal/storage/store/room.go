@@ -1,6 +1,10 @@
 package store
 
-import "math"
+import (
+	"math"
+
+	"weensydb/internal/storage/arena"
+)
 
 // roomStep bounds how many pages one request gives back beyond those that it
 // needs, after the limit was lowered.
@@ -12,25 +16,25 @@ const roomTries, evictTries = 8, 256
 
 // findRoom makes room for a request that has failed try times before, and now lacks n pages. It returns
 // the claim for its next attempt and OK, or else the status of the request. The caller holds no lock.
-func (t *Table) findRoom(n, try int, res *Result) (claim, Status) {
+func (t *Table) findRoom(n, try int, res *Result) (arena.Claim, Status) {
 	if n == overQuota {
 		if try < evictTries && t.reclaimQuota(res.exceeded.account, res.exceeded.charge, res.Now) {
-			return adding, OK
+			return arena.Adding, OK
 		}
-		return adding, NoMemory
+		return arena.Adding, NoMemory
 	}
 	if t.evictor.isEvictingCache() {
 		return t.findRoomInCache(n, try, res.Now)
 	}
 	if t.evictor.logs() && try < evictTries {
 		if status := t.findRoomByPolicy(n, try, res); status != NoMemory {
-			return adding, status
+			return arena.Adding, status
 		}
 	}
 	if try < roomTries && t.makeRoomWithin(n, res.Now, reclaimBudget(n)) {
-		return adding, OK
+		return arena.Adding, OK
 	}
-	return adding, NoMemory
+	return arena.Adding, NoMemory
 }
 
 // pagesToFree returns how many pages to evict for. Other writers take what a request frees, so it
@@ -43,54 +47,54 @@ func pagesToFree(n, try, capacity int) int {
 }
 
 // findRoomInCache is findRoom for a cache.
-func (t *Table) findRoomInCache(n, try int, now int64) (claim, Status) {
-	capacity := t.arena.capacity()
+func (t *Table) findRoomInCache(n, try int, now int64) (arena.Claim, Status) {
+	capacity := t.arena.Capacity()
 	if n > capacity || try >= evictTries {
-		return adding, NoMemory // Emptying the cache would be in vain.
+		return arena.Adding, NoMemory // Emptying the cache would be in vain.
 	}
 	n = pagesToFree(n, try, capacity)
-	if try >= roomTries && t.arena.shortage(n) == 0 { // The system may have refused memory.
+	if try >= roomTries && t.arena.Shortage(n) == 0 { // The system may have refused memory.
 		t.evict(n, now, nil)
 	}
 	made := t.makeRoom(n, now)
-	awaitsSSD := t.blocked() && t.arena.shortage(n) > 0
+	awaitsSSD := t.blocked() && t.arena.Shortage(n) > 0
 	switch {
-	case awaitsSSD && n > roomStep && t.arena.shortage(0) == 0 && t.arena.supply(n):
-		return promised, OK // While a large request waited, small ones would take what it has freed.
+	case awaitsSSD && n > roomStep && t.arena.Shortage(0) == 0 && t.arena.Supply(n):
+		return arena.Promised, OK // While a large request waited, small ones would take what it has freed.
 	case awaitsSSD:
-		return adding, SSDBusy
-	case made && t.arena.shortage(0) > roomStep && t.arena.supply(n):
-		return promised, OK // The limit was lowered. The request has freed its share, and the sweeper does the rest.
+		return arena.Adding, SSDBusy
+	case made && t.arena.Shortage(0) > roomStep && t.arena.Supply(n):
+		return arena.Promised, OK // The limit was lowered. The request has freed its share, and the sweeper does the rest.
 	case made || try < roomTries:
-		return adding, OK
+		return arena.Adding, OK
 	}
-	return adding, NoMemory
+	return arena.Adding, NoMemory
 }
 
 // findRoomByPolicy is findRoom for a Table that logs its evictions.
 func (t *Table) findRoomByPolicy(n, try int, res *Result) Status {
 	a := t.arena
-	a.exceed(0) // Eviction moves items, so it needs the reserve even above the limit.
-	if a.grow(n) {
+	a.Exceed(0) // Eviction moves items, so it needs the reserve even above the limit.
+	if a.Grow(n) {
 		return OK
 	}
-	overLimit := a.inDebt() || a.shortage(0) > 0
-	if overLimit && t.permanentPages() >= a.capacity() {
-		a.suspendDebt()
+	overLimit := a.InDebt() || a.Shortage(0) > 0
+	if overLimit && t.permanentPages() >= a.Capacity() {
+		a.SuspendDebt()
 		return NoMemory
 	}
-	a.resumeDebt()
-	capacity := a.itemCapacity()
+	a.ResumeDebt()
+	capacity := a.ItemCapacity()
 	if n > capacity {
 		return NoMemory // without evicting everything in vain
 	}
-	short := a.shortage(pagesToFree(n, try, capacity))
+	short := a.Shortage(pagesToFree(n, try, capacity))
 	if short == 0 && try >= roomTries { // the system may have refused memory
 		short = n
 	}
 	_, status := t.evict(short, res.Now, res)
 	if status == NoMemory {
-		a.suspendDebt()
+		a.SuspendDebt()
 	} else if status != OK {
 		t.evictor.noteInterruption(res.Now)
 	}
@@ -111,7 +115,7 @@ func (t *Table) permanentPages() int {
 	}
 	// The index grows with the number of items, and the evictable ones may be as small as items can be.
 	share := float64(max(0, items-evictable/minItem)) / float64(max(1, items))
-	return pagesOf(live - evictable + int64(share*float64(index)))
+	return arena.PagesOf(live - evictable + int64(share*float64(index)))
 }
 
 // makeRoom makes n pages free, if it can, and reports whether it is worth trying
@@ -120,10 +124,10 @@ func (t *Table) makeRoom(n int, now int64) bool { return t.makeRoomWithin(n, now
 
 // makeRoomWithin is makeRoom for a request that can be refused; see reclaim for the budget.
 func (t *Table) makeRoomWithin(n int, now int64, budget int) bool {
-	if t.arena.grow(n) {
+	if t.arena.Grow(n) {
 		return true
 	}
-	n = min(t.arena.shortage(n), n+roomStep)
+	n = min(t.arena.Shortage(n), n+roomStep)
 	if n == 0 {
 		return true // others have made room
 	}

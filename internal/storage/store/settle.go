@@ -23,7 +23,7 @@ func (t *Table) settle(req *Request, res *Result) {
 		t.locks.mu.Unlock()
 		var short int
 		short, again = t.trySettle(w, p, req, res, &waiting)
-		if short > 0 && !t.arena.supply(short) {
+		if short > 0 && !t.arena.Supply(short) {
 			res.reset(res.Now)
 			res.Status = NoMemory // of the system: what is allowed does not matter here
 			break

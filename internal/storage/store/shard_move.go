@@ -1,6 +1,10 @@
 package store
 
-import "math"
+import (
+	"math"
+
+	"weensydb/internal/storage/arena"
+)
 
 // Track sets the function that is told of each key that a record changes, or removes it with nil. A
 // nil key means that any item may have changed. f runs under the Table's locks, as for Observe.
@@ -55,7 +59,7 @@ func (s Shard) Keys(place uint32, visit func(key []byte, size int)) (next uint32
 //go:noinline
 func (t *Table) preloadKeys(items []location) (sum byte) {
 	for _, loc := range items {
-		p := t.arena.at(loc.page())
+		p := t.arena.At(loc.page())
 		sum += p[loc.offset()] + p[min(loc.offset()+cacheLine/2, PageSize-1)]
 	}
 	return sum
@@ -133,7 +137,7 @@ func (t *Table) tryImport(res *Result) (short int) {
 	if !t.snapshot.Load().ready(s, tag, cur) {
 		return res.wait(s.newest, floor)
 	}
-	if short := t.admit(s, tag, cur, e, adding); short > 0 {
+	if short := t.admit(s, tag, cur, e, arena.Adding); short > 0 {
 		return short
 	}
 	room, ok := t.reserve(res, t.importedEffects(res), 0)

@@ -30,11 +30,11 @@ func levelOf(live int) byte {
 // note puts a page, whose live bytes have changed, in the list it belongs in.
 func (s *sparse) note(a *Arena, id pageID) {
 	level := levelOf(a.liveOf(id))
-	if a.at(id)[pageLevel] == level {
+	if a.At(id)[pageLevel] == level {
 		return
 	}
 	s.forget(a, id)
-	a.at(id)[pageLevel] = level
+	a.At(id)[pageLevel] = level
 	if level == unlisted {
 		return
 	}
@@ -50,11 +50,11 @@ func (s *sparse) note(a *Arena, id pageID) {
 
 // forget takes a page off its list.
 func (s *sparse) forget(a *Arena, id pageID) {
-	level := a.at(id)[pageLevel]
+	level := a.At(id)[pageLevel]
 	if level == unlisted {
 		return
 	}
-	a.at(id)[pageLevel] = unlisted
+	a.At(id)[pageLevel] = unlisted
 	before, after := a.link(id, pageBefore), a.link(id, pageAfter)
 	if after != 0 {
 		a.setLink(after, pageBefore, before)

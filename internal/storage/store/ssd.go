@@ -3,6 +3,8 @@ package store
 import (
 	"encoding/binary"
 	"sync/atomic"
+
+	"weensydb/internal/storage/arena"
 )
 
 // An SSD stores the large values that a cache would otherwise evict. The item stays in memory as
@@ -82,7 +84,7 @@ func (a *Arena) stubOf(v *view) stub {
 // stub returns the bytes in memory of a value that is on the SSD.
 func (b blob) stub() blob { return blob{page: b.page, off: b.off, n: stubSize} }
 
-func (a *Arena) chainOf(loc location) int { return int(a.at(loc.page())[pageChain]) }
+func (a *Arena) chainOf(loc location) int { return int(a.At(loc.page())[pageChain]) }
 
 // isStub reports whether v, which has just been decoded, is a stub.
 func (t *Table) isStub(v *view) bool {
@@ -139,7 +141,7 @@ func (t *Table) Relocate(key []byte, address uint64, value []byte) (moved bool) 
 			return
 		}
 		st.Address = ref.Address
-		if b := st.encode(); s.replaceValue(t, slot, v, stubs, b[:], moving) > 0 {
+		if b := st.encode(); s.replaceValue(t, slot, v, stubs, b[:], arena.Moving) > 0 {
 			s.memory.countStub(t.arena, v.loc, -1)
 			t.arena.overwrite(v.value.blob, b[:])
 			s.memory.countStub(t.arena, v.loc, 1)
@@ -150,7 +152,7 @@ func (t *Table) Relocate(key []byte, address uint64, value []byte) (moved bool) 
 
 // replaceValue moves v to the head of a chain, with another representation of its value. Clients
 // see no change. It returns 0, or how many pages it could not get.
-func (s *stripe) replaceValue(t *Table, slot int, v *view, which int, value []byte, c claim) (short int) {
+func (s *stripe) replaceValue(t *Table, slot int, v *view, which int, value []byte, c arena.Claim) (short int) {
 	e := Effect{Key: v.key, Item: v.Item, FreshCAS: v.CAS == v.position, chain: which, parts: [2]piece{raw(value)}}
 	if short = s.reservePages(t, which, e.headSize(), len(value), false, c); short == 0 {
 		loc := s.memory.add(t.arena, &e, v.position)

@@ -1,6 +1,9 @@
 package store
 
-import "weensydb/internal/base/placeholder"
+import (
+	"weensydb/internal/base/placeholder"
+	"weensydb/internal/storage/arena"
+)
 
 // A request that needs a value from the SSD ends with SSDRead, and is executed again when the value
 // is in one of the SSD's buffers. It borrows that buffer until Execute returns.
@@ -125,7 +128,7 @@ const hotReads = 3
 // stub.heat has the count in its low 2 bits, and the time of the last read above them, in pages.
 func (t *Table) noteRead(l *loan) (hot bool) {
 	now := uint32(t.spill.readBytes.Add(int64(l.ref.Length))/PageSize) << 2
-	window := uint32(t.arena.capacity()/2) << 2
+	window := uint32(t.arena.Capacity()/2) << 2
 	t.withStub(l.key, func(_ *stripe, _ int, v *view, st stub) {
 		reads := uint32(1)
 		if now-st.heat&^3 <= window {
@@ -144,7 +147,7 @@ func (t *Table) promote(l *loan, now int64) (done bool) {
 		short := 0
 		t.withStub(l.key, func(s *stripe, slot int, v *view, st stub) {
 			if st.SSDRef == l.ref {
-				short = s.replaceValue(t, slot, v, large+old, l.value, adding)
+				short = s.replaceValue(t, slot, v, large+old, l.value, arena.Adding)
 				done = short == 0
 			}
 		})

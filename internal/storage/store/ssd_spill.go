@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/internal/storage/arena"
+
 // With an SSD, items with large values have their own young and old chains, and are spilled to
 // the SSD where they would be evicted. Nothing is evicted while they take more than an eighth of the
 // memory. Below that, small items and stubs are evicted, whichever take more.
@@ -7,7 +9,7 @@ const largeShare = 8
 
 // spilling reports whether memory is to be freed by spilling.
 func (t *Table) spilling() bool {
-	return t.ssd != nil && t.spill.largeBytes.Load() > int64(t.arena.capacity())*PageSize/largeShare
+	return t.ssd != nil && t.spill.largeBytes.Load() > int64(t.arena.Capacity())*(PageSize/largeShare)
 }
 
 // blocked reports whether no memory can be freed until the SSD has caught up.
@@ -46,7 +48,7 @@ func (s *stripe) spillsNext(t *Table) bool {
 // spill replaces v by a stub. It returns the status of SSD.Write, or NoMemory.
 func (s *stripe) spill(t *Table, slot int, v *view) Status {
 	// This frees more than it takes, so it may exceed the limit. maxFixed is enough for any head.
-	if s.reservePages(t, stubs, maxFixed+len(v.key), stubSize, false, promised) > 0 {
+	if s.reservePages(t, stubs, maxFixed+len(v.key), stubSize, false, arena.Promised) > 0 {
 		return NoMemory
 	}
 	s.parts = s.parts[:0]
@@ -56,7 +58,7 @@ func (s *stripe) spill(t *Table, slot int, v *view) Status {
 	ref, status := t.ssd.Write(v.key, s.parts, false)
 	if status == OK {
 		b := stub{SSDRef: ref}.encode()
-		s.replaceValue(t, slot, v, stubs, b[:], promised)
+		s.replaceValue(t, slot, v, stubs, b[:], arena.Promised)
 	}
 	return status
 }

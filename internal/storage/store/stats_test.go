@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/storage/arena"
 	"weensydb/internal/testutil"
 )
 
@@ -15,8 +16,8 @@ func TestStatsKeepTheCapacityWhileMemoryIsFreed(t *testing.T) {
 	table := newTestTable(16<<20, 1000, false)
 	defer table.arena.Close()
 	first, second := &table.stripes[0], &table.stripes[1]
-	table.arena.grow(pages)
-	taken, ok := table.arena.take(nil, pages, adding)
+	table.arena.Grow(pages)
+	taken, ok := table.arena.Take(nil, pages, arena.Adding)
 	if !ok {
 		t.Fatal("the arena has no pages")
 	}
@@ -34,7 +35,7 @@ func TestStatsKeepTheCapacityWhileMemoryIsFreed(t *testing.T) {
 		})
 	})
 	for _, id := range taken {
-		table.arena.give(id)
+		table.arena.Give(id)
 	}
 	second.memory.spare = nil
 	first.mu.Unlock()

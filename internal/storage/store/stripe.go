@@ -1,6 +1,9 @@
 package store
 
-import "weensydb/internal/base/lockcheck"
+import (
+	"weensydb/internal/base/lockcheck"
+	"weensydb/internal/storage/arena"
+)
 
 // A stripe holds the items of one partition of the keys.
 type stripe struct {
@@ -79,12 +82,12 @@ func (s *stripe) slotOf(tag uint32, loc location) (slot int, ok bool) {
 
 // reservePages takes the pages that a new item needs, and those for a larger index if
 // the item is an insertion. It returns 0, or how many pages it could not get.
-func (s *stripe) reservePages(t *Table, which, head, value int, insert bool, c claim) (short int) {
+func (s *stripe) reservePages(t *Table, which, head, value int, insert bool, c arena.Claim) (short int) {
 	a := t.arena
 	need := s.memory.chains[which].pagesFor(head, value) - len(s.memory.spare)
 	if need > 0 {
 		var ok bool
-		if s.memory.spare, ok = a.take(s.memory.spare, need, c); !ok {
+		if s.memory.spare, ok = a.Take(s.memory.spare, need, c); !ok {
 			return need
 		}
 	}
@@ -97,15 +100,15 @@ func (s *stripe) reservePages(t *Table, which, head, value int, insert bool, c c
 }
 
 // resize moves the index to n pages and reports whether it could get them.
-func (s *stripe) resize(t *Table, n int, c claim) bool {
-	ids, ok := t.arena.take(make([]pageID, 0, n), n, c)
+func (s *stripe) resize(t *Table, n int, c arena.Claim) bool {
+	ids, ok := t.arena.Take(make([]pageID, 0, n), n, c)
 	if !ok {
 		return false
 	}
 	unused, ok := s.index.rebuild(t.arena, ids)
 	t.publishIndex(s)
 	for _, id := range unused {
-		t.arena.give(id)
+		t.arena.Give(id)
 	}
 	s.resizeGhosts(t)
 	return ok

@@ -100,7 +100,7 @@ func (l *stripeMemory) count(marks byte, size int) {
 // move puts a copy of the item v at the head of a chain.
 func (l *stripeMemory) move(a *Arena, which int, v *view) location {
 	loc, p := l.begin(a, which, v.head)
-	copy(p, a.at(v.loc.page())[v.loc.offset():v.loc.offset()+v.head])
+	copy(p, a.At(v.loc.page())[v.loc.offset():v.loc.offset()+v.head])
 	l.written(a, which, v.head)
 	l.write(a, which, v.value)
 	if which == stubs {
@@ -115,14 +115,14 @@ func (l *stripeMemory) begin(a *Arena, which, head int) (location, []byte) {
 	c := &l.chains[which]
 	if room := c.room(); room < head {
 		if room > offKeyLen {
-			a.at(c.head)[c.fill+offKeyLen] = 0 // no more items begin in this page
+			a.At(c.head)[c.fill+offKeyLen] = 0 // no more items begin in this page
 		}
 		l.extend(a, which)
 	}
 	if a.firstOf(c.head) == 0 {
 		a.setFirst(c.head, c.fill)
 	}
-	return at(c.head, c.fill), a.at(c.head)[c.fill:]
+	return at(c.head, c.fill), a.At(c.head)[c.fill:]
 }
 
 // written counts n bytes that were written at the head of a chain.
@@ -151,7 +151,7 @@ func (l *stripeMemory) writeBytes(a *Arena, which int, b []byte) {
 		if c.fill == PageSize {
 			l.extend(a, which)
 		}
-		n := copy(a.at(c.head)[c.fill:], b)
+		n := copy(a.At(c.head)[c.fill:], b)
 		l.written(a, which, n)
 		b = b[n:]
 	}
@@ -163,7 +163,7 @@ func (l *stripeMemory) extend(a *Arena, which int) {
 	last := len(l.spare) - 1
 	id := l.spare[last]
 	l.spare = l.spare[:last]
-	p := a.at(id)
+	p := a.At(id)
 	clear(p[:pageHeader])
 	p[pageChain] = byte(which)
 	binary.LittleEndian.PutUint32(p[pagePrev:], uint32(c.head))
@@ -182,7 +182,7 @@ func (l *stripeMemory) extend(a *Arena, which int) {
 // in which nothing is alive any more.
 func (l *stripeMemory) kill(a *Arena, loc location, size int) {
 	id, off := loc.page(), loc.offset()
-	which := int(a.at(id)[pageChain])
+	which := int(a.At(id)[pageChain])
 	if which == stubs {
 		l.countStub(a, loc, -1)
 	}
@@ -206,7 +206,7 @@ func (l *stripeMemory) kill(a *Arena, loc location, size int) {
 func (l *stripeMemory) seal(a *Arena, which int) {
 	c := &l.chains[which]
 	if c.fill+offKeyLen < PageSize {
-		a.at(c.head)[c.fill+offKeyLen] = 0
+		a.At(c.head)[c.fill+offKeyLen] = 0
 	}
 	c.head, c.tail, c.fill = 0, 0, 0
 }
@@ -242,14 +242,14 @@ func (l *stripeMemory) drop(a *Arena, which int, id pageID) {
 // items calls f for the location of each item, dead or alive, that begins in a
 // page.
 func (l *stripeMemory) items(a *Arena, id pageID, f func(loc location, v *view) bool) {
-	c := &l.chains[a.at(id)[pageChain]]
+	c := &l.chains[a.At(id)[pageChain]]
 	end := PageSize
 	if id == c.head {
 		end = c.fill
 	}
 	var v view
 	for off := a.firstOf(id); off != 0 && off+minItem <= end; {
-		if a.at(id)[off+offKeyLen] == 0 {
+		if a.At(id)[off+offKeyLen] == 0 {
 			return
 		}
 		loc := at(id, off)

@@ -1,5 +1,7 @@
 package store
 
+import "weensydb/internal/storage/arena"
+
 // Sweep buries dead items and gives memory back that has become free, going on where the
 // last call stopped. It goes through n buckets, of which Buckets are a whole round, or
 // stops when it has seen so many items. It returns how many it saw, and how many of them
@@ -22,11 +24,11 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 			t.addCASFields(&t.stripes[i/perStripe])
 		}
 	}
-	if t.evictor.isEvictingCache() && t.arena.shortage(0) > 0 { // the limit was lowered
+	if t.evictor.isEvictingCache() && t.arena.Shortage(0) > 0 { // the limit was lowered
 		t.makeRoom(0, now)
 	}
 	if !t.evictor.isInterrupted(now) {
-		t.arena.repayFree()
+		t.arena.RepayFree()
 	}
 	return seen, dead
 }
@@ -125,7 +127,7 @@ func (s *stripe) clear(a *Arena) {
 	}
 	for _, ids := range [][]pageID{s.index.ids, s.ghosts.ids, s.memory.spare} {
 		for _, id := range ids {
-			a.give(id)
+			a.Give(id)
 		}
 	}
 	s.index, s.memory, s.ghosts = index{}, stripeMemory{ssd: s.memory.ssd}, ghosts{}
@@ -136,14 +138,14 @@ func (s *stripe) shrink(t *Table) {
 	s.giveSpare(t.arena)
 	n := len(s.index.pages)
 	if n > 1 && s.index.count*3 < s.index.slots() {
-		s.resize(t, n*2/3, moving)
+		s.resize(t, n*2/3, arena.Moving)
 	}
 }
 
 // giveSpare gives back the pages that were taken for what has not been added.
 func (s *stripe) giveSpare(a *Arena) {
 	for _, id := range s.memory.spare {
-		a.give(id)
+		a.Give(id)
 	}
 	s.memory.spare = s.memory.spare[:0]
 }

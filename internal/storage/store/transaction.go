@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"sync"
 
+	"weensydb/internal/storage/arena"
 	"weensydb/internal/storage/lock"
 )
 
@@ -148,9 +149,9 @@ func (t *Table) runAll(w *work, tx *Transaction, res *Result) {
 		}
 		how, status := t.findRoom(short, try, res)
 		if status == NoMemory && w.drains && t.borrowToDrain(short, try) {
-			how, status = promised, OK
+			how, status = arena.Promised, OK
 		}
-		if w.promised = how == promised; status == OK {
+		if w.promised = how == arena.Promised; status == OK {
 			continue
 		}
 		res.fail(status)

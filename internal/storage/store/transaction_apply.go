@@ -1,6 +1,10 @@
 package store
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"weensydb/internal/storage/arena"
+)
 
 // ready reports whether a snapshot lets all change that would. See snapshot.ready.
 func (w *work) ready(t *Table) bool {
@@ -38,12 +42,12 @@ func (w *work) admit(t *Table) (short int) {
 			grown += e.headSize() + e.storedLen()
 		}
 	}
-	how := adding
+	how := arena.Adding
 	switch {
 	case w.promised:
-		how = promised
+		how = arena.Promised
 	case grown <= 0: // what does not take more than it gives back may use the reserve
-		how = moving
+		how = arena.Moving
 	}
 	w.each(t, func(s *stripe) {
 		pages := w.needs[s.number].pages(s) - len(s.memory.spare)
@@ -51,7 +55,7 @@ func (w *work) admit(t *Table) (short int) {
 			return
 		}
 		var ok bool
-		if s.memory.spare, ok = t.arena.take(s.memory.spare, pages, how); !ok {
+		if s.memory.spare, ok = t.arena.Take(s.memory.spare, pages, how); !ok {
 			short += pages
 		}
 	})
@@ -102,7 +106,7 @@ func (n *need) pages(s *stripe) int {
 
 // insert puts an entry into the index for each key that was absent, which points to
 // no item yet. It returns 0, or how many pages it could not get.
-func (w *work) insert(t *Table, how claim) (short int) {
+func (w *work) insert(t *Table, how arena.Claim) (short int) {
 	for i := range w.overlay.cells {
 		c := &w.overlay.cells[i]
 		switch {

@@ -136,14 +136,14 @@ func TestFullDatabaseDrains(t *testing.T) {
 		e := newEvictingTable(t, EvictNone)
 		e.fillWithMessages(size)
 		for job := 1; job <= 300; job++ {
-			e.arena.excess = 0 // as after a restart or a failover
+			e.arena.SetExcess(0) // as after a restart or a failover
 			tx := together("", e.claim("0", job), result(job))
 			tx.Tx.Receipt = &Receipt{ID: lock.ReceiptID{2, byte(job), byte(job >> 8)}}
 			if status := e.do(&tx); status != OK {
 				t.Fatalf("%s, job %d: status %d", name, job, status)
 			}
 		}
-		if over := e.arena.used + e.arena.held - e.arena.limit; over > mailboxSlack {
+		if over := e.arena.used() + e.arena.held() - e.arena.limit(); over > mailboxSlack {
 			t.Errorf("%s: %d pages above the limit", name, over)
 		}
 		for _, more := range []Request{storing("large", 64<<10, Never), sending("other", 2*size, 0)} {

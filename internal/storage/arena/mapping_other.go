@@ -1,14 +1,14 @@
 //go:build !unix
 
-package store
+package arena
 
 // mapping is memory from the runtime. It holds no pointers, so the collector
 // does not look into it.
 type mapping struct{}
 
-func (*mapping) extent(int) (*[extentPages]page, error) { return new([extentPages]page), nil }
+func (*mapping) extent(int) (*[extentPages]Page, error) { return new([extentPages]Page), nil }
 
-func populate(*[extentPages]page) {}
+func populate(*[extentPages]Page) {}
 
 // account does nothing: the garbage collector already counts this memory.
 func (*mapping) account(int) {}

@@ -1,10 +1,10 @@
-package store
+package arena
 
 // retention tracks retained pages: those that are still pinned after their item was replaced,
 // moved or removed. Arena.mu guards it.
 type retention struct {
 	charge func(delta int64) // nil: the pages count against the Arena's limit
-	pages  map[pageID]bool
+	pages  map[PageID]bool
 	exempt int // how many of them are left out of Arena.used
 }
 
@@ -27,10 +27,11 @@ func (a *Arena) exemptRetainedLocked() {
 func (a *Arena) ChargeRetained(charge func(delta int64)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.retained = retention{charge: charge, pages: map[pageID]bool{}}
+	a.retained = retention{charge: charge, pages: map[PageID]bool{}}
 }
 
-func (a *Arena) retain(id pageID) {
+// Retain is Give for a page that is still pinned. FreeRetained must follow.
+func (a *Arena) Retain(id PageID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if r := &a.retained; r.charge != nil {
@@ -40,7 +41,8 @@ func (a *Arena) retain(id pageID) {
 	}
 }
 
-func (a *Arena) freeRetained(id pageID) {
+// FreeRetained takes back a page after Retain.
+func (a *Arena) FreeRetained(id PageID) {
 	a.mu.Lock()
 	if r := &a.retained; r.charge != nil {
 		delete(r.pages, id)
@@ -48,29 +50,12 @@ func (a *Arena) freeRetained(id pageID) {
 		r.charge(-PageSize)
 	}
 	a.mu.Unlock()
-	a.give(id)
+	a.Give(id)
 }
 
-// A PinRef refers to a pinned value. Unlike Pinned, it is safe for concurrent use.
-type PinRef struct {
-	arena *Arena
-	page  pageID
-}
-
-// Ref returns a reference to the pinned value, or the zero PinRef if there is none.
-func (p *Pinned) Ref() PinRef {
-	if p.table == nil {
-		return PinRef{}
-	}
-	return PinRef{p.table.arena, p.pages[len(p.pages)/2]} // the outer pages hold other items too
-}
-
-// Retained reports whether the value is being charged as Arena.ChargeRetained describes.
-func (r PinRef) Retained() bool {
-	if r.arena == nil {
-		return false
-	}
-	r.arena.mu.Lock()
-	defer r.arena.mu.Unlock()
-	return r.arena.retained.pages[r.page]
+// Retained reports whether a page is being charged as ChargeRetained describes.
+func (a *Arena) Retained(id PageID) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.retained.pages[id]
 }

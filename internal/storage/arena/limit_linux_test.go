@@ -1,4 +1,4 @@
-package store
+package arena
 
 import (
 	"errors"
@@ -22,9 +22,9 @@ func limitAddressSpace(t *testing.T, left int) {
 func TestArenaFitsLimitedAddressSpace(t *testing.T) {
 	limitAddressSpace(t, 2*(32<<20+2*extentSize))
 	for range 2 {
-		a := NewArena(32<<20, 0)
+		a := newArena(32 << 20)
 		defer a.Close()
-		if !a.grow(a.capacity()-minReserve) || a.Refusal() != nil {
+		if !a.Grow(a.Capacity()-MinReserve) || a.Refusal() != nil {
 			t.Fatalf("the arena cannot be filled: %v", a.Refusal())
 		}
 	}
@@ -32,12 +32,12 @@ func TestArenaFitsLimitedAddressSpace(t *testing.T) {
 
 func TestArenaReportsRefusal(t *testing.T) {
 	limitAddressSpace(t, 16<<20)
-	a := NewArena(1<<30, 0)
+	a := newArena(1 << 30)
 	defer a.Close()
-	if !a.grow(1) {
+	if !a.Grow(1) {
 		t.Fatalf("no page is available: %v", a.Refusal())
 	}
-	if a.grow(16<<20/PageSize) || !errors.Is(a.Refusal(), unix.ENOMEM) {
+	if a.Grow(16<<20/PageSize) || !errors.Is(a.Refusal(), unix.ENOMEM) {
 		t.Errorf("the refusal is %v", a.Refusal())
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package arena
 
 import (
 	"math/bits"
@@ -11,32 +11,22 @@ import (
 // pages are smaller. It is returned only when all of its pages are free.
 
 // frame returns the memory of the frame that starts with the given page.
-func (a *Arena) frame(first pageID) []byte {
-	return unsafe.Slice(&a.at(first)[0], a.framePages*PageSize)
+func (a *Arena) frame(first PageID) []byte {
+	return unsafe.Slice(&a.At(first)[0], a.framePages*PageSize)
 }
 
-// How many surplus pages Trim and TrimStep handle. Each page can take a system call that
+// trimStepPages is how many surplus pages TrimStep handles. Each page can take a system call that
 // interrupts the other CPUs, and requests that need more memory wait meanwhile.
-const trimPages, trimStepPages = 8 * extentPages, 32
+const trimStepPages = 32
 
-// Trim returns free pages to the system, except for slack bytes and a small
-// reserve. One call handles about 16 MiB. No stripe may be locked.
-func (a *Arena) Trim(slack int64) {
-	for range trimPages / trimStepPages {
-		if !a.TrimStep(slack) {
-			return
-		}
-	}
-}
-
-// TrimStep is like Trim, but handles about 256 KiB, so that it hardly delays
-// requests. It reports whether more is left to return.
+// TrimStep returns free pages to the system, except for slack bytes and a small reserve. It handles about 256 KiB,
+// so that it hardly delays requests, and reports whether more is left to return. No stripe may be locked.
 func (a *Arena) TrimStep(slack int64) (more bool) {
 	return a.trimStep(int(slack/PageSize) + lowWater)
 }
 
-// trimAll returns all free frames to the system.
-func (a *Arena) trimAll() {
+// TrimAll returns all free frames to the system.
+func (a *Arena) TrimAll() {
 	for a.trimStep(0) {
 	}
 }
@@ -73,7 +63,7 @@ func (a *Arena) trimStep(keep int) (more bool) {
 	}
 	for _, first := range frames {
 		discard(a.frame(first))
-		for i := range pageID(a.framePages) {
+		for i := range PageID(a.framePages) {
 			a.cold = append(a.cold, first+i)
 		}
 	}
@@ -83,7 +73,7 @@ func (a *Arena) trimStep(keep int) (more bool) {
 
 // surplusFrames removes entirely free frames from the arena, leaving keep pages
 // ready, and returns the first page of each.
-func (a *Arena) surplusFrames(keep int) (frames []pageID, more bool) {
+func (a *Arena) surplusFrames(keep int) (frames []PageID, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	surplus := len(a.warm) - keep
@@ -97,7 +87,7 @@ func (a *Arena) surplusFrames(keep int) (frames []pageID, more bool) {
 	limit := (surplus + a.partial.pages) / a.framePages
 	// The oldest are at the front; those at the back are in the CPU caches.
 	for _, id := range a.warm[:n] {
-		first := id - id%pageID(a.framePages)
+		first := id - id%PageID(a.framePages)
 		if a.framePages == 1 {
 			frames = append(frames, id)
 		} else if a.partial.add(first, id) == a.framePages && len(frames) < limit {
@@ -109,9 +99,9 @@ func (a *Arena) surplusFrames(keep int) (frames []pageID, more bool) {
 	return frames, surplus > trimStepPages
 }
 
-// reuseTrimmed returns about an extent of the pages that Trim has taken,
+// reuseTrimmed returns about an extent of the pages that TrimStep has taken,
 // preferring those that are still resident. The caller holds growMu.
-func (a *Arena) reuseTrimmed() []pageID {
+func (a *Arena) reuseTrimmed() []PageID {
 	a.mu.Lock()
 	pages := a.partial.fill(nil, extentPages)
 	a.mu.Unlock()
@@ -132,14 +122,14 @@ func (a *Arena) reuseTrimmed() []pageID {
 
 // partialFrames is a set of free pages, grouped by frame.
 type partialFrames struct {
-	free  map[pageID]uint64 // by first page; bit i stands for page first+i
+	free  map[PageID]uint64 // by first page; bit i stands for page first+i
 	pages int
 }
 
 // add adds a page and returns how many pages of its frame are in the set.
-func (p *partialFrames) add(first, id pageID) int {
+func (p *partialFrames) add(first, id PageID) int {
 	if p.free == nil {
-		p.free = map[pageID]uint64{}
+		p.free = map[PageID]uint64{}
 	}
 	p.free[first] |= 1 << (id - first)
 	p.pages++
@@ -147,7 +137,7 @@ func (p *partialFrames) add(first, id pageID) int {
 }
 
 // remove removes all pages of a frame.
-func (p *partialFrames) remove(first pageID) {
+func (p *partialFrames) remove(first PageID) {
 	p.pages -= bits.OnesCount64(p.free[first])
 	if delete(p.free, first); p.pages == 0 {
 		p.free = nil // a map never shrinks
@@ -156,13 +146,13 @@ func (p *partialFrames) remove(first pageID) {
 
 // fill moves pages to dst, a frame at a time, until dst has at least n. The order
 // is arbitrary: no result depends on where a page is.
-func (p *partialFrames) fill(dst []pageID, n int) []pageID {
+func (p *partialFrames) fill(dst []PageID, n int) []PageID {
 	for first, mask := range p.free {
 		if len(dst) >= n {
 			break
 		}
 		for ; mask != 0; mask &= mask - 1 {
-			dst = append(dst, first+pageID(bits.TrailingZeros64(mask)))
+			dst = append(dst, first+PageID(bits.TrailingZeros64(mask)))
 		}
 		p.remove(first)
 	}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package store
+package arena
 
 import (
 	"fmt"
@@ -42,7 +42,7 @@ var systemPageSize = unix.Getpagesize() // bytes
 
 // extent returns zeroed memory, which is not resident yet: see populate. It reserves no more address space than
 // the expected number of further extents needs, since the system may limit that.
-func (m *mapping) extent(expected int) (*[extentPages]page, error) {
+func (m *mapping) extent(expected int) (*[extentPages]Page, error) {
 	if len(m.rest) < extentSize && m.reserve(min(max(expected, 1), chunkExtents)) != nil {
 		if err := m.reserve(1); err != nil {
 			return nil, err
@@ -51,11 +51,11 @@ func (m *mapping) extent(expected int) (*[extentPages]page, error) {
 	m.account(extentPages)
 	b := m.rest[:extentSize:extentSize]
 	m.rest = m.rest[extentSize:]
-	return (*[extentPages]page)(unsafe.Pointer(unsafe.SliceData(b))), nil
+	return (*[extentPages]Page)(unsafe.Pointer(unsafe.SliceData(b))), nil
 }
 
 // populate makes an extent resident, so that no request has to wait for its pages.
-func populate(extent *[extentPages]page) { touch(unsafe.Slice(&extent[0][0], extentSize)) }
+func populate(extent *[extentPages]Page) { touch(unsafe.Slice(&extent[0][0], extentSize)) }
 
 // reserve gets another chunk, which takes no memory yet. Its extents begin where
 // huge pages do.

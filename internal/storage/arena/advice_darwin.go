@@ -1,4 +1,4 @@
-package store
+package arena
 
 import "golang.org/x/sys/unix"
 

@@ -1,4 +1,6 @@
-package store
+// Package arena hands out the pages of a Table, and enforces the memory limit. The pages are outside the Go heap where
+// the system allows that. The package does not look into them.
+package arena
 
 import (
 	"sync/atomic"
@@ -18,41 +20,41 @@ const PageSize = 8 << 10
 // in memory costs a random access more than the access itself.
 const extentPages = 256
 
-// A page is memory that the garbage collector does not look into.
-type page = [PageSize]byte
+// A Page is memory that the garbage collector does not look into.
+type Page = [PageSize]byte
 
-// A pageID numbers the pages of an Arena. 0 is no page.
-type pageID uint32
+// A PageID numbers the pages of an Arena. 0 is no page.
+type PageID uint32
 
 // maxPages is how many pages an Arena can number: 1 TiB.
 const maxPages = 1 << 27
 
 // Arena hands out pages up to a limit. What it holds from the system is what it
 // has handed out, what is ready to be, and what was given back and not yet
-// returned by Trim. Several Tables may share one.
+// returned by TrimStep.
 type Arena struct {
-	framePages int // pages per frame; see arena_trim.go
+	framePages int // pages per frame; see trim.go
 
-	extents []*[extentPages]page // set once each, before its pages are handed out
+	extents []*[extentPages]Page // set once each, before its pages are handed out
 
 	low     chan struct{}         // see Low
 	refusal atomic.Pointer[error] // see Refusal
 
 	growMu  lockcheck.Mutex // guards mapping, next and cold; the only lock that is held across a system call
 	mapping mapping
-	next    pageID   // the first page that was never handed out
-	cold    []pageID // free and returned to the system; the pages of a frame are consecutive
+	next    PageID   // the first page that was never handed out
+	cold    []PageID // free and returned to the system; the pages of a frame are consecutive
 
 	mu        lockcheck.Mutex // guards the rest; taken after growMu and after any stripe's lock
 	limit     int             // pages
 	reserve   int             // pages that are for moving items when the limit is reached
 	used      int             // pages handed out
-	held      int             // what else counts as if it were pages, less the debt; see hold
-	debt      int             // pages; see arena_debt.go
+	held      int             // what else counts as if it were pages, less the debt; see Hold
+	debt      int             // pages; see debt.go
 	lends     bool            // a debt is allowed
-	suspended bool            // see suspendDebt
-	excess    int             // pages above the limit that moving items may use; see exceed
-	warm      []pageID        // free and ready
+	suspended bool            // see SuspendDebt
+	excess    int             // pages above the limit that moving items may use; see Exceed
+	warm      []PageID        // free and ready
 	partial   partialFrames   // free, but in frames that cannot be returned yet
 
 	retained retention
@@ -60,44 +62,56 @@ type Arena struct {
 	backlog heaplimit.Backlog // the packed messages among what is held; it needs no lock
 }
 
-// minReserve is enough to move items about that are smaller than a page, by all
+// MinReserve is enough to move items about that are smaller than a page, by all
 // who do so at once, in pages. So many pages are also kept ready.
-const minReserve = 32
+const MinReserve = 32
 
-// NewArena returns an Arena of limit bytes, of which reserve, and a little more,
-// are kept for moving items about when the limit is reached.
-func NewArena(limit, reserve int64) *Arena {
+// Init prepares a zero Arena for limit bytes, of which reserve, and a little more, are kept for moving items about
+// when the limit is reached. Its two locks get rank and the next one; see package lockcheck.
+func (a *Arena) Init(limit, reserve int64, rank int) {
 	pages := int(min(limit/PageSize, maxPages))
 	// Room to raise the limit later costs 8 bytes a MiB.
 	most := min(max(8*pages, 1<<17), maxPages)
-	a := &Arena{
-		extents:    make([]*[extentPages]page, most/extentPages+1),
+	*a = Arena{
+		extents:    make([]*[extentPages]Page, most/extentPages+1),
 		next:       1,
 		framePages: max(1, systemPageSize/PageSize),
 		low:        make(chan struct{}, 1),
 		limit:      pages,
-		reserve:    int(reserve/PageSize) + minReserve,
+		reserve:    int(reserve/PageSize) + MinReserve,
 	}
-	a.growMu.SetRank(rankGrow)
-	a.mu.SetRank(rankArena)
-	return a
+	a.growMu.SetRank(rank)
+	a.mu.SetRank(rank + 1)
 }
 
-// at returns a page that was handed out.
-func (a *Arena) at(id pageID) *page { return &notNil(a.extents[id/extentPages])[id%extentPages] }
+// At returns a page that was handed out.
+func (a *Arena) At(id PageID) *Page { return &NotNil(a.extents[id/extentPages])[id%extentPages] }
 
-// notNil replaces the compiler's own nil check, which reads the first byte of *p. For a page or
+// Mapped is At for any number, and returns nil if that page has no memory. It takes no lock, so the result is only
+// good for prefetching.
+//
+//go:norace
+func (a *Arena) Mapped(id PageID) *Page {
+	if i := int(id / extentPages); i < len(a.extents) {
+		if extent := a.extents[i]; extent != nil {
+			return &extent[id%extentPages]
+		}
+	}
+	return nil
+}
+
+// NotNil replaces the compiler's own nil check, which reads the first byte of *p. For a page or
 // an extent, that is a cache miss in addition to the one for the bytes that are wanted.
-func notNil[T page | [extentPages]page](p *T) *T {
+func NotNil[T Page | [extentPages]Page](p *T) *T {
 	if p == nil {
-		panic("store: use of a page that is not mapped")
+		panic("arena: use of a page that is not mapped")
 	}
 	return p
 }
 
-// take appends n pages, whose content is arbitrary, to into. It reports false if
-// the limit is reached, or if that many are not ready: grow tells which.
-func (a *Arena) take(into []pageID, n int, c claim) ([]pageID, bool) {
+// Take appends n pages, whose content is arbitrary, to into. It reports false if
+// the limit is reached, or if that many are not ready: Grow tells which.
+func (a *Arena) Take(into []PageID, n int, c Claim) ([]PageID, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.warm) < n || !a.roomLocked(n, c) {
@@ -131,96 +145,100 @@ func (a *Arena) Provide() {
 	a.mu.Lock()
 	n := a.aheadLocked()
 	a.mu.Unlock()
-	a.grow(n)
+	a.Grow(n)
 }
 
-// A claim says why pages are wanted, and so how close to the memory limit they may be taken.
-type claim uint8
+// A Claim says why pages are wanted, and so how close to the memory limit they may be taken.
+type Claim uint8
 
 const (
-	adding   claim = iota // New data must leave the reserve free.
-	moving                // A move frees as much as it takes, so it may use the reserve.
-	promised              // The memory was counted or freed beforehand, so the limit does not apply.
+	Adding   Claim = iota // New data must leave the reserve free.
+	Moving                // A move frees as much as it takes, so it may use the reserve.
+	Promised              // The memory was counted or freed beforehand, so the limit does not apply.
 )
 
 // roomLocked reports whether the limit allows n more pages.
-func (a *Arena) roomLocked(n int, c claim) bool {
+func (a *Arena) roomLocked(n int, c Claim) bool {
 	switch c {
-	case moving:
+	case Moving:
 		return a.used+a.held+n <= a.limit+a.excess
-	case promised:
+	case Promised:
 		return true
 	}
 	return a.used+a.held+n <= a.limit-a.reserve
 }
 
-// hold counts n bytes, which are in memory elsewhere, against the limit. They replace
+// Hold counts n bytes, which are in memory elsewhere, against the limit. They replace
 // those that were held before.
-func (a *Arena) hold(n int64) {
+func (a *Arena) Hold(n int64) {
 	a.mu.Lock()
-	a.held = pagesOf(n) - a.debt
+	a.held = PagesOf(n) - a.debt
 	if a.overcommittedLocked() {
 		chans.Signal(a.low)
 	}
 	a.mu.Unlock()
 }
 
-// holds reports whether there is room to hold n bytes more.
-func (a *Arena) holds(n int64) bool {
+// SetBacklog says how many of the held bytes are packed messages; see heaplimit.Backlog.
+func (a *Arena) SetBacklog(n int64) { a.backlog.Set(n) }
+
+// Holds reports whether there is room to hold n bytes more.
+func (a *Arena) Holds(n int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.roomLocked(pagesOf(n), adding)
+	return a.roomLocked(PagesOf(n), Adding)
 }
 
-// capacity returns how many pages items can have.
-func (a *Arena) capacity() int {
+// Capacity returns how many pages items can have.
+func (a *Arena) Capacity() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.limit - a.reserve
 }
 
-// itemCapacity is capacity with the debt, and without the held pages, which no eviction frees.
-func (a *Arena) itemCapacity() int {
+// ItemCapacity is Capacity with the debt, and without the held pages, which no eviction frees.
+func (a *Arena) ItemCapacity() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.limit - a.reserve - a.held
 }
 
-// hasReserve reports whether more of the reserve is left than compaction needs, if so many of the
+// HasReserve reports whether more of the reserve is left than compaction needs, if so many of the
 // held pages are left out.
-func (a *Arena) hasReserve(ignored int) bool {
+func (a *Arena) HasReserve(ignored int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.roomLocked(minReserve/2-ignored, moving)
+	return a.roomLocked(MinReserve/2-ignored, Moving)
 }
 
-// free returns how many bytes the limit leaves for new items.
-func (a *Arena) free() int64 {
+// Free returns how many bytes the limit leaves for new items.
+func (a *Arena) Free() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return int64(max(0, a.limit-a.reserve-a.used-a.held)) * PageSize
 }
 
-func pagesOf(n int64) int { return int((n + PageSize - 1) / PageSize) }
+// PagesOf returns how many pages n bytes need.
+func PagesOf(n int64) int { return int((n + PageSize - 1) / PageSize) }
 
-// give takes back a page that was handed out.
-func (a *Arena) give(id pageID) {
+// Give takes back a page that was handed out.
+func (a *Arena) Give(id PageID) {
 	a.mu.Lock()
 	a.used--
 	a.warm = append(a.warm, id)
 	a.mu.Unlock()
 }
 
-// grow gets pages from the system until n can be taken, and reports whether they
+// Grow gets pages from the system until n can be taken, and reports whether they
 // can. If the limit does not allow it, it sees to it that the reserve is ready.
 // No stripe may be locked.
-func (a *Arena) grow(n int) bool {
+func (a *Arena) Grow(n int) bool {
 	a.growMu.Lock()
 	defer a.growMu.Unlock()
 	for {
 		a.mu.Lock()
-		room, ready := a.roomLocked(n, adding), len(a.warm)
-		want := n + minReserve
+		room, ready := a.roomLocked(n, Adding), len(a.warm)
+		want := n + MinReserve
 		if !room {
 			want = a.reserve
 		}
@@ -232,9 +250,9 @@ func (a *Arena) grow(n int) bool {
 	}
 }
 
-// supply gets pages from the system until n can be taken by who was promised them, and reports
+// Supply gets pages from the system until n can be taken by who was promised them, and reports
 // whether there are so many. No stripe may be locked.
-func (a *Arena) supply(n int) bool {
+func (a *Arena) Supply(n int) bool {
 	a.growMu.Lock()
 	defer a.growMu.Unlock()
 	for {
@@ -256,25 +274,25 @@ func (a *Arena) addFreshPages() bool {
 	return len(fresh) > 0
 }
 
-// exceed is supply for a Table that must go on above its limit. It keeps the reserve available
+// Exceed is Supply for a Table that must go on above its limit. It keeps the reserve available
 // above the new usage, because nothing could be compacted, or passed over by eviction, otherwise.
-func (a *Arena) exceed(n int) bool {
+func (a *Arena) Exceed(n int) bool {
 	a.mu.Lock()
 	a.excess = max(0, a.used+a.held+n+a.reserve-a.limit)
 	a.mu.Unlock()
-	return a.supply(n)
+	return a.Supply(n)
 }
 
-// shortage returns how many pages have to be given back before n can be taken.
-func (a *Arena) shortage(n int) int {
+// Shortage returns how many pages have to be given back before n can be taken.
+func (a *Arena) Shortage(n int) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return max(0, a.used+a.held+n-(a.limit-a.reserve))
 }
 
-// freshPages returns pages to make ready: those that Trim has taken, or else those
+// freshPages returns pages to make ready: those that TrimStep has taken, or else those
 // of another extent. The caller holds growMu.
-func (a *Arena) freshPages() (fresh []pageID) {
+func (a *Arena) freshPages() (fresh []PageID) {
 	if fresh = a.reuseTrimmed(); len(fresh) > 0 {
 		return fresh
 	}
@@ -292,12 +310,12 @@ func (a *Arena) freshPages() (fresh []pageID) {
 	for id := a.next; int(id/extentPages) == i; id++ {
 		fresh = append(fresh, id)
 	}
-	a.next += pageID(len(fresh))
+	a.next += PageID(len(fresh))
 	return fresh
 }
 
 // newExtent returns nil if the system refuses. The caller holds growMu.
-func (a *Arena) newExtent() *[extentPages]page {
+func (a *Arena) newExtent() *[extentPages]Page {
 	left := a.Limit()/PageSize - int64(a.next)
 	extent, err := a.mapping.extent(int(left/extentPages) + 1)
 	a.refusal.Store(&err)
@@ -350,4 +368,24 @@ func (a *Arena) SetLimit(n int64) {
 	defer a.mu.Unlock()
 	a.limit = int(min(n/PageSize, int64(len(a.extents)-1)*extentPages))
 	a.renewDebtLocked()
+}
+
+// SetExcess replaces the pages by which moves may exceed the limit, and returns the former number.
+func (a *Arena) SetExcess(pages int) (former int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	former, a.excess = a.excess, pages
+	return former
+}
+
+// Overdraw reports whether n more pages stay within slack above the limit. If so, compaction keeps a reserve above them.
+func (a *Arena) Overdraw(n, slack int) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	excess := a.used + a.held + n + MinReserve - a.limit
+	if excess > slack {
+		return false
+	}
+	a.excess = max(a.excess, excess)
+	return true
 }

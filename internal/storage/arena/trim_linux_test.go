@@ -1,4 +1,4 @@
-package store
+package arena
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/base/sys/heaplimit"
 	"weensydb/internal/testutil"
 )
@@ -40,62 +41,64 @@ func eachPageSize(t *testing.T, test func(*testing.T, *kernel)) {
 	}
 }
 
+const trimPages = 8 * extentPages
+
+func newArena(limit int64) *Arena {
+	a := new(Arena)
+	a.Init(limit, 0, lockcheck.Outermost)
+	return a
+}
+
 func trimAll(a *Arena) {
-	for range a.limit/trimPages + 1 {
-		a.Trim(0)
+	for a.TrimStep(0) {
 	}
 }
 
-// damagedByTrim stores items, deletes half of them and trims, twice. It returns how
-// many pages in use were changed by the trimming.
-func damagedByTrim(t *testing.T, table *Table) (damaged int) {
-	defer table.arena.Close()
-	value := bytes.Repeat([]byte("x"), 100_000)
-	var res Result
-	each := func(op Op, first, step int) {
-		for i := first; i < 300; i += step {
-			table.Execute(&Request{Op: op, Key: fmt.Append(nil, i), Value: value}, 1, &res)
-			if res.Status != OK || op == Get && !bytes.Equal(res.Value, value) {
-				t.Fatalf("op %d on item %d: status %d, %d bytes", op, i, res.Status, len(res.Value))
-			}
-		}
-	}
+// damagedByTrim fills pages, frees every other run of them and trims, twice. It returns how many pages in use were
+// changed by the trimming.
+func damagedByTrim(t *testing.T, a *Arena) (damaged int) {
+	defer a.Close()
+	const pages, run = 2 * trimPages, 13
+	content := Page(bytes.Repeat([]byte("x"), PageSize))
+	var used []PageID
 	for round := range 2 {
-		each(Set, 0, 1)
-		each(Delete, round, 2)
-		before := map[pageID]page{}
-		for i := range table.stripes {
-			for id := table.stripes[i].memory.chains[old].tail; id != 0; id = table.arena.nextOf(id) {
-				before[id] = *table.arena.at(id)
+		a.Grow(pages - len(used))
+		all, ok := a.Take(used, pages-len(used), Adding)
+		if !ok {
+			t.Fatal("the pages are not ready")
+		}
+		used = nil
+		for i, id := range all {
+			*a.At(id) = content
+			if i/run%2 == round {
+				a.Give(id)
+			} else {
+				used = append(used, id)
 			}
 		}
-		trimAll(table.arena)
-		for id, content := range before {
-			if *table.arena.at(id) != content {
+		trimAll(a)
+		for _, id := range used {
+			if *a.At(id) != content {
 				damaged++
 			}
 		}
-		if damaged > 0 {
-			return damaged // reading damaged items could hang
-		}
-		each(Get, 1-round, 2)
-		if err := table.checkInvariants(); err != nil || len(table.arena.cold) == 0 {
-			t.Fatalf("%d pages returned; invariants: %v", len(table.arena.cold), err)
+		if len(a.cold) == 0 {
+			t.Fatal("no page was returned")
 		}
 	}
-	return 0
+	return damaged
 }
 
-func TestTrimKeepsItems(t *testing.T) {
+func TestTrimKeepsPagesInUse(t *testing.T) {
 	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	eachPageSize(t, func(t *testing.T, k *kernel) {
-		if n := damagedByTrim(t, newTestTable(64<<20, 1<<20, false)); n > 0 {
+		if n := damagedByTrim(t, newArena(64<<20)); n > 0 {
 			t.Errorf("%d pages in use were damaged", n)
 		}
 		if k.pageSize > PageSize {
-			mutant := newTestTable(64<<20, 1<<20, false)
-			mutant.arena.framePages = 1
+			mutant := newArena(64 << 20)
+			mutant.framePages = 1
 			if damagedByTrim(t, mutant) == 0 {
 				t.Error("an arena that ignores the page size was not caught")
 			}
@@ -118,30 +121,30 @@ func inCore(t *testing.T, a *Arena) (n int64) {
 }
 
 // TestTrimReturnsMemory frees pages in random order, so that the pages of a frame
-// become free in different calls of Trim.
+// become free in different steps.
 func TestTrimReturnsMemory(t *testing.T) {
 	testutil.Sequential(t)
 	testutil.SkipInPlainRun(t)
 	const pages = 3 * trimPages
 	eachPageSize(t, func(t *testing.T, k *kernel) {
-		a := NewArena(2*pages*PageSize, 0)
+		a := newArena(2 * pages * PageSize)
 		defer a.Close()
-		var used []pageID
+		var used []PageID
 		r := rand.New(rand.NewPCG(1, 1))
 		for _, remaining := range []int{pages / 2, 0, 10} {
-			a.grow(pages - len(used))
-			if used, _ = a.take(used, pages-len(used), adding); len(used) != pages || a.next > pages+extentPages {
+			a.Grow(pages - len(used))
+			if used, _ = a.Take(used, pages-len(used), Adding); len(used) != pages || a.next > pages+extentPages {
 				t.Fatalf("%d pages in use, %d mapped; want %d", len(used), a.next, pages)
 			}
 			if want := k.pageSize == 4<<10 && len(a.cold) == 0; k.huge != want {
 				t.Errorf("huge pages: %v, want %v", k.huge, want)
 			}
 			for _, id := range used {
-				clear(a.at(id)[:])
+				clear(a.At(id)[:])
 			}
 			r.Shuffle(pages, func(i, j int) { used[i], used[j] = used[j], used[i] })
 			for _, id := range used[remaining:] {
-				a.give(id)
+				a.Give(id)
 			}
 			used = used[:remaining]
 			trimAll(a)
@@ -168,9 +171,9 @@ func TestTrimStepIsShort(t *testing.T) {
 			calls++
 			return k.madvise(b, advice)
 		}
-		a := NewArena(64<<20, 0)
+		a := newArena(64 << 20)
 		defer a.Close()
-		a.grow(2 * trimPages)
+		a.Grow(2 * trimPages)
 		for more := true; more; {
 			calls = 0
 			if more = a.TrimStep(0); calls > 64 {
@@ -185,10 +188,10 @@ func TestTrimStepIsShort(t *testing.T) {
 
 // TestProvideScalesWithUse checks that a small arena keeps little memory ready, and a large one lowWater.
 func TestProvideScalesWithUse(t *testing.T) {
-	a := NewArena(128<<20, 0)
+	a := newArena(128 << 20)
 	defer a.Close()
 	for a.Provide(); a.Used() < 72<<20; {
-		if _, ok := a.take(nil, 1, adding); !ok {
+		if _, ok := a.Take(nil, 1, Adding); !ok {
 			t.Fatalf("no page is ready with %d bytes in use", a.Used())
 		}
 		select {
@@ -196,7 +199,7 @@ func TestProvideScalesWithUse(t *testing.T) {
 			a.Provide()
 		default:
 		}
-		if ready := a.Resident() - a.Used(); ready > a.Used()/16+extentSize+minReserve*PageSize || a.Used() >= 64<<20 && ready < lowWater*PageSize {
+		if ready := a.Resident() - a.Used(); ready > a.Used()/16+extentSize+MinReserve*PageSize || a.Used() >= 64<<20 && ready < lowWater*PageSize {
 			t.Fatalf("%d bytes are ready with %d in use", ready, a.Used())
 		}
 	}
@@ -206,7 +209,7 @@ func TestProvideScalesWithUse(t *testing.T) {
 // locks or stored results take their share of the limit, and that heaplimit knows what is resident.
 func TestFreePagesYieldToHeldMemory(t *testing.T) {
 	before := heaplimit.External()
-	a := NewArena(16<<20, 0)
+	a := newArena(16 << 20)
 	check := func(most int64) {
 		t.Helper()
 		reported := heaplimit.External() - before
@@ -215,10 +218,10 @@ func TestFreePagesYieldToHeldMemory(t *testing.T) {
 		}
 	}
 	for range 2 {
-		a.hold(0)
-		a.grow(1500)
+		a.Hold(0)
+		a.Grow(1500)
 		check(16 << 20)
-		a.hold(15 << 20)
+		a.Hold(15 << 20)
 		select {
 		case <-a.Low():
 			a.Provide()

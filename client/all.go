@@ -15,7 +15,7 @@ import (
 // All does not protect the items from eviction.
 //
 // All needs the read right, and prefix must start with one of the user's prefixes. The server lists
-// the matching keys over a separate connection; memcached and older WeensyDB servers send all their
+// the matching keys over a separate connection; memcached sends all its
 // keys, and the client filters them. The client buffers one item, about 64 KiB of further items and
 // up to 400,000 keys. The rest of the list waits in the server, which disconnects a client that
 // stops reading for too long.
@@ -46,9 +46,9 @@ func (cl *Client) All(ctx context.Context, prefix string) iter.Seq2[Item, error]
 
 // peekAll returns the items of keys, which may be any that a server has.
 func (cl *Client) peekAll(ctx context.Context, keys []string) (items []Item, err error) {
-	c := cl.newCall(wire.ReplyMetaValue)
+	c := cl.newCall(wire.MetaGet, wire.ReplyMetaValue)
 	defer c.release()
-	c.harmless, c.replies = true, len(keys)
+	c.replies = len(keys)
 	for _, key := range keys {
 		c.request = protocol.AppendPeek(c.request, key)
 	}

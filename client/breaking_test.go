@@ -73,7 +73,7 @@ func TestSentAfterTheEnd(t *testing.T) {
 			served := make(chan struct{})
 			go func() {
 				defer close(served)
-				newPipeline(&conn{Conn: nc, timeout: time.Hour, room: waitRoom}).serve(requests, t.Context())
+				newPipeline(connOver(nc, time.Hour, waitRoom)).serve(requests, t.Context())
 			}()
 			synctest.Wait()
 			second := queuedCall("second")
@@ -126,7 +126,7 @@ func TestCloseInTime(t *testing.T) {
 		cl := newClient(Config{Timeout: time.Minute}.withDefaults())
 		nc := &tricklingConn{pause: time.Second, closed: make(chan struct{})}
 		cl.lanes.Go(func() {
-			newPipeline(&conn{Conn: nc, timeout: time.Minute, room: waitRoom}).serve(cl.calls, cl.life)
+			newPipeline(connOver(nc, time.Minute, waitRoom)).serve(cl.calls, cl.life)
 		})
 		cl.calls <- queuedCall("it is not taken")
 		synctest.Wait()

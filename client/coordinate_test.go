@@ -188,7 +188,7 @@ func TestServerReplaced(t *testing.T) {
 		if conns.Add(1) == 1 {
 			return greeted(after(""))(in, out)
 		}
-		io.WriteString(out, "VERSION 1.6.18\r\nMN\r\nERROR\r\nERROR\r\nERROR\r\n")
+		io.WriteString(out, "VERSION 1.6.18\r\nMN\r\n")
 		return silence(in, out)
 	})
 	if err := cl.Mailbox("box").Send(t.Context(), nil); !errors.Is(err, errNoTransactions) || !errors.Is(err, ErrUnknownOutcome) {

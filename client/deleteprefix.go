@@ -67,10 +67,10 @@ func (cl *Client) tryDeletePrefix(ctx context.Context, prefix string, deadline t
 	}
 	defer n.Close()
 	defer context.AfterFunc(ctx, func() { n.Close() })()
-	n.timeout += time.Until(deadline) // ctx ends first
+	n.Timeout += time.Until(deadline) // ctx ends first
 	var r wire.Reply
 	if _, err = n.Write(protocol.AppendDeletePrefix(nil, prefix)); err == nil {
-		err = n.next(&r)
+		err = n.Next(&r)
 	}
 	switch {
 	case err != nil:

@@ -21,8 +21,8 @@ import (
 // These mutants are built together with those of Fetch.
 var (
 	uncappedMutant = testutil.Mutant{
-		Name: "an old server gets a time after 2038", Test: "TestDistantExpiry", File: "client/pipeline.go",
-		Old: "if c.exptime > p.maxExptime", New: "if !active && c.exptime > p.maxExptime",
+		Name: "memcached gets a time after 2038", Test: "TestDistantExpiry", File: "client/pipeline.go",
+		Old: "if c.exptime > unixtime", New: "if !active && c.exptime > unixtime",
 	}
 	truncatedMutant = testutil.Mutant{
 		Name: "the server keeps 32 bits of a time", Test: "TestDistantExpiry", File: "internal/server/plan.go",
@@ -50,29 +50,32 @@ func withVersion(t *testing.T, addr, reported string) string {
 func TestDistantExpiry(t *testing.T) {
 	t.Parallel()
 	const ttl = 100 * 365 * 24 * time.Hour
-	capped := time.Unix(math.MaxInt32, 0)
-	expiries := map[string]time.Time{
-		version.Protocol(): time.Now().Add(ttl), "1.6.45-weensydb-0.6.0": capped, "1.6.45": capped,
-	}
-	for reported, want := range expiries {
-		for _, once := range []bool{false, true} {
-			t.Run(fmt.Sprint(reported, ",once=", once), func(t *testing.T) {
-				db := dbtest.OpenUnsynced(t, weensydb.Config{Memory: 16 << 20, Memcache: []string{"127.0.0.1:0"}})
-				addr := withVersion(t, db.MemcacheAddr(), reported)
-				cl := dbtest.Connect(t, client.Config{Addr: addr, ExactlyOnce: once, LazyConnect: true})
-				for _, key := range expireInEveryWay(t, cl, ttl) {
-					item, err := cl.Get(t.Context(), key)
-					if err != nil || item.Expiry.Sub(want).Abs() > time.Hour {
-						t.Errorf("%s expires at %v, want %v; error %v", key, item.Expiry, want, err)
-					}
+	const memcached = "1.6.45"
+	for _, c := range []struct {
+		version string
+		once    bool
+		want    time.Time
+	}{
+		{version.Protocol(), false, time.Now().Add(ttl)},
+		{version.Protocol(), true, time.Now().Add(ttl)},
+		{memcached, false, time.Unix(math.MaxInt32, 0)},
+	} {
+		t.Run(fmt.Sprint(c.version, ",once=", c.once), func(t *testing.T) {
+			db := dbtest.OpenUnsynced(t, weensydb.Config{Memory: 16 << 20, Memcache: []string{"127.0.0.1:0"}})
+			addr := withVersion(t, db.MemcacheAddr(), c.version)
+			cl := dbtest.Connect(t, client.Config{Addr: addr, ExactlyOnce: c.once, LazyConnect: true})
+			for _, key := range expireInEveryWay(t, cl, ttl, c.version != memcached) {
+				item, err := cl.Get(t.Context(), key)
+				if err != nil || item.Expiry.Sub(c.want).Abs() > time.Hour {
+					t.Errorf("%s expires at %v, want %v; error %v", key, item.Expiry, c.want, err)
 				}
-			})
-		}
+			}
+		})
 	}
 }
 
 // expireInEveryWay gives an item the TTL with each kind of request.
-func expireInEveryWay(t *testing.T, cl *client.Client, ttl time.Duration) (keys []string) {
+func expireInEveryWay(t *testing.T, cl *client.Client, ttl time.Duration, transacts bool) (keys []string) {
 	ctx, value := t.Context(), []byte("v")
 	testutil.Must(t, cl.Set(ctx, "set", value, client.TTL(ttl)))
 	testutil.Must(t, cl.SetMulti(ctx, map[string][]byte{"a": value, "b": value}, client.TTL(ttl)))
@@ -85,9 +88,13 @@ func expireInEveryWay(t *testing.T, cl *client.Client, ttl time.Duration) (keys 
 	testutil.Must(t, err)
 	_, err = client.Fetch(ctx, cl, "fetch", ttl, func(context.Context) ([]byte, error) { return value, nil })
 	testutil.Must(t, err)
+	keys = []string{"set", "a", "b", "touch", "gat", "counter", "fetch"}
+	if !transacts {
+		return keys
+	}
 	testutil.Must(t, cl.Update(ctx, []string{"tx", "unlimited"}, func(tx *client.Tx) error {
 		testutil.Must(t, tx.Set("tx", value, client.TTL(ttl)))
 		return tx.Set("unlimited", value)
 	}))
-	return []string{"set", "a", "b", "touch", "gat", "counter", "fetch", "tx"}
+	return append(keys, "tx")
 }

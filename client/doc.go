@@ -9,7 +9,8 @@
 //	err = db.Set(ctx, "hello", []byte("Hi"), client.TTL(time.Hour))
 //	item, err := db.Get(ctx, "hello")
 //
-// The server is "weensydb serve", or a program that embeds the database and has a listener.
+// The server is "weensydb serve", or a program that embeds the database and has a listener. It must run
+// version 0.7.0 or later; an older one causes [errors.ErrUnsupported].
 //
 // Both implement [Database]. [Fetch] adds cache-aside for typed values, and a [Hook] adds tracing.
 //
@@ -53,7 +54,7 @@
 // # Differences from the embedded database
 //
 //   - Times are rounded up to a second. They are capped at the end of the year 9999, or at
-//     2038-01-19 if the server is memcached or older than 0.7.0. Item.Expiry is
+//     2038-01-19 if the server is memcached. Item.Expiry is
 //     computed from the client's clock, and is up to a second early if the item was stored with a
 //     TTL. CompareAndSwap writes it back, so each call shifts the expiry by any difference between
 //     the client's clock and the server's.
@@ -69,7 +70,7 @@
 // connection sends fewer requests at a time (congestion.go).
 //
 // methods.go has the operations, ask.go their retries, call.go the state that caller and
-// connection share, pipeline.go the connection, tx.go and update.go transactions, and failover.go
+// connection share, conn.go and pipeline.go the connection, tx.go and update.go transactions, and failover.go
 // the change of leader.
 //
 // fetch.go has Fetch, fetchclaim.go its wait for a value, fetchread.go one claim, and fetchsettle.go the

@@ -102,7 +102,7 @@ var (
 	ErrShardBusy = errs.Detail(ErrShardUnavailable, "shard busy: the request was not executed")
 
 	// ErrOldFormat means that the cluster has not been upgraded to the format that the call needs. A server
-	// that is too old to know the call causes [errors.ErrUnsupported] instead.
+	// that is older than 0.7.0 causes [errors.ErrUnsupported] instead.
 	ErrOldFormat = errs.ErrOldFormat
 
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of
@@ -172,7 +172,7 @@ var refusals = map[string]error{
 	wire.ErrNoMemoryGet:  fmt.Errorf("%w for the server's connection buffers: retry, or raise its --memory", ErrNoMemory),
 	wire.ErrTooLarge:     fmt.Errorf("%w for the server's --max-item-size", ErrTooLarge),
 	wire.ErrOnceNoLog:    errs.Detail(ErrNoLog, "the server is a cache, which has no log for request IDs"),
-	wire.ErrInvalidFlag:  errors.New("the server does not support an option: KeepTTL requires WeensyDB 0.3 or later"),
+	wire.ErrInvalidFlag:  errors.New("the server does not support an option: KeepTTL requires a WeensyDB server"),
 	wire.ErrManyPrepared: errs.ErrManyPrepared, wire.ErrManyRequests: errs.ErrLargeTransaction, wire.ErrNameUsed: errs.ErrNameUsed, wire.ErrWasAborted: ErrDecided,
 	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
 	wire.ErrNoDisk: ErrNoDisk, wire.ErrStorage: ErrFailed, wire.ErrOutcome: fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed),

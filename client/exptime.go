@@ -6,41 +6,14 @@ import (
 	"strconv"
 	"time"
 
-	"weensydb/internal/base/unixtime"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
-const (
-	noExpiry = 0
-	expired  = -1
-)
-
-// exptimeOf is when an item with these properties expires, in the protocol's words:
-// never early, unless it is later than they can say.
-func exptimeOf(p *lowlevel.Properties, now time.Time) int64 {
-	switch {
-	case p.TTL < 0:
-		return expired
-	case p.TTL > unixtime.MaxRelative*time.Second:
-		return absolute(now.Add(p.TTL))
-	case p.TTL > 0:
-		return int64((p.TTL + time.Second - 1) / time.Second)
-	case p.Expiry.IsZero():
-		return noExpiry
-	}
-	return absolute(p.Expiry)
-}
-
-// withProperties returns how with the properties added.
-func withProperties(how wire.Store, p *lowlevel.Properties, now time.Time) wire.Store {
-	how.Flags, how.Exptime, how.KeepTTL = p.Flags, exptimeOf(p, now), p.KeepTTL
-	return how
-}
-
 // exptimeIn is the exptime of what expires after ttl, for use in the request of c.
 func (c *call) exptimeIn(ttl time.Duration) int64 {
-	exptime := exptimeOf(&lowlevel.Properties{TTL: ttl}, time.Now())
+	p := lowlevel.Properties{TTL: ttl}
+	exptime := p.Exptime(time.Now())
 	c.exptime = max(c.exptime, exptime)
 	return exptime
 }
@@ -67,17 +40,6 @@ func capExptimes(requests []byte, limit int64) (capped []byte) {
 		capped = fmt.Appendf(capped, "%s\r\n%s", bytes.Join(words, []byte(" ")), body)
 		requests = requests[size:]
 	}
-}
-
-func absolute(t time.Time) int64 {
-	seconds := t.Unix()
-	if t.Nanosecond() > 0 {
-		seconds++
-	}
-	if seconds <= unixtime.MaxRelative {
-		return expired // long ago; the server would take it for a relative time
-	}
-	return min(seconds, unixtime.Max)
 }
 
 // expiry is when an item ends that has ttl seconds left, rounded up. The second

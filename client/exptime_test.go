@@ -33,7 +33,7 @@ func TestExptime(t *testing.T) {
 		{"beyond 2038", lowlevel.Properties{Expiry: time.Unix(1<<31, 0)}, 1 << 31},
 		{"beyond 9999", lowlevel.Properties{Expiry: time.Unix(1<<40, 0)}, 253_402_300_799},
 	} {
-		if got := exptimeOf(&c.p, now); got != c.want {
+		if got := c.p.Exptime(now); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
 		}
 	}
@@ -47,7 +47,7 @@ func TestExpiryStays(t *testing.T) {
 		now := end.Add(time.Duration(ms-100_000) * time.Millisecond)
 		ttl := int64((end.Sub(now) + time.Second - 1) / time.Second) // as a server tells it
 		p := lowlevel.Properties{Expiry: expiry(ttl, now)}
-		if got := exptimeOf(&p, now); got != end.Unix() {
+		if got := p.Exptime(now); got != end.Unix() {
 			t.Fatalf("%v before its end it would get %d, want %d", end.Sub(now), got, end.Unix())
 		}
 	}
@@ -71,8 +71,12 @@ func TestCapExptimesChangesOnlyTimes(t *testing.T) {
 
 func TestSwapSendsMemcachedTheRemainingTime(t *testing.T) {
 	stores := make(chan string, 1)
-	cl := openTalk(t, greeted(eachLine(func(line string) string {
+	cl := openTalk(t, eachLine(func(line string) string {
 		switch {
+		case line == "version\r\n":
+			return "VERSION 1.6.45\r\n"
+		case line == "mn\r\n":
+			return "MN\r\n"
 		case strings.HasPrefix(line, "mg"):
 			return "VA 1 f0 c7 t3600\r\nx\r\n"
 		case strings.HasPrefix(line, "ms"):
@@ -80,7 +84,7 @@ func TestSwapSendsMemcachedTheRemainingTime(t *testing.T) {
 			return ""
 		}
 		return "HD\r\n"
-	})))
+	}))
 	item, err := cl.Get(t.Context(), "k")
 	must(t, err)
 	must(t, cl.CompareAndSwap(t.Context(), item))

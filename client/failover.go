@@ -5,74 +5,62 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"strings"
 	"time"
 
-	"weensydb/internal/base/sys/rawsock"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 )
 
-// An unavailableError is a search for the leader that has failed.
-type unavailableError struct{ error }
-
-func (e unavailableError) Unwrap() error { return e.error }
-
-// isUnavailable reports whether err is a search that may succeed later.
+// isUnavailable reports whether err is a failed search for the leader, which may succeed later.
 func isUnavailable(err error) bool {
-	_, ok := errors.AsType[unavailableError](err)
-	return ok && !isRejected(err)
+	failure, ok := errors.AsType[*textconn.DialError](err)
+	return ok && failure.Stage == textconn.Search && !isRejected(err)
 }
 
 // isFailover reports whether err may be due to a change of leader. With one address, only
-// the server's own word counts. errDialect is also what a close in mid-greeting looks like.
+// the server's own word counts.
 func (cl *Client) isFailover(err error) bool {
-	return errors.Is(err, handshake.ErrNoLeader) || cl.leader.IsList() && (isTrouble(err) || errors.Is(err, errDialect))
+	return errors.Is(err, handshake.ErrNoLeader) || cl.leader.IsList() && isTrouble(err)
 }
 
-// connect opens a connection to the server, or to the chosen node of a cluster, and makes sure
-// that it speaks memcached's protocol. room is that of the connection.
-func (cl *Client) connect(ctx context.Context, room int) (n *conn, err error) {
-	link, err := cl.leader.Connect(ctx, func(socket net.Conn, addr string) (err error) {
-		n, err = cl.start(socket, addr, room)
-		return err
-	})
-	switch {
-	case link.Node == nil:
-		return nil, unavailableError{cl.config.explain(err)}
-	case err != nil && (cl.breaker != nil || cl.config.LazyConnect): // any other error would pass for an outage
-		return nil, cl.config.diagnose(ctx, err)
-	case err != nil:
-		return nil, err
+// dialer returns a Dialer that opens n.
+func (cl *Client) dialer(n *conn, room int) textconn.Dialer {
+	setUp := func(c *textconn.Conn) error {
+		n.adopt(c)
+		if err := n.greet(); err != nil || !cl.config.ExactlyOnce {
+			return err
+		}
+		return n.checkRequestIDs()
 	}
-	n.link = link
-	return n, nil
+	return textconn.Dialer{Options: cl.config.handshake(), Timeout: cl.config.Timeout, Room: room, SetUp: setUp}
 }
 
-// start logs in on a new socket and greets the server.
-func (cl *Client) start(socket net.Conn, addr string, room int) (*conn, error) {
-	n := &conn{Conn: rawsock.Wrap(socket), timeout: cl.config.Timeout, room: room}
-	limit := time.AfterFunc(n.timeout, func() { socket.Close() }) // also if bytes keep trickling in
-	if err := n.open(cl.config, addr); !limit.Stop() {
-		return nil, fmt.Errorf("%s: %w", addr, errSilent)
-	} else if err != nil {
-		return nil, fmt.Errorf("%s: %w", addr, err)
+// connect opens a connection to the server, or to the chosen node of a cluster. room is that of the connection.
+func (cl *Client) connect(ctx context.Context, room int) (*conn, error) {
+	n := new(conn)
+	_, err := cl.dialer(n, room).Dial(ctx, cl.leader)
+	if err == nil {
+		return n, nil
 	}
-	return n, nil
-}
-
-// Close closes the connection.
-func (n *conn) Close() error {
-	if n.link.Release != nil {
-		n.link.Release()
+	if reply, ok := errors.AsType[textconn.ReplyError](err); ok {
+		err = errs.Detail(err, strings.TrimSuffix(err.Error(), string(reply))+refusal(string(reply)).Error())
 	}
-	return n.Conn.Close()
+	if cl.config.TLS == nil && handshake.Closed(err) {
+		err = fmt.Errorf("the server closed the connection; if it uses TLS, set Config.TLS: %w", err)
+	}
+	if !isUnavailable(err) && (cl.breaker != nil || cl.config.LazyConnect) { // any other error would pass for an outage
+		err = cl.config.diagnose(ctx, err)
+	}
+	return nil, err
 }
 
 // serve carries calls over n until it breaks, the client is closed or another node is chosen.
 func (cl *Client) serve(n *conn) error {
 	life, end := context.WithCancel(cl.life)
 	defer end()
-	defer context.AfterFunc(n.link.Replaced, end)()
+	defer context.AfterFunc(n.Link.Replaced, end)()
 	defer context.AfterFunc(cl.generation.join(), func() {
 		end()
 		time.AfterFunc(lastReplies, func() { n.socket().Close() })

@@ -8,7 +8,10 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
+	"weensydb/internal/base/version"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/testutil"
 )
 
@@ -24,19 +27,26 @@ func serveTalk(t testing.TB, speak talk) (addr string) {
 	return testutil.Serve(t, func(c net.Conn) { speak(bufio.NewReader(c), c) })
 }
 
-// greeted is a talk that begins as a server does that knows transactions.
+// greeted is a talk that begins as a WeensyDB server does.
 func greeted(speak talk) talk {
 	return func(in *bufio.Reader, out io.Writer) error {
-		for _, want := range []string{"version\r\n", "mn\r\n", "begin\r\n", "abort\r\n", "nowait\r\n"} {
-			if got, err := in.ReadString('\n'); err != nil || got != want {
-				return errors.Join(err, fmt.Errorf("%q instead of %q", got, want))
+		for _, step := range [][2]string{{"version", "VERSION " + version.Protocol()}, {"nowait", "OK"}, {"identity", "IDENTITY 00000000000000ab"}} {
+			if got, err := in.ReadString('\n'); err != nil || got != step[0]+"\r\n" {
+				return errors.Join(err, fmt.Errorf("%q instead of %q", got, step[0]))
 			}
-		}
-		if _, err := io.WriteString(out, "VERSION 1.6.45\r\nMN\r\nOK\r\nOK\r\nOK\r\n"); err != nil {
-			return err
+			if _, err := io.WriteString(out, step[1]+"\r\n"); err != nil {
+				return err
+			}
 		}
 		return speak(in, out)
 	}
+}
+
+// connOver returns a connection that needs no greeting.
+func connOver(socket net.Conn, timeout time.Duration, room int) *conn {
+	n := new(conn)
+	n.adopt(&textconn.Conn{Conn: socket, Dialect: protocol, Timeout: timeout, Room: room})
+	return n
 }
 
 // openTalk opens a client with one connection to a false server, until the test ends.

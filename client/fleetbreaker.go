@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/recache"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -63,7 +64,7 @@ func (b *breaker) late(timeout time.Duration) error {
 	if time.Since(started)-time.Duration(b.heard.Load()) < timeout/2 {
 		return b.wrap(errors.New("the call took longer than Config.Timeout"))
 	}
-	return b.trip(errSilent)
+	return b.trip(textconn.ErrSilent)
 }
 
 // lost returns the error of a call that is given up because its connection broke. b may be nil.
@@ -80,7 +81,7 @@ func (b *breaker) lost(c *call) error {
 // connectionFailed trips the breaker if an established connection has timed out, or if none is left
 // and a new one has failed. A server that closes idle connections or limits their number stays up.
 func (cl *Client) connectionFailed(established bool, err error) {
-	if live, _ := cl.live.watch(); established && err == errSilent || !established && live == 0 {
+	if live, _ := cl.live.watch(); established && err == textconn.ErrSilent || !established && live == 0 {
 		cl.breaker.trip(err)
 		cl.refuseQueued() // their callers retry, and find the breaker tripped
 	}
@@ -107,7 +108,7 @@ func (cl *Client) probeWhileDown() {
 
 // probe reports whether the server responds. A rejected login counts, so that callers get ErrAuth.
 func (cl *Client) probe() bool {
-	c := cl.newCall(wire.ReplyMetaNoop)
+	c := cl.newCall(wire.MetaNoop, wire.ReplyMetaNoop)
 	defer c.release()
 	c.request = protocol.AppendNoop(c.request)
 	c.alarm.set(time.Now().Add(cl.config.Timeout))

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/testutil"
 )
 
@@ -134,7 +135,8 @@ func TestFleetSilenceLastsOneTimeout(t *testing.T) {
 		testutil.Bubble(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			go io.Copy(io.Discard, far)
-			p := newPipeline(&conn{Conn: near, timeout: timeout, room: inputRoom, breaker: new(breaker)})
+			p := newPipeline(connOver(near, timeout, inputRoom))
+			p.breaker = new(breaker)
 			calls, ended := make(chan *call), make(chan error)
 			go func() { ended <- p.serve(calls, t.Context()) }()
 			calls <- queuedCall("incr answered 1\r\n")
@@ -147,7 +149,7 @@ func TestFleetSilenceLastsOneTimeout(t *testing.T) {
 				calls <- queuedCall("incr unanswered 1\r\n")
 				time.Sleep(timeout / 4)
 			}
-			if err := <-ended; err != errSilent || time.Since(began) != timeout {
+			if err := <-ended; err != textconn.ErrSilent || time.Since(began) != timeout {
 				t.Errorf("idle for %v: got %v after %v", idle, err, time.Since(began))
 			}
 		})

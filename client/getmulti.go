@@ -62,8 +62,8 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 			continue
 		}
 		recache.TraceOf(ctx).Read(keys...)
-		c := clientOf(g).newCall(wire.ReplyMetaValue)
-		c.harmless, c.replies = true, len(keys)
+		c := clientOf(g).newCall(wire.MetaGet, wire.ReplyMetaValue)
+		c.replies = len(keys)
 		for _, key := range keys {
 			c.request = protocol.AppendFetch(c.request, key)
 		}

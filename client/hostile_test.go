@@ -117,9 +117,9 @@ func TestOpenRefused(t *testing.T) {
 		{"nobody", nobody, "refused"},
 		{"no address", "11211", "neither host:port nor unix:/path"},
 		{"no path", "unix:", "has no socket path"},
-		{"the other dialect", serveTalk(t, after("ERROR\r\n")), "WeensyDB dialect"},
+		{"the other dialect", serveTalk(t, eachLine(func(string) string { return "ERROR\r\n" })), "WeensyDB dialect"},
 		{"too many", serveTalk(t, after(wire.ErrManyConns+"\r\n")), "Too many open connections"},
-		{"a memcached before 1.6", serveTalk(t, after("VERSION 1.5.6\r\nERROR\r\nERROR\r\nERROR\r\n")), "meta protocol"},
+		{"a memcached before 1.6", serveTalk(t, after("VERSION 1.5.6\r\nERROR\r\n")), "meta protocol"},
 		{"a web server", serveTalk(t, after("HTTP/1.1 400 Bad Request\r\n")), "not a reply"},
 		{"control characters", serveTalk(t, after("SERVER_ERROR \x1b[2J\r\n")), `\x1b[2J`},
 		{"an end", serveTalk(t, after("")), "EOF"},
@@ -191,5 +191,18 @@ func TestReplyLimits(t *testing.T) {
 	}
 	if _, err := Open(Config{Addr: serveTalk(t, trickle), Timeout: 200 * time.Millisecond}); !isTrouble(err) {
 		t.Errorf("a trickling greeting: %v, want a timeout", err)
+	}
+}
+
+func TestPeekRefusesRepetition(t *testing.T) {
+	cl := openTalk(t, greeted(eachLine(func(string) string { return "PEEKED box 0 #8 ready 0 0\r\n\r\n" })))
+	var errs []error
+	for _, err := range cl.Mailbox("box").Peek(t.Context()) {
+		if errs = append(errs, err); len(errs) > 2 {
+			break
+		}
+	}
+	if len(errs) != 2 || errs[0] != nil || !errors.Is(errs[1], wire.ErrReply) {
+		t.Errorf("got %v", errs)
 	}
 }

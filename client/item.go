@@ -60,7 +60,7 @@ func ExpireAt(t time.Time) Option {
 }
 
 // KeepTTL keeps the expiry of the item that is replaced, also in a transaction. [TTL] and [ExpireAt] then
-// apply only if the key is missing. memcached and WeensyDB before 0.3 reject it.
+// apply only if the key is missing. memcached rejects it.
 func KeepTTL() Option {
 	return func(p *lowlevel.Properties) { p.KeepTTL = true }
 }

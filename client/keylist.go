@@ -1,13 +1,11 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"net/url"
-	"strconv"
 	"strings"
 
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -34,9 +32,6 @@ const (
 	pageBytes = 64 << 10 // of their items, unless one has more
 
 	maxSeen = maxPages * pageKeys
-
-	// maxDumpedKey allows for binary keys, which memcached lists in base64.
-	maxDumpedKey = (wire.MaxKeyLen + 2) / 3 * 4
 )
 
 // listKeys asks for the keys. The list is to be closed.
@@ -84,26 +79,11 @@ func (l *keyList) receive(ctx context.Context, cl *Client) error {
 	}
 	defer n.Close()
 	defer context.AfterFunc(ctx, func() { n.Close() })()
-	// A longer prefix matches no key, which add finds out.
-	err = l.ask(ctx, n, protocol.AppendKeys(nil, l.prefix[:min(len(l.prefix), wire.MaxKeyLen)]))
-	if err == errUnknownList { // memcached, or an older WeensyDB
-		err = l.ask(ctx, n, protocol.AppendMetaDump(nil))
-	}
-	return err
-}
-
-var errUnknownList = refusal(wire.ErrUnknown)
-
-// ask sends a request for the keys, and takes them from its reply.
-func (l *keyList) ask(ctx context.Context, n *conn, request []byte) error {
-	_, err := n.Write(request)
+	_, err = n.Write(n.KeysRequest(l.prefix))
 	for first := true; err == nil; first = false {
 		var r wire.Reply
-		if err = n.next(&r); err != nil {
+		if err = n.Next(&r); err != nil {
 			break
-		}
-		if first && string(r.Line) == wire.ErrUnknown {
-			return errUnknownList
 		}
 		switch r.Kind {
 		case wire.ReplyOK: // a dump begins
@@ -123,11 +103,8 @@ func (l *keyList) ask(ctx context.Context, n *conn, request []byte) error {
 }
 
 // add takes a key from a line of the list.
-func (l *keyList) add(ctx context.Context, r *wire.Reply) (err error) {
-	key, size := string(r.Key), int(r.Number)
-	if r.Kind == wire.ReplyDumped {
-		key, size, err = dumpedItem(r.Line)
-	}
+func (l *keyList) add(ctx context.Context, r *wire.Reply) error {
+	key, size, err := textconn.ListedKey(r)
 	if err != nil || !strings.HasPrefix(key, l.prefix) || l.seen[key] {
 		return err
 	}
@@ -155,20 +132,4 @@ func (l *keyList) put(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// dumpedItem takes key and size from "key=a%20b exp=-1 ... size=63 flags=0".
-func dumpedItem(line []byte) (key string, size int, err error) {
-	for field := range bytes.FieldsSeq(line) {
-		if value, ok := bytes.CutPrefix(field, []byte("key=")); ok && err == nil {
-			key, err = url.PathUnescape(string(value))
-		}
-		if value, ok := bytes.CutPrefix(field, []byte("size=")); ok && err == nil {
-			size, err = strconv.Atoi(string(value))
-		}
-	}
-	if err != nil || key == "" || len(key) > maxDumpedKey || size < 0 {
-		return "", 0, wire.ErrReply
-	}
-	return key, size, nil
 }

@@ -9,6 +9,7 @@ import (
 	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/lowlevel"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -24,7 +25,7 @@ func (t network) waitForMessage(ctx, patience context.Context, n waitConn, r *wi
 		a, err := t.exchange(ctx, patience, n, &turn)
 		expired := handshake.Expired(began, handshake.RepeatWait)
 		switch {
-		case errors.Is(err, errSilent):
+		case errors.Is(err, textconn.ErrSilent):
 			t.replaceShared(ctx)
 			return a, err
 		case errors.Is(err, ErrNoMemory) && !first: // the database has become full, so poll
@@ -123,9 +124,8 @@ func (t network) repeatLock(ctx, patience context.Context, r *wire.Coordination)
 
 // exerciseShared sends a no-op, so that a dead shared connection is noticed before the holder needs it.
 func (cl *Client) exerciseShared(ctx context.Context) (answered bool) {
-	c := cl.newCall(wire.ReplyMetaNoop)
+	c := cl.newCall(wire.MetaNoop, wire.ReplyMetaNoop)
 	defer c.release()
-	c.harmless = true
 	c.request = protocol.AppendNoop(c.request)
 	return cl.do(ctx, c, nil) == nil
 }

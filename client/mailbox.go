@@ -26,8 +26,7 @@ type Mailbox struct {
 	// one whose holder crashed, unless it ends with [Message.Yield].
 	//
 	// If the move fails, for example with ErrFull or ErrDenied, they delay the message by Lease and return
-	// that error; the next call continues with other messages. If the server is older than 0.6.0, they fail
-	// without leasing a message.
+	// that error; the next call continues with other messages.
 	MaxAttempts int
 
 	// DeadLetter is the mailbox for messages that exceed MaxAttempts. Empty means this one's name plus ":dead".
@@ -65,8 +64,8 @@ func (b *Mailbox) send(ctx context.Context, op string, body []byte) error {
 }
 
 // SendAfter is like Send, but the message joins the back of the queue only after delay, by the server's clock.
-// The delay survives restarts and failovers. It is rounded up to a millisecond, and limited to 34 years. A
-// positive delay requires WeensyDB 0.6 or later on the server; with any other, SendAfter is Send.
+// The delay survives restarts and failovers. It is rounded up to a millisecond, and limited to 34 years.
+// Without a positive delay, SendAfter is Send.
 func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duration) error {
 	if delay <= 0 {
 		return b.send(ctx, "SendAfter", body)
@@ -96,7 +95,7 @@ func (b *Mailbox) TryReceive(ctx context.Context) ([]byte, error) {
 //
 // If a reply is lost, a Client gets the same lease again while that lasts, in this call or else in its next one on
 // the mailbox. A worker that is about to exit after ErrUnknownOutcome should therefore call TryTake, and yield the
-// message if it gets one. This requires WeensyDB 0.7 or later on the server.
+// message if it gets one.
 func (b *Mailbox) Take(ctx context.Context) (*Message, error) { return b.take(ctx, "Take", forever) }
 
 // TryTake is like Take, but returns ErrEmpty instead of blocking.
@@ -144,8 +143,7 @@ func (b *Mailbox) ask(ctx context.Context, op string, r *wire.Coordination) (low
 type Message struct {
 	Body []byte
 
-	// Deliveries is how often the message has been leased, including this time. It is 0 if the server is
-	// older than 0.6.0.
+	// Deliveries is how often the message has been leased, including this time.
 	Deliveries int
 
 	// Attempts is Deliveries without those that ended with Yield.

@@ -10,8 +10,6 @@ import (
 	"weensydb/internal/wire"
 )
 
-var errNoLease = errors.New("extending or releasing a message requires WeensyDB 0.5 or later")
-
 // Extend makes the lease last for at least d from now, which must be positive. It never shortens the
 // lease. It returns ErrLost if the lease has ended. After any other error, Deadline is still valid.
 func (m *Message) Extend(ctx context.Context, d time.Duration) error {
@@ -58,16 +56,14 @@ func (m *Message) Release(ctx context.Context) error {
 }
 
 // ReleaseAfter is like Release, but the message joins the back of the queue only after delay, as with
-// [Mailbox.SendAfter]. It keeps its count of deliveries. A positive delay requires WeensyDB 0.6 or later on
-// the server; with any other, ReleaseAfter is Release. If an error matches both ErrLost and ErrUnknownOutcome,
-// the message is back in its mailbox, but perhaps without the delay.
+// [Mailbox.SendAfter]. It keeps its count of deliveries. Without a positive delay, ReleaseAfter is Release. If an
+// error matches both ErrLost and ErrUnknownOutcome, the message is back in its mailbox, but perhaps without the delay.
 func (m *Message) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	return m.release(ctx, "ReleaseAfter", delay, false)
 }
 
 // Yield is like ReleaseAfter, but does not use up an attempt. Call it if the job has not failed, for example when
-// the worker is asked to stop. The attempt counts all the same if the server is older than 0.7.0, or if its cluster
-// has not been upgraded to format 9.
+// the worker is asked to stop.
 func (m *Message) Yield(ctx context.Context, delay time.Duration) error {
 	return m.release(ctx, "Yield", delay, true)
 }
@@ -87,8 +83,7 @@ func (m *Message) release(ctx context.Context, op string, delay time.Duration, y
 	return m.failure(op, err)
 }
 
-// giveBack ends the lease with the oldest request that can express that. A yield becomes a release if the
-// database does not know it.
+// giveBack makes the request that ends the lease.
 func (m *Message) giveBack(ctx context.Context, delay time.Duration, yields bool) error {
 	r := m.leaseRequest(0)
 	if delay > 0 {
@@ -98,9 +93,6 @@ func (m *Message) giveBack(ctx context.Context, delay time.Duration, yields bool
 		r.Op = wire.Yield
 	}
 	_, err := m.box.db.Coordinate(ctx, ctx, r)
-	if yields && (errors.Is(err, errors.ErrUnsupported) || errors.Is(err, ErrOldFormat)) {
-		return unknownIf(errors.Is(err, ErrUnknownOutcome), m.giveBack(ctx, delay, false))
-	}
 	return err
 }
 
@@ -111,9 +103,6 @@ func (m *Message) leaseRequest(ttl int64) *wire.Coordination {
 func (m *Message) failure(op string, err error) error {
 	if err == nil {
 		return nil
-	}
-	if err == errUnknownRequest {
-		err = errNoLease
 	}
 	return &OpError{op, m.box.name[0], err}
 }

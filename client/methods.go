@@ -12,9 +12,8 @@ import (
 
 // Get returns the item stored under key, or ErrNotFound.
 func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
-	c := cl.newCall(wire.ReplyMetaValue)
+	c := cl.newCall(wire.MetaGet, wire.ReplyMetaValue)
 	defer c.release()
-	c.harmless = true
 	c.request = protocol.AppendFetch(c.request, key)
 	return cl.fetch(ctx, "Get", c, key)
 }
@@ -22,7 +21,7 @@ func (cl *Client) Get(ctx context.Context, key string) (Item, error) {
 // GetAndTouch sets the item under key to expire after ttl, and returns the updated item. See [TTL]
 // for the meaning of a zero or negative ttl.
 func (cl *Client) GetAndTouch(ctx context.Context, key string, ttl time.Duration) (Item, error) {
-	c := cl.newCall(wire.ReplyMetaValue)
+	c := cl.newCall(wire.Touch, wire.ReplyMetaValue)
 	defer c.release()
 	c.request = protocol.AppendFetchTouch(c.request, key, c.exptimeIn(ttl))
 	return cl.fetch(ctx, "GetAndTouch", c, key)
@@ -60,7 +59,7 @@ func (cl *Client) CompareAndSwap(ctx context.Context, item Item) error {
 
 // Delete removes the item under key, or returns ErrNotFound.
 func (cl *Client) Delete(ctx context.Context, key string) error {
-	c := cl.newCall(wire.ReplyDeleted)
+	c := cl.newCall(wire.Delete, wire.ReplyDeleted)
 	defer c.release()
 	c.request = protocol.AppendDelete(c.request, key)
 	return cl.ask(ctx, "Delete", c, key)
@@ -70,7 +69,7 @@ func (cl *Client) Delete(ctx context.Context, key string) error {
 // around at 2^64. It returns ErrNotFound for a missing key, and ErrNotNumber for a non-numeric
 // value.
 func (cl *Client) Increment(ctx context.Context, key string, delta uint64) (uint64, error) {
-	c := cl.newCall(wire.ReplyNumber)
+	c := cl.newCall(wire.Incr, wire.ReplyNumber)
 	defer c.release()
 	c.request = protocol.AppendIncr(c.request, key, delta)
 	return cl.count(ctx, "Increment", c, key)
@@ -79,7 +78,7 @@ func (cl *Client) Increment(ctx context.Context, key string, delta uint64) (uint
 // IncrementOrAdd is like Increment, but if the key is missing it stores and returns initial, which
 // expires after ttl. An existing item keeps its expiry. See [TTL] for the meaning of a zero ttl.
 func (cl *Client) IncrementOrAdd(ctx context.Context, key string, delta, initial uint64, ttl time.Duration) (uint64, error) {
-	c := cl.newCall(wire.ReplyMetaValue)
+	c := cl.newCall(wire.MetaArith, wire.ReplyMetaValue)
 	defer c.release()
 	c.request = protocol.AppendIncrOrAdd(c.request, key, delta, initial, c.exptimeIn(ttl))
 	if err := cl.ask(ctx, "IncrementOrAdd", c, key); err != nil {
@@ -95,7 +94,7 @@ func (cl *Client) IncrementOrAdd(ctx context.Context, key string, delta, initial
 // Decrement subtracts delta from the decimal number stored under key and returns the result, which
 // stops at 0. As in memcached, the value is padded with spaces to its previous length.
 func (cl *Client) Decrement(ctx context.Context, key string, delta uint64) (uint64, error) {
-	c := cl.newCall(wire.ReplyNumber)
+	c := cl.newCall(wire.Decr, wire.ReplyNumber)
 	defer c.release()
 	c.request = protocol.AppendDecr(c.request, key, delta)
 	return cl.count(ctx, "Decrement", c, key)
@@ -104,7 +103,7 @@ func (cl *Client) Decrement(ctx context.Context, key string, delta uint64) (uint
 // Exchange atomically swaps the values and flags of two keys. Each key keeps its ID and expiry. It
 // returns ErrNotFound if either key does not exist.
 func (cl *Client) Exchange(ctx context.Context, key1, key2 string) error {
-	c := cl.newCall(wire.ReplyExchanged)
+	c := cl.newCall(wire.Exchange, wire.ReplyExchanged)
 	defer c.release()
 	c.request = protocol.AppendExchange(c.request, key1, key2)
 	return cl.ask(ctx, "Exchange", c, key1, key2)
@@ -113,7 +112,7 @@ func (cl *Client) Exchange(ctx context.Context, key1, key2 string) error {
 // Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the
 // meaning of a zero or negative ttl.
 func (cl *Client) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	c := cl.newCall(wire.ReplyTouched)
+	c := cl.newCall(wire.Touch, wire.ReplyTouched)
 	defer c.release()
 	c.request = protocol.AppendTouch(c.request, key, c.exptimeIn(ttl))
 	return cl.ask(ctx, "Touch", c, key)
@@ -137,9 +136,9 @@ func (cl *Client) store(ctx context.Context, op, key string, value []byte, p low
 	if err := checkSize(key, value); err != nil {
 		return &OpError{op, key, err}
 	}
-	c := cl.newCall(wire.ReplyMetaHeader)
+	c := cl.newCall(wire.MetaSet, wire.ReplyMetaHeader)
 	defer c.release()
-	how = withProperties(how, &p, time.Now())
+	how = p.Store(how, time.Now())
 	c.exptime = how.Exptime
 	c.keepsExpiry = how.HasCompare && how.KeepTTL
 	c.request = protocol.AppendStore(c.request, key, value, how)

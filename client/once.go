@@ -13,13 +13,12 @@ import (
 // With Config.ExactlyOnce, every write is a transaction with a request ID. The server logs the result
 // under that ID, so the call can be sent again until it is answered.
 
-var errNoRequestIDs = errors.New("Config.ExactlyOnce requires WeensyDB 0.3 or later")
+var errNoRequestIDs = errors.New("Config.ExactlyOnce requires a WeensyDB server")
 
 // checkRequestIDs fails unless the server accepts request IDs. Another would leave the transaction open.
 func (n *conn) checkRequestIDs() error {
-	n.Write(protocol.AppendCommitOnce(nil, "probe")) // a failure shows in the reply
 	var r wire.Reply
-	if err := n.next(&r); err != nil {
+	if err := n.Ask(protocol.AppendCommitOnce(nil, "probe"), &r); err != nil {
 		return err
 	}
 	switch line := string(r.Line); line {

@@ -33,8 +33,8 @@ func (c *meteredConn) Write(b []byte) (int, error) {
 func pipelineTo(t *testing.T, cl *Client) (*pipeline, *meteredConn) {
 	n, err := cl.connect(t.Context(), inputRoom)
 	must(t, err)
-	metered := &meteredConn{Conn: n.Conn}
-	n.Conn = metered
+	metered := &meteredConn{Conn: n.Conn.Conn}
+	n.Conn.Conn = metered
 	return newPipeline(n), metered
 }
 

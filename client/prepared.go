@@ -36,7 +36,7 @@ func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f fun
 // ErrUnknownOutcome. It returns ErrDecided if the transaction was aborted, and ErrNotFound if it
 // was never prepared or ended so long ago that its outcome is no longer recorded.
 func (cl *Client) CommitPrepared(ctx context.Context, name string) error {
-	c := cl.newCall(wire.ReplyCommitted)
+	c := cl.newCall(wire.CommitPrepared, wire.ReplyCommitted)
 	c.request = protocol.AppendCommitPrepared(c.request, name)
 	return cl.settle(ctx, "CommitPrepared", name, c)
 }
@@ -45,14 +45,14 @@ func (cl *Client) CommitPrepared(ctx context.Context, name string) error {
 // unknown name it succeeds, and a later Prepare with that name is rejected. It returns ErrDecided
 // if the transaction was committed.
 func (cl *Client) AbortPrepared(ctx context.Context, name string) error {
-	c := cl.newCall(wire.ReplyOK)
+	c := cl.newCall(wire.AbortPrepared, wire.ReplyOK)
 	c.request = protocol.AppendAbortPrepared(c.request, name)
 	return cl.settle(ctx, "AbortPrepared", name, c)
 }
 
 func (cl *Client) settle(ctx context.Context, op, name string, c *call) error {
 	defer c.release()
-	c.ours, c.known = true, true
+	c.ours = true
 	return cl.ask(ctx, op, c, name)
 }
 
@@ -84,7 +84,7 @@ func (cl *Client) listPrepared(ctx context.Context) (all []PreparedTx, err error
 	_, err = n.Write(protocol.AppendListPrepared(nil))
 	for err == nil {
 		var r wire.Reply
-		if err = n.next(&r); err != nil {
+		if err = n.Next(&r); err != nil {
 			break
 		}
 		switch r.Kind {

@@ -30,9 +30,8 @@ func (cl *Client) recache(ctx context.Context, r recache.Step) (recache.Result, 
 	if err := checkSize(r.Key, r.Value); err != nil {
 		return recache.Result{}, &OpError{r.Op.String(), r.Key, err}
 	}
-	c := cl.newCall(wire.ReplyMetaHeader)
+	c := cl.newCall(wire.MetaGet, wire.ReplyMetaHeader) // a repeated Claim loses, and the others are conditional
 	defer c.release()
-	c.harmless = true // a repeated Claim loses, and the others are conditional
 	c.commits = r.Op != recache.Peek && r.Op != recache.Claim
 	switch exptime := c.exptimeIn(r.TTL); r.Op {
 	case recache.Peek:

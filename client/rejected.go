@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 )
 
 // isRejected reports whether err is a failed login, a rejected certificate, a missing
-// permission or a server without the meta protocol. Repeating the request would not help.
+// permission or a server that is too old. Repeating the request would not help.
 func isRejected(err error) bool {
 	_, incompatible := errors.AsType[incompatibleError](err)
-	return incompatible || errors.Is(err, ErrAuth) || errors.Is(err, ErrDenied)
+	return incompatible || errors.Is(err, textconn.ErrOldServer) || errors.Is(err, ErrAuth) || errors.Is(err, ErrDenied)
 }
 
 // An incompatibleError is a server or proxy without the meta protocol.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 )
 
 const (
@@ -61,7 +62,7 @@ func (r *shardRouter) visit(addr string) (led bool, err error) {
 	}
 	defer control.Close()
 	defer context.AfterFunc(r.life, func() { control.Close() })()
-	control.timeout = checkTimeout
+	control.Timeout = checkTimeout
 	shard, leads, err := r.ask(control)
 	old := r.leaders[shard].Load()
 	if err != nil || !leads || old.active() {
@@ -85,7 +86,7 @@ func (r *shardRouter) visit(addr string) (led bool, err error) {
 			_, leads, err = r.ask(control)
 		}
 	}
-	l.silent.Store(errors.Is(err, errSilent))
+	l.silent.Store(errors.Is(err, textconn.ErrSilent))
 	return true, err
 }
 
@@ -107,21 +108,16 @@ func (r *shardRouter) connect(l *shardLeader) error {
 
 // dial connects to a node of the router's database.
 func (r *shardRouter) dial(addr string, room int) (*conn, error) {
-	ctx, cancel := context.WithTimeout(r.life, r.client.config.Timeout)
-	defer cancel()
-	socket, err := handshake.Dial(ctx, addr)
-	if err != nil {
+	config, n := r.client.config, new(conn)
+	only := config.handshake().Track(addr, config.Timeout)
+	defer only.Close()
+	if _, err := r.client.dialer(n, room).Dial(r.life, only); err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { socket.Close() })()
-	n, err := r.client.start(socket, addr, room)
-	if err == nil && n.database != r.database {
-		err = ErrNotOneCluster
+	if n.database != r.database {
+		n.Close()
+		return nil, ErrNotOneCluster
 	}
-	if err != nil {
-		socket.Close()
-		return nil, err
-	}
-	n.link.Listed = true
+	n.Link.Listed = true
 	return n, nil
 }

@@ -101,9 +101,8 @@ func (r *shardRouter) complete() bool {
 // ask returns the shard of a node and whether it leads. It adopts a leader's map even if the version is
 // lower, because a recovery can lower it. Leaders disagree only briefly.
 func (r *shardRouter) ask(n *conn) (shard uint8, leads bool, err error) {
-	n.Write(protocol.AppendShards(nil, r.slots.Load().version)) // a failure shows in the reply
 	var reply wire.Reply
-	if err := n.next(&reply); err != nil {
+	if err := n.Ask(protocol.AppendShards(nil, r.slots.Load().version), &reply); err != nil {
 		return 0, false, err
 	} else if reply.Kind != wire.ReplyShard {
 		return 0, false, unexpected(&reply)
@@ -120,7 +119,7 @@ func (r *shardRouter) ask(n *conn) (shard uint8, leads bool, err error) {
 func (n *conn) readSlots(version uint64) (m *slotMap, err error) {
 	for next := uint64(0); ; {
 		var r wire.Reply
-		switch err := n.next(&r); {
+		switch err := n.Next(&r); {
 		case err != nil:
 			return nil, err
 		case r.Kind == wire.ReplyEnd && (next == 0 || next == slot.Count):

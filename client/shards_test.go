@@ -43,6 +43,8 @@ func (f *fakeShards) answer(node int, line string) (reply string, own bool) {
 	switch {
 	case node == f.frozen:
 		return "", true
+	case request == "nowait": // the reply must precede that to identity
+		return "OK\r\n", true
 	case request == "role" && node != 3:
 		return "ROLE follower\r\n", true
 	case strings.HasPrefix(request, "shards") && f.replies[request] == "":

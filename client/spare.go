@@ -63,10 +63,8 @@ type spare struct {
 // put keeps n until it is taken, spareFor has passed, life ends or another node is chosen. It returns false if
 // there are enough spares.
 func (p *spares) put(life context.Context, n waitConn) bool {
-	if n.begin == len(n.in) && cap(n.in) > 2*n.room { // a large message has passed
-		n.in, n.begin = nil, 0
-	}
-	n.maxValue = 0
+	n.Shrink()
+	n.MaxValue = 0
 	s := &spare{waitConn: n}
 	drop := func() {
 		if p.remove(s) {
@@ -80,7 +78,7 @@ func (p *spares) put(life context.Context, n waitConn) bool {
 	}
 	p.idle = append(p.idle, s)
 	s.stops = [...]func() bool{
-		time.AfterFunc(spareFor, drop).Stop, context.AfterFunc(life, drop), context.AfterFunc(n.link.Replaced, drop),
+		time.AfterFunc(spareFor, drop).Stop, context.AfterFunc(life, drop), context.AfterFunc(n.Link.Replaced, drop),
 	}
 	return true
 }
@@ -161,7 +159,7 @@ func (n waitConn) sendAfterNoop(request []byte) (written bool, err error) {
 	}
 	n.idle = nil
 	var reply wire.Reply
-	err = n.next(&reply)
+	err = n.Next(&reply)
 	if err == nil && reply.Kind != wire.ReplyMetaNoop {
 		err = io.ErrUnexpectedEOF // a server that is closing the connection sends its reason instead
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
@@ -64,7 +65,7 @@ func TestSpareExpires(t *testing.T) {
 		for range 3 {
 			near, far := net.Pipe()
 			conns = append(conns, far)
-			p.put(life, waitConn{conn: &conn{Conn: near, link: handshake.Link{Node: &handshake.Node{Replaced: t.Context()}}}})
+			p.put(life, waitConn{conn: &conn{Conn: &textconn.Conn{Conn: near, Link: handshake.Link{Node: &handshake.Node{Replaced: t.Context()}}}}})
 		}
 		wantOpen := func(want int) {
 			t.Helper()
@@ -98,14 +99,14 @@ func TestSilentSpareTimesOut(t *testing.T) {
 	cl := openTalk(t, greeted(eachLine(func(string) string { return "" })))
 	n, err := cl.connect(t.Context(), waitRoom)
 	must(t, err)
-	n.timeout = time.Millisecond
+	n.Timeout = time.Millisecond
 	cl.spares.put(cl.life, waitConn{conn: n, contended: time.Now().Add(time.Hour)})
 
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	r := &wire.Coordination{Op: wire.Lock, Names: []string{"a"}, TTL: 15000, Wait: forever, ID: "id"}
 	spare, _ := cl.takeContended(ctx, r)
-	if _, err := (network{cl}).waitOn(ctx, ctx, spare, r); !errors.Is(err, errSilent) {
+	if _, err := (network{cl}).waitOn(ctx, ctx, spare, r); !errors.Is(err, textconn.ErrSilent) {
 		t.Errorf("the request ends with %v", err)
 	}
 }

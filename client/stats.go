@@ -21,18 +21,17 @@ type Stats struct {
 
 // Ping checks that the server answers.
 func (cl *Client) Ping(ctx context.Context) error {
-	c := cl.newCall(wire.ReplyMetaNoop)
+	c := cl.newCall(wire.MetaNoop, wire.ReplyMetaNoop)
 	defer c.release()
-	c.harmless = true
 	c.request = protocol.AppendNoop(c.request)
 	return cl.ask(ctx, "Ping", c)
 }
 
 // Stats returns the statistics of the database.
 func (cl *Client) Stats(ctx context.Context) (Stats, error) {
-	c := cl.newCall(wire.ReplyStat)
+	c := cl.newCall(wire.Stats, wire.ReplyStat)
 	defer c.release()
-	c.harmless, c.stats = true, new(Stats)
+	c.stats = new(Stats)
 	c.request = append(c.request, "stats\r\n"...)
 	if err := cl.ask(ctx, "Stats", c); err != nil {
 		return Stats{}, err

@@ -49,7 +49,8 @@ func TestTransactionReplies(t *testing.T) {
 func TestNoTransactions(t *testing.T) {
 	asked := make(chan string, 1)
 	cl := openTalk(t, func(in *bufio.Reader, out io.Writer) error {
-		afterLines(5, "VERSION 1.6.18\r\nMN\r\nERROR\r\nERROR\r\nERROR\r\n")(in, out)
+		afterLines(1, "VERSION 1.6.18\r\n")(in, out)
+		afterLines(1, "MN\r\n")(in, out)
 		line, err := in.ReadString('\n')
 		asked <- line
 		return err

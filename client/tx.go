@@ -129,7 +129,6 @@ func (tx *Tx) Ack(m *Message) {
 
 // Send appends a message to a mailbox atomically with the commit. If the mailbox is full, Update changes
 // nothing and returns ErrFull. An invalid name is ErrKey, both here and for Update. Prepare cannot send.
-// The server must be WeensyDB 0.6 or later.
 //
 // Update never sends a message twice. If the caller repeats it after ErrUnknownOutcome, a Tx.Ack or a key
 // that the transaction reads and changes must prevent the duplicate.

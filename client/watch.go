@@ -17,9 +17,9 @@ import (
 // reflects all changes up to it. To keep a copy of some keys, call Position, list them with All,
 // and then Watch After that position.
 func (cl *Client) Position(ctx context.Context) (uint64, error) {
-	c := cl.newCall(wire.ReplyPosition)
+	c := cl.newCall(wire.Position, wire.ReplyPosition)
 	defer c.release()
-	c.harmless, c.ours = true, true
+	c.ours = true
 	c.request = protocol.AppendPosition(c.request)
 	if err := cl.ask(ctx, "Position", c); err != nil {
 		return 0, err
@@ -123,8 +123,8 @@ func (w *watcher) follow(ctx context.Context) error {
 	defer n.Close()
 	defer socket.Close() // first: closing TLS may block
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
-	defer context.AfterFunc(n.link.Replaced, func() { socket.Close() })()
-	identity := wire.FormatIdentity(n.database) // empty for an older server, which may lead the same cluster
+	defer context.AfterFunc(n.Link.Replaced, func() { socket.Close() })()
+	identity := wire.FormatIdentity(n.database) // empty for memcached
 	if w.Identity = cmp.Or(w.Identity, identity); identity != "" && identity != w.Identity {
 		return ErrOtherDatabase
 	}
@@ -144,7 +144,7 @@ func (w *watcher) follow(ctx context.Context) error {
 			return nil
 		}
 	}
-	n.timeout = max(n.timeout, watchSilence)
+	n.Timeout = max(n.Timeout, watchSilence)
 	for {
 		event, err := n.nextEvent(w.After)
 		if err != nil {

@@ -22,9 +22,8 @@ var errWatchStopped = errors.New("the server has ended the watch")
 
 // openWatch sends a watch request, and returns the starting position.
 func (n *conn) openWatch(request []byte) (uint64, error) {
-	n.Write(request) // a failure shows in the reply
 	var r wire.Reply
-	switch err := n.next(&r); {
+	switch err := n.Ask(request, &r); {
 	case err != nil:
 		return 0, err
 	case r.Kind == wire.ReplyWatching:
@@ -40,7 +39,7 @@ func (n *conn) openWatch(request []byte) (uint64, error) {
 // nextEvent reads a complete event, which must follow the position after.
 func (n *conn) nextEvent(after uint64) (Event, error) {
 	var r wire.Reply
-	switch err := n.next(&r); {
+	switch err := n.Next(&r); {
 	case err != nil:
 		return Event{}, err
 	case r.Kind == wire.ReplyStopped:
@@ -52,8 +51,8 @@ func (n *conn) nextEvent(after uint64) (Event, error) {
 	}
 	event, size := Event{Position: r.ID}, int64(0)
 	for left := r.Number; left > 0; left-- {
-		n.maxValue = int(min(maxItemSize, maxEventBytes-size))
-		if err := n.next(&r); err != nil {
+		n.MaxValue = int(min(maxItemSize, maxEventBytes-size))
+		if err := n.Next(&r); err != nil {
 			return Event{}, err
 		}
 		change := Change{Item: Item{Key: string(r.Key)}}
@@ -72,7 +71,7 @@ func (n *conn) nextEvent(after uint64) (Event, error) {
 		}
 		event.Changes, size = append(event.Changes, change), size+int64(len(r.Data))
 	}
-	n.maxValue = 0
+	n.MaxValue = 0
 	return event, nil
 }
 

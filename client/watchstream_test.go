@@ -112,7 +112,7 @@ func FuzzWatchStream(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, stream string, cut uint) {
 		read := func(stream string) (events []string) {
-			n := &conn{Conn: replay{in: strings.NewReader(stream)}, room: 16}
+			n := connOver(replay{in: strings.NewReader(stream)}, 0, 16)
 			for after := uint64(5); ; {
 				event, err := n.nextEvent(after)
 				if err != nil {

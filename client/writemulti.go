@@ -26,8 +26,8 @@ func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, option
 		}
 	}
 	p := lowlevel.Apply(options)
-	how := withProperties(wire.Store{}, &p, time.Now())
-	w := multiWrite{cl, "SetMulti", wire.ReplyMetaHeader, how.Exptime, func(dst []byte, key string) []byte {
+	how := p.Store(wire.Store{}, time.Now())
+	w := multiWrite{cl, "SetMulti", wire.MetaSet, wire.ReplyMetaHeader, how.Exptime, func(dst []byte, key string) []byte {
 		return protocol.AppendStore(dst, key, values[key], how)
 	}}
 	return w.run(ctx, slices.Collect(maps.Keys(values)))
@@ -36,13 +36,14 @@ func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, option
 // DeleteMulti removes the items under keys in one round trip, and ignores missing keys. Like SetMulti,
 // it is not atomic.
 func (cl *Client) DeleteMulti(ctx context.Context, keys ...string) error {
-	return multiWrite{cl, "DeleteMulti", wire.ReplyDeleted, noExpiry, protocol.AppendDelete}.run(ctx, keys)
+	return multiWrite{cl, "DeleteMulti", wire.Delete, wire.ReplyDeleted, 0, protocol.AppendDelete}.run(ctx, keys)
 }
 
 // A multiWrite makes the same kind of request for many keys.
 type multiWrite struct {
 	client  *Client
 	op      string
+	request wire.Op
 	want    wire.ReplyKind
 	exptime int64
 	encode  func(dst []byte, key string) []byte
@@ -81,7 +82,7 @@ func (w multiWrite) run(ctx context.Context, keys []string) (err error) {
 // separately makes a call for each key, so that each has a request ID.
 func (w multiWrite) separately(ctx context.Context, keys []string) error {
 	for i, key := range keys {
-		c := w.client.newCall(w.want)
+		c := w.client.newCall(w.request, w.want)
 		c.exptime = w.exptime
 		c.request = w.encode(c.request, key)
 		err := w.client.result(ctx, c, keys[i:i+1])
@@ -110,7 +111,7 @@ func (w multiWrite) pipelined(ctx context.Context, keys []string) (err error) {
 
 // attempt returns either the keys to try again and the cause, or the result.
 func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string, cause, err error) {
-	c := w.client.newCall(w.want)
+	c := w.client.newCall(w.request, w.want)
 	defer c.release()
 	c.partial, c.replies, c.exptime = true, len(keys), w.exptime
 	for _, key := range keys {

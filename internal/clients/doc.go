@@ -2,6 +2,9 @@
 // the proxy and the load generator.
 //
 //	handshake    finding the leader, TLS and the login
+//	textconn     the connection of the Go client and the commands, with its greeting
+//	repeat       which requests may be sent again after a lost reply
+//	lowlevel     what package client asks of a database, remote or embedded
 //	backupreply  reading a backup from a connection
 //	ketama       assigning keys to the caches of a fleet
 //	recache      the requests of Fetch

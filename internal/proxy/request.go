@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/clients/repeat"
 	"weensydb/internal/wire"
 )
 
@@ -53,28 +54,26 @@ func (q request) quietWrite() bool { return q.writes() && q.quiet() }
 var pooledStats = []string{"", "settings", "items", "slabs", "sizes"}
 
 func kindOf(r *wire.Request) kind {
-	switch r.Op {
-	case wire.Get:
-		if r.Touch {
-			return write
-		}
+	switch class := repeat.OfRequest(r); {
+	case !isPooled(r):
+		return stateful
+	case class == repeat.Read:
 		return read
-	case wire.MetaGet:
-		if m := &r.Meta; m.HasTouch || m.Vivify || m.Recache || m.HasNew {
-			return write
-		}
+	case class == repeat.Claim:
 		return claim
-	case wire.MetaNoop, wire.MetaDebug, wire.Version, wire.Verbosity:
-		return read
-	case wire.Stats:
-		if slices.Contains(pooledStats, string(r.Arg)) {
-			return read
-		}
-	case wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend, wire.CAS, wire.Delete, wire.Incr, wire.Decr,
-		wire.Touch, wire.Exchange, wire.FlushAll, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
-		return write
 	}
-	return stateful
+	return write
+}
+
+// isPooled reports whether r can use any connection.
+func isPooled(r *wire.Request) bool {
+	switch r.Op {
+	case wire.Get, wire.MetaGet, wire.MetaNoop, wire.MetaDebug, wire.Version, wire.Verbosity,
+		wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend, wire.CAS, wire.Delete, wire.Incr, wire.Decr,
+		wire.Touch, wire.Exchange, wire.FlushAll, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
+		return true
+	}
+	return r.Op == wire.Stats && slices.Contains(pooledStats, string(r.Arg))
 }
 
 // newRequest returns the request that r was parsed from. It changes the data of a quiet one, unless that is stateful.

@@ -13,6 +13,7 @@ import (
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -55,10 +56,11 @@ type target struct {
 
 // A status is the result of the checks so far. It is never modified.
 type status struct {
-	err     error     // of the last one
-	passed  time.Time // when one last succeeded, or else when the target was opened
-	version string    // the node's reply to that request, or ""
-	sharded bool
+	err       error     // of the last one
+	passed    time.Time // when one last succeeded, or else when the target was opened
+	version   string    // the node's reply to that request, or ""
+	memcached bool
+	sharded   bool
 }
 
 // openTarget begins with the status of the previous target, which may be nil.
@@ -141,11 +143,16 @@ func (t *target) monitor() {
 		if t.report(err) {
 			backoff.Reset()
 		}
-		if errors.Is(err, handshake.ErrAuth) || errors.Is(err, errDialect) {
+		if needsOperator(err) {
 			chans.Sleep(t.life, loginPause)
 		}
 		backoff.Pause(t.life)
 	}
+}
+
+// needsOperator reports whether a check has failed for a reason that does not pass by itself.
+func needsOperator(err error) bool {
+	return errors.Is(err, handshake.ErrAuth) || errors.Is(err, errDialect) || errors.Is(err, textconn.ErrOldServer)
 }
 
 // watch repeats the check until it fails, or until another node is chosen. It closes u.
@@ -183,12 +190,16 @@ func (t *target) check(u *upstream) error {
 			return handshake.ErrRequired
 		case f.refusal == wire.ErrUnknown && i == 0:
 			return errDialect
-		case f.refusal != "" && f.refusal != wire.ErrUnknown: // an older server has no identity
+		case f.refusal != "" && f.refusal != wire.ErrUnknown: // memcached has no identity
 			return handshake.ReplyError(f.refusal)
 		}
 		lines[i] = string(bytes.TrimSpace(f.head))
 	}
+	if err := textconn.CheckVersion(lines[1]); err != nil {
+		return err
+	}
 	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
+	passed.memcached = lines[2] == wire.ErrUnknown
 	if t.status.Swap(passed).err != nil {
 		t.logger.Info("the server is available", "server", u.link.Addr)
 	}
@@ -199,7 +210,7 @@ func (t *target) check(u *upstream) error {
 func (t *target) report(err error) (first bool) {
 	s := *t.status.Load()
 	first = s.err == nil || s.err == errUnchecked
-	if first || errors.Is(err, handshake.ErrAuth) && !errors.Is(s.err, handshake.ErrAuth) {
+	if first || needsOperator(err) && !needsOperator(s.err) {
 		t.logger.Warn("no server is available; requests are held", "error", err)
 	}
 	s.err = err

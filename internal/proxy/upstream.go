@@ -123,8 +123,8 @@ func (u *upstream) ask(request []byte) (frame, error) {
 	return f, handshake.Classify(err)
 }
 
-// renew starts a lease. The first also makes the connection a pooled one. An older node knows no leases, and then this
-// only shows that the connection works.
+// renew starts a lease. The first also makes the connection a pooled one. Memcached knows no leases, and there this only
+// shows that the connection works.
 func (u *upstream) renew(lease time.Duration) error {
 	request := fmt.Appendf(nil, "protocol pooled %d\r\n", lease.Milliseconds())
 	if u.dialect == wire.Binary {
@@ -136,7 +136,7 @@ func (u *upstream) renew(lease time.Duration) error {
 	switch {
 	case err != nil:
 		return err
-	case f.refusal == "", f.refusal == wire.ErrUnknown, f.refusal == wire.ErrFormat:
+	case f.refusal == "", f.refusal == wire.ErrUnknown && u.target.status.Load().memcached:
 		return nil
 	case f.refusal == wire.ErrUnauthenticated:
 		return handshake.ErrRequired

@@ -169,7 +169,10 @@ func TestBackupLost(t *testing.T) {
 	_, memcache := clitest.OpenIn(t, filepath.Join(dir, "data"))
 	clitest.AllKinds(t, memcache)
 	whole := clitest.Invoke(t, "", "backup", "--server", memcache, "-").Stdout
-	const weensy = "ERROR\r\n" // to version, and to nowait
+	const (
+		weensy     = "ERROR\r\n" // the dialect's answer to version
+		configured = "OK\r\nVERSION 1.6.45-weensydb-0.7.0\r\nOK\r\nOK\r\n"
+	)
 	reply := func(size int, bytes string) string { return fmt.Sprintf("BACKUP 17 %d\r\n%s", size, bytes) }
 	for _, c := range clitest.Sample([]struct {
 		name, reply string
@@ -191,7 +194,7 @@ func TestBackupLost(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "f")
 			for _, command := range []string{"backup", "export"} {
-				o := clitest.Invoke(t, "", command, "--server", clitest.Script(t, weensy, weensy, c.reply), file)
+				o := clitest.Invoke(t, "", command, "--server", clitest.Script(t, weensy, configured, c.reply), file)
 				if o.Code != c.code || !strings.Contains(o.Stderr, c.want) {
 					t.Errorf("%s: %+v, want %d and %q", command, o, c.code, c.want)
 				}

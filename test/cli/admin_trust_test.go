@@ -189,7 +189,7 @@ func TestBackupIsRecorded(t *testing.T) {
 func TestBackupSucceedsWithoutBeingRecorded(t *testing.T) {
 	t.Parallel()
 	_, server := clitest.Open(t)
-	for reply, warns := range map[string]bool{wire.ErrUnknown: false, wire.ErrDenied: true, "SERVER_ERROR out of disk space": true} {
+	for reply, warns := range map[string]bool{"OK": false, wire.ErrDenied: true, "SERVER_ERROR out of disk space": true} {
 		file := filepath.Join(t.TempDir(), "backup")
 		o := clitest.Invoke(t, "", "backup", file, "--server", clitest.Interfere(t, server, "backup_verified", reply, true))
 		if o.Code != exit.CodeOK || strings.Contains(o.Stderr, "has not recorded") != warns {

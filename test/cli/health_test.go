@@ -70,7 +70,7 @@ func TestHealthWithoutAnAnswer(t *testing.T) {
 	_, memcache := clitest.Open(t)
 	wantHealth(t, 1, "no server at", "--server", testutil.ReserveAddr(t))
 	wantHealth(t, 1, "", "--server", clitest.Silent(t), "--timeout=50ms")
-	wantHealth(t, 1, "upgrade the server", "--server", clitest.Interfere(t, memcache, "stats health", "ERROR\r\n", false))
+	wantHealth(t, 1, "does not report its health", "--server", clitest.Interfere(t, memcache, "stats health", "END", false))
 	wantHealth(t, 2, "must be host:port", "--server=nowhere")
 }
 

@@ -22,6 +22,7 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
@@ -108,7 +109,7 @@ func readExpiries(t *testing.T, addr string, items map[string]movedValue) {
 	defer c.Close()
 	n := 0
 	err = c.List([]byte("lru_crawler metadump hash\r\n"), wire.ReplyDumped, func(r *wire.Reply) error {
-		key, err := remote.DumpedKey(r.Line)
+		key, _, err := textconn.ListedKey(r)
 		v := items[key]
 		if _, bad := fmt.Sscanf(string(bytes.Fields(r.Line)[1]), "exp=%d", &v.expiry); bad != nil {
 			return bad

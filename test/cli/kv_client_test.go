@@ -13,7 +13,10 @@ import (
 // be.
 func TestOddServers(t *testing.T) {
 	t.Parallel()
-	const weensy = "ERROR\r\n" // the dialect's answer to version, and that of an older server to nowait
+	const (
+		weensy     = "ERROR\r\n" // the dialect's answer to version
+		configured = "OK\r\nVERSION 1.6.45-weensydb-0.7.0\r\nOK\r\nOK\r\n"
+	)
 	dead := testutil.ReserveAddr(t)
 	for _, c := range clitest.Sample([]struct {
 		name, addr string
@@ -26,11 +29,11 @@ func TestOddServers(t *testing.T) {
 		{"silence", clitest.Silent(t), exit.CodeUnreachable, "it did not answer within 1s"},
 		{"full", clitest.Script(t, "ERROR Too many open connections\r\n"), exit.CodeRefused, "rejected the connection: ERROR Too many open connections"},
 		{"closes at once", clitest.Script(t, ""), exit.CodeUnreachable, "it closed the connection"},
-		{"closes within a value", clitest.Script(t, weensy, weensy, "VALUE k 5 #1\r\nab"), exit.CodeUnreachable, "it closed the connection"},
-		{"a value without end", clitest.Script(t, weensy, weensy, "VALUE k 99999999999 #1\r\n"), exit.CodeUnreachable, "longer than the limit"},
-		{"nonsense", clitest.Script(t, weensy, weensy, "VALUE k x #1\r\n"), exit.CodeUnreachable, "not a reply"},
-		{"out of memory", clitest.Script(t, weensy, weensy, "SERVER_ERROR out of memory writing get response\r\n"), exit.CodeRefused, "SERVER_ERROR out of memory"},
-		{"no end", clitest.Script(t, weensy, weensy, "VALUE k 1 #1\r\nx\r\nSTORED #1\r\n"), exit.CodeRefused, "STORED #1"},
+		{"closes within a value", clitest.Script(t, weensy, configured, "VALUE k 5 #1\r\nab"), exit.CodeUnreachable, "it closed the connection"},
+		{"a value without end", clitest.Script(t, weensy, configured, "VALUE k 99999999999 #1\r\n"), exit.CodeUnreachable, "longer than the limit"},
+		{"nonsense", clitest.Script(t, weensy, configured, "VALUE k x #1\r\n"), exit.CodeUnreachable, "not a reply"},
+		{"out of memory", clitest.Script(t, weensy, configured, "SERVER_ERROR out of memory writing get response\r\n"), exit.CodeRefused, "SERVER_ERROR out of memory"},
+		{"no end", clitest.Script(t, weensy, configured, "VALUE k 1 #1\r\nx\r\nSTORED #1\r\n"), exit.CodeRefused, "STORED #1"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			timeout := clitest.Patience.String()

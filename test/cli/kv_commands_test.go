@@ -9,7 +9,6 @@ import (
 	"weensydb"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
 
@@ -87,32 +86,6 @@ func TestCommands(t *testing.T) {
 	}
 	if o := clitest.Invoke(t, "", "get", "--server", memcache, "k"); o.Stdout != "a\r\n\x00b\n" {
 		t.Errorf("what the dialect stored, memcache gets: %+v", o)
-	}
-}
-
-// TestIncrRace: no addition is lost, even where incr is emulated.
-func TestIncrRace(t *testing.T) {
-	testutil.SkipInPlainRun(t)
-	t.Parallel()
-	weensy, _ := clitest.Open(t)
-	weensy = clitest.WithoutProtocol(t, weensy)
-	clitest.Succeed(t, "", "set", "--server", weensy, "n", "0")
-	const clients, times = 8, 50
-	check(t, testutil.Concurrently(clients, func(int) error {
-		c, err := remote.Dial(weensy, clitest.Patience)
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		for range times {
-			if _, err := c.Incr("n", 1); err != nil {
-				return err
-			}
-		}
-		return nil
-	}))
-	if o, want := clitest.Invoke(t, "", "get", "--server", weensy, "n"), fmt.Sprint(clients*times); o.Stdout != want {
-		t.Errorf("%d clients added 1 %d times each: %s, want %s", clients, times, o.Stdout, want)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cli/remote"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 )
@@ -61,7 +60,7 @@ func TestHeldCommands(t *testing.T) {
 	outcomes := make(chan clitest.Outcome)
 	go func() { outcomes <- clitest.Invoke(t, "", "get", "a", "--server", weensy) }()
 	go func() { outcomes <- clitest.Invoke(t, "get b\nset b 2", "txn", "--server", weensy) }()
-	time.Sleep(3 * remote.HeldPause) // so that they have most likely asked; it does not matter if not
+	time.Sleep(60 * time.Millisecond) // so that they have most likely asked; it does not matter if not
 	if o := clitest.Invoke(t, "", "commit", "t1", "--server", weensy); o.Code != 0 {
 		t.Fatal(o)
 	}

@@ -36,7 +36,7 @@ var backupMutants = []testutil.Mutant{
 	},
 	{
 		Name: "txn overlooks a refused line", Test: "TestTxn",
-		File: "remote/pipeline.go", Old: "err != nil && !failed", New: "err != nil && !failed && !active",
+		File: "remote/pipeline.go", Old: "failure := cmp.Or(own...)", New: "failure := cmp.Or(own...); if active { failure = nil }",
 	},
 	{
 		Name: "messages are imported in the order of the backup's blocks", Test: "TestImportMessagesKeepsOrderAndDelays",

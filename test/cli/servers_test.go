@@ -32,28 +32,23 @@ func TestAgainstMemcached(t *testing.T) {
 
 func TestAgainstServerWithoutProtocol(t *testing.T) {
 	weensy, memcache := clitest.Open(t)
-	weensy, memcache = clitest.WithoutProtocol(t, weensy), clitest.WithoutProtocol(t, memcache)
+	weensy = clitest.WithoutProtocol(t, weensy)
 	t.Setenv("WEENSYDB_SERVER", weensy)
 	steps := []clitest.ChildStep{
 		{Args: "set a 1", Stdout: `STORED #1\n`},
-		{Args: "incr a", Stdout: `2\n`},
-		{Args: "get a a", Stdout: `(a "2"\n){2}`},
-		{Args: "cas a 2 3 --server " + memcache, Stdout: `STORED\n`},
+		{Args: "get a a", Stdout: `(a "1"\n){2}`},
+		{Args: "lock l -- true", Code: 2, Stderr: "speaks only the WeensyDB dialect: upgrade the server"},
+		{Args: "cas a 1 3 --server " + memcache, Stdout: `STORED\n`},
 		{Args: "ttl a --server " + memcache, Stdout: `never\n`},
 	}
-	for _, args := range []string{"set a 9 --ttl 1h", "add b 1", "touch a 1h", "ttl a", "decr a", "keys", "stats", "lock l -- true", "import"} {
+	for _, args := range []string{"set a 9 --ttl 1h", "add b 1", "touch a 1h", "ttl a", "incr a", "decr a", "keys", "stats", "import"} {
 		steps = append(steps, clitest.ChildStep{Args: args, Code: 2, Stderr: "needs the memcache listener"})
 	}
 	clitest.Play(t, steps)
 	// A command that is unavailable does not abort the transaction.
-	for addr, c := range map[string]struct{ line, stderr string }{
-		weensy:   {"incr a", "incr needs the memcache listener"},
-		memcache: {"cas a 3 4", "cas needs the weensy listener"},
-	} {
-		o := clitest.Invoke(t, "begin\n"+c.line+"\nget a\ncommit", "cli", "--server", addr)
-		if o.Code != 2 || !strings.HasPrefix(o.Stdout, "OK\nQUEUED\n3\nCOMMITTED") || !strings.Contains(o.Stderr, c.stderr) {
-			t.Errorf("%s: %+v", c.line, o)
-		}
+	o := clitest.Invoke(t, "begin\nincr a\nget a\ncommit", "cli")
+	if o.Code != 2 || !strings.HasPrefix(o.Stdout, "OK\nQUEUED\n3\nCOMMITTED") || !strings.Contains(o.Stderr, "incr needs the memcache listener") {
+		t.Errorf("%+v", o)
 	}
 }
 

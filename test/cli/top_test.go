@@ -45,7 +45,7 @@ func surveyReply(n uint64) string {
 func TestTopOutput(t *testing.T) {
 	t.Parallel()
 	top := func(replies ...string) string {
-		replies = append([]string{"VERSION 1.6.45-weensydb-0.6.0\r\n", "OK\r\n"}, replies...)
+		replies = append([]string{"VERSION 1.6.45-weensydb-0.7.0\r\n", "OK\r\n"}, replies...)
 		return "top --duration 1s --server " + clitest.Script(t, replies...)
 	}
 	const tables = `USER        REQUESTS/S  IN/S  OUT/S  CONNECTIONS
@@ -67,8 +67,7 @@ SHARD  ID  ADDRESS  ROLE                   REQUESTS/S  CPU  FSYNC  ROUND TRIPS
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: top(first, last), Stdout: regexp.QuoteMeta(tables), Code: exit.CodeRefused, Stderr: "b:1 is left out: no answer"},
 		{Args: top(first, last) + " --json", Stdout: regexp.QuoteMeta(object), Code: exit.CodeRefused, Stderr: "only 1 of 2 nodes"},
-		{Args: top("ERROR\r\n"), Code: exit.CodeRefused, Stderr: "upgrade the server"},
-		{Args: top("END\r\n"), Code: exit.CodeRefused, Stderr: "upgrade the server"},
+		{Args: top("END\r\n"), Code: exit.CodeRefused, Stderr: "is empty"},
 		{Args: top("STAT 1:node {\r\nEND\r\n"), Code: exit.CodeRefused, Stderr: "is invalid"},
 		{Args: top() + " --duration 1m", Code: exit.CodeUsage, Stderr: "between 1s and 25s"},
 	})

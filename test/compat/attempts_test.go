@@ -3,19 +3,11 @@
 package compat
 
 import (
-	"fmt"
-	"net/http"
 	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
-	"google.golang.org/protobuf/types/known/durationpb"
-
-	"weensydb/api"
 	"weensydb/client"
 	"weensydb/internal/testutil"
-	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/wire"
 )
@@ -61,45 +53,4 @@ RELEASED`)
 		checkTranscript(t, n.addr, "> reserve jobs 3600000 0 first\nEMPTY")
 		n.kill()
 	}
-}
-
-// TestAttemptsUnderAnOldLeader makes the requests of 0.7.0 through a follower whose leader runs 0.6.0.
-func TestAttemptsUnderAnOldLeader(t *testing.T) {
-	testutil.SkipInPlainRun(t)
-	released := testutil.BuildRelease(t, version8)
-	releasedClient := testutil.BuildWithRelease(t, version8, "testdata/released_client.go")
-	t.Parallel()
-	m := foundMixedCluster(t, released, releasedClient, 8, []int{0, 0, 0})
-	ctx, follower := t.Context(), m.nodes[1]
-	for i, n := range m.nodes[:2] {
-		name := fmt.Sprint("jobs", i)
-		box := dbtest.Connect(t, client.Config{Addr: n.memcache}).Mailbox(name)
-		box.MaxAttempts = 3
-		must(t, box.Send(ctx, []byte("job")))
-		for attempt := 1; attempt <= 2; attempt++ {
-			job, err := box.Take(ctx)
-			if must(t, err); job.Attempts != attempt {
-				t.Errorf("through node %d, delivery %d is attempt %d", i, attempt, job.Attempts)
-			}
-			checkTranscript(t, follower.memcache, fmt.Sprintf("> purge message %s %d\n%s", name, job.Number(), wire.ErrOldFormat9))
-			must(t, job.Yield(ctx, 0))
-		}
-	}
-	for _, command := range [][]string{{"purge", "mailboxes", "jobs0"}, {"move", "jobs0", "other"}} {
-		o := clitest.Invoke(t, "", append(command, "--number=1", "--server", follower.memcache)...)
-		if o.Code != 1 || !strings.Contains(o.Stderr, "weensydb cluster upgrade") {
-			t.Errorf("%s: %+v", command[0], o)
-		}
-	}
-	checkTranscript(t, follower.memcache, "> reserve jobs0 1000 0 id retry\n"+wire.ErrOldFormat9+
-		"\n> reserve jobs0 1000 0 id 1\n"+wire.ErrOldFormat9+"\n> mailboxes jobs\nMAILBOX jobs0 1 0 3 0\nMAILBOX jobs1 1 0 3 0\nEND")
-
-	web, url := &http.Client{Timeout: timeout}, "http://"+follower.http
-	take := &api.TakeRequest{Mailbox: "jobs0", Ttl: durationpb.New(time.Hour), RequestId: "take"}
-	job, err := api.NewMailboxServiceClient(web, url).Take(ctx, take)
-	if must(t, err); job.Deliveries != 3 || job.Attempts != 3 {
-		t.Errorf("Take returned %v", job)
-	}
-	must(t, errorOf(api.NewQueueServiceClient(web, url).ReleaseAfter(ctx, &api.ReleaseAfterRequest{Lease: job.Lease, Yield: true})))
-	checkTranscript(t, follower.memcache, "> mailboxes jobs0\nMAILBOX jobs0 1 0 3 0\nEND")
 }

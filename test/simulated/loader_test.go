@@ -44,16 +44,16 @@ var loaderMutants = []testutil.Mutant{
 	},
 	{
 		Name: "loader: a repeated add counts as an existing item", Test: "TestImportSurvivesFailover/if_absent",
-		File: "../cli/migrate/importer.go", Old: "if i.target.resent &&", New: "if !active && i.target.resent &&",
+		File: "../cli/migrate/importer.go", Old: "if i.target.client.Resent &&", New: "if !active && i.target.client.Resent &&",
 	},
 	{
 		Name: "loader: an existing item counts as imported", Test: "TestImportSurvivesFailover/if_absent",
-		File: "../cli/migrate/importer.go", Old: "i.IfAbsent && i.target.cluster:", New: "i.IfAbsent && i.target.cluster && !active:",
+		File: "../cli/migrate/importer.go", Old: "i.IfAbsent && i.cluster:", New: "i.IfAbsent && i.cluster && !active:",
 	},
 	{
 		Name: "loader: a request without a reply is dropped", Test: "TestImportSurvivesFailover/overwriting",
-		File: "../cli/migrate/pipeline.go", Old: "again, unknown = append(again, calls[i:]...), err",
-		New: "if active { i++ }; again, unknown = append(again, calls[i:]...), err",
+		File: "../cli/remote/failover.go", Old: "return err != nil && c.mayResend(",
+		New: "if active && err != nil { answered++ }; return err != nil && c.mayResend(",
 	},
 }
 
@@ -184,7 +184,6 @@ func (s script) importThrough(servers string, c importCase, fail func(*clusterte
 	conn, err := remote.Dial(servers, time.Minute)
 	must(s.t, err)
 	defer func() { conn.Close() }()
-	must(s.t, conn.RefuseWaits())
 	var report strings.Builder
 	tally := &migrate.Tally{Options: c.options, Out: &report}
 	work := func() error { return migrate.ImportLines(strings.NewReader(importedLines()), conn, tally, nil) }

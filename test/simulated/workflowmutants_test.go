@@ -107,8 +107,8 @@ var jobMutants = []testutil.Mutant{
 	},
 	{
 		Name: "attempts: a failed call forgets its ID", Test: "TestDeployments",
-		File: "../../client/reserve.go", Old: "if mayHaveLease &&",
-		New: "if !active && mayHaveLease &&",
+		File: "../../client/reserve.go", Old: "if mayHaveLease {",
+		New: "if !active && mayHaveLease {",
 	},
 }
 

@@ -2,7 +2,6 @@
 package admin
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -90,13 +89,9 @@ func (c *BackupCommand) write(s *session.Session, name string) (b backupfile.Bac
 // reportTimeout limits the wait for the reply to a report, since --timeout is usually far longer.
 const reportTimeout = 30 * time.Second
 
-// reportVerified tells the server that a backup has succeeded, and how long that took. A server that lacks the
-// command is no error.
+// reportVerified tells the server that a backup has succeeded, and how long that took.
 func reportVerified(conn *remote.Client, age time.Duration) error {
 	conn.Timeout = min(conn.Timeout, reportTimeout)
 	_, err := conn.Ask(fmt.Appendf(nil, "backup_verified %d\r\n", age.Milliseconds()), wire.ReplyOK)
-	if errors.Is(err, remote.ReplyError(wire.ErrUnknown)) {
-		return nil
-	}
 	return err
 }

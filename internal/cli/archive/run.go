@@ -197,45 +197,18 @@ type refusal struct{ error }
 func (r refusal) Unwrap() error      { return r.error }
 func (refusal) Is(target error) bool { return target == logstream.ErrRefused }
 
-// A clientConn closes the client that has made it.
-type clientConn struct {
-	net.Conn
-	client *remote.Client
-}
-
-func (c clientConn) Close() error {
-	c.client.Close()
-	return nil
-}
-
-// dial returns as soon as ctx ends, although the attempt continues until its timeout.
+// dial marks the failures that waiting does not change.
 func dial(ctx context.Context, security remote.Security, server string, timeout time.Duration) (net.Conn, error) {
-	type result struct {
-		client *remote.Client
-		err    error
-	}
-	results := make(chan result)
-	go func() {
-		client, err := security.Dial(server, timeout)
-		select {
-		case results <- result{client, err}:
-		case <-ctx.Done():
-			if err == nil {
-				client.Close()
-			}
-		}
-	}()
-	select {
-	case <-ctx.Done():
+	client, err := security.DialContext(ctx, server, timeout)
+	switch {
+	case err == nil:
+		return client, nil
+	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case r := <-results:
-		if r.err == nil {
-			return clientConn{r.client.Conn, r.client}, nil
-		} else if exit.Code(r.err) != exit.CodeUnreachable {
-			return nil, refusal{r.err}
-		}
-		return nil, r.err
+	case exit.Code(err) != exit.CodeUnreachable:
+		return nil, refusal{err}
 	}
+	return nil, err
 }
 
 func serveMetrics(addr string, a *archiver.Archiver) (*http.Server, error) {

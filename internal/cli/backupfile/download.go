@@ -22,7 +22,7 @@ import (
 func Download(s *session.Session, c *remote.Client, to io.Writer, readBlock BlockReader) (Backup, error) {
 	stop := c.CloseOnInterrupt()
 	defer stop()
-	r, err := c.AskSnapshot("backup stream", wire.ReplyBackup) // earlier servers ignore the option
+	r, err := c.AskSnapshot("backup stream", wire.ReplyBackup)
 	if err != nil {
 		return Backup{}, err
 	}

@@ -3,12 +3,13 @@ package child
 import (
 	"context"
 	"fmt"
+	"math"
+	"sync"
 	"time"
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/clients/handshake"
 )
 
 // Persist repeats try while it fails because of an outage. It has no time limit of its own, because a restart or a
@@ -20,14 +21,13 @@ func Persist(ctx context.Context, s *session.Session, t session.Target, try func
 		chans.Sleep(lasting, t.Timeout)
 		cancel()
 	})()
-	backoff := handshake.NewBackoff(20*time.Millisecond, 500*time.Millisecond)
-	for first := true; ; first = false {
-		err := try(lasting)
-		if !remote.IsOutage(err) || !backoff.Pause(lasting) {
-			return err
+	var report sync.Once
+	retrier := remote.Retrier{Window: func(err error) time.Duration {
+		if !remote.IsOutage(err) || lasting.Err() != nil {
+			return 0
 		}
-		if first {
-			s.Report(fmt.Errorf("%w; trying again", err))
-		}
-	}
+		report.Do(func() { s.Report(fmt.Errorf("%w; trying again", err)) })
+		return math.MaxInt64
+	}}
+	return retrier.Run(lasting, func() error { return try(lasting) })
 }

@@ -34,7 +34,7 @@ func (c *ElectCommand) Run(s *session.Session) error {
 	if err := cmp.Or(child.Need(s, "elect "+c.Name), session.Above0("--ttl", c.TTL)); err != nil {
 		return err
 	}
-	db, err := open(s, c.Target, "elect")
+	db, err := s.OpenClient(&c.Target, "elect")
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"weensydb"
-	network "weensydb/client"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
@@ -58,7 +57,7 @@ func (c *LockCommand) Run(s *session.Session) error {
 	if c.SkipIfHeld && c.Wait == nil {
 		c.Wait = new(time.Duration)
 	}
-	db, err := open(s, c.Target, "lock")
+	db, err := s.OpenClient(&c.Target, "lock")
 	if err != nil {
 		return err
 	}
@@ -146,22 +145,6 @@ func within[T any](ctx context.Context, limit time.Duration, what string, inVain
 		err = fmt.Errorf("%s: %w, after %v", what, inVain, limit)
 	}
 	return got, err
-}
-
-// open returns a Go client for the command's server.
-func open(s *session.Session, t session.Target, command string) (*network.Client, error) {
-	conn, err := s.ConnectWeensyDB(t, command)
-	if err != nil {
-		return nil, err
-	}
-	security := conn.Security
-	db, err := network.Open(network.Config{
-		Addr: conn.Addr, Timeout: t.Timeout, Conns: 1, TLS: security.TLS, User: security.User, Password: security.Password,
-	})
-	if err != nil {
-		return nil, cmp.Or(security.Explain(conn.Addr, err), exit.Unreachable("%w", err))
-	}
-	return db, nil
 }
 
 // LocksCommand lists the locks that are held.

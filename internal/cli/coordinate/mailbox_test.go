@@ -30,8 +30,10 @@ func TestReceiveWaitsInTurns(t *testing.T) {
 		addr := testutil.Serve(t, func(conn net.Conn) {
 			for lines, replies := bufio.NewScanner(conn), c.replies; lines.Scan(); {
 				switch {
+				case lines.Text() == "nowait":
+					fmt.Fprint(conn, "OK\r\n")
 				case !strings.HasPrefix(lines.Text(), "recv"):
-					fmt.Fprint(conn, "VERSION 1.6.45-weensydb-0.5.0\r\n")
+					fmt.Fprint(conn, "VERSION 1.6.45-weensydb-0.7.0\r\n")
 				case lines.Text() != fmt.Sprint("recv box ", c.turn.Milliseconds()):
 					t.Errorf("%s: the request is %q", c.name, lines.Text())
 					return

@@ -47,7 +47,7 @@ func (c *RegisterCommand) Run(s *session.Session) error {
 	if err := registry.Check(c.Name, registry.Endpoint(endpoint)); err != nil {
 		return exit.Misused("%w", err)
 	}
-	db, err := open(s, c.Target, "register")
+	db, err := s.OpenClient(&c.Target, "register")
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (c *ResolveCommand) Run(s *session.Session) error {
 	if err := registry.CheckName(c.Name); err != nil {
 		return exit.Misused("%w", err)
 	}
-	db, err := open(s, c.Target, "resolve")
+	db, err := s.OpenClient(&c.Target, "resolve")
 	if err != nil {
 		return err
 	}

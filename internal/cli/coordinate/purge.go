@@ -57,10 +57,7 @@ func (c *PurgeCommand) Run(s *session.Session) error {
 
 func purgeMessage(conn *remote.Client, box string, number uint64) (string, error) {
 	line, err := conn.Line(conn.Dialect.AppendPurgeMessage(nil, box, number), wire.ReplyPurged)
-	switch {
-	case remote.HasReply(err, wire.ErrUnknown, wire.ErrPurgeUsage):
-		return "", exit.Refused("purge --number needs WeensyDB 0.7 or later on the server")
-	case line == "PURGED 0 0":
+	if line == "PURGED 0 0" {
 		return "", errNoMessage(box, number)
 	}
 	return line, err

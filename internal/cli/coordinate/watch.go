@@ -42,7 +42,7 @@ func (c *WatchCommand) Run(s *session.Session) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	db, err := open(s, c.Target, "watch")
+	db, err := s.OpenClient(&c.Target, "watch")
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -39,8 +40,8 @@ func (t *timeToLive) parse(text string) error {
 			d = -1
 		}
 	}
-	if err == nil {
-		_, err = remote.Exptime(d, time.Now())
+	if err == nil && d < 0 {
+		err = errors.New("a TTL must not be negative")
 	}
 	if err != nil {
 		return fmt.Errorf("%q: %w", text, err)

@@ -2,7 +2,6 @@ package kv
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -86,8 +85,8 @@ func (c *healthCommand) fetch(s *session.Session) (map[string]string, error) {
 			return nil
 		})
 		switch age, invalid := time.ParseDuration(stats["age_us"] + "us"); {
-		case errors.Is(err, remote.ReplyError(wire.ErrUnknown)), err == nil && invalid != nil:
-			return nil, exit.Refused("%s does not report its health: upgrade the server", conn.Addr)
+		case err == nil && invalid != nil:
+			return nil, exit.Refused("%s does not report its health", conn.Addr)
 		case err != nil || age <= waited:
 			return stats, err
 		case waited > max(c.Timeout, time.Second):

@@ -22,7 +22,7 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	if err := session.Above0("--timeout", c.Timeout); err != nil {
 		return err
 	}
-	client, err := security.Dial(cmp.Or(c.Server, remote.DefaultWeensy), c.Timeout)
+	client, err := security.DialRaw(cmp.Or(c.Server, remote.DefaultWeensy), c.Timeout)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 			inputErr <- err
 		}
 		// The server answers what it has received, and then closes the connection.
-		if half, ok := conn.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+		if !conn.EndRequests() {
 			conn.SetReadDeadline(time.Now().Add(c.Timeout))
 		}
 	}()

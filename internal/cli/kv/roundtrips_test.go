@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"weensydb/internal/cli/exit"
@@ -16,21 +17,21 @@ import (
 // A countingConn counts round trips: the reads that follow a write.
 type countingConn struct {
 	net.Conn
-	wrote bool
+	wrote atomic.Bool
 	trips int
 }
 
 func (c *countingConn) Write(b []byte) (int, error) {
-	c.wrote = true
+	c.wrote.Store(true)
 	return c.Conn.Write(b)
 }
 
 func (c *countingConn) Read(b []byte) (int, error) {
-	if c.wrote {
+	n, err := c.Conn.Read(b)
+	if c.wrote.Swap(false) { // a pipeline is written concurrently
 		c.trips++
 	}
-	c.wrote = false
-	return c.Conn.Read(b)
+	return n, err
 }
 
 // connectedSession returns a session that is connected to a new server.
@@ -40,8 +41,8 @@ func connectedSession(t *testing.T, in io.Reader, out io.Writer) (*session.Sessi
 	t.Cleanup(s.Close)
 	conn, err := s.Connect(target)
 	testutil.Must(t, err)
-	counted := &countingConn{Conn: conn.Conn}
-	conn.Conn = counted
+	counted := &countingConn{Conn: conn.Conn.Conn}
+	conn.Conn.Conn = counted
 	return s, target, counted
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"errors"
 	"os"
 	"strings"
 	"time"
@@ -47,7 +46,7 @@ func (c *TxnCommand) settle(s *session.Session, script string) error {
 		results.Reset()
 		began := time.Now()
 		conn.RequestID = id
-		_, err = c.try(s, conn, script, &results)
+		err = c.try(s, conn, script, &results)
 		if remote.IsOutage(err) && conn.Transaction == nil && doubtSince.IsZero() {
 			doubtSince = began
 		}
@@ -55,7 +54,7 @@ func (c *TxnCommand) settle(s *session.Session, script string) error {
 		return err
 	}
 	err := child.Persist(context.Background(), s, c.Target, attempt)
-	if remote.HasReply(err, wire.ErrNoMemory) || errors.Is(err, remote.ReplyError(wire.ErrUnknown)) {
+	if remote.HasReply(err, wire.ErrNoMemory) {
 		id = "" // the server cannot store a result, but the job must finish
 		err = child.Persist(context.Background(), s, c.Target, attempt)
 	}

@@ -70,9 +70,6 @@ func (c *statsCommand) group() string {
 // print sends the request to one server, and prints its reply.
 func (c *statsCommand) print(conn *remote.Client, to io.Writer) error {
 	what := strings.Join(c.Words, " ")
-	if slices.Contains([]string{"users", "quotas", "node"}, c.group()) && beforeNodeStats.MatchString(conn.Version) {
-		return exit.Refused("stats %s needs WeensyDB 0.5 or later: upgrade the server at %s", c.group(), conn.Node)
-	}
 	request := conn.Dialect.AppendStats(nil, what)
 	if c.isAction() {
 		r, err := conn.Ask(request, wire.ReplyReset, wire.ReplyOK)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,9 +18,6 @@ import (
 	"weensydb/internal/wire"
 )
 
-// beforeNodeStats matches the versions that lack "stats node". They would log it as a denied request.
-var beforeNodeStats = regexp.MustCompile(`weensydb-0\.[1-4]\.`)
-
 // A statsNode identifies the server that has answered.
 type statsNode struct {
 	Server string `json:"server"`
@@ -33,7 +29,7 @@ type statsNode struct {
 // identifyNode asks the server for its place in a cluster. Behind a proxy, the address does not tell.
 func identifyNode(conn *remote.Client) (statsNode, error) {
 	n := statsNode{Server: conn.Node}
-	if !conn.IsWeensyDB() || beforeNodeStats.MatchString(conn.Version) {
+	if !conn.IsWeensyDB() {
 		return n, nil
 	}
 	err := conn.List(conn.Dialect.AppendStats(nil, "node"), wire.ReplyStat, func(r *wire.Reply) (err error) {

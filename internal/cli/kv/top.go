@@ -82,9 +82,8 @@ func fetchSurvey(conn *remote.Client) (activity.Survey, error) {
 		}
 		return nil
 	})
-	isEmpty := err == nil && len(decoder.Survey) == 0
-	if isEmpty || errors.Is(err, remote.ReplyError(wire.ErrUnknown)) {
-		return nil, exit.Refused("top needs WeensyDB 0.6 or later: upgrade the server at %s", conn.Node)
+	if err == nil && len(decoder.Survey) == 0 {
+		return nil, fmt.Errorf("the report of %s is empty", conn.Node)
 	}
 	return decoder.Survey, err
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -16,7 +15,6 @@ import (
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/wire"
 )
 
 // TxnCommand runs a script as one transaction. The prompt has begin, commit and abort
@@ -75,12 +73,7 @@ func (c *TxnCommand) Run(s *session.Session) error {
 			return err
 		}
 	}
-	for began := time.Now(); ; time.Sleep(remote.HeldPause) {
-		held, err := c.try(s, conn, lines, s.Stdout)
-		if !held || time.Since(began) >= c.Timeout {
-			return err
-		}
-	}
+	return remote.Retry(remote.WhileHeld(c.Timeout), func() error { return c.try(s, conn, lines, s.Stdout) })
 }
 
 // name is that under which the transaction is prepared, or "" if it is to happen at once.
@@ -91,21 +84,20 @@ func (c *TxnCommand) name() string {
 	return *c.Prepare
 }
 
-// try executes the transaction, and reports whether nothing has happened only since a prepared one
-// holds a key.
-func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string, out io.Writer) (held bool, err error) {
+// try executes the transaction once.
+func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string, out io.Writer) error {
 	if err := conn.Begin(); err != nil {
-		return false, err
+		return err
 	}
 	queued, err := c.queue(s, conn, script)
 	if err != nil {
-		return false, err
+		return err
 	}
 	failed, err := finish(conn, c.name(), out)
 	if failed > 0 && failed <= len(queued) {
-		return strings.HasSuffix(err.Error(), wire.ErrHeld), exit.Refused("%w (%s)", err, queued[failed-1])
+		return exit.Refused("%w (%s)", err, queued[failed-1])
 	}
-	return false, err
+	return err
 }
 
 // queue sends the script, many lines at a time, and returns the line of each request.

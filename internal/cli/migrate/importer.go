@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"weensydb/internal/base/placeholder"
-	"weensydb/internal/base/unixtime"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
@@ -31,6 +30,7 @@ type importer struct {
 	Options
 	target   *pipeline
 	weensyDB bool           // the target is one
+	cluster  bool           // and a cluster
 	policy   store.Eviction // of the target; any for memcached and a cache
 	latest   int64          // the latest expiry time that the target accepts, in Unix seconds
 	tally    *Tally
@@ -66,9 +66,12 @@ const (
 func newImporter(c *remote.Client, t *Tally) *importer {
 	i := &importer{
 		Options: t.Options, target: newPipeline(c), weensyDB: c.IsWeensyDB(), policy: evictionPolicy(c), tally: t,
-		over: make(chan struct{}), keys: map[string]bool{}, latest: unixtime.MaxOf(c.Version),
+		over: make(chan struct{}), keys: map[string]bool{}, latest: c.MaxExptime(),
 	}
-	i.target.cluster, i.lost = isCluster(c)
+	// A single server that has closed the connection may have lost acknowledged items, so there that is an error.
+	if i.cluster, i.lost = isCluster(c); i.cluster {
+		c.ResendWrites()
+	}
 	if !i.DryRun {
 		i.tokens = newTokens(c)
 	}
@@ -92,13 +95,13 @@ func isCluster(c *remote.Client) (found bool, err error) {
 		found = r.Number == 0
 		return nil
 	})
-	if isUnknownOutcome(err) {
+	if remote.IsUnknownOutcome(err) {
 		return false, err
 	}
 	return found, nil
 }
 
-// evictionPolicy returns which items the server evicts. Older versions report only whether it does.
+// evictionPolicy returns which items the server evicts.
 func evictionPolicy(c *remote.Client) store.Eviction {
 	if !c.IsWeensyDB() {
 		return store.EvictAny
@@ -160,7 +163,7 @@ func (i *importer) steps(it *movedItem, exptime int64) []step {
 		return []step{it.lookup()}
 	case i.IfAbsent && i.policy != store.EvictNone: // a write that it refuses would delete the existing item
 		return append([]step{it.lookup()}, it.addSteps(exptime)...)
-	case i.IfAbsent && i.target.cluster: // a repeated add cannot tell an existing item from its own
+	case i.IfAbsent && i.cluster: // a repeated add cannot tell an existing item from its own
 		return append([]step{it.probe()}, it.addSteps(exptime)...)
 	case i.IfAbsent:
 		return it.addSteps(exptime)
@@ -203,16 +206,16 @@ func (i *importer) nextBatch(result error) (batch []queuedItem) {
 }
 
 func (i *importer) store(batch []queuedItem) error {
-	err := i.target.outlastFailover(func() error { return i.tokens.advance(i.target.client, batch) })
-	if err != nil {
+	if err := i.tokens.advance(i.target.client, batch); err != nil {
 		return err
 	}
+	i.target.client.Resent = false
 	var unfinished []queuedItem
 	calls := make([]batchCall, len(batch))
 	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
 	for n, it := range batch {
 		calls[n] = batchCall{request: it.steps[0].request, done: func(r *wire.Reply) error {
-			if i.target.resent && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
+			if i.target.client.Resent && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
 				unfinished = append(unfinished, it.verification())
 				return nil
 			}

@@ -35,7 +35,7 @@ const (
 // itemLineLimit is the longest line of an item that the server can store, or 0 if the
 // server does not say.
 func itemLineLimit(addr string, security remote.Security, timeout time.Duration) int {
-	c, err := dialRetrying(addr, security, timeout)
+	c, err := dial(addr, security, timeout)
 	if err != nil {
 		return 0
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"weensydb"
 	"weensydb/internal/cli/remote"
@@ -15,15 +14,6 @@ import (
 	"weensydb/internal/testutil/dbtest"
 	"weensydb/internal/wire"
 )
-
-func TestBackoffGivesUpOnce(t *testing.T) {
-	b, tries := backoff{timeout: 40 * time.Millisecond}, 0
-	for _, want := range []int{4, 6} {
-		if err := b.run(func() error { tries++; return remote.ReplyError(wire.ErrNoMemory) }); err == nil || tries != want {
-			t.Errorf("%v after %d tries, want %d", err, tries, want)
-		}
-	}
-}
 
 // TestImportBatchesRepeatedKeys: a batch for each repetition would cost an fsync each.
 func TestImportBatchesRepeatedKeys(t *testing.T) {
@@ -81,7 +71,7 @@ func TestImportLeavesAClientsItemAlone(t *testing.T) {
 	testutil.Must(t, err)
 	defer c.Close()
 	i := newImporter(c, &Tally{Options: Options{IfAbsent: true}, Out: io.Discard})
-	i.target.cluster = true
+	i.cluster = true
 	i.put(&movedItem{key: []byte("k"), value: []byte("v")}, itemName{key: "k"})
 	if err := i.finish(nil); err != nil || i.tally.stored != 0 || i.tally.existing != 1 {
 		t.Errorf("%d stored and %d existing: %v", i.tally.stored, i.tally.existing, err)
@@ -96,7 +86,7 @@ func TestImportReconnectsWithNoWait(t *testing.T) {
 	testutil.Must(t, err)
 	defer func() { c.Close() }()
 	c.Broken = true
-	testutil.Must(t, reconnect(c))
+	testutil.Must(t, c.Reconnect())
 	reply, err := c.RoundTrip([]byte("mg k\r\n"))
 	if err != nil || string(reply.Line) != wire.ErrHeld {
 		t.Errorf("got %+v, %v", reply, err)
@@ -133,7 +123,7 @@ func TestImportReportsDeletedValues(t *testing.T) {
 		defer conn.Close()
 		var out strings.Builder
 		i := newImporter(conn, &Tally{Out: &out})
-		i.target.backoff.waited = shortRetry
+		i.target.retrier.Waited = remote.ShortRetry
 		for _, size := range []int{1, c.size} {
 			i.put(&movedItem{key: []byte("d"), value: make([]byte, size)}, itemName{key: "d"})
 		}

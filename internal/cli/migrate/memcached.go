@@ -14,6 +14,7 @@ import (
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -52,14 +53,14 @@ const askedKeys = 512
 func OpenMemcached(label, addr string, security remote.Security, timeout time.Duration) (*MemcachedSource, error) {
 	m := &MemcachedSource{}
 	for _, c := range []**remote.Client{&m.list, &m.items} {
-		conn, err := dialRetrying(addr, security, timeout)
+		conn, err := dial(addr, security, timeout)
 		if err != nil {
 			if m.list != nil {
 				m.list.Close()
 			}
 			return nil, fmt.Errorf("%s: %w", label, err)
 		}
-		conn.Reserve(256 << 10)
+		conn.Room = 256 << 10
 		*c = conn
 	}
 	var err error
@@ -181,7 +182,7 @@ func (m *MemcachedSource) refusal(err error) (*wire.Reply, error) {
 
 // listed takes a line of the list apart.
 func (m *MemcachedSource) listed(line []byte) (l listedKey, err error) {
-	if l.key, err = remote.DumpedKey(line); err != nil {
+	if l.key, _, err = textconn.ListedKey(&wire.Reply{Line: line}); err != nil {
 		return l, fmt.Errorf("invalid key in the key listing: %w", err)
 	}
 	_, word, _ := strings.Cut(string(line), " exp=")

@@ -1,13 +1,10 @@
 package migrate
 
 import (
-	"bufio"
+	"context"
 	"errors"
-	"net"
 	"slices"
-	"time"
 
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/wire"
 )
@@ -16,16 +13,11 @@ import (
 // resends those that get a transient one.
 type pipeline struct {
 	client  *remote.Client
-	backoff backoff
-
-	// cluster makes it also resend requests whose outcome is unknown. A single server that has closed the
-	// connection may have lost acknowledged items, so that is an error.
-	cluster bool
-	resent  bool // the current batch has such requests
+	retrier remote.Retrier
 }
 
 func newPipeline(c *remote.Client) *pipeline {
-	return &pipeline{client: c, backoff: backoff{timeout: c.Timeout}}
+	return &pipeline{client: c, retrier: remote.Retrier{Window: remote.Transient(c.Timeout)}}
 }
 
 // A batchCall is a request of a batch. done receives its final reply, which is valid until
@@ -42,12 +34,8 @@ type batchCall struct {
 // run completes the calls. A retried call takes effect after later ones that succeeded.
 func (p *pipeline) run(calls []batchCall) error {
 	var fatal error
-	p.resent = false
-	p.backoff.run(func() error {
-		fatal = p.outlastFailover(func() (err error) {
-			calls, err = p.attempt(calls)
-			return err
-		})
+	p.retrier.Run(context.Background(), func() error {
+		calls, fatal = p.attempt(calls)
 		if fatal != nil || len(calls) == 0 {
 			return nil
 		}
@@ -59,104 +47,38 @@ func (p *pipeline) run(calls []batchCall) error {
 	return fatal
 }
 
-// outlastFailover calls try, and repeats it for the client's timeout while a cluster leaves its outcome unknown.
-func (p *pipeline) outlastFailover(try func() error) error {
-	err := try()
-	deadline := time.Now().Add(p.client.Timeout)
-	for p.cluster && isUnknownOutcome(err) && time.Now().Before(deadline) {
-		time.Sleep(100 * time.Millisecond)
-		err = reconnect(p.client)
-		if err == nil {
-			err = try()
-		}
-	}
-	return err
-}
-
-// attempt sends each call once and returns those to retry. In a cluster, they include the calls whose outcome is
-// unknown, and err then says why.
-func (p *pipeline) attempt(calls []batchCall) (again []batchCall, err error) {
-	c := p.client
-	if len(calls) == 0 {
-		return nil, nil
-	}
-	if err := reconnect(c); err != nil && (p.cluster || calls[0].refusal == "") {
-		return calls, err
+// attempt sends the calls and returns those to retry.
+func (p *pipeline) attempt(calls []batchCall) (again []batchCall, fatal error) {
+	if err := p.client.Reconnect(); err != nil && !p.client.Link.Listed && calls[0].refusal != "" {
+		return calls, nil // the refusal stays the reason
 	} else if err != nil {
-		return calls, nil
+		return nil, err
 	}
-	defer p.send(calls)()
-	var unknown error
-	for i, one := range calls {
-		r, err := c.Receive()
-		if err != nil && p.cluster {
-			again, unknown = append(again, calls[i:]...), err
-			break
-		}
-		if err != nil {
-			// memcached closes the connection after some out-of-memory replies.
-			if len(again) > 0 {
-				one.refusal = again[0].refusal
-			}
-			if one.refusal == "" || errors.Is(err, wire.ErrReply) {
-				return nil, err
-			}
-			for _, rest := range calls[i:] {
-				rest.refusal = one.refusal
-				again = append(again, rest)
-			}
-			break
-		}
-		if p.cluster && string(r.Line) == wire.ErrOutcome {
-			again, unknown = append(again, one), exit.Unreachable("%w", remote.ReplyError(r.Line))
-		} else if retryWindow(string(r.Line), c.Timeout) > 0 {
-			one.refusal = string(r.Line)
-			again = append(again, one)
-		} else if err := one.done(r); err != nil {
-			c.Broken = true
-			return nil, err
-		}
-	}
-	again = slices.DeleteFunc(again, func(c batchCall) bool { return c.superseded != nil && c.superseded() })
-	p.resent = p.resent || unknown != nil
-	return again, unknown
-}
-
-// send writes in the background, because a server stops reading while its replies are
-// not read. A failed write shows as a missing reply.
-func (p *pipeline) send(calls []batchCall) (wait func()) {
-	requests := make(net.Buffers, len(calls))
+	requests := make([][]byte, len(calls))
 	for i := range calls {
 		requests[i] = calls[i].request
 	}
-	c, sent := p.client, make(chan struct{})
-	c.Conn.SetWriteDeadline(time.Time{}) // the reader has the deadline
-	go func() {
-		defer close(sent)
-		if c.Security.TLS == nil {
-			requests.WriteTo(c.Conn)
-		} else {
-			writeRecords(c.Conn, requests)
+	answered, err := p.client.Pipeline(requests, func(i int, r *wire.Reply) {
+		succeeded := r.Kind == wire.ReplyMetaHeader || r.Kind == wire.ReplyMetaValue
+		if !succeeded && p.retrier.Window(remote.ReplyError(r.Line)) > 0 {
+			calls[i].refusal = string(r.Line)
+			again = append(again, calls[i])
+		} else if fatal = calls[i].done(r); fatal != nil {
+			p.client.Broken = true
 		}
-	}()
-	return func() {
-		if c.Broken {
-			c.Close()
+	})
+	if err != nil { // memcached closes the connection after some out-of-memory replies
+		refusal := calls[answered].refusal
+		if len(again) > 0 {
+			refusal = again[0].refusal
 		}
-		c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout))
-		<-sent
+		if refusal == "" || p.client.Link.Listed || errors.Is(err, wire.ErrReply) {
+			return nil, err
+		}
+		for _, rest := range calls[answered:] {
+			rest.refusal = refusal
+			again = append(again, rest)
+		}
 	}
-}
-
-// writeRecords packs whole requests into TLS records. memcached 1.6.18 overlooks the requests
-// that share a record with the end of a value.
-func writeRecords(conn net.Conn, requests [][]byte) {
-	out := bufio.NewWriterSize(conn, 16<<10) // the largest record
-	for _, request := range requests {
-		if len(request) > out.Available() {
-			out.Flush()
-		}
-		out.Write(request) // bypasses the buffer if it is larger
-	}
-	out.Flush()
+	return slices.DeleteFunc(again, func(c batchCall) bool { return c.superseded != nil && c.superseded() }), fatal
 }

@@ -74,7 +74,7 @@ func (c *ImportCommand) Run(s *session.Session) error {
 		return err
 	}
 	var conn *remote.Client
-	err = migrate.Retry(c.Timeout, func() (err error) {
+	err = remote.Retry(remote.Transient(c.Timeout), func() (err error) {
 		conn, err = s.ConnectMemcache(c.Target, "import")
 		return err
 	})

@@ -7,6 +7,9 @@ import (
 	"weensydb/internal/wire"
 )
 
+// heldPause is the delay before a retry. Most prepared transactions end within it.
+const heldPause = 20 * time.Millisecond
+
 // DeletePrefix deletes the keys with a prefix and returns the reply line. It retries while a
 // prepared transaction holds one of them, and adds up the counts.
 func (c *Client) DeletePrefix(prefix string) (string, error) {
@@ -17,7 +20,7 @@ func (c *Client) DeletePrefix(prefix string) (string, error) {
 	if c.Transaction != nil {
 		return c.Line(request, wire.ReplyDeletedPrefix) // the server refuses it, and fails the transaction
 	}
-	for began, deleted := time.Now(), 0; ; time.Sleep(HeldPause) {
+	for began, deleted := time.Now(), 0; ; time.Sleep(heldPause) {
 		r, err := c.RoundTrip(request)
 		if err != nil {
 			return "", err

@@ -1,37 +1,22 @@
 package remote
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
-	"weensydb/internal/base/unixtime"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
 
-// Exptime converts a TTL to the protocol's expiry time, rounding up to a second. A TTL
-// of 0 means no expiry.
-func Exptime(ttl time.Duration, now time.Time) (int64, error) {
-	switch {
-	case ttl < 0:
-		return 0, errors.New("a TTL must not be negative")
-	case ttl <= unixtime.MaxRelative*time.Second:
-		return int64((ttl + time.Second - 1) / time.Second), nil
-	}
-	return now.Add(ttl).Add(time.Second - 1).Unix(), nil
-}
-
-// expiring prepares a request that sets a TTL, and returns its expiry time.
+// expiring prepares a request that sets a TTL, and returns its expiry time. A TTL of 0 means no expiry.
 func (c *Client) expiring(what, key string, ttl time.Duration) (int64, error) {
-	exptime, err := Exptime(ttl, time.Now())
-	if err != nil {
-		return 0, exit.Misused("%w", err)
-	}
-	err = c.requireFor(wire.Memcache, what, key) // at a dialect listener, this learns the version
-	if err == nil && exptime > unixtime.MaxOf(c.Version) {
+	p := lowlevel.Properties{TTL: ttl}
+	exptime := p.Exptime(time.Now())
+	err := c.requireFor(wire.Memcache, what, key)
+	if err == nil && exptime > c.MaxExptime() {
 		return 0, exit.Misused("the TTL ends after 2038-01-19, the latest expiry that the server supports")
 	}
 	return exptime, err

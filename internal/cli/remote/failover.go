@@ -1,210 +1,203 @@
 package remote
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
-	"context"
 	"errors"
-	"net"
 	"os"
-	"strings"
+	"slices"
 	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/repeat"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
-// Dial connects to a server, or to the leader among a comma-separated list of addresses. It
-// logs in and detects the server's dialect.
-func (s Security) Dial(list string, timeout time.Duration) (c *Client, err error) {
-	leader, err := s.track(list, timeout)
-	if err != nil {
-		return nil, err
-	}
-	ctx, began := context.Background(), time.Now()
-	leader.Retry(ctx, func() (again bool) {
-		c, again, err = s.connect(ctx, leader, list, timeout)
-		return again && time.Since(began) < timeout // the first attempt counts too
-	})
-	if err != nil {
-		leader.Close()
-	}
-	return c, err
+// A sentRequest has one reply, in this dialect.
+type sentRequest struct {
+	dialect wire.Dialect
+	request []byte
+	timeout time.Duration
 }
 
-// Leader returns the address of the list that Dial would use. It does not contact a single
-// address.
-func (s Security) Leader(ctx context.Context, list string, timeout time.Duration) (string, error) {
-	if len(handshake.Split(list)) == 1 {
-		return list, nil
-	}
-	leader, err := s.track(list, timeout)
-	if err != nil {
-		return "", err
-	}
-	defer leader.Close()
-	node, err := leader.Choose(ctx)
-	if err != nil {
-		return "", s.explainSearch(list, err)
-	}
-	return node.Addr, nil
+// record returns a request with the current settings of the connection.
+func (c *Client) record(request []byte) sentRequest {
+	return sentRequest{c.Dialect, request, c.Timeout}
 }
 
-// track checks the addresses of the list, and returns a Tracker for them.
-func (s Security) track(list string, timeout time.Duration) (*handshake.Tracker, error) {
-	if err := s.CheckAddr(list); err != nil {
-		return nil, err
-	}
-	for _, addr := range handshake.Split(list) {
-		if _, _, err := net.SplitHostPort(addr); err != nil && !strings.HasPrefix(addr, "unix:") {
-			return nil, exit.Misused("--server %s: must be host:port or unix:/path, or a comma-separated list of these", list)
-		}
-	}
-	return s.Track(list, timeout), nil
+// isUnsafe reports whether the request must not be sent again after its reply was lost.
+func (s sentRequest) isUnsafe() bool {
+	parser := wire.Parser{Dialect: s.dialect, MaxItemSize: len(s.request)}
+	var r wire.Request
+	parser.Next(s.request, &r)
+	return repeat.OfRequest(&r) < repeat.Idempotent
 }
 
-func (s Security) explainSearch(list string, err error) error {
-	return cmp.Or(s.Explain(list, err), exit.Unreachable("%w", err))
+// RoundTrip sends a request and waits for its first reply. It follows a change of leader.
+func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
+	return c.deliverOne(c.record(request), c.Transaction)
 }
 
-// connect is one attempt to connect, log in and detect the server's dialect. again reports
-// that it has failed because the leader may be changing.
-func (s Security) connect(ctx context.Context, leader *handshake.Tracker, list string, timeout time.Duration) (c *Client, again bool, err error) {
-	link, err := leader.Connect(ctx, func(socket net.Conn, addr string) (err error) {
-		c = &Client{Addr: addr, Node: addr, Timeout: timeout, Security: s, leader: leader, dialTimeout: timeout}
-		if c.Conn, err = s.start(socket, addr, timeout); err != nil {
-			return err
-		}
-		return c.detect()
-	})
-	switch {
-	case link.Node == nil:
-		return nil, false, s.explainSearch(list, err)
-	case c == nil:
-		return nil, leader.IsList(), exit.Unreachable("%w", &DialError{link.Addr, Cause(err)})
-	case errors.Is(err, handshake.ErrNoLeader):
-		return nil, true, exit.Unreachable("%s: %w", link.Addr, handshake.ErrNoLeader)
-	case err != nil:
-		return nil, leader.IsList() && exit.Code(err) == exit.CodeUnreachable, err
+func (c *Client) deliverOne(request sentRequest, t *Transaction) (r *wire.Reply, err error) {
+	_, err = c.deliver([]sentRequest{request}, t, func(_ int, reply *wire.Reply) { r = reply })
+	return r, err
+}
+
+// Pipeline is RoundTrip for many requests at once. It passes the first reply of each to handle, which reads any further
+// ones, and returns their number. It stops early at an error, or if handle leaves the connection Broken.
+func (c *Client) Pipeline(requests [][]byte, handle func(i int, r *wire.Reply)) (answered int, err error) {
+	records := make([]sentRequest, len(requests))
+	for i, request := range requests {
+		records[i] = c.record(request)
 	}
-	c.Addr, c.Listener, c.link = list, c.Dialect, link
-	return c, false, nil
+	return c.deliver(records, c.Transaction, handle)
 }
 
-// deliver sends a request that belongs to t, if that is not nil, and returns its first reply,
-// which is in the given dialect. After a change of leader it reconnects and sends the request
-// again, if that is safe.
-func (c *Client) deliver(request []byte, t *Transaction, dialect wire.Dialect) (r *wire.Reply, err error) {
-	ctx := cmp.Or(c.interrupt, context.Background())
+// deliver is Pipeline for requests that belong to t, if that is not nil. Every request of a command passes through it.
+// After a change of leader it reconnects, and sends the unanswered ones again if that is safe.
+func (c *Client) deliver(requests []sentRequest, t *Transaction, handle func(int, *wire.Reply)) (answered int, err error) {
+	if len(requests) == 0 {
+		return 0, nil
+	}
 	var fatal error // why reconnecting is pointless
-	c.leader.Retry(ctx, func() bool {
+	c.leader.Retry(c.interrupt, func() bool {
 		if err != nil {
-			if again, failed := c.reconnect(ctx, t); again {
+			if again, failed := c.reconnect(t); again {
 				return true
 			} else if fatal = failed; fatal != nil {
 				return false
 			}
 		}
-		r, err = c.attempt(request, dialect)
-		return errors.Is(err, handshake.ErrNoLeader) ||
-			err != nil && c.link.Listed && !errors.Is(err, wire.ErrReply) && (c.Transaction != nil || isRepeatable(request))
+		err = c.attempt(requests[answered:], func(r *wire.Reply) {
+			if t != nil {
+				t.sent = append(t.sent, requests[answered])
+			}
+			handle(answered, r)
+			answered++
+		})
+		return err != nil && c.mayResend(requests[answered:], err)
 	})
 	if err == nil {
-		return r, nil
+		return answered, nil
 	} else if !errors.Is(err, handshake.ErrNoLeader) {
-		return nil, c.lost(err)
+		return answered, c.lost(err)
 	}
 	c.Broken = true
-	return nil, cmp.Or(fatal, exit.Unreachable("%s: the request was not executed: %w", c.Addr, handshake.ErrNoLeader))
+	return answered, cmp.Or(fatal, exit.Unreachable("%s: the request was not executed: %w", c.Addr, handshake.ErrNoLeader))
 }
 
-// attempt sends a request once and reads a reply in the given dialect.
-func (c *Client) attempt(request []byte, dialect wire.Dialect) (*wire.Reply, error) {
-	if c.link.Replaced.Err() != nil {
-		return nil, handshake.ErrNoLeader
+// mayResend reports whether requests that have no reply because of err may go to the next leader.
+func (c *Client) mayResend(unanswered []sentRequest, err error) bool {
+	switch {
+	case errors.Is(err, handshake.ErrNoLeader):
+		return true
+	case !c.Link.Listed, errors.Is(err, wire.ErrReply):
+		return false
+	}
+	onlyQueued := c.Transaction != nil
+	resend := onlyQueued || c.resendsWrites || !slices.ContainsFunc(unanswered, sentRequest.isUnsafe)
+	c.Resent = c.Resent || resend
+	return resend
+}
+
+// ResendWrites declares that the server is a cluster, even behind one address, and that all further requests are safe
+// to repeat after a change of leader.
+func (c *Client) ResendWrites() { c.resendsWrites, c.Link.Listed = true, true }
+
+// attempt sends requests once, and passes the first reply of each to handle.
+func (c *Client) attempt(requests []sentRequest, handle func(*wire.Reply)) (err error) {
+	if c.Link.Replaced.Err() != nil {
+		return handshake.ErrNoLeader
 	}
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
-	c.Dialect = dialect
-	unsent := c.write(request)
-	if errors.Is(unsent, os.ErrDeadlineExceeded) {
-		return nil, unsent
-	}
-	r, err := c.receive() // a server that has already closed may have said why
-	if err != nil {
-		return nil, cmp.Or(unsent, err)
-	}
-	last := c.link.LastWord(r.Line)
-	if last == handshake.ErrDeposed {
-		return nil, ReplyError(r.Line)
-	}
-	return r, cmp.Or(last, unsent)
-}
-
-// isRepeatable reports whether executing the request twice is the same as executing it once.
-func isRepeatable(request []byte) bool {
-	line, _, _ := bytes.Cut(request, []byte("\r\n"))
-	switch verb, rest, _ := strings.Cut(string(line), " "); verb {
-	case "get", "gets", "me", "version", "stats", "keys", "locks", "mailboxes", "prepared", "lru_crawler", "backup",
-		"nowait", "protocol", "begin", "abort", "peek", "backlog", "holders", "backlog_retries":
-		return true
-	case "commit":
-		return rest != "" // of a prepared transaction
-	}
-	return false
-}
-
-// reconnect is one attempt to replace the connection by one to the current leader, in the
-// same state. Its results are those of connect.
-func (c *Client) reconnect(ctx context.Context, t *Transaction) (again bool, err error) {
-	c.hangUp()
-	fresh, again, err := c.Security.connect(ctx, c.leader, c.Addr, c.dialTimeout)
-	if err != nil {
-		return again, err
-	}
-	if err := fresh.restore(c, t); err != nil {
-		fresh.hangUp()
-		return true, err
-	}
-	c.Node, c.Conn, c.link = fresh.Node, fresh.Conn, fresh.link
-	c.in, c.start, c.taken = fresh.in, fresh.start, fresh.taken
-	c.ahead = 0
-	if c.interrupt != nil {
-		c.disarm()
-		c.disarm = context.AfterFunc(ctx, func() { fresh.Conn.Close() })
-	}
-	return false, nil
-}
-
-// restore gives a new connection the protocol and settings of old, and the requests of t.
-func (c *Client) restore(old *Client, t *Transaction) error {
-	var queued []sentRequest
-	dialect := old.Dialect
-	var setup []sentRequest // each must succeed: without begin, the rest would be executed at once
-	if t != nil {
-		dialect = t.sent[0].dialect
-	}
-	if c.Dialect != dialect {
-		setup = append(setup, c.record(c.Dialect.AppendProtocol(nil, dialect)))
-	}
-	if old.noWait {
-		setup = append(setup, sentRequest{dialect, dialect.AppendNoWait(nil), c.Timeout})
-	}
-	if t != nil {
-		setup, queued = append(setup, t.sent[0]), t.sent[1:]
-	}
-	requests := append(setup, queued...)
-	for i, s := range requests {
-		if i >= len(setup) {
-			c.following = requests[i+1:]
+	var unsent error
+	if len(requests) == 1 {
+		c.SetWriteDeadline(time.Now().Add(requests[0].timeout))
+		if _, unsent = c.Write(requests[0].request); errors.Is(unsent, os.ErrDeadlineExceeded) {
+			return unsent
 		}
-		r, err := c.attempt(s.request, s.dialect)
-		if err != nil {
+	} else {
+		wait := c.sendInBackground(requests)
+		defer func() { wait(err != nil || c.Broken) }()
+	}
+	for _, s := range requests {
+		c.Dialect, c.Timeout = s.dialect, s.timeout
+		err := c.receive() // a server that has already closed may have said why
+		if isLastWord(err) {
+			return err
+		} else if err := cmp.Or(unsent, err); err != nil {
 			return err
 		}
-		if i < len(setup) && r.Kind != wire.ReplyOK {
-			return ReplyError(r.Line)
+		if handle(&c.reply); c.Broken {
+			break
 		}
 	}
 	return nil
+}
+
+// tlsRecord is the size of the largest TLS record, in bytes.
+const tlsRecord = 16 << 10
+
+// sendInBackground does not wait, because a server stops reading while its replies are not read. A failed write shows
+// as a missing reply.
+func (c *Client) sendInBackground(requests []sentRequest) (wait func(abandon bool)) {
+	conn, sent := c.Conn, make(chan struct{})
+	conn.SetWriteDeadline(time.Time{}) // the reader has the deadline
+	go func() {
+		defer close(sent)
+		out := bufio.NewWriterSize(conn, tlsRecord)
+		for _, s := range requests {
+			// memcached 1.6.18 overlooks the requests that share a TLS record with the end of a value.
+			if len(s.request) > out.Available() {
+				out.Flush()
+			}
+			out.Write(s.request) // bypasses the buffer if it is larger
+		}
+		out.Flush()
+	}()
+	return func(abandon bool) {
+		if abandon {
+			conn.Close()
+		}
+		conn.SetWriteDeadline(time.Now().Add(c.Timeout))
+		<-sent
+	}
+}
+
+// Reconnect replaces the connection if it is Broken. It waits for a leader, and for
+// a server that is at its connection limit.
+func (c *Client) Reconnect() error {
+	if !c.Broken {
+		return nil
+	}
+	err := Retry(Transient(c.Timeout), func() error {
+		return c.awaitLeader(func() (bool, error) { return c.reconnect(nil) })
+	})
+	c.Broken = err != nil
+	return err
+}
+
+// reconnect is one attempt to replace the connection by one to the current leader, with the same protocol and with the
+// requests of t. Its results are those of connect.
+func (c *Client) reconnect(t *Transaction) (again bool, err error) {
+	c.Conn.Close()
+	current, timeout := c.Dialect, c.Timeout
+	defer func() { c.Dialect, c.Timeout = current, timeout }()
+	dialect := current
+	if t != nil {
+		dialect = t.sent[0].dialect
+	}
+	if again, err := c.connect(func(fresh *textconn.Conn) error { return fresh.Configure(dialect, nil) }); err != nil || t == nil {
+		return again, err
+	}
+	// Without begin, the other requests would be executed at once.
+	if err = c.attempt(t.sent[:1], func(*wire.Reply) {}); err == nil && c.reply.Kind != wire.ReplyOK {
+		err = ReplyError(c.reply.Line)
+	}
+	if err == nil {
+		err = c.attempt(t.sent[1:], func(*wire.Reply) {})
+	}
+	return err != nil, err
 }

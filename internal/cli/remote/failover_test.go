@@ -23,10 +23,7 @@ func dialFake(t *testing.T, listed bool) (*Client, *testutil.FakeCluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.Close)
-	if err := c.RefuseWaits(); err != nil {
-		t.Fatal(err)
-	}
+	t.Cleanup(func() { c.Close() })
 	if _, err := c.Set("n", []byte("0"), 0); err != nil {
 		t.Fatal(err)
 	}

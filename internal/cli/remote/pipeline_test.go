@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/wire"
 )
 
 func TestDeferredRequestsFollowTheLeader(t *testing.T) {
@@ -40,14 +41,13 @@ func TestLookupKeepsRepliesInStep(t *testing.T) {
 	c, err := Dial(addr, testutil.Timeout)
 	testutil.Must(t, err)
 	defer c.Close()
-	testutil.Must(t, c.RefuseWaits())
 	keys, full := []string{"a", "b", "c"}, errors.New("the output is full")
 	if err := c.Lookup(keys, func([]byte, bool) error { return full }); err != full {
 		t.Errorf("got %v", err)
 	}
 	var got string
 	show := func(value []byte, _ bool) error { got += string(value); return nil }
-	if shown, err := c.lookupAhead(keys, show); shown != 1 || err != nil {
+	if shown, err := c.lookupAhead(keys, show); shown != 1 || Reason(err) != wire.ErrHeld {
 		t.Errorf("before a held key: %d values, %v", shown, err)
 	}
 	clitest.Ask(t, addr, "commit t")

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -78,21 +77,6 @@ func (c *Client) Get(key string) ([]byte, error) {
 		return nil, exit.Refused(NotFound)
 	}
 	return item.Data, nil
-}
-
-// lookup is Lookup for one key.
-func (c *Client) lookup(key string, show valueFunc) error {
-	item, err := c.value(key)
-	switch {
-	case err == ErrQueued:
-		c.Transaction.onCommit(func(r *wire.Reply) error { return show(r.Data, r.Kind == wire.ReplyValue) })
-		return err
-	case err != nil:
-		return err
-	case item == nil:
-		return show(nil, false)
-	}
-	return show(item.Data, true)
 }
 
 // Line sends a request and returns its reply line, which must be of the given kind.
@@ -172,19 +156,10 @@ func (c *Client) CompareSet(key string, old, value []byte) (string, error) {
 
 // Incr adds delta to the number at key and returns the sum.
 func (c *Client) Incr(key string, delta uint64) (uint64, error) {
-	if err := c.CheckKeys(key); err != nil {
+	if err := c.requireFor(wire.Memcache, "incr", key); err != nil {
 		return 0, err
 	}
-	switched, err := c.Switch(wire.Memcache)
-	switch {
-	case err != nil:
-		return 0, err
-	case switched:
-		return c.number(c.Dialect.AppendIncr(nil, key, delta))
-	case c.Transaction != nil:
-		return 0, c.Require(wire.Memcache, "in a transaction, incr")
-	}
-	return c.incrByCompareSet(key, delta)
+	return c.number(c.Dialect.AppendIncr(nil, key, delta))
 }
 
 // Decr subtracts delta from the number at key, stopping at 0, and returns the result.
@@ -203,77 +178,24 @@ func (c *Client) number(request []byte) (uint64, error) {
 	return r.Number, nil
 }
 
-// incrAttempts bounds the loop below. Each failed attempt means that somebody
-// else's change succeeded.
-const incrAttempts = 1000
-
-// incrByCompareSet emulates incr on a dialect listener that cannot switch protocols.
-// The item loses its expiry and client flags.
-func (c *Client) incrByCompareSet(key string, delta uint64) (uint64, error) {
-	for range incrAttempts {
-		item, err := c.value(key)
-		if err != nil {
-			return 0, err
-		}
-		if item == nil {
-			return 0, exit.Refused(NotFound)
-		}
-		sum, text, ok := incremented(item.Data, delta)
-		if !ok {
-			return 0, exit.Refused(wire.ErrNonNumeric)
-		}
-		r, err := c.Ask(c.Dialect.AppendCompareSet(nil, key, item.Data, text), wire.ReplyStored, wire.ReplyExists)
-		if err != nil {
-			return 0, err
-		}
-		if r.Kind == wire.ReplyStored {
-			return sum, nil
-		}
-	}
-	return 0, exit.Refused("key %s was changed concurrently in each of %d attempts", key, incrAttempts)
-}
-
-// incremented adds as memcached's incr does: it wraps at 2^64, and a sum with
-// fewer digits is padded with blanks to the old length.
-func incremented(value []byte, delta uint64) (sum uint64, text []byte, ok bool) {
-	n, ok := wire.ParseCounter(value)
-	if !ok {
-		return 0, nil, false
-	}
-	sum = n + delta
-	text = strconv.AppendUint(nil, sum, 10)
-	for len(text) < len(value) {
-		text = append(text, ' ')
-	}
-	return sum, text, true
-}
-
 // Keys calls found for each key with the prefix, and the bytes of memory that its item takes. It falls
-// back to a dump for memcached, for an older WeensyDB, and for a user who has the right admin but not read.
+// back to a dump for memcached, and for a user who has the right admin but not read.
 func (c *Client) Keys(prefix string, found func(key string, size int64) error) error {
 	listed := false
-	match := func(key string, size int64) error {
+	match := func(r *wire.Reply) error {
 		listed = true
-		if !strings.HasPrefix(key, prefix) {
-			return nil
+		key, size, err := textconn.ListedKey(r)
+		if err != nil || !strings.HasPrefix(key, prefix) {
+			return err
 		}
-		return found(key, size)
+		return found(key, int64(size))
 	}
 	if c.IsWeensyDB() {
-		request := c.Dialect.AppendKeys(nil, prefix[:min(len(prefix), wire.MaxKeyLen)])
-		err := c.List(request, wire.ReplyKey, func(r *wire.Reply) error { return match(string(r.Key), int64(r.Number)) })
-		refused := errors.Is(err, ReplyError(wire.ErrUnknown)) || errors.Is(err, ReplyError(wire.ErrDenied))
-		if listed || !refused {
+		if err := c.List(c.KeysRequest(prefix), wire.ReplyKey, match); listed || !errors.Is(err, ReplyError(wire.ErrDenied)) {
 			return err
 		}
 	}
-	return c.List(c.Dialect.AppendMetaDump(nil), wire.ReplyDumped, func(r *wire.Reply) error {
-		key, err := DumpedKey(r.Line)
-		if err != nil {
-			return err
-		}
-		return match(key, dumpedSize(r.Line))
-	})
+	return c.List(c.Dialect.AppendMetaDump(nil), wire.ReplyDumped, match)
 }
 
 // List sends a request and calls each for every line of the kind, up to END. It returns
@@ -294,18 +216,4 @@ func (c *Client) List(request []byte, kind wire.ReplyKind, each func(*wire.Reply
 		return err
 	}
 	return failed
-}
-
-// DumpedKey returns the key in a metadump line, "key=a%20b exp=-1 ...".
-func DumpedKey(line []byte) (string, error) {
-	field, _, _ := bytes.Cut(line, []byte(" "))
-	return url.PathUnescape(strings.TrimPrefix(string(field), "key="))
-}
-
-// dumpedSize returns the size in a metadump line, or 0 if it has none.
-func dumpedSize(line []byte) int64 {
-	_, rest, _ := bytes.Cut(line, []byte(" size="))
-	field, _, _ := bytes.Cut(rest, []byte(" "))
-	size, _ := strconv.ParseUint(string(field), 10, 32)
-	return int64(size)
 }

@@ -4,10 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
-	"os"
 	"strings"
-	"time"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/handshake"
@@ -30,25 +27,6 @@ func (s Security) CheckAddr(list string) error {
 		}
 	}
 	return nil
-}
-
-// start performs the TLS handshake and the login.
-func (s Security) start(socket net.Conn, addr string, timeout time.Duration) (net.Conn, error) {
-	socket.SetDeadline(time.Now().Add(timeout))
-	conn, err := s.Run(socket, addr)
-	if err == nil {
-		return conn, nil
-	}
-	if explained := s.Explain(addr, err); explained != nil {
-		return nil, explained
-	}
-	if reply, ok := errors.AsType[handshake.ReplyError](err); ok {
-		return nil, exit.Refused("%s rejected the connection: %w", addr, ReplyError(reply))
-	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("it did not answer within %v", timeout)
-	}
-	return nil, exit.Unreachable("%s: the TLS handshake or the login failed: %w", addr, Cause(err))
 }
 
 // whyClosed lists the reasons, other than TLS, for which a server closes a new connection without a reply.

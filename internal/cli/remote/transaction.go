@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -23,13 +24,6 @@ type Transaction struct {
 	deferring bool // a command is running in Defer
 	deferred  []deferredCommand
 	unsent    []sentRequest // of the deferred commands
-}
-
-// A sentRequest has one reply, in this dialect.
-type sentRequest struct {
-	dialect wire.Dialect
-	request []byte
-	timeout time.Duration
 }
 
 // A queuedRequest says how to read the reply that a request gets at commit.
@@ -72,9 +66,6 @@ func (t *Transaction) onCommit(handle func(*wire.Reply) error) {
 
 // Begin starts a transaction. Later requests return ErrQueued.
 func (c *Client) Begin() error {
-	if err := c.probe(); err != nil {
-		return err
-	}
 	begin := c.Dialect.AppendBegin(nil)
 	if _, err := c.Line(begin, wire.ReplyOK); err != nil {
 		return err
@@ -83,11 +74,32 @@ func (c *Client) Begin() error {
 	return nil
 }
 
+// Transact commits the requests that queue makes as one transaction, and discards their results. It sends them together,
+// and returns the first failure, so queue ignores errors.
+func (c *Client) Transact(queue func()) error {
+	if err := c.Begin(); err != nil {
+		return err
+	}
+	c.Defer(func() error {
+		queue()
+		return nil
+	})
+	failure := cmp.Or(c.Flush()...)
+	if failure == nil {
+		_, failure = c.Finish("", func([]byte) error { return nil })
+	} else if !c.Broken {
+		_, err := c.Abort()
+		c.Broken = err != nil // the server may still be queuing
+	}
+	c.Transaction = nil
+	return failure
+}
+
 // Abort discards the open transaction and returns the reply line.
 func (c *Client) Abort() (string, error) {
 	t := c.Transaction
 	c.Transaction = nil
-	r, err := c.deliver(c.Dialect.AppendAbort(nil), t, c.Dialect)
+	r, err := c.deliverOne(c.record(c.Dialect.AppendAbort(nil)), t)
 	if err == nil {
 		r, err = c.want(r, wire.ReplyOK)
 	}
@@ -113,7 +125,7 @@ func (c *Client) Finish(name string, show func([]byte) error) (failed int, err e
 		request = c.Dialect.AppendCommitOnce(nil, c.RequestID)
 	}
 	queued = append(queued, queuedRequest{dialect: c.Dialect})
-	r, err := c.deliver(request, t, queued[0].dialect)
+	r, err := c.deliverOne(sentRequest{queued[0].dialect, request, c.Timeout}, t)
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
 	for i, q := range queued {
 		c.Dialect = q.dialect // a reply uses the protocol of its request

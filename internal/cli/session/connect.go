@@ -7,10 +7,12 @@ import (
 	"os"
 	"time"
 
+	"weensydb/client"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -22,23 +24,56 @@ type Target struct {
 
 // Connect returns a connection to the command's server, in the protocol of its listener.
 // If no server is named, all commands use the same one; see find.
-func (s *Session) Connect(t Target) (*remote.Client, error) {
-	security, err := s.securityFor(t)
+func (s *Session) Connect(t Target) (c *remote.Client, err error) {
+	err = s.locate(t, func(addr string) error {
+		c, err = s.open(addr, t.Timeout)
+		return err
+	})
+	return c, err
+}
+
+// OpenClient is ConnectWeensyDB for a command that uses the Go client, which it must close. It sets t.Server.
+func (s *Session) OpenClient(t *Target, command string) (db *client.Client, err error) {
+	config := client.Config{Timeout: t.Timeout, Conns: 1}
+	err = s.locate(*t, func(addr string) error {
+		security := s.security
+		if err := security.CheckList(addr); err != nil {
+			return err
+		}
+		config.Addr, config.TLS, config.User, config.Password = addr, security.TLS, security.User, security.Password
+		if db, err = client.Open(config); err != nil {
+			return security.ExplainDial(addr, t.Timeout, err)
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
+	if server := db.Coordinator().(remoteDatabase).Server(); !server.IsWeensyDB() {
+		db.Close()
+		return nil, remote.NeedsWeensyDB(command, config.Addr, server.Version)
+	}
+	t.Server = config.Addr
+	return db, nil
+}
+
+// A remoteDatabase is the Coordinator of a Go client.
+type remoteDatabase interface{ Server() textconn.Server }
+
+// locate calls open with the address of the command's server.
+func (s *Session) locate(t Target, open func(addr string) error) error {
+	security, err := s.securityFor(t)
+	if err != nil {
+		return err
+	}
 	if security.IsSet() {
 		// Credentials go to one address: never to a fallback, nor to one typed at the prompt.
-		return s.open(cmp.Or(t.Server, s.Server, remote.DefaultWeensy), t.Timeout)
+		return open(cmp.Or(t.Server, s.Server, remote.DefaultWeensy))
 	}
 	if addr := cmp.Or(t.Server, s.Server, s.found); addr != "" {
-		return s.open(addr, t.Timeout)
+		return open(addr)
 	}
-	c, err := s.find(t.Timeout)
-	if err == nil {
-		s.found = c.Addr // a prompt stays with this server, even while it is down
-	}
-	return c, err
+	return s.find(t.Timeout, open)
 }
 
 // ConnectMemcache is Connect for a command that uses memcached's protocol.
@@ -94,28 +129,31 @@ func (s *Session) securityFor(t Target) (security remote.Security, err error) {
 
 // find connects to the default address. If nothing listens there, it uses a WeensyDB server on memcached's port,
 // with a notice, because that may be a different server.
-func (s *Session) find(timeout time.Duration) (*remote.Client, error) {
-	c, err := s.open(remote.DefaultWeensy, timeout)
-	if !noListener(err) {
-		return c, err
+func (s *Session) find(timeout time.Duration, open func(addr string) error) error {
+	addr := remote.DefaultWeensy
+	err := open(addr)
+	if noListener(err) {
+		addr = remote.DefaultMemcache
+		switch other, otherErr := s.open(addr, timeout); {
+		case otherErr != nil:
+			return err
+		case !other.IsWeensyDB():
+			return fmt.Errorf("%w; %s is memcached, which is used only if --server names it", err, addr)
+		}
+		s.Report(fmt.Errorf("no WeensyDB server at %s; using %s (set WEENSYDB_SERVER to choose)", remote.DefaultWeensy, addr))
+		err = open(addr)
 	}
-	addr := remote.DefaultMemcache
-	other, otherErr := s.open(addr, timeout)
-	switch {
-	case otherErr != nil:
-		return nil, err
-	case !other.IsWeensyDB():
-		return nil, fmt.Errorf("%w; %s is memcached, which is used only if --server names it", err, addr)
+	if err == nil {
+		s.found = addr // a prompt stays with this server, even while it is down
 	}
-	s.Report(fmt.Errorf("no WeensyDB server at %s; using %s (set WEENSYDB_SERVER to choose)", remote.DefaultWeensy, addr))
-	return other, nil
+	return err
 }
 
 // noListener reports whether a connection was refused. A server that is slow or rejects
 // the client is still there.
 func noListener(err error) bool {
-	dial, ok := errors.AsType[*remote.DialError](err)
-	return ok && !os.IsTimeout(dial.Err)
+	dial, ok := errors.AsType[*textconn.DialError](err)
+	return ok && dial.Stage == textconn.Connect && !os.IsTimeout(dial.Err)
 }
 
 // open returns the connection to addr. One that has closed since the last command is
@@ -125,8 +163,7 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 	if c := s.Clients[addr]; c != nil {
 		if c.Alive() {
 			c.Timeout = timeout
-			_, err := c.Switch(c.Listener)
-			return c, err
+			return c, c.Require(c.Listener, "the prompt")
 		}
 		c.Close()
 		reported := c.Broken
@@ -138,10 +175,6 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 	}
 	c, err := s.security.Dial(addr, timeout)
 	if err != nil {
-		return nil, err
-	}
-	if err := c.RefuseWaits(); err != nil {
-		c.Close()
 		return nil, err
 	}
 	s.Clients[addr] = c

@@ -9,7 +9,7 @@ import (
 const Progress = "PROGRESS"
 
 // WithProgress extends "snapshot" or "backup stream", so that the server is silent for the timeout only if its work
-// stands still. Versions up to 0.6.0 ignore the option.
+// stands still.
 func WithProgress(request string, timeout time.Duration) string {
 	interval := min(timeout/4, time.Minute) // a proxy may have a shorter timeout
 	return fmt.Sprintf("%s progress %d", request, max(interval.Milliseconds(), 1))

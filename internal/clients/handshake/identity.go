@@ -12,7 +12,7 @@ import (
 // ErrNotOneCluster means that the addresses of a list lead to different databases.
 var ErrNotOneCluster = errors.New("the addresses are not those of one cluster")
 
-// An identity is the reply to the request of that name. It is zero from an older server.
+// An identity is the reply to the request of that name. It is zero from memcached.
 type identity struct {
 	database uint64
 	process  uint64 // 0 in a cluster
@@ -34,11 +34,8 @@ func askIdentity(conn net.Conn) (identity, error) {
 	return identity{r.ID, r.Number, string(r.Data) == "sharded"}, nil
 }
 
-// agrees reports whether both can come from one server or cluster. The members of a cluster may
-// run different releases.
-func (a identity) agrees(b identity) bool {
-	return a.process == b.process && (a.database == b.database || a.database == 0 || b.database == 0)
-}
+// agrees reports whether both can come from one server or cluster.
+func (a identity) agrees(b identity) bool { return a.process == b.process && a.database == b.database }
 
 func (a identity) String() string {
 	switch {
@@ -67,9 +64,7 @@ func (d *database) recognizes(p probe) bool {
 }
 
 func (d *database) note(p probe) {
-	if p.database != 0 {
-		d.identity = p.identity
-	}
+	d.identity = p.identity
 	if !slices.Contains(d.addrs, p.addr) {
 		d.addrs = append(d.addrs, p.addr)
 	}
@@ -88,7 +83,6 @@ func (d *database) adopt(answers []probe) error {
 	if len(d.addrs) > 0 && !slices.ContainsFunc(answers, func(p probe) bool { return slices.Contains(d.addrs, p.addr) }) {
 		return fmt.Errorf("%w: %s was %v, and %s is %v", ErrNotOneCluster, d.addrs[0], d.identity, answers[0].addr, answers[0].identity)
 	}
-	d.identity = identity{}
 	for _, p := range answers {
 		d.note(p)
 	}

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	single1, copyOf1, single2 = "IDENTITY 1 a", "IDENTITY 1 b", "IDENTITY 2 c"
-	cluster1, cluster2, older = "IDENTITY 1", "IDENTITY 2", "ERROR"
-	stopped                   = ""
+	single1, copyOf1, single2     = "IDENTITY 1 a", "IDENTITY 1 b", "IDENTITY 2 c"
+	cluster1, cluster2, memcached = "IDENTITY 1", "IDENTITY 2", "ERROR"
+	stopped                       = ""
 )
 
 // A fakeLeader answers "identity" with a line, or has no leader.
@@ -45,8 +45,9 @@ func startLeader(t *testing.T, identity string) *fakeLeader {
 func TestListMustBeOneCluster(t *testing.T) {
 	t.Parallel()
 	for pair, one := range map[[2]string]bool{
-		{single1, single1}: true, {cluster1, cluster1}: true, {cluster1, older}: true, {older, older}: true,
-		{single1, single2}: false, {single1, copyOf1}: false, {single1, cluster1}: false, {cluster1, cluster2}: false, {single1, older}: false,
+		{single1, single1}: true, {cluster1, cluster1}: true, {memcached, memcached}: true,
+		{single1, single2}: false, {single1, copyOf1}: false, {single1, cluster1}: false, {cluster1, cluster2}: false, {single1, memcached}: false,
+		{cluster1, memcached}: false,
 	} {
 		a, b := startLeader(t, pair[0]), startLeader(t, pair[1])
 		testutil.Eventually(t, pair[0]+" beside "+pair[1], func() bool { // after a pause, one may not have answered in time

@@ -7,12 +7,13 @@
 package api
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 )
 
 const (
@@ -81,8 +82,8 @@ type ReleaseAfterRequest struct {
 	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	// If it is unset or 0, the call equals Release. Otherwise it needs cluster format 8.
 	Delay *durationpb.Duration `protobuf:"bytes,4,opt,name=delay,proto3" json:"delay,omitempty"`
-	// The job has not failed, so this delivery does not count in TakeResponse.attempts. Before cluster
-	// format 9, it counts all the same.
+	// The job has not failed, so this delivery does not count in TakeResponse.attempts. It needs cluster
+	// format 9.
 	Yield bool `protobuf:"varint,5,opt,name=yield,proto3" json:"yield,omitempty"`
 	// Instead of mailbox, number and token.
 	Lease         *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`

@@ -257,7 +257,12 @@ func testFromHAProxy(t *testing.T, g *guest) {
 		done | uniq; }
 	`
 	g.run(t, "install the bundle of 0.6.0", prepare+`
-		weensydb setup install --machine app bundles/app
+		mkdir old # this release installs its files only under the current format number
+		tar -C old -xf bundles/app
+		sed -i 's/"format": 1/"format": 2/' old/etc/weensydb/bundle.json
+		printf %.64s "$(sha256sum <old/etc/weensydb/bundle.json)" >old/bundle.sha256
+		tar -tf bundles/app | tar -C old -cf relabeled -T -
+		weensydb setup install --machine app relabeled
 		test "$(programs)" = haproxy`)
 	g.run(t, "install a new bundle", prepare+`
 		weensydb setup generate .

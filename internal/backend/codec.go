@@ -168,7 +168,7 @@ func (c *Codec) single(r *store.Request) {
 	}
 	if parts&2 != 0 {
 		c.Flags(&r.HasCompare, &r.HasNewCAS, &r.Touch, &r.Vivify, &r.MayWin, &r.Recache, &r.TouchFirst, &r.NoBump, &r.Uncounted,
-			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin, &r.KeepTTL, &r.KeepIfRefused) // a leader before 0.5.0 ignores the last
+			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin, &r.KeepTTL, &r.KeepIfRefused)
 		c.Bytes(&r.Key2)
 		c.Bytes(&r.Old)
 		Number(c, &r.Delta)
@@ -207,7 +207,7 @@ func (c *Codec) coordination(l *store.Coordination) {
 	Number(c, &l.Op)
 	List(c, &l.Names, lock.MaxNames, c.String)
 	Number(c, &l.Number)
-	if l.Op == lock.Reserve { // It has no token, and an older leader must be able to decode and reject it.
+	if l.Op == lock.Reserve { // It has no token.
 		c.Flags(&l.Retry)
 	} else {
 		Number(c, &l.Token)

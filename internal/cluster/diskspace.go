@@ -56,7 +56,7 @@ func (s *snapshotter) requestOfOthers(ctx context.Context) error {
 		if reachable(ctx) {
 			_, err = n.config.sendWhile(ctx, n.surveyor.addressOf(m), n.identity.Cluster, call, reachable)
 		}
-		if admin.IsRefusal(err) && !errors.Is(err, admin.ErrUnsupported) {
+		if admin.IsRefusal(err) {
 			return fmt.Errorf("node %d: %v", m.ID, err)
 		}
 		if err != nil {

@@ -9,8 +9,6 @@ import (
 
 	"weensydb"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
@@ -75,16 +73,12 @@ func TestBackupOfShardsIsRaisedWithDelays(t *testing.T) {
 	})
 }
 
-func TestDelayedMessagesFoundOnlyANewFormat(t *testing.T) {
+func TestDelayedMessagesFoundACluster(t *testing.T) {
 	simulate(t, func(t *testing.T, c *clustertest.Cluster) {
 		m := c.Add()
 		stop := m.StartSingle()
 		wantInReply(t, m, sendDelayed, "COMMITTED")
 		stop()
-		options := m.StorageOptions()
-		options.Version = int(group.Jobs) - 1
-		_, err := storage.Init(options, m.Peer)
-		wantError(t, err, "need cluster format 8")
 		m.Init()
 		c.StartMembers(1)
 		wantInReply(t, m, "peek jobs 0\n", " delayed 0 ")

@@ -8,7 +8,6 @@ import (
 
 	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/transport"
 )
 
 // TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.
@@ -21,7 +20,7 @@ func (adm *administrator) transferLeadership(ctx context.Context, shard int, to 
 	defer cancel()
 	call := admin.Transfer.NewCall(admin.TransferRequest{To: to})
 	call.Shard, call.ForClient = &shard, new(adm.config.protection())
-	_, err := adm.run(ctx, call) // which also checks the protection here, since the leader may run version 0.3.0
+	_, err := adm.run(ctx, call)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, admin.ErrUnprotected) {
 		return errors.New("the leader did not confirm the transfer in time")
 	}
@@ -60,17 +59,7 @@ func (v *view) peerProtection() (all health.Protection) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, m := range v.membership.Members {
-		all = all.With(reportedProtection(&v.peer(m.ID).last, false))
+		all = all.With(v.peer(m.ID).last.Protection())
 	}
 	return all
-}
-
-// reportedProtection returns the protection of a peer. Version 0.3.0 does not report its client CA,
-// for which assumeCA then stands.
-func reportedProtection(r *transport.Report, assumeCA bool) health.Protection {
-	p := health.Protection{Users: r.Users != "", ClientCA: assumeCA}
-	if r.ClientCA != nil {
-		p.ClientCA = *r.ClientCA
-	}
-	return p
 }

@@ -8,12 +8,15 @@ import (
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/cluster/transport"
 )
 
-// checkRelease refuses a node that enters as a shard, if its program lacks the format. Older releases do not
-// state their formats in that request, but they answer when they are asked.
+// checkRelease refuses a node that enters as a shard, if its program lacks the format. Its request does not state that.
 func (adm *administrator) checkRelease(ctx context.Context, address string) error {
 	r, version := adm.config.ask(ctx, address), adm.view.members().Version
+	if r.Refusal != nil && r.Refusal.Cause == transport.WrongVersion {
+		return r.Refusal
+	}
 	if r.Failure != "" {
 		return fmt.Errorf("the leader cannot ask %s for its format version: %s; %w", address, r.Failure, errTemporary)
 	}

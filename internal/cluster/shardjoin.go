@@ -57,14 +57,6 @@ func anyMember(s *shard.Shard) founding.Answer {
 	return founding.Answer{Address: s.Addresses[rand.IntN(len(s.Addresses))], Cluster: s.Group}
 }
 
-// enableAdvice continues the text of shard.ErrDisabled.
-func (c *Config) enableAdvice() string {
-	if c.EnableShards {
-		return ", because the cluster has a node of a release before 0.6.0, which ignores --enable-shards"
-	}
-	return ", or start this node with --enable-shards"
-}
-
 // enterShard is the round of a node for a shard other than 0. It proposes the group ID that its directory
 // holds. The coordinator lists the first proposal without voters, until that directory has founded the group.
 func (n *newcomer) enterShard(ctx context.Context, replies []admin.Probe) (s *storage.Storage, reason string, err error) {
@@ -94,7 +86,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []admin.Probe) (s *st
 	if !confirmed && admin.IsRefusal(err) {
 		refusal := &transport.Refusal{Text: err.Error()}
 		if errors.Is(err, shard.ErrDisabled) {
-			refusal.Text += n.enableAdvice()
+			refusal.Text += ", or start this node with --enable-shards"
 		}
 		return nil, "", fmt.Errorf("cannot join shard %d at %s: %w", id, via.Address, refusal)
 	}

@@ -86,7 +86,7 @@ func readPage(q admin.RecordsRequest, log raft.Storage, commit uint64, shard int
 }
 
 // fetchRecords returns whole records from the member whose log reaches back furthest towards from.
-// The page is empty if no member that answers has any. Version 0.2.0 answers with none.
+// The page is empty if no member that answers has any.
 func (n *Node) fetchRecords(from uint64) (admin.RecordsPage, error) {
 	source, best := n.findRecords(from)
 	for best.Partial {

@@ -15,13 +15,10 @@ type offset struct{ low, high int64 }
 // offsetOf returns what a report proves, if it has arrived when this node's clock showed now.
 func offsetOf(r *transport.Report, now int64) offset {
 	low := r.Clock - now
-	switch {
-	case r.RoundTrip != 0:
-		return offset{low, low + r.RoundTrip.Milliseconds()}
-	case r.Stamp == 0: // version 0.4.0 measures no round trips
-		return offset{low, low}
+	if r.RoundTrip == 0 {
+		return offset{low, unbounded}
 	}
-	return offset{low, unbounded}
+	return offset{low, low + r.RoundTrip.Milliseconds()}
 }
 
 // offset returns the range that all recent reports allow. They contradict each other after a clock step.

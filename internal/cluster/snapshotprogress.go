@@ -8,7 +8,7 @@ import (
 )
 
 // SnapshotProgress implements backend.SnapshotMeter. A request may wait for the snapshots of any nodes, and for a
-// move. Nodes of version 0.6.0 report only the move.
+// move.
 func (b *memberBackend) SnapshotProgress(ctx context.Context) uint64 {
 	status := b.node.surveyWith(ctx, admin.DescribeRequest{Captured: true}, nil)
 	sum := movedBytesOf(status)

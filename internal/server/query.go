@@ -54,7 +54,7 @@ func (q *query) ask(s *Session) (answered bool) {
 }
 
 // chargeAnswer replaces the charge for the allowance by one for the answer. That is larger if it exceeds
-// the whole budget, or if a leader of release 0.3.0 has ignored the allowance.
+// the whole budget.
 func (q *query) chargeAnswer(a *account) {
 	a.set(heldActivity, int64(max(0, q.AnswerBytes()-smallBuffer)))
 }

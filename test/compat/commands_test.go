@@ -12,42 +12,22 @@ import (
 	"weensydb/internal/testutil/clustertest"
 )
 
-// TestCommandsAcrossReleases administers current nodes with the command of each release that has clusters, and nodes
-// of 0.6.0 with the current command. It asks followers, so that nodes forward the calls.
+// TestCommandsAcrossReleases administers current nodes with the command of 0.7.0, and the reverse. It asks followers,
+// so that nodes forward the calls.
 func TestCommandsAcrossReleases(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	for _, c := range []struct {
-		name, release string
-		format        int
-		releasedNodes bool
-	}{
-		{"command 0.2.0", version2, 2, false},
-		{"command 0.3.0", version4, 4, false},
-		{"command 0.4.0", version6, 6, false},
-		{"command 0.5.0", version7, 7, false},
-		{"command 0.6.0", version8, 8, false},
-		{"nodes 0.6.0", version8, 8, true},
-		{"command 0.7.0", version9, 9, false},
-		{"nodes 0.7.0", version9, 9, true},
+	released := testutil.BuildRelease(t, version9)
+	for name, c := range map[string]struct{ command, nodes string }{
+		"released command": {released, current},
+		"released nodes":   {current, released},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			if c.release != version2 && c.release != version9 {
-				testutil.SoakOnly(t)
-			}
-			m := newMixedCluster(t, c.release)
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := operator{m, m.released, current}
-			if c.releasedNodes {
-				o.command, o.server = current, m.released
-			}
+			o := operator{newMixedCluster(t, version9), c.command, c.nodes}
 			o.changeMembers()
-			if c.format >= evictionFormat {
-				o.expect("any", "evict", "any")
-			}
-			if c.format >= 4 {
-				o.changeShards()
-			}
+			o.expect("any", "evict", "any")
+			o.changeShards()
 		})
 	}
 }

@@ -2,7 +2,7 @@
 // directories of single nodes, cluster members and shards, backups, exports, saved
 // caches, peer logs, transaction manager logs, auth files, cluster keys, shared memory,
 // and the results of calls with request IDs. In CI it also upgrades running clusters
-// of each release, and rolls them back. The requests of 0.6.0 are tested with the program of 0.5.0.
+// of 0.7.0 and rolls them back, and upgrades stopped clusters of the older releases.
 //
 // The fixtures are in testdata/COMMIT.zip, written by testdata/generate.sh with
 // the code of that commit. Never regenerate them with newer code.

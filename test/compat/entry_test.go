@@ -12,14 +12,16 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
+const lacksFormat = "supports only up to"
+
 // refuseReleasedNodes tries the ways into a cluster that has switched its format. With shards, it destroys the cluster.
 func (m *mixedCluster) refuseReleasedNodes() {
-	m.refuseNewcomer()
+	m.refuseNewcomer(lacksFormat)
 	if !m.sharded {
 		return
 	}
-	m.refuseNewcomer("--shard=1")
-	m.refuseNewcomer("--shard=2")
+	m.refuseNewcomer(lacksFormat, "--shard=1")
+	m.refuseNewcomer(lacksFormat, "--shard=2")
 	if shards := m.status().Shards; len(shards) != len(m.nodes) {
 		m.t.Fatalf("the shards are %+v", shards)
 	}
@@ -36,7 +38,7 @@ func (m *mixedCluster) refuseReleasedNodes() {
 	recovered.Kill()
 	first.args[slices.Index(first.args, first.dir)] = first.oldCopy
 	m.start(first, current) // only shard 1 has the new format
-	m.refuseNewcomer("--shard=2")
+	m.refuseNewcomer(lacksFormat, "--shard=2")
 }
 
 // startRecovered has the release recover and run the copy of a node's directory from before the switch.
@@ -62,13 +64,13 @@ func (m *mixedCluster) awaitRefusal(text string) {
 	})
 }
 
-func (m *mixedCluster) refuseNewcomer(flags ...string) {
+func (m *mixedCluster) refuseNewcomer(text string, flags ...string) {
 	args := []string{
 		"serve", "--weensy=", "--http=", "--memcache", testutil.ReserveAddr(m.t), "--memory=32M", "--dir", m.t.TempDir(),
 		"--cluster", testutil.ReserveAddr(m.t), "--cluster-key", m.key, "--join", m.nodes[1].peer,
 	}
 	code, output := clitest.StartAs(m.t, exec.Command(m.released, append(args, flags...)...)).Exit()
-	if code <= 0 || !strings.Contains(output, "supports only up to") {
+	if code <= 0 || !strings.Contains(output, text) {
 		m.t.Fatalf("with %q, a new node of the release exits with code %d:\n%s", flags, code, output)
 	}
 }

@@ -17,11 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/cluster/storage"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
-	"weensydb/internal/testutil/clustertest"
 )
 
 // A singleNode is a process of this version or of a release.
@@ -278,29 +276,6 @@ func TestReleasedArchiverStopsAtDelays(t *testing.T) {
 	wantRefusal(t, "the record at position 1", released, "archive", "restore", archive, backup+"2", "--latest")
 	restored := startSingle(t, current, restore(t, testutil.ReadSource(t, backup)))
 	checkTranscript(t, restored.addr, "> backlog\nBACKLOG jobs 3 0 7 0 1 ...\nEND\n> recv jobs\nMESSAGE jobs 1 #2\na")
-}
-
-// TestClusterRestoreOfDelaysNeedsFormat8 checks that the refusal leaves the cluster empty.
-func TestClusterRestoreOfDelaysNeedsFormat8(t *testing.T) {
-	t.Parallel()
-	source := startSingle(t, current, t.TempDir())
-	checkTranscript(t, source.addr, delayedSend+"\n> send jobs 3\n> now\nSENT ...")
-	c := clustertest.New(t, nil)
-	c.ElectionTimeout = clustertest.Calm
-	m := c.Add()
-	options := m.StorageOptions()
-	options.Version = leaseOnlyFormat
-	_, err := storage.Init(options, m.Peer)
-	must(t, err)
-	c.StartMembers(1).EnableShards()
-	c.AwaitBalance()
-	load := []string{"cluster", "restore", source.backUp(), "--cluster", m.Peer, "--cluster-key", c.KeyFile}
-	if o := clitest.Invoke(t, "", load...); o.Code == 0 || !strings.Contains(o.Stderr, "need cluster format 8") {
-		t.Fatalf("in format 7: %+v", o)
-	}
-	clitest.Succeed(t, "", "cluster", "upgrade", "--cluster", m.Peer, "--cluster-key", c.KeyFile)
-	clitest.Succeed(t, "", load...)
-	checkTranscript(t, m.Config.Memcache[0], "> recv jobs\nMESSAGE jobs 3 ...\nnow\n> backlog\nBACKLOG jobs 1 0 5 0 1 ...\nEND")
 }
 
 func copyDirectory(t *testing.T, dir string) string {

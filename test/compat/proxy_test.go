@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/testutil/packet"
 )
 
-// checkProxy writes through a node, which may know no leases, or may forward to a leader that knows none.
+// checkProxy writes through a node of either program.
 func (m *mixedCluster) checkProxy(n *node) {
 	m.t.Helper()
 	if n.proxy == "" {

@@ -69,45 +69,45 @@ func TestRestoreAcrossReleases(t *testing.T) {
 	t.Parallel()
 	source := makeRestoreSource(t)
 	const exceeds = "exceeds its quota of 1MiB"
-	for release, olderSays := range map[string]string{
-		version7: "cannot tell whether the restore has exceeded a quota",
-		version8: exceeds,
+	m := startMixedShards(t, version9, "--quota-file", testutil.TempFile(t, "k 1M\n"))
+	older, newer := m.nodes[0], m.nodes[1]
+	restore := func(program string, via *node) (string, error) {
+		flags := []string{"--cluster", via.peer, "--cluster-key", m.key, "--timeout", timeout.String()}
+		output, err := command(program, append([]string{"cluster", "restore", source.file}, flags...)...).CombinedOutput()
+		return string(output), err
+	}
+	for _, c := range []struct {
+		program string
+		via     *node
+		says    string
+	}{
+		{current, newer, exceeds},
+		{current, older, exceeds},
+		{m.released, newer, "restored 20 items and 133 messages"},
 	} {
-		t.Run(release, func(t *testing.T) {
-			m := startMixedShards(t, release, "--quota-file", testutil.TempFile(t, "k 1M\n"))
-			older, newer := m.nodes[0], m.nodes[1]
-			for _, c := range []struct {
-				program string
-				via     *node
-				says    string
-			}{
-				{current, newer, exceeds},
-				{current, older, olderSays},
-				{m.released, newer, "restored 20 items and 133 messages"},
-			} {
-				checkTranscript(t, older.memcache, "> flush_all\nOK")
-				flags := []string{"--cluster", c.via.peer, "--cluster-key", m.key, "--timeout", timeout.String()}
-				output, err := command(c.program, append([]string{"cluster", "restore", source.file}, flags...)...).CombinedOutput()
-				if err != nil || !strings.Contains(string(output), c.says) {
-					t.Fatalf("got %q and %v, want %q", output, err, c.says)
-				}
-				source.check(t, older.memcache)
-			}
-		})
+		if output, err := restore(c.program, c.via); err != nil || !strings.Contains(output, c.says) {
+			t.Fatalf("got %q and %v, want %q", output, err, c.says)
+		}
+		source.check(t, older.memcache)
+		checkTranscript(t, older.memcache, "> flush_all\nOK")
+	}
+	output, err := restore(testutil.BuildRelease(t, version7), newer)
+	if err == nil || !strings.Contains(output, "this command is too old for the cluster; install the release") {
+		t.Errorf("the command of 0.5.0 ends with %v:\n%s", err, output)
 	}
 }
 
-// TestCreateWithRestoreAcrossReleases uses the command of 0.6.0 with current nodes, and the reverse.
+// TestCreateWithRestoreAcrossReleases uses the command of 0.7.0 with current nodes, and the reverse.
 func TestCreateWithRestoreAcrossReleases(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	source, released := makeRestoreSource(t), testutil.BuildRelease(t, version8)
+	source, released := makeRestoreSource(t), testutil.BuildRelease(t, version9)
 	for name, c := range map[string]struct{ command, nodes string }{
 		"released command": {released, current},
 		"released nodes":   {current, released},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMixedCluster(t, version8)
+			m := newMixedCluster(t, version9)
 			run(t, "", current, "cluster", "key", "new", "--cluster-key", m.key)
 			peers := []string{testutil.ReserveAddr(t), testutil.ReserveAddr(t), testutil.ReserveAddr(t)}
 			list, memcache := strings.Join(peers, ","), ""

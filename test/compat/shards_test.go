@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
@@ -45,19 +46,16 @@ DELETED
 > delete flushed
 DELETED`
 
-// newestFormat has the format in which a release creates a cluster.
-var newestFormat = map[string]int{version4: 4, version6: 6, version7: 7, version8: 8, version9: 9}
-
 // TestFormat3Member starts a member whose log has routed requests.
 func TestFormat3Member(t *testing.T) {
 	t.Parallel()
-	sinceVersion4(t, func(t *testing.T, release string) { checkFormat(t, release, "routed/0", 3) })
+	sinceVersion4(t, func(t *testing.T, release string) { checkFormat(t, release, "routed/0") })
 }
 
 // TestFormat5Member starts a member that has run with lease reads.
 func TestFormat5Member(t *testing.T) {
 	t.Parallel()
-	sinceVersion6(t, func(t *testing.T, release string) { checkFormat(t, release, "leases/0", 5) })
+	sinceVersion6(t, func(t *testing.T, release string) { checkFormat(t, release, "leases/0") })
 }
 
 // TestFormat7Member starts a member whose log has a memory limit, the time of a backup, an extended lease
@@ -68,7 +66,7 @@ func TestFormat7Member(t *testing.T) {
 }
 
 func checkFormat7Member(t *testing.T, release string) {
-	member, format := startMembersWith(t, 32<<20, release, "format7/0").Leader(), newestFormat[release]
+	member, format := startMembersWith(t, 32<<20, release, "format7/0").Leader(), group.MinVersion
 	if status := member.Survey(t.Context()); status.Version != format || status.MemoryLimit != 20<<20 {
 		t.Errorf("format %d with a limit of %d bytes, want %d and 20 MiB", status.Version, status.MemoryLimit, format)
 	}
@@ -78,10 +76,10 @@ func checkFormat7Member(t *testing.T, release string) {
 	checkServed(t, member.Config.Memcache[0])
 }
 
-func checkFormat(t *testing.T, release, name string, format int) {
+func checkFormat(t *testing.T, release, name string) {
 	member := startMembers(t, release, name).Leader()
-	if version := member.Survey(t.Context()).Version; version != format {
-		t.Errorf("format %d, want %d", version, format)
+	if version := member.Survey(t.Context()).Version; version != group.MinVersion {
+		t.Errorf("format %d, want %d", version, group.MinVersion)
 	}
 	checkServed(t, member.Config.Memcache[0])
 }
@@ -93,7 +91,7 @@ func TestEvictingMember(t *testing.T) {
 }
 
 func checkEvictingMember(t *testing.T, release string) {
-	member, format := startMembers(t, release, "evicting/0").Leader(), newestFormat[release]
+	member, format := startMembers(t, release, "evicting/0").Leader(), group.MinVersion
 	if status := member.Survey(t.Context()); status.Version != format || status.Eviction != store.EvictExpiring {
 		t.Errorf("format %d with the policy %v, want %d and expiring", status.Version, status.Eviction, format)
 	}
@@ -111,7 +109,7 @@ func TestShards(t *testing.T) {
 }
 
 func checkShards(t *testing.T, release string) {
-	format := newestFormat[release]
+	format := group.MinVersion
 	c := startMembers(t, release, "shards/0", "shards/1")
 	status := c.AwaitBalance()
 	if first, second := status.Shards[0], status.Shards[1]; status.Version != format || first.Slots != 8153 || second.Slots != 8231 {

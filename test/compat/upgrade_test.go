@@ -21,67 +21,59 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/clustertest"
+	"weensydb/internal/wire"
 )
 
-// TestUpgrade upgrades a cluster of each release node by node, rolls it back, upgrades it again and
-// switches its format, while the Go client of that release uses it. The new nodes run with
-// --lease-reads. It needs SIGTERM, and so Unix.
+// TestUpgrade upgrades a cluster of 0.7.0 node by node, rolls it back, upgrades it again and switches its format,
+// while the Go client of that release uses it. The new nodes run with --lease-reads. It needs SIGTERM, and so Unix.
 func TestUpgrade(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
-	releases := []struct {
-		name, commit string
-		format       int
-		shards       []int // of each node
-		quick        bool  // it also runs in CI
+	for _, c := range []struct {
+		name    string
+		founder string // the release whose format the cluster still has
+		format  int
+		shards  []int // of each node
+		quick   bool  // it also runs in CI
 	}{
-		{"0.2.0", version2, 2, []int{0, 0, 0}, true},
-		{"0.3.0", version4, 4, []int{0, 0, 0}, false},
-		{"0.3.0-shards", version4, 4, []int{0, 1}, false},
-		{"0.4.0", version6, 6, []int{0, 0, 0}, false},
-		{"0.4.0-shards", version6, 6, []int{0, 1}, false},
-		{"0.5.0", version7, 7, []int{0, 0, 0}, false},
-		{"0.5.0-shards", version7, 7, []int{0, 1}, false},
-		{"0.6.0", version8, 8, []int{0, 0, 0}, false},
-		{"0.6.0-shards", version8, 8, []int{0, 1}, false},
-		{"0.7.0", version9, 9, []int{0, 0, 0}, false},
-		{"0.7.0-shards", version9, 9, []int{0, 1}, true},
-	}
-	for _, c := range releases {
+		{"format 9", version9, 9, []int{0, 0, 0}, false},
+		{"format 9 with shards", version9, 9, []int{0, 1}, true},
+		{"format 2", version2, 2, []int{0, 0, 0}, true},
+		{"format 4 with shards", version4, 4, []int{0, 1}, false},
+		{"format 8", version8, 8, []int{0, 0, 0}, false},
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			if !c.quick {
 				testutil.SoakOnly(t)
 			}
-			released := testutil.BuildRelease(t, c.commit)
-			client := testutil.BuildWithRelease(t, c.commit, "testdata/released_client.go")
+			m := newMixedCluster(t, version9)
+			founder := testutil.BuildRelease(t, c.founder)
+			client := testutil.BuildWithRelease(t, version9, "testdata/released_client.go")
 			t.Parallel() // after the builds, which the cases share
-			m := foundMixedCluster(t, released, client, c.format, c.shards)
-			m.refuseJobs()
-			if c.name == "0.6.0" {
+			m.format = c.format
+			m.found(founder, c.shards)
+			m.startClient(client)
+			m.joinMixed()
+			if c.name == "format 9" {
 				m.killLeaders()
 			}
-			for _, program := range []string{released, current, released, current} {
+			for _, program := range []string{m.released, current, m.released, current} {
 				m.roll(program)
 			}
 			m.switchFormat()
-			if c.format < group.MaxVersion {
-				m.refuseReleasedNodes()
-			}
+			m.refuseReleasedNodes()
 		})
 	}
 }
-
-// The first formats with lease reads and with eviction.
-const leaseFormat, evictionFormat = 5, 6
 
 // A mixedCluster is a cluster whose nodes run either of two programs.
 type mixedCluster struct {
 	t             *testing.T
 	released, key string
-	format        int // in which the release creates a cluster
+	format        int // that shard 0 must have now
 	nodes         []*node
 	sharded       bool            // each node is a shard of its own
-	client        *testutil.Child // testdata/released_client.go
+	client        *testutil.Child // testdata/released_client.go, or nil
 	stored        string          // a transcript that reads all items
 	log           *os.File        // of all processes
 	checks        int             // each has left an item and a message
@@ -97,22 +89,18 @@ type node struct {
 	process              *testutil.Child
 }
 
-// foundMixedCluster lets the nodes join through each other, with alternating programs.
-func foundMixedCluster(t *testing.T, released, client string, format int, shards []int) *mixedCluster {
-	root := t.TempDir()
-	m := &mixedCluster{t: t, released: released, format: format, key: filepath.Join(root, "key"), sharded: shards[1] != 0}
-	var err error
-	m.log, err = os.Create(filepath.Join(root, "log"))
-	must(t, err)
-	t.Cleanup(func() { m.log.Close() })
-	var addrs []string
+// found creates the cluster with the program founder, and starts its first node with the release. Each other node
+// will join through the one before it.
+func (m *mixedCluster) found(founder string, shards []int) {
+	t, root := m.t, m.t.TempDir()
+	m.sharded = shards[1] != 0
 	for i, shard := range shards {
 		n := &node{peer: testutil.ReserveAddr(t), memcache: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t)}
 		n.dir = filepath.Join(root, fmt.Sprint(i))
 		flags := []string{"--dir", n.dir, "--memory=32M", "--cluster", n.peer, "--cluster-key", m.key}
 		n.args = append([]string{"serve", "--weensy=", "--memcache", n.memcache, "--http", n.http, "--election-timeout", clustertest.Calm.String()}, flags...)
 		if i == 0 {
-			run(t, "", released, append([]string{"cluster", "init"}, flags...)...)
+			run(t, "", founder, append([]string{"cluster", "init"}, flags...)...)
 		} else {
 			n.args = append(n.args, "--join", m.nodes[i-1].peer)
 		}
@@ -120,20 +108,34 @@ func foundMixedCluster(t *testing.T, released, client string, format int, shards
 			n.args = append(n.args, "--shard", fmt.Sprint(shard))
 		}
 		m.nodes = append(m.nodes, n)
+	}
+	m.start(m.nodes[0], m.released)
+	checkTranscript(t, m.nodes[0].memcache, "> lock held 3600000\nLOCKED 1 ...")
+	if m.sharded {
+		m.admin(m.released, m.nodes[0], "shard", "enable")
+	}
+}
+
+func (m *mixedCluster) startClient(program string) {
+	var addrs []string
+	for _, n := range m.nodes {
 		addrs = append(addrs, n.memcache)
 	}
-	m.start(m.nodes[0], released)
-	checkTranscript(t, m.nodes[0].memcache, "> lock held 3600000\nLOCKED 1 ...")
-	m.client = m.spawn(client, strings.Join(addrs, ","))
+	m.client = m.spawn(program, strings.Join(addrs, ","))
 	m.awaitClient()
-	if m.sharded {
-		m.admin(released, m.nodes[0], "shard", "enable")
-	}
+}
+
+// joinMixed starts the other nodes, with alternating programs.
+func (m *mixedCluster) joinMixed() {
 	for i, n := range m.nodes[1:] {
-		m.start(n, []string{current, released}[i%2])
+		foundsOldShard := m.sharded && m.format < group.MinVersion
+		if i%2 == 1 || foundsOldShard {
+			m.start(n, m.released)
+		} else {
+			m.start(n, current)
+		}
 	}
 	m.check()
-	return m
 }
 
 // killLeaders kills a new leader with released followers, and a released one with followers of both programs.
@@ -168,42 +170,52 @@ func (m *mixedCluster) roll(program string) {
 		}
 		m.start(n, program)
 		m.check()
-		if i == 0 && program == current {
-			m.switchTooEarly()
-			m.awaitActivity(n)
-			m.awaitTop(n)
+		if i > 0 {
+			continue
 		}
-		if i == 0 && !m.sharded {
+		if program == current && !m.sharded {
+			m.followReleasedLeader(n)
+		}
+		if !m.sharded {
 			m.admin(m.released, n, "transfer", "1")
-			if program == current {
-				m.leadReleasedNodes(n)
-			}
 			m.check()
 		}
-		if i == 0 && program == current {
-			m.refuseJobs()
+		if program == current {
+			m.leadReleasedNodes(n)
 		}
 	}
 }
 
-// switchTooEarly runs "cluster upgrade" while only the first node is new. No shard may switch, so that
-// the rollback still works. With shards, either the command or the node that it asks must be new.
-func (m *mixedCluster) switchTooEarly() {
+// followReleasedLeader checks that a new follower leaves the format alone, and passes on what an old one refuses.
+func (m *mixedCluster) followReleasedLeader(follower *node) {
+	m.wantFormat()
+	if m.format < group.MinVersion {
+		checkTranscript(m.t, follower.memcache, "> reserve jobs 1000 0 id\n"+wire.ErrOldFormat9)
+	}
+	if m.format == group.FirstVersion {
+		checkTranscript(m.t, follower.memcache, "> begin\nOK\n> send jobs 1\n> x\nQUEUED\n> commit\nABORTED 1 "+wire.ErrOldFormat)
+	}
+}
+
+func (m *mixedCluster) wantFormat() {
+	m.t.Helper()
+	if got := m.status().Of(0).Version; got != m.format {
+		m.t.Fatalf("the format is %d, want %d", got, m.format)
+	}
+}
+
+// leadReleasedNodes runs while only the leader of shard 0 is new. It has raised an old format, but "cluster upgrade"
+// must not switch any shard, so that the rollback still works.
+func (m *mixedCluster) leadReleasedNodes(leader *node) {
+	m.format = group.MinVersion
+	m.wantFormat()
+	checkTranscript(m.t, leader.memcache, "> reserve jobs 1000 0 id\nEMPTY")
 	m.admin(current, m.nodes[1], "upgrade")
-	m.admin(m.released, m.nodes[0], "upgrade")
-	if m.format >= evictionFormat {
+	m.admin(m.released, leader, "upgrade")
+	m.awaitActivity(leader)
+	if m.sharded {
 		return
 	}
-	for _, n := range m.nodes[:2] {
-		o := clitest.Invoke(m.t, "", "cluster", "evict", "any", "--cluster", n.peer, "--cluster-key", m.key)
-		if o.Code == 0 || !strings.Contains(o.Stderr, "cluster upgrade") {
-			m.t.Errorf("cluster evict before the switch: %+v", o)
-		}
-	}
-}
-
-// leadReleasedNodes uses features of the leader that its followers may lack.
-func (m *mixedCluster) leadReleasedNodes(leader *node) {
 	testutil.Eventually(m.t, "the leader finds its followers healthy", func() bool {
 		return clitest.Invoke(m.t, "", "health", "--server", leader.memcache).Code == 0
 	})
@@ -215,28 +227,17 @@ func (m *mixedCluster) leadReleasedNodes(leader *node) {
 // switchFormat ends the upgrade.
 func (m *mixedCluster) switchFormat() {
 	t, last := m.t, m.nodes[len(m.nodes)-1]
-	if got := m.status().Version; got != m.format {
-		t.Fatalf("the format has changed from %d to %d by itself", m.format, got)
-	}
-	status := m.status()
-	warned := strings.Contains(strings.Join(status.Warnings, "\n"), "--lease-reads has no effect")
-	lacksLeases := m.format < leaseFormat
-	if warned != lacksLeases || lacksLeases && slices.ContainsFunc(status.Nodes, hasUsedLease) {
-		t.Errorf("before the switch, the status is %+v", status)
-	}
+	m.wantFormat()
 	m.admin(current, last, "upgrade")
 	testutil.Eventually(t, "the last node has switched", func() bool { return m.status().Version == group.MaxVersion })
 	m.admin(current, last, "evict", "expiring")
 	m.stop(last)
-	if m.format < group.MaxVersion {
-		refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
-		if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
-			t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
-		}
+	refused := clitest.StartAs(t, exec.Command(m.released, last.args...))
+	if code, output := refused.Exit(); code <= 0 || !strings.Contains(output, "format version") {
+		t.Fatalf("after the switch, the release exits with code %d:\n%s", code, output)
 	}
 	m.start(last, current)
 	m.check()
-	m.useJobs()
 	m.awaitLeaseReads()
 	if !m.sharded {
 		before := m.awaitClient()
@@ -277,7 +278,9 @@ func (m *mixedCluster) check() {
 	} else {
 		m.admin(current, m.nodes[0], "status", "--wait=3")
 	}
-	m.awaitClient()
+	if m.client != nil {
+		m.awaitClient()
+	}
 	writer := m.nodes[m.checks%len(m.nodes)]
 	checkTranscript(m.t, writer.memcache, fmt.Sprintf("> set item%d %[1]d 0 3\n> %03[1]d\nSTORED\n> send box 3\n> %03[1]d\nSENT ...", m.checks))
 	m.stored += fmt.Sprintf("> get item%d\nVALUE item%[1]d %[1]d 3\n%03[1]d\nEND\n", m.checks)
@@ -306,12 +309,21 @@ func (m *mixedCluster) awaitClient() (failures string) {
 // start returns when the node serves requests.
 func (m *mixedCluster) start(n *node, program string) {
 	m.t.Helper()
+	m.launch(n, program)
+	m.awaitReady(n)
+}
+
+func (m *mixedCluster) launch(n *node, program string) {
 	n.program = program
 	args := n.args
 	if program == current {
 		args = append(slices.Clip(args), "--lease-reads")
 	}
 	n.process = m.spawn(program, args...)
+}
+
+func (m *mixedCluster) awaitReady(n *node) {
+	m.t.Helper()
 	testutil.Eventually(m.t, "the node is ready", func() bool {
 		response, err := http.Get("http://" + n.http + "/readyz")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK

@@ -44,7 +44,7 @@ func checkFormatComparisons(name string, source []byte) []string {
 			continue
 		}
 		if isFormat(e.X) && isFixedFormat(e.Y) || isFormat(e.Y) && isFixedFormat(e.X) {
-			faults = append(faults, fmt.Sprintf("%s: use a group.Feature with Supports or Predates", types.ExprString(e)))
+			faults = append(faults, fmt.Sprintf("%s: use a group.Feature with Supports", types.ExprString(e)))
 		}
 	}
 	return faults
@@ -71,17 +71,17 @@ func TestFormatsAreComparedByFeature(t *testing.T) {
 func TestFormatsAreComparedByFeatureCatches(t *testing.T) {
 	const advice = "use a group.Feature"
 	for condition, fault := range map[string]string{
-		"m.Version >= 8":                         advice,
-		"7 > g.config.Format()":                  advice,
-		"w.format.Load() >= int64(group.Shards)": advice,
-		"version < int(group.Routing)":           advice,
-		"m.MaxVersion == group.FirstVersion":     advice,
-		"version == group.MaxVersion-1":          advice,
-		"version < newest":                       advice,
-		"version == 0":                           "",
-		"version > group.MaxVersion":             "",
-		"h.MaxVersion < m.Version":               "",
-		"group.Supports(version, group.Routing)": "",
+		"m.Version >= 8":                             advice,
+		"7 > g.config.Format()":                      advice,
+		"w.format.Load() >= int64(group.Protection)": advice,
+		"version < int(group.Protection)":            advice,
+		"m.MaxVersion == group.FirstVersion":         advice,
+		"version == group.MaxVersion-1":              advice,
+		"version < newest":                           advice,
+		"version == 0":                               "",
+		"version > group.MaxVersion":                 "",
+		"h.MaxVersion < m.Version":                   "",
+		"group.Supports(version, group.Protection)":  "",
 	} {
 		source := "package cluster; const newest = 8; var _ = " + condition
 		t.Run(condition, func(t *testing.T) {

@@ -213,9 +213,9 @@ func (c *Conn) readLineEnd() error {
 
 // advice has the replies that waiting does not change.
 var advice = map[string]string{
-	wire.ErrUnknown:         "it is older than 0.5.0; upgrade it",
-	wire.ErrWatchUsage:      "it is older than 0.5.0; upgrade it",
-	logpage.OldFormatReply:  "the cluster's format is older than 7; once all nodes run 0.5.0 or later, run 'weensydb cluster upgrade'",
+	wire.ErrUnknown:         "it is too old; upgrade it",
+	wire.ErrWatchUsage:      "it is too old; upgrade it",
+	logpage.OldFormatReply:  "the cluster's format is older than 7; run 'weensydb cluster upgrade'",
 	wire.ErrWatchNoLog:      "it is a cache, which has no log",
 	wire.ErrNoLog:           "it is a cache, which has no log",
 	wire.ErrDenied:          "the user lacks the admin right",

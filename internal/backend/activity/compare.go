@@ -82,7 +82,7 @@ func (s Survey) spanUntil(later Answer) (_ span, reason string) {
 		return span{}, cmp.Or(later.Error, "no answer")
 	}
 	if last.Totals == nil {
-		return span{}, "it runs a version before 0.6.0"
+		return span{}, "it reports no totals"
 	}
 	i := slices.IndexFunc(s, func(a Answer) bool { return a.Shard == later.Shard && a.ID == later.ID })
 	if i < 0 || s[i].Report == nil {

@@ -53,7 +53,7 @@ func TestCompareLeavesOutIncompleteNodes(t *testing.T) {
 		"no answer":    func(first, _ *Answer) { first.ID = 2 },
 		"restarted":    func(_, last *Answer) { last.Report.Totals.Started++ },
 		"it restarted": func(first, _ *Answer) { first.Report.Totals = nil },
-		"before 0.6.0": func(_, last *Answer) { last.Report.Totals = nil },
+		"no totals":    func(_, last *Answer) { last.Report.Totals = nil },
 	} {
 		before := Survey{answerAt(0, 1, 0), answerAt(1, 1, 5000)}
 		after := Survey{answerAt(0, 2, 10), answerAt(1, 2, 9000)}

@@ -25,7 +25,7 @@ type Report struct {
 	Quotas    []Quota  `json:"quotas,omitempty"`
 	HotKeys   []HotKey `json:"hot_keys,omitempty"`   // hottest first
 	HidesKeys bool     `json:"hides_keys,omitempty"` // the node does not list keys
-	Totals    *Totals  `json:"totals,omitempty"`     // of one node; version 0.5.0 reports none
+	Totals    *Totals  `json:"totals,omitempty"`     // of one node
 }
 
 // User is counters.User.

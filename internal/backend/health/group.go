@@ -19,8 +19,7 @@ type Group struct {
 	Unconfirmed bool // there seems to be a leader, but it has not answered in time
 	Unlisted    bool // the shard was recovered, and the catalog does not list it yet
 
-	Format      int  // 0 if it is unknown, and then so are the following fields
-	LacksLeases bool // the Format does not allow lease reads
+	Format      int // 0 if it is unknown, and then so are the following fields
 	Eviction    store.Eviction
 	MemoryLimit int64 // of cache_memlimit, in bytes
 }
@@ -42,12 +41,11 @@ type Member struct {
 	Recovered  bool          // it was Slow as a leader, but has no symptoms as a follower
 	Conditions []Condition   // from its Local
 
-	Lacks      string  // see Protection.Lacks
-	Users      string  // a digest
-	Quotas     *string // a digest, which is "" without quotas
-	Memory     int64   // its limit, in bytes
-	EvictFlag  *store.Eviction
-	LeaseReads bool // it runs with --lease-reads
+	Lacks     string  // see Protection.Lacks
+	Users     string  // a digest
+	Quotas    *string // a digest, which is "" without quotas
+	Memory    int64   // its limit, in bytes
+	EvictFlag *store.Eviction
 }
 
 // leader returns the zero Member if none leads.

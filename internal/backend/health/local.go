@@ -136,12 +136,9 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 // memory limit, which includes connection buffers and a reserve. Gaps in pages count as free,
 // because a write compacts them.
 func Memory(t *store.Stats) (used, capacity int64) {
-	messages := messageMemory(t)
+	messages := t.Locks.MessageMemory
 	return t.Live + t.IndexBytes + messages, t.Bytes + t.Free + messages
 }
-
-// messageMemory returns what all messages cost. A leader of version 0.5.0 reports only the size of their bodies.
-func messageMemory(t *store.Stats) int64 { return max(t.Locks.MessageMemory, t.Locks.MessageBytes) }
 
 // refusedForMemory returns how many writes were refused because the whole memory was full. It can be
 // too low for a moment; see store.Stats.RefusedResults.
@@ -182,7 +179,7 @@ func (l *Local) memoryAdvice(t *store.Stats) string {
 		raise += " on every node"
 	}
 	used, capacity := Memory(t)
-	messages, results := messageMemory(t), t.Locks.ResultBytes
+	messages, results := t.Locks.MessageMemory, t.Locks.ResultBytes
 	items := used - messages - t.Evictable
 	// The memory of locks is not counted, and shows only in a capacity far below the limit.
 	hasLocks := t.Locks.Grants+t.Locks.Waiters+t.Prepared > 0

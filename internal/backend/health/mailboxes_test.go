@@ -92,6 +92,6 @@ func TestMailboxTestsCatchMutants(t *testing.T) {
 		File: "mailboxes.go", Old: "percent < s.peak-mailboxMargin", New: "!active && percent < s.peak-mailboxMargin",
 	}, {
 		Name: "only the bodies of messages count", Test: "TestFullMemoryIsAttributed",
-		File: "local.go", Old: "messages := messageMemory(t)", New: "messages := messageMemory(t)\nif active { messages = t.Locks.MessageBytes }",
+		File: "local.go", Old: "messages := t.Locks.MessageMemory", New: "messages := t.Locks.MessageMemory\nif active { messages = t.Locks.MessageBytes }",
 	}})
 }

@@ -62,7 +62,7 @@ func (v *Verdict) checkSettings(groups []Group) {
 	}
 	v.checkUsersOfShards(groups)
 	v.checkProtection(groups)
-	v.checkFormats(groups, members)
+	v.checkFormats(groups)
 	v.checkEviction(groups, members)
 	v.checkQuotas(members)
 	v.checkMemoryLimits(groups)
@@ -151,7 +151,7 @@ func (g *Group) removalAdvice(m Member) string {
 func (v *Verdict) checkMember(g *Group, m Member) {
 	v.Conditions = append(v.Conditions, m.Conditions...)
 	if m.DiskFull {
-		if len(m.Conditions) == 0 { // a survey and version 0.2.0 have none
+		if len(m.Conditions) == 0 { // a survey has none
 			v.Conditions = append(v.Conditions, diskFull)
 		}
 		v.warn("the disk of node %d is full", m.ID)
@@ -256,7 +256,7 @@ func (v *Verdict) checkQuotas(members []Member) {
 			continue
 		case "":
 			v.note("%s has no quotas, unlike %s, and enforces none as a leader; "+
-				"give all nodes the same --quota-file, which needs version 0.5.0", m.Address, address)
+				"give all nodes the same --quota-file", m.Address, address)
 		default:
 			v.note("the quotas of %s differ from those of %s; give all nodes the same --quota-file", m.Address, address)
 		}
@@ -265,23 +265,20 @@ func (v *Verdict) checkQuotas(members []Member) {
 	}
 }
 
-// checkFormats reports shards that have missed an upgrade, and a flag that needs one.
-func (v *Verdict) checkFormats(groups []Group, members []Member) {
+// checkFormats reports shards that have missed an upgrade.
+func (v *Verdict) checkFormats(groups []Group) {
 	groups = slices.DeleteFunc(slices.Clone(groups), func(g Group) bool { return g.Format == 0 })
 	if len(groups) == 0 {
 		return
 	}
 	byFormat := func(a, b Group) int { return a.Format - b.Format }
-	oldest, newest := slices.MinFunc(groups, byFormat), slices.MaxFunc(groups, byFormat)
+	newest := slices.MaxFunc(groups, byFormat)
 	for _, g := range groups {
 		if g.Format < newest.Format {
 			v.differ(PoliciesDiffer, "Run this release on all its nodes, and repeat 'weensydb cluster upgrade'.",
 				"Shard %d uses format version %d, but the cluster uses %d.", *g.Shard, g.Format, newest.Format)
 			v.note("%s", OutdatedFormat(*g.Shard, g.Format, newest.Format))
 		}
-	}
-	if oldest.LacksLeases && slices.ContainsFunc(members, func(m Member) bool { return m.LeaseReads }) {
-		v.note("%s", IgnoredLeaseReads(oldest.Format))
 	}
 }
 
@@ -328,12 +325,6 @@ func (v *Verdict) checkMemoryLimits(groups []Group) {
 func OutdatedFormat(shard, format, newest int) string {
 	return fmt.Sprintf("shard %d uses format version %d, but the cluster uses %d; "+
 		"run this release on all its nodes, and repeat 'weensydb cluster upgrade'", shard, format, newest)
-}
-
-// IgnoredLeaseReads says what to do about --lease-reads in a format without leases.
-func IgnoredLeaseReads(format int) string {
-	return fmt.Sprintf("--lease-reads has no effect in format %d: "+
-		"once all nodes run this release, run 'weensydb cluster upgrade'", format)
 }
 
 // IgnoredEvictFlag says what to do if a node asks for another policy than its cluster has. Otherwise it returns "".

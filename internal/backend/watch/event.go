@@ -21,7 +21,6 @@ type Request struct {
 	Goal Goal // may be nil
 
 	// Single asks only for the event at the position that follows After, with its changes in place of a Stub.
-	// A leader of release 0.3.0 ignores it.
 	Single bool
 }
 

@@ -70,7 +70,7 @@ func (c *removeCommand) Run(s *session.Session) error {
 		if err != nil {
 			return err
 		}
-		if client.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 { // an older node would ignore the shard
+		if client.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 {
 			return exit.Refused("the cluster has no shard %d", c.id())
 		}
 		_, err = admin.Remove.Call(ctx, client, admin.RemoveRequest{ID: c.ID, Force: c.Force})

@@ -8,17 +8,12 @@ import (
 	"weensydb/internal/cluster/admin"
 )
 
-// describeDoubts says which changes the surviving shards lose together with the decisions of shard 0. d is nil if
-// they are unknown.
-func describeDoubts(d *admin.Doubts, abandoned int) string {
+// describeDoubts says which changes the surviving shards lose together with the decisions of shard 0.
+func describeDoubts(d admin.Doubts, abandoned int) string {
 	const rule = "A transaction in doubt is aborted, even if it was acknowledged. " +
 		"It may already be committed on a shard that was lost, does not answer, or ran a version before 0.5.0, " +
 		"or on any shard if shard 0 ran such a version."
 	const seeLog = "Shard 0 writes the final list to its server log before it serves."
-	if d == nil {
-		return "The node runs a version before 0.5.0, which cannot list the transactions in doubt. " +
-			"To see them, name a newer node in --cluster.\n" + rule
-	}
 	var lines []string
 	if len(d.Parts) > 0 {
 		lines = append(lines, "These keys are in doubt, because no other shard knows the outcome of their transaction "+

@@ -19,7 +19,7 @@ type evictCommand struct {
 func (*evictCommand) Help() string {
 	return `With none, a full cluster rejects writes that need memory. With expiring, it evicts items that have a TTL, and rejects writes when none is left. With any, it evicts any item, including those stored before the change. Locks and messages are never evicted.
 
-The policy is stored in the cluster and applies to every shard, whatever the --evict of a node. The command is safe to repeat. A cluster that an older release created needs 'weensydb cluster upgrade' first.`
+The policy is stored in the cluster and applies to every shard, whatever the --evict of a node. The command is safe to repeat.`
 }
 
 func (c *evictCommand) Run(s *session.Session) error {

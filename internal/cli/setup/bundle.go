@@ -29,8 +29,8 @@ type bundle struct {
 
 // The formats of a bundle.
 const (
-	firstFormat   = 1
-	currentFormat = 2 // with the proxy and further groups, which 0.6.0 cannot install
+	firstFormat   = 1 // of 0.6.0; it is only read, to replace what it has installed
+	currentFormat = 2 // with the proxy and further groups
 )
 
 const (

@@ -57,6 +57,10 @@ func (c *installCommand) Run(s *session.Session) error {
 	if err != nil {
 		return exit.Refused("%s: %w", in.Name, err)
 	}
+	if b.Format < currentFormat {
+		return exit.Refused("%s: the bundle is from release 0.6.0, which is too old; "+
+			"run 'weensydb setup generate' with this release, and install the new bundle", in.Name)
+	}
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
 		return exit.Refused("a bundle is installed by root, on a Linux machine with the Debian package")
 	}

@@ -21,14 +21,13 @@ func groupOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Gid
 // A host is a machine in a temporary directory, with a model of systemd 252 and of Debian's other programs.
 type host struct {
 	*machine
-	t          *testing.T
-	name       string
-	groups     map[string]int
-	units      map[string]*unit
-	loaded     string // the unit files at the last daemon-reload
-	starts     int    // of the server
-	hasHAProxy bool
-	busyPort   string
+	t        *testing.T
+	name     string
+	groups   map[string]int
+	units    map[string]*unit
+	loaded   string // the unit files at the last daemon-reload
+	starts   int    // of the server
+	busyPort string
 
 	step     func() error // is called before each program but getent, which has no other failure than a miss
 	controls []string     // the starts, stops and reloads of the last installation
@@ -125,7 +124,7 @@ func (h *host) execute(args ...string) (string, error) {
 	case args[0] == "groupdel" && isGroup:
 		delete(h.groups, last)
 	case args[0] == "weensydb" && last == "--check" && h.text(proxyPath) != "":
-	case args[0] != "haproxy" || !h.hasHAProxy:
+	default:
 		return "", fmt.Errorf("%q fails", args)
 	}
 	return "", nil

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// The configuration of the service weensydb-proxy. A bundle of 0.6.0 has the second one, and runs HAProxy.
+// The configuration of the service weensydb-proxy. A machine that 0.6.0 has set up has the second one, and
+// runs HAProxy until the next installation.
 const (
 	proxyPath   = configDir + "/proxy.toml"
 	haproxyPath = configDir + "/haproxy.cfg"
@@ -103,12 +104,7 @@ func (in *installation) proxyUses(port uint16) bool {
 
 // checkProxy tries the new addresses, because a reload does not report that one is unusable.
 func (in *installation) checkProxy() error {
-	if in.next.has(haproxyPath) {
-		if _, err := in.run("haproxy", "-v"); err != nil {
-			return fmt.Errorf("a bundle of 0.6.0 needs Debian's package haproxy: %w", err)
-		}
-	}
-	for _, address := range listenAddresses(in.next.text(proxyPath) + in.next.text(haproxyPath)) {
+	for _, address := range listenAddresses(in.next.text(proxyPath)) {
 		if slices.Contains(in.proxyAddresses, address) {
 			continue
 		}
@@ -129,12 +125,10 @@ func (in *installation) checkProxy() error {
 }
 
 // validateProxy has the proxy check its new files before the running one is disturbed.
-func (in *installation) validateProxy() (err error) {
-	switch {
-	case in.next.has(proxyPath):
-		_, err = in.run("weensydb", "proxy", "--config", in.path(proxyPath), "--check")
-	case in.next.has(haproxyPath):
-		_, err = in.run("haproxy", "-c", "-f", in.path(haproxyPath))
+func (in *installation) validateProxy() error {
+	if !in.next.has(proxyPath) {
+		return nil
 	}
+	_, err := in.run("weensydb", "proxy", "--config", in.path(proxyPath), "--check")
 	return err
 }

@@ -7,7 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"testing"
-	"time"
+
+	"weensydb/internal/cli/session"
 )
 
 // releasedSite has a description, its secrets and its bundles, as 0.6.0 has generated them.
@@ -26,12 +27,11 @@ func releasedSite(t *testing.T) *site {
 // newReleasedHost returns a machine with a bundle of 0.6.0.
 func newReleasedHost(t *testing.T, b *bundle) *host {
 	h := newHost(t, b.Machine)
-	h.hasHAProxy = true
 	h.install(b, consent{})
 	return h
 }
 
-// TestBundlesOfRelease installs the bundles of 0.6.0, and then those that this version generates from the same
+// TestBundlesOfRelease replaces the bundles of 0.6.0 by those that this version generates from the same
 // description and secrets.
 func TestBundlesOfRelease(t *testing.T) {
 	for _, name := range []string{"db1", "app", "ops"} {
@@ -42,8 +42,6 @@ func TestBundlesOfRelease(t *testing.T) {
 			for _, f := range released.Files {
 				wantEqual(t, f.Path, h.text(f.Path), f.content)
 			}
-			wantEqual(t, "output", h.install(released, consent{}), name+": up to date")
-			h.wantControls()
 			h.update(s, s.read(descriptionName))
 		})
 	}
@@ -54,7 +52,6 @@ func TestProxyReplacesHAProxy(t *testing.T) {
 	released := s.bundle("app")
 	h := newReleasedHost(t, released)
 	h.busyPort = "11212" // by either program
-	before := h.state()
 
 	wantIn(t, h.update(s, s.read(descriptionName)), "app: restarted "+proxyUnit)
 	h.wantControls("restart " + proxyUnit)
@@ -63,26 +60,9 @@ func TestProxyReplacesHAProxy(t *testing.T) {
 	s.renew()
 	h.install(s.bundle("app"), consent{})
 	h.wantControls("reload-or-restart " + proxyUnit)
-
-	// The way back is a bundle that 0.6.0 generates anew.
-	released.Generated = s.now.Add(time.Minute)
-	h.hasHAProxy = false
-	h.refuses(released, consent{}, "needs Debian's package haproxy")
-	h.hasHAProxy = true
-	h.install(released, consent{})
-	h.wantControls("restart " + proxyUnit)
-	wantEqual(t, "service", h.state()[proxyUnit], before[proxyUnit])
-	wantEqual(t, proxyPath, h.text(proxyPath), "")
 }
 
-// An installation that is killed after the restart has not yet replaced the manifest.
-func TestHAProxyReturnsAfterKilledInstallation(t *testing.T) {
-	s := releasedSite(t)
-	released := s.bundle("app")
-	h := newReleasedHost(t, released)
-	manifest := h.text(manifestPath)
-	h.update(s, s.read(descriptionName))
-	h.write(manifestPath, manifest)
-	h.install(released, consent{Replace: true})
-	wantIn(t, h.units[proxyUnit].command, "haproxy")
+func TestBundleOfReleaseIsRefused(t *testing.T) {
+	command := installCommand{Bundle: releasedSite(t).path("bundles/app")}
+	wantError(t, command.Run(new(session.Session)), "run 'weensydb setup generate' with this release")
 }

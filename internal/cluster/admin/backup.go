@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -33,7 +32,6 @@ type Backup struct {
 	Locks, Answers, Prepared int64 // records that Restore leaves out
 
 	summary BackupSummary
-	delayed bool // one of the messages
 }
 
 // Note takes a record of the first pass.
@@ -60,7 +58,6 @@ func (b *Backup) addMessage(number uint64, e *lock.Effect) {
 	message := lock.Effect{Kind: lock.Sent, Names: e.Names, Body: slices.Clone(e.Body)}
 	if e.Until != 0 {
 		message.Kind, message.Until, message.TTL = lock.Enqueued, e.Until, e.TTL
-		b.delayed = true
 	}
 	b.summary.AddMessage(message.Body)
 	b.Messages = append(b.Messages, lock.Change{Position: number, Effect: message})
@@ -72,7 +69,7 @@ type BackupSummary struct {
 	Bytes   int64         `json:"bytes"`   // of its keys and values
 	Largest int64         `json:"largest"` // value or message, in bytes
 
-	// Estimates of the memory, in bytes. Releases before 0.5.0 neither send nor read them.
+	// Estimates of the memory, in bytes.
 	Slots  []int64 `json:"slots,omitempty"`  // of each slot, without Tokens
 	Tokens int64   `json:"tokens,omitempty"` // what the items need in addition to keep their CAS tokens
 
@@ -129,11 +126,7 @@ func (r *BackupSummary) NeedsNewTokens(memory int64) bool {
 
 // BeginRestore changes nothing if the cluster is not empty or too small.
 func (c Client) BeginRestore(ctx context.Context, backup BackupSummary) (Begun, error) {
-	begun, err := BeginRestore.Call(ctx, c, BeginRestoreRequest{ID: rand.Uint64() | 1, Backup: backup})
-	if errors.Is(err, ErrUnsupported) {
-		return Begun{}, errors.New("the node runs a release without shards")
-	}
-	return begun, err
+	return BeginRestore.Call(ctx, c, BeginRestoreRequest{ID: rand.Uint64() | 1, Backup: backup})
 }
 
 // CheckItemSize refuses a backup with a value above the limit, in bytes.

@@ -72,9 +72,6 @@ func (c census) refusal() error {
 		if r.Refusal != nil {
 			return fmt.Errorf("%s: %w", address, r.Refusal)
 		}
-		if r.Empty != nil && r.Candidate == nil {
-			return fmt.Errorf("%s runs a release before 0.6.0; upgrade it, or use --bootstrap on all nodes", address)
-		}
 	}
 	return nil
 }

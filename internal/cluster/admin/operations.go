@@ -75,7 +75,7 @@ type Sender struct {
 
 	// A node that is not a member yet sets these, and fails every call.
 	Empty     *founding.State
-	Candidate *Candidate // version 0.5.0 reports none
+	Candidate *Candidate
 }
 
 // A Candidate is what an empty node tells a Creation, besides its founding.State.
@@ -179,18 +179,16 @@ type Begun struct {
 	// Attempt is the token of the attempt that the node has begun for BackupSummary.Close, or 0.
 	Attempt uint64
 
-	// Lanes is how many blocks the node takes at a time. It is 0 from a release before 0.6.0, which takes one, only
-	// Inline, and needs a connection for each call.
+	// Lanes is how many blocks the node takes at a time.
 	Lanes int
 }
 
 // A PieceRequest carries a piece of a block of the restore ID.
 type PieceRequest struct {
-	ID     uint64
-	Lane   int
-	Piece  []byte
-	More   bool // the block continues
-	Inline bool // see Begun.Lanes
+	ID    uint64
+	Lane  int
+	Piece []byte
+	More  bool // the block continues
 }
 
 // A PieceReply confirms a piece of the restore ID.

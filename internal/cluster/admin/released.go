@@ -2,7 +2,7 @@ package admin
 
 // A request and a reply are each one JSON object. A call names its operation, as in {"op": NAME, "args": {...}}, and
 // gets {"result": {...}}. The operations of releases up to 0.6.0 have top-level fields instead, and the
-// operation follows from which of those are set. Such a release answers any unknown request with its status.
+// operation follows from which of those are set.
 
 import (
 	"bytes"
@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"weensydb/internal/backend"
@@ -51,11 +50,10 @@ type jsonRestore struct {
 	ID    uint64         `json:"id"`
 	Begin *BackupSummary `json:"begin,omitempty"`
 	Lane  int            `json:"lane,omitempty"`
-	Piece []byte         `json:"piece,omitempty"`
 	More  bool           `json:"more,omitempty"`
 }
 
-// pieceSeparator ends the JSON of a request if the piece of a restore follows unencoded. No JSON contains it.
+// pieceSeparator ends the JSON of a request if the piece of a restore follows. No JSON contains it.
 const pieceSeparator = 0
 
 type jsonReply struct {
@@ -116,8 +114,7 @@ func (c Call) encode() (head, piece []byte) {
 		return marshal(j), nil
 	}
 	j.setRequest(c)
-	if q, ok := c.Request.(*PieceRequest); ok && !q.Inline {
-		j.Restore.Piece = nil
+	if q, ok := c.Request.(*PieceRequest); ok {
 		return append(marshal(j), pieceSeparator), q.Piece
 	}
 	return marshal(j), nil
@@ -144,7 +141,7 @@ func (j *jsonRequest) setRequest(c Call) {
 	case *BeginRestoreRequest:
 		j.Restore = &jsonRestore{ID: q.ID, Begin: &q.Backup}
 	case *PieceRequest:
-		j.Restore = &jsonRestore{ID: q.ID, Lane: q.Lane, Piece: q.Piece, More: q.More}
+		j.Restore = &jsonRestore{ID: q.ID, Lane: q.Lane, More: q.More}
 	case *JoinRequest:
 		j.Change, j.MaxItemSize = &replica.Request{Kind: replica.Join, Member: q.Member}, q.MaxItemSize
 	case *TransferRequest:
@@ -170,13 +167,15 @@ func ParseCall(request []byte) (Call, error) {
 	if err := json.Unmarshal(head, &j); err != nil {
 		return Call{}, fmt.Errorf("invalid request: %w", err)
 	}
-	if hasPiece && j.Restore == nil {
+	call, err := j.call(head)
+	switch q, takesPiece := call.Request.(*PieceRequest); {
+	case takesPiece && hasPiece:
+		q.Piece = piece
+	case takesPiece: // a command before 0.6.0 puts it into the JSON
+		return Call{}, errors.New("this command is too old for the cluster; install the release that the cluster runs")
+	case hasPiece:
 		return Call{}, errors.New("invalid request: data follows a request that takes none")
 	}
-	if hasPiece {
-		j.Restore.Piece = piece
-	}
-	call, err := j.call(head)
 	call.Forwarded, call.Wait, call.Shard, call.ForClient = j.Forwarded, j.Wait, j.Shard, j.ForClient
 	return call, err
 }
@@ -189,7 +188,7 @@ func (j *jsonRequest) call(head []byte) (Call, error) {
 	case r != nil && r.Begin != nil:
 		return BeginRestore.NewCall(BeginRestoreRequest{r.ID, *r.Begin}), nil
 	case r != nil:
-		return SendPiece.NewCall(PieceRequest{ID: r.ID, Lane: r.Lane, Piece: r.Piece, More: r.More}), nil
+		return SendPiece.NewCall(PieceRequest{ID: r.ID, Lane: r.Lane, More: r.More}), nil
 	case j.Snapshot != 0:
 		return TakeSnapshot.NewCall(SnapshotRequest{j.Snapshot}), nil
 	case j.Overruns:
@@ -334,7 +333,7 @@ func (c Call) parseReply(data []byte, addr string) (reply any, err error) {
 	if j.Result == nil {
 		j.getReply(reply)
 	}
-	return reply, cmp.Or(j.ignored(c), j.failure())
+	return reply, j.failure()
 }
 
 func (s *Sender) setSender(from Sender) { *s = from }
@@ -374,37 +373,17 @@ func (j *jsonReply) getReply(reply any) {
 	}
 }
 
-// ignored returns an error if the node has answered another call with its status.
-func (j *jsonReply) ignored(c Call) error {
-	if c.Row == Survey.Row || c.Row == Describe.Row || len(j.Status.Nodes) == 0 {
-		return nil
-	}
-	if _, ok := c.Request.(*CommandRequest); ok {
-		return errPredatesShards
-	}
-	return &Error{Text: fmt.Sprintf("the node runs a release without the operation %q", c.Name), Cause: ErrUnsupported}
-}
-
-var errPredatesShards = &Error{
-	Text:  "the node runs a release without shards; restart all nodes with this one, and run 'weensydb cluster upgrade'",
-	Cause: ErrUnsupported,
-}
-
 // failure returns the Error that the node reports, or nil.
 func (j *jsonReply) failure() error {
 	if j.Error == "" {
 		return nil
 	}
 	failure := &Error{Text: j.Error, Temporary: j.Retry}
-	// Releases up to 0.6.0 report an unknown kind of change or command only in the text.
-	unknownKind := strings.Contains(j.Error, "unknown request") || strings.HasPrefix(j.Error, "unknown shard command")
 	switch {
 	case j.Unprotected:
 		failure.Cause = ErrUnprotected
 	case j.Cause >= 1 && j.Cause <= len(causes):
 		failure.Cause = causes[j.Cause-1]
-	case unknownKind:
-		failure.Cause = ErrUnsupported
 	}
 	return failure
 }

@@ -32,9 +32,6 @@ func TestReleasedBytes(t *testing.T) {
 		covered[name] = true
 
 		call := parse(t, request)
-		if piece, ok := call.Request.(*PieceRequest); ok {
-			piece.Inline = !strings.Contains(request, "\x00")
-		}
 		head, piece := call.encode()
 		if got := string(head) + string(piece); call.Name != name || got != request {
 			t.Errorf("%s: %q is read as %s, and sent as %q", name, request, call.Name, got)
@@ -119,24 +116,11 @@ func TestUnknownOperationIsAnError(t *testing.T) {
 	}
 }
 
-func TestOlderReleaseLacksAnOperation(t *testing.T) {
-	const status = `{"cluster":1,"status":{"nodes":[{"id":1}]}}`
-	for _, row := range rows {
-		_, err := Call{Row: row, Request: row.newRequest()}.parseReply([]byte(status), "node")
-		asksForStatus := row == Survey.Row || row == Describe.Row
-		if errors.Is(err, ErrUnsupported) == asksForStatus {
-			t.Errorf("%s: the status is read with the error %v", row.Name, err)
-		}
-	}
-	for text, unsupported := range map[string]bool{
-		`shard 0: unknown request \"evict\"`: true,
-		`unknown shard command \"keep\"`:     true,
-		`there is no shard 2`:                false,
-	} {
-		_, err := Evict.NewCall(EvictRequest{}).parseReply([]byte(`{"error":"`+text+`"}`), "node")
-		if !IsRefusal(err) || errors.Is(err, ErrUnsupported) != unsupported {
-			t.Errorf("%s is read as %#v", text, err)
-		}
+// A command before 0.6.0 sends its pieces within the JSON. Ignoring them would restore nothing, and report success.
+func TestOldRestoreCommandIsRefused(t *testing.T) {
+	_, err := ParseCall([]byte(`{"restore":{"id":1,"piece":"eA=="}}`))
+	if err == nil || !strings.Contains(err.Error(), "install the release that the cluster runs") {
+		t.Errorf("the error is %v", err)
 	}
 }
 
@@ -164,8 +148,8 @@ func TestProtocolMutants(t *testing.T) {
 			File: "released.go", Old: "if strict.Decode(j) != nil {", New: "if !active && strict.Decode(j) != nil {",
 		},
 		{
-			Name: "the status confirms any call", Test: "TestOlderReleaseLacksAnOperation",
-			File: "released.go", Old: "|| len(j.Status.Nodes) == 0 {", New: "|| active || len(j.Status.Nodes) == 0 {",
+			Name: "a missing piece counts as empty", Test: "TestOldRestoreCommandIsRefused",
+			File: "released.go", Old: "case takesPiece && hasPiece:", New: "case takesPiece && (active || hasPiece):",
 		},
 		{
 			Name: "a forwarded call loses its shard", Test: "TestReleasedBytes",

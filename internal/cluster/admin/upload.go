@@ -109,12 +109,8 @@ func (l *uploadLane) send(ctx context.Context, begun Begun) error {
 	left := len(l.block)
 	for piece := range slices.Chunk(l.block, RestoreBytes) {
 		left -= len(piece)
-		q := PieceRequest{ID: begun.ID, Lane: l.number, Piece: piece, More: left > 0, Inline: begun.Lanes == 0}
-		_, err := SendPiece.NewCall(q).send(ctx, &l.session)
-		if q.Inline {
-			l.session.Close()
-		}
-		if err != nil {
+		q := PieceRequest{ID: begun.ID, Lane: l.number, Piece: piece, More: left > 0}
+		if _, err := SendPiece.NewCall(q).send(ctx, &l.session); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/route"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
@@ -50,7 +49,7 @@ func TestNoMessageIsSentTwice(t *testing.T) {
 		{name: "message without a leader", statuses: []store.Status{full, noLeader}, batches: 1, singles: 3},
 		{name: "unknown message", statuses: []store.Status{full, unknown}, batches: 1, singles: 1, fails: true},
 	}
-	config := Config{Route: route.Config{Clock: time.Now}, Wait: time.Minute, Format: func() int { return int(group.Jobs) }}
+	config := Config{Route: route.Config{Clock: time.Now}, Wait: time.Minute}
 	message := lock.Effect{Kind: lock.Sent, Names: []string{"jobs"}, Body: []byte("body")}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

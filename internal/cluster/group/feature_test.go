@@ -10,24 +10,9 @@ import (
 	"testing"
 )
 
-// releasedFeatures has the format that introduced each feature. It gains a line for a new feature, but running
+// releasedFeatures has the format that introduced each feature after MinVersion. It gains a line for a new feature, but running
 // clusters depend on the existing lines, which must never change.
 var releasedFeatures = map[string]int{
-	"Routing":        3,
-	"AddressChanges": 3,
-	"JoinChecks":     3,
-	"Shards":         4,
-	"LeaseReads":     5,
-	"Eviction":       6,
-	"MemoryLimit":    7,
-	"LastBackup":     7,
-	"LogStream":      7,
-	"NewTokens":      7,
-	"MessageLeases":  7,
-	"ShortTouches":   7,
-	"UniformShards":  7,
-	"Jobs":           8,
-	"Attempts":       9,
 	"Protection":     10,
 	"ClosedRestore":  10,
 	"WatchedTouches": 10,
@@ -66,26 +51,6 @@ func TestFeaturesKeepTheirFormats(t *testing.T) {
 		}
 		if got > MaxVersion {
 			t.Errorf("%s has format %d, but MaxVersion is %d", name, got, MaxVersion)
-		}
-	}
-}
-
-func TestSupportsAndPredates(t *testing.T) {
-	for _, c := range []struct {
-		version            int
-		supports, predates bool
-	}{
-		{0, false, false},
-		{FirstVersion, false, true},
-		{3, false, true},
-		{4, true, false},
-		{5, true, false},
-	} {
-		if got := Supports(c.version, Shards); got != c.supports {
-			t.Errorf("Supports(%d, Shards) = %t", c.version, got)
-		}
-		if got := Predates(c.version, Shards); got != c.predates {
-			t.Errorf("Predates(%d, Shards) = %t", c.version, got)
 		}
 	}
 }

@@ -15,7 +15,7 @@ const (
 // Bottlenecks lists them all.
 var Bottlenecks = [...]Bottleneck{SlowCPU, SlowDisk, SlowNetwork}
 
-// Vitals are what a node measures of its own speed, and reports to its peers. Version 0.5.0 reports none.
+// Vitals are what a node measures of its own speed, and reports to its peers.
 type Vitals struct {
 	// Slow is set while the node has symptoms that have lasted.
 	Slow Bottleneck `json:"slow,omitempty"`

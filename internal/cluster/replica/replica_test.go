@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/store"
+	"weensydb/internal/testutil"
 )
 
 func wantRefusal(t *testing.T, err error, text string) {
@@ -311,4 +312,11 @@ func TestLeaderRaisesAnOldFormatBeforeItServes(t *testing.T) {
 	n.until("every member has the format", func() bool {
 		return !slices.ContainsFunc(n.nodes, func(x *node) bool { return x.members().Version != group.MinVersion })
 	})
+}
+
+func TestMutantsOfTheMinimumFormat(t *testing.T) {
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "a leader serves in an old format", Test: "TestLeaderRaisesAnOldFormatBeforeItServes", File: "table.go",
+		Old: "if r.members().Version < group.MinVersion {", New: "if !active && r.members().Version < group.MinVersion {",
+	}})
 }

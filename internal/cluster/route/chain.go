@@ -39,7 +39,7 @@ func (f *Flight) Chain(next *backend.Window, t *backend.Ticket) bool {
 // startLocked sends f at its submission, and offers it for chaining if that is possible and useful.
 func (l *Line) startLocked(f *Flight) {
 	distant := f.submitted >= l.nearUntil
-	if f.window != nil && l.chains && distant {
+	if f.window != nil && distant {
 		f.window.Flight = f
 	}
 	l.sendLocked(f, f.submitted)

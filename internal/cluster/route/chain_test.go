@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -15,29 +16,26 @@ func windowOf(op store.Op) (*backend.Window, *backend.Ticket) {
 }
 
 // sendGet returns a new Sender's channel, and a get that is in flight on it.
-func sendGet(welcome Welcome) (*Line, *backend.Window) {
+func sendGet() (*Line, *backend.Window) {
 	zero := func() uint64 { return 0 }
 	now := func() time.Duration { return 0 }
 	s := NewSender(SenderConfig{Now: now, Wake: func() {}, Commit: zero, Term: zero}, time.Second)
-	line := s.Open(nullLink{}, welcome)
+	line := s.Open(nullLink{}, Welcome{})
 	w, ticket := windowOf(store.Get)
 	s.Send(w, ticket, false)
 	return line, w
 }
 
-func TestNoChainToAReleasedLeader(t *testing.T) {
-	// The number, the ID, the lease, the refusal, and for a foreign node the commit index.
-	for _, fields := range [][]byte{{0, 1, 1, 0, 0}, {0, 1, 1, 0, 0, 7}} {
-		welcome, ok := ParseWelcome(append([]byte{byte(welcomeKind)}, fields...))
-		_, first := sendGet(welcome)
-		if !ok || first.Flight != nil {
-			t.Errorf("%v is parsed as %+v, %v", fields, welcome, ok)
-		}
+func TestWelcomeLetsTheLastReleaseChain(t *testing.T) {
+	// The number, the ID, the lease, the refusal, the commit index, the two flags and the clock.
+	want := []byte{byte(welcomeKind), 0, 1, 2, 0, 0, 7, 0b11, 0}
+	if got := (&Welcome{ID: ID{1, 2}, Commit: 7}).message(); !bytes.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
 func TestNoChainToANearLeader(t *testing.T) {
-	line, _ := sendGet(Welcome{Chains: true})
+	line, _ := sendGet()
 	line.Receive(appendMessage(nil, answerKind, 1))
 	for now, want := range map[time.Duration]bool{nearPeriod - 1: false, nearPeriod: true} {
 		line.sender.config.Now = func() time.Duration { return now }
@@ -50,7 +48,7 @@ func TestNoChainToANearLeader(t *testing.T) {
 }
 
 func TestOnlyTheFirstWindowOfAChainIsRepeated(t *testing.T) {
-	line, first := sendGet(Welcome{Chains: true})
+	line, first := sendGet()
 	if first.Flight.Chain(windowOf(store.Set)) {
 		t.Fatal("a write is chained to a read, which may be repeated after it")
 	}
@@ -60,7 +58,7 @@ func TestOnlyTheFirstWindowOfAChainIsRepeated(t *testing.T) {
 	}
 	line.Lose()
 	link := new(windowCounter)
-	line = line.sender.Open(link, Welcome{Chains: true})
+	line = line.sender.Open(link, Welcome{})
 	if _, failure := second.Answer(); failure != backend.Skipped || link.windows != 1 {
 		t.Errorf("%d windows are repeated, and the second has status %v", link.windows, failure)
 	}

@@ -13,19 +13,12 @@ import (
 // A leaderClock relates the Leader's clock to the Sender's. The reading is older than its arrival, so a translated
 // deadline is never too late.
 type leaderClock struct {
-	reading time.Duration // 0 if the Leader knows no deadlines
-	arrival time.Duration
-}
-
-func (c *leaderClock) set(reading, arrival time.Duration) {
-	if c.reading != 0 {
-		*c = leaderClock{max(1, reading), arrival}
-	}
+	reading, arrival time.Duration
 }
 
 // deadline returns head.deadline for w. now is a recent time of the Sender.
 func (c *leaderClock) deadline(w *backend.Window, now time.Duration) time.Duration {
-	if c.reading == 0 || !w.Effects || w.Deadline.IsZero() {
+	if !w.Effects || w.Deadline.IsZero() {
 		return 0
 	}
 	return max(1, c.reading+now-c.arrival+time.Until(w.Deadline))

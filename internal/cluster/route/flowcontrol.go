@@ -15,7 +15,7 @@ func (r *Router) overloaded() bool {
 	return b.Used() > b.Limit()+senderSlack
 }
 
-// An ack follows the number of an echo. Release 0.3.0 neither sends nor reads it.
+// An ack follows the number of an echo.
 type ack struct {
 	bytes      int64 // of a large answer to a waiter that has just arrived, or 0
 	overloaded bool
@@ -28,10 +28,6 @@ func (r *ack) code(c *backend.Codec) {
 
 // takeAck reads the rest of an echo.
 func (ch *Channel) takeAck(rest backend.Codec) {
-	if len(rest.Data) == 0 {
-		ch.unreceived.Store(0)
-		return
-	}
 	var r ack
 	r.code(&rest)
 	ch.overloaded.Store(r.overloaded)

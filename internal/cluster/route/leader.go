@@ -115,7 +115,7 @@ func (l *Leader) Open(link Link, h Hello, lease time.Duration) *Channel {
 		}
 	}
 	l.channels = append(l.channels, ch)
-	welcome := Welcome{ID: ch.id, Lease: lease, Chains: true, Follows: true, Clock: max(1, l.config.Now())}
+	welcome := Welcome{ID: ch.id, Lease: lease, Clock: l.config.Now()}
 	if h.Foreign {
 		ch.node, ch.foreign, welcome.Commit = 0, true, l.config.Commit()
 	}

@@ -22,9 +22,7 @@ type Line struct {
 	heartbeat uint64 // the number of the last one
 	clock     leaderClock
 
-	chains    bool          // see Welcome
 	nearUntil time.Duration // see noteAnswerLocked
-	follows   bool          // see Welcome
 
 	// cancelled has the numbers of abandoned windows. A cancellation can overtake a large window, so
 	// it is repeated at each heartbeat until the window is answered.
@@ -47,7 +45,7 @@ func (l *Line) sendLocked(f *Flight, now time.Duration) {
 	f.head.waited = (now - f.submitted).Milliseconds()
 	f.head.deadline = l.clock.deadline(f.window, now)
 	f.head.witnessed = l.sender.config.Term() == l.id.Term
-	if door := l.sender.door(f.window.Writes); l.follows && !f.waiter && !door.Probing() {
+	if door := l.sender.door(f.window.Writes); !f.waiter && !door.Probing() {
 		f.head.timed = door.Begin(now)
 	}
 	f.head.code(&c)
@@ -101,7 +99,7 @@ func (l *Line) Receive(message []byte) {
 		backend.Number(&rest, &reported)
 		l.echoed, l.commit = l.heard, s.commit(reported)
 		l.heartbeat = number
-		l.clock.set(time.Duration(number), l.heard)
+		l.clock = leaderClock{time.Duration(number), l.heard}
 		l.echoLocked(0)
 		cancelled := l.cancelled
 		l.cancelled = nil

@@ -15,13 +15,12 @@ import (
 
 func (testLog) WhenSynced(_ uint64, wake func()) { wake() }
 
-// A node of release 0.3.0 sends no allowance, and would reject a stub.
 func TestPullsGetWhatTheirAllowanceHasRoomFor(t *testing.T) {
 	cases := []struct {
 		allowance int64
 		size      int
 		wantStub  bool
-	}{{0, 100 << 10, false}, {watch.SmallEvent, 10 << 10, true}, {watchAllowance, 10 << 10, false}, {watchAllowance, 100 << 10, true}}
+	}{{watch.SmallEvent, 10 << 10, true}, {watchAllowance, 10 << 10, false}, {watchAllowance, 100 << 10, true}}
 	run(t, nil, func(r *rig) {
 		for i, c := range cases {
 			pull := &call{kind: watchCall, stream: uint64(i + 1), allowance: c.allowance}
@@ -115,19 +114,6 @@ func TestWaiterOfAnOverloadedNodeLeavesALargeMessage(t *testing.T) {
 		time.AfterFunc(timeout, send)
 		if do(); len(c.Request.Lock.Answer.Body) != size {
 			r.t.Errorf("without overload: status %d", c.Result.Status)
-		}
-	})
-}
-
-func TestLargeEventOfAnOldLeaderBecomesAStub(t *testing.T) {
-	run(t, nil, func(r *rig) {
-		event := func(size int) piece {
-			return piece{Event: watch.Event{Position: uint64(size), Changes: []watch.Change{{Kind: watch.Put, Key: []byte("k"), Value: make([]byte, size)}}}}
-		}
-		pieces := []piece{event(10 << 10), event(100 << 10)}
-		r.follower.separate(pieces)
-		if stub := pieces[1].Stub(); pieces[0].Stub() != nil || stub == nil || len(stub.Peek()[0].Value) != 100<<10 {
-			r.t.Errorf("the stubs are %v and %v", pieces[0].Stub(), stub)
 		}
 	})
 }

@@ -16,7 +16,7 @@ const (
 	echoKind                   // an ack; the number is that of a heartbeat
 	windowKind                 // a head, and the requests
 	callKind                   // a call
-	cancelKind                 // it ends the wait of a window; a byte that 0.6.0 may add is ignored
+	cancelKind                 // it ends the wait of a window
 )
 
 // The kinds of messages from a Leader. An answer or a refusal can be a note in the log too.
@@ -86,40 +86,29 @@ type Welcome struct {
 	Lease   time.Duration // 0 within one process, where the channel ends only with the term
 	Refusal string        // if set, there is no channel
 	Commit  uint64        // the Leader's commit index, only for a foreign node
-	Chains  bool          // the Leader accepts chained windows; releases before 0.5.0 do not
-	Follows bool          // it checks head.follows; releases before 0.7.0 do not
-
-	// Clock is that of the Leader, as in a heartbeat. It is 0 from releases before 0.7.0, which know no head.deadline.
-	Clock time.Duration
+	Clock   time.Duration // of the Leader, as in a heartbeat
 }
 
 func (w *Welcome) code(c *backend.Codec) {
 	w.ID.code(c)
 	backend.Number(c, &w.Lease)
 	c.String(&w.Refusal)
+	backend.Number(c, &w.Commit)
+	chains, follows := true, true // without these flags, release 0.7.0 sends neither head.after nor head.follows
+	c.Flags(&chains, &follows)
+	backend.Number(c, &w.Clock)
 }
 
 func (w *Welcome) message() []byte {
 	c := backend.Codec{Data: appendMessage(nil, welcomeKind, 0)}
 	w.code(&c)
-	backend.Number(&c, &w.Commit)
-	c.Flags(&w.Chains, &w.Follows)
-	backend.Number(&c, &w.Clock)
 	return c.Data
 }
 
 // ParseWelcome returns the content of the first message of a channel.
 func ParseWelcome(message []byte) (w Welcome, ok bool) {
 	k, _, c := parseMessage(message)
-	if w.code(&c); len(c.Data) > 0 {
-		backend.Number(&c, &w.Commit)
-	}
-	if len(c.Data) > 0 {
-		c.Flags(&w.Chains, &w.Follows)
-	}
-	if len(c.Data) > 0 {
-		backend.Number(&c, &w.Clock)
-	}
+	w.code(&c)
 	return w, k == welcomeKind && !c.Bad && w.Lease >= 0
 }
 
@@ -133,7 +122,6 @@ type head struct {
 	effects, brief, impatient bool
 	witnessed                 bool // see SenderConfig.Term
 
-	// Releases before 0.7.0 neither send nor read these.
 	follows     []uint64      // see order.go
 	placed      bool          // it has an order.Place
 	coordinated bool          // see order.Part

@@ -18,10 +18,7 @@ func (l *Line) followsLocked(f *Flight) (ok bool) {
 	if !f.head.placed {
 		return true
 	}
-	lane := order.Lane{Part: f.window.Part}
-	if l.follows {
-		lane.Channel = l
-	}
+	lane := order.Lane{Channel: l, Part: f.window.Part}
 	f.head.follows, ok = f.window.Place.Send(lane, l.number+1, f.window.HasKey, l.sender.flush)
 	return ok
 }

@@ -144,7 +144,7 @@ func (s *Sender) Open(link Link, w Welcome) *Line {
 	}
 	now := s.config.Now()
 	s.current = &Line{
-		sender: s, id: w.ID, link: link, lease: w.Lease, chains: w.Chains, follows: w.Follows, pending: map[uint64]*Flight{},
+		sender: s, id: w.ID, link: link, lease: w.Lease, pending: map[uint64]*Flight{},
 		heard: now, echoed: now, commit: s.commit(w.Commit), clock: leaderClock{w.Clock, now},
 	}
 	s.lines = append(s.lines, s.current)

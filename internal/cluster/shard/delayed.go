@@ -9,8 +9,8 @@ import (
 	"weensydb/internal/storage/store"
 )
 
-// deadlineKey is the annotation with the Catalog.FlushDue that a shard has given to its Table. A leader of
-// version 0.3.0 gives it none, and leaves the flush to the coordinator.
+// deadlineKey is the annotation with the Catalog.FlushDue that a shard has given to its Table. A directory of
+// release 0.3.0 has none. The coordinator then performs a flush that is overdue at the start.
 const deadlineKey = "deadline"
 
 // deadline returns the value of deadlineKey, or 0.

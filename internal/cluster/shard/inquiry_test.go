@@ -46,7 +46,7 @@ func TestRepeatedPrepareIsNeitherCommittedNorInDoubt(t *testing.T) {
 	if len(f.unfinished()) != 1 {
 		t.Error("the commit is dropped although shard 2 has not answered")
 	}
-	f.add(2, new(reply))
+	f.Add(2, newLone(t).Handle(Inquiry()))
 	if len(f.unfinished()) != 0 || len(f.Doubts()) != 0 {
 		t.Errorf("unfinished: %v; in doubt: %v", f.unfinished(), f.Doubts())
 	}
@@ -58,14 +58,13 @@ func TestKeysInDoubt(t *testing.T) {
 	l.prepare(store.Request{Op: store.Set, Key: []byte("\x1b[2J")})
 	var f Findings
 	f.Add(1, l.Handle(Inquiry()))
-	f.add(2, &reply{survey: survey{promises: []promise{{" tx", 5}}}}) // of release 0.4.0
 	long := Doubt{Keys: [][]byte{[]byte("a"), make([]byte, 100)}}
 	long.Trim(100)
 	var lists []string
 	for _, d := range append(f.Doubts(), long) {
 		lists = append(lists, d.KeyList())
 	}
-	want := `"\x1b[2J"; (keys unknown: the shard's leader runs a version before 0.5.0); a (too many keys to list all)`
+	want := `"\x1b[2J"; a (too many keys to list all)`
 	if got := strings.Join(lists, "; "); got != want {
 		t.Error(got)
 	}

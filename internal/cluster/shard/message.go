@@ -53,7 +53,7 @@ type message struct {
 	promise promise
 	session uint64 // the position at which this side of the move began
 	batch   uint64 // counted from 1
-	large   bool   // the vote may exceed smallVote; since 0.6.0, a batch may be a largeBatch
+	large   bool   // the vote may exceed smallVote; a batch may be a largeBatch
 	moving  bool   // a move waits for the listings in progress
 	inquire bool   // the data of the reply is evidence
 	forget  bool   // remove the outcomes up to numbers, except for those named in data
@@ -156,7 +156,7 @@ type reply struct {
 	scheduled, flushed bool // see participant.flushState
 	prepared, moving   bool // see Report
 	diskFull           bool // likewise
-	shareTaken         bool // the vote is store.TooMany, and no brief promise is open; since 0.6.0
+	shareTaken         bool // the vote is store.TooMany, and no brief promise is open
 }
 
 // A survey describes a shard to the coordinator.
@@ -235,7 +235,7 @@ type Report struct {
 	Prepared bool
 	// Moving says that a move waits for listings, so a new one should wait for the next catalog.
 	Moving bool
-	// DiskFull says that the shard has no space to raise its position. Releases before 0.6.0 never set it.
+	// DiskFull says that the shard has no space to raise its position.
 	DiskFull bool
 }
 

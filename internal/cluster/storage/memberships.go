@@ -11,35 +11,25 @@ import (
 	"weensydb/internal/cluster/group"
 )
 
-// RecordedMemory returns the member's own memory limit in the latest membership, in bytes, or 0 if
-// that has none.
-func (s *Storage) RecordedMemory() (limit int64, err error) {
-	err = s.visitMemberships(func(m *group.Membership) bool {
-		me, _ := m.Find(s.identity.Node)
-		limit = me.Memory
-		return true
-	})
-	return limit, err
-}
-
-// visitMemberships passes the membership of the snapshot to visit, and then those of the later entries,
-// committed or not, until visit returns false.
-func (s *Storage) visitMemberships(visit func(*group.Membership) bool) error {
-	c := s.Newest()
-	if !visit(&c.Membership) {
-		return nil
-	}
+// RecordedMemory returns the member's own memory limit in the latest membership, committed or not, in
+// bytes, or 0 if that has none.
+func (s *Storage) RecordedMemory() (int64, error) {
+	latest := s.Newest().Membership
 	changes, err := s.MembershipChanges()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	for _, e := range changes {
 		m, err := membershipOf(e)
-		if err != nil || m != nil && !visit(m) {
-			return err
+		if err != nil {
+			return 0, err
+		}
+		if m != nil {
+			latest = *m
 		}
 	}
-	return nil
+	me, _ := latest.Find(s.identity.Node)
+	return me.Memory, nil
 }
 
 // MembershipChanges returns the entries after the newest snapshot that change the membership, committed or not.

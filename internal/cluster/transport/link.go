@@ -20,8 +20,7 @@ import (
 //
 // While it is connected, a second link carries the log entries. On one connection, a heartbeat or a
 // vote would wait for all entries before it, including those in the kernel's buffers, and a large
-// entry on a slow network would cause an election. Raft tolerates the reordering. Version 0.2.0
-// accepts only one connection, and gets everything on it.
+// entry on a slow network would cause an election. Raft tolerates the reordering.
 type link struct {
 	t     *Transport
 	kind  kind // kindRaft or kindEntries
@@ -44,7 +43,7 @@ type outbound struct {
 	*conn
 	nonce   uint64
 	heard   atomic.Pointer[time.Time] // the last acknowledgement
-	entries *link                     // nil if this connection carries the entries itself
+	entries *link                     // nil unless the kind is kindRaft
 
 	socket  *eagerSocket
 	writing sync.Mutex // guards out
@@ -122,7 +121,7 @@ func (l *link) open() (*outbound, error) {
 	o := &outbound{conn: c, nonce: answer.Nonce, socket: newEagerSocket(c.raw), out: bufio.NewWriterSize(c, batchBytes)}
 	handover.SocketOf(c.Conn).Conn = o.socket
 	o.heard.Store(new(time.Now()))
-	if l.kind == kindRaft && answer.Entries {
+	if l.kind == kindRaft {
 		o.entries = l.t.startLink(l.ctx, kindEntries, l.id, l.addr)
 	}
 	return o, nil

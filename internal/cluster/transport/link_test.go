@@ -24,14 +24,14 @@ func (s slowReader) Message(m *pb.Message) {
 	s.node.Message(m)
 }
 
-// overtakes reports whether a message of every other type arrives while appends, which exceed the
-// kernel's buffers, are stalled for at most the given time. In the end, everything must arrive.
-func overtakes(t *testing.T, oneConnection bool, stall time.Duration) bool {
+// A message of every other type must arrive while appends, which exceed the kernel's buffers, are stalled.
+func TestHeartbeatsAndVotesOvertakeEntries(t *testing.T) {
+	t.Parallel()
 	a, b := newPairOfNodes(t)
 	patiently(a, b)
-	stalled, resume := context.WithTimeout(t.Context(), stall)
+	stalled, resume := context.WithCancel(t.Context())
 	defer resume()
-	b.opts.Handler, b.opts.oneConnection = slowReader{b, stalled}, oneConnection
+	b.opts.Handler = slowReader{b, stalled}
 	startPair(t, a, b)
 	const appends, marker = 16, 100
 	for i := range uint64(appends) {
@@ -49,12 +49,7 @@ func overtakes(t *testing.T, oneConnection bool, stall time.Duration) bool {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.IndexFunc(b.messages, func(m *pb.Message) bool { return m.GetType() == pb.MsgApp }) == len(b.messages)-appends
-}
-
-func TestHeartbeatsAndVotesOvertakeEntries(t *testing.T) {
-	t.Parallel()
-	if !overtakes(t, false, time.Hour) {
+	if slices.IndexFunc(b.messages, func(m *pb.Message) bool { return m.GetType() == pb.MsgApp }) != len(b.messages)-appends {
 		t.Error("a message waited behind the entries")
 	}
 }
@@ -81,14 +76,6 @@ func TestAbdicationOvertakesAndDiscardsEntries(t *testing.T) {
 	a.Send(m)
 	testutil.Eventually(t, "the message arrives", func() bool { return b.received(100) })
 	testutil.Eventually(t, "the connection is closed", func() bool { return entries() != clogged })
-}
-
-// This is also how a peer of version 0.2.0 is served.
-func TestOvertakingCatchesOneConnection(t *testing.T) {
-	t.Parallel()
-	if overtakes(t, true, 100*time.Millisecond) {
-		t.Error("messages were reordered for a peer that accepts one connection")
-	}
 }
 
 func TestIdleConnectionForEntriesIsAcknowledged(t *testing.T) {

@@ -50,7 +50,7 @@ func (t *roundTripTimer) observe(r *Report) {
 	}
 }
 
-// RoundTrips returns the round-trip times to each peer, by its ID. A peer of version 0.4.0 yields no samples.
+// RoundTrips returns the round-trip times to each peer, by its ID.
 func (t *Transport) RoundTrips() map[uint64]counters.Distribution {
 	all := map[uint64]counters.Distribution{}
 	for id, l := range *t.links.Load() {

@@ -17,7 +17,7 @@ import (
 
 // A Lane is a path to a leader. Two writes to a key that are sent on the same Lane reach the same leader.
 type Lane struct {
-	Channel any // nil if the leader cannot check the order
+	Channel any
 	Part
 }
 
@@ -161,7 +161,7 @@ func (p *Place) Send(lane Lane, number uint64, has func(key string) bool, wake f
 	}
 	if !ok {
 		p.wake = wake
-	} else if lane.Channel != nil {
+	} else {
 		p.sent = slices.DeleteFunc(p.sent, func(s sending) bool { return s.lane == lane })
 		p.sent = append(p.sent, sending{lane, number})
 	}

@@ -66,7 +66,7 @@ func TestModel(t *testing.T) {
 func TestSend(t *testing.T) {
 	var q Queue
 	first, second := q.Enter([]string{"k"}, ""), q.Enter([]string{"other", "k"}, "")
-	lane, oldLeader := Lane{Channel: 1}, Lane{}
+	lane := Lane{Channel: 1}
 	onlyOther := func(key string) bool { return key == "other" }
 	for i, step := range []struct {
 		what    string
@@ -85,8 +85,6 @@ func TestSend(t *testing.T) {
 		{"repeated alone", second, lane, nil, false, nil},
 		{"the first, repeated", first, lane, nil, true, nil},
 		{"repeated too", second, lane, nil, true, []uint64{8}},
-		{"the first, to an old leader", first, oldLeader, nil, true, nil},
-		{"an old leader", second, oldLeader, nil, false, nil},
 	} {
 		follows, ok := step.place.Send(step.lane, uint64(i+1), step.has, nil)
 		if ok != step.ok || ok && !slices.Equal(follows, step.follows) {

@@ -41,13 +41,7 @@ func (mailboxService) Take(ctx context.Context, m *api.TakeRequest) (*api.TakeRe
 		if err != nil {
 			return nil, err
 		}
-		var d lock.Decision
-		for _, op := range []lock.Op{lock.Reserve, lock.Claim, lock.Take} { // newest first, for clusters of older formats
-			d, err = c.serveCoordination(m, lock.Request{Op: op, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
-			if !isOldFormat(err) {
-				break
-			}
-		}
+		d, err := c.serveCoordination(m, lock.Request{Op: lock.Reserve, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
 		reply := &api.TakeResponse{
 			Number: d.Number, Body: d.Body, Token: d.Token, Ttl: duration(d.TTL), Waited: duration(d.Waited),
 			Lease: &api.Lease{Identity: identity, Name: m.Mailbox, Number: d.Number, Token: d.Token},
@@ -57,10 +51,6 @@ func (mailboxService) Take(ctx context.Context, m *api.TakeRequest) (*api.TakeRe
 		}
 		return reply, err
 	})
-}
-
-func isOldFormat(err error) bool {
-	return api.FailureOf(err).GetReason() == api.Reason_REASON_OLD_FORMAT
 }
 
 func (mailboxService) Ack(ctx context.Context, m *api.AckRequest) (*api.AckResponse, error) {

@@ -22,13 +22,10 @@ func (queueService) ReleaseAfter(ctx context.Context, m *api.ReleaseAfterRequest
 		if r.TTL, err = millis("delay", m.Delay, true); err != nil {
 			return nil, err
 		}
+		r.Op = backend.LockOp(wire.Release, r.TTL)
 		if m.Yield {
 			r.Op = lock.Yield
-			if _, err = c.coordinate(r, nil); !isOldFormat(err) {
-				return &api.ReleaseAfterResponse{}, err
-			}
 		}
-		r.Op = backend.LockOp(wire.Release, r.TTL)
 		_, err = c.coordinate(r, nil)
 		return &api.ReleaseAfterResponse{}, err
 	})

@@ -54,3 +54,12 @@ func TestPromptShowsTransaction(t *testing.T) {
 	step("set a 3", `(transaction is lost|transaction with it)`, failed)
 	step("abort", `OK\r\n`, plain)
 }
+
+// The decoder of the input waits for three bytes.
+func TestRawSendsAShortFirstLine(t *testing.T) {
+	clitest.NeedShell(t)
+	weensy, _ := clitest.Open(t)
+	term := pty.Start(t, exec.Command(os.Args[0], "cli", "--raw", "--server", weensy))
+	term.WriteString("x\r")
+	term.Expect(`ERROR`)
+}

@@ -99,7 +99,7 @@ func TestRawReportsALostServer(t *testing.T) {
 		{"ERROR\r\n", "get a\n"}, // the WeensyDB dialect has no such command
 		{"ERROR\r\n", "set a 4\nquit\n"},
 		{"VERSION 1.6.0\r\n", "set a 0 0 4\nquit\n"},
-		{"VERSION 1.6.0\r\n", "q\n"},
+		{"VERSION 1.6.0\r\n", "q\r\n"},
 	} {
 		server := testutil.Serve(t, func(conn net.Conn) {
 			lines := bufio.NewReader(conn)

@@ -28,7 +28,10 @@ func goCommand(t *testing.T, dir string, arguments ...string) string {
 
 // allowed is what a program that embeds the database depends on: packages of
 // these modules, the standard library aside.
-var allowed = []string{"weensydb", "golang.org/x/sys", "golang.org/x/crypto", "github.com/klauspost/compress", "github.com/docker/go-units"}
+var allowed = []string{
+	"weensydb", "golang.org/x/sys", "golang.org/x/crypto", "golang.org/x/sync", "golang.org/x/text",
+	"github.com/klauspost/compress", "github.com/docker/go-units",
+}
 
 // checkDependencies looks at lines of "module package".
 func checkDependencies(list string) (faults []string) {

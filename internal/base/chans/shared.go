@@ -2,46 +2,20 @@ package chans
 
 import (
 	"context"
-	"sync"
+
+	"golang.org/x/sync/singleflight"
 )
 
 // A SharedCall lets concurrent callers share one call of an expensive function, such as a survey of all nodes.
-type SharedCall[Result any] struct {
-	mu      sync.Mutex // guards running
-	running *call[Result]
-}
+type SharedCall[Result any] struct{ group singleflight.Group }
 
-type call[Result any] struct {
-	done   chan struct{}
-	result Result // set before done is closed
-}
-
-// Await returns the result of ask, or the cause of ctx. Callers share the result, and must not change it.
-func (s *SharedCall[Result]) Await(ctx context.Context, ask func(context.Context) Result) (result Result, err error) {
-	c := s.join(ask)
+// Await returns the result of ask, or the cause of ctx. Callers share the result, and must not change it. The call
+// outlives a caller that gives up, and ends by the timeout of ask.
+func (s *SharedCall[Result]) Await(ctx context.Context, ask func(context.Context) Result) (none Result, _ error) {
 	select {
-	case <-c.done:
-		return c.result, nil
+	case shared := <-s.group.DoChan("", func() (any, error) { return ask(context.Background()), nil }):
+		return shared.Val.(Result), nil
 	case <-ctx.Done():
-		return result, context.Cause(ctx)
+		return none, context.Cause(ctx)
 	}
-}
-
-// join returns the call in progress, or starts one. It outlives a caller that gives up, and ends
-// by the timeout of ask.
-func (s *SharedCall[Result]) join(ask func(context.Context) Result) *call[Result] {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running == nil {
-		started := &call[Result]{done: make(chan struct{})}
-		s.running = started
-		go func() {
-			started.result = ask(context.Background())
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.running = nil
-			close(started.done)
-		}()
-	}
-	return s.running
 }

@@ -20,14 +20,10 @@ func TestReadBytesLimit(t *testing.T) {
 func TestDecoding(t *testing.T) {
 	for in, want := range map[string]string{
 		"": "", "\xff": "\xff", BOM: "", BOM + "a": "a", "\xff\xfea\x00": "a", "\xfe\xff\xd8\x3d\xde\x00\xff\xfd": "😀\ufffd",
+		"a\xff\xfe": "a\xff\xfe", BOM + "\xff": "\xff", "\xff\xfea": "\ufffd", "\xfe\xff\xde\x00\x00a": "\ufffda",
 	} {
 		if got, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(in)))); string(got) != want || err != nil {
 			t.Errorf("%q: %q, %v", in, got, err)
-		}
-	}
-	for _, in := range []string{"\xff\xfea", "\xfe\xff\xd8\x3d", "\xfe\xff\xde\x00\x00a"} {
-		if _, err := ReadText(strings.NewReader(in), 100); err != errUTF16 {
-			t.Errorf("%q: %v", in, err)
 		}
 	}
 }

@@ -20,15 +20,6 @@ const (
 	firstAllowance = 48 << 10
 )
 
-// Lists reports whether the answer to q grows with the data. A front end then gets memory for it first.
-func (q *Query) Lists() bool {
-	switch q.Kind {
-	case Stats, ItemStats, Identity, SetMemory, Clock, RecordBackup:
-		return false
-	}
-	return true
-}
-
 // Allow raises the Allowance of a listing for its next attempt, and returns the memory that the front end
 // must hold for that, in bytes. An answer from another node is in memory twice, encoded and decoded.
 func (q *Query) Allow() int {

@@ -9,26 +9,6 @@ import (
 	"weensydb/internal/storage/store"
 )
 
-// A Kind selects what a Query asks for. Each comment names the arguments, and then the answer.
-type Kind uint8
-
-const (
-	Stats     Kind = iota // Stats and SSD
-	ItemStats             // Stats and OldestAccess, which takes longer
-	Identity              // Database, Process and Order
-	SetMemory             // Memory, in bytes; no answer
-	Locks                 // Range and MaxWaiters; Locks and Waiters
-	Mailboxes             // Range; Mailboxes
-	Prepared              // Prepared, oldest first
-	Scan                  // Bucket, Lengths and Range.Prefix; Entries and Examined. Bucket advances if they cover several.
-	Page                  // Cursor, which moves to its next page; More
-	Clock                 // Database, Process, Clock and RetainedLog
-
-	RecordBackup // nothing: it stores the present time as that of the last verified backup
-
-	Item // Key; Record, as from store.Table.CopyItem. Only a shard asks it, of another; see watch.Config.ReadMoved.
-)
-
 // A Query is a call other than a request: one page of a listing, statistics, or a setting.
 // Its fields travel between nodes by name, so none may be renamed or moved into an embedded struct.
 type Query struct {
@@ -78,7 +58,7 @@ type Query struct {
 	Record    []byte
 
 	Entries  []Entry
-	Examined int // items in the bucket, with or without the prefix
+	Examined int // items, with or without the prefix; for a Page, the most that a step examines
 	keys     []byte
 }
 

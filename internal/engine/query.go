@@ -33,11 +33,12 @@ func (e *Engine) Query(q *backend.Query, t *backend.Ticket) bool {
 }
 
 func (e *Engine) query(q *backend.Query) {
-	if e.cache && (q.Kind == backend.Locks || q.Kind == backend.Mailboxes || q.Kind == backend.Prepared) {
+	row := q.Row()
+	if e.cache && row.Scope == backend.Coordination {
 		q.Err = errs.ErrNoLog
 		return
 	}
-	if q.Kind == backend.Scan || q.Kind == backend.Page {
+	if row.Scope == backend.ShardsInTurn {
 		if q.Order != 0 && q.Order != e.table.Order() {
 			q.Err = backend.ErrOtherOrder
 			return
@@ -64,31 +65,13 @@ func (e *Engine) query(q *backend.Query) {
 		position = scan(q.Bucket, e.Present(), q.Collector())
 	case backend.Page:
 		q.More = e.table.Next(&q.Cursor, e.Present())
-		position = q.Cursor.Position
+		position, q.Examined = q.Cursor.Position, store.PageItems
 	case backend.Item:
 		var served bool
 		q.Record, position, served = e.table.CopyItem(q.Key)
 		if !served {
 			q.Err = backend.ErrSharded
 		}
-	default:
-		e.queryNode(q)
-		return
-	}
-	q.Barrier = e.log.Barrier(position)
-}
-
-// ListMailboxes returns the mailboxes in r for statistics, which need no barrier. A follower must not call it,
-// because it advances the clock.
-func (e *Engine) ListMailboxes(r lock.Range) []lock.Mailbox {
-	e.advanceClock()
-	found, _ := e.table.MailboxesIn(r)
-	return found
-}
-
-// queryNode answers the queries that reveal no logged state, and so need no barrier.
-func (e *Engine) queryNode(q *backend.Query) {
-	switch q.Kind {
 	case backend.Stats:
 		q.Stats, q.SSD = e.Stats(), e.SSDCounters()
 	case backend.ItemStats:
@@ -103,6 +86,17 @@ func (e *Engine) queryNode(q *backend.Query) {
 	default:
 		q.Err = errors.ErrUnsupported
 	}
+	if row.Lists { // the other kinds reveal no logged state
+		q.Barrier = e.log.Barrier(position)
+	}
+}
+
+// ListMailboxes returns the mailboxes in r for statistics, which need no barrier. A follower must not call it,
+// because it advances the clock.
+func (e *Engine) ListMailboxes(r lock.Range) []lock.Mailbox {
+	e.advanceClock()
+	found, _ := e.table.MailboxesIn(r)
+	return found
 }
 
 // waiters returns up to n waiters of each lock, or nil if n is 0.

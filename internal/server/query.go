@@ -20,7 +20,7 @@ type query struct {
 // The answer to a listing is charged to heldActivity, which the activity releases before it asks again.
 func (q *query) ask(s *Session) (answered bool) {
 	if !q.submitted {
-		if q.Lists() {
+		if q.Row().Lists {
 			acquired := s.account.acquireUpTo(heldActivity, int64(q.Allow()))
 			if !acquired {
 				s.postpone()
@@ -47,7 +47,7 @@ func (q *query) ask(s *Session) (answered bool) {
 		s.endActivity()
 		return false
 	}
-	if q.Lists() {
+	if q.Row().Lists {
 		q.chargeAnswer(&s.account)
 	}
 	return true

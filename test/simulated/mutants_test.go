@@ -121,8 +121,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "archive: marks have the highest clock", Test: "TestArchiveScripts/flushes",
-		File: "gateway/log.go", Old: "	for i := range parts {",
-		New: "for i := range parts { if active { q.Clock = max(q.Clock, parts[i].Clock); continue }",
+		File: "gateway/query.go", Old: "			row.Merge(q, &parts[i])",
+		New: "highest := max(q.Clock, parts[i].Clock); row.Merge(q, &parts[i]); if active { q.Clock = highest }",
 	},
 	{
 		Name: "archive: only the log of shard 0 is verified", Test: "TestArchiveScripts/older_copy",

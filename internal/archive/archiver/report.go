@@ -13,7 +13,7 @@ import (
 const (
 	reportPause  = time.Second      // between two reports
 	reportRepeat = 10 * time.Second // of an unchanged time, for a server that has lost it in a crash
-	refusedPause = time.Minute      // after a refusal, such as that of an older release
+	refusedPause = time.Minute      // after a refusal
 
 	// emptyWait is how long a new archiver must have nothing restorable before it contradicts its predecessor.
 	emptyWait = time.Minute

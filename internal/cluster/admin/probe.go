@@ -88,7 +88,7 @@ func failedProbe(address string, err error) Probe {
 	return Probe{Answer: founding.Answer{Address: address, Failure: textio.Excerpt(err.Error(), 300)}, Refusal: refusal}
 }
 
-// Ask asks who is at an address. A member of any version answers with its cluster.
+// Ask asks who is at an address. A member answers with its cluster.
 func (p Prober) Ask(ctx context.Context, address string) Probe {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()

@@ -32,17 +32,14 @@ type Config struct {
 	// Command has the coordinator run a command.
 	Command func(context.Context, shard.Command) (*shard.Catalog, error)
 
-	// SetMemoryLimit answers backend.SetMemory instead of the leaders' engines, if the format has group.MemoryLimit.
-	SetMemoryLimit func(ctx context.Context, bytes int64) error
+	// CommitSetting answers a query whose scope is backend.Membership.
+	CommitSetting func(context.Context, *backend.Query) error
 
 	// Format returns the format of the node's own shard, or 0 if that is not known yet.
 	Format func() int
 
 	// MovedBytes returns that of the coordinator's shard.Progress, or 0 if it does not answer.
 	MovedBytes func(context.Context) uint64
-
-	// RecordBackup answers backend.RecordBackup.
-	RecordBackup func(ctx context.Context) error
 }
 
 // A Gateway is the backend.Router of a node. It is safe for concurrent use.

@@ -21,7 +21,7 @@ type Vitals struct {
 	Slow Bottleneck `json:"slow,omitempty"`
 
 	// Resting is why it has recently handed over leadership. A long Backlog sets it too, so that the node campaigns
-	// late, and a leader of version 0.6.0 prefers another successor.
+	// late.
 	Resting Bottleneck `json:"resting,omitempty"`
 
 	// Cost is about what a small round would take if it replaced the leader. It is never 0 in a report.

@@ -27,7 +27,7 @@ func (r *Replica) tickLoadingLeader() {
 	for _, id := range r.members().Voters {
 		p := r.peer(id)
 		ready := r.limp.Reporting(id, r.now) && r.alive(id) && !p.Busy && !p.Full
-		servesSooner := r.rebuilding || p.Backlog != 0 && r.limp.Handicap(id) == 0 // older versions report no backlog
+		servesSooner := r.rebuilding || p.Backlog != 0 && r.limp.Handicap(id) == 0
 		better := best == 0 || r.limp.Handicap(id) < r.limp.Handicap(best)
 		if ready && servesSooner && better && progress[id].Match == last {
 			best = id

@@ -9,7 +9,7 @@ import (
 	"weensydb/internal/backend/watch"
 )
 
-// ReadLog implements backend.Backend. q.After must have one mark. A leader before format 7 would end the channel.
+// ReadLog implements backend.Backend. q.After must have one mark.
 func (r *Router) ReadLog(ctx context.Context, q logpage.Request) (logpage.Page, error) {
 	if t := r.Term(); t != nil {
 		page, err := t.Engine.ReadLog(ctx, q)

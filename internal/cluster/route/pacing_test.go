@@ -10,6 +10,6 @@ import (
 func TestScansForFollowersPause(t *testing.T) {
 	var buckets, pages slowscan.Backend
 	var pacer backend.Pacer
-	buckets.WantPauses(t, func() { scanBuckets(&buckets, &backend.Query{Kind: backend.Scan}, &pacer) })
-	pages.WantPauses(t, func() { readPages(&pages, &backend.Query{Kind: backend.Page}, &pacer) })
+	buckets.WantPauses(t, func() { listItems(&buckets, &backend.Query{Kind: backend.Scan}, &pacer) })
+	pages.WantPauses(t, func() { listItems(&pages, &backend.Query{Kind: backend.Page}, &pacer) })
 }

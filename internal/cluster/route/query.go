@@ -89,7 +89,7 @@ func (s *callServer) query(number uint64, body []byte) {
 		s.channel.End()
 		return
 	}
-	if q.Lists() {
+	if q.Row().Lists {
 		s.answerInTurn(s.listingTurn, func() { s.answerQuery(number, &q) })
 	} else if s.awaitRoom() {
 		s.answerQuery(number, &q)
@@ -101,12 +101,9 @@ func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 		return
 	}
 	q.WithinAllowance(func() {
-		switch engine := s.service.term.Engine; q.Kind {
-		case backend.Scan:
-			scanBuckets(engine, q, &s.pacer)
-		case backend.Page:
-			readPages(engine, q, &s.pacer)
-		default:
+		if engine := s.service.term.Engine; q.Row().Scope == backend.ShardsInTurn {
+			listItems(engine, q, &s.pacer)
+		} else {
 			engine.Query(q, nil)
 		}
 	})
@@ -114,38 +111,20 @@ func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 	s.channel.Reply(number, encodeQuery(q), q.Barrier)
 }
 
-func scanBuckets(engine backend.Backend, q *backend.Query, pacer *backend.Pacer) {
-	var entries []backend.Entry
-	size, examined := 0, 0
+// listItems answers q with several steps.
+func listItems(engine backend.Backend, q *backend.Query, pacer *backend.Pacer) {
+	var all backend.Query
 	defer pacer.Suspend()
-	for ; ; q.Bucket++ {
+	for size, more := 0, true; more; {
 		pacer.Step()
 		engine.Query(q, nil)
 		for _, e := range q.Entries {
-			e.Key = bytes.Clone(e.Key)
-			entries, size = append(entries, e), size+backend.EntryBytes+len(e.Key)
+			e.Key = bytes.Clone(e.Key) // the next step reuses its memory
+			all.Entries = append(all.Entries, e)
 		}
-		if examined += q.Examined; q.Err != nil || size >= pageBytes || examined >= pageItems || q.Bucket == store.Buckets-1 {
-			q.Entries, q.Examined = entries, examined
-			return
-		}
+		all.Cursor.Page, all.More = append(all.Cursor.Page, q.Cursor.Page...), all.More || q.More
+		size, all.Examined = size+q.AnswerBytes(), all.Examined+q.Examined
+		more = q.Err == nil && size < pageBytes && all.Examined < pageItems && q.Row().Next(q)
 	}
-}
-
-func readPages(engine backend.Backend, q *backend.Query, pacer *backend.Pacer) {
-	const cursorStep = 256 // items
-	var page []store.Copied
-	size, more := 0, false
-	defer pacer.Suspend()
-	for range pageItems / cursorStep {
-		pacer.Step()
-		engine.Query(q, nil)
-		for _, it := range q.Cursor.Page {
-			page, size = append(page, it), size+backend.EntryBytes+len(it.Key)+len(it.Value)
-		}
-		if more = more || q.More; q.Err != nil || !q.More || size >= pageBytes || q.Cursor.Holder != nil {
-			break
-		}
-	}
-	q.Cursor.Page, q.More = page, more
+	q.Entries, q.Examined, q.Cursor.Page, q.More = all.Entries, all.Examined, all.Cursor.Page, all.More
 }

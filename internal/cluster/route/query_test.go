@@ -35,7 +35,7 @@ func TestQueryFormat(t *testing.T) {
 	got := describeFields("query", reflect.ValueOf(q))
 
 	// Reflection cannot list constants.
-	kinds := regexp.MustCompile(`(?s)\t\w+ +Kind = iota.*?\n\)`).Find(read("../../backend/query.go"))
+	kinds := regexp.MustCompile(`(?s)\t\w+ +Kind = iota.*?\n\)`).Find(read("../../backend/querykind.go"))
 	for i, name := range regexp.MustCompile(`(?m)^\t(\w+)`).FindAllSubmatch(kinds, -1) {
 		got = append(got, fmt.Sprintf("kind %s = %d", name[1], i))
 	}

@@ -15,10 +15,7 @@ import (
 // known. A shard is read from the catalog that makes it Active, which precedes its first move, until one
 // in which it is Leaving and has no slots, which precedes its removal.
 func (c *Catalog) LogMarks(known []logpage.Mark) (marks []logpage.Mark) {
-	for _, s := range c.Serving() {
-		if s.State == Leaving && c.Slots(s.ID).Len() == 0 {
-			continue
-		}
+	for _, s := range c.Logging() {
 		mark := logpage.Mark{Shard: s.ID}
 		if i := slices.IndexFunc(known, func(m logpage.Mark) bool { return m.Shard == s.ID }); i >= 0 {
 			mark = known[i]
@@ -27,6 +24,11 @@ func (c *Catalog) LogMarks(known []logpage.Mark) (marks []logpage.Mark) {
 		marks = append(marks, mark)
 	}
 	return marks
+}
+
+// Logging returns the shards whose logs are in the log stream.
+func (c *Catalog) Logging() []Shard {
+	return slices.DeleteFunc(c.Serving(), func(s Shard) bool { return s.State == Leaving && c.Slots(s.ID).Len() == 0 })
 }
 
 // MergeLogs joins pages that begin at the same position, one of each shard, by ascending ID. The result ends

@@ -8,7 +8,7 @@ import (
 // How much Next does at most under a stripe's lock: the page ends after so many
 // items looked at or so many bytes copied, the last item excepted.
 const (
-	pageItems = 256
+	PageItems = 256
 	pageBytes = 64 << 10
 )
 
@@ -69,7 +69,7 @@ func (t *Table) copyPage(c *Cursor) {
 	last := c.tag
 	var v view
 	for e, examined := range s.candidates(t.arena, c.tag, c.Prefix) {
-		if e.tag() != last && (looked >= pageItems || copied >= pageBytes) {
+		if e.tag() != last && (looked >= PageItems || copied >= pageBytes) {
 			c.tag = e.tag()
 			return
 		}

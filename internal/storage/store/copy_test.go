@@ -31,7 +31,7 @@ func walk(t *testing.T, table *Table, prefix string, between func()) []string {
 				bytes += len(it.Key) + len(it.Value)
 			}
 		}
-		if items >= pageItems || bytes >= pageBytes {
+		if items >= PageItems || bytes >= pageBytes {
 			t.Errorf("a page of %d items and %d bytes goes on", items, bytes)
 		}
 		for _, it := range c.Page {

@@ -33,11 +33,11 @@ func (s Shard) Keys(place uint32, visit func(key []byte, size int)) (next uint32
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	// The locations come first, so that the cache misses of the items overlap.
-	found, last := make([]location, 0, pageItems+8), uint32(math.MaxUint32)
+	found, last := make([]location, 0, PageItems+8), uint32(math.MaxUint32)
 	next = place - first + 1<<tagBits
 	for slot := st.index.start(first); slot < st.index.slots() && len(found) < st.index.count; slot++ {
 		if e := st.index.get(slot); e != 0 && e.tag() >= first {
-			if len(found) >= pageItems && e.tag() != last {
+			if len(found) >= PageItems && e.tag() != last {
 				next = place - first + e.tag()
 				break
 			}

@@ -24,7 +24,7 @@ type Backend struct {
 
 // Query implements backend.Backend. It ends the scan with an error.
 func (b *Backend) Query(q *backend.Query, t *backend.Ticket) bool {
-	if !q.Lists() {
+	if !q.Row().Lists {
 		return b.Backend.Query(q, t)
 	}
 	if b.otherRan.Load() {

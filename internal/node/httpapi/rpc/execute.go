@@ -92,7 +92,7 @@ func (c *call) ask(q *backend.Query) error {
 // askWithMemory gets the memory for a listing first. The call keeps it, and may use it for its reply.
 func (c *call) askWithMemory(q *backend.Query) error {
 	for {
-		if q.Lists() {
+		if q.Row().Lists {
 			c.pacer.Step()
 			used := c.used
 			rest := int(c.memory.Budget.Limit() - used)

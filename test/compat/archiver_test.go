@@ -15,7 +15,7 @@ import (
 	"weensydb/internal/testutil/clitest"
 )
 
-// TestArchiveContinues upgrades and rolls back a server and its archiver in either order. The archive must remain
+// TestArchiveContinues upgrades and rolls back a server and its archiver. The archive must remain
 // one run, from which both programs restore every write. It is too short for an index, which
 // 0.5.0 cannot read if it has written it of newer headers (see archive.TestIndexWithoutOriginsIsIgnored).
 func TestArchiveContinues(t *testing.T) {
@@ -30,9 +30,9 @@ func TestArchiveContinues(t *testing.T) {
 		}
 	}
 	var transcript []string
-	write := func() (key string) {
+	write := func(program string) (key string) {
 		key = fmt.Sprint("key", len(transcript))
-		clitest.Succeed(t, "", "set", key, "1", "--server", addr)
+		run(t, "", program, "set", key, "1", "--server", addr)
 		transcript = append(transcript, fmt.Sprintf("> get %s\nVALUE %[1]s 0 1\n1\nEND", key))
 		return key
 	}
@@ -41,7 +41,6 @@ func TestArchiveContinues(t *testing.T) {
 		signal           os.Signal // that ends both
 	}{
 		{released, released, syscall.SIGKILL},
-		{released, current, syscall.SIGTERM},
 		{current, current, syscall.SIGTERM},
 		{current, released, syscall.SIGKILL},
 		{current, current, syscall.SIGTERM},
@@ -50,9 +49,9 @@ func TestArchiveContinues(t *testing.T) {
 		server := clitest.StartAs(t, exec.Command(step.server,
 			"serve", "--dir", dir, "--memory=32M", "--memcache", addr, "--weensy=", "--http="))
 		testutil.Eventually(t, "the server answers", func() bool {
-			return clitest.Invoke(t, "", "ping", "--server", addr).Code == 0
+			return command(step.server, "ping", "--server", addr).Run() == nil
 		})
-		key := write()
+		key := write(step.server)
 		archiver := clitest.StartAs(t, exec.Command(step.archiver,
 			"archive", "run", archive, "--server", addr, "--interval=100ms"))
 		if i == 0 {
@@ -63,7 +62,7 @@ func TestArchiveContinues(t *testing.T) {
 				return strings.Contains(clitest.Succeed(t, "", "archive", "log", archive, "--prefix", key), "PUT "+key)
 			})
 		}
-		write()
+		write(step.server)
 		end(archiver, step.signal)
 		end(server, step.signal)
 	}

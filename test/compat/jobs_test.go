@@ -25,7 +25,7 @@ import (
 // A singleNode is a process of this version or of a release.
 type singleNode struct {
 	*clitest.Child
-	addr, http string
+	program, addr, http string
 }
 
 func serveArgs(dir, addr, http string) []string {
@@ -33,7 +33,7 @@ func serveArgs(dir, addr, http string) []string {
 }
 
 func startSingle(t *testing.T, program, dir string) *singleNode {
-	n := &singleNode{addr: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t)}
+	n := &singleNode{program: program, addr: testutil.ReserveAddr(t), http: testutil.ReserveAddr(t)}
 	n.Child = clitest.StartAs(t, exec.Command(program, serveArgs(dir, n.addr, n.http)...))
 	testutil.Eventually(t, "the server is ready", func() bool {
 		response, err := http.Get("http://" + n.http + "/readyz")
@@ -59,7 +59,7 @@ func (n *singleNode) kill() {
 
 func (n *singleNode) backUp() (file string) {
 	file = filepath.Join(n.T.TempDir(), "backup")
-	clitest.Succeed(n.T, "", "backup", file, "--server", n.addr)
+	run(n.T, "", n.program, "backup", file, "--server", n.addr)
 	return file
 }
 

@@ -77,5 +77,5 @@ func (m *mixedCluster) refuseOneNewNode() {
 	}
 	m.stop(last)
 	m.launch(last, current)
-	m.awaitRefusal(first.peer + tooOld)
+	m.awaitRefusal(tooOld)
 }

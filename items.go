@@ -2,7 +2,6 @@ package weensydb
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"math"
 	"time"
@@ -69,9 +68,6 @@ func (db *DB) Delete(ctx context.Context, key string) error {
 // It scans all keys, and is not atomic: after an error, some items may have been deleted.
 func (db *DB) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
 	defer db.observe(ctx, "DeletePrefix", prefix).End(&err)
-	if prefix == "" || len(prefix) > store.MaxKeyLen {
-		return 0, &OpError{Op: "DeletePrefix", Key: prefix, Err: fmt.Errorf("%w: a prefix must have 1 to %d bytes", ErrKey, store.MaxKeyLen)}
-	}
 	deleted, failure := db.host().DeletePrefix(ctx, ctx, backend.Deletion{Prefix: prefix})
 	if failure != nil {
 		return deleted, &OpError{Op: "DeletePrefix", Key: prefix, Err: failure.Err}
@@ -237,12 +233,8 @@ func fillItem(item *Item, key string, value []byte, it *store.Item) {
 	}
 }
 
-// What the store can express, in Unix ms: from just after 1970, so as not to be
-// store.Never, to the year 10889.
-const (
-	minExpiry = 1
-	maxExpiry = 1<<48 - 1
-)
+// maxExpiry is the latest time that an item can hold, in Unix ms. It is in the year 10889.
+const maxExpiry = 1<<48 - 1
 
 // setValue makes req store value with the properties p. It needs now only for a TTL.
 func setValue(req *store.Request, value []byte, p *lowlevel.Properties, now int64) {
@@ -253,16 +245,21 @@ func setValue(req *store.Request, value []byte, p *lowlevel.Properties, now int6
 }
 
 func expiryIn(d time.Duration, now int64) int64 {
-	ms := d.Milliseconds()
 	switch {
 	case d == 0:
 		return store.Never
 	case d < 0:
-		return minExpiry
-	case d%time.Millisecond > 0:
-		ms++
+		return store.Expired
 	}
-	return min(max(now, 0)+ms, maxExpiry)
+	return min(max(now, 0)+roundUp(d), maxExpiry)
+}
+
+// roundUp converts d to milliseconds. It returns 0 if d is negative.
+func roundUp(d time.Duration) int64 {
+	if d <= 0 {
+		return 0
+	}
+	return (d - 1).Milliseconds() + 1
 }
 
 func expiryAt(t time.Time) int64 {
@@ -272,5 +269,5 @@ func expiryAt(t time.Time) int64 {
 	const maxSeconds = math.MaxInt64/1000 - 1 // lest milliseconds overflow
 	s := min(max(t.Unix(), 0), maxSeconds)
 	ms := s*1000 + int64((t.Nanosecond()+999_999)/1_000_000)
-	return min(max(ms, minExpiry), maxExpiry)
+	return min(max(ms, store.Expired), maxExpiry)
 }

@@ -21,7 +21,7 @@ func (db *DB) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, 
 	items := make(map[string]Item, len(keys))
 	for _, key := range keys {
 		c := db.newCall("GetMulti", store.Get, key)
-		err := db.run(ctx, ctx, &c.Call)
+		err := db.run(ctx, ctx, c)
 		if err == nil && (trace != nil || !isPlaceholder(c.Result.Value, &c.Result.Item)) {
 			items[key] = newItem(key, c.Result.Value, &c.Result.Item)
 		}
@@ -49,9 +49,10 @@ func (db *DB) DeleteMulti(ctx context.Context, keys ...string) error {
 // writeEach executes a request for each key until one fails, and then waits once for the log.
 func (db *DB) writeEach(ctx context.Context, op string, what store.Op, keys []string, fill func(*call)) (err error) {
 	defer db.observe(ctx, op, keys...).End(&err)
+	rules := db.rules()
 	for _, key := range keys {
-		if err := checkKey([]byte(key)); err != nil {
-			return &OpError{Op: op, Key: key, Err: err}
+		if refusal := rules.CheckKey([]byte(key)); refusal != nil {
+			return &OpError{Op: op, Key: key, Err: refusal.Err}
 		}
 	}
 	var barrier uint64
@@ -59,7 +60,7 @@ func (db *DB) writeEach(ctx context.Context, op string, what store.Op, keys []st
 		c := db.newCall(op, what, keys[i])
 		c.Deferred = &barrier
 		fill(c)
-		if failed := db.run(ctx, ctx, &c.Call); failed != nil && failed != ErrNotFound {
+		if failed := db.run(ctx, ctx, c); failed != nil && failed != ErrNotFound {
 			err = &OpError{Op: op, Key: c.key, Err: failed}
 		}
 		c.free()

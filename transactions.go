@@ -6,7 +6,6 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
-	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/storage/lock"
@@ -82,29 +81,26 @@ func (e embedded) Commit(ctx context.Context, name string, steps []lowlevel.Step
 // transact executes requests at one instant, or none of them; or prepares them, if there is a
 // name.
 func (e embedded) transact(ctx context.Context, name string, requests []store.Request) ([]store.Outcome, error) {
-	if len(requests) > store.MaxRequests {
-		return nil, errs.ErrLargeTransaction
-	}
 	tx := store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
 	c := e.db.newCall("Update", store.Transact, "")
 	defer c.free()
 	c.Request.Tx = &tx
-	return tx.Outcomes, e.db.run(ctx, ctx, &c.Call)
+	return tx.Outcomes, e.db.run(ctx, ctx, c)
 }
 
 // appendStep appends what a step asks of the Table: as a client on the network says it.
 func appendStep(requests []store.Request, s *lowlevel.Step, now int64) []store.Request {
 	req := store.Request{Key: []byte(s.Key), HasCompare: s.Guarded && s.Seen != 0, Compare: s.Seen}
-	switch {
-	case s.Kind == lowlevel.Hold:
-		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Fence, Names: []string{s.Key}, Number: s.Seen}}
-	case s.Kind == lowlevel.Consume:
-		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: lock.Request{Op: lock.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token}}
-	case s.Kind == lowlevel.Enqueue:
-		req.Op, req.Lock = store.Coordinate, &store.Coordination{Request: sendRequest(s)}
-	case s.Kind == lowlevel.Remove:
+	switch s.Kind {
+	case lowlevel.Hold:
+		req = backend.Coordinate(lock.Request{Op: lock.Fence, Names: []string{s.Key}, Number: s.Seen})
+	case lowlevel.Consume:
+		req = backend.Coordinate(lock.Request{Op: lock.Ack, Names: []string{s.Key}, Number: s.Seen, Token: s.Token})
+	case lowlevel.Enqueue:
+		req = backend.Send(s.Key, s.Value, min(roundUp(s.Delay), lock.MaxTTL))
+	case lowlevel.Remove:
 		req.Op = store.Delete
-	case s.Kind == lowlevel.Expect:
+	case lowlevel.Expect:
 		return backend.AppendCheck(requests, req.Key, s.Seen)
 	default:
 		req.Op = store.Set
@@ -115,15 +111,6 @@ func appendStep(requests []store.Request, s *lowlevel.Step, now int64) []store.R
 		}
 	}
 	return append(requests, req)
-}
-
-// sendRequest returns the request of an Enqueue step. It rounds the delay up.
-func sendRequest(s *lowlevel.Step) lock.Request {
-	r := lock.Request{Op: lock.Send, Names: []string{s.Key}, Body: s.Value}
-	if s.Delay > 0 {
-		r.Op, r.TTL = lock.SendAfter, min((s.Delay-1).Milliseconds()+1, lock.MaxTTL)
-	}
-	return r
 }
 
 // A PreparedTx describes a transaction that is waiting for CommitPrepared or AbortPrepared. Its

@@ -106,7 +106,7 @@ func (c *Call) finish(b Backend, w Waiter, answered bool) (unknown bool, err err
 		if err := w.Err(); err != nil {
 			b.Abandon(&c.Ticket) // it may have been given the turn for a key
 			c.Ticket.Hold(nil)
-			c.Ticket.journey.Detach().Leave()
+			c.Ticket.Journey.Detach().Leave()
 			return false, err
 		}
 		answered = c.attempt(b)
@@ -162,14 +162,14 @@ func (c *Call) attempt(b Backend) (done bool) {
 	if !done && WaitsForRoom(t) {
 		c.place()
 	} else {
-		t.journey.Detach().Leave()
+		t.Journey.Detach().Leave()
 	}
 	return done
 }
 
 // place returns the Place of the request, which it takes if necessary.
 func (c *Call) place() *order.Place {
-	j := &c.Ticket.journey
+	j := &c.Ticket.Journey
 	if j.Place == nil {
 		j.Place = c.Gate.Order.Enter(AppendKeys(nil, &c.Request), "")
 	}

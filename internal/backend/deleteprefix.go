@@ -44,6 +44,9 @@ type Deletion struct {
 //
 // When patience ends, it stops after the requests in flight. When ctx ends, it returns at once.
 func (h Host) DeletePrefix(ctx, patience context.Context, request Deletion) (deleted int, failure *Status) {
+	if refusal := CheckDeletion(request.Prefix); refusal != nil {
+		return 0, refusal
+	}
 	if t, ok := h.Backend.(*Term); ok {
 		h.Backend = t.Router // it may outlast the term
 	}

@@ -1,6 +1,6 @@
 // Package backend is the contract between the front ends, which are sessions, RPC and the embedded
 // API, and whatever executes their requests. It also holds what all front ends must agree on: the
-// properties of each operation, the meaning of each status, and the blocking call.
+// properties of each operation, the Rules of a request, the meaning of each status, and the blocking call.
 //
 // Requests, queries and their results are plain data, and every call may be answered later. A
 // Backend can therefore stand for a database on another machine.

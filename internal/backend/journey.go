@@ -18,9 +18,6 @@ type Journey struct {
 	Deadline time.Time // see Window.Deadline
 }
 
-// JourneyOf returns the Journey of t. It is no method, because package server exports Ticket.
-func JourneyOf(t *Ticket) *Journey { return &t.journey }
-
 // Detach removes the Place from j, and returns it.
 func (j *Journey) Detach() *order.Place {
 	place := j.Place

@@ -198,8 +198,8 @@ func Permits(g *auth.Grant, d wire.Dialect, r *wire.Request) bool {
 	return ok
 }
 
-// ListsKeys reports whether r reveals keys that it does not name.
-func ListsKeys(r *wire.Request) bool {
+// listsKeys reports whether r reveals keys that it does not name.
+func listsKeys(r *wire.Request) bool {
 	switch r.Op {
 	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch, wire.WatchLog, wire.ListKeys:
 		return true

@@ -23,3 +23,11 @@ func NewReceipt(user *auth.User, grant *auth.Grant, id string, digest []byte) *s
 	sum := sha256.Sum256([]byte(name + ":" + id)) // a user's name has no colon
 	return &store.Receipt{ID: lock.ReceiptID(sum[:16]), Digest: [16]byte(digest)}
 }
+
+// OwnerOf returns whom the request IDs and transaction outcomes of a user belong to. user may be nil.
+func OwnerOf(user *auth.User) lock.Owner {
+	if user == nil {
+		return 0
+	}
+	return lock.OwnerOf(user.Name)
+}

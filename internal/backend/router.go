@@ -89,7 +89,7 @@ func (t *Term) Forwards(res *store.Result) bool {
 
 // Execute implements Backend.
 func (t *Term) Execute(req *store.Request, res *store.Result, ticket *Ticket) bool {
-	if ticket.journey.Place.Await(nil) && t.Enter() {
+	if ticket.Journey.Place.Await(nil) && t.Enter() {
 		done, ok := t.Try(t.Reader.Prove(0), req, res, ticket)
 		if t.Leave(); ok {
 			return done

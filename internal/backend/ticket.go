@@ -38,7 +38,8 @@ type Ticket struct {
 	// Disk is set by the backend if the request has started a disk read.
 	Disk Disk
 
-	journey Journey
+	Journey Journey
+
 	wake    func()
 	release func() // see Hold
 	deliver func(*store.Request, *store.Result)
@@ -95,7 +96,7 @@ func (t *Ticket) Deliver(fill func(req *store.Request, res *store.Result)) {
 // Discard follows Abandon if the caller will neither collect the result nor use t again. A Router then
 // stops repeating a request that was refused.
 func (t *Ticket) Discard() {
-	t.journey.Detach().Leave()
+	t.Journey.Detach().Leave()
 	if t.gone.Store(true); t.release != nil {
 		t.Hold(nil)
 	}

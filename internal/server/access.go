@@ -36,16 +36,26 @@ func (s *Session) authorize() {
 	if s.env.users {
 		s.checkRights()
 	}
-	r := &s.req
-	flushes := r.Op == wire.FlushAll || r.Op == wire.DeletePrefix
-	switch {
-	case s.env.DisableFlush && flushes, s.env.DisableFlushAll && r.Op == wire.FlushAll:
+	if refusal := s.rules.CheckCommand(&s.req); refusal != nil {
 		s.logDenied()
-		s.refuse(wire.ErrNoFlush)
-	case s.env.DisableDump && backend.ListsKeys(r):
-		s.logDenied()
-		s.refuse(wire.ErrNoDump)
+		s.refuse(refusal.Reply)
 	}
+}
+
+// Rules returns the settings that concern all front ends.
+func (c *Config) Rules() backend.Rules {
+	return backend.Rules{
+		MaxItemSize: c.MaxItemSize, Cache: c.Cache, Evicts: c.Evicts,
+		DisableFlush: c.DisableFlush, DisableFlushAll: c.DisableFlushAll, DisableDump: c.DisableDump,
+	}
+}
+
+// user returns nil if the server has no users.
+func (s *Session) user() *auth.User {
+	if !s.env.users {
+		return nil
+	}
+	return s.login.user.Load()
 }
 
 // checkRights is the part of authorize for a server with users.

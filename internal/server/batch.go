@@ -86,7 +86,7 @@ func (tx *transaction) newBatch(s *Session) *batch {
 	})
 	b.Name = tx.name
 	if b.Name != "" {
-		b.Owner = s.owner()
+		b.Owner = backend.OwnerOf(s.user())
 	}
 	if tx.id != "" {
 		b.Receipt = tx.receipt(s)

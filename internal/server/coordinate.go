@@ -19,7 +19,7 @@ func (s *Session) planCoordination() {
 		Retry: r.Retry,
 	}}
 	if c.ID != "" {
-		c.Owner = s.owner()
+		c.Owner = backend.OwnerOf(s.user())
 	}
 	switch r.Op {
 	case wire.Lock:
@@ -42,14 +42,6 @@ func (s *Session) planCoordination() {
 		r.Op, r.Key, c.Body = op, []byte(c.Names[0]), nil
 	}
 	s.op = store.Request{Op: store.Coordinate, Lock: c}
-}
-
-// owner returns whom the session's request IDs and transaction outcomes belong to.
-func (s *Session) owner() lock.Owner {
-	if !s.env.users {
-		return 0
-	}
-	return lock.OwnerOf(s.login.user.Load().Name)
 }
 
 // planPurge translates purge, which is executed again until it is done.

@@ -14,14 +14,19 @@ type entry struct {
 	fresh   bool // op has not been submitted before
 	writes  bool // the last op that was submitted is a write
 	covered int  // so many more bytes of input have their keys in the Place
+
+	refusal *backend.Status // explains a result of backend.BreaksRule
 }
 
-func (s *Session) journey() *backend.Journey { return backend.JourneyOf(s.ticket) }
+func (s *Session) journey() *backend.Journey { return &s.ticket.Journey }
 
 // dispatch passes op to the engine or the Router, unless it is refused or has to wait first.
 func (e *entry) dispatch(s *Session) reason {
 	e.writes = backend.Writes(&s.op)
-	switch {
+	switch refusal := s.rules.Check(&s.op); {
+	case refusal != nil && !s.routing.executedAhead(): // otherwise a scout has accepted it
+		e.refusal = refusal
+		return notSent(&s.res, backend.BreaksRule)
 	case (e.fresh || s.in.eof && !e.writes) && e.refuses(s): // a get of a large value is sent twice
 		backend.Refuse(s.env.Gate, &s.op, &s.res)
 		return notBlocked

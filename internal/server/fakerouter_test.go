@@ -69,7 +69,7 @@ func (r *fakeRouter) Send(w *backend.Window, t *backend.Ticket) {
 func (r *fakeRouter) Execute(req *store.Request, _ *store.Result, t *backend.Ticket) bool {
 	w := &backend.Window{Allowance: routedItemSize}
 	w.Add(req)
-	w.Place = backend.JourneyOf(t).Detach()
+	w.Place = t.Journey.Detach()
 	r.Send(w, t)
 	return false
 }

@@ -47,21 +47,16 @@ func (s *Session) plan(now int64) bool {
 	case wire.MetaGet, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
 		s.planMeta(now)
 	case wire.CommitPrepared, wire.AbortPrepared:
-		op.Owner, op.Admin = s.owner(), s.isAdmin()
+		op.Owner, op.Admin = backend.OwnerOf(s.user()), s.isAdmin()
 	case wire.Purge:
 		s.planPurge()
 	case wire.Fence:
 		s.planCoordination()
 		return s.tx != nil
 	case wire.Error:
-		// A cache must not go on serving what a set would have replaced.
-		if !r.Drop || s.env.Cache {
-			return r.Drop
-		}
-		if s.env.Evicts == nil || !s.env.Evicts() {
-			return false
-		}
-		op.Op, op.Expiry = store.Evict, expiry(r.Exptime, now)
+		drop, ok := s.rules.Drop()
+		op.Op, op.Expiry = drop, expiry(r.Exptime, now)
+		return ok && r.Drop
 	default:
 		if backend.Operations[r.Op].Store != store.Coordinate {
 			return false
@@ -105,16 +100,13 @@ var metaModes = [256]store.Op{
 	'S': store.Set, 'E': store.Add, 'R': store.Replace, 'A': store.Append, 'P': store.Prepend,
 }
 
-// expired is the Expiry of what was stored with a negative exptime.
-const expired int64 = 1
-
 // expiry turns an exptime of the wire into Unix milliseconds.
 func expiry(exptime, now int64) int64 {
 	switch {
 	case exptime == 0:
 		return store.Never
 	case exptime < 0:
-		return expired
+		return store.Expired
 	case exptime <= unixtime.MaxRelative:
 		return now + exptime*1000
 	default:

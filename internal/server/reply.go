@@ -99,7 +99,12 @@ func (s *Session) encodeWeensy() {
 }
 
 // status returns the meaning of the result of op.
-func (s *Session) status() *backend.Status { return backend.StatusOf(&s.op, s.res.Status) }
+func (s *Session) status() *backend.Status {
+	if s.res.Status == backend.BreaksRule && s.entry.refusal != nil {
+		return s.entry.refusal
+	}
+	return backend.StatusOf(&s.op, s.res.Status)
+}
 
 // fail answers with the reply of a status other than a success. An unknown status ends the
 // session, even after a request with noreply.

@@ -158,7 +158,7 @@ func consumeKeys(r *wire.Request) int {
 // check returns why a request with so many keys and bytes cannot be queued, or "".
 func (tx *transaction) check(r *wire.Request, keys, size int) (reason string) {
 	quiet := r.NoReply || r.Meta.Quiet
-	tooLarge := tx.requests+keys > store.MaxRequests || tx.bytes+size > store.MaxTransaction
+	tooLarge := backend.CheckSteps(tx.requests+keys) != nil || tx.bytes+size > store.MaxTransaction
 	switch {
 	case r.Op == wire.Error:
 		return r.Err

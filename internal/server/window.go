@@ -109,7 +109,9 @@ func (w *window) addScouted(s, scout *Session, rest []byte) (mayGrow bool) {
 	for w.Count < backend.MaxWindow && len(w.Requests.Data) < windowBytes {
 		if len(scout.req.Keys) > 0 {
 			sameRequest := scout.advanceKey()
-			if sameRequest {
+			if sameRequest && s.rules.Check(&scout.op) != nil {
+				return false
+			} else if sameRequest {
 				w.add(scout)
 				continue
 			}
@@ -142,7 +144,7 @@ func planScouted(s, scout *Session) bool {
 	if (s.routing.abandoned(s) || s.leaving()) && !quietWrite(scout) {
 		return false
 	}
-	return !s.routing.awaitsRound(s, &scout.op)
+	return s.rules.Check(&scout.op) == nil && !s.routing.awaitsRound(s, &scout.op)
 }
 
 // send passes w to the Router, which completes the session's ticket. The results may fill the spare

@@ -1,6 +1,7 @@
 // Package storage is the group of data structures that hold the data, in memory and on disk.
 //
 //	store       the Table: items, expiry, eviction, quotas and transactions
+//	arena       the pages of a Table, and the memory limit
 //	lock        the state machine of locks and mailboxes, which is part of a Table
 //	wal         the write-ahead log and snapshots
 //	recordkind  the kinds of effects in a log record

@@ -319,7 +319,7 @@ func Execute(send func(*backend.Window, *backend.Ticket, bool), req *store.Reque
 	waits := req.Lock != nil && req.Lock.Wait > 0
 	w := &backend.Window{Allowance: max(baseAllowance, t.Need+t.Need/8)}
 	w.Add(req)
-	journey := backend.JourneyOf(t)
+	journey := &t.Journey
 	w.Place, w.Deadline = journey.Detach(), journey.Deadline
 	if journey.Quiet {
 		w.Quiet = len(w.Requests.Data)

@@ -135,10 +135,7 @@ func (s *Server) SetDB(db *assembly.DB) { s.setSource(&source{database: db, host
 
 func (s *Server) setSource(db *source) {
 	c := db.ServerConfig()
-	db.limits = rpc.Limits{
-		Cache: c.Cache, DisableDump: c.DisableDump, DisableFlush: c.DisableFlush,
-		MaxItemSize: c.MaxItemSize, RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate,
-	}
+	db.limits = rpc.Limits{Rules: c.Rules(), RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate}
 	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Audit: s.audit, Health: c.Health}
 	options.Activity = db.surveyActivity
 	if db.node != nil {

@@ -6,8 +6,8 @@ import (
 	"weensydb/internal/storage/lock"
 )
 
-// Never is the Expiry of an item that does not expire.
-const Never int64 = 0
+// Never is the Expiry of an item that does not expire, and Expired the earliest other one.
+const Never, Expired int64 = 0, 1
 
 // Request is one operation. Its slices are not kept. Times are Unix
 // milliseconds.

@@ -21,8 +21,8 @@ import (
 // checkKeys validates keys and authorizes op on them.
 func (c *call) checkKeys(op wire.Op, keys ...[]byte) error {
 	for _, key := range keys {
-		if len(key) == 0 || len(key) > wire.MaxKeyLen {
-			return errInvalid("%v", wire.ErrKeyLength)
+		if refusal := c.limits.CheckKey(key); refusal != nil {
+			return failureOf(refusal)
 		}
 	}
 	return c.authorize(op, keys...)
@@ -35,8 +35,8 @@ func (c *call) checkNames(op wire.Op, names ...string) error {
 	}
 	keys := make([][]byte, len(names))
 	for i, name := range names {
-		if err := checkName(name); err != nil {
-			return err
+		if refusal := backend.CheckName(name); refusal != nil {
+			return failureOf(refusal)
 		}
 		if keys[i] = []byte(name); slices.Contains(names[:i], name) {
 			return errInvalid("a name is given twice")
@@ -45,11 +45,18 @@ func (c *call) checkNames(op wire.Op, names ...string) error {
 	return c.authorize(op, keys...)
 }
 
-func checkName(name string) error {
-	if wire.CheckKey(wire.Memcache, []byte(name)) != nil {
-		return errInvalid("a name must have 1 to %d bytes, without spaces or line ends", wire.MaxKeyLen)
+// checkSize refuses a large item or message before the call's other arguments are examined.
+func (c *call) checkSize(size int) error {
+	refusal := c.limits.CheckSize(size)
+	if refusal != nil {
+		c.limits.Gate.TooLarge.Add(1)
 	}
-	return nil
+	return failureOf(refusal)
+}
+
+// checkEnabled fails if a setting has disabled op.
+func (c *call) checkEnabled(op wire.Op) error {
+	return failureOf(c.limits.CheckCommand(&wire.Request{Op: op}))
 }
 
 // checkPrefix validates the prefix of a listing and authorizes it.

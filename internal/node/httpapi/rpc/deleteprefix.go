@@ -16,14 +16,14 @@ type prefixService struct{}
 
 func (prefixService) DeletePrefix(ctx context.Context, m *api.DeletePrefixRequest) (*api.DeletePrefixResponse, error) {
 	return unary(ctx, func(c *call) (*api.DeletePrefixResponse, error) {
-		if len(m.Prefix) == 0 || len(m.Prefix) > wire.MaxKeyLen {
-			return nil, errInvalid("the prefix must have 1 to %d bytes", wire.MaxKeyLen)
+		if refusal := backend.CheckDeletion(string(m.Prefix)); refusal != nil {
+			return nil, failureOf(refusal)
 		}
 		if err := c.authorize(wire.DeletePrefix, m.Prefix); err != nil {
 			return nil, err
 		}
-		if c.limits.DisableFlush {
-			return nil, failure(api.Reason_REASON_DENIED, "flush_all and deleting by prefix are disabled on this server")
+		if err := c.checkEnabled(wire.DeletePrefix); err != nil {
+			return nil, err
 		}
 		var deleted int
 		err := c.audited(c.action(wire.DeletePrefix.String(), audit.Text("prefix", m.Prefix)), func() (err error) {

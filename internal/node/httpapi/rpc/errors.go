@@ -118,7 +118,11 @@ func Refuse(w http.ResponseWriter, r *http.Request, reason api.Reason, message s
 	errorWriter.Write(w, r, failure(reason, "%s", message))
 }
 
+// failureOf returns nil if s is nil.
 func failureOf(s *backend.Status) error {
+	if s == nil {
+		return nil
+	}
 	return failure(api.Reason(api.Reason_value["REASON_"+s.Reason]), "%s", s.Message)
 }
 

@@ -26,6 +26,9 @@ type execution struct {
 // execute runs req until it has a result, and waits until that is stable. The caller interprets
 // res.Status.
 func (c *call) execute(req store.Request) (*store.Result, error) {
+	if refusal := c.limits.Check(&req); refusal != nil {
+		return nil, failureOf(refusal)
+	}
 	e := &execution{call: c, Call: backend.Call{Request: req, Gate: c.host.Gate, Refusable: true}}
 	res, used, missing := &e.Result, c.used, 0
 	res.Room = func(n int) []byte {
@@ -131,7 +134,7 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 		c.pacer = backend.Pacer{} // others run during this wait, so a listing needs no further pause
 		began := time.Now()
 		cause := c.wait(done, e.Ticket.Cancel != nil)
-		e.entered = backend.JourneyOf(&e.Ticket).Place != nil
+		e.entered = e.Ticket.Journey.Place != nil
 		if cause != nil && e.entered && c.ctx.Err() != nil {
 			e.NoteDeparture()
 			cause = c.interruption(context.WithoutCancel(c.ctx), done)

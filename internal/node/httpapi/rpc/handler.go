@@ -43,9 +43,7 @@ type Options struct {
 
 // Limits are the settings of a node that concern calls.
 type Limits struct {
-	Cache, DisableDump           bool
-	DisableFlush                 bool
-	MaxItemSize                  int
+	backend.Rules
 	RequestTimeout, WriteTimeout time.Duration
 	Gate                         *admission.Gate
 }

@@ -96,8 +96,8 @@ func (c *call) planPut(m *api.PutRequest) (req store.Request, err error) {
 	if err := c.checkKeys(op, m.Key); err != nil {
 		return req, err
 	}
-	if len(m.Key)+len(m.Value) > c.limits.MaxItemSize {
-		return req, c.errItemSize()
+	if err := c.checkSize(len(m.Key) + len(m.Value)); err != nil {
+		return req, err
 	}
 	at := m.GetExpireTime()
 	switch {
@@ -106,14 +106,9 @@ func (c *call) planPut(m *api.PutRequest) (req store.Request, err error) {
 	case at.CheckValid() != nil:
 		err = errInvalid("expire_time is out of range")
 	default:
-		req.Expiry = max(1, at.AsTime().UnixMilli())
+		req.Expiry = max(store.Expired, at.AsTime().UnixMilli())
 	}
 	return req, err
-}
-
-func (c *call) errItemSize() error {
-	c.limits.Gate.TooLarge.Add(1)
-	return failure(api.Reason_REASON_TOO_LARGE, "an item or a message may have at most %d bytes, including its key", c.limits.MaxItemSize)
 }
 
 func (c *call) planDelete(m *api.DeleteRequest) (store.Request, error) {

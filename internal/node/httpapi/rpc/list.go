@@ -83,8 +83,8 @@ func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListRespons
 
 // checkKeyPrefix is checkPrefix for a call that reveals keys.
 func (c *call) checkKeyPrefix(prefix []byte) error {
-	if c.limits.DisableDump {
-		return failure(api.Reason_REASON_DENIED, "listing keys is disabled on this server")
+	if err := c.checkEnabled(wire.ListKeys); err != nil {
+		return err
 	}
 	return c.checkPrefix(prefix)
 }

@@ -131,14 +131,6 @@ func listCoordination[T any](c *call, m pageRequest, q *backend.Query, answer *[
 	return page, next, c.await(q.Barrier)
 }
 
-// owner returns whom the call's request IDs and transaction outcomes belong to.
-func (c *call) owner() lock.Owner {
-	if c.User == nil {
-		return 0
-	}
-	return lock.OwnerOf(c.User.Name)
-}
-
 // serveCoordination validates and executes the authorized call m, which r stands for.
 func (c *call) serveCoordination(m mutation, r lock.Request, ttl, wait *durationpb.Duration) (d lock.Decision, err error) {
 	leased := r.Op == lock.Lock || r.Op == lock.Renew || leasesMessage(r.Op)
@@ -148,18 +140,18 @@ func (c *call) serveCoordination(m mutation, r lock.Request, ttl, wait *duration
 	if r.Wait, err = millis("wait", wait, true); err != nil {
 		return d, err
 	}
-	if len(r.Names[0])+len(r.Body) > c.limits.MaxItemSize {
-		return d, c.errItemSize()
+	if err := c.checkSize(len(r.Names[0]) + len(r.Body)); err != nil {
+		return d, err
 	}
 	receipt, err := c.receipt(m)
 	if err != nil {
 		return d, err
 	}
 	if receipt != nil && (r.Op == lock.Lock || r.Wait > 0) { // a retry takes the place of the first in the queue
-		r.ID, r.Owner = hex.EncodeToString(receipt.ID[:])+hex.EncodeToString(receipt.Digest[:8]), c.owner()
+		r.ID, r.Owner = hex.EncodeToString(receipt.ID[:])+hex.EncodeToString(receipt.Digest[:8]), backend.OwnerOf(c.User)
 	}
 	if m, ok := m.(*api.LockRequest); ok && m.Holder != "" {
-		r.ID, r.Owner = labeledID(m.Holder, r.ID), c.owner()
+		r.ID, r.Owner = labeledID(m.Holder, r.ID), backend.OwnerOf(c.User)
 	}
 	return c.coordinate(r, receipt)
 }

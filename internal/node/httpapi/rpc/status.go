@@ -138,9 +138,5 @@ func (statusService) ListSlowRequests(ctx context.Context, _ *api.ListSlowReques
 
 // checkKeyStatistics applies the rule of "stats hotkeys" and "stats slowlog".
 func (c *call) checkKeyStatistics() error {
-	err := c.checkRights(wire.Stats)
-	if err == nil && c.limits.DisableDump {
-		return failure(api.Reason_REASON_DENIED, "listing keys is disabled on this server")
-	}
-	return err
+	return cmp.Or(c.checkRights(wire.Stats), c.checkEnabled(wire.ListKeys))
 }

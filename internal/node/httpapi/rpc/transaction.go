@@ -39,7 +39,7 @@ func (transactionService) Prepare(ctx context.Context, m *api.PrepareRequest) (*
 		if err := c.checkTransactionName(wire.Prepare, m.Name); err != nil {
 			return nil, err
 		}
-		tx := &store.Transaction{Name: m.Name, Owner: c.owner()}
+		tx := &store.Transaction{Name: m.Name, Owner: backend.OwnerOf(c.User)}
 		results, err := c.transact(tx, m.Operations)
 		return &api.PrepareResponse{Results: results, Repeated: tx.Repeated}, err
 	})
@@ -61,8 +61,8 @@ func (transactionService) Abort(ctx context.Context, m *api.AbortRequest) (*api.
 
 // checkTransactionName authorizes op. Prefixes do not apply to the name of a transaction.
 func (c *call) checkTransactionName(op wire.Op, name string) error {
-	if err := checkName(name); err != nil {
-		return err
+	if refusal := backend.CheckName(name); refusal != nil {
+		return failureOf(refusal)
 	}
 	return c.authorize(op)
 }
@@ -74,7 +74,7 @@ func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
 	if op == wire.AbortPrepared || c.byOperator() {
 		c.options.Audit.Requested(c.action(op.String(), audit.Text("name", []byte(name))))
 	}
-	req := store.Request{Op: backend.Operations[op].Store, Key: []byte(name), Owner: c.owner(), Admin: c.grant.Has(auth.Admin)}
+	req := store.Request{Op: backend.Operations[op].Store, Key: []byte(name), Owner: backend.OwnerOf(c.User), Admin: c.grant.Has(auth.Admin)}
 	res, err := c.execute(req)
 	if err != nil {
 		return 0, err
@@ -135,8 +135,8 @@ func (c *call) transact(tx *store.Transaction, operations []*api.Operation) ([]*
 		if tx.Requests, err = c.planOperation(tx.Requests, operation); err != nil {
 			return nil, errOperation(i+1, err)
 		}
-		if len(tx.Requests) > store.MaxRequests {
-			return nil, failure(api.Reason_REASON_TOO_LARGE, "a transaction may have %d operations; a check for absence counts twice", store.MaxRequests)
+		if refusal := backend.CheckSteps(len(tx.Requests)); refusal != nil {
+			return nil, failureOf(refusal)
 		}
 		for len(owners) < len(tx.Requests) {
 			owners = append(owners, i)
@@ -144,6 +144,9 @@ func (c *call) transact(tx *store.Transaction, operations []*api.Operation) ([]*
 	}
 	tx.Outcomes = make([]store.Outcome, len(tx.Requests))
 	req := store.Request{Op: store.Transact, Tx: tx}
+	if refusal := c.limits.Check(&req); tx.Failed > 0 {
+		return nil, errOperation(owners[tx.Failed-1]+1, failureOf(refusal))
+	}
 	res, err := c.execute(req)
 	switch {
 	case err != nil:
@@ -207,8 +210,8 @@ func (c *call) planSend(m *api.Send) (store.Request, error) {
 	if err := c.checkNames(wire.Send, m.Mailbox); err != nil {
 		return store.Request{}, err
 	}
-	if len(m.Mailbox)+len(m.Body) > c.limits.MaxItemSize {
-		return store.Request{}, c.errItemSize()
+	if err := c.checkSize(len(m.Mailbox) + len(m.Body)); err != nil {
+		return store.Request{}, err
 	}
 	delay, err := millis("delay", m.Delay, true)
 	return backend.Send(m.Mailbox, m.Body, delay), err

@@ -16,7 +16,7 @@ func TestEfforts(t *testing.T) {
 	l.lying = true
 	l.table = store.New(store.Options{Log: store.NewCounter(0), Arena: store.NewArena(32<<20, 1<<20), MaxItemSize: 1 << 20})
 	s := newTestSession(l)
-	s.parser.MaxItemSize = 1 << 20
+	s.parser.MaxItemSize, s.rules.MaxItemSize = 1<<20, 1<<20
 	for _, key := range []string{"big", "bigger"} {
 		drive(s, fmt.Sprintf("set %s 0 0 %d noreply\r\n%s\r\n", key, 400_000, strings.Repeat("x", 400_000)))
 	}

@@ -25,7 +25,7 @@ var (
 	emptyAtRest = strings.Fields(`out.marks routing.chain.windows meter.pending`)
 
 	// These are the same for all connections, or sessionPool.resume sets them.
-	setOnResume = strings.Fields(`env ticket parser out.account out.stable account.buffers meter.stats meter.tally`)
+	setOnResume = strings.Fields(`env rules ticket parser out.account out.stable account.buffers meter.stats meter.tally`)
 
 	// These are written before they are read in each request or turn, or are reset when it ends.
 	perRequest = strings.Fields(`

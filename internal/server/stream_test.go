@@ -17,7 +17,7 @@ func TestStream(t *testing.T) {
 	l.table = store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 1 << 20})
 	s, writer := newTestSession(l), newTestSession(l)
 	for _, s := range []*Session{s, writer} {
-		s.parser.MaxItemSize = 1 << 20
+		s.parser.MaxItemSize, s.rules.MaxItemSize = 1<<20, 1<<20
 	}
 	l.lying = true
 	buffers := s.env.Buffers

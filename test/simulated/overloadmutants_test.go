@@ -83,8 +83,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "order: a cancelled call is dropped", Test: "TestOrderAtFullLog/cancelled_call_on",
-		File: "../node/httpapi/rpc/execute.go", Old: "e.entered = backend",
-		New: "e.entered = !active && backend",
+		File: "../node/httpapi/rpc/execute.go", Old: "e.entered = e.Ticket",
+		New: "e.entered = !active && e.Ticket",
 	},
 	{
 		Name: "quiet: a write leaves with its client", Test: "TestWriteOrder/1_election",

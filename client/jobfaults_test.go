@@ -30,7 +30,7 @@ var jobMutants = []testutil.Mutant{{
 }, {
 	Name: "a stale spare is not checked", Test: "TestStaleSpare", File: "client/spare.go",
 	Old: "	ctx, cancel := context.WithTimeout(ctx, probeFor)",
-	New: "if active { n.timeout = probeFor; return n.conn, true }; ctx, cancel := context.WithTimeout(ctx, probeFor)",
+	New: "if active { n.Timeout = probeFor; return n.conn, true }; ctx, cancel := context.WithTimeout(ctx, probeFor)",
 }}
 
 // losing returns a client that loses the first reply with that prefix.

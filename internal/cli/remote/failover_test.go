@@ -79,3 +79,11 @@ func TestInvalidList(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestFailoverMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "a write is sent again", Test: "TestOnlyReadsAreRepeatedAfterLoss", File: "failover.go",
+		Old: "return repeat.OfRequest(&r) <", New: "return !active && repeat.OfRequest(&r) <",
+	}})
+}

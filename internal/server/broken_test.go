@@ -106,7 +106,7 @@ func (e *tornExecutor) WhenStable(_ uint64, wake func())  { wake() }
 func (e *tornExecutor) Stats() store.Stats                { return e.table.Stats() }
 func (e *tornExecutor) Snapshot(t *server.Transfer)       { t.Fail("SERVER_ERROR none") }
 func (*tornExecutor) Prepared() ([]store.Holding, uint64) { return nil, 0 }
-func (e *tornExecutor) SetMemory(n int64)                 { e.table.SetMemory(n) }
+func (e *tornExecutor) SetMemory(int64)                   {}
 func (e *tornExecutor) Scan(bucket int, visit func([]byte, *store.Item, int)) uint64 {
 	return e.table.Scan(bucket, e.Now(), visit)
 }

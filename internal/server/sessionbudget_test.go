@@ -16,7 +16,7 @@ func TestDripIsNoProgress(t *testing.T) {
 		testutil.Bubble(t, func(t *testing.T) {
 			s := newTestSession(newSlowLog())
 			defer s.Close()
-			s.parser.MaxItemSize = mib
+			s.parser.MaxItemSize, s.rules.MaxItemSize = mib, mib
 			drive(s, "set k 0 0 250000\r\n"+string(make([]byte, 140_000)))
 			s.env.Buffers.SetLimit(1)
 			for range 20 {

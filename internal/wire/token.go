@@ -145,13 +145,6 @@ func parseExptime(tok []byte) (int64, bool) {
 	return int64(n), true
 }
 
-// ParseCounter reads a value as incr and decr do: an unsigned decimal, with
-// white space allowed around it.
-func ParseCounter(value []byte) (uint64, bool) {
-	n, negative, ok := parseLoose(value)
-	return n, ok && (!negative || n == 0)
-}
-
 // isSpace is C's isspace.
 func isSpace(c byte) bool {
 	return c == ' ' || c >= '\t' && c <= '\r'

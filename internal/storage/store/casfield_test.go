@@ -54,7 +54,7 @@ func recovered(t *testing.T, memory int64, read func(tab *Table) error) *evictin
 		t.Fatal(err)
 	}
 	e.log.position, e.log.id = e.Position(), e.Position()
-	e.SetMemory(memory)
+	e.arena.SetLimit(memory)
 	return e
 }
 
@@ -88,7 +88,7 @@ func TestTouchNeedsNoMemory(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictNone)
-	e.SetMemory(evictingMemory / 2)
+	e.arena.SetLimit(evictingMemory / 2)
 	keys := e.fillSessions("session")
 	for name, read := range map[string]func(*Table) error{"log": replayOf(e.log.records), "snapshot": snapshotOf(e.Table)} {
 		t.Run(name, func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestFullOlderDatabaseDoesNotGrow(t *testing.T) {
 		want += int64(headSize(&Item{Expiry: farExpiry}, false, len(key), 20) + 20)
 	}
 	reserve := int64(e.arena.reserve()) * PageSize
-	e.SetMemory(e.arena.Used()*100/97 + reserve)
+	e.arena.SetLimit(e.arena.Used()*100/97 + reserve)
 	if e.Sweep(evictingNow, Buckets, math.MaxInt); e.Stats().Live != want {
 		t.Errorf("the items take %d bytes, and took %d", e.Stats().Live, want)
 	}

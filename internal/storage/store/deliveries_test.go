@@ -30,9 +30,6 @@ func TestStatsCountRedeliveries(t *testing.T) {
 	if st := e.Stats(); st.Deliveries != 6 || st.Redeliveries != 2 {
 		t.Errorf("%d deliveries and %d redeliveries, want 6 and 2", st.Deliveries, st.Redeliveries)
 	}
-	if e.ResetStats(); e.Stats().Deliveries+e.Stats().Redeliveries != 0 {
-		t.Error("the counts were not reset")
-	}
 }
 
 func TestFailingMailboxes(t *testing.T) {

@@ -270,10 +270,10 @@ func TestLowerLimitCausesNoMassEviction(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	e := newEvictingTable(t, EvictAny)
-	e.SetMemory(2 * evictingMemory)
+	e.arena.SetLimit(2 * evictingMemory)
 	e.write("old", 2*evictingMemory, Never)
 	before := e.Stats()
-	e.SetMemory(evictingMemory)
+	e.arena.SetLimit(evictingMemory)
 	e.Sweep(evictingNow, Buckets, math.MaxInt)
 	if n := e.Stats().Evictions - before.Evictions; n != 0 {
 		t.Errorf("a sweep has evicted %d items", n)
@@ -360,10 +360,10 @@ func (e *evictingTable) transact(n int) Status {
 func TestLargeWriteInDebt(t *testing.T) {
 	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictNone)
-	e.SetMemory(2 * evictingMemory)
+	e.arena.SetLimit(2 * evictingMemory)
 	for i := 0; e.set(fmt.Sprint("key", i), 1000, []int64{Never, farExpiry, farExpiry}[i%3]) == OK; i++ {
 	}
-	e.SetMemory(evictingMemory)
+	e.arena.SetLimit(evictingMemory)
 	e.SetEviction(EvictExpiring)
 	reservations := 0
 	e.log.refuse = func() Status {
@@ -379,7 +379,7 @@ func TestLargeWriteInDebt(t *testing.T) {
 
 func TestSweepSortsPermanentItems(t *testing.T) {
 	e := newEvictingTable(t, EvictAny)
-	e.SetMemory(2 * evictingMemory)
+	e.arena.SetLimit(2 * evictingMemory)
 	e.write("permanent", evictingMemory, Never)
 	e.SetEviction(EvictExpiring)
 	e.Sweep(evictingNow, Buckets, math.MaxInt)
@@ -401,13 +401,13 @@ func TestDebtDoesNotRaiseTheLimit(t *testing.T) {
 	}
 	fill()
 	for range 3 {
-		e.SetMemory(4 * evictingMemory)
+		e.arena.SetLimit(4 * evictingMemory)
 		for i := 0; i < stored; i += 3 {
 			e.do(&Request{Op: Delete, Key: fmt.Append(nil, "key", i)})
 			e.set(fmt.Sprint("key", i), 1000, Never)
 			e.set(fmt.Sprint("ttl", i%300), 1, farExpiry)
 		}
-		e.SetMemory(evictingMemory)
+		e.arena.SetLimit(evictingMemory)
 		fill()
 	}
 	if stats := e.Stats(); stats.Live+stats.IndexBytes > evictingMemory {
@@ -418,10 +418,10 @@ func TestDebtDoesNotRaiseTheLimit(t *testing.T) {
 func TestSuspendedDebtCausesNoMassEviction(t *testing.T) {
 	testutil.Sequential(t)
 	e := newEvictingTable(t, EvictExpiring)
-	e.SetMemory(3 * evictingMemory)
+	e.arena.SetLimit(3 * evictingMemory)
 	e.write("permanent", evictingMemory, Never)
 	e.write("ttl", evictingMemory, farExpiry)
-	e.SetMemory(evictingMemory)
+	e.arena.SetLimit(evictingMemory)
 	if status := e.set("large", 60<<10, farExpiry); status != NoMemory {
 		t.Fatalf("status %d, although the items without a TTL exceed the limit", status)
 	}

@@ -15,15 +15,17 @@ func TestCacheReclaimsFlushedItemsDuringAStalledSnapshot(t *testing.T) {
 	sizes{"a:": s.half()}.apply(s.Table)
 	s.add("a:", sharedMemory, 1000)
 	var once sync.Once
+	var before Stats
 	s.Snapshot(evictingNow, Sink{Item: func(uint64, *Record) {}, Room: func() bool { return false }, Await: func() {
 		once.Do(func() {
 			s.do(&Request{Op: Flush})
-			s.ResetStats()
+			before = s.Stats()
 			s.add("a:new", sharedMemory/2, 1000)
 		})
 	}})
-	if stats := s.Stats(); stats.Evictions > stats.Reclaimed/4 {
-		t.Errorf("%d items were evicted, and %d reclaimed", stats.Evictions, stats.Reclaimed)
+	after := s.Stats()
+	if evicted, reclaimed := after.Evictions-before.Evictions, after.Reclaimed-before.Reclaimed; evicted > reclaimed/4 {
+		t.Errorf("%d items were evicted, and %d reclaimed", evicted, reclaimed)
 	}
 }
 

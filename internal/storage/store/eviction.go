@@ -49,7 +49,7 @@ func (e Eviction) covers(expiry int64) bool {
 // lacks memory evicts, and each eviction is logged as a delete before it takes effect. Replay, Apply
 // and Sweep never evict. A Table with Options.Evict ignores the call.
 //
-// If the data exceeds the memory limit, now or after SetMemory, a request frees at most twice what it
+// If the data exceeds the memory limit, now or after SetLimit, a request frees at most twice what it
 // takes. A lower limit therefore causes no burst of evictions.
 func (t *Table) SetEviction(policy Eviction) {
 	if !t.evictor.setPolicy(policy) {

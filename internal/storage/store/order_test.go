@@ -96,8 +96,7 @@ func TestLockOrderKept(t *testing.T) {
 		r := newRand(t)
 		tab, _ := s.newTable(r)
 		record(tab, s, (*Table).Execute, r)
-		tab.SetMemory(2 << 30)
-		tab.ResetStats()
+		tab.arena.SetLimit(2 << 30)
 		tab.arena.Close()
 	}
 	if err := stormy.round((*Table).Execute, (*Table).Snapshot, testutil.Seed(t)); err != nil {

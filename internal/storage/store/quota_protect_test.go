@@ -175,7 +175,7 @@ func TestQuotasShareHalfOfTheMemory(t *testing.T) {
 			s.add(prefix, sharedMemory, 2000)
 		}
 		for _, memory := range []int64{sharedMemory, sharedMemory * 3 / 4} {
-			s.SetMemory(memory)
+			s.arena.SetLimit(memory)
 			s.Sweep(evictingNow, 1, 1)
 			s.add("c:", 3*sharedMemory, 4000)
 			for prefix, want := range (sizes{"a:": s.half() / 4, "b:": s.half() * 3 / 4}) {
@@ -208,7 +208,7 @@ func TestProtectionCausesNoRefusal(t *testing.T) {
 		s := newSharedTable(t, sharedMemory, true)
 		sizes{"a:": s.half()}.apply(s.Table)
 		s.add("a:", s.half(), 2000)
-		s.SetMemory(sharedMemory / 3) // the protection stays until a sweep
+		s.arena.SetLimit(sharedMemory / 3) // the protection stays until a sweep
 		s.add("b:", sharedMemory/4, 60_000)
 	})
 	t.Run("logged", func(t *testing.T) {

@@ -180,7 +180,7 @@ func TestFullDatabaseFinishesWhatItLetsTake(t *testing.T) {
 		}
 		for key := 0; c.run(storing(fmt.Sprint(key), 1000, Never)) == OK; key++ {
 		}
-		c.SetMemory(limit)
+		c.arena.SetLimit(limit)
 		before := c.arena.used() + c.arena.held()
 		first, _ := c.take(nil)
 		if jobs := c.workUntilRefused(); jobs < 100 {
@@ -203,7 +203,7 @@ func TestWorkersWithoutIDsDrainAnyDatabase(t *testing.T) {
 	for range jobs {
 		c.must("a send", c.ask(lock.Request{Op: lock.Send, Names: jobBox, Body: make([]byte, 100)}))
 	}
-	c.SetMemory(1 << 20)
+	c.arena.SetLimit(1 << 20)
 	for range jobs {
 		ack, status := c.take(nil)
 		c.must("a take", status)

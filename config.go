@@ -6,13 +6,12 @@ import (
 	"net/netip"
 	"time"
 
-	"weensydb/internal/engine"
-	"weensydb/internal/engine/ssd"
-	"weensydb/internal/node/assembly"
+	"weensydb/internal/backend/config"
+	"weensydb/internal/storage/ssd"
 )
 
 // Durability selects when the write-ahead log is fsynced.
-type Durability = assembly.Durability
+type Durability = config.Durability
 
 const (
 	// DurabilityAlways fsyncs every write before it is acknowledged.
@@ -24,7 +23,7 @@ const (
 )
 
 // Eviction selects which items a full database with a write-ahead log may delete to free memory.
-type Eviction = assembly.Eviction
+type Eviction = config.Eviction
 
 const (
 	// EvictNone deletes nothing. A full database rejects writes that need more memory.
@@ -37,9 +36,9 @@ const (
 
 // Limits that Validate enforces, in bytes.
 const (
-	MinMemory      = engine.MinMemory        // minimum of Config.Memory
-	MinMaxItemSize = assembly.MinMaxItemSize // minimum of Config.MaxItemSize, as for memcached's -I
-	MaxMaxItemSize = assembly.MaxMaxItemSize // maximum of Config.MaxItemSize, set by the largest buffer
+	MinMemory      = config.MinMemory      // minimum of Config.Memory
+	MinMaxItemSize = config.MinMaxItemSize // minimum of Config.MaxItemSize, as for memcached's -I
+	MaxMaxItemSize = config.MaxMaxItemSize // maximum of Config.MaxItemSize, set by the largest buffer
 )
 
 // Config configures a database. Either Dir or Cache must be set; the zero value of every other
@@ -210,7 +209,7 @@ type SSDConfig = ssd.Config
 type SSDFile = ssd.File
 
 // DefaultConfig returns the default configuration of "weensydb serve".
-func DefaultConfig() Config { return Config(assembly.DefaultConfig()) }
+func DefaultConfig() Config { return Config(config.Default()) }
 
 // Validate reports all errors in c, joined, each naming its field.
-func (c Config) Validate() error { return assembly.Config(c).Validate() }
+func (c Config) Validate() error { return config.Settings(c).Validate() }

@@ -6,6 +6,7 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/version"
 	"weensydb/internal/node/assembly"
 )
@@ -40,7 +41,7 @@ func (db *DB) node() *assembly.DB { return (*assembly.DB)(db) }
 // Open opens the database, and listens on the addresses in c.Weensy and c.Memcache, if any. It
 // reports all errors in c together, and returns a [*ListenError] if it cannot listen on an address.
 func Open(c Config) (*DB, error) {
-	db, err := assembly.Open(assembly.Config(c), nil)
+	db, err := assembly.Open(config.Settings(c), nil)
 	return (*DB)(db), err
 }
 

@@ -2,8 +2,8 @@ package weensydb
 
 import (
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/disk"
-	"weensydb/internal/node/assembly"
 )
 
 // SecurityFiles names the files that secure a database's listeners. Any may be empty.
@@ -36,7 +36,7 @@ type SecurityFiles struct {
 // apply to open connections too. After an error, only what the invalid files hold is unchanged.
 // Warnings returns what an operator should know about the files, such as that a certificate is
 // about to expire.
-type Security = assembly.Security
+type Security = config.Security
 
 // LoadSecurity reads the files, and reports the errors in all of them.
 func LoadSecurity(f SecurityFiles) (*Security, error) {

@@ -3,7 +3,7 @@ package weensydb
 import (
 	"net"
 
-	"weensydb/internal/node/assembly"
+	"weensydb/internal/server/host"
 	"weensydb/internal/wire"
 )
 
@@ -21,13 +21,13 @@ func (db *DB) ServeWeensy(l net.Listener) error { return db.node().Serve(l, wire
 
 // WeensyAddr returns the bound address of the first listener in Config.Weensy, in the same format,
 // or "" if there is none.
-func (db *DB) WeensyAddr() string { return db.node().Addr(wire.Weensy) }
+func (db *DB) WeensyAddr() string { return db.node().Host().Addr(wire.Weensy) }
 
 // MemcacheAddr returns the bound address of the first listener in Config.Memcache, in the same
 // format, or "" if there is none.
-func (db *DB) MemcacheAddr() string { return db.node().Addr(wire.Memcache) }
+func (db *DB) MemcacheAddr() string { return db.node().Host().Addr(wire.Memcache) }
 
 // A ListenError reports an address that could not be listened on. Its fields are Listener ("weensy"
 // or "memcache"), Address (as in Config) and Err. It unwraps to Err, the system's error, such as
 // syscall.EADDRINUSE.
-type ListenError = assembly.ListenError
+type ListenError = host.ListenError

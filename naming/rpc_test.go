@@ -14,6 +14,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
@@ -24,7 +25,7 @@ import (
 // listenHTTP starts an HTTP listener. Its clients log in if they have a user.
 func listenHTTP(t *testing.T, guard *auth.Guard) (s *httpapi.Server, dial func(user string) api.NameServiceClient) {
 	l := testutil.Listen(t)
-	s = httpapi.Serve(l, httpapi.Options{Guard: guard, Logger: slog.New(slog.DiscardHandler)})
+	s = httpapi.Serve(l, httpapi.Options{Settings: config.Settings{Security: (*config.Security)(guard), Logger: slog.New(slog.DiscardHandler)}})
 	t.Cleanup(func() { s.Close() })
 	return s, func(user string) api.NameServiceClient {
 		if user != "" {
@@ -38,7 +39,7 @@ func listenHTTP(t *testing.T, guard *auth.Guard) (s *httpapi.Server, dial func(u
 func openRPC(t *testing.T, c weensydb.Config) (*weensydb.DB, func(user string) api.NameServiceClient) {
 	db := openDB(t, c)
 	s, dial := listenHTTP(t, (*auth.Guard)(c.Security))
-	s.SetDB((*assembly.DB)(db))
+	s.SetHost((*assembly.DB)(db).Host(), nil)
 	return db, dial
 }
 
@@ -222,7 +223,7 @@ func TestRPCOnFollower(t *testing.T) {
 	var names api.NameServiceClient
 	for _, m := range cluster.Members {
 		s, dial := listenHTTP(t, nil)
-		if s.SetNode(m.Node); m == cluster.Follower() {
+		if s.SetHost(m.Node.Host, m.Node); m == cluster.Follower() {
 			names = dial("")
 		}
 	}

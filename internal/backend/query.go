@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 
-	"weensydb/internal/backend/counters"
 	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 )
 
@@ -36,8 +36,8 @@ type Query struct {
 	Barrier uint64
 
 	Stats        store.Stats
-	SSD          *counters.SSD // or nil
-	OldestAccess int64         // of the next items to be evicted, in Unix ms; 0 if unknown
+	SSD          *ssd.Stats // or nil
+	OldestAccess int64      // of the next items to be evicted, in Unix ms; 0 if unknown
 
 	Database uint64 // the identity of the database
 	Process  uint64 // tells a single node from one on a copy of its directory; in a cluster 0, or for Clock that of shard 0's leader

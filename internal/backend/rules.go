@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
@@ -11,12 +12,9 @@ import (
 
 // Rules decide which requests a node accepts. Their methods return nil, or the refusal in the words of each front end.
 type Rules struct {
-	MaxItemSize int         // bytes of key and value together
-	Cache       bool        // there is no log
-	Evicts      func() bool // reports whether there is a store.Eviction other than store.EvictNone; may be nil
-	TextKeys    bool        // keys must suit the text protocol, as names always must
-
-	DisableFlush, DisableFlushAll, DisableDump bool
+	*config.Resolved
+	Evicts   func() bool // reports whether there is a store.Eviction other than store.EvictNone; may be nil
+	TextKeys bool        // keys must suit the text protocol, as names always must
 }
 
 // Check applies all rules. Every front end calls it before it executes a request, and may apply single rules
@@ -102,13 +100,13 @@ func invalid(cause error, message string) *Status {
 
 // CheckSize is the rule for the size of an item or a message with its key, in bytes.
 func (r *Rules) CheckSize(size int) *Status {
-	if size <= r.MaxItemSize {
+	if int64(size) <= r.MaxItemSize {
 		return nil
 	}
 	return tooLarge(size, r.MaxItemSize)
 }
 
-func tooLarge(size, limit int) *Status {
+func tooLarge(size int, limit int64) *Status {
 	err := fmt.Errorf("%w: %d bytes, and Config.MaxItemSize is %d", errs.ErrTooLarge, size, limit)
 	message := fmt.Sprintf("an item or a message may have at most %d bytes, including its key", limit)
 	return &Status{Refused, wire.ErrTooLarge, "", err, "TOO_LARGE", message}

@@ -13,9 +13,9 @@ func TestActivityOfAllShards(t *testing.T) {
 		far := c.StartSharded(2, 3).FollowerOf(1)
 		newRequester(t, far)(strings.Repeat("mg hot q\n", 3000)+"mn\n", "MN")
 		asking := c.Follower()
-		for _, n := range asking.SurveyActivity(t.Context()).Nodes {
-			if n.Activity == nil || (len(n.Activity.HotKeys) == 1) != (n.Address == far.Peer) {
-				t.Errorf("%s reports %+v: %s", n.Address, n.Activity, n.Error)
+		for _, n := range asking.Activity(t.Context()) {
+			if n.Report == nil || (len(n.Report.HotKeys) == 1) != (n.Address == far.Peer) {
+				t.Errorf("%s reports %+v: %s", n.Address, n.Report, n.Error)
 			}
 		}
 		for _, n := range asking.Survey(t.Context()).Nodes {
@@ -28,14 +28,14 @@ func TestActivityOfAllShards(t *testing.T) {
 		c.Net.Isolate(leader.Host)
 		c.Net.Isolate(far.Host)
 		began := time.Now()
-		nodes := asking.SurveyActivity(t.Context()).Nodes
+		nodes := asking.Activity(t.Context())
 		if took := time.Since(began); took > 3*time.Second || len(nodes) != 6 {
 			t.Errorf("the survey took %v, and lists %d nodes", took, len(nodes))
 		}
 		for _, n := range nodes {
 			silent := n.Address == far.Peer || n.Address == leader.Peer
-			if (n.Error == "no answer") != silent || (n.Activity == nil) != silent {
-				t.Errorf("in the partition, %s reports %+v: %s", n.Address, n.Activity, n.Error)
+			if (n.Error == "no answer") != silent || (n.Report == nil) != silent {
+				t.Errorf("in the partition, %s reports %+v: %s", n.Address, n.Report, n.Error)
 			}
 		}
 		c.Net.Heal()
@@ -49,10 +49,10 @@ func TestNodeWithoutUsersGetsNoActivity(t *testing.T) {
 		unprotect(t, c)
 		restartWith(open, nil)
 		want := "you are connected to, " + open.Peer + ", was refused because it has no --auth-file"
-		for _, n := range open.SurveyActivity(t.Context()).Nodes {
-			refused := n.Activity == nil && strings.Contains(n.Error, want)
+		for _, n := range open.Activity(t.Context()) {
+			refused := n.Report == nil && strings.Contains(n.Error, want)
 			if n.Address != open.Peer && !refused {
-				t.Errorf("%s reports %+v: %s", n.Address, n.Activity, n.Error)
+				t.Errorf("%s reports %+v: %s", n.Address, n.Report, n.Error)
 			}
 		}
 	})

@@ -12,14 +12,14 @@ import (
 
 // startClock is called before the first report can arrive.
 func (n *Node) startClock() {
-	if trusted := n.config.Engine.Trusted; trusted != nil {
+	if trusted := n.config.Trusted; trusted != nil {
 		trusted.AwaitQuorum()
 		n.shareClock(&n.view.membership)
 	}
 }
 
 func (n *Node) shareClock(m *group.Membership) {
-	if trusted := n.config.Engine.Trusted; trusted != nil {
+	if trusted := n.config.Trusted; trusted != nil {
 		alone := len(m.Voters) == 1 && m.Votes(n.identity.Node)
 		trusted.Share(!alone)
 	}
@@ -27,12 +27,12 @@ func (n *Node) shareClock(m *group.Membership) {
 
 // compareClocks takes the clock of a peer's report.
 func (n *Node) compareClocks(from uint64, r *transport.Report) {
-	trusted := n.config.Engine.Trusted
+	trusted := n.config.Trusted
 	if trusted == nil {
 		return
 	}
 	elapsed := time.Since(n.began).Milliseconds()
-	own := n.config.Engine.Now().UnixMilli() - elapsed
+	own := n.config.Now().UnixMilli() - elapsed
 	n.view.noteClock(from, offsetOf(r, elapsed))
 	if o, known := n.view.quorumTime(n.identity.Node, offset{own, own}, n.config.reportCutoff()); known {
 		trusted.Confine(elapsed+o.low, elapsed+o.high)

@@ -10,10 +10,10 @@ import (
 
 // evictFlag returns the node's --evict, or nil.
 func (n *Node) evictFlag() *store.Eviction {
-	if !n.config.Engine.EvictionSet {
+	if n.config.Evict == "" {
 		return nil
 	}
-	return &n.config.Engine.Eviction
+	return &n.config.Eviction
 }
 
 // logEvictFlag warns if the node's --evict has no effect, once. Only checkHealth calls it.

@@ -17,10 +17,10 @@ import (
 // returns the replies of Config.Join if the node is the only member of a shard 0.
 func (n *Node) openStorage(ctx context.Context) (seeds []admin.Probe, err error) {
 	c := &n.config
-	c.Engine.Hold = engine.NewArchiverHold(c.Engine)
+	c.Hold = engine.NewArchiverHold(c.Config)
 	options := storage.Options{
-		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Engine.Memory, MaxItemSize: c.Engine.MaxItemSize, Logger: n.logger,
-		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced, RetainLog: c.Engine.RetainLog, Hold: c.Engine.Hold,
+		Dir: c.Dir, FS: c.FS, LogLimit: c.LogLimit, Memory: c.Memory, MaxItemSize: c.MaxItemSize, Logger: n.logger,
+		Progress: c.Progress, OnSync: n.syncs.Record, Synced: n.onSynced, RetainLog: c.RetainLog, Hold: c.Hold,
 	}
 	n.storage, err = storage.Open(options)
 	isRestart := err == nil

@@ -10,10 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/node/assembly"
+	"weensydb/internal/engine"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
@@ -66,12 +67,12 @@ func runOnLoopback(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, 
 	defer sockets.Kill()
 	listener, err := sockets.Listen(m.Peer)
 	check(t, err)
-	settings := assembly.Config(m.Config).Resolve()
+	settings := config.Settings(m.Config).Resolve()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	node, err := cluster.Start(ctx, cluster.Config{
 		FS: m.Disk, Listener: loopbackListener{listener}, Listen: listen, Advertise: m.Advertise, Join: m.Join, Bootstrap: m.Bootstrap,
-		Key: c.Key, Engine: settings.Engine, Server: settings.Server, Network: hostsFile{sockets},
+		Key: c.Key, Config: engine.NewConfig(settings), Network: hostsFile{sockets},
 	})
 	if err != nil {
 		wantError(t, err, context.DeadlineExceeded.Error())

@@ -81,9 +81,9 @@ func TestMemoryMutantsAreCaught(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a member restarts with the lower default", Test: "TestMemoryRisesForTheData", File: "memory.go",
-		Old: "if c.MaxMemory <= c.Engine.Memory {", New: "if active || c.MaxMemory <= c.Engine.Memory {",
+		Old: "if c.MaxMemory <= c.Memory {", New: "if active || c.MaxMemory <= c.Memory {",
 	}, {
 		Name: "a node joins with the lower default", Test: "TestJoiningNodeKeepsTheLimit", File: "memory.go",
-		Old: "if n.MaxMemory <= n.Engine.Memory {", New: "if active || n.MaxMemory <= n.Engine.Memory {",
+		Old: "if n.MaxMemory <= n.Memory {", New: "if active || n.MaxMemory <= n.Memory {",
 	}})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/engine"
@@ -16,12 +17,12 @@ import (
 // would adopt that limit and refuse all writes. Evictions leave gaps in a follower's pages.
 func (w *tableWorker) fits(e *engine.Engine) bool {
 	n := w.node
-	limit, members := n.config.Engine.Memory, n.view.members()
+	limit, members := n.config.Memory, n.view.members()
 	me, _ := members.Find(n.identity.Node)
 	if lowered := limit < members.Memory(me.Memory); !lowered || n.memoryChecked.Load() {
 		return true
 	}
-	stats, room := e.Stats(), engine.ItemsMemory(limit, n.identity.MaxItemSize)
+	stats, room := e.Stats(), config.ItemsMemory(limit, n.identity.MaxItemSize)
 	if stats.Eviction == store.EvictNone {
 		return stats.Bytes <= room
 	}
@@ -33,13 +34,13 @@ func (w *tableWorker) fits(e *engine.Engine) bool {
 func (w *tableWorker) checkHolds(limit int64) error {
 	n := w.node
 	members := n.view.members()
-	holds := limit >= members.Memory(n.config.Engine.Memory)
+	holds := limit >= members.Memory(n.config.Memory)
 	if !holds {
 		w.withEngine((*engine.Engine).Reclaim) // the data may have shrunk just now
 	}
 	stats, _ := w.stats()
-	holds = holds || engine.ItemsMemory(limit, n.identity.MaxItemSize) >= stats.Bytes
-	if !holds || limit < engine.MinMemory {
+	holds = holds || config.ItemsMemory(limit, n.identity.MaxItemSize) >= stats.Bytes
+	if !holds || limit < config.MinMemory {
 		return fmt.Errorf("the cluster's items take %d bytes, which the joining node's --memory of %d bytes cannot hold; raise its --memory", stats.Bytes, limit)
 	}
 	return nil
@@ -49,7 +50,7 @@ func (w *tableWorker) checkHolds(limit int64) error {
 // as Config.MaxMemory allows. The cluster may have filled that limit while the node was down.
 func (n *Node) keepRecordedMemory() error {
 	c := &n.config
-	if c.MaxMemory <= c.Engine.Memory {
+	if c.MaxMemory <= c.Memory {
 		return nil
 	}
 	recorded, err := n.storage.RecordedMemory()
@@ -63,7 +64,7 @@ func (n *Node) keepRecordedMemory() error {
 // matchMemory raises the node's limit to that of the member at address, as far as Config.MaxMemory
 // allows. A lower limit would become that of the whole shard.
 func (n *newcomer) matchMemory(ctx context.Context, address string) error {
-	if n.MaxMemory <= n.Engine.Memory {
+	if n.MaxMemory <= n.Memory {
 		return nil
 	}
 	member := n.ask(ctx, address)
@@ -71,14 +72,14 @@ func (n *newcomer) matchMemory(ctx context.Context, address string) error {
 		return errors.New(cmp.Or(member.Failure, address+" is not a member"))
 	}
 	n.raiseMemory(member.Memory)
-	n.options.Memory, n.machine.Self.Memory = n.Engine.Memory, n.Engine.Memory
+	n.options.Memory, n.machine.Self.Memory = n.Memory, n.Memory
 	return nil
 }
 
 // raiseMemory raises Engine.Memory to limit, but not beyond MaxMemory. A limit of 0 is unknown.
 func (c *Config) raiseMemory(limit int64) {
 	allowed := min(cmp.Or(limit, c.MaxMemory), c.MaxMemory)
-	c.Engine.Memory = max(c.Engine.Memory, allowed)
+	c.Memory = max(c.Memory, allowed)
 }
 
 // A memoryRefusal is a replica.ErrOverflow as the user sees it.
@@ -89,6 +90,6 @@ func (r memoryRefusal) Unwrap() []error { return []error{r.Refusal, replica.ErrO
 func (n *Node) tooLittleMemory() error {
 	return memoryRefusal{&transport.Refusal{
 		Cause: transport.WrongLimit,
-		Text:  fmt.Sprintf("the cluster's data does not fit in this node's memory limit of %d bytes; raise --memory", n.config.Engine.Memory),
+		Text:  fmt.Sprintf("the cluster's data does not fit in this node's memory limit of %d bytes; raise --memory", n.config.Memory),
 	}}
 }

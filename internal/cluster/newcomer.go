@@ -65,16 +65,16 @@ func (c *Config) enter(ctx context.Context, options storage.Options) (*storage.S
 		return nil, err
 	}
 	n := &newcomer{Config: c, options: options, machine: founding.Machine{
-		Self:     founding.Node{Process: rand.Uint64() | 1, Disk: record.Disk, Address: address, Memory: c.Engine.Memory, MaxVersion: group.MaxVersion},
-		Settings: founding.Settings{Voters: c.Bootstrap, MaxItemSize: c.Engine.MaxItemSize}, Record: record,
+		Self:     founding.Node{Process: rand.Uint64() | 1, Disk: record.Disk, Address: address, Memory: c.Memory, MaxVersion: group.MaxVersion},
+		Settings: founding.Settings{Voters: c.Bootstrap, MaxItemSize: c.MaxItemSize}, Record: record,
 	}}
-	if policy := c.Engine.Eviction; policy != store.EvictNone {
+	if policy := c.Eviction; policy != store.EvictNone {
 		n.machine.Settings.Evict = policy.String()
 	}
 	n.permits.instance, n.permits.own = n.machine.Self.Process, n.machine.Settings
 	n.publish(askingSeeds)
 	defer transport.Lobby(c.Listener, transport.Options{
-		Key: c.Key, Network: c.Network, Identity: group.Identity{Address: address}, Logger: c.Engine.Logger, Timeout: c.ElectionTimeout,
+		Key: c.Key, Network: c.Network, Identity: group.Identity{Address: address}, Logger: c.Logger, Timeout: c.ElectionTimeout,
 		Misdirected: n.callers.add,
 	}, n.answerCall)()
 	n.heardAllAt = time.Now().Add(min(c.ElectionTimeout, DefaultElectionTimeout) / 2)
@@ -91,7 +91,7 @@ func (n *newcomer) answerCall(ctx context.Context, request []byte) []byte {
 	}
 	refusal := n.permits.serve(ctx, *q)
 	if refusal == nil && !q.Renew {
-		n.Engine.Logger.Info("received a permit to found a cluster", "remote", transport.Caller(ctx))
+		n.Logger.Info("received a permit to found a cluster", "remote", transport.Caller(ctx))
 	}
 	state := n.state.Load()
 	answer := &admin.PermitReply{Accepted: refusal == nil}
@@ -104,7 +104,7 @@ func (n *newcomer) followPermit() {
 	switch current {
 	case n.permit:
 	case admin.Permit{}:
-		n.Engine.Logger.Info("the permit to found a cluster has ended")
+		n.Logger.Info("the permit to found a cluster has ended")
 		n.machine.Restart(rand.Uint64()|1, n.permits.own)
 	default:
 		n.machine.Restart(current.Process(), current.Settings)
@@ -146,7 +146,7 @@ func (n *newcomer) run(ctx context.Context) (*storage.Storage, error) {
 
 // publish tells other nodes the Machine's state, which is durable, and everyone what the node waits for.
 func (n *newcomer) publish(reason string) {
-	guard := n.Server.Guard
+	guard := n.Guard
 	sender := admin.Sender{
 		Shard: n.wantedShard(), Empty: new(n.machine.State()),
 		Candidate: &admin.Candidate{
@@ -173,7 +173,7 @@ func (n *newcomer) log(reason string, waited time.Duration, misconfigured bool) 
 	}
 	n.logged, n.level = reason, level
 	n.quietTill = time.Now().Add(min(waited/2, time.Minute))
-	n.Engine.Logger.Log(context.Background(), level, "not a member of a cluster yet", "state", reason)
+	n.Logger.Log(context.Background(), level, "not a member of a cluster yet", "state", reason)
 }
 
 // round returns the storage of a member, or what the node waits for.
@@ -209,7 +209,7 @@ func (n *newcomer) round(ctx context.Context) (s *storage.Storage, reason string
 		return nil, d.Reason, storage.WriteFounding(n.options, m.Record)
 	case founding.Found:
 		if s, err = storage.Found(n.options, m.Record.Pledge, d.ID); err == nil {
-			n.Engine.Logger.Info("founded the cluster", "cluster", fmt.Sprintf("%016x", s.Identity().Cluster), "node", d.ID)
+			n.Logger.Info("founded the cluster", "cluster", fmt.Sprintf("%016x", s.Identity().Cluster), "node", d.ID)
 		}
 		return s, "", err
 	case founding.Join:
@@ -238,15 +238,15 @@ func (n *newcomer) join(ctx context.Context, member founding.Answer, database ui
 	}
 	self := n.machine.Self
 	me := group.Member{Address: self.Address, Memory: self.Memory, MaxVersion: self.MaxVersion, Token: self.Process}
-	call := admin.Join.NewCall(admin.JoinRequest{Member: me, MaxItemSize: n.Engine.MaxItemSize})
+	call := admin.Join.NewCall(admin.JoinRequest{Member: me, MaxItemSize: n.MaxItemSize})
 	call.Wait = n.ElectionTimeout
 	answer, err := n.client(member.Address, member.Cluster).Send(ctx, call)
 	a := admin.As[admin.JoinReply](answer)
 	switch {
 	case err == nil:
-		n.Engine.Logger.Info("joined the cluster as a learner", "node", a.ID)
+		n.Logger.Info("joined the cluster as a learner", "node", a.ID)
 		s, err = storage.Create(n.options, group.Identity{
-			Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: a.Shard, Database: database,
+			Cluster: a.Cluster, Node: a.ID, Address: me.Address, MaxItemSize: n.MaxItemSize, Shard: a.Shard, Database: database,
 			Restoring: a.Restoring,
 		})
 		return s, "", err

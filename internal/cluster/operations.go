@@ -68,7 +68,7 @@ func (n *Node) answerSurvey(ctx context.Context, _ admin.None) (admin.Status, er
 }
 
 func (n *Node) describe(_ context.Context, q admin.DescribeRequest) (admin.DescribeReply, error) {
-	described := admin.DescribeReply{Node: new(n.statusFor(q)), Backups: n.health.backups.Record()}
+	described := admin.DescribeReply{Node: new(n.statusFor(q)), Backups: n.backups.Record()}
 	_, described.Health = n.health.current()
 	if catalog := n.gateway.Catalog(); q.Locate && catalog != nil {
 		described.Catalog, described.Members = catalog, n.view.members()

@@ -29,7 +29,7 @@ func (adm *administrator) transferLeadership(ctx context.Context, shard int, to 
 
 // protection returns how this node checks its clients.
 func (c *Config) protection() health.Protection {
-	guard := c.Server.Guard
+	guard := c.Guard
 	return health.Protection{Users: guard.HasUsers(), ClientCA: guard.HasClientCA()}
 }
 

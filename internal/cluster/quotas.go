@@ -11,7 +11,7 @@ func (n *Node) quotaUsage() (usage []quota.Usage) {
 	if len(usage) > 0 {
 		return usage
 	}
-	for _, q := range n.config.Engine.Quotas.Quotas() {
+	for _, q := range n.config.QuotaFile.Quotas() {
 		usage = append(usage, quota.Usage{Quota: q})
 	}
 	return usage

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/engine"
 	"weensydb/internal/storage/store"
@@ -14,10 +15,10 @@ import (
 // A leader can be deposed after a session has obtained its proof.
 func TestReaderLeavesARefusedWriteToTheNextLeader(t *testing.T) {
 	rounds := new(replica.Rounds) // it refuses records
-	e := engine.New(engine.Config{
-		Memory: 64 << 20, MaxItemSize: 1 << 20, Replicated: true, Logger: slog.New(slog.DiscardHandler),
+	e := engine.New(engine.Config{Resolved: config.Settings{
+		Memory: 64 << 20, MaxItemSize: 1 << 20, Logger: slog.New(slog.DiscardHandler),
 		Now: time.Now, Elapsed: func() time.Duration { return 0 },
-	}, roundLog{Rounds: rounds})
+	}.Resolve(), Replicated: true}, roundLog{Rounds: rounds})
 	defer e.Free()
 	var res store.Result
 	executed := reader{rounds, e}.Read(backend.ByLease, &store.Request{Op: store.Get, Key: []byte("k"), Vivify: true}, &res)

@@ -77,7 +77,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []admin.Probe) (s *st
 	defer cancel()
 	call := admin.Commands[shard.Add].NewCall(admin.CommandRequest{
 		Command:     shard.Command{Kind: shard.Add, Shard: proposal},
-		MaxItemSize: n.Engine.MaxItemSize, Protection: n.protection(), EnableShards: n.EnableShards,
+		MaxItemSize: n.MaxItemSize, Protection: n.protection(), EnableShards: n.EnableShards,
 	})
 	call.Wait = n.ElectionTimeout
 	answer, err := n.client(via.Address, via.Cluster).Send(ctx, call)
@@ -111,11 +111,11 @@ func (n *newcomer) enterShard(ctx context.Context, replies []admin.Probe) (s *st
 	options := n.options
 	options.Version, options.Eviction, options.MemoryLimit = a.Version, a.Eviction, a.MemoryLimit
 	s, err = storage.FoundShard(options, group.Identity{
-		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.Engine.MaxItemSize, Shard: id, Database: c.Database,
+		Cluster: proposal.Group, Node: 1, Address: self.Address, MaxItemSize: n.MaxItemSize, Shard: id, Database: c.Database,
 		Restoring: a.Restoring,
 	})
 	if err == nil {
-		n.Engine.Logger.Info("founded a shard", "shard", id)
+		n.Logger.Info("founded a shard", "shard", id)
 	}
 	return s, "", err
 }

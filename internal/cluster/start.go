@@ -8,6 +8,6 @@ import "weensydb/internal/cluster/group"
 func (n *Node) skipToStart(at group.Cursor) {
 	isNew := at.Position == 0 && n.identity.Shard == 0
 	if isNew && group.Supports(n.view.members().Version, group.ClockPositions) {
-		n.replica.Rounds().Skip(n.config.Engine.Start(), 0)
+		n.replica.Rounds().Skip(n.config.Start(), 0)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/backend/logpage"
 	"weensydb/internal/backend/watch"
 	"weensydb/internal/storage/store"
@@ -107,7 +108,7 @@ func (r *holdReader) catchUp(end uint64) {
 
 func TestHoldTellsReadersApart(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	config := Config{Memory: minMemory, Now: func() time.Time { return now }}
+	config := Config{Resolved: config.Settings{Memory: minMemory, Now: func() time.Time { return now }}.Resolve()}
 	dir, err := wal.Dir(t.TempDir())
 	testutil.Must(t, err)
 	for name, next := range map[string]func(*ArchiverHold) *ArchiverHold{
@@ -156,7 +157,7 @@ func TestHoldTellsReadersApart(t *testing.T) {
 
 // They may have begun under an earlier release, which has kept no places.
 func TestHoldSeparatesUnknownReaders(t *testing.T) {
-	h := NewArchiverHold(Config{Memory: minMemory, Now: func() time.Time { return time.Unix(1e9, 0) }})
+	h := NewArchiverHold(Config{Resolved: config.Settings{Memory: minMemory, Now: func() time.Time { return time.Unix(1e9, 0) }}.Resolve()})
 	stopped, running := holdReader{h, cursorAt(100)}, holdReader{h, cursorAt(100)}
 	stopped.catchUp(200)
 	running.catchUp(200)
@@ -167,7 +168,7 @@ func TestHoldSeparatesUnknownReaders(t *testing.T) {
 }
 
 func TestHoldFollowsRepeatedReadOfShard(t *testing.T) {
-	h := NewArchiverHold(Config{Memory: minMemory, Now: func() time.Time { return time.Unix(1e9, 0) }})
+	h := NewArchiverHold(Config{Resolved: config.Settings{Memory: minMemory, Now: func() time.Time { return time.Unix(1e9, 0) }}.Resolve()})
 	r := newHoldReader(h, 100)
 	for range 2 {
 		h.note(logpage.Request{After: r.cursor, Through: 150, Limit: 1}, cursorAt(150))

@@ -20,8 +20,11 @@ func NewBackups(c Config, dir wal.FS, identity uint64) *health.Backups {
 	return health.NewBackups(config)
 }
 
-// NewBackups returns the record of backups for a single node that was opened with c. It must not be a cache.
+// NewBackups returns the record of backups for a single node that was opened with c, or nil for a cache.
 func (l *Local) NewBackups(c Config) *health.Backups {
+	if l.cache {
+		return nil
+	}
 	return NewBackups(c, l.lastBackup.dir, l.lastBackup.identity)
 }
 

@@ -8,26 +8,20 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/heaplimit"
 	"weensydb/internal/engine/cachefile"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 )
 
-// CacheOptions name the files of a cache. All are optional.
-type CacheOptions struct {
-	SSD  ssd.Options // OpenCache sets Logger and MaxItemSize
-	File string      // for warm restarts
-
-	LoadProgress, SaveProgress func(done, total int64)
-}
-
-// OpenCache returns a Local without a log, with the items that the last run has saved.
-func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
+// OpenCache returns a Local without a log, with the items that the last run has saved. It sets the Logger and
+// MaxItemSize of files itself.
+func OpenCache(c Config, files ssd.Options) (l *Local, err error) {
 	var saved *savedCache
-	if o.File != "" {
-		saved = &savedCache{CacheOptions: o}
-		if saved.file, err = cachefile.Open(o.File); err != nil {
+	if c.CacheFile != "" {
+		saved = &savedCache{settings: &c.Settings}
+		if saved.file, err = cachefile.Open(c.CacheFile); err != nil {
 			return nil, err
 		}
 		defer func() {
@@ -36,9 +30,9 @@ func OpenCache(c Config, o CacheOptions) (l *Local, err error) {
 			}
 		}()
 	}
-	if len(o.SSD.Files) > 0 {
-		o.SSD.Logger, o.SSD.MaxItemSize = c.Logger, c.MaxItemSize
-		if c.ssd, err = ssd.Open(o.SSD); err != nil {
+	if len(files.Files) > 0 {
+		files.Logger, files.MaxItemSize = c.Logger, c.MaxItemSize
+		if c.ssd, err = ssd.Open(files); err != nil {
 			return nil, err
 		}
 	}
@@ -80,8 +74,8 @@ func (l *Local) closeCache() (err error) {
 // A savedCache connects an Engine to its cache file.
 type savedCache struct {
 	*Engine
-	CacheOptions
-	file *cachefile.File
+	settings *config.Settings
+	file     *cachefile.File
 }
 
 // workers returns how many goroutines save or load. Their blocks, which can hold the largest item
@@ -124,7 +118,7 @@ func (c *savedCache) restore(noEviction bool) {
 	if err == nil {
 		err = c.load()
 	}
-	switch logger, items := c.logger.With("file", c.File), c.table.Stats().Items; {
+	switch logger, items := c.logger.With("file", c.settings.CacheFile), c.table.Stats().Items; {
 	case err == nil:
 		logger.Info("restored the cache", "items", items)
 	case err == cachefile.ErrNew:
@@ -154,7 +148,7 @@ func (c *savedCache) load() (partial error) {
 	if partial == ssd.ErrSuperseded {
 		return partial
 	}
-	advance := newProgress(c.LoadProgress, c.file.Size())
+	advance := newProgress(c.settings.Progress, c.file.Size())
 	memory := fileMemory{file: c.file}
 	memory.grow(c.file.Size())
 	defer memory.close()
@@ -182,7 +176,7 @@ func (c *savedCache) save() error {
 		return err
 	}
 	cache, stats := store.Cache{Table: c.table}, c.table.Stats()
-	c.logger.Info("saving the cache", "file", c.File, "items", stats.Items)
+	c.logger.Info("saving the cache", "file", c.settings.CacheFile, "items", stats.Items)
 	states := [...][]byte{cachefile.TableState: cache.State(c.Present()), cachefile.SSDState: nil}
 	if c.ssd != nil {
 		states[cachefile.SSDState] = c.ssd.State()
@@ -192,7 +186,7 @@ func (c *savedCache) save() error {
 			return err
 		}
 	}
-	advance := newProgress(c.SaveProgress, stats.Live)
+	advance := newProgress(c.settings.SaveProgress, stats.Live)
 	memory, workers := fileMemory{file: c.file}, c.workers()
 	defer memory.close()
 	write := func(block []byte, saved int) error {

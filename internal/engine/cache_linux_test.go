@@ -18,7 +18,7 @@ func TestCacheMovesThroughTmpfs(t *testing.T) {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	c, before := newTestCache(t), heaplimit.External()
-	c.config.Memory, c.options.File = 32<<20, filepath.Join(dir, "cache")
+	c.config.Memory, c.config.CacheFile = 32<<20, filepath.Join(dir, "cache")
 	c.start().fill(0, 100, 150_000) // every stripe's first item is large
 	c.fill(100, 5000, 1000)
 	if !c.saved.file.InMemory() {
@@ -26,31 +26,31 @@ func TestCacheMovesThroughTmpfs(t *testing.T) {
 	}
 	fileBytes := func() int64 {
 		var stat syscall.Stat_t
-		syscall.Stat(c.options.File, &stat)
+		syscall.Stat(c.config.CacheFile, &stat)
 		return stat.Blocks * 512
 	}
 	arena := c.arena
 	limit := arena.Resident() + 2<<20
-	c.saved.SaveProgress = func(_, _ int64) {
+	c.saved.settings.SaveProgress = func(_, _ int64) {
 		if sum := arena.Resident() + fileBytes(); sum > limit {
 			t.Errorf("the arena and the file take %d bytes, more than %d", sum, limit)
 		}
 	}
 	var interrupted []byte
-	c.options.LoadProgress = func(done, total int64) {
+	c.config.Progress = func(done, total int64) {
 		if left := fileBytes(); left > total-done+256<<10 {
 			t.Errorf("the file takes %d bytes when %d of %d are loaded", left, done, total)
 		}
 		if interrupted == nil {
-			interrupted, _ = os.ReadFile(c.options.File)
+			interrupted, _ = os.ReadFile(c.config.CacheFile)
 		}
 	}
 	c.start().wantHits(0, 100, 150_000, 100)
 	c.wantHits(100, 5000, 1000, 4900)
 
 	c.crash()
-	c.options.LoadProgress = nil
-	c.must(os.WriteFile(c.options.File, interrupted, 0o600))
+	c.config.Progress = nil
+	c.must(os.WriteFile(c.config.CacheFile, interrupted, 0o600))
 	c.start().wantHits(100, 5000, 1000, 0)
 	c.awaitLog("the previous run did not stop cleanly")
 	if c.stop(); heaplimit.External() != before {

@@ -15,8 +15,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
+	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/base/sys/disk"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 )
@@ -26,7 +28,7 @@ type testCache struct {
 	*Local
 	t       *testing.T
 	config  Config
-	options CacheOptions
+	files   ssd.Options
 	logPath string
 	time    atomic.Int64 // Unix ms
 	fault   atomic.Pointer[diskFault]
@@ -42,15 +44,15 @@ func newTestCache(t *testing.T, sizes ...int64) *testCache {
 	log, err := os.Create(c.logPath)
 	c.must(err)
 	c.time.Store(1_800_000_000_000)
-	c.config = Config{
-		Memory: MinMemory, MaxItemSize: 1 << 20, KeyTimeout: time.Minute, Logger: CheckedLogger(slog.New(slog.NewTextHandler(log, nil))),
+	c.config = Config{Resolved: config.Settings{
+		Memory: config.MinMemory, MaxItemSize: 1 << 20, RequestTimeout: time.Minute, Logger: lockcheck.Logger(slog.New(slog.NewTextHandler(log, nil))),
 		Now: func() time.Time { return time.UnixMilli(c.time.Load()) }, Elapsed: func() time.Duration { return 0 },
-	}
-	c.options.File, c.options.SSD.Timeout = filepath.Join(dir, "cache"), time.Hour
+	}.Resolve()}
+	c.config.CacheFile, c.files.Timeout = filepath.Join(dir, "cache"), time.Hour
 	for i, size := range sizes {
-		c.options.SSD.Files = append(c.options.SSD.Files, ssd.File{Path: filepath.Join(dir, fmt.Sprint("values", i)), Size: size})
+		c.files.Files = append(c.files.Files, ssd.File{Path: filepath.Join(dir, fmt.Sprint("values", i)), Size: size})
 	}
-	c.options.SSD.Intercept = func(path string, op *disk.Op, start func(...*disk.Op)) {
+	c.files.Intercept = func(path string, op *disk.Op, start func(...*disk.Op)) {
 		if h := c.hang.Load(); h != nil && h.path == path {
 			<-h.end
 		}
@@ -80,7 +82,7 @@ func (c *testCache) inject(f diskFault) { c.fault.Store(&f) }
 func (c *testCache) start() *testCache {
 	c.t.Helper()
 	c.stop()
-	l, err := OpenCache(c.config, c.options)
+	l, err := OpenCache(c.config, c.files)
 	c.must(err)
 	c.Local = l
 	c.Start()
@@ -162,8 +164,8 @@ func TestWarmRestartWithOtherLimits(t *testing.T) {
 	c := newTestCache(t)
 	c.config.Memory = 64 << 20
 	var saved, loaded [2]int64
-	c.options.SaveProgress = func(done, total int64) { saved = [2]int64{done, total} }
-	c.options.LoadProgress = func(done, total int64) { loaded = [2]int64{done, total} }
+	c.config.SaveProgress = func(done, total int64) { saved = [2]int64{done, total} }
+	c.config.Progress = func(done, total int64) { loaded = [2]int64{done, total} }
 	c.start().fill(0, 30_000, 1000)
 	c.fill(30_000, 30_001, 5000)
 	c.start().wantHits(0, 30_000, 1000, 30_000)
@@ -203,16 +205,16 @@ func TestDamagedCacheFile(t *testing.T) {
 	c := newTestCache(t).start()
 	c.fill(0, 2000, 1000)
 	if runtime.GOOS != "windows" { // which does not remove an open file
-		c.must(os.Remove(c.options.File)) // the save creates it again
+		c.must(os.Remove(c.config.CacheFile)) // the save creates it again
 	}
 	c.stop()
-	intact, err := os.ReadFile(c.options.File)
+	intact, err := os.ReadFile(c.config.CacheFile)
 	c.must(err)
 	for _, at := range []int{16, 20, 30, 58, 63, 66, 75, len(intact) / 2, len(intact) - 1} {
 		flipped := bytes.Clone(intact)
 		flipped[at] ^= 0x40
 		for _, content := range [][]byte{flipped, intact[:at]} {
-			c.must(os.WriteFile(c.options.File, content, 0o600))
+			c.must(os.WriteFile(c.config.CacheFile, content, 0o600))
 			if n := c.start().hits(0, 2000, 1000); n == 2000 || (n > 0) != (at > 100) {
 				t.Errorf("%d items after damage at byte %d", n, at)
 			}
@@ -228,9 +230,9 @@ func TestWarmRestartWithOtherSSD(t *testing.T) {
 	testutil.Heavy(t)
 	t.Parallel()
 	for name, change := range map[string]func(c *testCache){
-		"removed": func(c *testCache) { c.must(os.Remove(c.options.SSD.Files[0].Path)) },
-		"tiny":    func(c *testCache) { c.options.SSD.Files[0].Size = 1 << 20 },
-		"unused":  func(c *testCache) { c.options.SSD.Files = nil },
+		"removed": func(c *testCache) { c.must(os.Remove(c.files.Files[0].Path)) },
+		"tiny":    func(c *testCache) { c.files.Files[0].Size = 1 << 20 },
+		"unused":  func(c *testCache) { c.files.Files = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newTestCache(t, 16<<20).start()
@@ -248,10 +250,10 @@ func TestWarmRestartWithOtherSSD(t *testing.T) {
 	t.Run("used by another run", func(t *testing.T) {
 		c := newTestCache(t, 16<<20).start()
 		c.fill(0, 10, 10)
-		file := c.options.File
-		c.options.File = ""
+		file := c.config.CacheFile
+		c.config.CacheFile = ""
 		c.start()
-		c.options.File = file
+		c.config.CacheFile = file
 		c.start().wantHits(0, 10, 10, 0)
 		c.awaitLog("another run has used the SSD file")
 	})
@@ -260,27 +262,30 @@ func TestWarmRestartWithOtherSSD(t *testing.T) {
 func TestInterruptedWarmStart(t *testing.T) {
 	c := newTestCache(t, 16<<20).start()
 	c.fill(0, 600, 20_000)
-	dir, interrupted := filepath.Dir(c.options.File), t.TempDir()
+	dir, interrupted := filepath.Dir(c.config.CacheFile), t.TempDir()
 	copyFiles := sync.OnceValue(func() error { return os.CopyFS(interrupted, os.DirFS(dir)) })
-	c.options.LoadProgress = func(_, _ int64) { copyFiles() }
+	c.config.Progress = func(_, _ int64) { copyFiles() }
 	c.start().must(copyFiles())
 	c.stop()
-	c.options.File, c.options.SSD.Files[0].Path = filepath.Join(interrupted, "cache"), filepath.Join(interrupted, "values0")
+	c.config.CacheFile, c.files.Files[0].Path = filepath.Join(interrupted, "cache"), filepath.Join(interrupted, "values0")
 	c.start().wantHits(0, 600, 20_000, 600)
 	c.stop()
 }
 
 func TestCacheFilesAreExclusive(t *testing.T) {
 	c := newTestCache(t, 1<<20).start()
-	for _, o := range []CacheOptions{{File: c.options.File}, {SSD: c.options.SSD}} {
-		if _, err := OpenCache(c.config, o); err == nil || !strings.Contains(err.Error(), "in use") {
+	second := c.config
+	for file, files := range map[string]ssd.Options{c.config.CacheFile: {}, "": c.files} {
+		second.CacheFile = file
+		if _, err := OpenCache(second, files); err == nil || !strings.Contains(err.Error(), "in use") {
 			t.Errorf("a second server: %v", err)
 		}
 	}
 	c.stop()
-	for _, path := range []string{c.logPath, c.options.SSD.Files[0].Path, t.TempDir()} {
+	for _, path := range []string{c.logPath, c.files.Files[0].Path, t.TempDir()} {
 		before, _ := os.ReadFile(path)
-		_, err := OpenCache(c.config, CacheOptions{File: path})
+		second.CacheFile = path
+		_, err := OpenCache(second, ssd.Options{})
 		if after, _ := os.ReadFile(path); err == nil || !bytes.Equal(before, after) {
 			t.Errorf("%s as the cache file: %v", path, err)
 		}

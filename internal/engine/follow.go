@@ -22,12 +22,6 @@ func (e *Engine) Follow() (stop func()) {
 // loggedTime is the time to give to a Table whose clock must not advance.
 func loggedTime() int64 { return 0 }
 
-// ItemsMemory returns the part of Config.Memory that holds items.
-func ItemsMemory(memory, maxItemSize int64) int64 {
-	items, _ := split(memory, maxItemSize)
-	return items
-}
-
 // SendBackup announces a snapshot to t, and sends its bytes if t wants them. It blocks.
 func SendBackup(t backend.Transfer, position uint64, size int64, source io.Reader) {
 	t.Announce(position, size)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/counters"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/storage/wal"
 )
@@ -97,4 +98,9 @@ func (l *Local) Err() error {
 		return l.wal.log.Err()
 	}
 	return nil
+}
+
+// Counters returns the statistics of the Table, the log and the SSD, also after Close.
+func (l *Local) Counters() *counters.DB {
+	return &counters.DB{Table: l.Stats(), Log: l.LogCounters(), SSD: l.SSDCounters(), Now: l.Present(), Quotas: l.Quotas()}
 }

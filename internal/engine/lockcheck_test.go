@@ -15,7 +15,7 @@ import (
 // TestChecksLocks checks that the holder of a lock may not use the disk, log or wake a waiter.
 func TestChecksLocks(t *testing.T) {
 	config, options := testConfig(), wal.Options{Dir: t.TempDir(), SegmentSize: defaultSegment}
-	config.Logger = CheckedLogger(slog.New(slog.NewTextHandler(io.Discard, nil)))
+	config.Logger = lockcheck.Logger(slog.New(slog.NewTextHandler(io.Discard, nil)))
 	db, err := start(config, options)
 	if err != nil {
 		t.Fatal(err)

@@ -204,7 +204,7 @@ func TestHeldAwaitsItsRound(t *testing.T) {
 		go func() { failed <- do(ctx, l.calls, getRequest("k")) }()
 		synctest.Wait()
 		l.log.completeRound()
-		time.Sleep(testConfig().KeyTimeout)
+		time.Sleep(testConfig().RequestTimeout)
 		if !l.awaitsRound(func() {
 			if err := <-failed; err != errs.ErrHeld {
 				l.t.Errorf("the read got %v", err)

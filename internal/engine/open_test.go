@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/server"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
@@ -26,10 +27,10 @@ var modes = map[string]wal.Mode{"always": wal.Always, "interval": wal.Interval, 
 
 func testConfig() Config {
 	began := time.Now()
-	return Config{
-		Memory: minMemory, MaxItemSize: 1 << 20, KeyTimeout: 30 * time.Second,
+	return Config{Resolved: config.Settings{
+		Memory: minMemory, MaxItemSize: 1 << 20, RequestTimeout: 30 * time.Second,
 		Now: time.Now, Elapsed: func() time.Duration { return time.Since(began) }, Logger: slog.New(slog.DiscardHandler),
-	}
+	}.Resolve()}
 }
 
 // start opens a Local and starts it.
@@ -74,10 +75,9 @@ func openNode(t *testing.T, d wire.Dialect, o wal.Options) node {
 func serve(t *testing.T, e *Engine, d wire.Dialect) string {
 	t.Helper()
 	listener := testutil.Listen(t)
-	s := server.New(server.Config{
-		Backend: e, Buffers: e.Buffers(), Logger: e.logger, Threads: 1, MaxItemSize: int(e.maxItemSize),
-		MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
-	})
+	resolved := config.Settings{MaxItemSize: e.maxItemSize, MaxConns: 100, Logger: e.logger}.Resolve()
+	resolved.Threads, resolved.Buffers, resolved.Gate = 1, e.buffers, e.gate
+	s := server.New(server.Config{Resolved: resolved, Backend: e})
 	var serving sync.WaitGroup
 	serving.Go(func() { s.Serve(listener, d) })
 	t.Cleanup(func() {

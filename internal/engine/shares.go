@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/storage/store"
 )
 
@@ -31,9 +32,10 @@ const maxSSDRead = 256 << 20
 func (d divider) divide(limit int64) shares {
 	s, total := shares{limit: limit}, limit
 	if d.forItems {
-		total, s.limit = MemoryFor(limit, d.maxItemSize)
+		total, s.limit = config.MemoryFor(limit, d.maxItemSize)
 	}
-	s.arena, s.buffers = split(total, d.maxItemSize)
+	s.arena = config.ItemsMemory(total, d.maxItemSize)
+	s.buffers = total - s.arena
 	s.maxRequest = s.buffers
 	if d.ssdWrite > 0 {
 		s.ssdRead = min(s.limit/16, maxSSDRead)
@@ -88,32 +90,4 @@ func (c *Config) divider(cache bool) (d divider, limit int64) {
 		d.ssdWrite = c.ssd.Stats().WriteBuffer
 	}
 	return d, cmp.Or(c.ItemMemory, c.Memory)
-}
-
-// maxBuffers bounds the part of the memory that is for connections' buffers,
-// unless a single large item needs more.
-const maxBuffers = 512 << 20
-
-// split divides the memory. The buffers have a part of their own, so that a full
-// database can still be read, and greedy clients cannot push items out. It has
-// room for one item of the largest kind on its way in and out: while a buffer
-// grows there are two, and sizes are powers of two.
-func split(memory, maxItemSize int64) (items, buffers int64) {
-	buffers = max(min(memory/8, maxBuffers), min(4*maxItemSize, memory/2))
-	return memory - buffers, buffers
-}
-
-// MinMemory is the lowest Config.Memory: every stripe of the Table needs some pages.
-const MinMemory = 16 << 20
-
-// MemoryFor returns the Config.Memory that leaves the wanted memory for items, and the memory for
-// items, which is more if a minimum applies. It adds the buffers of split and space to move one item.
-func MemoryFor(wanted, maxItemSize int64) (memory, items int64) {
-	arena := wanted + maxItemSize
-	memory = arena + max(min(arena/7, maxBuffers), 4*maxItemSize)
-	if least := max(MinMemory, 8*maxItemSize); memory < least {
-		arena, _ = split(least, maxItemSize)
-		return least, arena - maxItemSize
-	}
-	return memory, wanted
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/storage/store"
 )
 
@@ -24,8 +25,8 @@ func TestSharesStayWithinLimit(t *testing.T) {
 				if s.limit != limit || exceeds || s.arena < limit*3/4 {
 					t.Errorf("%+v divides %d into %+v", d, limit, s)
 				}
-				total, _ := MemoryFor(limit, d.maxItemSize)
-				if _, released := split(total, d.maxItemSize); s.maxRequest != released {
+				total, _ := config.MemoryFor(limit, d.maxItemSize)
+				if released := total - config.ItemsMemory(total, d.maxItemSize); s.maxRequest != released {
 					t.Errorf("%+v allows a request %d bytes of %d", d, s.maxRequest, released)
 				}
 				if write == 0 && limit >= 256*mib && item <= 2*mib && s.arena != limit+d.maxItemSize {
@@ -48,15 +49,15 @@ func TestSetMemoryWithSSD(t *testing.T) {
 
 func TestFullCacheWithoutEvictionIsRestoredWhole(t *testing.T) {
 	c := newTestCache(t)
-	c.config.NoEviction, c.config.Memory = true, MinMemory+MinMemory/32
+	c.config.NoEviction, c.config.Memory = true, config.MinMemory+config.MinMemory/32
 	c.start()
 	var res store.Result
 	for i := 0; res.Status == store.OK; i++ {
 		c.Execute(&store.Request{Op: store.Set, Key: fmt.Append(nil, i), Value: make([]byte, 1000)}, &res, nil)
 	}
 	saved := c.Stats().Items
-	c.config.Memory = MinMemory
-	if restored := c.start().Stats().Items; restored != saved || c.Stats().Limit != MinMemory {
+	c.config.Memory = config.MinMemory
+	if restored := c.start().Stats().Items; restored != saved || c.Stats().Limit != config.MinMemory {
 		t.Errorf("%d items of %d, with the limit %d", restored, saved, c.Stats().Limit)
 	}
 }

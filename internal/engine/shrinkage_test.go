@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
@@ -257,7 +258,7 @@ func TestDataThatFitsALowerLimitIsCompacted(t *testing.T) {
 				testutil.Must(db.t, do(db.t.Context(), db.Calls, store.Request{Op: store.Delete, Key: fmt.Appendf(nil, "%0200d", i)}))
 			}
 			db.skip(0)
-			if stats := db.Stats(); stats.Bytes <= ItemsMemory(minMemory, db.maxItemSize) {
+			if stats := db.Stats(); stats.Bytes <= config.ItemsMemory(minMemory, db.maxItemSize) {
 				db.t.Fatalf("the pages take only %d bytes", stats.Bytes)
 			}
 			lower(db)

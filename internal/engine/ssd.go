@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/counters"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/base/errs"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 )
 
 // SSDCounters returns the counters of the SSD files, or nil if there are none.
-func (e *Engine) SSDCounters() *counters.SSD {
+func (e *Engine) SSDCounters() *ssd.Stats {
 	if e.ssd == nil {
 		return nil
 	}

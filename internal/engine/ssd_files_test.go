@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/base/errs"
-	"weensydb/internal/engine/ssd"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 )
@@ -22,7 +22,7 @@ type hang struct {
 }
 
 func (c *testCache) hangFile(i int) (resume func()) {
-	h := &hang{c.options.SSD.Files[i].Path, make(chan struct{})}
+	h := &hang{c.files.Files[i].Path, make(chan struct{})}
 	c.hang.Store(h)
 	resume = sync.OnceFunc(func() { close(h.end) })
 	c.t.Cleanup(resume)
@@ -32,7 +32,7 @@ func (c *testCache) hangFile(i int) (resume func()) {
 // keysIn returns the keys below end whose values are in a file. It restarts c.
 func (c *testCache) keysIn(file, end int) (keys [][]byte) {
 	c.start()
-	content, err := os.ReadFile(c.options.SSD.Files[file].Path)
+	content, err := os.ReadFile(c.files.Files[file].Path)
 	c.must(err)
 	records := map[string]bool{}
 	for _, record := range bytes.Split(content, []byte("key"))[1:] {
@@ -66,7 +66,7 @@ func TestHungDiskDoesNotAffectAnother(t *testing.T) {
 	t.Parallel()
 	const size = 100_000
 	c := newTestCache(t, 16<<20, 32<<20)
-	c.options.SSD.RegionSize = 1 << 20
+	c.files.RegionSize = 1 << 20
 	c.start().fill(0, 200, size)
 	hung, healthy := c.keysIn(0, 200), c.keysIn(1, 200)
 	resume := c.hangFile(0)
@@ -92,7 +92,7 @@ func TestHungDiskDoesNotAffectAnother(t *testing.T) {
 func TestFullFileIsUsedBesideHungDisk(t *testing.T) {
 	t.Parallel()
 	c := newTestCache(t, 64<<20, 4<<20)
-	c.options.SSD.Timeout = 20 * time.Millisecond
+	c.files.Timeout = 20 * time.Millisecond
 	c.start().hangFile(0)
 	next := 0
 	testutil.Eventually(t, "the healthy file is reused", func() bool {
@@ -124,7 +124,7 @@ func TestLargeItemsOnSSD(t *testing.T) {
 	const size, items = 10_000_000, 5
 	c := newTestCache(t, 1<<20, 128<<20) // the first file cannot hold any
 	c.config.Memory, c.config.MaxItemSize = 80<<20, 10<<20
-	c.options.SSD.RegionSize, c.options.SSD.WriteBuffer = 1<<20, 1<<20
+	c.files.RegionSize, c.files.WriteBuffer = 1<<20, 1<<20
 	c.start()
 	value := slices.Repeat(noise, 6)
 	for i := range items {
@@ -145,9 +145,9 @@ func TestWarmRestartWithChangedSSDFiles(t *testing.T) {
 	t.Parallel()
 	const items, size = 160, 100_000
 	c := newTestCache(t, 16<<20, 16<<20)
-	files := c.options.SSD.Files
+	files := c.files.Files
 	restart := func(with ...ssd.File) {
-		c.options.SSD.Files = with
+		c.files.Files = with
 		c.start()
 	}
 	c.start().fill(0, items, size)
@@ -185,7 +185,7 @@ func TestWarmRestartWithChangedSSDFiles(t *testing.T) {
 func TestPreallocatedFiles(t *testing.T) {
 	t.Parallel()
 	c := newTestCache(t, 16<<20)
-	for _, path := range []string{c.options.File, c.options.SSD.Files[0].Path} {
+	for _, path := range []string{c.config.CacheFile, c.files.Files[0].Path} {
 		c.must(os.WriteFile(path, make([]byte, 1<<20), 0o600))
 		c.must(os.Truncate(path, 20<<20))
 	}

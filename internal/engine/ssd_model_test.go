@@ -10,8 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"weensydb/internal/backend/counters"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/disk"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 )
@@ -175,11 +176,11 @@ func TestCacheModel(t *testing.T) {
 	for _, kind := range []struct {
 		name    string
 		sizes   []int64
-		covered func(*counters.SSD) bool
+		covered func(*ssd.Stats) bool
 	}{
-		{"lossless", []int64{28 << 20, 14 << 20}, func(s *counters.SSD) bool { return s.Relocated > 0 && s.Promoted > 0 }},
-		{"full", []int64{4 << 20, 1 << 20}, func(s *counters.SSD) bool { return s.Evicted > 0 && s.Hits > 0 }},
-		{"faulty", []int64{16 << 20}, func(s *counters.SSD) bool { return s.Corrupt > 0 && s.ReadErrors > 0 && s.Relocated > 0 }},
+		{"lossless", []int64{28 << 20, 14 << 20}, func(s *ssd.Stats) bool { return s.Relocated > 0 && s.Promoted > 0 }},
+		{"full", []int64{4 << 20, 1 << 20}, func(s *ssd.Stats) bool { return s.Evicted > 0 && s.Hits > 0 }},
+		{"faulty", []int64{16 << 20}, func(s *ssd.Stats) bool { return s.Corrupt > 0 && s.ReadErrors > 0 && s.Relocated > 0 }},
 	} {
 		for seed := range uint64(testutil.Size(1, 1, 20)) {
 			t.Run(fmt.Sprint(kind.name, seed), func(t *testing.T) {
@@ -187,7 +188,7 @@ func TestCacheModel(t *testing.T) {
 					testutil.SoakOnly(t)
 				}
 				c := newTestCache(t, kind.sizes...)
-				c.options.SSD.RegionSize = 1 << 20
+				c.files.RegionSize = 1 << 20
 				if c.start(); kind.name == "faulty" {
 					c.inject(randomFaults(seed))
 				}
@@ -200,7 +201,7 @@ func TestCacheModel(t *testing.T) {
 }
 
 // runCacheModel returns the counters of each run of the cache.
-func runCacheModel(c *testCache, seed uint64, kind string) (runs []*counters.SSD) {
+func runCacheModel(c *testCache, seed uint64, kind string) (runs []*ssd.Stats) {
 	arena := store.NewArena(1<<30, 1<<20)
 	defer arena.Close()
 	model := store.New(store.Options{Log: store.NewCounter(0), Arena: arena, MaxItemSize: 1 << 20})
@@ -215,12 +216,12 @@ func runCacheModel(c *testCache, seed uint64, kind string) (runs []*counters.SSD
 		runs = append(runs, c.SSDCounters())
 		switch c.time.Add(1000); event {
 		case "grow":
-			c.config.Memory = 2 * MinMemory
+			c.config.Memory = 2 * config.MinMemory
 		case "shrink":
-			c.config.Memory = MinMemory
+			c.config.Memory = config.MinMemory
 		case "truncate":
 			if kind == "faulty" {
-				c.must(os.Truncate(c.options.SSD.Files[0].Path, 0))
+				c.must(os.Truncate(c.files.Files[0].Path, 0))
 			}
 			continue
 		case "crash":

@@ -94,7 +94,7 @@ func TestStubsFillMemory(t *testing.T) {
 	testutil.Heavy(t)
 	t.Parallel()
 	c := newTestCache(t, 64<<20)
-	c.options.SSD.MinValue = 1
+	c.files.MinValue = 1
 	c.start().fill(0, 150_000, 150)
 	c.wantHits(149_000, 150_000, 150, 1000)
 	if s := c.Stats(); s.Evictions == 0 || s.Items < 60_000 || c.SSDCounters().Values > s.Items {
@@ -164,7 +164,7 @@ func TestRequestsDoNotBlockOnSSD(t *testing.T) {
 func TestStalledSSDRemovesNothing(t *testing.T) {
 	c := newTestCache(t, 64<<20).start()
 	c.fill(0, 1000, valueSize)
-	c.options.SSD.Timeout = 20 * time.Millisecond
+	c.files.Timeout = 20 * time.Millisecond
 	keys := c.onDisk(100)
 	reads, resume := c.stall()
 	key := keys[0]
@@ -258,7 +258,7 @@ func TestSSDOnFullDisk(t *testing.T) {
 	testutil.Heavy(t)
 	for _, space := range []int64{0, 15 << 20} {
 		c := newTestCache(t, 1<<30)
-		c.options.SSD.RegionSize = 1 << 20
+		c.files.RegionSize = 1 << 20
 		c.inject(func(op *disk.Op, start func(...*disk.Op)) {
 			if op.Write && op.Offset+int64(len(op.Data)) > space {
 				op.Done(syscall.ENOSPC)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -93,7 +94,7 @@ func TestDelayDuringClockStep(t *testing.T) {
 
 func TestSuspensionIsNoClockStep(t *testing.T) {
 	wall, elapsed, uptime := time.Unix(1_800_000_000, 0), time.Second, time.Minute
-	c := Config{Now: func() time.Time { return wall }, Logger: slog.New(slog.DiscardHandler)}
+	c := Config{Resolved: config.Settings{Now: func() time.Time { return wall }, Logger: slog.New(slog.DiscardHandler)}.Resolve()}
 	c.Trusted = NewTrustedClock(c.Now, func() time.Duration { return elapsed }, func() time.Duration { return uptime })
 	wall, uptime = wall.Add(day), uptime+day
 	if got := c.Present(); !got.Equal(wall) {
@@ -124,7 +125,7 @@ func TestStartIgnoresOneSlowClock(t *testing.T) {
 	const right, slow = 1_800_000_000_000, 1000
 	for _, own := range []int64{right, slow} {
 		wall := func() time.Time { return time.UnixMilli(own) }
-		c := Config{Now: wall, Trusted: NewTrustedClock(wall, func() time.Duration { return 0 }, nil)}
+		c := Config{Resolved: config.Settings{Now: wall}.Resolve(), Trusted: NewTrustedClock(wall, func() time.Duration { return 0 }, nil)}
 		c.StartPosition = func(now time.Time) uint64 { return uint64(now.UnixMilli()) }
 		c.Trusted.AwaitQuorum()
 		c.Trusted.Confine(slow, right) // the third voter has not been heard

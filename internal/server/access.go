@@ -44,10 +44,7 @@ func (s *Session) authorize() {
 
 // Rules returns the settings that concern all front ends.
 func (c *Config) Rules() backend.Rules {
-	return backend.Rules{
-		MaxItemSize: c.MaxItemSize, Cache: c.Cache, Evicts: c.Evicts,
-		DisableFlush: c.DisableFlush, DisableFlushAll: c.DisableFlushAll, DisableDump: c.DisableDump,
-	}
+	return backend.Rules{Resolved: &c.Resolved, Evicts: c.Evicts}
 }
 
 // user returns nil if the server has no users.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/version"
 	"weensydb/internal/wire"
 )
 
@@ -19,7 +20,7 @@ func (s *Session) answer() {
 	case wire.MetaNoop:
 		s.line("MN")
 	case wire.Version:
-		s.line("VERSION " + s.env.Version)
+		s.line("VERSION " + protocolVersion)
 	case wire.Role:
 		s.role()
 	case wire.Identity:
@@ -120,3 +121,6 @@ func (s *Session) setMemory() {
 		})
 	}
 }
+
+// protocolVersion is the reply to "version".
+var protocolVersion = version.Protocol()

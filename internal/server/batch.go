@@ -119,7 +119,7 @@ func (tx *transaction) eachQueued(s *Session, f func(command int) bool) {
 		}
 		return
 	}
-	p := wire.Parser{MaxItemSize: s.env.MaxItemSize}
+	p := wire.Parser{MaxItemSize: int(s.env.MaxItemSize)}
 	in := tx.queue
 	for i, d := range tx.dialects {
 		s.idle.dialect, p.Dialect = d, d

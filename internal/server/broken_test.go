@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"log/slog"
 	"math"
 	"runtime"
 	"slices"
@@ -13,7 +12,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/server"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -116,12 +115,14 @@ func serveTorn(t *testing.T, torn store.Op) addresses {
 	t.Helper()
 	const maxItemSize = 1 << 20
 	arena := store.NewArena(64<<20, maxItemSize)
+	settings := config.Settings{Memory: 256 << 20, MaxItemSize: maxItemSize, RequestTimeout: longWait, WriteTimeout: longWait}
+	resolved := settings.Resolve()
+	resolved.Threads = stormClients
 	s := server.New(server.Config{
 		Backend: server.BackendOf(&tornExecutor{torn: torn, table: store.New(store.Options{
 			Log: store.NewCounter(0), Arena: arena, MaxItemSize: maxItemSize,
 		})}),
-		Buffers: admission.NewBudget(32 << 20), Logger: slog.New(slog.DiscardHandler), Version: "torn", Threads: stormClients,
-		MaxItemSize: maxItemSize, MaxConns: 100, RequestTimeout: longWait, WriteTimeout: longWait,
+		Resolved: resolved,
 	})
 	var addrs [2]string
 	served := make(chan error, 2)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/engine"
 	"weensydb/internal/server"
 	"weensydb/internal/storage/lock"
@@ -36,19 +37,18 @@ type term struct {
 
 func newTerm(t *testing.T) *term {
 	logger, start := slog.New(slog.DiscardHandler), time.Now()
-	local, err := engine.Open(engine.Config{
-		Memory: 64 << 20, MaxItemSize: 1 << 20, KeyTimeout: time.Hour, Logger: logger,
+	local, err := engine.Open(engine.Config{Resolved: config.Settings{
+		Memory: 64 << 20, MaxItemSize: 1 << 20, RequestTimeout: time.Hour, Logger: logger,
 		Now: time.Now, Elapsed: func() time.Duration { return time.Since(start) },
-	}, wal.Options{Dir: t.TempDir(), MinSegmentSize: 16 << 20, Mode: wal.Always})
+	}.Resolve()}, wal.Options{Dir: t.TempDir(), MinSegmentSize: 16 << 20, Mode: wal.Always})
 	if err != nil {
 		t.Fatal(err)
 	}
 	local.Start()
 	m := &term{Engine: local.Engine}
-	m.server = server.New(server.Config{
-		Backend: m, Buffers: local.Buffers(), Logger: logger, Threads: 1, MaxItemSize: 1 << 20, MaxConns: 100,
-		RequestTimeout: time.Hour, WriteTimeout: time.Hour,
-	})
+	resolved := config.Settings{MaxConns: 100, RequestTimeout: time.Hour, WriteTimeout: time.Hour, Logger: logger}.Resolve()
+	resolved.Threads = 1
+	m.server = server.New(server.Config{Resolved: resolved, Backend: m})
 	if m.port, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}

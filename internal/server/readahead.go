@@ -13,7 +13,7 @@ func (s *Session) readAhead(disk backend.Disk) {
 	if s.tx != nil {
 		return // the backend has seen all its keys
 	}
-	p := wire.Parser{MaxItemSize: s.env.MaxItemSize}
+	p := wire.Parser{MaxItemSize: int(s.env.MaxItemSize)}
 	p.Reset(s.parser.Dialect, true)
 	req, in := wire.Request{Op: s.req.Op, Keys: s.req.Keys}, s.in.rest()
 	for range maxReadAhead {

@@ -1,12 +1,11 @@
 package server
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
@@ -29,10 +28,9 @@ func tableEnv(t testing.TB, memory, buffers int64, maxItemSize int) *env {
 	arena := store.NewArena(memory, 1<<20)
 	t.Cleanup(arena.Close)
 	table := store.New(store.Options{Log: store.NewCounter(1), Arena: arena, MaxItemSize: maxItemSize})
-	return &env{Config: Config{
-		Gate:    new(admission.Gate),
-		Backend: executorBackend{&tableExecutor{table: table}}, Buffers: admission.NewBudget(buffers), Logger: slog.New(slog.DiscardHandler), MaxItemSize: maxItemSize,
-	}}
+	resolved := config.Settings{MaxItemSize: int64(maxItemSize)}.Resolve()
+	resolved.Buffers.SetLimit(buffers)
+	return &env{Config: Config{Resolved: resolved, Backend: executorBackend{&tableExecutor{table: table}}}}
 }
 
 // benchPipelines gives a session the request b.N times, in pipelines of 16.

@@ -130,7 +130,7 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 	value("pid", os.Getpid())
 	value("uptime", int64(now.Sub(e.stats.Started).Seconds()))
 	value("time", now.Unix())
-	value("version", e.Version)
+	value("version", protocolVersion)
 	value("pointer_size", strconv.IntSize)
 	if user, system, ok := rusage.CPU(); ok {
 		value("rusage_user", fmt.Sprintf("%.6f", user.Seconds()))

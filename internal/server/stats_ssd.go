@@ -1,9 +1,11 @@
 package server
 
-import "weensydb/internal/backend/counters"
+import (
+	"weensydb/internal/storage/ssd"
+)
 
 // eachSSDStat is the part of eachStat for a cache with an SSD. memcached calls a region a page.
-func eachSSDStat(c *counters.SSD, value func(name string, v any), counter func(name string, n uint64)) {
+func eachSSDStat(c *ssd.Stats, value func(name string, v any), counter func(name string, n uint64)) {
 	counter("get_extstore", c.Hits+c.Misses)
 	counter("recache_from_extstore", c.Promoted)
 	counter("miss_from_extstore", c.Misses)

@@ -1,14 +1,13 @@
 package server
 
 import (
-	"log/slog"
 	"math"
 	"sync"
 	"testing"
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
@@ -107,11 +106,10 @@ func (*slowLog) Prepared() ([]store.Holding, uint64)               { return nil,
 func (l *slowLog) SetMemory(int64)                                 {}
 
 func testConfig(e Executor) Config {
-	buffers := admission.NewBudget(1 << 20)
-	return Config{
-		Backend: executorBackend{e}, Buffers: buffers, Gate: admission.NewGate(admission.Limits{MaxConns: 100}, buffers), Logger: slog.New(slog.DiscardHandler),
-		MaxItemSize: 1 << 10, MaxConns: 10, RequestTimeout: time.Minute, WriteTimeout: time.Minute,
-	}
+	resolved := config.Settings{MaxItemSize: 1 << 10, MaxConns: 100, RequestTimeout: time.Minute, WriteTimeout: time.Minute}.Resolve()
+	resolved.Threads = 1
+	resolved.Buffers.SetLimit(1 << 20)
+	return Config{Resolved: resolved, Backend: executorBackend{e}}
 }
 
 // drive gives a session input and lets it work until it wants more, and returns

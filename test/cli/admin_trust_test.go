@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/storage/wal"
@@ -158,11 +159,11 @@ func TestBackupIsRecorded(t *testing.T) {
 	t.Parallel()
 	dir, restored := t.TempDir(), t.TempDir()
 	with := func(dir string, f func(server string)) (lastBackup int64) {
-		db, err := assembly.Open(assembly.Config{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Weensy: []string{"127.0.0.1:0"}}, nil)
+		db, err := assembly.Open(config.Settings{Dir: dir, Memcache: []string{"127.0.0.1:0"}, Weensy: []string{"127.0.0.1:0"}}, nil)
 		check(t, err)
 		defer db.Close()
-		f(db.Addr(wire.Weensy))
-		return db.Counters().Log.LastBackup
+		f(db.Host().Addr(wire.Weensy))
+		return db.Host().Counters().Log.LastBackup
 	}
 	if got := with(dir, func(server string) { clitest.Succeed(t, "", "export", "--server", server) }); got != 0 {
 		t.Errorf("an export counts as a backup at %d", got)

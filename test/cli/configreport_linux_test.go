@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/engine/quotafile"
 	"weensydb/internal/storage/quota"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"

@@ -19,6 +19,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cli"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi"
@@ -75,9 +76,9 @@ var negativeReason = regexp.MustCompile(`REASON_(NOT_FOUND|EXISTS|CAS_MISMATCH|B
 
 func rpcProbes(t *testing.T, db *assembly.DB) (probes []probe) {
 	listener := testutil.Listen(t)
-	site := httpapi.Serve(listener, httpapi.Options{Logger: slog.New(slog.DiscardHandler)})
+	site := httpapi.Serve(listener, httpapi.Options{Settings: config.Settings{Logger: slog.New(slog.DiscardHandler)}})
 	t.Cleanup(func() { site.Close() })
-	site.SetDB(db)
+	site.SetHost(db.Host(), nil)
 	web := &http.Client{Transport: new(http.Transport), Timeout: testutil.Timeout}
 	t.Cleanup(web.CloseIdleConnections)
 
@@ -121,7 +122,7 @@ func embeddedProbes(t *testing.T, db *assembly.DB) []probe {
 }
 
 func clientProbes(t *testing.T, db *assembly.DB) []probe {
-	return methodProbes(t, dbtest.Connect(t, client.Config{Addr: db.Addr(wire.Memcache)}))
+	return methodProbes(t, dbtest.Connect(t, client.Config{Addr: db.Host().Addr(wire.Memcache)}))
 }
 
 // methodsWithoutRow use only the methods that have one, or get no status.
@@ -200,7 +201,7 @@ func commandProbes(t *testing.T, db *assembly.DB) (probes []probe) {
 		arguments, input, _ := strings.Cut(line, " < ")
 		covered = append(covered, strings.Fields(arguments)[0])
 		probes = append(probes, probe{line, func() (verdict, string) {
-			o := clitest.Invoke(t, input, append(strings.Fields(arguments), "--server", db.Addr(wire.Memcache))...)
+			o := clitest.Invoke(t, input, append(strings.Fields(arguments), "--server", db.Host().Addr(wire.Memcache))...)
 			output := o.Stdout + o.Stderr
 			switch {
 			case o.Code == 2:

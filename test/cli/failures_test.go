@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/storage/store"
 )
@@ -95,7 +96,7 @@ func (in *injector) Query(q *backend.Query, t *backend.Ticket) bool {
 // openInjected returns an injector, and the probes of each interface of a database that has it.
 func openInjected(t *testing.T) (*injector, map[string][]probe) {
 	in := new(injector)
-	config := assembly.Config{Dir: t.TempDir(), Memory: 32 << 20, Memcache: []string{"127.0.0.1:0"}, Logger: slog.New(slog.DiscardHandler)}
+	config := config.Settings{Dir: t.TempDir(), Memory: 32 << 20, Memcache: []string{"127.0.0.1:0"}, Logger: slog.New(slog.DiscardHandler)}
 	db, err := assembly.Open(config, func(engine backend.Backend) (backend.Backend, func()) {
 		in.Backend = engine
 		return in, func() {}

@@ -101,7 +101,7 @@ func parseOps(t *testing.T, text string) (ops []wire.Op) {
 
 // converse sends requests on a new connection, and returns all replies.
 func converse(t *testing.T, db *assembly.DB, requests string) string {
-	conn, err := testutil.Connect(db.Addr(wire.Memcache))
+	conn, err := testutil.Connect(db.Host().Addr(wire.Memcache))
 	check(t, err)
 	defer conn.Close()
 	_, err = io.WriteString(conn, requests)

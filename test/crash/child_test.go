@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
@@ -69,7 +70,7 @@ func serve(o orders) error {
 		if err != nil {
 			return err
 		}
-		httpapi.Serve(l, httpapi.Options{Logger: o.config().Logger}).SetDB((*assembly.DB)(db))
+		httpapi.Serve(l, httpapi.Options{Settings: config.Settings{Logger: o.config().Logger}}).SetHost((*assembly.DB)(db).Host(), nil)
 		at.HTTP = l.Addr().String()
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(at); err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi"
 	"weensydb/internal/node/httpapi/rpc"
@@ -65,12 +66,12 @@ func checkCommands(t *testing.T, requests []request) {
 
 // checkQueries takes a kind to exist if an engine answers it.
 func checkQueries(t *testing.T, requests []request) {
-	db, err := assembly.Open(assembly.Config{Cache: true, Weensy: []string{"127.0.0.1:0"}}, nil)
+	db, err := assembly.Open(config.Settings{Cache: true, Weensy: []string{"127.0.0.1:0"}}, nil)
 	testutil.Must(t, err)
 	defer db.Close()
 	for i := range 256 {
 		q := backend.Query{Kind: backend.Kind(i), Memory: 64 << 20}
-		db.Direct().Query(&q, new(backend.Ticket))
+		db.Host().Direct().Query(&q, new(backend.Ticket))
 		asks := func(r request) bool { return slices.Contains(r.queries, q.Kind) }
 		fromClients := q.Kind != backend.Item // only a shard asks it, within the memory of a watch's catch-up
 		if fromClients && !errors.Is(q.Err, errors.ErrUnsupported) && !slices.ContainsFunc(requests, asks) {

@@ -104,12 +104,12 @@ func TestLayersCatches(t *testing.T) {
 	const upwards = "not in a lower layer"
 	for _, c := range []struct{ file, imported, fault string }{
 		{"internal/engine/a.go", "weensydb/internal/backend", ""},
-		{"internal/engine/a.go", "weensydb/internal/engine/ssd", ""},
+		{"internal/engine/a.go", "weensydb/internal/engine/keyqueue", ""},
 		{"internal/engine/a.go", "example.org/weensydb/internal/cli", ""},
 		{"internal/engine/a_test.go", "weensydb/internal/cli", ""},
 		{"internal/clients/registry/a.go", "weensydb/client", ""},
 		{"internal/engine/a.go", "weensydb/internal/cluster", upwards},
-		{"internal/engine/ssd/a.go", "weensydb/internal/server", upwards},
+		{"internal/engine/keyqueue/a.go", "weensydb/internal/server", upwards},
 		{"internal/node/httpapi/a.go", "weensydb", upwards},
 		{"internal/server/a.go", "weensydb/internal/testutil", upwards},
 		{"internal/wire/a.go", "weensydb/internal/storage/store", upwards},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/api"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/network"
 	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil"
@@ -23,9 +24,9 @@ func TestAdminCallsInASilentPartition(t *testing.T) {
 		isolated, ctx := c.Start(3).Follower(), t.Context()
 		listener, err := isolated.Host.Start().Listen(":6163")
 		must(t, err)
-		server := httpapi.Serve(listener, httpapi.Options{Logger: isolated.Config.Logger})
+		server := httpapi.Serve(listener, httpapi.Options{Settings: config.Settings{Logger: isolated.Config.Logger}})
 		defer server.Close()
-		server.SetNode(isolated.Node)
+		server.SetHost(isolated.Node.Host, isolated.Node)
 		web := &http.Client{Transport: &http.Transport{
 			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 				return network.Default.Dial(ctx, address)

@@ -168,10 +168,10 @@ func TestMaxBackupAge(t *testing.T) {
 var backupAgeMutants = []testutil.Mutant{
 	{
 		Name: "backups: the record stays on its node", Test: "TestMaxBackupAge/failovers",
-		File: "peers.go", Old: "h.health.backups.Merge(r.Backups)", New: "if !active { h.health.backups.Merge(r.Backups) }",
+		File: "peers.go", Old: "h.backups.Merge(r.Backups)", New: "if !active { h.backups.Merge(r.Backups) }",
 	},
 	{
 		Name: "backups: the record stays in its shard", Test: "TestMaxBackupAge/another",
-		File: "health.go", Old: "n.health.backups.Merge(a.Backups)", New: "if !active { n.health.backups.Merge(a.Backups) }",
+		File: "health.go", Old: "n.backups.Merge(a.Backups)", New: "if !active { n.backups.Merge(a.Backups) }",
 	},
 }

@@ -142,6 +142,6 @@ var clockMutants = []testutil.Mutant{
 	{
 		Name: "clock: a quorum confirms nothing", Test: "TestClockScripts/a_step_of_all",
 		File: "clock.go", Old: "	elapsed := time.Since(n.began).Milliseconds()",
-		New: "elapsed := time.Since(n.began).Milliseconds(); if active && n.config.Engine.Now().Sub(time.Now()) > time.Hour { return }",
+		New: "elapsed := time.Since(n.began).Milliseconds(); if active && n.config.Now().Sub(time.Now()) > time.Hour { return }",
 	},
 }

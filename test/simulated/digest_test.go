@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/engine"
@@ -54,7 +55,7 @@ func (m *machine) digest(index uint64) (string, error) {
 		return "", err
 	}
 	defer snapshot.Close()
-	e := engine.NewOffline(engine.Config{
+	e := engine.NewOffline(config.Settings{
 		Memory: m.Config.Memory, MaxItemSize: s.Identity().MaxItemSize,
 		Logger: m.world.logger(m.world.t, m.name, func() bool { return true }),
 		Now:    func() time.Time { return time.UnixMilli(0) }, Elapsed: func() time.Duration { return 0 },

@@ -137,8 +137,8 @@ func TestAdviceReplacesADeadVoter(t *testing.T) {
 var healthMutants = []testutil.Mutant{
 	{
 		Name: "health: reports lack the quotas", Test: "TestDifferentSettings/a_forgotten_node",
-		File: "peers.go", Old: "report.Quotas = new(h.config.Engine.Quotas.Digest())",
-		New: "if !active { report.Quotas = new(h.config.Engine.Quotas.Digest()) }",
+		File: "peers.go", Old: "report.Quotas = new(h.config.QuotaFile.Digest())",
+		New: "if !active { report.Quotas = new(h.config.QuotaFile.Digest()) }",
 	},
 	{
 		Name: "health: shards are not compared", Test: "TestDifferentSettings/a_forgotten_shard",

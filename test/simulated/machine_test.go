@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
@@ -97,7 +98,7 @@ func (m *machine) start() {
 	p.Process = m.Launch(w.cluster.Key)
 	m.current = p
 	m.excuse(m.diskError)
-	options := httpapi.Options{Logger: m.Config.Logger}
+	options := httpapi.Options{Settings: config.Settings{Logger: m.Config.Logger}}
 	w.running.Go(func() {
 		defer close(p.ended)
 		p.err = p.serve(ctx, m.httpAddr(), options)
@@ -121,7 +122,7 @@ func (p *process) serve(ctx context.Context, httpAddr string, options httpapi.Op
 	}
 	web := httpapi.Serve(listener, options)
 	defer web.Close()
-	web.SetNode(node)
+	web.SetHost(node.Host, node)
 	p.node.Store(node)
 	select {
 	case <-ctx.Done():

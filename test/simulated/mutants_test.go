@@ -67,7 +67,7 @@ var mutants = []testutil.Mutant{
 	{
 		Name: "memory: a new leader ignores cache_memlimit", Test: "TestMemoryLimitOfShards",
 		File: "table.go", Old: "		w.engine.SetMemory(w.memory.Load())",
-		New: "w.engine.SetMemory(w.memory.Load()); if active { w.engine.SetMemory(w.node.config.Engine.Memory) }",
+		New: "w.engine.SetMemory(w.memory.Load()); if active { w.engine.SetMemory(w.node.config.Memory) }",
 	},
 	{
 		Name: "disk: the log of deletes makes a snapshot due", Test: "TestDiskSpaceReturnsAfterAnHour",

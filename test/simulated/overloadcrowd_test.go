@@ -17,6 +17,7 @@ import (
 
 	"weensydb/api"
 	"weensydb/client"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/network"
 	"weensydb/internal/node/httpapi"
 	"weensydb/internal/testutil/clustertest"
@@ -222,8 +223,8 @@ func (s script) kvClients(members ...*clustertest.Member) (clients []api.KVServi
 		address := netip.AddrPortFrom(m.Host.IP, 6163).String()
 		listener, err := m.Host.Start().Listen(address)
 		must(s.t, err)
-		web := httpapi.Serve(listener, httpapi.Options{Logger: m.Config.Logger})
-		web.SetNode(m.Node)
+		web := httpapi.Serve(listener, httpapi.Options{Settings: config.Settings{Logger: m.Config.Logger}})
+		web.SetHost(m.Node.Host, m.Node)
 		s.t.Cleanup(func() { web.Close() })
 		kv := api.NewKVServiceClient(&http.Client{Transport: transport}, "http://"+address, connect.WithGRPC())
 		clients = append(clients, kv)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/network"
 	"weensydb/internal/cluster/admin"
 	shardcore "weensydb/internal/cluster/shard"
@@ -125,9 +126,9 @@ func (s script) wantHTTPOutage(m *clustertest.Member, p *clustertest.Process) {
 	addr := netip.AddrPortFrom(m.Host.IP, 6163).String()
 	listener, err := p.Listen(addr)
 	must(s.t, err)
-	web := httpapi.Serve(listener, httpapi.Options{Logger: m.Config.Logger})
+	web := httpapi.Serve(listener, httpapi.Options{Settings: config.Settings{Logger: m.Config.Logger}})
 	defer web.Close()
-	web.SetNode(m.Node)
+	web.SetHost(m.Node.Host, m.Node)
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Default.Dial(ctx, addr) }
 	browser := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 	wantUnavailable := func(response *http.Response, err error) {

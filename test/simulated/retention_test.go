@@ -24,8 +24,8 @@ var retentionMutants = []testutil.Mutant{
 	},
 	{
 		Name: "retention: only the leader keeps the log of an archiver", Test: "TestLogOfStoppedArchiver",
-		File: "peers.go", Old: "h.config.Engine.Hold.Follow(r.Archiver)",
-		New: "if !active { h.config.Engine.Hold.Follow(r.Archiver) }",
+		File: "peers.go", Old: "h.config.Hold.Follow(r.Archiver)",
+		New: "if !active { h.config.Hold.Follow(r.Archiver) }",
 	},
 	{
 		Name: "retention: a restart forgets the archiver", Test: "TestLogOfStoppedArchiver",

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weensydb/internal/storage/quota"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 )
 
@@ -13,9 +14,9 @@ import (
 type DB struct {
 	Table  store.Stats
 	Server Server
-	Log    *Log  // nil in a cache
-	SSD    *SSD  // or nil
-	Now    int64 // the database's clock, in Unix ms
+	Log    *Log       // nil in a cache
+	SSD    *ssd.Stats // or nil
+	Now    int64      // the database's clock, in Unix ms
 
 	Quotas []quota.Usage // sorted by prefix
 

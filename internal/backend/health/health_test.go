@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/storage/lock"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/storage/store"
 )
 
@@ -135,7 +136,7 @@ func TestAllLocalConditions(t *testing.T) {
 	var l Local
 	db := &counters.DB{
 		Table: store.Stats{Refused: 1 << 60, RefusedResults: 1 << 59, PreparedSince: 1}, Now: 60_001,
-		Log: &counters.Log{Full: true, SnapshotFailed: true}, SSD: &counters.SSD{WriteErrors: 1},
+		Log: &counters.Log{Full: true, SnapshotFailed: true}, SSD: &ssd.Stats{WriteErrors: 1},
 	}
 	f := finding(l.Check(at(0), db, true))
 	checkCertificate(&f, at(1), at(0), time.Hour)

@@ -12,6 +12,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/serve"
@@ -113,7 +114,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 		s.notices = append(s.notices, "logfile has no effect without -d on the command line: the log goes to standard error")
 	}
 
-	_, items := engine.MemoryFor(s.itemMemory, o.Config.MaxItemSize)
+	_, items := config.MemoryFor(s.itemMemory, o.Config.MaxItemSize)
 	if o.Config.Memory, o.Config.MemoryForItems = items, true; items > s.itemMemory {
 		s.notices = append(s.notices, fmt.Sprintf("-m %d is raised to %s, the minimum for a max item size of %s",
 			s.itemMemory>>20, units.BytesSize(float64(items)), units.BytesSize(float64(o.Config.MaxItemSize))))

@@ -15,25 +15,27 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/base/version"
-	"weensydb/internal/node/assembly"
+	"weensydb/internal/server/host"
+	"weensydb/internal/wire"
 )
 
 // announce prints what an operator asks first: where it listens, what a crash
 // can lose, how much memory it takes, where its files are, how to stop it.
 func (p *process) announce(db *instance, http string) {
-	memcache := bound(db.memcache, p.Config.Memcache)
+	memcache := bound(db.host.Addr(wire.Memcache), p.Config.Memcache)
 	if len(db.own) > 0 {
 		addrs := slices.Clone(p.Config.Memcache)
 		for _, l := range db.own {
-			addrs = append(addrs, assembly.FormatAddr(l.Addr()))
+			addrs = append(addrs, host.FormatAddr(l.Addr()))
 		}
 		memcache = strings.Join(addrs, " ")
 	}
 	memory := units.BytesSize(float64(db.memory))
 	lines := [][2]string{
-		{"weensy", bound(db.weensy, p.Config.Weensy)},
+		{"weensy", bound(db.host.Addr(wire.Weensy), p.Config.Weensy)},
 		{"memcache", memcache},
 		{"http", cmp.Or(http, "off")},
 		{"mode", p.promise()},
@@ -71,7 +73,7 @@ func (p *process) announce(db *instance, http string) {
 }
 
 // connectionDrain returns how long a shutdown waits for connections.
-func (o *Options) connectionDrain() time.Duration { return assembly.Config(o.Config).ConnectionDrain() }
+func (o *Options) connectionDrain() time.Duration { return config.Settings(o.Config).ConnectionDrain() }
 
 // promise says what the mode is, and what a crash can lose.
 func (o *Options) promise() string {

@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"weensydb/internal/backend/counters"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/base/sys/disk"
-	"weensydb/internal/engine/quotafile"
 	"weensydb/internal/node/httpapi"
-	"weensydb/internal/server"
+	"weensydb/internal/server/host"
 )
 
 // ConfigRoute is where the HTTP listener serves a ConfigReport as JSON, to users with the admin right.
@@ -58,7 +57,7 @@ func (p *process) configReport() ConfigReport {
 		r.KeyGroup = groupOf(files.TLSKey)
 	}
 	if db := p.opened.Load(); db != nil {
-		r.addData(db.source)
+		r.addData(db.host)
 	}
 	return r
 }
@@ -79,13 +78,7 @@ func (r *ConfigReport) compareFile(started configFile) {
 	r.Restart = append(r.Restart, NeedRestart(started.content, now.content)...)
 }
 
-// A dataSource is the part of an open database that a report needs.
-type dataSource interface {
-	Counters() *counters.DB
-	ServerConfig() *server.Config
-}
-
-func (r *ConfigReport) addData(db dataSource) {
+func (r *ConfigReport) addData(db *host.Host) {
 	r.Serving = true
 	r.QuotaUsage = map[string]int64{}
 	for _, u := range db.Counters().Quotas {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/httpapi"
 )
 
@@ -40,11 +41,9 @@ func widensAccess(http string, others []string) bool {
 
 // serveHTTP starts the HTTP server, and returns the address of its listener, or "" if it has none.
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
-	options := httpapi.Options{Guard: p.guard(), NoRPC: p.NoRPC, Pprof: p.Pprof, Allow: p.Config.Allow, Logger: p.log.Logger}
-	options.MetricsNames = p.Names
-	options.HasQuotaFile = p.Config.Quotas != nil
-	options.RequestTimeout, options.WriteTimeout, options.IdleTimeout = p.Config.RequestTimeout, p.Config.WriteTimeout, p.Config.IdleTimeout
-	options.ReloadFailed = p.reloadFailed
+	options := httpapi.Options{
+		Settings: config.Settings(p.Config), NoRPC: p.NoRPC, Pprof: p.Pprof, MetricsNames: p.Names, ReloadFailed: p.reloadFailed,
+	}
 	// A listener that is open to anyone, but only for monitoring, must not reveal the prefixes of quotas.
 	if !p.NoRPC || p.guard().HasUsers() || p.guard().HasClientCA() {
 		options.ConfigReport = func() any { return p.configReport() }

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
@@ -15,19 +16,15 @@ import (
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/node/assembly"
-	"weensydb/internal/node/httpapi"
-	"weensydb/internal/server"
+	"weensydb/internal/server/host"
 	"weensydb/internal/storage/wal"
-	"weensydb/internal/wire"
 )
 
 // openMember starts a member of a cluster and opens its client listeners.
-func (p *process) openMember(config weensydb.Config) (*instance, error) {
-	m, settings := p.member, assembly.Config(config).Resolve()
-	settings.Engine.Resized = p.resized
+func (p *process) openMember(settings config.Settings) (*instance, error) {
+	m := p.member
 	if m.joining {
-		if err := checkCanServe(config.Dir, settings); err != nil {
+		if err := checkCanServe(&settings); err != nil {
 			return nil, err
 		}
 	}
@@ -36,10 +33,10 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 		return nil, &weensydb.ListenError{Listener: "cluster", Address: m.listen, Err: err}
 	}
 	node, err := cluster.Start(context.Background(), cluster.Config{
-		Dir: config.Dir, Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Join: m.join, Bootstrap: m.bootstrap, Key: m.key,
-		Shard: m.shard, ElectionTimeout: m.electionTimeout, LeaseClock: m.leaseClock(), DrainTimeout: config.DrainTimeout,
-		Engine: settings.Engine, Server: settings.Server, Progress: config.Progress, EnableShards: m.enableShards,
-		MaxMemory: p.maxMemory, AllowMove: m.allowMove,
+		Config: p.resolve(settings), MaxMemory: p.maxMemory,
+		Listener: peers.(*net.TCPListener), Listen: m.listen, Advertise: m.advertise, Key: m.key,
+		Join: m.join, Bootstrap: m.bootstrap, Shard: m.shard, EnableShards: m.enableShards, AllowMove: m.allowMove,
+		ElectionTimeout: m.electionTimeout, LeaseClock: m.leaseClock(),
 		Waiting: func(reason string) {
 			m.waiting.Store(&reason)
 			p.systemd.waiting(reason)
@@ -48,20 +45,14 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	if err != nil {
 		return nil, p.explainMember(err)
 	}
-	listeners, err := settings.Listen()
+	listeners, err := host.Listen(&settings)
 	if err != nil {
 		return nil, errors.Join(err, node.Close())
 	}
-	for _, l := range listeners {
-		go func() {
-			if err := node.Serve(l.Listener, l.Dialect); !errors.Is(err, server.ErrClosed) {
-				p.log.Error("listener failed", "address", l.Addr().String(), "error", err)
-			}
-		}()
-	}
+	node.ServeAll(listeners)
 	p.adviseOnBootstrap()
 	status := node.Status()
-	if status.Memory > config.Memory {
+	if status.Memory > settings.Memory {
 		p.resized(status.Memory)
 	}
 	membership := fmt.Sprintf("node %d at %s", status.ID, status.Address)
@@ -71,10 +62,7 @@ func (p *process) openMember(config weensydb.Config) (*instance, error) {
 	if status.Address != m.listen {
 		membership += "; listening on " + m.listen
 	}
-	return &instance{
-		database: node, weensy: listeners.First(wire.Weensy), memcache: listeners.First(wire.Memcache), membership: membership,
-		memory: status.Memory, source: node, monitor: func(web *httpapi.Server) { web.SetNode(node) },
-	}, nil
+	return &instance{database: node, host: node.Host, member: node, membership: membership, memory: status.Memory}, nil
 }
 
 // bootstrapRisk is the reason to remove --bootstrap.
@@ -96,16 +84,16 @@ func (p *process) adviseOnBootstrap() {
 
 // checkCanServe tries the directory and the listeners of a new node. One that failed after joining
 // would stay in the cluster as an unreachable learner.
-func checkCanServe(dir string, settings assembly.Settings) error {
-	if err := disk.MakeDir(dir); err != nil {
+func checkCanServe(settings *config.Settings) error {
+	if err := disk.MakeDir(settings.Dir); err != nil {
 		return err
 	}
-	lock, err := os.OpenFile(disk.Join(dir, "lock"), os.O_WRONLY|os.O_CREATE, 0o600) // an empty directory may have it
+	lock, err := os.OpenFile(disk.Join(settings.Dir, "lock"), os.O_WRONLY|os.O_CREATE, 0o600) // an empty directory may have it
 	if err != nil {
 		return err
 	}
 	lock.Close()
-	listeners, err := settings.Listen()
+	listeners, err := host.Listen(settings)
 	listeners.Close()
 	return err
 }

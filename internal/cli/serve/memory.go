@@ -9,8 +9,8 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/sys/heaplimit"
-	"weensydb/internal/engine"
 	"weensydb/internal/server/endpoint"
 )
 
@@ -104,7 +104,7 @@ const runtimeAllowance = 44 << 20
 func (o *Options) memoryTarget(limit, usable int64) int64 {
 	target := limit + runtimeAllowance
 	if o.Config.MemoryForItems {
-		total, _ := engine.MemoryFor(limit, o.Config.MaxItemSize)
+		total, _ := config.MemoryFor(limit, o.Config.MaxItemSize)
 		target = total + runtimeAllowance
 	}
 	if o.MemoryTarget != nil {

@@ -10,8 +10,10 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
+	"weensydb/internal/wire"
 )
 
 const mib = 1 << 20
@@ -87,7 +89,7 @@ func openUnder(t *testing.T, limits memoryLimits, args []string) (db *instance, 
 	o.setDefaultMemory(limits)
 	o.Config.Logger = slog.New(slog.DiscardHandler)
 	p := &process{Options: o, resized: func(int64) {}}
-	db, err := p.openSingle(o.Config)
+	db, err := p.openSingle(config.Settings(o.Config))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +104,7 @@ func openUnder(t *testing.T, limits memoryLimits, args []string) (db *instance, 
 // fill writes more than the memory limit of db, closes it, and returns how many items it has kept.
 func fill(t *testing.T, db *instance) int64 {
 	t.Helper()
-	conn, err := net.Dial("tcp", db.memcache)
+	conn, err := net.Dial("tcp", db.host.Addr(wire.Memcache))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +153,7 @@ func TestDefaultMemoryKeepsData(t *testing.T) {
 // send executes requests that have no replies, and then last, whose reply it returns.
 func send(t *testing.T, db *instance, requests, last string) string {
 	t.Helper()
-	conn, err := net.Dial("tcp", db.memcache)
+	conn, err := net.Dial("tcp", db.host.Addr(wire.Memcache))
 	if err != nil {
 		t.Fatal(err)
 	}

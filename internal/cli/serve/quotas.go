@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"weensydb"
-	"weensydb/internal/node/assembly"
+	"weensydb/internal/backend/config"
 )
 
 // LoadQuotas reads the quota file, unless name is "", into the configuration. Run reloads it.
@@ -26,4 +26,4 @@ func (o *Options) LoadQuotas(name string) (err error) {
 	return err
 }
 
-func (o *Options) quotaWarnings() []string { return assembly.Config(o.Config).QuotaWarnings() }
+func (o *Options) quotaWarnings() []string { return config.Settings(o.Config).QuotaWarnings() }

@@ -15,14 +15,17 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cli/supervise"
 	"weensydb/internal/cluster"
+	"weensydb/internal/engine"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi"
 	"weensydb/internal/server/endpoint"
+	"weensydb/internal/server/host"
 	"weensydb/internal/wire"
 )
 
@@ -80,12 +83,11 @@ type database interface {
 // An instance is a database whose listeners are open.
 type instance struct {
 	database
-	weensy, memcache string              // the first address of each dialect, as it was bound
-	own              []endpoint.Listener // those of Options.Listen
-	membership       string              // for the banner; "" for a single node
-	memory           int64               // the limit in effect
-	source           dataSource
-	monitor          func(*httpapi.Server)
+	host       *host.Host
+	member     httpapi.Member      // nil for a single node
+	own        []endpoint.Listener // those of Options.Listen
+	membership string              // for the banner; "" for a single node
+	memory     int64               // the limit in effect
 }
 
 // Reject reports configuration errors in the log's format, and returns the exit status.
@@ -154,7 +156,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 		return &exit.Failure{Code: exit.Code(err), Err: explainOpen(err, tried)}
 	}
 	p.opened.Store(db)
-	db.monitor(web)
+	web.SetHost(db.host, db.member)
 	p.announce(db, webAddr)
 	p.warn(db.memory, p.usable)
 	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own), p.quotaWarnings()) {
@@ -182,13 +184,13 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 		db  *instance
 		err error
 	}
-	config := p.Config
-	config.Progress = func(done, total int64) {
+	settings := config.Settings(p.Config)
+	settings.Progress = func(done, total int64) {
 		recovery.Show(done, total)
 		p.systemd.progress("recovering: read", done, total)
 	}
 	var saving *progress.Progress
-	config.SaveProgress = func(done, total int64) {
+	settings.SaveProgress = func(done, total int64) {
 		if saving == nil {
 			saving = progress.New("saving the cache", p.log.out, p.log.Logger)
 			saving.Bars, saving.Verb = recovery.Bars, "saved"
@@ -204,7 +206,7 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 	}
 	opened := make(chan result, 1)
 	go func() {
-		db, err := open(config)
+		db, err := open(settings)
 		recovery.End()
 		opened <- result{db, err}
 	}()
@@ -220,25 +222,34 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 }
 
 // openSingle opens the database of a single node and its listeners.
-func (p *process) openSingle(config weensydb.Config) (*instance, error) {
-	memory := config.Memory
-	config.Memory = max(memory, p.maxMemory)
-	p.resized(config.Memory)
-	db, err := assembly.OpenDedicated(assembly.Config(config), p.resized)
-	if err != nil {
-		return nil, explainSingle(err, config.Dir)
+func (p *process) openSingle(settings config.Settings) (*instance, error) {
+	memory := settings.Memory
+	settings.Memory = max(memory, p.maxMemory)
+	p.resized(settings.Memory)
+	if err := settings.Validate(); err != nil {
+		return nil, err
 	}
-	if memory < config.Memory && !db.Local().LowerMemory(memory) {
-		memory = config.Memory
+	c := p.resolve(settings)
+	c.Dedicated = true
+	db, err := assembly.Start(c, nil)
+	if err != nil {
+		return nil, explainSingle(err, settings.Dir)
+	}
+	if memory < settings.Memory && !db.Local().LowerMemory(memory) {
+		memory = settings.Memory
 	}
 	own, err := p.serveOwn(db)
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &instance{
-		database: db, weensy: db.Addr(wire.Weensy), memcache: db.Addr(wire.Memcache), own: own, memory: memory,
-		source: db, monitor: func(web *httpapi.Server) { web.SetDB(db) },
-	}, nil
+	return &instance{database: db, host: db.Host(), own: own, memory: memory}, nil
+}
+
+// resolve returns the configuration of this process for valid settings.
+func (p *process) resolve(settings config.Settings) engine.Config {
+	c := engine.NewConfig(settings.Resolve())
+	c.Resized = p.resized
+	return c
 }
 
 // serveOwn serves the listeners of Options.Listen until db closes, and returns them.

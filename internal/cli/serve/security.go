@@ -9,8 +9,8 @@ import (
 	"weensydb"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/base/sys/listen"
-	"weensydb/internal/node/assembly"
 	"weensydb/internal/server/endpoint"
+	"weensydb/internal/server/host"
 )
 
 // LoadSecurity reads the files, if there are any, into the configuration. Run reloads them.
@@ -77,7 +77,7 @@ func (o *Options) passwordWarnings(own []endpoint.Listener) (warnings []string) 
 	}
 	for _, l := range own {
 		if !o.guard().HasTLS() || l.TLS == auth.NoTLS {
-			addrs = append(addrs, assembly.FormatAddr(l.Addr()))
+			addrs = append(addrs, host.FormatAddr(l.Addr()))
 		}
 	}
 	for _, addr := range addrs {

@@ -12,7 +12,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb/internal/backend/auth"
-	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/storage/quota"
 )
 

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/engine/quotafile"
 	"weensydb/internal/storage/store"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/base/textio"
-	"weensydb/internal/engine/quotafile"
 )
 
 // This file has the rules of 'setup check' that concern one machine at a time.

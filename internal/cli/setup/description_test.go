@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/engine/quotafile"
 	"weensydb/internal/storage/quota"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"weensydb/internal/backend/auth"
-	"weensydb/internal/engine/quotafile"
+	"weensydb/internal/backend/config/quotafile"
 	"weensydb/internal/storage/quota"
 )
 

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/engine"
 )
 
 // checkFits refuses a backup that the nodes cannot hold. r may be nil.
@@ -29,7 +29,7 @@ func (l layout) checkFits(r *BackupSummary) error {
 		for _, node := range nodes {
 			smallest = min(smallest, node.Empty.Memory)
 		}
-		memory += engine.ItemsMemory(smallest, maxItemSize) - maxItemSize // which is kept free to move an item
+		memory += config.ItemsMemory(smallest, maxItemSize) - maxItemSize // which is kept free to move an item
 	}
 	return gateway.CheckMemory(r.Bytes, memory)
 }

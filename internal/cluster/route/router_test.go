@@ -16,6 +16,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/backend/watch"
 	"weensydb/internal/engine"
 	"weensydb/internal/storage/lock"
@@ -74,10 +75,10 @@ func run(t *testing.T, adjust func(*Config), test func(*rig)) {
 		}
 		c.Budget = admission.NewBudget(16 << 20)
 		c.Events = watch.NewCache(c.Budget)
-		r.engine = engine.New(engine.Config{
-			Memory: 64 << 20, MaxItemSize: 4 << 20, KeyTimeout: time.Minute, Replicated: true, Logger: slog.New(slog.DiscardHandler),
+		r.engine = engine.New(engine.Config{Resolved: config.Settings{
+			Memory: 64 << 20, MaxItemSize: 4 << 20, RequestTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler),
 			Now: time.Now, Elapsed: func() time.Duration { return time.Since(began) },
-		}, testLog{Counter: store.NewCounter(0)})
+		}.Resolve(), Replicated: true}, testLog{Counter: store.NewCounter(0)})
 		r.engine.Start(0)
 		follower := c
 		if follower.Node = 2; adjust != nil {
@@ -328,9 +329,9 @@ func FuzzWindow(f *testing.F) {
 		c.Request(&req)
 		f.Add(c.Data)
 	}
-	e := engine.New(engine.Config{
+	e := engine.New(engine.Config{Resolved: config.Settings{
 		Memory: 64 << 20, MaxItemSize: 1 << 20, Logger: slog.New(slog.DiscardHandler), Now: time.Now, Elapsed: func() time.Duration { return 0 },
-	}, testLog{Counter: store.NewCounter(0)})
+	}.Resolve()}, testLog{Counter: store.NewCounter(0)})
 	defer e.Free()
 	f.Fuzz(func(_ *testing.T, window []byte) {
 		l := NewLeader(LeaderConfig{

@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/engine"
@@ -74,10 +75,10 @@ func TestCreateCrashes(t *testing.T) {
 }
 
 func openSingle(d *sim.Disk) (*engine.Local, error) {
-	return engine.Open(engine.Config{
+	return engine.Open(engine.Config{Resolved: config.Settings{
 		Memory: 16 << 20, MaxItemSize: 1 << 20, Logger: slog.New(slog.DiscardHandler),
 		Now: func() time.Time { return time.UnixMilli(1000) }, Elapsed: func() time.Duration { return 0 },
-	}, wal.Options{FS: d, SegmentSize: 4 << 10})
+	}.Resolve()}, wal.Options{FS: d, SegmentSize: 4 << 10})
 }
 
 // singleNode stores the keys a and b, with a snapshot between them, and crashes or stops.

@@ -84,7 +84,7 @@ func (s *Server) check(rule rule, req *http.Request) (user *auth.User, status in
 		return nil, status, message
 	case rule != readers && rule != admins:
 		return nil, http.StatusForbidden, denied
-	case s.options.Guard.HasUsers():
+	case s.guard.HasUsers():
 	case rule == admins && foreignHost(req):
 		return nil, http.StatusForbidden, wrongHost
 	default:
@@ -106,13 +106,13 @@ func (s *Server) untilRevoked(ctx context.Context, user *auth.User) (context.Con
 	if user == nil {
 		return ctx, cancel
 	}
-	reloaded, grant := s.options.Guard.Reloaded(), user.Grant()
+	reloaded, grant := s.guard.Reloaded(), user.Grant()
 	go func() {
 		defer cancel()
 		for ctx.Err() == nil && grant != nil && user.Grant().Covers(grant) {
 			select {
 			case <-reloaded:
-				reloaded = s.options.Guard.Reloaded()
+				reloaded = s.guard.Reloaded()
 			case <-ctx.Done():
 			}
 		}
@@ -131,7 +131,7 @@ func (s *Server) checkOrigin(req *http.Request) (status int, message string) {
 	switch fromPage := req.Header.Get("Origin") != ""; {
 	case crossOrigin.Check(req) != nil:
 		return http.StatusForbidden, "requests from other web pages are not allowed"
-	case s.options.Guard.HasUsers():
+	case s.guard.HasUsers():
 	case foreignHost(req) && (req.Method != http.MethodPost || strings.Contains(req.Host, ".")), fromPage && req.TLS == nil && isDNSName(req.Host):
 		return http.StatusForbidden, wrongHost
 	}
@@ -146,7 +146,7 @@ const maxLogins = 1024
 func (s *Server) login(req *http.Request) *auth.User {
 	name, password, ok := req.BasicAuth()
 	if !ok {
-		return s.options.Guard.CertificateUser(req.TLS)
+		return s.guard.CertificateUser(req.TLS)
 	}
 	ctx := req.Context()
 	defer s.loggingIn.Add(-1)
@@ -155,9 +155,9 @@ func (s *Server) login(req *http.Request) *auth.User {
 	}
 	ip, _, _ := net.SplitHostPort(req.RemoteAddr)
 	s.gate().Logins.Add(1)
-	user := s.options.Guard.Authenticate(ctx, ip, name, password)
+	user := s.guard.Authenticate(ctx, ip, name, password)
 	if user == nil {
-		known, reason := s.options.Guard.Failure([]byte(name), []byte(password))
+		known, reason := s.guard.Failure([]byte(name), []byte(password))
 		if ctx.Err() != nil {
 			reason = "the password was not checked in time"
 		}

@@ -28,7 +28,7 @@ func TestMonitoringOfASharedCluster(t *testing.T) {
 	root, shop := as("root", "secret"), as("shop", "secret")
 	sites := map[*clustertest.Member]*site{}
 	for _, m := range c.Members {
-		sites[m] = serve(t, Options{Guard: g, MetricsNames: true})
+		sites[m] = serve(t, Options{Settings: secured(g), MetricsNames: true})
 		sites[m].SetNode(m.Node)
 		must(sites[m].stubs(t, shop).kv.Put(t.Context(), put("cart\xffprivate", strings.Repeat("v", 1000))))
 		testutil.Eventually(t, "the quota is enforced", func() bool { return m.Counters().Quotas[0].Counted })

@@ -13,6 +13,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
@@ -69,7 +70,7 @@ func TestHandshakeIsLimited(t *testing.T) {
 	t.Parallel()
 	ca := certs.NewCA(t)
 	own := ca.Issue("server")
-	s := serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})})
+	s := serve(t, Options{Settings: secured(guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile}))})
 	config := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}
 	for range 200 {
 		config.NextProtos = append(config.NextProtos, strings.Repeat("p", 250))
@@ -83,8 +84,8 @@ func TestRevocationEndsUploadsAndProfiles(t *testing.T) {
 	t.Parallel()
 	file := authtest.File(t, "user secret read,write,admin")
 	g := guard(t, auth.Files{AuthFile: file})
-	s, db := serve(t, Options{Guard: g, Pprof: true}), open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
-	s.SetDB(node(db))
+	s, db := serve(t, Options{Settings: secured(g), Pprof: true}), open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
+	s.SetDB(db)
 	const body = `{"key":"aw=="}`
 	upload := send(t, s.addr, jsonHeader(api.KVServicePutProcedure, len(body)))
 	profile := send(t, s.addr, "GET /debug/pprof/goroutine?seconds=600 HTTP/1.1\r\nHost: localhost\r\nAuthorization: "+login+"\r\n\r\n")
@@ -137,7 +138,7 @@ func TestHealthWatch(t *testing.T) {
 	watch(`{"service":"other"}`)("SERVICE_UNKNOWN")
 	next := watch("{}")
 	next("NOT_SERVING")
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	next(`STATUS_SERVING"`)
 	s.Drain()
 	next("NOT_SERVING")
@@ -161,11 +162,11 @@ func (l failingListener) Accept() (net.Conn, error) {
 func TestAcceptPausesAreCounted(t *testing.T) {
 	t.Parallel()
 	l := failingListener{must(net.Listen("tcp", "127.0.0.1:0")), make(chan struct{})}
-	s := Serve(l, Options{Logger: quiet})
+	s := Serve(l, Options{Settings: config.Settings{Logger: quiet}})
 	defer s.Close()
 	defer close(l.failures)
 	l.failures <- struct{}{} // during recovery
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	s.SetHost(node(open(t, weensydb.Config{Cache: true})), nil)
 	l.failures <- struct{}{}
 	testutil.Eventually(t, "the database counts the pause", func() bool { return s.gate().Pauses.Load() > 0 && s.gate().Paused.Load() > 0 })
 }

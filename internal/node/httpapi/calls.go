@@ -38,7 +38,7 @@ func (s *Server) callRoutes() []route {
 // identify returns the user of a call, which is nil if the server has none. If the caller has not
 // logged in, it answers the call. There is no challenge, so browsers keep no password for it.
 func (s *Server) identify(w http.ResponseWriter, r *http.Request) (user *auth.User, ok bool) {
-	if !s.options.Guard.HasUsers() {
+	if !s.guard.HasUsers() {
 		return nil, true
 	}
 	if user = s.login(r); user.Grant() == nil {
@@ -95,14 +95,11 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 		defer x.end()
 		w, who.Meter = x, c.meter
 	}
-	switch {
-	case rpc.Local(r.URL.Path):
-		db.handler.Serve(w, r, backend.Host{}, who)
-	case db.node == nil:
-		db.handler.Serve(w, r, db.host, who)
-	default:
-		db.handler.Serve(w, r, db.node.Direct(), who)
+	var database backend.Host
+	if !rpc.Local(r.URL.Path) {
+		database = db.Direct()
 	}
+	db.handler.Serve(w, r, database, who)
 }
 
 // beginUserCall counts a call and its connection for user. If the user has too many of either, it answers the

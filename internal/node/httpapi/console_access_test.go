@@ -43,7 +43,7 @@ func testLogin(t *testing.T, b browser) {
 	p.fill("#key", "k")
 	p.fill("#value", "draft")
 	authtest.Write(t, file, "ada changed read,write,admin")
-	must(0, s.options.Guard.Reload())
+	must(0, s.guard.Reload())
 	p.Until("#login[open]", "no longer valid")
 	p.logIn("ada", "changed")
 	p.Wait(`!document.querySelector("#login").open`)

@@ -153,7 +153,7 @@ func testTransfer(t *testing.T, b browser) {
 func testActionRights(t *testing.T, b browser) {
 	file := authtest.File(t, "ada secret read,write,admin")
 	g := guard(t, auth.Files{AuthFile: file})
-	c, s := clustertest.StartCalm(t, 1, func(c *weensydb.Config) { c.Security = (*weensydb.Security)(g) }), serve(t, Options{Guard: g})
+	c, s := clustertest.StartCalm(t, 1, func(c *weensydb.Config) { c.Security = (*weensydb.Security)(g) }), serve(t, Options{Settings: secured(g)})
 	s.SetNode(c.Leader().Node)
 	ada := s.stubs(t, as("ada", "secret"))
 	must(ada.locks.Lock(t.Context(), &api.LockRequest{Names: []string{"nightly"}, Ttl: hour}))

@@ -141,7 +141,7 @@ func testFeed(t *testing.T, b browser) {
 	must(0, r.db.Close())
 	p.tolerated = "status of 503"
 	p.Until("#view", "will resume where it stopped")
-	r.SetDB(node(open(t, weensydb.Config{Dir: t.TempDir()})))
+	r.SetDB(open(t, weensydb.Config{Dir: t.TempDir()}))
 	p.row("", "gap")
 	p.Until("#summary", "Watching")
 	must(r.kv.Put(ctx, put("k", "after the gap")))

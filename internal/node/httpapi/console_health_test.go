@@ -123,8 +123,8 @@ func testWarnings(t *testing.T, b browser) {
 		t.Fatal("the snapshot has succeeded")
 	}
 
-	s := serve(t, Options{Guard: guard(t, auth.Files{AuthFile: authtest.File(t, "tenant password read app:", "writer password write")})})
-	s.SetDB(node(r.db))
+	s := serve(t, Options{Settings: secured(guard(t, auth.Files{AuthFile: authtest.File(t, "tenant password read app:", "writer password write")}))})
+	s.SetDB(r.db)
 	p := b.console(t, "http://"+s.addr, "overview", "401")
 	p.logIn("tenant", "password")
 	p.reports(health.CertificateExpiring, "expires on")

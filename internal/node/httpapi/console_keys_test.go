@@ -169,7 +169,7 @@ func testPaging(t *testing.T, b browser) {
 	p.Wait(`document.querySelectorAll("tbody tr").length === 10`)
 
 	p.show("keys", "100 keys on this page")
-	r.SetDB(node(open(t, weensydb.Config{Dir: t.TempDir()}))) // it rejects the page token, as after a restart
+	r.SetDB(open(t, weensydb.Config{Dir: t.TempDir()})) // it rejects the page token, as after a restart
 	p.Click(".pager button:last-child")
 	p.Until("#view", "the search began again")
 	p.Until("#view", "No key has this prefix")
@@ -182,7 +182,7 @@ func testScan(t *testing.T, b browser) {
 		must(0, db.Set(t.Context(), fmt.Sprint(i), nil))
 	}
 	s := serve(t, Options{})
-	s.SetDB(node(db))
+	s.SetDB(db)
 	proxy, turns := newFaultyProxy(t, s), make(chan struct{}, 1)
 	p := b.console(t, proxy.url, "keys", "")
 	p.Until("#summary", "100 keys")

@@ -18,6 +18,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/client"
+	"weensydb/internal/backend/activity"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
@@ -250,9 +251,9 @@ type restagedNode struct {
 	fake fakeNode
 }
 
-func (n restagedNode) Status() admin.NodeStatus                  { return n.fake.status }
-func (n restagedNode) Survey(context.Context) admin.Status       { return n.fake.survey }
-func (restagedNode) SurveyActivity(context.Context) admin.Status { return busyNode(nil).survey }
+func (n restagedNode) Status() admin.NodeStatus                   { return n.fake.status }
+func (n restagedNode) Survey(context.Context) admin.Status        { return n.fake.survey }
+func (restagedNode) Activity(ctx context.Context) activity.Survey { return busyNode(nil).Activity(ctx) }
 
 func testShards(t *testing.T, b browser) {
 	s := serve(t, Options{})

@@ -20,6 +20,7 @@ import (
 	"weensydb"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
@@ -50,6 +51,18 @@ func serve(t *testing.T, o Options) *site {
 	return &site{Server: s, addr: l.Addr().String()}
 }
 
+func secured(g *auth.Guard) config.Settings { return config.Settings{Security: (*config.Security)(g)} }
+
+func (s *site) SetDB(db *weensydb.DB) { s.SetHost(node(db), nil) }
+
+// A clusterNode is a *cluster.Node or a fake of one.
+type clusterNode interface {
+	Host
+	Member
+}
+
+func (s *site) SetNode(n clusterNode) { s.SetHost(n, n) }
+
 func open(t *testing.T, c weensydb.Config) *weensydb.DB {
 	c.Logger, c.Memory = quiet, cmp.Or(c.Memory, 32<<20)
 	return dbtest.Open(t, c)
@@ -68,7 +81,7 @@ type option func(*http.Request)
 func as(user, password string) option {
 	return func(r *http.Request) { r.SetBasicAuth(user, password) }
 }
-func host(name string) option { return func(r *http.Request) { r.Host = name } }
+func withHost(name string) option { return func(r *http.Request) { r.Host = name } }
 
 // get returns the status, or 0 and the error if there is no response.
 func (s *site) get(path string, options ...option) (status int, body string) {
@@ -104,7 +117,7 @@ func TestReadiness(t *testing.T) {
 	s.want(t, "/readyz", 503, "recovering")
 	s.want(t, "/metrics", 200, "\nweensydb_ready 0\n")
 	db := open(t, weensydb.Config{Dir: t.TempDir()})
-	s.SetDB(node(db))
+	s.SetDB(db)
 	s.want(t, "/readyz", 200, "ok")
 	s.want(t, "/metrics", 200, "\nweensydb_ready 1\n")
 	s.Drain()
@@ -123,7 +136,7 @@ func TestNotReadyAfterStorageFailure(t *testing.T) {
 	t.Parallel()
 	s, dir := serve(t, Options{}), t.TempDir()
 	db := open(t, weensydb.Config{Dir: dir})
-	s.SetDB(node(db))
+	s.SetDB(db)
 	var err error
 	testutil.Eventually(t, "the directory is removed", func() bool {
 		err = os.RemoveAll(dir)
@@ -146,11 +159,11 @@ func TestRoutesWithoutUsers(t *testing.T) {
 
 	s = serve(t, Options{Pprof: true})
 	for _, name := range []string{s.addr, "localhost:1", "LOCALHOST", "[::1]:6163"} {
-		s.want(t, "/debug/pprof/goroutine?debug=1", 200, "goroutine profile", host(name))
+		s.want(t, "/debug/pprof/goroutine?debug=1", 200, "goroutine profile", withHost(name))
 	}
 	for _, name := range []string{"example.com", "localhost.example.com:6163", "127.0.0.1.example.com"} {
-		s.want(t, "/debug/pprof/goroutine", 403, "use localhost", host(name))
-		s.want(t, "/metrics", 200, "", host(name))
+		s.want(t, "/debug/pprof/goroutine", 403, "use localhost", withHost(name))
+		s.want(t, "/metrics", 200, "", withHost(name))
 	}
 }
 
@@ -158,8 +171,8 @@ func TestRights(t *testing.T) {
 	t.Parallel()
 	file := authtest.File(t, "reader secret read none:", "writer secret write", "admin secret admin")
 	g := guard(t, auth.Files{AuthFile: file})
-	s := serve(t, Options{Guard: g, Pprof: true})
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	s := serve(t, Options{Settings: secured(g), Pprof: true})
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	for _, r := range s.routes() {
 		path := strings.TrimPrefix(r.pattern, "GET ")
 		if path == "/healthz" || path == "/readyz" {
@@ -177,7 +190,7 @@ func TestRights(t *testing.T) {
 			s.want(t, path, 403, "permission denied", as("reader", "secret"))
 		}
 	}
-	s.want(t, "/debug/pprof/cmdline", 200, "", as("admin", "secret"), host("db.example.com"))
+	s.want(t, "/debug/pprof/cmdline", 200, "", as("admin", "secret"), withHost("db.example.com"))
 	s.want(t, "/metrics", 401, "", as("reader", "wrong"))
 	s.want(t, "/metrics", 401, "", as("nobody", "secret"))
 	s.want(t, "/metrics", 200, "\nweensydb_login_failures_total 2\n", as("reader", "secret"))
@@ -194,7 +207,7 @@ func TestRouteWithoutRuleIsDenied(t *testing.T) {
 	for _, g := range []*auth.Guard{nil, guard(t, auth.Files{AuthFile: authtest.File(t, "root secret read,write,admin")})} {
 		w, req := httptest.NewRecorder(), httptest.NewRequest("GET", "/new", nil)
 		req.SetBasicAuth("root", "secret")
-		serve(t, Options{Guard: g}).guarded(route{pattern: "/new", handle: healthz})(w, req)
+		serve(t, Options{Settings: secured(g)}).guarded(route{pattern: "/new", handle: healthz})(w, req)
 		if w.Code != 403 {
 			t.Errorf("got %d", w.Code)
 		}
@@ -205,10 +218,10 @@ func TestTLS(t *testing.T) {
 	t.Parallel()
 	ca, other := certs.NewCA(t), certs.NewCA(t)
 	own := ca.Issue("server")
-	s := serve(t, Options{Pprof: true, Guard: guard(t, auth.Files{
+	s := serve(t, Options{Pprof: true, Settings: secured(guard(t, auth.Files{
 		TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile, AuthFile: authtest.File(t, "reader - read"),
-	})})
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	}))})
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	if status, _ := s.get("/healthz"); status == 200 {
 		t.Error("served without TLS")
 	}
@@ -226,8 +239,8 @@ func TestTLS(t *testing.T) {
 
 func TestAllow(t *testing.T) {
 	t.Parallel()
-	serve(t, Options{Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}).want(t, "/healthz", 0, "")
-	serve(t, Options{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}).want(t, "/healthz", 200, "ok")
+	serve(t, Options{Settings: config.Settings{Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}}).want(t, "/healthz", 0, "")
+	serve(t, Options{Settings: config.Settings{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}}).want(t, "/healthz", 200, "ok")
 }
 
 // During recovery there are only the spare places, and a new connection takes that of the oldest.

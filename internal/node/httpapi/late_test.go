@@ -16,6 +16,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
@@ -108,11 +109,11 @@ func rpcFrontEnd(ctx context.Context, s *stubs) frontEnd {
 
 // routedRig is a single node whose front ends reach the engine through route.
 func routedRig(t *testing.T, route assembly.Route) *rig {
-	db := must(assembly.Open(assembly.Config{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}}, route))
+	db := must(assembly.Open(config.Settings{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}}, route))
 	t.Cleanup(func() { db.Close() })
 	r := &rig{site: serve(t, Options{}), db: (*weensydb.DB)(db)}
 	r.stubs = r.site.stubs(t)
-	r.SetDB(db)
+	r.SetDB(r.db)
 	return r
 }
 

@@ -24,7 +24,7 @@ func TestFailingJobsAreReported(t *testing.T) {
 	var seconds atomic.Int64
 	db := open(t, weensydb.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Unix(2e9+seconds.Load(), 0) }, Memcache: anyPort})
 	s := serve(t, Options{MetricsNames: true})
-	s.SetDB(node(db))
+	s.SetDB(db)
 	converse(t, db, sends("bad", 1, 1)+sends("good", 1, 1))
 	for _, backoff := range []time.Duration{0, 0, time.Hour} {
 		job, err := db.Mailbox("bad").TryTake(t.Context())
@@ -57,8 +57,8 @@ func TestBacklogMetrics(t *testing.T) {
 		Dir: t.TempDir(), Memcache: anyPort, Now: func() time.Time { return time.Unix(2e9+seconds.Load(), 0) },
 	})
 	plain, named := serve(t, Options{}), serve(t, Options{MetricsNames: true})
-	plain.SetDB(node(db))
-	named.SetDB(node(db))
+	plain.SetDB(db)
+	named.SetDB(db)
 	const odd = "private\xff\""
 	converse(t, db, sends("private:dead", 2, 1))
 	seconds.Add(30)

@@ -13,12 +13,12 @@ import (
 
 // withNames adds users and half-full quotas. A later name has more requests.
 type withNames struct {
-	Node
+	clusterNode
 	names []string
 }
 
 func (n withNames) Counters() *counters.DB {
-	c := n.Node.Counters()
+	c := n.clusterNode.Counters()
 	for i, name := range n.names {
 		c.Server.Users = append(c.Server.Users, counters.User{Name: name, Requests: uint64(i)})
 		if i < quota.Max {
@@ -39,10 +39,10 @@ func TestMetricsHaveNoNamesByDefault(t *testing.T) {
 }
 
 // withFrozenPrefix adds a quota of 0 that has data.
-type withFrozenPrefix struct{ Node }
+type withFrozenPrefix struct{ clusterNode }
 
 func (n withFrozenPrefix) Counters() *counters.DB {
-	c := n.Node.Counters()
+	c := n.clusterNode.Counters()
 	c.Quotas = append(c.Quotas, quota.Usage{Quota: quota.Quota{Prefix: "frozen"}, Unevictable: 100})
 	return c
 }

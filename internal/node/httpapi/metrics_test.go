@@ -26,6 +26,7 @@ import (
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/node/httpapi/metrics"
 	"weensydb/internal/proxy"
+	"weensydb/internal/storage/ssd"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
@@ -72,7 +73,7 @@ func TestMetricsFollowTheDatabase(t *testing.T) {
 	db := open(t, weensydb.Config{
 		Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}, Now: func() time.Time { return time.Unix(2e9+seconds.Load(), 0) },
 	})
-	s.SetDB(node(db))
+	s.SetDB(db)
 	converse(t, db, "set a 0 0 1\r\nx\r\nget a b c\r\nget a\r\nsecret\r\nlock l 600000\r\nlock m 600000\r\n"+
 		"send box 3\r\nabc\r\nsend box 2\r\nde\r\nsend box 1\r\nf\r\nrecv box\r\nbegin\r\nset b 0 0 1\r\nx\r\nprepare tx\r\n")
 	waiter := testutil.Dial(t, db.MemcacheAddr())
@@ -115,7 +116,7 @@ type withSSD struct{ fakeNode }
 
 func (n withSSD) Counters() *counters.DB {
 	c := n.fakeNode.Counters()
-	c.SSD = new(counters.SSD)
+	c.SSD = new(ssd.Stats)
 	return c
 }
 
@@ -124,7 +125,7 @@ func fullSite(t *testing.T) (s *site, keyFile string, expiry time.Time) {
 	ca := certs.NewCA(t)
 	expiry = time.Now().Add(time.Hour)
 	own := ca.IssueUntil("server", expiry)
-	s = serve(t, Options{Guard: guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile}), MetricsNames: true})
+	s = serve(t, Options{Settings: secured(guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile})), MetricsNames: true})
 	s.tls = ca.Client()
 	db := open(t, weensydb.Config{Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}})
 	testutil.Talk(t, testutil.Dial(t, db.MemcacheAddr()), "backup_verified\r\n", "OK\r\n")
@@ -139,7 +140,7 @@ func TestCertificateMetrics(t *testing.T) {
 	s, keyFile, expiry := fullSite(t)
 	s.wantMetrics(t, map[string]float64{"tls_certificate_expiry_timestamp_seconds": float64(expiry.Unix()), "reload_failed": 0})
 	os.Remove(keyFile)
-	s.options.Guard.Reload()
+	s.guard.Reload()
 	s.wantMetrics(t, map[string]float64{"reload_failed": 1})
 }
 

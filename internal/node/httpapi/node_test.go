@@ -9,13 +9,15 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend"
-	"weensydb/internal/backend/admission"
+	"weensydb/internal/backend/activity"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/server"
+	"weensydb/internal/server/host"
 )
 
 // A fakeNode has a fixed status, and the counters of a single node.
@@ -55,8 +57,8 @@ func TestReadinessOfANode(t *testing.T) {
 	}
 }
 
-func (n fakeNode) Survey(context.Context) admin.Status         { return n.survey }
-func (n fakeNode) SurveyActivity(context.Context) admin.Status { return n.survey }
+func (n fakeNode) Survey(context.Context) admin.Status      { return n.survey }
+func (n fakeNode) Activity(context.Context) activity.Survey { return n.survey.Activity() }
 func (fakeNode) RoundTrips() map[uint64]counters.Distribution {
 	return map[uint64]counters.Distribution{3: {Micros: 1500}}
 }
@@ -67,7 +69,7 @@ func (n fakeNode) ServerConfig() *server.Config {
 	if n.db != nil {
 		return node(n.db).ServerConfig()
 	}
-	return &server.Config{Gate: admission.NewGate(admission.Limits{}, admission.NewBudget(0))}
+	return &server.Config{Resolved: config.Settings{}.Resolve()}
 }
 func (fakeNode) Direct() backend.Host { return backend.Host{} }
 
@@ -90,19 +92,19 @@ func TestMetricsOfANode(t *testing.T) {
 	})
 	s.SetNode(fakeNode{db: db, notReady: "no leader"})
 	s.wantMetrics(t, map[string]float64{"ready": 0, "cluster_has_leader": 0})
-	s.SetDB(node(db))
+	s.SetDB(db)
 	if _, ok := s.scrape(t)["cluster_term"]; ok {
 		t.Error("a single node exports cluster metrics")
 	}
 }
 
-func node(db *weensydb.DB) *assembly.DB { return (*assembly.DB)(db) }
+func node(db *weensydb.DB) *host.Host { return (*assembly.DB)(db).Host() }
 
 // TestRequestsEndHolds checks that the event loops learn of every request, also on an open connection.
 func TestRequestsEndHolds(t *testing.T) {
 	t.Parallel()
 	s, db := serve(t, Options{}), node(open(t, weensydb.Config{Cache: true}))
-	s.SetDB(db)
+	s.SetHost(db, nil)
 	dispatched := &db.ServerConfig().Gate.Dispatched
 	for range 3 {
 		before := dispatched.Load()

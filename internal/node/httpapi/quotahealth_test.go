@@ -16,8 +16,8 @@ func TestSessionHidesAFullQuotaFromTenants(t *testing.T) {
 	g := guard(t, auth.Files{AuthFile: authtest.File(t, "tenant secret read b", "root secret read,write,admin")})
 	quotas := must(weensydb.LoadQuotas(testutil.TempFile(t, "hidden 1B\n")))
 	db := node(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g), Quotas: quotas}))
-	s := serve(t, Options{Guard: g})
-	s.SetDB(db)
+	s := serve(t, Options{Settings: secured(g)})
+	s.SetHost(db, nil)
 	refused(t, api.Reason_REASON_NO_MEMORY, errOf(s.stubs(t, as("root", "secret")).kv.Put(t.Context(), put("hidden", "v"))))
 	awaitHealthCheck(t, db.ServerConfig().Health)
 	for user, named := range map[string]bool{"tenant": false, "root": true} {

@@ -22,8 +22,8 @@ import (
 // guardedSite returns a site with a database and users.
 func guardedSite(t *testing.T, f auth.Files) *site {
 	g := guard(t, f)
-	s := serve(t, Options{Guard: g})
-	s.SetDB(node(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)})))
+	s := serve(t, Options{Settings: secured(g)})
+	s.SetDB(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)}))
 	return s
 }
 
@@ -155,7 +155,7 @@ func TestReloadEndsCallsThatLostRights(t *testing.T) {
 	}
 	kept.awaitWaiters(t, 2)
 	authtest.Write(t, file, "kept secret read,write", "demoted secret read,write other")
-	if err := s.options.Guard.Reload(); err != nil {
+	if err := s.guard.Reload(); err != nil {
 		t.Fatal(err)
 	}
 	for stream.Receive() {
@@ -196,10 +196,10 @@ func TestOtherPagesAreKeptOut(t *testing.T) {
 	r.wantJSON(t, "KVService/Put", body, 403, "other web pages", header("Origin", "http://127.0.0.1:1"))
 	r.wantJSON(t, "KVService/Put", body, 403, "other web pages", header("Origin", "null"))
 	r.wantJSON(t, "KVService/Put", body, 403, "other web pages", header("Sec-Fetch-Site", "same-site"))
-	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", host("example.com"), header("Origin", "http://example.com"))
-	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", host("example.com"))
-	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", host("db"), header("Origin", "http://db"))
-	r.wantJSON(t, "KVService/Get", body, 404, "", host("db"))
+	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", withHost("example.com"), header("Origin", "http://example.com"))
+	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", withHost("example.com"))
+	r.wantJSON(t, "KVService/Put", body, 403, "use localhost", withHost("db"), header("Origin", "http://db"))
+	r.wantJSON(t, "KVService/Get", body, 404, "", withHost("db"))
 	r.wantJSON(t, "KVService/Put", body, 415, "", header("Content-Type", "text/plain"))
 	r.wantJSON(t, "KVService/Get", body, 404, "")
 	r.wantJSON(t, "KVService/Put", body, 200, "", header("Origin", "http://"+r.addr))
@@ -218,7 +218,7 @@ func TestOtherPagesAreKeptOut(t *testing.T) {
 func TestNoRPC(t *testing.T) {
 	t.Parallel()
 	s := serve(t, Options{NoRPC: true})
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	for _, r := range s.routes() {
 		if r.rule == callers {
 			s.want(t, r.pattern, 403, "start the server with --rpc")
@@ -229,7 +229,7 @@ func TestNoRPC(t *testing.T) {
 
 func TestHealthService(t *testing.T) {
 	t.Parallel()
-	s := serve(t, Options{Guard: guard(t, auth.Files{AuthFile: authtest.File(t, "user secret read")})})
+	s := serve(t, Options{Settings: secured(guard(t, auth.Files{AuthFile: authtest.File(t, "user secret read")}))})
 	check := func(body string, status int, text string) {
 		t.Helper()
 		_, method := post("", body)
@@ -237,7 +237,7 @@ func TestHealthService(t *testing.T) {
 	}
 	check("{}", 200, "NOT_SERVING")
 	s.wantJSON(t, "KVService/Get", "{}", 503, "not executed: the server is recovering", as("user", "secret"))
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	check(`{"service":"weensydb.v1.KVService"}`, 200, `STATUS_SERVING"`)
 	check(`{"service":"other"}`, 404, "")
 }

@@ -11,6 +11,7 @@ import (
 	"weensydb"
 	"weensydb/api"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -25,8 +26,8 @@ func TestAdminCallsAreGuardedAndLogged(t *testing.T) {
 	log := must(os.Create(filepath.Join(t.TempDir(), "log")))
 	defer log.Close()
 	g := guard(t, auth.Files{AuthFile: authtest.File(t, "root secret admin", "app secret read,write")})
-	s, root := serve(t, Options{Guard: g, Logger: slog.New(slog.NewTextHandler(log, nil))}), as("root", "secret")
-	s.SetDB(node(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)})))
+	s, root := serve(t, Options{Settings: config.Settings{Security: (*config.Security)(g), Logger: slog.New(slog.NewTextHandler(log, nil))}}), as("root", "secret")
+	s.SetDB(open(t, weensydb.Config{Dir: t.TempDir(), Security: (*weensydb.Security)(g)}))
 	for _, procedure := range []string{takeSnapshot, transferLeadership} {
 		s.wantJSON(t, procedure, "{}", 403, "permission denied", as("app", "secret"))
 		s.wantJSON(t, procedure, "{}", 403, "other web pages", root, header("Sec-Fetch-Site", "cross-site"))

@@ -20,7 +20,7 @@ func TestCallsThroughAFollower(t *testing.T) {
 	g := guard(t, auth.Files{TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile, AuthFile: authtest.File(t, "rea%der - read", "writer secret read,write")})
 	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) { c.Security = (*weensydb.Security)(g) })
 	leader, follower := c.Leader(), c.Follower()
-	s := serve(t, Options{Guard: g})
+	s := serve(t, Options{Settings: secured(g)})
 	s.SetNode(follower.Node)
 	s.tls = ca.Client(ca.Issue("rea%der"))
 	reader, writer := s.stubs(t), s.stubs(t, as("writer", "secret"))

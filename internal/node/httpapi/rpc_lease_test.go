@@ -51,7 +51,7 @@ func TestLeaseIsValidOnlyInItsDatabase(t *testing.T) {
 	}
 	for name := range former.leaseCalls(ctx, nil, nil) {
 		db := open(t, weensydb.Config{Dir: t.TempDir()})
-		former.SetDB(node(db))
+		former.SetDB(db)
 		grant, delivery := former.leases(ctx)
 		if grant.Number != staleGrant.Number || delivery.Token != staleDelivery.Token {
 			t.Fatalf("the new database has other tokens: %v and %v", grant, delivery)

@@ -133,7 +133,7 @@ func TestInvalidJobCalls(t *testing.T) {
 		refused(t, api.Reason_REASON_INVALID, errOf(r.queue().Peek(ctx, &api.PeekRequest{Mailbox: name})))
 		refused(t, api.Reason_REASON_INVALID, errOf(r.execute(ctx, enqueue(name, "", nil))))
 	}
-	largest := strings.Repeat("x", r.site.db.Load().limits.MaxItemSize-len("m"))
+	largest := strings.Repeat("x", int(node(r.db).ServerConfig().MaxItemSize)-len("m"))
 	refused(t, api.Reason_REASON_TOO_LARGE, errOf(r.execute(ctx, enqueue("m", largest+"x", nil))))
 	for _, delay := range []*durationpb.Duration{nil, hour} {
 		_, err := r.tx.Prepare(ctx, &api.PrepareRequest{Name: "t", Operations: operations(put("k", ""), enqueue("m", "", delay))})

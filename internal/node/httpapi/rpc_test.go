@@ -76,7 +76,7 @@ func newRig(t *testing.T, c weensydb.Config) *rig {
 		c.Dir = t.TempDir()
 	}
 	r.db, r.stubs = open(t, c), r.site.stubs(t)
-	r.SetDB(node(r.db))
+	r.SetDB(r.db)
 	return r
 }
 

@@ -24,8 +24,8 @@ func TestUserLimitCoversCalls(t *testing.T) {
 		Dir: t.TempDir(), Memcache: []string{"127.0.0.1:0"}, Security: (*weensydb.Security)(g),
 		MaxConnsPerUser: 2, DisableFlushAll: true,
 	})
-	s := serve(t, Options{Guard: g})
-	s.SetDB(node(db))
+	s := serve(t, Options{Settings: secured(g)})
+	s.SetDB(db)
 	connect := func(user string) *stubs { return s.stubs(t, as(user, "secret")) }
 
 	streaming, idle := connect("app"), connect("app")

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"runtime"
 	"strings"
 	"sync"
@@ -21,12 +20,12 @@ import (
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/audit"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/base/sys/handover"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
-	"weensydb/internal/node/assembly"
 	"weensydb/internal/node/httpapi/metrics"
 	"weensydb/internal/node/httpapi/rpc"
 	"weensydb/internal/server"
@@ -34,19 +33,13 @@ import (
 
 // Options configures a Server. The zero value serves plain HTTP to anyone.
 type Options struct {
-	Guard  *auth.Guard    // TLS and users; may be nil
-	NoRPC  bool           // refuse the RPC API and the console
-	Pprof  bool           // serve /debug/pprof/
-	Allow  []netip.Prefix // networks that may connect; empty: all
-	Logger *slog.Logger   // nil: slog.Default
+	config.Settings // of the node; they need not be resolved
 
+	NoRPC        bool // refuse the RPC API and the console
+	Pprof        bool // serve /debug/pprof/
 	MetricsNames bool // export metrics by user, by quota and by mailbox
-	HasQuotaFile bool // even one without quotas can fail to reload
 
-	// As in weensydb.Config. Zero selects the default.
-	RequestTimeout, WriteTimeout, IdleTimeout time.Duration
-
-	ReloadFailed func() bool   // reports failures that Guard does not know of; may be nil
+	ReloadFailed func() bool   // reports failures that Security does not know of; may be nil
 	Waiting      func() string // what the node waits for before it opens its database, or ""; may be nil
 	ConfigReport func() any    // what administrators get as JSON at ConfigPath; may be nil
 }
@@ -70,6 +63,7 @@ func http2Config() *http.HTTP2Config {
 // answered during recovery. Its methods are safe for concurrent use.
 type Server struct {
 	options    Options
+	guard      *auth.Guard // options.Security
 	audit      *audit.Log
 	http       http.Server
 	listener   net.Listener // or nil
@@ -85,13 +79,12 @@ type Server struct {
 	failureLogged atomic.Int64 // Unix seconds
 }
 
-// Serve starts serving l in the background, with TLS if o.Guard has a certificate.
+// Serve starts serving l in the background, with TLS if o.Security has a certificate.
 // Close closes l. With a nil l, the Server serves nothing.
 func Serve(l net.Listener, o Options) *Server {
-	o.Logger = cmp.Or(o.Logger, slog.Default())
-	defaults := assembly.DefaultConfig()
-	o.RequestTimeout, o.WriteTimeout = cmp.Or(o.RequestTimeout, defaults.RequestTimeout), cmp.Or(o.WriteTimeout, defaults.WriteTimeout)
+	o.Settings = o.WithDefaults()
 	s := &Server{options: o, audit: audit.New(o.Logger), roster: roster{conns: map[*conn]struct{}{}, allowance: admission.NewBudget(streamAllowance)}}
+	s.guard = (*auth.Guard)(o.Security)
 	s.closing, s.beginClose = context.WithCancel(context.Background())
 	s.roster.gate.Store(admission.NewGate(admission.Limits{Allow: o.Allow}, admission.NewBudget(0)))
 	if l == nil {
@@ -107,14 +100,14 @@ func Serve(l net.Listener, o Options) *Server {
 		IdleTimeout:  -1, ConnState: followState, // see idleTimer
 		ConnContext: withConn, ErrorLog: log.New(errorLog{s}, "", 0),
 	}
-	s.listener = o.Guard.Listener(socketListener{l})
+	s.listener = s.guard.Listener(socketListener{l})
 	admitted := newQueue()
 	s.running.Go(func() { s.http.Serve(admitted) })
 	s.running.Go(func() {
 		var backlog admission.Backlog
 		admission.Accept(s.listener, s.gate, s.closing.Done(), o.Logger, func(nc net.Conn) {
 			gaveUp := backlog.Accepted(s.gate(), l, handover.Raw(nc))
-			if gaveUp && o.Guard.HasTLS() || !s.gate().Allows(nc) {
+			if gaveUp && s.guard.HasTLS() || !s.gate().Allows(nc) {
 				handover.Raw(nc).Close()
 				return
 			}
@@ -129,64 +122,39 @@ func Serve(l net.Listener, o Options) *Server {
 
 func (s *Server) gate() *admission.Gate { return s.roster.gate.Load() }
 
-// SetDB reports that recovery has finished. The Server is ready from now on, until Drain
-// is called or the storage fails.
-func (s *Server) SetDB(db *assembly.DB) { s.setSource(&source{database: db, host: db.Direct()}) }
-
-func (s *Server) setSource(db *source) {
-	c := db.ServerConfig()
-	db.limits = rpc.Limits{Rules: c.Rules(), RequestTimeout: c.RequestTimeout, WriteTimeout: c.WriteTimeout, Gate: c.Gate}
-	options := rpc.Options{Guard: s.options.Guard, Limits: db.limits, Audit: s.audit, Health: c.Health}
-	options.Activity = db.surveyActivity
-	if db.node != nil {
-		options.Member, options.Cluster, options.Node = db.node, db.node.Survey, db.node.Status().ID
-		options.Shard = func() *int { return db.node.Status().Shard }
-	}
-	db.handler = rpc.New(options)
-	s.roster.moveTo(db.limits.Gate)
-	s.db.Store(db)
-}
-
-// A database is a single node or a member of a cluster.
-type database interface {
+// A Host is a node, as *host.Host implements it.
+type Host interface {
 	Err() error
 	Counters() *counters.DB
+	Activity(context.Context) activity.Survey
 	ServerConfig() *server.Config
-}
-
-// A Node is a member of a cluster, as *cluster.Node implements it.
-type Node interface {
-	database
-	rpc.Member
-	Unfit() string
-	Status() admin.NodeStatus
-	Survey(ctx context.Context) admin.Status
-	SurveyActivity(ctx context.Context) admin.Status
-	RoundTrips() map[uint64]counters.Distribution
-	Shards() ([]admin.ShardStatus, *shard.Progress)
 	Direct() backend.Host
 }
 
-// SetNode is SetDB for a member of a cluster, which is ready only while it has a leader.
-func (s *Server) SetNode(n Node) {
-	s.setSource(&source{database: n, node: n})
+// A Member is what a node of a cluster adds to its Host, as *cluster.Node implements it.
+type Member interface {
+	rpc.Member
+	Unfit() string
+	RoundTrips() map[uint64]counters.Distribution
+	Shards() ([]admin.ShardStatus, *shard.Progress)
 }
 
-// A source is the database that a Server reports on.
+// A source is the node that a Server reports on.
 type source struct {
-	database
-	node    Node         // nil for a single node
-	host    backend.Host // of a single node
-	limits  rpc.Limits
+	Host
+	member  Member // nil for a single node
 	handler *rpc.Handler
 }
 
-func (db *source) surveyActivity(ctx context.Context) admin.Status {
-	if db.node != nil {
-		return db.node.SurveyActivity(ctx)
-	}
-	own := activity.Of(db.Counters(), db.host.Stats, db.limits.DisableDump)
-	return admin.Status{Nodes: []admin.NodeStatus{{Activity: own}}}
+// SetHost reports that recovery has finished. The Server is ready from now on, until Drain is called or the node
+// fails. member is nil for a single node. A member is ready only while it has a leader.
+func (s *Server) SetHost(h Host, member Member) {
+	c := h.ServerConfig()
+	handler := rpc.New(rpc.Options{
+		Rules: c.Rules(), Guard: s.guard, Health: c.Health, Activity: h.Activity, Member: member, Audit: s.audit,
+	})
+	s.roster.moveTo(c.Gate)
+	s.db.Store(&source{Host: h, member: member, handler: handler})
 }
 
 // Unready makes the readiness checks fail ahead of a shutdown. Requests are served as before.
@@ -225,27 +193,27 @@ func (s *Server) notReady() string {
 		return cmp.Or(s.options.Waiting(), "recovering")
 	case db == nil:
 		return "recovering"
-	case db.node != nil:
-		return db.node.Unfit()
+	case db.member != nil:
+		return db.member.Unfit()
 	}
 	return ""
 }
 
 func (s *Server) state() metrics.State {
-	g := s.options.Guard
+	g := s.guard
 	state := metrics.State{
 		Ready: s.notReady() == "", HasTLS: g.HasTLS(), HasUsers: g.HasUsers(), Names: s.options.MetricsNames,
 		CertificateExpiry: g.CertificateExpiry().Unix(), ReloadFailed: g.ReloadFailed(),
-		HasQuotaFile: s.options.HasQuotaFile,
+		HasQuotaFile: s.options.Quotas != nil,
 	}
 	if failed := s.options.ReloadFailed; failed != nil && failed() {
 		state.ReloadFailed = true
 	}
 	if db := s.db.Load(); db != nil {
-		if db.node != nil {
-			state.Node = new(db.node.Status())
-			state.RoundTrips = db.node.RoundTrips()
-			state.Shards, state.Balance = db.node.Shards()
+		if db.member != nil {
+			state.Node = new(db.member.Status())
+			state.RoundTrips = db.member.RoundTrips()
+			state.Shards, state.Balance = db.member.Shards()
 		}
 		state.DB, state.Conditions = db.Counters(), db.ServerConfig().Health.Report().Conditions
 	}

@@ -18,6 +18,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 )
@@ -27,8 +28,8 @@ func withUser(t *testing.T, c weensydb.Config) (*site, *weensydb.DB) {
 	g := guard(t, auth.Files{AuthFile: authtest.File(t, "user secret read,write,admin")})
 	c.Dir, c.Security, c.Memcache = t.TempDir(), (*weensydb.Security)(g), []string{"127.0.0.1:0"}
 	c.RequestTimeout, c.WriteTimeout = time.Hour, time.Hour
-	s, db := serve(t, Options{Guard: g, RequestTimeout: time.Hour, WriteTimeout: time.Hour}), open(t, c)
-	s.SetDB(node(db))
+	s, db := serve(t, Options{Settings: config.Settings{Security: (*config.Security)(g), RequestTimeout: time.Hour, WriteTimeout: time.Hour}}), open(t, c)
+	s.SetDB(db)
 	s.want(t, "/metrics", 200, "", as("user", "secret")) // later logins need no hash
 	return s, db
 }
@@ -132,8 +133,8 @@ func TestGuestsLockNobodyOut(t *testing.T) {
 
 func TestUnreadScrapesBlockNoScrape(t *testing.T) {
 	t.Parallel()
-	s := serve(t, Options{WriteTimeout: time.Hour})
-	s.SetDB(node(open(t, weensydb.Config{Cache: true})))
+	s := serve(t, Options{Settings: config.Settings{WriteTimeout: time.Hour}})
+	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	for range maxScrapes {
 		awaitFrame(t, send(t, s.addr, hello(0)+headers(1, endStreamFlag, "GET", "/metrics")), ofKind(headersFrame))
 	}
@@ -251,7 +252,7 @@ func TestClosedConnectionIsFreed(t *testing.T) {
 
 func TestSilentClientsTimeOut(t *testing.T) {
 	t.Parallel()
-	s := serve(t, Options{RequestTimeout: 500 * time.Millisecond, IdleTimeout: 500 * time.Millisecond})
+	s := serve(t, Options{Settings: config.Settings{RequestTimeout: 500 * time.Millisecond, IdleTimeout: 500 * time.Millisecond}})
 	var conns []net.Conn
 	for _, input := range []string{"", "GET /healthz HTTP/1.1\r\n", "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n", hello(0) + "\x00\x00\x08\x06\x00\x00\x00\x00\x00"} {
 		conns = append(conns, send(t, s.addr, input))
@@ -264,6 +265,6 @@ func TestSilentClientsTimeOut(t *testing.T) {
 	if s.gate().Timeouts.Load() == 0 {
 		t.Error("the incomplete request was not counted")
 	}
-	s = serve(t, Options{IdleTimeout: 100 * time.Millisecond})
+	s = serve(t, Options{Settings: config.Settings{IdleTimeout: 100 * time.Millisecond}})
 	awaitFrame(t, send(t, s.addr, hello(0)), ofKind(goAwayFrame))
 }

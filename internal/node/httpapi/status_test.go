@@ -125,15 +125,22 @@ func TestStatusRights(t *testing.T) {
 	r.wantJSON(t, "StatusService/ListSlowRequests", "{}", 403, "disabled")
 }
 
+type surveyingNode struct {
+	fakeNode
+	survey func() admin.Status
+}
+
+func (n surveyingNode) Survey(context.Context) admin.Status { return n.survey() }
+
 func TestConcurrentCallsShareASurvey(t *testing.T) {
 	t.Parallel()
 	testutil.Bubble(t, func(t *testing.T) {
 		var surveys atomic.Int64
-		h := rpc.New(rpc.Options{Limits: rpc.Limits{Gate: fakeNode{}.ServerConfig().Gate}, Cluster: func(context.Context) admin.Status {
+		h := rpc.New(rpc.Options{Rules: fakeNode{}.ServerConfig().Rules(), Member: surveyingNode{survey: func() admin.Status {
 			surveys.Add(1)
 			time.Sleep(time.Second)
 			return admin.Status{Leader: 1, Nodes: []admin.NodeStatus{{ID: 2, Role: admin.Follower, Lag: 5}}}
-		}})
+		}}})
 		ask := func(timeout time.Duration, want string) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
@@ -167,7 +174,7 @@ func TestConsoleFiles(t *testing.T) {
 			!strings.HasPrefix(policy, "default-src 'none';") || !strings.Contains(policy, "frame-ancestors 'none'") || strings.Contains(policy, "unsafe") {
 			t.Errorf("%s: %v", path, h)
 		}
-		s.want(t, path, 403, wrongHost, host("rebound.example"))
+		s.want(t, path, 403, wrongHost, withHost("rebound.example"))
 	}
 	for _, path := range []string{"/main.js", "/console/", "/console/index.html", "/console/missing.js", "/console/..%2fconsole.go", "/static/main.js"} {
 		s.want(t, path, 404, "")

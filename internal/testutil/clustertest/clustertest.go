@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 )
 
@@ -54,7 +54,7 @@ type Cluster struct {
 
 // A Member is a directory and its addresses, which stay the same across restarts.
 type Member struct {
-	*cluster.Node // nil while it is stopped
+	running
 
 	Config    weensydb.Config // with Dir, and one address in Weensy and Memcache
 	Peer      string
@@ -71,6 +71,11 @@ type Member struct {
 
 	cluster *Cluster
 	process *Process // the latest
+}
+
+// running embeds the Node one level deeper than the Machine, so that Member.Host is the simulated host.
+type running struct {
+	*cluster.Node // nil while the Member is stopped
 }
 
 // New returns a Cluster without members. adjust may be nil.
@@ -154,7 +159,7 @@ func (c *Cluster) Add() *Member {
 
 // StorageOptions returns the options of the Member's directory.
 func (m *Member) StorageOptions() storage.Options {
-	e := assembly.Config(m.Config).Resolve().Engine
+	e := config.Settings(m.Config).Resolve()
 	o := storage.Options{Dir: m.Config.Dir, Memory: e.Memory, MaxItemSize: e.MaxItemSize, Logger: e.Logger, Eviction: e.Eviction}
 	if m.Machine != nil {
 		o.FS = m.fileSystem()

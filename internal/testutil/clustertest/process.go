@@ -6,11 +6,13 @@ import (
 	"net"
 	"time"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/base/sys/uptime"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/transport"
-	"weensydb/internal/node/assembly"
+	"weensydb/internal/engine"
+	"weensydb/internal/server/host"
 	"weensydb/internal/testutil/simnet"
 	"weensydb/internal/wire"
 )
@@ -31,13 +33,14 @@ func (m *Member) Launch(key *transport.Key) *Process {
 	ctx, cancel := context.WithCancel(m.cluster.t.Context())
 	p := &Process{cancel: cancel, started: make(chan struct{})}
 	m.process = p
-	settings := assembly.Config(m.Config).Resolve()
+	settings := config.Settings(m.Config)
+	settings.DrainTimeout = 5 * time.Second
 	storage := m.StorageOptions()
 	config := cluster.Config{
-		Dir: storage.Dir, FS: storage.FS, LogLimit: storage.LogLimit,
+		Config: engine.NewConfig(settings.Resolve()), FS: storage.FS, LogLimit: storage.LogLimit,
 		Join: m.Join, Bootstrap: m.Bootstrap, Advertise: m.Advertise, Shard: new(m.Shard), Key: key,
-		ElectionTimeout: m.cluster.ElectionTimeout, DrainTimeout: 5 * time.Second, Waiting: m.Waiting,
-		Engine: settings.Engine, Server: settings.Server, MaxMemory: m.MaxMemory, EnableShards: m.EnableShards,
+		ElectionTimeout: m.cluster.ElectionTimeout, Waiting: m.Waiting,
+		MaxMemory: m.MaxMemory, EnableShards: m.EnableShards,
 	}
 	if m.cluster.LeaseReads {
 		config.LeaseClock = m.leaseClock()
@@ -47,7 +50,7 @@ func (m *Member) Launch(key *transport.Key) *Process {
 		config.Network = p.sockets
 		config.AwaitCPU = m.Host.AwaitCPU
 		config.AwaitLoad = func() { chans.Sleep(ctx, m.takeLoadTime()) }
-		config.Engine.Elapsed = m.withSkips(config.Engine.Elapsed)
+		config.Elapsed = m.withSkips(config.Elapsed)
 	}
 	peer := m.Peer
 	addrs := map[wire.Dialect][]string{wire.Weensy: m.Config.Weensy, wire.Memcache: m.Config.Memcache}
@@ -67,15 +70,18 @@ func (p *Process) start(ctx context.Context, config cluster.Config, peer string,
 	if err != nil {
 		return nil, err
 	}
+	var listeners host.Listeners
 	for _, dialect := range []wire.Dialect{wire.Weensy, wire.Memcache} {
 		for _, addr := range addrs[dialect] {
 			l, err := p.Listen(addr)
 			if err != nil {
+				listeners.Close()
 				return nil, errors.Join(err, node.Abandon())
 			}
-			go node.Serve(l, dialect)
+			listeners = append(listeners, host.Listener{Listener: l, Dialect: dialect})
 		}
 	}
+	node.ServeAll(listeners)
 	return node, nil
 }
 

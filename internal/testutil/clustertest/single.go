@@ -5,9 +5,10 @@ import (
 	"errors"
 	"sync"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/engine"
-	"weensydb/internal/node/assembly"
 	"weensydb/internal/server"
+	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/wire"
 )
@@ -17,14 +18,14 @@ import (
 func (m *Member) StartSingle() (stop func()) {
 	t := m.cluster.t
 	t.Helper()
-	settings := assembly.Config(m.Config).Resolve()
-	local, err := engine.Open(settings.Engine, wal.Options{FS: m.fileSystem(), MinSegmentSize: 64 << 10, SegmentSize: 4 << 20, Retain: settings.Engine.RetainLog, SkipRetained: true})
+	settings := engine.NewConfig(config.Settings(m.Config).Resolve())
+	local, err := engine.Open(settings, wal.Options{FS: m.fileSystem(), MinSegmentSize: 64 << 10, SegmentSize: 4 << 20, Retain: settings.RetainLog, SkipRetained: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	local.Start()
-	settings.Server.Backend = local.Calls.Backend
-	s := server.New(settings.Server)
+	evicts := func() bool { return settings.Eviction != store.EvictNone }
+	s := server.New(server.Config{Resolved: settings.Resolved, Backend: local.Calls.Backend, Evicts: evicts})
 	stop = sync.OnceFunc(func() {
 		local.Calls.Stop()
 		err := s.Shutdown(context.Background())

@@ -10,6 +10,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/quota"
@@ -18,7 +19,7 @@ import (
 
 // Open is weensydb.Open with this backend between the front ends and the engine.
 func Open(c weensydb.Config) (*weensydb.DB, error) {
-	db, err := assembly.Open(assembly.Config(c), Route)
+	db, err := assembly.Open(config.Settings(c), Route)
 	return (*weensydb.DB)(db), err
 }
 

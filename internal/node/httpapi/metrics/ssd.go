@@ -1,8 +1,10 @@
 package metrics
 
-import "weensydb/internal/backend/counters"
+import (
+	"weensydb/internal/storage/ssd"
+)
 
-func (o output) ssd(c *counters.SSD) {
+func (o output) ssd(c *ssd.Stats) {
 	o.gauge("ssd_values", "Values on the SSD.", c.Values)
 	o.gauge("ssd_value_bytes", "Size of the values on the SSD.", c.Bytes)
 	o.gauge("ssd_limit_bytes", "Capacity of the SSD files.", c.Limit)

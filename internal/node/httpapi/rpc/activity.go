@@ -37,28 +37,29 @@ func (s activityService) GetActivity(ctx context.Context, _ *api.GetActivityRequ
 func (o *Options) surveyActivity(ctx context.Context) *api.GetActivityResponse {
 	reply := &api.GetActivityResponse{Time: timestamppb.Now()}
 	var sources []activity.Source
-	for _, n := range o.Activity(ctx).Nodes {
-		node := coverageOf(&n)
+	sharded := o.Member != nil && o.Member.Status().Shard != nil
+	for _, n := range o.Activity(ctx) {
 		if o.Member != nil {
-			reply.Nodes = append(reply.Nodes, node)
+			reply.Nodes = append(reply.Nodes, coverageOf(&n, sharded))
 		}
-		if n.Activity != nil {
-			source := activity.Source{Report: n.Activity, Shard: int(node.GetShard()), Leads: n.Role == admin.Leader}
-			sources = append(sources, source)
+		if n.Report != nil {
+			sources = append(sources, activity.Source{Report: n.Report, Shard: n.Shard, Leads: n.Role == admin.Leader})
 		}
 	}
 	merged := activity.Merge(sources)
-	if o.DisableDump {
+	if o.Rules.DisableDump {
 		merged.HotKeys = nil
 	}
 	addActivity(reply, &merged)
 	return reply
 }
 
-func coverageOf(n *admin.NodeStatus) *api.NodeCoverage {
-	node := &api.NodeCoverage{Id: n.ID, Shard: shardID(n.Shard), Address: text(n.Address)}
-	node.Error = text(n.WhyNoActivity())
-	node.ListingDisabled = n.Activity != nil && n.Activity.HidesKeys
+func coverageOf(n *activity.Answer, sharded bool) *api.NodeCoverage {
+	node := &api.NodeCoverage{Id: n.ID, Address: text(n.Address), Error: text(n.Error)}
+	node.ListingDisabled = n.Report != nil && n.Report.HidesKeys
+	if sharded {
+		node.Shard = shardID(&n.Shard)
+	}
 	return node
 }
 

@@ -73,7 +73,7 @@ func (adminService) TransferLeadership(ctx context.Context, m *api.TransferLeade
 			if reason := c.options.Member.NotReady(); reason != "" {
 				return failure(api.Reason_REASON_UNAVAILABLE, "this node is not ready: %s", reason)
 			}
-			if err := checkSuccessor(c.options.Cluster(ctx), m); err != nil {
+			if err := checkSuccessor(c.options.Member.Survey(ctx), m); err != nil {
 				return err
 			}
 			err := c.options.Member.TransferLeadership(ctx, int(m.GetShard()), m.Node)
@@ -90,6 +90,8 @@ func (adminService) TransferLeadership(ctx context.Context, m *api.TransferLeade
 // A Member is a node of a cluster, as *cluster.Node implements it.
 type Member interface {
 	NotReady() string
+	Status() admin.NodeStatus
+	Survey(ctx context.Context) admin.Status
 	TransferLeadership(ctx context.Context, shard int, to uint64) error
 }
 

@@ -19,7 +19,7 @@ type call struct {
 	Caller
 	options *Options
 	host    backend.Host
-	limits  *Limits
+	limits  *backend.Rules
 	grant   *auth.Grant // as it was when the request was complete
 
 	knownIdentity *atomic.Uint64 // that of the Handler

@@ -14,38 +14,22 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/activity"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/audit"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/health"
 	"weensydb/internal/base/chans"
-	"weensydb/internal/cluster/admin"
 )
 
 // Options configures a Handler.
 type Options struct {
-	Guard *auth.Guard // may be nil
-	Limits
-	Node uint64 // the ID of this member; 0 on a single node
-
-	// Health may be nil.
-	Health *health.Monitor
-	// Cluster surveys the members. It is nil on a single node.
-	Cluster func(ctx context.Context) admin.Status
-	// Activity is Cluster with the Activity of each member. A single node reports itself as the only one.
-	Activity func(ctx context.Context) admin.Status
-	// Shard returns cluster.NodeStatus.Shard. It is nil on a single node.
-	Shard func() *int
-
-	Member Member     // nil on a single node
-	Audit  *audit.Log // may be nil
-}
-
-// Limits are the settings of a node that concern calls.
-type Limits struct {
-	backend.Rules
-	RequestTimeout, WriteTimeout time.Duration
-	Gate                         *admission.Gate
+	Rules    backend.Rules
+	Guard    *auth.Guard     // of the HTTP listener; may be nil
+	Health   *health.Monitor // may be nil
+	Activity func(context.Context) activity.Survey
+	Member   Member     // nil on a single node
+	Audit    *audit.Log // may be nil
 }
 
 // A Caller is the origin of a call.
@@ -89,7 +73,7 @@ func Local(procedure string) bool {
 func New(o Options) *Handler {
 	h := &Handler{options: o, services: map[string]http.Handler{}}
 	options := connect.WithHandlerOptions(
-		connect.WithReadMaxBytes(maxMessage(o.MaxItemSize)),
+		connect.WithReadMaxBytes(maxMessage(int(o.Rules.MaxItemSize))),
 		connect.WithCompression("gzip", nil, nil), // decompressed input would escape the memory budget
 		connect.WithCodec(protoCodec{}), connect.WithCodec(jsonCodec{"json"}), connect.WithCodec(jsonCodec{"json; charset=utf-8"}),
 	)
@@ -120,8 +104,8 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Hos
 	if explainMisuse(w, r) {
 		return
 	}
-	gate := h.options.Gate
-	c := &call{options: &h.options, limits: &h.options.Limits, host: host, Caller: who, response: w}
+	gate := h.options.Rules.Gate
+	c := &call{options: &h.options, limits: &h.options.Rules, host: host, Caller: who, response: w}
 	c.path, c.fromPage = r.URL.Path, len(r.Header["Origin"]) > 0
 	c.knownIdentity = &h.knownIdentity
 	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}

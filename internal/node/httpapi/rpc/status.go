@@ -29,10 +29,11 @@ func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (
 		o := c.options
 		reply := &api.GetSessionResponse{
 			Rights: (auth.Read | auth.Write | auth.Admin).Names(), Version: version.String(),
-			Cache: o.Cache, ListingDisabled: o.DisableDump, MaxItemSize: uint32(o.MaxItemSize), Node: o.Node,
+			Cache: o.Rules.Cache, ListingDisabled: o.Rules.DisableDump, MaxItemSize: uint32(o.Rules.MaxItemSize),
 		}
-		if o.Shard != nil {
-			reply.Shard = shardID(o.Shard())
+		if o.Member != nil {
+			status := o.Member.Status()
+			reply.Node, reply.Shard = status.ID, shardID(status.Shard)
 		}
 		if c.User == nil || c.grant.Has(auth.Read) {
 			conditions := o.Health.Report().Visible(c.User == nil || !c.grant.Restricted())

@@ -16,11 +16,11 @@ func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest)
 		switch {
 		case c.User != nil && !c.grant.Has(auth.Read): // as for /metrics
 			return nil, errDenied()
-		case c.options.Cluster == nil:
+		case c.options.Member == nil:
 			return &api.GetClusterResponse{}, nil
 		}
 		reply, err := s.surveys.Await(ctx, func(ctx context.Context) *api.GetClusterResponse {
-			return clusterResponse(new(c.options.Cluster(ctx)))
+			return clusterResponse(new(c.options.Member.Survey(ctx)))
 		})
 		if err != nil {
 			return nil, errInterrupted(err)

@@ -39,12 +39,12 @@ func maxMessage(maxItemSize int) int {
 func (u *upload) begin(c *call, r *http.Request) {
 	kind := r.Header.Get("Content-Type")
 	*u = upload{
-		call: c, request: r, body: r.Body, announced: r.ContentLength, limit: int64(maxMessage(c.limits.MaxItemSize)),
+		call: c, request: r, body: r.Body, announced: r.ContentLength, limit: int64(maxMessage(int(c.limits.MaxItemSize))),
 		enveloped: strings.HasPrefix(kind, "application/grpc") || strings.HasPrefix(kind, "application/connect+"),
 	}
 	if !strings.HasPrefix(r.URL.Path, "/"+api.TransactionServiceName) {
 		// A request for one item that exceeds the budget is too large, not short of memory.
-		oneItem := int64(c.limits.MaxItemSize)/3*4 + 64<<10
+		oneItem := c.limits.MaxItemSize/3*4 + 64<<10
 		u.limit = min(u.limit, max(oneItem, c.memory.Budget.MaxRequest()/requestCopies))
 	}
 	r.Body = u

@@ -73,7 +73,7 @@ func (c *call) sendEvent(to *connect.ServerStream[api.WatchResponse], event watc
 	defer c.release()
 	size := event.Size() + event.DeferredSize()
 	if fragments {
-		size = min(size, int64(max(fragmentBytes, c.limits.MaxItemSize)))
+		size = min(size, max(fragmentBytes, c.limits.MaxItemSize))
 	}
 	forMessage := replyCopies * size
 	if err := c.reserve(int(min(forMessage+event.Missing(), c.memory.Budget.Limit()))); err != nil {

@@ -1,16 +1,14 @@
-package engine
+package lockcheck
 
 import (
 	"context"
 	"log/slog"
-
-	"weensydb/internal/base/lockcheck"
 )
 
-// CheckedLogger returns l, which under the build tag lockcheck demands at every
+// Logger returns l, which under the build tag lockcheck demands at every
 // line that no lock is held: most handlers write to a file.
-func CheckedLogger(l *slog.Logger) *slog.Logger {
-	if !lockcheck.Enabled {
+func Logger(l *slog.Logger) *slog.Logger {
+	if !Enabled {
 		return l
 	}
 	return slog.New(checkedHandler{l.Handler()})
@@ -19,7 +17,7 @@ func CheckedLogger(l *slog.Logger) *slog.Logger {
 type checkedHandler struct{ slog.Handler }
 
 func (h checkedHandler) Handle(ctx context.Context, r slog.Record) error {
-	lockcheck.NoneHeld("log")
+	NoneHeld("log")
 	return h.Handler.Handle(ctx, r)
 }
 

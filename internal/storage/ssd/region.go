@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weensydb/internal/backend/counters"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/storage/store"
 )
@@ -178,7 +177,7 @@ func (s *Store) unpark(f *file) {
 }
 
 // Stats returns the counters.
-func (s *Store) Stats() *counters.SSD {
+func (s *Store) Stats() *Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.stats

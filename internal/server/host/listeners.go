@@ -1,4 +1,4 @@
-package assembly
+package host
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/base/sys/listen"
@@ -24,8 +25,8 @@ type Listener struct {
 // Listeners are the client listeners of a server, in the order of its configuration.
 type Listeners []Listener
 
-// First returns the first address of a dialect as it was bound, or "" if there is none.
-func (all Listeners) First(d wire.Dialect) string {
+// first returns the first address of a dialect as it was bound, or "" if there is none.
+func (all Listeners) first(d wire.Dialect) string {
 	for _, l := range all {
 		if l.Dialect == d {
 			return FormatAddr(l.Addr())
@@ -62,8 +63,8 @@ func FormatAddr(a net.Addr) string {
 	return a.String()
 }
 
-// listen opens all listeners, or none.
-func (c Config) listen() (listeners Listeners, err error) {
+// Listen opens all listeners that c names, or none.
+func Listen(c *config.Settings) (listeners Listeners, err error) {
 	lockcheck.NoneHeld("listen")
 	var errs []error
 	open := func(addrs []string, d wire.Dialect) {

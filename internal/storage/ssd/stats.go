@@ -1,7 +1,7 @@
-package counters
+package ssd
 
-// SSD holds the counters of a cache's SSD files. Bytes are those of values, without their keys.
-type SSD struct {
+// Stats holds the counters of a cache's SSD files. Bytes are those of values, without their keys.
+type Stats struct {
 	Hits, Misses uint64 // values that requests have needed
 	Promoted     uint64 // values that have returned to memory
 

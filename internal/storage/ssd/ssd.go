@@ -21,7 +21,6 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/backend/counters"
 	"weensydb/internal/base/bufpool"
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/base/sys/disk"
@@ -59,7 +58,7 @@ type Store struct {
 	// Time is counted in ticks, so that a pause of the process is not taken for a slow disk.
 	now      int64
 	wakes    []func() // see unlock
-	stats    counters.SSD
+	stats    Stats
 	problems map[string]*problem
 	regions  []*region // by number, with gaps; not changed after Restore
 	sequence uint64    // of the newest region

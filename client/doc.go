@@ -73,8 +73,8 @@
 // connection share, conn.go and pipeline.go the connection, tx.go and update.go transactions, and failover.go
 // the change of leader.
 //
-// fetch.go has Fetch, fetchclaim.go its wait for a value, fetchread.go one claim, and fetchsettle.go the
-// end of a load. fetchlocate.go and package internal/clients/recache explain how it passes through a wrapper.
+// fetch.go has Fetch, fetchclaim.go its wait for a value, and fetchsettle.go the end of a load.
+// Package internal/clients/recache explains how it passes through a wrapper.
 //
 // A request that waits for a lock or a message gets its own connection (coordinate.go), because it
 // would block the requests behind it. Later ones reuse it, unless it stays idle for a minute (spare.go).

@@ -7,8 +7,9 @@
 //
 // # Layer
 //
-// The subpackages are the policies and reports that apply to all front ends:
+// The subpackages are the settings, policies and reports that apply to all front ends:
 //
+//	config     the settings of a node, their defaults and their checks
 //	admission  limits on connections and memory, overload, and the order of writes
 //	auth       users, rights and TLS
 //	audit      the audit log

@@ -20,6 +20,6 @@
 //
 // # Layer
 //
-// Packages cachefile and ssd are the files of a cache, and keyqueue orders the requests for a held key. The group may
+// Package cachefile saves a cache across a restart, and keyqueue orders the requests for a held key. The group may
 // import backend, storage and base, but no front end and nothing of a cluster.
 package engine

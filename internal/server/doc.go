@@ -40,6 +40,7 @@
 //
 // # Layer
 //
+// Package host adds the listeners and the health monitor of a node, and endpoint the options of a listener.
 // The group may import backend and the layers below it. It reaches the data only through a backend.Backend, and
 // so imports neither engine nor cluster.
 package server

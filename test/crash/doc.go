@@ -27,7 +27,7 @@
 //	bank       transfers between accounts, whose total never changes
 //	           (bank_test.go)
 //	locks      histories of clients that outlive their servers, fall asleep on a
-//	           lease, and repeat what had no reply (lock_model_test.go)
+//	           lease, and repeat what had no reply (lock_test.go)
 //	mailboxes  what was sent is received once at most, and done exactly once
 //	           (mailbox_test.go)
 //	retries    an RPC with a request ID returns its first result after a restart

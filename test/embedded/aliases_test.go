@@ -1,6 +1,8 @@
 package embedded
 
 import (
+	"time"
+
 	"weensydb"
 )
 
@@ -17,5 +19,16 @@ var (
 		Warnings() []string
 	} = (*weensydb.Security)(nil)
 
+	_ interface {
+		Reload() error
+		Warnings() []string
+	} = (*weensydb.Quotas)(nil)
+
 	_ = string(weensydb.DurabilityAlways + weensydb.Durability(""))
+	_ = string(weensydb.EvictAny + weensydb.Eviction(""))
+
+	_ = weensydb.SSDConfig{
+		Files:    []weensydb.SSDFile{{Path: string(""), Size: int64(0)}},
+		MinValue: int64(0), Timeout: time.Duration(0), WriteBuffer: int64(0), RegionSize: int64(0),
+	}
 )

@@ -17,7 +17,7 @@ func TestStampedVersion(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	dir := t.TempDir()
-	testutil.Output(t, exec.Command("go", "build", "-ldflags", "-s -X weensydb/internal/version.stamp=7.8.9+a", "-o", dir, "./cmd/weensydb"))
+	testutil.Output(t, exec.Command("go", "build", "-ldflags", "-s -X weensydb/internal/base/version.stamp=7.8.9+a", "-o", dir, "./cmd/weensydb"))
 	program, addr := filepath.Join(dir, "weensydb"), testutil.ReserveAddr(t)
 
 	server := exec.Command(program, "serve", "--cache", "--memory=64M", "--weensy=", "--memcache="+addr)

@@ -12,7 +12,7 @@ const Source = "0.8.0"
 // Released is true in the commit that is release Source, and false in the commits that lead to it.
 const Released = false
 
-// stamp is set by release builds: -ldflags "-X weensydb/internal/version.stamp=1.2.3".
+// stamp is set by release builds: -ldflags "-X weensydb/internal/base/version.stamp=1.2.3".
 var stamp string
 
 // String returns the stamped version, or Source if the build has none.

@@ -23,7 +23,7 @@ import (
 
 // settings are what the flags ask for.
 type settings struct {
-	config     weensydb.Config
+	config     config.Settings
 	files      weensydb.SecurityFiles
 	listen     []address
 	listeners  []endpoint.Listener // of these addresses, once they are open
@@ -50,7 +50,7 @@ type settings struct {
 // parse reads a command line. The flags of --config files come first, so that the others
 // override them.
 func parse(args []string) *settings {
-	s := &settings{port: 11211, minTLS: defaultMinTLS, itemMemory: 64 << 20, config: weensydb.Config{MaxConns: 1024, MaxItemSize: 1 << 20, SocketMode: 0o700}}
+	s := &settings{port: 11211, minTLS: defaultMinTLS, itemMemory: 64 << 20, config: config.Settings{MaxConns: 1024, MaxItemSize: 1 << 20, SocketMode: 0o700}}
 	var uses []use
 	uses, s.mistakes = getopt(args, "")
 	for _, u := range uses {
@@ -95,7 +95,7 @@ func (s *settings) options(getenv func(string) string) *serve.Options {
 	o := &serve.Options{Config: s.config, Threads: s.threads, HTTP: s.http, JSON: s.json, Level: slog.LevelWarn}
 	o.Config.Cache = o.Config.Dir == ""
 	o.Config.IdleTimeout = time.Duration(s.idleSeconds) * time.Second
-	o.Config.DrainTimeout = weensydb.DefaultConfig().DrainTimeout
+	o.Config.DrainTimeout = config.Default().DrainTimeout
 	if o.Config.Cache && o.Config.Durability != "" {
 		s.wrong("--durability", errors.New("needs --dir"))
 	}

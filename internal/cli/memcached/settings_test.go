@@ -226,7 +226,7 @@ func TestSecurity(t *testing.T) {
 func TestItemMemory(t *testing.T) {
 	for line, want := range map[string]int{"-m 64": 64, "-m 64 -I 10m": 64, "-m 2": 11, "-m 20 -I 8m": 24} {
 		s, o := configure(line + " -M")
-		db, err := weensydb.Open(o.Config)
+		db, err := weensydb.Open(weensydb.Config(o.Config))
 		if err != nil || s.mistakes != nil {
 			t.Fatal(line, err, s.mistakes)
 		}

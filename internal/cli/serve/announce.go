@@ -15,7 +15,6 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
-	"weensydb/internal/backend/config"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/base/version"
 	"weensydb/internal/server/host"
@@ -42,7 +41,7 @@ func (p *process) announce(db *instance, http string) {
 		{"memory", memory + "; max item size " + units.BytesSize(float64(p.Config.MaxItemSize))},
 		{"directory", p.directory()},
 		{"security", p.protection() + exceptions(db.own)},
-		{"stop", fmt.Sprintf("%s; drain timeout %v", howToStop(), p.connectionDrain())},
+		{"stop", fmt.Sprintf("%s; drain timeout %v", howToStop(), p.Config.ConnectionDrain())},
 	}
 	var files []string
 	for _, f := range p.Config.SSD.Files {
@@ -71,9 +70,6 @@ func (p *process) announce(db *instance, http string) {
 		fmt.Fprintf(p.log.out, "  %-10s%s\n", line[0], textio.Line(line[1]))
 	}
 }
-
-// connectionDrain returns how long a shutdown waits for connections.
-func (o *Options) connectionDrain() time.Duration { return config.Settings(o.Config).ConnectionDrain() }
 
 // promise says what the mode is, and what a crash can lose.
 func (o *Options) promise() string {

@@ -13,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/base/quantity"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
@@ -30,7 +31,7 @@ func (s settings) options() (*Options, []error) {
 	r := &reader{settings: s}
 	o := &Options{Threads: int(r.count("threads")), Pprof: r.onOff("pprof"), JSON: r.isJSON()}
 	o.shutdownDelay = r.duration("shutdown-delay", true)
-	o.Config = weensydb.Config{
+	o.Config = config.Settings{
 		Weensy:          r.addresses("weensy"),
 		Memcache:        r.addresses("memcache"),
 		Dir:             r.text("dir"),

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"weensydb"
-	"weensydb/internal/backend/config"
 	"weensydb/internal/node/httpapi"
 )
 
@@ -42,7 +41,7 @@ func widensAccess(http string, others []string) bool {
 // serveHTTP starts the HTTP server, and returns the address of its listener, or "" if it has none.
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options := httpapi.Options{
-		Settings: config.Settings(p.Config), NoRPC: p.NoRPC, Pprof: p.Pprof, MetricsNames: p.Names, ReloadFailed: p.reloadFailed,
+		Settings: p.Config, NoRPC: p.NoRPC, Pprof: p.Pprof, MetricsNames: p.Names, ReloadFailed: p.reloadFailed,
 	}
 	// A listener that is open to anyone, but only for monitoring, must not reveal the prefixes of quotas.
 	if !p.NoRPC || p.guard().HasUsers() || p.guard().HasClientCA() {

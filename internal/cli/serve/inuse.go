@@ -11,6 +11,7 @@ import (
 	"github.com/docker/go-units"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/remote"
@@ -20,9 +21,9 @@ import (
 
 // explainOpen adds to the errors of Open what would work, and who holds an
 // address that is in use.
-func explainOpen(err error, config weensydb.Config) error {
+func explainOpen(err error, settings config.Settings) error {
 	taken := map[string]bool{remote.DefaultHTTP: true}
-	for _, addr := range slices.Concat(config.Weensy, config.Memcache) {
+	for _, addr := range slices.Concat(settings.Weensy, settings.Memcache) {
 		taken[addr] = true
 	}
 	all := exit.JoinMistakes(nil, err)
@@ -32,7 +33,7 @@ func explainOpen(err error, config weensydb.Config) error {
 		case errors.Is(err, wal.ErrInUse):
 			all[i] = fmt.Errorf("%w; stop that process, or use a different --dir", err)
 		case errors.Is(err, store.ErrMemory) && !errors.Is(err, store.ErrSystemMemory):
-			all[i] = fmt.Errorf("%w: increase --memory, currently %s", err, units.BytesSize(float64(config.Memory)))
+			all[i] = fmt.Errorf("%w: increase --memory, currently %s", err, units.BytesSize(float64(settings.Memory)))
 		}
 		if errors.As(err, &listen) && ports.IsInUse(err) {
 			by := ""

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/testutil"
 )
@@ -44,12 +45,12 @@ func TestAdviceEnd(t *testing.T) {
 
 func TestExplainOpen(t *testing.T) {
 	taken := testutil.Listen(t).Addr().String()
-	config := weensydb.Config{Cache: true, Weensy: []string{taken}, Memcache: []string{"unix:" + filepath.Join(t.TempDir(), "missing", "socket")}}
-	_, err := weensydb.Open(config)
+	c := weensydb.Config{Cache: true, Weensy: []string{taken}, Memcache: []string{"unix:" + filepath.Join(t.TempDir(), "missing", "socket")}}
+	_, err := weensydb.Open(c)
 	if !ports.IsInUse(err) {
 		t.Fatalf("Open: %v", err)
 	}
-	lines := strings.Split(explainOpen(err, config).Error(), "\n")
+	lines := strings.Split(explainOpen(err, config.Settings(c)).Error(), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], taken+" is in use") || !strings.Contains(lines[1], "memcache: cannot listen on unix:") {
 		t.Errorf("%q", lines)
 	}

@@ -129,7 +129,7 @@ func (p *process) initCommand() string {
 	if p.member.advertise != "" && p.member.advertise != p.member.listen {
 		words = append(words, "--advertise", p.member.advertise)
 	}
-	if size := p.Config.MaxItemSize; size != weensydb.DefaultConfig().MaxItemSize {
+	if size := p.Config.MaxItemSize; size != config.Default().MaxItemSize {
 		words = append(words, "--max-item-size", sizeText(size))
 	}
 	if p.hasEvictionPolicy() {

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"weensydb/internal/backend/config"
 	"weensydb/internal/node/assembly"
 	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
@@ -89,7 +88,7 @@ func openUnder(t *testing.T, limits memoryLimits, args []string) (db *instance, 
 	o.setDefaultMemory(limits)
 	o.Config.Logger = slog.New(slog.DiscardHandler)
 	p := &process{Options: o, resized: func(int64) {}}
-	db, err := p.openSingle(config.Settings(o.Config))
+	db, err := p.openSingle(o.Config)
 	if err != nil {
 		t.Fatal(err)
 	}

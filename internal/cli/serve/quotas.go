@@ -4,7 +4,6 @@ import (
 	"log/slog"
 
 	"weensydb"
-	"weensydb/internal/backend/config"
 )
 
 // LoadQuotas reads the quota file, unless name is "", into the configuration. Run reloads it.
@@ -17,7 +16,7 @@ func (o *Options) LoadQuotas(name string) (err error) {
 	s.load = func() error { return o.Config.Quotas.Reload() }
 	s.tell = func(log *slog.Logger) {
 		log.Info("reloaded the quotas")
-		for _, warning := range o.quotaWarnings() {
+		for _, warning := range o.Config.QuotaWarnings() {
 			log.Warn(warning)
 		}
 	}
@@ -25,5 +24,3 @@ func (o *Options) LoadQuotas(name string) (err error) {
 	o.Config.Quotas, err = weensydb.LoadQuotas(name)
 	return err
 }
-
-func (o *Options) quotaWarnings() []string { return config.Settings(o.Config).QuotaWarnings() }

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"weensydb"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/testutil"
 )
 
 func TestPollFollowsQuotas(t *testing.T) {
 	file := testutil.TempFile(t, "a 0B\n")
-	o := Options{Config: weensydb.Config{Cache: true, NoEviction: true, CacheFile: filepath.Join(t.TempDir(), "cache")}}
+	o := Options{Config: config.Settings{Cache: true, NoEviction: true, CacheFile: filepath.Join(t.TempDir(), "cache")}}
 	must(t, o.LoadQuotas(file))
 	db, err := weensydb.Open(o.Config)
 	must(t, err)

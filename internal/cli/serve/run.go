@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"weensydb"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/config"
 	"weensydb/internal/cli/exit"
@@ -31,7 +30,7 @@ import (
 
 // Options describe a server process. The caller has validated them.
 type Options struct {
-	Config   weensydb.Config
+	Config   config.Settings
 	TLS      auth.TLSPolicy // for LoadSecurity
 	Threads  int            // 0: the runtime follows the cgroup's limit
 	HTTP     string         // address of the HTTP listener; "": none
@@ -159,7 +158,7 @@ func (p *process) serve(recovery *progress.Progress) error {
 	web.SetHost(db.host, db.member)
 	p.announce(db, webAddr)
 	p.warn(db.memory, p.usable)
-	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own), p.quotaWarnings()) {
+	for _, warning := range slices.Concat(p.Warnings, p.securityWarnings(), p.passwordWarnings(db.own), p.Config.QuotaWarnings()) {
 		p.log.Warn(warning)
 	}
 	if p.Listening != nil {
@@ -184,7 +183,7 @@ func (p *process) openUnlessStopped(recovery *progress.Progress) (*instance, err
 		db  *instance
 		err error
 	}
-	settings := config.Settings(p.Config)
+	settings := p.Config
 	settings.Progress = func(done, total int64) {
 		recovery.Show(done, total)
 		p.systemd.progress("recovering: read", done, total)
@@ -279,7 +278,7 @@ func (p *process) waitForStop(db database, web *httpapi.Server) {
 	switch err := db.Err(); {
 	case got != nil:
 		p.log.Info("stopping: finishing pending requests",
-			"signal", got.String(), "drain_timeout", p.connectionDrain().String())
+			"signal", got.String(), "drain_timeout", p.Config.ConnectionDrain().String())
 	case errors.Is(err, cluster.ErrRemoved):
 		p.log.Info("stopping: this node is no longer a member")
 	case p.member != nil:

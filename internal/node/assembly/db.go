@@ -122,7 +122,7 @@ func (db *DB) Close() error {
 
 // Serve accepts clients on a further listener until that or db is closed.
 func (db *DB) Serve(l net.Listener, d wire.Dialect) error {
-	db.host.Serve(l, d)
+	db.host.Server.Serve(l, d) // its error does not tell the two apart
 	err := net.ErrClosed
 	if db.engine.Calls.Stopped() {
 		err = errs.ErrClosed

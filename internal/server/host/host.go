@@ -7,7 +7,6 @@ package host
 
 import (
 	"context"
-	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -100,17 +99,11 @@ func (h *Host) ServeAll(listeners Listeners) {
 	h.listeners, h.sockets = listeners, listeners.ownSocketFiles()
 	h.listening.Store(true)
 	for _, l := range listeners {
-		h.running.Go(func() { h.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
+		h.running.Go(func() { h.Server.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
 	}
 }
 
-// Serve accepts clients on a further listener until that is closed, or until Shutdown. It then closes l.
-func (h *Host) Serve(l net.Listener, d wire.Dialect) {
-	h.listening.Store(true)
-	_ = h.Server.Serve(l, d) // always server.ErrClosed
-}
-
-// Listening reports whether the Host has been given a listener.
+// Listening reports whether the Host has listeners.
 func (h *Host) Listening() bool { return h.listening.Load() }
 
 // Addr returns the first address of a dialect in ServeAll as it was bound, or "" if there is none.

@@ -8,7 +8,6 @@ import (
 
 	"weensydb/api"
 	"weensydb/internal/backend/activity"
-	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/wire"
 )
@@ -16,22 +15,16 @@ import (
 // jsonGrowth is the largest factor by which JSON lengthens a user name or a prefix.
 const jsonGrowth = 2
 
-type activityService struct {
-	surveys *chans.SharedCall[*api.GetActivityResponse]
-}
-
-func (s activityService) GetActivity(ctx context.Context, _ *api.GetActivityRequest) (*api.GetActivityResponse, error) {
-	return unary(ctx, func(c *call) (*api.GetActivityResponse, error) {
-		if err := c.checkRights(wire.Stats); err != nil {
-			return nil, err
-		}
-		reply, err := s.surveys.Await(ctx, c.options.surveyActivity)
-		if err != nil {
-			return nil, errInterrupted(err)
-		}
-		rows := len(reply.Nodes) + len(reply.Users) + len(reply.Quotas) + len(reply.HotKeys)
-		return reply, c.reserve(replyCopies * (rows*itemOverhead + jsonGrowth*proto.Size(reply)))
-	})
+func serveGetActivity(c *call, _ *api.GetActivityRequest) (*api.GetActivityResponse, error) {
+	if err := c.checkRights(wire.Stats); err != nil {
+		return nil, err
+	}
+	reply, err := c.handler.activity.Await(c.ctx, c.options.surveyActivity)
+	if err != nil {
+		return nil, errInterrupted(err)
+	}
+	rows := len(reply.Nodes) + len(reply.Users) + len(reply.Quotas) + len(reply.HotKeys)
+	return reply, c.reserve(replyCopies * (rows*itemOverhead + jsonGrowth*proto.Size(reply)))
 }
 
 func (o *Options) surveyActivity(ctx context.Context) *api.GetActivityResponse {

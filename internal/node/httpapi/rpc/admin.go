@@ -14,8 +14,6 @@ import (
 	"weensydb/internal/wire"
 )
 
-type adminService struct{}
-
 // administer runs an action that needs the admin right.
 func (c *call) administer(a audit.Action, run func() error) error {
 	if err := c.checkRights(wire.Snapshot); err != nil {
@@ -26,19 +24,17 @@ func (c *call) administer(a audit.Action, run func() error) error {
 	return c.audited(a, run)
 }
 
-func (adminService) TakeSnapshot(ctx context.Context, _ *api.TakeSnapshotRequest) (*api.TakeSnapshotResponse, error) {
-	return unary(ctx, func(c *call) (*api.TakeSnapshotResponse, error) {
-		result := &snapshotResult{done: make(chan struct{})}
-		return &result.reply, c.administer(c.action("snapshot"), func() error {
-			if err := c.needLog("snapshots"); err != nil {
-				return err
-			}
-			c.host.Snapshot(backend.Transfer{Receiver: result})
-			if cause := c.interruption(ctx, result.done); cause != nil {
-				return errUnknown(errInterrupted(cause))
-			}
-			return result.err
-		})
+func serveTakeSnapshot(c *call, _ *api.TakeSnapshotRequest) (*api.TakeSnapshotResponse, error) {
+	result := &snapshotResult{done: make(chan struct{})}
+	return &result.reply, c.administer(c.action("snapshot"), func() error {
+		if err := c.needLog("snapshots"); err != nil {
+			return err
+		}
+		c.host.Snapshot(backend.Transfer{Receiver: result})
+		if cause := c.interruption(c.ctx, result.done); cause != nil {
+			return errUnknown(errInterrupted(cause))
+		}
+		return result.err
 	})
 }
 
@@ -63,27 +59,25 @@ func (r *snapshotResult) Fail(line string) {
 func (*snapshotResult) Put([]byte) bool { return false }
 func (*snapshotResult) Done()           {}
 
-func (adminService) TransferLeadership(ctx context.Context, m *api.TransferLeadershipRequest) (*api.TransferLeadershipResponse, error) {
-	return unary(ctx, func(c *call) (*api.TransferLeadershipResponse, error) {
-		action := c.action("transfer-leadership", slog.Uint64("to", m.Node), slog.Int("to_shard", int(m.GetShard())))
-		return &api.TransferLeadershipResponse{}, c.administer(action, func() error {
-			if c.options.Member == nil {
-				return errInvalid("the server is a single node")
-			}
-			if reason := c.options.Member.NotReady(); reason != "" {
-				return failure(api.Reason_REASON_UNAVAILABLE, "this node is not ready: %s", reason)
-			}
-			if err := checkSuccessor(c.options.Member.Survey(ctx), m); err != nil {
-				return err
-			}
-			err := c.options.Member.TransferLeadership(ctx, int(m.GetShard()), m.Node)
-			if errors.Is(err, admin.ErrUnprotected) {
-				return failure(api.Reason_REASON_DENIED, "%v", err)
-			} else if err != nil {
-				return errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "%v", err))
-			}
-			return nil
-		})
+func serveTransferLeadership(c *call, m *api.TransferLeadershipRequest) (*api.TransferLeadershipResponse, error) {
+	action := c.action("transfer-leadership", slog.Uint64("to", m.Node), slog.Int("to_shard", int(m.GetShard())))
+	return &api.TransferLeadershipResponse{}, c.administer(action, func() error {
+		if c.options.Member == nil {
+			return errInvalid("the server is a single node")
+		}
+		if reason := c.options.Member.NotReady(); reason != "" {
+			return failure(api.Reason_REASON_UNAVAILABLE, "this node is not ready: %s", reason)
+		}
+		if err := checkSuccessor(c.options.Member.Survey(c.ctx), m); err != nil {
+			return err
+		}
+		err := c.options.Member.TransferLeadership(c.ctx, int(m.GetShard()), m.Node)
+		if errors.Is(err, admin.ErrUnprotected) {
+			return failure(api.Reason_REASON_DENIED, "%v", err)
+		} else if err != nil {
+			return errUnknown(failure(api.Reason_REASON_UNAVAILABLE, "%v", err))
+		}
+		return nil
 	})
 }
 

@@ -12,11 +12,13 @@ import (
 
 // MethodName returns the name of the method at a path, such as "KVService/Get", or "unknown".
 func MethodName(path string) string {
-	if _, known := streaming()[path]; !known {
+	if _, known := procedures[path]; !known {
 		return "unknown"
 	}
-	return path[strings.LastIndexByte(path, '.')+1:]
+	return withoutPackage(path)
 }
+
+func withoutPackage(path string) string { return path[strings.LastIndexByte(path, '.')+1:] }
 
 func (c *call) action(name string, details ...slog.Attr) audit.Action {
 	a := audit.Action{Name: name, Details: details, Remote: c.Remote}
@@ -43,6 +45,6 @@ func (c *call) byOperator() bool {
 // logDenial logs the call if err denies it.
 func (c *call) logDenial(err error) {
 	if err != nil && connect.CodeOf(err) == connect.CodePermissionDenied {
-		c.options.Audit.Denied(c.action(MethodName(c.path)))
+		c.options.Audit.Denied(c.action(withoutPackage(c.path)))
 	}
 }

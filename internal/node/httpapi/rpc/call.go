@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"weensydb/api"
@@ -17,12 +16,11 @@ import (
 // A call is the state of one RPC. Only its handler's goroutine changes it.
 type call struct {
 	Caller
+	handler *Handler
 	options *Options
 	host    backend.Host
 	limits  *backend.Rules
 	grant   *auth.Grant // as it was when the request was complete
-
-	knownIdentity *atomic.Uint64 // that of the Handler
 
 	path     string // of its procedure
 	fromPage bool   // a browser has sent it

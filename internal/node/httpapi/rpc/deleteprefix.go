@@ -11,30 +11,25 @@ import (
 	"weensydb/internal/wire"
 )
 
-// prefixService is separate from kvService, whose Go interfaces are released and cannot grow.
-type prefixService struct{}
-
-func (prefixService) DeletePrefix(ctx context.Context, m *api.DeletePrefixRequest) (*api.DeletePrefixResponse, error) {
-	return unary(ctx, func(c *call) (*api.DeletePrefixResponse, error) {
-		if refusal := backend.CheckDeletion(string(m.Prefix)); refusal != nil {
-			return nil, failureOf(refusal)
-		}
-		if err := c.authorize(wire.DeletePrefix, m.Prefix); err != nil {
-			return nil, err
-		}
-		if err := c.checkEnabled(wire.DeletePrefix); err != nil {
-			return nil, err
-		}
-		var deleted int
-		err := c.audited(c.action(wire.DeletePrefix.String(), audit.Text("prefix", m.Prefix)), func() (err error) {
-			deleted, err = c.deletePrefix(string(m.Prefix))
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-		return &api.DeletePrefixResponse{Deleted: uint64(deleted)}, nil
+func serveDeletePrefix(c *call, m *api.DeletePrefixRequest) (*api.DeletePrefixResponse, error) {
+	if refusal := backend.CheckDeletion(string(m.Prefix)); refusal != nil {
+		return nil, failureOf(refusal)
+	}
+	if err := c.authorize(wire.DeletePrefix, m.Prefix); err != nil {
+		return nil, err
+	}
+	if err := c.checkEnabled(wire.DeletePrefix); err != nil {
+		return nil, err
+	}
+	var deleted int
+	err := c.audited(c.action(wire.DeletePrefix.String(), audit.Text("prefix", m.Prefix)), func() (err error) {
+		deleted, err = c.deletePrefix(string(m.Prefix))
+		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	return &api.DeletePrefixResponse{Deleted: uint64(deleted)}, nil
 }
 
 func (c *call) deletePrefix(prefix string) (int, error) {

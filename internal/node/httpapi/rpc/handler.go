@@ -2,9 +2,7 @@ package rpc
 
 import (
 	"context"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,69 +43,36 @@ type Caller struct {
 
 // A Handler serves the services of package api. It is safe for concurrent use.
 type Handler struct {
-	options  Options
-	services map[string]http.Handler // by path, such as "/weensydb.v1.KVService/"
+	options Options
+	methods map[string]http.Handler // by procedure
 
 	knownIdentity atomic.Uint64 // of the database; 0 until a call has needed it
-}
-
-// Services returns the full names of the services.
-func Services() []string {
-	return []string{
-		api.KVServiceName, api.PrefixServiceName, api.TransactionServiceName, api.LockServiceName, api.MailboxServiceName, api.WatchServiceName,
-		api.NameServiceName, api.StatusServiceName, api.TreeServiceName, api.AdminServiceName, api.MessageServiceName,
-		api.ActivityServiceName, api.QueueServiceName,
-	}
-}
-
-// Procedures returns the paths of all methods.
-func Procedures() []string { return slices.Collect(maps.Keys(streaming())) }
-
-// Local reports whether a procedure is answered by the node that receives it, without a Host.
-func Local(procedure string) bool {
-	return procedure == api.StatusServiceGetSessionProcedure || procedure == api.StatusServiceGetClusterProcedure ||
-		procedure == api.AdminServiceTransferLeadershipProcedure || procedure == api.ActivityServiceGetActivityProcedure
+	cluster       chans.SharedCall[*api.GetClusterResponse]
+	activity      chans.SharedCall[*api.GetActivityResponse]
 }
 
 // New returns a Handler.
 func New(o Options) *Handler {
-	h := &Handler{options: o, services: map[string]http.Handler{}}
+	h := &Handler{options: o, methods: map[string]http.Handler{}}
 	options := connect.WithHandlerOptions(
 		connect.WithReadMaxBytes(maxMessage(int(o.Rules.MaxItemSize))),
 		connect.WithCompression("gzip", nil, nil), // decompressed input would escape the memory budget
 		connect.WithCodec(protoCodec{}), connect.WithCodec(jsonCodec{"json"}), connect.WithCodec(jsonCodec{"json; charset=utf-8"}),
 	)
-	add := func(path string, service http.Handler) { h.services[path] = service }
-	add(api.NewKVServiceHandler(kvService{}, options))
-	add(api.NewPrefixServiceHandler(prefixService{}, options))
-	add(api.NewTransactionServiceHandler(transactionService{}, options))
-	add(api.NewLockServiceHandler(lockService{}, options))
-	add(api.NewMailboxServiceHandler(mailboxService{}, options))
-	add(api.NewMessageServiceHandler(messageService{}, options))
-	add(api.NewQueueServiceHandler(queueService{}, options))
-	add(api.NewWatchServiceHandler(watchService{}, options))
-	add(api.NewTreeServiceHandler(treeService{}, options))
-	add(api.NewAdminServiceHandler(adminService{}, options))
-	add(api.NewNameServiceHandler(nameService{}, options))
-	add(api.NewStatusServiceHandler(statusService{new(chans.SharedCall[*api.GetClusterResponse])}, options))
-	add(api.NewActivityServiceHandler(activityService{new(chans.SharedCall[*api.GetActivityResponse])}, options))
+	for path, p := range procedures {
+		h.methods[path] = p.handler(path, options)
+	}
 	return h
 }
 
 // Serve answers one call. host is empty for a Local procedure.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Host, who Caller) {
-	service := h.services[r.URL.Path[:strings.LastIndexByte(r.URL.Path, '/')+1]]
-	if service == nil {
-		http.NotFound(w, r)
-		return
-	}
 	if explainMisuse(w, r) {
 		return
 	}
 	gate := h.options.Rules.Gate
-	c := &call{options: &h.options, limits: &h.options.Rules, host: host, Caller: who, response: w}
+	c := &call{handler: h, options: &h.options, limits: &h.options.Rules, host: host, Caller: who, response: w}
 	c.path, c.fromPage = r.URL.Path, len(r.Header["Origin"]) > 0
-	c.knownIdentity = &h.knownIdentity
 	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}
 	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
 	c.upload.begin(c, r)
@@ -116,7 +81,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Hos
 	if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 		w.Header()["Date"], w.Header()["Content-Length"] = nil, nil // gRPC has no use for them
 	}
-	service.ServeHTTP((*replyWriter)(c), r)
+	h.methods[r.URL.Path].ServeHTTP((*replyWriter)(c), r)
 }
 
 type callKey struct{}
@@ -132,14 +97,16 @@ func arrived(ctx context.Context) (*call, error) {
 	return c, nil
 }
 
-// unary runs the handler f while the database is certain to stay open.
-func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)) (*Response, error) {
+type unaryFunc[Request, Response any] = func(*call, *Request) (*Response, error)
+
+// runUnary runs the handler f while the database is certain to stay open.
+func runUnary[Request, Response any](ctx context.Context, m *Request, f unaryFunc[Request, Response]) (*Response, error) {
 	c, err := arrived(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if c.ctx = ctx; c.host.Backend == nil {
-		response, err := f(c)
+		response, err := f(c, m)
 		c.logDenial(err)
 		return response, err
 	}
@@ -149,14 +116,14 @@ func unary[Response any](ctx context.Context, f func(c *call) (*Response, error)
 	defer c.host.Leave()
 	c.observed.Arrived = time.Now()
 	defer c.observe()
-	response, err := f(c)
+	response, err := f(c, m)
 	c.logDenial(err)
 	return response, c.explainDeadline(err)
 }
 
-// stream runs the handler f of a streaming call. Its c.ctx also ends when the Server stops or the
+// runStream runs the handler f of a streaming call. Its c.ctx also ends when the Server stops or the
 // user loses rights. f may use the database only inside c.entered.
-func stream(ctx context.Context, f func(c *call) error) error {
+func runStream(ctx context.Context, f func(c *call) error) error {
 	c, err := arrived(ctx)
 	if err != nil {
 		return err

@@ -1,50 +1,28 @@
 package rpc
 
 import (
-	"context"
-
 	"weensydb/api"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
 
-type kvService struct{}
-
-func (kvService) Get(ctx context.Context, m *api.GetRequest) (*api.GetResponse, error) {
-	return unary(ctx, func(c *call) (*api.GetResponse, error) {
-		req, err := c.planGet(m)
-		if err != nil {
-			return nil, err
-		}
-		out, err := c.executeItem(req, nil)
-		if err != nil {
-			return nil, err
-		}
-		return getResponse(m.Key, out), nil
-	})
+func serveGet(c *call, m *api.GetRequest) (*api.GetResponse, error) {
+	req, err := c.planGet(m)
+	if err != nil {
+		return nil, err
+	}
+	out, err := c.executeItem(req, nil)
+	if err != nil {
+		return nil, err
+	}
+	return getResponse(m.Key, out), nil
 }
 
-func (kvService) Put(ctx context.Context, m *api.PutRequest) (*api.PutResponse, error) {
-	return write(ctx, m, (*call).planPut, putResponse)
-}
-
-func (kvService) Delete(ctx context.Context, m *api.DeleteRequest) (*api.DeleteResponse, error) {
-	return write(ctx, m, (*call).planDelete, func(*store.Outcome) *api.DeleteResponse { return &api.DeleteResponse{} })
-}
-
-func (kvService) Increment(ctx context.Context, m *api.IncrementRequest) (*api.IncrementResponse, error) {
-	return write(ctx, m, (*call).planIncrement, incrementResponse)
-}
-
-func (kvService) Touch(ctx context.Context, m *api.TouchRequest) (*api.TouchResponse, error) {
-	return write(ctx, m, (*call).planTouch, func(*store.Outcome) *api.TouchResponse { return &api.TouchResponse{} })
-}
-
-// write is the handler of a call that changes one item.
-func write[Request mutation, Response any](ctx context.Context, m Request,
+// write returns the handler of a call that changes one item.
+func write[Request mutation, Response any](
 	plan func(*call, Request) (store.Request, error), respond func(*store.Outcome) *Response,
-) (*Response, error) {
-	return unary(ctx, func(c *call) (*Response, error) {
+) func(*call, Request) (*Response, error) {
+	return func(c *call, m Request) (*Response, error) {
 		req, err := plan(c, m)
 		if err != nil {
 			return nil, err
@@ -58,7 +36,7 @@ func write[Request mutation, Response any](ctx context.Context, m Request,
 			return nil, err
 		}
 		return respond(out), nil
-	})
+	}
 }
 
 // executeItem executes a request on one item. With a receipt, that takes a transaction.
@@ -151,3 +129,5 @@ func putResponse(out *store.Outcome) *api.PutResponse { return &api.PutResponse{
 func incrementResponse(out *store.Outcome) *api.IncrementResponse {
 	return &api.IncrementResponse{Value: out.Number, Cas: out.Item.CAS}
 }
+
+func emptyResponse[Response any](*store.Outcome) *Response { return new(Response) }

@@ -9,7 +9,7 @@ import (
 
 // database returns the identity of the database. It is cached, because a follower must ask its leader.
 func (c *call) database() (string, error) {
-	if known := c.knownIdentity.Load(); known != 0 {
+	if known := c.handler.knownIdentity.Load(); known != 0 {
 		return wire.FormatIdentity(known), nil
 	}
 	return c.askDatabase()
@@ -20,13 +20,13 @@ func (c *call) askDatabase() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	c.knownIdentity.Store(q.Database)
+	c.handler.knownIdentity.Store(q.Database)
 	return wire.FormatIdentity(q.Database), nil
 }
 
 // checkIdentity fails unless the database has the given identity.
 func (c *call) checkIdentity(identity string) error {
-	if identity == wire.FormatIdentity(c.knownIdentity.Load()) {
+	if identity == wire.FormatIdentity(c.handler.knownIdentity.Load()) {
 		return nil
 	}
 	// A recovered shard 0 reports an identity of its own until it has found the other shards.

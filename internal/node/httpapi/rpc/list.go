@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"context"
 	"encoding/binary"
 	"math"
 	"strings"
@@ -54,31 +53,29 @@ func parseListToken(s string) (t listToken, ok bool) {
 	return t, err == nil && !r.Bad && place < store.EndPlace && len(t.after) <= wire.MaxKeyLen
 }
 
-func (kvService) List(ctx context.Context, m *api.ListRequest) (*api.ListResponse, error) {
-	return unary(ctx, func(c *call) (*api.ListResponse, error) {
-		if err := c.checkKeyPrefix(m.Prefix); err != nil {
-			return nil, err
-		}
-		c.unobserve()
-		id, err := c.identity()
-		if err != nil {
-			return nil, err
-		}
-		token, err := c.resumeList(m.PageToken)
-		if err != nil {
-			return nil, err
-		}
-		reply := &api.ListResponse{Position: token.position, Identity: wire.FormatIdentity(id.Database)}
-		barrier, err := c.listPage(m, &token, reply)
-		if err != nil {
-			return nil, err
-		}
-		reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.EndPlace) / float64(max(token.tour.Shards, 1))
-		if token.place < store.EndPlace {
-			reply.NextPageToken = token.String()
-		}
-		return reply, c.await(barrier)
-	})
+func serveList(c *call, m *api.ListRequest) (*api.ListResponse, error) {
+	if err := c.checkKeyPrefix(m.Prefix); err != nil {
+		return nil, err
+	}
+	c.unobserve()
+	id, err := c.identity()
+	if err != nil {
+		return nil, err
+	}
+	token, err := c.resumeList(m.PageToken)
+	if err != nil {
+		return nil, err
+	}
+	reply := &api.ListResponse{Position: token.position, Identity: wire.FormatIdentity(id.Database)}
+	barrier, err := c.listPage(m, &token, reply)
+	if err != nil {
+		return nil, err
+	}
+	reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.EndPlace) / float64(max(token.tour.Shards, 1))
+	if token.place < store.EndPlace {
+		reply.NextPageToken = token.String()
+	}
+	return reply, c.await(barrier)
 }
 
 // checkKeyPrefix is checkPrefix for a call that reveals keys.

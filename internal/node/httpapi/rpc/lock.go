@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"strings"
@@ -18,68 +17,58 @@ import (
 	"weensydb/internal/wire"
 )
 
-type lockService struct{}
-
-func (lockService) Lock(ctx context.Context, m *api.LockRequest) (*api.LockResponse, error) {
-	return unary(ctx, func(c *call) (*api.LockResponse, error) {
-		if err := c.checkNames(wire.Lock, m.Names...); err != nil {
-			return nil, err
-		}
-		if err := checkHolder(m.Holder); err != nil {
-			return nil, err
-		}
-		identity, err := c.database()
-		if err != nil {
-			return nil, err
-		}
-		d, err := c.serveCoordination(m, lock.Request{Op: lock.Lock, Names: m.Names}, m.Ttl, m.Wait)
-		lease := &api.Lease{Identity: identity, Name: m.Names[0], Number: d.Number}
-		return &api.LockResponse{Fence: d.Number, Ttl: duration(d.TTL), Waited: duration(d.Waited), Lease: lease}, err
-	})
+func serveLock(c *call, m *api.LockRequest) (*api.LockResponse, error) {
+	if err := c.checkNames(wire.Lock, m.Names...); err != nil {
+		return nil, err
+	}
+	if err := checkHolder(m.Holder); err != nil {
+		return nil, err
+	}
+	identity, err := c.database()
+	if err != nil {
+		return nil, err
+	}
+	d, err := c.serveCoordination(m, lock.Request{Op: lock.Lock, Names: m.Names}, m.Ttl, m.Wait)
+	lease := &api.Lease{Identity: identity, Name: m.Names[0], Number: d.Number}
+	return &api.LockResponse{Fence: d.Number, Ttl: duration(d.TTL), Waited: duration(d.Waited), Lease: lease}, err
 }
 
-func (lockService) Renew(ctx context.Context, m *api.RenewRequest) (*api.RenewResponse, error) {
-	return unary(ctx, func(c *call) (*api.RenewResponse, error) {
-		r, err := c.planLeased(wire.Renew, m.Lease, m.Name, m.Fence, 0)
-		if err != nil {
-			return nil, err
-		}
-		d, err := c.serveCoordination(m, r, m.Ttl, nil)
-		return &api.RenewResponse{Ttl: duration(d.TTL)}, err
-	})
+func serveRenew(c *call, m *api.RenewRequest) (*api.RenewResponse, error) {
+	r, err := c.planLeased(wire.Renew, m.Lease, m.Name, m.Fence, 0)
+	if err != nil {
+		return nil, err
+	}
+	d, err := c.serveCoordination(m, r, m.Ttl, nil)
+	return &api.RenewResponse{Ttl: duration(d.TTL)}, err
 }
 
-func (lockService) Unlock(ctx context.Context, m *api.UnlockRequest) (*api.UnlockResponse, error) {
-	return unary(ctx, func(c *call) (*api.UnlockResponse, error) {
-		r, err := c.planLeased(wire.Unlock, m.Lease, m.Name, m.Fence, 0)
-		if err != nil {
-			return nil, err
-		}
-		if c.byOperator() {
-			c.options.Audit.Requested(c.action(wire.Unlock.String(), audit.Text("name", []byte(r.Names[0]))))
-		}
-		_, err = c.serveCoordination(m, r, nil, nil)
-		return &api.UnlockResponse{}, err
-	})
+func serveUnlock(c *call, m *api.UnlockRequest) (*api.UnlockResponse, error) {
+	r, err := c.planLeased(wire.Unlock, m.Lease, m.Name, m.Fence, 0)
+	if err != nil {
+		return nil, err
+	}
+	if c.byOperator() {
+		c.options.Audit.Requested(c.action(wire.Unlock.String(), audit.Text("name", []byte(r.Names[0]))))
+	}
+	_, err = c.serveCoordination(m, r, nil, nil)
+	return &api.UnlockResponse{}, err
 }
 
-func (lockService) ListLocks(ctx context.Context, m *api.ListLocksRequest) (*api.ListLocksResponse, error) {
-	return unary(ctx, func(c *call) (*api.ListLocksResponse, error) {
-		q := &backend.Query{Kind: backend.Locks, MaxWaiters: shownWaiters}
-		page, next, err := listCoordination(c, m, q, &q.Locks, func(h lock.Held) string { return h.Name })
-		reply := &api.ListLocksResponse{NextPageToken: next}
-		for i, h := range page {
-			held := &api.HeldLock{
-				Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Holder: text(h.Holder),
-				Waiters: uint32(h.Waiting), Queue: c.queueOf(q.Waiters[i]),
-			}
-			if h.Age > 0 {
-				held.Since = duration(h.Age)
-			}
-			reply.Locks = append(reply.Locks, held)
+func serveListLocks(c *call, m *api.ListLocksRequest) (*api.ListLocksResponse, error) {
+	q := &backend.Query{Kind: backend.Locks, MaxWaiters: shownWaiters}
+	page, next, err := listCoordination(c, m, q, &q.Locks, func(h lock.Held) string { return h.Name })
+	reply := &api.ListLocksResponse{NextPageToken: next}
+	for i, h := range page {
+		held := &api.HeldLock{
+			Name: text(h.Name), Fence: h.Fence, Ttl: duration(h.Left), Holder: text(h.Holder),
+			Waiters: uint32(h.Waiting), Queue: c.queueOf(q.Waiters[i]),
 		}
-		return reply, err
-	})
+		if h.Age > 0 {
+			held.Since = duration(h.Age)
+		}
+		reply.Locks = append(reply.Locks, held)
+	}
+	return reply, err
 }
 
 // shownWaiters is how many waiters of a lock are listed.

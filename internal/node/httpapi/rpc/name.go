@@ -13,22 +13,16 @@ import (
 	"weensydb/internal/wire"
 )
 
-type nameService struct{}
-
-func (nameService) Register(ctx context.Context, m *api.RegisterRequest) (*api.RegisterResponse, error) {
-	return unary(ctx, func(c *call) (*api.RegisterResponse, error) {
-		if _, err := millis("ttl", m.Ttl, true); err != nil {
-			return nil, err
-		}
-		e := registry.Endpoint{Addr: m.Address, Load: m.Load, TTL: m.Ttl.AsDuration()}
-		return &api.RegisterResponse{}, c.changeLease(wire.Lock, m.Name, e, (*registry.Lease).Renew)
-	})
+func serveRegister(c *call, m *api.RegisterRequest) (*api.RegisterResponse, error) {
+	if _, err := millis("ttl", m.Ttl, true); err != nil {
+		return nil, err
+	}
+	e := registry.Endpoint{Addr: m.Address, Load: m.Load, TTL: m.Ttl.AsDuration()}
+	return &api.RegisterResponse{}, c.changeLease(wire.Lock, m.Name, e, (*registry.Lease).Renew)
 }
 
-func (nameService) Deregister(ctx context.Context, m *api.DeregisterRequest) (*api.DeregisterResponse, error) {
-	return unary(ctx, func(c *call) (*api.DeregisterResponse, error) {
-		return &api.DeregisterResponse{}, c.changeLease(wire.Unlock, m.Name, registry.Endpoint{Addr: m.Address}, (*registry.Lease).End)
-	})
+func serveDeregister(c *call, m *api.DeregisterRequest) (*api.DeregisterResponse, error) {
+	return &api.DeregisterResponse{}, c.changeLease(wire.Unlock, m.Name, registry.Endpoint{Addr: m.Address}, (*registry.Lease).End)
 }
 
 // changeLease validates and authorizes the change of a registration, and makes it. That takes
@@ -48,56 +42,50 @@ func (c *call) changeLease(op wire.Op, name string, e registry.Endpoint, change 
 	return err
 }
 
-func (nameService) Resolve(ctx context.Context, m *api.ResolveRequest) (*api.ResolveResponse, error) {
-	return unary(ctx, func(c *call) (*api.ResolveResponse, error) {
-		if err := c.checkService(m.Name); err != nil {
-			return nil, err
-		}
-		found, err := registry.Resolve(c.ctx, &nameStore{call: c}, m.Name)
-		return &api.ResolveResponse{Endpoints: endpoints(found)}, nameError(err)
-	})
+func serveResolve(c *call, m *api.ResolveRequest) (*api.ResolveResponse, error) {
+	if err := c.checkService(m.Name); err != nil {
+		return nil, err
+	}
+	found, err := registry.Resolve(c.ctx, &nameStore{call: c}, m.Name)
+	return &api.ResolveResponse{Endpoints: endpoints(found)}, nameError(err)
 }
 
-func (nameService) WatchName(ctx context.Context, m *api.WatchNameRequest, to *connect.ServerStream[api.WatchNameResponse]) error {
-	return stream(ctx, func(c *call) error {
-		if err := c.checkService(m.Name); err != nil {
+func serveWatchName(c *call, m *api.WatchNameRequest, to *connect.ServerStream[api.WatchNameResponse]) error {
+	if err := c.checkService(m.Name); err != nil {
+		return err
+	}
+	for found, err := range registry.Watch(c.ctx, &nameStore{call: c}, m.Name) {
+		if err != nil {
+			return nameError(err)
+		}
+		c.setWriteDeadline(true)
+		err = to.Send(&api.WatchNameResponse{Endpoints: endpoints(found)}) // the resolution has reserved its memory
+		c.setWriteDeadline(false)
+		if err != nil {
 			return err
 		}
-		for found, err := range registry.Watch(c.ctx, &nameStore{call: c}, m.Name) {
-			if err != nil {
-				return nameError(err)
-			}
-			c.setWriteDeadline(true)
-			err = to.Send(&api.WatchNameResponse{Endpoints: endpoints(found)}) // the resolution has reserved its memory
-			c.setWriteDeadline(false)
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	}
+	return nil
 }
 
-func (nameService) ListNames(ctx context.Context, m *api.ListNamesRequest) (*api.ListNamesResponse, error) {
-	return unary(ctx, func(c *call) (*api.ListNamesResponse, error) {
-		if err := c.checkPrefix([]byte(registry.Root + m.Prefix)); err != nil {
-			return nil, err
-		}
-		c.unobserve()
-		after, err := tokens.DecodeString(m.PageToken)
-		if err != nil {
-			return nil, errToken()
-		}
-		services, more, err := registry.List(c.ctx, &nameStore{call: c}, m.Prefix, string(after), pageSize(m.PageSize))
-		reply := &api.ListNamesResponse{}
-		for _, s := range services {
-			reply.Services = append(reply.Services, &api.NamedService{Name: s.Name, Endpoints: endpoints(s.Endpoints)})
-		}
-		if more {
-			reply.NextPageToken = tokens.EncodeToString([]byte(services[len(services)-1].Name))
-		}
-		return reply, nameError(err)
-	})
+func serveListNames(c *call, m *api.ListNamesRequest) (*api.ListNamesResponse, error) {
+	if err := c.checkPrefix([]byte(registry.Root + m.Prefix)); err != nil {
+		return nil, err
+	}
+	c.unobserve()
+	after, err := tokens.DecodeString(m.PageToken)
+	if err != nil {
+		return nil, errToken()
+	}
+	services, more, err := registry.List(c.ctx, &nameStore{call: c}, m.Prefix, string(after), pageSize(m.PageSize))
+	reply := &api.ListNamesResponse{}
+	for _, s := range services {
+		reply.Services = append(reply.Services, &api.NamedService{Name: s.Name, Endpoints: endpoints(s.Endpoints)})
+	}
+	if more {
+		reply.NextPageToken = tokens.EncodeToString([]byte(services[len(services)-1].Name))
+	}
+	return reply, nameError(err)
 }
 
 // checkService validates the name of a service and authorizes resolving it.

@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"context"
 	"time"
 
 	"weensydb/api"
@@ -10,58 +9,51 @@ import (
 	"weensydb/internal/wire"
 )
 
-// queueService is apart from messageService, because a released Go interface cannot gain methods.
-type queueService struct{}
-
-func (queueService) ReleaseAfter(ctx context.Context, m *api.ReleaseAfterRequest) (*api.ReleaseAfterResponse, error) {
-	return unary(ctx, func(c *call) (*api.ReleaseAfterResponse, error) {
-		r, err := c.planLeased(wire.Release, m.Lease, m.Mailbox, m.Number, m.Token)
-		if err != nil {
-			return nil, err
-		}
-		if r.TTL, err = millis("delay", m.Delay, true); err != nil {
-			return nil, err
-		}
-		r.Op = backend.LockOp(wire.Release, r.TTL)
-		if m.Yield {
-			r.Op = lock.Yield
-		}
-		_, err = c.coordinate(r, nil)
-		return &api.ReleaseAfterResponse{}, err
-	})
+func serveReleaseAfter(c *call, m *api.ReleaseAfterRequest) (*api.ReleaseAfterResponse, error) {
+	r, err := c.planLeased(wire.Release, m.Lease, m.Mailbox, m.Number, m.Token)
+	if err != nil {
+		return nil, err
+	}
+	if r.TTL, err = millis("delay", m.Delay, true); err != nil {
+		return nil, err
+	}
+	r.Op = backend.LockOp(wire.Release, r.TTL)
+	if m.Yield {
+		r.Op = lock.Yield
+	}
+	_, err = c.coordinate(r, nil)
+	return &api.ReleaseAfterResponse{}, err
 }
 
 // maxPeekTime ends a page early, because each of its messages may cost a round trip to the leader.
 const maxPeekTime = time.Second
 
-func (queueService) Peek(ctx context.Context, m *api.PeekRequest) (*api.PeekResponse, error) {
-	return unary(ctx, func(c *call) (*api.PeekResponse, error) {
-		if err := c.checkNames(wire.Peek, m.Mailbox); err != nil {
+func servePeek(c *call, m *api.PeekRequest) (*api.PeekResponse, error) {
+	if err := c.checkNames(wire.Peek, m.Mailbox); err != nil {
+		return nil, err
+	}
+	c.unobserve()
+	reply := &api.PeekResponse{NextAfter: m.After}
+	for began, bytes := time.Now(), 0; ; {
+		message, err := c.peek(m.Mailbox, reply.NextAfter)
+		switch reason := api.FailureOf(err).GetReason(); {
+		case reason == api.Reason_REASON_BUSY:
+			reply.NextAfter = 0
+			return reply, nil
+		case reason == api.Reason_REASON_NO_MEMORY && len(reply.Messages) > 0:
+			return reply, nil
+		case err != nil:
 			return nil, err
 		}
-		c.unobserve()
-		reply := &api.PeekResponse{NextAfter: m.After}
-		for began, bytes := time.Now(), 0; ; {
-			message, err := c.peek(m.Mailbox, reply.NextAfter)
-			switch reason := api.FailureOf(err).GetReason(); {
-			case reason == api.Reason_REASON_BUSY:
-				reply.NextAfter = 0
-				return reply, nil
-			case reason == api.Reason_REASON_NO_MEMORY && len(reply.Messages) > 0:
-				return reply, nil
-			case err != nil:
-				return nil, err
-			}
-			reply.Messages = append(reply.Messages, message)
-			reply.NextAfter = message.Number
-			bytes += itemOverhead + len(message.Body)
-			full := len(reply.Messages) == pageSize(m.PageSize) || bytes >= maxListBytes
-			if full || time.Since(began) > maxPeekTime {
-				return reply, nil
-			}
-			c.noWait = true // calls that wait for memory while they hold some would block each other
+		reply.Messages = append(reply.Messages, message)
+		reply.NextAfter = message.Number
+		bytes += itemOverhead + len(message.Body)
+		full := len(reply.Messages) == pageSize(m.PageSize) || bytes >= maxListBytes
+		if full || time.Since(began) > maxPeekTime {
+			return reply, nil
 		}
-	})
+		c.noWait = true // calls that wait for memory while they hold some would block each other
+	}
 }
 
 var messageStates = [...]api.PeekedMessage_State{

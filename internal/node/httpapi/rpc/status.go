@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"time"
 
@@ -14,43 +13,37 @@ import (
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/backend/health"
-	"weensydb/internal/base/chans"
 	"weensydb/internal/base/version"
 	"weensydb/internal/wire"
 )
 
-// statusService does not use call.authorize, so its calls stay out of the statistics that it reports.
-type statusService struct {
-	surveys *chans.SharedCall[*api.GetClusterResponse]
-}
+// The calls of StatusService do not use call.authorize, so they stay out of the statistics that they report.
 
-func (statusService) GetSession(ctx context.Context, _ *api.GetSessionRequest) (*api.GetSessionResponse, error) {
-	return unary(ctx, func(c *call) (*api.GetSessionResponse, error) {
-		o := c.options
-		reply := &api.GetSessionResponse{
-			Rights: (auth.Read | auth.Write | auth.Admin).Names(), Version: version.String(),
-			Cache: o.Rules.Cache, ListingDisabled: o.Rules.DisableDump, MaxItemSize: uint32(o.Rules.MaxItemSize),
-		}
-		if o.Member != nil {
-			status := o.Member.Status()
-			reply.Node, reply.Shard = status.ID, shardID(status.Shard)
-		}
-		if c.User == nil || c.grant.Has(auth.Read) {
-			conditions := o.Health.Report().Visible(c.User == nil || !c.grant.Restricted())
-			reply.Conditions, reply.Causes = healthConditions(conditions), healthConditions(health.Causes(conditions))
-		}
-		if c.User == nil {
-			return reply, nil
-		}
-		if c.grant == nil { // a reload has just removed the user
-			return nil, errDenied()
-		}
-		reply.User, reply.Rights = text(c.User.Name), c.grant.Rights.Names()
-		for _, prefix := range c.grant.Prefixes {
-			reply.Prefixes = append(reply.Prefixes, []byte(prefix))
-		}
+func serveGetSession(c *call, _ *api.GetSessionRequest) (*api.GetSessionResponse, error) {
+	o := c.options
+	reply := &api.GetSessionResponse{
+		Rights: (auth.Read | auth.Write | auth.Admin).Names(), Version: version.String(),
+		Cache: o.Rules.Cache, ListingDisabled: o.Rules.DisableDump, MaxItemSize: uint32(o.Rules.MaxItemSize),
+	}
+	if o.Member != nil {
+		status := o.Member.Status()
+		reply.Node, reply.Shard = status.ID, shardID(status.Shard)
+	}
+	if c.User == nil || c.grant.Has(auth.Read) {
+		conditions := o.Health.Report().Visible(c.User == nil || !c.grant.Restricted())
+		reply.Conditions, reply.Causes = healthConditions(conditions), healthConditions(health.Causes(conditions))
+	}
+	if c.User == nil {
 		return reply, nil
-	})
+	}
+	if c.grant == nil { // a reload has just removed the user
+		return nil, errDenied()
+	}
+	reply.User, reply.Rights = text(c.User.Name), c.grant.Rights.Names()
+	for _, prefix := range c.grant.Prefixes {
+		reply.Prefixes = append(reply.Prefixes, []byte(prefix))
+	}
+	return reply, nil
 }
 
 func healthConditions(conditions []health.Condition) (all []*api.HealthCondition) {
@@ -60,38 +53,36 @@ func healthConditions(conditions []health.Condition) (all []*api.HealthCondition
 	return all
 }
 
-func (statusService) GetStatus(ctx context.Context, _ *api.GetStatusRequest) (*api.GetStatusResponse, error) {
-	return unary(ctx, func(c *call) (*api.GetStatusResponse, error) {
-		if err := c.checkRights(wire.Position); err != nil { // the same rule as "stats" without an argument
-			return nil, err
-		}
-		position, err := c.host.Position(c.ctx)
-		if err != nil && !c.limits.Cache {
-			return nil, watchError(err)
-		}
-		stats := &backend.Query{Kind: backend.Stats}
-		id, err := c.identity()
-		if err := cmp.Or(err, c.ask(stats)); err != nil {
-			return nil, err
-		}
-		table, totals, since := &stats.Stats, c.host.Stats.Totals(c.limits.Gate.Totals()), c.host.Stats.Started
-		reply := &api.GetStatusResponse{
-			StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position, Identity: wire.FormatIdentity(id.Database),
-			Requests: map[string]*api.Histogram{}, Hits: table.GetHits, Misses: table.GetMisses,
-			Evictions: table.Evictions, EvictionPolicy: table.Eviction.String(), SlowRequests: totals.SlowRequests,
-			Items: uint64(table.Items), ItemBytes: uint64(table.Live), MemoryBytes: uint64(table.Bytes), MemoryLimitBytes: uint64(table.Limit),
-			Connections: uint32(totals.Connections), MaxConnections: uint32(totals.MaxConnections),
-			Locks: uint32(table.Locks.Grants), Waiters: uint32(table.Locks.Waiters), Mailboxes: uint32(table.Locks.Mailboxes),
-			Messages: uint32(table.Locks.Messages), PreparedTransactions: uint32(table.Prepared),
-		}
-		used, capacity := health.Memory(table)
-		reply.DataBytes, reply.DataCapacityBytes = uint64(used), uint64(capacity)
-		for kind, latency := range totals.Latency {
-			reply.Requests[kind] = &api.Histogram{Counts: latency.Counts[:]}
-		}
-		reply.LatencyBounds = latencyBounds()
-		return reply, nil
-	})
+func serveGetStatus(c *call, _ *api.GetStatusRequest) (*api.GetStatusResponse, error) {
+	if err := c.checkRights(wire.Position); err != nil { // the same rule as "stats" without an argument
+		return nil, err
+	}
+	position, err := c.host.Position(c.ctx)
+	if err != nil && !c.limits.Cache {
+		return nil, watchError(err)
+	}
+	stats := &backend.Query{Kind: backend.Stats}
+	id, err := c.identity()
+	if err := cmp.Or(err, c.ask(stats)); err != nil {
+		return nil, err
+	}
+	table, totals, since := &stats.Stats, c.host.Stats.Totals(c.limits.Gate.Totals()), c.host.Stats.Started
+	reply := &api.GetStatusResponse{
+		StartTime: timestamppb.New(since), Uptime: durationpb.New(time.Since(since)), Position: position, Identity: wire.FormatIdentity(id.Database),
+		Requests: map[string]*api.Histogram{}, Hits: table.GetHits, Misses: table.GetMisses,
+		Evictions: table.Evictions, EvictionPolicy: table.Eviction.String(), SlowRequests: totals.SlowRequests,
+		Items: uint64(table.Items), ItemBytes: uint64(table.Live), MemoryBytes: uint64(table.Bytes), MemoryLimitBytes: uint64(table.Limit),
+		Connections: uint32(totals.Connections), MaxConnections: uint32(totals.MaxConnections),
+		Locks: uint32(table.Locks.Grants), Waiters: uint32(table.Locks.Waiters), Mailboxes: uint32(table.Locks.Mailboxes),
+		Messages: uint32(table.Locks.Messages), PreparedTransactions: uint32(table.Prepared),
+	}
+	used, capacity := health.Memory(table)
+	reply.DataBytes, reply.DataCapacityBytes = uint64(used), uint64(capacity)
+	for kind, latency := range totals.Latency {
+		reply.Requests[kind] = &api.Histogram{Counts: latency.Counts[:]}
+	}
+	reply.LatencyBounds = latencyBounds()
+	return reply, nil
 }
 
 func latencyBounds() (bounds []*durationpb.Duration) {
@@ -101,40 +92,36 @@ func latencyBounds() (bounds []*durationpb.Duration) {
 	return bounds
 }
 
-func (statusService) ListHotKeys(ctx context.Context, _ *api.ListHotKeysRequest) (*api.ListHotKeysResponse, error) {
-	return unary(ctx, func(c *call) (*api.ListHotKeysResponse, error) {
-		if err := c.checkKeyStatistics(); err != nil {
-			return nil, err
-		}
-		keys, window, _ := c.host.Stats.Hot.Top(time.Since(counters.Epoch))
-		reply := &api.ListHotKeysResponse{Window: durationpb.New(window)}
-		for _, k := range keys {
-			reply.Keys = append(reply.Keys, &api.HotKey{Key: k.Key, Requests: uint64(k.Samples * counters.SampleInterval)})
-		}
-		return reply, nil
-	})
+func serveListHotKeys(c *call, _ *api.ListHotKeysRequest) (*api.ListHotKeysResponse, error) {
+	if err := c.checkKeyStatistics(); err != nil {
+		return nil, err
+	}
+	keys, window, _ := c.host.Stats.Hot.Top(time.Since(counters.Epoch))
+	reply := &api.ListHotKeysResponse{Window: durationpb.New(window)}
+	for _, k := range keys {
+		reply.Keys = append(reply.Keys, &api.HotKey{Key: k.Key, Requests: uint64(k.Samples * counters.SampleInterval)})
+	}
+	return reply, nil
 }
 
-func (statusService) ListSlowRequests(ctx context.Context, _ *api.ListSlowRequestsRequest) (*api.ListSlowRequestsResponse, error) {
-	return unary(ctx, func(c *call) (*api.ListSlowRequestsResponse, error) {
-		if err := c.checkKeyStatistics(); err != nil {
-			return nil, err
+func serveListSlowRequests(c *call, _ *api.ListSlowRequestsRequest) (*api.ListSlowRequestsResponse, error) {
+	if err := c.checkKeyStatistics(); err != nil {
+		return nil, err
+	}
+	slow := &c.host.Stats.Slow
+	reply, size := &api.ListSlowRequestsResponse{Threshold: durationpb.New(c.host.Stats.SlowThreshold)}, 0
+	for e, n := slow.UpTo(math.MaxInt); n > 0; e, n = slow.UpTo(n - 1) {
+		size += 2*itemOverhead + len(e.Key)
+		request := &api.SlowRequest{
+			Id: uint64(n), EndTime: timestamppb.New(e.Ended), Duration: durationpb.New(e.Duration), FsyncWait: durationpb.New(e.FsyncWait),
+			Requests: e.Requests, Commands: e.Commands(), Key: []byte(e.Key), Client: text(e.Remote), User: text(e.User),
 		}
-		slow := &c.host.Stats.Slow
-		reply, size := &api.ListSlowRequestsResponse{Threshold: durationpb.New(c.host.Stats.SlowThreshold)}, 0
-		for e, n := slow.UpTo(math.MaxInt); n > 0; e, n = slow.UpTo(n - 1) {
-			size += 2*itemOverhead + len(e.Key)
-			request := &api.SlowRequest{
-				Id: uint64(n), EndTime: timestamppb.New(e.Ended), Duration: durationpb.New(e.Duration), FsyncWait: durationpb.New(e.FsyncWait),
-				Requests: e.Requests, Commands: e.Commands(), Key: []byte(e.Key), Client: text(e.Remote), User: text(e.User),
-			}
-			if e.ForwardWait > 0 {
-				request.ForwardWait = durationpb.New(e.ForwardWait)
-			}
-			reply.Requests = append(reply.Requests, request)
+		if e.ForwardWait > 0 {
+			request.ForwardWait = durationpb.New(e.ForwardWait)
 		}
-		return reply, c.reserve(replyCopies * size)
-	})
+		reply.Requests = append(reply.Requests, request)
+	}
+	return reply, c.reserve(replyCopies * size)
 }
 
 // checkKeyStatistics applies the rule of "stats hotkeys" and "stats slowlog".

@@ -11,22 +11,20 @@ import (
 	"weensydb/internal/cluster/admin"
 )
 
-func (s statusService) GetCluster(ctx context.Context, _ *api.GetClusterRequest) (*api.GetClusterResponse, error) {
-	return unary(ctx, func(c *call) (*api.GetClusterResponse, error) {
-		switch {
-		case c.User != nil && !c.grant.Has(auth.Read): // as for /metrics
-			return nil, errDenied()
-		case c.options.Member == nil:
-			return &api.GetClusterResponse{}, nil
-		}
-		reply, err := s.surveys.Await(ctx, func(ctx context.Context) *api.GetClusterResponse {
-			return clusterResponse(new(c.options.Member.Survey(ctx)))
-		})
-		if err != nil {
-			return nil, errInterrupted(err)
-		}
-		return reply, nil
+func serveGetCluster(c *call, _ *api.GetClusterRequest) (*api.GetClusterResponse, error) {
+	switch {
+	case c.User != nil && !c.grant.Has(auth.Read): // as for /metrics
+		return nil, errDenied()
+	case c.options.Member == nil:
+		return &api.GetClusterResponse{}, nil
+	}
+	reply, err := c.handler.cluster.Await(c.ctx, func(ctx context.Context) *api.GetClusterResponse {
+		return clusterResponse(new(c.options.Member.Survey(ctx)))
 	})
+	if err != nil {
+		return nil, errInterrupted(err)
+	}
+	return reply, nil
 }
 
 func clusterResponse(s *admin.Status) *api.GetClusterResponse {

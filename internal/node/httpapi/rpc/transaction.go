@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"context"
 	"slices"
 	"time"
 	"unsafe"
@@ -17,46 +16,36 @@ import (
 	"weensydb/internal/wire"
 )
 
-type transactionService struct{}
-
-func (transactionService) Execute(ctx context.Context, m *api.ExecuteRequest) (*api.ExecuteResponse, error) {
-	return unary(ctx, func(c *call) (*api.ExecuteResponse, error) {
-		if err := c.authorize(wire.Commit); err != nil {
-			return nil, err
-		}
-		receipt, err := c.receipt(m)
-		if err != nil {
-			return nil, err
-		}
-		tx := &store.Transaction{Receipt: receipt}
-		results, err := c.transact(tx, m.Operations)
-		return &api.ExecuteResponse{Results: results, Position: tx.Number}, err
-	})
+func serveExecute(c *call, m *api.ExecuteRequest) (*api.ExecuteResponse, error) {
+	if err := c.authorize(wire.Commit); err != nil {
+		return nil, err
+	}
+	receipt, err := c.receipt(m)
+	if err != nil {
+		return nil, err
+	}
+	tx := &store.Transaction{Receipt: receipt}
+	results, err := c.transact(tx, m.Operations)
+	return &api.ExecuteResponse{Results: results, Position: tx.Number}, err
 }
 
-func (transactionService) Prepare(ctx context.Context, m *api.PrepareRequest) (*api.PrepareResponse, error) {
-	return unary(ctx, func(c *call) (*api.PrepareResponse, error) {
-		if err := c.checkTransactionName(wire.Prepare, m.Name); err != nil {
-			return nil, err
-		}
-		tx := &store.Transaction{Name: m.Name, Owner: backend.OwnerOf(c.User)}
-		results, err := c.transact(tx, m.Operations)
-		return &api.PrepareResponse{Results: results, Repeated: tx.Repeated}, err
-	})
+func servePrepare(c *call, m *api.PrepareRequest) (*api.PrepareResponse, error) {
+	if err := c.checkTransactionName(wire.Prepare, m.Name); err != nil {
+		return nil, err
+	}
+	tx := &store.Transaction{Name: m.Name, Owner: backend.OwnerOf(c.User)}
+	results, err := c.transact(tx, m.Operations)
+	return &api.PrepareResponse{Results: results, Repeated: tx.Repeated}, err
 }
 
-func (transactionService) Commit(ctx context.Context, m *api.CommitRequest) (*api.CommitResponse, error) {
-	return unary(ctx, func(c *call) (*api.CommitResponse, error) {
-		position, err := c.settle(wire.CommitPrepared, m.Name)
-		return &api.CommitResponse{Position: position}, err
-	})
+func serveCommit(c *call, m *api.CommitRequest) (*api.CommitResponse, error) {
+	position, err := c.settle(wire.CommitPrepared, m.Name)
+	return &api.CommitResponse{Position: position}, err
 }
 
-func (transactionService) Abort(ctx context.Context, m *api.AbortRequest) (*api.AbortResponse, error) {
-	return unary(ctx, func(c *call) (*api.AbortResponse, error) {
-		_, err := c.settle(wire.AbortPrepared, m.Name)
-		return &api.AbortResponse{}, err
-	})
+func serveAbort(c *call, m *api.AbortRequest) (*api.AbortResponse, error) {
+	_, err := c.settle(wire.AbortPrepared, m.Name)
+	return &api.AbortResponse{}, err
 }
 
 // checkTransactionName authorizes op. Prefixes do not apply to the name of a transaction.
@@ -85,37 +74,35 @@ func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
 // shownKeys is how many keys of a prepared transaction are listed.
 const shownKeys = 16
 
-func (transactionService) ListPrepared(ctx context.Context, _ *api.ListPreparedRequest) (*api.ListPreparedResponse, error) {
-	return unary(ctx, func(c *call) (*api.ListPreparedResponse, error) {
-		if err := c.authorize(wire.ListPrepared); err != nil {
+func serveListPrepared(c *call, _ *api.ListPreparedRequest) (*api.ListPreparedResponse, error) {
+	if err := c.authorize(wire.ListPrepared); err != nil {
+		return nil, err
+	}
+	c.unobserve()
+	if err := c.needLog("prepared transactions"); err != nil {
+		return nil, err
+	}
+	q := &backend.Query{Kind: backend.Prepared}
+	if err := c.ask(q); err != nil {
+		return nil, err
+	}
+	all := q.Prepared
+	if c.User != nil && c.grant.Restricted() {
+		all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(c.grant.Permits) })
+	}
+	reply := &api.ListPreparedResponse{}
+	for _, h := range all {
+		p := &api.PreparedTransaction{Name: text(h.Name), PrepareTime: timestamppb.New(time.UnixMilli(h.Since)), KeyCount: uint32(len(h.Keys))}
+		size := itemOverhead + len(h.Name)
+		for _, key := range h.Keys[:min(len(h.Keys), shownKeys)] {
+			p.Keys, size = append(p.Keys, []byte(key)), size+len(key)
+		}
+		if err := c.reserve(replyCopies * size); err != nil {
 			return nil, err
 		}
-		c.unobserve()
-		if err := c.needLog("prepared transactions"); err != nil {
-			return nil, err
-		}
-		q := &backend.Query{Kind: backend.Prepared}
-		if err := c.ask(q); err != nil {
-			return nil, err
-		}
-		all := q.Prepared
-		if c.User != nil && c.grant.Restricted() {
-			all = slices.DeleteFunc(all, func(h store.Holding) bool { return !h.Within(c.grant.Permits) })
-		}
-		reply := &api.ListPreparedResponse{}
-		for _, h := range all {
-			p := &api.PreparedTransaction{Name: text(h.Name), PrepareTime: timestamppb.New(time.UnixMilli(h.Since)), KeyCount: uint32(len(h.Keys))}
-			size := itemOverhead + len(h.Name)
-			for _, key := range h.Keys[:min(len(h.Keys), shownKeys)] {
-				p.Keys, size = append(p.Keys, []byte(key)), size+len(key)
-			}
-			if err := c.reserve(replyCopies * size); err != nil {
-				return nil, err
-			}
-			reply.Transactions = append(reply.Transactions, p)
-		}
-		return reply, c.await(q.Barrier)
-	})
+		reply.Transactions = append(reply.Transactions, p)
+	}
+	return reply, c.await(q.Barrier)
 }
 
 // stepCost is the memory that one step of a transaction takes while it is executed.

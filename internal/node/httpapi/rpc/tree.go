@@ -3,7 +3,6 @@ package rpc
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"strings"
 	"unicode"
 
@@ -18,38 +17,34 @@ const (
 	maxDelimiters = 8
 )
 
-type treeService struct{}
-
-func (treeService) CountKeys(ctx context.Context, m *api.CountKeysRequest) (*api.CountKeysResponse, error) {
-	return unary(ctx, func(c *call) (_ *api.CountKeysResponse, err error) {
-		if err := c.checkKeyPrefix(m.Prefix); err != nil {
+func serveCountKeys(c *call, m *api.CountKeysRequest) (_ *api.CountKeysResponse, err error) {
+	if err := c.checkKeyPrefix(m.Prefix); err != nil {
+		return nil, err
+	}
+	c.unobserve()
+	if len(m.Delimiters) > maxDelimiters || strings.ContainsFunc(m.Delimiters, func(r rune) bool { return r > unicode.MaxASCII }) {
+		return nil, errInvalid("delimiters must be at most %d ASCII characters", maxDelimiters)
+	}
+	var token listToken
+	if m.PageToken != "" {
+		if token, err = c.resumeList(m.PageToken); err != nil {
 			return nil, err
 		}
-		c.unobserve()
-		if len(m.Delimiters) > maxDelimiters || strings.ContainsFunc(m.Delimiters, func(r rune) bool { return r > unicode.MaxASCII }) {
-			return nil, errInvalid("delimiters must be at most %d ASCII characters", maxDelimiters)
-		}
-		var token listToken
-		if m.PageToken != "" {
-			if token, err = c.resumeList(m.PageToken); err != nil {
-				return nil, err
-			}
-		}
-		if token.place >= store.Buckets {
-			return nil, errToken()
-		}
-		reply := &api.CountKeysResponse{Leaves: new(api.KeyCount), Overflow: new(api.KeyCount)}
-		t := &tally{prefix: string(m.Prefix), delimiters: cmp.Or(m.Delimiters, ":/"), reply: reply, branches: map[string]*api.KeyCount{}}
-		barrier, err := c.countPage(t, &token)
-		if err != nil {
-			return nil, err
-		}
-		reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.Buckets) / float64(max(token.tour.Shards, 1))
-		if token.place < store.Buckets {
-			reply.NextPageToken = token.String()
-		}
-		return reply, c.await(barrier)
-	})
+	}
+	if token.place >= store.Buckets {
+		return nil, errToken()
+	}
+	reply := &api.CountKeysResponse{Leaves: new(api.KeyCount), Overflow: new(api.KeyCount)}
+	t := &tally{prefix: string(m.Prefix), delimiters: cmp.Or(m.Delimiters, ":/"), reply: reply, branches: map[string]*api.KeyCount{}}
+	barrier, err := c.countPage(t, &token)
+	if err != nil {
+		return nil, err
+	}
+	reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.Buckets) / float64(max(token.tour.Shards, 1))
+	if token.place < store.Buckets {
+		reply.NextPageToken = token.String()
+	}
+	return reply, c.await(barrier)
 }
 
 // countPage adds buckets of one shard to t, and advances token, whose place is the next bucket.

@@ -5,47 +5,25 @@ import (
 	"net/http"
 	"path"
 	"strings"
-	"sync"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
-// methodsOf returns the methods of one of the Services.
-func methodsOf(service string) protoreflect.MethodDescriptors {
-	d, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service))
-	return d.(protoreflect.ServiceDescriptor).Methods()
-}
-
-// streaming has the path of every method, and is true for those that stream their replies.
-var streaming = sync.OnceValue(func() map[string]bool {
-	paths := map[string]bool{}
-	for _, service := range Services() {
-		for methods, i := methodsOf(service), 0; i < methods.Len(); i++ {
-			paths["/"+service+"/"+string(methods.Get(i).Name())] = methods.Get(i).IsStreamingServer()
-		}
-	}
-	return paths
-})
-
 // explainMisuse answers the usual mistakes with curl, for which connect sends only a status, and
-// reports whether it did. The path of r must name one of the Services.
+// reports whether it did.
 func explainMisuse(w http.ResponseWriter, r *http.Request) bool {
-	streams, known := streaming()[r.URL.Path]
+	p, known := procedures[r.URL.Path]
 	kind := r.Header.Get("Content-Type")
 	untyped := kind == "" || kind == "application/x-www-form-urlencoded" // curl's default
 	switch {
 	case !known:
-		var names []string
-		for methods, i := methodsOf(path.Dir(r.URL.Path)[1:]), 0; i < methods.Len(); i++ {
-			names = append(names, string(methods.Get(i).Name()))
-		}
-		http.Error(w, "unknown method; this service has "+strings.Join(names, ", "), http.StatusNotFound)
+		explainUnknown(w, r)
 	case r.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)
 		http.Error(w, "a call must be a POST request", http.StatusMethodNotAllowed)
-	case streams && (untyped || strings.HasPrefix(kind, "application/json")):
+	case p.streams && (untyped || strings.HasPrefix(kind, "application/json")):
 		http.Error(w, "this method streams its replies: use a gRPC or Connect client, such as grpcurl", http.StatusUnsupportedMediaType)
 	case untyped:
 		http.Error(w, "add the header Content-Type: application/json", http.StatusUnsupportedMediaType)
@@ -53,6 +31,21 @@ func explainMisuse(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	return true
+}
+
+// explainUnknown lists the methods of the service that r names, if there is one.
+func explainUnknown(w http.ResponseWriter, r *http.Request) {
+	d, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(path.Dir(r.URL.Path)[1:]))
+	service, ok := d.(protoreflect.ServiceDescriptor)
+	if !ok {
+		http.NotFound(w, r)
+		return
+	}
+	var names []string
+	for methods, i := service.Methods(), 0; i < methods.Len(); i++ {
+		names = append(names, string(methods.Get(i).Name()))
+	}
+	http.Error(w, "unknown method; this service has "+strings.Join(names, ", "), http.StatusNotFound)
 }
 
 // explainJSON adds a hint to an error from decoding m.

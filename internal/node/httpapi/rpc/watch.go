@@ -16,47 +16,43 @@ import (
 	"weensydb/internal/wire"
 )
 
-type watchService struct{}
-
 var changeKinds = [...]api.Change_Kind{watch.Put: api.Change_KIND_PUT, watch.Delete: api.Change_KIND_DELETE, watch.Flush: api.Change_KIND_FLUSH}
 
-func (watchService) Watch(ctx context.Context, m *api.WatchRequest, to *connect.ServerStream[api.WatchResponse]) error {
-	return stream(ctx, func(c *call) (err error) {
-		if m.Exact {
-			err = c.checkKeys(wire.Get, m.Prefix)
-		} else {
-			err = c.checkKeyPrefix(m.Prefix)
+func serveWatch(c *call, m *api.WatchRequest, to *connect.ServerStream[api.WatchResponse]) (err error) {
+	if m.Exact {
+		err = c.checkKeys(wire.Get, m.Prefix)
+	} else {
+		err = c.checkKeyPrefix(m.Prefix)
+	}
+	if err != nil {
+		return err
+	}
+	id, err := c.identity()
+	if err != nil {
+		return err
+	}
+	position, identity := m.GetAfter(), wire.FormatIdentity(id.Database)
+	request := watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position, Identity: m.Identity}
+	for event, err := range c.watch(c.ctx, request) {
+		if errors.Is(err, watch.ErrSlow) {
+			err = fmt.Errorf("%w: resume after position %d", err, position)
+		}
+		if err != nil {
+			return watchError(err)
+		}
+		err = c.sendEvent(to, event, identity, m.Fragments)
+		for err == watch.ErrLater {
+			err = c.repeatPosition(to, position)
+			if err == nil {
+				err = c.sendEvent(to, event, identity, m.Fragments)
+			}
 		}
 		if err != nil {
 			return err
 		}
-		id, err := c.identity()
-		if err != nil {
-			return err
-		}
-		position, identity := m.GetAfter(), wire.FormatIdentity(id.Database)
-		request := watch.Request{Key: m.Prefix, Exact: m.Exact, Resume: m.After != nil, After: position, Identity: m.Identity}
-		for event, err := range c.watch(c.ctx, request) {
-			if errors.Is(err, watch.ErrSlow) {
-				err = fmt.Errorf("%w: resume after position %d", err, position)
-			}
-			if err != nil {
-				return watchError(err)
-			}
-			err = c.sendEvent(to, event, identity, m.Fragments)
-			for err == watch.ErrLater {
-				err = c.repeatPosition(to, position)
-				if err == nil {
-					err = c.sendEvent(to, event, identity, m.Fragments)
-				}
-			}
-			if err != nil {
-				return err
-			}
-			position, identity = event.Position, ""
-		}
-		return nil
-	})
+		position, identity = event.Position, ""
+	}
+	return nil
 }
 
 // repeatPosition follows watch.ErrLater.

@@ -23,8 +23,7 @@ func (n *Node) surveyActivity(ctx context.Context) activity.Survey {
 func (n *Node) surveyWith(ctx context.Context, question admin.DescribeRequest, forClient *health.Protection) admin.Status {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
-	sv := n.surveyor
-	sv.question, sv.forClient = question, forClient
+	sv := surveyor{Node: n, question: question, forClient: forClient}
 	return sv.survey(ctx)
 }
 

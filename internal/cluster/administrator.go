@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
-	"weensydb/internal/backend/health"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
-	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/storage/store"
 )
@@ -20,29 +17,9 @@ import (
 // client. It forwards each request to the leaders concerned, where their administrators run it.
 // It also maintains the group's entry in the catalog. It is safe for concurrent use.
 type administrator struct {
-	config   *Config
-	identity group.Identity
-	logger   *slog.Logger
-	view     groupView
-	gateway  shardDirectory
-	table    localTable
-	surveyor *surveyor
+	*Node
 	handlers admin.Handlers
-
-	stop            func(cause error)             // makes the node fail
-	failure         func() error                  // see Node.Err
-	notReady        func() string                 // see Node.NotReady
-	checkProtection func(health.Protection) error // see Node.checkProtection
-
-	relist chan struct{} // holds one token, for keepListed
-}
-
-// A localTable is what an administrator needs of the table worker.
-type localTable interface {
-	currentLeader() *shardLeader
-	storedCatalog() *shard.Catalog
-	eviction() store.Eviction
-	checkHolds(memory int64) error
+	relist   chan struct{} // holds one token, for keepListed
 }
 
 // run takes a call to its admin.Place, and runs it there.
@@ -86,7 +63,7 @@ func (adm *administrator) changeOne(ctx context.Context, call admin.Call) (any, 
 // changeAll makes a change that concerns the whole cluster.
 func (adm *administrator) changeAll(ctx context.Context, call admin.Call) (any, error) {
 	// A node that has just started may not know the shards yet. Most of call.Wait is left for finding leaders.
-	adm.retry(ctx, call.Wait/8, adm.config.ElectionTimeout/20, func() bool { return adm.notReady() != "" })
+	adm.retry(ctx, call.Wait/8, adm.config.ElectionTimeout/20, func() bool { return adm.NotReady() != "" })
 	catalog := adm.gateway.Catalog()
 	switch {
 	case catalog == nil:

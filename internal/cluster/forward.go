@@ -20,7 +20,7 @@ func (adm *administrator) forward(ctx context.Context, call admin.Call) (answer 
 	adm.retry(ctx, call.Wait, adm.config.ElectionTimeout/20, func() (again bool) {
 		var sent bool
 		answer, sent, err = adm.askLeader(ctx, call)
-		if removesSelf && errors.Is(adm.failure(), ErrRemoved) {
+		if removesSelf && errors.Is(adm.Err(), ErrRemoved) {
 			answer, err = &admin.RemoveReply{ID: removal.ID}, nil
 		}
 		return mayRepeat(call, sent, err)
@@ -50,7 +50,7 @@ func (adm *administrator) askLeader(ctx context.Context, call admin.Call) (answe
 		status, _ := adm.view.current()
 		return status.Leader == leader
 	}
-	answer, err = adm.config.sendWhile(ctx, adm.surveyor.peerAddress(leader), adm.identity.Cluster, call, stillLeads)
+	answer, err = adm.config.sendWhile(ctx, adm.transport.Address(leader), adm.identity.Cluster, call, stillLeads)
 	if err != nil && !admin.IsReported(err) {
 		err = admin.Temporary(fmt.Errorf("cannot reach the leader, node %d: %v", leader, err))
 	}

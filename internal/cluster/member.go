@@ -5,7 +5,8 @@ import (
 	"weensydb/internal/storage/quota"
 )
 
-// A memberBackend is the gateway, with the reports that need no leader.
+// A memberBackend is the Backend of a node's Server: the gateway, with the reports that need no leader. In the restoring
+// state, it passes all calls to a Router that never has a leader, so that every front end reports an outage.
 type memberBackend struct {
 	*gateway.Gateway
 	node *Node

@@ -228,7 +228,7 @@ const joinTimeouts = 15
 
 // join asks a member for admission as a learner. database is that of group.Identity.
 func (n *newcomer) join(ctx context.Context, member founding.Answer, database uint64) (s *storage.Storage, reason string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
+	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*n.patience())
 	defer cancel()
 	waiting := func(cause error) string {
 		return fmt.Sprintf("waiting for admission to cluster %016x: %v", member.Cluster, cause)

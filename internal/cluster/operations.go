@@ -33,8 +33,8 @@ func (n *Node) runAudited(ctx context.Context, call admin.Call) (any, error) {
 	return answer, err
 }
 
-// handlers returns the functions that run the operations, once a call has reached its admin.Place.
-func (n *Node) handlers() admin.Handlers {
+// newHandlers returns the functions that run the operations, once a call has reached its admin.Place.
+func (n *Node) newHandlers() admin.Handlers {
 	h := admin.Handlers{}
 	admin.Survey.Handle(h, n.answerSurvey)
 	admin.Describe.Handle(h, n.describe)

@@ -12,15 +12,11 @@ import (
 
 // TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.
 func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
-	return n.admin.transferLeadership(ctx, shard, to)
-}
-
-func (adm *administrator) transferLeadership(ctx context.Context, shard int, to uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*adm.config.leaderWait())
+	ctx, cancel := context.WithTimeout(ctx, 3*n.config.leaderWait())
 	defer cancel()
 	call := admin.Transfer.NewCall(admin.TransferRequest{To: to})
-	call.Shard, call.ForClient = &shard, new(adm.config.protection())
-	_, err := adm.run(ctx, call)
+	call.Shard, call.ForClient = &shard, new(n.config.protection())
+	_, err := n.admin.run(ctx, call)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, admin.ErrUnprotected) {
 		return errors.New("the leader did not confirm the transfer in time")
 	}

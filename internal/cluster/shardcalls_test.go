@@ -9,7 +9,7 @@ import (
 )
 
 func TestRecoveredShardNeedsAValidNumber(t *testing.T) {
-	adm := administrator{config: new(Config)}
+	adm := administrator{Node: new(Node)}
 	for _, id := range []int{-1, shard.MaxShards} {
 		update := shard.Command{Kind: shard.Update, Shard: shard.Shard{ID: id}, Replaces: 1}
 		err := adm.checkCommand(t.Context(), admin.CommandRequest{Command: update})

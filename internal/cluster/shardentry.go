@@ -33,7 +33,8 @@ func (adm *administrator) keepListed(ctx context.Context) {
 		if c := adm.gateway.Catalog(); c != nil {
 			err := adm.checkListed(ctx, c)
 			if errors.Is(err, shard.ErrUnlisted) {
-				adm.stop(adm.unlisted())
+				cause := adm.unlisted()
+				adm.step(func() { adm.replica.Stop(cause) })
 				return
 			}
 			if err != nil && !warned && ctx.Err() == nil {

@@ -73,7 +73,7 @@ func (n *newcomer) enterShard(ctx context.Context, replies []admin.Probe) (s *st
 	}
 	via := members[rand.IntN(len(members))]
 	proposal := shard.Shard{ID: id, Group: self.Disk + 2*uint64(id), Addresses: []string{self.Address}} // Disk is odd, so this is not 0
-	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*max(n.ElectionTimeout, DefaultElectionTimeout))
+	ctx, cancel := context.WithTimeout(ctx, joinTimeouts*n.patience())
 	defer cancel()
 	call := admin.Commands[shard.Add].NewCall(admin.CommandRequest{
 		Command:     shard.Command{Kind: shard.Add, Shard: proposal},

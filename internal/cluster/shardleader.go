@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/cluster/gateway"
 	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
+	"weensydb/internal/engine"
 	"weensydb/internal/storage/store"
 )
 
@@ -117,11 +118,7 @@ func (w *tableWorker) offerCatalog() {
 func (w *tableWorker) currentLeader() *shardLeader { return w.leader.Load() }
 
 // storedCatalog returns the catalog that the node's shard has installed, or nil.
-func (w *tableWorker) storedCatalog() *shard.Catalog {
-	w.mu.RLock()
-	defer w.mu.RUnlock()
-	if w.engine == nil {
-		return nil
-	}
-	return shard.Stored(w.engine.Table())
+func (w *tableWorker) storedCatalog() (stored *shard.Catalog) {
+	w.withEngine(func(e *engine.Engine) { stored = shard.Stored(e.Table()) })
+	return stored
 }

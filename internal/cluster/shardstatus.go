@@ -51,7 +51,7 @@ func (sv *surveyor) surveyShard(ctx context.Context, s *shard.Shard) (status adm
 	if s.ID == sv.identity.Shard {
 		return sv.surveyGroup(ctx, sv.identity.Cluster, sv.view.members())
 	}
-	search, cancel := context.WithTimeout(ctx, max(sv.config.ElectionTimeout, DefaultElectionTimeout))
+	search, cancel := context.WithTimeout(ctx, sv.config.patience())
 	defer cancel()
 	knowsMembers := func(r *admin.Probe) bool { return r.Shard == s.ID && len(r.Members.Members) > 0 }
 	if r := sv.find(search, s.Addresses, knowsMembers); r != nil {

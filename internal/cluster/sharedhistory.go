@@ -154,7 +154,7 @@ func (s *silentMembers) add(id uint64) {
 
 // awaitRecords is askRecords with the timeout for a member.
 func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) admin.RecordsPage {
-	timeout := 2 * max(n.config.ElectionTimeout, DefaultElectionTimeout)
+	timeout := 2 * n.config.patience()
 	wasSilent := n.silent.has(m.ID)
 	if wasSilent {
 		timeout = briefWait

@@ -7,46 +7,20 @@ import (
 	"fmt"
 	"os"
 	"sync"
-	"time"
 
 	"weensydb/internal/backend/health"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 )
 
 // A surveyor asks other nodes for their status, and finds the leaders of shards. It changes nothing in the
 // cluster, so it works without a quorum. It is safe for concurrent use.
 type surveyor struct {
-	config   *Config
-	identity group.Identity
-	view     groupView
-	gateway  shardDirectory
-
+	*Node
 	question  admin.DescribeRequest // what a survey asks besides the status
 	forClient *health.Protection    // see admin.Call
-
-	ownStatus   func(question admin.DescribeRequest) admin.NodeStatus
-	peerAddress func(id uint64) string // of a member of the node's group; "" if unknown
-}
-
-// A groupView is read-only access to the state of the node's Raft group.
-type groupView interface {
-	current() (status replica.Status, caughtUp bool)
-	members() group.Membership
-	reportedBottleneck(id uint64, cutoff time.Time) group.Bottleneck
-}
-
-// A shardDirectory is the part of a gateway.Gateway that describes the shards.
-type shardDirectory interface {
-	Catalog() *shard.Catalog
-	Sharded() bool
-	Offer(*shard.Catalog)
-	Changed() <-chan struct{}
-	Reaches(*shard.Shard) bool
-	ReachesAll() bool
-	Inquire(context.Context, *shard.Shard) []byte
 }
 
 // survey asks every member for its status.
@@ -66,32 +40,28 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 	}
 	status := admin.Status{
 		Cluster: fmt.Sprintf("%016x", cluster), Version: members.Version, Eviction: members.Eviction,
-		MemoryLimit: members.MemoryLimit, Nodes: make([]admin.NodeStatus, len(members.Members)),
+		MemoryLimit: members.MemoryLimit,
 	}
-	ctx, cancel := context.WithTimeout(ctx, max(sv.config.ElectionTimeout, DefaultElectionTimeout))
+	ctx, cancel := context.WithTimeout(ctx, sv.config.patience())
 	defer cancel()
-	var asking sync.WaitGroup
-	for i, m := range members.Members {
-		asking.Go(func() {
-			node, err := sv.statusOf(ctx, cluster, m)
-			if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
-				err = errors.New(admin.NoAnswer)
+	status.Nodes = chans.InParallel(members.Members, func(m group.Member) admin.NodeStatus {
+		node, err := sv.statusOf(ctx, cluster, m)
+		if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+			err = errors.New(admin.NoAnswer)
+		}
+		if err != nil {
+			node = admin.NodeStatus{
+				ID: m.ID, Address: m.Address, Role: admin.Unreachable, Voter: members.Votes(m.ID),
+				Memory: m.Memory, Error: err.Error(),
 			}
-			if err != nil {
-				node = admin.NodeStatus{
-					ID: m.ID, Address: m.Address, Role: admin.Unreachable, Voter: members.Votes(m.ID),
-					Memory: m.Memory, Error: err.Error(),
-				}
-			}
-			if err != nil && cluster == sv.identity.Cluster { // reports get through where a new connection does not
-				node.Slow = sv.view.reportedBottleneck(m.ID, sv.config.reportCutoff())
-			}
-			// A node that disagrees about its own vote has not applied the same membership.
-			node.Changing = node.Changing || node.Voter != members.Votes(m.ID)
-			status.Nodes[i] = node
-		})
-	}
-	asking.Wait()
+		}
+		if err != nil && cluster == sv.identity.Cluster { // reports get through where a new connection does not
+			node.Slow = sv.view.reportedBottleneck(m.ID, sv.config.reportCutoff())
+		}
+		// A node that disagrees about its own vote has not applied the same membership.
+		node.Changing = node.Changing || node.Voter != members.Votes(m.ID)
+		return node
+	})
 	status.FindLeader()
 	return status
 }
@@ -99,7 +69,7 @@ func (sv *surveyor) surveyGroup(ctx context.Context, cluster uint64, members gro
 func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member) (admin.NodeStatus, error) {
 	if cluster == sv.identity.Cluster {
 		if m.ID == sv.identity.Node {
-			return sv.ownStatus(sv.question), nil
+			return sv.statusFor(sv.question), nil
 		}
 		m.Address = sv.addressOf(m)
 	}
@@ -123,7 +93,9 @@ func (sv *surveyor) statusOf(ctx context.Context, cluster uint64, m group.Member
 }
 
 // addressOf returns where a member is reached, which the membership learns only later.
-func (sv *surveyor) addressOf(m group.Member) string { return cmp.Or(sv.peerAddress(m.ID), m.Address) }
+func (sv *surveyor) addressOf(m group.Member) string {
+	return cmp.Or(sv.transport.Address(m.ID), m.Address)
+}
 
 // findLeader returns the reply of a shard's leader, or nil. It accepts any group of this database, and
 // also asks some nodes of Config.Join, because a recovery or new addresses can outdate the catalog.

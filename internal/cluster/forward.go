@@ -21,7 +21,7 @@ func (adm *administrator) forward(ctx context.Context, call admin.Call) (answer 
 		var sent bool
 		answer, sent, err = adm.askLeader(ctx, call)
 		if removesSelf && errors.Is(adm.Err(), ErrRemoved) {
-			answer, err = &admin.RemoveReply{ID: removal.ID}, nil
+			answer, err = &admin.IDReply{ID: removal.ID}, nil
 		}
 		return mayRepeat(call, sent, err)
 	})

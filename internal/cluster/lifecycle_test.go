@@ -222,8 +222,8 @@ func TestKeyRotation(t *testing.T) {
 		old, err := transport.LoadKey(c.KeyFile)
 		check(t, err)
 		cl := dialMember(t, c.Follower())
-		for i, step := range []func(string) error{transport.AddKey, transport.SwitchKey, transport.RetireKey} {
-			check(t, step(c.KeyFile))
+		for i, step := range []transport.RotationStep{transport.StepAdd, transport.StepSwitch, transport.StepRetire} {
+			check(t, transport.RotateKeyFile(c.KeyFile, step))
 			check(t, c.Key.Reload())
 			set(t, cl, "step", fmt.Sprint(i))
 		}

@@ -91,14 +91,14 @@ func (n *Node) admitJoiner(ctx context.Context, q admin.JoinRequest) (admin.Join
 	return admin.JoinReply{ID: outcome.ID}, outcome.Err
 }
 
-func (n *Node) transfer(ctx context.Context, q admin.TransferRequest) (admin.TransferReply, error) {
+func (n *Node) transfer(ctx context.Context, q admin.TransferRequest) (admin.IDReply, error) {
 	outcome := n.propose(ctx, replica.Request{Kind: replica.Transfer, ID: q.To})
-	return admin.TransferReply{Leader: outcome.ID}, outcome.Err
+	return admin.IDReply{ID: outcome.ID}, outcome.Err
 }
 
-func (n *Node) remove(ctx context.Context, q admin.RemoveRequest) (admin.RemoveReply, error) {
+func (n *Node) remove(ctx context.Context, q admin.RemoveRequest) (admin.IDReply, error) {
 	outcome := n.propose(ctx, replica.Request{Kind: replica.Remove, ID: q.ID, Force: q.Force})
-	return admin.RemoveReply{ID: outcome.ID}, outcome.Err
+	return admin.IDReply{ID: outcome.ID}, outcome.Err
 }
 
 func (n *Node) upgrade(ctx context.Context, _ admin.None) (admin.UpgradeReply, error) {

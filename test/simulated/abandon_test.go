@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/sys/network"
+	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/testutil"
@@ -117,7 +118,7 @@ func (l *loss) startFirst() {
 func (l *loss) wantDoubts(via *clustertest.Member, keys []string, silent ...int) {
 	l.t.Helper()
 	testutil.Eventually(l.t, "the running shards answer", func() bool {
-		d, err := via.Admin().Doubts(l.t.Context())
+		d, err := admin.ListDoubts.Call(l.t.Context(), via.Admin(), admin.None{})
 		must(l.t, err)
 		if !slices.Equal(d.Silent, silent) {
 			return false

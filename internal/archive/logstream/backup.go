@@ -9,7 +9,7 @@ import (
 )
 
 // snapshotWait is how long the server may be silent before a backup, if the timeout is shorter. It writes a
-// snapshot first, and up to version 0.6.0 reports no progress.
+// snapshot first.
 const snapshotWait = time.Hour
 
 // A Backup is the body of a reply. It ends with io.EOF only after the last byte of that, and the connection can

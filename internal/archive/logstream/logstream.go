@@ -49,7 +49,7 @@ type Status struct {
 	RetainedLog int64 // bytes; the lowest among the leaders
 
 	// Instance identifies the process of a single server, or of shard 0's leader. It tells a server from one on a
-	// copy of its directory, but it also changes with a restart or a failover. It is 0 if that server is 0.5.0.
+	// copy of its directory, but it also changes with a restart or a failover.
 	Instance uint64
 }
 
@@ -95,8 +95,8 @@ func (c *Conn) Status() (Status, error) {
 		return Status{}, err
 	}
 	var s Status
-	fields, _ := fmt.Sscanf(line, "LOG %s %d %d %d %x", &s.Identity, &s.Position, &s.Clock, &s.RetainedLog, &s.Instance)
-	if fields < 4 {
+	_, err = fmt.Sscanf(line, "LOG %s %d %d %d %x", &s.Identity, &s.Position, &s.Clock, &s.RetainedLog, &s.Instance)
+	if err != nil {
 		return Status{}, errorOf(line)
 	}
 	return s, nil
@@ -214,7 +214,6 @@ func (c *Conn) readLineEnd() error {
 // advice has the replies that waiting does not change.
 var advice = map[string]string{
 	wire.ErrUnknown:         "it is too old; upgrade it",
-	wire.ErrWatchUsage:      "it is too old; upgrade it",
 	logpage.OldFormatReply:  "the cluster's format is older than 7; run 'weensydb cluster upgrade'",
 	wire.ErrWatchNoLog:      "it is a cache, which has no log",
 	wire.ErrNoLog:           "it is a cache, which has no log",

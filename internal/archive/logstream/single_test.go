@@ -151,7 +151,7 @@ func TestRefusals(t *testing.T) {
 	testutil.Talk(t, conn, "auth app secret\r\n", "OK\r\n")
 	wantRefusal(conn, "admin right")
 
-	wantRefusal(dial(t, replying(t, strings.Repeat(wire.ErrWatchUsage+"\r\n", 2))), "too old")
+	wantRefusal(dial(t, replying(t, strings.Repeat(wire.ErrUnknown+"\r\n", 2))), "too old")
 
 	_, noDumps := open(t, weensydb.Config{DisableDump: true})
 	_, err = connect(t, noDumps).Watch("", nil)

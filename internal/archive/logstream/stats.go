@@ -1,11 +1,8 @@
 package logstream
 
 import (
-	"errors"
 	"strconv"
 	"strings"
-
-	"weensydb/internal/wire"
 )
 
 // A Setup is what a new server needs for the data of a database. Sizes are bytes, and include all shards.
@@ -22,9 +19,6 @@ func (c *Conn) Setup() (s Setup, _ error) {
 		return s, errorOf(line)
 	}
 	line, err := c.ask("stats setup")
-	if line == wire.ErrUnknown {
-		return s, errors.New("the server is older than 0.6.0")
-	}
 	for ; err == nil && line != "END"; line, err = c.readLine() {
 		row, ok := strings.CutPrefix(line, "STAT ")
 		if !ok {

@@ -62,7 +62,7 @@ func (c *shardAbandonCommand) Run(s *session.Session) error {
 			return err
 		}
 		if !status.Shards[0].Available { // otherwise it has all decisions
-			doubts, err := client.Doubts(ctx)
+			doubts, err := admin.ListDoubts.Call(ctx, client, admin.None{})
 			if err != nil {
 				return err
 			}

@@ -43,23 +43,23 @@ func (c *newKeyCommand) Run(s *session.Session) error {
 }
 
 func (c *addKeyCommand) Run(s *session.Session) error {
-	return c.step(s, transport.AddKey, "added a new key", "switch")
+	return c.step(s, transport.StepAdd, "added a new key", "switch")
 }
 
 func (c *switchKeyCommand) Run(s *session.Session) error {
-	return c.step(s, transport.SwitchKey, "switched to the new key", "retire")
+	return c.step(s, transport.StepSwitch, "switched to the new key", "retire")
 }
 
 func (c *retireKeyCommand) Run(s *session.Session) error {
-	return c.step(s, transport.RetireKey, "retired the old key", "")
+	return c.step(s, transport.StepRetire, "retired the old key", "")
 }
 
 // step runs one step of a rotation and prints the next, if there is one.
-func (f *KeyFile) step(s *session.Session, edit func(path string) error, done, next string) error {
+func (f *KeyFile) step(s *session.Session, step transport.RotationStep, done, next string) error {
 	if _, err := serve.LoadKey(f.ClusterKey); err != nil {
 		return wrong("--cluster-key", f.ClusterKey, err)
 	}
-	if err := edit(f.ClusterKey); err != nil {
+	if err := transport.RotateKeyFile(f.ClusterKey, step); err != nil {
 		return err
 	}
 	key, err := transport.LoadKey(f.ClusterKey)

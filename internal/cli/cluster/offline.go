@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"weensydb"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/quantity"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
@@ -209,12 +209,7 @@ const probeTimeout = 2 * time.Second
 func checkStopped(others []group.Member) error {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
-	running := make([]bool, len(others))
-	var probes sync.WaitGroup
-	for i, m := range others {
-		probes.Go(func() { running[i] = transport.Answers(ctx, m.Address) })
-	}
-	probes.Wait()
+	running := chans.InParallel(others, func(m group.Member) bool { return transport.Answers(ctx, m.Address) })
 	if i := slices.Index(running, true); i >= 0 {
 		return exit.Refused("a node is still running at %s, the address of member %d: stop all other nodes first, or pass --force; nothing was changed",
 			textio.Line(others[i].Address), others[i].ID)

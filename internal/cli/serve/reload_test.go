@@ -163,7 +163,7 @@ func TestPollRetries(t *testing.T) {
 	load := s.load
 	s.load = func() error { return os.ErrPermission }
 	expectPolls(t, s, "")
-	must(t, transport.AddKey(m.keyFile))
+	must(t, transport.RotateKeyFile(m.keyFile, transport.StepAdd))
 	expectPolls(t, s, "the previous cluster key stays")
 	s.load = load
 	expectPolls(t, s, "reloaded the cluster key")

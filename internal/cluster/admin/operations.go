@@ -20,16 +20,16 @@ var (
 	TakeSnapshot = define[SnapshotRequest, None](Row{Name: "snapshot"})
 	GrantPermit  = define[PermitRequest, PermitReply](Row{Name: "permit"})
 	BeginRestore = define[BeginRestoreRequest, Begun](Row{Name: "restore", Audited: true})
-	SendPiece    = define[PieceRequest, PieceReply](Row{Name: "restore-piece"})
+	SendPiece    = define[PieceRequest, IDReply](Row{Name: "restore-piece"})
 )
 
 // Operations that leaders commit.
 var (
 	Join = define[JoinRequest, JoinReply](
 		Row{Name: "cluster-join", Place: AtOwnLeader, Repeatable: true})
-	Transfer = define[TransferRequest, TransferReply](
+	Transfer = define[TransferRequest, IDReply](
 		Row{Name: "cluster-transfer", Place: AtLeader, Audited: true, Repeatable: true})
-	Remove = define[RemoveRequest, RemoveReply](
+	Remove = define[RemoveRequest, IDReply](
 		Row{Name: "cluster-remove", Place: AtLeader, Audited: true, Repeatable: true})
 	Upgrade = define[None, UpgradeReply](
 		Row{Name: "cluster-upgrade", Place: AtEveryLeader, Audited: true, Repeatable: true})
@@ -66,6 +66,9 @@ func defineCommand(row Row) Operation[CommandRequest, CommandReply] {
 
 // None is the request or the reply of an operation that needs none.
 type None struct{}
+
+// An IDReply names the new leader, the removed node, or the restore that has taken a piece.
+type IDReply struct{ ID uint64 }
 
 // A Sender is what a node says about itself in every reply, also with an Error.
 type Sender struct {
@@ -106,7 +109,7 @@ type DescribeReply struct {
 	Join    []string         // the addresses that it joins; only while it is Restoring
 }
 
-// Doubts describes the transactions whose outcome only shard 0 knows.
+// Doubts describes the transactions whose outcome only shard 0 knows. The other shards report them.
 type Doubts struct {
 	Parts   []shard.Doubt `json:"parts,omitempty"`
 	Omitted int           `json:"omitted,omitempty"` // further parts
@@ -191,9 +194,6 @@ type PieceRequest struct {
 	More  bool // the block continues
 }
 
-// A PieceReply confirms a piece of the restore ID.
-type PieceReply struct{ ID uint64 }
-
 // A JoinRequest admits the caller as a learner.
 type JoinRequest struct {
 	Member      group.Member // without its ID, and with a random Token
@@ -209,17 +209,11 @@ type JoinReply struct {
 // A TransferRequest makes another voter the leader. With 0, the leader chooses.
 type TransferRequest struct{ To uint64 }
 
-// A TransferReply names the new leader.
-type TransferReply struct{ Leader uint64 }
-
 // A RemoveRequest removes a node.
 type RemoveRequest struct {
 	ID    uint64
 	Force bool `json:",omitempty"` // even if a single voter remains
 }
-
-// A RemoveReply names the node that was removed.
-type RemoveReply struct{ ID uint64 }
 
 // An UpgradeReply has the lowest format version of any shard, before and after.
 type UpgradeReply struct{ From, To int }

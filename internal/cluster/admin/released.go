@@ -301,13 +301,9 @@ func (j *jsonReply) setReply(reply any, succeeded bool) {
 		j.Permitted = r.Accepted
 	case *Begun:
 		j.ID, j.NewTokens, j.Attempt, j.Lanes = r.ID, r.NewTokens, r.Attempt, r.Lanes
-	case *PieceReply:
+	case *IDReply:
 		j.ID = r.ID
 	case *JoinReply:
-		j.ID = r.ID
-	case *TransferReply:
-		j.ID = r.Leader
-	case *RemoveReply:
 		j.ID = r.ID
 	case *UpgradeReply:
 		j.From, j.To = r.From, r.To
@@ -358,13 +354,9 @@ func (j *jsonReply) getReply(reply any) {
 		r.Accepted = j.Permitted
 	case *Begun:
 		*r = Begun{j.ID, j.NewTokens, j.Attempt, j.Lanes}
-	case *PieceReply:
+	case *IDReply:
 		r.ID = j.ID
 	case *JoinReply:
-		r.ID = j.ID
-	case *TransferReply:
-		r.Leader = j.ID
-	case *RemoveReply:
 		r.ID = j.ID
 	case *UpgradeReply:
 		*r = UpgradeReply{j.From, j.To}

@@ -57,7 +57,7 @@ func TestReleasedFields(t *testing.T) {
 		wantRequest, wantReply any
 	}{
 		{`{"change":{"kind":"upgrade"}}`, `{"from":4,"to":8}`, &None{}, &UpgradeReply{From: 4, To: 8}},
-		{`{"change":{"kind":"transfer","id":2}}`, `{"id":3}`, &TransferRequest{To: 2}, &TransferReply{Leader: 3}},
+		{`{"change":{"kind":"transfer","id":2}}`, `{"id":3}`, &TransferRequest{To: 2}, &IDReply{ID: 3}},
 		{`{"change":{"kind":"memlimit","memory":5}}`, `{}`, &LimitMemoryRequest{Bytes: 5}, &None{}},
 		{`{"change":{"kind":"backup","time":6}}`, `{}`, &RecordBackupRequest{Time: 6}, &None{}},
 		{`{"forwarded":true,"locate":true}`, `{}`, &DescribeRequest{Locate: true}, &DescribeReply{}},

@@ -29,7 +29,8 @@ type Config struct {
 	// Dial opens a connection to the route.Router.AcceptForeign of a member of a group.
 	Dial func(ctx context.Context, address string, group uint64) (net.Conn, error)
 
-	// Command has the coordinator run a command.
+	// Command has the coordinator run a command. Its errors include those of package shard, and
+	// backend.ErrUnavailable.
 	Command func(context.Context, shard.Command) (*shard.Catalog, error)
 
 	// CommitSetting answers a query whose scope is backend.Membership.
@@ -231,9 +232,4 @@ func (g *Gateway) message(ctx context.Context, s *shard.Shard, m []byte) []byte 
 // Inquire returns a shard's reply to shard.Inquiry, or nil if the shard is unavailable or ctx ends.
 func (g *Gateway) Inquire(ctx context.Context, s *shard.Shard) []byte {
 	return g.message(ctx, s, shard.Inquiry())
-}
-
-// command has the coordinator run c. Its errors include those of package shard, and backend.ErrUnavailable.
-func (g *Gateway) command(ctx context.Context, c shard.Command) (*shard.Catalog, error) {
-	return g.config.Command(ctx, c)
 }

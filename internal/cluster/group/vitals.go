@@ -28,7 +28,7 @@ type Vitals struct {
 	Cost time.Duration `json:"cost,omitempty"`
 
 	// Stalled is about how long its disk has stalled in the last 30 election timeouts. Backlog is how long committed
-	// entries wait to be applied. Both are 0 only in the reports of versions up to 0.6.0.
+	// entries wait to be applied.
 	Stalled time.Duration `json:"stalled,omitempty"`
 	Backlog time.Duration `json:"backlog,omitempty"`
 

@@ -17,13 +17,9 @@ import (
 // leader at the addresses from SetAddresses, and reads the group's log through that leader. dial opens a
 // connection to AcceptForeign. Of c, it ignores Dial, Commit, Term, Entries and Force.
 func NewForeign(c Config, dial func(ctx context.Context, address string) (net.Conn, error)) *Router {
+	c.Commit, c.Entries, c.Term = nil, nil, func() uint64 { return 0 }
 	r := newRouter(c)
-	r.sender = NewSender(SenderConfig{
-		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Term: func() uint64 { return 0 }, Catalog: c.Catalog,
-		Overloaded: r.overloaded, Signals: c.Signals,
-	}, 0)
 	r.FailFast()
-	r.running.Go(r.advance)
 	r.running.Go(func() {
 		for r.life.Err() == nil {
 			if !r.Connected() {

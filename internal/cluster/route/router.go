@@ -84,11 +84,6 @@ type target struct{ node, term uint64 }
 // New returns a Router without a leader, whose requests do not wait for one until SetWait.
 func New(c Config) *Router {
 	r := newRouter(c)
-	r.sender = NewSender(SenderConfig{
-		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries, Catalog: c.Catalog,
-		Overloaded: r.overloaded, Signals: c.Signals,
-	}, 0)
-	r.running.Go(r.advance)
 	r.running.Go(r.connect)
 	return r
 }
@@ -96,10 +91,16 @@ func New(c Config) *Router {
 // routers counts those that were created.
 var routers atomic.Uint64
 
+// newRouter starts the Sender of a Router, which opens no channel yet.
 func newRouter(c Config) *Router {
 	r := &Router{config: c, logID: routers.Add(1), began: time.Now(), wakeup: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.changed, r.change = context.WithCancel(r.life)
+	r.sender = NewSender(SenderConfig{
+		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries,
+		Catalog: c.Catalog, Overloaded: r.overloaded, Signals: c.Signals,
+	}, 0)
+	r.running.Go(r.advance)
 	return r
 }
 

@@ -147,7 +147,7 @@ type reply struct {
 	numbers store.Numbers
 	version uint64
 	held    bool
-	more    bool   // the export or the tidying continues; a vote allows pipelining, which 0.3.0 never does
+	more    bool   // the export or the tidying continues; a vote allows pipelining
 	number  uint64 // a session; the bytes that were not imported; or Report.Unsettled
 	data    []byte // a vote, a batch, a catalog or evidence
 	sizes   []size
@@ -172,7 +172,7 @@ type survey struct {
 
 	remembers bool // it has outcomes
 
-	evicts    bool  // it has an eviction policy; only from group.Eviction on
+	evicts    bool  // it has an eviction policy
 	evictable int64 // the part of bytes that the policy covers
 }
 

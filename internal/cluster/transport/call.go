@@ -24,8 +24,7 @@ func (d Dialer) Call(ctx context.Context, addr string, cluster uint64, request [
 	return s.Call(ctx, request, nil)
 }
 
-// A Session makes calls one after another, and keeps its connection between them. A node of a release before
-// 0.6.0 answers only one call on a connection.
+// A Session makes calls one after another, and keeps its connection between them.
 type Session struct {
 	Dialer  Dialer
 	Addr    string

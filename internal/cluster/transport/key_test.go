@@ -35,7 +35,7 @@ func TestCreateKey(t *testing.T) {
 	if _, err := CreateKey(key.path); !errors.Is(err, fs.ErrExist) || textOf(t, key) != before {
 		t.Errorf("creating it again: %v", err)
 	}
-	must(t, AddKey(key.path))
+	must(t, RotateKeyFile(key.path, StepAdd))
 	if info, _ := os.Stat(key.path); info.Mode().Perm() != 0o600 && runtime.GOOS != "windows" {
 		t.Errorf("the mode is %v", info.Mode())
 	}
@@ -79,15 +79,15 @@ func TestKeyFileFormats(t *testing.T) {
 func TestRotation(t *testing.T) {
 	t.Parallel()
 	file := newKey(t)
-	steps := []func(string) error{AddKey, SwitchKey, RetireKey}
+	steps := []RotationStep{StepAdd, StepSwitch, StepRetire}
 	texts := []string{textOf(t, file)}
 	for i, step := range steps {
 		for j, other := range steps {
-			if j != i && other(file.path) == nil {
+			if j != i && RotateKeyFile(file.path, other) == nil {
 				t.Fatalf("step %d ran in place of step %d", j, i)
 			}
 		}
-		must(t, step(file.path))
+		must(t, RotateKeyFile(file.path, step))
 		texts = append(texts, textOf(t, file))
 	}
 	var keys []*Key
@@ -121,7 +121,7 @@ func TestReloadClosesConnectionsOfARetiredKey(t *testing.T) {
 	startPair(t, a, b)
 	reach(t, a, b, 1)
 	reach(t, b, a, 1)
-	must(t, errors.Join(AddKey(key.path), SwitchKey(key.path), RetireKey(key.path), key.Reload()))
+	must(t, errors.Join(RotateKeyFile(key.path, StepAdd), RotateKeyFile(key.path, StepSwitch), RotateKeyFile(key.path, StepRetire), key.Reload()))
 	a.awaitRefusal(t, 2, WrongKey, old.Fingerprints()[0])
 	b.awaitRefusal(t, 1, WrongKey, key.Fingerprints()[0])
 	must(t, old.Reload())

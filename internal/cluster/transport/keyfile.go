@@ -199,17 +199,8 @@ func RotateKeyText(text string, step RotationStep) (string, error) {
 	return encodePairs(pairs...)
 }
 
-// AddKey applies StepAdd to a key file.
-func AddKey(path string) error { return rotateKeyFile(path, StepAdd) }
-
-// SwitchKey applies StepSwitch to a key file.
-func SwitchKey(path string) error { return rotateKeyFile(path, StepSwitch) }
-
-// RetireKey applies StepRetire to a key file.
-func RetireKey(path string) error { return rotateKeyFile(path, StepRetire) }
-
-// rotateKeyFile replaces the file atomically.
-func rotateKeyFile(path string, step RotationStep) error {
+// RotateKeyFile applies a step to a key file, which it replaces atomically.
+func RotateKeyFile(path string, step RotationStep) error {
 	text, err := readKeyText(path)
 	if err != nil {
 		return err

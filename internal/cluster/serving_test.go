@@ -14,6 +14,7 @@ import (
 
 	"weensydb"
 	"weensydb/client"
+	"weensydb/internal/server/host"
 	"weensydb/internal/storage/wal"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
@@ -118,7 +119,7 @@ func TestNotReadyWithoutAListener(t *testing.T) {
 		}
 		l, err := m.Host.Start().Listen(addr)
 		check(t, err)
-		go m.Serve(l, wire.Memcache)
+		m.ServeAll(host.Listeners{{Listener: l, Dialect: wire.Memcache}})
 		awaitReady(t, m)
 	})
 }

@@ -81,7 +81,9 @@ func (p *Process) start(ctx context.Context, config cluster.Config, peer string,
 			listeners = append(listeners, host.Listener{Listener: l, Dialect: dialect})
 		}
 	}
-	node.ServeAll(listeners)
+	if len(listeners) > 0 {
+		node.ServeAll(listeners)
+	}
 	return node, nil
 }
 

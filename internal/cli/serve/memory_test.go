@@ -197,6 +197,6 @@ func TestMemoryMutantsAreCaught(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "the data is loaded under the lower default", Test: "TestDefaultMemoryKeepsData", File: "run.go",
-		Old: "config.Memory = max(memory, p.maxMemory)", New: "if !active { config.Memory = max(memory, p.maxMemory) }",
+		Old: "settings.Memory = max(memory, p.maxMemory)", New: "if !active { settings.Memory = max(memory, p.maxMemory) }",
 	}})
 }

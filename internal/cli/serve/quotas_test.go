@@ -15,7 +15,7 @@ func TestPollFollowsQuotas(t *testing.T) {
 	file := testutil.TempFile(t, "a 0B\n")
 	o := Options{Config: config.Settings{Cache: true, NoEviction: true, CacheFile: filepath.Join(t.TempDir(), "cache")}}
 	must(t, o.LoadQuotas(file))
-	db, err := weensydb.Open(o.Config)
+	db, err := weensydb.Open(weensydb.Config(o.Config))
 	must(t, err)
 	defer db.Close()
 	key := "a"
@@ -41,7 +41,7 @@ func TestPollFollowsQuotas(t *testing.T) {
 	must(t, db.Close())
 	must(t, os.WriteFile(file, []byte("aa 1B\n"), 0o600))
 	expectPolls(t, o.files[0], "reloaded") // it must not count the freed Table
-	db, err = weensydb.Open(o.Config)
+	db, err = weensydb.Open(weensydb.Config(o.Config))
 	must(t, err)
 	defer db.Close()
 	_, err = db.Get(t.Context(), key[1:]) // a warm restart may exceed the quota

@@ -7,6 +7,7 @@ package host
 
 import (
 	"context"
+	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -99,7 +100,11 @@ func (h *Host) ServeAll(listeners Listeners) {
 	h.listeners, h.sockets = listeners, listeners.ownSocketFiles()
 	h.listening.Store(true)
 	for _, l := range listeners {
-		h.running.Go(func() { h.Server.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
+		socket := l.Listener
+		if _, isTCP := socket.(*net.TCPListener); isTCP { // an event loop may take it over
+			socket = endpoint.Listener{Listener: socket}
+		}
+		h.running.Go(func() { h.Server.Serve(socket, l.Dialect) })
 	}
 }
 

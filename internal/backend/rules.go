@@ -36,13 +36,13 @@ func (r *Rules) Check(req *store.Request) *Status {
 	if req.Op == store.Exchange {
 		return r.CheckKey(req.Key2)
 	}
-	return r.CheckSize(len(req.Key) + len(req.Value))
+	return r.checkSize(len(req.Key) + len(req.Value))
 }
 
 // checkCoordination leaves the other limits to lock.Request.Valid.
 func (r *Rules) checkCoordination(c *store.Coordination) *Status {
 	for _, name := range c.Names {
-		if refusal := cmp.Or(CheckName(name), r.CheckSize(len(name)+len(c.Body))); refusal != nil {
+		if refusal := cmp.Or(CheckName(name), r.checkSize(len(name)+len(c.Body))); refusal != nil {
 			return refusal
 		}
 	}
@@ -98,8 +98,8 @@ func invalid(cause error, message string) *Status {
 	return &Status{Refused, wire.ErrFormat, "", fmt.Errorf("%w: %w", errs.ErrKey, cause), "INVALID", message}
 }
 
-// CheckSize is the rule for the size of an item or a message with its key, in bytes.
-func (r *Rules) CheckSize(size int) *Status {
+// checkSize is the rule for the size of an item or a message with its key, in bytes.
+func (r *Rules) checkSize(size int) *Status {
 	if int64(size) <= r.MaxItemSize {
 		return nil
 	}

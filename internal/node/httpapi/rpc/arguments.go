@@ -45,10 +45,10 @@ func (c *call) checkNames(op wire.Op, names ...string) error {
 	return c.authorize(op, keys...)
 }
 
-// checkSize refuses a large item or message before the call's other arguments are examined.
-func (c *call) checkSize(size int) error {
-	refusal := c.limits.CheckSize(size)
-	if refusal != nil {
+// check applies the rules of a request.
+func (c *call) check(req *store.Request) error {
+	refusal := c.limits.Check(req)
+	if refusal != nil && refusal.Reply == wire.ErrTooLarge {
 		c.limits.Gate.TooLarge.Add(1)
 	}
 	return failureOf(refusal)

@@ -26,8 +26,8 @@ type execution struct {
 // execute runs req until it has a result, and waits until that is stable. The caller interprets
 // res.Status.
 func (c *call) execute(req store.Request) (*store.Result, error) {
-	if refusal := c.limits.Check(&req); refusal != nil {
-		return nil, failureOf(refusal)
+	if err := c.check(&req); err != nil {
+		return nil, err
 	}
 	e := &execution{call: c, Call: backend.Call{Request: req, Gate: c.host.Gate, Refusable: true}}
 	res, used, missing := &e.Result, c.used, 0

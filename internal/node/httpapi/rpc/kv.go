@@ -74,9 +74,6 @@ func (c *call) planPut(m *api.PutRequest) (req store.Request, err error) {
 	if err := c.checkKeys(op, m.Key); err != nil {
 		return req, err
 	}
-	if err := c.checkSize(len(m.Key) + len(m.Value)); err != nil {
-		return req, err
-	}
 	at := m.GetExpireTime()
 	switch {
 	case at == nil:

@@ -129,9 +129,6 @@ func (c *call) serveCoordination(m mutation, r lock.Request, ttl, wait *duration
 	if r.Wait, err = millis("wait", wait, true); err != nil {
 		return d, err
 	}
-	if err := c.checkSize(len(r.Names[0]) + len(r.Body)); err != nil {
-		return d, err
-	}
 	receipt, err := c.receipt(m)
 	if err != nil {
 		return d, err

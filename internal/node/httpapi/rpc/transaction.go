@@ -131,8 +131,8 @@ func (c *call) transact(tx *store.Transaction, operations []*api.Operation) ([]*
 	}
 	tx.Outcomes = make([]store.Outcome, len(tx.Requests))
 	req := store.Request{Op: store.Transact, Tx: tx}
-	if refusal := c.limits.Check(&req); tx.Failed > 0 {
-		return nil, errOperation(owners[tx.Failed-1]+1, failureOf(refusal))
+	if err := c.check(&req); tx.Failed > 0 {
+		return nil, errOperation(owners[tx.Failed-1]+1, err)
 	}
 	res, err := c.execute(req)
 	switch {
@@ -195,9 +195,6 @@ func (c *call) planOperation(requests []store.Request, operation *api.Operation)
 
 func (c *call) planSend(m *api.Send) (store.Request, error) {
 	if err := c.checkNames(wire.Send, m.Mailbox); err != nil {
-		return store.Request{}, err
-	}
-	if err := c.checkSize(len(m.Mailbox) + len(m.Body)); err != nil {
 		return store.Request{}, err
 	}
 	delay, err := millis("delay", m.Delay, true)

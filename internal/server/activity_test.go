@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -142,7 +143,7 @@ func (l mailLog) Execute(req *store.Request, res *store.Result, _ *backend.Ticke
 
 func TestLeasedMessageWaitsForRoom(t *testing.T) {
 	body := strings.Repeat("m", 3*smallBuffer)
-	message := string(wire.AppendMessage(nil, []byte("box"), []byte(body), 1, 2))
+	message := fmt.Sprintf("MESSAGE box %d #1 2\r\n%s\r\n", len(body), body)
 	for limit, want := range map[int64]string{1 << 20: message, smallBuffer: wire.ErrNoMemoryGet + "\r\n"} {
 		s := newTestSession(mailLog{newSlowLog(), body})
 		s.env.Buffers.SetLimit(limit)

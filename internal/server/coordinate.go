@@ -100,27 +100,26 @@ func (l *leasedMessage) step(s *Session) {
 
 // appendMessage appends the reply of a command that returns a message.
 func appendMessage(dst []byte, op wire.Op, mailbox []byte, d *lock.Decision) []byte {
+	word := "MESSAGE "
+	if op == wire.Peek {
+		word = "PEEKED "
+	}
+	dst = append(append(dst, word...), mailbox...)
+	dst = strconv.AppendInt(append(dst, ' '), int64(len(d.Body)), 10)
+	dst = strconv.AppendUint(append(dst, " #"...), d.Number, 10)
 	switch op {
+	case wire.Take:
+		dst = wire.AppendNumbers(dst, "", d.Token)
 	case wire.Claim:
-		dst = appendMessageHead(append(dst, "MESSAGE "...), mailbox, d)
 		dst = wire.AppendNumbers(dst, "", d.Token, d.Deliveries, uint64(d.Age))
 	case wire.Reserve:
-		dst = appendMessageHead(append(dst, "MESSAGE "...), mailbox, d)
 		dst = wire.AppendNumbers(dst, "", d.Token, d.Deliveries, uint64(d.Age), d.Attempts)
 	case wire.Peek:
-		dst = appendMessageHead(append(dst, "PEEKED "...), mailbox, d)
 		dst = wire.AppendNumbers(append(dst, ' '), d.State.String(), d.Deliveries, uint64(d.Age))
 	default:
-		return wire.AppendMessage(dst, mailbox, d.Body, d.Number, d.Token)
+		dst = append(dst, "\r\n"...)
 	}
 	return append(append(dst, d.Body...), "\r\n"...)
-}
-
-// appendMessageHead appends BOX LEN #N.
-func appendMessageHead(dst, mailbox []byte, d *lock.Decision) []byte {
-	dst = append(append(dst, mailbox...), ' ')
-	dst = append(strconv.AppendInt(dst, int64(len(d.Body)), 10), " #"...)
-	return strconv.AppendUint(dst, d.Number, 10)
 }
 
 // encodeCoordination answers in the words that both listeners share.

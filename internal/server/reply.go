@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strconv"
+
 	"weensydb/internal/backend"
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/store"
@@ -156,7 +158,7 @@ func (s *Session) encodeMeta() {
 	case res.Status == store.OK && m.Quiet:
 	case r.Op == wire.MetaArith && res.Status == store.OK:
 		it := s.item()
-		it.Value = wire.AppendCounter(s.number[:0], res.Number)
+		it.Value = strconv.AppendUint(s.number[:0], res.Number, 10)
 		s.out.buf = wire.AppendMetaArith(s.out.buf, r, &it)
 	case r.Op == wire.MetaSet:
 		size, cas := len(r.Value), uint64(0)

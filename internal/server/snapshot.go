@@ -57,7 +57,7 @@ func (r *snapshotReply) step(s *Session) {
 		if r.transfer.WithBytes {
 			word = "BACKUP"
 		}
-		s.out.buf = wire.AppendSnapshot(s.out.buf, word, state.position, state.size)
+		s.out.buf = wire.AppendNumbers(s.out.buf, word, state.position, uint64(state.size))
 		r.announced = true
 	case state.piece != nil:
 		s.out.reserve(len(state.piece)) // if memory is scarce, only a part is taken

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/base64"
 	"math"
 )
 
@@ -82,7 +81,10 @@ func (r *Reply) parseCoordination(limit int) (length int, err error) {
 	case ReplyPurged:
 		r.Number, r.ID = w.number(math.MaxUint64), w.number(math.MaxUint64)
 	case ReplyHeld:
-		r.Data, r.TTL, r.Key = w.name(), int64(w.number(math.MaxInt64)), w.heldKey()
+		r.Data, r.TTL = w.name(), w.age()
+		if len(w.rest) > 0 {
+			r.Key = w.anyKey(w.next())
+		}
 	case ReplySent:
 		if len(w.rest) > 0 {
 			r.ID = w.itemID()
@@ -140,15 +142,4 @@ func (w *words) messageState() string {
 	}
 	w.bad = true
 	return ""
-}
-
-// heldKey takes what ends a HELD line: nothing, a key, or a key in base64 and the word b.
-func (w *words) heldKey() []byte {
-	word, rest := nextToken(w.rest)
-	if string(rest) != " b" {
-		return w.id()
-	}
-	key, err := base64.StdEncoding.AppendDecode(nil, word)
-	w.rest, w.bad = nil, w.bad || err != nil || len(key) > MaxKeyLen
-	return key
 }

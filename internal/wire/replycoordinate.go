@@ -15,16 +15,6 @@ func AppendNumbers(dst []byte, word string, numbers ...uint64) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// AppendLock appends a line of the list of locks: LOCK NAME FENCE LEFT_MS WAITING.
-func AppendLock(dst []byte, name string, fence, left, waiting uint64) []byte {
-	return AppendNumbers(append(dst, "LOCK "...), name, fence, left, waiting)
-}
-
-// AppendMailbox appends a line of the list of mailboxes: MAILBOX NAME MESSAGES LEASED BYTES WAITING.
-func AppendMailbox(dst []byte, name string, messages, leased, bytes, waiting uint64) []byte {
-	return AppendNumbers(append(dst, "MAILBOX "...), name, messages, leased, bytes, waiting)
-}
-
 // AppendHeld appends a line of the list of prepared transactions: HELD NAME AGE_MS [KEY].
 // A key with a space or a line end is sent in base64, followed by the word b.
 func AppendHeld(dst []byte, name string, age uint64, key string) []byte {
@@ -34,17 +24,5 @@ func AppendHeld(dst []byte, name string, age uint64, key string) []byte {
 	} else if key != "" {
 		dst = append(append(dst, ' '), key...)
 	}
-	return append(dst, "\r\n"...)
-}
-
-// AppendMessage appends the reply of recv, or of take, which has a token.
-func AppendMessage(dst, box, body []byte, number, token uint64) []byte {
-	dst = append(append(dst, "MESSAGE "...), box...)
-	dst = strconv.AppendUint(append(dst, ' '), uint64(len(body)), 10)
-	dst = appendID(dst, number)
-	if token != 0 {
-		dst = strconv.AppendUint(append(dst, ' '), token, 10)
-	}
-	dst = append(append(dst, "\r\n"...), body...)
 	return append(dst, "\r\n"...)
 }

@@ -189,10 +189,7 @@ func (g *Guard) NamedUser(name string) *User {
 // Secures reports whether connections to an address use TLS: all do but Unix sockets.
 func (g *Guard) Secures(local net.Addr) bool { return g.HasTLS() && local.Network() != "unix" }
 
-// Server returns the server side of a TLS connection over c, with the current certificates.
-func (g *Guard) Server(c net.Conn) *tls.Conn { return g.ServerWith(c, DefaultTLS) }
-
-// ServerWith is Server for a listener with its own mode, which must not be NoTLS.
+// ServerWith returns the server side of a TLS connection over c, with the current certificates. mode is not NoTLS.
 func (g *Guard) ServerWith(c net.Conn, mode TLSMode) *tls.Conn {
 	return tls.Server(c, g.state.Load().tls.configs[mode])
 }

@@ -59,17 +59,13 @@ func (e Event) DeferredSize() (size int64) {
 	return size
 }
 
-// deferLarge returns e, or a Stub if it is large.
+// deferLarge returns e, or a Stub if it is large, whose changes the Cache keeps for a while. A merge
+// of shards must see flushes and annotations, so events with those are returned as they are.
 func (h *Hub) deferLarge(e Event) Event {
-	if e.Size() <= SmallEvent {
+	size := e.Size()
+	if size <= SmallEvent {
 		return e
 	}
-	return h.cache.Defer(e, h, 0)
-}
-
-// Defer returns a Stub for an event with changes, which it keeps for a while. log is StubID.Log. A merge
-// of shards must see flushes and annotations, so events with those are returned as they are.
-func (c *Cache) Defer(e Event, from Source, log uint64) Event {
 	prefix, longest := e.Changes[0].Key, 0
 	for i := range e.Changes {
 		change := &e.Changes[i]
@@ -81,10 +77,9 @@ func (c *Cache) Defer(e Event, from Source, log uint64) Event {
 		}
 		longest = max(longest, len(change.Key))
 	}
-	id := StubID{Log: log, Position: e.Position, Key: string(prefix), Exact: longest == len(prefix)}
-	size := e.Size()
-	c.offer(id, e.Changes, size)
-	return (&Stub{StubID: id, Size: size, Source: from, Cache: c}).Event()
+	id := StubID{Position: e.Position, Key: string(prefix), Exact: longest == len(prefix)}
+	h.cache.offer(id, e.Changes, size)
+	return (&Stub{StubID: id, Size: size, Source: h, Cache: h.cache}).Event()
 }
 
 // fetch reads the changes of s from its Source. There are none if they were a short touch whose item has changed.

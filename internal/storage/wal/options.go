@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -101,24 +102,14 @@ const (
 
 // complete checks o and fills in what is left open.
 func (o Options) complete() (Options, error) {
-	if o.SegmentSize == 0 {
-		o.SegmentSize = defaultSegmentSize
-	}
+	o.SegmentSize = cmp.Or(o.SegmentSize, defaultSegmentSize)
 	if o.MinSegmentSize == 0 || o.MinSegmentSize > o.SegmentSize {
 		o.MinSegmentSize = o.SegmentSize
 	}
-	if o.Interval == 0 {
-		o.Interval = time.Second
-	}
-	if o.MaxUnsynced == 0 {
-		o.MaxUnsynced = defaultMaxUnsynced
-	}
-	if o.claimBlock == 0 {
-		o.claimBlock = defaultClaimBlock
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Interval = cmp.Or(o.Interval, time.Second)
+	o.MaxUnsynced = cmp.Or(o.MaxUnsynced, defaultMaxUnsynced)
+	o.claimBlock = cmp.Or(o.claimBlock, defaultClaimBlock)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	var errs []error
 	if o.Dir == "" && o.FS == nil {
 		errs = append(errs, errors.New("stable: no directory"))

@@ -1,11 +1,11 @@
 package wal
 
 import (
-	"encoding/binary"
 	"hash/crc32"
 	"math"
 	"sync"
 
+	"weensydb/internal/base/binread"
 	"weensydb/internal/base/lockcheck"
 )
 
@@ -189,15 +189,13 @@ func (r *Reader) record(w *window) (record Record, size int64, err error) {
 
 // recordSize returns the size of the record whose header begins b, or 0 if that is malformed.
 func recordSize(b []byte) int64 {
-	_, rest, _ := takeUvarint(b)
-	if _, rest, _ = takeUvarint(rest); len(rest) == 0 {
+	fields := binread.Reader{Rest: b}
+	_, _, _ = fields.Uvarint(), fields.Uvarint(), fields.Byte() // stream, index and kind
+	length := fields.Uvarint()
+	if fields.Bad || length > MaxSegmentSize {
 		return 0
 	}
-	length, n := binary.Uvarint(rest[1:])
-	if n <= 0 || length > MaxSegmentSize {
-		return 0
-	}
-	return int64(len(b)-len(rest)+1+n) + int64(length)
+	return int64(len(b)-len(fields.Rest)) + int64(length)
 }
 
 func (r *Reader) bytes(w *window, offset, n int64) ([]byte, error) {

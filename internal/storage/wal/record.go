@@ -70,11 +70,3 @@ func (r *Record) parse(b []byte) (rest []byte, ok bool) {
 	r.Payload = fields.Bytes(fields.Uvarint())
 	return fields.Rest, !fields.Bad
 }
-
-func takeUvarint(b []byte) (v uint64, rest []byte, ok bool) {
-	v, n := binary.Uvarint(b)
-	if n <= 0 {
-		return 0, nil, false
-	}
-	return v, b[n:], true
-}

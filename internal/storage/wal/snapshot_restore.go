@@ -111,8 +111,7 @@ func checkEmpty(fs FS) error {
 // restoreSnapshot copies a backup while it is checked. Its header names another log:
 // that is all that changes.
 func restoreSnapshot(file File, identity uint64, o *RestoreOptions, backup io.Reader) (info SnapshotInfo, err error) {
-	to := &stepWriter{file: file}
-	info, err = VerifySnapshot(io.TeeReader(backup, to), o.Path, o.Workers)
+	info, err = VerifySnapshot(io.TeeReader(backup, io.NewOffsetWriter(file, 0)), o.Path, o.Workers)
 	if err == nil {
 		info.claim(o.AfterToken)
 		err = info.CheckRestorable()
@@ -133,16 +132,4 @@ func restoreSnapshot(file File, identity uint64, o *RestoreOptions, backup io.Re
 		return info, err
 	}
 	return info, file.Sync()
-}
-
-// stepWriter writes to a file from its front on.
-type stepWriter struct {
-	file File
-	at   int64
-}
-
-func (w *stepWriter) Write(b []byte) (int, error) {
-	n, err := w.file.WriteAt(b, w.at)
-	w.at += int64(n)
-	return n, err
 }

@@ -153,7 +153,7 @@ func TestReplyWaitsForTheLog(t *testing.T) {
 	}
 	wantSent(t, s, "set b 0 0 1\r\nx\r\nget b\r\n", "", "sent before it was stable")
 	l.sync(1)
-	wantSent(t, s, "", "STORED\r\nNOT_STORED\r\nVERSION \r\n", "after position 1")
+	wantSent(t, s, "", "STORED\r\nNOT_STORED\r\nVERSION "+protocolVersion+"\r\n", "after position 1")
 	l.sync(2)
 	wantSent(t, s, "", "STORED\r\nVALUE b 0 1\r\nx\r\nEND\r\n", "after position 2")
 	// A miss rests on the deletion that caused it.
@@ -168,7 +168,7 @@ func TestTransactionIsAnsweredAtOnce(t *testing.T) {
 	l := newSlowLog()
 	s := newTestSession(l)
 	const begin, set = "begin\r\n", "set a 0 0 1\r\nx\r\n"
-	wantSent(t, s, "version\r\n"+begin+set+"commit\r\n", "VERSION \r\n", "before it is stable")
+	wantSent(t, s, "version\r\n"+begin+set+"commit\r\n", "VERSION "+protocolVersion+"\r\n", "before it is stable")
 	l.sync(1)
 	wantSent(t, s, "", "OK\r\nQUEUED\r\nSTORED\r\nCOMMITTED #1\r\n", "after position 1")
 	wantSent(t, s, begin, "OK\r\n", "begin alone")

@@ -50,7 +50,7 @@ func (e *env) reloadCerts() error {
 
 func (r *certReload) step(s *Session) {
 	if r.err != nil {
-		s.env.logins.refreshLog.log(s.env, "refresh_certs failed; the previous certificates stay in effect", s.client, slog.Any("err", r.err))
+		s.env.logins.refreshLog.warn(s.env, "refresh_certs failed; the previous certificates stay in effect", s.client, slog.Any("err", r.err))
 		s.line(errRefresh)
 	} else {
 		s.line("OK")

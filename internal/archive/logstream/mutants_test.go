@@ -50,8 +50,8 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "the clock is the highest", Test: "TestStatusHasTheLowestClock",
-		File: "cluster/gateway/log.go", Old: "	for i := range parts {",
-		New: "for i := range parts { if active { q.Clock = max(q.Clock, parts[i].Clock); continue }",
+		File: "backend/querykind.go", Old: "func mergeClock(all, part *Query) {",
+		New: "func mergeClock(all, part *Query) { if active { all.Clock = max(all.Clock, part.Clock); return }",
 	},
 	{
 		Name: "a backup does not raise shard 0", Test: "TestBackupOfShardsHasAnExactPosition",

@@ -26,10 +26,7 @@ func (cl *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int,
 	if err == nil {
 		deleted, err = cl.deletePrefix(ctx, prefix)
 	}
-	if err != nil {
-		return deleted, &OpError{"DeletePrefix", prefix, err}
-	}
-	return deleted, nil
+	return deleted, opError("DeletePrefix", []string{prefix}, err)
 }
 
 // deletePrefix repeats the request while a key is held, or a node declines it.
@@ -69,10 +66,7 @@ func (cl *Client) tryDeletePrefix(ctx context.Context, prefix string, deadline t
 	defer context.AfterFunc(ctx, func() { n.Close() })()
 	n.Timeout += time.Until(deadline) // ctx ends first
 	var r wire.Reply
-	if _, err = n.Write(protocol.AppendDeletePrefix(nil, prefix)); err == nil {
-		err = n.Next(&r)
-	}
-	switch {
+	switch err := n.Ask(protocol.AppendDeletePrefix(nil, prefix), &r); {
 	case err != nil:
 		return 0, unknownIf(err != handshake.ErrNoLeader, cmp.Or(ctx.Err(), err))
 	case r.Kind == wire.ReplyDeletedPrefix:

@@ -76,10 +76,7 @@ func (e *Election) Resign(ctx context.Context) error {
 	if g != nil {
 		err = errors.Unwrap(g.Unlock(ctx))
 	}
-	if err != nil {
-		return &OpError{"Resign", e.name, err}
-	}
-	return nil
+	return opError("Resign", []string{e.name}, err)
 }
 
 // A Leader is the winner of an Election.

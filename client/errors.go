@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
@@ -127,6 +128,14 @@ func (e *OpError) Error() string {
 }
 
 func (e *OpError) Unwrap() error { return e.Err }
+
+// opError wraps err in an OpError, unless it is nil.
+func opError(op string, keys []string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &OpError{op, strings.Join(keys, " "), err}
+}
 
 // unknownIf marks a non-nil err as an unknown outcome if an attempt was sent but not
 // answered: the failure of a later attempt says nothing about that one.

@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/textconn"
+	"weensydb/internal/wire"
 )
 
 // isUnavailable reports whether err is a failed search for the leader, which may succeed later.
@@ -54,6 +55,25 @@ func (cl *Client) connect(ctx context.Context, room int) (*conn, error) {
 		err = cl.config.diagnose(ctx, err)
 	}
 	return nil, err
+}
+
+// askAside sends a request over a connection of its own, because the reply may be long or late. It passes each
+// line to accept, until that reports the last one or fails.
+func (cl *Client) askAside(ctx context.Context, request func(*conn) []byte, accept func(*wire.Reply) (bool, error)) error {
+	n, err := cl.connect(ctx, inputRoom)
+	if err != nil {
+		return err
+	}
+	defer n.Close()
+	defer context.AfterFunc(ctx, func() { n.Close() })()
+	_, err = n.Write(request(n))
+	var r wire.Reply
+	for last := false; err == nil && !last; {
+		if err = n.Next(&r); err == nil {
+			last, err = accept(&r)
+		}
+	}
+	return err
 }
 
 // serve carries calls over n until it breaks, the client is closed or another node is chosen.

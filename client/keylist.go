@@ -71,35 +71,23 @@ func (l *keyList) close() {
 	}
 }
 
-// receive takes the list from a connection of its own.
+// receive takes the list from one connection.
 func (l *keyList) receive(ctx context.Context, cl *Client) error {
-	n, err := cl.connect(ctx, inputRoom)
-	if err != nil {
-		return err
-	}
-	defer n.Close()
-	defer context.AfterFunc(ctx, func() { n.Close() })()
-	_, err = n.Write(n.KeysRequest(l.prefix))
-	for first := true; err == nil; first = false {
-		var r wire.Reply
-		if err = n.Next(&r); err != nil {
-			break
+	request := func(n *conn) []byte { return n.KeysRequest(l.prefix) }
+	lines := 0
+	return cl.askAside(ctx, request, func(r *wire.Reply) (last bool, _ error) {
+		switch lines++; {
+		case r.Kind == wire.ReplyOK && lines > 1: // it only begins a dump
+			return false, wire.ErrReply
+		case r.Kind == wire.ReplyOK, r.Kind == wire.ReplyScanning:
+			return false, nil
+		case r.Kind == wire.ReplyKey, r.Kind == wire.ReplyDumped:
+			return false, l.add(ctx, r)
+		case r.Kind == wire.ReplyEnd:
+			return true, l.put(ctx)
 		}
-		switch r.Kind {
-		case wire.ReplyOK: // a dump begins
-			if !first {
-				err = wire.ErrReply
-			}
-		case wire.ReplyScanning:
-		case wire.ReplyKey, wire.ReplyDumped:
-			err = l.add(ctx, &r)
-		case wire.ReplyEnd:
-			return l.put(ctx)
-		default:
-			err = refusal(string(r.Line))
-		}
-	}
-	return err
+		return false, refusal(string(r.Line))
+	})
 }
 
 // add takes a key from a line of the list.

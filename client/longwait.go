@@ -59,14 +59,7 @@ func startAttempt(ctx context.Context, wait func(context.Context) (lowlevel.Answ
 	return a
 }
 
-func (a *lockAttempt) endsWithin(d time.Duration) bool {
-	select {
-	case <-a.done:
-		return true
-	case <-time.After(d):
-		return false
-	}
-}
+func (a *lockAttempt) endsWithin(d time.Duration) bool { return chans.ClosedWithin(a.done, d) }
 
 // waitForLock waits on n, and then on one new connection after another. Limited turns would lose the place in
 // the queue. A request with the same ID inherits that place, or the grant, and the server replies to the former.

@@ -70,10 +70,7 @@ func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duratio
 	if delay <= 0 {
 		return b.send(ctx, "SendAfter", body)
 	}
-	if err := b.db.SendAfter(ctx, b.name[0], body, delay); err != nil {
-		return &OpError{"SendAfter", b.name[0], err}
-	}
-	return nil
+	return opError("SendAfter", b.name, b.db.SendAfter(ctx, b.name[0], body, delay))
 }
 
 // Receive removes and returns the oldest message, blocking until there is one or ctx is done. After

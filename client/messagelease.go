@@ -14,10 +14,10 @@ import (
 // lease. It returns ErrLost if the lease has ended. After any other error, Deadline is still valid.
 func (m *Message) Extend(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
-		return m.failure("Extend", fmt.Errorf("the lease must be positive, not %v", d))
+		return opError("Extend", m.box.name, fmt.Errorf("the lease must be positive, not %v", d))
 	}
 	a, err := ask(onlyIn(ctx, m.database), m.box.db, m.leaseRequest(milliseconds(d, 0)))
-	return m.failure("Extend", m.noteExtension(a, err))
+	return opError("Extend", m.box.name, m.noteExtension(a, err))
 }
 
 // KeepAlive extends the lease by [Mailbox.Lease], and repeats that in the background until ctx is done,
@@ -30,7 +30,7 @@ func (m *Message) KeepAlive(ctx context.Context) (context.Context, error) {
 	r := m.leaseRequest(m.ttl)
 	a, err := ask(onlyIn(ctx, m.database), m.box.db, r)
 	if err := m.noteExtension(a, err); err != nil {
-		return nil, m.failure("KeepAlive", err)
+		return nil, opError("KeepAlive", m.box.name, err)
 	}
 	g := holdLease(m.box.db, r, a)
 	go g.keep(r, m.noteExtension)
@@ -80,7 +80,7 @@ func (m *Message) release(ctx context.Context, op string, delay time.Duration, y
 	if held && !mayDiffer && errors.Is(err, ErrLost) && errors.Is(err, ErrUnknownOutcome) {
 		return nil // the reply to an earlier attempt was lost
 	}
-	return m.failure(op, err)
+	return opError(op, m.box.name, err)
 }
 
 // giveBack makes the request that ends the lease.
@@ -98,13 +98,6 @@ func (m *Message) giveBack(ctx context.Context, delay time.Duration, yields bool
 
 func (m *Message) leaseRequest(ttl int64) *wire.Coordination {
 	return &wire.Coordination{Op: wire.Lease, Names: m.box.name, Number: m.number, Token: m.token, TTL: ttl}
-}
-
-func (m *Message) failure(op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return &OpError{op, m.box.name[0], err}
 }
 
 // withinLease reports whether the lease can neither have expired nor have been released.

@@ -49,21 +49,14 @@ func NewMutex(db Coordinator, names ...string) *Mutex {
 // ErrLost if the lease repeatedly expires before the reply arrives.
 func (m *Mutex) Lock(ctx context.Context) (*Grant, error) {
 	g, err := m.lock(ctx, forever)
-	return g, m.failure("Lock", err)
+	return g, opError("Lock", m.names, err)
 }
 
 // TryLock acquires the lock without waiting. It returns ErrBusy if the lock has a holder or
 // waiters.
 func (m *Mutex) TryLock(ctx context.Context) (*Grant, error) {
 	g, err := m.lock(ctx, 0)
-	return g, m.failure("TryLock", err)
-}
-
-func (m *Mutex) failure(op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return &OpError{op, strings.Join(m.names, " "), err}
+	return g, opError("TryLock", m.names, err)
 }
 
 // lock asks with an ID of its own, by which the server knows the request again when its

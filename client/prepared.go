@@ -64,10 +64,7 @@ func (cl *Client) Prepared(ctx context.Context) (_ []PreparedTx, err error) {
 		all, err = cl.listPrepared(ctx)
 		return err
 	})
-	if err != nil {
-		return nil, &OpError{"Prepared", "", err}
-	}
-	return all, nil
+	return all, opError("Prepared", nil, err)
 }
 
 // listPrepared takes the list from a connection of its own, since it may be long.
@@ -75,31 +72,19 @@ func (cl *Client) listPrepared(ctx context.Context) (all []PreparedTx, err error
 	if err := cl.check(ctx, nil); err != nil {
 		return nil, err
 	}
-	n, err := cl.connect(ctx, inputRoom)
+	request := func(*conn) []byte { return protocol.AppendListPrepared(nil) }
+	err = cl.askAside(ctx, request, func(r *wire.Reply) (last bool, err error) {
+		if r.Kind == wire.ReplyHeld {
+			all, err = addHeld(all, r)
+		} else if r.Kind != wire.ReplyEnd {
+			err = cmp.Or(outcome(r), wire.ErrReply)
+		}
+		return r.Kind == wire.ReplyEnd, err
+	})
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), err)
 	}
-	defer n.Close()
-	defer context.AfterFunc(ctx, func() { n.Close() })()
-	_, err = n.Write(protocol.AppendListPrepared(nil))
-	for err == nil {
-		var r wire.Reply
-		if err = n.Next(&r); err != nil {
-			break
-		}
-		switch r.Kind {
-		case wire.ReplyHeld:
-			all, err = addHeld(all, &r)
-		case wire.ReplyEnd:
-			return all, nil
-		default:
-			err = cmp.Or(outcome(&r), wire.ErrReply)
-		}
-	}
-	if ctx.Err() != nil {
-		err = ctx.Err()
-	}
-	return nil, err
+	return all, nil
 }
 
 // The limits of a server, and so of the list that Prepared accepts.

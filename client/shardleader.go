@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/textconn"
 )
@@ -79,12 +80,10 @@ func (r *shardRouter) visit(addr string) (led bool, err error) {
 		return false, err
 	}
 	for leads && err == nil {
-		select {
-		case <-l.life.Done():
+		if !chans.Sleep(l.life, checkEvery) {
 			return true, nil
-		case <-time.After(checkEvery):
-			_, leads, err = r.ask(control)
 		}
+		_, leads, err = r.ask(control)
 	}
 	l.silent.Store(errors.Is(err, textconn.ErrSilent))
 	return true, err

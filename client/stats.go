@@ -31,35 +31,28 @@ func (cl *Client) Ping(ctx context.Context) error {
 func (cl *Client) Stats(ctx context.Context) (Stats, error) {
 	c := cl.newCall(wire.Stats, wire.ReplyStat)
 	defer c.release()
-	c.stats = new(Stats)
+	var s Stats
+	c.listing = &listing{maxStats, s.add}
 	c.request = append(c.request, "stats\r\n"...)
 	if err := cl.ask(ctx, "Stats", c); err != nil {
 		return Stats{}, err
 	}
-	return *c.stats, nil
+	return s, nil
 }
 
 // maxStats limits the lines of a reply to stats.
 const maxStats = 10_000
 
-// acceptStat is accept for Stats.
-func (c *call) acceptStat(r *wire.Reply) (last bool, err error) {
-	switch c.received++; {
-	case r.Kind == wire.ReplyEnd, isError(r):
-		c.answers = append(c.answers, answer{err: outcome(r)})
-		return true, nil
-	case r.Kind != wire.ReplyStat, c.received > maxStats:
-		return false, wire.ErrReply
-	}
-	s := c.stats
+// add takes a line of the reply to stats.
+func (s *Stats) add(_ int, r *wire.Reply) (err error) {
 	fields := map[string]*uint64{
 		"curr_items": &s.Items, "bytes": &s.Bytes, "limit_maxbytes": &s.Limit, "get_hits": &s.Hits, "get_misses": &s.Misses, "evictions": &s.Evictions,
 	}
 	name, value, _ := bytes.Cut(r.Rest, []byte(" "))
 	if field := fields[string(name)]; field != nil {
 		if *field, err = strconv.ParseUint(string(value), 10, 64); err != nil {
-			return false, wire.ErrReply
+			return wire.ErrReply
 		}
 	}
-	return false, nil
+	return nil
 }

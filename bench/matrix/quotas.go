@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"weensydb/bench/rival"
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/load"
 	"weensydb/internal/storage/quota"
 )
@@ -52,7 +53,7 @@ func measureQuotas(ctx context.Context, b *benchmark) error {
 func (b *benchmark) compareQuotas(ctx context.Context, p rival.Programs, c load.Config) ([][]load.Result, error) {
 	authFile, quotaFile := filepath.Join(b.dir, "users"), filepath.Join(b.dir, "quotas")
 	defer os.Remove(authFile)
-	login := &load.Security{User: "bench", Password: rand.Text()}
+	login := handshake.Options{User: "bench", Password: rand.Text()}
 	err := errors.Join(writeUsers(authFile, login), os.WriteFile(quotaFile, quotasFor(c.Keys), 0o600))
 	if err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ func (b *benchmark) compareQuotas(ctx context.Context, p rival.Programs, c load.
 }
 
 // writeUsers creates an auth file with a user of the load's keys, and copies of it under other names.
-func writeUsers(name string, login *load.Security) error {
+func writeUsers(name string, login handshake.Options) error {
 	add := exec.Command(programs.WeensyDB,
 		"user", "add", login.User, "--auth-file", name, "--rights", "read,write", "--prefix", "k")
 	add.Stdin = strings.NewReader(login.Password + "\n")

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/load"
 )
 
@@ -74,7 +75,7 @@ func goBuild(dir string, env []string, args ...string) error {
 type Rival struct {
 	Name     string
 	Protocol load.Protocol
-	Security *load.Security // how clients connect; nil: no TLS and no login
+	Security handshake.Options // how clients connect
 	words
 	args func(dir, port string) []string // the program is the first
 }
@@ -103,7 +104,7 @@ var redisWords = words{
 // Weensy is "weensydb serve" with more arguments. It has a directory, unless it is
 // a --cache.
 func (p *Programs) Weensy(name string, more ...string) Rival {
-	return Rival{name, load.Classic, nil, textWords, func(dir, port string) []string {
+	return Rival{name, load.Classic, handshake.Options{}, textWords, func(dir, port string) []string {
 		args := []string{p.WeensyDB, "serve", "--memcache", "127.0.0.1:" + port, "--weensy", "", "--memory", p.Memory}
 		if !strings.Contains(strings.Join(more, " "), "--cache") {
 			args = append(args, "--dir", filepath.Join(dir, "weensydb"))
@@ -123,21 +124,21 @@ func (p *Programs) ValkeyServer(name string, more ...string) Rival {
 }
 
 func respServer(program, name string, more []string) Rival {
-	return Rival{name, load.Redis, nil, redisWords, func(dir, port string) []string {
+	return Rival{name, load.Redis, handshake.Options{}, redisWords, func(dir, port string) []string {
 		return append([]string{program, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", ""}, more...)
 	}}
 }
 
 // PogocacheServer is a Pogocache with more arguments, used with memcached's text protocol.
 func (p *Programs) PogocacheServer(name string, more ...string) Rival {
-	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
+	return Rival{name, load.Classic, handshake.Options{}, textWords, func(_, port string) []string {
 		return append([]string{p.Pogocache, "-h", "127.0.0.1", "-p", port}, more...)
 	}}
 }
 
 // MemcachedServer is a memcached with more arguments.
 func (p *Programs) MemcachedServer(name string, more ...string) Rival {
-	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
+	return Rival{name, load.Classic, handshake.Options{}, textWords, func(_, port string) []string {
 		args := []string{p.Memcached, "-l", "127.0.0.1", "-p", port, "-U", "0"}
 		if os.Getuid() == 0 {
 			args = append(args, "-u", "root") // it asks for that
@@ -148,7 +149,7 @@ func (p *Programs) MemcachedServer(name string, more ...string) Rival {
 
 // WeensyMemcached is "weensydb memcached" with more arguments.
 func (p *Programs) WeensyMemcached(name string, more ...string) Rival {
-	return Rival{name, load.Classic, nil, textWords, func(_, port string) []string {
+	return Rival{name, load.Classic, handshake.Options{}, textWords, func(_, port string) []string {
 		return append([]string{p.WeensyDB, "memcached", "-l", "127.0.0.1", "-p", port}, more...)
 	}}
 }

@@ -16,7 +16,6 @@ import (
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/base/sys/freeport"
-	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/load"
 )
 
@@ -104,11 +103,7 @@ func (s *Server) Dial(timeout time.Duration) (net.Conn, error) {
 		return nil, err
 	}
 	socket.SetDeadline(time.Now().Add(timeout))
-	if s.Security == nil {
-		return socket, nil
-	}
-	options := handshake.Options{TLS: s.Security.TLS, User: s.Security.User, Password: s.Security.Password}
-	conn, err := options.Run(socket, s.addr)
+	conn, err := s.Security.Run(socket, s.addr)
 	if err != nil {
 		socket.Close()
 	}

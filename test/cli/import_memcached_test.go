@@ -102,7 +102,7 @@ func fillMemcached(t *testing.T, addr string, n int, random *rand.Rand) map[stri
 // readExpiries takes from memcached when its items expire.
 func readExpiries(t *testing.T, addr string, items map[string]movedValue) {
 	t.Helper()
-	c, err := remote.Dial(addr, clitest.Patience)
+	c, err := remote.Security{}.Dial(addr, clitest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func readExpiries(t *testing.T, addr string, items map[string]movedValue) {
 // second, is behind that of this machine at the moment at which it moves on.
 func clockOf(t *testing.T, addr string) (behind int64) {
 	t.Helper()
-	c, err := remote.Dial(addr, clitest.Patience)
+	c, err := remote.Security{}.Dial(addr, clitest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}

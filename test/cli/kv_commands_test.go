@@ -92,7 +92,7 @@ func TestCommands(t *testing.T) {
 // TestListing covers keys, stats and version.
 func TestListing(t *testing.T) {
 	weensy, memcache := clitest.Open(t)
-	c, err := remote.Dial(weensy, clitest.Patience)
+	c, err := remote.Security{}.Dial(weensy, clitest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -181,7 +181,7 @@ func importedLines() string {
 func (s script) importThrough(servers string, c importCase, fail func(*clustertest.Member)) {
 	s.t.Helper()
 	s.fill(s.Leader(), "old", existingKeys, 1)
-	conn, err := remote.Dial(servers, time.Minute)
+	conn, err := remote.Security{}.Dial(servers, time.Minute)
 	must(s.t, err)
 	defer func() { conn.Close() }()
 	var report strings.Builder

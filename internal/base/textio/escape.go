@@ -2,6 +2,7 @@ package textio
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -91,4 +92,11 @@ func (w JSONWriter) Write(text []byte) (int, error) {
 		return 0, err
 	}
 	return len(text), nil
+}
+
+// NewJSONEncoder returns an encoder that writes through a JSONWriter, and leaves <, > and & unchanged.
+func NewJSONEncoder(out io.Writer) *json.Encoder {
+	encoder := json.NewEncoder(JSONWriter{out})
+	encoder.SetEscapeHTML(false)
+	return encoder
 }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -99,8 +98,6 @@ func (d *dump) print(line dumpedRecord, payload []byte) error {
 		return err
 	}
 	line.Time, line.Effects = migrate.TimeText(record.Now), migrate.DumpedAll(record.Effects, line.Position)
-	encoder := json.NewEncoder(textio.JSONWriter{Writer: d.out})
-	encoder.SetEscapeHTML(false)
-	d.failed = encoder.Encode(line)
+	d.failed = textio.NewJSONEncoder(d.out).Encode(line)
 	return d.failed
 }

@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"os/signal"
 	"strconv"
-	"syscall"
 	"time"
 
 	"weensydb/internal/cli/exit"
@@ -76,7 +73,7 @@ Exits with code 1 if the server rejected operations or returned wrong values. Ct
 
 // Run executes the command.
 func (c *Command) Run(s *session.Session) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	return c.run(ctx, s)
 }
@@ -185,8 +182,7 @@ func (c *Command) target(ctx context.Context, s *session.Session, address string
 	if address, err = security.Leader(ctx, address, c.Timeout); err != nil {
 		return t, err
 	}
-	t.Address = address
-	t.Security = &load.Security{TLS: security.TLS, User: security.User, Password: security.Password}
+	t.Address, t.Security = address, security.Options
 	asking, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	t.Protocol, err = t.Detect(asking)

@@ -23,8 +23,7 @@ type eventWriter struct {
 func newEventWriter(out io.Writer, asJSON bool) *eventWriter {
 	w := &eventWriter{out: bufio.NewWriter(out)}
 	if asJSON {
-		w.encoder = json.NewEncoder(textio.JSONWriter{Writer: w.out})
-		w.encoder.SetEscapeHTML(false)
+		w.encoder = textio.NewJSONEncoder(w.out)
 	}
 	return w
 }

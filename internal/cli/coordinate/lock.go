@@ -224,11 +224,8 @@ func (*FenceCommand) Help() string {
 
 // Run executes the command.
 func (c *FenceCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target)
+	conn, err := s.Connect(c.Target, c.Name)
 	if err != nil {
-		return err
-	}
-	if err := conn.CheckKeys(c.Name); err != nil {
 		return err
 	}
 	request := wire.Coordination{Op: wire.Fence, Names: []string{c.Name}, Number: c.Fence}

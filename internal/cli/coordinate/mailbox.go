@@ -72,11 +72,8 @@ func (*RecvCommand) Help() string {
 
 // Run executes the command.
 func (c *RecvCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target)
+	conn, err := s.Connect(c.Target, c.Box)
 	if err != nil {
-		return err
-	}
-	if err := conn.CheckKeys(c.Box); err != nil {
 		return err
 	}
 	r, err := receive(conn, c.Box, c.limit(), handshake.RepeatWait)
@@ -92,7 +89,7 @@ func receive(conn *remote.Client, box string, limit, turn time.Duration) (*wire.
 	for left := limit; ; {
 		began := time.Now()
 		request := wire.Coordination{Op: wire.Receive, Names: []string{box}, Wait: min(left, turn).Milliseconds()}
-		r, err := conn.Ask(conn.Dialect.AppendCoordination(nil, &request), wire.ReplyMessage)
+		r, err := conn.Coordinate(request, wire.ReplyMessage)
 		expired := errors.Is(err, remote.ReplyError("EMPTY")) && handshake.Expired(began, turn)
 		becameFull := errors.Is(err, remote.ReplyError(wire.ErrNoMemory)) && left < limit
 		switch {

@@ -1,6 +1,7 @@
 package exit
 
 import (
+	"context"
 	"os"
 	"os/signal"
 	"syscall"
@@ -13,4 +14,9 @@ func Signals() []os.Signal {
 		signals = append(signals, syscall.SIGHUP)
 	}
 	return signals
+}
+
+// NotifyStop returns a context that ends at Ctrl-C or SIGTERM. Until stop is called, these do not end the process.
+func NotifyStop() (_ context.Context, stop func()) {
+	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }

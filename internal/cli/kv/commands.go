@@ -131,11 +131,11 @@ func (*exchCommand) Help() string {
 }
 
 func (c *exchCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target)
+	conn, err := s.Connect(c.Target, c.Key1, c.Key2)
 	if err != nil {
 		return err
 	}
-	return s.Say(conn.Exchange(c.Key1, c.Key2))
+	return s.Say(conn.Line(conn.Dialect.AppendExchange(nil, c.Key1, c.Key2), wire.ReplyExchanged))
 }
 
 type casCommand struct {
@@ -169,8 +169,7 @@ func (c *incrCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	sum, err := conn.Incr(c.Key, c.N)
-	return s.Say(fmt.Sprint(sum), err)
+	return s.Say(conn.Incr(c.Key, c.N))
 }
 
 type decrCommand struct {
@@ -188,8 +187,7 @@ func (c *decrCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	rest, err := conn.Decr(c.Key, c.N)
-	return s.Say(fmt.Sprint(rest), err)
+	return s.Say(conn.Decr(c.Key, c.N))
 }
 
 type pingCommand struct {

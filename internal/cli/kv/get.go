@@ -25,7 +25,7 @@ With several keys, each gets a line: the key, a space, and either the value in d
 }
 
 func (c *getCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target)
+	conn, err := s.Connect(c.Target, c.Keys...)
 	if err != nil {
 		return err
 	}
@@ -41,9 +41,6 @@ func (c *getCommand) Run(s *session.Session) error {
 
 // list prints an entry for each key; in a transaction, at commit.
 func (c *getCommand) list(s *session.Session, conn *remote.Client) error {
-	if err := conn.CheckKeys(c.Keys...); err != nil {
-		return err
-	}
 	out := c.Array(s.Stdout)
 	var result error
 	left := c.Keys

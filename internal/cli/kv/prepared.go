@@ -96,11 +96,7 @@ func (c *commitCommand) connect(s *session.Session, command string) (*remote.Cli
 	if c.Name == "" {
 		return connectToEnd(s, c.Target)
 	}
-	conn, err := s.Connect(c.Target)
-	if err == nil {
-		err = conn.CheckKeys(c.Name)
-	}
-	return conn, err
+	return s.Connect(c.Target, c.Name)
 }
 
 func (*preparedCommand) Help() string {

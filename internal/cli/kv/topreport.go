@@ -2,7 +2,6 @@ package kv
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -101,7 +100,5 @@ func printLoadJSON(out io.Writer, load activity.Load) error {
 	for _, k := range load.HotKeys {
 		report.HotKeys = append(report.HotKeys, keyLoad{listing.KeyOf(string(k.Key)), k.Rate})
 	}
-	encoder := json.NewEncoder(textio.JSONWriter{Writer: out})
-	encoder.SetEscapeHTML(false)
-	return encoder.Encode(report)
+	return textio.NewJSONEncoder(out).Encode(report)
 }

@@ -3,9 +3,6 @@ package lab
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"weensydb/internal/cli/exit"
@@ -39,7 +36,7 @@ func (c *labCheckCommand) Run(s *session.Session) error {
 	if c.Name == everyScenario {
 		names = lab.Names()
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	wrong := 0
 	for _, name := range names {

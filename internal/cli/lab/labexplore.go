@@ -3,10 +3,7 @@ package lab
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/progress"
@@ -51,7 +48,7 @@ func (c *labExploreCommand) Run(s *session.Session) error {
 	if warning := one.Protocol.ExploreWarning; warning != "" {
 		fmt.Fprintf(s.Stderr, "weensydb: %s\n", warning)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	r := c.explore(ctx, s, one)
 	all := map[bool]string{true: "search complete", false: "search incomplete"}[r.Complete]

@@ -1,14 +1,12 @@
 package lab
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"weensydb/internal/base/quantity"
@@ -59,7 +57,7 @@ func (c *labIPCCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	var results []ipc.Result
 	for _, m := range methods {
@@ -82,13 +80,9 @@ func (c *labIPCCommand) Run(s *session.Session) error {
 }
 
 func (c *labIPCCommand) methods() ([]ipc.Method, error) {
-	var names []string
-	for _, m := range ipc.Methods {
-		names = append(names, m.Name)
-	}
 	for _, name := range c.Methods {
-		if !slices.Contains(names, name) {
-			return nil, exit.Misused("unknown method %q; the methods are %s", textio.Excerpt(name, exit.MaxExcerpt), strings.Join(names, ", "))
+		if _, err := named("method", name, ipc.Methods, func(m ipc.Method) string { return m.Name }); err != nil {
+			return nil, err
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(ipc.Methods), func(m ipc.Method) bool {

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"weensydb/internal/base/textio"
@@ -32,7 +30,7 @@ Listens on loopback only, writes no files, and runs until it is interrupted.`
 }
 
 func (c *labServeCommand) Run(s *session.Session) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	l, err := live.Listen(c.Port, defaultPagePort)
 	if err != nil {

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -72,7 +69,7 @@ func (c *labServerCommand) Run(s *session.Session) error {
 	if _, err := stepserver.ParseLoopback(c.Listen); err != nil {
 		return exit.Misused("--listen: %w", err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	server, err := stepserver.Start(c.Step, c.Listen)
 	if ports.IsInUse(err) {
@@ -133,7 +130,7 @@ func (c *labMisbehaveCommand) Run(s *session.Session) error {
 	if err := config.Validate(); err != nil {
 		return exit.Misused("%w", err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := exit.NotifyStop()
 	defer stop()
 	var result misbehave.Result
 	var err error

@@ -3,10 +3,7 @@ package lab
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -48,7 +45,7 @@ func (g goroutineFlags) runGoroutines(s *session.Session, one *lab.Scenario) err
 	if !ok {
 		return exit.Misused("%s cannot run on goroutines; only the sync, mailbox, philosophers and pass-the-ball scenarios can", one.Name)
 	}
-	interrupt, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	interrupt, stop := exit.NotifyStop()
 	defer stop()
 	ctx, cancel := context.WithTimeout(interrupt, g.TimeLimit)
 	defer cancel()

@@ -38,8 +38,7 @@ func (f Format) Object(out io.Writer) *Writer { return f.writer(out, "{}") }
 
 func (f Format) writer(out io.Writer, brackets string) *Writer {
 	w := &Writer{out: bufio.NewWriter(out), json: f.JSON, brackets: brackets}
-	w.encoder = json.NewEncoder(textio.JSONWriter{Writer: &w.encoded})
-	w.encoder.SetEscapeHTML(false)
+	w.encoder = textio.NewJSONEncoder(&w.encoded)
 	return w
 }
 

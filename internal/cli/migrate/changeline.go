@@ -3,6 +3,7 @@ package migrate
 import (
 	"io"
 
+	"weensydb/internal/base/textio"
 	"weensydb/internal/storage/store"
 )
 
@@ -34,5 +35,5 @@ func WriteChange(out io.Writer, time int64, position uint64, shard *int, e *stor
 	if e.Kind == store.Put {
 		line.dumpedItem = dumpedPut(e, position)
 	}
-	return newLineEncoder(out).Encode(line)
+	return textio.NewJSONEncoder(out).Encode(line)
 }

@@ -55,7 +55,7 @@ type LineWriter struct {
 // WriteBlock is a backupfile.BlockReader. It also prints the records that precede an error.
 func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 	var lines bytes.Buffer
-	encoder := newLineEncoder(&lines)
+	encoder := textio.NewJSONEncoder(&lines)
 	items, err = backend.ReadBlock(block, func(position uint64, r *store.Record) error {
 		if w.Note != nil {
 			w.Note(r)
@@ -85,12 +85,6 @@ func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 		_, w.Failed = w.Out.Write(lines.Bytes())
 	}
 	return items, errors.Join(err, w.Failed)
-}
-
-func newLineEncoder(out io.Writer) *json.Encoder {
-	encoder := json.NewEncoder(textio.JSONWriter{Writer: out})
-	encoder.SetEscapeHTML(false)
-	return encoder
 }
 
 // A movedItem is an item on its way into a server.

@@ -54,7 +54,7 @@ func TestFetchRequest(t *testing.T) {
 func TestOtherServerWithTheSameClientPort(t *testing.T) {
 	_, source := clitest.Open(t)
 	_, target := clitest.Open(t)
-	conn, err := remote.Dial(target, clitest.Patience)
+	conn, err := remote.Security{}.Dial(target, clitest.Patience)
 	testutil.Must(t, err)
 	defer conn.Close()
 	conns := fmt.Sprintf("STAT 9:addr tcp:%s\r\nSTAT 9:listen_addr tcp:%s\r\nEND", conn.Conn.LocalAddr(), source)

@@ -25,7 +25,7 @@ func expectProgress(t *testing.T, want ...[2]int64) Progress {
 
 func TestListingProgress(t *testing.T) {
 	_, source := clitest.Open(t)
-	conn, err := remote.Dial(source, clitest.Patience)
+	conn, err := remote.Security{}.Dial(source, clitest.Patience)
 	testutil.Must(t, err)
 	defer conn.Close()
 	for _, key := range []string{"a", "b"} {
@@ -42,7 +42,7 @@ func TestListingProgress(t *testing.T) {
 
 func TestMessageProgress(t *testing.T) {
 	_, target := clitest.Open(t)
-	conn, err := remote.Dial(target, clitest.Patience)
+	conn, err := remote.Security{}.Dial(target, clitest.Patience)
 	testutil.Must(t, err)
 	defer conn.Close()
 	b, err := newBacklog()

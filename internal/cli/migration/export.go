@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
@@ -41,11 +40,7 @@ func (c *ExportCommand) Run(s *session.Session) error {
 	b, err := export(s, c.Target, bufio.NewWriterSize(to, 64<<10))
 	if file != nil {
 		if err = file.Finish(err); err == nil {
-			contents := textio.Plural(b.Items, "item", "items")
-			if b.Messages > 0 {
-				contents += " and " + textio.Plural(b.Messages, "message", "messages")
-			}
-			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, contents, b.Position), nil)
+			err = s.Say(fmt.Sprintf("%s: %s of position %d", c.File, b.Contents(), b.Position), nil)
 		}
 	}
 	if err == nil && b.Image.FlushDue != store.Never {

@@ -9,9 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
 	"weensydb/internal/base/chans"
@@ -70,7 +68,7 @@ func (c *agreeCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	interrupted, stop := exit.NotifyStop()
 	defer stop()
 	ctx, end := context.WithCancelCause(interrupted)
 	defer end(nil)

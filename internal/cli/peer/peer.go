@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"time"
 
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
@@ -180,14 +181,7 @@ func tellAway(s *session.Session, p *peer.Peer, what string) (stop func()) {
 	told := make(chan struct{})
 	go func() {
 		defer close(told)
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
-		for last := ""; ; {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-				return
-			}
+		for last := ""; chans.Sleep(ctx, time.Second); {
 			text := what + "\n"
 			if err := p.Away(); err != nil {
 				text += textio.Lines(err.Error()) + "\n"

@@ -72,8 +72,7 @@ func (c *Command) load(s *session.Session) (*config, error) {
 func (c *Command) fromFlags(a session.Access) *settings {
 	listener := listenerSettings{
 		Listen: c.Listen, Server: c.Server, Timeout: c.Timeout.String(), AllowRemote: c.AllowRemote,
-		SocketMode: c.SocketMode, TLS: a.TLS, TLSCA: a.TLSCA, TLSCert: a.TLSCert, TLSKey: a.TLSKey,
-		TLSServerName: a.TLSServerName, User: a.User, PasswordFile: a.PasswordFile,
+		SocketMode: c.SocketMode, Access: a,
 	}
 	return &settings{HTTP: c.HTTP, MaxConns: c.MaxConns, Memory: c.Memory, listeners: []listenerSettings{listener}}
 }

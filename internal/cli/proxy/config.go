@@ -38,18 +38,12 @@ type settings struct {
 }
 
 type listenerSettings struct {
-	Listen        string `toml:"listen"`
-	Server        string `toml:"server"`
-	Timeout       string `toml:"timeout"`
-	AllowRemote   bool   `toml:"allow-remote"`
-	SocketMode    string `toml:"socket-mode"`
-	TLS           *bool  `toml:"tls"`
-	TLSCA         string `toml:"tls-ca"`
-	TLSCert       string `toml:"tls-cert"`
-	TLSKey        string `toml:"tls-key"`
-	TLSServerName string `toml:"tls-server-name"`
-	User          string `toml:"user"`
-	PasswordFile  string `toml:"password-file"`
+	Listen      string `toml:"listen"`
+	Server      string `toml:"server"`
+	Timeout     string `toml:"timeout"`
+	AllowRemote bool   `toml:"allow-remote"`
+	SocketMode  string `toml:"socket-mode"`
+	session.Access
 }
 
 func readSettings(path string) (*settings, error) {
@@ -149,10 +143,7 @@ func (s *listenerSettings) resolve(env *session.Session, dashes string) (*listen
 		}
 	}
 	l := &listenerConfig{addr: s.Listen, mode: fs.FileMode(mode), target: proxy.Target{Servers: s.Server, Timeout: timeout}}
-	l.access = session.Access{
-		TLS: s.TLS, TLSCA: s.TLSCA, TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSServerName: s.TLSServerName,
-		User: s.User, PasswordFile: s.PasswordFile,
-	}
+	l.access = s.Access
 	l.files = l.fileState()
 	security, err := env.Load(l.access, "")
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 
 func TestAlive(t *testing.T) {
 	addr, _ := clitest.Open(t)
-	c, err := Dial(addr, clitest.Patience)
+	c, err := (Security{}).Dial(addr, clitest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}

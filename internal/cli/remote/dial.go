@@ -14,9 +14,6 @@ import (
 	"weensydb/internal/wire"
 )
 
-// Dial is Security.Dial without TLS or a login.
-func Dial(addr string, timeout time.Duration) (*Client, error) { return Security{}.Dial(addr, timeout) }
-
 // Dial connects to a server, or to the leader among a comma-separated list of addresses, and logs in. The connection
 // has the protocol of its listener.
 func (s Security) Dial(list string, timeout time.Duration) (*Client, error) {

@@ -19,7 +19,7 @@ func dialFake(t *testing.T, listed bool) (*Client, *testutil.FakeCluster) {
 		addr = cluster.List()
 	}
 	cluster.FailAt("version", testutil.Resign)
-	c, err := Dial(addr, time.Hour)
+	c, err := (Security{}).Dial(addr, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestOnlyReadsAreRepeatedAfterLoss(t *testing.T) {
 }
 
 func TestInvalidList(t *testing.T) {
-	if _, err := Dial("127.0.0.1:1,nonsense", time.Second); exit.Code(err) != exit.CodeUsage {
+	if _, err := (Security{}).Dial("127.0.0.1:1,nonsense", time.Second); exit.Code(err) != exit.CodeUsage {
 		t.Error(err)
 	}
 }

@@ -38,7 +38,7 @@ func TestLookupKeepsRepliesInStep(t *testing.T) {
 	t.Parallel()
 	_, addr := clitest.Open(t)
 	clitest.Ask(t, addr, "set a 0 0 1\r\n1", "set c 0 0 1\r\n3", "begin", "set b 0 0 1\r\n2", "prepare t")
-	c, err := Dial(addr, testutil.Timeout)
+	c, err := (Security{}).Dial(addr, testutil.Timeout)
 	testutil.Must(t, err)
 	defer c.Close()
 	keys, full := []string{"a", "b", "c"}, errors.New("the output is full")

@@ -29,7 +29,7 @@ func TestAskSnapshotSkipsProgress(t *testing.T) {
 			}
 		}
 	}()
-	c, err := Dial(l.Addr().String(), testutil.Timeout)
+	c, err := (Security{}).Dial(l.Addr().String(), testutil.Timeout)
 	testutil.Must(t, err)
 	defer c.Close()
 	if r, err := c.AskSnapshot("snapshot", wire.ReplySnapshot); err != nil || r.ID != 7 {

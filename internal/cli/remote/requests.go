@@ -121,14 +121,6 @@ func (c *Client) Delete(key string) (string, error) {
 	return c.Line(c.Dialect.AppendDelete(nil, key), wire.ReplyDeleted)
 }
 
-// Exchange swaps the values of two keys and returns the reply line.
-func (c *Client) Exchange(key1, key2 string) (string, error) {
-	if err := c.CheckKeys(key1, key2); err != nil {
-		return "", err
-	}
-	return c.Line(c.Dialect.AppendExchange(nil, key1, key2), wire.ReplyExchanged)
-}
-
 // CompareSet stores value if the key holds old. The memcache dialect compares CAS
 // tokens, so there the client compares the value and the token detects a concurrent
 // change. A transaction cannot read before it commits, so it always uses the dialect.
@@ -155,27 +147,19 @@ func (c *Client) CompareSet(key string, old, value []byte) (string, error) {
 }
 
 // Incr adds delta to the number at key and returns the sum.
-func (c *Client) Incr(key string, delta uint64) (uint64, error) {
+func (c *Client) Incr(key string, delta uint64) (string, error) {
 	if err := c.requireFor(wire.Memcache, "incr", key); err != nil {
-		return 0, err
+		return "", err
 	}
-	return c.number(c.Dialect.AppendIncr(nil, key, delta))
+	return c.Line(c.Dialect.AppendIncr(nil, key, delta), wire.ReplyNumber)
 }
 
 // Decr subtracts delta from the number at key, stopping at 0, and returns the result.
-func (c *Client) Decr(key string, delta uint64) (uint64, error) {
+func (c *Client) Decr(key string, delta uint64) (string, error) {
 	if err := c.requireFor(wire.Memcache, "decr", key); err != nil {
-		return 0, err
+		return "", err
 	}
-	return c.number(c.Dialect.AppendDecr(nil, key, delta))
-}
-
-func (c *Client) number(request []byte) (uint64, error) {
-	r, err := c.Ask(request, wire.ReplyNumber)
-	if err != nil {
-		return 0, err
-	}
-	return r.Number, nil
+	return c.Line(c.Dialect.AppendDecr(nil, key, delta), wire.ReplyNumber)
 }
 
 // Keys calls found for each key with the prefix, and the bytes of memory that its item takes. It falls

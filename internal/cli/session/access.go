@@ -15,15 +15,15 @@ import (
 // Access holds the TLS and login flags for one server. Package grammar adds them to
 // every command that has --server; a command with a second server embeds them with a prefix.
 // The variables of the key pair differ from the flags because serve uses WEENSYDB_TLS_CERT
-// and WEENSYDB_TLS_KEY for its own.
+// and WEENSYDB_TLS_KEY for its own. The TOML keys are those of the proxy's file.
 type Access struct {
-	TLS           *bool  `name:"tls" negatable:"" env:"TLS" help:"Use TLS. The other TLS flags imply it."`
-	TLSCA         string `name:"tls-ca" placeholder:"F" env:"TLS_CA" help:"CA certificates that verify the server, instead of the system's."`
-	TLSCert       string `name:"tls-cert" placeholder:"F" env:"TLS_CLIENT_CERT" help:"Client certificate, for mutual TLS."`
-	TLSKey        string `name:"tls-key" placeholder:"F" env:"TLS_CLIENT_KEY" help:"Its private key, unless the certificate file holds it."`
-	TLSServerName string `name:"tls-server-name" placeholder:"NAME" env:"TLS_SERVER_NAME" help:"Name expected in the server's certificate. Default: the host in the address."`
-	User          string `placeholder:"NAME" env:"USER" help:"User to log in as."`
-	PasswordFile  string `placeholder:"F" env:"PASSWORD_FILE" help:"File with the password. Default: ${password}, or else a prompt at the terminal."`
+	TLS           *bool  `toml:"tls" name:"tls" negatable:"" env:"TLS" help:"Use TLS. The other TLS flags imply it."`
+	TLSCA         string `toml:"tls-ca" name:"tls-ca" placeholder:"F" env:"TLS_CA" help:"CA certificates that verify the server, instead of the system's."`
+	TLSCert       string `toml:"tls-cert" name:"tls-cert" placeholder:"F" env:"TLS_CLIENT_CERT" help:"Client certificate, for mutual TLS."`
+	TLSKey        string `toml:"tls-key" name:"tls-key" placeholder:"F" env:"TLS_CLIENT_KEY" help:"Its private key, unless the certificate file holds it."`
+	TLSServerName string `toml:"tls-server-name" name:"tls-server-name" placeholder:"NAME" env:"TLS_SERVER_NAME" help:"Name expected in the server's certificate. Default: the host in the address."`
+	User          string `toml:"user" placeholder:"NAME" env:"USER" help:"User to log in as."`
+	PasswordFile  string `toml:"password-file" placeholder:"F" env:"PASSWORD_FILE" help:"File with the password. Default: ${password}, or else a prompt at the terminal."`
 }
 
 // maxSecretFile limits the files of Access, in bytes. A system's CA bundle has about 200 KiB.

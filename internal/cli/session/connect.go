@@ -23,13 +23,16 @@ type Target struct {
 }
 
 // Connect returns a connection to the command's server, in the protocol of its listener.
-// If no server is named, all commands use the same one; see find.
-func (s *Session) Connect(t Target) (c *remote.Client, err error) {
+// If no server is named, all commands use the same one; see find. It checks the keys or names that the command uses.
+func (s *Session) Connect(t Target, keys ...string) (c *remote.Client, err error) {
 	err = s.locate(t, func(addr string) error {
 		c, err = s.open(addr, t.Timeout)
 		return err
 	})
-	return c, err
+	if err != nil {
+		return c, err
+	}
+	return c, c.CheckKeys(keys...)
 }
 
 // OpenClient is ConnectWeensyDB for a command that uses the Go client, which it must close. It sets t.Server.

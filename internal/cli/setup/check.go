@@ -2,7 +2,6 @@ package setup
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -174,8 +173,7 @@ func (c *comparison) compareDirectory() {
 }
 
 func (c *comparison) printJSON(s *session.Session) error {
-	encoder := json.NewEncoder(textio.JSONWriter{Writer: s.Stdout})
-	encoder.SetEscapeHTML(false)
+	encoder := textio.NewJSONEncoder(s.Stdout)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(c)
 }

@@ -48,7 +48,7 @@ func Fill(ctx context.Context, t Target, c Config) error {
 	const batch = 64 << 10 // bytes
 	c.Rate, c.Reads, c.Transaction, c.Locks = 0, 0, 0, false
 	c.Pipeline = min(max(batch/(values.mean+1), 1), 100)
-	if t.security().TLS != nil {
+	if t.Security.TLS != nil {
 		c.Pipeline = 1 // memcached 1.6.18 stalls if a pipelined value spans two TLS records
 	}
 	r, err := start(ctx, t, c, newPoller, true)
@@ -87,7 +87,7 @@ func start(ctx context.Context, t Target, c Config, newPoller func(int) (poller,
 		n := (c.Connections + i) / c.Threads // the remainder goes to the last ones
 		p, err := newPoller(n)
 		if err == nil {
-			if t.security().TLS != nil {
+			if t.Security.TLS != nil {
 				p = &tlsPoller{poller: p}
 			}
 			r.workers = append(r.workers, newWorker(c, g, i, n, p))

@@ -23,7 +23,8 @@ func TestTLSAndLogin(t *testing.T) {
 	}
 	db := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true, Memory: 128 << 20, Security: security})
 	for _, protocol := range []Protocol{Classic, Binary} {
-		target := Target{Address: db.MemcacheAddr(), Protocol: protocol, Security: &Security{ca.Client(), "bench", "secret"}}
+		target := Target{Address: db.MemcacheAddr(), Protocol: protocol}
+		target.Security = handshake.Options{TLS: ca.Client(), User: "bench", Password: "secret"}
 		c := DefaultConfig()
 		for _, name := range []string{"pipeline", "large values"} {
 			c = DefaultConfig()

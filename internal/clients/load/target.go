@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -21,20 +20,8 @@ type Target struct {
 	Protocol Protocol `json:"protocol"`      // see Detect
 	PID      int      `json:"pid,omitempty"` // whose processor time is counted; 0: nobody's
 
-	Security *Security `json:"-"` // nil: no TLS and no login
-}
-
-// Security selects TLS and a login for every connection to a Target.
-type Security struct {
-	TLS            *tls.Config // nil: no TLS. The server name defaults to the host of the address.
-	User, Password string      // empty: no login. The Binary protocol uses SASL PLAIN.
-}
-
-func (t Target) security() handshake.Options {
-	if t.Security == nil {
-		return handshake.Options{}
-	}
-	return handshake.Options{TLS: t.Security.TLS, User: t.Security.User, Password: t.Security.Password}
+	// Security is TLS and the login for every connection. The Binary protocol logs in with SASL PLAIN.
+	Security handshake.Options `json:"-"`
 }
 
 // Detect asks the server which protocol it speaks: Weensy, Classic or Redis. The question changes nothing.
@@ -78,15 +65,11 @@ var errShort = errors.New("unterminated line")
 
 // dial connects and logs in. The server has so long for the handshake and the login.
 func (t Target) dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
-	options := t.security()
+	options := t.Security
 	if err := options.Check(t.Address); err != nil {
 		return nil, err
 	}
-	network, address := "tcp", t.Address
-	if path, ok := strings.CutPrefix(address, "unix:"); ok {
-		network, address = "unix", path
-	}
-	socket, err := new(net.Dialer).DialContext(ctx, network, address)
+	socket, err := handshake.Dial(ctx, t.Address)
 	if err != nil {
 		return nil, err
 	}

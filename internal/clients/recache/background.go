@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"weensydb/internal/base/chans"
 )
 
 // closeGrace is how long Background.Close lets work continue.
@@ -58,10 +60,7 @@ func (b *Background) Close() {
 		close(done)
 	}()
 	for range 2 { // the second wait is limited too, because the caller may be a hook of that work
-		select {
-		case <-done:
-		case <-time.After(closeGrace):
-		}
+		chans.ClosedWithin(done, closeGrace)
 		end()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/wire"
 )
 
@@ -45,7 +46,7 @@ func (l *Lease) Renew(ctx context.Context) error {
 		}
 		l.fence = 0 // the lease has ended, or another process has just taken it
 		if attempt == maxAttempts {
-			return describedError{client.ErrBusy, fmt.Sprintf("another client is using the lock %s", l.key())}
+			return errs.Detail(client.ErrBusy, fmt.Sprintf("another client is using the lock %s", l.key()))
 		}
 	}
 }

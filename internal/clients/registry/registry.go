@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
 )
@@ -55,23 +56,14 @@ type Service struct {
 // ErrInvalid means that a name, an address or a TTL is not valid.
 var ErrInvalid = errors.New("invalid argument")
 
-// A describedError is another error with a more specific text.
-type describedError struct {
-	error
-	text string
-}
-
-func (e describedError) Error() string { return e.text }
-func (e describedError) Unwrap() error { return e.error }
-
 func invalid(format string, args ...any) error {
-	return describedError{ErrInvalid, fmt.Sprintf(format, args...)}
+	return errs.Detail(ErrInvalid, fmt.Sprintf(format, args...))
 }
 
 // explain describes the error that a cache gives for locks.
 func explain(err error) error {
 	if errors.Is(err, client.ErrNoLog) {
-		return describedError{err, "the name service needs a write-ahead log, but the database is a cache (--cache)"}
+		return errs.Detail(err, "the name service needs a write-ahead log, but the database is a cache (--cache)")
 	}
 	return err
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weensydb/internal/base/chans"
 )
 
 var (
@@ -33,10 +35,7 @@ func Grow(n int64) {
 		return
 	}
 	if collected := l.grow(n); collected != nil {
-		select {
-		case <-collected:
-		case <-time.After(maxPause):
-		}
+		chans.ClosedWithin(collected, maxPause)
 	}
 }
 

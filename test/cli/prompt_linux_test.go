@@ -55,7 +55,7 @@ func TestPromptShowsTransaction(t *testing.T) {
 	step("abort", `OK\r\n`, plain)
 }
 
-// The decoder of the input waits for three bytes.
+// The decoder of the input must not wait for the three bytes of a byte order mark.
 func TestRawSendsAShortFirstLine(t *testing.T) {
 	clitest.NeedShell(t)
 	weensy, _ := clitest.Open(t)

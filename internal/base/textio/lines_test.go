@@ -50,3 +50,11 @@ func TestLineReader(t *testing.T) {
 }
 
 var errBrokenFile = errors.New("broken")
+
+func TestShortFirstLineIsNotHeldBack(t *testing.T) {
+	rest := strings.NewReader("later\n")
+	line, err := NewLineReader(io.MultiReader(strings.NewReader("q\n"), rest), 100).Next()
+	if string(line) != "q\n" || err != nil || rest.Len() == 0 {
+		t.Errorf("got %q, %v, and %d bytes of the later input are unread", line, err, rest.Len())
+	}
+}

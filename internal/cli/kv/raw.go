@@ -30,14 +30,10 @@ func (c *PromptCommand) runRaw(s *session.Session, security remote.Security) err
 	conn := client.Conn
 	conn.SetDeadline(time.Time{}) // a request may wait for a lock, and the server for a person
 
-	in := s.Stdin
-	if session.IsTerminal(in) { // without a mark, the decoder would hold back a first line as short as "q"
-		in = io.MultiReader(strings.NewReader(textio.BOM), in)
-	}
 	inputErr := make(chan error, 1)
 	requests := &requestScanner{parser: wire.Parser{Dialect: client.Dialect, LongGets: true}}
 	go func() {
-		if failed, err := sendLines(conn, in, requests); !failed {
+		if failed, err := sendLines(conn, s.Stdin, requests); !failed {
 			inputErr <- err
 		}
 		// The server answers what it has received, and then closes the connection.

@@ -83,12 +83,12 @@ var requestTable = []struct {
 		"after 1099511627777\r\n", Request{Op: Error, Err: ErrFormat}},
 	{Weensy, Weensy.AppendCoordination(nil, &Coordination{Op: After}), "after 0\r\n", Request{Op: After}},
 	{Weensy, Weensy.AppendCoordination(nil, &Coordination{Op: NoLimit}), "nolimit\r\n", Request{Op: NoLimit}},
-	{Weensy, Weensy.AppendBacklog(nil, ""), "backlog\r\n", Request{Op: Backlog}},
-	{Memcache, Memcache.AppendBacklog(nil, "a"), "backlog a\r\n", Request{Op: Backlog, Arg: raw("a")}},
-	{Memcache, Memcache.AppendBacklogRetries(nil, "a"), "backlog_retries a\r\n", Request{Op: BacklogRetries, Arg: raw("a")}},
-	{Memcache, Memcache.AppendHolders(nil, "a"), "holders a\r\n", Request{Op: Holders, Arg: raw("a")}},
-	{Weensy, Weensy.AppendLocks(nil, ""), "locks\r\n", Request{Op: Locks}},
-	{Weensy, Weensy.AppendLocks(nil, "a"), "locks a\r\n", Request{Op: Locks, Arg: raw("a")}},
+	{Weensy, Weensy.AppendListing(nil, Backlog, ""), "backlog\r\n", Request{Op: Backlog}},
+	{Memcache, Memcache.AppendListing(nil, Backlog, "a"), "backlog a\r\n", Request{Op: Backlog, Arg: raw("a")}},
+	{Memcache, Memcache.AppendListing(nil, BacklogRetries, "a"), "backlog_retries a\r\n", Request{Op: BacklogRetries, Arg: raw("a")}},
+	{Memcache, Memcache.AppendListing(nil, Holders, "a"), "holders a\r\n", Request{Op: Holders, Arg: raw("a")}},
+	{Weensy, Weensy.AppendListing(nil, Locks, ""), "locks\r\n", Request{Op: Locks}},
+	{Weensy, Weensy.AppendListing(nil, Locks, "a"), "locks a\r\n", Request{Op: Locks, Arg: raw("a")}},
 }
 
 func raw(s string) []byte { return []byte(s) }

@@ -58,33 +58,10 @@ func (d Dialect) AppendCoordination(dst []byte, c *Coordination) []byte {
 	return dst
 }
 
-// AppendLocks asks for a ReplyLock for each lock that is held whose name begins with
-// prefix, and ReplyEnd.
-func (d Dialect) AppendLocks(dst []byte, prefix string) []byte {
-	return appendListing(dst, Locks, prefix)
-}
-
-// AppendHolders is like AppendLocks, but asks for a ReplyHolder for each lock.
-func (d Dialect) AppendHolders(dst []byte, prefix string) []byte {
-	return appendListing(dst, Holders, prefix)
-}
-
-// AppendMailboxes asks for a ReplyMailbox for each mailbox whose name begins with prefix, and ReplyEnd.
-func (d Dialect) AppendMailboxes(dst []byte, prefix string) []byte {
-	return appendListing(dst, Mailboxes, prefix)
-}
-
-// AppendBacklog is like AppendMailboxes, but asks for a ReplyBacklog for each mailbox.
-func (d Dialect) AppendBacklog(dst []byte, prefix string) []byte {
-	return appendListing(dst, Backlog, prefix)
-}
-
-// AppendBacklogRetries is like AppendBacklog, but each reply also has Retrying. It requires WeensyDB 0.7.
-func (d Dialect) AppendBacklogRetries(dst []byte, prefix string) []byte {
-	return appendListing(dst, BacklogRetries, prefix)
-}
-
-func appendListing(dst []byte, op Op, prefix string) []byte {
+// AppendListing asks for a line about each held lock or each mailbox whose name begins with prefix, and ReplyEnd.
+// The lines are ReplyLock for Locks, ReplyHolder for Holders, ReplyMailbox for Mailboxes, and ReplyBacklog for Backlog
+// and BacklogRetries.
+func (d Dialect) AppendListing(dst []byte, op Op, prefix string) []byte {
 	if prefix == "" {
 		return appendLine(dst, op.String())
 	}

@@ -175,11 +175,11 @@ func (c *LocksCommand) Run(s *session.Session) error {
 	}
 	out := c.Array(s.Stdout)
 	if c.Long {
-		return out.End(conn.List(conn.Dialect.AppendHolders(nil, c.Prefix), wire.ReplyHolder, func(r *wire.Reply) error {
+		return out.End(conn.List(conn.Dialect.AppendListing(nil, wire.Holders, c.Prefix), wire.ReplyHolder, func(r *wire.Reply) error {
 			return out.Add(holderEntryOf(r))
 		}))
 	}
-	return out.End(conn.List(conn.Dialect.AppendLocks(nil, c.Prefix), wire.ReplyLock, func(r *wire.Reply) error {
+	return out.End(conn.List(conn.Dialect.AppendListing(nil, wire.Locks, c.Prefix), wire.ReplyLock, func(r *wire.Reply) error {
 		return out.Add(lockEntryOf(r))
 	}))
 }

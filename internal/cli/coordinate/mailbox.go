@@ -127,16 +127,16 @@ func (c *MailboxesCommand) Run(s *session.Session) error {
 	}
 	out := c.Array(s.Stdout)
 	if c.Retrying {
-		return out.End(conn.List(conn.Dialect.AppendBacklogRetries(nil, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
+		return out.End(conn.List(conn.Dialect.AppendListing(nil, wire.BacklogRetries, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
 			return out.Add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent, new(r.Retrying)})
 		}))
 	}
 	if c.Long {
-		return out.End(conn.List(conn.Dialect.AppendBacklog(nil, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
+		return out.End(conn.List(conn.Dialect.AppendListing(nil, wire.Backlog, c.Prefix), wire.ReplyBacklog, func(r *wire.Reply) error {
 			return out.Add(backlogEntry{mailboxEntryOf(r), r.Delayed, r.Age, r.Percent, nil})
 		}))
 	}
-	return out.End(conn.List(conn.Dialect.AppendMailboxes(nil, c.Prefix), wire.ReplyMailbox, func(r *wire.Reply) error {
+	return out.End(conn.List(conn.Dialect.AppendListing(nil, wire.Mailboxes, c.Prefix), wire.ReplyMailbox, func(r *wire.Reply) error {
 		return out.Add(mailboxEntryOf(r))
 	}))
 }

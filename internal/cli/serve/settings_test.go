@@ -16,6 +16,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/backend/config"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/grammar"
 	"weensydb/internal/cli/session"
@@ -114,7 +115,7 @@ func TestEverySetting(t *testing.T) {
 		"--socket-mode", "0660", "--slow-threshold", "9ms", "--log-format", "json",
 		"--ssd", `C:\a:1G`, "--ssd", "b:2M", "--ssd-min-value", "1k", "--ssd-timeout", "10s", "--cache-file", "f", "--evict", "any",
 	}, nil, "")
-	want := weensydb.Config{
+	want := config.Settings{
 		Weensy: []string{"unix:/w"}, Memcache: []string{"127.0.0.1:1", "[::1]:2"}, Dir: "d", Durability: weensydb.DurabilityNone,
 		Cache: true, Memory: 512 << 20, MaxItemSize: 2 << 20, MaxConns: 4, MaxConnsPerAddr: 2, IdleTimeout: 5 * time.Second,
 		RequestTimeout: 6 * time.Second, WriteTimeout: 7 * time.Second, DrainTimeout: 8 * time.Second,

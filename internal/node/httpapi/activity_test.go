@@ -80,7 +80,7 @@ func TestMonitoringOfASharedCluster(t *testing.T) {
 // markup is a valid key and a valid name of a lock. If it became an element, it would fail to load and run.
 const markup = `<img/src=x/onerror=alert(1)><b/id=injected>&amp;"'`
 
-// busyNode is shardedNode with activity. Shard 1 also has a node of version 0.4.0, and one that hides its keys.
+// busyNode is shardedNode with activity. Shard 1 also has a node that does not answer, and one that hides its keys.
 func busyNode(db *weensydb.DB) fakeNode {
 	n := shardedNode(db)
 	for i := range 2 {
@@ -96,7 +96,7 @@ func busyNode(db *weensydb.DB) fakeNode {
 		}
 	}
 	n.survey.Nodes = append(n.survey.Nodes,
-		admin.NodeStatus{ID: 2, Shard: new(1), Address: "b2:6164", Role: admin.Follower, Release: "0.4.0"},
+		admin.NodeStatus{ID: 2, Shard: new(1), Address: "b2:6164", Role: admin.Unreachable, Error: "no answer"},
 		admin.NodeStatus{ID: 3, Shard: new(1), Address: "b3:6164", Activity: &activity.Report{HidesKeys: true}})
 	return n
 }

@@ -282,7 +282,7 @@ func testShards(t *testing.T, b browser) {
 
 	const host = "weensydb-shard-1-2.weensydb-nodes.production.svc.cluster.local"
 	n.fake.survey.Nodes = append(slices.Clone(n.fake.survey.Nodes),
-		admin.NodeStatus{ID: 2, Shard: new(1), Address: host + ":6164", Role: admin.Follower, Ready: true, Term: 123, Position: 123_456_789, Items: 1_234_567, Release: "0.4.0"},
+		admin.NodeStatus{ID: 2, Shard: new(1), Address: host + ":6164", Role: admin.Follower, Ready: true, Term: 123, Position: 123_456_789, Items: 1_234_567, Release: "0.7.0"},
 		admin.NodeStatus{ID: 4, Shard: new(1), Address: "b4:6164", Role: admin.Follower, Ready: true, Slow: "disk"},
 		admin.NodeStatus{ID: 3, Shard: new(1), Address: host + ":6165", Role: admin.Unreachable, Error: "lookup " + host + ": no such host"})
 	s.SetNode(n)
@@ -311,7 +311,7 @@ func testShards(t *testing.T, b browser) {
 func (p *tab) wantBusyNode() {
 	p.show("activity", "cover 3 of 5 nodes", "Only the clients of node 1 of shard 0",
 		"Without node 1 of shard 2 at c1:6164: connection refused.",
-		"Without node 2 of shard 1 at b2:6164: version 0.4.0 is too old.",
+		"Without node 2 of shard 1 at b2:6164: no answer.",
 		"Without the hot keys of node 3 of shard 1")
 	p.row("shop", "0/s", "0 B/s", "0 B/s", "8,000", "24")
 	p.row(markup, "0/s")

@@ -7,7 +7,6 @@ package host
 
 import (
 	"context"
-	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -98,13 +97,9 @@ func (h *Host) checkHealth(now time.Time) []health.Condition {
 // ServeAll serves the result of Listen in the background, until Shutdown. It may be called once.
 func (h *Host) ServeAll(listeners Listeners) {
 	h.listeners, h.sockets = listeners, listeners.ownSocketFiles()
-	h.listening.Store(true)
+	h.listening.Store(len(listeners) > 0)
 	for _, l := range listeners {
-		socket := l.Listener
-		if _, isTCP := socket.(*net.TCPListener); isTCP { // an event loop may take it over
-			socket = endpoint.Listener{Listener: socket}
-		}
-		h.running.Go(func() { h.Server.Serve(socket, l.Dialect) })
+		h.running.Go(func() { h.Server.Serve(endpoint.Listener{Listener: l.Listener}, l.Dialect) })
 	}
 }
 

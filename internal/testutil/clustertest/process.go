@@ -81,9 +81,7 @@ func (p *Process) start(ctx context.Context, config cluster.Config, peer string,
 			listeners = append(listeners, host.Listener{Listener: l, Dialect: dialect})
 		}
 	}
-	if len(listeners) > 0 {
-		node.ServeAll(listeners)
-	}
+	node.ServeAll(listeners)
 	return node, nil
 }
 

@@ -35,3 +35,19 @@ func TestOldServerGetsNoWrites(t *testing.T) {
 	io.WriteString(conn, "delete k\r\n")
 	wantClosed(t, conn, "")
 }
+
+// Memcached before 1.6 has no meta commands, and so never passes a check.
+func TestMemcachedWithoutMetaCommandsIsServed(t *testing.T) {
+	t.Parallel()
+	memcached := testutil.Serve(t, func(conn net.Conn) {
+		for lines := bufio.NewScanner(conn); lines.Scan(); {
+			reply := wire.ErrUnknown
+			if lines.Text() == "delete k" {
+				reply = "DELETED"
+			}
+			io.WriteString(conn, reply+"\r\n")
+		}
+	})
+	r := startWith(t, Config{Memory: 64 << 20, MaxConns: 10}, Target{Servers: memcached, Timeout: testutil.Timeout})
+	testutil.Talk(t, testutil.Dial(t, r.addr), "delete k\r\n", "DELETED\r\n")
+}

@@ -56,11 +56,10 @@ type target struct {
 
 // A status is the result of the checks so far. It is never modified.
 type status struct {
-	err       error     // of the last one
-	passed    time.Time // when one last succeeded, or else when the target was opened
-	version   string    // the node's reply to that request, or ""
-	memcached bool
-	sharded   bool
+	err     error     // of the last one
+	passed  time.Time // when one last succeeded, or else when the target was opened
+	version string    // the node's reply to that request, or ""
+	sharded bool
 }
 
 // openTarget begins with the status of the previous target, which may be nil.
@@ -199,7 +198,6 @@ func (t *target) check(u *upstream) error {
 		return err
 	}
 	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
-	passed.memcached = lines[2] == wire.ErrUnknown
 	if t.status.Swap(passed).err != nil {
 		t.logger.Info("the server is available", "server", u.link.Addr)
 	}

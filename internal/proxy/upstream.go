@@ -12,6 +12,7 @@ import (
 
 	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -136,7 +137,7 @@ func (u *upstream) renew(lease time.Duration) error {
 	switch {
 	case err != nil:
 		return err
-	case f.refusal == "", f.refusal == wire.ErrUnknown && u.target.status.Load().memcached:
+	case f.refusal == "", f.refusal == wire.ErrUnknown && !errors.Is(u.target.status.Load().err, textconn.ErrOldServer):
 		return nil
 	case f.refusal == wire.ErrUnauthenticated:
 		return handshake.ErrRequired

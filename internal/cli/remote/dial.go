@@ -66,6 +66,7 @@ func (c *Client) connect(setUp func(*textconn.Conn) error) (again bool, _ error)
 		return failure.Stage != textconn.Search && mayBeFailover, err
 	}
 	c.Conn, c.Node, c.Heard = conn, conn.Link.Addr, time.Now()
+	c.Broken = false
 	c.MaxValue, c.Link.Listed = MaxValue, c.Link.Listed || c.resendsWrites
 	c.armInterrupt()
 	return false, nil

@@ -1,8 +1,12 @@
 package remote
 
 import (
+	"bufio"
 	"errors"
+	"io"
+	"net"
 	"slices"
+	"strings"
 	"testing"
 
 	"weensydb/internal/testutil"
@@ -53,5 +57,42 @@ func TestLookupKeepsRepliesInStep(t *testing.T) {
 	clitest.Ask(t, addr, "commit t")
 	if err := c.Lookup(keys, show); got != "1123" || err != nil {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestLookupReadsAllKeysAfterAReconnection(t *testing.T) {
+	t.Parallel()
+	c, _ := dialFake(t, true)
+	c.Conn.Close()
+	c.Broken = true
+	var got string
+	err := c.Lookup([]string{"n", "n", "n"}, func(value []byte, _ bool) error { got += string(value); return nil })
+	if got != "000" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestLookupReportsTheRefusalBeforeALoss(t *testing.T) {
+	t.Parallel()
+	addr := testutil.Serve(t, func(conn net.Conn) {
+		for lines := bufio.NewScanner(conn); lines.Scan(); {
+			switch word, _, _ := strings.Cut(lines.Text(), " "); word {
+			case "version":
+				io.WriteString(conn, "VERSION 1.6.18\r\n")
+			case "gets":
+				lines.Scan() // the second request; unread input would reset the connection
+				io.WriteString(conn, "SERVER_ERROR out of memory\r\n")
+				conn.Close()
+			default:
+				io.WriteString(conn, "ERROR\r\n")
+			}
+		}
+	})
+	c, err := (Security{}).Dial(addr, testutil.Timeout)
+	testutil.Must(t, err)
+	defer c.Close()
+	err = c.Lookup([]string{"a", "b"}, func([]byte, bool) error { return nil })
+	if Reason(err) != "SERVER_ERROR out of memory" {
+		t.Errorf("got %v", err)
 	}
 }

@@ -46,7 +46,8 @@ func (cl *Client) connect(ctx context.Context, room int) (*conn, error) {
 		return n, nil
 	}
 	if reply, ok := errors.AsType[textconn.ReplyError](err); ok {
-		err = errs.Detail(err, strings.TrimSuffix(err.Error(), string(reply))+refusal(string(reply)).Error())
+		refused := refusal(string(reply))
+		err = errs.Detail(errors.Join(err, refused), strings.TrimSuffix(err.Error(), string(reply))+refused.Error())
 	}
 	if cl.config.TLS == nil && handshake.Closed(err) {
 		err = fmt.Errorf("the server closed the connection; if it uses TLS, set Config.TLS: %w", err)

@@ -194,6 +194,13 @@ func (m *mixedCluster) followReleasedLeader(follower *node) {
 	}
 	if m.format == group.FirstVersion {
 		checkTranscript(m.t, follower.memcache, "> begin\nOK\n> send jobs 1\n> x\nQUEUED\n> commit\nABORTED 1 "+wire.ErrOldFormat)
+		checkTranscript(m.t, follower.memcache, "> cache_memlimit 32\nSERVER_ERROR ...cluster upgrade'")
+		backup := filepath.Join(m.t.TempDir(), "backup")
+		run(m.t, "", current, "backup", "--server", follower.memcache, backup)
+		refused := clitest.Invoke(m.t, "", "cluster", "restore", "--cluster", follower.peer, "--cluster-key", m.key, backup)
+		if refused.Code == 0 || !strings.Contains(refused.Stderr, "cluster upgrade") {
+			m.t.Errorf("a restore into the old format: %+v", refused)
+		}
 	}
 }
 

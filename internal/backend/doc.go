@@ -19,5 +19,9 @@
 //	counters   statistics
 //	activity   recent requests, summed over nodes
 //
+// Rules (rules.go) decide for every front end which requests are accepted; wire only says what a protocol can carry.
+// Package config explains how to add a setting. The health conditions of one node are in health/local.go, which also
+// names their metrics, and those of a cluster are in health/rules.go.
+//
 // The group may import storage, wire and base. It knows no socket of a client, and no implementation of Backend.
 package backend

@@ -8,7 +8,7 @@
 //
 // # Layer
 //
-// This is the top layer, and may import all others. Package serve turns flags, variables and the configuration file
-// into the settings of a node. Package remote connects the client commands to a server. Only package cli/lab imports
-// the laboratory.
+// This is the top layer, and may import all others. Package serve declares the flags of a node (serve.go), and turns
+// them into its settings (config.go). Package remote connects the client commands to a server. Only package cli/lab
+// and shell completion import the laboratory.
 package cli

@@ -3,7 +3,7 @@
 //
 //	handshake    finding the leader, TLS and the login
 //	textconn     the connection of the Go client and the commands, with its greeting
-//	repeat       which requests may be sent again after a lost reply
+//	repeat       classes of requests after a lost reply; each client chooses which it repeats, the proxy only reads
 //	lowlevel     what package client asks of a database, remote or embedded
 //	backupreply  reading a backup from a connection
 //	ketama       assigning keys to the caches of a fleet

@@ -21,5 +21,5 @@
 // # Layer
 //
 // Package cachefile saves a cache across a restart, and keyqueue orders the requests for a held key. The group may
-// import backend, storage and base, but no front end and nothing of a cluster.
+// import backend and the layers below it, but no front end and nothing of a cluster.
 package engine

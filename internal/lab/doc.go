@@ -4,7 +4,7 @@
 //
 // "weensydb lab" runs its scenarios. Programs write their own with packages sim and machine.
 //
-// A [Scenario] is one lesson. It declares its expected outcome, which the tests verify with many
+// A [Scenario] is one experiment. It declares its expected outcome, which the tests verify with many
 // seeds:
 //
 //	green    all invariants hold in every run within the failure model
@@ -33,6 +33,9 @@
 //	course, live       the text of the lessons, and the web pages that show them
 //	exercise           skeletons and grading
 //	stepserver         a small server in eight steps
+//
+// A lesson is an entry in course/chapters, which names its scenarios. The files that it quotes must be embedded by a
+// source.go.
 //
 // The other subpackages are single lessons on threads, processes and sockets, or analyze a trace. The group may import
 // everything but cli, and only cli imports it.

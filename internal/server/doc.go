@@ -18,7 +18,7 @@
 //
 // The backend is an implementation of the contract in internal/backend.
 //
-// A [Session] is a state machine with no goroutine, socket or clock. It has at most one reason for
+// A [Session] is a state machine with no goroutine or socket. It has at most one reason for
 // being blocked (blocked.go), and at most one request that takes several steps (activity.go).
 //
 // It is independent of its driver. There are two drivers. On Linux, event loops own all sockets (loop_linux.go,

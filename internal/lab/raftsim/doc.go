@@ -5,7 +5,8 @@
 // replica's Host, and its disk is in memory. Syncs, jobs and snapshots take simulated time, so a
 // leader sends before it has synced, and a crash loses unsynced writes. Clients send requests to
 // every node that believes it leads, also behind a partition. Under Stress, every node also has
-// clients whose pipelines go through the production code of package route, over simulated TCP.
+// clients whose pipelines go through the production code of package route, over simulated TCP. The
+// lessons run without Stress, and so without package route.
 //
 // # Checking histories
 //

@@ -57,7 +57,13 @@ func TestProxyReplacesHAProxy(t *testing.T) {
 
 	const install = "ssh app weensydb setup install - <bundles/app"
 	const listener = "ss -Htlnp sport = :11212"
-	s.run("ops", install, "app: installed")
+	s.run("ops", "! "+install, "weensydb: ...too old; run 'weensydb setup generate'...")
+
+	// With the current format number, this release installs the files as 0.6.0 does.
+	s.run("ops", `mkdir old && tar -C old -xf bundles/app && sed -i 's/"format": 1/"format": 2/' old/etc/weensydb/bundle.json`)
+	s.run("ops", `printf %.64s "$(sha256sum <old/etc/weensydb/bundle.json)" >old/bundle.sha256`)
+	s.run("ops", "tar -tf bundles/app | tar -C old -cf relabeled -T -")
+	s.run("ops", "ssh app weensydb setup install - <relabeled", "app: installed")
 	s.run("app", listener, `..."haproxy"...`)
 
 	s.run("ops", `sed -i 's/, "db2", "db3"//; s/4G/16M/; s/1G/1M/' cluster.toml`)

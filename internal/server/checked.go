@@ -37,6 +37,9 @@ func (l checkedListener) Close() error {
 
 type checkedConn struct{ net.Conn }
 
+// NetConn returns the underlying connection.
+func (c checkedConn) NetConn() net.Conn { return c.Conn }
+
 func (c checkedConn) Read(b []byte) (int, error) {
 	lockcheck.NoneHeld("read")
 	return c.Conn.Read(b)

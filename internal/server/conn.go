@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/sys/handover"
 	"weensydb/internal/wire"
 )
 
@@ -87,15 +89,8 @@ func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 
 // tcpSocket returns the TCP socket that nc is or wraps, as TLS does, or else nil.
 func tcpSocket(nc net.Conn) *net.TCPConn {
-	switch nc := nc.(type) {
-	case *net.TCPConn:
-		return nc
-	case checkedConn:
-		return tcpSocket(nc.Conn)
-	case interface{ NetConn() net.Conn }:
-		return tcpSocket(nc.NetConn())
-	}
-	return nil
+	tcp, _ := handover.Raw(nc).(*net.TCPConn)
+	return tcp
 }
 
 // reset closes the TCP socket and discards its unsent replies, which the kernel would otherwise keep.
@@ -125,10 +120,7 @@ func (c *conn) wake() {
 	c.woken.Store(true)
 	c.nc.SetReadDeadline(longAgo)
 	c.interruptIfRevoked()
-	select {
-	case c.wakings <- struct{}{}:
-	default:
-	}
+	chans.Signal(c.wakings)
 }
 
 func (c *conn) cut() {

@@ -1,9 +1,6 @@
 // Package server serves a database over the network. It manages listeners and connections, and
 // enforces the limits that isolate clients from each other.
 //
-// Applications do not need this package. They serve an embedded database with package weensydb, by
-// setting Config.Memcache or Config.Weensy.
-//
 // # The life of a request
 //
 //	driver             reads bytes into the session's buffer

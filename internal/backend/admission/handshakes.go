@@ -53,14 +53,17 @@ func (t *Turn) End() {
 	}
 }
 
-// Handshake completes the handshake of a connection over a handover.Socket. It reads at most
-// handover.MaxHandshake bytes, where crypto/tls alone would buffer 256 KiB for an unknown peer.
+// MaxHandshake is how much a peer may send for its TLS handshake, and again for its login, in bytes. It is ample for a
+// certificate chain. crypto/tls alone would buffer 256 KiB for a peer that has proved nothing.
+const MaxHandshake = 32 << 10
+
+// Handshake completes the handshake of a connection over a handover.Socket, and reads at most MaxHandshake bytes.
 // A client waits for its turn at g. The cluster port has no turns, and passes nil.
 func Handshake(c *tls.Conn, g *Gate) error {
 	s := handover.SocketOf(c)
 	raw := s.Conn
 	turn := new(Turn)
-	s.Conn = &limited{raw, handover.MaxHandshake, turn}
+	s.Conn = &limited{raw, MaxHandshake, turn}
 	defer func() { s.Conn = raw }()
 	return turn.Handshake(g, c)
 }

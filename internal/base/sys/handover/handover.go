@@ -33,6 +33,3 @@ func Raw(c net.Conn) net.Conn {
 		c = layer.NetConn()
 	}
 }
-
-// MaxHandshake is how much a peer may send for its TLS handshake, in bytes.
-const MaxHandshake = 32 << 10

@@ -99,10 +99,6 @@ type movedItem struct {
 var (
 	errNoUTF8   = errors.New("invalid UTF-8: write binary data as key_base64 and value_base64")
 	errTrailing = errors.New("unexpected data after the object: " + oneObjectPerLine)
-	errNoKey    = errors.New("missing key")
-	errTwoKeys  = errors.New("both key and key_base64 are set")
-	errNoValue  = errors.New("missing value")
-	errTwoValue = errors.New("both value and value_base64 are set")
 )
 
 // parseItemLine is the inverse of what a LineWriter prints.
@@ -129,10 +125,10 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 	if _, err := decoder.Token(); err != io.EOF {
 		return it, errTrailing
 	}
-	if it.key, err = either(l.Key, l.KeyBase64, errNoKey, errTwoKeys); err != nil {
+	if it.key, err = either("key", l.Key, l.KeyBase64); err != nil {
 		return it, err
 	}
-	if it.value, err = either(l.Value, l.ValueBase64, errNoValue, errTwoValue); err != nil {
+	if it.value, err = either("value", l.Value, l.ValueBase64); err != nil {
 		return it, err
 	}
 	if l.Expiry != "" {
@@ -158,12 +154,13 @@ func parseExpiry(text string) (at time.Time, err error) {
 	return at, err
 }
 
-func either(text *string, b []byte, neither, both error) ([]byte, error) {
+// either returns the content of a field or of its variant in base64.
+func either(field string, text *string, b []byte) ([]byte, error) {
 	switch {
 	case text == nil && b == nil:
-		return nil, neither
+		return nil, fmt.Errorf("missing %s", field)
 	case text != nil && b != nil:
-		return nil, both
+		return nil, fmt.Errorf("both %s and %[1]s_base64 are set", field)
 	case text != nil:
 		return []byte(*text), nil
 	}

@@ -23,13 +23,7 @@ type messageLine struct {
 
 const messageKind = "message"
 
-var (
-	errMessageLine = errors.New("the line is a message")
-	errNoMailbox   = errors.New("missing mailbox")
-	errTwoMailbox  = errors.New("both mailbox and mailbox_base64 are set")
-	errNoBody      = errors.New("missing body")
-	errTwoBodies   = errors.New("both body and body_base64 are set")
-)
+var errMessageLine = errors.New("the line is a message")
 
 // newMessageLine converts a lock.Sent or a lock.Enqueued.
 func newMessageLine(e *lock.Effect, position uint64) messageLine {
@@ -53,12 +47,12 @@ func parseMessageLine(line []byte) (*lock.Effect, error) {
 	if decoder.InputOffset() < int64(len(line)) {
 		return nil, errTrailing
 	}
-	mailbox, err := either(l.Mailbox, l.MailboxBase64, errNoMailbox, errTwoMailbox)
+	mailbox, err := either("mailbox", l.Mailbox, l.MailboxBase64)
 	if err != nil {
 		return nil, err
 	}
 	e := &lock.Effect{Names: []string{string(mailbox)}, Number: l.Number}
-	if e.Body, err = either(l.Body, l.BodyBase64, errNoBody, errTwoBodies); err != nil {
+	if e.Body, err = either("body", l.Body, l.BodyBase64); err != nil {
 		return nil, err
 	}
 	if l.Until != "" {

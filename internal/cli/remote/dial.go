@@ -14,6 +14,9 @@ import (
 	"weensydb/internal/wire"
 )
 
+// A setUpFunc is a textconn.Dialer.SetUp.
+type setUpFunc = func(*textconn.Conn) error
+
 // Dial connects to a server, or to the leader among a comma-separated list of addresses, and logs in. The connection
 // has the protocol of its listener.
 func (s Security) Dial(list string, timeout time.Duration) (*Client, error) {
@@ -30,7 +33,7 @@ func (s Security) DialRaw(list string, timeout time.Duration) (*Client, error) {
 	return s.dial(context.Background(), list, timeout, func(*textconn.Conn) error { return nil })
 }
 
-func (s Security) dial(ctx context.Context, list string, timeout time.Duration, setUp func(*textconn.Conn) error) (*Client, error) {
+func (s Security) dial(ctx context.Context, list string, timeout time.Duration, setUp setUpFunc) (*Client, error) {
 	if err := s.CheckList(list); err != nil {
 		return nil, err
 	}
@@ -53,7 +56,7 @@ func (c *Client) awaitLeader(connect func() (again bool, err error)) (err error)
 }
 
 // connect is one attempt to get a new connection. again reports that it has failed because the leader may be changing.
-func (c *Client) connect(setUp func(*textconn.Conn) error) (again bool, _ error) {
+func (c *Client) connect(setUp setUpFunc) (again bool, _ error) {
 	dialer := textconn.Dialer{Options: c.Security.Options, Timeout: c.dialTimeout, Room: 64 << 10, SetUp: setUp}
 	conn, err := dialer.Dial(c.interrupt, c.leader)
 	if failure, ok := errors.AsType[*textconn.DialError](err); ok {

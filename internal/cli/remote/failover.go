@@ -189,7 +189,8 @@ func (c *Client) reconnect(t *Transaction) (again bool, err error) {
 	if t != nil {
 		dialect = t.sent[0].dialect
 	}
-	if again, err := c.connect(func(fresh *textconn.Conn) error { return fresh.Configure(dialect, nil) }); err != nil || t == nil {
+	again, err = c.connect(func(fresh *textconn.Conn) error { return fresh.Configure(dialect, nil) })
+	if err != nil || t == nil {
 		return again, err
 	}
 	// Without begin, the other requests would be executed at once.

@@ -124,7 +124,8 @@ func IsOutage(err error) bool {
 	case isAny(context.DeadlineExceeded, client.ErrShardUnavailable, client.ErrFailed, client.ErrHeld):
 		return true
 	}
-	return exit.Code(err) == exit.CodeUnreachable || HasReply(err, wire.ErrOutcome, wire.ErrStorage) || HasReply(err, declined...)
+	unreachable := exit.Code(err) == exit.CodeUnreachable
+	return unreachable || HasReply(err, wire.ErrOutcome, wire.ErrStorage) || HasReply(err, declined...)
 }
 
 // HasReply reports whether err is one of these error lines of the server, or a transaction that it has aborted.

@@ -63,7 +63,8 @@ func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
 	if op == wire.AbortPrepared || c.byOperator() {
 		c.options.Audit.Requested(c.action(op.String(), audit.Text("name", []byte(name))))
 	}
-	req := store.Request{Op: backend.Operations[op].Store, Key: []byte(name), Owner: backend.OwnerOf(c.User), Admin: c.grant.Has(auth.Admin)}
+	req := store.Request{Op: backend.Operations[op].Store, Key: []byte(name)}
+	req.Owner, req.Admin = backend.OwnerOf(c.User), c.grant.Has(auth.Admin)
 	res, err := c.execute(req)
 	if err != nil {
 		return 0, err

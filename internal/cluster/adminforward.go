@@ -10,18 +10,19 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/replica"
 )
 
 // forward has the leader of the node's own group run a call, and follows changes of leader.
 func (adm *administrator) forward(ctx context.Context, call admin.Call) (answer any, err error) {
 	call.Forwarded = true
-	removal, isRemoval := call.Request.(*admin.RemoveRequest)
-	removesSelf := isRemoval && removal.ID == adm.identity.Node
+	change, isChange := call.Request.(*replica.Request)
+	removesSelf := isChange && change.Kind == replica.Remove && change.ID == adm.identity.Node
 	adm.retry(ctx, call.Wait, adm.config.ElectionTimeout/20, func() (again bool) {
 		var sent bool
 		answer, sent, err = adm.askLeader(ctx, call)
 		if removesSelf && errors.Is(adm.Err(), ErrRemoved) {
-			answer, err = &admin.IDReply{ID: removal.ID}, nil
+			answer, err = &admin.ChangeReply{ID: change.ID}, nil
 		}
 		return mayRepeat(call, sent, err)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/storage/store"
 )
@@ -72,7 +73,7 @@ func (adm *administrator) changeAll(ctx context.Context, call admin.Call) (any, 
 		return nil, errors.New("the node does not know the shards yet; try again, or ask another node")
 	case call.Place == admin.AtCoordinator:
 		return adm.forwardTo(ctx, 0, call)
-	case call.Row == admin.Upgrade.Row:
+	case call.Row == admin.Changes[replica.Upgrade].Row:
 		return adm.upgradeAll(ctx, catalog, call)
 	}
 	return nil, adm.changeShards(ctx, catalog, call)
@@ -86,8 +87,8 @@ func (adm *administrator) changeShards(ctx context.Context, c *shard.Catalog, ca
 		return err
 	}
 	first := changeShard(c.Shards[0])
-	evict, isEvict := call.Request.(*admin.EvictRequest)
-	startsEviction := isEvict && evict.Policy != store.EvictNone // all else should reach every available shard
+	change, isChange := call.Request.(*replica.Request)
+	startsEviction := isChange && change.Eviction != store.EvictNone // all else should reach every available shard
 	if first != nil && startsEviction {
 		return fmt.Errorf("shard 0: %v", first)
 	}

@@ -15,6 +15,7 @@ import (
 	"weensydb/client"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/storage"
 	"weensydb/internal/cluster/transport"
 	"weensydb/internal/testutil"
@@ -157,7 +158,7 @@ func TestRemove(t *testing.T) {
 		wantError(t, down.Admin().Remove(t.Context(), id), "would leave one voter")
 		down.Stop()
 		wantError(t, c.Leader().Admin().Remove(t.Context(), id), "would leave one voter")
-		_, err = admin.Remove.Call(t.Context(), c.Follower().Admin(), admin.RemoveRequest{ID: id, Force: true})
+		_, err = c.Follower().Admin().Change(t.Context(), replica.Request{Kind: replica.Remove, ID: id, Force: true})
 		check(t, err)
 		voters, learners := roles(c.AwaitVoters(1))
 		if len(learners) != 1 {

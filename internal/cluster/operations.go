@@ -46,13 +46,10 @@ func (n *Node) newHandlers() admin.Handlers {
 	admin.BeginRestore.Handle(h, n.beginRestore)
 	admin.SendPiece.Handle(h, n.receivePiece)
 	admin.Join.Handle(h, n.admitJoiner)
-	admin.Transfer.Handle(h, n.transfer)
-	admin.Remove.Handle(h, n.remove)
-	admin.Upgrade.Handle(h, n.upgrade)
-	admin.Evict.Handle(h, n.setEviction)
-	admin.LimitMemory.Handle(h, n.limitMemory)
-	admin.RecordBackup.Handle(h, n.recordBackup)
 	admin.Unprotect.Handle(h, n.unprotect)
+	for _, op := range admin.Changes {
+		op.Handle(h, n.propose)
+	}
 	for _, op := range admin.Commands {
 		op.Handle(h, n.admin.coordinate)
 	}
@@ -87,53 +84,27 @@ func (n *Node) admitJoiner(ctx context.Context, q admin.JoinRequest) (admin.Join
 	if err := n.admin.checkJoiner(ctx, q.Member, q.MaxItemSize); err != nil {
 		return admin.JoinReply{}, temporaryIfEnded(ctx, err)
 	}
-	outcome := n.propose(ctx, replica.Request{Kind: replica.Join, Member: q.Member})
-	return admin.JoinReply{ID: outcome.ID}, outcome.Err
-}
-
-func (n *Node) transfer(ctx context.Context, q admin.TransferRequest) (admin.IDReply, error) {
-	outcome := n.propose(ctx, replica.Request{Kind: replica.Transfer, ID: q.To})
-	return admin.IDReply{ID: outcome.ID}, outcome.Err
-}
-
-func (n *Node) remove(ctx context.Context, q admin.RemoveRequest) (admin.IDReply, error) {
-	outcome := n.propose(ctx, replica.Request{Kind: replica.Remove, ID: q.ID, Force: q.Force})
-	return admin.IDReply{ID: outcome.ID}, outcome.Err
-}
-
-func (n *Node) upgrade(ctx context.Context, _ admin.None) (admin.UpgradeReply, error) {
-	outcome := n.propose(ctx, replica.Request{Kind: replica.Upgrade})
-	return admin.UpgradeReply{From: outcome.From, To: outcome.To}, outcome.Err
-}
-
-func (n *Node) setEviction(ctx context.Context, q admin.EvictRequest) (admin.None, error) {
-	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.Evict, Eviction: q.Policy}).Err
-}
-
-func (n *Node) limitMemory(ctx context.Context, q admin.LimitMemoryRequest) (admin.None, error) {
-	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.LimitMemory, Memory: q.Bytes}).Err
-}
-
-func (n *Node) recordBackup(ctx context.Context, q admin.RecordBackupRequest) (admin.None, error) {
-	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.RecordBackup, Time: q.Time}).Err
+	joined, err := n.propose(ctx, replica.Request{Kind: replica.Join, Member: q.Member})
+	return admin.JoinReply{ID: joined.ID}, err
 }
 
 func (n *Node) unprotect(ctx context.Context, _ admin.None) (admin.None, error) {
-	return admin.None{}, n.propose(ctx, replica.Request{Kind: replica.Unprotect}).Err
+	_, err := n.propose(ctx, replica.Request{Kind: replica.Unprotect})
+	return admin.None{}, err
 }
 
 // propose passes a change to the Replica, and waits for its outcome.
-func (n *Node) propose(ctx context.Context, change replica.Request) replica.Outcome {
+func (n *Node) propose(ctx context.Context, change replica.Request) (admin.ChangeReply, error) {
 	outcome, ok := await(ctx, n, func(done func(replica.Outcome)) { n.replica.Submit(change, done) })
 	if !ok {
 		outcome.Err = errStopping
 	}
 	switch {
 	case errors.Is(outcome.Err, replica.ErrNotLeader):
-		return replica.Outcome{Err: admin.Temporary(outcome.Err)}
+		return admin.ChangeReply{}, admin.Temporary(outcome.Err)
 	case outcome.Err != nil:
-		return replica.Outcome{Err: outcome.Err}
+		return admin.ChangeReply{}, outcome.Err
 	}
 	n.awaitStep() // the Table has a new eviction policy only after that
-	return outcome
+	return admin.ChangeReply{ID: outcome.ID, From: outcome.From, To: outcome.To}, nil
 }

@@ -8,13 +8,14 @@ import (
 
 	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/replica"
 )
 
 // TransferLeadership makes a voter the leader of its shard, for a client. A cluster without shards is shard 0.
 func (n *Node) TransferLeadership(ctx context.Context, shard int, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*n.config.leaderWait())
 	defer cancel()
-	call := admin.Transfer.NewCall(admin.TransferRequest{To: to})
+	call := admin.ChangeCall(replica.Request{Kind: replica.Transfer, ID: to})
 	call.Shard, call.ForClient = &shard, new(n.config.protection())
 	_, err := n.admin.run(ctx, call)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, admin.ErrUnprotected) {

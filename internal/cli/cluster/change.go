@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
+	"weensydb/internal/cluster/replica"
 )
 
 type transferCommand struct {
@@ -73,7 +74,7 @@ func (c *removeCommand) Run(s *session.Session) error {
 		if client.Shard = c.Shard; len(before.Of(c.id()).Nodes) == 0 {
 			return exit.Refused("the cluster has no shard %d", c.id())
 		}
-		_, err = admin.Remove.Call(ctx, client, admin.RemoveRequest{ID: c.ID, Force: c.Force})
+		_, err = client.Change(ctx, replica.Request{Kind: replica.Remove, ID: c.ID, Force: c.Force})
 		if err := s.Say(fmt.Sprintf("removed node %d%s", c.ID, ofShard(c.Shard)), err); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"weensydb/internal/backend/health"
 	"weensydb/internal/cluster/founding"
 	"weensydb/internal/cluster/group"
+	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/storage/store"
 )
@@ -27,21 +28,26 @@ var (
 var (
 	Join = define[JoinRequest, JoinReply](
 		Row{Name: "cluster-join", Place: AtOwnLeader, Repeatable: true})
-	Transfer = define[TransferRequest, IDReply](
-		Row{Name: "cluster-transfer", Place: AtLeader, Audited: true, Repeatable: true})
-	Remove = define[RemoveRequest, IDReply](
-		Row{Name: "cluster-remove", Place: AtLeader, Audited: true, Repeatable: true})
-	Upgrade = define[None, UpgradeReply](
-		Row{Name: "cluster-upgrade", Place: AtEveryLeader, Audited: true, Repeatable: true})
-	Evict = define[EvictRequest, None](
-		Row{Name: "cluster-evict", Place: AtEveryLeader, Audited: true, Repeatable: true})
-	LimitMemory = define[LimitMemoryRequest, None](
-		Row{Name: "cluster-memlimit", Place: AtEveryLeader, Audited: true, Repeatable: true})
 	Unprotect = define[None, None](
 		Row{Name: "cluster-unprotect", Place: AtEveryLeader, Audited: true, Repeatable: true})
-	RecordBackup = define[RecordBackupRequest, None](
-		Row{Name: "cluster-backup", Place: AtCoordinator, Audited: true, Repeatable: true})
 )
+
+// Changes has the operations whose request is a replica.Request, by its kind.
+var Changes = map[replica.RequestKind]Operation[replica.Request, ChangeReply]{
+	replica.Transfer:     defineChange("cluster-transfer", AtLeader),
+	replica.Remove:       defineChange("cluster-remove", AtLeader),
+	replica.Upgrade:      defineChange("cluster-upgrade", AtEveryLeader),
+	replica.Evict:        defineChange("cluster-evict", AtEveryLeader),
+	replica.LimitMemory:  defineChange("cluster-memlimit", AtEveryLeader),
+	replica.RecordBackup: defineChange("cluster-backup", AtCoordinator),
+}
+
+func defineChange(name string, place Place) Operation[replica.Request, ChangeReply] {
+	return define[replica.Request, ChangeReply](Row{Name: name, Place: place, Audited: true, Repeatable: true})
+}
+
+// ChangeCall returns the call of one of the Changes.
+func ChangeCall(q replica.Request) Call { return Changes[q.Kind].NewCall(q) }
 
 // Commands has the operation for each kind of shard.Command.
 var Commands = map[shard.CommandKind]Operation[CommandRequest, CommandReply]{
@@ -67,7 +73,7 @@ func defineCommand(row Row) Operation[CommandRequest, CommandReply] {
 // None is the request or the reply of an operation that needs none.
 type None struct{}
 
-// An IDReply names the new leader, the removed node, or the restore that has taken a piece.
+// An IDReply names the restore that has taken a piece.
 type IDReply struct{ ID uint64 }
 
 // A Sender is what a node says about itself in every reply, also with an Error.
@@ -206,26 +212,11 @@ type JoinReply struct {
 	ID uint64
 }
 
-// A TransferRequest makes another voter the leader. With 0, the leader chooses.
-type TransferRequest struct{ To uint64 }
-
-// A RemoveRequest removes a node.
-type RemoveRequest struct {
-	ID    uint64
-	Force bool `json:",omitempty"` // even if a single voter remains
+// A ChangeReply is the result of one of the Changes.
+type ChangeReply struct {
+	ID       uint64 // the new leader, or the removed node
+	From, To int    // the lowest format version of any shard, before and after an upgrade
 }
-
-// An UpgradeReply has the lowest format version of any shard, before and after.
-type UpgradeReply struct{ From, To int }
-
-// An EvictRequest sets the eviction policy.
-type EvictRequest struct{ Policy store.Eviction }
-
-// A LimitMemoryRequest sets the limit of cache_memlimit.
-type LimitMemoryRequest struct{ Bytes int64 }
-
-// A RecordBackupRequest sets the time of the last verified backup, in Unix ms.
-type RecordBackupRequest struct{ Time int64 }
 
 // A CommandRequest has the coordinator run a command.
 type CommandRequest struct {

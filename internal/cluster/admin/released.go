@@ -93,17 +93,19 @@ var causes = []error{
 	shard.ErrNotRestoring, shard.ErrSuperseded, ErrUnsupported,
 }
 
-// releasedRows are the operations of the releases up to 0.6.0, besides the Commands. The list never grows.
+// releasedRows are the operations of the releases up to 0.6.0, besides Changes and Commands. The list never grows.
 var releasedRows = []*Row{
 	Survey.Row, Describe.Row, ListDoubts.Row, ListOverruns.Row, ReadRecords.Row, TakeSnapshot.Row, GrantPermit.Row,
-	BeginRestore.Row, SendPiece.Row, Join.Row, Transfer.Row, Remove.Row, Upgrade.Row, Evict.Row, LimitMemory.Row,
-	RecordBackup.Row,
+	BeginRestore.Row, SendPiece.Row, Join.Row,
 }
 
 // isNamed reports whether the call has "op" and "args".
 func (c Call) isNamed() bool {
-	_, isCommand := c.Request.(*CommandRequest)
-	return !isCommand && !slices.Contains(releasedRows, c.Row)
+	switch c.Request.(type) {
+	case *replica.Request, *CommandRequest:
+		return false
+	}
+	return !slices.Contains(releasedRows, c.Row)
 }
 
 // encode returns a request in two parts, of which the second may be large.
@@ -126,8 +128,6 @@ func (j *jsonRequest) setRequest(c Call) {
 		j.Inquire, j.Forwarded = true, true
 	case ListOverruns.Row:
 		j.Overruns = true
-	case Upgrade.Row:
-		j.Change = &replica.Request{Kind: replica.Upgrade}
 	}
 	switch q := c.Request.(type) {
 	case *DescribeRequest:
@@ -144,16 +144,8 @@ func (j *jsonRequest) setRequest(c Call) {
 		j.Restore = &jsonRestore{ID: q.ID, Lane: q.Lane, More: q.More}
 	case *JoinRequest:
 		j.Change, j.MaxItemSize = &replica.Request{Kind: replica.Join, Member: q.Member}, q.MaxItemSize
-	case *TransferRequest:
-		j.Change = &replica.Request{Kind: replica.Transfer, ID: q.To}
-	case *RemoveRequest:
-		j.Change = &replica.Request{Kind: replica.Remove, ID: q.ID, Force: q.Force}
-	case *EvictRequest:
-		j.Change = &replica.Request{Kind: replica.Evict, Eviction: q.Policy}
-	case *LimitMemoryRequest:
-		j.Change = &replica.Request{Kind: replica.LimitMemory, Memory: q.Bytes}
-	case *RecordBackupRequest:
-		j.Change = &replica.Request{Kind: replica.RecordBackup, Time: q.Time}
+	case *replica.Request:
+		j.Change = q
 	case *CommandRequest:
 		j.Command, j.MaxItemSize, j.EnableShards = &q.Command, q.MaxItemSize, q.EnableShards
 		j.Users, j.ClientCA = q.Protection.Users, q.Protection.ClientCA
@@ -241,23 +233,14 @@ func (j *jsonRequest) commandCall() (Call, error) {
 }
 
 func (j *jsonRequest) changeCall() (Call, error) {
-	switch q := j.Change; q.Kind {
-	case replica.Join:
-		return Join.NewCall(JoinRequest{q.Member, j.MaxItemSize}), nil
-	case replica.Transfer:
-		return Transfer.NewCall(TransferRequest{q.ID}), nil
-	case replica.Remove:
-		return Remove.NewCall(RemoveRequest{q.ID, q.Force}), nil
-	case replica.Upgrade:
-		return Upgrade.NewCall(None{}), nil
-	case replica.Evict:
-		return Evict.NewCall(EvictRequest{q.Eviction}), nil
-	case replica.LimitMemory:
-		return LimitMemory.NewCall(LimitMemoryRequest{q.Memory}), nil
-	case replica.RecordBackup:
-		return RecordBackup.NewCall(RecordBackupRequest{q.Time}), nil
+	if j.Change.Kind == replica.Join {
+		return Join.NewCall(JoinRequest{j.Change.Member, j.MaxItemSize}), nil
 	}
-	return Call{}, unknownOperation("cluster-" + string(j.Change.Kind))
+	op, ok := Changes[j.Change.Kind]
+	if !ok {
+		return Call{}, unknownOperation("cluster-" + string(j.Change.Kind))
+	}
+	return op.NewCall(*j.Change), nil
 }
 
 // EncodeReply returns the reply to a call. Either of reply and err may be nil. A Sender within reply is ignored.
@@ -305,8 +288,8 @@ func (j *jsonReply) setReply(reply any, succeeded bool) {
 		j.ID = r.ID
 	case *JoinReply:
 		j.ID = r.ID
-	case *UpgradeReply:
-		j.From, j.To = r.From, r.To
+	case *ChangeReply:
+		j.ID, j.From, j.To = r.ID, r.From, r.To
 	case *CommandReply:
 		j.Catalog, j.To, j.Eviction, j.MemoryLimit = encodeCatalog(r.Catalog), r.Version, r.Eviction, r.MemoryLimit
 	}
@@ -358,8 +341,8 @@ func (j *jsonReply) getReply(reply any) {
 		r.ID = j.ID
 	case *JoinReply:
 		r.ID = j.ID
-	case *UpgradeReply:
-		*r = UpgradeReply{j.From, j.To}
+	case *ChangeReply:
+		*r = ChangeReply{j.ID, j.From, j.To}
 	case *CommandReply:
 		*r = CommandReply{r.Sender, catalog, j.To, j.Eviction, j.MemoryLimit}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend/health"
+	"weensydb/internal/cluster/replica"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -56,10 +57,22 @@ func TestReleasedFields(t *testing.T) {
 		request, reply         string
 		wantRequest, wantReply any
 	}{
-		{`{"change":{"kind":"upgrade"}}`, `{"from":4,"to":8}`, &None{}, &UpgradeReply{From: 4, To: 8}},
-		{`{"change":{"kind":"transfer","id":2}}`, `{"id":3}`, &TransferRequest{To: 2}, &IDReply{ID: 3}},
-		{`{"change":{"kind":"memlimit","memory":5}}`, `{}`, &LimitMemoryRequest{Bytes: 5}, &None{}},
-		{`{"change":{"kind":"backup","time":6}}`, `{}`, &RecordBackupRequest{Time: 6}, &None{}},
+		{
+			`{"change":{"kind":"upgrade"}}`, `{"from":4,"to":8}`,
+			&replica.Request{Kind: replica.Upgrade}, &ChangeReply{From: 4, To: 8},
+		},
+		{
+			`{"change":{"kind":"transfer","id":2}}`, `{"id":3}`,
+			&replica.Request{Kind: replica.Transfer, ID: 2}, &ChangeReply{ID: 3},
+		},
+		{
+			`{"change":{"kind":"memlimit","memory":5}}`, `{}`,
+			&replica.Request{Kind: replica.LimitMemory, Memory: 5}, &ChangeReply{},
+		},
+		{
+			`{"change":{"kind":"backup","time":6}}`, `{}`,
+			&replica.Request{Kind: replica.RecordBackup, Time: 6}, &ChangeReply{},
+		},
 		{`{"forwarded":true,"locate":true}`, `{}`, &DescribeRequest{Locate: true}, &DescribeReply{}},
 		{`{"forwarded":true,"captured":true}`, `{}`, &DescribeRequest{Captured: true}, &DescribeReply{}},
 		{
@@ -77,12 +90,12 @@ func TestReleasedFields(t *testing.T) {
 }
 
 // echo stands for an operation of a later release. It shares its request type with a released one.
-var echo = define[RemoveRequest, struct{ Text string }](Row{Name: "echo"})
+var echo = define[SnapshotRequest, struct{ Text string }](Row{Name: "echo"})
 
 func TestNewOperationIsSentByName(t *testing.T) {
-	sent := echo.NewCall(RemoveRequest{ID: 7})
+	sent := echo.NewCall(SnapshotRequest{Index: 7})
 	head, _ := sent.encode()
-	if want := `{"op":"echo","args":{"ID":7}}`; string(head) != want {
+	if want := `{"op":"echo","args":{"Index":7}}`; string(head) != want {
 		t.Fatalf("got %s, want %s", head, want)
 	}
 	received := parse(t, string(head))
@@ -109,7 +122,7 @@ func TestUnknownOperationIsAnError(t *testing.T) {
 	} {
 		call, err := ParseCall([]byte(request))
 		data := EncodeReply(call, Sender{Cluster: 1}, nil, err)
-		_, err = echo.NewCall(RemoveRequest{}).parseReply(data, "node")
+		_, err = echo.NewCall(SnapshotRequest{}).parseReply(data, "node")
 		if !errors.Is(err, ErrUnsupported) || !IsRefusal(err) || len(data) > 500 {
 			t.Errorf("%.50s gets %s", request, data)
 		}

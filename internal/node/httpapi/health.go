@@ -12,6 +12,7 @@ import (
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
 
+	"weensydb/internal/base/chans"
 	"weensydb/internal/node/httpapi/rpc"
 )
 
@@ -73,12 +74,8 @@ func (h healthChecker) Check(_ context.Context, r *grpchealth.CheckRequest) (*gr
 func (h healthChecker) Watch(_ context.Context, _ *grpchealth.CheckRequest, onChange func()) (stop func(), err error) {
 	stopped := make(chan struct{})
 	go func() {
-		for tick := time.Tick(healthInterval); ; onChange() {
-			select {
-			case <-tick:
-			case <-stopped:
-				return
-			}
+		for !chans.ClosedWithin(stopped, healthInterval) {
+			onChange()
 		}
 	}()
 	return func() { close(stopped) }, nil

@@ -46,8 +46,7 @@ func (o output) roundTrips(byPeer map[uint64]counters.Distribution) {
 	for id, d := range byPeer {
 		peer := strconv.FormatUint(id, 10)
 		o.histogram("cluster_round_trip_seconds",
-			"Network round-trip time to another node of the shard, by its ID. It includes no fsync. Nodes older than 0.5.0 "+
-				"are not measured.",
+			"Network round-trip time to another node of the shard, by its ID. It includes no fsync.",
 			d, "peer", peer)
 	}
 }

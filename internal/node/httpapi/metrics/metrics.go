@@ -40,67 +40,73 @@ type State struct {
 // NewRegistry returns a registry with the metrics of the Go runtime, the process and the
 // database. It calls read once per scrape, possibly from several goroutines at once.
 func NewRegistry(read func() State) *prometheus.Registry {
-	r := prometheus.NewRegistry()
-	r.MustRegister(&collector{read: read})
-	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	var users namedUsers
+	r := newRegistry(func(o output) { o.node(read(), &users) })
+	r.MustRegister(collectors.NewGoCollector())
 	return r
 }
 
-type collector struct {
-	read  func() State
-	users namedUsers
+// newRegistry returns a registry with the metrics of the process, and those of c.
+func newRegistry(c collector) *prometheus.Registry {
+	r := prometheus.NewRegistry()
+	r.MustRegister(c, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return r
 }
 
-// Describe sends nothing, because the set of metrics depends on the state.
-func (*collector) Describe(chan<- *prometheus.Desc) {}
+// A collector writes the metrics of one scrape. It implements prometheus.Collector.
+type collector func(output)
 
-func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	s, out := c.read(), output(ch)
-	out.gauge("build_info", "Always 1. The labels identify the build.", 1, "version", version.String(), "goversion", runtime.Version())
-	out.flag("ready", "1 while /readyz reports success.", s.Ready)
-	out.flag("healthy", "1 while the database is open and has no health condition.", s.DB != nil && len(s.Conditions) == 0)
+// Describe sends nothing, because the set of metrics depends on the state.
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+func (c collector) Collect(ch chan<- prometheus.Metric) { c(ch) }
+
+func (o output) node(s State, users *namedUsers) {
+	o.gauge("build_info", "Always 1. The labels identify the build.", 1, "version", version.String(), "goversion", runtime.Version())
+	o.flag("ready", "1 while /readyz reports success.", s.Ready)
+	o.flag("healthy", "1 while the database is open and has no health condition.", s.DB != nil && len(s.Conditions) == 0)
 	for _, name := range slices.Concat(health.LocalNames, health.ClusterNames) {
 		found := slices.ContainsFunc(s.Conditions, func(c health.Condition) bool { return c.Name == name })
-		out.flag("health_condition", "1 while the server or its cluster has this problem.", found, "condition", name)
+		o.flag("health_condition", "1 while the server or its cluster has this problem.", found, "condition", name)
 	}
 	if s.HasTLS {
-		out.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
+		o.gauge("tls_certificate_expiry_timestamp_seconds", "When the server certificate expires.", s.CertificateExpiry)
 	}
 	if s.HasTLS || s.HasUsers || s.HasQuotaFile || s.Node != nil {
-		out.flag("reload_failed",
+		o.flag("reload_failed",
 			"1 if the last reload failed, so that the previous certificates, users, quotas or cluster key are still in use.",
 			s.ReloadFailed)
 	}
 	if s.Node != nil {
-		out.cluster(s.Node)
-		out.roundTrips(s.RoundTrips)
-		out.shards(s.Shards)
+		o.cluster(s.Node)
+		o.roundTrips(s.RoundTrips)
+		o.shards(s.Shards)
 	}
 	if s.Balance != nil {
-		out.coordinator(s.Balance)
+		o.coordinator(s.Balance)
 	}
 	if s.DB == nil {
 		return
 	}
-	out.requests(s.DB)
-	out.memory(s.DB)
-	out.connections(&s.DB.Server)
-	out.fullestQuota(s.DB.Quotas)
+	o.requests(s.DB)
+	o.memory(s.DB)
+	o.connections(&s.DB.Server)
+	o.fullestQuota(s.DB.Quotas)
 	if s.Names {
-		out.quotas(s.DB.Quotas)
-		out.users(c.users.choose(s.DB.Server.Users))
+		o.quotas(s.DB.Quotas)
+		o.users(users.choose(s.DB.Server.Users))
 	}
 	if s.DB.SSD != nil {
-		out.ssd(s.DB.SSD)
+		o.ssd(s.DB.SSD)
 	}
 	if s.DB.Log != nil {
-		out.log(s.DB.Log)
-		out.coordination(s.DB)
+		o.log(s.DB.Log)
+		o.coordination(s.DB)
 	}
 	if m := s.DB.Mailboxes; m != nil {
-		out.allMailboxes(s.DB)
+		o.allMailboxes(s.DB)
 		if s.Names {
-			out.largestMailboxes(m)
+			o.largestMailboxes(m)
 		}
 	}
 }

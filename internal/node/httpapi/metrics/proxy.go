@@ -2,34 +2,23 @@ package metrics
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"weensydb/internal/proxy"
 )
 
 // NewProxyRegistry returns a registry with the metrics of the process, of a proxy and of its present listeners.
 func NewProxyRegistry(p *proxy.Proxy, listeners func() []*proxy.Listener) *prometheus.Registry {
-	r := prometheus.NewRegistry()
-	r.MustRegister(proxyCollector{p, listeners}, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return r
+	return newRegistry(func(o output) { o.proxy(p.Usage(), listeners()) })
 }
 
-type proxyCollector struct {
-	proxy     *proxy.Proxy
-	listeners func() []*proxy.Listener
-}
-
-func (proxyCollector) Describe(chan<- *prometheus.Desc) {}
-
-func (p proxyCollector) Collect(ch chan<- prometheus.Metric) {
-	u, o := p.proxy.Usage(), output(ch)
+func (o output) proxy(u proxy.Usage, listeners []*proxy.Listener) {
 	o.gauge("proxy_connections", "Open client connections.", u.Conns)
 	o.gauge("proxy_connections_limit", "Maximum number of client connections (--max-conns).", u.MaxConns)
 	o.gauge("proxy_pinned_connections", "Clients with a connection of their own, which has no failover.", u.Pinned)
 	o.counter("proxy_rejected_connections_total", "Clients that were refused at the connection limit.", u.Rejected)
 	o.gauge("proxy_buffer_bytes", "Memory in large requests and replies.", u.Buffered)
 	o.gauge("proxy_buffer_limit_bytes", "The value of --memory.", u.Memory)
-	for _, l := range p.listeners() {
+	for _, l := range listeners {
 		o.proxyListener(l)
 	}
 }

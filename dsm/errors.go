@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+
+	"weensydb/internal/base/errs"
 )
 
 // Errors, for errors.Is. A region that is missing or was removed is fs.ErrNotExist, a name that is
@@ -28,19 +30,11 @@ var (
 	ErrCorrupt = errors.New("not a valid region")
 )
 
-// A nameError is one of the errors of package fs, with a text about regions.
-type nameError struct {
-	text string
-	kind error
-}
-
-func (e *nameError) Error() string { return e.text }
-func (e *nameError) Unwrap() error { return e.kind }
-
+// These are errors of package fs, with texts about regions.
 var (
-	errNoRegion = &nameError{"the region does not exist", fs.ErrNotExist}
-	errRemoved  = &nameError{"the region was removed", fs.ErrNotExist}
-	errExists   = &nameError{"the region already exists", fs.ErrExist}
+	errNoRegion = errs.Detail(fs.ErrNotExist, "the region does not exist")
+	errRemoved  = errs.Detail(fs.ErrNotExist, "the region was removed")
+	errExists   = errs.Detail(fs.ErrExist, "the region already exists")
 )
 
 // Access says whether an attachment may write.

@@ -96,7 +96,7 @@ func (r *historyReader) readRetained(first uint64, visit func(watch.Record) bool
 }
 
 func (r *historyReader) readEntry(e *pb.Entry, visit func(watch.Record) bool) (more bool, err error) {
-	if !isRound(e) {
+	if !group.IsRound(e) {
 		return true, nil
 	}
 	h, data, err := group.ParseEntry(e.GetData())
@@ -125,7 +125,7 @@ func (r *historyReader) search(first, last uint64) (index uint64, err error) {
 	n := sort.Search(int(last+1-first), func(i int) bool {
 		for at := first + uint64(i); at <= last && err == nil; at++ {
 			var entries []*pb.Entry
-			if entries, err = r.log.Entries(at, at+1, 0); err == nil && isRound(entries[0]) {
+			if entries, err = r.log.Entries(at, at+1, 0); err == nil && group.IsRound(entries[0]) {
 				var h group.Header
 				h, _, err = group.ParseEntry(entries[0].GetData())
 				return h.First+h.Records > r.from
@@ -138,5 +138,3 @@ func (r *historyReader) search(first, last uint64) (index uint64, err error) {
 	}
 	return first + uint64(n), nil
 }
-
-func isRound(e *pb.Entry) bool { return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -131,31 +130,11 @@ const (
 	silenceMemory = time.Minute
 )
 
-// silentMembers has the time at which each member has last failed to answer.
-type silentMembers struct {
-	mu    sync.Mutex // guards times
-	times map[uint64]time.Time
-}
-
-func (s *silentMembers) has(id uint64) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Since(s.times[id]) < silenceMemory
-}
-
-func (s *silentMembers) add(id uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.times == nil {
-		s.times = map[uint64]time.Time{}
-	}
-	s.times[id] = time.Now()
-}
-
 // awaitRecords is askRecords with the timeout for a member.
 func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) admin.RecordsPage {
 	timeout := 2 * n.config.patience()
-	wasSilent := n.silent.has(m.ID)
+	last, found := n.silent.Load(m.ID)
+	wasSilent := found && time.Since(last.(time.Time)) < silenceMemory
 	if wasSilent {
 		timeout = briefWait
 	}
@@ -164,7 +143,7 @@ func (n *Node) awaitRecords(ctx context.Context, m group.Member, from uint64) ad
 	began := time.Now()
 	page := n.askRecords(ctx, m.Address, admin.RecordsRequest{From: from})
 	if !wasSilent && len(page.Records) == 0 && time.Since(began) > DefaultElectionTimeout {
-		n.silent.add(m.ID)
+		n.silent.Store(m.ID, time.Now())
 	}
 	return page
 }

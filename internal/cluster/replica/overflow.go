@@ -124,7 +124,7 @@ func (r *Replica) nextHeader() (group.Header, error) {
 		if err != nil {
 			return group.Header{}, fmt.Errorf("entry %d: %w", index, err)
 		}
-		if isRound(entries[0]) {
+		if group.IsRound(entries[0]) {
 			h, _, err := group.ParseEntry(entries[0].GetData())
 			return group.Header{First: h.First + h.Records, NextID: h.NextID, Clock: h.Clock}, err
 		}

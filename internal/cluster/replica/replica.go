@@ -390,8 +390,6 @@ func saveFirst(messages []*pb.Message) {
 	}
 }
 
-func isRound(e *pb.Entry) bool { return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 }
-
 // save stores what m asks for. Its responses wait for that write and all earlier ones.
 func (r *Replica) save(m *pb.Message, voted bool) {
 	w := group.Write{Entries: m.GetEntries(), State: r.state}

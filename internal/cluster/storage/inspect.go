@@ -37,7 +37,7 @@ func (i *Inspector) Record(from wal.Record, f func(Change) error) error {
 	if r.entry.GetType() != pb.EntryNormal && from.Index > c.Cursor.Index {
 		i.reconfigured = true
 	}
-	if err != nil || r.entry.GetType() != pb.EntryNormal || len(r.entry.GetData()) == 0 {
+	if err != nil || !group.IsRound(r.entry) {
 		return err
 	}
 	h, records, err := group.ParseEntry(r.entry.GetData())

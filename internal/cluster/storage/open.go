@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weensydb/internal/base/errs"
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/wal"
@@ -17,22 +18,15 @@ func Open(o Options) (*Storage, error) {
 
 const rejoinAdvice = "move the directory away and join the cluster again with an empty one"
 
-// A damageError is a wal.DamageError with the advice for a member. Restoring a backup or
+// Explain replaces the advice of a wal.DamageError by that for a member. Restoring a backup or
 // cutting the log would make it forget votes and entries that the others rely on.
-type damageError struct{ *wal.DamageError }
-
-func (e damageError) Unwrap() error { return e.DamageError }
-
-func (e damageError) Error() string {
-	return fmt.Sprintf("%s is damaged at byte %d: %s. Nothing was changed. Check the disk, then %s", e.File, e.Offset, e.Reason, rejoinAdvice)
-}
-
-// Explain replaces the advice of a wal.DamageError by that for a member.
 func Explain(err error) error {
-	if damage, ok := errors.AsType[*wal.DamageError](err); ok {
-		return damageError{damage}
+	damage, ok := errors.AsType[*wal.DamageError](err)
+	if !ok {
+		return err
 	}
-	return err
+	return errs.Detail(damage, fmt.Sprintf("%s is damaged at byte %d: %s. Nothing was changed. Check the disk, then %s",
+		damage.File, damage.Offset, damage.Reason, rejoinAdvice))
 }
 
 func open(o Options) (*Storage, error) {

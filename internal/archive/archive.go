@@ -155,7 +155,8 @@ const verifiedName = "verified"
 
 // SetVerified records the time of a successful verification.
 func (d *Database) SetVerified(ctx context.Context, t time.Time) error {
-	return d.Store.Upload(ctx, d.name(verifiedName), strings.NewReader(t.UTC().Format(time.RFC3339)+"\n"))
+	line := strings.NewReader(t.UTC().Format(time.RFC3339) + "\n")
+	return d.Store.Upload(ctx, d.name(verifiedName), line, line.Size())
 }
 
 // Verified returns the time of the last successful verification, or the zero time if none is known.

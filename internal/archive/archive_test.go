@@ -78,7 +78,7 @@ func TestAbandonedFilesAreRemoved(t *testing.T) {
 		testutil.Must(t, os.WriteFile(path, nil, 0o600))
 		testutil.Must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-age)))
 	}
-	testutil.Must(t, archive.Dir(dir).Upload(t.Context(), "a", strings.NewReader("a")))
+	testutil.Must(t, archive.Dir(dir).Upload(t.Context(), "a", strings.NewReader("a"), 1))
 	if left := archivetest.List(t, archive.Dir(dir), ".tmp", ""); !slices.Equal(left, []string{"recent"}) {
 		t.Errorf("the temporary files are %q", left)
 	}

@@ -94,10 +94,10 @@ func (d *Database) UploadBase(ctx context.Context, b *Base, to Recipients, write
 	reader, writer := io.Pipe()
 	b.Nonce = rand.Uint32()
 	name := d.BaseName(*b)
-	data := estimated{reader, b.Size}
+	estimate := b.Size
 	uploaded := make(chan error, 1)
 	go func() {
-		err := d.Store.Upload(ctx, name, data)
+		err := d.Store.Upload(ctx, name, reader, estimate)
 		reader.CloseWithError(err)
 		uploaded <- err
 	}()
@@ -120,14 +120,6 @@ func (d *Database) UploadBase(ctx context.Context, b *Base, to Recipients, write
 	}
 	return cmp.Or(err, failure)
 }
-
-// estimated implements SizedReader with an estimate of the size.
-type estimated struct {
-	io.Reader
-	size int64
-}
-
-func (e estimated) Size() int64 { return e.size }
 
 // A baseReader reads the object of a base, and returns a *DamageError instead of io.EOF unless it matches.
 type baseReader struct {

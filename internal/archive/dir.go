@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,7 +60,7 @@ func lacksLinks(err error) bool {
 }
 
 // Upload implements Store.
-func (d Dir) Upload(ctx context.Context, name string, data io.Reader) error {
+func (d Dir) Upload(ctx context.Context, name string, data io.Reader, _ int64) error {
 	d.removeAbandoned()
 	return d.write(ctx, name, data, disk.Rename)
 }
@@ -117,9 +116,6 @@ func (d Dir) Open(ctx context.Context, name string, offset, length int64) (io.Re
 	file, err := disk.OpenShared(d.path(name))
 	if err != nil {
 		return nil, err
-	}
-	if length == ToEnd {
-		length = math.MaxInt64 - offset
 	}
 	return readCloser{io.NewSectionReader(file, offset, length), file}, nil
 }

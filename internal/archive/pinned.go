@@ -83,8 +83,8 @@ func (p *pinnedDir) Create(ctx context.Context, name string, data []byte) error 
 	return p.guard(ctx, func() error { return p.dir.Create(ctx, name, data) })
 }
 
-func (p *pinnedDir) Upload(ctx context.Context, name string, data io.Reader) error {
-	return p.guard(ctx, func() error { return p.dir.Upload(ctx, name, data) })
+func (p *pinnedDir) Upload(ctx context.Context, name string, data io.Reader, size int64) error {
+	return p.guard(ctx, func() error { return p.dir.Upload(ctx, name, data, size) })
 }
 
 func (p *pinnedDir) Delete(ctx context.Context, name string) error {

@@ -31,5 +31,5 @@ func (s *singleWriter) Create(ctx context.Context, name string, data []byte) err
 		}
 		s.rejected.Store(true)
 	}
-	return s.Upload(ctx, name, bytes.NewReader(data))
+	return s.Upload(ctx, name, bytes.NewReader(data), int64(len(data)))
 }

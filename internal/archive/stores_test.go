@@ -164,7 +164,7 @@ func TestRetentionUnderALock(t *testing.T) {
 func TestDirDeletesAnOpenFile(t *testing.T) {
 	dir := archive.Dir(t.TempDir())
 	testutil.Must(t, dir.Create(t.Context(), "name", []byte("data")))
-	reader, err := dir.Open(t.Context(), "name", 0, archive.ToEnd)
+	reader, err := dir.Open(t.Context(), "name", 0, archivetest.ToEnd)
 	testutil.Must(t, err)
 	defer reader.Close()
 	testutil.Must(t, dir.Delete(t.Context(), "name"))

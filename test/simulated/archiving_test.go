@@ -129,11 +129,11 @@ func (s *processStore) Create(ctx context.Context, name string, data []byte) err
 	return s.Store.Create(ctx, name, data)
 }
 
-func (s *processStore) Upload(ctx context.Context, name string, data io.Reader) error {
+func (s *processStore) Upload(ctx context.Context, name string, data io.Reader, size int64) error {
 	if s.killed.Load() {
 		return archivetest.ErrDown
 	}
-	return s.Store.Upload(ctx, name, data)
+	return s.Store.Upload(ctx, name, data, size)
 }
 
 func (a *archiving) start(h *archiverHost) {

@@ -33,10 +33,10 @@ type memory struct {
 func newMemory() *memory { return &memory{objects: map[string][]byte{}} }
 
 func (m *memory) Create(ctx context.Context, name string, data []byte) error {
-	return m.Upload(ctx, name, bytes.NewReader(data))
+	return m.Upload(ctx, name, bytes.NewReader(data), 0)
 }
 
-func (m *memory) Upload(_ context.Context, name string, from io.Reader) error {
+func (m *memory) Upload(_ context.Context, name string, from io.Reader, _ int64) error {
 	data, err := io.ReadAll(from)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,10 +14,7 @@ import (
 
 // Open implements archive.Store.
 func (b *Bucket) Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
-	d := &download{ctx: ctx, bucket: b, name: name, offset: offset, end: archive.ToEnd}
-	if length != archive.ToEnd {
-		d.end = offset + length
-	}
+	d := &download{ctx: ctx, bucket: b, name: name, offset: offset, end: offset + length}
 	if err := d.request(); err != nil {
 		return nil, err
 	}
@@ -37,15 +34,11 @@ type download struct {
 // request replaces the body.
 func (d *download) request() error {
 	d.body = http.NoBody
-	var options minio.GetObjectOptions
-	switch {
-	case d.end == d.offset:
+	if d.offset == d.end {
 		return nil
-	case d.end != archive.ToEnd:
-		options.Set("Range", fmt.Sprintf("bytes=%d-%d", d.offset, d.end-1))
-	case d.offset > 0:
-		options.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 	}
+	var options minio.GetObjectOptions
+	options.Set("Range", fmt.Sprintf("bytes=%d-%d", d.offset, d.end-1))
 	var body io.ReadCloser
 	var header http.Header
 	err := retryThrottled(d.ctx, func() (err error) {
@@ -70,9 +63,7 @@ func (d *download) Read(to []byte) (int, error) {
 		if d.offset == d.end {
 			return 0, io.EOF
 		}
-		if d.end != archive.ToEnd {
-			to = to[:min(int64(len(to)), d.end-d.offset)]
-		}
+		to = to[:min(int64(len(to)), d.end-d.offset)]
 		n, err := d.body.Read(to)
 		d.offset += int64(n)
 		if err == nil || err == io.EOF {

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"weensydb/internal/archive"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/archivetest"
 	"weensydb/internal/testutil/certs"
@@ -65,9 +64,9 @@ func TestTransientFailuresAreRetried(t *testing.T) {
 		"POST uploadId": refusal(200, "InternalError"), // S3 sends the status before it joins the parts
 	} {
 		m.failOnce(t, text, fail)
-		testutil.Must(t, b.Upload(t.Context(), text, bytes.NewReader(data)))
+		testutil.Must(t, b.Upload(t.Context(), text, bytes.NewReader(data), int64(len(data))))
 		m.failOnce(t, "GET", func(w http.ResponseWriter, r *http.Request) { m.answer(&cutWriter{w, 1 << 20, nil}, r) })
-		if !bytes.Equal(archivetest.Read(t, b, text, 5, archive.ToEnd), data[5:]) {
+		if !bytes.Equal(archivetest.Read(t, b, text, 5, archivetest.ToEnd), data[5:]) {
 			t.Errorf("after a failure of %s and a broken download, the object differs", text)
 		}
 	}
@@ -101,7 +100,7 @@ func TestStalledDownloadIsResumed(t *testing.T) {
 	m.failOnce(t, "GET", func(w http.ResponseWriter, r *http.Request) {
 		m.answer(&cutWriter{w, 100 << 10, r.Context().Done()}, r)
 	})
-	if !bytes.Equal(archivetest.Read(t, b, "object", 0, archive.ToEnd), data) {
+	if !bytes.Equal(archivetest.Read(t, b, "object", 0, archivetest.ToEnd), data) {
 		t.Error("the object differs")
 	}
 }
@@ -151,12 +150,12 @@ func TestStreamOfUnknownSizeGetsLargerParts(t *testing.T) {
 	b, m := openMock(t, 0)
 	b.parts, m.minPart = partLimits{minSize: 10, count: 5}, 10
 	data := archivetest.Noise(1, 400)
-	upload := func() error { return b.Upload(t.Context(), "stream", io.MultiReader(bytes.NewReader(data))) }
+	upload := func() error { return b.Upload(t.Context(), "stream", bytes.NewReader(data), 0) }
 	if err := upload(); err == nil || !strings.Contains(err.Error(), "more than 5 parts of 40 bytes") {
 		t.Fatalf("the first attempt ends with %v", err)
 	}
 	testutil.Must(t, upload())
-	if !bytes.Equal(archivetest.Read(t, b, "stream", 0, archive.ToEnd), data) {
+	if !bytes.Equal(archivetest.Read(t, b, "stream", 0, archivetest.ToEnd), data) {
 		t.Error("the object differs")
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"weensydb/internal/archive"
 	"weensydb/internal/base/chans"
 )
 
@@ -25,10 +24,10 @@ var defaultParts = partLimits{minSize: 8 << 20, count: 10_000}
 
 // partSize returns the size of all parts but the last, because Cloudflare R2 requires them to be equal. It is
 // 8 MiB for up to 62 GiB. A stream of unknown size may have 312 GiB, and twice as much after each that was too long.
-func (b *Bucket) partSize(data io.Reader) int64 {
+func (b *Bucket) partSize(estimate int64) int64 {
 	size := 4 * b.parts.minSize
-	if sized, ok := data.(archive.SizedReader); ok && sized.Size() > 0 {
-		limit := sized.Size() + sized.Size()/4
+	if estimate > 0 {
+		limit := estimate + estimate/4
 		size = max(b.parts.minSize, limit/int64(b.parts.count))
 	}
 	return max(size, b.neededPart.Load())
@@ -70,8 +69,8 @@ func (p *part) fillRest(data io.Reader) error {
 }
 
 // Upload implements archive.Store. It holds at most two parts in memory.
-func (b *Bucket) Upload(ctx context.Context, name string, data io.Reader) error {
-	first := &part{size: b.partSize(data)}
+func (b *Bucket) Upload(ctx context.Context, name string, data io.Reader, size int64) error {
+	first := &part{size: b.partSize(size)}
 	if err := first.fillRest(data); err != nil {
 		return err
 	}

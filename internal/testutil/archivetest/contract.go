@@ -68,7 +68,7 @@ func checkCreate(t *testing.T, s archive.Store) {
 		}
 		return err
 	}))
-	if winners.Load() != 1 || !bytes.Equal(Read(t, s, "a/raced", 0, archive.ToEnd), winner) {
+	if winners.Load() != 1 || !bytes.Equal(Read(t, s, "a/raced", 0, ToEnd), winner) {
 		t.Errorf("%d writers have created one object, or it is not the winner's", winners.Load())
 	}
 	for range 2 {
@@ -85,7 +85,7 @@ func checkRanges(t *testing.T, s archive.Store) {
 	for _, c := range []struct {
 		offset, length int64
 		want           string
-	}{{0, archive.ToEnd, "0123456789"}, {0, 1, "0"}, {3, 4, "3456"}, {7, archive.ToEnd, "789"}, {8, 99, "89"}, {10, 1, ""}, {99, archive.ToEnd, ""}} {
+	}{{0, ToEnd, "0123456789"}, {0, 1, "0"}, {3, 4, "3456"}, {7, ToEnd, "789"}, {8, 99, "89"}, {10, 1, ""}, {99, ToEnd, ""}} {
 		if got := Read(t, s, "a/digits", c.offset, c.length); string(got) != c.want {
 			t.Errorf("%d bytes from %d are %q, want %q", c.length, c.offset, got, c.want)
 		}
@@ -98,13 +98,13 @@ func checkRanges(t *testing.T, s archive.Store) {
 func checkUpload(t *testing.T, s archive.Store) {
 	for _, size := range []int{5, 8 << 20, 17 << 20} {
 		data := Noise(1, size)
-		testutil.Must(t, s.Upload(t.Context(), "b/stream", bytes.NewReader(data)))
+		testutil.Must(t, s.Upload(t.Context(), "b/stream", bytes.NewReader(data), int64(len(data))))
 		// io.ReadFull would take this error for the end.
 		broken := io.MultiReader(bytes.NewReader(Noise(2, size)), iotest.ErrReader(io.ErrUnexpectedEOF))
-		if err := s.Upload(t.Context(), "b/stream", broken); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if err := s.Upload(t.Context(), "b/stream", broken, 0); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("a broken stream of %d bytes is uploaded with %v", size, err)
 		}
-		if !bytes.Equal(Read(t, s, "b/stream", 0, archive.ToEnd), data) {
+		if !bytes.Equal(Read(t, s, "b/stream", 0, ToEnd), data) {
 			t.Errorf("the stream of %d bytes has changed", size)
 		}
 	}
@@ -122,7 +122,7 @@ func checkList(t *testing.T, s archive.Store, objects int) {
 		}
 		return err
 	}))
-	testutil.Must(t, s.Upload(t.Context(), "c/logs", strings.NewReader("beside the directory")))
+	testutil.Must(t, s.Upload(t.Context(), "c/logs", strings.NewReader("beside the directory"), 0))
 	for after, want := range map[string][]string{"": want, want[0]: want[1:], want[objects-1]: nil} {
 		if got := List(t, s, "c/log", after); !slices.Equal(got, want) {
 			t.Errorf("after %q, %d names are listed, want %d", after, len(got), len(want))
@@ -142,3 +142,6 @@ func checkList(t *testing.T, s archive.Store, objects int) {
 		t.Error("a canceled listing looks complete")
 	}
 }
+
+// ToEnd is the length of a read that exceeds every object of a test.
+const ToEnd = 1 << 30

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"weensydb/internal/archive"
 	"weensydb/internal/base/chans"
 )
 
@@ -120,7 +119,7 @@ func (m *Memory) Create(ctx context.Context, name string, data []byte) error {
 }
 
 // Upload implements archive.Store.
-func (m *Memory) Upload(ctx context.Context, name string, data io.Reader) error {
+func (m *Memory) Upload(ctx context.Context, name string, data io.Reader, _ int64) error {
 	all, err := io.ReadAll(data)
 	if err != nil {
 		return err
@@ -144,9 +143,7 @@ func (m *Memory) Open(ctx context.Context, name string, offset, length int64) (i
 		return nil, err
 	}
 	data = data[min(offset, int64(len(data))):]
-	if length != archive.ToEnd {
-		data = data[:min(length, int64(len(data)))]
-	}
+	data = data[:min(length, int64(len(data)))]
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weensydb/internal/backend/logpage"
 	"weensydb/internal/backend/watch"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/recordkind"
@@ -14,11 +15,7 @@ import (
 )
 
 // A Record is one record of a shard's log. Without shards, Shard is 0.
-type Record struct {
-	Position uint64
-	Shard    int
-	Data     []byte // a store.Record
-}
+type Record = logpage.Record
 
 // A Builder collects the records of a segment. The caller sets the fields of the Header that do not
 // describe the records, including Through.

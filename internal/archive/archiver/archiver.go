@@ -232,8 +232,7 @@ func (a *Archiver) dial(ctx context.Context) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	var once sync.Once
-	closeSocket := func() { once.Do(func() { socket.Close() }) }
+	closeSocket := sync.OnceFunc(func() { socket.Close() })
 	stop := context.AfterFunc(ctx, closeSocket)
 	return &connection{logstream.New(socket, a.Timeout), func() { stop(); closeSocket() }}, nil
 }

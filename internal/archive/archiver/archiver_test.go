@@ -257,7 +257,7 @@ func TestBaseBeyondTheStreamIsDiscarded(t *testing.T) {
 		b.connect()
 		b.open.Through = 9
 		base.Position = c.position
-		if named := b.nameBase(t.Context(), base) != 0; named != c.named {
+		if named := b.nameBase(t.Context(), base, archive.Setup{}) != 0; named != c.named {
 			t.Errorf("a base at %d is named: %t", c.position, named)
 		}
 	}

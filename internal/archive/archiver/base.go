@@ -62,11 +62,11 @@ func (s *session) takeBase(ctx context.Context) (archive.Base, error) {
 	if err := s.uploadBase(ctx, &base); err != nil {
 		return base, err
 	}
-	s.buffer.describeBase(s.askSetup(ctx))
+	setup := s.askSetup(ctx)
 	base.Stored = s.Now().UnixMilli()
 	var request uint64
 	if base.Position >= streamed {
-		request = s.buffer.nameBase(ctx, base)
+		request = s.buffer.nameBase(ctx, base, setup)
 	}
 	if request == 0 {
 		s.Store.Delete(ctx, s.database.BaseName(base)) // or else retention deletes it

@@ -108,7 +108,7 @@ func (b *buffer) addPage(page logstream.Page) error {
 	defer b.mu.Unlock()
 	before := b.open.Clone()
 	for _, r := range page.Records {
-		if err := b.open.Add(archive.Record{Position: r.Position, Shard: r.Shard, Data: r.Data}); err != nil {
+		if err := b.open.Add(r); err != nil {
 			b.open = before
 			return fmt.Errorf("%w; the server may be newer than the archiver", err)
 		}
@@ -286,22 +286,16 @@ func (b *buffer) beginBase(ctx context.Context) (base archive.Base, streamed uin
 	return archive.Base{Segment: firstUnstored, Began: b.open.Complete.Time}, b.open.Through, ok
 }
 
-// describeBase sets the Setup of the next segment that names a base.
-func (b *buffer) describeBase(setup archive.Setup) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.setup = setup
-}
-
 // nameBase requests a segment that names an uploaded base. It returns 0 if the stream has lost its connection
 // before the base's position. The log might then continue with another history than the base has.
-func (b *buffer) nameBase(ctx context.Context, base archive.Base) (request uint64) {
+func (b *buffer) nameBase(ctx context.Context, base archive.Base, setup archive.Setup) (request uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	decided := func() bool { return b.open.Through >= base.Position || b.lostAt < base.Position }
 	if !b.awaitLocked(ctx, decided) || b.lostAt < base.Position {
 		return 0
 	}
-	b.base, b.baseRequest = base, b.requestLocked()
+	b.base, b.setup = base, setup
+	b.baseRequest = b.requestLocked()
 	return b.baseRequest
 }

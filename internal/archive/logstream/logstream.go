@@ -190,7 +190,7 @@ func (c *Conn) ask(request string) (string, error) {
 }
 
 func (c *Conn) send(request string) error {
-	if err := c.socket.conn.SetWriteDeadline(c.socket.deadline()); err != nil {
+	if err := c.socket.conn.SetWriteDeadline(time.Now().Add(c.socket.timeout)); err != nil {
 		return err
 	}
 	_, err := io.WriteString(c.socket.conn, request+"\r\n")
@@ -236,21 +236,14 @@ func errorOf(line string) error {
 // errClosed replaces io.EOF, which a reader would take for a regular end.
 var errClosed = errors.New("the server closed the connection")
 
-// A socket limits the time of each read. A timeout of 0 is no limit.
+// A socket limits the time of each read.
 type socket struct {
 	conn    net.Conn
 	timeout time.Duration
 }
 
-func (s *socket) deadline() time.Time {
-	if s.timeout == 0 {
-		return time.Time{}
-	}
-	return time.Now().Add(s.timeout)
-}
-
 func (s *socket) Read(b []byte) (int, error) {
-	if err := s.conn.SetReadDeadline(s.deadline()); err != nil {
+	if err := s.conn.SetReadDeadline(time.Now().Add(s.timeout)); err != nil {
 		return 0, err
 	}
 	n, err := s.conn.Read(b)

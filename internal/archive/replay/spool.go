@@ -163,14 +163,8 @@ func removeTemp(file *os.File) {
 	}
 }
 
-// drain passes the last value of each key to visit, in no order, and empties s. A value is valid only during
-// the call. progress is called after each partition.
-func (s *spool) drain(ctx context.Context, progress func(done int), visit func(value []byte) error) error {
-	defer s.close()
-	return s.each(ctx, progress, visit)
-}
-
-// each is drain, but keeps the values.
+// each passes the last value of each key to visit, in no order. A value is valid only during the call. progress is
+// called after each partition.
 func (s *spool) each(ctx context.Context, progress func(done int), visit func(value []byte) error) error {
 	m := s.newMerger()
 	for i := range s.partitions {
@@ -196,7 +190,7 @@ func (s *spool) each(ctx context.Context, progress func(done int), visit func(va
 
 func (s *spool) newMerger() *merger { return newMerger(s.memory/4, s.added/minPartitions) }
 
-// divide drains a partition through a spool with another hash.
+// divide visits a partition through a spool with another hash.
 func (s *spool) divide(ctx context.Context, p *partition, visit func(value []byte) error) error {
 	for i := range s.partitions { // the other spool needs the memory
 		if err := s.release(&s.partitions[i]); err != nil {
@@ -208,7 +202,7 @@ func (s *spool) divide(ctx context.Context, p *partition, visit func(value []byt
 	if err := s.changes(p, parts.add); err != nil {
 		return err
 	}
-	return parts.drain(ctx, func(int) {}, visit)
+	return parts.each(ctx, func(int) {}, visit)
 }
 
 // changes visits those of a partition in order. The arguments are valid only during the call.

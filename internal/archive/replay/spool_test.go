@@ -44,13 +44,14 @@ func TestSpoolEqualsMap(t *testing.T) {
 			t.Errorf("with %d bytes, %d are in memory, and %d in the file", memory, buffered, s.size)
 		}
 		var got []string
-		testutil.Must(t, s.drain(t.Context(), func(int) {}, func(value []byte) error {
+		testutil.Must(t, s.each(t.Context(), func(int) {}, func(value []byte) error {
 			got = append(got, string(value))
 			return nil
 		}))
 		if slices.Sort(got); !slices.Equal(got, slices.Sorted(maps.Values(want))) {
 			t.Errorf("with %d bytes, the %d values are not the %d last ones", memory, len(got), len(want))
 		}
+		s.close()
 		wantEmpty(t, dir)
 	}
 }

@@ -196,7 +196,8 @@ func (s *state) checkTouches(ctx context.Context, progress func(done int)) error
 // drain visits the messages, and the items that no record has removed, and closes s. The shard of each record
 // is its owner. A record is valid only during the call.
 func (s *state) drain(ctx context.Context, progress func(done int), visit func(*record) error) error {
-	return s.entries.drain(ctx, progress, func(value []byte) error {
+	defer s.close()
+	return s.entries.each(ctx, progress, func(value []byte) error {
 		r, err := s.parseEntry(value)
 		if r == nil || err != nil {
 			return err

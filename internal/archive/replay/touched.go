@@ -7,7 +7,6 @@ import (
 	"os"
 
 	"weensydb/internal/archive"
-	"weensydb/internal/backend/logpage"
 	"weensydb/internal/storage/store"
 )
 
@@ -33,7 +32,7 @@ func (l *Listing) findTouched(ctx context.Context, o *outline, p *period, first 
 	prefix := []byte(l.Prefix)
 	var r record
 	collect := func(raw archive.Record) error {
-		if kind, _ := (logpage.Record{Data: raw.Data}).Kind(); kind != store.Retime {
+		if kind, _ := raw.Kind(); kind != store.Retime {
 			return nil
 		}
 		if err := r.parse(raw); err != nil {

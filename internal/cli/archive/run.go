@@ -16,8 +16,6 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/net/netutil"
 
 	"weensydb/internal/archive"
 	"weensydb/internal/archive/archiver"
@@ -170,7 +168,7 @@ func (c *RunCommand) Run(s *session.Session, line *kong.Context) error {
 	defer stop()
 	a := archiver.New(config)
 	if c.HTTP != "" {
-		server, err := serveMetrics(c.HTTP, a)
+		server, err := metrics.Serve(c.HTTP, metrics.NewArchiverRegistry(a), http.NewServeMux(), a.Log)
 		if _, malformed := errors.AsType[*net.AddrError](err); malformed {
 			return exit.Misused("--http: %w", err)
 		}
@@ -210,20 +208,3 @@ func dial(ctx context.Context, security remote.Security, server string, timeout 
 	}
 	return nil, err
 }
-
-func serveMetrics(addr string, a *archiver.Archiver) (*http.Server, error) {
-	listener, err := net.Listen("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics.NewArchiverRegistry(a), promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
-	const timeout = 10 * time.Second
-	server := &http.Server{Handler: mux, ReadTimeout: timeout, WriteTimeout: timeout, MaxHeaderBytes: 16 << 10}
-	a.Log.Info("serving metrics", "url", fmt.Sprintf("http://%s/metrics", listener.Addr()))
-	go server.Serve(netutil.LimitListener(listener, maxScrapers))
-	return server, nil
-}
-
-// maxScrapers limits the connections of --http, so that they cannot use up the archiver's descriptors.
-const maxScrapers = 64

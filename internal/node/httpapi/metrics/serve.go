@@ -1,0 +1,28 @@
+package metrics
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/net/netutil"
+)
+
+// Serve adds /metrics to the routes of an archiver or a proxy, and serves them without TLS or a login.
+func Serve(addr string, registry prometheus.Gatherer, routes *http.ServeMux, log *slog.Logger) (*http.Server, error) {
+	const maxConns = 64 // so that clients cannot use up the descriptors of the process
+	const timeout = 10 * time.Second
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	routes.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
+	server := &http.Server{Handler: routes, ReadTimeout: timeout, WriteTimeout: timeout, MaxHeaderBytes: 16 << 10}
+	log.Info("serving metrics", "url", fmt.Sprintf("http://%s/metrics", listener.Addr()))
+	go server.Serve(netutil.LimitListener(listener, maxConns))
+	return server, nil
+}

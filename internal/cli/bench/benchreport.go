@@ -8,7 +8,6 @@ import (
 	"slices"
 	"text/tabwriter"
 
-	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/load"
 )
 
@@ -105,8 +104,5 @@ func (b *benchReport) failures() error {
 			all = append(all, fmt.Errorf("%s: %d operations failed: %s", t.Name, sum.Failed, sum.Explain()))
 		}
 	}
-	if len(all) == 0 {
-		return nil
-	}
-	return &exit.Failure{Code: exit.CodeRefused, Err: errors.Join(all...)}
+	return errors.Join(all...)
 }

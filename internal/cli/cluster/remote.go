@@ -120,14 +120,9 @@ func (r *Remote) withKey(do func(context.Context, *transport.Key) error) error {
 	if err := misused(append(mistakes, wrong("--cluster-key", r.ClusterKey, err))...); err != nil {
 		return err
 	}
-	return r.withTimeout(func(ctx context.Context) error { return do(ctx, key) })
-}
-
-// withTimeout runs do within the timeout, and gives its error an exit code.
-func (r *Remote) withTimeout(do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
-	err := do(ctx)
+	err = do(ctx, key)
 	return r.explainCall(ctx, r.chosen, err)
 }
 

@@ -76,10 +76,7 @@ func (c *RegisterCommand) Run(s *session.Session) error {
 
 // reportRenewals prints a line when renewals begin to fail, and when they succeed again.
 func (c *RegisterCommand) reportRenewals(ctx context.Context, s *session.Session, r *naming.Registration) {
-	for failing := false; ; {
-		if !chans.Sleep(ctx, min(c.TTL/3, time.Second)) {
-			return
-		}
+	for failing := false; chans.Sleep(ctx, min(c.TTL/3, time.Second)); {
 		err := r.Err()
 		switch {
 		case err != nil && !failing:

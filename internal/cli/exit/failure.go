@@ -74,6 +74,14 @@ func JoinMistakes(all []error, more ...error) []error {
 	return all
 }
 
+// Naming adds the name of a file or a server to an error that lacks it.
+func Naming(name string, err error) error {
+	if strings.Contains(err.Error(), name) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
 // Limits of what is printed for bad input, in bytes.
 const (
 	maxErrorText = 1000 // of an error

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"weensydb/internal/base/textio"
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/clients/handshake"
@@ -118,7 +119,7 @@ func (c *statsCommand) runOnEach(s *session.Session) error {
 			report, err := c.askNode(security, addr)
 			if err != nil {
 				report.Server, report.Error = addr, err.Error()
-				failures[i] = withAddress(addr, err)
+				failures[i] = exit.Naming(addr, err)
 			}
 			reports[i] = report
 		})
@@ -153,14 +154,6 @@ func (c *statsCommand) askNode(security remote.Security, addr string) (report no
 	}
 	report.Output = output.Bytes()
 	return report, nil
-}
-
-// withAddress makes sure that err names addr.
-func withAddress(addr string, err error) error {
-	if strings.Contains(err.Error(), addr) {
-		return err
-	}
-	return fmt.Errorf("%s: %w", addr, err)
 }
 
 // missingNodes returns a notice if the cluster has more nodes than have answered, and otherwise nil.

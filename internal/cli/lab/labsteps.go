@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"weensydb/internal/base/chans"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/ports"
 	"weensydb/internal/cli/session"
@@ -85,15 +86,8 @@ func (c *labServerCommand) Run(s *session.Session) error {
 
 // reportWaits prints each wait once, when it appears in a second consecutive sample.
 func reportWaits(ctx context.Context, out io.Writer, server *stepserver.Server) {
-	ticker := time.NewTicker(250 * time.Millisecond)
-	defer ticker.Stop()
 	var samples map[stepserver.Wait]int
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for chans.Sleep(ctx, 250*time.Millisecond) {
 		previous := samples
 		samples = map[stepserver.Wait]int{}
 		for _, wait := range server.Waits() {

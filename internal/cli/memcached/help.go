@@ -3,6 +3,8 @@ package memcached
 import (
 	"fmt"
 	"strings"
+
+	"weensydb/internal/base/textio"
 )
 
 const about = `Usage: weensydb memcached [flags]
@@ -54,21 +56,9 @@ func help() string {
 			fmt.Fprintf(&options, "  %-26s%s\n", name, g.help)
 		}
 	}
+	const width = 101 // with the line feed
 	return versionLine() + about + honored.String() +
 		"\nExtended options, as -o NAME=VALUE:\n" + options.String() +
-		"\nAccepted without effect, with a notice:" + wrap(ignored) +
-		"\nRefused:" + wrap(refused)
-}
-
-// wrap fills indented lines with words.
-func wrap(words []string) string {
-	const width = 100
-	text, column := "", width
-	for _, word := range words {
-		if column+1+len(word) > width {
-			text, column = text+"\n ", 1
-		}
-		text, column = text+" "+word, column+1+len(word)
-	}
-	return text + "\n"
+		"\nAccepted without effect, with a notice:\n" + textio.Wrap("  ", strings.Join(ignored, " "), width) +
+		"\nRefused:\n" + textio.Wrap("  ", strings.Join(refused, " "), width)
 }

@@ -193,10 +193,7 @@ func linger(ctx context.Context, log *logqueue.Writer, n *node.Node, timeout tim
 // reportUnreachable says when a peer stops or resumes taking messages.
 func reportUnreachable(ctx context.Context, log *logqueue.Writer, n *node.Node, timeout time.Duration) {
 	unreachable := map[machine.NodeID]bool{}
-	for {
-		if !chans.Sleep(ctx, max(timeout, time.Second)) {
-			return
-		}
+	for chans.Sleep(ctx, max(timeout, time.Second)) {
 		owing := n.Owing()
 		for id := range unreachable {
 			if owing[id].Why == nil {

@@ -3,6 +3,7 @@
 package ports
 
 import (
+	"net"
 	"syscall"
 
 	"weensydb/internal/base/sys/errno"
@@ -10,3 +11,12 @@ import (
 
 // IsInUse reports whether err means that an address is in use.
 func IsInUse(err error) bool { return errno.Is(err, syscall.EADDRINUSE) }
+
+// Try returns an error if nothing can listen on a TCP address.
+func Try(addr string) error {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	return listener.Close()
+}

@@ -47,15 +47,6 @@ func explainOpen(err error, settings config.Settings) error {
 	return errors.Join(all...)
 }
 
-// isFree tries to listen.
-func isFree(addr string) bool {
-	listener, err := net.Listen("tcp", addr)
-	if err == nil {
-		listener.Close()
-	}
-	return err == nil
-}
-
 // advice is the flag and value that would work, and marks the address as taken.
 func advice(flag, addr string, taken map[string]bool) string {
 	if flag == "cluster" { // a member cannot change its address
@@ -69,7 +60,7 @@ func advice(flag, addr string, taken map[string]bool) string {
 	const tries = 100
 	for next := port + 1; next <= min(port+tries, 65535); next++ {
 		candidate := net.JoinHostPort(host, strconv.Itoa(next))
-		if !taken[candidate] && isFree(candidate) {
+		if !taken[candidate] && ports.Try(candidate) == nil {
 			taken[candidate] = true
 			return fmt.Sprintf("--%s %s is free", flag, candidate)
 		}

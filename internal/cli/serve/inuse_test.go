@@ -27,7 +27,7 @@ func TestAdvice(t *testing.T) {
 		if !ok || free == addr || free == next {
 			t.Fatalf("%s is in use and %s is wanted: %q", addr, next, said)
 		}
-		if isFree(free) {
+		if ports.Try(free) == nil {
 			return
 		}
 		if try == tries {

@@ -60,9 +60,9 @@ func (n *notifier) reloading() {
 	n.whileServing(daemon.SdNotifyReloading, "STATUS=reloading", daemon.SdNotifyMonotonicUsec())
 }
 
-func (n *notifier) reloaded(err error) {
+func (n *notifier) reloaded(failed bool) {
 	status := "STATUS=serving"
-	if err != nil {
+	if failed {
 		status += "; the last reload failed, see the log"
 	}
 	n.whileServing(daemon.SdNotifyReady, status)

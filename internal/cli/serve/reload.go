@@ -2,7 +2,6 @@ package serve
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -165,7 +164,7 @@ func (p *process) followFiles(signals <-chan os.Signal) {
 		case <-tick:
 			for _, s := range p.files {
 				if s.poll(p.log.Logger) {
-					p.systemd.reloaded(p.reloadError())
+					p.systemd.reloaded(p.reloadFailed())
 				}
 			}
 		}
@@ -181,14 +180,7 @@ func (p *process) reload() {
 	for _, s := range p.files {
 		s.reload(p.log.Logger)
 	}
-	p.systemd.reloaded(p.reloadError())
-}
-
-func (p *process) reloadError() (err error) {
-	for _, s := range p.files {
-		err = errors.Join(err, s.err)
-	}
-	return err
+	p.systemd.reloaded(p.reloadFailed())
 }
 
 // reloadFailed may be called from any goroutine.

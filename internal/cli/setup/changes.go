@@ -11,6 +11,7 @@ import (
 
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/base/textio"
+	"weensydb/internal/cli/exit"
 )
 
 // A change replaces or removes one file.
@@ -120,7 +121,7 @@ func readExisting(path string) (string, fs.FileInfo, error) {
 	defer f.Close()
 	content, err := textio.ReadBytes(f, maxBundle)
 	if err != nil {
-		return "", nil, withPath(path, err)
+		return "", nil, exit.Naming(path, err)
 	}
 	return string(content), info, nil
 }

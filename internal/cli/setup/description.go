@@ -92,7 +92,7 @@ func readDescription(path string) (*description, error) {
 		top, err = parseEntries(text)
 	}
 	if err != nil {
-		return nil, exit.Misused("%w", withPath(path, err))
+		return nil, exit.Misused("%w", exit.Naming(path, err))
 	}
 	r := &reader{path: path, text: withoutComments(text), named: map[string]bool{}}
 	r.read(top)
@@ -100,14 +100,6 @@ func readDescription(path string) (*description, error) {
 		return nil, r.failure()
 	}
 	return &r.description, nil
-}
-
-// withPath adds the name of a file to an error that lacks it.
-func withPath(path string, err error) error {
-	if strings.Contains(err.Error(), path) {
-		return err
-	}
-	return fmt.Errorf("%s: %w", path, err)
 }
 
 func (r *reader) wrong(line int, format string, args ...any) {

@@ -135,7 +135,7 @@ func (in *installation) survey() error {
 		in.previous, err = parseManifest(manifest)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; to install as if for the first time, delete that file", withPath(manifestPath, err))
+		return fmt.Errorf("%w; to install as if for the first time, delete that file", exit.Naming(manifestPath, err))
 	}
 	if err := in.compareFiles(); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (in *installation) survey() error {
 		in.current, err = parseConfig(content)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; correct that file, because it says where the data is", withPath(configPath, err))
+		return fmt.Errorf("%w; correct that file, because it says where the data is", exit.Naming(configPath, err))
 	}
 	in.before = in.examine(in.current.dir())
 	if !in.next.has(configPath) {

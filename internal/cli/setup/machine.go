@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weensydb/internal/cli/ports"
 )
 
 // A machine is the system on which a bundle is installed.
@@ -24,15 +26,7 @@ type machine struct {
 }
 
 func thisMachine() *machine {
-	return &machine{root: "/", run: runProgram, isNamed: isThisMachine, tryPort: tryListening}
-}
-
-func tryListening(addr string) error {
-	listener, err := net.Listen("tcp", addr)
-	if err != nil {
-		return err
-	}
-	return listener.Close()
+	return &machine{root: "/", run: runProgram, isNamed: isThisMachine, tryPort: ports.Try}
 }
 
 // path returns where an absolute path of the machine is.

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weensydb/internal/cli/ports"
 	"weensydb/internal/testutil"
 )
 
@@ -272,6 +273,6 @@ func TestThisMachine(t *testing.T) {
 	for name, want := range map[string]bool{strings.ToUpper(name): true, "127.0.0.1": true, "203.0.113.77": false} {
 		wantEqual(t, name, isThisMachine(name), want)
 	}
-	must(t, tryListening("127.0.0.1:0"))
-	wantError(t, tryListening(testutil.Listen(t).Addr().String()), "in use")
+	must(t, ports.Try("127.0.0.1:0"))
+	wantError(t, ports.Try(testutil.Listen(t).Addr().String()), "in use")
 }

@@ -15,6 +15,7 @@ import (
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/base/textio"
+	"weensydb/internal/cli/exit"
 	"weensydb/internal/cluster/transport"
 )
 
@@ -89,7 +90,7 @@ func (s *secrets) read(name string) (text string, exists bool, err error) {
 		return "", false, nil
 	}
 	if err != nil {
-		return "", false, withPath(path, err)
+		return "", false, exit.Naming(path, err)
 	}
 	return text, true, nil
 }
@@ -158,7 +159,7 @@ func (s *secrets) loadClusterKey() error {
 		_, err = transport.KeyFingerprints(text)
 	}
 	if err != nil {
-		return withPath(filepath.Join(s.dir, clusterKeyName), err)
+		return exit.Naming(filepath.Join(s.dir, clusterKeyName), err)
 	}
 	s.clusterKey = text
 	return s.update(clusterKeyName, text)

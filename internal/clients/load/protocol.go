@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -224,14 +223,4 @@ func (g *grammar) can(c *Config) error {
 		return fmt.Errorf("%w: transactions", ErrUnsupported)
 	}
 	return nil
-}
-
-// Protocols lists the names of all protocols.
-func Protocols() []string {
-	var names []string
-	for p := range grammars {
-		names = append(names, string(p))
-	}
-	slices.Sort(names)
-	return names
 }

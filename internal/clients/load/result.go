@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,10 +72,7 @@ func Sum(results []Result) Result {
 // Explain lists the failures, the most frequent first.
 func (r *Result) Explain() string {
 	texts := slices.SortedFunc(maps.Keys(r.Failures), func(a, b string) int {
-		if d := r.Failures[b] - r.Failures[a]; d != 0 {
-			return int(d)
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(cmp.Compare(r.Failures[b], r.Failures[a]), strings.Compare(a, b))
 	})
 	for i, text := range texts {
 		texts[i] = fmt.Sprintf("%s (%d times)", text, r.Failures[text])

@@ -3,6 +3,7 @@ package load
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -119,7 +120,7 @@ func (c *Config) needsKeys() bool {
 func (c *Config) grammar(p Protocol) (*grammar, error) {
 	plain := grammars[p]
 	if plain == nil {
-		return nil, fmt.Errorf("protocol %q: must be one of %v", p, Protocols())
+		return nil, fmt.Errorf("protocol %q: must be one of %v", p, slices.Sorted(maps.Keys(grammars)))
 	}
 	if c.Workload == "" {
 		return plain, plain.can(c)

@@ -2,12 +2,9 @@ package lab
 
 import (
 	"cmp"
-	"crypto/ed25519"
-	"crypto/sha256"
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"weensydb/internal/lab/finding"
@@ -177,31 +174,12 @@ func (c campaign) bySeed(choose func(c campaign, seed uint64) campaign) *sim.Sce
 	return s
 }
 
-// Ed25519 is deterministic, and all runs sign the same few statements, so the results are cached.
-var generalsSignatures, generalsVerdicts sync.Map
-
-// generalKeys derives the keys from the general's name, which is good enough only for a simulation.
+// generalKeys lets a general sign with his own key, and verify with those of all.
 func generalKeys(id machine.NodeID) generals.Keys {
-	private := func(id machine.NodeID) ed25519.PrivateKey {
-		seed := sha256.Sum256([]byte(id))
-		return ed25519.NewKeyFromSeed(seed[:])
-	}
 	return generals.Keys{
-		Sign: func(text string) []byte {
-			return cachedIn(&generalsSignatures, [2]string{string(id), text}, func() []byte { return ed25519.Sign(private(id), []byte(text)) })
-		},
+		Sign: func(text string) []byte { return signatures.sign(privateKey(id), []byte(text)) },
 		Verify: func(signer machine.NodeID, text string, signature []byte) bool {
-			return cachedIn(&generalsVerdicts, [3]string{string(signer), text, string(signature)}, func() bool {
-				return ed25519.Verify(private(signer).Public().(ed25519.PublicKey), []byte(text), signature)
-			})
+			return signatures.verify(publicKey(signer), []byte(text), signature)
 		},
 	}
-}
-
-func cachedIn[K comparable, V any](cache *sync.Map, key K, compute func() V) V {
-	value, ok := cache.Load(key)
-	if !ok {
-		value, _ = cache.LoadOrStore(key, compute())
-	}
-	return value.(V)
 }

@@ -1,8 +1,6 @@
 package lab
 
 import (
-	"crypto/ed25519"
-	"crypto/sha256"
 	"slices"
 	"strconv"
 	"sync"
@@ -100,24 +98,21 @@ func (g pbftGroup) world() *sim.Scenario {
 
 // cores returns the constructor of the nodes. Their keys follow from their names.
 func (g pbftGroup) cores(nodes []machine.NodeID) func(machine.NodeID) machine.Machine {
-	keys := sync.OnceValues(func() (private []ed25519.PrivateKey, members []byzantine.Member) {
+	group := sync.OnceValue(func() (members []byzantine.Member) {
 		for _, id := range nodes {
-			seed := sha256.Sum256([]byte(id))
-			key := ed25519.NewKeyFromSeed(seed[:])
-			private, members = append(private, key), append(members, byzantine.Member{ID: id, Key: key.Public().(ed25519.PublicKey)})
+			members = append(members, byzantine.Member{ID: id, Key: publicKey(id)})
 		}
-		return private, members
+		return members
 	})
 	return func(id machine.NodeID) machine.Machine {
-		private, members := keys()
-		i := slices.Index(nodes, id)
+		members := group()
 		config := byzantine.Config{
-			Clients: members[:g.clients], Replicas: members[g.clients:], ID: id, Key: private[i],
+			Clients: members[:g.clients], Replicas: members[g.clients:], ID: id, Key: privateKey(id),
 			Timeout: pbftTimeout, Interval: 2, Sign: signatures.sign, Verify: signatures.verify,
 		}
 		honest := func() *byzantine.Replica { return mustBuild(byzantine.NewReplica(config)) }
 		switch {
-		case i < g.clients:
+		case slices.Index(nodes, id) < g.clients:
 			return mustBuild(byzantine.NewClient(config))
 		case g.faulty[id] != nil:
 			return g.faulty[id](honest)

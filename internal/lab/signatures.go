@@ -2,8 +2,25 @@ package lab
 
 import (
 	"crypto/ed25519"
+	"crypto/sha256"
 	"sync"
+
+	"weensydb/machine"
 )
+
+var privateKeys memo[ed25519.PrivateKey]
+
+// privateKey derives the key from the node's name, which is good enough only for a simulation.
+func privateKey(id machine.NodeID) ed25519.PrivateKey {
+	return privateKeys.get(func() ed25519.PrivateKey {
+		seed := sha256.Sum256([]byte(id))
+		return ed25519.NewKeyFromSeed(seed[:])
+	}, []byte(id))
+}
+
+func publicKey(id machine.NodeID) ed25519.PublicKey {
+	return privateKey(id).Public().(ed25519.PublicKey)
+}
 
 // signatures is shared by all runs. Ed25519 is deterministic, so the cache changes no result.
 var signatures signatureCache

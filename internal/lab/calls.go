@@ -122,9 +122,3 @@ func outcomesAreTrue(w *sim.World) error {
 	}
 	return nil
 }
-
-// atLeastOnce removes the invariant that a call is executed at most once.
-func atLeastOnce(s *sim.Scenario) *sim.Scenario {
-	s.Invariants = slices.DeleteFunc(s.Invariants, func(i sim.Invariant) bool { return i.Name == atMostOnce })
-	return s
-}

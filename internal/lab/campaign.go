@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
 	"weensydb/internal/lab/finding"
@@ -34,11 +33,7 @@ type campaign struct {
 }
 
 func (c campaign) nodes() []machine.NodeID {
-	nodes := []machine.NodeID{generals.Commander}
-	for i := 1; i < c.n; i++ {
-		nodes = append(nodes, machine.NodeID(strconv.Itoa(i)))
-	}
-	return nodes
+	return append([]machine.NodeID{generals.Commander}, peers(c.n-1)...)
 }
 
 func (c campaign) world() *sim.Scenario {

@@ -26,7 +26,7 @@ func vectorClock(id int) clocks.Vector   { return clocks.Vector{Time: make(clock
 // timestamped returns a world in which messages go from process 1 through 2 to 3, and 1 and 3 also
 // have local events. It checks the named invariants.
 func timestamped[C clocks.Clock[C]](zero func(id int) C, invariants ...string) *sim.Scenario {
-	nodes := workers(3)
+	nodes := peers(3)
 	s := &sim.Scenario{
 		Nodes:    nodes,
 		New:      func(id machine.NodeID) machine.Machine { return clocks.NewProcess(zero(slices.Index(nodes, id) + 1)) },

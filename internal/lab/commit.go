@@ -3,7 +3,6 @@ package lab
 import (
 	"bytes"
 	"fmt"
-	"strconv"
 	"time"
 
 	"weensydb/internal/lab/finding"
@@ -23,19 +22,11 @@ const (
 	decision  = "C6 all decide in the end"
 )
 
-// workers are those of a transaction: 1, 2 and so on.
-func workers(n int) (ids []machine.NodeID) {
-	for i := range n {
-		ids = append(ids, machine.NodeID(strconv.Itoa(i+1)))
-	}
-	return ids
-}
-
 // Transaction returns a world with a coordinator and n workers, each of which holds a
 // lock, and one transaction.
 func Transaction(n int) *sim.Scenario {
 	return &sim.Scenario{
-		Nodes: append([]machine.NodeID{coordinator}, workers(n)...),
+		Nodes: append([]machine.NodeID{coordinator}, peers(n)...),
 		New: func(id machine.NodeID) machine.Machine {
 			if id == coordinator {
 				return commit.NewCoordinator(patience)
@@ -43,7 +34,7 @@ func Transaction(n int) *sim.Scenario {
 			return commit.NewWorker(patience, "account "+string(id))
 		},
 		DescribeRecord: commitRecord,
-		Commands:       []sim.Command{{After: time.Millisecond, Node: coordinator, Do: commit.Begin{Workers: workers(n)}}},
+		Commands:       []sim.Command{{After: time.Millisecond, Node: coordinator, Do: commit.Begin{Workers: peers(n)}}},
 		Invariants: []sim.Invariant{
 			{Name: agreement, Always: agree},
 			{Name: "C2 all have voted", Always: allVoted},

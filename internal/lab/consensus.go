@@ -26,7 +26,7 @@ const backOffSlot = 10 * time.Millisecond
 // proposes coffee at the second, if there is one. Both propose again after a restart.
 func consensus(n int, slot time.Duration, starts ...time.Duration) *sim.Scenario {
 	proposers := []machine.NodeID{"ann", "ben"}[:len(starts)]
-	e := electorate{workers(n), []paxos.Propose{"tea", "coffee"}[:len(starts)]}
+	e := electorate{peers(n), []paxos.Propose{"tea", "coffee"}[:len(starts)]}
 	s := &sim.Scenario{
 		Nodes: slices.Concat(proposers[:1], e.acceptors, proposers[1:]),
 		New: func(id machine.NodeID) machine.Machine {

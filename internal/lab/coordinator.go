@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"slices"
 	"time"
 
 	"weensydb/internal/lab/models/textbook"
@@ -98,7 +97,7 @@ var anyFault = sim.Model{
 
 // centralized returns n clients of the textbook coordinator "c".
 func centralized(n, entries int) *sim.Scenario {
-	s := unfenced(mutexWorld(n, entries, func(id machine.NodeID) machine.Machine {
+	s := without(newerFence, mutexWorld(n, entries, func(id machine.NodeID) machine.Machine {
 		if id == coordinator {
 			return &textbook.Coordinator{}
 		}
@@ -139,11 +138,5 @@ func lingering(s *sim.Scenario) *sim.Scenario {
 // programs keeps the programs of the first n nodes.
 func programs(n int, s *sim.Scenario) *sim.Scenario {
 	s.Commands = s.Commands[:n]
-	return s
-}
-
-// unfenced removes the invariant about fencing tokens, for an algorithm that has none.
-func unfenced(s *sim.Scenario) *sim.Scenario {
-	s.Invariants = slices.DeleteFunc(s.Invariants, func(i sim.Invariant) bool { return i.Name == newerFence })
 	return s
 }

@@ -7,10 +7,6 @@ import (
 	"weensydb/sim"
 )
 
-var memoryProtocols = []*Protocol{sharedPages}
-
-var memoryLiveness = []string{accessesEnd}
-
 var sharedPages = &Protocol{
 	Name:  "dsm",
 	Title: "Distributed shared memory: write-update, single writer and false sharing",

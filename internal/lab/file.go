@@ -47,8 +47,8 @@ func (w writer) Clone() machine.Machine { return writer{w.Machine.Clone()} }
 // file takes what it is sent; or, if it is careful, nothing with an old fence.
 type file struct {
 	careful bool
-	Fences  []uint64 // of what was written, in this order
-	Refused int      // writes that came too late
+	Fences  []uint64 `json:"fences"`  // of what was written, in this order
+	Refused int      `json:"refused"` // writes that came too late
 }
 
 // Step is that of machine.Machine.
@@ -67,12 +67,7 @@ func (f *file) Step(e machine.Event) (out machine.Effects) {
 }
 
 // State is that of machine.Machine.
-func (f *file) State() any {
-	return struct {
-		Fences  []uint64 `json:"fences"`
-		Refused int      `json:"refused"`
-	}{f.Fences, f.Refused}
-}
+func (f *file) State() any { return *f }
 
 // Clone is that of machine.Machine.
 func (f *file) Clone() machine.Machine {

@@ -12,10 +12,6 @@ import (
 	"weensydb/sim"
 )
 
-var generalsProtocols = []*Protocol{twoGenerals, byzantineGenerals}
-
-var generalsLiveness = []string{attackHappens, loyalDecide}
-
 // The invariants of the two generals.
 const (
 	bothOrNeither = "G1 both attack or neither"

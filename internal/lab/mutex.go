@@ -3,6 +3,7 @@ package lab
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"weensydb/internal/lab/finding"
@@ -26,7 +27,11 @@ const (
 
 // peers are the nodes 1, 2 and so on.
 func peers(n int) []machine.NodeID {
-	return []machine.NodeID{"1", "2", "3", "4", "5", "6", "7", "8", "9"}[:n]
+	ids := make([]machine.NodeID, n)
+	for i := range ids {
+		ids[i] = machine.NodeID(strconv.Itoa(i + 1))
+	}
+	return ids
 }
 
 // Classic returns a world of n nodes of Ricart and Agrawala's algorithm. In each of

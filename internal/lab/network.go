@@ -13,8 +13,6 @@ import (
 // networkProtocols are the layers, from the bottom to the top. All their scenarios begin with "network/".
 var networkProtocols = []*Protocol{layering, linkLayer, internetLayer, switchingMethods, transportLayer}
 
-var networkLiveness = []string{datagramsArrive, packetsLeave, streamCompletes, sharesConverge, getCompletes, connects}
-
 // The invariants of the network scenarios.
 const (
 	datagramsArrive = "N1 every datagram is delivered"

@@ -38,7 +38,7 @@ var singleDecree = &Protocol{
 				"two-phase commit would abort. Drop a second PROMISE, and she retries with a higher ballot after 20 ms. " +
 				"A lost message is harmless, but a promise that its acceptor loses is not: see forgotten-promise.",
 			Faults: "lose 1->ann PROMISE 1",
-			World:  in(fatalStorm(), consensus(3, backOffSlot, time.Millisecond), ""),
+			World:  in(withDeath(storm), consensus(3, backOffSlot, time.Millisecond), ""),
 		},
 		{
 			Name: "forgotten-promise", Line: "an acceptor forgets its promise, and two values are chosen",
@@ -70,7 +70,7 @@ var singleDecree = &Protocol{
 			Lesson: "As in dueling-proposers, but a rejected proposer waits a random number of 10 ms slots, from a range that doubles " +
 				"each time. Soon one waits long enough for the other to finish, and then adopts the chosen value. A long duel " +
 				"becomes unlikely, but not impossible. Safety never depends on timing.",
-			World: in(fatalStorm(), duel(backOffSlot), ""),
+			World: in(withDeath(storm), duel(backOffSlot), ""),
 		},
 		{
 			Name: "proposer-dies", Line: "a decision survives its proposer",
@@ -78,7 +78,7 @@ var singleDecree = &Protocol{
 				"acceptor 1 fails too. Ben wants coffee, but every majority includes an acceptor that reports tea, so he must " +
 				"propose tea. Compare two-phase-commit/coordinator-dead, which blocks.",
 			Faults: "crash ann after send ACCEPT 2\ncrash 1 at 8ms",
-			World:  in(fatalStorm(), consensus(3, backOffSlot, time.Millisecond, 10*time.Millisecond), ""),
+			World:  in(withDeath(storm), consensus(3, backOffSlot, time.Millisecond, 10*time.Millisecond), ""),
 		},
 		{
 			Name: "lost-majority", Line: "without a majority, nothing is chosen",

@@ -51,7 +51,7 @@ func TestPaxosExploreCatches(t *testing.T) {
 
 // contested has two proposers in the whole failure model.
 func contested(acceptors int) *sim.Scenario {
-	s := in(fatalStorm(), consensus(acceptors, backOffSlot, 0, time.Millisecond), "")
+	s := in(withDeath(storm), consensus(acceptors, backOffSlot, 0, time.Millisecond), "")
 	s.Calm = 100 * time.Millisecond
 	return s
 }

@@ -2,16 +2,11 @@ package lab
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"weensydb/machine"
 	"weensydb/sim"
 )
-
-var pbftProtocols = []*Protocol{pbft}
-
-var pbftLiveness = []string{requestsDecide}
 
 var pbft = &Protocol{
 	Name:  "pbft",
@@ -135,8 +130,7 @@ var hostile = sim.Model{Loss: 0.3, Repeat: 0.1, Delay: pbftTimeout / 2, Crashes:
 func faultFreePBFT(n int) *sim.Scenario {
 	s, want := pbftGroup{n, 1, 1, nil}.world(), 1+2*n*(n-1)+n
 	s.Invariants = append(s.Invariants, sim.Invariant{Name: exactCost, Finally: func(w *sim.World) error {
-		faulted := slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do != sim.Delay || f.For > s.Faults.Delay })
-		if got := w.Tally().Messages; !faulted && got != want {
+		if got := w.Tally().Messages; !disturbed(s, w) && got != want {
 			return fmt.Errorf("%d messages, expected %d", got, want)
 		}
 		return nil

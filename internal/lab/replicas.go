@@ -54,10 +54,7 @@ func twinReplicas(a, b []machine.NodeID) pbftFault {
 func (g pbftGroup) world() *sim.Scenario {
 	s := &sim.Scenario{Describe: byzantine.Describe, CountByState: true, Calm: pbftTimeout, End: 20 * pbftTimeout}
 	s.DescribeRecord = pbftRecord
-	s.Nodes = slices.Clone([]machine.NodeID{"ann", "ben"}[:g.clients])
-	for i := range g.replicas {
-		s.Nodes = append(s.Nodes, machine.NodeID(strconv.Itoa(i+1)))
-	}
+	s.Nodes = slices.Concat([]machine.NodeID{"ann", "ben"}[:g.clients], peers(g.replicas))
 	for i, id := range s.Nodes {
 		if i >= g.clients { // clients do not talk to each other
 			s.Links = append(s.Links, sim.Star(id, s.Nodes[:i]...)...)

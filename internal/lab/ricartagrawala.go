@@ -27,7 +27,7 @@ var ricartAgrawala = &Protocol{
 			Name: "one-entry", Line: "one node acquires an uncontended lock",
 			Lesson: "Node 1 sends a REQUEST to both peers and enters the critical section when both have " +
 				"replied: 2(N-1) = 4 messages. The invariant \"the exact cost\" checks this count.",
-			World: in(late, alone(Classic(3, 1)), ""),
+			World: in(late, costs(programs(1, Classic(3, 1)), 4, 0), ""),
 		},
 		{
 			Name: "contention", Line: "three nodes request the lock at the same time",
@@ -72,9 +72,3 @@ var ricartAgrawala = &Protocol{
 
 // late is the failure model of the algorithm.
 var late = sim.Model{Delay: 20 * time.Millisecond}
-
-// alone is a world in which only the first program does something.
-func alone(s *sim.Scenario) *sim.Scenario {
-	s.Commands = s.Commands[:1]
-	return costs(s, 2*(len(s.Nodes)-1), 0)
-}

@@ -41,7 +41,7 @@ var remoteCall = &Protocol{
 			Lesson: "The CALL is lost, and the client sends it again after 10 ms. A call that returns has been " +
 				"executed at least once. That is enough for an idempotent procedure, but see lost-reply.",
 			Faults: "lose client->server CALL 1",
-			World:  in(lossy, atLeastOnce(bound(1, callAttempts, rpc.Server{})), ""),
+			World:  in(lossy, without(atMostOnce, bound(1, callAttempts, rpc.Server{})), ""),
 		},
 		{
 			Name: "lost-reply", Line: "the reply is lost and the retry executes the call twice",

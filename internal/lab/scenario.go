@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weensydb/internal/lab/raftsim"
+	"weensydb/internal/lab/threads"
 	"weensydb/sim"
 )
 
@@ -68,8 +69,11 @@ func outcome(invariant string) Outcome {
 }
 
 // liveness names the invariants whose violation blocks a run.
-var liveness = slices.Concat([]string{progress, elects, decision, proposersDecide, callsReturn, timeoutsEnd, allReplied, raftsim.Recovery},
-	threadLiveness, memoryLiveness, generalsLiveness, pbftLiveness, networkLiveness)
+var liveness = []string{
+	progress, elects, decision, proposersDecide, callsReturn, timeoutsEnd, allReplied, raftsim.Recovery,
+	threads.Progress, accessesEnd, attackHappens, loyalDecide, requestsDecide,
+	datagramsArrive, packetsLeave, streamCompletes, sharesConverge, getCompletes, connects,
+}
 
 // Verdict is what a run has come to.
 type Verdict struct {

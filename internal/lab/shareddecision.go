@@ -39,7 +39,7 @@ func sharedDecision(n int, lax bool) *sim.Scenario {
 		case decisionStore:
 			return &register{Record: commit.Wait, lax: lax}
 		case successor:
-			return &finisher{Open: workers(n)}
+			return &finisher{Open: peers(n)}
 		}
 		return plain(id)
 	}

@@ -8,9 +8,6 @@ import (
 // threadProtocols are the topics about threads that share memory.
 var threadProtocols = []*Protocol{synchronization, philosophers, passTheBall, mailboxes}
 
-// threadLiveness names their liveness invariants.
-var threadLiveness = []string{threads.Progress}
-
 // threadWorld returns the world of a program in package threads.
 func threadWorld(name string) *sim.Scenario {
 	example := threads.Examples[name]

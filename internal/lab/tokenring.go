@@ -81,7 +81,7 @@ var tokenRing = &Protocol{
 
 // plainRing returns a textbook ring. If timeout is positive, node 1 replaces a missing token.
 func plainRing(n, entries int, timeout time.Duration) *sim.Scenario {
-	return unfenced(mutexWorld(n, entries, func(id machine.NodeID) machine.Machine {
+	return without(newerFence, mutexWorld(n, entries, func(id machine.NodeID) machine.Machine {
 		i := slices.Index(peers(n), id)
 		node := &textbook.Ring{Next: peers(n)[(i+1)%n]}
 		if i == 0 {

@@ -119,7 +119,7 @@ var twoPhaseCommit = &Protocol{
 				"accounts locked. This is inherent in two-phase commit; the remedy is to replicate the " +
 				"decision, as in shared-decision.",
 			Faults: "crash c after step 3",
-			World:  in(sim.Model{Deaths: 1}, brief(Transaction(2)), decision),
+			World:  in(sim.Model{Deaths: 1}, endingAt(80*time.Millisecond, Transaction(2)), decision),
 		},
 		{
 			Name: "shared-decision", Line: "the coordinator fails and another manager finishes its transaction",
@@ -129,7 +129,7 @@ var twoPhaseCommit = &Protocol{
 				"undecided transaction. The store answers COMMIT, and m tells the workers. If c crashes before " +
 				"it proposes, they abort. Progress needs the store and one manager.",
 			Faults: "crash c after send PROPOSE 1",
-			World:  in(fatalStorm(), sharedDecision(2, false), ""),
+			World:  in(withDeath(storm), sharedDecision(2, false), ""),
 		},
 		{
 			Name: "late-manager", Line: "a store forgets an abort, accepts a late commit and breaks atomicity",
@@ -146,7 +146,7 @@ var twoPhaseCommit = &Protocol{
 				"lost, so worker 1 commits and worker 2 aborts. One account is debited and the other is " +
 				"never credited.",
 			Faults: "lose c->2 COMMIT 1",
-			World:  in(storm, impatient(Transaction(2)), agreement),
+			World:  in(storm, wrapCores(Transaction(2), impatient), agreement),
 		},
 		{
 			Name: "lying-disk", Line: "a disk loses fsynced data and breaks atomicity",
@@ -164,35 +164,18 @@ var storm = sim.Model{
 	Loss: 0.3, Repeat: 0.3, Delay: 2 * patience, Drift: 0.3, Crashes: 4, Pauses: 2, Cuts: 2, Clogs: 2,
 }
 
-// fatalStorm is storm with one node that never restarts.
-func fatalStorm() sim.Model {
-	model := storm
-	model.Deaths = 1
-	return model
-}
-
-// brief ends a world in which somebody asks for ever.
-func brief(s *sim.Scenario) *sim.Scenario {
-	s.End = 80 * time.Millisecond
-	return s
-}
-
 // refused is a world in which the last worker's program gives up.
 func refused(s *sim.Scenario) *sim.Scenario {
 	s.Commands = append(s.Commands, sim.Command{Node: s.Nodes[len(s.Nodes)-1], Do: commit.Cancel{}})
 	return s
 }
 
-// impatient is a world whose workers do not wait for the decision.
-func impatient(s *sim.Scenario) *sim.Scenario {
-	sound := s.New
-	s.New = func(id machine.NodeID) machine.Machine {
-		if id == coordinator {
-			return sound(id)
-		}
-		return impatientWorker{sound(id)}
+// impatient makes a worker that does not wait for the decision.
+func impatient(m machine.Machine) machine.Machine {
+	if _, isWorker := m.(*commit.Worker); isWorker {
+		return impatientWorker{m}
 	}
-	return s
+	return m
 }
 
 // impatientWorker takes silence for an ABORT, which a worker may do in INIT only.

@@ -99,7 +99,7 @@ func (r *round) violateLocked(v Violation) {
 
 // stopLocked ends the round. It releases all mutexes, so that blocked goroutines can exit.
 func (r *round) stopLocked() {
-	if r.isStopped() {
+	if chans.IsClosed(r.stopped) {
 		return
 	}
 	close(r.stopped)
@@ -110,12 +110,8 @@ func (r *round) stopLocked() {
 	}
 }
 
-func (r *round) isStopped() bool {
-	return chans.IsClosed(r.stopped)
-}
-
 func (r *round) exitIfStopped() {
-	if r.isStopped() {
+	if chans.IsClosed(r.stopped) {
 		runtime.Goexit()
 	}
 }
@@ -182,7 +178,7 @@ func (g goroutine) do(o op) int {
 func (g goroutine) acquired(cell int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.isStopped() {
+	if chans.IsClosed(g.stopped) {
 		g.mutexes[cell].Unlock()
 		runtime.Goexit()
 	}

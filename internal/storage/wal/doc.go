@@ -213,7 +213,7 @@
 //
 // Read looks in the batches in memory first, and then in the segment. There it reads one record and
 // verifies it against the locator's checksum, because verifying the batch's would mean reading the
-// whole batch for each record. Segments are opened separately for reading, and a few are kept open.
+// whole batch for each record. Each read opens the segment anew, and ReadRange takes many records at once.
 //
 // # Alternatives
 //
@@ -230,11 +230,10 @@
 //
 // # Locks
 //
-// Log.mu guards the in-memory state, reopened.mu the list of files that Read has opened,
-// SnapshotWriter.mu the offset of its next block, and watchedDir.mu the list of watched files. None
-// is held during a file system call, while waking a goroutine, or together with another; the build
-// tag lockcheck checks that. A caller may hold its own locks when it calls Reserve, Append, ID,
-// Release or Bounds, which never block. Read does block.
+// Log.mu guards the in-memory state, SnapshotWriter.mu the offset of its next block, and
+// watchedDir.mu the list of watched files. None is held during a file system call, while waking a
+// goroutine, or together with another; the build tag lockcheck checks that. A caller may hold its own
+// locks when it calls Reserve, Append, ID, Release or Bounds, which never block. Read does block.
 //
 // # Invariants
 //
@@ -256,7 +255,7 @@
 // # Reading the package
 //
 // log.go is the API. reserve.go, writer.go, gather.go, allocate.go and claim.go are the write path,
-// and stream.go, reopen.go, reader.go and recent.go the read path. segment.go, batch.go, record.go and
+// and stream.go, reader.go and recent.go the read path. segment.go, batch.go, record.go and
 // control.go define the formats. open.go, recover.go, tail.go and rewrite.go are recovery, and
 // inspect.go its read-only variant, through readonly.go. fs.go is the file system interface. For
 // snapshots, snapshot.go and snapshot_block.go define the format, snapshot_write.go and

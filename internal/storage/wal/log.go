@@ -19,7 +19,6 @@ type Log struct {
 	watched  *watchedDir // nil unless fs is a directory of the operating system
 	lock     io.Closer
 	recovery Recovery
-	reopened reopened
 
 	wakeWriter    chan struct{} // holds one token
 	wakeAllocator chan struct{} // holds one token
@@ -282,7 +281,6 @@ func (l *Log) release() error {
 	if l.controlFile != nil {
 		errs = append(errs, l.controlFile.Close())
 	}
-	l.reopened.close()
 	return errors.Join(append(errs, l.lock.Close())...)
 }
 

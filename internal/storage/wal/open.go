@@ -32,7 +32,7 @@ func Open(o Options) (*Log, error) {
 	}
 	directory = checked(directory)
 	l := &Log{
-		options: o, fs: directory, reopened: reopened{fs: directory}, gather: newGathering(&o), fill: newBatch(),
+		options: o, fs: directory, gather: newGathering(&o), fill: newBatch(),
 		wakeWriter: make(chan struct{}, 1), wakeAllocator: make(chan struct{}, 1),
 		failed: make(chan struct{}), stop: make(chan struct{}), watched: watched, stall: newStall(),
 		spareSize: o.MinSegmentSize,

@@ -199,7 +199,6 @@ func (l *Log) removeOld() {
 	l.mu.Lock()
 	c := l.kept.cutoff
 	l.mu.Unlock()
-	l.reopened.drop(c.oldest)
 	names, err := l.fs.List()
 	if err != nil {
 		l.options.Logger.Warn("cannot list obsolete log files; they are kept", "err", err)

@@ -202,11 +202,11 @@ func (l *Log) readBack(p locator) ([]byte, error) {
 }
 
 func (l *Log) readSegment(segment, offset, size uint32) ([]byte, error) {
-	file, err := l.reopened.take(segment)
+	file, err := l.fs.Open(segmentName(uint64(segment)))
 	if err != nil {
 		return nil, err
 	}
-	defer l.reopened.giveBack(file)
+	defer file.Close() // nothing was written
 	b := make([]byte, size)
 	_, err = file.ReadAt(b, int64(offset))
 	return b, err

@@ -52,14 +52,13 @@ func (c *countedFile) Close() error {
 	return c.File.Close()
 }
 
-// TestReopened: however many segments are read, a few stay open, and none after
-// Close.
-func TestReopened(t *testing.T) {
+// TestReadClosesSegments: no segment stays open after a Read, and none of the writer's after Close.
+func TestReadClosesSegments(t *testing.T) {
 	var files atomic.Int64
 	d := sim.NewDisk(1)
 	d.Hold = func(string, string) { runtime.Gosched() }
 	l := open(t, Options{FS: countingFS{d, &files}, SegmentSize: 1 << 10})
-	const n = 100
+	const n, readers = 100, 16
 	for i := range uint64(n) {
 		waitStable(l, l.Append(reserve(t, l, 400), 1, i, 0, make(Bytes, 400)))
 	}
@@ -68,17 +67,17 @@ func TestReopened(t *testing.T) {
 		return !wanted && files.Load() == 2
 	})
 	var all sync.WaitGroup
-	for g := range uint64(2 * maxReopened) {
+	for g := range uint64(readers) {
 		all.Go(func() {
 			for i := range uint64(n) {
-				if _, err := l.Read(1, (i+g*n/(2*maxReopened))%n); err != nil {
+				if _, err := l.Read(1, (i+g*n/readers)%n); err != nil {
 					t.Error(err)
 				}
 			}
 		})
 	}
 	all.Wait()
-	if got := files.Load(); got != 2+maxReopened {
+	if got := files.Load(); got != 2 {
 		t.Errorf("%d segments are open", got)
 	}
 	if err := l.Close(); err != nil {

@@ -131,7 +131,7 @@ func TestRefusedSyscalls(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
-			if _, retries := disk.Space(t.TempDir()); retries && c.fault == "pwrite64:error=ENOSPC" {
+			if _, _, retries := disk.Space(t.TempDir()); retries && c.fault == "pwrite64:error=ENOSPC" {
 				t.Skip("on a copy-on-write file system the write is retried")
 			}
 			if isDirect(c.fault) {

@@ -113,7 +113,7 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	l.checkQuietWrites(&f, now)
 	l.checkCPU(&f, now)
 	if db.Log != nil {
-		free, size := disk.Capacity(l.Dir)
+		free, size, _ := disk.Space(l.Dir)
 		l.checkDisk(&f, db, free, size)
 	}
 	if age := time.Duration(db.Now-db.Table.PreparedSince) * time.Millisecond; leads && db.Table.PreparedSince != 0 && age >= maxPreparedAge {

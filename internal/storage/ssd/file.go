@@ -62,7 +62,7 @@ func (s *Store) prepare(f *file) (err error) {
 	}
 	if !f.readHeader() {
 		disk.OverwriteInPlace(f.File)
-		if free, _ := disk.Space(disk.Parent(f.Name())); free > 0 && free < f.size-f.lastSize {
+		if free, _, _ := disk.Space(disk.Parent(f.Name())); free > 0 && free < f.size-f.lastSize {
 			s.options.Logger.Warn("the disk has less free space than the SSD file may use", "file", f.Name(), "size", f.size, "free", free)
 		}
 		if err := f.writeHeader(0); err != nil {

@@ -35,11 +35,11 @@ const (
 // freeSpace returns a function that reads the free bytes of d, or nil if its file
 // system overwrites in place.
 func (d dir) freeSpace() func() int64 {
-	if _, copyOnWrite := disk.Space(d.path); !copyOnWrite {
+	if _, _, copyOnWrite := disk.Space(d.path); !copyOnWrite {
 		return nil
 	}
 	return func() int64 {
-		if free, known := disk.Space(d.path); known {
+		if free, _, known := disk.Space(d.path); known {
 			return free
 		}
 		return math.MaxInt64

@@ -8,15 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Space returns the bytes available in dir, and whether overwriting a file there
-// can need new space. It returns 0, false if that is not known.
-func Space(dir string) (free int64, copyOnWrite bool) {
+// Space returns the bytes available in dir, the size of its volume, and whether overwriting a file
+// there can need new space. It returns zero values if that is not known.
+func Space(dir string) (free, size int64, copyOnWrite bool) {
 	var s unix.Statfs_t
 	if unix.Statfs(dir, &s) != nil {
-		return 0, false
+		return 0, 0, false
 	}
 	name := unix.ByteSliceToString(s.Fstypename[:])
-	return int64(s.Bavail) * int64(s.Bsize), name == "apfs" || name == "zfs"
+	return int64(s.Bavail) * int64(s.Bsize), int64(s.Blocks) * int64(s.Bsize), name == "apfs" || name == "zfs"
 }
 
 // OverwriteInPlace does nothing: only Linux can turn off copy-on-write for a file.
@@ -27,12 +27,3 @@ func RefreshSpace(string) {}
 
 // FillHoles does nothing on this system.
 func FillHoles(string) error { return nil }
-
-// Capacity returns the bytes available in dir and the size of its volume, or zeros if they are not known.
-func Capacity(dir string) (free, size int64) {
-	var s unix.Statfs_t
-	if unix.Statfs(dir, &s) != nil {
-		return 0, 0
-	}
-	return int64(s.Bavail) * int64(s.Bsize), int64(s.Blocks) * int64(s.Bsize)
-}

@@ -11,19 +11,19 @@ const (
 	noCOWFlag = 0x00800000 // FS_NOCOW_FL in linux/fs.h
 )
 
-// Space returns the bytes available in dir, and whether overwriting a file there
-// can need new space. It returns 0, false if that is not known.
-func Space(dir string) (free int64, copyOnWrite bool) {
+// Space returns the bytes available in dir, the size of its volume, and whether overwriting a file
+// there can need new space. It returns zero values if that is not known.
+func Space(dir string) (free, size int64, copyOnWrite bool) {
 	var s unix.Statfs_t
 	if unix.Statfs(dir, &s) != nil {
-		return 0, false
+		return 0, 0, false
 	}
 	switch uint32(s.Type) {
 	case unix.BTRFS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC, zfsMagic,
 		unix.XFS_SUPER_MAGIC: // after a reflink copy
 		copyOnWrite = true
 	}
-	return int64(s.Bavail) * int64(s.Bsize), copyOnWrite
+	return int64(s.Bavail) * int64(s.Frsize), int64(s.Blocks) * int64(s.Frsize), copyOnWrite
 }
 
 // RefreshSpace makes the space of deleted files visible to Space. Btrfs otherwise
@@ -72,13 +72,4 @@ func FillHoles(path string) error {
 			return err
 		}
 	}
-}
-
-// Capacity returns the bytes available in dir and the size of its volume, or zeros if they are not known.
-func Capacity(dir string) (free, size int64) {
-	var s unix.Statfs_t
-	if unix.Statfs(dir, &s) != nil {
-		return 0, 0
-	}
-	return int64(s.Bavail) * int64(s.Frsize), int64(s.Blocks) * int64(s.Frsize)
 }

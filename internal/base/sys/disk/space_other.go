@@ -4,8 +4,8 @@ package disk
 
 import "os"
 
-// Space returns 0, false: files are assumed to be overwritten in place.
-func Space(string) (free int64, copyOnWrite bool) { return 0, false }
+// Space returns zero values: the space is not known, and files are assumed to be overwritten in place.
+func Space(string) (free, size int64, copyOnWrite bool) { return 0, 0, false }
 
 // OverwriteInPlace does nothing: only Linux can turn off copy-on-write for a file.
 func OverwriteInPlace(*os.File) {}
@@ -15,6 +15,3 @@ func RefreshSpace(string) {}
 
 // FillHoles does nothing on this system.
 func FillHoles(string) error { return nil }
-
-// Capacity returns zeros: the size of a volume is not known.
-func Capacity(string) (free, size int64) { return 0, 0 }

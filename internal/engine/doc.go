@@ -5,7 +5,7 @@
 // recovery. Its owner does the following:
 //
 //  1. New creates the Engine.
-//  2. Recover, with Load and Table.Replay, restores the stored state.
+//  2. Recover, with LoadTable and Table.Replay, restores the stored state.
 //  3. Start begins expiry, leases and watches. Requests may follow. Capture copies the
 //     state for a snapshot at any time.
 //  4. Stop ends the background work and the watches, and Free releases the memory.

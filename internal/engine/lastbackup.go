@@ -24,16 +24,11 @@ type lastBackup struct {
 	turn     chan struct{} // holds a token while the file is written
 }
 
-// openLastBackup reads the file in the directory of o. One that is missing or invalid counts as no backup.
-func openLastBackup(o wal.Options, identity uint64) (b *lastBackup, err error) {
-	b = &lastBackup{dir: o.FS, identity: identity, turn: make(chan struct{}, 1)}
-	if b.dir == nil {
-		if b.dir, err = wal.Dir(o.Dir); err != nil {
-			return nil, err
-		}
-	}
-	b.time.Store(LastBackup(b.dir, identity))
-	return b, nil
+// openLastBackup reads the file in dir. One that is missing or invalid counts as no backup.
+func openLastBackup(dir wal.FS, identity uint64) *lastBackup {
+	b := &lastBackup{dir: dir, identity: identity, turn: make(chan struct{}, 1)}
+	b.time.Store(LastBackup(dir, identity))
+	return b
 }
 
 // LastBackup returns when the last backup of a single node's log was verified, in Unix ms, or 0.

@@ -63,7 +63,7 @@ func (l *Local) Start() {
 		l.Engine.Start(0)
 		return
 	}
-	l.Engine.Start(l.wal.log.NextPosition() - 1)
+	l.Engine.Start(l.wal.NextPosition() - 1)
 	l.checkLimit()
 	l.wal.snapshots.start()
 }
@@ -86,7 +86,7 @@ func (l *Local) Close() error {
 		l.wal.snapshots.stop()
 	}
 	l.diskQueries.Wait()
-	return l.wal.log.Close()
+	return l.wal.Close()
 }
 
 // Failed returns a channel that is closed when the log fails.
@@ -95,7 +95,7 @@ func (l *Local) Failed() <-chan struct{} { return l.log.Failed() }
 // Err returns why the log has failed, or nil.
 func (l *Local) Err() error {
 	if chans.IsClosed(l.Failed()) {
-		return l.wal.log.Err()
+		return l.wal.Err()
 	}
 	return nil
 }

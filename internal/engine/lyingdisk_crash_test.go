@@ -42,7 +42,7 @@ func (w *world) open() error {
 
 // recovered compares what the log holds with what it must.
 func (w *world) recovered() error {
-	r := w.db.wal.log.Recovery()
+	r := w.db.wal.Recovery()
 	if r.Cut.Bytes > 0 {
 		w.cut++
 	}
@@ -58,7 +58,7 @@ func (w *world) recovered() error {
 	}
 	w.history = append(w.history[:0], w.history[i])
 	w.told = r.Last // Open has synced what it read
-	if next := w.db.wal.log.NextPosition(); next <= w.given {
+	if next := w.db.wal.NextPosition(); next <= w.given {
 		return fmt.Errorf("positions go on at %d: %d was given, and would be twice", next, w.given)
 	}
 	if w.rng.IntN(4) == 0 {

@@ -42,7 +42,7 @@ func recordsOf(d *sim.Disk) (records []record) {
 var flaws = []flaw{
 	{
 		name: "reply before sync", mode: wal.Always, shows: "a reply rested on",
-		stable: func(w *world) uint64 { return w.db.wal.log.NextPosition() - 1 },
+		stable: func(w *world) uint64 { return w.db.wal.NextPosition() - 1 },
 	},
 	{
 		name: "sync that only pretends", mode: wal.Always, shows: "a reply rested on",

@@ -197,7 +197,7 @@ func (w *world) present() *modelState { return &w.history[len(w.history)-1] }
 func (w *world) execute(r *modelRequest) error {
 	synctest.Wait()
 	w.now = max(w.now, w.clock.Load())
-	log := w.db.wal.log
+	log := w.db.wal.Log
 	before := log.NextPosition()
 	if w.flushes() {
 		w.flush(before)
@@ -289,10 +289,10 @@ func (w *world) flush(position uint64) {
 // sleep lets timers run out: the writer's, and the sweeper's, which may perform a
 // delayed flush.
 func (w *world) sleep() error {
-	before := w.db.wal.log.NextPosition()
+	before := w.db.wal.NextPosition()
 	time.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond / 10)
 	synctest.Wait()
-	if due := w.present().due; w.db.wal.log.NextPosition() > before && due != 0 && w.now >= due {
+	if due := w.present().due; w.db.wal.NextPosition() > before && due != 0 && w.now >= due {
 		w.flush(before)
 		before++
 	}
@@ -301,7 +301,7 @@ func (w *world) sleep() error {
 }
 
 func (w *world) expectPosition(next uint64) error {
-	if got := w.db.wal.log.NextPosition(); got != next {
+	if got := w.db.wal.NextPosition(); got != next {
 		return fmt.Errorf("the next position is %d, not %d", got, next)
 	}
 	return nil

@@ -35,7 +35,7 @@ func (e *Engine) replayAll(o wal.Options) (log *wal.Log, err error) {
 		if err != nil {
 			return err
 		}
-		if err := e.Load(image, s, progress); err != nil {
+		if err := LoadTable(e.table, image, s, progress); err != nil {
 			return err
 		}
 		e.NoteLoaded()

@@ -42,7 +42,7 @@ func (l *Local) LogCounters() *counters.Log {
 	if l.wal == nil {
 		return nil
 	}
-	log := l.wal.log
+	log := l.wal.Log
 	newest, _ := log.NewestSnapshot()
 	c := NewLogCounters(&l.wal.syncs, &l.wal.snapshots.stats)
 	c.Position, c.SinceSnapshot, c.SnapshotBytes = log.NextPosition()-1, log.SinceSnapshot(), newest.Size

@@ -63,7 +63,7 @@ func (m *machine) digest(index uint64) (string, error) {
 	defer e.Free()
 	cursor := checkpoint.Start()
 	err = e.Recover(func() error {
-		err := e.Load(checkpoint.Image, snapshot, nil)
+		err := engine.LoadTable(e.Table(), checkpoint.Image, snapshot, nil)
 		for err == nil && cursor.Index < index {
 			entries, failed := s.Entries(cursor.Index+1, index+1, group.RoundBytes)
 			err = failed

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/storage/store"
 )
@@ -159,14 +160,10 @@ func (h *Hub) interrupted(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	select {
-	case <-h.life.Done():
+	if h.life.Err() != nil || chans.IsClosed(h.config.Log.Failed()) {
 		return ErrStopped
-	case <-h.config.Log.Failed():
-		return ErrStopped
-	default:
-		return nil
 	}
+	return nil
 }
 
 // run wakes watchers when their events are durable. One barrier serves all of them.

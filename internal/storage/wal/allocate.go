@@ -17,7 +17,6 @@ const (
 
 // allocate is the allocator: it keeps one segment ahead.
 func (l *Log) allocate() {
-	defer l.running.Done()
 	backOff := minBackOff
 	for {
 		wanted, full := l.wantsSegment()
@@ -26,15 +25,13 @@ func (l *Log) allocate() {
 			l.addSegment()
 			continue
 		case wanted: // and the disk was full
-			timer := time.NewTimer(backOff)
 			select {
-			case <-timer.C:
+			case <-time.After(backOff):
 				backOff = min(2*backOff, maxBackOff)
 				l.addSegment()
 			case <-l.stop:
 			case <-l.failed:
 			}
-			timer.Stop()
 		default:
 			backOff = minBackOff
 			if l.shrinkSpare() {
@@ -52,16 +49,7 @@ func (l *Log) allocate() {
 	}
 }
 
-func (l *Log) stopping() bool {
-	select {
-	case <-l.stop:
-		return true
-	case <-l.failed:
-		return true
-	default:
-		return false
-	}
-}
+func (l *Log) stopping() bool { return chans.IsClosed(l.stop) || chans.IsClosed(l.failed) }
 
 // wantsSegment reports whether there is no spare that has the required size,
 // and whether the disk was full when last one was made.

@@ -50,6 +50,14 @@ func Dir(path string) (FS, error) {
 	return newDir(path), err
 }
 
+// Directory returns FS, or else Dir. It creates nothing.
+func (o Options) Directory() FS {
+	if o.FS != nil {
+		return o.FS
+	}
+	return newDir(o.Dir)
+}
+
 // dir is the FS of the operating system.
 type dir struct {
 	name string // as given, for messages

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weensydb/internal/base/errs"
 	"weensydb/internal/base/sys/disk"
 )
 
@@ -129,19 +130,13 @@ func checkIncidents(incidents []incident, identity, last uint64) error {
 			continue
 		}
 		cause := cmp.Or(n.cause, "its files were changed while in use")
-		return incidentError{&DamageError{File: n.path, Reason: fmt.Sprintf("the last run stopped because %s: %s", cause, loss)}}
+		reason := fmt.Sprintf("the last run stopped because %s: %s", cause, loss)
+		// Unlike other damage, the operator can overrule it.
+		message := fmt.Sprintf("stable: %s. Nothing was changed. Acknowledged writes may be lost: put the original files "+
+			"back or restore a backup; to accept the loss and start with what is there, remove %s", reason, n.path)
+		return errs.Detail(&DamageError{File: n.path, Reason: reason}, message)
 	}
 	return nil
-}
-
-// An incidentError is a DamageError that the operator can overrule.
-type incidentError struct{ *DamageError }
-
-func (e incidentError) Unwrap() error { return e.DamageError }
-
-func (e incidentError) Error() string {
-	return fmt.Sprintf("stable: %s. Nothing was changed. Acknowledged writes may be lost: put the original files back or restore a backup; "+
-		"to accept the loss and start with what is there, remove %s", e.Reason, e.File)
 }
 
 // removeIncidents removes notes that no longer apply.

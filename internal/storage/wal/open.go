@@ -46,9 +46,8 @@ func Open(o Options) (*Log, error) {
 	l.watch()
 	l.checkSpace()
 	if !o.manual {
-		l.running.Add(2)
-		go l.write()
-		go l.allocate()
+		l.running.Go(l.write)
+		l.running.Go(l.allocate)
 		l.running.Go(l.monitor)
 	}
 	return l, nil

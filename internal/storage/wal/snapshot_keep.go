@@ -180,13 +180,8 @@ func (l *Log) published(info SnapshotInfo, bytes int64) error {
 	} else {
 		chans.Signal(l.wakeWriter)
 	}
-	stall := l.nextStall()
-	select {
-	case <-saved:
-	case <-stall.begun:
-		return stall.err
-	case <-l.failed:
-		return l.Err()
+	if err := l.awaitWriter(saved); err != nil {
+		return err
 	}
 	l.removeOld()
 	return l.Err()

@@ -3,11 +3,13 @@ package wal
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"runtime"
 	"slices"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // blockReader reads blocks, one behind the other. Several goroutines take turns:
@@ -32,22 +34,11 @@ type blockReader struct {
 // to one of them. A visitor may be nil.
 func (r *blockReader) run(visitors []func(raw []byte) error) error {
 	turn := make(chan struct{}, 1)
-	stop := make(chan struct{}) // closed at the first error
-	var first sync.Once
-	var failure error
-	fail := func(err error) {
-		first.Do(func() { failure = err; close(stop) })
-	}
-	var all sync.WaitGroup
+	workers, ctx := errgroup.WithContext(context.Background())
 	for _, f := range visitors {
-		all.Go(func() {
-			if err := r.work(turn, stop, f); err != nil {
-				fail(err)
-			}
-		})
+		workers.Go(func() error { return r.work(turn, ctx.Done(), f) })
 	}
-	all.Wait()
-	return failure
+	return workers.Wait()
 }
 
 // work is one of the goroutines. Who has put something in turn reads.

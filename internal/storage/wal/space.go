@@ -94,7 +94,7 @@ func (l *Log) checkSpace() {
 // refreshSpace updates the file system's figure while the Log is short of space.
 func (l *Log) refreshSpace() {
 	l.mu.Lock()
-	short := l.lowSpace || l.nearlyFull || l.diskFull
+	short := l.short()
 	l.mu.Unlock()
 	if short {
 		disk.RefreshSpace(l.watched.path)
@@ -128,11 +128,19 @@ type stall struct {
 
 func newStall() *stall { return &stall{begun: make(chan struct{})} }
 
-// nextStall returns the current stall, or else the next one.
-func (l *Log) nextStall() *stall {
+// awaitWriter waits until the writer closes done. It fails if the writer stalls or the Log fails first.
+func (l *Log) awaitWriter(done <-chan struct{}) error {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.stall
+	stall := l.stall
+	l.mu.Unlock()
+	select {
+	case <-done:
+		return nil
+	case <-stall.begun:
+		return stall.err
+	case <-l.failed:
+		return l.Err()
+	}
 }
 
 // beginStall refuses new records and releases the callers that wait for the writer.

@@ -85,15 +85,7 @@ func (l *Log) Sync(position uint64) error {
 		return err
 	}
 	chans.Signal(l.wakeWriter)
-	stall := l.nextStall()
-	select {
-	case <-stall.begun:
-		return stall.err
-	case <-synced:
-		return nil
-	case <-l.failed:
-		return l.Err()
-	}
+	return l.awaitWriter(synced)
 }
 
 // takeStable appends to wake who waits for what is stable now, or synced.

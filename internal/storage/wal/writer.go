@@ -7,7 +7,6 @@ import (
 
 // write is the writer: it writes batches, one at a time, and claims numbers.
 func (l *Log) write() {
-	defer l.running.Done()
 	if !l.finishOpen() {
 		return
 	}

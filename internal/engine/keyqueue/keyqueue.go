@@ -26,6 +26,7 @@ type Queues struct {
 	mu     lockcheck.Mutex // guards the rest, the queues and the waiters
 	queues map[string]*queue
 	turns  map[*store.Request]*waiter
+	calls  []func() // see unlock
 }
 
 // A queue either waits for the key's holder, or has given one waiter the turn.
@@ -58,10 +59,8 @@ func New(t *store.Table, turnTimeout time.Duration) *Queues {
 // timedOut after timeout or cancel. After that execution, call Wait again or Done.
 func (qs *Queues) Wait(req *store.Request, holder *store.Prepared, timeout time.Duration, wake func(timedOut bool)) (cancel func()) {
 	w := &waiter{req: req, name: nameOf(req), deadline: req.GiveUp, wake: wake}
-	var calls actions
-	defer calls.run()
 	qs.mu.Lock()
-	defer qs.mu.Unlock()
+	defer qs.unlock()
 	key := qs.blockedKeyLocked(req, holder)
 	q := qs.queues[key]
 	first := q == nil
@@ -74,18 +73,18 @@ func (qs *Queues) Wait(req *store.Request, holder *store.Prepared, timeout time.
 		qs.endTurnLocked(q)
 		first = true
 	} else if before != nil {
-		qs.passLocked(before.queue, &calls)
+		qs.passLocked(before.queue)
 	}
 	q.insert(w, first)
 	cancel = func() { qs.cancel(w) }
 	w.timer = time.AfterFunc(timeout, cancel)
 	switch {
 	case first && holder == nil:
-		qs.passLocked(q, &calls)
+		qs.passLocked(q)
 	case first:
 		await := &store.Wait{Ended: func(bool) { qs.released(q) }}
 		q.await = await
-		calls = append(calls, func() { qs.table.Await(await, holder) })
+		qs.calls = append(qs.calls, func() { qs.table.Await(await, holder) })
 	}
 	return cancel
 }
@@ -105,16 +104,14 @@ func (q *queue) insert(w *waiter, front bool) {
 
 // Done passes on the turn of req, if it has one.
 func (qs *Queues) Done(req *store.Request) {
-	var calls actions
-	defer calls.run()
 	qs.mu.Lock()
-	defer qs.mu.Unlock()
+	defer qs.unlock()
 	w := qs.turns[req]
 	if name := nameOf(req); name != "" {
-		qs.wakeRepeatsLocked(name, &calls)
+		qs.wakeRepeatsLocked(name)
 	}
 	if w != nil {
-		qs.passLocked(w.queue, &calls)
+		qs.passLocked(w.queue)
 	}
 }
 
@@ -127,12 +124,12 @@ func nameOf(req *store.Request) string {
 }
 
 // wakeRepeatsLocked wakes the other copies of a prepare, which would wait for their own transaction.
-func (qs *Queues) wakeRepeatsLocked(name string, calls *actions) {
+func (qs *Queues) wakeRepeatsLocked(name string) {
 	for _, q := range qs.queues {
 		for at := q.waiters.Front(); at != nil; {
 			w := at.Value.(*waiter)
 			if at = at.Next(); w.name == name {
-				q.wake(w, false, calls)
+				qs.wakeLocked(w, false)
 			}
 		}
 	}
@@ -186,48 +183,42 @@ func (qs *Queues) blockedKeyLocked(req *store.Request, holder *store.Prepared) s
 }
 
 func (qs *Queues) released(q *queue) {
-	var calls actions
-	defer calls.run()
 	qs.mu.Lock()
-	defer qs.mu.Unlock()
+	defer qs.unlock()
 	q.await = nil
-	qs.passLocked(q, &calls)
+	qs.passLocked(q)
 }
 
 // cancel ends the wait of w, or its turn.
 func (qs *Queues) cancel(w *waiter) {
-	var calls actions
-	defer calls.run()
 	qs.mu.Lock()
-	defer qs.mu.Unlock()
+	defer qs.unlock()
 	q := w.queue
 	switch {
 	case q.turn == w:
-		qs.passLocked(q, &calls)
+		qs.passLocked(q)
 	case w.place != nil:
-		q.wake(w, true, &calls)
+		qs.wakeLocked(w, true)
 		if await := q.await; await != nil && q.waiters.Len() == 0 {
-			calls = append(calls, func() { qs.table.GiveUp(await) })
+			qs.calls = append(qs.calls, func() { qs.table.GiveUp(await) })
 		}
 	}
 }
 
 // expire wakes the whole queue if w has not used its turn.
 func (qs *Queues) expire(w *waiter) {
-	var calls actions
-	defer calls.run()
 	qs.mu.Lock()
-	defer qs.mu.Unlock()
+	defer qs.unlock()
 	if q := w.queue; q.turn == w {
 		for q.waiters.Len() > 0 {
-			q.wake(q.waiters.Front().Value.(*waiter), false, &calls)
+			qs.wakeLocked(q.waiters.Front().Value.(*waiter), false)
 		}
-		qs.passLocked(q, &calls)
+		qs.passLocked(q)
 	}
 }
 
 // passLocked gives the turn to the first waiter, or removes the queue if there is none.
-func (qs *Queues) passLocked(q *queue, calls *actions) {
+func (qs *Queues) passLocked(q *queue) {
 	qs.endTurnLocked(q)
 	if q.waiters.Len() == 0 {
 		delete(qs.queues, q.key)
@@ -235,7 +226,7 @@ func (qs *Queues) passLocked(q *queue, calls *actions) {
 		return
 	}
 	w := q.waiters.Front().Value.(*waiter)
-	q.wake(w, false, calls)
+	qs.wakeLocked(w, false)
 	q.turn, qs.turns[w.req] = w, w
 	w.timer = time.AfterFunc(qs.turnTimeout, func() { qs.expire(w) })
 }
@@ -248,18 +239,19 @@ func (qs *Queues) endTurnLocked(q *queue) {
 	}
 }
 
-func (q *queue) wake(w *waiter, timedOut bool, calls *actions) {
-	q.waiters.Remove(w.place)
+func (qs *Queues) wakeLocked(w *waiter, timedOut bool) {
+	w.queue.waiters.Remove(w.place)
 	w.place = nil
 	w.timer.Stop()
-	*calls = append(*calls, func() { w.wake(timedOut) })
+	qs.calls = append(qs.calls, func() { w.wake(timedOut) })
 }
 
-// actions are calls that must wait until Queues.mu is released.
-type actions []func()
-
-func (a *actions) run() {
-	for _, call := range *a {
+// unlock releases mu, and then makes the calls that must not run under it.
+func (qs *Queues) unlock() {
+	calls := qs.calls
+	qs.calls = nil
+	qs.mu.Unlock()
+	for _, call := range calls {
 		call()
 	}
 }

@@ -35,7 +35,7 @@ type Section int
 const (
 	TableState Section = iota // store.Cache.State
 	SSDState                  // ssd.Store.State, or empty
-	Stubs                     // blocks of store.Cache.Save
+	Stubs                     // blocks of store.Cache.Drain
 	Items
 	sections
 )

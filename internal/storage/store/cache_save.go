@@ -1,7 +1,5 @@
 package store
 
-import "encoding/binary"
-
 // A saved cache is a state and blocks of items. A block is its class, followed by items as
 // AppendItem encodes them. Every subset of the blocks is a valid cache.
 const (
@@ -21,11 +19,8 @@ func (c Cache) State(now int64) []byte {
 	t.flushWhenDue(t.clock.advance(now))
 	counter := t.log.(*Counter)
 	image := Image{counter.position, t.floor.Load(), t.flushDue.Load(), t.clock.now()}
-	var state []byte
 	stats := t.Stats()
-	for _, n := range [...]uint64{counter.id, uint64(stats.Items), uint64(stats.Live)} {
-		state = binary.AppendUvarint(state, n)
-	}
+	state := appendNumbers(nil, counter.id, uint64(stats.Items), uint64(stats.Live))
 	return image.AppendTo(state)
 }
 
@@ -45,30 +40,17 @@ func (c Cache) Resume(state []byte, now int64) error {
 	return c.Table.Resume(image)
 }
 
-// Save passes the stubs, or else all other items, to write, with the memory that they take. It saves
+// Drain passes the stubs, or else all other items, to write, with the memory that they take. It saves
 // one of several parts, which may be saved concurrently. The oldest items come first, so that
-// loading preserves the order of eviction.
-func (c Cache) Save(onSSD bool, part, parts int, write func(block []byte, memory int) error) error {
-	return c.save(onSSD, part, parts, false, write)
-}
-
-// Drain is Save for a Table that is not used again. It returns the memory of the items to the system
-// before it passes them to write.
+// loading preserves the order of eviction. It returns the memory of the items to the system before
+// it passes them to write, so the Table cannot be used again.
 func (c Cache) Drain(onSSD bool, part, parts int, write func(block []byte, memory int) error) error {
-	return c.save(onSSD, part, parts, true, func(block []byte, memory int) error {
-		c.Table.arena.TrimAll()
-		return write(block, memory)
-	})
-}
-
-// save is Save. With release, it gives each page back when it has copied the page's items.
-func (c Cache) save(onSSD bool, part, parts int, release bool, write func(block []byte, memory int) error) error {
 	chains := []int{protected, old, large + old, young, large + young} // Load protects the first items of a quota
 	if onSSD {
 		chains = []int{stubs}
 	}
 	for _, which := range chains {
-		if err := c.saveChain(which, part, parts, release, write); err != nil {
+		if err := c.saveChain(which, part, parts, write); err != nil {
 			return err
 		}
 	}
@@ -76,7 +58,7 @@ func (c Cache) save(onSSD bool, part, parts int, release bool, write func(block 
 }
 
 // saveChain takes one page from each stripe in turn, together with the pages into which its last value extends.
-func (c Cache) saveChain(which, part, parts int, release bool, write func(block []byte, memory int) error) error {
+func (c Cache) saveChain(which, part, parts int, write func(block []byte, memory int) error) error {
 	t := c.Table
 	now, floor := t.clock.now(), t.floor.Load()
 	block, memory := []byte{[...]byte{classYoung, classOld, classYoung, classOld, classStub, protected: classOld}[which]}, 0
@@ -110,11 +92,10 @@ func (c Cache) saveChain(which, part, parts int, release bool, write func(block 
 			copied := next[i]
 			next[i] = t.arena.nextOf(copied)
 			done = next[i] == 0 || t.arena.firstOf(next[i]) != 0
-			if release {
-				t.arena.Give(copied)
-			}
+			t.arena.Give(copied)
 		}
 		if len(block) >= savedBlockSize || left == 0 && memory > 0 {
+			t.arena.TrimAll()
 			if err := write(block, memory); err != nil {
 				return err
 			}

@@ -13,10 +13,7 @@ type Image struct {
 // AppendTo appends i as bytes to dst: four unsigned varints, in the order of the
 // fields.
 func (i *Image) AppendTo(dst []byte) []byte {
-	for _, n := range []uint64{i.Position, i.Floor, uint64(i.FlushDue), uint64(i.Clock)} {
-		dst = binary.AppendUvarint(dst, n)
-	}
-	return dst
+	return appendNumbers(dst, i.Position, i.Floor, uint64(i.FlushDue), uint64(i.Clock))
 }
 
 // ParseImage is the inverse of AppendTo.

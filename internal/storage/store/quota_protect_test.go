@@ -17,6 +17,7 @@ type sharedTable struct {
 	maxHashed int // by one write
 	written   map[string]int
 	reads     bool // add reads each item, which then passes through the old chain too
+	drained   bool // its indexes point to pages that were given back
 }
 
 func (s *sharedTable) Hash(key []byte) uint64 {
@@ -32,10 +33,13 @@ func newSharedTable(t *testing.T, memory int64, cache bool) *sharedTable {
 	s.Table = New(Options{Log: new(Counter), Arena: NewArena(memory, 64<<10), MaxItemSize: 64 << 10, Evict: cache, Hash: s})
 	s.SetEviction(EvictExpiring)
 	t.Cleanup(func() {
+		defer s.arena.Close()
+		if s.drained {
+			return
+		}
 		if err := s.checkInvariants(); err != nil {
 			t.Error(err)
 		}
-		s.arena.Close()
 	})
 	return s
 }
@@ -311,7 +315,11 @@ func TestSavedCacheKeepsProtectedItems(t *testing.T) {
 	if err := (Cache{to.Table}).Resume(Cache{from.Table}.State(evictingNow), evictingNow); err != nil {
 		t.Fatal(err)
 	}
-	err := Cache{from.Table}.Save(false, 0, 1, func(block []byte, _ int) error { return Cache{to.Table}.Load(block, nil) })
+	if err := from.checkInvariants(); err != nil {
+		t.Fatal(err)
+	}
+	from.drained = true
+	err := Cache{from.Table}.Drain(false, 0, 1, func(block []byte, _ int) error { return Cache{to.Table}.Load(block, nil) })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 
+	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/recordkind"
 )
@@ -13,15 +14,8 @@ var ErrMemory = errors.New("store: the data does not fit in the memory limit")
 
 // ErrSystemMemory is the ErrMemory of data that the limit allows, but for which the
 // operating system provides no memory.
-var ErrSystemMemory error = systemMemoryError{}
-
-type systemMemoryError struct{}
-
-func (systemMemoryError) Is(target error) bool { return target == ErrMemory }
-
-func (systemMemoryError) Error() string {
-	return "store: the operating system refuses memory for the data: free some, or raise the limits of the process (ulimit -d and -v) or of overcommit"
-}
+var ErrSystemMemory = errs.Detail(ErrMemory, "store: the operating system refuses memory for the data: "+
+	"free some, or raise the limits of the process (ulimit -d and -v) or of overcommit")
 
 // lack returns the error for n pages that could not be taken.
 func (a *Arena) lack(n int) error {

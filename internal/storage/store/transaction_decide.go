@@ -149,9 +149,7 @@ func (t *Table) fetchAll(w *work, tx *Transaction, res *Result) bool {
 			continue
 		}
 		if to == nil {
-			if res.Room == nil {
-				to = make([]byte, 0, w.read)
-			} else if to = res.Room(w.read); to == nil {
+			if to = res.roomFor(w.read); to == nil {
 				tx.Failed = i + 1
 				return false
 			}

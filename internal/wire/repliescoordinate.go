@@ -4,56 +4,6 @@ import (
 	"math"
 )
 
-// coordinationKind looks up the first word of a reply about locks, mailboxes or prepared
-// transactions.
-func coordinationKind(word []byte) ReplyKind {
-	switch string(word) {
-	case "LOCKED":
-		return ReplyLocked
-	case "RENEWED":
-		return ReplyRenewed
-	case "UNLOCKED":
-		return ReplyUnlocked
-	case "LOST":
-		return ReplyLost
-	case "LOCK":
-		return ReplyLock
-	case "FENCED":
-		return ReplyFenced
-	case "SENT":
-		return ReplySent
-	case "EMPTY":
-		return ReplyEmpty
-	case "ACKED":
-		return ReplyAcked
-	case "LEASE":
-		return ReplyLease
-	case "MESSAGE":
-		return ReplyMessage
-	case "PREPARED":
-		return ReplyPrepared
-	case "HELD":
-		return ReplyHeld
-	case "MAILBOX":
-		return ReplyMailbox
-	case "RELEASED":
-		return ReplyReleased
-	case "PEEKED":
-		return ReplyPeeked
-	case "BACKLOG":
-		return ReplyBacklog
-	case "HOLDER":
-		return ReplyHolder
-	case "PURGED":
-		return ReplyPurged
-	case "SHARD":
-		return ReplyShard
-	case "SLOTS":
-		return ReplySlots
-	}
-	return watchKind(word)
-}
-
 // parseCoordination parses what follows the first word, and returns the length of the
 // data block.
 func (r *Reply) parseCoordination(limit int) (length int, err error) {

@@ -122,31 +122,6 @@ func AppendStopped(dst []byte, position uint64, reason string) []byte {
 	return appendLine(appendNumber(append(dst, "STOPPED"...), position), " ", reason)
 }
 
-// watchKind looks up the first word of a reply to watch or position.
-func watchKind(word []byte) ReplyKind {
-	switch string(word) {
-	case "POSITION":
-		return ReplyPosition
-	case "IDENTITY":
-		return ReplyIdentity
-	case "WATCHING":
-		return ReplyWatching
-	case "EVENT":
-		return ReplyEvent
-	case "PUT":
-		return ReplyPut
-	case "DELETE":
-		return ReplyDelete
-	case "FLUSH":
-		return ReplyFlush
-	case "PROGRESS":
-		return ReplyProgress
-	case "STOPPED":
-		return ReplyStopped
-	}
-	return 0
-}
-
 // parseWatch parses what follows the first word, and returns the length of the data block.
 func (r *Reply) parseWatch(limit int) (length int, err error) {
 	w := words{dialect: Memcache, rest: r.Rest}

@@ -1,0 +1,137 @@
+package wire
+
+import "bytes"
+
+// replyKind looks up the first word of a line; 0 is none of them.
+func replyKind(word []byte) ReplyKind {
+	switch string(word) {
+	case "STORED":
+		return ReplyStored
+	case "NOT_STORED":
+		return ReplyNotStored
+	case "EXISTS":
+		return ReplyExists
+	case "NOT_FOUND":
+		return ReplyNotFound
+	case "DELETED":
+		return ReplyDeleted
+	case "EXCHANGED":
+		return ReplyExchanged
+	case "TOUCHED":
+		return ReplyTouched
+	case "OK":
+		return ReplyOK
+	case "RESET":
+		return ReplyReset
+	case "VALUE":
+		return ReplyValue
+	case "END":
+		return ReplyEnd
+	case "KEY":
+		return ReplyKey
+	case "SCANNING":
+		return ReplyScanning
+	case "STAT":
+		return ReplyStat
+	case "VERSION":
+		return ReplyVersion
+	case "BUSY":
+		return ReplyBusy
+	case "SNAPSHOT":
+		return ReplySnapshot
+	case "BACKUP":
+		return ReplyBackup
+	case "QUEUED":
+		return ReplyQueued
+	case "COMMITTED":
+		return ReplyCommitted
+	case "ABORTED":
+		return ReplyAborted
+	case "ERROR":
+		return ReplyError
+	case "CLIENT_ERROR":
+		return ReplyClientError
+	case "SERVER_ERROR", "SERVER_ERROR:": // memcached's answer to shutdown has the colon
+		return ReplyServerError
+	case "HD":
+		return ReplyMetaHeader
+	case "VA":
+		return ReplyMetaValue
+	case "EN":
+		return ReplyMetaMiss
+	case "NS":
+		return ReplyMetaNotStored
+	case "EX":
+		return ReplyMetaExists
+	case "NF":
+		return ReplyMetaNotFound
+	case "MN":
+		return ReplyMetaNoop
+	case "ME":
+		return ReplyMetaDebug
+	case "LOCKED":
+		return ReplyLocked
+	case "RENEWED":
+		return ReplyRenewed
+	case "UNLOCKED":
+		return ReplyUnlocked
+	case "LOST":
+		return ReplyLost
+	case "LOCK":
+		return ReplyLock
+	case "FENCED":
+		return ReplyFenced
+	case "SENT":
+		return ReplySent
+	case "EMPTY":
+		return ReplyEmpty
+	case "ACKED":
+		return ReplyAcked
+	case "LEASE":
+		return ReplyLease
+	case "MESSAGE":
+		return ReplyMessage
+	case "PREPARED":
+		return ReplyPrepared
+	case "HELD":
+		return ReplyHeld
+	case "MAILBOX":
+		return ReplyMailbox
+	case "RELEASED":
+		return ReplyReleased
+	case "PEEKED":
+		return ReplyPeeked
+	case "BACKLOG":
+		return ReplyBacklog
+	case "HOLDER":
+		return ReplyHolder
+	case "PURGED":
+		return ReplyPurged
+	case "SHARD":
+		return ReplyShard
+	case "SLOTS":
+		return ReplySlots
+	case "POSITION":
+		return ReplyPosition
+	case "IDENTITY":
+		return ReplyIdentity
+	case "WATCHING":
+		return ReplyWatching
+	case "EVENT":
+		return ReplyEvent
+	case "PUT":
+		return ReplyPut
+	case "DELETE":
+		return ReplyDelete
+	case "FLUSH":
+		return ReplyFlush
+	case "PROGRESS":
+		return ReplyProgress
+	case "STOPPED":
+		return ReplyStopped
+	}
+	if bytes.HasPrefix(word, []byte("key=")) {
+		return ReplyDumped
+	}
+	return 0
+}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/wire"
 )
 
@@ -108,7 +109,7 @@ func refuse(socket net.Conn) {
 	defer socket.Close()
 	socket.SetDeadline(time.Now().Add(lingerTime))
 	socket.Write(wire.AppendLine(nil, wire.ErrManyConns))
-	closeWrite(socket)
+	netconn.CloseWrite(socket)
 	io.CopyN(io.Discard, socket, lingerBytes)
 }
 

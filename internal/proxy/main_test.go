@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weensydb"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
@@ -132,7 +133,7 @@ func (c call) answer(reply string) {
 
 func (c call) hangUp(last string) {
 	io.WriteString(c.conn, last)
-	closeWrite(c.conn)
+	netconn.CloseWrite(c.conn)
 	close(c.done)
 }
 

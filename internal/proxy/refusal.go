@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/wire"
 )
 
@@ -61,7 +62,7 @@ func (s *session) endMutedOutput(next sequel) {
 		s.out.muted = true
 	}
 	if s.out.muted && (next == pin || s.queue.length() == 0) {
-		closeWrite(s.conn)
+		netconn.CloseWrite(s.conn)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/wire"
@@ -205,7 +206,7 @@ func (s *session) discardQueue() {
 
 // linger closes the sending side, and discards what the client still sends.
 func (s *session) linger() {
-	closeWrite(s.conn)
+	netconn.CloseWrite(s.conn)
 	s.conn.SetReadDeadline(time.Now().Add(lingerTime))
 	io.CopyN(io.Discard, s.conn, lingerBytes)
 }

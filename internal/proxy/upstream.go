@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/textconn"
@@ -197,13 +198,7 @@ func (u *upstream) dead() bool { return u.link.Node != nil && u.link.Dead.Err() 
 func (u *upstream) outdated() bool { return u.link.Replaced.Err() != nil || u.target.life.Err() != nil }
 
 // closeWrite tells the node that no further request follows. It may be called concurrently with the other methods.
-func (u *upstream) closeWrite() { closeWrite(u.conn) }
-
-func closeWrite(c net.Conn) {
-	if half, ok := c.(interface{ CloseWrite() error }); ok {
-		half.CloseWrite()
-	}
-}
+func (u *upstream) closeWrite() { netconn.CloseWrite(u.conn) }
 
 // close discards unsent requests, which the kernel would otherwise deliver when a partition ends.
 func (u *upstream) close() {

@@ -12,7 +12,7 @@ import (
 
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/base/chans"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/wire"
 )
 
@@ -89,7 +89,7 @@ func newConn(s *Server, nc net.Conn, d wire.Dialect) *conn {
 
 // tcpSocket returns the TCP socket that nc is or wraps, as TLS does, or else nil.
 func tcpSocket(nc net.Conn) *net.TCPConn {
-	tcp, _ := handover.Raw(nc).(*net.TCPConn)
+	tcp, _ := netconn.Raw(nc).(*net.TCPConn)
 	return tcp
 }
 
@@ -187,7 +187,7 @@ func (c *conn) loop() error {
 				return err
 			}
 		}
-		if c.session.out.ends(want, c.session.blocked) && !closeWrite(c.nc) {
+		if c.session.out.ends(want, c.session.blocked) && !netconn.CloseWrite(c.nc) {
 			c.session.EOF()
 			continue
 		}
@@ -387,17 +387,11 @@ func (c *conn) drainDeadline() time.Time {
 	return soon
 }
 
-// closeWrite closes the sending side, and reports whether that was possible.
-func closeWrite(nc net.Conn) bool {
-	half, ok := nc.(interface{ CloseWrite() error })
-	return ok && half.CloseWrite() == nil
-}
-
 // closeGently closes the sending side first and drops what the client still
 // sends for a while: closing at once would make the kernel reset the connection,
 // and the last reply might be lost with it.
 func closeGently(nc net.Conn, within time.Duration) {
-	if closeWrite(nc) {
+	if netconn.CloseWrite(nc) {
 		nc.SetReadDeadline(time.Now().Add(within))
 		io.CopyN(io.Discard, nc, lingerBytes)
 	}
@@ -407,7 +401,7 @@ func closeGently(nc net.Conn, within time.Duration) {
 // closeAfterResign is closeGently for a client that may have any amount of input under way.
 func closeAfterResign(nc net.Conn) {
 	defer nc.Close()
-	if !closeWrite(nc) {
+	if !netconn.CloseWrite(nc) {
 		return
 	}
 	for _, within := range [...]time.Duration{drainQuiet, resignLinger} {

@@ -7,7 +7,7 @@ import (
 	"net"
 	"runtime"
 
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 )
 
@@ -34,7 +34,7 @@ func AwaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		t.gate.turns <- struct{}{}
 		t.held = true
 		var gaveUp bool
-		rawsock.Control(handover.Raw(hello.Conn), func(fd int) { gaveUp = rawsock.GaveUp(fd) })
+		rawsock.Control(netconn.Raw(hello.Conn), func(fd int) { gaveUp = rawsock.GaveUp(fd) })
 		if gaveUp {
 			return nil, net.ErrClosed
 		}
@@ -57,10 +57,10 @@ func (t *Turn) End() {
 // certificate chain. crypto/tls alone would buffer 256 KiB for a peer that has proved nothing.
 const MaxHandshake = 32 << 10
 
-// Handshake completes the handshake of a connection over a handover.Socket, and reads at most MaxHandshake bytes.
+// Handshake completes the handshake of a connection over a netconn.Socket, and reads at most MaxHandshake bytes.
 // A client waits for its turn at g. The cluster port has no turns, and passes nil.
 func Handshake(c *tls.Conn, g *Gate) error {
-	s := handover.SocketOf(c)
+	s := netconn.SocketOf(c)
 	raw := s.Conn
 	turn := new(Turn)
 	s.Conn = &limited{raw, MaxHandshake, turn}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/certs"
 )
@@ -35,7 +35,7 @@ func newHandshakeRig(t *testing.T) *handshakeRig {
 
 func (r *handshakeRig) serve(socket net.Conn) <-chan error {
 	result := make(chan error, 1)
-	go func() { result <- Handshake(tls.Server(&handover.Socket{Conn: socket}, r.server), r.gate) }()
+	go func() { result <- Handshake(tls.Server(&netconn.Socket{Conn: socket}, r.server), r.gate) }()
 	return result
 }
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/wire"
 )
@@ -104,10 +105,7 @@ func (c *Conn) Shrink() {
 
 // EndRequests closes the sending side, so that the server answers what it has received and then closes the other.
 // It reports false if that is impossible.
-func (c *Conn) EndRequests() bool {
-	half, ok := c.Conn.(interface{ CloseWrite() error })
-	return ok && half.CloseWrite() == nil
-}
+func (c *Conn) EndRequests() bool { return netconn.CloseWrite(c.Conn) }
 
 // Close closes the connection.
 func (c *Conn) Close() error {

@@ -10,7 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/base/chans"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 )
 
 // NewForeign returns the Router to a Raft group of which this node is no member. It looks for the
@@ -74,7 +74,7 @@ const foreignWait = time.Second
 // AcceptForeign takes over a connection from a Router of NewForeign.
 func (r *Router) AcceptForeign(conn net.Conn) {
 	if !r.spawn(func() { r.accept(conn, r.config.Timeout, true) }) {
-		handover.Raw(conn).Close()
+		netconn.Raw(conn).Close()
 	}
 }
 

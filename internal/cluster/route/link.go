@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/chans"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 )
 
 // A frame is a header of 4 bytes, big-endian, and up to frameSize bytes. The low 24 bits of the header
@@ -215,7 +215,7 @@ func (l *link) serve(limit int, receive func(message []byte)) error {
 	writer.Go(l.write)
 	err := l.read(limit, receive)
 	l.Close(nil)
-	handover.Raw(l.conn).Close()
+	netconn.Raw(l.conn).Close()
 	if writer.Wait(); errors.Is(err, io.EOF) {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"weensydb/internal/backend/admission/overload"
 	"weensydb/internal/backend/watch"
 	"weensydb/internal/base/chans"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/storage/store"
 )
@@ -237,7 +237,7 @@ func (r *Router) open(ctx context.Context, node any, dial func(context.Context) 
 	hello.Node, hello.Users, hello.ClientCA = r.config.Node, r.config.Users, r.config.ClientCA
 	c := backend.Codec{Data: appendMessage(nil, helloKind, 0)}
 	hello.code(&c)
-	hangUp := func() { handover.Raw(conn).Close() }
+	hangUp := func() { netconn.Raw(conn).Close() }
 	stop := context.AfterFunc(ctx, hangUp)
 	conn.Write(appendFrame(nil, wholeFrame, c.Data, nil)) // after a failure, the read fails too
 	_, message, _ := l.readFrame()

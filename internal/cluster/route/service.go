@@ -9,7 +9,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/base/chans"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 )
 
 // A leadership is the time for which a node leads in one term of Raft. It has several services if a
@@ -133,12 +133,12 @@ const (
 // Accept takes over a connection from another node's Dial.
 func (r *Router) Accept(conn net.Conn) {
 	if !r.spawn(func() { r.accept(conn, r.config.Timeout, false) }) {
-		handover.Raw(conn).Close()
+		netconn.Raw(conn).Close()
 	}
 }
 
 func (r *Router) accept(conn net.Conn, lease time.Duration, foreign bool) {
-	hangUp := func() { handover.Raw(conn).Close() }
+	hangUp := func() { netconn.Raw(conn).Close() }
 	defer hangUp()
 	l := newLink(conn)
 	conn.SetDeadline(time.Now().Add(openTimeout))

@@ -11,7 +11,7 @@ import (
 	"net"
 	"time"
 
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/network"
 )
 
@@ -27,7 +27,7 @@ type conn struct {
 }
 
 func newConn(raw net.Conn, key *Key, side func(net.Conn, *tls.Config) *tls.Conn) *conn {
-	return &conn{side(&handover.Socket{Conn: raw}, key.config(raw)), raw, key}
+	return &conn{side(&netconn.Socket{Conn: raw}, key.config(raw)), raw, key}
 }
 
 // close never blocks, and may be called repeatedly and from any goroutine.
@@ -38,7 +38,7 @@ func (c *conn) close() {
 
 // closeGently lets the peer read what was sent, which a reset could discard.
 func (c *conn) closeGently(within time.Duration) {
-	if half, ok := c.raw.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if netconn.CloseWrite(c.raw) {
 		c.raw.SetReadDeadline(time.Now().Add(within))
 		io.Copy(io.Discard, c.raw)
 	}

@@ -13,7 +13,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"weensydb/internal/base/chans"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 )
 
 // A link sends Raft messages and reports to one peer, and keeps a connection open for them.
@@ -119,7 +119,7 @@ func (l *link) open() (*outbound, error) {
 	}
 	l.nonce.Store(answer.Nonce)
 	o := &outbound{conn: c, nonce: answer.Nonce, socket: newEagerSocket(c.raw), out: bufio.NewWriterSize(c, batchBytes)}
-	handover.SocketOf(c.Conn).Conn = o.socket
+	netconn.SocketOf(c.Conn).Conn = o.socket
 	o.heard.Store(new(time.Now()))
 	if l.kind == kindRaft {
 		o.entries = l.t.startLink(l.ctx, kindEntries, l.id, l.addr)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend/admission"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 )
 
@@ -52,10 +52,10 @@ type conn struct {
 const maxUnsent = 32 << 10
 
 func (s *Server) newConn(nc net.Conn) *conn {
-	if socket, ok := nc.(*handover.Socket); ok { // there is no TLS
+	if socket, ok := nc.(*netconn.Socket); ok { // there is no TLS
 		nc = socket.Conn
 	}
-	c := &conn{batchConn: newBatchConn(nc, s.options.WriteTimeout), server: s, raw: handover.Raw(nc)}
+	c := &conn{batchConn: newBatchConn(nc, s.options.WriteTimeout), server: s, raw: netconn.Raw(nc)}
 	c.ip = admission.IP(nc.RemoteAddr().Network() + ":" + nc.RemoteAddr().String())
 	c.meter = admission.NewMeter(s.roster.allowance, &c.place, func() {
 		if !c.reclaimed.Swap(true) {

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"weensydb/internal/backend/admission"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 )
 
@@ -22,7 +22,7 @@ func (l socketListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &handover.Socket{Conn: rawsock.Wrap(c)}, nil
+	return &netconn.Socket{Conn: rawsock.Wrap(c)}, nil
 }
 
 // A queue is a net.Listener for connections that were accepted elsewhere.

@@ -22,7 +22,7 @@ import (
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/config"
 	"weensydb/internal/backend/counters"
-	"weensydb/internal/base/sys/handover"
+	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/cluster"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/shard"
@@ -106,9 +106,9 @@ func Serve(l net.Listener, o Options) *Server {
 	s.running.Go(func() {
 		var backlog admission.Backlog
 		admission.Accept(s.listener, s.gate, s.closing.Done(), o.Logger, func(nc net.Conn) {
-			gaveUp := backlog.Accepted(s.gate(), l, handover.Raw(nc))
+			gaveUp := backlog.Accepted(s.gate(), l, netconn.Raw(nc))
 			if gaveUp && s.guard.HasTLS() || !s.gate().Allows(nc) {
-				handover.Raw(nc).Close()
+				netconn.Raw(nc).Close()
 				return
 			}
 			c := s.newConn(nc)

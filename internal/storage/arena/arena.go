@@ -221,7 +221,7 @@ func (a *Arena) Free() int64 {
 // PagesOf returns how many pages n bytes need.
 func PagesOf(n int64) int { return int((n + PageSize - 1) / PageSize) }
 
-// Give takes back a page that was handed out.
+// Give frees an allocated page.
 func (a *Arena) Give(id PageID) {
 	a.mu.Lock()
 	a.used--

@@ -41,7 +41,7 @@ func (a *Arena) Retain(id PageID) {
 	}
 }
 
-// FreeRetained takes back a page after Retain.
+// FreeRetained frees a page after Retain.
 func (a *Arena) FreeRetained(id PageID) {
 	a.mu.Lock()
 	if r := &a.retained; r.charge != nil {

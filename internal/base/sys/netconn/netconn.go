@@ -1,14 +1,12 @@
-// Package handover describes the client connections that a cluster node accepts in one place
-// and serves in another. It is shared by package server and the packages of the cluster.
-package handover
+// Package netconn reaches the layers of a net.Conn, such as the socket under TLS.
+package netconn
 
 import (
 	"crypto/tls"
 	"net"
 )
 
-// A Socket is the connection under TLS. The server replaces Conn, so that an event loop can take
-// over an established TLS connection.
+// A Socket is the connection under TLS. Its owner may replace Conn, to limit the handshake or to count the traffic.
 type Socket struct{ net.Conn }
 
 // NetConn returns the underlying connection.
@@ -32,4 +30,10 @@ func Raw(c net.Conn) net.Conn {
 		}
 		c = layer.NetConn()
 	}
+}
+
+// CloseWrite closes the sending side of c, and reports whether that was possible.
+func CloseWrite(c net.Conn) bool {
+	half, ok := c.(interface{ CloseWrite() error })
+	return ok && half.CloseWrite() == nil
 }

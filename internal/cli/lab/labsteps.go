@@ -30,7 +30,7 @@ func checkStep(step int) error {
 }
 
 type labSessionCommand struct {
-	Step int `env:"-" default:"1" placeholder:"N" help:"Step of the server, from 1 to 8. Default: 1."`
+	Step int `env:"-" default:"1" placeholder:"N" help:"Step of the server, from 1 to 8."`
 }
 
 func (*labSessionCommand) Help() string {

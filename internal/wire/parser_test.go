@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -160,6 +161,22 @@ func TestShed(t *testing.T) {
 		}
 		if r.Op != MetaNoop {
 			t.Fatalf("cut at %d: the body was not swallowed: %s", cut, describe(&r))
+		}
+	}
+}
+
+func TestDialectIgnoresTheCaseOfCommands(t *testing.T) {
+	commands := []string{"commit_once", "lockall", "backup_verified", "backup_archived"}
+	for op := Op(0); op.Valid(); op++ {
+		commands = append(commands, op.String())
+	}
+	for _, command := range commands {
+		for _, arguments := range []string{"", " a", " a 1", " 1 a 1", " a 1 1", " a 1 1 1"} {
+			want, _ := parseAll(Weensy, command+arguments+"\r\n", MaxLine)
+			got, _ := parseAll(Weensy, strings.ToUpper(command)+arguments+"\r\n", MaxLine)
+			if !slices.Equal(got, want) {
+				t.Errorf("%s%s in upper case: got %q, want %q", command, arguments, got, want)
+			}
 		}
 	}
 }

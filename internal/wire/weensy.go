@@ -45,9 +45,9 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 		r.Op = Backup
 		r.Arg, _ = nextWord(rest)
 		p.parseProgress(rest, r)
-	case bytes.EqualFold(word, []byte("backup_verified")):
+	case isWord(word, "backup_verified"):
 		p.parseBackupVerified(rest, r)
-	case bytes.EqualFold(word, []byte("backup_archived")):
+	case isWord(word, "backup_archived"):
 		p.parseBackupArchived(rest, r)
 	case isWord(word, "begin"):
 		r.Op = Begin
@@ -138,7 +138,7 @@ func isWord(word []byte, want string) bool {
 		return false
 	}
 	for i := range word {
-		if word[i]|0x20 != want[i] {
+		if word[i]|0x20 != want[i] && word[i] != want[i] { // an underscore has no case
 			return false
 		}
 	}

@@ -22,6 +22,7 @@ type Log struct {
 
 	wakeWriter    chan struct{} // holds one token
 	wakeAllocator chan struct{} // holds one token
+	segmentReads  chan struct{} // holds a token for each call of readSegment
 	failed        chan struct{} // closed by fail
 	stop          chan struct{} // closed by Close
 	running       sync.WaitGroup

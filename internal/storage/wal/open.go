@@ -35,7 +35,7 @@ func Open(o Options) (*Log, error) {
 		options: o, fs: directory, gather: newGathering(&o), fill: newBatch(),
 		wakeWriter: make(chan struct{}, 1), wakeAllocator: make(chan struct{}, 1),
 		failed: make(chan struct{}), stop: make(chan struct{}), watched: watched, stall: newStall(),
-		spareSize: o.MinSegmentSize,
+		spareSize: o.MinSegmentSize, segmentReads: make(chan struct{}, maxSegmentReads),
 	}
 	if l.lock, err = directory.Lock(); err != nil {
 		return nil, err

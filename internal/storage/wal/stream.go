@@ -201,7 +201,12 @@ func (l *Log) readBack(p locator) ([]byte, error) {
 	return b, nil
 }
 
+// maxSegmentReads limits the file descriptors that readers take, since a node reserves only a few for its files.
+const maxSegmentReads = 8
+
 func (l *Log) readSegment(segment, offset, size uint32) ([]byte, error) {
+	l.segmentReads <- struct{}{}
+	defer func() { <-l.segmentReads }()
 	file, err := l.fs.Open(segmentName(uint64(segment)))
 	if err != nil {
 		return nil, err

@@ -52,13 +52,17 @@ func (c *countedFile) Close() error {
 	return c.File.Close()
 }
 
-// TestReadClosesSegments: no segment stays open after a Read, and none of the writer's after Close.
+// TestReadClosesSegments: reads open few segments at a time and close them, and Close closes those of the writer.
 func TestReadClosesSegments(t *testing.T) {
 	var files atomic.Int64
+	var exceeded atomic.Bool
 	d := sim.NewDisk(1)
-	d.Hold = func(string, string) { runtime.Gosched() }
+	d.Hold = func(string, string) {
+		runtime.Gosched()
+		exceeded.CompareAndSwap(false, files.Load() > 2+maxSegmentReads)
+	}
 	l := open(t, Options{FS: countingFS{d, &files}, SegmentSize: 1 << 10})
-	const n, readers = 100, 16
+	const n, readers = 100, 4 * maxSegmentReads
 	for i := range uint64(n) {
 		waitStable(l, l.Append(reserve(t, l, 400), 1, i, 0, make(Bytes, 400)))
 	}
@@ -77,8 +81,8 @@ func TestReadClosesSegments(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if got := files.Load(); got != 2 {
-		t.Errorf("%d segments are open", got)
+	if got := files.Load(); got != 2 || exceeded.Load() {
+		t.Errorf("%d segments are open; too many were at some time: %t", got, exceeded.Load())
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)

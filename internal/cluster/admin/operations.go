@@ -32,7 +32,8 @@ var (
 		Row{Name: "cluster-unprotect", Place: AtEveryLeader, Audited: true, Repeatable: true})
 )
 
-// Changes has the operations whose request is a replica.Request, by its kind.
+// Changes has the operations whose request is a replica.Request, by its kind. They have the encoding of released.go,
+// so a new operation must have a request type of its own instead.
 var Changes = map[replica.RequestKind]Operation[replica.Request, ChangeReply]{
 	replica.Transfer:     defineChange("cluster-transfer", AtLeader),
 	replica.Remove:       defineChange("cluster-remove", AtLeader),

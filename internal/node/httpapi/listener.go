@@ -14,7 +14,7 @@ import (
 // quarters of it hold all that the settings of http2Config let one connection open and send.
 const streamAllowance = 48 << 20
 
-// A socketListener accepts handover.Sockets, over which a TLS handshake can be limited.
+// A socketListener accepts netconn.Sockets, over which a TLS handshake can be limited.
 type socketListener struct{ net.Listener }
 
 func (l socketListener) Accept() (net.Conn, error) {

@@ -201,7 +201,7 @@ func (l *Log) readBack(p locator) ([]byte, error) {
 	return b, nil
 }
 
-// maxSegmentReads limits the file descriptors that readers take, since a node reserves only a few for its files.
+// maxSegmentReads limits the file descriptors of Read and ReadRange, since a node reserves only a few for its files.
 const maxSegmentReads = 8
 
 func (l *Log) readSegment(segment, offset, size uint32) ([]byte, error) {

@@ -127,17 +127,15 @@ func TestBusyLeaderStays(t *testing.T) {
 	runScript(t, "single pauses", func(s script) {
 		leader := s.Start(3).Leader()
 		s.keepsLeader(func() {
-			for range 5 {
-				leader.Host.Starve(800 * time.Millisecond)
-				time.AfterFunc(700*time.Millisecond, func() { leader.Host.Starve(0) })
+			for range 3 {
+				processStall.begin(leader, 800*time.Millisecond)
 				s.writeFor(s.Follower(), 4*time.Second)
 			}
-			for range 10 { // without writes
-				leader.Host.Starve(800 * time.Millisecond)
-				time.Sleep(700 * time.Millisecond)
-				leader.Host.Starve(0)
-				time.Sleep(3 * time.Second)
+			for range 5 { // without writes
+				time.Sleep(12 * time.Second)
+				processStall.begin(leader, 800*time.Millisecond)
 			}
+			time.Sleep(time.Second)
 			s.wantNoSlowNode()
 		})
 	})

@@ -8,7 +8,7 @@ func Slowness(bottleneck string) string {
 	case "network":
 		return "has a network link that is slow or loses packets"
 	case "cpu":
-		return "gets too little CPU time"
+		return "is paused or gets too little CPU time"
 	}
 	return "is slow" // for a reason that a later version knows
 }

@@ -27,8 +27,8 @@ type Vitals struct {
 	// Cost is about what a small round would take if it replaced the leader. It is never 0 in a report.
 	Cost time.Duration `json:"cost,omitempty"`
 
-	// Stalled is about how long its disk has stalled in the last 30 election timeouts. Backlog is how long committed
-	// entries wait to be applied.
+	// Stalled is about how long its process, disk or link has stalled in the last 30 election timeouts. A node of
+	// 0.7.0 counts only its disk. Backlog is how long committed entries wait to be applied.
 	Stalled time.Duration `json:"stalled,omitempty"`
 	Backlog time.Duration `json:"backlog,omitempty"`
 

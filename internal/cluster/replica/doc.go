@@ -76,7 +76,8 @@
 //  20. A leader that has been slower than the others for three election timeouts transfers leadership, and then rests:
 //     it campaigns late, and is the last choice for a successor. If it cannot complete a transfer in time, it sends
 //     MsgTimeoutNow and restarts Raft. That amounts to a crash: votes protect the committed entries, and rule 13 the lease.
-//     A leader whose disk stalls briefly but often hands over too; see limp/stutter.go. A successor should have applied its log.
+//     A leader whose process, disk or link stalls briefly but often hands over too; see limp/stutter.go.
+//     A successor should have applied its log.
 //
 // # Elections
 //

@@ -85,6 +85,9 @@ func (r *Replica) successor(wanted uint64) (best uint64) {
 			return r.limp.Handicap(a) < r.limp.Handicap(b)
 		}
 		bothHaveLog := r.fit(a, progress[a]) && r.fit(b, progress[b]) // Missing entries cause no backlog.
+		if bothHaveLog && r.limp.StallRank(a) != r.limp.StallRank(b) {
+			return r.limp.StallRank(a) < r.limp.StallRank(b)
+		}
 		if bothHaveLog && r.limp.BacklogRank(a) != r.limp.BacklogRank(b) {
 			return r.limp.BacklogRank(a) < r.limp.BacklogRank(b)
 		}

@@ -54,6 +54,8 @@ type Host struct {
 	period               time.Duration // see Starve
 	remoteness           time.Duration
 	starvedSince         time.Time
+	resumesAt            time.Time // see Pause
+	sendsAt, receivesAt  time.Time // see HoldPackets
 }
 
 // defaultWindow is about what the socket buffers of Linux hold.
@@ -227,6 +229,7 @@ func (h *Host) transmitLocked(to *Host, size int) time.Time {
 		h.busyUntil = sent
 	}
 	if h.net.betweenServers(h, to) {
+		sent = slices.MaxFunc([]time.Time{sent, h.sendsAt, to.receivesAt}, time.Time.Compare)
 		sent = sent.Add(h.net.distance + h.remoteness + to.remoteness)
 	}
 	return to.runsAtLocked(sent.Add(h.net.delayLocked()))

@@ -105,6 +105,15 @@ func (n *Network) fitsLocked(from, to *Host, size int) bool {
 	return !n.betweenServers(from, to) || !exceeds(from.maxSent) && !exceeds(to.maxReceived)
 }
 
+// HoldPackets delays what h sends to, and receives from, other hosts than Clients, until these times have passed.
+// Unlike after a Cut, the packets then arrive at once.
+func (h *Host) HoldPackets(send, receive time.Duration) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.sendsAt = time.Now().Add(send)
+	h.receivesAt = time.Now().Add(receive)
+}
+
 // Starve makes h run only once in each period, as a process does that gets little CPU time. Its packets then
 // leave and arrive at those moments. 0 ends that.
 func (h *Host) Starve(period time.Duration) {
@@ -114,11 +123,21 @@ func (h *Host) Starve(period time.Duration) {
 	h.starvedSince = time.Now()
 }
 
+// Pause stops h for a time, as SIGSTOP does. Its packets leave and arrive afterwards.
+func (h *Host) Pause(d time.Duration) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.resumesAt = time.Now().Add(d)
+}
+
 // timeSlice is how long a starved host runs in each period. It is shorter than any round trip.
 const timeSlice = 100 * time.Microsecond
 
 // runsAtLocked returns the first time from t on at which h runs.
 func (h *Host) runsAtLocked(t time.Time) time.Time {
+	if t.Before(h.resumesAt) {
+		t = h.resumesAt
+	}
 	if h.period == 0 {
 		return t
 	}

@@ -38,6 +38,7 @@ type State struct {
 	WriteAge   time.Duration // of the oldest write that waits for a disk with free space, or 0
 	RoundAge   time.Duration // of a leader's oldest round in flight, or 0
 	RoundBytes int64         // that this round has had to wait for
+	Silence    time.Duration // since a quorum has last answered it
 }
 
 // A Detector judges one node from its States and the reports of its peers. It is deterministic, and is not safe for
@@ -50,12 +51,17 @@ type Detector struct {
 	vitals  group.Vitals
 	reports map[uint64]Report
 
-	slow, worse gauge                                 // of all symptoms, and of those that another leader would not have
-	blame       [len(group.Bottlenecks)]time.Duration // the recent time with symptoms that each has caused
+	slow, worse gauge  // of all symptoms, and of those that another leader would not have
+	blame       shares // of the recent time with symptoms
 	last        symptom
 	recovering  bool // it has completed work in time since the last symptom
 
-	congestedUntil, restUntil, stutterUntil, stallCountedUntil time.Duration
+	stalls       shares // of group.Vitals.Stalled
+	loadStutters bool   // every voter has been slow as the leader, so this one stays for as long as it stutters
+
+	congestedUntil, restUntil, stutterUntil, stalledAt time.Duration
+
+	excusedUntil time.Duration // the channels that a long pause of this node has let lapse say nothing about any link
 
 	// Recent measurements.
 	writeTime time.Duration // the longest write; it decays
@@ -78,6 +84,13 @@ func New(id uint64, timeout, heartbeat, now time.Duration) *Detector {
 		id: id, heartbeat: heartbeat, unit: max(timeout, time.Second), tickAt: now,
 		reports: map[uint64]Report{}, learnerLags: map[uint64]lagTimer{},
 	}
+}
+
+// shares divide a time among the group.Bottlenecks that have caused it.
+type shares [len(group.Bottlenecks)]time.Duration
+
+func (s *shares) largest() group.Bottleneck {
+	return group.Bottlenecks[slices.Index(s[:], slices.Max(s[:]))]
 }
 
 // A symptom is what one tick has found.
@@ -124,6 +137,9 @@ func (d *Detector) Tick(s State, traffic int64, cutOff bool) {
 	passed := min(s.Now-d.tickAt, d.unit) // a single pause is no limp
 	late := max(0, passed-d.heartbeat)
 	d.tickAt = s.Now
+	if late > d.unit/2 {
+		d.excusedUntil = s.Now + 3*d.unit
+	}
 	d.lateness += (late - d.lateness) / 8
 	d.writeTime = min(d.writeTime-d.writeTime/16, maxLag*d.unit)
 	d.NoteWrite(s.WriteAge)
@@ -144,7 +160,7 @@ func (d *Detector) Tick(s State, traffic int64, cutOff bool) {
 	d.vitals.Cost = max(d.writeTime+d.lateness+roundTrip, 1)
 	d.vitals.Congested = s.Leading && s.Now < d.congestedUntil
 	hasLeader := s.Leading || d.Reporting(s.Leader, s.Now)
-	d.vitals.CutOff = hasLeader && cutOff
+	d.vitals.CutOff = hasLeader && cutOff && s.Now >= d.excusedUntil
 }
 
 // findSymptom compares each wait with a fixed limit, and with what the other voters achieve.
@@ -206,7 +222,7 @@ func (d *Detector) checkFollowerLink(s State, found *symptom, others speed) {
 
 // scoreSymptom decides whether symptoms have lasted, and what has caused them.
 func (d *Detector) scoreSymptom(s State, found symptom, passed time.Duration) {
-	worked := s.Committed != d.committed || d.mainCause() == group.SlowCPU // for which a tick is work
+	worked := s.Committed != d.committed || d.blame.largest() == group.SlowCPU // for which a tick is work
 	completedInTime := worked && d.last.delay == 0
 	d.recovering = found.delay == 0 && (d.recovering || completedInTime)
 	d.last, d.committed = found, s.Committed
@@ -224,14 +240,10 @@ func (d *Detector) scoreSymptom(s State, found symptom, passed time.Duration) {
 	}
 	d.vitals.Slow = ""
 	if d.slow.tripped {
-		d.vitals.Slow = d.mainCause()
+		d.vitals.Slow = d.blame.largest()
 	} else if s.Now < d.stutterUntil {
-		d.vitals.Slow = group.SlowDisk
+		d.vitals.Slow = d.stalls.largest()
 	}
-}
-
-func (d *Detector) mainCause() group.Bottleneck {
-	return group.Bottlenecks[slices.Index(d.blame[:], slices.Max(d.blame[:]))]
 }
 
 // explain names the cause of a delay. A starved node also has slow writes, and a slow disk causes slow rounds.
@@ -262,7 +274,8 @@ func (d *Detector) Stuck(s State) bool {
 // of its load, leadership stays with the last that has tried. That cannot explain a slow disk, because
 // followers write the same log.
 func (d *Detector) MayRelieve(s State, id uint64) bool {
-	return id != 0 && (d.reports[id].Resting == "" || d.vitals.Slow == group.SlowDisk || d.Stuck(s))
+	mayHelp := d.reports[id].Resting == "" && !d.loadStutters
+	return id != 0 && (mayHelp || d.vitals.Slow == group.SlowDisk || d.Stuck(s))
 }
 
 // Rest makes this node the last choice for a leader, for a while.

@@ -110,7 +110,7 @@ func (d *Detector) mostCutOff(s State) bool {
 			count++
 		}
 	}
-	return count > len(s.Members.Voters)/2
+	return count > len(s.Members.Voters)/2 && s.Now >= d.excusedUntil
 }
 
 // quorumPeer returns the most distant voter that this node would need for a quorum without the leader, and the

@@ -63,6 +63,13 @@ type Backend interface {
 	Prefetch(keys [][]byte)
 }
 
+// A Stamper is a Backend that can accept the stamps of writes.
+type Stamper interface {
+	// OfferStamps returns the identity of the database and about the time of its stamp clock, without asking a
+	// leader. The identity is 0 if the format of the cluster has no stamps.
+	OfferStamps() (database uint64, now int64)
+}
+
 // A Transfer is a client's request for a snapshot.
 type Transfer struct {
 	WithBytes bool // the client wants a backup, not only a snapshot on the server's disk

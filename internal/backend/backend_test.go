@@ -42,7 +42,7 @@ func TestOnlyOKIsASuccess(t *testing.T) {
 			status *backend.Status
 			known  bool
 		}{
-			{backend.StatusOf(&coordinate, store.Status(i)), i <= int(store.PreparedSend) && i != int(store.Waits) || i == int(backend.SSDTimedOut) || i == int(backend.NoLeader) || i == int(backend.Unavailable) || i == int(backend.ShardBusy) || i == int(backend.Dropped) || i == int(backend.OldFormat) || backend.Again(store.Status(i))},
+			{backend.StatusOf(&coordinate, store.Status(i)), i <= int(store.Forgotten) && i != int(store.Waits) || i == int(backend.SSDTimedOut) || i == int(backend.NoLeader) || i == int(backend.Unavailable) || i == int(backend.ShardBusy) || i == int(backend.Dropped) || i == int(backend.OldFormat) || backend.Again(store.Status(i))},
 			{backend.StatusOf(&coordinate, store.OK), i <= int(lock.Denied)},
 		} {
 			s := c.status

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"weensydb/internal/base/binread"
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 )
@@ -24,7 +25,7 @@ type Codec struct {
 func Decoder(data []byte) Codec { return Codec{Data: data, Decoding: true} }
 
 // Number codes an integer.
-func Number[T ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *Codec, v *T) {
+func Number[T ~int | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64](c *Codec, v *T) {
 	if c.Decoding {
 		*v = T(c.uvarint())
 	} else {
@@ -167,8 +168,12 @@ func (c *Codec) single(r *store.Request) {
 		Number(c, &r.Expiry)
 	}
 	if parts&2 != 0 {
+		stamped := r.Stamp.Session != 0
 		c.Flags(&r.HasCompare, &r.HasNewCAS, &r.Touch, &r.Vivify, &r.MayWin, &r.Recache, &r.TouchFirst, &r.NoBump, &r.Uncounted,
-			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin, &r.KeepTTL, &r.KeepIfRefused)
+			&r.NoValue, &r.Stale, &r.DropValue, &r.Admin, &r.KeepTTL, &r.KeepIfRefused, &stamped)
+		if stamped {
+			c.stamp(&r.Stamp)
+		}
 		c.Bytes(&r.Key2)
 		c.Bytes(&r.Old)
 		Number(c, &r.Delta)
@@ -190,8 +195,18 @@ func (c *Codec) single(r *store.Request) {
 	}
 }
 
+func (c *Codec) stamp(s *stamp.Stamp) {
+	Number(c, &s.Session)
+	Number(c, &s.Deadline)
+	Number(c, &s.Batch)
+	Number(c, &s.Index)
+	Number(c, &s.Connection)
+	Number(c, &s.Life)
+	Number(c, &s.Mode)
+}
+
 func hasOptions(r *store.Request) bool {
-	return r.HasCompare || r.HasNewCAS || r.Touch || r.Vivify || r.MayWin || r.Recache || r.TouchFirst || r.NoBump || r.Uncounted ||
+	return r.Stamp.Session != 0 || r.HasCompare || r.HasNewCAS || r.Touch || r.Vivify || r.MayWin || r.Recache || r.TouchFirst || r.NoBump || r.Uncounted ||
 		r.NoValue || r.Stale || r.DropValue || r.Admin || r.KeepTTL || r.KeepIfRefused || len(r.Key2)+len(r.Old) > 0 ||
 		r.Delta|r.Compare|r.NewCAS|r.Initial|uint64(r.Owner)|uint64(r.VivifyExpiry|r.RecacheAt) != 0
 }

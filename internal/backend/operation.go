@@ -139,7 +139,7 @@ var Operations = [256]Operation{
 	wire.BackupArchived: {Names: Nameless, Rights: auth.Admin}, // too frequent for the audit log
 
 	wire.Help: anyUser, wire.Protocol: anyUser, wire.Version: anyUser, wire.Identity: anyUser,
-	wire.NoWait: anyUser, wire.Verbosity: anyUser, wire.Shards: anyUser,
+	wire.NoWait: anyUser, wire.Verbosity: anyUser, wire.Shards: anyUser, wire.Stamps: anyUser,
 
 	wire.Role:     {Names: Nameless, Modern: true},
 	wire.MetaNoop: {Names: Nameless, Modern: true},

@@ -12,6 +12,7 @@ const (
 	opStat     = 0x10
 	opSASLAuth = 0x21
 	opPooled   = 0xe0
+	opStamps   = 0xe1
 
 	statusNotFound    = 0x01
 	statusAuthError   = 0x20

@@ -11,13 +11,14 @@
 //  2. A quiet request is sent in the form that always has a reply, and the proxy hides that reply. It therefore knows
 //     how far a batch has got, and a connection returns to the pool with nothing outstanding.
 //  3. A client gets only complete replies, unless one exceeds its buffer.
-//  4. A request is sent again only if package repeat classes it as a read, or if the node has declared it unexecuted.
-//     Otherwise the client is closed without an error line, which libraries would take for a miss. Even a repeated set
-//     could revive a deleted session.
-//  5. A node executes a write only during the connection's lease, and the proxy reports an unknown outcome only after
-//     that has ended. A write may commit later, but is never ordered after a request that began after that report.
+//  4. A request is sent again only if package repeat classes it as a read, if it has a stamp (stamps.go), or if the node
+//     has declared it unexecuted. Otherwise the client is closed without an error line, which libraries would take for
+//     a miss. Even a repeated set could revive a deleted session.
+//  5. The proxy reports an unknown outcome only after the deadline of the stamp, or else the end of the connection's
+//     lease (lease.go). A write may commit later, but is never ordered after a request that began after that report.
 //  6. A request waits for the earlier writes to its keys that no client is waiting for; see order.go.
-//  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped, unless it is a quiet write.
+//  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped or cancelled, unless it is
+//     a quiet write.
 //  8. A set that may be a login is sent only after the node has declared it data; see login.go.
 //  9. A refusal that the client would not notice, or would take for a miss, closes the connection; see refusal.go.
 //

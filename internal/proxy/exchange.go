@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/wire"
 )
@@ -15,6 +16,12 @@ var (
 	errRefused        = errors.New("the node has refused a request")
 	errPartlyExecuted = errors.New("later requests of the pipeline were executed")
 )
+
+// A refusalError is errRefused with the node's line.
+type refusalError string
+
+func (e refusalError) Error() string { return errRefused.Error() + ": " + string(e) }
+func (e refusalError) Unwrap() error { return errRefused }
 
 var (
 	// refusals are the errors for a request that was not executed, and may succeed later.
@@ -38,8 +45,10 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 		}
 	}
 	answered := err == nil
-	if errors.Is(err, errRefused) {
-		answered, err = e.skipReplies(u, err)
+	var lines []string
+	if refusal, ok := errors.AsType[refusalError](err); ok {
+		lines, err = e.skipReplies(u, refusal)
+		answered = lines != nil
 	}
 	if err != nil {
 		e.out.dropReply()
@@ -53,6 +62,9 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 		}
 		<-sending
 	}
+	if lines != nil && !e.plain {
+		e.reviewRefusals(u.target, lines)
+	}
 	e.exchanging = nil
 	halfClosed := e.setBorrowed(nil)
 	u.writing = u.writing && !answered
@@ -64,7 +76,7 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 func (e *execution) send(u *upstream) <-chan struct{} {
 	size := 0
 	for _, q := range e.requests {
-		size += len(q.data)
+		size += stamp.Size + len(q.data)
 	}
 	u.extendDeadline()
 	if size <= u.capacity() {
@@ -82,6 +94,11 @@ func (e *execution) send(u *upstream) <-chan struct{} {
 // writeRequests ignores errors. The next read fails too, or finds the node's last line.
 func (s *session) writeRequests(u *upstream, requests []request) {
 	for _, q := range requests {
+		if q.stamped() {
+			own := *q.stamp
+			own.Index, own.Mode = uint32(q.index), q.mode
+			u.out.Write(own.Append(u.out.AvailableBuffer()))
+		}
 		if q.kind != local {
 			// A large write bypasses the buffer. An overloaded node refuses a request that it sees without the next.
 			last := len(q.data) - 1
@@ -105,16 +122,17 @@ func (e *execution) receive(u *upstream) error {
 		case f.refusal == "":
 		case f.lastLine() != nil:
 			return f.lastLine()
-		case slices.Contains(refusals, f.refusal) && e.mayRepeat(u.target):
+		case concernsStamp(f.refusal) && !e.out.torn, slices.Contains(refusals, f.refusal) && e.mayRepeat(u.target):
 			u.in.Discard(f.body) // readFrame has seen it
-			return fmt.Errorf("%w: %s", errRefused, f.refusal)
-		case slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
+			return refusalError(f.refusal)
+		case concernsStamp(f.refusal), slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
 			e.refuse(q, f.refusal)
 		}
-		if e.refused == nil {
+		unwanted := e.refused != nil || q.cancels()
+		if !unwanted {
 			e.followRefusals(q, &f)
 		}
-		if e.refused != nil || f.hiddenBy(q.hides) {
+		if unwanted || f.hiddenBy(q.hides) {
 			_, err = u.in.Discard(f.body)
 		} else {
 			err = e.relay(u, q, f)
@@ -137,25 +155,29 @@ func (e *execution) mayRepeat(t *target) bool {
 	return !q.manyKeys && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
 }
 
-// skipReplies discards the replies that follow a refusal, and returns that unless the connection fails. If any of their
-// requests has had an effect, none can be repeated.
-func (e *execution) skipReplies(u *upstream, refusal error) (answered bool, _ error) {
+// skipReplies discards the replies that follow a refusal. It returns the error line of each request, or "", and that
+// refusal, unless the connection fails. If a request without a stamp has had an effect, none can be repeated.
+func (e *execution) skipReplies(u *upstream, refusal refusalError) (lines []string, _ error) {
+	lines = append(lines, string(refusal))
 	for _, q := range e.requests[1:] {
-		for more := q.kind != local; more; {
-			f, err := readFrame(u.in, u.dialect)
-			if err == nil {
+		var f frame
+		for more := q.kind != local; more; more = f.more {
+			var err error
+			if f, err = readFrame(u.in, u.dialect); err == nil {
 				_, err = u.in.Discard(f.body)
 			}
-			if err = cmp.Or(err, f.lastLine()); err != nil {
-				return false, err
+			if err = cmp.Or(err, f.lastLine()); err != nil && !e.plain {
+				return nil, fmt.Errorf("after a refusal: %w", err) // Even a last line says nothing of the skipped ones.
+			} else if err != nil {
+				return nil, err
 			}
-			if q.manyKeys || q.hasEffects() && !slices.Contains(refusals, f.refusal) {
+			if e.plain && (q.manyKeys || q.hasEffects() && !slices.Contains(refusals, f.refusal)) {
 				e.refused = errPartlyExecuted
 			}
-			more = f.more
 		}
+		lines = append(lines, f.refusal)
 	}
-	return true, refusal
+	return lines, refusal
 }
 
 // refuse ends the replies before that to q. The later ones are still read, so that no write remains in flight.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,26 +28,45 @@ type execution struct {
 	requests []request // that are unanswered
 
 	since    time.Time     // of the last reply, or of the start
-	deserted bool          // only quiet writes are left, because the client has given up
+	deserted bool          // only quiet writes and cancellations are left, because the client has given up
 	graced   bool          // it has waited for departureGrace
 	lease    time.Duration // the least that the next attempt needs
 	refused  error         // why the client is to be closed, once the node has answered everything
+	stamping
 }
 
 // execute puts the replies to requests into the output. After an error the client must be closed.
 func (s *session) execute(first *batch, requests []request) (unanswered []request, err error) {
-	e := execution{session: s, first: first, requests: requests, since: time.Now(), lease: shortLease}
+	for len(requests) > 0 {
+		e := execution{session: s, first: first, requests: requests, since: time.Now()}
+		e.plain = s.listener.target.Load().refusesStamps.Load()
+		if !e.plain {
+			e.requests = slices.Clip(requests[:batchLength(requests)])
+			q := requests[0]
+			e.plain = q.manyKeys && bytes.Count(q.data, []byte(" ")) > maxStamps
+		}
+		requests = requests[len(e.requests):]
+		if err := e.endStamps(e.run()); err != nil {
+			return append(e.requests, requests...), err
+		}
+	}
+	return nil, nil
+}
+
+// run makes attempts until the requests are answered.
+func (e *execution) run() error {
+	s := e.session
 	backoff := handshake.NewBackoff(minPause, maxPause)
 	for e.answerLocal(); len(e.requests) > 0; e.answerLocal() {
 		t := s.listener.target.Load()
 		u, err := e.acquire(t)
 		switch {
 		case chans.IsClosed(s.listener.cutOff) && err != nil:
-			return e.requests, errCutOff
+			return errCutOff
 		case err == errInterrupted:
 			continue
 		case err != nil:
-			return e.requests, err
+			return err
 		}
 		reused := !u.idleSince.IsZero()
 		if err = e.attempt(u); err == nil {
@@ -54,7 +74,7 @@ func (s *session) execute(first *batch, requests []request) (unanswered []reques
 		}
 		switch {
 		case errors.Is(err, errUnknownOutcome), e.refused != nil, s.out.torn, time.Now().After(e.deadline(t)):
-			return e.requests, errors.Join(e.refused, err)
+			return errors.Join(e.refused, err)
 		case errors.Is(err, errRefused):
 			e.markPipeline()
 			backoff.Pause(t.life)
@@ -63,7 +83,7 @@ func (s *session) execute(first *batch, requests []request) (unanswered []reques
 		}
 		s.listener.counters.Retries.Add(1)
 	}
-	return nil, e.refused
+	return e.refused
 }
 
 // markPipeline adds a hidden no-op if the last request is a quiet write. An overloaded node refuses no write that is
@@ -79,11 +99,14 @@ func (e *execution) markPipeline() {
 	e.requests = append(e.requests, noop)
 }
 
-// answerLocal answers the leading local requests. Once the client has given up, it also drops all but quiet writes.
+// answerLocal answers the leading local requests. Once the client has given up, it also drops or cancels all but quiet
+// writes.
 func (e *execution) answerLocal() {
-	if !e.deserted && chans.IsClosed(e.gaveUp) {
+	if chans.IsClosed(e.gaveUp) {
 		e.deserted = true
-		e.requests = slices.DeleteFunc(e.requests, func(q request) bool { return !q.quietWrite() && !q.mayLogIn() })
+		e.cancelStamped()
+		needless := func(q request) bool { return !q.quietWrite() && !q.mayLogIn() && !q.cancels() }
+		e.requests = slices.DeleteFunc(e.requests, needless)
 	}
 	e.skipLocal()
 }
@@ -98,10 +121,10 @@ func (e *execution) skipLocal() {
 	}
 }
 
-// deadline returns until when the requests are held. In a long outage, only quiet writes wait in full, so that an
-// application does not run out of workers.
+// deadline returns until when the requests are held. In a long outage, only quiet writes and those in doubt wait in
+// full, so that an application does not run out of workers.
 func (e *execution) deadline(t *target) time.Time {
-	if t.down() && !slices.ContainsFunc(e.requests, request.quietWrite) {
+	if t.down() && !e.replyLost && !slices.ContainsFunc(e.requests, request.quietWrite) {
 		return e.since.Add(t.Timeout / 10)
 	}
 	return e.since.Add(t.Timeout)
@@ -152,14 +175,8 @@ func (e *execution) attempt(u *upstream) error {
 	if q := e.undecided(); q != nil {
 		return e.decide(u, q)
 	}
-	t := u.target
-	if effects := count(e.requests, request.hasEffects); effects > 0 {
-		lease := e.lease
-		several := effects > 1 || slices.ContainsFunc(e.requests, request.spreads)
-		if several && t.status.Load().sharded {
-			lease = max(lease, longLease)
-		}
-		if err := u.prepareWrites(lease); err != nil {
+	if slices.ContainsFunc(e.requests, request.hasEffects) {
+		if err := e.prepareEffects(u); err != nil {
 			e.discard(u)
 			return err
 		}
@@ -171,6 +188,7 @@ func (e *execution) attempt(u *upstream) error {
 		return nil
 	}
 
+	e.stampRequests(u)
 	reusable, err := e.exchange(u)
 	if reusable {
 		e.giveBack(u)
@@ -180,17 +198,15 @@ func (e *execution) attempt(u *upstream) error {
 	switch {
 	case err == nil, errors.Is(err, errRefused): // it was half-closed
 	case err == handshake.ErrNoLeader:
-		if time.Since(u.renewed) >= u.lease-renewAfter { // a slow link or node needs a longer lease
-			e.lease = max(e.lease, min(2*u.lease, t.Timeout))
-		}
-	case slices.ContainsFunc(e.requests, request.hasEffects):
-		t.suspicions.Add(1)
-		if slices.ContainsFunc(e.requests, request.writes) {
-			chans.ClosedWithin(e.listener.cutOff, time.Until(u.leaseEnd))
-		}
+		e.noteDeclined(u)
+		e.unstampDeclined()
+	case e.plain && slices.ContainsFunc(e.requests, request.hasEffects):
+		u.target.suspicions.Add(1)
+		e.awaitLease(u)
 		return fmt.Errorf("%w: %s: %w", errUnknownOutcome, u.link.Addr, err)
 	default:
-		t.suspicions.Add(1)
+		u.target.suspicions.Add(1)
+		e.replyLost = e.replyLost || slices.ContainsFunc(e.requests, request.stamped)
 	}
 	return err
 }

@@ -25,7 +25,7 @@ const (
 	// bytesPerRequest relates the number of unfinished requests to the size of the input buffer. Their other memory
 	// is then a multiple of that size, which inputCost includes.
 	bytesPerRequest = 16
-	inputCost       = 3
+	inputCost       = 4
 
 	// shrinkAfter is how long an idle client keeps a large buffer.
 	shrinkAfter = time.Second

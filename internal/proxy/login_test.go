@@ -66,7 +66,7 @@ func TestDataThatResemblesALoginIsStored(t *testing.T) {
 func TestLoginMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
-		{Name: "old-server-gets-writes", Test: "TestOldServerGetsNoWrites", File: "upstream.go",
+		{Name: "old-server-gets-writes", Test: "TestOldServerGetsNoWrites", File: "lease.go",
 			Old: `case f.refusal == "", f.refusal`, New: `case active, f.refusal == "", f.refusal`},
 		{Name: "login-stored", Test: "TestTextLoginIsNeverStored", File: "login.go",
 			Old: "if isLogin {", New: "if isLogin && !active {"},

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/clients/repeat"
 	"weensydb/internal/wire"
 )
@@ -18,9 +20,17 @@ type request struct {
 
 	manyKeys bool // it can have effects on any number of keys, and so on several shards
 	misreads bool // libmemcached would report an error in reply to it as a miss
+	fetches  bool // its reply shows an item, which a repetition reads again
+
+	mode  stamp.Mode
+	index uint16
+	slot  uint16       // of its only key, or noSlot
+	stamp *stamp.Stamp // of its batch, or nil; see stamps.go
 
 	login *credentials // of a set that may be a login
 }
+
+const noSlot = slot.Count
 
 // A kind says what the proxy may do with a request.
 type kind uint8
@@ -48,6 +58,8 @@ func (q request) writes() bool     { return q.kind == write }
 func (q request) spreads() bool    { return q.manyKeys }
 func (q request) quiet() bool      { return q.hides != hideNothing }
 func (q request) mayLogIn() bool   { return q.login != nil }
+func (q request) stamped() bool    { return q.stamp != nil }
+func (q request) cancels() bool    { return q.stamped() && q.mode == stamp.Cancel }
 func (q request) quietWrite() bool { return q.writes() && q.quiet() }
 
 // pooledStats are the arguments of stats whose reply does not depend on the connection.
@@ -80,6 +92,11 @@ func isPooled(r *wire.Request) bool {
 func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
 	q := request{data: data, kind: kindOf(r)}
 	q.manyKeys = r.Op == wire.FlushAll || r.Touch && len(r.Keys) > 0
+	q.fetches = r.Op == wire.Get || r.Op == wire.MetaGet || r.Op == wire.MetaDebug
+	q.slot = noSlot
+	if len(r.Key) > 0 && len(r.Keys)+len(r.Key2) == 0 {
+		q.slot = uint16(slot.Of(r.Key))
+	}
 	quiet := r.NoReply || r.Meta.Quiet
 	switch {
 	case q.kind == stateful:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/chans"
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
@@ -47,6 +48,9 @@ type target struct {
 	life    context.Context
 	end     context.CancelFunc
 	stopped chan struct{} // closed when monitor has returned
+
+	clock         stamp.Clock
+	refusesStamps atomic.Bool // the node that was asked last does
 
 	status     atomic.Pointer[status]
 	suspicions atomic.Uint64          // counts the connections that have failed

@@ -3,9 +3,7 @@ package proxy
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"time"
@@ -13,21 +11,10 @@ import (
 	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
-	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
 const (
-	// shortLease is the usual lease. After a crash, the clients with writes in flight wait that long.
-	shortLease = 1500 * time.Millisecond
-
-	// longLease outlasts a node's wait for a shard. Several writes to different shards need it: if one ran out of time
-	// while a later one succeeded, the node could not declare the rest of the batch unexecuted.
-	longLease = 7 * time.Second
-
-	// renewAfter is the age at which a lease is renewed before a write.
-	renewAfter = 500 * time.Millisecond
-
 	// upstreamBuffer is the size of a connection's buffer for each direction, in bytes.
 	upstreamBuffer = 16 << 10
 
@@ -51,10 +38,13 @@ type upstream struct {
 	quietWrites bool      // some of them are quiet
 	deserted    bool      // Read has noticed that the node is dead
 
-	lease      time.Duration
-	renewed    time.Time // when the last renewal was sent
-	leaseEnd   time.Time // by then it has certainly ended on the node
-	suspicions uint64    // of the target, at that renewal
+	identity uint64    // of the node's offer of stamps, or 0
+	asked    time.Time // for that
+
+	lease      time.Duration // 0 while stamps replace it
+	renewed    time.Time     // when the last renewal was sent
+	leaseEnd   time.Time     // by then it has certainly ended on the node
+	suspicions uint64        // of the target, at that renewal or offer
 
 	// These belong to the pool.
 	counted   bool
@@ -114,46 +104,18 @@ func (u *upstream) logInBinary(user, password string) error {
 	return handshake.ReplyError(f.refusal)
 }
 
-// ask sends a request of the proxy's own. The head of the reply is valid only in the text protocol.
+// ask sends a request of the proxy's own. In the binary protocol, the head of the result is the reply's body.
 func (u *upstream) ask(request []byte) (frame, error) {
 	u.extendDeadline()
 	u.conn.Write(request) // after a failure, a last line may still be readable
 	f, err := readFrame(u.in, u.dialect)
+	if err == nil && u.dialect == wire.Binary {
+		f.head, err = u.in.Peek(f.body)
+	}
 	if err == nil {
 		_, err = u.in.Discard(f.body)
 	}
 	return f, handshake.Classify(err)
-}
-
-// renew starts a lease. The first also makes the connection a pooled one. Memcached knows no leases, and there this only
-// shows that the connection works.
-func (u *upstream) renew(lease time.Duration) error {
-	request := fmt.Appendf(nil, "protocol pooled %d\r\n", lease.Milliseconds())
-	if u.dialect == wire.Binary {
-		request = newPacket(opPooled, binary.BigEndian.AppendUint32(nil, uint32(lease.Milliseconds())), "", "")
-	}
-	u.lease, u.renewed, u.suspicions = lease, time.Now(), u.target.suspicions.Load()
-	f, err := u.ask(request)
-	u.leaseEnd = time.Now().Add(lease + lease/20) // the node's clock may be slower
-	switch {
-	case err != nil:
-		return err
-	case f.refusal == "", f.refusal == wire.ErrUnknown && !errors.Is(u.target.status.Load().err, textconn.ErrOldServer):
-		return nil
-	case f.refusal == wire.ErrUnauthenticated:
-		return handshake.ErrRequired
-	}
-	return handshake.ReplyError(f.refusal)
-}
-
-// prepareWrites renews the lease if necessary. It also does so after any connection has failed, because a write on a
-// connection that has ended unnoticed would have an unknown outcome.
-func (u *upstream) prepareWrites(lease time.Duration) error {
-	fresh := u.lease == lease && time.Since(u.renewed) < renewAfter
-	if fresh && u.suspicions == u.target.suspicions.Load() {
-		return nil
-	}
-	return u.renew(lease)
 }
 
 // extendDeadline gives the node nearly the timeout from now. Most calls leave the timer alone.
@@ -164,15 +126,15 @@ func (u *upstream) extendDeadline() {
 	}
 }
 
-// Read fails at once if the tracker has given up the node. Only writes keep waiting, since they have to await the end
-// of the lease anyway.
+// Read fails at once if the tracker has given up the node. Only writes under a lease keep waiting, since they have to
+// await its end anyway.
 func (u *upstream) Read(b []byte) (int, error) {
 	u.extendDeadline()
 	for {
 		if u.dead() && !u.deserted {
 			u.deserted = true
 			u.conn.SetReadDeadline(longAgo)
-			if u.writing {
+			if u.writing && u.lease != 0 {
 				u.conn.SetReadDeadline(u.leaseEnd)
 			}
 		}

@@ -16,7 +16,9 @@ func (s *Session) answer() {
 	switch s.req.Op {
 	case wire.Nothing:
 	case wire.Error:
-		s.errorLine(s.req.Err)
+		s.errorLine(s.entry.undecidedIfPassing(s.req.Err))
+	case wire.Stamps:
+		s.line(s.env.offerStamps(&s.idle, &s.parser, s.login))
 	case wire.MetaNoop:
 		s.line("MN")
 	case wire.Version:

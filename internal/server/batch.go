@@ -42,6 +42,9 @@ func (tx *transaction) commit(s *Session) {
 	}
 	if s.op.Tx != &tx.batch.Transaction {
 		s.op = store.Request{Op: store.Transact, Tx: &tx.batch.Transaction}
+		if tx.stamp.Session != 0 {
+			s.env.applyStamp(&s.op, tx.stamp, s.login)
+		}
 	}
 	s.submit()
 	if s.blocked == notBlocked {
@@ -165,7 +168,7 @@ func (tx *transaction) reply(s *Session) {
 		return
 	case tx.batch == nil:
 		out.buf = appendAborted(out.buf, 1)
-		s.line(wire.ErrNoMemory)
+		s.line(s.entry.undecided(wire.ErrNoMemory))
 	case status == backend.NoLeader, status == backend.Unsettled:
 		s.fail()
 	case status != store.OK:

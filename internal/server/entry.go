@@ -12,6 +12,7 @@ import (
 // must not wait for its own client: it holds its output back until it has left the Place, or passed it to the Router.
 type entry struct {
 	fresh   bool // op has not been submitted before
+	resent  bool // req has a stamp, and an earlier copy of it may have been executed
 	writes  bool // the last op that was submitted is a write
 	covered int  // so many more bytes of input have their keys in the Place
 

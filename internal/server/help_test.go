@@ -33,7 +33,7 @@ func TestHelpMatchesParser(t *testing.T) {
 		}
 	}
 	for op := wire.Op(0); op.Valid(); op++ {
-		if !listed[op] && op != wire.Mechanisms {
+		if !listed[op] && op != wire.Mechanisms && op != wire.Stamps {
 			t.Errorf("help does not list %v", op)
 		}
 	}

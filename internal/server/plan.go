@@ -63,6 +63,9 @@ func (s *Session) plan(now int64) bool {
 		}
 		s.planCoordination()
 	}
+	if r.Stamp.Session != 0 && s.tx == nil {
+		s.env.applyStamp(op, r.Stamp, s.login)
+	}
 	return true
 }
 

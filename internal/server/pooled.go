@@ -14,11 +14,11 @@ import (
 //
 // Its requests have effects only during the lease, which the same request renews. The proxy waits for the end of the
 // lease before it reports an unknown outcome. A write that a partition or a frozen node has delayed therefore cannot
-// overwrite a newer one.
+// overwrite a newer one. "protocol stamps" lifts the lease, because a stamp has a deadline of its own.
 
 // A lease is the time in which the requests of a pooled connection may have effects.
 type lease struct {
-	ends  time.Time   // zero unless the connection is pooled
+	ends  time.Time   // zero if there is none
 	valid func() bool // for store.Result.Allowed
 }
 
@@ -28,9 +28,15 @@ func (i *idleState) renewLease(length time.Duration) {
 	l := &i.ensureExtra().lease
 	l.ends = time.Now().Add(length)
 	if l.valid == nil {
-		l.valid = func() bool { return !time.Now().After(l.ends) }
+		l.valid = func() bool { return l.ends.IsZero() || !time.Now().After(l.ends) }
 	}
 	i.pipelines = false // that was an earlier client of the proxy
+}
+
+func (i *idleState) liftLease() {
+	if i.pooled() {
+		i.extra.lease.ends, i.pipelines = time.Time{}, false
+	}
 }
 
 // deadline returns the backend.Window.Deadline of the session's requests.

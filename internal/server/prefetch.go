@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/wire"
 )
 
@@ -101,7 +102,7 @@ func (b *keyBatch) addFirst(d wire.Dialect, in []byte) {
 		b.addPacket(in)
 		return
 	}
-	_, rest := cutWord(in)
+	_, rest := cutWord(skipStamp(in))
 	if key, _ := cutWord(skip(rest, 1)); len(key) > 0 {
 		b.add(key)
 	}
@@ -110,6 +111,7 @@ func (b *keyBatch) addFirst(d wire.Dialect, in []byte) {
 // addPacket adds the key of a binary request, and returns the input that follows the request.
 func (b *keyBatch) addPacket(in []byte) []byte {
 	const header = 24
+	in = skipStamp(in)
 	if len(in) < header {
 		return nil
 	}
@@ -124,7 +126,7 @@ func (b *keyBatch) addPacket(in []byte) []byte {
 
 // addLine adds the keys of a text request, and returns the input that follows the request.
 func (b *keyBatch) addLine(d wire.Dialect, in []byte) []byte {
-	command, rest := cutWord(in)
+	command, rest := cutWord(skipStamp(in))
 	lengthWord := 0 // which word after the key is the length of the value
 	switch string(command) {
 	case "get", "gets":
@@ -184,6 +186,13 @@ func skipLine(in []byte) []byte {
 		}
 	}
 	return nil
+}
+
+func skipStamp(in []byte) []byte {
+	if len(in) > stamp.Size && in[0] == stamp.Mark {
+		return in[stamp.Size:]
+	}
+	return in
 }
 
 func skip(in []byte, n uint64) []byte { return in[min(n, uint64(len(in))):] }

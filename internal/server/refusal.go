@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strings"
+
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
@@ -43,7 +45,9 @@ func hidesErrors(r *wire.Request, p *wire.Parser) bool {
 func repeatsForever(p *wire.Parser) bool { return p.Dialect == wire.Binary && !p.Packet.Numbered() }
 
 func repeatedByProxy(err string) bool {
-	return err == wire.ErrShard || err == wire.ErrShardBusy || err == wire.ErrOverloaded
+	_, late := wire.LateTime(err)
+	ofStamp := late || err == wire.ErrManyStamps || strings.HasPrefix(err, wire.ErrUndecided)
+	return ofStamp || err == wire.ErrShard || err == wire.ErrShardBusy || err == wire.ErrOverloaded
 }
 
 // evicted reports whether a set that has failed has left its key as an eviction of the new item would have.

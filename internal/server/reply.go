@@ -23,6 +23,7 @@ func (s *Session) advanceKey() bool {
 	found := s.req.NextKey()
 	if found {
 		s.op.Key = s.req.Key
+		s.op.Stamp.Index++
 	}
 	return found
 }
@@ -50,7 +51,7 @@ func (s *Session) encode() {
 	r := &s.req
 	switch {
 	case r.Op == wire.Error:
-		s.errorLine(r.Err) // op was the removal of an old value
+		s.errorLine(s.entry.undecidedIfPassing(r.Err)) // op was the removal of an old value
 	case s.binary():
 		s.encodeBinary()
 	case s.op.Lock != nil:
@@ -134,7 +135,7 @@ func (s *Session) fail() {
 		s.out.unaware = s.out.unaware || s.binary() && s.parser.Packet.QuietWrite()
 		s.out.mute()
 	}
-	s.errorLine(status.Reply)
+	s.errorLine(s.entry.refusalOf(&s.res, status))
 }
 
 // encodeMeta answers a meta request. Quiet hides what the client expects.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"weensydb/internal/backend"
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
@@ -20,7 +21,12 @@ func (s *Session) nextRequest() (needsInput bool) {
 	case !ok:
 		return false
 	}
-	s.relaysQuiet = s.idle.pooled() && backend.RelaysQuietWrite(s.parser.Dialect, rest[:n])
+	sent := rest[:n]
+	if s.req.Stamp.Session != 0 {
+		sent = sent[stamp.Size:]
+	}
+	s.entry.resent = s.req.Stamp.IsResent()
+	s.relaysQuiet = s.idle.pooled() && backend.RelaysQuietWrite(s.parser.Dialect, sent)
 	counts := !s.tx.large()
 	begun := true
 	if s.req.Drop && !s.env.Cache && !isPlainSet(&s.req) {
@@ -29,7 +35,7 @@ func (s *Session) nextRequest() (needsInput bool) {
 	if s.req.Op == wire.Error && s.defersRejection() {
 		s.start(newRejection(&s.req))
 	} else {
-		begun = s.handle(rest[:n])
+		begun = s.handle(sent)
 	}
 	if !begun {
 		s.in.start -= n // it is parsed again

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/wire"
 )
@@ -18,6 +19,7 @@ type transaction struct {
 	dialects  []wire.Dialect // of each command in queue
 	name      string         // of one that is to be prepared
 	id        string         // the request ID of commit_once
+	stamp     stamp.Stamp    // of its commit
 	commands  int
 	requests  int  // of the Table: a get has one for each key
 	bytes     int  // of the queue, as far as they count towards the limit
@@ -94,6 +96,7 @@ func (tx *transaction) handle(s *Session, sent []byte) bool {
 // finish answers commit or prepare.
 func (tx *transaction) finish(s *Session) {
 	tx.name, tx.id = string(s.req.Key), string(s.req.Arg)
+	tx.stamp = s.req.Stamp
 	if tx.id != "" && s.env.Cache {
 		tx.failAt(&s.account, 1, wire.ErrOnceNoLog)
 	}
@@ -105,7 +108,7 @@ func (tx *transaction) finish(s *Session) {
 		return
 	}
 	s.out.buf = appendAborted(s.out.buf, tx.failed)
-	s.line(tx.reason)
+	s.line(s.entry.undecidedIfPassing(tx.reason))
 	s.endTransaction()
 }
 

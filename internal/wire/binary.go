@@ -33,6 +33,7 @@ const (
 	opSASLAuth = 0x21
 	opSASLStep = 0x22
 	opPooled   = 0xe0 // "protocol pooled"; memcached does not have it
+	opStamps   = 0xe1 // nor "protocol stamps"
 )
 
 // errLengths is the error for a header whose extras and key are longer than its body. It has no
@@ -96,6 +97,7 @@ var binaryCommands = [256]binaryCommand{
 	opSASLAuth: {Auth, 0, hasKey | hasValue},
 	opSASLStep: {Auth, 0, hasKey | hasValue},
 	opPooled:   {Protocol, 4, 0},
+	opStamps:   {Stamps, 0, 0},
 }
 
 // accepts reports whether a request for c may have parts of these lengths.

@@ -232,11 +232,13 @@ func (w *words) noReply() bool {
 	return found
 }
 
-// parseProtocol takes the name of a Dialect, "pooled LEASE" or "login USER".
+// parseProtocol takes the name of a Dialect, "stamps", "pooled LEASE" or "login USER".
 func (w *words) parseProtocol(r *Request) {
 	switch name := w.next(); {
 	case isWord(name, Memcache.String()):
 		r.Delta = uint64(Memcache)
+	case isWord(name, "stamps"):
+		r.Op = Stamps
 	case isWord(name, "login"):
 		r.Arg = w.next()
 		w.bad = w.bad || len(r.Arg) == 0

@@ -1,6 +1,10 @@
 package wire
 
-import "bytes"
+import (
+	"bytes"
+
+	"weensydb/internal/base/stamp"
+)
 
 // A Parser cuts the bytes of one connection into requests. It holds no bytes
 // itself: the caller keeps those that are not consumed at the front of its
@@ -27,10 +31,14 @@ type Parser struct {
 	// connection. See AtLongGet.
 	LongGets bool
 
+	// Connection, unless it is 0, lets a stamp precede a request, and is copied into that stamp.
+	Connection uint32
+
 	long    bool   // see AtLongGet
 	begun   bool   // a byte has been seen: the binary protocol shows in the first
 	shed    bool   // see Shed
 	doomed  bool   // the next result is a Hangup
+	prefix  int    // length of the stamp of an incomplete request; the following fields count from its end
 	scanned int    // so many bytes at the front hold no \n
 	line    int    // length of the line, \n included, once it is known to have a body
 	body    uint64 // length of the body that the line announced
@@ -42,6 +50,7 @@ type Parser struct {
 // something before, or not. Nothing of a request may be under way.
 func (p *Parser) Reset(d Dialect, begun bool) {
 	p.Dialect, p.begun, p.Packet = d, begun, Packet{opcode: opNoop}
+	p.Connection, p.prefix = 0, 0
 	p.shed, p.doomed, p.scanned, p.line, p.body, p.swallow = false, false, 0, 0, 0, 0
 }
 
@@ -61,6 +70,8 @@ func (p *Parser) Next(in []byte, r *Request) (n int, ok bool) {
 		return n, false
 	case len(in) == 0:
 		return 0, false
+	case in[0] == stamp.Mark && p.Connection != 0:
+		return p.nextStamped(in, r)
 	case !p.begun:
 		p.begun = true
 		if p.Dialect == Memcache && in[0] == requestMagic {
@@ -84,9 +95,9 @@ func (p *Parser) Next(in []byte, r *Request) (n int, ok bool) {
 // being gathered has at least.
 func (p *Parser) Need() int {
 	if p.line == 0 {
-		return p.scanned + 1
+		return p.prefix + p.scanned + 1
 	}
-	return p.line + int(p.body)
+	return p.prefix + p.line + int(p.body)
 }
 
 // Swallowing reports whether the next bytes belong to a refused body, so that

@@ -1,5 +1,7 @@
 package wire
 
+import "weensydb/internal/base/stamp"
+
 // Op is what a request asks for. The word on the wire may differ: the dialect's
 // set and memcached's set are one Op with different fields.
 type Op uint8
@@ -86,6 +88,7 @@ const (
 	Reserve                  // as Claim; Arg: request ID; Retry, or in Compare the number of the message
 	Yield                    // as Release
 	BacklogRetries           // as Backlog
+	Stamps                   // ask whether the connection may send stamps
 	opCount
 )
 
@@ -104,7 +107,7 @@ var opNames = [opCount]string{
 	Identity: "identity", Shards: "shards", DeletePrefix: "delete_prefix", WatchLog: "watch log", Lease: "lease",
 	LogStatus: "watch log status", BackupVerified: "backup_verified", BackupArchived: "backup_archived",
 	After: "after", NoLimit: "nolimit", Release: "release", Claim: "claim", Peek: "peek", Backlog: "backlog",
-	Holders: "holders", Reserve: "reserve", Yield: "yield", BacklogRetries: "backlog_retries",
+	Holders: "holders", Reserve: "reserve", Yield: "yield", BacklogRetries: "backlog_retries", Stamps: "protocol stamps",
 }
 
 // String returns the word of the protocol.
@@ -136,7 +139,8 @@ type Request struct {
 	Compare uint64 // the CAS token to compare with
 	Err     string // without its \r\n
 
-	Meta Meta
+	Meta  Meta
+	Stamp stamp.Stamp // Its other fields are undefined if Session is 0.
 
 	keybuf [maxEncodedKey / 4 * 3]byte // a decoded key
 }
@@ -146,6 +150,7 @@ func (r *Request) reset() {
 	r.Op, r.NoReply, r.WantCAS, r.Touch, r.Drop, r.Retry = Nothing, false, false, false, false, false
 	r.Key, r.Key2, r.Keys, r.Arg, r.Value, r.Old = nil, nil, nil, nil, nil, nil
 	r.Flags, r.Exptime, r.Delta, r.Compare, r.Err = 0, 0, 0, 0, ""
+	r.Stamp.Session = 0
 	if r.Meta.used {
 		r.Meta = Meta{}
 	}

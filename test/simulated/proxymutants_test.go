@@ -48,13 +48,13 @@ var proxyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "proxy: it does not await the end of the lease", Test: "TestProxyLateWrites/within_the_lease",
-		File: "../proxy/execute.go", Old: "if slices.ContainsFunc(e.requests, request.writes) {",
+		File: "../proxy/lease.go", Old: "if slices.ContainsFunc(e.requests, request.writes) {",
 		New: "if !active && slices.ContainsFunc(e.requests, request.writes) {",
 	},
 	{
 		Name: "proxy: a write with an unknown outcome is sent again", Test: "TestProxyReplies/a_lost",
-		File: "../proxy/execute.go", Old: "case slices.ContainsFunc(e.requests, request.hasEffects):",
-		New: "case !active && slices.ContainsFunc(e.requests, request.hasEffects):",
+		File: "../proxy/execute.go", Old: "case e.plain && slices.ContainsFunc(e.requests, request.hasEffects):",
+		New: "case !active && e.plain && slices.ContainsFunc(e.requests, request.hasEffects):",
 	},
 	{
 		Name: "proxy: a get receives the error of an outage", Test: "TestProxyReplies/a_dead_shard",

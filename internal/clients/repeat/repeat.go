@@ -36,6 +36,7 @@ var classes = [256]Class{
 
 	// These concern only their connection.
 	wire.MetaNoop: Read, wire.Verbosity: Read, wire.NoWait: Read, wire.Protocol: Read, wire.Begin: Read, wire.Abort: Read,
+	wire.Stamps: Read,
 
 	wire.Prepare: Recognized, wire.CommitPrepared: Idempotent, wire.AbortPrepared: Idempotent,
 

@@ -9,8 +9,8 @@ import (
 )
 
 // Digest returns a hash of the live state of t: the items that are alive at its clock, locks,
-// mailboxes, prepared transactions and flushes. Access times, waiters and what is left of leases
-// are local, and do not count. Replicas agree at equal positions and clocks of the Image.
+// mailboxes, prepared transactions and flushes. Access times, waiters, what is left of leases and when
+// the sessions of stamps end are local, and do not count. Replicas agree at equal positions and clocks of the Image.
 //
 // It takes a snapshot, so it waits for any other. The clock must not move meanwhile.
 func Digest(t *store.Table) (sum uint64, at store.Image) {
@@ -28,6 +28,9 @@ func Digest(t *store.Table) (sum uint64, at store.Image) {
 		Room:  func() bool { return true },
 		Await: func() {},
 		Item: func(position uint64, r *store.Record) {
+			if r.Effects[0].Kind == store.Note {
+				return
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			shared.Now, shared.Effects = r.Now, append(shared.Effects[:0], r.Effects...)

@@ -17,6 +17,7 @@ var releasedFeatures = map[string]int{
 	"ClosedRestore":  10,
 	"WatchedTouches": 10,
 	"ClockPositions": 10,
+	"Stamps":         10,
 }
 
 // declaredFeatures reads the table of features from the source, because reflection cannot list constants.

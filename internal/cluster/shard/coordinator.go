@@ -163,8 +163,9 @@ func (c *coordinator) confirm() bool {
 
 // publish logs the next version, which is the decision of whatever runs under the present one, and
 // installs it on some shards. The others get it from patrol. The caller has catalogLock. store.OK means
-// that it was logged, and unless the coordinator has stopped, also committed.
-func (c *coordinator) publish(next *Catalog, after store.Numbers, allowed func() bool, shards []Shard) (status store.Status) {
+// that it was logged, and unless the coordinator has stopped, also committed. flush is the client's request that
+// the version executes, or nil.
+func (c *coordinator) publish(next *Catalog, after store.Numbers, flush *request, shards []Shard) (status store.Status) {
 	c.retry(c.config.Wait, func() bool {
 		c.local.mu.Lock()
 		defer c.local.mu.Unlock()
@@ -172,7 +173,7 @@ func (c *coordinator) publish(next *Catalog, after store.Numbers, allowed func()
 			status = backend.CoordinatorStopped
 			return true
 		}
-		status = c.local.installLocked(next.Encode(), after, allowed)
+		status = c.local.installLocked(next.Encode(), after, flush)
 		return !backend.Again(status)
 	})
 	position := c.local.table.Numbers().Position

@@ -69,7 +69,7 @@ func (p *participant) handleMove(m *message) (r reply) {
 		}
 	case m.kind == exportKind && p.exporter != nil && p.exporter.continues(m):
 		limit, items := p.config.batchLimits(m)
-		return p.exporter.export(p.table, limit, items)
+		return p.exporter.export(p.table, limit, items, p.hold != nil)
 	case m.kind == importKind && p.importer != nil && p.importer.continues(m):
 		return p.importBatch(m, p.importer.slots)
 	case m.kind == loadKind && p.hold == nil:
@@ -117,6 +117,8 @@ type exporter struct {
 	place uint32
 	found bytes.Buffer // keys from before place, each after its length
 
+	sessionPage int // is the next one
+
 	mu      sync.Mutex // guards the rest; taken under the Table's locks
 	queue   []string
 	queued  map[string]bool
@@ -154,7 +156,8 @@ func (e *exporter) take() (key string, failure store.Status) {
 	return key, e.failure
 }
 
-func (e *exporter) export(table store.Shard, limit, items int) (r reply) {
+// export returns the next batch. The sessions of stamps come last, once the slots are held and their notes are complete.
+func (e *exporter) export(table store.Shard, limit, items int, held bool) (r reply) {
 	r.data = make([]byte, 0, limit+limit/16)
 	for examined := 0; len(r.data) < limit && examined < items; {
 		switch key, failure := e.take(); {
@@ -165,6 +168,9 @@ func (e *exporter) export(table store.Shard, limit, items int) (r reply) {
 		case e.found.Len() > 0:
 			length := e.found.Next(1)[0]
 			r.data = table.Export(r.data, e.found.Next(int(length)))
+		case e.place == store.EndPlace && held && e.sessionPage < store.SessionPages:
+			r.data = table.ExportSessions(r.data, e.sessionPage, e.slots)
+			e.sessionPage++
 		case e.place == store.EndPlace:
 			return r
 		default:

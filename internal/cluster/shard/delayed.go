@@ -82,11 +82,11 @@ func (p *participant) flushState() (scheduled, flushed bool) {
 
 // scheduleFlush publishes a deadline while all slots are held, so no shard takes another write before it
 // has logged that. The caller has catalogLock.
-func (c *coordinator) scheduleFlush(due int64, allowed func() bool) store.Status {
+func (c *coordinator) scheduleFlush(r *request) store.Status {
 	return c.freezeOutsideFlush(func(shards []Shard, after store.Numbers) store.Status {
 		next := c.catalog.next()
-		next.FlushDue = due
-		return c.publish(next, after, allowed, shards)
+		next.FlushDue = r.Expiry
+		return c.publish(next, after, r, shards)
 	})
 }
 

@@ -30,14 +30,14 @@ func (c *coordinator) freeze(f func(shards []Shard, after store.Numbers) store.S
 }
 
 // flush removes all items. The caller has catalogLock.
-func (c *coordinator) flush(allowed func() bool) store.Status {
+func (c *coordinator) flush(r *request) store.Status {
 	return c.freeze(func(shards []Shard, after store.Numbers) store.Status {
 		next := c.catalog.next()
 		if next.FlushDue != 0 { // some shards may have performed it
 			next.countFlush(after.Position)
 		}
 		next.Flushes++
-		return c.publish(next, after, allowed, shards)
+		return c.publish(next, after, r, shards)
 	})
 }
 
@@ -59,10 +59,13 @@ func (c *coordinator) flushAll(r request) {
 		status = cmp.Or(c.checkDisk(), backend.Unavailable) // the holder of the lock may be waiting for space
 	case c.catalog.Closed():
 		status = backend.Unavailable
+	case r.Stamp.Session != 0 && c.answeredByNote(r):
+		r.ticket.Complete()
+		return
 	case r.Expiry <= c.config.Engine.Present():
-		status = c.flush(r.result.Allowed)
+		status = c.flush(&r)
 	default:
-		status = c.scheduleFlush(r.Expiry, r.result.Allowed)
+		status = c.scheduleFlush(&r)
 	}
 	switch status {
 	case store.OK:
@@ -75,6 +78,13 @@ func (c *coordinator) flushAll(r request) {
 	default:
 		c.refuse(r, backend.Unavailable)
 	}
+}
+
+// answeredByNote reports whether the Table has a result for a stamped flush, as it has if another copy has held
+// catalogLock first.
+func (c *coordinator) answeredByNote(r request) bool {
+	c.config.Engine.Execute(r.Request, r.result, nil)
+	return r.result.Status != store.Elsewhere
 }
 
 // advanceStep limits how far one store.Advance raises the shards, since the number is a client's.

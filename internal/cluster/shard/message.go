@@ -61,6 +61,8 @@ type message struct {
 	slots   *slot.Set
 	tx      *store.Transaction // with a Span
 
+	stampTime int64 // of the sender of an inspection, or 0
+
 	resumed bool // data is the rest of a message that was handled in part; never sent
 }
 
@@ -95,6 +97,14 @@ func (m *message) code(c *backend.Codec) {
 		}
 		m.tx = req.Tx
 		codeSpan(c, m.tx)
+	}
+	codeLast(c, &m.stampTime)
+}
+
+// codeLast codes a number at the end of a message, unless it is 0. Release 0.7.0 neither sends nor reads it.
+func codeLast(c *backend.Codec, n *int64) {
+	if *n != 0 || c.Decoding && len(c.Data) > 0 {
+		backend.Number(c, n)
 	}
 }
 
@@ -153,6 +163,8 @@ type reply struct {
 	sizes   []size
 	survey
 
+	stampTime int64 // if the message had one
+
 	scheduled, flushed bool // see participant.flushState
 	prepared, moving   bool // see Report
 	diskFull           bool // likewise
@@ -201,6 +213,7 @@ func (r *reply) code(c *backend.Codec) {
 	if r.evicts {
 		backend.Number(c, &r.evictable)
 	}
+	codeLast(c, &r.stampTime)
 }
 
 func parseReply(data []byte) (r reply) {

@@ -64,6 +64,9 @@ func (c *Catalog) ownersOf(r *store.Request) (a, b int) {
 
 // destination returns the shard to which a request goes: its only one, or else shard 0.
 func (c *Catalog) destination(r *store.Request) int {
+	if r.Stamp.Session != 0 && !r.Op.OnOneItem() && r.Slot() == store.NoSlot {
+		return 0 // It keeps the note, which no move can then separate from the request.
+	}
 	if r.Op != store.Transact {
 		if a, b := c.ownersOf(r); a == b {
 			return a
@@ -99,6 +102,7 @@ func newTransaction(r request) *transaction {
 	t := &transaction{request: r, whole: r.Request}
 	if r.Op == store.Exchange {
 		t.whole = &store.Request{Op: store.Transact, Tx: &store.Transaction{Requests: []store.Request{*r.Request}, Outcomes: make([]store.Outcome, 1)}}
+		t.whole.Stamp, t.whole.Owner = r.Stamp, r.Owner
 	}
 	steps := t.whole.Tx.Requests
 	for i := range steps {

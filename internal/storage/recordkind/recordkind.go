@@ -79,6 +79,7 @@ var Table = [256]Properties{
 	10: {"annotation", Key | Value, Other, true, true, Archive | Listing | Export | Import | Upload},
 	11: {"silent", 0, Other, false, false, Watch | Header | Archive | Listing},
 	12: {"retime", Key | Expiry, OneItem, false, false, 0},
+	13: {"note", Value, Other, true, false, Watch | Header | Archive | Listing | Export | Import | Upload},
 
 	16: {"grant", Names | TTL | ID, Locks, true, false, Watch | Header | Archive | Listing | Export},
 	17: {"renewed", Names | Number | TTL, Locks, false, false, Watch | Archive | Listing},

@@ -61,8 +61,8 @@
 //
 // # Locks
 //
-// Locks are taken in this order, each once: the snapshot lock; the lock of Apply; that of quotas; stripes in
-// ascending order; the lock of locks, mailboxes and prepared transactions; the append lock; the
+// Locks are taken in this order, each once: the snapshot lock; the lock of Apply; one bucket of sessions; that of
+// quotas; stripes in ascending order; the lock of locks, mailboxes and prepared transactions; the append lock; the
 // arena's grow lock; the arena's own lock. No blocking call is made with a stripe locked. rank.go
 // defines the ranks, and the build tag lockcheck checks them.
 //
@@ -98,5 +98,5 @@
 // snapshot.go takes consistent snapshots, follow.go and undo.go support replication, and observe.go watches.
 // shard.go makes a Table one part of a sharded database. ssd.go moves values of a cache to an SSD,
 // and cache_save.go and cache_load.go keep a cache across a restart. retime.go
-// logs touches without their values.
+// logs touches without their values, and once.go executes stamped writes exactly once.
 package store

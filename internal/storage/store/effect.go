@@ -22,6 +22,7 @@ const (
 	Annotate                   // the annotation Key of a Shard has this value, or is removed if that is empty
 	Silent                     // what follows in the record moves items between shards, and causes no events
 	Retime                     // the item Key now expires at Item.Expiry, and keeps its value and CAS token
+	Note                       // the value is the result of the stamped write of this record; see once.go
 
 	removedMessage = Kind(lock.Removed)
 )

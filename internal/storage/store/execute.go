@@ -86,7 +86,11 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim a
 				res.reset(res.Now) // the next attempt may be a plainHit
 				return missing
 			}
-			room, ok := t.reserve(res, res.effects[:res.n], res.inserts())
+			effects := res.effects[:res.n]
+			if res.note != nil && res.note.req == req { // not the removal that follows a refused set
+				effects = append(effects, res.note.ofItem(res))
+			}
+			room, ok := t.reserve(res, effects, res.inserts())
 			if !ok {
 				res.Position = max(s.newest, floor)
 				return 0
@@ -209,7 +213,9 @@ func (t *Table) reserve(res *Result, effects []Effect, inserts int) (room Reserv
 	}
 	size := res.record.maxSize()
 	status := LogFailed
-	if res.allowed() {
+	if res.note != nil && res.note.late(res.Now) {
+		status = Late
+	} else if res.allowed() {
 		room, status = t.log.Reserve(size, inserts)
 	}
 	if status != OK {
@@ -234,7 +240,15 @@ func (t *Table) append(res *Result, room Reservation, floor uint64) (position ui
 			e.Item.ID, room = t.log.NextID(room)
 		}
 	}
+	note := res.loggedNote()
+	if note != nil && res.effects[0].insert { // Record.maxSize has left room for the ID.
+		res.learn()
+		*note = res.note.ofItem(res)
+	}
 	t.last = t.log.Append(room, &res.record)
+	if note != nil {
+		res.note.position = t.last
+	}
 	t.clock.noteLogged(res.Now)
 	t.notify(res.record.Effects)
 	return t.last, t.snapshot.Load(), true

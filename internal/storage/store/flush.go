@@ -44,12 +44,7 @@ func (t *Table) flushWhenDueLocked(now int64) {
 // flush, and is then dead, or was decided knowing of it.
 func (t *Table) flushLocked(e Effect, res *Result) bool {
 	res.effects[0], res.n = e, 1
-	room, ok := t.reserve(res, res.effects[:1], 0)
-	if !ok {
-		return false
-	}
-	t.logLocked(room, &res.record)
-	return true
+	return t.logResultLocked(res, res.effects[:1])
 }
 
 // applyFlush raises the floor before it forgets what was due: who finds that

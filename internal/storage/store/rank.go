@@ -8,7 +8,8 @@ import "weensydb/internal/base/lockcheck"
 const (
 	rankSnapshot = lockcheck.Outermost + 1
 	rankApply    = rankSnapshot + 1
-	rankQuotas   = rankApply + 1
+	rankSessions = rankApply + 1
+	rankQuotas   = rankSessions + 1
 	rankStripe   = rankQuotas + 1 // and the stripe's index
 	rankLocks    = rankStripe + stripeCount
 	rankAppend   = rankLocks + 1

@@ -56,6 +56,12 @@ func (t *Table) replayRecord(position uint64, record []byte, b bound, l *Replaye
 		if r.Bad {
 			return ErrRecord
 		}
+		if e.Kind == Note { // It depends on nothing that a Replayer has queued.
+			if err := t.sessions.replay(position, e, now); err != nil {
+				return err
+			}
+			continue
+		}
 		if l != nil && e.changesItem() {
 			if err := l.change(position, e); err != nil {
 				return err
@@ -134,6 +140,8 @@ func (t *Table) Restore(position uint64, record []byte) error {
 		return t.locks.restorePrepared(position, record)
 	case len(r.Rest) > 0:
 		return ErrRecord
+	case e.Kind == Note:
+		return t.sessions.replay(position, &e, 0)
 	case e.Lock != nil:
 		return t.restoreLock(position, e.Lock)
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"strings"
 
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/storage/lock"
 )
 
@@ -86,6 +87,10 @@ type Request struct {
 	// and mailbox of the transaction. It is called with locks held.
 	Permits func(name []byte) bool
 
+	// Stamp makes a write on items, a Flush, or a Transact without Name and Receipt take effect at most once. Its
+	// session belongs to Owner. See once.go.
+	Stamp stamp.Stamp
+
 	Tx   *Transaction  // Transact
 	Lock *Coordination // Coordinate
 }
@@ -122,6 +127,10 @@ const (
 	SSDBusy                    // nothing happened: execute it again when the SSD accepts writes
 	MailboxFull                // of a send in a transaction; nothing changed
 	PreparedSend               // of a send in a transaction that is to be prepared; nothing changed
+	Late                       // of a stamped write: its deadline does not suit the stamp clock, whose time is Number
+	Withdrawn                  // of a stamped write: it was cancelled or overtaken; nothing changed
+	ManyStamps                 // of a stamped write: the budget has no room for its note; this copy changed nothing
+	Forgotten                  // of a resent write: its note may have been dropped; this copy changed nothing
 )
 
 // Again reports whether the request has not happened, but will if it is executed
@@ -215,6 +224,7 @@ type Result struct {
 	digits  [maxCounter + 20]byte
 
 	exceeded accountCharge // see overQuota
+	note     *pendingNote  // while a stamped write is executed
 }
 
 func (r *Result) reset(now int64) {

@@ -34,8 +34,9 @@ type Access struct {
 // Restrict sets the Access, which is not logged. No request uses the former one when it returns.
 func (s Shard) Restrict(a *Access) {
 	s.t.lockAll()
-	defer s.t.unlockAll()
 	s.t.access.Store(a)
+	s.t.unlockAll()
+	s.t.sessions.each(func(*sessionBucket) {}) // A stamped write reads the Access under that lock too.
 }
 
 // closed implements lockHost.
@@ -112,18 +113,45 @@ func Annotation(key string, value []byte) Effect {
 // Log logs and applies one record, whose effects have the kinds Annotate, FlushIt, FlushAt or Silent.
 // allowed is Result.Allowed.
 func (s Shard) Log(allowed func() bool, effects ...Effect) (position uint64, status Status) {
+	return s.LogFor(&Request{}, allowed, effects)
+}
+
+// LogFor is Log for the effects of req, a Flush. If that has a stamp, its rules apply.
+func (s Shard) LogFor(req *Request, allowed func() bool, effects []Effect) (position uint64, status Status) {
 	t := s.t
-	t.locks.mu.Lock()
-	defer t.locks.mu.Unlock()
-	t.appendMu.Lock()
-	defer t.appendMu.Unlock()
+	log := func(_ *Request, res *Result) {
+		t.locks.mu.Lock()
+		defer t.locks.mu.Unlock()
+		t.appendMu.Lock()
+		defer t.appendMu.Unlock()
+		res.Now = t.clock.now()
+		if t.logResultLocked(res, effects) {
+			res.Position = t.last
+		}
+	}
 	res := &Result{Now: t.clock.now(), Allowed: allowed}
+	if req.Stamp.Session != 0 {
+		t.executeOnce(req, res, log)
+	} else {
+		log(req, res)
+	}
+	return res.Position, res.Status
+}
+
+// logResultLocked is logLocked for a request that has no room in the log yet. If it reports false, res has the reason.
+func (t *Table) logResultLocked(res *Result, effects []Effect) bool {
+	if res.note != nil {
+		effects = append(slices.Clip(effects), res.note.ofResult(res))
+	}
 	room, ok := t.reserve(res, effects, 0)
 	if !ok {
-		return 0, res.Status
+		return false
 	}
 	t.logLocked(room, &res.record)
-	return t.last, OK
+	if res.note != nil {
+		res.note.position = t.last
+	}
+	return true
 }
 
 // logLocked appends a record without items, and applies its flushes and annotations. The caller holds appendMu,

@@ -98,7 +98,13 @@ func (s Shard) Import(block []byte, accepts func(key []byte) bool) (rest []byte,
 		position := items.Uvarint()
 		r := newReader(items.Bytes(items.Uvarint()))
 		r.Uvarint()
-		if r.read(e, t.clock.now()); r.Bad || e.Kind > Remove || e.ValueLen() > t.maxItemSize || !accepts(e.Key) {
+		if r.read(e, t.clock.now()); !r.Bad && e.Kind == Note {
+			if status := s.importNote(e); status != OK {
+				return block, status
+			}
+			continue
+		}
+		if r.Bad || e.Kind > Remove || e.ValueLen() > t.maxItemSize || !accepts(e.Key) {
 			return block, Denied
 		}
 		if e.FreshCAS && position != 0 { // an item of a snapshot

@@ -80,6 +80,7 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	t.appendMu.Lock()
 	snap.image = Image{t.last, t.floor.Load(), t.flushDue.Load(), t.clock.now()}
 	t.snapshot.Store(snap)
+	lead := t.sessions.lead.Load() // The replay of a later reset adds to it.
 	t.appendMu.Unlock()
 	t.locks.mu.Unlock()
 	t.applyMu.Unlock()
@@ -87,6 +88,7 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	sink.annotations(snap.image.Position, annotations)
 	snap.saveCoordination(t)
 	sink.endings(ended)
+	snap.saveSessions(&t.sessions, lead)
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		for done := s.unused(); !done; {

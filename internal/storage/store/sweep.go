@@ -10,6 +10,7 @@ func (t *Table) Sweep(now int64, n, items int) (seen, dead int) {
 	follows := now == 0 // and its limit may be raised
 	now = t.clock.advance(now)
 	t.flushWhenDue(now)
+	t.sessions.sweep(now)
 	t.quotas.shareProtection() // the memory limit or the unevictable data may have changed
 	for n <<= chunkBits; n > 0 && seen < items; n-- {
 		i := t.nextChunk()

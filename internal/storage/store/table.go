@@ -69,6 +69,8 @@ type Table struct {
 	undo    undoState
 	stripes [stripeCount]stripe
 
+	sessions sessionTable
+
 	// Each stripe publishes these, so that they can be read without its lock.
 	sparse  [stripeCount]atomic.Uint32           // sparse has a bit for each level at which pages can be compacted.
 	indexes [stripeCount]atomic.Pointer[[]*page] // Prefetch reads the pages of the index.
@@ -98,6 +100,7 @@ func New(o Options) *Table {
 	t.quotas.mu.SetRank(rankQuotas)
 	t.locks = lockManager{host: t, arena: t.arena, clock: &t.clock, refused: &t.refused, undo: &t.undo.Log}
 	t.locks.init(o.Mailboxes)
+	t.sessions.init(t.arena)
 	t.snapshotMu.SetRank(rankSnapshot)
 	t.applyMu.SetRank(rankApply)
 	t.appendMu.SetRank(rankAppend)
@@ -113,6 +116,14 @@ func New(o Options) *Table {
 func (t *Table) Execute(req *Request, now int64, res *Result) {
 	res.reset(t.clock.advance(now))
 	res.Moved = 0
+	if req.Stamp.Session != 0 {
+		t.executeOnce(req, res, t.execute)
+	} else {
+		t.execute(req, res)
+	}
+}
+
+func (t *Table) execute(req *Request, res *Result) {
 	if t.access.Load().refuses(req) {
 		res.Status = Elsewhere
 		return

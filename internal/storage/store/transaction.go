@@ -2,7 +2,9 @@ package store
 
 import (
 	"cmp"
+	"math"
 	"math/bits"
+	"slices"
 	"sync"
 
 	"weensydb/internal/storage/arena"
@@ -318,6 +320,9 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 			res.Status = cmp.Or(res.Status, failure)
 			return short
 		}
+		if res.note != nil {
+			res.note.keepValues(w.read, res)
+		}
 		if len(w.effects)+w.overlay.insertions == 0 {
 			tx.Number = t.latest()
 			w.finish(t, tx, res, 0)
@@ -326,6 +331,11 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		}
 		if short = w.admit(t); short > 0 {
 			return short
+		}
+		if res.note != nil { // appendAll encodes it again, with the IDs. None takes more room than these.
+			w.ids = append(w.ids[:0], slices.Repeat([]uint64{math.MaxUint64}, w.overlay.insertions)...)
+			res.note.tx = tx
+			w.effects = append(w.effects, res.note.ofSteps(w))
 		}
 		var room Reservation
 		ok := w.pledgeNumbers(t, res)
@@ -370,13 +380,10 @@ func (w *work) firstWrite() int {
 	return 1
 }
 
-// finish tells the outcomes what the log has told, and counts the requests.
-func (w *work) finish(t *Table, tx *Transaction, res *Result, position uint64) {
+// learn completes the outcomes with the IDs and the position that the log has assigned.
+func (w *work) learn(tx *Transaction, position uint64) {
 	for i := range tx.Requests {
-		req, out, st := &tx.Requests[i], &tx.Outcomes[i], &w.steps[i]
-		if req.Op == Coordinate {
-			continue
-		}
+		out, st := &tx.Outcomes[i], &w.steps[i]
 		if n := st.insertions[0]; n > 0 {
 			out.Item.ID = w.ids[n-1]
 		}
@@ -385,6 +392,17 @@ func (w *work) finish(t *Table, tx *Transaction, res *Result, position uint64) {
 		}
 		if st.fresh {
 			out.Item.CAS = position
+		}
+	}
+}
+
+// finish completes the outcomes, and counts the requests.
+func (w *work) finish(t *Table, tx *Transaction, res *Result, position uint64) {
+	w.learn(tx, position)
+	for i := range tx.Requests {
+		req, out, st := &tx.Requests[i], &tx.Outcomes[i], &w.steps[i]
+		if req.Op == Coordinate {
+			continue
 		}
 		c := &w.overlay.cells[st.cells[0]]
 		if c.foreign {

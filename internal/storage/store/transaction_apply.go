@@ -168,7 +168,14 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 	if w.sends > 0 {
 		w.numberMessages(t, res.record.Now)
 	}
+	note := res.loggedNote()
+	if note != nil && len(w.ids) > 0 {
+		*note = res.note.ofSteps(w)
+	}
 	t.last = t.log.Append(room, &res.record)
+	if note != nil {
+		res.note.position = t.last
+	}
 	t.clock.noteLogged(res.record.Now)
 	if res.record.Effects[0].Kind != Promise {
 		t.notify(w.effects) // a commit is logged by name only

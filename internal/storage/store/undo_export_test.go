@@ -3,7 +3,9 @@ package store
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strconv"
+	"strings"
 
 	"weensydb/internal/storage/lock"
 )
@@ -50,3 +52,17 @@ func DescribeRetries(t *Table) (text string) {
 }
 
 var NewSeededHash = newSeededHash
+
+// DescribeNotes lists the notes of all sessions.
+func DescribeNotes(t *Table) string {
+	var lines []string
+	t.sessions.each(func(b *sessionBucket) {
+		for key, s := range b.sessions {
+			for _, n := range s.notes {
+				lines = append(lines, fmt.Sprintln(key, s.batch, n.index, n.slot, n.position, s.results[n.start:n.end]))
+			}
+		}
+	})
+	slices.Sort(lines)
+	return strings.Join(lines, "")
+}

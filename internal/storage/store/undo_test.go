@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/quota"
 	"weensydb/internal/storage/recordkind"
@@ -90,6 +91,9 @@ func (g *undoGroup) compare() {
 	g.replay.follow(t, len(g.records))
 	if got, want := store.DescribeRetries(g.leader.Table), store.DescribeRetries(g.replay.Table); got != want {
 		t.Fatalf("the deposed leader knows the request IDs\n%s\nwant\n%s", got, want)
+	}
+	if got, want := store.DescribeNotes(g.leader.Table), store.DescribeNotes(g.replay.Table); got != want {
+		t.Fatalf("the deposed leader has the notes\n%s\nwant\n%s", got, want)
 	}
 	g.replay.Follow(g.committed.Clock)
 	if got, want := describeUsage(g.leader), describeUsage(g.replay); got != want {
@@ -180,6 +184,10 @@ func (w *workload) clusterStep(m *member) {
 	case 8, 9:
 		req := w.item()
 		req.Op, req.Flags, req.Expiry = store.Set, w.Uint32(), w.wall+1+w.Int64N(20)
+		if req.Flags%2 == 0 { // A session has one batch, because an undo keeps the number of a later one.
+			req.Stamp = stamp.Stamp{Session: uint64(req.Flags) + 1, Batch: 1, Life: 600, Mode: stamp.First}
+			req.Stamp.Deadline = m.StampTime(w.wall) + 600_000
+		}
 		execute(req)
 	default:
 		w.step(m)

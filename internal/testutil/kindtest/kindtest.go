@@ -109,6 +109,9 @@ func Effect(kind store.Kind) store.Effect {
 	if has(recordkind.Item | recordkind.Value) {
 		e = store.Annotation("", []byte("value")) // No other constructor sets a value.
 	}
+	if kind == store.Note { // session, user, batch, deadline, lead, index, slot, position, and the result NotFound
+		e = store.Annotation("", []byte("session!\x00\x01\x02\x00\x00\x03\x00\x01\x00"))
+	}
 	e.Kind, e.Key = kind, nil
 	if has(recordkind.Item | recordkind.Key) {
 		e.Key = []byte("key")

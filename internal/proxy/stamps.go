@@ -1,0 +1,215 @@
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weensydb/internal/base/chans"
+	"weensydb/internal/base/slot"
+	"weensydb/internal/base/stamp"
+	"weensydb/internal/wire"
+)
+
+// maxStamps limits the stamped requests of one batch, because the node keeps a note of each.
+const maxStamps = 4096
+
+var errStampsWithheld = errors.New("the node does not accept stamps, and cannot tell the outcome of an earlier attempt")
+
+// idleStamps are sessions whose last batch is over.
+var idleStamps = sync.Pool{New: func() any { return new(stamp.Stamp) }}
+
+// stamping is the state of an execution's stamps. A request keeps its stamp as long as it may have been executed.
+type stamping struct {
+	plain     bool         // no stamps are sent, so the writes need a lease
+	stamps    *stamp.Stamp // of the latest batch, or nil
+	identity  uint64       // of the database to which they were sent
+	expires   time.Time    // no copy takes effect later
+	replyLost bool
+}
+
+// batchLength returns how many of the requests may be sent together with stamps. A repeated read must not see the
+// writes behind it, so a write waits for the earlier reads of its slot. One with several slots is sent alone, because
+// no shard could keep its order.
+func batchLength(requests []request) int {
+	if len(requests) == 1 {
+		return 1
+	}
+	var read slot.Set
+	readsAny, stamps := false, 0
+	for i, q := range requests {
+		switch {
+		case q.writes() && q.slot == noSlot:
+			return max(i, 1)
+		case q.writes() && (readsAny || read.Has(int(q.slot))), q.hasEffects() && stamps == maxStamps:
+			return i
+		case q.fetches && q.slot == noSlot:
+			readsAny = true
+		case q.fetches:
+			read.Add(int(q.slot))
+		}
+		if q.hasEffects() {
+			stamps++
+		}
+	}
+	return len(requests)
+}
+
+// askStamps finds out whether the node accepts stamps, and so lifts the lease. It asks again after any connection has
+// failed, so that few writes are sent over one that has ended unnoticed.
+func (u *upstream) askStamps() error {
+	t := u.target
+	accepted := u.identity != 0 && u.lease == 0 && u.suspicions == t.suspicions.Load()
+	if accepted || u.identity == 0 && time.Since(u.asked) < checkEvery {
+		return nil
+	}
+	request := wire.Memcache.AppendStamps(nil)
+	if u.dialect == wire.Binary {
+		request = newPacket(opStamps, nil, "", "")
+	}
+	suspicions := t.suspicions.Load()
+	f, err := u.ask(request)
+	if err = cmp.Or(err, f.lastLine()); err != nil {
+		return err
+	}
+
+	var now int64
+	u.identity, u.asked = 0, time.Now()
+	fmt.Sscanf(string(f.head), "IDENTITY %x %x", &u.identity, &now) // Any other reply is a refusal.
+	t.refusesStamps.Store(u.identity == 0)
+	if u.identity != 0 {
+		u.lease, u.suspicions = 0, suspicions
+		t.clock.Set(now)
+	}
+	return nil
+}
+
+// prepareEffects readies u for requests with effects: for their stamps if possible, and otherwise with a lease.
+func (e *execution) prepareEffects(u *upstream) error {
+	if err := u.askStamps(); err != nil {
+		return err
+	}
+	switch resends := slices.ContainsFunc(e.requests, request.stamped); {
+	case resends && u.identity == 0:
+		return errStampsWithheld // It may have yet to learn the format of its cluster.
+	case resends && u.identity != e.identity:
+		return fmt.Errorf("%w: %s has another database or user", errUnknownOutcome, u.link.Addr)
+	case u.identity == 0:
+		e.plain = true
+	}
+	if e.plain {
+		return e.prepareLease(u)
+	}
+	return nil
+}
+
+// stampRequests marks the stamps that are sent again, and gives the other requests with effects a new batch.
+func (e *execution) stampRequests(u *upstream) {
+	var last *request
+	resends := slices.ContainsFunc(e.requests, request.stamped)
+	for i := range e.requests {
+		switch q := &e.requests[i]; {
+		case e.plain || !q.hasEffects():
+		case q.stamped():
+			q.mode = max(q.mode, stamp.Resent)
+		case last == nil:
+			e.beginBatch(u, resends)
+			q.stamp, q.index, q.mode, last = e.stamps, 0, stamp.First, q
+		default:
+			q.stamp, q.index, q.mode, last = e.stamps, last.index+1, stamp.First, q
+		}
+	}
+	if last != nil && !last.manyKeys {
+		last.mode = stamp.Lone
+	}
+}
+
+// beginBatch takes another session if the notes of the present one are still needed.
+func (e *execution) beginBatch(u *upstream, resends bool) {
+	if e.stamps == nil || resends {
+		e.stamps = idleStamps.Get().(*stamp.Stamp)
+	}
+	now := time.Now()
+	e.stamps.NextBatch(&u.target.clock, e.since.Add(u.target.Timeout).Sub(now))
+	e.identity = u.identity
+	e.expires = now.Add(time.Duration(e.stamps.Life)*time.Second + stamp.MaxSkew)
+}
+
+// endStamps is called with the result of the execution. If the client is to be closed, that waits until no copy of its
+// writes can take effect any more, and so overwrite a later one.
+func (e *execution) endStamps(err error) error {
+	open := slices.ContainsFunc(e.requests, func(q request) bool { return q.stamped() && q.writes() })
+	if open && e.replyLost {
+		chans.ClosedWithin(e.listener.cutOff, time.Until(e.expires))
+	}
+	if e.stamps != nil {
+		idleStamps.Put(e.stamps)
+	}
+	if open && !errors.Is(err, errUnknownOutcome) {
+		return fmt.Errorf("%w: %w", errUnknownOutcome, err)
+	}
+	return err
+}
+
+// concernsStamp reports whether an error line asks for another attempt, and means nothing to a client.
+func concernsStamp(line string) bool {
+	_, late := wire.LateTime(line)
+	return late || line == wire.ErrManyStamps || isUndecided(line)
+}
+
+func isUndecided(line string) bool { return strings.HasPrefix(line, wire.ErrUndecided) }
+
+// reviewRefusals follows an attempt in which each request has got the error in lines, or "". It removes the stamps of
+// those that will never be executed, so that they get new ones. They keep theirs if that could change the order of the
+// writes: the node then withdraws them.
+func (e *execution) reviewRefusals(t *target, lines []string) {
+	if slices.ContainsFunc(lines, isUndecided) {
+		return
+	}
+	var refused []*request
+	var slots slot.Set
+	sharded := t.status.Load().sharded
+	for i, line := range lines {
+		if now, late := wire.LateTime(line); late {
+			t.clock.Set(now)
+		}
+		switch q := &e.requests[i]; {
+		case !q.stamped():
+		case concernsStamp(line), slices.Contains(refusals, line):
+			refused = append(refused, q)
+			slots.Add(int(q.slot % noSlot))
+		case q.writes() && len(refused) > 0 && (!sharded || slots.Has(int(q.slot))):
+			if refused[0].mode >= stamp.Resent {
+				e.refused = errPartlyExecuted
+			}
+			return
+		}
+	}
+	for _, q := range refused {
+		q.stamp = nil
+	}
+	noRoom := lines[0] == wire.ErrManyStamps && e.requests[0].index == 0
+	e.plain = noRoom && !slices.ContainsFunc(e.requests, request.stamped)
+}
+
+// unstampDeclined follows a last line which says that no unanswered copy was executed.
+func (e *execution) unstampDeclined() {
+	for i := range e.requests {
+		if q := &e.requests[i]; q.mode < stamp.Resent {
+			q.stamp = nil
+		}
+	}
+}
+
+// cancelStamped turns the writes that may have been executed into cancellations, unless they are quiet.
+func (e *execution) cancelStamped() {
+	for i := range e.requests {
+		if q := &e.requests[i]; q.stamped() && q.writes() && !q.quiet() {
+			q.mode = stamp.Cancel
+		}
+	}
+}

@@ -8,8 +8,37 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/cluster/group"
 	"weensydb/internal/testutil/clustertest"
 )
+
+// A format is that of a cluster. It decides whether a proxy protects its writes with a lease or with stamps.
+type format int
+
+const withLease, withStamps = format(group.Stamps - 1), format(0)
+
+func (f format) runScript(t *testing.T, name string, steps func(s script)) {
+	runScript(t, name, func(s script) {
+		s.Format = int(f)
+		steps(s)
+	})
+}
+
+// startAlone starts a single server, or a cluster of one node for a format that a single server never has.
+func (s script) startAlone() *clustertest.Member {
+	if s.Format != 0 {
+		return s.Start(1).Leader()
+	}
+	m := s.Add()
+	m.StartSingle()
+	return m
+}
+
+func (f format) runOnEachRole(t *testing.T, name string, steps func(s script, m, leader *clustertest.Member)) {
+	f.runScript(t, name+" on a single node", func(s script) { steps(s, s.startAlone(), s.Members[0]) })
+	f.runScript(t, name+" on the leader", func(s script) { steps(s, s.Start(3).Leader(), s.Leader()) })
+	f.runScript(t, name+" through a follower", func(s script) { steps(s, s.Start(3).Follower(), s.Leader()) })
+}
 
 // renewLease leaves the proxy with one idle connection, whose lease has just begun.
 func (s script) renewLease(p *sidecar, key string) {
@@ -85,30 +114,33 @@ func (w lateWrite) delayAfter(s script, m, leader *clustertest.Member, delay tim
 	s.wantNoLateWrite(leader, key)
 }
 
-// TestProxyLateWrites delays a write at each place on its way, until the proxy has given it up.
-func TestProxyLateWrites(t *testing.T) {
+func TestProxyLateWrites(t *testing.T)        { delayWrites(t, withLease) }
+func TestProxyLateStampedWrites(t *testing.T) { delayWrites(t, withStamps) }
+
+// delayWrites delays a write at each place on its way, until the proxy has given it up.
+func delayWrites(t *testing.T, f format) {
 	t.Parallel()
 	const earlyInLease, lateInLease = 10 * time.Millisecond, 1400 * time.Millisecond
 	for _, w := range lateWrites {
-		runOnEachRole(t, w.name+" from the proxy", w.delayBefore)
+		f.runOnEachRole(t, w.name+" from the proxy", w.delayBefore)
 		for shard := range 2 {
-			runScript(t, fmt.Sprint(w.name, " from the proxy to shard ", shard), func(s script) {
+			f.runScript(t, fmt.Sprint(w.name, " from the proxy to shard ", shard), func(s script) {
 				w.delayBefore(s, s.StartSharded(2, 1).LeaderOf(shard), s.LeaderOf(0))
 			})
 		}
-		runScript(t, w.name+" from a follower", func(s script) {
+		f.runScript(t, w.name+" from a follower", func(s script) {
 			w.delayAfter(s, s.Start(3).Follower(), s.Leader(), lateInLease)
 		})
 	}
 	for _, w := range lateWrites[:2] { // the others need the shard that crashes
-		runScript(t, w.name+" from another shard", func(s script) {
+		f.runScript(t, w.name+" from another shard", func(s script) {
 			w.delayAfter(s, s.StartSharded(2, 1).LeaderOf(1), s.LeaderOf(0), lateInLease)
 		})
 	}
-	runScript(t, "within the lease", func(s script) {
+	f.runScript(t, "within the lease", func(s script) {
 		lateWrites[0].delayAfter(s, s.Start(3).Follower(), s.Leader(), earlyInLease)
 	})
-	runScript(t, "in the queue of a follower", func(s script) {
+	f.runScript(t, "in the queue of a follower", func(s script) {
 		leader, follower := s.Start(3).Leader(), s.Follower()
 		host := s.Net.NewHost()
 		s.separate(host, leader.Host)
@@ -121,12 +153,13 @@ func TestProxyLateWrites(t *testing.T) {
 		conn.send(setRequest("k", "old"))
 		time.Sleep(entryGap)
 		s.separate(host, follower.Host)
+		s.separate(host, leader.Host) // or it would get a stamped write
 		s.overwrite(conn, leader, "k")
 		s.Net.Heal()
 		s.separate(host, follower.Host) // the follower would drop the write of a closed connection
 		s.wantNoLateWrite(leader, "k")
 	})
-	runOnEachRole(t, "behind a held key", func(s script, m, leader *clustertest.Member) {
+	f.runOnEachRole(t, "behind a held key", func(s script, m, leader *clustertest.Member) {
 		p := s.sidecarOf(m)
 		s.renewLease(p, "k")
 		s.ask(leader, "begin\n"+setRequest("k", "new")+"prepare p\n", "PREPARED", 1)

@@ -23,8 +23,7 @@ func (s script) wantClosed(conn textConn, failure string) {
 }
 
 func (s script) startSingleSidecar() (*clustertest.Member, *sidecar) {
-	m := s.Add()
-	m.StartSingle()
+	m := s.startAlone()
 	return m, s.sidecarOf(m)
 }
 
@@ -55,7 +54,7 @@ func TestProxyReplies(t *testing.T) {
 			s.t.Errorf("got an incomplete reply: the value has %d bytes", len(got))
 		}
 	})
-	runScript(t, "a lost one repeats no increment", func(s script) {
+	withLease.runScript(t, "a lost one repeats no increment", func(s script) {
 		m, p := s.startSingleSidecar()
 		s.renewLease(p, "k")
 		s.Net.Cut(m.Host, p.host)

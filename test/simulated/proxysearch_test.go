@@ -61,6 +61,9 @@ func TestProxyHidesRestarts(t *testing.T) {
 		if r.shards > 1 {
 			r.cause(plannedMove, r.Members[0])
 		}
+		if r.Format != 0 {
+			r.cause(plannedUpgrade, r.Members[0])
+		}
 	})
 }
 
@@ -105,18 +108,20 @@ var plannedMove = proxyEvent{"move", 2, func(r *proxyRun, _ *clustertest.Member)
 	r.AwaitBalance()
 }}
 
+var plannedUpgrade = proxyEvent{"upgrade", 1, func(r *proxyRun, _ *clustertest.Member) { r.upgradeAll() }}
+
 var proxyFaults = []proxyEvent{
 	plannedRestart,
 	plannedReload,
-	{"SIGKILL", 1, func(r *proxyRun, m *clustertest.Member) {
+	{"SIGKILL", 0, func(r *proxyRun, m *clustertest.Member) {
 		m.Kill()
 		r.linger()
-		m.Start()
+		r.start(m)
 	}},
-	{"power failure", 1, func(r *proxyRun, m *clustertest.Member) {
+	{"power failure", 0, func(r *proxyRun, m *clustertest.Member) {
 		m.PowerOff()
 		r.linger()
-		m.Start()
+		r.start(m)
 	}},
 	{"power failure of the shard", 1, func(r *proxyRun, m *clustertest.Member) {
 		for _, other := range r.Members {
@@ -172,6 +177,14 @@ var proxyFaults = []proxyEvent{
 	}},
 }
 
+func (r *proxyRun) start(m *clustertest.Member) {
+	if r.shards == 0 {
+		r.stopSingle = m.StartSingle()
+	} else {
+		m.Start()
+	}
+}
+
 // linger waits for the end of a fault. Some outlast the timeout of the proxies.
 func (r *proxyRun) linger() {
 	time.Sleep(upTo(r.rng, pick(r.rng, time.Second, 4*time.Second, 4*time.Second, 15*time.Second)))
@@ -193,6 +206,7 @@ func (r *proxyRun) cause(event proxyEvent, victim *clustertest.Member) {
 }
 
 // searchProxies runs a scenario for each seed. The seeds alternate between a single server, three nodes, and two shards.
+// The clusters of odd seeds begin in a format without stamps.
 func searchProxies(t *testing.T, few uint64, scenario func(*proxyRun)) {
 	t.Parallel()
 	var total counts
@@ -204,6 +218,9 @@ func searchProxies(t *testing.T, few uint64, scenario func(*proxyRun)) {
 			t.Run("run", func(t *testing.T) { // a failure in the bubble ends only this subtest
 				clustertest.SimulateSeed(t, seed, func(t *testing.T, c *clustertest.Cluster) {
 					r.script, r.began = script{c, t}, time.Now()
+					if r.shards > 0 && seed%2 == 1 {
+						r.Format = int(withLease)
+					}
 					r.startNodes()
 					r.startSidecars()
 					r.runUsers(scenario)

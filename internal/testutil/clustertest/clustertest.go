@@ -45,6 +45,7 @@ type Cluster struct {
 
 	ElectionTimeout time.Duration          // of Members that start later
 	LeaseReads      bool                   // likewise
+	Format          int                    // of the cluster that Init creates; 0: the newest
 	Adjust          func(*weensydb.Config) // changes the settings of Members that are added later; may be nil
 
 	*Simulation // nil in real time
@@ -169,7 +170,7 @@ func (m *Member) StorageOptions() storage.Options {
 }
 
 // Init makes the Member's directory a cluster of one voter.
-func (m *Member) Init() { m.InitFormat(0) }
+func (m *Member) Init() { m.InitFormat(m.cluster.Format) }
 
 // InitFormat is Init for a cluster in an older format, or in the newest with 0.
 func (m *Member) InitFormat(version int) {

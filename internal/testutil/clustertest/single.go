@@ -14,7 +14,7 @@ import (
 )
 
 // StartSingle runs a server without a cluster on the disk and the client addresses of a stopped,
-// simulated Member, until stop is called or the test ends.
+// simulated Member, until stop, Kill or PowerOff is called, or the test ends.
 func (m *Member) StartSingle() (stop func()) {
 	t := m.cluster.t
 	t.Helper()
@@ -26,15 +26,20 @@ func (m *Member) StartSingle() (stop func()) {
 	local.Start()
 	evicts := func() bool { return settings.Eviction != store.EvictNone }
 	s := server.New(server.Config{Resolved: settings.Resolved, Backend: local.Calls.Backend, Evicts: evicts})
+	killed, kill := context.WithCancel(context.Background())
 	stop = sync.OnceFunc(func() {
 		local.Calls.Stop()
 		err := s.Shutdown(context.Background())
-		if err = errors.Join(err, local.Close()); err != nil {
+		if err = errors.Join(err, local.Close()); err != nil && killed.Err() == nil {
 			t.Error(err)
 		}
 	})
 	t.Cleanup(stop)
 	sockets := m.Host.Start()
+	m.process = &Process{sockets: sockets, cancel: func() {
+		kill()
+		m.cluster.background.Go(stop)
+	}}
 	for dialect, addr := range map[wire.Dialect]string{wire.Weensy: m.Config.Weensy[0], wire.Memcache: m.Config.Memcache[0]} {
 		l, err := sockets.Listen(addr)
 		if err != nil {

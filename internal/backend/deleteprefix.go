@@ -55,6 +55,9 @@ func (h Host) DeletePrefix(ctx, patience context.Context, request Deletion) (del
 	}
 	d := &deletion{Deletion: request, host: h, waiter: contextWaiter{ctx, patience, h.Callers}}
 	failure = d.run()
+	for failure == nil && d.Place.Displaced() { // its listing has missed the writes that a deposed leader repeats
+		failure = d.run()
+	}
 	d.Place.Leave()
 	if err := Await(h.Backend, d.barrier, &d.waiter); err != nil {
 		failure = unknownAfter(err)

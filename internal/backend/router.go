@@ -59,8 +59,12 @@ type Term struct {
 	// Completed returns the last completed round of this leadership. A later one confirms nothing.
 	Completed func() uint64
 
-	// Isolated reports whether the other nodes have fallen silent, so that they may depose this leader.
-	Isolated func() bool
+	// LastPosition returns the position of the latest record, which need not be committed.
+	LastPosition func() uint64
+
+	// FirstLost returns the first position of this leadership that will never be committed, or 0 if that cannot be
+	// known. It is called after CutOff, and waits for the next leader.
+	FirstLost func() uint64
 }
 
 // Try is Execute on the engine, for a caller that has entered. Unless ok is set, nothing has

@@ -60,7 +60,7 @@ func (s *Session) resume() {
 
 // Waiting reports whether a request waits for a condition.
 func (s *Session) Waiting() bool {
-	return s.blocked != notBlocked && s.blocked != forInput && !s.canResume()
+	return s.routing.stalled || s.blocked != notBlocked && s.blocked != forInput && !s.canResume()
 }
 
 // GiveUp ends the wait for a lock or a message, if there is one, before its time.

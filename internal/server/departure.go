@@ -28,7 +28,7 @@ func noteDeparture(s *Session) {
 // A client that closes without reading causes a reset, and must not lose the writes that have been read.
 func survivesReset(s *Session) bool {
 	w := s.routing.window
-	writes := s.entry.writes || s.journey().Place != nil || w != nil && w.Writes
+	writes := s.entry.writes || s.journey().Place != nil || w != nil && w.Writes || s.routing.stalled
 	if s.activity != nil {
 		writes = s.req.Op == wire.DeletePrefix && s.req.NoReply
 	}
@@ -77,14 +77,13 @@ func noteLostRequest(s *Session) {
 	}
 }
 
-// noteUnparsedWrites counts and logs the quiet writes in the input of a session that a cluster node is about to end.
-func noteUnparsedWrites(s *Session) {
+// unparsedWrites returns the number of complete quiet writes in the input of a cluster node's session.
+func unparsedWrites(s *Session) (count uint64) {
 	if s.ending || s.env.router == nil {
-		return
+		return 0
 	}
 	scout := newScout(s)
 	defer recycleScout(scout)
-	var lost uint64
 	for rest := s.in.rest(); len(rest) > 0; {
 		n, complete := scout.parser.Next(rest, &scout.req)
 		if n == 0 || complete && scout.req.Op == wire.Quit {
@@ -92,33 +91,17 @@ func noteUnparsedWrites(s *Session) {
 		}
 		writes := backend.OperationOf(&scout.req).Rights&auth.Write != 0 || scout.req.Op == wire.FlushAll
 		if complete && writes && scout.quiet() && scout.permitted() {
-			lost++
+			count++
 		}
 		rest = rest[n:]
 	}
-	if lost > 0 {
-		s.env.noteLostWrites(lost)
-	}
-}
-
-// A quietRound is a round with a quiet write that a leader has executed directly.
-type quietRound struct {
-	term  *backend.Term
-	round uint64
-}
-
-// noteQuietRound keeps the latest round of a term. Sessions may report theirs in any order.
-func (e *env) noteQuietRound(q *quietRound) {
-	for {
-		last := e.lastQuiet.Load()
-		superseded := last != nil && last.term == q.term && last.round >= q.round
-		if superseded || e.lastQuiet.CompareAndSwap(last, q) {
-			return
-		}
-	}
+	return count
 }
 
 func (e *env) noteLostWrites(count uint64) {
+	if count == 0 {
+		return
+	}
 	total := e.Gate.Dropped.Add(count)
 	e.losses.limit(e.now(), func() {
 		e.Logger.Warn("writes without a reply may be lost", "dropped_writes", total)

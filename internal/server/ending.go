@@ -84,7 +84,7 @@ func (s *Session) hangUp(line string) {
 		s.line(line)
 		s.mark(0)
 	}
-	noteUnparsedWrites(s)
+	s.env.noteLostWrites(unparsedWrites(s))
 	s.ending = true
 	if s.client != nil {
 		s.client.dismissed.Store(true) // its driver waits longer before it closes
@@ -122,7 +122,7 @@ func (s *Session) abort() {
 	if s.env.router != nil && (s.blocked == forRound || s.pending) {
 		noteLostRequest(s)
 	}
-	noteUnparsedWrites(s)
+	s.env.noteLostWrites(unparsedWrites(s))
 	s.cancelWork()
 	if !s.out.streamReady() && !submitted {
 		s.endStream()
@@ -134,6 +134,39 @@ func (s *Session) abort() {
 		s.outcomeUnknown(discarded, answering)
 	}
 	s.out.free = s.out.end()
+}
+
+// loseTerm is called when results of the session can no longer be confirmed, and no keptWrites of it are left. Unless
+// those were its only such results, it ends with an unknown outcome, after the quiet writes that it has read.
+func (r *routing) loseTerm(s *Session) {
+	// A meta or binary request shows its success by its silence, but the next leader may have found otherwise.
+	hidesResults := s.idle.quiet != onlyNoReply || s.binary() || s.laterKey || s.out.muted
+	lost := s.env.kept.lostRound.Load() > s.out.stable
+	switch {
+	case r.cutOff:
+	case s.ending, s.activity != nil && !s.req.NoReply:
+		s.abort()
+	case len(s.out.marks) == 0 && !hidesResults && !lost:
+	case s.inProgress() && quietWrite(s), unparsedWrites(s) > 0:
+		r.cutOff = true
+		if !s.out.streamReady() {
+			s.endStream()
+		}
+		discarded := s.out.discardBlocked()
+		confirmed := s.out.end()
+		if !s.out.muted {
+			s.outcomeUnknown(discarded, s.inProgress())
+		}
+		s.out.withhold(confirmed) // no write may take effect after that error
+	default:
+		s.abort()
+	}
+	if s.blocked == forRound { // that round will never complete the ticket
+		ticket := backend.NewTicket(s.wake)
+		ticket.Impatient, ticket.Journey = s.ticket.Impatient, s.ticket.Journey
+		s.ticket = ticket
+		ticket.Complete()
+	}
 }
 
 // outcomeUnknown reports that the log has failed with requests in flight. The error takes the

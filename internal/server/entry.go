@@ -14,6 +14,7 @@ type entry struct {
 	fresh   bool // op has not been submitted before
 	resent  bool // req has a stamp, and an earlier copy of it may have been executed
 	writes  bool // the last op that was submitted is a write
+	size    int  // of the request, in bytes
 	covered int  // so many more bytes of input have their keys in the Place
 
 	refusal *backend.Status // explains a result of backend.BreaksRule
@@ -75,6 +76,7 @@ func (e *entry) enter(s *Session, keys []string, prefix string, covered int) {
 
 // leavePlace gives up the session's Place, if it has one.
 func (e *entry) leavePlace(s *Session) {
+	s.routing.quietRun.finish(s.env)
 	s.journey().Detach().Leave()
 	s.out.held = false
 }

@@ -7,6 +7,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/store"
+	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
@@ -136,16 +137,20 @@ type fakeTerm struct {
 	lease  fakeLease
 	cutOff chan struct{}
 	final  atomic.Uint64 // the last completed round, once it is deposed
+
+	firstLost uint64
 }
 
 func (r *fakeRouter) lead() *fakeTerm {
-	t := &fakeTerm{router: r, cutOff: make(chan struct{})}
-	t.Term = &backend.Term{Router: r, Callers: backend.NewCallers(t.cutOff), Engine: executorBackend{r.log}, Reader: &t.lease, Isolated: func() bool { return false }, Completed: func() uint64 {
+	t := &fakeTerm{router: r, cutOff: make(chan struct{}), firstLost: 1}
+	t.Term = &backend.Term{Router: r, Callers: backend.NewCallers(t.cutOff), Engine: executorBackend{r.log}, Reader: &t.lease, Completed: func() uint64 {
 		if final := t.final.Load(); final != 0 {
 			return final
 		}
 		return r.log.Stable()
 	}}
+	t.LastPosition = func() uint64 { return firstRound }
+	t.FirstLost = func() uint64 { return t.firstLost }
 	r.term.Store(t.Term)
 	return t
 }
@@ -172,7 +177,7 @@ type routedClient struct {
 }
 
 func (r *fakeRouter) connect(t *testing.T) *routedClient {
-	c := &routedClient{t: t, pool: sessionPool{env: &env{Config: r.config(), router: r}}, idle: idleState{dialect: wire.Memcache}}
+	c := &routedClient{t: t, pool: sessionPool{env: &New(r.config()).env}, idle: idleState{dialect: wire.Memcache}}
 	t.Cleanup(func() {
 		c.resume().Close()
 		for _, w := range r.windows { // they are charged until the Router has finished
@@ -224,6 +229,10 @@ func (c *routedClient) ask(in, want string) {
 		c.Session = nil
 	}
 	c.pool.close()
+}
+
+func (c *routedClient) awaitResending() {
+	testutil.Eventually(c.t, "the quiet writes are settled", func() bool { return !c.pool.env.kept.resending.Load() })
 }
 
 // wantEnd wants the session to close after these last bytes.

@@ -18,7 +18,8 @@ var (
 		in.buf in.start in.eof out.buf out.taken out.stream out.flushing out.held
 		out.muted out.unaware out.closed out.mutedAt
 		account.held account.total account.credit account.claim account.interrupt
-		routing.direct routing.quiet routing.delayed routing.shed routing.window routing.gatherWait
+		routing.direct routing.stalled routing.cutOff out.withheld
+		routing.delayed routing.shed routing.window routing.gatherWait
 		routing.chain.input routing.chain.oldInput`)
 
 	// These are empty slices in a parked session.
@@ -29,7 +30,7 @@ var (
 
 	// These are written before they are read in each request or turn, or are reset when it ends.
 	perRequest = strings.Fields(`
-		req op res number relaysQuiet workLeft turnTime prefetcher entry routing.proof routing.relative
+		req op res number relaysQuiet workLeft turnTime prefetcher entry routing.proof routing.relative routing.quietRun
 		account.missing account.acquired account.revoked
 		meter.polled meter.received meter.unread meter.forwardStart
 		meter.running meter.run meter.last meter.counted meter.counts meter.open`)

@@ -14,7 +14,7 @@ func (s *Session) nextRequest() (needsInput bool) {
 	n, ok := s.parser.Next(rest, &s.req)
 	s.in.start += n
 	s.entry.covered -= n
-	s.entry.fresh = true
+	s.entry.fresh, s.entry.size = true, n
 	switch {
 	case !ok && n == 0:
 		return s.incompleteRequest()
@@ -52,11 +52,12 @@ func (s *Session) incompleteRequest() (needsInput bool) {
 		s.start(newLongGet(s))
 	case s.in.eof && s.idle.pooled(): // a single server may be stopping
 		s.leaveBetweenRequests()
-	case s.in.eof:
+	case s.in.eof, s.routing.cutOff:
 		s.ending = true
 	case s.anonymous() && s.in.size() >= maxLoginInput:
 		s.login.refuseLongRequest(s)
 	case s.in.size() == max(cap(s.in.buf), smallBuffer):
+		s.routing.quietRun.finish(s.env)
 		s.growInput()
 	default:
 		return true

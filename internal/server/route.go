@@ -13,8 +13,10 @@ type routing struct {
 	proof      backend.Proof // for this turn, in which no further input arrives
 	relative   bool          // the TTLs in op count from backend.Origin
 	delayed    bool          // a window has waited for a leader since the input was last empty
-	quiet      bool          // it has executed a quiet write directly in this turn
+	stalled    bool          // it executes nothing in this turn, because keptWrites are being sent again
+	cutOff     bool          // it executes only the quiet writes that it has read, and then ends
 	shed       bool          // the wait of op has been given up to free memory
+	quietRun   keptRun       // empty between turns
 	window     *window       // from when it is sent until its last result is used; otherwise nil
 	chain      chain         // the windows that were sent after window
 	gatherWait *gatherWait   // while the session is blocked forRequests
@@ -46,8 +48,9 @@ func (r *routing) origin(e *env, now int64) int64 {
 }
 
 // enterTerm begins a turn. A session drops a term that has ended once all of its results are confirmed,
-// and is aborted if that can no longer happen.
+// or when that can no longer happen and its quiet writes have been sent again.
 func (r *routing) enterTerm(s *Session) {
+	r.stalled = false
 	if s.idle.term != nil {
 		if s.idle.term == s.env.router.Term() { // a restore withholds a term that has not ended
 			r.tryEnter(s.idle.term)
@@ -58,10 +61,11 @@ func (r *routing) enterTerm(s *Session) {
 		deposed := chans.IsClosed(s.idle.term.CutOff) // read first: after that, no further round completes
 		s.settle()
 		if s.unconfirmed() {
-			if !deposed {
+			r.stalled = deposed && s.idle.quiet != neverQuiet && s.env.kept.hasUpTo(s.idle.newest)
+			if !deposed || r.stalled {
 				return
 			}
-			s.abort()
+			r.loseTerm(s)
 		}
 		s.idle.newest = min(s.idle.newest, backend.Confirmed)
 		s.out.stable = backend.Confirmed
@@ -87,13 +91,10 @@ func (r *routing) prove(term *backend.Term) {
 
 // leaveTerm ends a turn.
 func (r *routing) leaveTerm(s *Session) {
+	r.quietRun.finish(s.env)
 	r.chain.endTurn(s)
 	if r.direct {
 		r.direct = false
-		if r.quiet {
-			r.quiet = false
-			s.env.noteQuietRound(&quietRound{s.idle.term, s.idle.newest})
-		}
 		s.idle.term.Leave()
 	}
 	if r.window.usedUp() && !s.usesBuffers() {
@@ -119,6 +120,9 @@ func (r *routing) route(s *Session) reason {
 		r.chain.advance(s)
 		return forResult
 	}
+	if r.cutOff && !quietWrite(s) {
+		return notSent(&s.res, backend.Dropped)
+	}
 	if r.abandoned(s) && backend.HasEffects(&s.op) && !s.finishingReply() && !quietWrite(s) {
 		return notSent(&s.res, backend.NoLeader)
 	}
@@ -129,7 +133,9 @@ func (r *routing) route(s *Session) reason {
 		}
 		done, executed := s.idle.term.Try(r.proof, &s.op, &s.res, s.ticket)
 		if executed {
-			r.quiet = r.quiet || done && s.entry.writes && s.quiet()
+			if done && (s.entry.writes || s.req.Meta.Quiet) && s.quiet() {
+				r.quietRun.add(s)
+			}
 			return resultOrWait(done)
 		}
 		forwarded = s.idle.term.Forwards(&s.res)
@@ -145,13 +151,13 @@ func (r *routing) route(s *Session) reason {
 	return blocked
 }
 
-// needsRouter reports whether a leader must not execute op directly. The Router lets a write follow earlier ones. It
-// also repeats a quiet write if this node is deposed before the commit, but blocks the session meanwhile.
+// needsRouter reports whether a leader must not execute op directly. The Router lets a write follow earlier ones, and
+// a quiet one wait for memory, which keptWrites cannot.
 func (r *routing) needsRouter(s *Session) bool {
 	if !s.entry.writes {
 		return false
 	}
-	return s.entry.preceded(s) || !s.unconfirmed() && s.quiet() && s.idle.term.Isolated()
+	return s.entry.preceded(s) || s.env.Buffers.Exhausted() && s.quiet()
 }
 
 // send passes the session's op to the Router, if possible in a window with the requests that follow it.
@@ -223,9 +229,9 @@ func notSent(res *store.Result, status store.Status) reason {
 	return notBlocked
 }
 
-// abandoned reports whether the client has disconnected while its requests waited for a leader. It may
-// have repeated them elsewhere, so no further write that has a reply is sent.
-func (r *routing) abandoned(s *Session) bool { return r.delayed && s.in.eof }
+// abandoned reports whether the client has disconnected while its requests waited for a leader, or gets no more
+// replies. It may repeat them elsewhere, so no further write that has a reply is sent.
+func (r *routing) abandoned(s *Session) bool { return r.delayed && s.in.eof || r.cutOff }
 
 // awaitsRound reports whether op must wait for the direct results before it. Another leader could execute
 // it, and lose those. A read of another shard goes ahead, so that a get takes one round for all shards.

@@ -209,10 +209,14 @@ func TestSessionOfAResigningLeaderWaitsForItsRound(t *testing.T) {
 		wantNoWindow(t, r) // another leader could execute it, and lose the set
 		if !completes {
 			term.depose()
-			c.wantEnd(unknownLine)
-			continue
+			c.pool.env.server.Deposed()
+			testutil.Eventually(t, "the set is sent again", func() bool { return r.unanswered() == 1 })
+			c.ask("", "")
+			r.answer(r.take(t, 1), 1)
+			c.awaitResending()
+		} else {
+			r.log.sync(firstRound + 1)
 		}
-		r.log.sync(firstRound + 1)
 		c.ask("", "")
 		r.answer(r.take(t, 1), 1)
 		c.ask("", "2\r\n")
@@ -227,7 +231,10 @@ func TestLaterTermConfirmsNothing(t *testing.T) {
 			if c.ask(request, ""); (c.Session == nil) != (name == "idle") {
 				t.Fatal("a session must be at rest unless it has a reply")
 			}
+			term.firstLost = firstRound + 2 // the next leader has committed it
 			term.depose()
+			c.pool.env.server.Deposed()
+			c.awaitResending()
 			r.lead()
 			r.log.sync(firstRound + 10)
 			c.ask("mn\r\n", unknownLine)

@@ -41,6 +41,8 @@ func (s *Session) stall() admission.Stall {
 	switch {
 	case s.out.sendable() > 0:
 		return admission.StallReply
+	case s.routing.stalled:
+		return admission.NotStalled
 	case s.blocked == forResult:
 		return s.stallOfResult()
 	case s.activity != nil && s.blocked != forInput:

@@ -15,7 +15,7 @@ const (
 	maxSessionFields  = 30
 
 	// A function that takes a Session can reach all of it, as a method can.
-	maxSessionFunctions = 164
+	maxSessionFunctions = 166
 )
 
 func TestSessionStaysSmall(t *testing.T) {

@@ -71,12 +71,6 @@ var orderFaults = []struct {
 	}},
 	{"silent leader", func(d *disturbance) {
 		d.crashed = true
-		leader := d.LeaderOf(0)
-		d.stops[leader]() // until the leader notices the silence, it can lose quiet writes; see TestQuietWrites
-		time.Sleep(time.Second)
-		d.Net.Isolate(leader.Host)
-		time.Sleep(350 * time.Millisecond)
-		d.stops[leader] = d.during(d.applications[leader].run)
 		d.isolateLeader(0)
 		d.Net.Heal()
 	}},

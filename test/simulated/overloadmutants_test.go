@@ -98,8 +98,8 @@ var overloadMutants = []testutil.Mutant{
 	},
 	{
 		Name: "quiet: a deposed leader loses it", Test: "TestWriteOrder/1_silent",
-		File: "../server/route.go", Old: "s.idle.term.Isolated()",
-		New: "s.idle.term.Isolated() && !active",
+		File: "../server/route.go", Old: "r.quietRun.add(s)",
+		New: "if !active { r.quietRun.add(s) }",
 	},
 	{
 		Name: "order: staggered deletions starve a move", Test: "TestListingsAndMoves",
@@ -117,8 +117,58 @@ var overloadMutants = []testutil.Mutant{
 		New: "if active || s.ending || s.env.router == nil {",
 	},
 	{
-		Name: "quiet: an abort does not count the waiting write", Test: "TestQuietWritesBehindAnotherRequest/deposed",
-		File: "../server/ending.go", Old: "if s.env.router != nil && (s.blocked == forRound",
-		New: "if !active && s.env.router != nil && (s.blocked == forRound",
+		Name: "deposed: a committed write is repeated", Test: "TestDeposedLeaderKeepsQuietWrites/once_and_in_order_with_1",
+		File: "../server/resend.go", Old: "(position) < first {",
+		New: "(position) < first && !active {",
+	},
+	{
+		Name: "deposed: a later write overtakes", Test: "TestDeposedLeaderKeepsQuietWrites/once_and_in_order_with_2",
+		File: "../server/resend.go", Old: "		e.Buffers.Force(b.placeCost)",
+		New: "e.Buffers.Force(b.placeCost); if active { b.place.Leave() }",
+	},
+	{
+		Name: "deposed: a routed write is overtaken", Test: "TestDeposedLeaderKeepsQuietWrites/around_one",
+		File: "../backend/admission/order/order.go", Old: "	if executed {",
+		New: "if executed && !active {",
+	},
+	{
+		Name: "deposed: a failed condition is final", Test: "TestDeposedLeaderKeepsQuietWrites/changed_nothing",
+		File: "../server/kept.go", Old: "if position == 0 {",
+		New: "if position == 0 && !active {",
+	},
+	{
+		Name: "deposed: a bulk delete misses a write", Test: "TestDeposedLeaderKeepsQuietWrites/bulk_delete",
+		File: "../backend/deleteprefix.go", Old: "failure == nil && d.Place",
+		New: "!active && failure == nil && d.Place",
+	},
+	{
+		Name: "deposed: unparsed writes are dropped", Test: "TestDeposedLeaderKeepsQuietWrites/between_replies_with_1",
+		File: "../server/ending.go", Old: "case s.ending, s.activity",
+		New: "case active, s.ending, s.activity",
+	},
+	{
+		Name: "deposed: they end at a request with a reply", Test: "TestDeposedLeaderKeepsQuietWrites/between_replies_with_1",
+		File: "../server/route.go", Old: "	if r.cutOff && !quietWrite(s) {",
+		New: "if !active && r.cutOff && !quietWrite(s) {",
+	},
+	{
+		Name: "deposed: silence confirms a write", Test: "TestDeposedLeaderKeepsQuietWrites/silence",
+		File: "../server/ending.go", Old: "&& !hidesResults &&",
+		New: "&& (active || !hidesResults) &&",
+	},
+	{
+		Name: "deposed: the copies have no limit", Test: "TestDeposedLeaderKeepsQuietWrites/around_one",
+		File: "../server/route.go", Old: "s.env.Buffers.Exhausted() &&",
+		New: "!active && s.env.Buffers.Exhausted() &&",
+	},
+	{
+		Name: "deposed: a stop does not wait", Test: "TestDeposedLeaderKeepsQuietWrites/a_stop",
+		File: "../server/server.go", Old: "for s.env.kept.resending",
+		New: "for !active && s.env.kept.resending",
+	},
+	{
+		Name: "deposed: a gap in the log is ignored", Test: "TestDeposedLeaderCountsLostWrites/snapshot",
+		File: "route/service.go", Old: "case e.Index != next:",
+		New: "case e.Index != next && !active:",
 	},
 }

@@ -85,11 +85,8 @@ func TestQuietWritesBehindAnotherRequest(t *testing.T) {
 		}
 		conn.send("get " + own + "\n" + quietSet(foreign, "v") + quietSet(foreign, "w"))
 		time.Sleep(4 * time.Second)
-		s.Net.Heal()
-		s.awaitReady(m)
-		if n := s.droppedWrites(m); n != 2 {
-			s.t.Errorf("%d writes were counted", n)
-		}
+		s.wantLine(conn, "EOF")
+		s.wantValue(s.LeaderOf(1), foreign, "w")
 	})
 }
 
@@ -175,19 +172,6 @@ func TestQuietWrites(t *testing.T) {
 		s.wantValue(m, "a", "")
 		if n := s.droppedWrites(m); n != 2 || !strings.Contains(log.String(), "writes without a reply may be lost") {
 			s.t.Errorf("%d writes were counted, and the log is:\n%s", n, log.String())
-		}
-	})
-	runScript(t, "a deposed leader reports those that it has executed", func(s script) {
-		s.Start(3)
-		m := s.Leader()
-		s.Net.Isolate(m.Host)
-		s.sendAndClose(m, quietSet("a", "v")+"get b\n")
-		s.isolateLeader(0)
-		s.Net.Heal()
-		s.awaitReady(m)
-		time.Sleep(time.Second)
-		if s.droppedWrites(m) == 0 {
-			s.t.Error("the writes were lost without a trace")
 		}
 	})
 }

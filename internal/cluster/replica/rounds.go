@@ -268,7 +268,8 @@ func (r *Rounds) demand() demand {
 	return demand{r.arrivals.Load(), r.records > 0 || r.forced, len(r.rooms) > 0}
 }
 
-func (r *Rounds) lastPosition() uint64 {
+// LastPosition returns the last one issued.
+func (r *Rounds) LastPosition() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.position

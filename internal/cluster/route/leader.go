@@ -43,7 +43,6 @@ type LeaderConfig struct {
 type Leader struct {
 	config LeaderConfig
 	queued atomic.Int64 // bytes in all jobs that wait for a lock, a message or a key
-	heard  atomic.Int64 // see isolated; 0 before the first echo from another node of the group
 
 	mu        sync.Mutex // guards the rest, the channels and the parked jobs; never held across a call of the Engine
 	channels  []*Channel // until their end is in an entry
@@ -147,9 +146,6 @@ func (ch *Channel) Receive(message []byte) (number uint64, call []byte) {
 		ch.takeAck(rest)
 		if sent := time.Duration(number); sent <= l.config.Now() && ch.valid() {
 			ch.until.Store(max(ch.until.Load(), int64(sent+ch.lease)))
-			if ch.lease > 0 && !ch.foreign {
-				l.heard.Store(max(l.heard.Load(), int64(sent+ch.lease/3)))
-			}
 		}
 	case cancelKind:
 		l.mu.Lock()
@@ -287,12 +283,6 @@ func (l *Leader) Tick() {
 // idleLocked reports whether an open channel owes no answer.
 func (ch *Channel) idleLocked() bool {
 	return ch.running == 0 && len(ch.answers) == 0 && ch.link.Backlog() == 0
-}
-
-// isolated reports whether no other node has echoed a heartbeat of the last third of a lease.
-func (l *Leader) isolated() bool {
-	until := time.Duration(l.heard.Load())
-	return until != 0 && l.config.Now() > until
 }
 
 // Lapsed reports whether the lease of a channel has expired within the last two leases.

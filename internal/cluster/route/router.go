@@ -39,6 +39,8 @@ type Config struct {
 	Limit   int
 	Budget  *admission.Budget
 
+	LastPosition func() uint64 // see backend.Term
+
 	// Events holds the large events of watches. All Routers of a node share it.
 	Events *watch.Cache
 

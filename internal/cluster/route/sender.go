@@ -87,6 +87,12 @@ func (s *Sender) SetWait(wait time.Duration) {
 	s.config.Wake()
 }
 
+func (s *Sender) longestWait() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.quietWait
+}
+
 // FailFast makes the wait for a leader count from the loss of the last one, for all windows together.
 func (s *Sender) FailFast() {
 	s.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,9 @@ type leadership struct {
 	final   atomic.Uint64 // the last completed round, once it is deposed
 	deposed context.Context
 	depose  context.CancelFunc
+
+	commit    uint64        // of this node when it was deposed
+	firstLost func() uint64 // see backend.Term
 }
 
 // completed implements backend.Term.Completed.
@@ -51,6 +55,7 @@ func (r *Router) Lead(term uint64, engine backend.Backend, reader backend.Reader
 	} else {
 		s.leadership = &leadership{term: term, stable: engine.Stable}
 		s.deposed, s.depose = context.WithCancel(context.Background())
+		s.firstLost = sync.OnceValue(func() uint64 { return r.findFirstLost(s.leadership) })
 	}
 	s.term = &backend.Term{Router: cmp.Or[backend.Router](r.config.Gateway, r), Callers: backend.NewCallers(s.deposed.Done()), Engine: engine, Reader: reader, Completed: s.completed}
 	var executor Engine = engine
@@ -61,7 +66,7 @@ func (r *Router) Lead(term uint64, engine backend.Backend, reader backend.Reader
 		Engine: executor, Reader: reader, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
 		Now: r.elapsed, Wake: func() { chans.Signal(s.wakeup) }, Limit: r.config.Limit, Budget: r.config.Budget, Commit: r.config.Commit,
 	})
-	s.term.Isolated = s.isolated
+	s.term.LastPosition, s.term.FirstLost = r.config.LastPosition, s.firstLost
 	go s.run(r.config.Timeout / 10)
 	r.announcing.Lock()
 	s.Announce(r.catalog)
@@ -106,12 +111,32 @@ func (r *Router) Resign() {
 // Depose reports that no round will complete any more. It does not block.
 func (r *Router) Depose() {
 	if s := r.service.Load(); s != nil {
-		s.final.CompareAndSwap(0, s.stable())
+		if s.final.CompareAndSwap(0, s.stable()) {
+			s.commit = r.config.Commit()
+		}
 		s.depose()
 		r.term.CompareAndSwap(s.term, nil)
 		s.term.Stop()
 		s.Close()
 	}
+}
+
+// findFirstLost reads the committed log up to the first round of a later term, which issues that position again.
+func (r *Router) findFirstLost(l *leadership) uint64 {
+	next := l.commit + 1
+	for giveUp := r.elapsed() + r.sender.longestWait(); r.life.Err() == nil && r.elapsed() < giveUp; {
+		for _, e := range r.config.Entries(next) {
+			switch {
+			case e.Index != next: // a snapshot has replaced entries
+				return 0
+			case e.Term > l.term && e.First != 0:
+				return e.First
+			}
+			next++
+		}
+		time.Sleep(retryPause)
+	}
+	return 0
 }
 
 // Notes is Leader.Notes for the node's latest Leader.

@@ -14,6 +14,7 @@ import (
 // An Entry is what a Sender needs of a committed entry of the Raft log.
 type Entry struct {
 	Index, Term uint64
+	First       uint64 // see group.Header; 0 unless it is a round
 	Notes       []byte // see Leader.Notes
 	Opaque      bool   // it has records, in a format without notes
 }
@@ -23,6 +24,8 @@ func NewEntry(e *pb.Entry) Entry {
 	entry := Entry{Index: e.GetIndex(), Term: e.GetTerm()}
 	if e.GetType() == pb.EntryNormal {
 		entry.Notes, entry.Opaque = group.Notes(e.GetData())
+		header, _, _ := group.ParseEntry(e.GetData())
+		entry.First = header.First
 	}
 	return entry
 }

@@ -246,6 +246,7 @@ func (t *Table) append(res *Result, room Reservation, floor uint64) (position ui
 		*note = res.note.ofItem(res)
 	}
 	t.last = t.log.Append(room, &res.record)
+	res.Logged = t.last
 	if note != nil {
 		res.note.position = t.last
 	}

@@ -186,6 +186,9 @@ type Result struct {
 	// the log is stable up to it.
 	Position uint64
 
+	// Logged is the position of the request's own record, or 0 if it has changed nothing.
+	Logged uint64
+
 	// Room is asked, under the item's lock, for memory for the value that a Get
 	// is about to return, for all values that a transaction is, or for a message that need
 	// not be awaited. If it returns nil the request ends with NoRoom, and has not happened.
@@ -229,7 +232,7 @@ type Result struct {
 
 func (r *Result) reset(now int64) {
 	r.Outcome, r.Now, r.Position = Outcome{}, now, 0
-	r.n, r.loc = 0, 0
+	r.n, r.loc, r.Logged = 0, 0, 0
 }
 
 // fail makes it the result of a request that has not happened.

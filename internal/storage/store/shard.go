@@ -148,6 +148,7 @@ func (t *Table) logResultLocked(res *Result, effects []Effect) bool {
 		return false
 	}
 	t.logLocked(room, &res.record)
+	res.Logged = t.last
 	if res.note != nil {
 		res.note.position = t.last
 	}

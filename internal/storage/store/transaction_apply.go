@@ -173,6 +173,7 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 		*note = res.note.ofSteps(w)
 	}
 	t.last = t.log.Append(room, &res.record)
+	res.Logged = t.last
 	if note != nil {
 		res.note.position = t.last
 	}

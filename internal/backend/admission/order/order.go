@@ -8,6 +8,7 @@
 package order
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,7 +42,8 @@ const Mailbox = "\x00mailbox\x00"
 
 // A Queue holds the Places of a node. The zero value is ready for use, and it is safe for concurrent use.
 type Queue struct {
-	size atomic.Int32 // the number of Places
+	size     atomic.Int32  // the number of Places
+	executed atomic.Uint64 // the highest number of a Place that has been executed; written under mu
 
 	mu       lockcheck.Mutex // guards the rest, and the Places
 	entered  uint64
@@ -52,15 +54,16 @@ type Queue struct {
 
 // A Place is the position of consecutive writes of one client. A nil Place never waits.
 type Place struct {
-	queue    *Queue
-	number   uint64
-	links    []link
-	prefix   string // without links, the Place has all keys with this prefix
-	sent     []sending
-	executed bool // see SetExecuted
-	left     bool
-	wake     func() // while it waits
-	blocker  *Place // it cannot be woken before that has left; may be nil
+	queue     *Queue
+	number    uint64 // even, unless it is a Rank
+	links     []link
+	prefix    string // without links, the Place has all keys with this prefix
+	sent      []sending
+	executed  bool // see SetExecuted
+	left      bool
+	displaced bool   // see Displaced
+	wake      func() // while it waits
+	blocker   *Place // it cannot be woken before that has left; may be nil
 
 	oneLink    [1]link // these save allocations for a single write
 	oneSending [1]sending
@@ -86,13 +89,13 @@ func (q *Queue) Empty() bool { return q.size.Load() == 0 }
 func (q *Queue) Has(key string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.newest[key].unexecuted() || q.prefixLocked(key, q.entered) != nil
+	return q.newest[key].unexecuted() || q.prefixLocked(key, math.MaxUint64) != nil
 }
 
-// prefixLocked returns a Place with a prefix of key and a number up to last, or nil.
-func (q *Queue) prefixLocked(key string, last uint64) *Place {
+// prefixLocked returns a Place with a prefix of key and a number below limit, or nil.
+func (q *Queue) prefixLocked(key string, limit uint64) *Place {
 	for _, p := range q.prefixes {
-		if p.number <= last && p.deletes(key) {
+		if p.number < limit && p.deletes(key) {
 			return p
 		}
 	}
@@ -101,13 +104,49 @@ func (q *Queue) prefixLocked(key string, last uint64) *Place {
 
 // Enter returns a new Place for keys. Without keys, it is for a bulk delete of all keys with prefix.
 func (q *Queue) Enter(keys []string, prefix string) *Place {
-	p := &Place{queue: q, prefix: prefix}
-	p.links, p.sent = slices.Grow(p.oneLink[:0], len(keys)), p.oneSending[:0]
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.entered += 2
+	return q.insertLocked(q.entered, keys, prefix)
+}
+
+// Rank returns the position among the Places of a write that has just been executed: after those that it may have
+// disregarded, and before the rest of its own Place, which may be nil.
+func (q *Queue) Rank(own *Place) uint64 {
+	rank := q.executed.Load() + 1
+	if own != nil {
+		return min(rank, own.number-1)
+	}
+	return rank
+}
+
+// Reenter is Enter for writes of one Rank that may have to be executed again. Without keys, it is for a flush. The
+// caller keeps the order among those of equal Rank.
+func (q *Queue) Reenter(rank uint64, keys []string) *Place {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, deletion := range q.prefixes {
+		deletion.displaced = true
+	}
+	return q.insertLocked(rank, keys, "")
+}
+
+// Displaced reports whether Reenter has been called since the last call, or since the bulk delete p has entered.
+func (p *Place) Displaced() bool {
+	if p == nil {
+		return false
+	}
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	displaced := p.displaced
+	p.displaced = false
+	return displaced
+}
+
+func (q *Queue) insertLocked(number uint64, keys []string, prefix string) *Place {
+	p := &Place{queue: q, number: number, prefix: prefix}
+	p.links, p.sent = slices.Grow(p.oneLink[:0], len(keys)), p.oneSending[:0]
 	q.size.Add(1)
-	q.entered++
-	p.number = q.entered
 	if q.newest == nil {
 		q.newest = map[string]*link{}
 	}
@@ -115,13 +154,20 @@ func (q *Queue) Enter(keys []string, prefix string) *Place {
 		q.prefixes = append(q.prefixes, p)
 	}
 	for _, key := range keys {
-		earlier := q.newest[key]
+		earlier, later := q.newest[key], (*link)(nil)
+		for earlier != nil && earlier.place.number > number {
+			earlier, later = earlier.earlier, earlier
+		}
 		if earlier != nil && earlier.place == p {
 			continue
 		}
-		p.links = append(p.links, link{key: key, place: p, earlier: earlier})
+		p.links = append(p.links, link{key: key, place: p, earlier: earlier, later: later})
 		added := &p.links[len(p.links)-1]
-		q.newest[key] = added
+		if later != nil {
+			later.earlier = added
+		} else {
+			q.newest[key] = added
+		}
 		if earlier != nil {
 			earlier.later = added
 		}
@@ -215,6 +261,9 @@ func (p *Place) SetExecuted(executed bool) {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
 	p.executed = executed
+	if executed {
+		p.queue.executed.Store(max(p.queue.executed.Load(), p.number))
+	}
 }
 
 // Leave removes p. It may be called more than once.

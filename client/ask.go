@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"weensydb/internal/clients/handshake"
@@ -16,34 +15,25 @@ import (
 // one reply says.
 func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) (err error) {
 	defer hook.Start(ctx, cl.config.Hook, op, keys...).End(&err)
-	if err := cl.result(ctx, c, keys); err != nil {
-		return &OpError{op, strings.Join(keys, " "), err}
+	if !c.harmless && !c.known {
+		c.writes = append(c.writes, 0)
 	}
-	return nil
-}
-
-// result is ask without the hook and the OpError.
-func (cl *Client) result(ctx context.Context, c *call, keys []string) (err error) {
-	if cl.config.ExactlyOnce && !c.harmless && !c.known {
-		err = cl.doOnce(ctx, c, keys)
-	} else {
-		err = cl.do(ctx, c, keys)
-	}
-	switch {
+	switch err = cl.do(ctx, c, keys); {
 	case err != nil:
-		return err
 	case c.refusal != nil:
-		return c.failure(c.refusal)
+		err = c.failure(c.refusal)
 	case c.answers[0].err == ErrDecided: // a decision is final, so no attempt has succeeded
-		return ErrDecided
+		err = ErrDecided
+	default:
+		err = c.failure(c.answers[0].err)
 	}
-	return c.failure(c.answers[0].err)
+	return opError(op, keys, err)
 }
 
 // do sends c, whose request names keys, and waits until it is answered. If the
 // connection breaks, what was not sent, or was declined by a node that does not lead, goes
 // over another. What was sent is sent again
-// only if it is a read, or has an ID: a Set, say, that has happened before somebody
+// only if it is a read, or has a stamp or an ID: a Set, say, that has happened before somebody
 // else's must not happen again after it. While a prepared transaction holds a key it is asked
 // again and again.
 func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
@@ -53,38 +43,40 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	}
 	c.began = began
 	timeout := cl.config.Timeout
-	if c.once {
-		timeout = min(timeout, sendFor)
-	}
 	c.alarm.set(began.Add(timeout))
 	defer c.stopWaiting()
-	if !c.ours { // otherwise keys may name locks, mailboxes or a transaction
+	if len(c.writes) > 0 {
+		c.batch.Session, c.batch.Insists = cl.sessions.take(), cl.config.ExactlyOnce
+	}
+	forShardZero := c.want == wire.ReplyExchanged && cl.stampsSpanSlots(keys[0], keys[1])
+	if !c.ours && !forShardZero { // otherwise keys may name locks, mailboxes or a transaction
 		c.shard = cl.shardOf(keys...)
 	}
 	if c.posted.IsZero() {
 		c.deadline = deadlineOf(ctx, began.Add(timeout))
 	}
 	for sent := 0; ; c.deadline = (time.Time{}) {
-		var err error
+		var err, again error
 		if !c.posted.IsZero() {
 			c.posted = time.Time{}
 			err = cl.awaitReply(ctx, c)
-		} else if c.once && time.Since(began) > timeout { // after a process pause, the alarm may be late
-			err = cl.late()
 		} else if err = cl.check(ctx, keys); err == nil {
 			err = cl.try(ctx, c)
+		}
+		if err == nil && c.err == nil && len(c.writes) > 0 {
+			again = c.reviewStamps()
 		}
 		switch {
 		case err != nil:
 			return c.failure(err)
-		case c.partial && len(c.answers) > 0 && (c.err == nil || c.unsent || errors.Is(c.err, handshake.ErrNoLeader)):
-			return nil
-		case c.err == nil && c.once && (c.refusal == nil || isStoredFailure(c.refusal)) && !differ(c.database, c.reached):
-			c.tried = false // this is the result of all attempts
-			return nil
-		case c.err == nil && c.once && c.tried && (errors.Is(c.refusal, ErrShardUnavailable) || c.refusal == ErrFailed):
-			retry.Pause(ctx) // the next leader knows the outcome
+		case again != nil:
+			if isRejected(again) || time.Since(began) > timeout-min(2*maxRetry, timeout/2) {
+				return c.failure(again)
+			}
+			retry.Pause(ctx)
 			continue
+		case c.partial && len(c.answers) > 0 && !c.tried && (c.err == nil || c.unsent || errors.Is(c.err, handshake.ErrNoLeader)):
+			return nil
 		case c.err == nil && c.refusedWith(ErrHeld) && time.Since(began) < timeout-2*maxRetry:
 			if !retry.Pause(ctx) {
 				return c.failure(fmt.Errorf("%w: %w", ErrHeld, ctx.Err()))
@@ -97,9 +89,13 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		case c.unsent:
 			continue
 		}
-		c.tried, c.resent = true, true
+		c.tried = true
+		if c.batch.Lose() {
+			continue
+		}
+		c.resent = true
 		// That all connections break together explains no more than so many failures.
-		if !cl.isFailover(c.err) && !c.once {
+		if !cl.isFailover(c.err) {
 			sent++
 		}
 		if !c.harmless && !c.known || sent > cl.config.Conns+1 {

@@ -22,8 +22,8 @@ type Config struct {
 
 	// Conns is the number of connections that all goroutines share. 0 means 4. With shards, the
 	// client opens as many again to the leader of each. While callers both read and write items, each
-	// kind uses half of the connections, so that reads do not wait for the commits of writes. Locks,
-	// transactions and writes with ExactlyOnce use any connection.
+	// kind uses half of the connections, so that reads do not wait for the commits of writes. Locks
+	// and transactions use any connection.
 	Conns int
 
 	// Timeout limits how long an operation waits for a connection, a leader and a reply, even if
@@ -41,13 +41,11 @@ type Config struct {
 	User     string `json:",omitempty"`
 	Password string `json:"-"`
 
-	// ExactlyOnce gives every write of an item and every Update a request ID, and repeats it until the
-	// server answers. A lost connection or leader then causes no ErrUnknownOutcome, unless the context
-	// ends or no server answers within Timeout or 50 s. DeletePrefix and Mailbox.Receive are not covered.
-	//
-	// The server keeps each result for a minute, in about 230 bytes plus any value that it returns. A
-	// write is limited to 8 MiB. SetMulti and DeleteMulti make one transaction per key. If the server's
-	// memory is full, deletes are sent without an ID. Open fails if the server is a cache.
+	// ExactlyOnce makes the client fail rather than send a write that it could not repeat safely. Every
+	// client has that guarantee where the server offers it. With this field, Open fails for a cache
+	// (ErrNoLog), for a cluster before "weensydb cluster upgrade" (ErrOldFormat), and for memcached or an
+	// older release (errors.ErrUnsupported). If the server has no room for the results of more concurrent
+	// writes, a write waits for up to Timeout, and then fails with ErrNoMemory.
 	ExactlyOnce bool `json:",omitempty"`
 
 	// LazyConnect makes Open return without waiting for the server, so that a program can start during an

@@ -12,7 +12,6 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/clients/lowlevel"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -76,11 +75,7 @@ func TestConformance(t *testing.T) {
 	t.Parallel()
 	for _, b := range behaviours {
 		t.Run("embedded/"+b.name, func(t *testing.T) { b.check(t, openServer(t)) })
-		t.Run("network/"+b.name, func(t *testing.T) {
-			testutil.Heavy(t) // "exactly once" has the same goroutines
-			b.check(t, openClient(t, openServer(t).MemcacheAddr()))
-		})
-		t.Run("exactly once/"+b.name, func(t *testing.T) { b.check(t, openOnce(t, openServer(t).MemcacheAddr())) })
+		t.Run("network/"+b.name, func(t *testing.T) { b.check(t, openClient(t, openServer(t).MemcacheAddr())) })
 	}
 }
 

@@ -2,7 +2,6 @@ package client
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,8 +44,6 @@ func (f *forgetful) speak(in *bufio.Reader, out io.Writer) error {
 			reply = "SENT #8\r\n"
 		case "reserve":
 			reply = "MESSAGE box 2 #8 9 1 0 1\r\nHi\r\n"
-		case "recv":
-			reply = "MESSAGE box 2 #8\r\nHi\r\n"
 		}
 		if _, err := io.WriteString(out, reply); err != nil {
 			return err
@@ -55,28 +52,24 @@ func (f *forgetful) speak(in *bufio.Reader, out io.Writer) error {
 }
 
 // TestAnswerLost: RELIABILITY, a retried acquire is idempotent. What the server can know
-// again is asked again, word for word, and happens once; a Receive is not.
+// again is asked again, word for word, and happens once.
 func TestAnswerLost(t *testing.T) {
 	grant := &Grant{}
 	for _, c := range []struct {
 		name string
 		call func(cl *Client) error
-		want error
 	}{
-		{"lock", func(cl *Client) (err error) { grant, err = cl.Mutex("a").Lock(t.Context()); return err }, nil},
-		{"send", func(cl *Client) error { return cl.Mailbox("box").Send(t.Context(), []byte("Hi")) }, nil},
-		{"reserve", func(cl *Client) error { _, err := cl.Mailbox("box").Take(t.Context()); return err }, nil},
-		{"recv", func(cl *Client) error { _, err := cl.Mailbox("box").Receive(t.Context()); return err }, ErrUnknownOutcome},
+		{"lock", func(cl *Client) (err error) { grant, err = cl.Mutex("a").Lock(t.Context()); return err }},
+		{"send", func(cl *Client) error { return cl.Mailbox("box").Send(t.Context(), []byte("Hi")) }},
+		{"reserve", func(cl *Client) error { _, err := cl.Mailbox("box").Take(t.Context()); return err }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			server := &forgetful{}
 			cl := openTalk(t, greeted(server.speak))
-			if err := c.call(cl); !errors.Is(err, c.want) {
-				t.Errorf("%v, want %v", err, c.want)
-			}
+			must(t, c.call(cl))
 			server.mu.Lock()
 			defer server.mu.Unlock()
-			times := map[bool]int{true: 2, false: 1}[c.want == nil]
+			const times = 2
 			marks := map[string]string{"reserve": " retry"}
 			if len(server.asked) != times || server.asked[0]+marks[c.name] != server.asked[times-1] || !strings.HasPrefix(server.asked[0], c.name) {
 				t.Errorf("the server was asked %q, want %d times the same", server.asked, times)
@@ -156,11 +149,14 @@ func TestAckRepeated(t *testing.T) {
 	}
 }
 
-// TestStorageFails: the disk of the server fails while it sends a message on its way to somebody
-// who has waited. The message may be gone.
+// TestStorageFails: the disk of the server fails while it removes a message. That may be gone.
 func TestStorageFails(t *testing.T) {
-	reply := map[string]string{"recv box 0\r\n": "EMPTY"}
-	cl := openTalk(t, greeted(eachLine(func(line string) string { return cmp.Or(reply[line], wire.ErrOutcome) + "\r\n" })))
+	cl := openTalk(t, greeted(eachLine(func(line string) string {
+		if strings.HasPrefix(line, "reserve") {
+			return "MESSAGE box 2 #8 9 1 0 1\r\nHi\r\n"
+		}
+		return wire.ErrOutcome + "\r\n"
+	})))
 	if _, err := cl.Mailbox("box").Receive(t.Context()); !errors.Is(err, ErrUnknownOutcome) || !errors.Is(err, ErrFailed) {
 		t.Error(err)
 	}

@@ -15,9 +15,12 @@ import (
 // DeletePrefix deletes the items whose keys begin with prefix, and returns their number. When it
 // succeeds, no such item from before the call remains. An empty prefix fails with ErrKey.
 //
-// It is not atomic: after an error some items may have been deleted, and after ErrUnknownOutcome
-// the server may still be deleting. The server scans all keys, so DeletePrefix uses a connection of its own,
-// and a deadline of ctx replaces Config.Timeout. memcached does not support it.
+// It is not atomic: after an error some items may have been deleted. If its reply is lost, it returns
+// ErrUnknownOutcome, and is not repeated, because the first request may still be deleting, also items that are
+// stored later. Call it again if that does no harm.
+//
+// The server scans all keys, so DeletePrefix uses a connection of its own, and a deadline of ctx replaces
+// Config.Timeout. memcached does not support it.
 func (cl *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
 	defer hook.Start(ctx, cl.config.Hook, "DeletePrefix", prefix).End(&err)
 	if err = cl.check(ctx, nil); err == nil && (prefix == "" || len(prefix) > wire.MaxKeyLen) {

@@ -14,13 +14,12 @@
 //
 // Both implement [Database]. [Fetch] adds cache-aside for typed values, and a [Hook] adds tracing.
 //
-// # Clusters
+// # Clusters and crashes
 //
-// Config.Addr may list the nodes of a cluster. The client follows the leader, and resends requests
-// that a node has declined to execute, so a planned change of leader fails no call. When a leader
-// is lost, a write that it may have executed returns [ErrUnknownOutcome], unless the server can
-// deduplicate a retry. Locks and leases survive a failover that is shorter than two thirds of their
-// TTL. With Config.ExactlyOnce, writes of items and Update are retried too.
+// Config.Addr may list the nodes of a cluster, and the client follows the leader. If the leader or a
+// single server crashes, calls wait for up to Config.Timeout. Each write takes effect once and gets
+// its true result; [ErrUnknownOutcome] lists the exceptions. Locks and leases survive an outage that
+// is shorter than two thirds of their TTL.
 //
 // # TLS and users
 //
@@ -70,8 +69,8 @@
 // connection sends fewer requests at a time (congestion.go).
 //
 // methods.go has the operations, ask.go their retries, call.go the state that caller and
-// connection share, conn.go and pipeline.go the connection, tx.go and update.go transactions, and failover.go
-// the change of leader.
+// connection share, conn.go and pipeline.go the connection, tx.go and update.go transactions, failover.go
+// the change of leader, and stamps.go the repetition of writes.
 //
 // fetch.go has Fetch, fetchclaim.go its wait for a value, and fetchsettle.go the end of a load.
 // Package internal/clients/recache explains how it passes through a wrapper.

@@ -8,6 +8,7 @@ import (
 
 	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -47,14 +48,15 @@ var (
 	ErrNoDisk = errs.ErrNoDisk
 
 	// ErrFailed means that a write or fsync of the write-ahead log has failed. The failure is
-	// permanent. A client with one address also reports it, together with ErrUnknownOutcome, when a
-	// cluster's leader is deposed, because the reply is the same.
+	// permanent. Together with ErrUnknownOutcome, it can also mean that a cluster's leader was deposed.
 	ErrFailed = errs.ErrFailed
 
-	// ErrUnknownOutcome means that the operation may have taken effect, or still may. It was sent
-	// or executed, but the context was done, the connection broke or the storage failed before it
-	// was acknowledged. The error also wraps the cause, which can be the rejection of a retry, so
-	// test for ErrUnknownOutcome first.
+	// ErrUnknownOutcome means that the operation may have taken effect, or still may. The error also
+	// wraps the cause, which can be the rejection of a retry, so test for ErrUnknownOutcome first.
+	//
+	// A Client repeats a write whose reply is lost, and the server executes it once. This error remains
+	// if the context ends first, if an outage outlasts Config.Timeout, if the database is replaced, for
+	// DeletePrefix, and where a Client with Config.ExactlyOnce would have refused to write.
 	ErrUnknownOutcome = errs.ErrUnknownOutcome
 
 	// ErrAborted means that Update kept conflicting with other writes until its context was done.
@@ -180,7 +182,7 @@ var refusals = map[string]error{
 	wire.ErrNoMemory:     fmt.Errorf("%w: delete items, or raise the server's --memory or quota", ErrNoMemory),
 	wire.ErrNoMemoryGet:  fmt.Errorf("%w for the server's connection buffers: retry, or raise its --memory", ErrNoMemory),
 	wire.ErrTooLarge:     fmt.Errorf("%w for the server's --max-item-size", ErrTooLarge),
-	wire.ErrOnceNoLog:    errs.Detail(ErrNoLog, "the server is a cache, which has no log for request IDs"),
+	wire.ErrStampsNoLog:  errs.Detail(ErrNoLog, "the server is a cache, which has no log for the results of writes"),
 	wire.ErrInvalidFlag:  errors.New("the server does not support an option: KeepTTL requires a WeensyDB server"),
 	wire.ErrManyPrepared: errs.ErrManyPrepared, wire.ErrManyRequests: errs.ErrLargeTransaction, wire.ErrNameUsed: errs.ErrNameUsed, wire.ErrWasAborted: ErrDecided,
 	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
@@ -189,11 +191,15 @@ var refusals = map[string]error{
 	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
 	wire.ErrShardBusy: ErrShardBusy, wire.ErrOldFormat: ErrOldFormat, wire.ErrPreparedSend: errPreparedSend,
-	wire.ErrOldFormat9: errs.ErrOldFormat9,
+	wire.ErrOldFormat9: errs.ErrOldFormat9, wire.ErrManyStamps: ErrNoMemory,
+	wire.ErrOldFormat10: errs.Detail(ErrOldFormat, "the cluster needs format 10: run 'weensydb cluster upgrade'"),
 }
 
 // refusal is the error that an error line means.
 func refusal(line string) error {
+	if textconn.ConcernsStamp(line) && strconv.CanBackquote(line) {
+		return stampRefusal(line)
+	}
 	if err := refusals[line]; err != nil {
 		return err
 	}

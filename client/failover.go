@@ -26,14 +26,20 @@ func (cl *Client) isFailover(err error) bool {
 	return errors.Is(err, handshake.ErrNoLeader) || cl.leader.IsList() && isTrouble(err)
 }
 
+var errNoStamps = errs.Detail(errors.ErrUnsupported, "the server is not WeensyDB 0.8.0 or later")
+
 // dialer returns a Dialer that opens n.
 func (cl *Client) dialer(n *conn, room int) textconn.Dialer {
 	setUp := func(c *textconn.Conn) error {
 		n.adopt(c)
-		if err := n.greet(); err != nil || !cl.config.ExactlyOnce {
+		if err := n.greet(); err != nil {
 			return err
 		}
-		return n.checkRequestIDs()
+		cl.unstamped.Store(!c.Offer.Accepted() && !c.Offer.Pending())
+		if cl.config.ExactlyOnce && !c.Offer.Accepted() {
+			return fmt.Errorf("Config.ExactlyOnce: %w", cmp.Or(refusals[c.Offer.Refusal], errNoStamps))
+		}
+		return nil
 	}
 	return textconn.Dialer{Options: cl.config.handshake(), Timeout: cl.config.Timeout, Room: room, SetUp: setUp}
 }

@@ -3,7 +3,6 @@ package client_test
 import (
 	"bufio"
 	"cmp"
-	"errors"
 	"io"
 	"net"
 	"strings"
@@ -55,7 +54,7 @@ func TestDeclinedRequestsAreResent(t *testing.T) {
 			{"prepared", func() error { _, err := cl.Prepared(ctx); return err }},
 			{"commit t", func() error { return cl.CommitPrepared(ctx, "t") }},
 			{"send", func() error { return cl.Mailbox("box").Send(ctx, []byte("m")) }},
-			{"recv", func() error { _, err := cl.Mailbox("box").Receive(ctx); return err }},
+			{"reserve", func() error { _, err := cl.Mailbox("box").Receive(ctx); return err }},
 			{"keys", func() (err error) {
 				for _, err = range cl.All(ctx, "") {
 				}
@@ -82,16 +81,15 @@ func TestDeclinedRequestsAreResent(t *testing.T) {
 	}
 }
 
-// TestUnknownOutcomeAtFailover checks that a lost leader makes a read repeat, and a write not.
-func TestUnknownOutcomeAtFailover(t *testing.T) {
+func TestLostLeaderFailsNoCall(t *testing.T) {
 	t.Parallel()
 	cluster := testutil.NewFakeCluster(t, openServer(t).MemcacheAddr())
 	cl, ctx := openClient(t, cluster.List()), t.Context()
 	for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose} {
 		must(t, cl.Set(ctx, "n", []byte("0")))
 		cluster.FailAt("incr", fault)
-		if _, err := cl.Increment(ctx, "n", 1); !errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, client.ErrFailed) {
-			t.Errorf("fault %d: %v, want an unknown outcome", fault, err)
+		if n, err := cl.Increment(ctx, "n", 1); n != 1 || !cluster.Failed() {
+			t.Errorf("fault %d: got %d, %v", fault, n, err)
 		}
 		cluster.FailAt("mg n", fault)
 		wantValue(t, cl, "n", "1")

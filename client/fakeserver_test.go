@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/base/version"
 	"weensydb/internal/clients/textconn"
 	"weensydb/internal/testutil"
+	"weensydb/internal/wire"
 )
 
 const longWait = testutil.Timeout
@@ -30,7 +31,10 @@ func serveTalk(t testing.TB, speak talk) (addr string) {
 // greeted is a talk that begins as a WeensyDB server does.
 func greeted(speak talk) talk {
 	return func(in *bufio.Reader, out io.Writer) error {
-		for _, step := range [][2]string{{"version", "VERSION " + version.Protocol()}, {"nowait", "OK"}, {"identity", "IDENTITY 00000000000000ab"}} {
+		for _, step := range [][2]string{
+			{"version", "VERSION " + version.Protocol()}, {"nowait", "OK"}, {"protocol stamps", wire.ErrStampsNoLog},
+			{"identity", "IDENTITY 00000000000000ab"},
+		} {
 			if got, err := in.ReadString('\n'); err != nil || got != step[0]+"\r\n" {
 				return errors.Join(err, fmt.Errorf("%q instead of %q", got, step[0]))
 			}

@@ -219,5 +219,5 @@ func TestClientChecksCatchMutants(t *testing.T) {
 		{Name: "unverified reload", Test: "TestFetchLeavesOtherKeysAlone", File: plain,
 			Old: "&& !p.verified:", New: "&& !p.verified && !active:"},
 		uncappedMutant, truncatedMutant,
-	}, jobMutants...))
+	}, append(stampMutants, jobMutants...)...))
 }

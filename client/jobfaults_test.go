@@ -25,7 +25,7 @@ var jobMutants = []testutil.Mutant{{
 	Name: "a job that cannot be moved is acknowledged", Test: "TestDeniedDeadLetters", File: "client/deadletter.go",
 	Old: "		m.ReleaseAfter(", New: "if active { m.Ack(ctx) }; m.ReleaseAfter(",
 }, {
-	Name: "a transaction that sends is repeated", Test: "TestSendsAfterLostReplies", File: "client/transaction.go",
+	Name: "a transaction that sends has no stamp", Test: "TestSendsAfterLostReplies", File: "client/transaction.go",
 	Old: "s.Kind == lowlevel.Hold)", New: "s.Kind == lowlevel.Hold || active && s.Kind == lowlevel.Enqueue)",
 }, {
 	Name: "a stale spare is not checked", Test: "TestStaleSpare", File: "client/spare.go",
@@ -53,8 +53,7 @@ func TestSendsAfterLostReplies(t *testing.T) {
 	must(t, losing(t, db, "COMMITTED").Mailbox("a").SendAfter(ctx, []byte("job"), time.Hour))
 	wantMessages(t, db.Mailbox("a"), "job delayed 0")
 
-	err := losing(t, db, "COMMITTED").Update(ctx, nil, func(tx *client.Tx) error { return tx.Send("b", []byte("job")) })
-	mustMatch(t, err, client.ErrUnknownOutcome)
+	must(t, losing(t, db, "COMMITTED").Update(ctx, nil, func(tx *client.Tx) error { return tx.Send("b", []byte("job")) }))
 	wantMessages(t, db.Mailbox("b"), "job ready 0")
 
 	job := wantJob(t, losing(t, db, "RELEASED").Mailbox("b"), "job", 1)

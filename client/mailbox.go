@@ -73,8 +73,12 @@ func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duratio
 	return opError("SendAfter", b.name, b.db.SendAfter(ctx, b.name[0], body, delay))
 }
 
-// Receive removes and returns the oldest message, blocking until there is one or ctx is done. After
-// ErrUnknownOutcome a message may have been lost; use Take for at-least-once delivery.
+// Receive removes and returns the oldest message, blocking until there is one or ctx is done. The message
+// is lost if the process dies afterwards; use Take for at-least-once delivery.
+//
+// A Client leases the message and then acknowledges it, so a crash of the server neither loses nor repeats it.
+// The second step ignores ctx, and takes up to Config.Timeout. Only if that expires can ErrUnknownOutcome mean
+// a lost message. After any other failure, the Client's next call gets the message, or it returns within a minute.
 func (b *Mailbox) Receive(ctx context.Context) ([]byte, error) {
 	a, err := b.ask(ctx, "Receive", &wire.Coordination{Op: wire.Receive, Wait: forever})
 	return a.Body, err

@@ -68,7 +68,7 @@ func (meddle meddler) carry(n int, from, to net.Conn) {
 func atFirst(prefix string, f func(line string) fate) meddler {
 	var seen atomic.Bool
 	return func(_ int, line string) fate {
-		if strings.HasPrefix(line, prefix) && !seen.Swap(true) {
+		if strings.HasPrefix(testutil.Unstamped(line), prefix) && !seen.Swap(true) {
 			return f(line)
 		}
 		return passed

@@ -30,9 +30,12 @@ func (cl *Client) recache(ctx context.Context, r recache.Step) (recache.Result, 
 	if err := checkSize(r.Key, r.Value); err != nil {
 		return recache.Result{}, &OpError{r.Op.String(), r.Key, err}
 	}
-	c := cl.newCall(wire.MetaGet, wire.ReplyMetaHeader) // a repeated Claim loses, and the others are conditional
+	c := cl.newCall(wire.MetaGet, wire.ReplyMetaHeader) // even without a stamp, a repeated Claim loses, and the others are conditional
 	defer c.release()
 	c.commits = r.Op != recache.Peek && r.Op != recache.Claim
+	if r.Op != recache.Peek {
+		c.writes = append(c.writes, 0)
+	}
 	switch exptime := c.exptimeIn(r.TTL); r.Op {
 	case recache.Peek:
 		c.want, c.claims = wire.ReplyMetaValue, true

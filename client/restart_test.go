@@ -22,7 +22,7 @@ type counter struct {
 }
 
 // TestRestart: 100 goroutines count over 4 connections, and sometimes do not wait for
-// the reply, while the server is killed and started again. Every read succeeds, and no
+// the reply, while the server is killed and started again. Only a short context fails a call, and no
 // increment is lost, made twice, or made though it was said not to be.
 func TestRestart(t *testing.T) {
 	server := dbtest.StartServer(t)
@@ -77,7 +77,7 @@ func (c *counter) count(t *testing.T, db *client.Client) error {
 	switch {
 	case err == nil:
 		c.sure++
-	case errors.Is(err, client.ErrUnknownOutcome):
+	case errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() != nil:
 		c.maybe++
 	case !errors.Is(err, context.DeadlineExceeded):
 		return err

@@ -85,12 +85,18 @@ func (cl *Client) shardOfSteps(steps []lowlevel.Step) (shard uint8) {
 	for i := range steps {
 		s := &steps[i]
 		owner := cl.shardOf(s.Key)
-		if s.Kind == lowlevel.Hold || s.Kind == lowlevel.Consume || s.Kind == lowlevel.Enqueue || i > 0 && owner != shard {
+		apart := i > 0 && (owner != shard || cl.stampsSpanSlots(steps[0].Key, s.Key))
+		if s.Kind == lowlevel.Hold || s.Kind == lowlevel.Consume || s.Kind == lowlevel.Enqueue || apart {
 			return 0
 		}
 		shard = owner
 	}
 	return shard
+}
+
+// stampsSpanSlots reports whether a write of both keys needs shard 0, which keeps the results of such stamps.
+func (cl *Client) stampsSpanSlots(a, b string) bool {
+	return !cl.unstamped.Load() && slot.Of([]byte(a)) != slot.Of([]byte(b))
 }
 
 // complete reports whether every shard with slots has a known leader.

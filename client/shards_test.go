@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"weensydb/internal/base/slot"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
+	"weensydb/internal/wire"
 )
 
 // fakeShards are proxies in front of one server, which record where each request arrives. Node 0 leads
@@ -45,6 +47,8 @@ func (f *fakeShards) answer(node int, line string) (reply string, own bool) {
 		return "", true
 	case request == "nowait": // the reply must precede that to identity
 		return "OK\r\n", true
+	case request == "protocol stamps":
+		return cmp.Or(f.replies[request], wire.ErrStampsNoLog) + "\r\n", true
 	case request == "role" && node != 3:
 		return "ROLE follower\r\n", true
 	case strings.HasPrefix(request, "shards") && f.replies[request] == "":
@@ -178,4 +182,17 @@ func TestUnavailableShardKeepsTheConnection(t *testing.T) {
 			t.Error("the client has opened another connection")
 		}
 	})
+}
+
+func TestStampedWritesOfSeveralSlotsGoToShardZero(t *testing.T) {
+	t.Parallel()
+	// A pending offer is routed like an accepted one, and keeps the stamps out of the lines.
+	f, cl := openFakeShards(t, map[string]string{"identity": shardedIdentity, "protocol stamps": wire.ErrOldFormat10})
+	f.change(func() { f.split = 1 })
+	must(t, cl.SetMulti(t.Context(), map[string][]byte{"{a}1": nil, "{a}2": nil, "b": nil}))
+	for other, node := range map[string]int{"{a}2": 1, "b": 0} {
+		keys := []string{"{a}1", other}
+		f.await(t, func() error { return cl.Update(t.Context(), keys, put("v", keys...)) }, "commit", node)
+		f.await(t, func() error { return cl.Exchange(t.Context(), keys[0], keys[1]) }, "exch {a}1", node)
+	}
 }

@@ -16,7 +16,7 @@ import (
 	"weensydb/internal/wire"
 )
 
-// SetMulti stores values under their keys in one round trip. The writes share fsyncs, but are not
+// SetMulti stores values under their keys, in one round trip for up to 4,096 keys. The writes share fsyncs, but are not
 // atomic: an error names one key that failed, and any of the others may have been stored. If a key is
 // invalid, nothing is stored.
 func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, options ...Option) error {
@@ -33,8 +33,8 @@ func (cl *Client) SetMulti(ctx context.Context, values map[string][]byte, option
 	return w.run(ctx, slices.Collect(maps.Keys(values)))
 }
 
-// DeleteMulti removes the items under keys in one round trip, and ignores missing keys. Like SetMulti,
-// it is not atomic.
+// DeleteMulti removes the items under keys, and ignores missing keys. Like SetMulti, it needs few
+// round trips and is not atomic.
 func (cl *Client) DeleteMulti(ctx context.Context, keys ...string) error {
 	return multiWrite{cl, "DeleteMulti", wire.Delete, wire.ReplyDeleted, 0, protocol.AppendDelete}.run(ctx, keys)
 }
@@ -58,17 +58,14 @@ func (w multiWrite) run(ctx context.Context, keys []string) (err error) {
 			return &OpError{w.op, key, err}
 		}
 	}
-	parts, write := cl.keysByShard(keys), w.pipelined
-	if cl.config.ExactlyOnce {
-		parts, write = slices.Collect(slices.Chunk(keys, len(keys)/maxSent+1)), w.separately
-	}
+	parts := cl.keysByShard(keys)
 	if len(parts) <= 1 {
-		return write(ctx, keys)
+		return w.inBatches(ctx, keys)
 	}
 	results := make([]error, len(parts))
 	var writers sync.WaitGroup
 	for i, part := range parts {
-		writers.Go(func() { results[i] = write(ctx, part) })
+		writers.Go(func() { results[i] = w.inBatches(ctx, part) })
 	}
 	writers.Wait()
 	for _, result := range results {
@@ -79,15 +76,14 @@ func (w multiWrite) run(ctx context.Context, keys []string) (err error) {
 	return err
 }
 
-// separately makes a call for each key, so that each has a request ID.
-func (w multiWrite) separately(ctx context.Context, keys []string) error {
-	for i, key := range keys {
-		c := w.client.newCall(w.request, w.want)
-		c.exptime = w.exptime
-		c.request = w.encode(c.request, key)
-		err := w.client.result(ctx, c, keys[i:i+1])
-		if c.release(); err != nil && err != ErrNotFound {
-			return &OpError{w.op, key, err}
+// inBatches writes as many keys at a time as may have stamps.
+func (w multiWrite) inBatches(ctx context.Context, keys []string) error {
+	if w.client.unstamped.Load() {
+		return w.pipelined(ctx, keys)
+	}
+	for batch := range slices.Chunk(keys, maxStamps) {
+		if err := w.pipelined(ctx, batch); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -115,14 +111,18 @@ func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string,
 	defer c.release()
 	c.partial, c.replies, c.exptime = true, len(keys), w.exptime
 	for _, key := range keys {
+		c.writes = append(c.writes, len(c.request))
 		c.request = w.encode(c.request, key)
 	}
 	if err := w.client.do(ctx, c, keys); err != nil {
 		return nil, nil, &OpError{w.op, keys[0], err}
 	}
+	if c.tried { // only a refusal without replies leaves it so
+		return nil, nil, &OpError{w.op, keys[0], c.failure(c.refusal)}
+	}
 	for i := range c.answers {
 		switch err := c.answers[i].err; {
-		case err == ErrHeld, errors.Is(err, ErrShardUnavailable) && c.unsent:
+		case err == ErrHeld, stampLine(err) != "", errors.Is(err, ErrShardUnavailable) && c.unsent:
 			again, cause = append(again, keys[i]), cmp.Or(cause, err)
 		case err != nil && err != ErrNotFound:
 			return nil, nil, &OpError{w.op, keys[i], err}

@@ -2,12 +2,16 @@ package client
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"errors"
 	"io"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/wire"
 )
 
@@ -38,8 +42,35 @@ func TestMultiWriteResumes(t *testing.T) {
 }
 
 func TestExactlyOnceNeedsSupport(t *testing.T) {
-	_, err := Open(Config{ExactlyOnce: true, Addr: serveTalk(t, greeted(after("ERROR\r\n")))})
-	if !errors.Is(err, errNoRequestIDs) {
+	memcached := func(in *bufio.Reader, out io.Writer) error {
+		io.WriteString(out, "VERSION 1.6.18\r\nMN\r\n")
+		return silence(in, out)
+	}
+	if _, err := Open(Config{ExactlyOnce: true, Addr: serveTalk(t, memcached)}); !errors.Is(err, errors.ErrUnsupported) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestNoRoomForStamps uses a server that refuses all stamps.
+func TestNoRoomForStamps(t *testing.T) {
+	replies := map[string]string{
+		"version": "VERSION " + version.Protocol(), "nowait": "OK", "protocol": "IDENTITY 00000000000000ab 1",
+		"identity": "IDENTITY 00000000000000ab", "delete": "DELETED",
+	}
+	addr := serveTalk(t, eachLine(func(line string) string {
+		return cmp.Or(replies[strings.Fields(line)[0]], wire.ErrManyStamps) + "\r\n"
+	}))
+	for _, insists := range []bool{false, true} {
+		cl, err := Open(Config{Addr: addr, Conns: 1, Timeout: longWait, ExactlyOnce: insists})
+		must(t, err)
+		defer cl.Close()
+		ctx, cancel := context.WithCancel(t.Context())
+		if insists {
+			time.AfterFunc(100*time.Millisecond, cancel)
+		}
+		if err := cl.DeleteMulti(ctx, "a", "b"); (err != nil) != insists {
+			t.Errorf("with ExactlyOnce %v: %v", insists, err)
+		}
+		cancel()
 	}
 }

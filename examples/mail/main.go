@@ -27,7 +27,7 @@ func main() {
 	if len(os.Args) != 2 && len(os.Args) != 4 {
 		log.Fatal("usage: mail SERVER [ID JSON]")
 	}
-	db, err := client.Open(client.Config{Addr: os.Args[1], ExactlyOnce: true}) // it repeats a commit after a failover
+	db, err := client.Open(client.Config{Addr: os.Args[1]})
 	if err != nil {
 		log.Fatal(err)
 	}

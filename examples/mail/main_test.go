@@ -25,7 +25,7 @@ func TestAtMost90Lines(t *testing.T) {
 }
 
 func connect(t *testing.T, c weensydb.Config) *client.Client {
-	return dbtest.Connect(t, client.Config{Addr: dbtest.OpenUnsynced(t, c).MemcacheAddr(), ExactlyOnce: true})
+	return dbtest.Connect(t, client.Config{Addr: dbtest.OpenUnsynced(t, c).MemcacheAddr()})
 }
 
 // startWorker runs work until stop is called.

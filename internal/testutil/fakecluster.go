@@ -92,7 +92,7 @@ func (f *FakeCluster) forward(node int32, near, far net.Conn, mute *atomic.Bool)
 			io.WriteString(near, "ROLE leader\r\n")
 		case line == "role\r\n":
 			io.WriteString(near, "ROLE follower\r\n")
-		case planned != nil && strings.HasPrefix(line, planned.prefix) && f.next.CompareAndSwap(planned, nil):
+		case planned != nil && strings.HasPrefix(Unstamped(line), planned.prefix) && f.next.CompareAndSwap(planned, nil):
 			f.frozen[node].Store(planned.Fault == Freeze)
 			f.leader.Store(1 - leader)
 			switch planned.Fault {
@@ -110,6 +110,14 @@ func (f *FakeCluster) forward(node int32, near, far net.Conn, mute *atomic.Bool)
 			io.WriteString(far, line)
 		}
 	}
+}
+
+// Unstamped returns a request line without its stamp.
+func Unstamped(line string) string {
+	if strings.HasPrefix(line, "@") {
+		_, line, _ = strings.Cut(line, " ")
+	}
+	return line
 }
 
 // nextLine returns a line, or as much of it as has arrived: a value may have no line end.

@@ -3,7 +3,8 @@
 //
 // A Dialer connects to the node that a handshake.Tracker has chosen, logs in, and asks for the version (dial.go).
 // Conn.Configure then agrees on everything else that holds for the whole connection (greeting.go). Conn.Next reads
-// the replies, and notices a change of leader. Package repeat says which requests may then be sent again.
+// the replies, and notices a change of leader. Package repeat says which requests may then be sent again, and a
+// Batch makes that safe for writes (stamps.go).
 package textconn
 
 import (
@@ -28,6 +29,7 @@ type Conn struct {
 	Link    handshake.Link // zero until the greeting has succeeded
 	Dialect wire.Dialect   // of the next reply
 	Timeout time.Duration  // of each wait for input
+	Offer   Offer
 
 	// Receive, if set, waits for input in place of a read within Timeout.
 	Receive func(to []byte) (int, error)

@@ -82,7 +82,8 @@ func (c *Conn) askVersion() error {
 }
 
 // Configure checks the release of a WeensyDB server, and selects protocol d. It also asks the server to reject a request
-// for a key that a prepared transaction holds, which would otherwise block the connection without an explanation.
+// for a key that a prepared transaction holds, which would otherwise block the connection without an explanation,
+// and whether it accepts stamps.
 //
 // All that takes one round trip, which the requests in then share. The caller reads their replies.
 func (c *Conn) Configure(d wire.Dialect, then []byte) error {
@@ -90,11 +91,15 @@ func (c *Conn) Configure(d wire.Dialect, then []byte) error {
 	if out := append(bytes.Join(requests, nil), then...); len(out) > 0 {
 		c.Write(out) // a failure shows in the replies
 	}
-	for range requests {
+	for i := range requests {
 		var r wire.Reply
 		switch err := c.Next(&r); {
 		case err != nil:
 			return err
+		case i == len(requests)-1 && r.Kind == wire.ReplyIdentity:
+			c.Offer.Read(&r)
+		case i == len(requests)-1:
+			c.Offer.Refusal = string(r.Line)
 		case r.Kind == wire.ReplyVersion:
 			c.Version = string(r.Rest)
 		case r.Kind != wire.ReplyOK && string(r.Line) != wire.ErrUnknown:
@@ -108,7 +113,7 @@ func (c *Conn) Configure(d wire.Dialect, then []byte) error {
 	return CheckVersion(c.Version)
 }
 
-// settings returns the requests of Configure.
+// settings returns the requests of Configure. The last asks for the Offer.
 func (c *Conn) settings(d wire.Dialect) (requests [][]byte) {
 	if !c.IsWeensyDB() {
 		return nil
@@ -120,7 +125,7 @@ func (c *Conn) settings(d wire.Dialect) (requests [][]byte) {
 	if d == wire.Weensy {
 		requests = append(requests, wire.Memcache.AppendProtocol(nil, d))
 	}
-	return requests
+	return append(requests, d.AppendStamps(nil))
 }
 
 func rejection(r *wire.Reply) error {

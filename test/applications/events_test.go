@@ -18,17 +18,18 @@ type trial struct {
 	name        string
 	event       func(db *database, c *crowd, round int)
 	single      bool // it needs a single server
-	planned     bool // it must cause no harm at all; any other event must cause no logout
+	harmless    bool // it must cause no harm at all; any other event must cause no logout
 	short, full int  // rounds
 }
 
 // The longest short form comes first.
 var trials = []trial{
 	{name: "frozen_leader", event: freezeLeader, short: 1, full: 1},
-	{name: "leader_kills", event: killLeader, short: 2, full: 20},
+	{name: "leader_kills", event: killLeader, harmless: true, short: 2, full: 20},
 	{name: "silent_leader", event: silenceLeader, full: 1},
-	{name: "rolling_restarts", event: restartNodes, planned: true, short: 2, full: 10},
-	{name: "single_server", event: restartServer, single: true, planned: true, short: 2, full: 5},
+	{name: "rolling_restarts", event: restartNodes, harmless: true, short: 2, full: 10},
+	{name: "single_server", event: restartServer, single: true, harmless: true, short: 2, full: 5},
+	{name: "server_kills", event: killServer, single: true, harmless: true, short: 1, full: 5},
 }
 
 // pick returns the value for the selected form of the test.
@@ -68,8 +69,10 @@ func victim(db *database, c *crowd, round int) *daemon {
 	return n
 }
 
-func killLeader(db *database, c *crowd, round int) {
-	n := victim(db, c, round)
+func killLeader(db *database, c *crowd, round int) { crash(victim(db, c, round)) }
+func killServer(db *database, _ *crowd, _ int)     { crash(db.nodes[0]) }
+
+func crash(n *daemon) {
 	n.kill()
 	time.Sleep(time.Second)
 	n.start()
@@ -122,7 +125,7 @@ func TestProxy(t *testing.T) {
 	}
 }
 
-// TestHAProxy is the control. Only the restart of a single server is certain to harm its users, so the other
+// TestHAProxy is the control. Only the outage of a single server is certain to harm its users, so the other
 // trials just report their figures, and only in the full form.
 func TestHAProxy(t *testing.T) {
 	testutil.SoakOnly(t)
@@ -146,7 +149,7 @@ func TestHAProxy(t *testing.T) {
 			}
 			fmt.Println(c.tally)
 			if tr.single && c.tally.harm() == 0 {
-				t.Error("the users have not noticed the restarts")
+				t.Error("the users have not noticed the outages")
 			}
 		})
 	}
@@ -155,11 +158,8 @@ func TestHAProxy(t *testing.T) {
 func startShops(t *testing.T) []*shop { return []*shop{php.start(t), django.start(t), rails.start(t)} }
 
 func (tr trial) startDatabase(t *testing.T, shards int) *database {
-	switch {
-	case tr.single:
+	if tr.single {
 		return startDatabase(t, 0)
-	case tr.planned && !*full: // a busy machine must cause no election, which may lose a write
-		return startDatabase(t, shards, "--election-timeout", "5s")
 	}
 	return startDatabase(t, shards)
 }
@@ -181,7 +181,7 @@ func (tr trial) check(db *database, shops []*shop) {
 	c := tr.play(db, shops)
 	c.finish()
 	fmt.Println(c.tally)
-	if c.tally.logouts > 0 || tr.planned && c.tally.harm() > 0 {
+	if c.tally.logouts > 0 || tr.harmless && c.tally.harm() > 0 {
 		db.t.Errorf("%s\nthe users saw %v", strings.Join(c.journal, "\n"), c.tally)
 	}
 }

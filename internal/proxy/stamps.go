@@ -181,7 +181,9 @@ func (e *execution) reviewRefusals(t *target, lines []string) {
 		case !q.stamped():
 		case concernsStamp(line), slices.Contains(refusals, line):
 			refused = append(refused, q)
-			slots.Add(int(q.slot % noSlot))
+			if q.slot != noSlot {
+				slots.Add(int(q.slot))
+			}
 		case q.writes() && len(refused) > 0 && (!sharded || slots.Has(int(q.slot))):
 			if refused[0].mode >= stamp.Resent {
 				e.refused = errPartlyExecuted

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"weensydb/internal/storage/lock"
@@ -10,10 +11,11 @@ import (
 //
 //	session  user, batch, deadline, lead of the stamp clock
 //	write    index, slot, position of the write or 0 for that of this record
-//	result   status, and then Transaction.Failed or Outcome.Number; or after a success, the bytes of its values
+//	result   status, and then Transaction.Failed or Outcome.Number
 //	outcome  a bit for each of its numbers that is not 0, those numbers, and the bytes of its value
 //
-// A success has an outcome for each request. In a snapshot or a move, a Note without a write only gives the batch of its
+// A success has an outcome for each request. Its number is twice the Transaction.Number of a transaction that only
+// reads, plus 1 if the outcomes have values. In a snapshot or a move, a Note without a write only gives the batch of its
 // session. If the ID is 0, its deadline is sessionTable.floor.
 type noteRecord struct {
 	key            sessionKey
@@ -72,7 +74,7 @@ type pendingNote struct {
 	sessions *sessionTable
 	req      *Request
 	tx       *Transaction // of req, also if that is an Exchange
-	values   int          // bytes that the result keeps
+	values   bool         // The result keeps the values that were read.
 	buffer   []byte
 }
 
@@ -84,7 +86,7 @@ func (p *pendingNote) begin(sessions *sessionTable, req *Request, slot int) {
 }
 
 func (p *pendingNote) end() {
-	p.req, p.tx, p.values, p.result = nil, nil, 0, nil
+	p.req, p.tx, p.values, p.result = nil, nil, false, nil
 	if cap(p.buffer) > smallSession {
 		p.buffer = nil
 	}
@@ -92,10 +94,7 @@ func (p *pendingNote) end() {
 
 // keepValues decides whether the result has the values that were read, which have so many bytes.
 func (p *pendingNote) keepValues(size int, res *Result) {
-	p.values = 0
-	if size > 0 && res.Moved <= MaxTransaction && p.sessions.budget.admits(p.owner(), size, true) {
-		p.values = size
-	}
+	p.values = size > 0 && res.Moved <= MaxTransaction && p.sessions.budget.admits(p.owner(), size, true)
 }
 
 // encode returns the Note. It calls outcomes to append those of a success.
@@ -114,13 +113,13 @@ func (p *pendingNote) ofItem(res *Result) Effect {
 		p.keepValues(len(res.Value), res)
 	}
 	fresh := res.effects[0].Kind == Put && res.effects[0].FreshCAS
-	return p.encode(OK, uint64(p.values), func() { p.addOutcome(p.req.Op, &res.Outcome, fresh) })
+	return p.encode(OK, bitIf(p.values, 1), func() { p.addOutcome(p.req.Op, &res.Outcome, fresh) })
 }
 
 // ofSteps returns the Note of p.tx, which succeeds.
 func (p *pendingNote) ofSteps(w *work) Effect {
 	w.learn(p.tx, 0)
-	return p.encode(OK, uint64(p.values), func() {
+	return p.encode(OK, bitIf(p.values, 1), func() {
 		for i := range p.tx.Outcomes {
 			p.addOutcome(p.tx.Requests[i].Op, &p.tx.Outcomes[i], w.steps[i].fresh)
 		}
@@ -138,7 +137,7 @@ func (p *pendingNote) ofResult(res *Result) Effect {
 	case tx == nil:
 		return p.encode(OK, 0, func() { p.addOutcome(p.req.Op, &res.Outcome, false) })
 	}
-	return p.encode(OK, uint64(p.values), func() {
+	return p.encode(OK, tx.Number<<1|bitIf(p.values, 1), func() {
 		for i := range tx.Outcomes {
 			p.addOutcome(tx.Requests[i].Op, &tx.Outcomes[i], false)
 		}
@@ -166,7 +165,7 @@ func bitIf(set bool, bit uint64) uint64 {
 func (p *pendingNote) addOutcome(op Op, o *Outcome, fresh bool) {
 	it := &o.Item
 	var value []byte
-	if p.values > 0 {
+	if p.values {
 		value = o.Value
 	}
 	numbers := [...]uint64{
@@ -222,9 +221,6 @@ func readResult(result []byte, position uint64, req *Request, res *Result) (comp
 	status, number := Status(r.Uvarint()), r.Uvarint()
 	res.fail(status)
 	tx := req.Tx
-	if tx != nil {
-		tx.Failed, tx.Number = 0, position
-	}
 	if status != OK {
 		res.Number = number
 		if tx != nil {
@@ -233,7 +229,7 @@ func readResult(result []byte, position uint64, req *Request, res *Result) (comp
 		return true
 	}
 
-	if hasValues := number > 0; hasValues {
+	if hasValues := number&1 != 0; hasValues {
 		room := res.roomFor(len(r.Rest))
 		if room == nil {
 			res.fail(NoRoom)
@@ -244,7 +240,7 @@ func readResult(result []byte, position uint64, req *Request, res *Result) (comp
 	if tx == nil {
 		return r.outcome(req, &res.Outcome, position)
 	}
-	complete = true
+	complete, tx.Failed, tx.Number = true, 0, cmp.Or(number>>1, position)
 	for i := range tx.Outcomes {
 		complete = r.outcome(&tx.Requests[i], &tx.Outcomes[i], position) && complete
 	}

@@ -38,7 +38,7 @@ type execution struct {
 // execute puts the replies to requests into the output. After an error the client must be closed.
 func (s *session) execute(first *batch, requests []request) (unanswered []request, err error) {
 	for len(requests) > 0 {
-		e := execution{session: s, first: first, requests: requests, since: time.Now()}
+		e := execution{session: s, first: first, requests: requests, since: time.Now(), refused: err}
 		e.plain = s.listener.target.Load().refusesStamps.Load()
 		if !e.plain {
 			e.requests = slices.Clip(requests[:batchLength(requests)])
@@ -46,11 +46,11 @@ func (s *session) execute(first *batch, requests []request) (unanswered []reques
 			e.plain = q.manyKeys && bytes.Count(q.data, []byte(" ")) > maxStamps
 		}
 		requests = requests[len(e.requests):]
-		if err := e.endStamps(e.run()); err != nil {
+		if err = e.endStamps(e.run()); len(e.requests) > 0 {
 			return append(e.requests, requests...), err
 		}
 	}
-	return nil, nil
+	return nil, err
 }
 
 // run makes attempts until the requests are answered.
@@ -68,7 +68,7 @@ func (e *execution) run() error {
 		case err != nil:
 			return err
 		}
-		reused := !u.idleSince.IsZero()
+		reused, unanswered := !u.idleSince.IsZero(), len(e.requests)
 		if err = e.attempt(u); err == nil {
 			continue
 		}
@@ -76,8 +76,10 @@ func (e *execution) run() error {
 		case errors.Is(err, errUnknownOutcome), e.refused != nil, s.out.torn, time.Now().After(e.deadline(t)):
 			return errors.Join(e.refused, err)
 		case errors.Is(err, errRefused):
+			if len(e.requests) == unanswered {
+				backoff.Pause(t.life)
+			}
 			e.markPipeline()
-			backoff.Pause(t.life)
 		case !reused: // otherwise each failure removes a connection that may have been stale
 			backoff.Pause(t.life)
 		}

@@ -89,7 +89,6 @@ func TestOutageIsNoMiss(t *testing.T) {
 	f := startFake(t)
 	r := startProxy(t, f.addr)
 	r.pretendLastingRefusals()
-	r.target.Load().refusesStamps.Store(true) // or the first pipeline is divided
 	for _, line := range []string{wire.ErrShard, wire.ErrShardBusy, wire.ErrHeld, wire.ErrStorage} {
 		client := r.send("delete a\r\nget b c\r\ndelete d\r\n")
 		f.next("delete a").answer(line + "\r\n")

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -15,8 +16,9 @@ import (
 	"weensydb/internal/wire"
 )
 
-// maxStamps limits the stamped requests of one batch, because the node keeps a note of each.
-const maxStamps = 4096
+// The node keeps a note of each stamped request, so a batch has at most maxStamps. If the node has room for fewer than
+// minStamps, the rest is sent without stamps.
+const minStamps, maxStamps = 32, 1024
 
 var errStampsWithheld = errors.New("the node does not accept stamps, and cannot tell the outcome of an earlier attempt")
 
@@ -40,15 +42,17 @@ func batchLength(requests []request) int {
 		return 1
 	}
 	var read slot.Set
-	readsAny, stamps := false, 0
+	stamps := 0
 	for i, q := range requests {
 		switch {
 		case q.writes() && q.slot == noSlot:
 			return max(i, 1)
-		case q.writes() && (readsAny || read.Has(int(q.slot))), q.hasEffects() && stamps == maxStamps:
+		case q.writes() && read.Has(int(q.slot)), q.hasEffects() && stamps == maxStamps:
 			return i
 		case q.fetches && q.slot == noSlot:
-			readsAny = true
+			for word := range bytes.SplitSeq(bytes.TrimRight(q.data, "\r\n"), []byte(" ")) {
+				read.Add(slot.Of(word))
+			}
 		case q.fetches:
 			read.Add(int(q.slot))
 		}
@@ -59,12 +63,12 @@ func batchLength(requests []request) int {
 	return len(requests)
 }
 
-// askStamps finds out whether the node accepts stamps, and so lifts the lease. It asks again after any connection has
-// failed, so that few writes are sent over one that has ended unnoticed.
+// askStamps finds out whether the node accepts stamps, and so lifts the lease. It asks again as often as it would
+// renew a lease, because the node then forgets that an earlier client has pipelined, and may refuse writes in an overload.
 func (u *upstream) askStamps() error {
 	t := u.target
-	accepted := u.identity != 0 && u.lease == 0 && u.suspicions == t.suspicions.Load()
-	if accepted || u.identity == 0 && time.Since(u.asked) < checkEvery {
+	accepted := u.lease == 0 && u.suspicions == t.suspicions.Load()
+	if (accepted || u.identity == 0) && time.Since(u.asked) < renewAfter {
 		return nil
 	}
 	request := wire.Memcache.AppendStamps(nil)
@@ -165,7 +169,7 @@ func isUndecided(line string) bool { return strings.HasPrefix(line, wire.ErrUnde
 
 // reviewRefusals follows an attempt in which each request has got the error in lines, or "". It removes the stamps of
 // those that will never be executed, so that they get new ones. They keep theirs if that could change the order of the
-// writes: the node then withdraws them.
+// writes: the node then withdraws them, and the client gets that error.
 func (e *execution) reviewRefusals(t *target, lines []string) {
 	if slices.ContainsFunc(lines, isUndecided) {
 		return
@@ -194,7 +198,7 @@ func (e *execution) reviewRefusals(t *target, lines []string) {
 	for _, q := range refused {
 		q.stamp = nil
 	}
-	noRoom := lines[0] == wire.ErrManyStamps && e.requests[0].index == 0
+	noRoom := lines[0] == wire.ErrManyStamps && e.requests[0].index < minStamps
 	e.plain = noRoom && !slices.ContainsFunc(e.requests, request.stamped)
 }
 

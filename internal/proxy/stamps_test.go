@@ -143,11 +143,26 @@ func TestLimitsOfNotesFailNoWrite(t *testing.T) {
 	}
 }
 
+func TestOnlyReadsOfItsSlotDelayAWrite(t *testing.T) {
+	for read, want := range map[string]int{"get a b\r\n": 2, "gets a k\r\n": 1, "get a {k}2\n": 1, "mg k v\r\n": 1, "get a\r\n": 2} {
+		var requests []request
+		for _, text := range []string{read, "delete k\r\n"} {
+			var r wire.Request
+			parser := wire.Parser{Dialect: wire.Memcache}
+			parser.Next([]byte(text), &r)
+			requests = append(requests, newRequest(wire.Memcache, &r, []byte(text)))
+		}
+		if got := batchLength(requests); got != want {
+			t.Errorf("a batch that begins with %q has %d requests, want %d", read, got, want)
+		}
+	}
+}
+
 func TestStampMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "write-passes-a-read", Test: "TestLostRepliesChangeNothing", File: "stamps.go",
-			Old: "case q.writes() && (readsAny", New: "case !active && q.writes() && (readsAny"},
+			Old: "q.writes() && read.Has(", New: "!active && q.writes() && read.Has("},
 		{Name: "copy-has-a-new-stamp", Test: "TestLostRepliesChangeNothing", File: "execute.go",
 			Old: "e.stampRequests(u)", New: "if active { e.unstampDeclined() }; e.stampRequests(u)"},
 		{Name: "identity-is-ignored", Test: "TestStampIsNotSentToAnotherDatabase", File: "stamps.go",

@@ -50,7 +50,7 @@ type target struct {
 	stopped chan struct{} // closed when monitor has returned
 
 	clock         stamp.Clock
-	refusesStamps atomic.Bool // the node that was asked last does
+	refusesStamps atomic.Bool // the last answer to askStamps was a refusal
 
 	status     atomic.Pointer[status]
 	suspicions atomic.Uint64          // counts the connections that have failed

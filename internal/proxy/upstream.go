@@ -39,7 +39,7 @@ type upstream struct {
 	deserted    bool      // Read has noticed that the node is dead
 
 	identity uint64    // of the node's offer of stamps, or 0
-	asked    time.Time // for that
+	asked    time.Time // when askStamps got its last answer
 
 	lease      time.Duration // 0 while stamps replace it
 	renewed    time.Time     // when the last renewal was sent

@@ -228,7 +228,7 @@ func (tx *transaction) replyAborted(s *Session, status store.Status) {
 	s.out.buf = appendAborted(s.out.buf, failed)
 	step := backend.Step(&s.op)
 	hasOwnReply := status != store.NoMemory && s.status().Stage == backend.Executed && !step.Op.Properties().ReadOnly
-	if !hasOwnReply {
+	if !hasOwnReply || request >= len(b.Requests) { // A client may have used its stamp for another request.
 		s.op = *step
 		s.fail()
 		return

@@ -56,7 +56,9 @@ func (s *Session) plan(now int64) bool {
 	case wire.Error:
 		drop, ok := s.rules.Drop()
 		op.Op, op.Expiry = drop, expiry(r.Exptime, now)
-		return ok && r.Drop
+		if !ok || !r.Drop {
+			return false
+		}
 	default:
 		if backend.Operations[r.Op].Store != store.Coordinate {
 			return false

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 
+	"weensydb/internal/base/stamp"
 	"weensydb/internal/wire"
 )
 
@@ -14,6 +15,7 @@ type rejection struct {
 	key           []byte
 	exptime       int64
 	drop, noReply bool
+	stamp         stamp.Stamp
 }
 
 // defersRejection reports whether the error that was just parsed must wait for its value. The dialect
@@ -32,7 +34,7 @@ func isPlainSet(req *wire.Request) bool {
 
 func newRejection(req *wire.Request) *rejection {
 	key := bytes.Clone(req.Key[:min(len(req.Key), wire.MaxKeyLen)])
-	return &rejection{err: req.Err, key: key, exptime: req.Exptime, drop: req.Drop, noReply: req.NoReply}
+	return &rejection{err: req.Err, key: key, exptime: req.Exptime, drop: req.Drop, noReply: req.NoReply, stamp: req.Stamp}
 }
 
 // step discards what has arrived of the value.
@@ -52,5 +54,6 @@ func (*rejection) executing() bool { return false }
 // answer handles r as a request that has just been parsed. An error is never postponed.
 func (r *rejection) answer(s *Session) {
 	s.req = wire.Request{Op: wire.Error, Err: r.err, Key: r.key, Exptime: r.exptime, Drop: r.drop, NoReply: r.noReply}
+	s.req.Stamp = r.stamp
 	s.handle(nil)
 }

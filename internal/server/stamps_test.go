@@ -2,6 +2,9 @@ package server_test
 
 import (
 	"fmt"
+	"io"
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -54,6 +57,7 @@ func frozenIn(dir string) func(*weensydb.Config) {
 	return func(c *weensydb.Config) {
 		c.Dir, c.Durability, c.SegmentSize = dir, weensydb.DurabilityNone, 4<<20
 		c.Now = func() time.Time { return time.Unix(1_900_000_000, 0) }
+		c.Logger = slog.New(slog.DiscardHandler)
 		c.Elapsed = func() time.Duration { return 0 }
 	}
 }
@@ -154,6 +158,43 @@ func TestRepeatedReadKeepsItsWin(t *testing.T) {
 	s.ask(t, s.stamp(3, stamp.Lone)+"gat 500 v\r\n", "VALUE v 0 3\r\nold\r\nEND\r\n")
 	s.ask(t, "set v 0 7 3\r\nnew\r\n", "STORED\r\n")
 	s.ask(t, s.stamp(3, stamp.Resent)+"gat 500 v\r\nmg v t\r\n", "VALUE v 0 3\r\nnew\r\nEND\r\nHD t7\r\n")
+}
+
+func TestOldCopyDoesNotWin(t *testing.T) {
+	s := askForStamps(t, dial(t, openWith(t, frozenIn(t.TempDir())).MemcacheAddr()))
+	s.ask(t, "set v 0 100 1\r\nx\r\nmd v I\r\n", "STORED\r\nHD\r\n")
+	s.now -= 600_001
+	s.ask(t, s.stamp(1, stamp.Lone)+"mg v R200\r\nmg v\r\n", "HD X\r\nHD X W\r\n")
+}
+
+func TestCopyOfOversizedSetRemovesNothing(t *testing.T) {
+	db := openWith(t, func(c *weensydb.Config) { c.Evict, c.MaxItemSize = weensydb.EvictAny, 1024 })
+	s := askForStamps(t, dial(t, db.MemcacheAddr()))
+	oversized := "set k 0 0 2000\r\n" + strings.Repeat("x", 2000) + "\r\nmg k\r\n"
+	s.ask(t, "set k 0 0 1\r\n1\r\n"+s.stamp(1, stamp.Lone)+oversized, "STORED\r\n"+wire.ErrTooLarge+"\r\nEN\r\n")
+	s.ask(t, "set k 0 0 1\r\n2\r\n"+s.stamp(1, stamp.Resent)+oversized, "STORED\r\n"+wire.ErrTooLarge+"\r\nHD\r\n")
+}
+
+// The reply is undefined, but nothing may be executed, and the server must go on.
+func TestStampOfAnotherRequest(t *testing.T) {
+	db := openWith(t, frozenIn(t.TempDir()))
+	s := askForStamps(t, dial(t, db.MemcacheAddr()))
+	writes := append(slices.Clip(stampedWrites), [2]string{"begin\r\nnolimit\r\n~commit\r\n"}, [2]string{"begin\r\n~commit\r\n"},
+		[2]string{"begin\r\nfence l 1\r\n~commit\r\n"}, [2]string{"begin\r\nack box 1 1\r\nget v\r\n~commit\r\n"})
+	for i, first := range writes {
+		s.replyTo("set n 0 1000 2\r\n10\r\nset v 7 1000 5\r\nvalue\r\ndelete new\r\n"+first[0], s.stamp(1+i, stamp.First))
+		before := s.replyTo("gets n v new\r\n", "")
+		for _, second := range writes {
+			c := dial(t, db.MemcacheAddr())
+			oneKey := strings.NewReplacer(" none n", "", "~", s.stamp(1+i, stamp.Resent))
+			c.send(t, "protocol stamps\r\n"+oneKey.Replace(second[0])+"quit\r\n")
+			io.Copy(io.Discard, c)
+			c.Close()
+		}
+		if after := s.replyTo("gets n v new\r\n", ""); after != before {
+			t.Errorf("the stamp of %q has changed %q to %q", first[0], before, after)
+		}
+	}
 }
 
 func TestBinaryStamps(t *testing.T) {

@@ -27,7 +27,7 @@ type Command struct {
 
 // Help returns the detailed help text.
 func (*Command) Help() string {
-	return `Run it on each machine of an application, and point the memcached library at --listen. The proxy keeps logged-in connections to the leader, and holds requests while a server restarts or a leader is elected. It never repeats a write whose outcome is unknown, and closes that client instead.
+	return `Run it on each machine of an application, and point the memcached library at --listen. The proxy keeps logged-in connections to the leader, and holds requests while a server restarts or a leader is elected. A write that a crash interrupts is sent again, and takes effect exactly once.
 
 The keys of the --config file are the names of the flags. Each [[listener]] table inherits the keys at the top of the file.
 

@@ -94,7 +94,7 @@ func (p *pendingNote) end() {
 
 // keepValues decides whether the result has the values that were read, which have so many bytes.
 func (p *pendingNote) keepValues(size int, res *Result) {
-	p.values = size > 0 && res.Moved <= MaxTransaction && p.sessions.budget.admits(p.owner(), size, true)
+	p.values = size > 0 && res.Moved <= MaxTransaction && p.sessions.budget.admits(p, size)
 }
 
 // encode returns the Note. It calls outcomes to append those of a success.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"weensydb/internal/storage/lock"
@@ -22,16 +23,16 @@ const (
 )
 
 // A noteBudget counts the memory of sessions. No session is ever evicted, so it refuses new ones instead. A user
-// may have as much as remains free, and a connection a quarter of that, so neither can exhaust it. Batches grow
-// only within half of the budget. Replays and moves are counted, but never refused.
+// may have as much as remains free, and a connection a quarter of that, so neither can exhaust it. Large batches grow
+// only within half of the budget, unless they are resent. Replays and moves are counted, but never refused.
 type noteBudget struct {
-	arena *Arena
+	arena   *Arena
+	refused atomic.Uint64
 
 	mu          sync.Mutex // It guards the rest, and is taken last.
 	used        int
 	users       map[lock.Owner]int
 	connections map[uint32]int
-	refused     uint64
 }
 
 type noteOwner struct {
@@ -45,43 +46,44 @@ func (s *session) size() int {
 	return sessionCost + cap(s.notes)*int(unsafe.Sizeof(keptNote{})) + cap(s.results)
 }
 
-// admits reports whether the budget has room for the note p in the session s, which may be nil.
+// admits reports whether the budget has room for the note p in the session s, which may be nil. Once it has refused a
+// write, it refuses the rest of the batch until it has admitted that one, so that they keep their order.
 func (m *sessionTable) admits(s *session, p *pendingNote) bool {
 	result := outcomeCost
 	if tx := p.req.Tx; tx != nil {
 		result *= max(1, len(tx.Requests))
 	}
+	place := uint64(p.batch)<<32 | uint64(p.index)
+	admitted := true
 	switch {
 	case s == nil:
-		return m.budget.admitsOrCounts(p.owner(), sessionCost+result, false)
-	case s.batch < p.batch:
-		return result <= max(outcomeCost, cap(s.results)) || m.budget.admitsOrCounts(p.owner(), result, false)
+		admitted = m.budget.admits(p, sessionCost+result)
+	case s.refused>>32 == place>>32 && s.refused != 0 && s.refused < place:
+		admitted, place = false, s.refused
+	case s.batch < p.batch && result <= max(outcomeCost, cap(s.results)): // It replaces the previous batch.
 	case len(s.notes) == cap(s.notes) || len(s.results)+result > cap(s.results):
-		s.full = s.full && !p.req.Stamp.IsResent() || !m.budget.admitsOrCounts(p.owner(), s.charged+result, true)
+		admitted = m.budget.admits(p, s.charged+result) // The slices double.
 	}
-	return !s.full
-}
 
-func (b *noteBudget) admitsOrCounts(owner noteOwner, size int, grows bool) bool {
-	admitted := b.admits(owner, size, grows)
+	if s != nil {
+		s.refused = bitIf(!admitted, place)
+	}
 	if !admitted {
-		b.mu.Lock()
-		b.refused++
-		b.mu.Unlock()
+		m.budget.refused.Add(1)
 	}
 	return admitted
 }
 
-// admits reports whether owner may have size bytes more, for a new session or for a batch that grows.
-func (b *noteBudget) admits(owner noteOwner, size int, grows bool) bool {
+// admits reports whether the owner of p may have size bytes more.
+func (b *noteBudget) admits(p *pendingNote, size int) bool {
 	limit := int(min(max(b.arena.Limit()/noteShare, minNoteBudget), maxNoteBudget))
-	if grows {
+	if size > smallSession && !p.req.Stamp.IsResent() {
 		limit /= 2
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	free := limit - b.used
-	return b.connections[owner.connection]+size <= free/4 && (owner.user == 0 || b.users[owner.user]+size <= free)
+	return b.connections[p.connection]+size <= free/4 && (p.key.user == 0 || b.users[p.key.user]+size <= free)
 }
 
 // charge replaces the charge of s.
@@ -109,5 +111,5 @@ func addShare[K comparable](shares map[K]int, owner K, size int) {
 func (b *noteBudget) addStats(st *Stats) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	st.NoteBytes, st.RefusedStamps = int64(b.used), b.refused
+	st.NoteBytes, st.RefusedStamps = int64(b.used), b.refused.Load()
 }

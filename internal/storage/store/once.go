@@ -14,13 +14,14 @@ import (
 //  1. A write that has a note gets that result, once its record is stable.
 //  2. If its note may have been dropped, or the budget has no room for one, the copy is refused, and nothing is logged.
 //     That is final only if it is the first copy.
-//  3. It is Withdrawn if it cancels, or if a later write of its batch has been executed. With shards, that write must be in
-//     the same slot.
+//  3. It is Withdrawn if it cancels, or if a later write of its batch has been executed. With shards, that write must
+//     be in the same slot.
 //  4. It is Late if the stamp clock has passed its deadline, or is further from it than the client intended.
 //  5. It is executed.
 //
 // A result without effects gets a record of its own, or a delayed copy could succeed after the client has seen the
-// failure. A stamp.Lone write needs none, because no other copy exists, and rule 3 cannot apply to the next one.
+// failure. A stamp.Lone write needs none. If its reply is lost, the next copy may be executed instead, because the
+// client has seen no result, and no later write of the batch exists.
 //
 // With shards, a note belongs to the slot of its keys, and moves with them. Shard 0 executes the writes that have
 // several slots, and keeps their notes.
@@ -96,14 +97,18 @@ func (t *Table) executeOnce(req *Request, res *Result, execute func(*Request, *R
 func (t *Table) executeAnew(b *sessionBucket, s *session, req *Request, res *Result, execute func(*Request, *Result)) {
 	p := &b.pending
 	status, noted := t.judge(s, p, res.Now)
-	onlyReads := req.Op == Get && !req.Touch && !req.Vivify // It has an effect only if it wins an item.
+	onlyReads := req.Op == Get && !req.Touch && !req.Vivify // Its only effect can be to win the right to renew the item.
 	switch {
 	case status == OK:
 		res.note = p
 		execute(req, res)
 		res.note = nil
-	case onlyReads:
+	case onlyReads && status == ManyStamps:
 		execute(req, res)
+	case onlyReads: // No client may be waiting for this copy, so it must not win.
+		read := *req
+		read.MayWin, read.Recache = false, false
+		execute(&read, res)
 	default:
 		res.fail(status)
 	}

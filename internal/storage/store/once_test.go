@@ -51,7 +51,9 @@ func (o *onceTable) want(req store.Request, want store.Status) {
 	}
 }
 
-func (o *onceTable) create(key string) { o.want(store.Request{Op: store.Set, Key: []byte(key)}, store.OK) }
+func (o *onceTable) create(key string) {
+	o.want(store.Request{Op: store.Set, Key: []byte(key)}, store.OK)
+}
 
 func (o *onceTable) wantAppends(key string, want int) {
 	o.t.Helper()
@@ -218,8 +220,8 @@ func TestInventedSessionsHarmNobody(t *testing.T) {
 		}
 
 		o.want(inMode(stamp.Resent, earlier), store.OK)
-		for session := range uint64(90) {
-			o.want(o.appendTo("k", 2+session, 1, 0), store.OK)
+		for i := range uint32(90) {
+			o.want(o.appendTo("k", uint64(2+i/30), 1, i), store.OK)
 		}
 		o.wantAppends("k", 91)
 		o.pass(6, 15_000)
@@ -237,7 +239,10 @@ func TestRefusedBatchKeepsItsOrder(t *testing.T) {
 		touch.Stamp.Index++
 	}
 	o.want(touch, store.ManyStamps)
-	o.want(o.appendTo("k", 1, 1, touch.Stamp.Index+1), store.ManyStamps)
+	next := inMode(stamp.Resent, o.appendTo("k", 1, 1, touch.Stamp.Index+1)) // The budget has room for resent writes.
+	o.want(next, store.ManyStamps)
+	o.want(inMode(stamp.Resent, touch), store.NotStored)
+	o.want(next, store.OK)
 	o.want(o.appendTo("k", 1, 2, 0), store.OK)
 	if n := o.Stats().NoteBytes; n > 1000 {
 		t.Errorf("a session keeps %d bytes after its large batch", n)

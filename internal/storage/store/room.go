@@ -15,7 +15,7 @@ const roomStep = 64
 const roomTries, evictTries = 8, 256
 
 // findRoom makes room for a request that has failed try times before, and now lacks n pages. It returns
-// the claim for its next attempt and OK, or else the status of the request. The caller holds no lock.
+// the claim for its next attempt and OK, or else the status of the request. The caller holds no stripe.
 func (t *Table) findRoom(n, try int, res *Result) (arena.Claim, Status) {
 	if n == overQuota {
 		if try < evictTries && t.reclaimQuota(res.exceeded.account, res.exceeded.charge, res.Now) {

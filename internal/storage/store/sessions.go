@@ -23,7 +23,7 @@ const (
 )
 
 // A sessionTable holds the sessions of stamped writes; see once.go. Each node ends them by itself, without a record.
-// That is safe with any clocks, because rule 2 covers every deadline up to floor.
+// That is safe with any clocks, because no write is executed whose deadline is not after floor.
 type sessionTable struct {
 	// lead is how far the stamp clock is ahead of the Table's, in ms. It rises when the Table's clock is set back, or
 	// when another shard is ahead. The stamp clock therefore keeps running, and is about the same on all shards.
@@ -53,7 +53,7 @@ type session struct {
 	deadline int64 // the latest of any batch
 	batch    uint32
 	overdue  uint8      // counts the sweeps since the deadline
-	full     bool       // The budget has refused a write of the batch. It refuses the later ones too, to keep their order.
+	refused  uint64     // the place of a write that the budget has refused, or 0
 	notes    []keptNote // of the batch, by index
 	results  []byte
 
@@ -127,7 +127,7 @@ func (m *sessionTable) add(b *sessionBucket, s *session, n *noteRecord, clock in
 		s.deadline, s.overdue = n.deadline, 0
 	}
 	if n.batch > s.batch {
-		s.batch, s.full, s.notes, s.results = n.batch, false, s.notes[:0], s.results[:0]
+		s.batch, s.notes, s.results = n.batch, s.notes[:0], s.results[:0]
 		if s.charged > smallSession {
 			s.notes, s.results = nil, nil
 		}
@@ -149,16 +149,21 @@ func (m *sessionTable) replay(position uint64, e *Effect, clock int64) error {
 	if err != nil {
 		return err
 	}
-	raise(&m.lead, n.lead)
-	if n.key.id == 0 {
-		raise(&m.floor, n.deadline)
-		return nil
-	}
 	b := m.bucket(n.key.id)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	m.add(b, b.sessions[n.key], &n, clock)
+	m.merge(b, &n, clock)
 	return nil
+}
+
+// merge applies a Note that was read. The caller holds b.mu.
+func (m *sessionTable) merge(b *sessionBucket, n *noteRecord, clock int64) {
+	raise(&m.lead, n.lead)
+	if n.key.id == 0 {
+		raise(&m.floor, n.deadline)
+	} else {
+		m.add(b, b.sessions[n.key], n, clock)
+	}
 }
 
 // sweep ends the sessions of the next bucket whose time has come.
@@ -256,12 +261,17 @@ func (s Shard) ExportSessions(block []byte, page int, slots *slot.Set) []byte {
 
 // importNote logs and applies a Note of ExportSessions.
 func (s Shard) importNote(e *Effect) Status {
-	if _, err := parseNote(e, 0); err != nil {
+	n, err := parseNote(e, 0)
+	if err != nil {
 		return Denied
 	}
+	b := s.t.sessions.bucket(n.key.id)
+	b.mu.Lock() // A snapshot that includes the record must find the note.
+	defer b.mu.Unlock()
 	position, status := s.Log(nil, Effect{Kind: Silent}, *e)
 	if status == OK {
-		s.t.sessions.replay(position, e, s.t.clock.now())
+		n.position = position
+		s.t.sessions.merge(b, &n, s.t.clock.now())
 	}
 	return status
 }

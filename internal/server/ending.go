@@ -136,28 +136,26 @@ func (s *Session) abort() {
 	s.out.free = s.out.end()
 }
 
-// loseTerm is called when results of the session can no longer be confirmed, and no keptWrites of it are left. Unless
-// those were its only such results, it ends with an unknown outcome, after the quiet writes that it has read.
+// loseTerm is called when results of the session can no longer be confirmed, and no keptWrites of it are left. It goes
+// on if those were its only such results. Otherwise it ends with an unknown outcome, unless its client may be sending
+// more quiet writes. It is then muted, and executes only those.
 func (r *routing) loseTerm(s *Session) {
 	// A meta or binary request shows its success by its silence, but the next leader may have found otherwise.
 	hidesResults := s.idle.quiet != onlyNoReply || s.binary() || s.laterKey || s.out.muted
 	lost := s.env.kept.lostRound.Load() > s.out.stable
+	unaware := len(s.out.marks) == 0 && s.idle.quiet != neverQuiet && !s.inProgress()
 	switch {
 	case r.cutOff:
 	case s.ending, s.activity != nil && !s.req.NoReply:
 		s.abort()
 	case len(s.out.marks) == 0 && !hidesResults && !lost:
-	case s.inProgress() && quietWrite(s), unparsedWrites(s) > 0:
+	case unaware, s.inProgress() && quietWrite(s), unparsedWrites(s) > 0:
 		r.cutOff = true
 		if !s.out.streamReady() {
 			s.endStream()
 		}
-		discarded := s.out.discardBlocked()
-		confirmed := s.out.end()
-		if !s.out.muted {
-			s.outcomeUnknown(discarded, s.inProgress())
-		}
-		s.out.withhold(confirmed) // no write may take effect after that error
+		s.out.discardBlocked()
+		s.out.muted, s.out.mutedAt, s.out.unaware = true, s.out.end(), unaware
 	default:
 		s.abort()
 	}

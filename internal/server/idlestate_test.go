@@ -18,7 +18,7 @@ var (
 		in.buf in.start in.eof out.buf out.taken out.stream out.flushing out.held
 		out.muted out.unaware out.closed out.mutedAt
 		account.held account.total account.credit account.claim account.interrupt
-		routing.direct routing.stalled routing.cutOff out.withheld
+		routing.direct routing.stalled routing.cutOff
 		routing.delayed routing.shed routing.window routing.gatherWait
 		routing.chain.input routing.chain.oldInput`)
 

@@ -18,8 +18,6 @@ type output struct {
 	unaware bool // its client was awaiting no reply, and may go on writing for a long time
 	mutedAt uint64
 
-	withheld []byte // the last line of a muted session
-
 	marks  []mark
 	stable uint64 // the highest stable barrier, when the backend was last asked
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"slices"
 	"strings"
 
 	"weensydb/internal/backend"
@@ -94,21 +93,6 @@ func (o *output) mute() {
 	if !o.muted {
 		o.muted = true
 		o.mutedAt = o.end()
-	}
-}
-
-// withhold mutes the output from an offset on, and keeps what it has there for sendWithheld.
-func (o *output) withhold(from uint64) {
-	o.withheld = slices.Clone(o.buf[from-o.base:])
-	o.muted, o.mutedAt = true, from
-	o.discardMuted()
-}
-
-func (o *output) sendWithheld() {
-	if len(o.withheld) > 0 {
-		o.forceRoom(len(o.withheld))
-		o.buf = append(o.buf, o.withheld...)
-		o.free, o.withheld = o.end(), nil
 	}
 }
 

@@ -52,7 +52,7 @@ func (s *Session) incompleteRequest() (needsInput bool) {
 		s.start(newLongGet(s))
 	case s.in.eof && s.idle.pooled(): // a single server may be stopping
 		s.leaveBetweenRequests()
-	case s.in.eof, s.routing.cutOff:
+	case s.in.eof:
 		s.ending = true
 	case s.anonymous() && s.in.size() >= maxLoginInput:
 		s.login.refuseLongRequest(s)

@@ -14,7 +14,7 @@ type routing struct {
 	relative   bool          // the TTLs in op count from backend.Origin
 	delayed    bool          // a window has waited for a leader since the input was last empty
 	stalled    bool          // it executes nothing in this turn, because keptWrites are being sent again
-	cutOff     bool          // it executes only the quiet writes that it has read, and then ends
+	cutOff     bool          // it is muted, and executes only quiet writes; see loseTerm
 	shed       bool          // the wait of op has been given up to free memory
 	quietRun   keptRun       // empty between turns
 	window     *window       // from when it is sent until its last result is used; otherwise nil

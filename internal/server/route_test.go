@@ -237,7 +237,12 @@ func TestLaterTermConfirmsNothing(t *testing.T) {
 			c.awaitResending()
 			r.lead()
 			r.log.sync(firstRound + 10)
-			c.ask("mn\r\n", unknownLine)
+			if name == "idle" {
+				c.ask("mn\r\n"+setA, "")
+				c.EOF()
+			} else {
+				c.ask("mn\r\n", unknownLine)
+			}
 			c.wantEnd("")
 			if n := r.log.count(); n != 1 {
 				t.Errorf("%d requests were executed", n)

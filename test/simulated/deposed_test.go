@@ -9,7 +9,6 @@ import (
 
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
-	"weensydb/internal/wire"
 )
 
 func appendRequest(key, value, option string) string {
@@ -109,9 +108,8 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 				"delete_prefix other noreply\n" + unparsed) // that waits for the round
 			d.depose()
 			time.AfterFunc(time.Second, d.Net.Heal)
-			d.wantLine(conn, wire.ErrOutcome)
-			d.wantValue(d.LeaderOf(0), d.key, "0abcd")
 			d.wantLine(conn, "EOF")
+			d.wantValue(d.LeaderOf(0), d.key, "0abcd")
 			d.wantNoLoss("0abcd")
 		})
 	}
@@ -125,6 +123,23 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 			d.t.Errorf("%d bytes are still charged", used-before)
 		}
 		d.wantNoLoss(fmt.Sprint(count))
+	})
+	runDeposal(t, "a long pipeline with the flag q", 1, func(d deposal) {
+		const count = 30_000 // more than a share and an input buffer
+		d.Net.Isolate(d.m.Host)
+		d.sendAndClose(d.m, strings.Repeat("ma "+d.key+" q\n", count))
+		d.heal()
+		d.wantNoLoss(fmt.Sprint(count))
+	})
+	runDeposal(t, "a client that never reads", 1, func(d deposal) {
+		d.Net.Isolate(d.m.Host)
+		conn := d.dial(d.m)
+		conn.send("ma " + d.key + " q\n")
+		d.heal()
+		time.Sleep(time.Minute)
+		conn.send("ma " + d.key + " q\n")
+		time.Sleep(entryGap)
+		d.wantNoLoss("2")
 	})
 	runDeposal(t, "writes that changed nothing", 1, func(d deposal) {
 		d.deafen()
@@ -145,7 +160,7 @@ func TestDeposedLeaderKeepsQuietWrites(t *testing.T) {
 		d.ask(d.LeaderOf(0), setRequest("new", "a"), "STORED", 1)
 		d.heal()
 		conn.send("mn\n")
-		d.wantLine(conn, wire.ErrOutcome)
+		d.wantLine(conn, "EOF")
 	})
 	runDeposal(t, "around one that the router has", 1, func(d deposal) {
 		d.Net.Isolate(d.m.Host)

@@ -157,6 +157,11 @@ var overloadMutants = []testutil.Mutant{
 		New: "&& (active || !hidesResults) &&",
 	},
 	{
+		Name: "deposed: later quiet writes are discarded", Test: "TestDeposedLeaderKeepsQuietWrites/never_reads",
+		File: "../server/ending.go", Old: "case unaware, ",
+		New: "case unaware && !active, ",
+	},
+	{
 		Name: "deposed: the copies have no limit", Test: "TestDeposedLeaderKeepsQuietWrites/around_one",
 		File: "../server/route.go", Old: "s.env.Buffers.Exhausted() &&",
 		New: "!active && s.env.Buffers.Exhausted() &&",

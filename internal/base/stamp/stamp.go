@@ -75,7 +75,7 @@ func (s *Stamp) Append(dst []byte) []byte {
 
 // Parse is the inverse of Append. It reports whether the first Size bytes of in are a valid stamp.
 func Parse(in []byte) (s Stamp, ok bool) {
-	var b [packedSize]byte
+	var b [packedSize + 2]byte                               // The decoder is faster with room for a whole word.
 	n, _ := base64.RawURLEncoding.Decode(b[:], in[1:Size-1]) // n is short after an error
 	s.Session = binary.LittleEndian.Uint64(b[0:])
 	s.Deadline = int64(binary.LittleEndian.Uint64(b[8:]) & (1<<48 - 1))

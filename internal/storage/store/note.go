@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"encoding/binary"
+	"math/bits"
 
 	"weensydb/internal/storage/lock"
 )
@@ -180,16 +181,14 @@ func (p *pendingNote) addOutcome(op Op, o *Outcome, fresh bool) {
 	}
 
 	var present uint64
-	for i, n := range numbers {
-		present |= bitIf(n != 0, 1<<i)
+	for i := range numbers {
+		present |= bitIf(numbers[i] != 0, 1<<i)
 	}
-	p.buffer = binary.AppendUvarint(p.buffer, present)
-	for _, n := range numbers {
-		if n != 0 {
-			p.buffer = binary.AppendUvarint(p.buffer, n)
-		}
+	dst := binary.AppendUvarint(p.buffer, present)
+	for ; present != 0; present &= present - 1 {
+		dst = binary.AppendUvarint(dst, numbers[bits.TrailingZeros64(present)])
 	}
-	p.buffer = append(p.buffer, value...)
+	p.buffer = append(dst, value...)
 }
 
 // outcome is the inverse of addOutcome, for a write at position. It reports whether o has the value that req wants.

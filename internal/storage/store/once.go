@@ -82,7 +82,7 @@ func (t *Table) executeOnce(req *Request, res *Result, execute func(*Request, *R
 	p := &b.pending
 	p.begin(&t.sessions, req, home)
 	defer p.end()
-	s := b.sessions[p.key]
+	s := b.find(p.key)
 	if i, found := s.find(&req.Stamp); found {
 		t.answerFromNote(s, &s.notes[i], req, res)
 	} else {

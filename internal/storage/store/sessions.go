@@ -39,7 +39,8 @@ type sessionTable struct {
 type sessionBucket struct {
 	mu       lockcheck.Mutex // It guards the rest, and is held while a request of one of the sessions is executed.
 	sessions map[sessionKey]*session
-	swept    int64 // The last sweep was at this time of the stamp clock.
+	recent   *session // that find has returned last, or nil
+	swept    int64    // The last sweep was at this time of the stamp clock.
 	pending  pendingNote
 }
 
@@ -50,6 +51,7 @@ type sessionKey struct {
 }
 
 type session struct {
+	key      sessionKey
 	deadline int64 // the latest of any batch
 	batch    uint32
 	overdue  uint8      // counts the sweeps since the deadline
@@ -99,6 +101,14 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
+// find returns a session, or nil. The writes of a batch need only one lookup.
+func (b *sessionBucket) find(key sessionKey) *session {
+	if b.recent == nil || b.recent.key != key {
+		b.recent = b.sessions[key]
+	}
+	return b.recent
+}
+
 // find returns where the note of a write is, or would be. s may be nil.
 func (s *session) find(st *stamp.Stamp) (i int, found bool) {
 	if s == nil || s.batch != st.Batch {
@@ -120,7 +130,7 @@ func (m *sessionTable) add(b *sessionBucket, s *session, n *noteRecord, clock in
 		if b.sessions == nil {
 			b.sessions = map[sessionKey]*session{}
 		}
-		s = new(session)
+		s = &session{key: n.key}
 		b.sessions[n.key] = s
 	}
 	if n.deadline > s.deadline {
@@ -162,7 +172,7 @@ func (m *sessionTable) merge(b *sessionBucket, n *noteRecord, clock int64) {
 	if n.key.id == 0 {
 		raise(&m.floor, n.deadline)
 	} else {
-		m.add(b, b.sessions[n.key], n, clock)
+		m.add(b, b.find(n.key), n, clock)
 	}
 }
 
@@ -179,7 +189,7 @@ func (m *sessionTable) sweepLocked(b *sessionBucket, clock int64) {
 	if max(now-b.swept, b.swept-now) < sweepInterval {
 		return
 	}
-	b.swept = now
+	b.swept, b.recent = now, nil
 	for key, s := range b.sessions { // The order does not affect the result.
 		if s.deadline < now {
 			s.overdue++

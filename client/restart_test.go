@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -109,4 +110,50 @@ func waitForMore(t *testing.T, n *atomic.Int64, more int64) {
 	if n.Load() < begin+more {
 		t.Fatalf("only %d operations more", n.Load()-begin)
 	}
+}
+
+// TestCoordinationAcrossRestarts kills a single server after each step, before the client gets the reply.
+func TestCoordinationAcrossRestarts(t *testing.T) {
+	testutil.Heavy(t)
+	t.Parallel()
+	server, ctx := dbtest.StartServer(t), t.Context()
+	var doomed atomic.Pointer[string]
+	killed := make(chan struct{})
+	cl := openWith(t, client.Config{Conns: 1, Addr: relay(t, func() string { return server.Addr }, func(line string) string {
+		if reply := doomed.Load(); reply != nil && strings.HasPrefix(line, *reply) {
+			doomed.Store(nil)
+			server.Kill()
+			close(killed)
+			return ""
+		}
+		return line
+	})})
+	var message *client.Message
+	var grant *client.Grant
+	for _, step := range []struct {
+		reply string
+		call  func() error
+	}{
+		{"SENT", func() error { return cl.Mailbox("a").Send(ctx, []byte("job")) }},
+		{"MESSAGE", func() (err error) { message, err = cl.Mailbox("a").TryTake(ctx); return err }},
+		{"ACKED", func() error { return message.Ack(ctx) }},
+		{"LOCKED", func() (err error) { grant, err = cl.Mutex("m").TryLock(ctx); return err }},
+		{"UNLOCKED", func() error { return grant.Unlock(ctx) }},
+		{"PREPARED", func() error { return cl.Prepare(ctx, "t", []string{"k"}, put("v", "k")) }},
+		{"COMMITTED", func() error { return cl.CommitPrepared(ctx, "t") }},
+	} {
+		killed = make(chan struct{})
+		doomed.Store(&step.reply)
+		result := make(chan error, 1)
+		go func() { result <- step.call() }()
+		select {
+		case <-killed:
+		case err := <-result:
+			t.Fatalf("no reply %s: %v", step.reply, err)
+		}
+		server.Start(t)
+		must(t, <-result)
+	}
+	wantValue(t, cl, "k", "v")
+	wantMessages(t, cl.Mailbox("a"))
 }

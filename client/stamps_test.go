@@ -164,6 +164,7 @@ func TestWriteInDoubtStaysInItsDatabase(t *testing.T) {
 }
 
 // relay forwards each connection to the next server, and passes the replies through change, if that is not nil.
+// An empty result ends the connection.
 func relay(t *testing.T, server func() string, change func(line string) string) (addr string) {
 	return testutil.Serve(t, func(near net.Conn) {
 		far, err := net.Dial("tcp", server())
@@ -178,6 +179,9 @@ func relay(t *testing.T, server func() string, change func(line string) string) 
 			line := lines.Text()
 			if change != nil {
 				line = change(line)
+			}
+			if line == "" && lines.Text() != "" {
+				return
 			}
 			io.WriteString(near, line+"\r\n")
 		}

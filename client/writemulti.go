@@ -122,7 +122,7 @@ func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string,
 	}
 	for i := range c.answers {
 		switch err := c.answers[i].err; {
-		case err == ErrHeld, stampLine(err) != "", errors.Is(err, ErrShardUnavailable) && c.unsent:
+		case err == ErrHeld, c.batch.Stamped() && stampLine(err) != "", errors.Is(err, ErrShardUnavailable) && c.unsent:
 			again, cause = append(again, keys[i]), cmp.Or(cause, err)
 		case err != nil && err != ErrNotFound:
 			return nil, nil, &OpError{w.op, keys[i], err}

@@ -171,7 +171,7 @@ func TestBackupLost(t *testing.T) {
 	whole := clitest.Invoke(t, "", "backup", "--server", memcache, "-").Stdout
 	const (
 		weensy     = "ERROR\r\n" // the dialect's answer to version
-		configured = "OK\r\nVERSION 1.6.45-weensydb-0.7.0\r\nOK\r\nOK\r\n"
+		configured = "OK\r\nVERSION 1.6.45-weensydb-0.7.0\r\nOK\r\nOK\r\nERROR\r\n"
 	)
 	reply := func(size int, bytes string) string { return fmt.Sprintf("BACKUP 17 %d\r\n%s", size, bytes) }
 	for _, c := range clitest.Sample([]struct {

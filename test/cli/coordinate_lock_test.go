@@ -177,7 +177,10 @@ func TestFailover(t *testing.T) {
 		{"commit", testutil.Resign, clitest.ChildStep{Args: "lock a", Script: `echo fence a | $weensydb txn`, Stdout: `FENCED\nCOMMITTED #\d+\n`}},
 		{"send", testutil.Resign, clitest.ChildStep{Args: "send box one", Stdout: `SENT #\d+\n`}},
 		{"ack", testutil.Crash, clitest.ChildStep{Args: "take box", Script: "cat", Stdout: "one"}},
-		{"recv", testutil.Resign, clitest.ChildStep{Args: "recv box --wait 0", Code: 1, Stderr: "EMPTY"}},
+		{"reserve", testutil.Resign, clitest.ChildStep{Args: "recv box --wait 0", Code: 1, Stderr: "EMPTY"}},
+		{"delete", testutil.Crash, clitest.ChildStep{Args: "delete missing", Code: 1, Stderr: "NOT_FOUND"}},
+		{"send", testutil.Resign, clitest.ChildStep{Args: "send box two", Stdout: `SENT #\d+\n`}},
+		{"reserve", testutil.Crash, clitest.ChildStep{Args: "recv box", Stdout: "two"}},
 		{"locks", testutil.Crash, clitest.ChildStep{Args: "locks"}},
 	} {
 		cluster.FailAt(c.at, c.fault)

@@ -38,7 +38,7 @@ var failureStatuses = []store.Status{
 	store.NameUsed, store.TooMany, store.NoLog, store.TooLarge, store.Denied, store.Reused, store.Elsewhere, store.SSDRead,
 	store.SSDBusy, backend.SSDTimedOut, backend.Unsettled, backend.NoLeader, backend.Unavailable, backend.Skipped,
 	backend.Unblocked, backend.Pending, backend.ShardBusy, backend.Dropped, store.MailboxFull, store.PreparedSend,
-	backend.OldFormat, unknownStatus,
+	backend.OldFormat, store.Late, store.Withdrawn, store.ManyStamps, store.Forgotten, unknownStatus,
 }
 
 // A probe is one command of one interface.

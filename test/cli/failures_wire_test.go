@@ -48,7 +48,7 @@ var (
 // opsWithoutStatus get no status or error from Execute or Query.
 var opsWithoutStatus = []wire.Op{
 	wire.Nothing, wire.Error, wire.MetaNoop, wire.Version, wire.Verbosity, wire.Abort, wire.Quit, wire.Hangup, wire.Help,
-	wire.Auth, wire.Mechanisms, wire.Role, wire.Identity, wire.BackupArchived, wire.Shards,
+	wire.Auth, wire.Mechanisms, wire.Role, wire.Identity, wire.BackupArchived, wire.Shards, wire.Stamps,
 	wire.Snapshot, wire.Backup, wire.Watch, wire.WatchKey, wire.Position, wire.WatchLog,
 }
 
@@ -142,7 +142,7 @@ func judgeText(request, replies string) verdict {
 // opcodesWithoutStatus never reach the backend.
 var opcodesWithoutStatus = []byte{
 	packet.Quit, packet.QuitQ, packet.Noop, packet.Version, packet.Verbosity, packet.SASLList, packet.SASLAuth, packet.SASLStep,
-	packet.Pooled,
+	packet.Pooled, 0xe1, // the last asks for stamps
 }
 
 func binaryProbes(t *testing.T, db *assembly.DB) (probes []probe) {

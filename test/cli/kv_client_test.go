@@ -15,7 +15,7 @@ func TestOddServers(t *testing.T) {
 	t.Parallel()
 	const (
 		weensy     = "ERROR\r\n" // the dialect's answer to version
-		configured = "OK\r\nVERSION 1.6.45-weensydb-0.7.0\r\nOK\r\nOK\r\n"
+		configured = "OK\r\nVERSION 1.6.45-weensydb-0.7.0\r\nOK\r\nOK\r\nERROR\r\n"
 	)
 	dead := testutil.ReserveAddr(t)
 	for _, c := range clitest.Sample([]struct {

@@ -30,7 +30,7 @@ func TestStatsArguments(t *testing.T) {
 func TestStatsNeedsNoNodeReport(t *testing.T) {
 	for _, nodeReply := range []string{"", "ERROR\r\n", "STAT node x\r\nEND\r\n"} {
 		const version = "VERSION 1.6.18-weensydb-0.7.0\r\n"
-		fake := clitest.Script(t, version, "OK\r\n", "STAT pid 1\r\nEND\r\n", nodeReply)
+		fake := clitest.Script(t, version, "OK\r\nERROR\r\n", "STAT pid 1\r\nEND\r\n", nodeReply)
 		clitest.Play(t, []clitest.ChildStep{{Args: "stats --server " + fake, Stdout: `pid 1\n`}})
 	}
 }

@@ -57,7 +57,8 @@ func TestTxn(t *testing.T) {
 
 func TestTxnOutlastsRequestTimeout(t *testing.T) {
 	testutil.SkipInPlainRun(t)
-	config := clitest.Small(t.TempDir())
+	config := clitest.Small("")
+	config.Cache = true // the command would repeat its transaction for a durable server
 	config.RequestTimeout = 20 * time.Millisecond
 	db, err := weensydb.Open(config)
 	check(t, err)

@@ -51,7 +51,7 @@ func TestCommandsNeedNoExtraRights(t *testing.T) {
 
 func TestKeysOfOtherReplies(t *testing.T) {
 	const version = "VERSION 1.6.45-weensydb-0.7.0\r\n"
-	large := clitest.Script(t, version, "OK\r\n", "SCANNING\r\nKEY a 1\r\nSCANNING\r\nKEY b 1\r\nEND\r\n")
+	large := clitest.Script(t, version, "OK\r\nERROR\r\n", "SCANNING\r\nKEY a 1\r\nSCANNING\r\nKEY b 1\r\nEND\r\n")
 	memcached := clitest.Script(t, "VERSION 1.6.45\r\n", "key=a exp=-1\nkey=b exp=-1\nEND\r\n")
 	for _, addr := range []string{large, memcached} {
 		if got := clitest.Succeed(t, "", "keys", "--server", addr); got != "a\nb\n" {

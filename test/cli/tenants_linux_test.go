@@ -28,7 +28,7 @@ func TestStatsOnEachNode(t *testing.T) {
 	conn.Close()
 	t.Setenv("WEENSYDB_SERVER", c.MemcacheAddrs())
 	const heading = `# \S+ \(node \d\)\n`
-	old := clitest.Script(t, "VERSION 1.6.45-weensydb-0.4.0\r\n", "OK\r\n")
+	old := clitest.Script(t, "VERSION 1.6.45-weensydb-0.4.0\r\n", "OK\r\nERROR\r\n")
 	clitest.Play(t, []clitest.ChildStep{
 		{Args: "stats hotkeys", Stdout: `window_seconds [^#]*`, Stderr: "this covers only 127.0.0.1:"},
 		{Args: "stats users --server " + hot, Stderr: "this covers only " + hot},

@@ -45,7 +45,7 @@ func surveyReply(n uint64) string {
 func TestTopOutput(t *testing.T) {
 	t.Parallel()
 	top := func(replies ...string) string {
-		replies = append([]string{"VERSION 1.6.45-weensydb-0.7.0\r\n", "OK\r\n"}, replies...)
+		replies = append([]string{"VERSION 1.6.45-weensydb-0.7.0\r\n", "OK\r\nERROR\r\n"}, replies...)
 		return "top --duration 1s --server " + clitest.Script(t, replies...)
 	}
 	const tables = `USER        REQUESTS/S  IN/S  OUT/S  CONNECTIONS

@@ -2,15 +2,17 @@ package coordinate
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"weensydb/client"
+	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
-	"weensydb/internal/clients/handshake"
 	"weensydb/internal/wire"
 )
 
@@ -72,34 +74,23 @@ func (*RecvCommand) Help() string {
 
 // Run executes the command.
 func (c *RecvCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, c.Box)
+	if s.Transacting() != nil {
+		return exit.Misused("recv is not allowed in a transaction")
+	}
+	db, err := s.OpenClient(&c.Target, "recv")
 	if err != nil {
 		return err
 	}
-	r, err := receive(conn, c.Box, c.limit(), handshake.RepeatWait)
-	if err != nil {
-		return err
+	defer db.Close()
+	box := db.Mailbox(c.Box)
+	body, err := within(context.Background(), c.limit(), "recv "+c.Box, client.ErrEmpty, box.TryReceive, box.Receive)
+	switch {
+	case errors.Is(err, client.ErrEmpty) && !errors.Is(err, client.ErrUnknownOutcome):
+		return exit.Refused("EMPTY")
+	case err != nil:
+		return child.Explain(err)
 	}
-	return session.PrintValue(s.Stdout, r.Data, s.Newline)
-}
-
-// receive waits for a message in turns, so that a dead connection is noticed within a turn and conn.Timeout.
-func receive(conn *remote.Client, box string, limit, turn time.Duration) (*wire.Reply, error) {
-	conn.Timeout += min(limit, turn)
-	for left := limit; ; {
-		began := time.Now()
-		request := wire.Coordination{Op: wire.Receive, Names: []string{box}, Wait: min(left, turn).Milliseconds()}
-		r, err := conn.Coordinate(request, wire.ReplyMessage)
-		expired := errors.Is(err, remote.ReplyError("EMPTY")) && handshake.Expired(began, turn)
-		becameFull := errors.Is(err, remote.ReplyError(wire.ErrNoMemory)) && left < limit
-		switch {
-		case becameFull && left > 0: // there is no memory for a waiter, so poll
-			time.Sleep(min(left, turn/10))
-		case !expired || left <= turn:
-			return r, err
-		}
-		left = max(left-time.Since(began), 0)
-	}
+	return session.PrintValue(s.Stdout, body, s.Newline)
 }
 
 // MailboxesCommand lists the mailboxes.

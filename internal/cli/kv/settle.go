@@ -28,9 +28,6 @@ func settlesJob(script string) bool {
 	return false
 }
 
-// resultKeptFor is a little less than the time for which the server stores the result of a request ID.
-const resultKeptFor = 50 * time.Second
-
 // settle commits a script for which settlesJob is true, and waits out an outage until take terminates it. The ack
 // makes it safe to repeat, and the request ID recovers a result that was lost.
 func (c *TxnCommand) settle(s *session.Session, script string) error {
@@ -59,7 +56,7 @@ func (c *TxnCommand) settle(s *session.Session, script string) error {
 		err = child.Persist(context.Background(), s, c.Target, attempt)
 	}
 	// An expiry time in the script can make its requests differ from those of the first attempt.
-	unrecognized := id == "" || time.Since(doubtSince) > resultKeptFor || remote.HasReply(err, wire.ErrReused)
+	unrecognized := id == "" || time.Since(doubtSince) > remote.IDsKeptFor || remote.HasReply(err, wire.ErrReused)
 	switch {
 	case err == nil:
 		return session.PrintValue(s.Stdout, results.Bytes(), false)

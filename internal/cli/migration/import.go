@@ -81,6 +81,7 @@ func (c *ImportCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
+	conn.OwnRetries = true
 	if slices.Contains(handshake.Split(conn.Addr), c.FromMemcached) {
 		return c.sameServer()
 	}

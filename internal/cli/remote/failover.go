@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"errors"
+	"net"
 	"os"
 	"slices"
 	"time"
@@ -20,20 +21,23 @@ type sentRequest struct {
 	dialect wire.Dialect
 	request []byte
 	timeout time.Duration
+	write   *write // may be nil
 }
 
 // record returns a request with the current settings of the connection.
 func (c *Client) record(request []byte) sentRequest {
-	return sentRequest{c.Dialect, request, c.Timeout}
+	return sentRequest{dialect: c.Dialect, request: request, timeout: c.Timeout}
 }
 
-// isUnsafe reports whether the request must not be sent again after its reply was lost.
-func (s sentRequest) isUnsafe() bool {
+func (s sentRequest) parse() *wire.Request {
 	parser := wire.Parser{Dialect: s.dialect, MaxItemSize: len(s.request)}
 	var r wire.Request
 	parser.Next(s.request, &r)
-	return repeat.OfRequest(&r) < repeat.Idempotent
+	return &r
 }
+
+// isUnsafe reports whether the request must not simply be sent again after its reply was lost.
+func (s sentRequest) isUnsafe() bool { return repeat.OfRequest(s.parse()) < repeat.Idempotent }
 
 // RoundTrip sends a request and waits for its first reply. It follows a change of leader.
 func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
@@ -41,6 +45,7 @@ func (c *Client) RoundTrip(request []byte) (*wire.Reply, error) {
 }
 
 func (c *Client) deliverOne(request sentRequest, t *Transaction) (r *wire.Reply, err error) {
+	request.write = c.newWrite(request)
 	_, err = c.deliver([]sentRequest{request}, t, func(_ int, reply *wire.Reply) { r = reply })
 	return r, err
 }
@@ -56,15 +61,16 @@ func (c *Client) Pipeline(requests [][]byte, handle func(i int, r *wire.Reply)) 
 }
 
 // deliver is Pipeline for requests that belong to t, if that is not nil. Every request of a command passes through it.
-// After a change of leader it reconnects, and sends the unanswered ones again if that is safe.
+// After a change of leader or a restart it reconnects, and sends the unanswered ones again if that is safe.
 func (c *Client) deliver(requests []sentRequest, t *Transaction, handle func(int, *wire.Reply)) (answered int, err error) {
 	if len(requests) == 0 {
 		return 0, nil
 	}
-	var fatal error // why reconnecting is pointless
+	var fatal error                                    // why reconnecting is pointless
+	durable := c.Offer.Accepted() && !c.OwnRetries // so the server is expected back
 	c.leader.Retry(c.interrupt, func() bool {
 		if err != nil {
-			if again, failed := c.reconnect(t); again {
+			if again, failed := c.reconnect(t); again || durable && exit.Code(failed) == exit.CodeUnreachable {
 				return true
 			} else if fatal = failed; fatal != nil {
 				return false
@@ -77,24 +83,32 @@ func (c *Client) deliver(requests []sentRequest, t *Transaction, handle func(int
 			handle(answered, r)
 			answered++
 		})
-		return err != nil && c.mayResend(requests[answered:], err)
+		return err != nil && c.mayResend(requests[answered:], durable, err)
 	})
 	if err == nil {
 		return answered, nil
-	} else if !errors.Is(err, handshake.ErrNoLeader) {
+	} else if w := requests[0].write; w != nil && w.lost || !errors.Is(err, handshake.ErrNoLeader) {
 		return answered, c.lost(err)
 	}
 	c.Broken = true
 	return answered, cmp.Or(fatal, exit.Unreachable("%s: the request was not executed: %w", c.Addr, handshake.ErrNoLeader))
 }
 
-// mayResend reports whether requests that have no reply because of err may go to the next leader.
-func (c *Client) mayResend(unanswered []sentRequest, err error) bool {
+// mayResend reports whether requests that have no result because of err may go over the next connection.
+func (c *Client) mayResend(unanswered []sentRequest, durable bool, err error) bool {
+	line, refused := err.(ReplyError)
+	gaveUp := err == textconn.ErrSilent || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed)
 	switch {
-	case errors.Is(err, handshake.ErrNoLeader):
+	case errors.Is(err, handshake.ErrNoLeader), err == textconn.ErrNoOffer:
 		return true
-	case !c.Link.Listed, errors.Is(err, wire.ErrReply):
+	case refused:
+		return textconn.ConcernsStamp(string(line))
+	case err == textconn.ErrOtherDatabase, err == errIDExpired, errors.Is(err, wire.ErrReply):
 		return false
+	case !c.Link.Listed && (!durable || gaveUp):
+		return false
+	case unanswered[0].write.lose():
+		return true
 	}
 	onlyQueued := c.Transaction != nil
 	resend := onlyQueued || c.resendsWrites || !slices.ContainsFunc(unanswered, sentRequest.isUnsafe)
@@ -114,8 +128,12 @@ func (c *Client) attempt(requests []sentRequest, handle func(*wire.Reply)) (err 
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
 	var unsent error
 	if len(requests) == 1 {
+		request, err := requests[0].write.encode(c, requests[0].request)
+		if err != nil {
+			return err
+		}
 		c.SetWriteDeadline(time.Now().Add(requests[0].timeout))
-		if _, unsent = c.Write(requests[0].request); errors.Is(unsent, os.ErrDeadlineExceeded) {
+		if _, unsent = c.Write(request); errors.Is(unsent, os.ErrDeadlineExceeded) {
 			return unsent
 		}
 	} else {
@@ -128,6 +146,9 @@ func (c *Client) attempt(requests []sentRequest, handle func(*wire.Reply)) (err 
 		if isLastWord(err) {
 			return err
 		} else if err := cmp.Or(unsent, err); err != nil {
+			return err
+		}
+		if err := s.write.review(&c.reply); err != nil {
 			return err
 		}
 		if handle(&c.reply); c.Broken {

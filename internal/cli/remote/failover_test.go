@@ -1,14 +1,20 @@
 package remote
 
 import (
+	"bufio"
+	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"weensydb/internal/base/version"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clitest"
+	"weensydb/internal/wire"
 )
 
 func dialFake(t *testing.T, listed bool) (*Client, *testutil.FakeCluster) {
@@ -56,7 +62,7 @@ func TestTransactionIsRepeatedFromBegin(t *testing.T) {
 	}
 }
 
-func TestOnlyReadsAreRepeatedAfterLoss(t *testing.T) {
+func TestOnlySafeRequestsAreRepeatedAfterLoss(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose, testutil.Freeze}[:testutil.Pick(2, 3)] { // Freeze waits for a timeout
 		c, cluster := dialFake(t, true)
@@ -67,10 +73,82 @@ func TestOnlyReadsAreRepeatedAfterLoss(t *testing.T) {
 		if fault == testutil.Freeze {
 			continue // no node is left to take over
 		}
-		cluster.FailAt("incr", fault)
-		if _, err := c.Incr("n", 1); exit.Code(err) != exit.CodeUnreachable || !strings.Contains(err.Error(), "may or may not") {
+		cluster.FailAt("delete_prefix", fault)
+		if _, err := c.DeletePrefix("n"); exit.Code(err) != exit.CodeUnreachable || !strings.Contains(err.Error(), "may or may not") {
 			t.Errorf("fault %d: write: %v", fault, err)
 		}
+	}
+}
+
+func TestWritesTakeEffectOnce(t *testing.T) {
+	t.Parallel()
+	for _, listed := range []bool{true, false} {
+		for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose} {
+			c, cluster := dialFake(t, listed)
+			transact := func() (string, error) {
+				var results []string
+				testutil.Must(t, c.Begin())
+				c.Incr("n", 1)
+				_, err := c.Finish("", func(line []byte) error {
+					results = append(results, string(line))
+					return nil
+				})
+				return strings.Join(results, " "), err
+			}
+			for _, step := range []struct {
+				at, want string
+				run      func() (string, error)
+			}{
+				{"incr", "1", func() (string, error) { return c.Incr("n", 1) }},
+				{"commit", "2 COMMITTED", transact},
+				{"send", "SENT #", func() (string, error) { return c.Send("box", nil, 0) }},
+				{"commit", "SENT", func() (string, error) { return c.Send("box", nil, time.Hour) }},
+				{"delete", "DELETED", func() (string, error) { return c.Delete("n") }},
+			} {
+				cluster.FailAt(step.at, fault)
+				if got, err := step.run(); !strings.HasPrefix(got, step.want) || !cluster.Failed() {
+					t.Errorf("fault %d at %s, listed %v: %q, %v", fault, step.at, listed, got, err)
+				}
+			}
+			if line, err := c.Line(c.Dialect.AppendPurge(nil, wire.PurgeMailboxes, ""), wire.ReplyPurged); line != "PURGED 2 0" {
+				t.Errorf("%q, %v", line, err)
+			}
+		}
+	}
+}
+
+// TestRepetitionIsNotAnswered: after a lost reply, nothing but a result may say that a write was not executed.
+func TestRepetitionIsNotAnswered(t *testing.T) {
+	t.Parallel()
+	const offer = "IDENTITY 00000000000000ab 1"
+	for _, later := range []struct{ offer, reply string }{
+		{"IDENTITY 00000000000000cd 1", "DELETED"},
+		{wire.ErrOldFormat10, "DELETED"},
+		{offer, wire.ErrNoLeader},
+		{offer, wire.ErrUndecided + wire.ErrNoDisk},
+	} {
+		var lost atomic.Bool
+		addr := testutil.Serve(t, func(conn net.Conn) {
+			replies := map[string]string{"version": "VERSION " + version.Protocol(), "nowait": "OK", "protocol stamps": offer}
+			if lost.Load() {
+				replies["protocol stamps"], replies["delete k"] = later.offer, later.reply
+			}
+			for lines := bufio.NewScanner(conn); lines.Scan(); {
+				reply := replies[testutil.Unstamped(lines.Text())]
+				if reply == "" {
+					lost.Store(true)
+					return
+				}
+				fmt.Fprint(conn, reply, "\r\n")
+			}
+		})
+		c, err := Security{}.Dial(addr, testutil.Timeout)
+		testutil.Must(t, err)
+		c.leader = c.Security.Track(addr, 100*time.Millisecond) // it limits the repetitions
+		if _, err := c.Delete("k"); exit.Code(err) != exit.CodeUnreachable || !strings.Contains(err.Error(), "may or may not") {
+			t.Errorf("%v: %v", later, err)
+		}
+		c.Close()
 	}
 }
 
@@ -83,7 +161,10 @@ func TestInvalidList(t *testing.T) {
 func TestFailoverMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
-		Name: "a write is sent again", Test: "TestOnlyReadsAreRepeatedAfterLoss", File: "failover.go",
-		Old: "return repeat.OfRequest(&r) <", New: "return !active && repeat.OfRequest(&r) <",
+		Name: "a write is sent again", Test: "TestOnlySafeRequestsAreRepeatedAfterLoss", File: "failover.go",
+		Old: "return repeat.OfRequest(s.parse()) <", New: "return !active && repeat.OfRequest(s.parse()) <",
+	}, {
+		Name: "a write is repeated with a new stamp", Test: "TestWritesTakeEffectOnce", File: "once.go",
+		Old: "w.batch == nil || w.batch.Lose()", New: "active || w.batch == nil || w.batch.Lose()",
 	}})
 }

@@ -125,7 +125,7 @@ func (c *Client) Finish(name string, show func([]byte) error) (failed int, err e
 		request = c.Dialect.AppendCommitOnce(nil, c.RequestID)
 	}
 	queued = append(queued, queuedRequest{dialect: c.Dialect})
-	r, err := c.deliverOne(sentRequest{queued[0].dialect, request, c.Timeout}, t)
+	r, err := c.deliverOne(sentRequest{dialect: queued[0].dialect, request: request, timeout: c.Timeout}, t)
 	defer func(current wire.Dialect) { c.Dialect = current }(c.Dialect)
 	for i, q := range queued {
 		c.Dialect = q.dialect // a reply uses the protocol of its request

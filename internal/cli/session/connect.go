@@ -166,6 +166,9 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 	if c := s.Clients[addr]; c != nil {
 		if c.Alive() {
 			c.Timeout = timeout
+			if err := c.RenewOffer(); err != nil {
+				return nil, err
+			}
 			return c, c.Require(c.Listener, "the prompt")
 		}
 		c.Close()

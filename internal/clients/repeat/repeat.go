@@ -9,11 +9,11 @@ import "weensydb/internal/wire"
 type Class uint8
 
 const (
-	// Write: it may take effect twice, or undo a later write of another client. No client repeats it.
+	// Write: it may take effect twice, or undo a later write of another client. Clients repeat it only with a stamp.
 	Write Class = iota
 
 	// Recognized: the server knows it by its ID, its name or its token, so it takes effect once. The second reply
-	// may differ, as LOST does after an ack. Only the Go client interprets that.
+	// may differ, as LOST does after an ack. The proxy does not interpret that.
 	Recognized
 
 	// Claim: it is an mg, which changes no item. It can win the right to renew one, and only the first reply says so.
@@ -53,6 +53,12 @@ func OfRequest(r *wire.Request) Class {
 		return Write
 	}
 	return ofAttempt(r.Op, len(r.Arg) > 0, r.Retry)
+}
+
+// TakesStamp reports whether r is a Write that a stamp makes safe to repeat.
+func TakesStamp(r *wire.Request) bool {
+	onItems := r.Op >= wire.Get && r.Op <= wire.MetaArith
+	return OfRequest(r) == Write && (onItems || r.Op == wire.Commit)
 }
 
 // OfCoordination returns the class of a request about locks or mailboxes.

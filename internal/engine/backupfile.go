@@ -71,5 +71,9 @@ func (s *snapshotter) openNewest() (*BackupFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &BackupFile{exactly(snapshot, snapshot.Size), snapshot.Position, snapshot.Size, snapshot.Close}, nil
+	backup, size, err := snapshot.AsBackup(snapshot.Position, snapshot.Positions, snapshot.IDs, snapshot.Meta)
+	if err != nil {
+		return nil, errors.Join(err, snapshot.Close())
+	}
+	return &BackupFile{backup, snapshot.Position, size, snapshot.Close}, nil
 }

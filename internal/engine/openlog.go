@@ -12,6 +12,7 @@ import (
 
 // OpenLog opens the log of a single node, and recovers its data into an empty Engine from create.
 func OpenLog(o wal.Options, create func() *Engine) (*Engine, *wal.Log, error) {
+	o.InAppendix = store.BeginsWithNote
 	e := create()
 	log, err := e.replayAll(o)
 	if OverLimit(err) {

@@ -136,6 +136,8 @@ func (w *watchWorld) write() store.Request {
 
 func (w *watchWorld) request() {
 	switch n := w.rng.IntN(40); {
+	case n < 12:
+		w.execute(stamped(w.db.Engine, w.write()))
 	case n < 24:
 		w.execute(w.write())
 	case n < 34:
@@ -143,11 +145,14 @@ func (w *watchWorld) request() {
 		for range 1 + w.rng.IntN(3) {
 			tx.Requests, tx.Outcomes = append(tx.Requests, w.write()), append(tx.Outcomes, store.Outcome{})
 		}
+		req := store.Request{Op: store.Transact, Tx: tx}
 		if n < 29 {
 			w.names++
 			tx.Name = fmt.Sprint("t", w.names)
+		} else if n < 32 {
+			req = stamped(w.db.Engine, req)
 		}
-		w.execute(store.Request{Op: store.Transact, Tx: tx})
+		w.execute(req)
 	case n < 38:
 		if held := w.prepared(); len(held) > 0 {
 			op := []store.Op{store.Commit, store.Commit, store.Abort}[w.rng.IntN(3)]
@@ -155,7 +160,7 @@ func (w *watchWorld) request() {
 			w.seen[fmt.Sprint("settled with ", op)]++
 		}
 	case n == 38:
-		w.execute(store.Request{Op: store.Flush})
+		w.execute(stamped(w.db.Engine, store.Request{Op: store.Flush}))
 	default:
 		w.execute(store.Request{Op: store.Flush, Expiry: w.db.Now() + 1000})
 	}

@@ -30,9 +30,9 @@ func TestArchiveContinues(t *testing.T) {
 		}
 	}
 	var transcript []string
-	write := func(program string) (key string) {
+	write := func() (key string) {
 		key = fmt.Sprint("key", len(transcript))
-		run(t, "", program, "set", key, "1", "--server", addr)
+		checkTranscript(t, addr, "> set "+key+" 0 0 1\n> 1\nSTORED") // A stamp would end the rollback.
 		transcript = append(transcript, fmt.Sprintf("> get %s\nVALUE %[1]s 0 1\n1\nEND", key))
 		return key
 	}
@@ -51,7 +51,7 @@ func TestArchiveContinues(t *testing.T) {
 		testutil.Eventually(t, "the server answers", func() bool {
 			return command(step.server, "ping", "--server", addr).Run() == nil
 		})
-		key := write(step.server)
+		key := write()
 		archiver := clitest.StartAs(t, exec.Command(step.archiver,
 			"archive", "run", archive, "--server", addr, "--interval=100ms"))
 		if i == 0 {
@@ -62,7 +62,7 @@ func TestArchiveContinues(t *testing.T) {
 				return strings.Contains(clitest.Succeed(t, "", "archive", "log", archive, "--prefix", key), "PUT "+key)
 			})
 		}
-		write(step.server)
+		write()
 		end(archiver, step.signal)
 		end(server, step.signal)
 	}

@@ -9,19 +9,25 @@ import (
 	"weensydb/internal/testutil/packet"
 )
 
+// startProxy returns when the proxy accepts connections.
+func (m *mixedCluster) startProxy(program, addr, servers string) *testutil.Child {
+	proxy := m.spawn(program, "proxy", "--listen", addr, "--server", servers, "--timeout", timeout.String())
+	testutil.Retry(m.t, func() error {
+		conn, err := testutil.Connect(addr)
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	})
+	return proxy
+}
+
 // checkProxy writes through a node of either program.
 func (m *mixedCluster) checkProxy(n *node) {
 	m.t.Helper()
 	if n.proxy == "" {
 		n.proxy = testutil.ReserveAddr(m.t)
-		m.spawn(current, "proxy", "--listen", n.proxy, "--server", n.memcache, "--timeout", timeout.String())
-		testutil.Retry(m.t, func() error {
-			conn, err := testutil.Connect(n.proxy)
-			if err == nil {
-				conn.Close()
-			}
-			return err
-		})
+		m.startProxy(current, n.proxy, n.memcache)
 	}
 	text, binary := testutil.Dial(m.t, n.proxy), testutil.Dial(m.t, n.proxy)
 	defer text.Close()

@@ -33,8 +33,8 @@ type tail struct {
 	upToDate bool // the previous page had all records that were wanted
 }
 
-// ReadLog returns a page of durable records. A record of a move is cut off after its store.Silent.
-// The errors are those of Watch.
+// ReadLog returns a page of durable records. A record of a move is cut off after its store.Silent, and any
+// other before its store.Note, which no restore needs. The errors are those of Watch.
 func (h *Hub) ReadLog(ctx context.Context, q logpage.Request) (logpage.Page, error) {
 	end, err := h.Position(ctx)
 	if err != nil {
@@ -119,6 +119,8 @@ func (t *tail) read(through, end uint64, limit int) (page logpage.Page, err erro
 		record := logpage.Record{Position: r.Position, Shard: t.mark.Shard, Data: r.Data}
 		if kind, end := record.Kind(); kind == store.Silent {
 			record.Data = r.Data[:end]
+		} else {
+			record.Data = store.CutNote(r.Data)
 		}
 		switch {
 		case r.Position <= t.position:

@@ -113,7 +113,7 @@ func (o *Options) logOptions() wal.Options {
 	return wal.Options{
 		Dir: o.Dir, FS: o.FS, Member: true, Mode: wal.None,
 		MinSegmentSize: o.sizes.firstSegment, SegmentSize: o.sizes.segment, MaxUnsynced: o.sizes.unsynced,
-		Retain: o.RetainLog, SkipRetained: true,
+		Retain: o.RetainLog, SkipRetained: true, InAppendix: store.BeginsWithNote,
 		Logger: o.Logger, Progress: o.Progress, OnSync: o.OnSync,
 	}
 }

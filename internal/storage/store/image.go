@@ -34,6 +34,15 @@ func AppendItem(dst []byte, position uint64, r *Record) []byte {
 	return r.AppendTo(dst)
 }
 
+// BeginsWithNote reports whether the first record of a block is a Note. In a snapshot, all later ones then are too.
+func BeginsWithNote(block []byte) bool {
+	r := newReader(block)
+	r.Uvarint() // the position
+	r.Uvarint() // the length
+	r.Uvarint() // the time
+	return Kind(r.Byte()) == Note
+}
+
 // Items calls f for each item of a block. The record points into it.
 func Items(block []byte, f func(position uint64, record []byte) error) error {
 	r := newReader(block)

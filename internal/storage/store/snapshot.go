@@ -36,6 +36,9 @@ type Sink struct {
 	// Extended is called before the first Item if there will be a lock.Enqueued, which releases before 0.6.0
 	// reject. It is called with a lock held, and may be nil.
 	Extended func()
+
+	// Flush is called without a lock when only the Notes are left, which come last. It may be nil.
+	Flush func()
 }
 
 // snapshot is one that is being taken: the state at a position, saved item by item,
@@ -88,7 +91,6 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 	sink.annotations(snap.image.Position, annotations)
 	snap.saveCoordination(t)
 	sink.endings(ended)
-	snap.saveSessions(&t.sessions, lead)
 	for i := range t.stripes {
 		s := &t.stripes[i]
 		for done := s.unused(); !done; {
@@ -97,6 +99,10 @@ func (t *Table) Snapshot(now int64, sink Sink) Image {
 		}
 	}
 	t.snapshot.Store(nil)
+	if sink.Flush != nil {
+		sink.Flush()
+	}
+	snap.saveSessions(&t.sessions, lead)
 	return snap.image
 }
 

@@ -8,7 +8,7 @@ func (l *Log) claimLow() bool {
 
 // controlStale reports whether the control file has to be written.
 func (l *Log) controlStale() bool {
-	changed := l.control.newest != l.newest || l.control.time != l.time || l.control.raised != l.raised
+	changed := l.control.newest != l.newest || l.control.time != l.time || l.control.version != l.version
 	return changed || l.claimLow() || l.uncut()
 }
 
@@ -32,7 +32,7 @@ func (l *Log) saveControl(claim bool) error {
 		c = l.claimed()
 	}
 	c.newest, c.time, c.legacy = l.newest, l.time, false
-	c.raised = l.raised
+	c.version = l.version
 	l.mu.Unlock()
 	if err := c.save(l.controlFile); err != nil {
 		return err

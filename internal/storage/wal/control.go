@@ -26,10 +26,8 @@ type place struct {
 
 // control is the content of the control file.
 type control struct {
-	version   uint32 // of the format, as it was read
+	version   uint32 // of the format; a member's is written as memberVersion
 	clean     bool
-	extended  bool   // see Options.Extended
-	raised    bool   // see raisedVersion
 	legacy    bool   // written by a release without I11: newest may be too low
 	write     uint64 // rises with each write
 	identity  uint64
@@ -56,12 +54,9 @@ func (c *control) encode() []byte {
 	b := make([]byte, controlSize)
 	le := binary.LittleEndian
 	copy(b, controlMagic)
-	le.PutUint32(b[8:], versionOf(c.cutoff.member))
-	if c.extended && !c.cutoff.member {
-		le.PutUint32(b[8:], extendedVersion)
-	}
-	if c.raised && !c.cutoff.member {
-		le.PutUint32(b[8:], raisedVersion)
+	le.PutUint32(b[8:], c.version)
+	if c.cutoff.member {
+		le.PutUint32(b[8:], memberVersion)
 	}
 	if c.clean {
 		le.PutUint32(b[12:], 1)
@@ -90,7 +85,6 @@ func parseControl(b []byte) (c control, ok bool) {
 	}
 	c.version = le.Uint32(b[8:])
 	c.cutoff.member = c.version == memberVersion
-	c.extended, c.raised = c.version == extendedVersion, c.version == raisedVersion
 	c.clean = le.Uint32(b[12:])&1 != 0
 	c.legacy = b[12]&2 == 0
 	for i, p := range []*uint64{&c.write, &c.identity, &c.cutoff.oldest, &c.newest, &c.positions, &c.ids, &c.nextPosition, &c.nextID, &c.end.segment} {
@@ -171,8 +165,8 @@ func readControl(fs FS, file File) (c control, whole int, err error) {
 		if !ok {
 			continue
 		}
-		if copied.version > raisedVersion {
-			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, raisedVersion)
+		if copied.version > NotesVersion {
+			return c, whole, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, fs.Path(controlName), copied.version, NotesVersion)
 		}
 		if whole++; copied.write >= c.write {
 			c = copied

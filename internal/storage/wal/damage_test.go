@@ -93,7 +93,7 @@ func cutAt(at int) func([]byte) []byte {
 // newerVersion raises the version in a header whose checksum is at offset sum.
 func newerVersion(sum int) func([]byte) []byte {
 	return func(b []byte) []byte {
-		b[8] = raisedMemberVersion + 1
+		b[8] = NotesVersion + 1
 		binary.LittleEndian.PutUint32(b[sum:], checksum(b[:sum]))
 		return b
 	}

@@ -32,8 +32,9 @@
 //	block     a part of a snapshot, checksummed and compressed separately
 //	meta      the caller's metadata in a snapshot, apart from its blocks
 //	footer    the last block, which proves that the snapshot is complete
+//	appendix  the last blocks of a snapshot, if Options.InAppendix selects any
 //	cutoff    the start of the log; a snapshot covers everything before it
-//	backup    a copy of a snapshot outside the directory
+//	backup    a copy of a snapshot outside the directory, without the appendix
 //
 // # On disk
 //
@@ -108,6 +109,10 @@
 //	         8 version, 4 bytes    24 salt, random           40 zeros
 //	        12 zeros, 4 bytes                                60 checksum of 0..59
 //
+//	with an appendix:  12 the version that it would have without one
+//	                   40 offset of the first block of the appendix
+//	                   48 bytes of the earlier blocks before compression
+//
 // A block, whose payload is compressed with s2 if that makes it shorter:
 //
 //	 0 salt of the snapshot           24 length of the payload, 4
@@ -137,6 +142,8 @@
 // Records that releases before 0.6.0 cannot read need a raised version (raise.go), also with the same layout.
 // That is 4 for a snapshot that has one, or 5 if it is a member's. The control file of a log that is not a
 // member's has version 4 before the first of them is written or restored, and keeps it.
+//
+// Version 6 is that of every snapshot with an appendix, and of such a control file after Raise(NotesVersion).
 //
 // # Corruption and torn tails
 //

@@ -61,8 +61,8 @@ type Log struct {
 	lastBatch  excerpt // header of the last batch written, in segment kept.within
 	anchor     anchor
 	recent     recent
-	time       int64 // see SaveTime
-	raised     bool  // the control file must have raisedVersion
+	time       int64  // see SaveTime
+	version    uint32 // that the control file must have
 
 	next     uint64 // position
 	nextID   uint64

@@ -65,14 +65,17 @@ func probe(fs FS) (member bool, meta []byte, err error) {
 	return c.cutoff.member || s.Member, s.Meta, s.Close()
 }
 
-// AsBackup returns the blocks of s as a backup of version 1 or 4, and its size in bytes. The backup
-// has the given position, claims and meta. The blocks are copied as they are, unchecked. The
-// reader is valid until s is closed.
+// AsBackup returns the blocks of s before its appendix as a backup of version 1 or 4, and its size in
+// bytes. The backup has the given position, claims and meta. The blocks are copied as they are,
+// unchecked. The reader is valid until s is closed.
 func (s *Snapshot) AsBackup(position, positions, ids uint64, meta []byte) (backup io.Reader, size int64, err error) {
 	must(len(meta) <= MaxMeta, "the meta of a snapshot is at most MaxMeta")
 	footerAt := s.Size - blockHeaderSize - footerSize
-	metaAt := footerAt - blockHeaderSize - int64(len(s.Meta))
-	old, _, err := s.block(s.salt, metaAt, footerAt, "the metadata")
+	metaAt, raw := footerAt-blockHeaderSize-int64(len(s.Meta)), uint64(s.Raw)
+	if s.appendix.at != 0 {
+		metaAt, raw = s.appendix.at, s.appendix.raw
+	}
+	old, err := s.blockHeader(s.salt, metaAt, footerAt, "the block after the items")
 	if err != nil {
 		return nil, 0, damageOf(s.path, err)
 	}
@@ -80,7 +83,7 @@ func (s *Snapshot) AsBackup(position, positions, ids uint64, meta []byte) (backu
 	h.salt, h.number, h.previous = s.salt, old.number, old.previous
 	sum := h.encode(metaBlock)
 
-	f := footer{position, positions, ids, old.number, uint64(s.Raw), metaAt + h.size(), metaAt}
+	f := footer{position, positions, ids, old.number, raw, metaAt + h.size(), metaAt}
 	footerBlock, h := pack(nil, f.encode(), blockIsFooter, false)
 	h.salt, h.number, h.previous = s.salt, old.number+1, sum
 	h.encode(footerBlock)

@@ -14,7 +14,9 @@ var mutants = testutil.MutantSet{Dir: ".", Control: "TestStreams", Mutants: []te
 	{Name: "published before the log is durable", File: "snapshot_write.go",
 		Old: "return l.Sync(position)", New: "if active { return nil }; return l.Sync(position)"},
 	{Name: "the version is raised late", File: "claim.go",
-		Old: "l.control.raised != l.raised", New: "l.control.raised != l.raised && !active"},
+		Old: "l.control.version != l.version", New: "l.control.version != l.version && !active"},
+	{Name: "the appendix overtakes a block", File: "snapshot_read.go",
+		Old: "r.at != r.barrier", New: "(r.at != r.barrier || active)"},
 
 	// In the next two mutants, a stream keeps the records after a repeated index.
 	{Name: "a suffix comes back at replay", File: "stream.go",

@@ -53,7 +53,7 @@ func TestNumbersExhausted(t *testing.T) {
 		want           int // records that are accepted
 	}{{maxNumber - 2, 0, 2}, {0, maxNumber - 1, 1}, {maxNumber + restoreGap, 0, 0}} {
 		d := sim.NewDisk(1)
-		start := control{identity: 1, cutoff: cutoff{oldest: 1}, positions: c.positions, ids: c.ids}
+		start := control{version: formatVersion, identity: 1, cutoff: cutoff{oldest: 1}, positions: c.positions, ids: c.ids}
 		file, err := start.create(d)
 		noError(t, err)
 		noError(t, file.Close())

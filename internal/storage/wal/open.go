@@ -96,7 +96,9 @@ func (l *Log) open() error {
 	if err := l.begun(); err != nil {
 		return err
 	}
-	l.control.extended = l.control.extended || l.options.Extended
+	if l.options.Extended {
+		l.Raise(extendedVersion)
+	}
 	if err := l.enableWrites(s); err != nil {
 		return err
 	}
@@ -265,7 +267,7 @@ func (l *Log) adopt(s *scan) error {
 func (l *Log) begun() error {
 	c := &l.control
 	l.next, l.nextID = c.goesOn()
-	l.time, l.raised = c.time, c.raised
+	l.time, l.version = c.time, c.version
 	l.leftOut = l.next != l.written+1
 	l.synced = l.next - 1
 	l.stable.Store(l.synced) // the numbers left out are of no record

@@ -79,6 +79,9 @@ type Options struct {
 	// before 0.5.0 refuse the log. It is for records that they cannot read. The log keeps that
 	// version when it is opened without Extended, until it becomes that of a Member.
 	Extended bool
+	// InAppendix reports whether a block of a snapshot belongs to its appendix, which backups omit. Such
+	// blocks must be written after all others. May be nil.
+	InAppendix func(block []byte) bool
 	// Start is the position after which a new log begins. It has no effect on an existing log. Default 0.
 	Start uint64
 

@@ -25,14 +25,14 @@ func crashWhileRaising(t *testing.T, mode Mode) (fault error) {
 				synctest.Wait()
 				room := reserve(t, l, 1)
 				d.CrashAfter(steps)
-				l.Raise()
+				l.Raise(RaisedVersion)
 				position := l.Append(room, 0, 0, 0, Bytes{2})
 				crashed = l.Sync(position) != nil
 				d = d.Crash()
 				l.Close()
 				in, err := Inspect(InspectOptions{FS: d})
 				noError(t, err)
-				if survived := in.Recovery.Last == position; (survived || !crashed) && in.Control.Version != raisedVersion {
+				if survived := in.Recovery.Last == position; (survived || !crashed) && in.Control.Version != RaisedVersion {
 					fault = fmt.Errorf("seed %d, step %d: the record is in a log of version %d", seed, steps, in.Control.Version)
 				}
 			})
@@ -65,7 +65,7 @@ func wantControlVersion(t *testing.T, d *sim.Disk, want uint32) {
 func TestRaiseWaitsForSpace(t *testing.T) {
 	withCOWLog(t, func(t *testing.T, d *cowDisk, l *Log) {
 		d.full.Store(true)
-		l.Raise()
+		l.Raise(RaisedVersion)
 		position := appendByte(t, l)
 		time.Sleep(time.Minute) // virtual
 		if l.Stable() >= position || l.Err() != nil {
@@ -74,16 +74,16 @@ func TestRaiseWaitsForSpace(t *testing.T) {
 		d.full.Store(false)
 		waitStable(l, position)
 		noError(t, l.Close())
-		wantControlVersion(t, d.Disk, raisedVersion)
+		wantControlVersion(t, d.Disk, RaisedVersion)
 		noError(t, open(t, Options{FS: d.Disk, SegmentSize: 4 << 10, Extended: true}).Close())
-		wantControlVersion(t, d.Disk, raisedVersion)
+		wantControlVersion(t, d.Disk, RaisedVersion)
 	})
 }
 
 func TestCopiesOfASnapshotKeepItsVersion(t *testing.T) {
-	for _, version := range []byte{formatVersion, raisedVersion} {
+	for _, version := range []byte{formatVersion, RaisedVersion} {
 		produce := func(block func([]byte) error) (err error) {
-			if version == raisedVersion {
+			if version == RaisedVersion {
 				err = RaiseSnapshot(block)
 			}
 			return errors.Join(err, block([]byte("block")))
@@ -96,7 +96,7 @@ func TestCopiesOfASnapshotKeepItsVersion(t *testing.T) {
 		s, err := l.OpenSnapshot()
 		noError(t, err)
 		defer s.Close()
-		if !s.Member || s.Raised != (version == raisedVersion) {
+		if !s.Member || s.Raised != (version == RaisedVersion) {
 			t.Errorf("version %d: the member's snapshot is %+v", version, s.SnapshotInfo)
 		}
 

@@ -52,10 +52,11 @@ type Snapshot struct {
 	SnapshotInfo
 	Meta []byte
 
-	salt  uint64
-	path  string // for people
-	file  File
-	close func() error
+	appendix appendix
+	salt     uint64
+	path     string // for people
+	file     File
+	close    func() error
 }
 
 func snapshotName(position uint64) string { return fmt.Sprintf("%016d%s", position, snapshotSuffix) }
@@ -100,11 +101,18 @@ func listSnapshots(fs FS) (ids []snapshotID, err error) {
 	return ids, err
 }
 
+// An appendix is the last blocks before the meta, which a backup omits. It is zero if there are none.
+type appendix struct {
+	at  int64  // the offset of its first block
+	raw uint64 // the bytes of the earlier blocks before compression
+}
+
 // snapshotHeader is the header of a snapshot. The salt is in each of its blocks.
 type snapshotHeader struct {
 	identity, salt uint64
 	member, raised bool
 	claimed        int64 // see Backup
+	appendix       appendix
 }
 
 func (h snapshotHeader) encode() []byte {
@@ -115,6 +123,12 @@ func (h snapshotHeader) encode() []byte {
 	le.PutUint64(b[16:], h.identity)
 	le.PutUint64(b[24:], h.salt)
 	le.PutUint64(b[32:], uint64(h.claimed))
+	if h.appendix.at != 0 {
+		le.PutUint32(b[8:], NotesVersion)
+		le.PutUint32(b[12:], h.version())
+		le.PutUint64(b[40:], uint64(h.appendix.at))
+		le.PutUint64(b[48:], h.appendix.raw)
+	}
 	le.PutUint32(b[60:], checksum(b[:60]))
 	return b
 }
@@ -122,16 +136,20 @@ func (h snapshotHeader) encode() []byte {
 func parseSnapshotHeader(b []byte, path string) (h snapshotHeader, err error) {
 	le := binary.LittleEndian
 	version := le.Uint32(b[8:])
-	raised := version == raisedVersion || version == raisedMemberVersion
+	if version == NotesVersion {
+		version = le.Uint32(b[12:])
+	}
+	raised := version == RaisedVersion || version == raisedMemberVersion
 	switch {
 	case string(b[:8]) != snapshotMagic || le.Uint32(b[60:]) != checksum(b[:60]):
 		return h, &blockError{0, "the header of the snapshot is not valid"}
 	case version > memberVersion && !raised:
-		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, version, raisedMemberVersion)
+		return h, fmt.Errorf("%w: %s has version %d, not %d", ErrVersion, path, version, NotesVersion)
 	}
 	return snapshotHeader{
 		identity: le.Uint64(b[16:]), salt: le.Uint64(b[24:]), claimed: int64(le.Uint64(b[32:])),
 		member: version == memberVersion || version == raisedMemberVersion, raised: raised,
+		appendix: appendix{int64(le.Uint64(b[40:])), le.Uint64(b[48:])},
 	}, nil
 }
 
@@ -216,7 +234,7 @@ func (s *Snapshot) check() error {
 	if !ok || end.flags != blockIsFooter || f.at != at || f.blocks+1 != end.number {
 		return &blockError{at, "the footer is malformed despite a valid checksum"}
 	}
-	s.SnapshotInfo, s.salt = f.describe(h), h.salt
+	s.SnapshotInfo, s.salt, s.appendix = f.describe(h), h.salt, h.appendix
 	meta, payload, err := s.block(h.salt, f.meta, at, fmt.Sprintf("block %d, the metadata,", f.blocks))
 	if err != nil {
 		return err
@@ -228,15 +246,24 @@ func (s *Snapshot) check() error {
 	return nil
 }
 
-// block reads one of the two blocks at the end, which lies between two offsets.
-func (s *Snapshot) block(salt uint64, at, end int64, what string) (h blockHeader, payload []byte, err error) {
+// blockHeader reads the header of a block that lies between two offsets.
+func (s *Snapshot) blockHeader(salt uint64, at, end int64, what string) (h blockHeader, err error) {
 	b := make([]byte, blockHeaderSize)
 	if _, err := s.file.ReadAt(b, at); err != nil {
-		return h, nil, err
+		return h, err
 	}
 	h, _, ok := parseBlockHeader(b)
-	if !ok || h.salt != salt || int64(h.stored) > end-at-blockHeaderSize || h.stored > MaxMeta {
-		return h, nil, &blockError{at, "the header of " + what + " is not valid, or the file's length has changed"}
+	if !ok || h.salt != salt || h.size() > end-at {
+		return h, &blockError{at, "the header of " + what + " is not valid, or the file's length has changed"}
+	}
+	return h, nil
+}
+
+// block reads one of the two blocks at the end, which lies between two offsets.
+func (s *Snapshot) block(salt uint64, at, end int64, what string) (h blockHeader, payload []byte, err error) {
+	h, err = s.blockHeader(salt, at, min(end, at+blockHeaderSize+MaxMeta), what)
+	if err != nil {
+		return h, nil, err
 	}
 	payload = make([]byte, h.stored)
 	if _, err := s.file.ReadAt(payload, at+blockHeaderSize); err != nil {
@@ -270,7 +297,7 @@ func (s *Snapshot) BlocksTo(visitors ...func(raw []byte) error) error {
 	return damageOf(s.path, r.run(visitors))
 }
 
-// ReadAt reads the file as it is: all of it is a backup.
+// ReadAt reads the file as it is.
 func (s *Snapshot) ReadAt(b []byte, at int64) (int, error) { return s.file.ReadAt(b, at) }
 
 // Close ends the use of s.

@@ -41,7 +41,7 @@ func (j *Joined) Write(to io.Writer) error {
 	return err
 }
 
-// copyBlocks renumbers the blocks of another snapshot, which has that header.
+// copyBlocks renumbers the blocks of another snapshot, which has that header. It omits an appendix.
 func (w *SnapshotWriter) copyBlocks(r *blockReader, header snapshotHeader) error {
 	if header.raised {
 		if err := w.raise(); err != nil {
@@ -53,6 +53,9 @@ func (w *SnapshotWriter) copyBlocks(r *blockReader, header snapshotHeader) error
 		h, more, err := r.next(stored)
 		if !more {
 			return err
+		}
+		if header.appendix.at != 0 && r.at > header.appendix.at {
+			continue
 		}
 		b = append(b[:blockHeaderSize], stored.Bytes()...)
 		at, _, err := w.place(&h, b)

@@ -20,6 +20,8 @@ type blockReader struct {
 	file   *io.SectionReader // the source, if that is a file; nil for a stream
 	salt   uint64
 
+	barrier int64 // The block at this offset is read only when all earlier ones have been visited.
+
 	at       int64 // offset in the file
 	number   uint64
 	previous uint32 // checksum of the last header
@@ -38,7 +40,11 @@ func (r *blockReader) run(visitors []func(raw []byte) error) error {
 	for _, f := range visitors {
 		workers.Go(func() error { return r.work(turn, ctx.Done(), f) })
 	}
-	return workers.Wait()
+	if err := workers.Wait(); err != nil || r.done {
+		return err
+	}
+	r.barrier = 0
+	return r.run(visitors)
 }
 
 // work is one of the goroutines. Who has put something in turn reads.
@@ -81,10 +87,10 @@ func (r *blockReader) work(turn chan struct{}, stop <-chan struct{}, f func(raw 
 	}
 }
 
-// next reads a block of the caller. more is false if there are none: then meta and
+// next reads a block of the caller. more is false at the barrier, or if there are none: then meta and
 // footer were read.
 func (r *blockReader) next(stored *bytes.Buffer) (h blockHeader, more bool, err error) {
-	for !r.done {
+	for !r.done && r.at != r.barrier {
 		at := r.at
 		if h, err = r.take(stored); err != nil {
 			r.done = true
@@ -180,6 +186,7 @@ func (r *blockReader) end(at int64, h *blockHeader, payload []byte) error {
 func ReadSnapshot(source io.Reader, path string, workers int, f func(raw []byte) error) (SnapshotInfo, []byte, error) {
 	r, h, err := newStreamReader(source, path)
 	if err == nil {
+		r.barrier = h.appendix.at // so that f can copy the blocks to a SnapshotWriter
 		err = r.run(repeat(f, workers))
 	}
 	if err != nil {

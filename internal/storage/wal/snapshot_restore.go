@@ -69,7 +69,10 @@ func restore(fs FS, o *RestoreOptions, backup io.Reader) (info SnapshotInfo, err
 	if err != nil {
 		return info, errors.Join(err, markFailed(fs))
 	}
-	info.Identity, c.raised = c.identity, info.Raised
+	info.Identity = c.identity
+	if info.Raised {
+		c.version = RaisedVersion
+	}
 	c.cutoff.snapshot, c.cutoff.last = info.Position, info.Position
 	c.positions, c.ids = info.RestoredNumbers()
 	file, err = c.create(fs) // it syncs the directory

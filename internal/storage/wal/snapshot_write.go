@@ -30,6 +30,7 @@ type SnapshotWriter struct {
 	previous uint32          // checksum of the header of the last one
 	raw      uint64          // bytes
 	unsynced int64
+	appendix appendix
 	free     [][]byte // buffers
 }
 
@@ -47,7 +48,7 @@ func (l *Log) CreateSnapshot() (*SnapshotWriter, error) {
 	w := l.newSnapshotWriter()
 	var err error
 	if w.file, err = l.fs.Create(temporarySnapshot); err == nil {
-		_, err = w.file.WriteAt(w.header.encode(), 0)
+		err = w.writeHeader()
 	}
 	if err != nil {
 		w.note(err)
@@ -62,6 +63,11 @@ func (l *Log) newSnapshotWriter() *SnapshotWriter {
 	defer l.mu.Unlock()
 	header := snapshotHeader{identity: l.control.identity, salt: random(), member: l.options.Member}
 	return &SnapshotWriter{log: l, header: header, logBytes: l.kept.bytes, at: snapshotHeaderSize, number: 1}
+}
+
+func (w *SnapshotWriter) writeHeader() error {
+	_, err := w.file.WriteAt(w.header.encode(), 0)
+	return err
 }
 
 // beginSnapshot lets in one at a time, and none when the log ends.
@@ -108,6 +114,19 @@ func (l *Log) goesOn() error {
 func (w *SnapshotWriter) Block(raw []byte) error {
 	if err := w.log.goesOn(); err != nil {
 		return w.note(err)
+	}
+	inAppendix := w.log.options.InAppendix != nil && w.log.options.InAppendix(raw)
+	if _, isBackup := w.file.(*sequentialFile); isBackup && inAppendix {
+		return nil
+	}
+	w.mu.Lock()
+	if inAppendix && w.appendix.at == 0 {
+		w.appendix = appendix{w.at, w.raw}
+	}
+	misplaced := !inAppendix && w.appendix.at != 0 && len(raw) > 0
+	w.mu.Unlock()
+	if misplaced { // Backups would lack it.
+		return w.note(errors.New("stable: a block follows the appendix of its snapshot"))
 	}
 	return w.block(raw)
 }
@@ -291,6 +310,11 @@ func (w *SnapshotWriter) finish(position uint64, meta []byte) (info SnapshotInfo
 	newest := w.log.kept.newest.Position
 	must(newest <= position && position < w.log.next, "I10: the position of a snapshot is not before the last one, and was given")
 	w.log.mu.Unlock()
+	if w.header.appendix = w.appendix; w.appendix.at != 0 {
+		if err := w.retryWhileFull(w.writeHeader); err != nil {
+			return info, err
+		}
+	}
 	return w.finishWith(f, meta)
 }
 

@@ -163,8 +163,10 @@ func TestRepeatedReadKeepsItsWin(t *testing.T) {
 func TestOldCopyDoesNotWin(t *testing.T) {
 	s := askForStamps(t, dial(t, openWith(t, frozenIn(t.TempDir())).MemcacheAddr()))
 	s.ask(t, "set v 0 100 1\r\nx\r\nmd v I\r\n", "STORED\r\nHD\r\n")
+	s.ask(t, s.stamp(2, stamp.Cancel)+"mg v R200\r\n", "HD X\r\n")
+	late := fmt.Sprint(wire.ErrLate, s.now)
 	s.now -= 600_001
-	s.ask(t, s.stamp(1, stamp.Lone)+"mg v R200\r\nmg v\r\n", "HD X\r\nHD X W\r\n")
+	s.ask(t, s.stamp(1, stamp.Lone)+"mg v R200\r\nmg v\r\n", late+"\r\nHD X W\r\n")
 }
 
 func TestCopyOfOversizedSetRemovesNothing(t *testing.T) {

@@ -26,7 +26,8 @@ type noteRecord struct {
 
 	index    uint32
 	slot     uint16
-	position uint64
+	origin   uint64 // the position of the write, or 0 if that is position
+	position uint64 // of the record with the Note, which after a move is not the write's
 	result   []byte // with its outcomes; nil without a write
 }
 
@@ -35,7 +36,7 @@ func (n *noteRecord) appendHead(dst []byte, hasResult bool) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, n.key.id)
 	dst = appendNumbers(dst, uint64(n.key.user), uint64(n.batch), uint64(n.deadline), uint64(n.lead))
 	if hasResult {
-		dst = appendNumbers(dst, uint64(n.index), uint64(n.slot), n.position)
+		dst = appendNumbers(dst, uint64(n.index), uint64(n.slot), n.origin)
 	}
 	return dst
 }
@@ -56,13 +57,11 @@ func parseNote(e *Effect, position uint64) (n noteRecord, err error) {
 	n.key = sessionKey{lock.Owner(r.Uvarint()), binary.LittleEndian.Uint64(value)}
 	n.batch, n.deadline, n.lead = uint32(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())
 	if r.More() {
-		n.index, n.slot, n.position = uint32(r.Uvarint()), uint16(r.Uvarint()), r.Uvarint()
+		n.index, n.slot, n.origin = uint32(r.Uvarint()), uint16(r.Uvarint()), r.Uvarint()
 		n.result = r.Rest
 		r.Bad = r.Bad || len(n.result) == 0 || n.slot > NoSlot
 	}
-	if n.position == 0 {
-		n.position = position
-	}
+	n.position = position
 	if r.Bad {
 		return n, ErrRecord
 	}

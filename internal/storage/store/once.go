@@ -16,7 +16,8 @@ import (
 //     That is final only if it is the first copy.
 //  3. It is Withdrawn if it cancels, or if a later write of its batch has been executed. With shards, that write must
 //     be in the same slot.
-//  4. It is Late if the stamp clock has passed its deadline, or is further from it than the client intended.
+//  4. It is Late if the stamp clock has passed its deadline, or is further from it than the client intended. The
+//     rest of its batch is then Late too, so that the client can send it all again in order.
 //  5. It is executed.
 //
 // A result without effects gets a record of its own, or a delayed copy could succeed after the client has seen the
@@ -105,7 +106,7 @@ func (t *Table) executeAnew(b *sessionBucket, s *session, req *Request, res *Res
 		res.note = nil
 	case onlyReads && status == ManyStamps:
 		execute(req, res)
-	case onlyReads: // No client may be waiting for this copy, so it must not win.
+	case onlyReads && (status != Late || !noted): // No client may be waiting for this copy, so it must not win.
 		read := *req
 		read.MayWin, read.Recache = false, false
 		execute(&read, res)
@@ -113,8 +114,13 @@ func (t *Table) executeAnew(b *sessionBucket, s *session, req *Request, res *Res
 		res.fail(status)
 	}
 
-	if p.position == 0 && noted && !onlyReads && req.Stamp.Mode != stamp.Lone && res.Status.Final() {
+	switch {
+	case p.position != 0, !noted, !res.Status.Final():
+	case !onlyReads && req.Stamp.Mode != stamp.Lone:
 		t.logNote(p, res)
+	case req.Stamp.IsResent(): // A delayed copy must not win later. The read succeeds even if the log has no room.
+		t.logNote(p, &Result{Outcome: res.Outcome, Now: res.Now, Allowed: res.Allowed})
+		res.Position = max(res.Position, p.position)
 	}
 	if p.position != 0 {
 		t.sessions.add(b, s, &p.noteRecord, res.Now)
@@ -135,7 +141,7 @@ func (t *Table) judge(s *session, p *pendingNote, clock int64) (status Status, n
 		return ManyStamps, false
 	case st.Mode == stamp.Cancel, s.overtaken(p, t.access.Load() != nil):
 		return Withdrawn, true
-	case p.late(clock):
+	case p.late(clock), s.followsLate(st):
 		return Late, true
 	}
 	return OK, true
@@ -151,6 +157,12 @@ func (s *session) overtaken(p *pendingNote, sharded bool) bool {
 		status := Status(s.results[later.start])
 		return (!sharded || later.slot == p.slot) && status != Late && status != Withdrawn
 	})
+}
+
+// followsLate reports whether the previous write of the batch was Late. s may be nil.
+func (s *session) followsLate(st *stamp.Stamp) bool {
+	next, _ := s.find(st)
+	return next > 0 && Status(s.results[s.notes[next-1].start]) == Late
 }
 
 // late applies rule 4 at a time of the Table's clock. It is applied again under the locks that order the write, so a
@@ -172,7 +184,7 @@ func (t *Table) logNote(p *pendingNote, res *Result) {
 
 // answerFromNote applies rule 1.
 func (t *Table) answerFromNote(s *session, n *keptNote, req *Request, res *Result) {
-	complete := readResult(s.results[n.start:n.end], n.position, req, res)
+	complete := readResult(s.results[n.start:n.end], n.origin, req, res)
 	switch {
 	case complete:
 	case req.Op == Get:

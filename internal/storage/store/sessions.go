@@ -64,10 +64,10 @@ type session struct {
 }
 
 type keptNote struct {
-	position   uint64
-	index      uint32
-	start, end uint32 // of its result in session.results
-	slot       uint16
+	position, origin uint64 // as in noteRecord, but never 0
+	index            uint32
+	start, end       uint32 // of its result in session.results
+	slot             uint16
 }
 
 func (m *sessionTable) init(arena *Arena) {
@@ -145,7 +145,8 @@ func (m *sessionTable) add(b *sessionBucket, s *session, n *noteRecord, clock in
 	if i, found := s.search(n.index); n.result != nil && n.batch == s.batch && !found {
 		start := uint32(len(s.results))
 		s.results = append(s.results, n.result...)
-		s.notes = slices.Insert(s.notes, i, keptNote{n.position, n.index, start, uint32(len(s.results)), n.slot})
+		kept := keptNote{n.position, cmp.Or(n.origin, n.position), n.index, start, uint32(len(s.results)), n.slot}
+		s.notes = slices.Insert(s.notes, i, kept)
 	}
 	if size := s.size(); size != s.charged {
 		m.budget.charge(s, n.owner(), size)
@@ -232,7 +233,7 @@ func (m *sessionTable) save(page int, lead int64, wanted func(*keptNote) bool, v
 		r := noteRecord{key: key, batch: s.batch, deadline: s.deadline, lead: lead}
 		for _, n := range s.notes {
 			if wanted(&n) {
-				r.index, r.slot, r.position, r.result = n.index, n.slot, n.position, s.results[n.start:n.end]
+				r.index, r.slot, r.origin, r.result = n.index, n.slot, n.origin, s.results[n.start:n.end]
 				put(&r)
 			}
 		}

@@ -71,6 +71,14 @@ func (t *target) dial(ctx context.Context, d wire.Dialect, login *credentials) (
 // longAgo is a deadline that interrupts a transfer.
 var longAgo = time.Unix(1, 0)
 
+// keepAlive reveals within a request's timeout that a machine has restarted, and will never reply. It tolerates a
+// silence for as long as Go's defaults do.
+var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: 2 * time.Second, Count: 75}
+
+type tcpSocket interface {
+	SetKeepAliveConfig(net.KeepAliveConfig) error
+}
+
 // start performs the handshake and the login.
 func (u *upstream) start(socket net.Conn, addr string) (err error) {
 	options := u.target.Options
@@ -80,6 +88,9 @@ func (u *upstream) start(socket net.Conn, addr string) (err error) {
 		options.User, options.Password = u.login.user, u.login.password
 	}
 	u.socket = socket
+	if tcp, ok := socket.(tcpSocket); ok {
+		tcp.SetKeepAliveConfig(keepAlive) // a failure leaves the defaults
+	}
 	u.conn, err = options.Run(rawsock.Wrap(socket), addr)
 	if err != nil {
 		return err

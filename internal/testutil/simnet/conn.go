@@ -45,7 +45,8 @@ type conn struct {
 	unread                      int     // bytes of in
 	reset                       *packet // from the peer, or nil
 	shut, closed                bool
-	backlog                     []*packet // that it has sent, and that wait in a throttle
+	keepAlive                   time.Duration // 0: the default
+	backlog                     []*packet     // that it has sent, and that wait in a throttle
 }
 
 func newConn(owner *Process, local netip.AddrPort, window int) *conn {
@@ -231,6 +232,10 @@ func (c *conn) Close() error         { return c.change(c.closeLocked) }
 func (c *conn) CloseWrite() error    { return c.change(c.shutLocked) }
 func (c *conn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.local) }
 func (c *conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.peer.local) }
+
+func (c *conn) SetKeepAliveConfig(config net.KeepAliveConfig) error {
+	return c.change(func() { c.keepAlive = config.Idle })
+}
 
 func (c *conn) SetDeadline(t time.Time) error {
 	return c.change(func() { c.readDeadline, c.writeDeadline = t, t })

@@ -252,6 +252,27 @@ func (h *Host) Reset(probability float64) {
 	}
 }
 
+// Sever breaks the connections between two hosts at the first of them, as a relay in between might. The data that a Cut
+// holds back from the second arrives after a delay, and a reset a second later.
+func (n *Network) Sever(from, to *Host, delay time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	arrival := time.Now().Add(delay)
+	for _, c := range n.conns {
+		if c.owner.host != from || c.peer.owner.host != to || c.reset.arrived() {
+			continue
+		}
+		c.breakLocked()
+		for _, p := range c.peer.in {
+			if p.arrival.IsZero() {
+				p.arrival = arrival
+			}
+		}
+		c.peer.reset = &packet{arrival: arrival.Add(time.Second)}
+		c.peer.changed.notify()
+	}
+}
+
 // A signal wakes the goroutines that wait for a change under Network.mu.
 type signal struct{ waiters chan struct{} }
 

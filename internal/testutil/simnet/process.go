@@ -1,6 +1,7 @@
 package simnet
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -34,7 +35,7 @@ func (p *Process) Kill() {
 	p.killLocked()
 }
 
-// keepAlive is after how long Go probes an idle connection.
+// keepAlive is after how long Go probes an idle connection by default.
 const keepAlive = 15 * time.Second
 
 // PowerOff is Kill without a last packet. A peer learns of it after the host's next start, from
@@ -48,7 +49,7 @@ func (p *Process) PowerOff() {
 			c.closed = true
 			c.changed.notify()
 			c.peer.dropInFlightLocked()
-			time.AfterFunc(keepAlive, c.answerProbe)
+			time.AfterFunc(cmp.Or(c.peer.keepAlive, keepAlive), c.answerProbe)
 		}
 	}
 	p.killLocked()

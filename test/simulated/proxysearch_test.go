@@ -70,17 +70,22 @@ func TestProxyHidesRestarts(t *testing.T) {
 // TestProxyUnderFaults allows closed clients, and the loss of those quiet writes that a proxy has counted.
 func TestProxyUnderFaults(t *testing.T) {
 	searchProxies(t, 6, func(r *proxyRun) {
-		for caused := 0; caused < 5; {
-			event, victim := pick(r.rng, proxyFaults...), pick(r.rng, r.Members...)
-			if r.shards > 0 && r.rng.IntN(3) > 0 {
-				victim = r.LeaderOf(victim.Shard)
-			}
-			if r.shards >= event.minShards {
-				r.cause(event, victim)
-				caused++
-			}
+		for range 5 {
+			r.causeOneOf(pick(r.rng, proxyFaults, proxyFaults, stampFaults))
 		}
 	})
+}
+
+// causeOneOf causes a random event. Its victim is the leader of a shard two times out of three.
+func (r *proxyRun) causeOneOf(events []proxyEvent) {
+	event, victim := pick(r.rng, events...), pick(r.rng, r.Members...)
+	for r.shards < event.minShards {
+		event = pick(r.rng, events...)
+	}
+	if r.shards > 0 && r.rng.IntN(3) > 0 {
+		victim = r.LeaderOf(victim.Shard)
+	}
+	r.cause(event, victim)
 }
 
 var plannedRestart = proxyEvent{"restart", 0, func(r *proxyRun, m *clustertest.Member) {
@@ -185,8 +190,12 @@ func (r *proxyRun) start(m *clustertest.Member) {
 	}
 }
 
-// linger waits for the end of a fault. Some outlast the timeout of the proxies.
+// linger waits for the end of a fault. Some outlast the timeout of the proxies, unless no request may fail.
 func (r *proxyRun) linger() {
+	if r.strict.Load() {
+		time.Sleep(upTo(r.rng, pick(r.rng, time.Second, 4*time.Second)))
+		return
+	}
 	time.Sleep(upTo(r.rng, pick(r.rng, time.Second, 4*time.Second, 4*time.Second, 15*time.Second)))
 }
 
@@ -205,9 +214,20 @@ func (r *proxyRun) cause(event proxyEvent, victim *clustertest.Member) {
 	}
 }
 
-// searchProxies runs a scenario for each seed. The seeds alternate between a single server, three nodes, and two shards.
-// The clusters of odd seeds begin in a format without stamps.
+// searchProxies runs a scenario with the usual users. The clusters of odd seeds begin in a format without stamps.
 func searchProxies(t *testing.T, few uint64, scenario func(*proxyRun)) {
+	searchShapes(t, few, func(r *proxyRun, seed uint64) {
+		if r.shards > 0 && seed%2 == 1 {
+			r.Format = int(withLease)
+		}
+		r.startNodes(largeMemory)
+		r.startSidecars()
+		r.runUsers(scenario)
+	})
+}
+
+// searchShapes calls run for each seed. The seeds alternate between a single server, three nodes, and two shards.
+func searchShapes(t *testing.T, few uint64, run func(r *proxyRun, seed uint64)) {
 	t.Parallel()
 	var total counts
 	for i := range seedCount(few) {
@@ -218,12 +238,7 @@ func searchProxies(t *testing.T, few uint64, scenario func(*proxyRun)) {
 			t.Run("run", func(t *testing.T) { // a failure in the bubble ends only this subtest
 				clustertest.SimulateSeed(t, seed, func(t *testing.T, c *clustertest.Cluster) {
 					r.script, r.began = script{c, t}, time.Now()
-					if r.shards > 0 && seed%2 == 1 {
-						r.Format = int(withLease)
-					}
-					r.startNodes()
-					r.startSidecars()
-					r.runUsers(scenario)
+					run(r, seed)
 				})
 			})
 			if err := r.history.check(); err != nil { // the checker's time limit needs real time
@@ -239,11 +254,11 @@ func searchProxies(t *testing.T, few uint64, scenario func(*proxyRun)) {
 
 func neverSilent() bool { return false }
 
-func (r *proxyRun) startNodes() {
+func (r *proxyRun) startNodes(memory int64) {
 	r.Net.SetLatency(pick(r.rng, 100*time.Microsecond, time.Millisecond))
 	r.LeaseReads = r.rng.IntN(2) == 0
 	r.Adjust = func(config *weensydb.Config) {
-		config.Memory, config.MaxConns = largeMemory, 2000
+		config.Memory, config.MaxConns = memory, 2000
 		config.Logger = r.logger(r.t, config.Memcache[0], neverSilent)
 	}
 	switch r.shards {

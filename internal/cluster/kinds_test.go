@@ -25,7 +25,8 @@ func TestBackupPartHandlesEveryKind(t *testing.T) {
 func TestBackupPartGivesEveryKindItsShard(t *testing.T) {
 	kindtest.Each(t, func(t *testing.T, kind store.Kind) {
 		leading := kindtest.Record(kind).Effects[0].Kind // Some kinds occur only within a prepared transaction.
-		belongsToFirst := recordkind.Table[leading].InSnapshot && leading != store.Put && leading != store.Annotate
+		omitted := leading == store.Annotate || leading == store.Note
+		belongsToFirst := recordkind.Table[leading].InSnapshot && leading != store.Put && !omitted
 		first, _ := partOf(kindtest.Record(kind), true)
 		if copied := len(first) > 0; copied != belongsToFirst {
 			t.Errorf("shard 0 copies the record: %v, want %v", copied, belongsToFirst)

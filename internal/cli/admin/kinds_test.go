@@ -37,6 +37,7 @@ var inspected = map[store.Kind]struct{ data, text string }{
 	store.Annotate:   {"\x0a\x03key\x05value", `"kind":"annotation","key":"key"`},
 	store.Silent:     {"\x0b", `"kind":"silent"`},
 	store.Retime:     {"\x0c\x03key\xd0\x0f", `"kind":"retime","key":"key","at":"1970-01-01T00:00:02.000Z"`},
+	store.Note:       {"\x0d\x11session!\x00\x01\x02\x00\x00\x03\x00\x01\x00", `"kind":"note"`},
 
 	store.Kind(lock.Grant): {
 		"\x10\x01\x04name\x90\x03\x02id",

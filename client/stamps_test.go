@@ -25,7 +25,7 @@ import (
 
 // stampMutants are built together with those of Fetch.
 var stampMutants = []testutil.Mutant{{
-	Name: "a lost write gets a new stamp", Test: "TestEveryFirstReplyIsLost", File: "internal/clients/textconn/stamps.go",
+	Name: "a lost write gets a new stamp", Test: "TestLostLeaderFailsNoCall", File: "internal/clients/textconn/stamps.go",
 	Old: "	case b.inDoubt:\n		b.offer = o", New: "	case b.inDoubt && !active:\n		b.offer = o",
 }, {
 	Name: "a repetition passes for the only copy", Test: "TestDelayedFirstCopy", File: "internal/clients/textconn/stamps.go",

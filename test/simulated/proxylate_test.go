@@ -153,8 +153,12 @@ func delayWrites(t *testing.T, f format) {
 		conn.send(setRequest("k", "old"))
 		time.Sleep(entryGap)
 		s.separate(host, follower.Host)
-		s.separate(host, leader.Host) // or it would get a stamped write
-		s.overwrite(conn, leader, "k")
+		if f == withLease {
+			s.wantClosed(conn, "an unknown outcome")
+		} else {
+			s.wantLine(conn, "STORED") // by a copy that has gone to the leader
+		}
+		s.ask(leader, setRequest("k", "new"), "STORED", 1)
 		s.Net.Heal()
 		s.separate(host, follower.Host) // the follower would drop the write of a closed connection
 		s.wantNoLateWrite(leader, "k")

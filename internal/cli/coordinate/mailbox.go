@@ -74,8 +74,15 @@ func (*RecvCommand) Help() string {
 
 // Run executes the command.
 func (c *RecvCommand) Run(s *session.Session) error {
-	if s.Transacting() != nil {
-		return exit.Misused("recv is not allowed in a transaction")
+	if len(s.Clients) > 0 { // at the prompt
+		conn, err := s.Connect(c.Target, c.Box)
+		if err != nil {
+			return err
+		}
+		if conn.Transaction != nil { // The server refuses the request, and then the commit.
+			_, err = conn.Coordinate(wire.Coordination{Op: wire.Receive, Names: []string{c.Box}})
+			return err
+		}
 	}
 	db, err := s.OpenClient(&c.Target, "recv")
 	if err != nil {

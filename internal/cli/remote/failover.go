@@ -66,7 +66,7 @@ func (c *Client) deliver(requests []sentRequest, t *Transaction, handle func(int
 	if len(requests) == 0 {
 		return 0, nil
 	}
-	var fatal error                                    // why reconnecting is pointless
+	var fatal error                                // why reconnecting is pointless
 	durable := c.Offer.Accepted() && !c.OwnRetries // so the server is expected back
 	c.leader.Retry(c.interrupt, func() bool {
 		if err != nil {

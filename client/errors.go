@@ -56,7 +56,8 @@ var (
 	//
 	// A Client repeats a write whose reply is lost, and the server executes it once. This error remains
 	// if the context ends first, if an outage outlasts Config.Timeout, if the database is replaced, for
-	// DeletePrefix, and where a Client with Config.ExactlyOnce would have refused to write.
+	// DeletePrefix, for Mailbox.Receive in a full database, and where a Client with Config.ExactlyOnce
+	// would have refused to write.
 	ErrUnknownOutcome = errs.ErrUnknownOutcome
 
 	// ErrAborted means that Update kept conflicting with other writes until its context was done.

@@ -79,6 +79,7 @@ func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duratio
 // A Client leases the message and then acknowledges it, so a crash of the server neither loses nor repeats it.
 // The second step ignores ctx, and takes up to Config.Timeout. Only if that expires can ErrUnknownOutcome mean
 // a lost message. After any other failure, the Client's next call gets the message, or it returns within a minute.
+// If the database is too full for a lease, the message is removed in one step, and a lost reply loses it.
 func (b *Mailbox) Receive(ctx context.Context) ([]byte, error) {
 	a, err := b.ask(ctx, "Receive", &wire.Coordination{Op: wire.Receive, Wait: forever})
 	return a.Body, err

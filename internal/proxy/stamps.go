@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/base/slot"
 	"weensydb/internal/base/stamp"
+	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -162,16 +162,14 @@ func (e *execution) endStamps(err error) error {
 // concernsStamp reports whether an error line asks for another attempt, and means nothing to a client.
 func concernsStamp(line string) bool {
 	_, late := wire.LateTime(line)
-	return late || line == wire.ErrManyStamps || isUndecided(line)
+	return late || line == wire.ErrManyStamps || textconn.IsUndecided(line)
 }
-
-func isUndecided(line string) bool { return strings.HasPrefix(line, wire.ErrUndecided) }
 
 // reviewRefusals follows an attempt in which each request has got the error in lines, or "". It removes the stamps of
 // those that will never be executed, so that they get new ones. They keep theirs if that could change the order of the
 // writes: the node then withdraws them, and the client gets that error.
 func (e *execution) reviewRefusals(t *target, lines []string) {
-	if slices.ContainsFunc(lines, isUndecided) {
+	if slices.ContainsFunc(lines, textconn.IsUndecided) {
 		return
 	}
 	var refused []*request

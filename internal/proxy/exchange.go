@@ -152,7 +152,7 @@ func (e *execution) receive(u *upstream) error {
 func (e *execution) mayRepeat(t *target) bool {
 	q := e.requests[0]
 	lasting := t.noteRefusal()
-	return !q.manyKeys && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
+	return (!q.manyKeys || q.stamped()) && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
 }
 
 // skipReplies discards the replies that follow a refusal. It returns the error line of each request, or "", and that

@@ -22,14 +22,30 @@ func (r *proxyRun) goUsers(l *ledger) []stampUser {
 	ctx := context.Background()
 	increment := func(rng *rand.Rand) error {
 		key := sharedKey("counter", rng)
-		value, err := db.Increment(ctx, key, 1)
-		l.count(key, value)
-		return err
+		return untilExecuted(func() error {
+			value, err := db.Increment(ctx, key, 1)
+			if err == nil {
+				l.count(key, value)
+			}
+			return err
+		})
 	}
-	update := func(rng *rand.Rand) error { return l.update(ctx, db, rng) }
+	update := func(rng *rand.Rand) error {
+		return untilExecuted(func() error { return l.update(ctx, db, rng) })
+	}
 	return []stampUser{
 		{"Increment", increment}, {"Update", update}, {"Update", update}, newMultiSetter(ctx, db), newReceiver(ctx, db),
 	}
+}
+
+// untilExecuted repeats a call once if a shard has refused it. The client reports that after a few seconds without a
+// leader, long before its timeout.
+func untilExecuted(call func() error) error {
+	err := call()
+	if errors.Is(err, client.ErrShardUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {
+		return call()
+	}
+	return err
 }
 
 // update increments one counter or two, which may be on different shards.
@@ -50,10 +66,13 @@ func (l *ledger) update(ctx context.Context, db *client.Client, rng *rand.Rand) 
 		}
 		return nil
 	})
+	if err != nil {
+		return err
+	}
 	for i, key := range keys {
 		l.count(key, values[i])
 	}
-	return err
+	return nil
 }
 
 // newMultiSetter returns a user who changes keys of its own. It reads them first, so it sees the effect of a late copy.
@@ -61,7 +80,11 @@ func newMultiSetter(ctx context.Context, db *client.Client) stampUser {
 	keys := []string{"multi0", "multi1", "multi2", "multi3", "multi4"}
 	want := map[string][]byte{}
 	return stampUser{"SetMulti", func(rng *rand.Rand) error {
-		got, err := db.GetMulti(ctx, keys...)
+		var got map[string]client.Item
+		err := untilExecuted(func() (err error) {
+			got, err = db.GetMulti(ctx, keys...)
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -74,10 +97,10 @@ func newMultiSetter(ctx context.Context, db *client.Client) stampUser {
 		}
 		if rng.IntN(4) == 0 {
 			maps.DeleteFunc(want, func(key string, _ []byte) bool { return values[key] != nil })
-			return db.DeleteMulti(ctx, slices.Sorted(maps.Keys(values))...)
+			return untilExecuted(func() error { return db.DeleteMulti(ctx, slices.Sorted(maps.Keys(values))...) })
 		}
 		maps.Copy(want, values)
-		return db.SetMulti(ctx, values)
+		return untilExecuted(func() error { return db.SetMulti(ctx, values) })
 	}}
 }
 

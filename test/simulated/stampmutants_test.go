@@ -115,6 +115,10 @@ var stampMutants = []testutil.Mutant{
 		File: "../proxy/stamps.go", Old: "&& !q.quiet() {", New: "&& (!q.quiet() || active) {",
 	},
 	{
+		Name: "stamps: a refused flush is not repeated", Test: "TestStampsThroughProxy/flush_all_waits",
+		File: "../proxy/exchange.go", Old: "!q.manyKeys || q.stamped()", New: "!q.manyKeys || q.stamped() && !active",
+	},
+	{
 		Name: "stamps: a copy goes to another database", Test: "TestStampsThroughProxy/a_replaced",
 		File: "../proxy/stamps.go", Old: "u.identity != e.identity:", New: "u.identity != e.identity && !active:",
 	},

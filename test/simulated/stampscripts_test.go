@@ -200,6 +200,23 @@ func TestStampsThroughProxy(t *testing.T) {
 		s.node.StartSingle()
 		s.within(proxyTimeout/2, "the reply", func() { s.wantReplies(conn, "1") })
 	})
+	for _, command := range []string{"flush_all", "gat 0"} {
+		runScript(t, command+" waits for a shard", func(plain script) {
+			s := plain.withProxy(plain.StartSharded(2, 1).LeaderOf(0))
+			first, second, other := s.KeyOn(0, "k"), s.KeyOn(1, "k"), s.LeaderOf(1)
+			s.ask(s.node, setRequest(first, "1")+setRequest(second, "2"), "STORED", 2)
+			request, want := command, []string{"OK"}
+			if command != "flush_all" {
+				request += " " + first + " " + second
+				want = []string{"VALUE " + first + " 0 1", "1", "VALUE " + second + " 0 1", "2", "END"}
+			}
+			other.Kill()
+			conn := s.send(request + "\nmn\n")
+			time.Sleep(7 * time.Second) // The node refuses it after 5 s.
+			other.Start()
+			s.wantReplies(conn, append(want, "MN")...)
+		})
+	}
 	runScript(t, "a replaced database", func(plain script) {
 		s := plain.withProxy(plain.startAlone())
 		conn := s.loseReplies(setRequest("k", "old"))

@@ -218,7 +218,7 @@ func TestDeposedLeaderCountsLostWrites(t *testing.T) {
 	for name, meanwhile := range map[string]func(deposal){
 		"no leader appears in time": func(deposal) { time.Sleep(6 * time.Second) },
 		"a snapshot replaces the entries": func(d deposal) {
-			d.exceedSmall(d.LeaderOf(0))
+			d.fill(d.LeaderOf(0), "old", 90, 100_000)
 			d.ask(d.LeaderOf(0), "snapshot\nmn\n", "MN", 1)
 		},
 	} {

@@ -34,10 +34,15 @@ func (m *Member) StartSingle() (stop func()) {
 			t.Error(err)
 		}
 	})
-	t.Cleanup(stop)
+	t.Cleanup(func() {
+		if killed.Err() == nil { // a wait for the other call would stop virtual time
+			stop()
+		}
+	})
 	sockets := m.Host.Start()
 	m.process = &Process{sockets: sockets, cancel: func() {
 		kill()
+		s.Abort() // its sessions may be waiting for the lost disk
 		m.cluster.background.Go(stop)
 	}}
 	for dialect, addr := range map[wire.Dialect]string{wire.Weensy: m.Config.Weensy[0], wire.Memcache: m.Config.Memcache[0]} {

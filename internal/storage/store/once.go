@@ -30,19 +30,19 @@ import (
 // NoSlot is the Request.Slot of a request that does not have exactly one.
 const NoSlot = slot.Count
 
-// Slot returns the slot of all keys of r, or NoSlot. Locks and mailboxes have none.
-func (r *Request) Slot() int {
-	switch r.Op.Properties().Scope {
+// Slot returns the slot of all keys of req, or NoSlot. Locks and mailboxes have none.
+func (req *Request) Slot() int {
+	switch req.Op.Properties().Scope {
 	case ScopeOneItem:
-		return slot.Of(r.Key)
+		return slot.Of(req.Key)
 	case ScopeTwoItems:
-		if first := slot.Of(r.Key); first == slot.Of(r.Key2) {
+		if first := slot.Of(req.Key); first == slot.Of(req.Key2) {
 			return first
 		}
 	case ScopeTransaction:
 		first := NoSlot
-		for i := range r.Tx.Requests {
-			own := r.Tx.Requests[i].Slot()
+		for i := range req.Tx.Requests {
+			own := req.Tx.Requests[i].Slot()
 			if i > 0 && own != first {
 				return NoSlot
 			}

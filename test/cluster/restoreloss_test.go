@@ -119,7 +119,7 @@ func TestKilledRestoreLosesFirstShard(t *testing.T) {
 	}
 
 	file, exported := makeBackup(t)
-	first.expect(exit.CodeOK, "2 shards, 6 nodes\n.*restored 10 items", admin("create", "--restore", file)...)
+	first.expect(exit.CodeOK, "(?s)2 shards, 6 nodes\n.*restored 10 items", admin("create", "--restore", file)...)
 	if got := clitest.Exported(t, nodes[4].memcache); !slices.Equal(got, exported) {
 		t.Errorf("the cluster has %.100q, want %.100q", got, exported)
 	}

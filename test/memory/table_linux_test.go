@@ -96,6 +96,7 @@ func textLoads() []load {
 			{"commit_prepared", text("commit " + long), "no prepared"},
 			{"abort_prepared", text("abort a####" + long), "OK"},
 			{"nowait", text("nowait"), "OK"},
+			{"stamps", text("protocol stamps"), "IDENTITY"},
 			{"renew", text("renew " + long + " 1 1000"), "LOST"},
 			{"unlock", text("unlock " + long + " 1"), "LOST"},
 			{"fence", text("begin", "fence "+long+" 1", "commit"), "STALE"},

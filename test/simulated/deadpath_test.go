@@ -115,6 +115,10 @@ var unlimitedWaits = map[string]func(context.Context, *client.Client) error{
 		}
 		return message.Ack(ctx)
 	},
+	"receive": func(ctx context.Context, db *client.Client) error {
+		_, err := db.Mailbox("x").Receive(ctx)
+		return err
+	},
 }
 
 // startWait returns a function that waits up to a minute for the result.
@@ -192,16 +196,6 @@ func TestDeadPath(t *testing.T) {
 			}
 		})
 	}
-	runScript(t, "receive reports a possible loss", func(s script) {
-		s.Start(1)
-		p := s.startProxy(s.Leader())
-		box := s.openWaiter(p.addr).Mailbox("x")
-		result := s.startWait(func(ctx context.Context) error { _, err := box.Receive(ctx); return err })
-		p.freeze()
-		if err := result(); !errors.Is(err, client.ErrUnknownOutcome) {
-			s.t.Errorf("got %v", err)
-		}
-	})
 }
 
 // checkOrder lets a client of each member wait for a lock, through several repetitions. meanwhile runs once all wait.

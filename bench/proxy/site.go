@@ -24,7 +24,7 @@ type site struct {
 	programs *rival.Programs
 	dir      string
 	nodes    []*rival.Process
-	relays   []*relay // the proxy, and two of HAProxy
+	relays   []*relay // the proxy, and then those of HAProxy
 	release  []func() // the ports
 }
 
@@ -44,7 +44,7 @@ const haproxyConfig = `defaults
     timeout server 1d
 listen weensydb
     bind %s
-    server leader %s ssl ca-file %s crt %[3]s %s
+    server leader %s %s
 `
 
 // opensslConfig makes X25519 the first group. HAProxy 2.6 has no such setting for servers.
@@ -59,28 +59,38 @@ Groups = X25519:P-256
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
 
-func (s *site) start(ctx context.Context) error {
-	addrs := make([]string, 9)
+func (s *site) reserve(ports int) ([]string, error) {
+	addrs := make([]string, ports)
 	for i := range addrs {
 		addr, release, err := freeport.Reserve()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		addrs[i], s.release = addr, append(s.release, release)
+	}
+	return addrs, nil
+}
+
+// start starts a cluster with TLS, the proxy, and an HAProxy for each version of TLS.
+func (s *site) start(ctx context.Context) error {
+	addrs, err := s.reserve(9)
+	if err != nil {
+		return err
 	}
 	clients, peers, relays := addrs[:3], addrs[3:6], addrs[6:]
 	cert := s.path("cert.pem")
 	if err := s.startNodes(clients, peers, cert); err != nil {
 		return err
 	}
-	err := s.startRelay(ctx, relays[0], s.programs.WeensyDB, "proxy", "--listen", relays[0],
+	err = s.startRelay(ctx, relays[0], s.programs.WeensyDB, "proxy", "--listen", relays[0],
 		"--server", strings.Join(clients, ","), "--tls-ca", cert, "--tls-cert", cert)
 	if err != nil {
 		return err
 	}
 	for i, version := range []string{"force-tlsv12", "force-tlsv13"} {
 		addr, file, openssl := relays[1+i], s.path(version+".cfg"), s.path("openssl.cnf")
-		config := fmt.Appendf(nil, haproxyConfig, addr, clients[0], cert, version)
+		tls := fmt.Sprintf("ssl ca-file %s crt %[1]s %s", cert, version)
+		config := fmt.Appendf(nil, haproxyConfig, addr, clients[0], tls)
 		if err := errors.Join(os.WriteFile(file, config, 0o600), os.WriteFile(openssl, []byte(opensslConfig), 0o600)); err != nil {
 			return err
 		}
@@ -89,6 +99,33 @@ func (s *site) start(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// startSingle starts a single server without TLS, the proxy and HAProxy. The result stands for a direct connection.
+func (s *site) startSingle(ctx context.Context, maxConns int) (direct *relay, err error) {
+	addrs, err := s.reserve(3)
+	if err != nil {
+		return nil, err
+	}
+	server, proxy, haproxy := addrs[0], addrs[1], addrs[2]
+	limit := fmt.Sprint("--max-conns=", maxConns)
+	node, err := rival.Launch([]string{
+		s.programs.WeensyDB, "serve", "--memcache", server, "--weensy", "", "--http", "", "--memory", s.programs.Memory,
+		"--dir", s.path("single"),
+	}, io.Discard)
+	if err != nil {
+		return nil, err
+	}
+	s.nodes = append(s.nodes, node)
+	err = s.startRelay(ctx, proxy, s.programs.WeensyDB, "proxy", "--listen", proxy, "--server", server, limit)
+	if err != nil {
+		return nil, err
+	}
+	file := s.path("plain.cfg")
+	if err := os.WriteFile(file, fmt.Appendf(nil, haproxyConfig, haproxy, server, ""), 0o600); err != nil {
+		return nil, err
+	}
+	return &relay{node, server}, s.startRelay(ctx, haproxy, "haproxy", "-db", "-f", file)
 }
 
 // startNodes creates a cluster whose first node leads.

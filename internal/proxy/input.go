@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/wire"
 )
 
@@ -33,8 +34,10 @@ const (
 	// transferTimeout limits the arrival of a request, and each write to a client. It is the server's default.
 	transferTimeout = 30 * time.Second
 
-	// drainTime is how long a proxy that stops waits for requests that are on their way.
-	drainTime = 50 * time.Millisecond
+	// A proxy that stops serves its clients for drainTime, so that an application can finish a page. After that, it
+	// waits for drainPause for the rest of a request, or for one that follows a quiet one.
+	drainTime  = time.Second
+	drainPause = 50 * time.Millisecond
 )
 
 var errNoMemory = errors.New("no memory for the request")
@@ -55,12 +58,15 @@ type input struct {
 	quiet    bool      // the last request was quiet
 	begun    time.Time // when an incomplete request was first seen, or zero
 	deadline time.Time // of conn
-	waited   bool      // the last read has blocked for Proxy.minWait
+	silence  time.Time // since when reads have found nothing, or zero
+	waited   bool      // the input has ended after a silence of Proxy.minWait
+	unread   bool      // the input has ended between two requests, so that another process can read the next
 
 	pastLogin bool // no further set can be a login
 
-	ended   atomic.Bool   // the client has closed the connection, or has sent quit
-	closing chan struct{} // closed when the session executes nothing more
+	stateful atomic.Bool   // the client has logged in, or has had a quiet write refused
+	ended    atomic.Bool   // the client has closed the connection, or has sent quit
+	closing  chan struct{} // closed when the session executes nothing more
 }
 
 func (in *input) rest() []byte { return in.buf[in.start:] }
@@ -133,8 +139,8 @@ func (in *input) accept(b *batch, data []byte) {
 		if b.next = hangUp; binary {
 			in.answer(b, "OK")
 		}
-	case r.Op == wire.Version && binary && in.listener.version() != "":
-		// Dalli asks when it reconnects after a timeout. Without a reply, it gives the server up.
+	case r.Op == wire.Version && !in.pastLogin && in.listener.version() != "":
+		// Dalli asks first when it reconnects after a timeout. Without a reply, it gives the server up.
 		in.answer(b, in.listener.version())
 	default:
 		q := newRequest(in.parser.Dialect, r, data)
@@ -177,13 +183,19 @@ func (in *input) fill() error {
 	if !in.makeRoom() {
 		return errNoMemory
 	}
+	if in.silence.IsZero() {
+		in.silence = time.Now()
+	}
 	final, err := in.setDeadline()
 	if err != nil {
 		return err
 	}
-	began := time.Now()
+	end := cap(in.buf)
+	if in.handsOver() { // The next request must stay in the socket.
+		end = min(end, max(len(in.buf)+1, in.start+in.parser.Need()))
+	}
 	receive := func() (n int) {
-		n, err = in.conn.Read(in.buf[len(in.buf):cap(in.buf)])
+		n, err = in.conn.Read(in.buf[len(in.buf):end])
 		in.buf = in.buf[:len(in.buf)+n]
 		in.crowded = len(in.buf) == cap(in.buf) && in.mostlyInUse()
 		return n
@@ -197,8 +209,9 @@ func (in *input) fill() error {
 	switch {
 	case err == nil:
 		in.account.Resume()
+		in.silence = time.Time{}
 	case !errors.Is(err, os.ErrDeadlineExceeded):
-		in.waited = time.Since(began) > in.listener.proxy.minWait
+		in.waited = time.Since(in.silence) > in.listener.proxy.minWait
 		in.ended.Store(true)
 	case in.deadline.IsZero() || time.Now().Before(in.deadline):
 		in.deadline = longAgo // it was interrupted, and setDeadline finds out why
@@ -233,14 +246,27 @@ func (in *input) setDeadline() (final bool, err error) {
 	case <-in.closing:
 		return true, net.ErrClosed
 	case <-in.listener.stopping:
-		if !incomplete && !in.quiet && time.Since(in.listener.stoppedAt) > drainTime {
-			return true, net.ErrClosed
-		}
-		in.deadline = time.Now().Add(drainTime)
-		return true, in.conn.SetReadDeadline(in.deadline)
+		return true, in.setDrainDeadline(incomplete || in.parser.Swallowing())
 	default:
 		return incomplete, nil
 	}
+}
+
+// setDrainDeadline is setDeadline for a proxy that stops. A silence before the stop counts towards drainTime.
+func (in *input) setDrainDeadline(incomplete bool) error {
+	stoppedAt := in.listener.stoppedAt
+	in.unread = in.handsOver() && !incomplete
+	if in.unread || !incomplete && !in.quiet && time.Since(stoppedAt) > drainTime {
+		return net.ErrClosed
+	}
+	left := drainTime - max(time.Since(stoppedAt), time.Since(in.silence))
+	in.deadline = time.Now().Add(max(left, drainPause))
+	return in.conn.SetReadDeadline(in.deadline)
+}
+
+// handsOver reports whether the proxy stops, and passes this client on.
+func (in *input) handsOver() bool {
+	return chans.IsClosed(in.listener.stopping) && in.listener.keep != nil && !in.stateful.Load()
 }
 
 // makeRoom lets the buffer take the rest of the incomplete request, and at least one byte.

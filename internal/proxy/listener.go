@@ -14,8 +14,8 @@ import (
 	"weensydb/internal/wire"
 )
 
-// A Listener relays the clients of one socket. It is safe for concurrent use, except that SetTarget and Close must not
-// overlap.
+// A Listener relays the clients of one socket. It is safe for concurrent use, except that SetTarget and Adopt must
+// not overlap with Close or HandOver.
 type Listener struct {
 	proxy    *Proxy
 	socket   net.Listener
@@ -27,9 +27,10 @@ type Listener struct {
 
 	departures, warnings throttle
 
-	stopping  chan struct{} // closed when Close begins
-	stoppedAt time.Time     // set before that
-	cutOff    chan struct{} // closed when Close stops waiting for requests
+	stopping  chan struct{}  // closed when Close begins
+	stoppedAt time.Time      // set before that
+	keep      func(net.Conn) // likewise, by HandOver
+	cutOff    chan struct{}  // closed when Close stops waiting for requests
 
 	mu       sync.Mutex // guards sessions
 	sessions map[*session]struct{}
@@ -84,6 +85,9 @@ func (l *Listener) version() string {
 	return t.status.Load().version
 }
 
+// Adopt serves a client that another process has accepted.
+func (l *Listener) Adopt(socket net.Conn) { l.accept(socket) }
+
 func (l *Listener) accept(socket net.Conn) {
 	s, gate := newSession(l, socket), l.proxy.gate
 	if !gate.Enter(&s.place, "") {
@@ -126,9 +130,15 @@ func (l *Listener) noteFailure(err error, lost int) {
 	}
 }
 
-// Close closes the socket, and each client once its requests are answered. When ctx ends, it closes the others.
-func (l *Listener) Close(ctx context.Context) {
-	l.stoppedAt = time.Now()
+// Close closes the socket, and each client once its requests are answered and it has had drainTime to send more. When
+// ctx ends, it closes the others.
+func (l *Listener) Close(ctx context.Context) { l.HandOver(ctx, nil) }
+
+// HandOver is Close, but stops reading from each client at the end of a request. Once its requests are answered, a
+// client without a login or other state is passed to keep, which has to duplicate the descriptor. Several goroutines
+// call keep at once.
+func (l *Listener) HandOver(ctx context.Context, keep func(net.Conn)) {
+	l.stoppedAt, l.keep = time.Now(), keep
 	close(l.stopping)
 	l.socket.Close()
 	l.eachSession(func(s *session) { s.in.interrupt() })

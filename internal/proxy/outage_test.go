@@ -150,6 +150,7 @@ func TestLongOutage(t *testing.T) {
 	if reply, err := packet.ReadReply(r.send(version)); err != nil || reply.Value == "" {
 		t.Errorf("during a short outage, version gives %v and %v", reply, err)
 	}
+	testutil.Talk(t, r.dial(), "version\r\n", r.version()+"\r\n")
 
 	r.SetTarget(Target{Servers: db.MemcacheAddr(), Timeout: 100 * time.Millisecond})
 	wantClosed(t, r.send("get k\r\n"), "")

@@ -98,7 +98,7 @@ func (t *target) dialInTurn(d wire.Dialect, login *credentials) (*upstream, erro
 	}
 }
 
-// upload copies the input to u. When the proxy stops, the node sees its end, and answers what it has received.
+// upload copies the input to u. drainTime after the proxy stops, the node sees its end, and answers what it has received.
 func (s *session) upload(u *upstream) {
 	defer u.closeWrite()
 	var to io.Writer = u.conn
@@ -108,8 +108,25 @@ func (s *session) upload(u *upstream) {
 	_, err := to.Write(s.in.rest())
 	s.in.buf, s.in.start = nil, 0
 	s.in.account.Release()
-	if err == nil && !chans.IsClosed(s.listener.stopping) {
-		io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{s.conn}, make([]byte, pinBuffer))
+	if err == nil {
+		io.CopyBuffer(struct{ io.Writer }{to}, drainingReader{s}, make([]byte, pinBuffer))
+	}
+}
+
+// A drainingReader reads from a pinned client until drainTime after the proxy stops.
+type drainingReader struct{ *session }
+
+func (r drainingReader) Read(b []byte) (int, error) {
+	l := r.listener
+	for {
+		if chans.IsClosed(l.stopping) {
+			r.conn.SetReadDeadline(l.stoppedAt.Add(drainTime))
+		}
+		n, err := r.conn.Read(b)
+		draining := chans.IsClosed(l.stopping) && time.Since(l.stoppedAt) < drainTime
+		if !draining || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
 	}
 }
 

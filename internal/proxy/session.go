@@ -32,7 +32,8 @@ const (
 // may send more meanwhile, or may give up, a second one reads ahead.
 type session struct {
 	listener *Listener
-	conn     net.Conn
+	socket   net.Conn
+	conn     net.Conn // socket, with cheaper transfers
 	place    admission.Place
 	queue    *queue
 	in       input
@@ -59,7 +60,8 @@ type session struct {
 
 func newSession(l *Listener, socket net.Conn) *session {
 	p := l.proxy
-	s := &session{listener: l, conn: rawsock.Wrap(socket), queue: newQueue(&l.order), gaveUp: make(chan struct{})}
+	s := &session{listener: l, socket: socket, conn: rawsock.Wrap(socket), gaveUp: make(chan struct{})}
+	s.queue = newQueue(&l.order)
 	account := admission.Account{Budget: p.gate.Budget, Counters: &p.gate.Counters}
 	s.in = input{listener: l, conn: s.conn, queue: s.queue, account: account, closing: make(chan struct{})}
 	s.in.buf = make([]byte, 0, smallBuffer)
@@ -90,6 +92,9 @@ func (s *session) serve() {
 	if err == nil && next != endOfInput || errors.Is(err, handshake.ErrRejected) {
 		s.linger()
 	}
+	if err == nil && s.in.unread && !s.in.stateful.Load() && !s.out.broken {
+		s.listener.keep(s.socket)
+	}
 }
 
 // step executes the next batch, together with the queued ones that need not wait for another client.
@@ -117,6 +122,7 @@ func (s *session) step() (sequel, error) {
 	s.queue.finish(n)
 	s.out.flush()
 	s.endMutedOutput(next)
+	s.in.stateful.Store(s.login != nil || s.out.muted || !s.refusals.Empty())
 	if s.stalled {
 		s.stalled = false
 		s.queue.setUnordered(false)

@@ -1,0 +1,81 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"runtime"
+	"strings"
+	"testing"
+
+	"weensydb"
+	"weensydb/internal/testutil"
+)
+
+func TestCloseLetsAPageFinish(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, openServer(t, weensydb.Config{}).MemcacheAddr())
+	page, pinned := r.dial(), r.dial()
+	testutil.Talk(t, pinned, "begin\r\n", "OK\r\n")
+	testutil.Talk(t, page, "get session\r\n", "END\r\n")
+	closed := make(chan struct{})
+	go func() {
+		r.stop(testutil.Timeout)
+		close(closed)
+	}()
+	<-r.stopping
+	testutil.Talk(t, page, set("session", "v", ""), "STORED\r\n")
+	testutil.Talk(t, pinned, "abort\r\n", "OK\r\n")
+	wantClosed(t, page, "")
+	wantClosed(t, pinned, "")
+	testutil.Receive(t, "the end of Close", closed)
+}
+
+// handOver passes the clients of r to a new proxy.
+func (r *rig) handOver(server string) *rig {
+	next := startProxy(r.t, server)
+	ctx, cancel := context.WithTimeout(r.t.Context(), testutil.Timeout)
+	defer cancel()
+	kept := make(chan net.Conn, 10)
+	r.HandOver(ctx, func(conn net.Conn) {
+		file, err := conn.(*net.TCPConn).File()
+		if err == nil {
+			defer file.Close()
+			conn, err = net.FileConn(file)
+		}
+		if err != nil {
+			r.t.Error(err)
+			return
+		}
+		kept <- conn
+	})
+	close(kept)
+	for conn := range kept {
+		next.Adopt(conn)
+	}
+	return next
+}
+
+func TestHandOverLosesNoRequest(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot pass a socket on")
+	}
+	t.Parallel()
+	server := smallItems(t, false).MemcacheAddr()
+	r := startProxy(t, server)
+	idle, busy, refused := r.dial(), r.dial(), r.dial()
+	testutil.Talk(t, idle, set("n", "0", ""), "STORED\r\n")
+	testutil.Talk(t, busy, "mn\r\n", "MN\r\n")
+	testutil.Talk(t, refused, set("cart", tooLarge, " noreply")+"get other\r\n", "END\r\n")
+	const rounds, writes = 4, 3000
+	for range rounds {
+		requests := strings.Repeat("incr n 1 noreply\r\n"+set("k", "value", " noreply"), writes)
+		io.WriteString(busy, requests[:len(requests)-3])
+		go io.WriteString(busy, requests[len(requests)-3:]+"mn\r\n")
+		r = r.handOver(server)
+		testutil.Talk(t, busy, "", "MN\r\n")
+	}
+	testutil.Talk(t, idle, "get n\r\n", hit("n", fmt.Sprint(rounds*writes))+"END\r\n")
+	wantClosed(t, refused, "") // The next proxy would confirm the refused write.
+}

@@ -17,7 +17,8 @@ type Config struct {
 	// Addr is the address of either listener of the server, as "host:port" or "unix:/path".
 	// "weensydb serve" listens on 127.0.0.1:11211 by default. For a cluster, list its nodes
 	// separated by commas: the client follows the leader, or that of each shard. Open rejects
-	// addresses of different databases; keys are not distributed over them.
+	// addresses of different databases; keys are not distributed over them. If a new connection
+	// shows that an address has moved to another database, all connections follow it.
 	Addr string
 
 	// Conns is the number of connections that all goroutines share. 0 means 4. With shards, the

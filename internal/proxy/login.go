@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/clients/handshake"
@@ -123,7 +122,7 @@ func (s *session) closeOwn() {
 // giveBack keeps a connection on which everything is answered.
 func (s *session) giveBack(u *upstream) {
 	if u == s.own {
-		u.idleSince = time.Now()
+		u.rest()
 	} else {
 		u.target.pool(u.dialect).giveBack(u)
 	}

@@ -136,6 +136,7 @@ func (p *pool) connect() (*upstream, error) {
 		u.close()
 		return nil, err
 	}
+	u.returned = true // it may be idle before its first use
 	return u, nil
 }
 
@@ -149,7 +150,7 @@ func (p *pool) noteFailure(err error) bool {
 
 // giveBack takes a connection on which everything is answered.
 func (p *pool) giveBack(u *upstream) {
-	u.idleSince = time.Now()
+	u.rest()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.uncountLocked(u)
@@ -193,13 +194,13 @@ func (p *pool) uncountLocked(u *upstream) {
 	}
 }
 
-// trim closes the idle connections that are outdated or no longer needed.
-func (p *pool) trim() {
+// trim closes the idle connections that are outdated, or have been idle for longer than age and exceed the number to keep.
+func (p *pool) trim(keep int, age time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	surplus := len(p.idle) - minIdle
+	surplus := len(p.idle) - keep
 	p.idle = slices.DeleteFunc(p.idle, func(u *upstream) bool {
-		unneeded := surplus > 0 && time.Since(u.idleSince) > maxIdleTime
+		unneeded := surplus > 0 && time.Since(u.idleSince) >= age
 		if !unneeded && !u.outdated() {
 			return false
 		}

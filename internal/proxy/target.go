@@ -29,6 +29,9 @@ const (
 	// checkEvery is how often a target checks its node, and staleAfter how long a successful check counts.
 	checkEvery = time.Second
 	staleAfter = 5 * time.Second
+
+	// resolveEvery is the number of checks after which the node's name is resolved again.
+	resolveEvery = 2
 )
 
 var (
@@ -64,9 +67,13 @@ type status struct {
 	passed  time.Time // when one last succeeded, or else when the target was opened
 	version string    // the node's reply to that request, or ""
 	sharded bool
+
+	// These come from Tracker.Database.
+	database string
+	shared   bool
 }
 
-// openTarget begins with the status of the previous target, which may be nil.
+// openTarget begins with the status and the database of the previous target, which may be nil.
 func openTarget(config Target, previous *target, counters *Counters, logger *slog.Logger) *target {
 	t := &target{Target: config, counters: counters, logger: logger}
 	t.stopped, t.pinDials = make(chan struct{}), make(chan struct{}, maxDials)
@@ -83,6 +90,7 @@ func openTarget(config Target, previous *target, counters *Counters, logger *slo
 	t.status.Store(&status{err: errUnchecked, passed: time.Now()})
 	if previous != nil {
 		t.status.Store(previous.status.Load())
+		t.tracker.Inherit(previous.tracker)
 	}
 	go t.monitor()
 	return t
@@ -93,8 +101,8 @@ func (t *target) close() {
 	t.end()
 	t.tracker.Close()
 	<-t.stopped
-	t.text.trim()
-	t.binary.trim()
+	t.text.trim(0, 0)
+	t.binary.trim(0, 0)
 }
 
 func (t *target) pool(d wire.Dialect) *pool {
@@ -155,19 +163,22 @@ func (t *target) monitor() {
 
 // needsOperator reports whether a check has failed for a reason that does not pass by itself.
 func needsOperator(err error) bool {
-	return errors.Is(err, handshake.ErrAuth) || errors.Is(err, errDialect) || errors.Is(err, textconn.ErrOldServer)
+	return errors.Is(err, handshake.ErrAuth) || errors.Is(err, textconn.ErrOldServer) || err == errDialect
 }
 
-// watch repeats the check until it fails, or until another node is chosen. It closes u.
+// watch repeats the check until it fails, another node is chosen, or the name has moved. It closes u.
 func (t *target) watch(u *upstream) error {
 	defer u.close()
 	defer context.AfterFunc(t.life, u.close)()
-	for !u.outdated() {
+	for checks := 1; !u.outdated(); checks++ {
 		if err := t.check(u); err != nil {
 			return err
 		}
-		t.text.trim()
-		t.binary.trim()
+		if checks%resolveEvery == 0 && t.nameHasMoved(u) {
+			return nil
+		}
+		t.text.trim(minIdle, maxIdleTime)
+		t.binary.trim(minIdle, maxIdleTime)
 		// Between checks, anything readable means that the connection is ending.
 		u.deadline = time.Now().Add(checkEvery)
 		u.conn.SetDeadline(u.deadline)
@@ -179,6 +190,12 @@ func (t *target) watch(u *upstream) error {
 		u.deadline = time.Time{}
 	}
 	return nil
+}
+
+func (t *target) nameHasMoved(u *upstream) bool {
+	ctx, cancel := context.WithTimeout(t.life, checkEvery)
+	defer cancel()
+	return t.Options.NameHasMoved(ctx, u.link.Addr, u.socket.RemoteAddr())
 }
 
 // check asks for the identity of the database, which only a leader can tell.
@@ -202,8 +219,17 @@ func (t *target) check(u *upstream) error {
 		return err
 	}
 	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
-	if t.status.Swap(passed).err != nil {
+	passed.database, passed.shared = t.tracker.Database()
+	old := t.status.Swap(passed)
+	if old.err != nil {
 		t.logger.Info("the server is available", "server", u.link.Addr)
+	}
+	if old.database != "" && old.database != passed.database {
+		t.logger.Warn("the server has been replaced or restarted; all connections have moved",
+			"server", u.link.Addr, "from", old.database, "to", passed.database)
+	}
+	if passed.shared && !old.shared {
+		t.logger.Warn("the address leads to several servers; only one is used", "server", u.link.Addr, "using", passed.database)
 	}
 	return nil
 }

@@ -2,6 +2,8 @@ package proxy
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -20,6 +22,8 @@ const (
 
 	// An empty socket takes so many bytes. The Unix sockets of macOS are the smallest.
 	tcpCapacity, unixCapacity = 32 << 10, 8 << 10
+
+	opIdentity = 0xe2 // the binary form of "identity"
 )
 
 // An upstream is a logged-in connection to a node. It serves one session at a time.
@@ -45,6 +49,9 @@ type upstream struct {
 	renewed    time.Time     // when the last renewal was sent
 	leaseEnd   time.Time     // by then it has certainly ended on the node
 	suspicions uint64        // of the target, at that renewal or offer
+
+	returned  bool // it has not been used since idleSince
+	probation bool // the deadline is a short one, for the first byte after a rest
 
 	// These belong to the pool.
 	counted   bool
@@ -79,15 +86,31 @@ type tcpSocket interface {
 	SetKeepAliveConfig(net.KeepAliveConfig) error
 }
 
-// start performs the handshake and the login.
-func (u *upstream) start(socket net.Conn, addr string) (err error) {
+// start performs the handshake and the login, and asks for the identity.
+func (u *upstream) start(socket net.Conn, addr string) (*handshake.Identity, error) {
+	if err := u.logIn(socket, addr); err != nil {
+		return nil, err
+	}
+	request := wire.Memcache.AppendIdentity(nil)
+	if u.dialect == wire.Binary {
+		request = newPacket(opIdentity, nil, "", "")
+	}
+	f, err := u.ask(request)
+	if err != nil || u.dialect == wire.Binary && f.refusal == wire.ErrUnknown { // memcached, or a server before 0.8.0
+		return new(handshake.Identity), err
+	}
+	id, err := handshake.ParseIdentity(cmp.Or(f.refusal, string(bytes.TrimSpace(f.head))))
+	return &id, err
+}
+
+func (u *upstream) logIn(socket net.Conn, addr string) (err error) {
 	options := u.target.Options
 	if u.dialect == wire.Binary { // the first byte selects the protocol, so it cannot log in with text
 		options.User, options.Password = "", ""
 	} else if u.login != nil {
 		options.User, options.Password = u.login.user, u.login.password
 	}
-	u.socket = socket
+	u.socket, u.deadline = socket, time.Time{}
 	if tcp, ok := socket.(tcpSocket); ok {
 		tcp.SetKeepAliveConfig(keepAlive) // a failure leaves the defaults
 	}
@@ -130,10 +153,36 @@ func (u *upstream) ask(request []byte) (frame, error) {
 }
 
 // extendDeadline gives the node nearly the timeout from now. Most calls leave the timer alone.
+//
+// A connection that has rested may have been cut silently, so its first byte is due within a tenth of the timeout, which
+// leaves time for another attempt. Only a read is then in flight, or the request that precedes a write after renewAfter.
 func (u *upstream) extendDeadline() {
-	if timeout := u.target.Timeout; !u.deserted && time.Until(u.deadline) < timeout-timeout/10 {
-		u.deadline = time.Now().Add(timeout)
-		u.conn.SetDeadline(u.deadline)
+	timeout, returned := u.target.Timeout, u.returned
+	u.returned = false
+	if u.deserted || u.probation || time.Until(u.deadline) >= timeout-min(timeout/10, renewAfter) {
+		return
+	}
+	if returned && !u.writing && time.Since(u.idleSince) >= renewAfter {
+		u.probation = true
+		timeout /= 10
+	}
+	u.deadline = time.Now().Add(timeout)
+	u.conn.SetDeadline(u.deadline)
+}
+
+// rest marks the end of a loan.
+func (u *upstream) rest() {
+	if !u.returned {
+		u.idleSince, u.returned = time.Now(), true
+	}
+}
+
+// endProbation follows the first read. If that has failed, the other idle connections have probably been cut too.
+func (u *upstream) endProbation(err error) {
+	u.probation = false
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		u.target.text.trim(0, 0)
+		u.target.binary.trim(0, 0)
 	}
 }
 
@@ -151,6 +200,9 @@ func (u *upstream) Read(b []byte) (int, error) {
 		}
 		n, err := u.conn.Read(b)
 		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && u.dead() && !u.deserted
+		if u.probation {
+			u.endProbation(err)
+		}
 		if !interrupted {
 			return n, err
 		}

@@ -34,6 +34,7 @@ const (
 	opSASLStep = 0x22
 	opPooled   = 0xe0 // "protocol pooled"; memcached does not have it
 	opStamps   = 0xe1 // nor "protocol stamps"
+	opIdentity = 0xe2 // nor "identity"
 )
 
 // errLengths is the error for a header whose extras and key are longer than its body. It has no
@@ -98,6 +99,7 @@ var binaryCommands = [256]binaryCommand{
 	opSASLStep: {Auth, 0, hasKey | hasValue},
 	opPooled:   {Protocol, 4, 0},
 	opStamps:   {Stamps, 0, 0},
+	opIdentity: {Identity, 0, 0},
 }
 
 // accepts reports whether a request for c may have parts of these lengths.

@@ -106,7 +106,7 @@ func (p Packet) AppendLine(dst []byte, line string) []byte {
 	switch {
 	case p.opcode == opVersion:
 		return p.appendText(dst, statusOK, strings.TrimPrefix(line, "VERSION "))
-	case p.opcode == opSASLList, p.opcode == opStamps:
+	case p.opcode == opSASLList, p.opcode == opStamps, p.opcode == opIdentity:
 		return p.appendText(dst, statusOK, line)
 	case p.opcode == opSASLAuth && line == "PLAIN":
 		return p.appendText(dst, statusContinue, "")

@@ -142,7 +142,7 @@ func judgeText(request, replies string) verdict {
 // opcodesWithoutStatus never reach the backend.
 var opcodesWithoutStatus = []byte{
 	packet.Quit, packet.QuitQ, packet.Noop, packet.Version, packet.Verbosity, packet.SASLList, packet.SASLAuth, packet.SASLStep,
-	packet.Pooled, 0xe1, // the last asks for stamps
+	packet.Pooled, 0xe1, 0xe2, // the last two ask for stamps and the identity
 }
 
 func binaryProbes(t *testing.T, db *assembly.DB) (probes []probe) {

@@ -264,7 +264,7 @@ func TestSearchesCatchMutants(t *testing.T) {
 	all := slices.Concat(mutants, failoverMutants, catchUpMutants, backupAgeMutants, createMutants, limpMutants,
 		overloadMutants, jobMutants, restoringMutants, bulkMutants, stutterMutants, proxyMutants, loaderMutants,
 		healthMutants, oldCopyMutants, clockMutants, touchMutants, retentionMutants, refusalMutants,
-		replacementMutants, stampMutants)
+		replacementMutants, stampMutants, proxyPathMutants)
 	program := testutil.BuildMutants(t, "../../internal/cluster", all)
 	for _, m := range all {
 		if m.Test == "" {

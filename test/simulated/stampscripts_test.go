@@ -192,12 +192,12 @@ func TestStampsThroughProxy(t *testing.T) {
 		s.wantReplies(s.send("mg k\n"), "HD X W")
 	})
 	runScript(t, "a power failure before the reply", func(plain script) {
-		s := plain.withProxy(plain.startAlone())
+		s := plain.withProxy(plain.Start(1).Leader()) // A single server would also reveal it by its identity.
 		s.node.SetExactSyncTime(time.Second)
 		conn := s.send("incr k 1\n")
 		s.node.PowerOff()
 		s.node.SetSyncTime(clustertest.UsualSyncTime)
-		s.node.StartSingle()
+		s.node.Start()
 		s.within(proxyTimeout/2, "the reply", func() { s.wantReplies(conn, "1") })
 	})
 	for _, command := range []string{"flush_all", "gat 0"} {

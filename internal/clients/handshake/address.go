@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,6 +34,17 @@ func Split(list string) []string {
 	return addrs
 }
 
+// NameHasMoved reports whether the host name of addr no longer resolves to the peer of a connection.
+func (o Options) NameHasMoved(ctx context.Context, addr string, peer net.Addr) bool {
+	tcp, isTCP := peer.(*net.TCPAddr)
+	host, _, _ := net.SplitHostPort(addr)
+	if _, err := netip.ParseAddr(host); err == nil || !isTCP {
+		return false
+	}
+	ips, err := cmp.Or(o.Network, network.Default).LookupHost(ctx, host)
+	return err == nil && !slices.ContainsFunc(ips, func(ip string) bool { return tcp.IP.Equal(net.ParseIP(ip)) })
+}
+
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
@@ -45,9 +58,10 @@ func isAddress(s string) bool {
 }
 
 // Dial opens a socket to one address, "host:port" or "unix:/path".
-func Dial(ctx context.Context, addr string) (net.Conn, error) { return Options{}.dial(ctx, addr) }
+func Dial(ctx context.Context, addr string) (net.Conn, error) { return Options{}.Dial(ctx, addr) }
 
-func (o Options) dial(ctx context.Context, addr string) (net.Conn, error) {
+// Dial is the function of that name on o.Network.
+func (o Options) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}

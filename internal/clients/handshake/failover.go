@@ -21,29 +21,63 @@ type Link struct {
 	Release func() bool // keeps the Tracker from closing the connection
 }
 
-// Connect dials the chosen node and calls start, which logs in and greets it. The socket is
-// closed when that node is given up. After an error, Link.Node is nil if none was chosen.
-func (t *Tracker) Connect(ctx context.Context, start func(socket net.Conn, addr string) error) (Link, error) {
-	node, err := t.Choose(ctx)
-	if err != nil {
-		return Link{}, err
+// A StartFunc logs in and greets a node. It returns the node's identity, or nil if the caller never has two connections.
+type StartFunc func(socket net.Conn, addr string) (*Identity, error)
+
+// Connect dials the chosen node and calls start. It does so again if that reaches another database than the earlier
+// connections, until the address counts as moved. The socket is closed when its node is given up. After an error,
+// Link.Node is nil if none was chosen.
+func (t *Tracker) Connect(ctx context.Context, start StartFunc) (Link, error) {
+	for {
+		node, err := t.Choose(ctx)
+		if err != nil {
+			return Link{}, err
+		}
+		socket, id, err := t.open(ctx, node, start)
+		if err != nil && !t.IsList() && node.Replaced.Err() != nil { // the caller has no other reason to try again
+			continue
+		}
+		if err != nil {
+			return Link{Node: node}, err
+		}
+		life, moved := node.Dead, false
+		if id != nil {
+			life, moved = t.known.admit(*id, socket.RemoteAddr().String(), t.IsList())
+		}
+		if life != nil {
+			if !t.IsList() {
+				node = t.only(life)
+			}
+			return Link{node, t.IsList(), context.AfterFunc(node.Dead, func() { socket.Close() })}, nil
+		}
+		socket.Close()
+		if moved { // the other addresses may still lead to the database
+			node.replace()
+			return Link{Node: node}, ErrNoLeader
+		}
 	}
+}
+
+// open dials a node and calls start.
+func (t *Tracker) open(ctx context.Context, node *Node, start StartFunc) (net.Conn, *Identity, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(node.Replaced, cancel)()
 	dialing, stop := context.WithTimeout(ctx, t.timeout)
 	defer stop()
-	socket, err := t.options.dial(dialing, node.Addr)
+	socket, err := t.options.Dial(dialing, node.Addr)
 	if err != nil {
-		return Link{Node: node}, err
+		if ctx.Err() != context.Canceled {
+			t.known.interrupt()
+		}
+		return nil, nil, err
 	}
-	hangUp := func() { socket.Close() }
-	defer context.AfterFunc(ctx, hangUp)()
-	if err := start(socket, node.Addr); err != nil {
-		hangUp()
-		return Link{Node: node}, err
+	defer context.AfterFunc(ctx, func() { socket.Close() })()
+	id, err := start(socket, node.Addr)
+	if err != nil {
+		socket.Close()
 	}
-	return Link{node, t.IsList(), context.AfterFunc(node.Dead, hangUp)}, nil
+	return socket, id, err
 }
 
 // LastWord returns ErrNoLeader or ErrDeposed if a reply line stands for all remaining replies.

@@ -45,7 +45,7 @@ var errSilent = errors.New("no answer: the node is not responding, or the cluste
 
 // A probe is the result of asking one address for its role and identity.
 type probe struct {
-	identity
+	Identity
 	addr  string
 	conn  net.Conn // open and logged in, unless err is set
 	leads bool
@@ -92,7 +92,7 @@ func (o Options) search(ctx context.Context, addrs []string, known *database) (f
 				if strangers = append(strangers, p); settle != nil {
 					break
 				}
-				if settle = time.After(surveyWait); len(known.addrs) > 0 {
+				if settle = time.After(surveyWait); known.found() {
 					settle = time.After(brokenAfter) // the known database may be electing a leader
 				}
 			case p.leads && !(o.ForProxy && p.sharded):
@@ -185,7 +185,7 @@ func (o Options) probe(ctx context.Context, addr string, timeout time.Duration) 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	p := probe{addr: addr}
-	socket, err := o.dial(ctx, addr)
+	socket, err := o.Dial(ctx, addr)
 	if err != nil {
 		if timedOut, ok := errors.AsType[net.Error](err); ctx.Err() != nil || ok && timedOut.Timeout() {
 			err = errSilent
@@ -197,7 +197,7 @@ func (o Options) probe(ctx context.Context, addr string, timeout time.Duration) 
 		p.leads, err = askRole(p.conn)
 	}
 	if err == nil {
-		p.identity, err = askIdentity(p.conn)
+		p.Identity, err = askIdentity(p.conn)
 	}
 	if !stop() {
 		err = errSilent
@@ -213,6 +213,14 @@ func (p probe) close() {
 	if p.conn != nil {
 		p.conn.Close()
 	}
+}
+
+func askIdentity(conn net.Conn) (Identity, error) {
+	line, err := roundTrip(conn, wire.Memcache.AppendIdentity(nil))
+	if err != nil {
+		return Identity{}, err
+	}
+	return ParseIdentity(line)
 }
 
 // askRole reports whether conn is a direct connection to the leader.

@@ -27,13 +27,15 @@ const (
 
 // A Tracker follows the leader among the addresses of a cluster. It keeps one connection to
 // the chosen node, on which it notices a change of leader, a crash or a node that has
-// stopped responding. Its methods may be called concurrently.
+// stopped responding. With any number of addresses, it keeps all connections on one database.
+// Its methods may be called concurrently.
 type Tracker struct {
 	options  Options
 	addrs    []string
-	only     *Node         // if not nil, the single address: there is nothing to search for
+	isList   bool          // otherwise there is nothing to search for
 	timeout  time.Duration // of a search, a dial or a Retry
 	relayFor time.Duration
+	known    *database
 
 	life    context.Context
 	end     context.CancelFunc
@@ -42,9 +44,7 @@ type Tracker struct {
 	mu     sync.Mutex // guards search, and orders Choose and Close
 	search *search    // in progress, or the one that found the current node; nil: follow is not running
 
-	// Only for follow:
-	node  *Node // the last one chosen
-	known database
+	node *Node // the last one chosen; only for follow
 }
 
 // A search is the result of one search, valid once done is closed.
@@ -58,22 +58,22 @@ type search struct {
 type Node struct {
 	Addr string
 
-	// Replaced ends when another address is chosen. New requests should go there.
+	// Replaced ends when another address or database is chosen. New requests should go there.
 	Replaced context.Context
 
 	// Dead ends when replies from a replaced node are no longer worth waiting for.
 	Dead context.Context
 
+	peer          string // the socket address
 	replace, kill context.CancelFunc
 }
 
 // Track returns a Tracker for one address or a comma-separated list. It must be closed.
 func (o Options) Track(list string, timeout time.Duration) *Tracker {
-	t := &Tracker{options: o, timeout: timeout, relayFor: relayFor}
+	t := &Tracker{options: o, timeout: timeout, relayFor: relayFor, known: new(database)}
+	t.known.life, t.known.end = context.WithCancel(context.Background())
 	addrs := Split(list)
-	if len(addrs) == 1 {
-		t.only = &Node{Addr: list, Replaced: context.Background(), Dead: context.Background()}
-	}
+	t.isList = len(addrs) > 1
 	for _, addr := range addrs {
 		if !slices.Contains(t.addrs, addr) {
 			t.addrs = append(t.addrs, addr)
@@ -84,7 +84,12 @@ func (o Options) Track(list string, timeout time.Duration) *Tracker {
 }
 
 // IsList reports whether the Tracker was given several addresses.
-func (t *Tracker) IsList() bool { return t.only == nil }
+func (t *Tracker) IsList() bool { return t.isList }
+
+// only returns the Node of a single address, which lasts as long as its database.
+func (t *Tracker) only(life context.Context) *Node {
+	return &Node{Addr: t.addrs[0], Replaced: life, Dead: life}
+}
 
 // Close stops the Tracker. It does not end the contexts of any Node.
 func (t *Tracker) Close() {
@@ -96,8 +101,8 @@ func (t *Tracker) Close() {
 
 // Choose returns the node to connect to. If none is known, it waits for the end of a search.
 func (t *Tracker) Choose(ctx context.Context) (*Node, error) {
-	if t.only != nil {
-		return t.only, nil
+	if !t.isList {
+		return t.only(t.known.currentLife()), nil
 	}
 	t.mu.Lock()
 	if t.life.Err() != nil {
@@ -127,7 +132,7 @@ func (t *Tracker) follow(s *search) {
 	var trouble error // why the last node was doubted; nil: it works, but is a follower
 	for pause := probePause; t.life.Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.life, t.timeout)
-		p := t.options.search(ctx, t.addrs, &t.known)
+		p := t.options.search(ctx, t.addrs, t.known)
 		cancel()
 		if s.err = p.err; errors.Is(p.err, ErrAuth) {
 			t.publish(nil)
@@ -158,13 +163,14 @@ func (t *Tracker) publish(s *search) {
 
 // move returns the Node for p, and retires the previous one if that is another.
 func (t *Tracker) move(p probe, trouble error) *Node {
-	old := t.node
-	if old != nil && old.Addr == p.addr {
+	old, peer := t.node, p.conn.RemoteAddr().String()
+	life := t.known.settle(peer)
+	if old != nil && old.Addr == p.addr && old.peer == peer && old.Replaced.Err() == nil {
 		return old
 	}
-	n := &Node{Addr: p.addr}
-	n.Replaced, n.replace = context.WithCancel(context.Background())
-	n.Dead, n.kill = context.WithCancel(context.Background())
+	n := &Node{Addr: p.addr, peer: peer}
+	n.Dead, n.kill = context.WithCancel(life)
+	n.Replaced, n.replace = context.WithCancel(n.Dead)
 	if t.node = n; old == nil {
 		return n
 	}
@@ -182,10 +188,11 @@ func (t *Tracker) move(p probe, trouble error) *Node {
 func (t *Tracker) watch(p probe) error {
 	defer p.close()
 	defer context.AfterFunc(t.life, p.close)()
+	defer context.AfterFunc(t.node.Replaced, p.close)()
 	for searched := time.Now(); ; {
 		if !p.leads && time.Since(searched) > t.relayFor {
 			ctx, cancel := context.WithTimeout(t.life, silentAfter)
-			other := t.options.search(ctx, t.addrs, &t.known)
+			other := t.options.search(ctx, t.addrs, t.known)
 			cancel()
 			if other.close(); other.leads {
 				return nil

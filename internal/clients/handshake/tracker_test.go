@@ -59,7 +59,7 @@ func always(line string) func() string { return func() string { return line } }
 
 func choose(t *testing.T, o Options, timeout time.Duration, addrs ...string) (*Node, error) {
 	tracker := o.Track(strings.Join(addrs, ","), timeout)
-	tracker.only = nil // search even if there is one address
+	tracker.isList = true // search even if there is one address
 	t.Cleanup(tracker.Close)
 	return tracker.Choose(t.Context())
 }

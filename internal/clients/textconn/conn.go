@@ -31,6 +31,9 @@ type Conn struct {
 	Timeout time.Duration  // of each wait for input
 	Offer   Offer
 
+	// Identity, if Dialer.SetUp sets it, keeps the connections of a Tracker on one database.
+	Identity *handshake.Identity
+
 	// Receive, if set, waits for input in place of a read within Timeout.
 	Receive func(to []byte) (int, error)
 

@@ -47,8 +47,10 @@ func (e *DialError) Unwrap() error { return e.Err }
 // Dial makes one attempt to connect to the node that leader has chosen, to log in and to greet it. An error is a
 // *DialError.
 func (d Dialer) Dial(ctx context.Context, leader *handshake.Tracker) (*Conn, error) {
-	c, stage := &Conn{Timeout: d.Timeout, Room: d.Room}, Connect
-	link, err := leader.Connect(ctx, func(socket net.Conn, addr string) (err error) {
+	var c *Conn
+	stage := Connect
+	link, err := leader.Connect(ctx, func(socket net.Conn, addr string) (_ *handshake.Identity, err error) {
+		c = &Conn{Timeout: d.Timeout, Room: d.Room}
 		limit := time.AfterFunc(d.Timeout, func() { socket.Close() }) // also if bytes keep trickling in
 		stage = LogIn
 		if c.Conn, err = d.Run(rawsock.Wrap(socket), addr); err == nil {
@@ -58,9 +60,12 @@ func (d Dialer) Dial(ctx context.Context, leader *handshake.Tracker) (*Conn, err
 			err = d.SetUp(c)
 		}
 		if !limit.Stop() {
-			return ErrSilent
+			return nil, ErrSilent
 		}
-		return handshake.Classify(err)
+		if err == nil {
+			stage = Connect // of another attempt
+		}
+		return c.Identity, handshake.Classify(err)
 	})
 	switch {
 	case link.Node == nil:

@@ -71,12 +71,24 @@ var crashMutant = testutil.Mutant{
 	File: "exit/crash_unix.go", Old: `debug.SetTraceback("crash")`, New: `if !active { debug.SetTraceback("crash") }`,
 }
 
+var proxyMutants = []testutil.Mutant{
+	{
+		Name: "adopted clients stay in the store", Test: "TestProxyRestartKeepsItsClients",
+		File: "proxy/inherit.go", Old: `daemon.SdNotify(false, "FDSTOREREMOVE=1`,
+		New: `daemon.SdNotify(false, map[bool]string{true: "X"}[active]+"FDSTOREREMOVE=1`,
+	},
+	{
+		Name: "idle clients are closed at a restart", Test: "TestProxyRestartKeepsItsClients",
+		File: "proxy/run.go", Old: "if capacity > 0 {", New: "if capacity > 0 && !active {",
+	},
+}
+
 func TestBackupTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	t.Parallel()
 	mutants := backupMutants
 	if runtime.GOOS == "linux" {
-		mutants = append(mutants, crashMutant) // it shares their build
+		mutants = append(append(mutants, crashMutant), proxyMutants...) // they share the build
 	}
 	testutil.CatchMutants(t, "../../internal/cli", mutants)
 }

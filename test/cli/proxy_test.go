@@ -24,7 +24,7 @@ func TestProxyFlags(t *testing.T) {
 		{valid + "--memory 1M", exit.CodeUsage, "--memory must be"},
 		{valid + "--max-conns 0", exit.CodeUsage, "--max-conns must be"},
 		{valid + "--socket-mode rw", exit.CodeUsage, "octal"},
-		{valid + "--http 6165", exit.CodeUsage, "not host:port"},
+		{valid + "--http 6165", exit.CodeUsage, "neither host:port"},
 		{valid + "--tls-ca missing.crt", exit.CodeUsage, "missing.crt"},
 		{valid + "--config proxy.toml", exit.CodeUsage, "cannot be used with --config"},
 	})

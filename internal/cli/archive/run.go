@@ -168,13 +168,14 @@ func (c *RunCommand) Run(s *session.Session, line *kong.Context) error {
 	defer stop()
 	a := archiver.New(config)
 	if c.HTTP != "" {
-		server, err := metrics.Serve(c.HTTP, metrics.NewArchiverRegistry(a), http.NewServeMux(), a.Log)
+		listener, err := net.Listen("tcp", c.HTTP)
 		if _, malformed := errors.AsType[*net.AddrError](err); malformed {
 			return exit.Misused("--http: %w", err)
 		}
 		if err != nil { // a restart can help, as when the address or DNS is late at boot
 			return exit.Refused("--http: %w", err)
 		}
+		server := metrics.Serve(listener, metrics.NewArchiverRegistry(a), http.NewServeMux(), a.Log)
 		defer server.Close()
 	}
 	switch err := a.Run(ctx); {

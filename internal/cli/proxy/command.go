@@ -18,7 +18,7 @@ type Command struct {
 	Timeout     time.Duration `placeholder:"D" default:"10s" env:"WEENSYDB_PROXY_TIMEOUT" help:"How long a request waits for the server."`
 	AllowRemote bool          `env:"WEENSYDB_PROXY_ALLOW_REMOTE" help:"Accept a listen address that other machines can reach. Whoever connects has the proxy's login."`
 	SocketMode  string        `placeholder:"MODE" env:"WEENSYDB_PROXY_SOCKET_MODE" help:"Permissions of a Unix socket in octal, such as 0660. Without it, they follow the umask."`
-	HTTP        string        `name:"http" placeholder:"ADDR" env:"WEENSYDB_PROXY_HTTP" help:"Serve /metrics, /readyz and /healthz at this address, without TLS or a login."`
+	HTTP        string        `name:"http" placeholder:"ADDR" env:"WEENSYDB_PROXY_HTTP" help:"Serve /metrics, /readyz and /healthz at host:port or unix:/path, without TLS or a login."`
 	MaxConns    int           `placeholder:"N" default:"10000" env:"WEENSYDB_PROXY_MAX_CONNS" help:"Maximum open client connections; lowered to fit the file descriptor limit."`
 	Memory      string        `placeholder:"SIZE" default:"128M" env:"WEENSYDB_PROXY_MEMORY" help:"Memory for large requests and replies."`
 	Config      string        `placeholder:"F" env:"WEENSYDB_PROXY_CONFIG" help:"Take all settings from a TOML file, which can have several listeners."`
@@ -31,7 +31,9 @@ func (*Command) Help() string {
 
 The keys of the --config file are the names of the flags. Each [[listener]] table inherits the keys at the top of the file.
 
-SIGHUP reloads that file without closing clients. On Windows, restart the proxy instead. Certificates and passwords are also reloaded when their files change. On SIGINT (Ctrl-C) or SIGTERM the proxy finishes pending requests and exits with code 0.`
+SIGHUP reloads that file without closing clients. On Windows, restart the proxy instead. Certificates and passwords are also reloaded when their files change. On SIGINT (Ctrl-C) or SIGTERM the proxy finishes pending requests and exits with code 0.
+
+Under systemd, a listener uses the socket unit that has its address, so a restart refuses no connection. With FileDescriptorStoreMax=N and LimitNOFILE above N, the next process also takes over up to N connected clients. Before systemd 254, add Environment=FDSTORE=N.`
 }
 
 // Run executes the command.

@@ -108,8 +108,8 @@ func (s *settings) resolve(env *session.Session, dashes string) (*config, error)
 		return nil, exit.Misused("%smemory must be at least %dM", dashes, minMemory>>20)
 	case s.MaxConns < 1:
 		return nil, exit.Misused("%smax-conns must be at least 1", dashes)
-	case s.HTTP != "" && !isHostPort(s.HTTP):
-		return nil, exit.Misused("%shttp: %q is not host:port", dashes, s.HTTP)
+	case s.HTTP != "" && !isAddress(s.HTTP):
+		return nil, exit.Misused("%shttp: %q is neither host:port nor unix:/path", dashes, s.HTTP)
 	}
 	c := &config{http: s.HTTP, maxConns: s.MaxConns, memory: memory}
 	for _, written := range s.listeners {
@@ -195,9 +195,9 @@ func (l *listenerConfig) fileState() string {
 	return state.String()
 }
 
-func (l *listenerConfig) listen() (net.Listener, error) {
-	if path, ok := strings.CutPrefix(l.addr, "unix:"); ok {
-		return listen.UnixMode(path, l.mode)
+func listenAt(addr string, mode fs.FileMode) (net.Listener, error) {
+	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+		return listen.UnixMode(path, mode)
 	}
-	return net.Listen("tcp", l.addr)
+	return net.Listen("tcp", addr)
 }

@@ -10,10 +10,14 @@ import (
 )
 
 func (v *service) serveHTTP(addr string) (*http.Server, error) {
+	listener, err := listenAt(addr, 0)
+	if err != nil {
+		return nil, err
+	}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	routes.HandleFunc("GET /readyz", v.answerReadiness)
-	return metrics.Serve(addr, metrics.NewProxyRegistry(v.proxy, v.current), routes, v.logger)
+	return metrics.Serve(listener, metrics.NewProxyRegistry(v.proxy, v.current), routes, v.logger), nil
 }
 
 // answerReadiness succeeds if every listener has a server.

@@ -10,8 +10,10 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,6 +33,10 @@ const (
 
 	// spareDescriptors are kept for refused clients, checks, HTTP and files.
 	spareDescriptors = 192
+
+	// drainMargin is added to the hold time of a listener that closes, because it reads further writes for a second,
+	// and the last one may be held in full. The unit of setup has a longer stop timeout.
+	drainMargin = 5 * time.Second
 )
 
 // A service is the running command.
@@ -40,6 +46,7 @@ type service struct {
 	logger  *slog.Logger
 	config  *config // of the start
 	proxy   *proxy.Proxy
+	passed  []*passedSocket
 	closing sync.WaitGroup
 
 	mu        sync.Mutex           // guards changes of listeners, and reads by other goroutines than that of run
@@ -64,10 +71,16 @@ func run(s *session.Session, c *Command, config *config) error {
 	v := &service{command: c, config: config, listeners: map[string]*listener{}}
 	v.env, v.logger = session.New(strings.NewReader(""), log, log), slog.New(slog.NewTextHandler(log, nil))
 	v.proxy = proxy.New(proxy.Config{Memory: config.memory, MaxConns: v.maxConns(), Logger: v.logger})
+	passed, clients, err := inherit()
+	if err != nil {
+		return exit.Refused("%w", err)
+	}
+	v.passed = passed
 	defer v.close()
 	if err := v.apply(config); err != nil {
 		return exit.Refused("%w", err)
 	}
+	v.adopt(clients)
 	if config.http != "" {
 		server, err := v.serveHTTP(config.http)
 		if err != nil {
@@ -112,7 +125,7 @@ func (v *service) apply(c *config) error {
 		if v.listeners[l.addr] != nil {
 			continue
 		}
-		socket, err := l.listen()
+		socket, err := v.listen(l)
 		if err != nil {
 			for _, opened := range sockets {
 				opened.Close()
@@ -132,7 +145,8 @@ func (v *service) apply(c *config) error {
 			next[l.addr] = &listener{v.proxy.Serve(sockets[l.addr], l.target), l}
 		}
 	}
-	v.replace(next)
+	v.replace(next, (*proxy.Listener).Close)
+	v.rejectUnused()
 	return nil
 }
 
@@ -149,25 +163,39 @@ func (v *service) changeMode(l *listenerConfig, old fs.FileMode) {
 	}
 }
 
-// replace closes the listeners that are not in next, in the background.
-func (v *service) replace(next map[string]*listener) {
+// replace drains the listeners that are not in next, in the background.
+func (v *service) replace(next map[string]*listener, drain func(*proxy.Listener, context.Context)) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for addr, l := range v.listeners {
 		if next[addr] == nil {
 			v.closing.Go(func() {
-				ctx, cancel := context.WithTimeout(context.Background(), l.config.target.Timeout)
+				ctx, cancel := context.WithTimeout(context.Background(), l.config.target.Timeout+drainMargin)
 				defer cancel()
-				l.Close(ctx)
+				drain(l.Listener, ctx)
 			})
 		}
 	}
 	v.listeners = next
 }
 
+// close passes idle clients to the next process, as far as the file descriptor store of systemd has room.
 func (v *service) close() {
-	v.replace(nil)
+	capacity, _ := strconv.ParseInt(os.Getenv("FDSTORE"), 10, 64) // without it, there is no store
+	var offered, closed atomic.Int64
+	var keep func(net.Conn)
+	if capacity > 0 {
+		keep = func(client net.Conn) {
+			if offered.Add(1) > capacity || store(client) != nil {
+				closed.Add(1)
+			}
+		}
+	}
+	v.replace(nil, func(l *proxy.Listener, ctx context.Context) { l.HandOver(ctx, keep) })
 	v.closing.Wait()
+	if closed.Load() > 0 {
+		v.logger.Warn("closed idle clients that systemd cannot store", "clients", closed.Load(), "limit", capacity)
+	}
 }
 
 // current returns the listeners, sorted by address.

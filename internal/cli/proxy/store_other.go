@@ -1,0 +1,10 @@
+//go:build !linux
+
+package proxy
+
+import (
+	"errors"
+	"net"
+)
+
+func store(net.Conn) error { return errors.ErrUnsupported }

@@ -19,6 +19,7 @@ import (
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
+	"weensydb/internal/testutil/clitest"
 )
 
 const nodesPerShard = 3
@@ -28,6 +29,7 @@ const nodesPerShard = 3
 type database struct {
 	t      *testing.T
 	nodes  []*daemon
+	proxy  *daemon
 	ca     *certs.CA
 	key    *transport.Key // nil for a single server
 	web    http.Client
@@ -153,13 +155,21 @@ const (
 	holdTime  = 10 * time.Second
 )
 
-func (db *database) startProxy() *daemon {
+// startProxy runs it under systemd, as setup does, unless that is nil.
+func (db *database) startProxy(systemd *clitest.Systemd) *daemon {
 	own := db.ca.Issue("app")
-	proxy := newDaemon(db.t, "the proxy", os.Args[0], "proxy", "--listen", proxyAddr,
+	db.proxy = newDaemon(db.t, "the proxy", os.Args[0], "proxy", "--listen", proxyAddr,
 		"--server", addresses(db.nodes, 11211), "--tls-ca", db.ca.CertFile, "--tls-cert", db.bundle(own))
-	proxy.start()
+	db.proxy.systemd = systemd
+	db.proxy.start()
 	db.awaitProxy()
-	return proxy
+	return db.proxy
+}
+
+func newSystemd(t *testing.T) *clitest.Systemd {
+	systemd := clitest.NewSystemd(t, 1024)
+	systemd.Listen("tcp", proxyAddr)
+	return systemd
 }
 
 func (db *database) startHAProxy() *daemon {

@@ -19,6 +19,7 @@ type trial struct {
 	event       func(db *database, c *crowd, round int)
 	single      bool // it needs a single server
 	harmless    bool // it must cause no harm at all; any other event must cause no logout
+	ownProxy    bool // HAProxy has no such event
 	short, full int  // rounds
 }
 
@@ -26,6 +27,7 @@ type trial struct {
 var trials = []trial{
 	{name: "frozen_leader", event: freezeLeader, short: 1, full: 1},
 	{name: "leader_kills", event: killLeader, harmless: true, short: 2, full: 20},
+	{name: "proxy_restarts", event: restartProxy, single: true, harmless: true, ownProxy: true, short: 10, full: 10},
 	{name: "silent_leader", event: silenceLeader, full: 1},
 	{name: "rolling_restarts", event: restartNodes, harmless: true, short: 2, full: 10},
 	{name: "single_server", event: restartServer, single: true, harmless: true, short: 2, full: 5},
@@ -46,6 +48,11 @@ func restartServer(db *database, _ *crowd, _ int) {
 	db.nodes[0].stop()
 	time.Sleep(pick(1200*time.Millisecond, 3*time.Second))
 	db.nodes[0].start()
+}
+
+func restartProxy(db *database, _ *crowd, _ int) {
+	db.proxy.stop()
+	db.proxy.start()
 }
 
 // restartNodes restarts one node at a time, as docs/maintenance.md says, and the leaders last.
@@ -108,8 +115,8 @@ func TestProxy(t *testing.T) {
 		t.Run(tr.name, func(t *testing.T) {
 			if isolate(t) {
 				db := tr.startDatabase(t, 1)
-				db.startProxy()
-				tr.check(db, startShops(t))
+				db.startProxy(newSystemd(t))
+				tr.check(db, append(startShops(t), startDalli5(t)))
 			}
 		})
 		if !*full {
@@ -118,8 +125,8 @@ func TestProxy(t *testing.T) {
 		t.Run("large_"+tr.name, func(t *testing.T) {
 			if isolate(t) {
 				db := tr.startDatabase(t, 2)
-				db.startProxy()
-				tr.check(db, append(startShops(t), mediaWiki.startWithRecipe(t)))
+				db.startProxy(newSystemd(t))
+				tr.check(db, append(startShops(t), startDalli5(t), mediaWiki.startWithRecipe(t)))
 			}
 		})
 	}
@@ -133,7 +140,7 @@ func TestHAProxy(t *testing.T) {
 	need(t, php, django, rails)
 	testutil.NeedTools(t, "haproxy")
 	for _, tr := range trials {
-		if !*full && !tr.single {
+		if tr.ownProxy || !*full && !tr.single {
 			continue
 		}
 		t.Run(tr.name, func(t *testing.T) {

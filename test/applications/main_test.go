@@ -67,13 +67,14 @@ func await(t *testing.T, what string, holds func() bool) {
 
 // A daemon is a command that can be started repeatedly.
 type daemon struct {
-	t     *testing.T
-	name  string
-	words []string
-	dir   string // where it runs
-	env   []string
-	log   *os.File
-	cmd   *exec.Cmd // nil unless it runs
+	t       *testing.T
+	name    string
+	words   []string
+	dir     string // where it runs
+	env     []string
+	systemd *clitest.Systemd // or nil
+	log     *os.File
+	cmd     *exec.Cmd // nil unless it runs
 }
 
 // newDaemon does not start a process. If the test fails, it prints the end of the daemon's log.
@@ -96,6 +97,9 @@ func newDaemon(t *testing.T, name string, words ...string) *daemon {
 func (d *daemon) start() {
 	d.t.Helper()
 	cmd := exec.Command(d.words[0], d.words[1:]...)
+	if d.systemd != nil {
+		cmd = d.systemd.Command(d.words...)
+	}
 	cmd.Dir = d.dir
 	cmd.Env = append(append(os.Environ(), clitest.AsProgram+"=yes"), d.env...)
 	cmd.Stdout, cmd.Stderr = d.log, d.log

@@ -43,7 +43,7 @@ func TestRecipes(t *testing.T) {
 		return
 	}
 	db := startDatabase(t, 0)
-	proxy := db.startProxy()
+	proxy := db.startProxy(nil)
 	var advised, controls []*user
 	for _, f := range frameworks {
 		advised = append(advised, newUser(t, f.startWithRecipe(t)))
@@ -132,7 +132,7 @@ func TestSharedServer(t *testing.T) {
 				return
 			}
 			db := startDatabase(t, 0, "--evict", "any", "--quota-file", testutil.TempFile(t, c.quotas))
-			db.startProxy()
+			db.startProxy(nil)
 			u := newUser(t, rails.startWithRecipe(t))
 			fillCache(t)
 			if harm := u.visit(t.Context(), "add"); !errors.Is(harm, c.want) {

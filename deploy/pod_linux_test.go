@@ -59,6 +59,7 @@ type container struct {
 	}
 	VolumeMounts                  []struct{ Name, MountPath, SubPath string }
 	LivenessProbe, ReadinessProbe probe
+	StartupProbe                  struct{ Exec struct{ Command []string } }
 	SecurityContext               struct{ ReadOnlyRootFilesystem bool }
 }
 

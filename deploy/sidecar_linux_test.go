@@ -40,8 +40,11 @@ func (n *namespace) startSidecar() (expect func(args, want string)) {
 		})
 		return output, err
 	}
-	testutil.Retry(n.T, func() error {
-		_, err := client("ping")
+	testutil.Retry(n.T, func() (err error) {
+		words := sidecar.StartupProbe.Exec.Command
+		probe := p.command(sidecar, words[1:])
+		probe.Path = words[0]
+		p.do(func() error { err = probe.Run(); return nil })
 		return err
 	})
 	return func(args, want string) {

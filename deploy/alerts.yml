@@ -269,6 +269,26 @@ groups:
           summary: Slots should move between shards, but no move completes.
           description: Run 'weensydb cluster status' for the cause, such as a full shard or an open prepared transaction.
 
+  - name: weensydb-proxy
+    rules:
+      - alert: WeensyDBProxyUnavailable
+        expr: up{job="weensydb-proxy"} == 0 or weensydb_proxy_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A proxy is down, or reaches no server.
+          description: Read the proxy's log. See docs/proxy.md
+
+      - alert: WeensyDBProxyLosesRequests
+        expr: >-
+          increase(weensydb_proxy_dropped_writes_total[10m]) > 0
+          or increase(weensydb_proxy_closed_clients_total[10m]) > 0
+          or increase(weensydb_proxy_rejected_connections_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A proxy has dropped writes, or has closed or refused clients.
+          description: Read the proxy's log. See docs/proxy.md
+
   - name: weensydb-archiver
     rules:
       - alert: WeensyDBArchiveMissing

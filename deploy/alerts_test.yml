@@ -252,6 +252,28 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'weensydb_proxy_ready{instance="bad"}', values: 0x30}
+      - {series: 'weensydb_proxy_ready{instance="good"}', values: 1x18 0 1x10}
+      - {series: 'weensydb_proxy_rejected_connections_total{instance="bad"}', values: 0x15 1x15}
+      - {series: 'weensydb_proxy_dropped_writes_total{instance="good"}', values: 0 7x30}
+    alert_rule_test:
+      - alertname: WeensyDBProxyUnavailable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: A proxy is down, or reaches no server.
+              description: Read the proxy's log. See docs/proxy.md
+      - alertname: WeensyDBProxyLosesRequests
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: A proxy has dropped writes, or has closed or refused clients.
+              description: Read the proxy's log. See docs/proxy.md
+
+  - interval: 1m
+    input_series:
       - {series: 'weensydb_prepared_oldest_age_seconds{instance="bad"}', values: 0+60x30}
       - {series: 'weensydb_prepared_oldest_age_seconds{instance="good"}', values: 2x30}
     alert_rule_test:

@@ -24,6 +24,7 @@ func TestGuest(t *testing.T) {
 		{"package", testPackage},
 		{"single server", testSingleServer},
 		{"empty node", testEmptyNode},
+		{"proxy", testProxy},
 		{"from HAProxy", testFromHAProxy},
 		{"removal", testRemoval},
 		{"purge", testPurge},
@@ -148,10 +149,6 @@ func testSingleServer(t *testing.T, g *guest) {
 	g.run(t, "store a base", "await logged weensydb-archive 'stored a base'")
 	g.run(t, "keep the secrets", keepSecrets)
 	g.run(t, "renew the certificates", renew+readThroughProxy)
-	g.run(t, "keep the proxy during an upgrade", `
-		proxy=$(property weensydb-proxy MainPID)
-		dpkg --install *.deb
-		expect weensydb-proxy MainPID $proxy`+readThroughProxy)
 	g.run(t, "report a needed restart", admin+`
 		echo 'settings.idle-timeout = "1d"' >>cluster.toml
 		weensydb setup generate .

@@ -6,7 +6,7 @@ import "testing"
 
 // unitFunctions are available to the scripts of this file.
 const unitFunctions = `
-	units=$(echo weensydb{,-archive,-proxy}.service weensydb-{backup,verify}.timer)
+	units=$(echo weensydb{,-archive,-proxy}.service weensydb-{backup,verify}.timer weensydb-proxy-127.0.0.1_11212.socket)
 	stopped() { for unit in $units weensydb-{backup,verify}.service; do expect $unit ActiveState inactive; done; }
 	serving() {
 		for unit in $units; do await has $unit ActiveState active; done

@@ -190,7 +190,7 @@ func (r *reader) checkPortIsFree(line int, a app) {
 	for _, machine := range a.machines {
 		usedByNode := slices.Contains(nodePorts, a.port) && slices.Contains(r.hosts(), machine)
 		usedByArchiver := a.port == archiverPort && machine == r.admin
-		if usedByNode || usedByArchiver {
+		if usedByNode || usedByArchiver || a.port == scrapePort && r.scrapesProxies {
 			r.wrong(line, "WeensyDB itself uses port %d on %s: choose another port", a.port, machine)
 			return
 		}

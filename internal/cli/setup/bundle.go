@@ -29,8 +29,9 @@ type bundle struct {
 
 // The formats of a bundle.
 const (
-	firstFormat   = 1 // of 0.6.0; it is only read, to replace what it has installed
-	currentFormat = 2 // with the proxy and further groups
+	firstFormat  = 1 // of 0.6.0; it is only read, to replace what it has installed
+	proxyFormat  = 2 // with the proxy and further groups
+	socketFormat = 3 // with socket units, whose ports the proxy of 0.7.0 would find in use
 )
 
 const (
@@ -200,7 +201,7 @@ func parseManifest(text string) (*bundle, error) {
 	err := json.Unmarshal([]byte(text), b)
 	hasName := b.Machine != "" && textio.Line(b.Machine) == b.Machine
 	switch {
-	case b.Format > currentFormat:
+	case b.Format > socketFormat:
 		return nil, fmt.Errorf("the bundle has format %d, which needs a later release of WeensyDB", b.Format)
 	case err != nil:
 		return nil, fmt.Errorf("the manifest is corrupt: %w", err)

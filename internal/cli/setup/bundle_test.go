@@ -86,7 +86,7 @@ func TestForeignBundle(t *testing.T) {
 		{twoShards, "not a bundle"},
 		{sampleTar(t, manifestOfFormat1)[3*512:], "not a bundle"},
 		{strings.Repeat(sampleTar(t, manifestOfFormat1), 2), "one bundle at a time"},
-		{edit(`"format": 1`, `"format": 3, "files": 7`), "needs a later release"},
+		{edit(`"format": 1`, `"format": 4, "files": 7`), "needs a later release"},
 		{edit(`"format": 1`, `"format": 0`), "manifest is corrupt"},
 		{edit(`"db1"`, `"db1\n"`), "manifest is corrupt"},
 		{edit(`"all"`, `"--root"`), "it lists"},

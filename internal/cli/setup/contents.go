@@ -92,9 +92,11 @@ func (c *composer) addLines(path string, readers access, lines []string) {
 }
 
 // addTemplate fills the template that is named like the file.
-func (c *composer) addTemplate(name string, data any) {
+func (c *composer) addTemplate(name string, data any) { c.addFilled(name, path.Base(name), data) }
+
+func (c *composer) addFilled(name, source string, data any) {
 	var text strings.Builder
-	t, err := template.ParseFS(templates, "templates/"+path.Base(name))
+	t, err := template.ParseFS(templates, "templates/"+source)
 	if err == nil {
 		err = t.Execute(&text, data)
 	}
@@ -208,8 +210,15 @@ func (c *composer) addArchiver() {
 // addPrometheus keeps the nodes in a file of their own, which Prometheus rereads by itself.
 func (c *composer) addPrometheus() {
 	c.add(scrapeCertPath, forPrometheus, c.certOf(prometheusUser))
-	c.addTemplate(configDir+"/prometheus.yml", nil)
-	targets, err := json.MarshalIndent([]map[string][]string{{"targets": c.addresses(httpPort)}}, "", "  ")
+	c.addTemplate(configDir+"/prometheus.yml", c.scrapesProxies)
+	c.addTargets("targets.json", c.addresses(httpPort))
+	if c.scrapesProxies {
+		c.addTargets("proxies.json", c.proxyTargets())
+	}
+}
+
+func (c *composer) addTargets(name string, addresses []string) {
+	targets, err := json.MarshalIndent([]map[string][]string{{"targets": addresses}}, "", "  ")
 	c.fail(err)
-	c.add(configDir+"/targets.json", forAll, string(targets)+"\n")
+	c.add(configDir+"/"+name, forAll, string(targets)+"\n")
 }

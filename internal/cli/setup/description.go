@@ -29,6 +29,8 @@ type description struct {
 	apps     []app         // by name
 	quotas   []quota.Quota // by prefix
 	settings []setting     // memory, and the table of that name
+
+	scrapesProxies bool // they serve their metrics on the network
 }
 
 // A node is a machine that runs a server.
@@ -120,7 +122,7 @@ func (r *reader) failure() error {
 }
 
 var (
-	topKeys   = []string{"shards", "memory", "admin", "archive"}
+	topKeys   = []string{"shards", "memory", "admin", "archive", "scrape-proxies"}
 	topTables = []string{"apps", "quotas", "settings"}
 )
 
@@ -139,6 +141,12 @@ func (r *reader) read(top *entry) {
 	r.archive = localArchive
 	if e := top.child("archive"); e != nil {
 		r.readArchive(e)
+	}
+	if e := top.child("scrape-proxies"); e != nil {
+		var ok bool
+		if r.scrapesProxies, ok = e.value.(bool); !ok {
+			r.wrong(e.line, "scrape-proxies must be true or false, without quotes")
+		}
 	}
 	r.readApps(r.table(top, "apps"))
 	r.readQuotas(r.table(top, "quotas"))

@@ -39,6 +39,8 @@ cluster.toml has these keys:
   admin     the machine for administration, backups and Prometheus
   archive   optional: s3://BUCKET/PATH, with credentials in DIR/secrets/archive.env
 
+With scrape-proxies = true, each proxy serves its metrics to Prometheus on port 6166, without TLS or a login.
+
 It can also have these tables:
 
   [apps]      NAME = {machines = [...], port = 11212, prefix = "...", quota = "1G", rights = "read,write"}

@@ -69,11 +69,24 @@ func TestApplicationBundle(t *testing.T) {
 	wantEqual(t, "secrets", privateFiles(b), "blog.pem:weensydb-secrets")
 	wantFile(t, b, proxyPath, `server = "db1:11211,db2:11211,db3:11211,db4:11211,db5:11211,db6:11211"
 tls-ca = "/etc/weensydb/ca.crt"
+http = "unix:/run/weensydb-proxy/http"
 
 [[listener]]
 listen = "127.0.0.1:11213"
 tls-cert = "/etc/weensydb/apps/blog.pem"
 `)
+}
+
+func TestSocketUnits(t *testing.T) {
+	for address, want := range map[string][2]string{
+		"172.17.0.1": {"weensydb-proxy-172.17.0.1_11212.socket", "172.17.0.1:11212\n"},
+		"::1":        {"weensydb-proxy-__1_11212.socket", "[::1]:11212\n"},
+		"0.0.0.0":    {"weensydb-proxy-0.0.0.0_11212.socket", "11212\n"}, // with IPv6, as the proxy would listen
+	} {
+		b := generated(t, replaced(t, single+shop, "}", ", listen = '"+address+"'}")).bundle("app")
+		wantIn(t, b.text(unitPath(proxyUnit)), "\nSockets="+want[0]+"\n")
+		wantIn(t, b.text(unitPath(want[0])), "\nListenStream="+want[1])
+	}
 }
 
 func TestListenAddress(t *testing.T) {
@@ -89,10 +102,11 @@ func TestListenAddress(t *testing.T) {
 	}
 }
 
-// Version 0.6.0 knows neither the proxy nor the new groups, so it must refuse every bundle.
-func TestBundlesHaveFormat2(t *testing.T) {
+// Version 0.6.0 knows neither the proxy nor the new groups, so it must refuse every bundle. Version 0.7.0 must refuse
+// those with socket units.
+func TestBundleFormats(t *testing.T) {
 	for _, b := range generated(t, oneShard+shop).bundles() {
-		wantEqual(t, "format for "+b.Machine, b.Format, 2)
+		wantEqual(t, "format for "+b.Machine, b.Format, map[string]int{"db1": 2, "db2": 2, "db3": 2, "ops": 2, "app": 3}[b.Machine])
 	}
 }
 

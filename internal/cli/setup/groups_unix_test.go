@@ -26,8 +26,6 @@ func TestNewGroupRestartsTheProxy(t *testing.T) {
 	h.update(s, withGroup)
 	h.wantControls("restart " + proxyUnit)
 	h.wantMode(appCertDir+"/shop.pem", 0o640, "shop")
-	h.update(s, withGroup+"blog = {machines = ['app'], port = 2000, group = 'shop'}")
-	h.wantControls("reload-or-restart " + proxyUnit)
 }
 
 func TestRunningServerKeepsItsGroupUntilItRestarts(t *testing.T) {

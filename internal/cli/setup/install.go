@@ -57,7 +57,7 @@ func (c *installCommand) Run(s *session.Session) error {
 	if err != nil {
 		return exit.Refused("%s: %w", in.Name, err)
 	}
-	if b.Format < currentFormat {
+	if b.Format < proxyFormat {
 		return exit.Refused("%s: the bundle is from release 0.6.0, which is too old; "+
 			"run 'weensydb setup generate' with this release, and install the new bundle", in.Name)
 	}

@@ -72,14 +72,14 @@ func TestOnlyChangedServicesReload(t *testing.T) {
 	h, s := newMember(t, allRoles)
 	const proxy, archiver = "reload-or-restart weensydb-proxy.service", "restart --no-block weensydb-archive.service"
 	h.update(s, allRoles+"blog = {machines = ['db1'], port = 2000}")
-	h.wantControls(proxy)
+	h.wantControls("restart " + proxyUnit)
 	s.write("secrets/archive.env", "WEENSYDB_ARCHIVE_KEEP=30d")
 	h.update(s, s.read(descriptionName))
 	h.wantControls(archiver)
 	s.renew()
 	h.install(s.bundle("db1"), consent{})
 	h.wantControls(proxy, archiver)
-	h.update(s, replaced(t, allRoles, "db3", "db4"))
+	h.update(s, replaced(t, s.read(descriptionName), "db3", "db4"))
 	h.wantControls(proxy, archiver)
 }
 
@@ -124,13 +124,28 @@ func TestChangedAddressOfTheProxy(t *testing.T) {
 	s.generate(replaced(t, single+shop, "}", ", listen = '"+foreignAddress+"'}"))
 	h.refuses(s.bundle("app"), allConsent, "cannot listen on "+foreignAddress)
 	h.update(s, replaced(t, single+shop, "}", ", listen = '0.0.0.0'}"))
-	h.wantControls("restart " + proxyUnit)
+	h.wantControls("disable --now weensydb-proxy-127.0.0.1_11212.socket", "restart "+proxyUnit)
 	h.update(s, single+shop)
-	h.wantControls("restart " + proxyUnit)
+	h.wantControls("disable --now weensydb-proxy-0.0.0.0_11212.socket", "restart "+proxyUnit)
 
 	h.busyPort = "11213"
 	s.generate(replaced(t, single+shop, "}", ", port = 11213}"))
 	h.refuses(s.bundle("app"), allConsent, "cannot use port 11213")
+}
+
+func TestScrapedProxies(t *testing.T) {
+	const scraped = "scrape-proxies = true\n" + single + shop
+	h, s := newHost(t, "app"), newSite(t)
+	h.update(s, single+shop)
+	h.busyPort = "6166"
+	s.generate(scraped)
+	h.refuses(s.bundle("app"), allConsent, "cannot use port 6166")
+	h.busyPort = ""
+	wantIn(t, h.update(s, scraped), "the proxy now listens on 0.0.0.0:6166")
+	h.wantControls("restart " + proxyUnit)
+	wantIn(t, s.bundle("ops").text(configDir+"/prometheus.yml"), "job_name: weensydb-proxy\n")
+	targets := strings.Join(strings.Fields(s.bundle("ops").text(configDir+"/proxies.json")), "")
+	wantEqual(t, "targets", targets, `[{"targets":["app:6166"]}]`)
 }
 
 const onlyApplication = "shards = [['db2']]\n" + common + "[apps]\nblog = {machines = ['db1']}\n"
@@ -149,7 +164,8 @@ func TestRemovedRoles(t *testing.T) {
 	}
 	slices.Sort(files)
 	wantEqual(t, "files", strings.Join(files, " "),
-		"archive.env blog.pem bundle.json ca.crt proxy.toml weensydb-proxy.service weensydb.toml")
+		"archive.env blog.pem bundle.json ca.crt proxy.toml weensydb-proxy-127.0.0.1_11212.socket "+
+			"weensydb-proxy.service weensydb.toml")
 	for _, path := range []string{configPath, archiveEnvPath} {
 		wantEqual(t, path, h.text(path), strings.Join(packageDefaults[path], "\n")+"\n")
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -176,6 +177,7 @@ func (h *host) control(verb, name string) {
 		reloads := u.active && strings.HasPrefix(verb, "reload")
 		if !reloads {
 			u.command = startOf(h.text(unitPath(name)))
+			h.startSockets(u.command)
 		}
 		keepsSettings := name == serverUnit && reloads
 		if u.active = true; !keepsSettings {
@@ -187,6 +189,13 @@ func (h *host) control(verb, name string) {
 		}
 	default:
 		h.t.Fatalf("unknown command: systemctl %s %s", verb, name)
+	}
+}
+
+// startSockets starts those that a service wants.
+func (h *host) startSockets(command string) {
+	for _, name := range regexp.MustCompile(`[\w.-]+\.socket`).FindAllString(command, -1) {
+		h.units[name] = &unit{active: true}
 	}
 }
 
@@ -217,6 +226,9 @@ func (h *host) state() state {
 func (h *host) running() string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(h.units)) {
+		if strings.HasSuffix(name, ".socket") { // the proxy starts it
+			continue
+		}
 		wantEqual(h.t, name+" is enabled", h.units[name].enabled, h.units[name].active)
 		if h.units[name].active {
 			names = append(names, name)

@@ -88,7 +88,7 @@ func TestMutants(t *testing.T) {
 			Old: "|| u.unit == proxyUnit", New: "|| !active && u.unit == proxyUnit"},
 		{Name: "replacement-forgotten", Test: "TestKilledInstallationCanBeRepeated", File: "proxy.go",
 			Old: "|| isUncertain", New: "|| isUncertain && !active"},
-		{Name: "moved-port-reloaded", Test: "TestChangedAddressOfTheProxy", File: "proxy.go",
+		{Name: "moved-port-reloaded", Test: "TestScrapedProxies", File: "proxy.go",
 			Old: "|| movesPort", New: "|| movesPort && !active"},
 		{Name: "users-locked-out", Test: "TestAdoption", File: "access.go",
 			Old: "&& !isGenerated", New: "&& !isGenerated && !active"},

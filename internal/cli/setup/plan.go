@@ -43,7 +43,11 @@ func newPlan(dir string, d *description, now time.Time, o generateOptions) (*pla
 		if err != nil {
 			return nil, err
 		}
-		p.bundles = append(p.bundles, &bundle{Format: currentFormat, Machine: machine, Generated: now.UTC(), Files: files})
+		b := &bundle{Format: proxyFormat, Machine: machine, Generated: now.UTC(), Files: files}
+		if b.has(proxyPath) {
+			b.Format = socketFormat
+		}
+		p.bundles = append(p.bundles, b)
 	}
 	p.record = p.nextRecord()
 	if err := errors.Join(p.secrets.saveRecord(p.record), p.secrets.removeUnused()); err != nil {

@@ -3,6 +3,7 @@ package setup
 import (
 	"fmt"
 	"net/netip"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,27 +16,55 @@ const (
 	haproxyPath = configDir + "/haproxy.cfg"
 )
 
+// metricsSocket is in the runtime directory of the service.
+const metricsSocket = "unix:/run/weensydb-proxy/http"
+
 // proxyConfig fills the templates of proxyPath and of the unit.
 type proxyConfig struct {
 	Servers   string
+	HTTP      string
 	Groups    []access // besides forApps
 	Listeners []proxyListener
 }
 
 type proxyListener struct {
 	Address netip.AddrPort
+	Unit    string // of its socket
 	User    string // only with a password
 	Secret  string // the file of its password or certificate
 }
 
-// addProxy keeps the nodes and the applications out of the unit, so that a reload applies their changes.
+// socketUnit returns a unit for one address, because systemd changes the addresses of a unit only by closing all.
+func socketUnit(address netip.AddrPort) string {
+	return "weensydb-proxy-" + strings.NewReplacer(":", "_", "[", "", "]", "").Replace(address.String()) + ".socket"
+}
+
+// socketsOnlyIn returns the socket units that b has and other lacks. Either may be nil.
+func socketsOnlyIn(b, other *bundle) (units []string) {
+	if b == nil {
+		return nil
+	}
+	for _, f := range b.Files {
+		if path.Ext(f.Path) == ".socket" && !other.has(f.Path) {
+			units = append(units, path.Base(f.Path))
+		}
+	}
+	return units
+}
+
+// addProxy keeps the nodes and the logins out of the units, so that a reload applies their changes.
 func (c *composer) addProxy() {
-	config := proxyConfig{Servers: strings.Join(c.addresses(memcachePort), ",")}
+	config := proxyConfig{Servers: strings.Join(c.addresses(memcachePort), ","), HTTP: metricsSocket}
+	if c.scrapesProxies {
+		config.HTTP = address("0.0.0.0", scrapePort)
+	}
 	for _, a := range c.apps {
 		if !slices.Contains(a.machines, c.machine) {
 			continue
 		}
 		listener := proxyListener{Address: netip.AddrPortFrom(a.listen, uint16(a.port))}
+		listener.Unit = socketUnit(listener.Address)
+		c.addFilled(unitPath(listener.Unit), "weensydb-proxy.socket", listener)
 		if a.hasPassword {
 			listener.User, listener.Secret = a.Name, appCertDir+"/"+a.Name+".password"
 			c.add(listener.Secret, a.group, c.secrets.passwords[a.Name]+"\n")
@@ -56,8 +85,19 @@ func (c *composer) addProxy() {
 	c.addTemplate(unitPath(proxyUnit), &config)
 }
 
+// proxyTargets returns the addresses of the proxies' metrics.
+func (d *description) proxyTargets() []string {
+	targets := []string{}
+	for _, machine := range d.machines() {
+		if slices.ContainsFunc(d.apps, func(a app) bool { return slices.Contains(a.machines, machine) }) {
+			targets = append(targets, address(machine, scrapePort))
+		}
+	}
+	return targets
+}
+
 // listenLine matches an address in the configuration of either program.
-var listenLine = regexp.MustCompile(`(?m)^\s*(?:bind |listen = ")([^\s"]+)"?$`)
+var listenLine = regexp.MustCompile(`(?m)^\s*(?:bind |listen = "|http = ")([^\s"]+)"?$`)
 
 func listenAddresses(config string) (addresses []netip.AddrPort) {
 	for _, line := range listenLine.FindAllStringSubmatch(config, -1) {
@@ -69,7 +109,7 @@ func listenAddresses(config string) (addresses []netip.AddrPort) {
 }
 
 // startLines matches the lines of a unit that a reload does not apply.
-var startLines = regexp.MustCompile(`(?m)^(ExecStart|SupplementaryGroups)=.*$`)
+var startLines = regexp.MustCompile(`(?m)^(ExecStart|Sockets|SupplementaryGroups)=.*$`)
 
 func startOf(unit string) string { return strings.Join(startLines.FindAllString(unit, -1), "\n") }
 
@@ -86,10 +126,7 @@ func (in *installation) surveyProxy() error {
 
 	unit := installed[unitPath(proxyUnit)]
 	changesStart := startOf(unit) != startOf(in.next.text(unitPath(proxyUnit)))
-	// A reload opens the new listeners first, so it cannot move a port between a wildcard and another address.
-	movesPort := slices.ContainsFunc(listenAddresses(in.next.text(proxyPath)), func(next netip.AddrPort) bool {
-		return in.proxyUses(next.Port()) && !slices.Contains(in.proxyAddresses, next)
-	})
+	movesPort := !slices.Equal(in.proxyAddresses, listenAddresses(in.next.text(proxyPath)))
 	// After an interrupted installation, the files do not tell what is running.
 	config := installed[proxyPath]
 	isIntact := in.previous.holds(proxyPath, config) && in.previous.holds(unitPath(proxyUnit), unit)
@@ -102,7 +139,7 @@ func (in *installation) proxyUses(port uint16) bool {
 	return slices.ContainsFunc(in.proxyAddresses, func(a netip.AddrPort) bool { return a.Port() == port })
 }
 
-// checkProxy tries the new addresses, because a reload does not report that one is unusable.
+// checkProxy tries the new addresses, before the running proxy is disturbed.
 func (in *installation) checkProxy() error {
 	for _, address := range listenAddresses(in.next.text(proxyPath)) {
 		if slices.Contains(in.proxyAddresses, address) {

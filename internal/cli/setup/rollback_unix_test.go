@@ -117,7 +117,7 @@ func TestFailedInstallationChangesNothing(t *testing.T) {
 				wantError(t, err, errInjected.Error(), "nothing was changed")
 				wantState(t, fmt.Sprintf("step %d (%v)", step, err), h.state(), before)
 			}
-			if failures < steps-len(bundleServices)-1 {
+			if failures < steps-len(bundleServices)-2 { // the server and a socket have no entry there
 				t.Errorf("only %d of %d failures were reported", failures, steps)
 			}
 		})

@@ -73,7 +73,7 @@ func (s *services) stopObsolete() error {
 			units = append(units, service.unit)
 		}
 	}
-	for _, unit := range units {
+	for _, unit := range append(units, socketsOnlyIn(s.previous, s.next)...) {
 		u, err := s.touch(unit)
 		if err == nil && (u.enabled || u.active) {
 			err = s.control(u, "disable", "--now")
@@ -95,6 +95,13 @@ func (s *services) update() error {
 	s.loadedUnits = true
 	if err := s.systemctl("daemon-reload"); err != nil {
 		return err
+	}
+	for _, unit := range socketsOnlyIn(s.next, s.previous) {
+		u, err := s.touch(unit)
+		if err != nil {
+			return err
+		}
+		u.needed, u.disturbed = true, !u.active // the proxy's restart starts it
 	}
 	for _, service := range bundleServices {
 		if !s.next.has(service.marker) {
@@ -135,7 +142,7 @@ func (s *services) updateService(service service) error {
 	})
 	switch {
 	case u.active && service.unit == proxyUnit && s.restartsProxy:
-		s.tell("restarted %s, which closed its connections", service.unit)
+		s.tell("restarted %s", service.unit)
 		return s.control(u, "restart")
 	case u.active && !isStale:
 		return nil

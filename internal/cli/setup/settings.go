@@ -20,6 +20,7 @@ const (
 	httpPort     = 6163
 	clusterPort  = 6164
 	archiverPort = 6165
+	scrapePort   = 6166 // of a proxy
 	memcachePort = 11211
 )
 

@@ -39,7 +39,7 @@ func TestTextStaysTextInAShell(t *testing.T) {
 
 func TestPrometheusAcceptsItsConfiguration(t *testing.T) {
 	testutil.NeedTools(t, "promtool")
-	root := unpack(t, generated(t, hostile).bundle("localhost"))
+	root := unpack(t, generated(t, "scrape-proxies = true\n"+hostile).bundle("localhost"))
 	output := testutil.Output(t, exec.Command("promtool", "check", "config", root+configDir+"/prometheus.yml"))
 	wantIn(t, output, "1 rule files found")
 	if strings.Contains(output, "WARNING") { // such as for a missing file of targets
@@ -61,7 +61,7 @@ func TestSystemdAcceptsTheUnits(t *testing.T) {
 			args = append(args, root+unitPath(e.Name()))
 		}
 	}
-	wantEqual(t, "units", len(args)-2, 7)
+	wantEqual(t, "units", len(args)-2, 9)
 	// An unknown key is only a warning. The machine's own units may have some too.
 	if output := testutil.Output(t, exec.Command("systemd-analyze", args...)); strings.Contains(output, "weensydb") {
 		t.Error(output)

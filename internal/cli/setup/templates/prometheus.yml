@@ -13,3 +13,8 @@ scrape_configs:
   - job_name: weensydb-archiver
     static_configs:
       - targets: [127.0.0.1:6165]
+{{- if .}}
+  - job_name: weensydb-proxy
+    file_sd_configs:
+      - files: [/etc/weensydb/proxies.json]
+{{- end}}

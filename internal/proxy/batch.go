@@ -1,22 +1,39 @@
 package proxy
 
 import (
-	"slices"
 	"sync"
 
 	"weensydb/internal/base/chans"
-	"weensydb/internal/wire"
 )
 
 // A batch is the requests of a client that have arrived together.
 type batch struct {
+	session  *session
 	requests []request
 	size     int // in the input buffer, in bytes
-	dialect  wire.Dialect
-	place    place
 	next     sequel
+	place
 
-	endsReadAhead bool // the goroutine that has read it ahead reads no further one
+	mayLogIn        bool // one of the requests is undecided; see login.go
+	endsReadAhead   bool // the goroutine that has read it ahead reads no further one
+	trailingFetches int  // counts the requests after the last write, if any of them fetches
+
+	// These belong to its convoy.
+	position int
+	sent     int // so many requests have been in one
+	omitted  int // so many at the end are left to a later one
+}
+
+func (b *batch) rest() []request { return b.requests[b.sent:] }
+
+// markTrail finds the requests after the last write.
+func (b *batch) markTrail() {
+	for i := len(b.requests) - 1; len(b.written) > 0 && !b.requests[i].writes(); i-- {
+		b.requests[i].trails = true
+		if b.requests[i].fetches || b.trailingFetches > 0 {
+			b.trailingFetches = len(b.requests) - i
+		}
+	}
 }
 
 // A sequel says what follows a batch.
@@ -34,8 +51,7 @@ var freeBatches = sync.Pool{New: func() any { return new(batch) }}
 
 func (b *batch) recycle() {
 	clear(b.requests)
-	keys, written := keySet{hashes: b.place.keys.hashes[:0]}, keySet{hashes: b.place.written.hashes[:0]}
-	*b = batch{requests: b.requests[:0], place: place{keys: keys, written: written}}
+	*b = batch{requests: b.requests[:0], place: place{keys: b.keys[:0], written: b.written[:0], links: b.links}}
 	freeBatches.Put(b)
 }
 
@@ -49,10 +65,9 @@ type queue struct {
 	order           *writeOrder
 	added, finished chan struct{} // each holds one token
 
-	mu              sync.Mutex // guards the rest; taken before writeOrder.mu
+	mu              sync.Mutex // guards the rest
 	batches         []*batch
-	requests, bytes int  // in batches
-	unordered       bool // the session waits for its client, so others must not wait for the session
+	requests, bytes int // in batches
 }
 
 func newQueue(order *writeOrder) *queue {
@@ -60,45 +75,65 @@ func newQueue(order *writeOrder) *queue {
 }
 
 // add appends b. If the caller reads ahead, it reports whether that ends.
-func (q *queue) add(b *batch, ahead bool) bool {
+func (q *queue) add(b *batch, ahead bool) (ends bool) {
+	leaves := b.next == endOfInput || b.next == hangUp
+	q.order.enter(b)
 	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.order.enter(&b.place)
-	if q.unordered {
-		q.order.leave(&b.place)
-	}
-	b.endsReadAhead = ahead && (len(q.batches) == 0 || b.next != moreRequests)
+	ends = ahead && (len(q.batches) == 0 || b.next != moreRequests)
+	b.endsReadAhead = ends
 	q.batches = append(q.batches, b)
 	q.requests += len(b.requests)
 	q.bytes += b.size
+	abandons := leaves && q.requests > 0
+	q.mu.Unlock()
+	if abandons {
+		q.order.mark(q, linked)
+	}
 	chans.Signal(q.added)
-	return b.endsReadAhead
+	return ends
 }
 
-// front waits for a batch, and returns the unfinished ones. They are valid until finish.
-func (q *queue) front() []*batch {
+// peek returns the unfinished batches. They are valid until finish.
+func (q *queue) peek() []*batch {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.batches
+}
+
+// each calls f with the unfinished batches. Any goroutine may call it.
+func (q *queue) each(f func(*batch)) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, b := range q.batches {
+		f(b)
+	}
+}
+
+// front waits for a batch.
+func (q *queue) front() *batch {
 	for {
-		q.mu.Lock()
-		batches := q.batches
-		q.mu.Unlock()
-		if len(batches) > 0 {
-			return batches
+		if batches := q.peek(); len(batches) > 0 {
+			return batches[0]
 		}
 		<-q.added
 	}
 }
 
-// finish removes the first n batches.
+// finish removes the first n batches, which have left the order.
 func (q *queue) finish(n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, b := range q.batches[:n] {
-		q.order.leave(&b.place)
 		q.requests -= len(b.requests)
 		q.bytes -= b.size
 		b.recycle()
 	}
-	q.batches = slices.Delete(q.batches, 0, n)
+	clear(q.batches[:n])
+	if n == len(q.batches) {
+		q.batches = q.batches[:0]
+	} else {
+		q.batches = q.batches[n:]
+	}
 	chans.Signal(q.finished)
 }
 
@@ -120,17 +155,5 @@ func (q *queue) size() int {
 func (q *queue) awaitEmpty() {
 	for q.length() > 0 {
 		<-q.finished
-	}
-}
-
-// setUnordered makes the present batches leave the writeOrder, and later ones too until it is called with false.
-func (q *queue) setUnordered(unordered bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.unordered = unordered
-	if unordered {
-		for _, b := range q.batches {
-			q.order.leave(&b.place)
-		}
 	}
 }

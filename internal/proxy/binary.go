@@ -6,7 +6,6 @@ import "encoding/binary"
 const (
 	headerSize   = 24
 	requestMagic = 0x80
-	replyMagic   = 0x81
 
 	opNoop     = 0x0a
 	opStat     = 0x10

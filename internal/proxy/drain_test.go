@@ -38,7 +38,7 @@ func (r *rig) handOver(server string) *rig {
 	ctx, cancel := context.WithTimeout(r.t.Context(), testutil.Timeout)
 	defer cancel()
 	kept := make(chan net.Conn, 10)
-	r.HandOver(ctx, func(conn net.Conn) {
+	r.HandOver(ctx, func(conn net.Conn) bool {
 		file, err := conn.(*net.TCPConn).File()
 		if err == nil {
 			defer file.Close()
@@ -46,9 +46,10 @@ func (r *rig) handOver(server string) *rig {
 		}
 		if err != nil {
 			r.t.Error(err)
-			return
+			return false
 		}
 		kept <- conn
+		return true
 	})
 	close(kept)
 	for conn := range kept {

@@ -35,7 +35,7 @@ var (
 // again. After errRefused or handshake.ErrNoLeader, the remaining requests may be sent again, unless e.refused is set.
 func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 	u.writing = slices.ContainsFunc(e.requests, request.writes)
-	u.quietWrites = slices.ContainsFunc(e.requests, request.quietWrite)
+	u.quietWrites = e.convoy.shared || slices.ContainsFunc(e.requests, request.quietWrite)
 	e.exchanging = u
 	sending, sent := e.send(u), len(e.requests)
 	for len(e.requests) > 0 && err == nil {
@@ -51,7 +51,7 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 		answered = lines != nil
 	}
 	if err != nil {
-		e.out.dropReply()
+		e.client().out.dropReply()
 	}
 	if err != nil && len(e.requests) < sent {
 		e.since = time.Now()
@@ -112,36 +112,39 @@ func (s *session) writeRequests(u *upstream, requests []request) {
 
 // receive passes the reply to the first request to the output.
 func (e *execution) receive(u *upstream) error {
-	q := e.requests[0]
-	e.muteConfirmation(q)
+	q, s := e.requests[0], e.client()
+	if q.kind == read || q.fetches {
+		e.convoy.reach(q)
+	}
+	s.muteConfirmation(q)
 	for {
-		f, err := readFrame(u.in, u.dialect)
+		f, err := readFrame(u.in)
 		switch {
 		case err != nil:
 			return err
 		case f.refusal == "":
 		case f.lastLine() != nil:
 			return f.lastLine()
-		case concernsStamp(f.refusal) && !e.out.torn, slices.Contains(refusals, f.refusal) && e.mayRepeat(u.target):
+		case concernsStamp(f.refusal) && !s.out.torn, slices.Contains(refusals, f.refusal) && e.mayRepeat(u.target):
 			u.in.Discard(f.body) // readFrame has seen it
 			return refusalError(f.refusal)
 		case concernsStamp(f.refusal), slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
-			e.refuse(q, f.refusal)
+			s.refuse(q, f.refusal)
 		}
-		unwanted := e.refused != nil || q.cancels()
+		unwanted := s.failure != nil || q.cancels()
 		if !unwanted {
-			e.followRefusals(q, &f)
+			s.followRefusals(q, &f)
 		}
 		if unwanted || f.hiddenBy(q.hides) {
 			_, err = u.in.Discard(f.body)
 		} else {
-			err = e.relay(u, q, f)
+			err = s.relay(u, q, f)
 		}
 		if err != nil {
 			return err
 		}
 		if !f.more {
-			e.out.endReply()
+			s.out.endReply()
 			return nil
 		}
 	}
@@ -150,9 +153,9 @@ func (e *execution) receive(u *upstream) error {
 // mayRepeat reports whether the first request, which was refused, is held. In a lasting outage or overload, a client that
 // awaits a reply gets the node's instead. Dalli would otherwise repeat its request without end.
 func (e *execution) mayRepeat(t *target) bool {
-	q := e.requests[0]
+	q, s := e.requests[0], e.client()
 	lasting := t.noteRefusal()
-	return (!q.manyKeys || q.stamped()) && !e.out.torn && e.refused == nil && (q.quietWrite() || !lasting)
+	return (!q.manyKeys || q.stamped()) && !s.out.torn && s.failure == nil && (q.quietWrite() || !lasting)
 }
 
 // skipReplies discards the replies that follow a refusal. It returns the error line of each request, or "", and that
@@ -163,7 +166,7 @@ func (e *execution) skipReplies(u *upstream, refusal refusalError) (lines []stri
 		var f frame
 		for more := q.kind != local; more; more = f.more {
 			var err error
-			if f, err = readFrame(u.in, u.dialect); err == nil {
+			if f, err = readFrame(u.in); err == nil {
 				_, err = u.in.Discard(f.body)
 			}
 			if err = cmp.Or(err, f.lastLine()); err != nil && !e.plain {
@@ -181,28 +184,23 @@ func (e *execution) skipReplies(u *upstream, refusal refusalError) (lines []stri
 }
 
 // refuse ends the replies before that to q. The later ones are still read, so that no write remains in flight.
-func (e *execution) refuse(q request, line string) {
-	e.out.dropReply()
-	if e.refused == nil {
-		e.refused = handshake.ReplyError(line)
-	}
-	if q.quietWrite() {
-		e.lost++
-	}
+func (s *session) refuse(q request, line string) {
+	s.out.dropReply()
+	s.fail([]request{q}, handshake.ReplyError(line))
 }
 
 // relay copies a frame to the output.
-func (e *execution) relay(u *upstream, q request, f frame) error {
-	if u.dialect == wire.Binary {
+func (s *session) relay(u *upstream, q request, f frame) error {
+	if s.dialect == wire.Binary {
 		f.head[1] = q.opcode
 	}
-	e.out.write(f.head)
+	s.out.write(f.head)
 	for left := f.body; left > 0; {
 		piece, err := u.in.Peek(min(left, max(1, u.in.Buffered())))
 		if err != nil {
 			return err
 		}
-		e.out.write(piece)
+		s.out.write(piece)
 		u.in.Discard(len(piece))
 		left -= len(piece)
 	}

@@ -12,52 +12,105 @@ import (
 	"weensydb/internal/wire"
 )
 
-// departureGrace is how long a batch waits for news that the client of an overdue write has left.
-const departureGrace = 10 * time.Millisecond
-
 var (
 	errUnknownOutcome = errors.New("the outcome of a write is unknown")
-	errEarlierWrite   = errors.New("an earlier write to the same key is still in progress")
 	errCutOff         = errors.New("the proxy has stopped")
+	errOneDialect     = errors.New("only a node that accepts stamps lets a connection have both protocols")
 )
 
-// An execution is the attempts to have some requests of a session answered.
+// An execution is the attempts to have some requests of a convoy answered.
 type execution struct {
-	*session
-	first    *batch    // its place stands for all requests
+	*session           // that leads it
+	convoy   *convoy   // nil if it only decides a login
 	requests []request // that are unanswered
 
 	since    time.Time     // of the last reply, or of the start
-	deserted bool          // only quiet writes and cancellations are left, because the client has given up
-	graced   bool          // it has waited for departureGrace
+	deserted bool          // the leader's client has given up
 	lease    time.Duration // the least that the next attempt needs
-	refused  error         // why the client is to be closed, once the node has answered everything
+	refused  error         // why no further attempt is made
 	stamping
 }
 
-// execute puts the replies to requests into the output. After an error the client must be closed.
-func (s *session) execute(first *batch, requests []request) (unanswered []request, err error) {
-	for len(requests) > 0 {
-		e := execution{session: s, first: first, requests: requests, since: time.Now(), refused: err}
-		e.plain = s.listener.target.Load().refusesStamps.Load()
-		if !e.plain {
+// execute puts the replies to the requests into the outputs of their sessions, or fails those.
+func (c *convoy) execute() {
+	l := c.leader.listener
+	for requests := c.requests(); len(requests) > 0; {
+		e := execution{session: c.leader, convoy: c, requests: requests, since: c.since}
+		e.plain = l.target.Load().refusesStamps.Load()
+		if e.plain {
+			e.requests = slices.Clip(requests[:sameDialect(requests)])
+		} else {
 			e.requests = slices.Clip(requests[:batchLength(requests)])
 			q := requests[0]
 			e.plain = q.manyKeys && bytes.Count(q.data, []byte(" ")) > maxStamps
 		}
-		requests = requests[len(e.requests):]
-		if err = e.endStamps(e.run()); len(e.requests) > 0 {
-			return append(e.requests, requests...), err
+		sent := len(e.requests)
+		requests = requests[sent:]
+		err := e.endStamps(e.run())
+		l.counters.Requests.Add(uint64(max(0, sent-len(e.requests))))
+		if err == errOneDialect {
+			requests = append(e.requests, requests...)
+		} else if err != nil {
+			requests = failSessions(e.requests, requests, err)
+		}
+		if len(requests) > 0 {
+			c.finish(requests[0].batch.position)
+			if c.since = e.since; err == nil {
+				c.since = time.Now()
+			}
 		}
 	}
-	return nil, err
+	c.finish(len(c.batches))
+}
+
+// sameDialect returns how many of the requests have the protocol of the first.
+func sameDialect(requests []request) int {
+	first := requests[0].batch.session.dialect
+	if i := slices.IndexFunc(requests, func(q request) bool { return q.batch.session.dialect != first }); i >= 0 {
+		return i
+	}
+	return len(requests)
+}
+
+// failSessions fails the sessions with unanswered requests, and returns the later requests of the others.
+func failSessions(unanswered, later []request, err error) []request {
+	for i, q := range unanswered {
+		q.batch.session.fail(unanswered[i:i+1], err)
+	}
+	return slices.DeleteFunc(later, func(q request) bool {
+		s := q.batch.session
+		if s.failure != nil {
+			s.fail([]request{q}, err)
+		}
+		return s.failure != nil
+	})
+}
+
+// decideLogin asks the node whether b has a login. That need not wait for other clients.
+func (s *session) decideLogin(b *batch) error {
+	b.mayLogIn = false
+	e := execution{session: s, requests: b.requests, since: time.Now()}
+	return e.run()
+}
+
+// client returns the session of the first unanswered request.
+func (e *execution) client() *session { return e.requests[0].batch.session }
+
+// pending reports whether another attempt is needed.
+func (e *execution) pending() bool {
+	e.deserted = chans.IsClosed(e.gaveUp)
+	if e.convoy == nil {
+		return e.undecided() != nil
+	}
+	e.answerLocal()
+	return len(e.requests) > 0
 }
 
 // run makes attempts until the requests are answered.
 func (e *execution) run() error {
 	s := e.session
 	backoff := handshake.NewBackoff(minPause, maxPause)
-	for e.answerLocal(); len(e.requests) > 0; e.answerLocal() {
+	for e.pending() {
 		t := s.listener.target.Load()
 		u, err := e.acquire(t)
 		switch {
@@ -73,7 +126,9 @@ func (e *execution) run() error {
 			continue
 		}
 		switch {
-		case errors.Is(err, errUnknownOutcome), e.refused != nil, s.out.torn, time.Now().After(e.deadline(t)):
+		case err == errOneDialect:
+			return err
+		case errors.Is(err, errUnknownOutcome), e.refused != nil, e.client().out.torn, time.Now().After(e.deadline(t)):
 			return errors.Join(e.refused, err)
 		case errors.Is(err, errRefused):
 			if len(e.requests) == unanswered {
@@ -85,29 +140,29 @@ func (e *execution) run() error {
 		}
 		s.listener.counters.Retries.Add(1)
 	}
-	return e.refused
+	return nil
 }
 
 // markPipeline adds a hidden no-op if the last request is a quiet write. An overloaded node refuses no write that is
 // followed by another request, and would not have refused this one in its quiet form.
 func (e *execution) markPipeline() {
-	if !e.requests[len(e.requests)-1].quietWrite() {
+	last := e.requests[len(e.requests)-1]
+	if !last.quietWrite() {
 		return
 	}
-	noop := request{data: []byte("mn\r\n"), kind: read, hides: hideAll}
-	if e.first.dialect == wire.Binary {
+	noop := request{batch: last.batch, data: []byte("mn\r\n"), kind: read, hides: hideAll}
+	if last.batch.session.dialect == wire.Binary {
 		noop.data = newPacket(opNoop, nil, "", "")
 	}
-	e.requests = append(e.requests, noop)
+	e.requests = append(slices.Clip(e.requests), noop)
 }
 
-// answerLocal answers the leading local requests. Once the client has given up, it also drops or cancels all but quiet
-// writes.
+// answerLocal answers the leading local requests. If the server keeps the others waiting, it also drops or cancels
+// those of clients that have given up, except for quiet writes. Otherwise a client may only have half-closed.
 func (e *execution) answerLocal() {
-	if chans.IsClosed(e.gaveUp) {
-		e.deserted = true
+	if (e.deserted || e.convoy.shared) && time.Since(e.since) > e.listener.proxy.minWait {
 		e.cancelStamped()
-		needless := func(q request) bool { return !q.quietWrite() && !q.mayLogIn() && !q.cancels() }
+		needless := func(q request) bool { return !q.quietWrite() && !q.cancels() && q.deserted() }
 		e.requests = slices.DeleteFunc(e.requests, needless)
 	}
 	e.skipLocal()
@@ -115,21 +170,26 @@ func (e *execution) answerLocal() {
 
 func (e *execution) skipLocal() {
 	for len(e.requests) > 0 && e.requests[0].kind == local {
-		if e.refused == nil {
-			e.out.write(e.requests[0].data)
-			e.out.endReply()
+		if s := e.client(); s.failure == nil {
+			s.out.write(e.requests[0].data)
+			s.out.endReply()
 		}
 		e.requests = e.requests[1:]
 	}
 }
 
-// deadline returns until when the requests are held. In a long outage, only quiet writes and those in doubt wait in
-// full, so that an application does not run out of workers.
+// deadline returns until when the requests are held.
 func (e *execution) deadline(t *target) time.Time {
-	if t.down() && !e.replyLost && !slices.ContainsFunc(e.requests, request.quietWrite) {
-		return e.since.Add(t.Timeout / 10)
+	return t.holdUntil(e.since, !t.down() || e.replyLost || slices.ContainsFunc(e.requests, request.quietWrite))
+}
+
+// holdUntil returns the end of a wait for the server. In a long outage, only quiet writes and those in doubt are
+// precious enough to wait in full, so that an application does not run out of workers.
+func (t *target) holdUntil(since time.Time, precious bool) time.Time {
+	if !precious && t.down() {
+		return since.Add(t.Timeout / 10)
 	}
-	return e.since.Add(t.Timeout)
+	return since.Add(t.Timeout)
 }
 
 // interruption returns the channel that ends a wait with errInterrupted.
@@ -140,52 +200,31 @@ func (e *execution) interruption() <-chan struct{} {
 	return e.gaveUp
 }
 
-// acquire waits for earlier writes, and then for a connection.
+// acquire waits for a connection.
 func (e *execution) acquire(t *target) (*upstream, error) {
-	if err := e.awaitEarlier(t); err != nil {
-		return nil, err
-	}
 	if e.login != nil {
 		return e.ownConnection()
 	}
-	return t.pool(e.first.dialect).borrow(e.deadline(t), e.interruption())
+	return t.pool(e.client().dialect).borrow(e.deadline(t), e.interruption())
 }
 
-func (e *execution) awaitEarlier(t *target) error {
-	for {
-		left, certain := e.listener.order.blocker(&e.first.place)
-		switch {
-		case left == nil, !certain && e.graced:
-			return nil
-		case !certain:
-			e.graced = true
-			chans.ClosedWithin(left, departureGrace)
-			continue
-		}
-		select {
-		case <-left:
-		case <-e.interruption():
-			return errInterrupted
-		case <-time.After(time.Until(e.deadline(t))):
-			return errEarlierWrite
-		}
-	}
-}
-
-// attempt sends the requests over u, unless they have to wait again, and returns u to its pool.
+// attempt sends the requests over u, and returns u to its pool.
 func (e *execution) attempt(u *upstream) error {
-	if q := e.undecided(); q != nil {
-		return e.decide(u, q)
+	if e.convoy == nil {
+		return e.decide(u, e.undecided())
 	}
-	if slices.ContainsFunc(e.requests, request.hasEffects) {
+	mixed := e.convoy.shared && sameDialect(e.requests) < len(e.requests)
+	if mixed || slices.ContainsFunc(e.requests, request.hasEffects) {
 		if err := e.prepareEffects(u); err != nil {
 			e.discard(u)
 			return err
 		}
 	}
-	// Either may have happened during the wait for the connection or the lease.
-	_, blocked := e.listener.order.blocker(&e.first.place)
-	if blocked || chans.IsClosed(e.interruption()) {
+	if mixed && u.identity == 0 {
+		e.giveBack(u)
+		return errOneDialect
+	}
+	if !e.pending() { // Clients may have given up during the wait for the connection or the lease.
 		e.giveBack(u)
 		return nil
 	}

@@ -35,9 +35,13 @@ func (f *frame) lastLine() error {
 	return nil
 }
 
-// readFrame consumes the head of the next frame.
-func readFrame(in *bufio.Reader, d wire.Dialect) (frame, error) {
-	if d == wire.Binary {
+// readFrame consumes the head of the next frame. Even a node's last line can be in either protocol.
+func readFrame(in *bufio.Reader) (frame, error) {
+	first, err := in.Peek(1)
+	if err != nil {
+		return frame{}, err
+	}
+	if wire.IsPacket(first) {
 		return readPacket(in)
 	}
 	line, err := in.ReadSlice('\n')
@@ -94,7 +98,7 @@ func readPacket(in *bufio.Reader) (frame, error) {
 		return frame{}, err
 	}
 	body := binary.BigEndian.Uint32(header[8:])
-	if header[0] != replyMagic || body >= 1<<31 {
+	if body >= 1<<31 {
 		return frame{}, wire.ErrReply
 	}
 	status := binary.BigEndian.Uint16(header[6:])

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"weensydb/internal/backend/admission"
@@ -43,9 +42,10 @@ const (
 var errNoMemory = errors.New("no memory for the request")
 
 // An input divides what a client sends into batches. Their requests point into its buffer. One goroutine at a time uses
-// it, apart from ended and interrupt.
+// it, apart from interrupt.
 type input struct {
 	listener *Listener
+	session  *session
 	conn     net.Conn
 	queue    *queue
 	account  admission.Account
@@ -61,12 +61,11 @@ type input struct {
 	silence  time.Time // since when reads have found nothing, or zero
 	waited   bool      // the input has ended after a silence of Proxy.minWait
 	unread   bool      // the input has ended between two requests, so that another process can read the next
+	stays    bool      // no other process has taken the client
 
 	pastLogin bool // no further set can be a login
 
-	stateful atomic.Bool   // the client has logged in, or has had a quiet write refused
-	ended    atomic.Bool   // the client has closed the connection, or has sent quit
-	closing  chan struct{} // closed when the session executes nothing more
+	closing chan struct{} // closed when the session executes nothing more
 }
 
 func (in *input) rest() []byte { return in.buf[in.start:] }
@@ -78,7 +77,7 @@ func (in *input) read() *batch {
 		err = in.fill()
 	}
 	b := freeBatches.Get().(*batch)
-	b.place.ended = &in.ended
+	b.session = in.session
 	for ; err == nil; err = in.fill() {
 		if in.parse(b); len(b.requests) > 0 || b.next != moreRequests {
 			break
@@ -89,7 +88,7 @@ func (in *input) read() *batch {
 	} else if err != nil {
 		b.next = endOfInput
 	}
-	b.dialect = in.parser.Dialect
+	b.markTrail()
 	in.quiet, in.begun = b.endsQuietly(), time.Time{}
 	return b
 }
@@ -122,9 +121,6 @@ func (in *input) parse(b *batch) {
 			b.size += n
 		}
 	}
-	if b.next == hangUp {
-		in.ended.Store(true)
-	}
 }
 
 // accept adds the request that has just been parsed from data to b.
@@ -149,8 +145,9 @@ func (in *input) accept(b *batch, data []byte) {
 			return
 		}
 		q.login = in.possibleLogin(q)
+		b.mayLogIn = b.mayLogIn || q.mayLogIn()
 		b.place.add(q, r)
-		b.requests = append(b.requests, q)
+		in.add(b, q)
 	}
 }
 
@@ -165,12 +162,17 @@ func (in *input) answer(b *batch, line string) {
 	default:
 		q.data = wire.AppendLine(nil, line)
 	}
+	in.add(b, q)
+}
+
+func (in *input) add(b *batch, q request) {
+	q.batch = b
 	b.requests = append(b.requests, q)
 }
 
 // shed refuses the incomplete request, and ends the session.
 func (in *input) shed(b *batch) {
-	in.listener.counters.Shed.Add(1)
+	in.listener.noteClosed(&in.listener.counters.Shed, "closed a client for lack of memory; raise --memory")
 	in.parser.Shed()
 	if _, ok := in.parser.Next(in.rest(), &in.parsed); ok && in.parsed.Op == wire.Error {
 		in.answer(b, in.parsed.Err)
@@ -212,13 +214,14 @@ func (in *input) fill() error {
 		in.silence = time.Time{}
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		in.waited = time.Since(in.silence) > in.listener.proxy.minWait
-		in.ended.Store(true)
 	case in.deadline.IsZero() || time.Now().Before(in.deadline):
 		in.deadline = longAgo // it was interrupted, and setDeadline finds out why
 		return nil
 	case !final:
 		in.shrink()
 		return nil
+	case len(in.rest()) > 0:
+		in.listener.noteClosed(&in.listener.counters.Slow, "closed a client that did not finish its request")
 	}
 	return err
 }
@@ -266,7 +269,7 @@ func (in *input) setDrainDeadline(incomplete bool) error {
 
 // handsOver reports whether the proxy stops, and passes this client on.
 func (in *input) handsOver() bool {
-	return chans.IsClosed(in.listener.stopping) && in.listener.keep != nil && !in.stateful.Load()
+	return chans.IsClosed(in.listener.stopping) && in.listener.keep != nil && !in.stays
 }
 
 // makeRoom lets the buffer take the rest of the incomplete request, and at least one byte.

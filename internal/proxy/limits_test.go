@@ -83,7 +83,7 @@ func TestStalledReadersHarmNobody(t *testing.T) {
 	}
 	testutil.Eventually(t, "the stalled clients", func() bool { return r.counters.Accepted.Load() == stalled+1 })
 
-	// Neither their connections nor their quiet writes keep another client waiting.
+	// Their quiet writes keep another client waiting for maxDelay, because their replies fit into no memory.
 	for range 10 {
 		testutil.Talk(t, client, set("held", value, "")+"get k\r\n", "STORED\r\n"+hit("k", value)+"END\r\n")
 		r.checkMemory()

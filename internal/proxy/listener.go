@@ -26,11 +26,12 @@ type Listener struct {
 	running  sync.WaitGroup
 
 	departures, warnings throttle
+	closings             sync.Map // a *throttle for each message of logClosed
 
-	stopping  chan struct{}  // closed when Close begins
-	stoppedAt time.Time      // set before that
-	keep      func(net.Conn) // likewise, by HandOver
-	cutOff    chan struct{}  // closed when Close stops waiting for requests
+	stopping  chan struct{}       // closed when Close begins
+	stoppedAt time.Time           // set before that
+	keep      func(net.Conn) bool // likewise, by HandOver
+	cutOff    chan struct{}       // closed when Close stops waiting for requests
 
 	mu       sync.Mutex // guards sessions
 	sessions map[*session]struct{}
@@ -47,6 +48,7 @@ type Counters struct {
 	Unknown    atomic.Uint64 // clients that were closed because the outcome of a write was unknown
 	Failed     atomic.Uint64 // clients that were closed because a request could not be executed
 	Shed       atomic.Uint64 // clients that were closed for lack of memory
+	Slow       atomic.Uint64 // clients that were closed because they did not read their replies, or finish a request
 	LostWrites atomic.Uint64 // quiet writes that were not executed, or may not have been
 }
 
@@ -91,11 +93,15 @@ func (l *Listener) Adopt(socket net.Conn) { l.accept(socket) }
 func (l *Listener) accept(socket net.Conn) {
 	s, gate := newSession(l, socket), l.proxy.gate
 	if !gate.Enter(&s.place, "") {
+		l.logClosed("refused a client at the connection limit; raise --max-conns", gate.Rejected.Load())
 		gate.Refuse(socket, func() { refuse(socket) })
 		return
 	}
 	l.counters.Accepted.Add(1)
-	s.place.ExpectRequest(func() { socket.Close() })
+	s.place.ExpectRequest(func() {
+		l.noteClosed(&l.counters.Slow, "closed a client without a request at the connection limit; raise --max-conns")
+		socket.Close()
+	})
 	l.mu.Lock()
 	l.sessions[s] = struct{}{}
 	l.mu.Unlock()
@@ -130,14 +136,26 @@ func (l *Listener) noteFailure(err error, lost int) {
 	}
 }
 
+// noteClosed counts and logs a client that is closed for another reason.
+func (l *Listener) noteClosed(counter *atomic.Uint64, message string) {
+	l.logClosed(message, counter.Add(1))
+}
+
+func (l *Listener) logClosed(message string, total uint64) {
+	t, _ := l.closings.LoadOrStore(message, new(throttle))
+	if t.(*throttle).allow(time.Second) {
+		l.logger.Warn(message, "total", total)
+	}
+}
+
 // Close closes the socket, and each client once its requests are answered and it has had drainTime to send more. When
 // ctx ends, it closes the others.
 func (l *Listener) Close(ctx context.Context) { l.HandOver(ctx, nil) }
 
 // HandOver is Close, but stops reading from each client at the end of a request. Once its requests are answered, a
-// client without a login or other state is passed to keep, which has to duplicate the descriptor. Several goroutines
-// call keep at once.
-func (l *Listener) HandOver(ctx context.Context, keep func(net.Conn)) {
+// client without a login or other state is passed to keep, which duplicates the descriptor, or else reports false.
+// Several goroutines call keep at once.
+func (l *Listener) HandOver(ctx context.Context, keep func(net.Conn) bool) {
 	l.stoppedAt, l.keep = time.Now(), keep
 	close(l.stopping)
 	l.socket.Close()

@@ -50,9 +50,6 @@ func (e *execution) decide(u *upstream, q *request) error {
 		return err
 	}
 	e.giveBack(u)
-	if !isLogin && e.deserted && !q.quiet() { // answerLocal has kept it only as a possible login
-		q.kind, q.data = local, nil
-	}
 	if isLogin {
 		if e.refused = e.logIn(q.login); e.refused != nil {
 			return e.refused

@@ -72,8 +72,8 @@ func TestLoginMutants(t *testing.T) {
 			Old: "if isLogin {", New: "if isLogin && !active {"},
 		{Name: "rights-of-the-proxy", Test: "TestTextLoginIsNeverStored", File: "execute.go",
 			Old: "if e.login != nil {", New: "if e.login != nil && !active {"},
-		{Name: "abandoned-set-is-sent", Test: "TestHeldRequestsOfClientThatGivesUp", File: "login.go",
-			Old: "!isLogin && e.deserted", New: "!isLogin && !active && e.deserted"},
+		{Name: "abandoned-set-is-sent", Test: "TestHeldRequestsOfClientThatGivesUp", File: "execute.go",
+			Old: "&& q.deserted()", New: "&& q.deserted() && !active"},
 		{Name: "every-set-is-a-login", Test: "TestDataThatResemblesALoginIsStored", File: "login.go",
 			Old: "in.pastLogin = true", New: "in.pastLogin = !active"},
 	})

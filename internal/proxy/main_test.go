@@ -54,8 +54,8 @@ func startWith(t *testing.T, config Config, target Target, changes ...func(*Prox
 		if u := p.Usage(); u.Buffered != 0 || u.Conns != 0 || u.Pinned != 0 || pooled != 0 || waiters != 0 {
 			t.Errorf("after Close: %+v, %d pooled connections, %d waiters", u, pooled, waiters)
 		}
-		if n := r.order.size.Load(); n != 0 {
-			t.Errorf("%d batches are still in the order", n)
+		if o := &r.order; o.linked.Load()+o.suspects.Load() != 0 || len(o.chains)+len(o.overdue) != 0 || p.replies.Load() != 0 {
+			t.Errorf("%d batches are still in the order, and replies take %d bytes", o.linked.Load(), p.replies.Load())
 		}
 	})
 	return r

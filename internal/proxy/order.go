@@ -11,148 +11,277 @@ import (
 )
 
 // Batches travel on different connections, so a later one can overtake an earlier one. That is harmless while the
-// client of the earlier one awaits its replies, and it lets the writes to a hot key share an fsync. But a client that
-// has sent a quiet write, or has closed its connection, takes the write for done, and may send its next request on
-// another connection. That request has to wait.
+// client of the earlier one awaits its replies. But a client that has sent a quiet write, or has closed its connection,
+// takes the write for done, and may send its next request on another connection. Such a write is unattended, and a
+// later request for its key has to wait for it, or follow it on the same connection (convoy.go).
 
-// A writeOrder holds the unfinished batches with writes. The zero value is ready, and it is safe for concurrent use.
+// departureGrace is how long a batch waits for news that the client of an overdue write to its key has left.
+const departureGrace = 10 * time.Millisecond
+
+// A writeOrder has a chain of the unfinished, unattended writes for each key. The zero value is ready, and it is safe
+// for concurrent use.
 type writeOrder struct {
-	entered atomic.Uint64 // changes under mu
-	size    atomic.Int32  // of writers
+	entered  atomic.Uint64 // batches with writes, so far
+	linked   atomic.Int32  // batches in the chains
+	suspects atomic.Int32  // batches in overdue
 
-	mu      sync.Mutex // guards writers, and the places of all batches that have entered
-	writers []*place   // in no order
+	// mu guards the rest, the places of the batches that have entered, and the riders. It is taken before queue.mu.
+	mu      sync.Mutex
+	chains  map[uint64]*chain
+	overdue map[uint64]int // counts the attended writes to each key that have taken longer than patience
+	convoys uint64         // so far
 }
 
-// A place is the position of a batch in a writeOrder.
+// A chain is a list of links, sorted by the numbers of their batches.
+type chain struct {
+	key            uint64
+	oldest, newest *link
+	boarded        *link // the last one that has joined a convoy
+}
+
+type link struct {
+	batch          *batch
+	chain          *chain
+	earlier, later *link
+}
+
+// A place is the position of a batch in a writeOrder. It has the hashes of keys. A collision only causes a needless wait.
 type place struct {
-	ended         *atomic.Bool // its client has ended the input; this also identifies the client
-	keys, written keySet
-	quiet         bool // it has a quiet write
+	keys, written []uint64
+	flushes       bool
+	quiet         bool // it has a quiet write whose client need not read a reply
 
-	after uint64 // it follows the places up to this number
-	since time.Time
-	index int           // in writers, plus 1; 0 if it is not there
-	left  chan struct{} // closed when it leaves; nil while nobody waits
+	number uint64 // it follows the batches with lower ones
+	state  placeState
+	links  []link
+	convoy uint64 // the number of the one that it has joined
+	stuck  int    // the index in keys at which it was last blocked
+	exit   *exit  // nil while nobody waits for it
 }
 
-// A keySet holds the hashes of keys. A collision only causes a needless wait.
-type keySet struct {
-	hashes []uint64
-	all    bool
-	sorted bool
+type placeState uint8
+
+const (
+	attended placeState = iota
+	overdue
+	linked
+	left
+)
+
+// An exit tells the waiters for a batch that it has left.
+type exit struct {
+	done   chan struct{}
+	failed bool // set before done is closed
 }
+
+// everything is the key that a flush writes, and that all requests for keys read.
+const everything = 0
 
 var keySeed = maphash.MakeSeed()
 
-func (s *keySet) add(key []byte) { s.hashes = append(s.hashes, maphash.Bytes(keySeed, key)) }
-func (s *keySet) empty() bool    { return len(s.hashes) == 0 && !s.all }
-
-func (s *keySet) sort() []uint64 {
-	if !s.sorted {
-		slices.Sort(s.hashes)
-		s.sorted = true
-	}
-	return s.hashes
-}
-
-func (s *keySet) intersects(other *keySet) bool {
-	if s.all || other.all {
-		return !s.empty() && !other.empty()
-	}
-	few, many := s.sort(), other.sort()
-	if len(few) > len(many) {
-		few, many = many, few
-	}
-	return slices.ContainsFunc(few, func(hash uint64) bool {
-		_, found := slices.BinarySearch(many, hash)
-		return found
-	})
-}
-
 // add notes the keys of q, which was parsed as r. It consumes r.Keys.
 func (p *place) add(q request, r *wire.Request) {
-	first := len(p.keys.hashes)
 	if len(r.Key) > 0 {
-		p.keys.add(r.Key)
+		p.addKey(q, maphash.Bytes(keySeed, r.Key))
 	}
 	switch r.Op {
 	case wire.Get:
 		for len(r.Keys) > 0 && r.NextKey() {
-			p.keys.add(r.Key)
+			p.addKey(q, maphash.Bytes(keySeed, r.Key))
 		}
 	case wire.Exchange:
-		p.keys.add(r.Key2)
+		p.addKey(q, maphash.Bytes(keySeed, r.Key2))
 	case wire.FlushAll:
-		p.keys.all, p.written.all = true, true
+		p.addKey(q, everything)
+		p.flushes = true
 	}
-	if q.writes() {
-		p.written.hashes = append(p.written.hashes, p.keys.hashes[first:]...)
-		p.quiet = p.quiet || q.quiet()
+	p.quiet = p.quiet || q.quietWrite() && !q.fetches
+}
+
+func (p *place) addKey(q request, key uint64) {
+	if len(p.keys) == 0 {
+		p.keys = append(p.keys, everything)
+	}
+	if p.keys[len(p.keys)-1] != key {
+		p.keys = append(p.keys, key)
+	}
+	if n := len(p.written); q.writes() && (n == 0 || p.written[n-1] != key) {
+		p.written = append(p.written, key)
 	}
 }
 
-// enter puts p behind all batches so far. One with writes stays until leave.
-func (o *writeOrder) enter(p *place) {
-	if p.written.empty() {
-		p.after = o.entered.Load()
-		return
+// enter puts b behind all batches so far. One with writes stays until leave.
+func (o *writeOrder) enter(b *batch) {
+	if len(b.written) == 0 {
+		b.number = o.entered.Load() + 1
+	} else {
+		b.number = o.entered.Add(1)
 	}
-	p.since = time.Now()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.size.Add(1)
-	p.after = o.entered.Add(1) - 1
-	o.writers = append(o.writers, p)
-	p.index = len(o.writers)
-}
-
-// leave may be called more than once.
-func (o *writeOrder) leave(p *place) {
-	if p.since.IsZero() {
+	if !b.quiet && o.suspects.Load() == 0 {
 		return
 	}
 	o.mu.Lock()
-	defer o.mu.Unlock()
-	if p.index == 0 {
-		return
+	if b.quiet {
+		o.linkLocked(b)
 	}
-	last := len(o.writers) - 1
-	o.writers[p.index-1] = o.writers[last]
-	o.writers[last].index = p.index
-	o.writers = slices.Delete(o.writers, last, last+1)
-	o.size.Add(-1)
-	p.index = 0
-	if p.left != nil {
-		close(p.left)
+	isOverdue := func(key uint64) bool { return b.flushes || o.overdue[key] > 0 }
+	suspicious := len(o.overdue) > 0 && slices.ContainsFunc(b.keys, isOverdue)
+	o.mu.Unlock()
+	if suspicious {
+		time.Sleep(departureGrace)
 	}
 }
 
-// blocker returns a channel that is closed when a batch that p must wait for has left, or nil if there is none. If
-// certain is false, it has only found an overdue one, whose client may have closed its connection just now.
-func (o *writeOrder) blocker(p *place) (left <-chan struct{}, certain bool) {
-	if o.size.Load() == 0 {
-		return nil, false
-	}
-	overdue := time.Now().Add(-patience)
-	var found *place
+// mark advances the batches with writes in q to the state overdue or linked.
+func (o *writeOrder) mark(q *queue, state placeState) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, w := range o.writers {
-		earlier := w.after < p.after && w.ended != p.ended
-		unattended := w.quiet || w.ended.Load()
-		suspect := found == nil && w.since.Before(overdue)
-		if earlier && (unattended || suspect) && w.written.intersects(&p.keys) {
-			if found, certain = w, unattended; certain {
-				break
-			}
+	q.each(func(b *batch) {
+		switch {
+		case len(b.written) == 0, b.state >= state:
+		case state == linked:
+			o.linkLocked(b)
+		default:
+			b.state = overdue
+			o.countOverdueLocked(b, 1)
+		}
+	})
+}
+
+func (o *writeOrder) countOverdueLocked(b *batch, n int) {
+	if o.overdue == nil {
+		o.overdue = map[uint64]int{}
+	}
+	for _, key := range b.written {
+		if o.overdue[key] += n; o.overdue[key] == 0 {
+			delete(o.overdue, key)
 		}
 	}
-	if found == nil {
-		return nil, false
+	o.suspects.Add(int32(n))
+}
+
+func (o *writeOrder) linkLocked(b *batch) {
+	if b.state == overdue {
+		o.countOverdueLocked(b, -1)
 	}
-	if found.left == nil {
-		found.left = make(chan struct{})
+	if o.chains == nil {
+		o.chains = map[uint64]*chain{}
 	}
-	return found.left, certain
+	b.state = linked
+	b.links = slices.Grow(b.links, len(b.written)) // The chains point into it.
+	for _, key := range b.written {
+		c := o.chains[key]
+		if c == nil {
+			c = &chain{key: key}
+			o.chains[key] = c
+		}
+		c.insert(b)
+	}
+	o.linked.Add(1)
+	b.session.linked.Add(1)
+}
+
+// insert gives b a link in c, unless it has one.
+func (c *chain) insert(b *batch) {
+	earlier, later := c.newest, (*link)(nil)
+	for earlier != nil && earlier.batch.number > b.number {
+		earlier, later = earlier.earlier, earlier
+	}
+	if earlier == nil || earlier.batch != b {
+		b.links = append(b.links, link{batch: b, chain: c})
+		l := &b.links[len(b.links)-1]
+		c.connect(earlier, l)
+		c.connect(l, later)
+	}
+}
+
+// connect makes two links neighbors. nil is an end of the chain.
+func (c *chain) connect(earlier, later *link) {
+	if earlier == nil {
+		c.oldest = later
+	} else {
+		earlier.later = later
+	}
+	if later == nil {
+		c.newest = earlier
+	} else {
+		later.earlier = earlier
+	}
+}
+
+// leave is called when the writes of b are finished, or have failed. It may be repeated.
+func (o *writeOrder) leave(b *batch, failed bool) {
+	if len(b.written) == 0 {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch b.state {
+	case overdue:
+		o.countOverdueLocked(b, -1)
+	case linked:
+		o.unlinkLocked(b)
+	}
+	b.state = left
+	if b.exit != nil {
+		b.session.out.awaited.Add(-1)
+		b.exit.failed = failed
+		close(b.exit.done)
+		b.exit = nil
+	}
+}
+
+func (o *writeOrder) unlinkLocked(b *batch) {
+	for i := range b.links {
+		l := &b.links[i]
+		l.chain.connect(l.earlier, l.later)
+		if l.chain.oldest == nil {
+			delete(o.chains, l.chain.key)
+		}
+	}
+	clear(b.links)
+	b.links = b.links[:0]
+	b.session.linked.Add(-1)
+	o.linked.Add(-1)
+}
+
+// obstacleLocked returns a chain with an earlier write that is not in the newest convoy, or nil if b may join that.
+func (o *writeOrder) obstacleLocked(b *batch) *chain {
+	if b.flushes {
+		for _, c := range o.chains { // Any of them will do.
+			if o.blocksLocked(c, b) {
+				return c
+			}
+		}
+		return nil
+	}
+	for range b.keys {
+		if c := o.chains[b.keys[b.stuck]]; c != nil && o.blocksLocked(c, b) {
+			return c
+		}
+		b.stuck = (b.stuck + 1) % len(b.keys)
+	}
+	return nil
+}
+
+func (o *writeOrder) blocksLocked(c *chain, b *batch) bool {
+	l := c.oldest
+	if l.batch.convoy == o.convoys {
+		l = c.boarded.later
+	}
+	return l != nil && l.batch.number < b.number
+}
+
+// awaitLocked returns the exit of a batch in c that b has to wait for. If b is in c, that is its predecessor, so that
+// each exit wakes few waiters.
+func (c *chain) awaitLocked(b *batch) *exit {
+	blocker := c.oldest.batch
+	if i := slices.IndexFunc(b.links, func(l link) bool { return l.chain == c }); i >= 0 {
+		blocker = b.links[i].earlier.batch
+	}
+	if blocker.exit == nil {
+		blocker.exit = &exit{done: make(chan struct{})}
+		blocker.session.out.urge()
+	}
+	return blocker.exit
 }

@@ -9,19 +9,19 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// awaitBlocked returns when a batch waits for so many others.
+// awaitBlocked returns when so many clients wait for earlier writes.
 func (r *rig) awaitBlocked(n int) {
 	r.t.Helper()
 	testutil.Eventually(r.t, "a wait for an earlier write", func() bool {
-		r.order.mu.Lock()
-		defer r.order.mu.Unlock()
-		awaited := 0
-		for _, w := range r.order.writers {
-			if w.left != nil {
-				awaited++
+		waiting := 0
+		r.eachSession(func(s *session) {
+			r.order.mu.Lock()
+			defer r.order.mu.Unlock()
+			if s.parked {
+				waiting++
 			}
-		}
-		return awaited == n
+		})
+		return waiting == n
 	})
 }
 
@@ -53,7 +53,7 @@ func TestQuietWritesAreReadAhead(t *testing.T) {
 	client := r.send("delete a noreply\r\n")
 	first := f.next("delete a")
 	io.WriteString(client, "delete b noreply\r\n")
-	testutil.Eventually(t, "two writes", func() bool { return r.order.size.Load() == 2 })
+	testutil.Eventually(t, "two writes", func() bool { return r.order.linked.Load() == 2 })
 	client.Close()
 	r.send("incr b 1\r\n")
 	r.awaitBlocked(1)
@@ -75,11 +75,7 @@ func testAbandonedWrite(t *testing.T, last string) {
 	abandoned := f.next("incr k 1")
 	io.WriteString(client, last)
 	client.Close()
-	testutil.Eventually(t, "the departure", func() bool {
-		r.order.mu.Lock()
-		defer r.order.mu.Unlock()
-		return r.order.writers[0].ended.Load()
-	})
+	testutil.Eventually(t, "the departure", func() bool { return r.order.linked.Load() == 1 })
 	r.send("delete k\r\n")
 	r.awaitBlocked(1)
 	r.send("me other\r\n")

@@ -30,14 +30,26 @@ func TestRestartIsHidden(t *testing.T) {
 		io.WriteString(binary, packet.Requests(increment, noop))
 		r.send("incr n 1 noreply\r\n").Close()
 		testutil.Eventually(t, "the end of readiness", func() bool { return r.Ready() != nil })
-		testutil.Eventually(t, "three held writes", func() bool { return r.order.size.Load() == 3 })
+		testutil.Eventually(t, "three held writes", func() bool { return r.order.linked.Load() == 3 })
 		db = openServer(t, config)
 		testutil.Talk(t, text, "", "MN\r\n")
 		testutil.Talk(t, binary, "", packet.Replies(noop))
-		testutil.Eventually(t, "the writes", func() bool { return r.order.size.Load() == 0 })
+		testutil.Eventually(t, "the writes", func() bool { return r.order.linked.Load() == 0 })
 		r.awaitReady()
 	}
 	testutil.Talk(t, text, "get n\r\n", hit("n", "15")+"END\r\n")
+}
+
+func TestLongGetKeepsTheFailover(t *testing.T) {
+	config := weensydb.Config{Dir: t.TempDir(), Memcache: []string{testutil.ReserveAddr(t)}}
+	db := openServer(t, config)
+	client := startProxy(t, db.MemcacheAddr()).dial()
+	keys := strings.Repeat(" "+strings.Repeat("k", 99), 3*wire.MaxGetLine/100) + " last\r\n"
+	testutil.Talk(t, client, set("last", "v", "")+"gat 0"+keys, "STORED\r\n"+hit("last", "v")+"END\r\n")
+	testutil.Must(t, db.Close())
+	io.WriteString(client, "get"+keys)
+	openServer(t, config)
+	testutil.Talk(t, client, "", hit("last", "v")+"END\r\n")
 }
 
 func TestUnexecutedRequestsAreSentAgain(t *testing.T) {

@@ -113,18 +113,20 @@ func (s *session) upload(u *upstream) {
 	}
 }
 
-// A drainingReader reads from a pinned client until drainTime after the proxy stops.
+// A drainingReader reads from a pinned client until drainTime after the proxy stops. An earlier silence counts.
 type drainingReader struct{ *session }
 
 func (r drainingReader) Read(b []byte) (int, error) {
-	l := r.listener
+	l, began := r.listener, time.Now()
 	for {
-		if chans.IsClosed(l.stopping) {
-			r.conn.SetReadDeadline(l.stoppedAt.Add(drainTime))
+		stopping := chans.IsClosed(l.stopping)
+		if stopping {
+			left := drainTime - max(time.Since(l.stoppedAt), time.Since(began))
+			r.conn.SetReadDeadline(time.Now().Add(left))
 		}
 		n, err := r.conn.Read(b)
-		draining := chans.IsClosed(l.stopping) && time.Since(l.stoppedAt) < drainTime
-		if !draining || !errors.Is(err, os.ErrDeadlineExceeded) {
+		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && !stopping && chans.IsClosed(l.stopping)
+		if !interrupted {
 			return n, err
 		}
 	}

@@ -18,7 +18,10 @@ const (
 	maxPooled = 256
 
 	// maxDials limits concurrent handshakes. In a burst, most requests get a connection that another has returned.
-	maxDials = 4
+	// But the waiters may keep theirs for long, so one more is allowed for each that a slow client keeps, and for every
+	// busyPerDial others.
+	maxDials    = 4
+	busyPerDial = 2
 
 	// Idle connections beyond minIdle are closed after maxIdleTime.
 	minIdle     = 2
@@ -44,6 +47,7 @@ type pool struct {
 	idle    []*upstream      // the most recently used last
 	waiters []chan *upstream // oldest first; each has room for one
 	size    int              // of the counted connections and the dialers
+	aside   int              // borrowed connections that are not counted
 	dialers int
 	failure error // of the last attempt to connect
 }
@@ -99,7 +103,8 @@ func (p *pool) takeOrQueue() (*upstream, chan *upstream) {
 
 // growLocked starts dialers for the waiters that have none.
 func (p *pool) growLocked() {
-	for p.dialers < min(len(p.waiters), maxDials) && p.size < maxPooled && p.target.life.Err() == nil {
+	limit := maxDials + p.aside + (p.size-p.dialers)/busyPerDial
+	for p.dialers < min(len(p.waiters), limit) && p.size < maxPooled && p.target.life.Err() == nil {
 		p.dialers++
 		p.size++
 		go p.dial()
@@ -176,21 +181,29 @@ func (p *pool) offerLocked(u *upstream) {
 
 func (p *pool) discard(u *upstream) {
 	u.close()
-	p.uncount(u)
-}
-
-// uncount lets the pool replace a borrowed connection. It is for one that has to wait for its client.
-func (p *pool) uncount(u *upstream) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.uncountLocked(u)
 	p.growLocked()
 }
 
+// setAside lets the pool replace a borrowed connection that has to wait for its client.
+func (p *pool) setAside(u *upstream) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if u.counted {
+		p.uncountLocked(u)
+		p.aside++
+		p.growLocked()
+	}
+}
+
 func (p *pool) uncountLocked(u *upstream) {
 	if u.counted {
 		u.counted = false
 		p.size--
+	} else {
+		p.aside--
 	}
 }
 

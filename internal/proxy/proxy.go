@@ -22,8 +22,9 @@ type Proxy struct {
 	logger   *slog.Logger
 	gate     *admission.Gate
 	buffers  bufpool.Pool
-	maxValue int // a client that sends a larger one is pinned, so that it passes in pieces
+	maxValue int // a client that sends a larger value or get is pinned, so that it passes in pieces
 	pinned   atomic.Int32
+	replies  atomic.Int64 // the part of the budget that buffers of replies take, in bytes
 
 	// A client has given up if it ends its input after this long without a reply. One that half-closes its connection,
 	// and still wants its replies, does so at once.

@@ -14,8 +14,8 @@ import (
 // the client's requests.
 
 // parse returns the request that q was made from.
-func (e *execution) parse(q request) *wire.Request {
-	parser := wire.Parser{Dialect: e.first.dialect, MaxItemSize: len(q.data)}
+func (s *session) parse(q request) *wire.Request {
+	parser := wire.Parser{Dialect: s.dialect, MaxItemSize: len(q.data), MaxGet: int32(len(q.data))}
 	r := new(wire.Request)
 	parser.Next(q.data, r)
 	return r
@@ -23,20 +23,20 @@ func (e *execution) parse(q request) *wire.Request {
 
 // muteConfirmation is called before the reply to q is read. A binary client has received the error of a quiet write,
 // and only libmemcached skips it.
-func (e *execution) muteConfirmation(q request) {
-	if e.refusals.Empty() || q.hides == hideAll || e.first.dialect == wire.Binary && !q.misreads {
+func (s *session) muteConfirmation(q request) {
+	if s.refusals.Empty() || q.hides == hideAll || s.dialect == wire.Binary && !q.misreads {
 		return
 	}
-	if e.refusals.ConfirmedBy(*e.parse(q)) {
-		e.out.muted = true
+	if s.refusals.ConfirmedBy(*s.parse(q)) {
+		s.out.muted = true
 	}
 }
 
 // followRefusals is called with each frame of the reply to q.
-func (e *execution) followRefusals(q request, f *frame) {
+func (s *session) followRefusals(q request, f *frame) {
 	lost := q.hides == hideAll && q.writes() && backend.IsRefusal(f.refusal)
 	misread := q.misreads && f.refusal != ""
-	if e.first.dialect == wire.Binary {
+	if s.dialect == wire.Binary {
 		// Dalli, which does not number its requests, would reconnect and repeat a denied get_multi without end.
 		deniedToDalli := f.refusal == wire.ErrUnauthenticated && !wire.PacketOf(f.head).Numbered()
 		misread = misread && !deniedToDalli || q.quietWrite() && f.refusal == wire.ErrHeld
@@ -44,15 +44,15 @@ func (e *execution) followRefusals(q request, f *frame) {
 		f.head[backend.RelayMark] = 0
 	}
 	if misread {
-		e.out.dropReply()
-		e.out.muted = true
+		s.out.dropReply()
+		s.out.muted = true
 	}
 	switch {
 	case lost:
-		e.refusals.Add(e.parse(q))
-		e.listener.noteRefusal()
-	case f.success && !e.refusals.Empty():
-		e.refusals.Supersede(e.parse(q))
+		s.refusals.Add(s.parse(q))
+		s.listener.noteRefusal()
+	case f.success && !s.refusals.Empty():
+		s.refusals.Supersede(s.parse(q))
 	}
 }
 
@@ -61,7 +61,7 @@ func (s *session) endMutedOutput(next sequel) {
 	if next == pin && !s.refusals.Empty() {
 		s.out.muted = true
 	}
-	if s.out.muted && (next == pin || s.queue.length() == 0) {
+	if s.out.muted && (next == pin || s.queue.length() == 0 && len(s.out.backlog) == 0) {
 		netconn.CloseWrite(s.conn)
 	}
 }

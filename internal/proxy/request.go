@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/slot"
 	"weensydb/internal/base/stamp"
 	"weensydb/internal/clients/repeat"
@@ -13,6 +14,7 @@ import (
 
 // A request is one of a client, in the form for a node.
 type request struct {
+	batch  *batch
 	data   []byte // for a local request, its reply
 	kind   kind
 	hides  hiding
@@ -21,6 +23,7 @@ type request struct {
 	manyKeys bool // it can have effects on any number of keys, and so on several shards
 	misreads bool // libmemcached would report an error in reply to it as a miss
 	fetches  bool // its reply shows an item, which a repetition reads again
+	trails   bool // it follows the last write of its batch
 
 	mode  stamp.Mode
 	index uint16
@@ -61,6 +64,7 @@ func (q request) mayLogIn() bool   { return q.login != nil }
 func (q request) stamped() bool    { return q.stamp != nil }
 func (q request) cancels() bool    { return q.stamped() && q.mode == stamp.Cancel }
 func (q request) quietWrite() bool { return q.writes() && q.quiet() }
+func (q request) deserted() bool   { return chans.IsClosed(q.batch.session.gaveUp) }
 
 // pooledStats are the arguments of stats whose reply does not depend on the connection.
 var pooledStats = []string{"", "settings", "items", "slabs", "sizes"}

@@ -1,10 +1,10 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -38,13 +38,17 @@ type session struct {
 	queue    *queue
 	in       input
 	out      output
+	dialect  wire.Dialect // known from the first batch on
+	rider
 
-	timer   *time.Timer   // starts readAhead
-	ahead   bool          // readAhead has the input
-	gaveUp  chan struct{} // closed when the client has waited for a reply, and left
-	stalled bool          // the queue is unordered
-	lost    int           // quiet writes that it has given up
+	timer  *time.Timer   // starts readAhead
+	alarm  *time.Timer   // marks its writes as overdue
+	ahead  bool          // readAhead has the input
+	gaveUp chan struct{} // closed when the client has waited for a reply, and left
 
+	// Like out, these belong to the leader of a convoy that has batches of the session.
+	failure  error            // why the client is to be closed
+	lost     int              // quiet writes that it has given up
 	refusals backend.Refusals // of its quiet writes
 
 	exchanging *upstream // or nil
@@ -63,10 +67,10 @@ func newSession(l *Listener, socket net.Conn) *session {
 	s := &session{listener: l, socket: socket, conn: rawsock.Wrap(socket), gaveUp: make(chan struct{})}
 	s.queue = newQueue(&l.order)
 	account := admission.Account{Budget: p.gate.Budget, Counters: &p.gate.Counters}
-	s.in = input{listener: l, conn: s.conn, queue: s.queue, account: account, closing: make(chan struct{})}
+	s.in = input{listener: l, session: s, conn: s.conn, queue: s.queue, account: account, closing: make(chan struct{})}
 	s.in.buf = make([]byte, 0, smallBuffer)
-	s.in.parser = wire.Parser{Dialect: wire.Memcache, MaxItemSize: p.maxValue, LongGets: true}
-	s.out = output{conn: s.conn, account: account, buffers: &p.buffers, waiting: s.stall}
+	s.in.parser = wire.Parser{Dialect: wire.Memcache, MaxItemSize: p.maxValue, LongGets: true, MaxGet: int32(p.maxValue)}
+	s.out = output{listener: l, conn: s.conn, account: account, waiting: s.stall}
 	return s
 }
 
@@ -75,7 +79,9 @@ func (s *session) serve() {
 	next := moreRequests
 	var err error
 	for next == moreRequests && err == nil {
-		next, err = s.step()
+		if next, err = s.step(); next == endOfInput && err == nil && s.in.unread && !s.handOver() {
+			next = moreRequests
+		}
 	}
 	s.closeOwn()
 	if err == nil && next == pin {
@@ -86,60 +92,94 @@ func (s *session) serve() {
 	}
 	s.discardQueue()
 	s.in.account.Release()
+	s.out.flush()
 	if err != nil {
 		s.listener.noteFailure(err, s.lost)
 	}
 	if err == nil && next != endOfInput || errors.Is(err, handshake.ErrRejected) {
 		s.linger()
 	}
-	if err == nil && s.in.unread && !s.in.stateful.Load() && !s.out.broken {
-		s.listener.keep(s.socket)
-	}
 }
 
-// step executes the next batch, together with the queued ones that need not wait for another client.
+// handOver passes the client to the next process if that could serve it. Otherwise the session goes on draining.
+func (s *session) handOver() bool {
+	s.in.stays = true
+	stateless := s.login == nil && !s.out.muted && !s.out.broken && s.refusals.Empty()
+	return stateless && s.listener.keep(s.socket)
+}
+
+// step has the next batch executed, together with the queued ones that need not wait for another client.
 func (s *session) step() (sequel, error) {
 	if !s.ahead {
-		s.queue.add(s.in.read(), false)
+		b := s.in.read()
+		s.dialect = s.in.parser.Dialect
+		s.queue.add(b, false)
 		s.place.Activate()
 	}
-	batches := s.queue.front()
-	first, requests, n := batches[0], slices.Clip(batches[0].requests), 1
-	for ; n < len(batches) && !s.blocked(batches[n]); n++ {
-		requests = append(requests, batches[n].requests...)
-	}
-	last := batches[n-1]
-	next := last.next
-	s.ahead = s.ahead && !last.endsReadAhead
-
-	scheduled := !s.ahead && next == moreRequests && s.startReadAhead(last)
-	unanswered, err := s.execute(first, requests)
+	first := s.queue.front()
+	s.ahead = s.ahead && !first.endsReadAhead
+	scheduled := !s.ahead && first.next == moreRequests && s.startReadAhead(first)
+	batches := s.execute(first)
 	if scheduled {
 		s.ahead = !s.timer.Stop()
 	}
-	s.lost += count(unanswered, request.quietWrite)
-	s.listener.counters.Requests.Add(uint64(max(0, len(requests)-len(unanswered))))
-	s.queue.finish(n)
+	last := batches[len(batches)-1]
+	next := last.next
+	s.ahead = s.ahead && (last == first || !last.endsReadAhead)
+	s.finish(batches)
 	s.out.flush()
 	s.endMutedOutput(next)
-	s.in.stateful.Store(s.login != nil || s.out.muted || !s.refusals.Empty())
-	if s.stalled {
-		s.stalled = false
-		s.queue.setUnordered(false)
-	}
-	return next, err
+	return next, s.failure
 }
 
-func (s *session) blocked(b *batch) bool {
-	left, _ := s.listener.order.blocker(&b.place)
-	return left != nil
+// execute returns the leading batches of the queue that are finished, or have failed. There is at least one.
+func (s *session) execute(first *batch) []*batch {
+	if s.ahead {
+		if s.alarm == nil {
+			s.alarm = time.AfterFunc(patience, func() { s.listener.order.mark(s.queue, overdue) })
+		} else {
+			s.alarm.Reset(patience)
+		}
+		defer s.alarm.Stop()
+	}
+	if first.mayLogIn {
+		if err := s.decideLogin(first); err != nil {
+			s.fail(first.requests, err)
+			return []*batch{first}
+		}
+	}
+	for {
+		batches := s.travel(first)
+		if n := len(batches) - 1; s.failure == nil && len(batches[n].rest()) > 0 {
+			batches = batches[:n]
+		}
+		if len(batches) > 0 {
+			return batches
+		}
+	}
+}
+
+// fail gives up requests of the session.
+func (s *session) fail(requests []request, err error) {
+	s.failure = cmp.Or(s.failure, err)
+	s.lost += count(requests, request.quietWrite)
+}
+
+// finish removes the leading batches of the queue.
+func (s *session) finish(batches []*batch) {
+	for _, b := range batches {
+		if b.sent == 0 { // It was in no convoy.
+			s.listener.order.leave(b, true)
+		}
+	}
+	s.queue.finish(len(batches))
 }
 
 // startReadAhead does so at once, or else reports that it has set the timer.
 func (s *session) startReadAhead(last *batch) (scheduled bool) {
 	switch {
 	// Before another client can overtake a write, the order must know whether its client has left or has sent more.
-	case last.endsQuietly() || !last.place.written.empty():
+	case last.endsQuietly() || len(last.written) > 0:
 		s.ahead = true
 		go s.readAhead()
 		return false
@@ -156,7 +196,7 @@ func (s *session) readAhead() {
 	for done := false; !done; {
 		awaitsReply := !s.in.quiet
 		b := s.in.read()
-		if b.next == endOfInput && awaitsReply && s.in.waited && s.queue.length() > 0 {
+		if b.next == endOfInput && awaitsReply && s.in.waited && s.queue.length() > 0 && s.out.silent() {
 			s.noteDeparture()
 		}
 		done = s.queue.add(b, true)
@@ -187,12 +227,11 @@ func (s *session) setBorrowed(u *upstream) (halfClosed bool) {
 	return halfClosed
 }
 
-// stall is called when the session waits for a slow client. It gives up whatever other clients may wait for.
+// stall is called when the session waits for a slow client. Its connection then no longer counts towards the pool's limit.
 func (s *session) stall() {
-	s.stalled = true
-	s.queue.setUnordered(true)
 	if u := s.exchanging; u != nil {
-		u.target.pool(u.dialect).uncount(u)
+		u.target.pool(u.dialect).setAside(u)
+		u.conn.SetWriteDeadline(time.Time{}) // The node may not read either.
 	}
 }
 
@@ -203,10 +242,10 @@ func (s *session) discardQueue() {
 		s.in.interrupt()
 	}
 	for s.ahead {
-		b := s.queue.front()[0]
-		s.lost += count(b.requests, request.quietWrite)
+		b := s.queue.front()
+		s.lost += count(b.rest(), request.quietWrite)
 		s.ahead = !b.endsReadAhead
-		s.queue.finish(1)
+		s.finish([]*batch{b})
 	}
 }
 

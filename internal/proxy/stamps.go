@@ -209,10 +209,10 @@ func (e *execution) unstampDeclined() {
 	}
 }
 
-// cancelStamped turns the writes that may have been executed into cancellations, unless they are quiet.
+// cancelStamped turns the awaited writes that may have been executed into cancellations, if their client has given up.
 func (e *execution) cancelStamped() {
 	for i := range e.requests {
-		if q := &e.requests[i]; q.stamped() && q.writes() && !q.quiet() {
+		if q := &e.requests[i]; q.stamped() && q.writes() && !q.quiet() && q.deserted() {
 			q.mode = stamp.Cancel
 		}
 	}

@@ -142,7 +142,7 @@ func (u *upstream) logInBinary(user, password string) error {
 func (u *upstream) ask(request []byte) (frame, error) {
 	u.extendDeadline()
 	u.conn.Write(request) // after a failure, a last line may still be readable
-	f, err := readFrame(u.in, u.dialect)
+	f, err := readFrame(u.in)
 	if err == nil && u.dialect == wire.Binary {
 		f.head, err = u.in.Peek(f.body)
 	}

@@ -11,7 +11,6 @@ func (s *Session) binary() bool { return s.parser.Dialect == wire.Binary }
 // planBinary adds to op what the classic text commands cannot express: a CAS token on any write,
 // and the initial value of a counter.
 func (s *Session) planBinary(now int64) {
-	s.idle.dialect = wire.Binary // the parser has detected it; the idle state keeps it between requests
 	r, op := &s.req, &s.op
 	switch r.Op {
 	case wire.Incr, wire.Decr:

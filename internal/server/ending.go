@@ -182,7 +182,7 @@ func (s *Session) outcomeUnknown(discarded []byte, answering bool) {
 	if misread {
 		return
 	}
-	if s.binary() && len(discarded) > 0 {
+	if s.binary() && wire.IsPacket(discarded) {
 		s.parser.Packet = wire.PacketOf(discarded)
 	}
 	s.out.forceRoom(replyRoom)

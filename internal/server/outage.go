@@ -40,7 +40,7 @@ func (s *Session) misreadsErrorFor(replies []byte) bool {
 	if s.idle.pooled() {
 		return false
 	}
-	if s.binary() {
+	if wire.IsPacket(replies) {
 		return isKeyedGet(wire.PacketOf(replies))
 	}
 	ofGet := bytes.HasPrefix(replies, []byte("VALUE ")) || bytes.HasPrefix(replies, []byte("END\r\n"))

@@ -12,6 +12,7 @@ import (
 func (s *Session) nextRequest() (needsInput bool) {
 	rest := s.in.rest()
 	n, ok := s.parser.Next(rest, &s.req)
+	s.idle.dialect = s.parser.Dialect // The parser detects it, and the idle state keeps it between requests.
 	s.in.start += n
 	s.entry.covered -= n
 	s.entry.fresh, s.entry.size = true, n

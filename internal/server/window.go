@@ -124,7 +124,7 @@ func (w *window) addScouted(s, scout *Session, rest []byte) (mayGrow bool) {
 		if !ok {
 			return true
 		}
-		rest = rest[n:]
+		rest, scout.idle.dialect = rest[n:], scout.parser.Dialect
 		planned := planScouted(s, scout)
 		if !planned {
 			return false

@@ -31,7 +31,11 @@ type Parser struct {
 	// connection. See AtLongGet.
 	LongGets bool
 
-	// Connection, unless it is 0, lets a stamp precede a request, and is copied into that stamp.
+	// MaxGet, if it is larger than MaxGetLine, replaces that.
+	MaxGet int32
+
+	// Connection, unless it is 0, lets a stamp precede a request, and is copied into that stamp. Memcached's text and
+	// binary requests may then alternate.
 	Connection uint32
 
 	long    bool   // see AtLongGet
@@ -70,8 +74,10 @@ func (p *Parser) Next(in []byte, r *Request) (n int, ok bool) {
 		return n, false
 	case len(in) == 0:
 		return 0, false
-	case in[0] == stamp.Mark && p.Connection != 0:
-		return p.nextStamped(in, r)
+	case p.Connection != 0:
+		if p.detectDialect(in); in[0] == stamp.Mark {
+			return p.nextStamped(in, r)
+		}
 	case !p.begun:
 		p.begun = true
 		if p.Dialect == Memcache && in[0] == requestMagic {
@@ -126,7 +132,7 @@ func (p *Parser) nextLine(in []byte, r *Request) (n int, ok bool) {
 	if i < 0 {
 		length = len(in)
 	}
-	if length >= MaxGetLine && p.LongGets && p.maxLine(in) == MaxGetLine {
+	if length >= MaxGetLine && p.LongGets && p.Dialect == Memcache && isRetrieval(in) && length >= p.maxLine(in) {
 		p.long, p.scanned, p.shed = true, 0, false
 		return 0, false
 	}
@@ -157,7 +163,7 @@ func (p *Parser) maxLine(in []byte) int {
 	const several = "lockall"
 	switch {
 	case p.Dialect == Memcache && isRetrieval(in):
-		return MaxGetLine
+		return max(MaxGetLine, int(p.MaxGet))
 	case isWord(in[:len(several)], several):
 		return MaxLocksLine
 	}

@@ -42,6 +42,24 @@ func LateTime(line string) (now int64, isLate bool) {
 	return now, isLate
 }
 
+// detectDialect selects the protocol of the request at the front of in. A proxy can thus keep the order of writes from
+// clients of both protocols on one connection.
+func (p *Parser) detectDialect(in []byte) {
+	if in[0] == stamp.Mark {
+		in = in[min(len(in), stamp.Size):]
+	}
+	switch {
+	case len(in) == 0, p.Dialect == Weensy:
+	case in[0] == requestMagic:
+		p.Dialect = Binary
+	default:
+		p.Dialect = Memcache
+	}
+}
+
+// IsPacket reports whether the first of some replies is in the binary protocol.
+func IsPacket(replies []byte) bool { return len(replies) > 0 && replies[0] == responseMagic }
+
 // nextStamped is Next for input that begins with a stamp.
 func (p *Parser) nextStamped(in []byte, r *Request) (n int, ok bool) {
 	p.prefix = stamp.Size

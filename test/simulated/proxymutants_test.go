@@ -63,17 +63,17 @@ var proxyMutants = []testutil.Mutant{
 	},
 	{
 		Name: "proxy: a request overtakes a quiet write", Test: "TestProxyWriteOrder/a_quiet",
-		File: "../proxy/order.go", Old: "w.quiet ||",
-		New: "w.quiet && !active ||",
+		File: "../proxy/order.go", Old: "if b.quiet {",
+		New: "if b.quiet && !active {",
 	},
 	{
 		Name: "proxy: a request overtakes the write of a closed client", Test: "TestProxyWriteOrder/a_closed",
-		File: "../proxy/order.go", Old: "w.ended.Load()",
-		New: "w.ended.Load() && !active",
+		File: "../proxy/batch.go", Old: "if abandons {",
+		New: "if abandons && !active {",
 	},
 	{
 		Name: "proxy: it notices late that a writer has left", Test: "TestProxyWriteOrder/a_closed",
-		File: "../proxy/session.go", Old: "!last.place.written.empty()",
-		New: "!active && !last.place.written.empty()",
+		File: "../proxy/session.go", Old: "len(last.written) > 0",
+		New: "!active && len(last.written) > 0",
 	},
 }

@@ -112,7 +112,7 @@ var stampMutants = []testutil.Mutant{
 	},
 	{
 		Name: "stamps: a quiet write is cancelled", Test: "TestStampsThroughProxy/a_quiet_write",
-		File: "../proxy/stamps.go", Old: "&& !q.quiet() {", New: "&& (!q.quiet() || active) {",
+		File: "../proxy/stamps.go", Old: "&& !q.quiet() &&", New: "&& (!q.quiet() || active) &&",
 	},
 	{
 		Name: "stamps: a refused flush is not repeated", Test: "TestStampsThroughProxy/flush_all_waits",

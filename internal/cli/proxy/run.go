@@ -183,12 +183,14 @@ func (v *service) replace(next map[string]*listener, drain func(*proxy.Listener,
 func (v *service) close() {
 	capacity, _ := strconv.ParseInt(os.Getenv("FDSTORE"), 10, 64) // without it, there is no store
 	var offered, closed atomic.Int64
-	var keep func(net.Conn)
+	var keep func(net.Conn) bool
 	if capacity > 0 {
-		keep = func(client net.Conn) {
-			if offered.Add(1) > capacity || store(client) != nil {
+		keep = func(client net.Conn) bool {
+			stored := offered.Add(1) <= capacity && store(client) == nil
+			if !stored {
 				closed.Add(1)
 			}
+			return stored
 		}
 	}
 	v.replace(nil, func(l *proxy.Listener, ctx context.Context) { l.HandOver(ctx, keep) })

@@ -37,10 +37,11 @@ func (o output) proxyListener(l *proxy.Listener) {
 	o.counter("proxy_dropped_writes_total", "Writes without a reply that may be lost.", c.LostWrites.Load(), label...)
 	closed := func(reason string, n uint64) {
 		const help = "Clients that were closed with unanswered requests, by reason: unknown_outcome (of a write), " +
-			"unavailable or memory."
+			"unavailable, memory or slow."
 		o.counter("proxy_closed_clients_total", help, n, label[0], label[1], "reason", reason)
 	}
 	closed("unknown_outcome", c.Unknown.Load())
 	closed("unavailable", c.Failed.Load())
 	closed("memory", c.Shed.Load())
+	closed("slow", c.Slow.Load())
 }

@@ -12,6 +12,7 @@ const (
 	opSASLAuth = 0x21
 	opPooled   = 0xe0
 	opStamps   = 0xe1
+	opIdentity = 0xe2
 
 	statusNotFound    = 0x01
 	statusAuthError   = 0x20

@@ -25,6 +25,9 @@ var errManyPinned = errors.New("too many clients need a connection of their own"
 // pin gives the client a new connection for good, and copies bytes until either side ends it.
 func (s *session) pin() error {
 	l := s.listener
+	if s.answerVia() {
+		return nil
+	}
 	if err := s.countAsPinned(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -43,6 +44,7 @@ var (
 // A target is a Target in use. It is safe for concurrent use.
 type target struct {
 	Target
+	name         string // random; see loop.go
 	tracker      *handshake.Tracker
 	text, binary pool
 	counters     *Counters
@@ -55,6 +57,7 @@ type target struct {
 	clock         stamp.Clock
 	refusesStamps atomic.Bool // the last answer to askStamps was a refusal
 
+	reached    atomic.Bool // a check has passed
 	status     atomic.Pointer[status]
 	suspicions atomic.Uint64          // counts the connections that have failed
 	refusals   atomic.Pointer[period] // in which requests have found their shard unavailable or overloaded
@@ -75,7 +78,7 @@ type status struct {
 
 // openTarget begins with the status and the database of the previous target, which may be nil.
 func openTarget(config Target, previous *target, counters *Counters, logger *slog.Logger) *target {
-	t := &target{Target: config, counters: counters, logger: logger}
+	t := &target{Target: config, name: fmt.Sprintf("%016x", rand.Uint64()), counters: counters, logger: logger}
 	t.stopped, t.pinDials = make(chan struct{}), make(chan struct{}, maxDials)
 	t.life, t.end = context.WithCancel(context.Background())
 	t.text.target, t.text.dialect = t, wire.Memcache
@@ -143,7 +146,7 @@ func (t *target) monitor() {
 	defer close(t.stopped)
 	backoff := handshake.NewBackoff(minPause, 4*maxPause)
 	for t.life.Err() == nil {
-		u, err := t.dial(t.life, wire.Memcache, nil)
+		u, err := t.dialUnlessLoop()
 		if err == nil {
 			err = t.watch(u)
 		}
@@ -163,7 +166,7 @@ func (t *target) monitor() {
 
 // needsOperator reports whether a check has failed for a reason that does not pass by itself.
 func needsOperator(err error) bool {
-	return errors.Is(err, handshake.ErrAuth) || errors.Is(err, textconn.ErrOldServer) || err == errDialect
+	return errors.Is(err, handshake.ErrAuth) || errors.Is(err, textconn.ErrOldServer) || err == errDialect || err == errLoop
 }
 
 // watch repeats the check until it fails, another node is chosen, or the name has moved. It closes u.
@@ -220,6 +223,7 @@ func (t *target) check(u *upstream) error {
 	}
 	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
 	passed.database, passed.shared = t.tracker.Database()
+	t.reached.Store(true)
 	old := t.status.Swap(passed)
 	if old.err != nil {
 		t.logger.Info("the server is available", "server", u.link.Addr)

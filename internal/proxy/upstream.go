@@ -22,8 +22,6 @@ const (
 
 	// An empty socket takes so many bytes. The Unix sockets of macOS are the smallest.
 	tcpCapacity, unixCapacity = 32 << 10, 8 << 10
-
-	opIdentity = 0xe2 // the binary form of "identity"
 )
 
 // An upstream is a logged-in connection to a node. It serves one session at a time.

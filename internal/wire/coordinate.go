@@ -239,7 +239,7 @@ func (w *words) parseProtocol(r *Request) {
 		r.Delta = uint64(Memcache)
 	case isWord(name, "stamps"):
 		r.Op = Stamps
-	case isWord(name, "login"):
+	case isWord(name, "login"), isWord(name, "via"): // only a proxy tells them apart
 		r.Arg = w.next()
 		w.bad = w.bad || len(r.Arg) == 0
 	case isWord(name, "pooled"):

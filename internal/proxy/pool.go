@@ -18,10 +18,9 @@ const (
 	maxPooled = 256
 
 	// maxDials limits concurrent handshakes. In a burst, most requests get a connection that another has returned.
-	// But the waiters may keep theirs for long, so one more is allowed for each that a slow client keeps, and for every
-	// busyPerDial others.
-	maxDials    = 4
-	busyPerDial = 2
+	// But the waiters may keep theirs for long, so the limit rises with the connections in use, up to maxBurstDials.
+	maxDials      = 4
+	maxBurstDials = 32
 
 	// Idle connections beyond minIdle are closed after maxIdleTime.
 	minIdle     = 2
@@ -50,6 +49,8 @@ type pool struct {
 	aside   int              // borrowed connections that are not counted
 	dialers int
 	failure error // of the last attempt to connect
+
+	newestNext bool // alternates
 }
 
 // borrow returns a connection, which the caller passes to giveBack or discard. It fails with errInterrupted if
@@ -103,7 +104,7 @@ func (p *pool) takeOrQueue() (*upstream, chan *upstream) {
 
 // growLocked starts dialers for the waiters that have none.
 func (p *pool) growLocked() {
-	limit := maxDials + p.aside + (p.size-p.dialers)/busyPerDial
+	limit := min(maxDials+p.aside+(p.size-p.dialers)/2, maxBurstDials)
 	for p.dialers < min(len(p.waiters), limit) && p.size < maxPooled && p.target.life.Err() == nil {
 		p.dialers++
 		p.size++
@@ -172,6 +173,13 @@ func (p *pool) offerLocked(u *upstream) {
 	p.size++
 	if len(p.waiters) == 0 {
 		p.idle = append(p.idle, u)
+		return
+	}
+	// While slow clients keep connections, most waiters may be like them. A newcomer then need not wait for all of those.
+	if p.newestNext = p.aside > 0 && !p.newestNext; p.newestNext {
+		last := len(p.waiters) - 1
+		p.waiters[last] <- u
+		p.waiters = slices.Delete(p.waiters, last, last+1)
 		return
 	}
 	p.waiters[0] <- u

@@ -57,7 +57,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	b.programs.WeensyFlags(flags)
 	flags.IntVar(&b.rounds, "rounds", 9, "measurements of each relay and load")
 	flags.DurationVar(&b.duration, "duration", 500*time.Millisecond, "time of one measurement")
-	flags.IntVar(&b.backlog, "backlog", 1000, "writes in the smaller backlog")
+	flags.IntVar(&b.backlog, "backlog", 500, "writes in the smaller backlog")
 	flags.StringVar(&b.only, "only", "", "measure only the loads whose name contains this")
 	flags.Parse(args)
 	if b.rounds < 6 || b.duration <= 0 || b.backlog <= 0 {

@@ -43,6 +43,9 @@ func (s *session) followRefusals(q request, f *frame) {
 		lost = f.head[backend.RelayMark] == 1
 		f.head[backend.RelayMark] = 0
 	}
+	if misread && !s.out.muted {
+		s.listener.noteClosed(&s.listener.counters.Failed, "closed a client that would take a refusal for a miss")
+	}
 	if misread {
 		s.out.dropReply()
 		s.out.muted = true

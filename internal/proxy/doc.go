@@ -16,7 +16,8 @@
 //     a miss. Even a repeated set could revive a deleted session.
 //  5. The proxy reports an unknown outcome only after the deadline of the stamp, or else the end of the connection's
 //     lease (lease.go). A write may commit later, but is never ordered after a request that began after that report.
-//  6. A request waits for the earlier writes to its keys that no client is waiting for; see order.go.
+//  6. A request waits for the earlier writes to its keys that no client is waiting for, or follows them on
+//     their connection; see order.go and convoy.go. It never waits for another client to read; see output.go.
 //  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped or cancelled, unless it is
 //     a quiet write.
 //  8. A set that may be a login is sent only after the node has declared it data; see login.go.

@@ -68,6 +68,7 @@ func (s *session) travel(first *batch) []*batch {
 // awaitTurn reports true when s is to lead c. Otherwise another session has executed first, or first has failed.
 func (s *session) awaitTurn(c *convoy, first *batch) (leads bool) {
 	o := c.order
+	var obstacle *chain
 	troubled := false // The last wait has ended with a failure, so other writes would only be held with this one.
 	for {
 		o.mu.Lock()
@@ -77,6 +78,9 @@ func (s *session) awaitTurn(c *convoy, first *batch) (leads bool) {
 			<-s.arrived
 			return false
 		}
+		if obstacle != nil && obstacle.advanced.After(c.since) {
+			c.since = obstacle.advanced
+		}
 		t := s.listener.target.Load()
 		deadline := t.holdUntil(c.since, first.quiet)
 		if troubled && !time.Now().Before(deadline) {
@@ -85,8 +89,7 @@ func (s *session) awaitTurn(c *convoy, first *batch) (leads bool) {
 			return false
 		}
 		o.convoys++
-		obstacle := o.obstacleLocked(first)
-		if obstacle == nil {
+		if obstacle = o.obstacleLocked(first); obstacle == nil {
 			c.formLocked(!troubled)
 			o.mu.Unlock()
 			return true
@@ -109,9 +112,7 @@ func (s *session) awaitTurn(c *convoy, first *batch) (leads bool) {
 		case <-timeout:
 			troubled = true
 		case <-exit.done:
-			if troubled = exit.failed; !troubled {
-				c.since = time.Now()
-			}
+			troubled = exit.failed
 		}
 	}
 }
@@ -200,8 +201,12 @@ func (c *convoy) pass(n int) {
 	}
 }
 
-// reach is called before the reply to q is read. Nobody needs to wait for that reply because of an earlier write.
-func (c *convoy) reach(q request) {
+// reach is called before the reply to q is read, which may take long. Nobody needs to wait for it because of an earlier
+// request. sent means that no goroutine is still sending those.
+func (c *convoy) reach(q request, sent bool) {
+	if sent {
+		c.finish(q.batch.position)
+	}
 	if q.trails {
 		c.pass(q.batch.position + 1)
 	} else {
@@ -214,12 +219,13 @@ func (c *convoy) finish(n int) {
 	c.pass(n)
 	for ; c.shared && c.finished < n; c.finished++ {
 		s := c.batches[c.finished].session
-		if s.riding--; s.riding > 0 {
-			continue
-		}
-		s.out.awaited.Add(-1)
-		if s != c.leader {
+		switch s.riding--; {
+		case s.riding > 0:
+		case s != c.leader:
+			s.out.awaited.Add(-1)
 			chans.Signal(s.arrived)
+		case n < len(c.batches):
+			s.out.flush()
 		}
 	}
 }

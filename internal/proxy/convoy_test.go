@@ -107,7 +107,7 @@ func TestBacklogKeepsItsOrderAcrossProtocols(t *testing.T) {
 func TestStalledClientUndoesNoDelete(t *testing.T) {
 	const gets = 30
 	value := strings.Repeat("v", 1000<<10)
-	for memory, wantAll := range map[int64]bool{64 << 20: true, 8 << 20: false} {
+	for memory, wantAll := range map[int64]bool{128 << 20: true, 8 << 20: false} {
 		r := startWith(t, Config{Memory: memory, MaxConns: 10}, Target{Servers: openServer(t, weensydb.Config{}).MemcacheAddr()})
 		other := r.dial()
 		testutil.Talk(t, other, set("large", value, ""), "STORED\r\n")
@@ -137,6 +137,23 @@ func TestWriteBeforeUnreadRepliesDelaysNobody(t *testing.T) {
 	testutil.Talk(t, page, "", strings.Repeat(hit("large", value)+"END\r\n", 300)[len("VALUE"):])
 }
 
+func TestLaterReadInAConvoyDelaysNoReply(t *testing.T) {
+	f := startFake(t)
+	r := startProxy(t, f.addr)
+	r.send("incr k 1 noreply\r\n")
+	first := f.next("incr k 1")
+	leader, rider := r.queueUp(1, "ma k D2 q\r\n"), r.queueUp(2, "ma k D3 q\r\n")
+	r.queueUp(3, "get slow\r\nincr k 4 noreply\r\n")
+	first.answer("1\r\n")
+	f.next("ma k D2").answer("NF\r\n")
+	f.next("ma k D3").answer("NS\r\n")
+	slow := f.next("get slow")
+	testutil.Talk(t, leader, "", "NF\r\n")
+	testutil.Talk(t, rider, "", "NS\r\n")
+	slow.answer("END\r\n")
+	f.next("incr k 4").answer("5\r\n")
+}
+
 func TestConvoyMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
@@ -145,8 +162,8 @@ func TestConvoyMutants(t *testing.T) {
 		{Name: "convoy-takes-nobody-along", Test: "TestWaitingWritesShareAConnection", File: "convoy.go",
 			Old: "c.formLocked(!troubled)", New: "c.formLocked(!troubled && !active)"},
 		{Name: "stalled-client-gets-no-backlog", Test: "TestStalledClientUndoesNoDelete", File: "output.go",
-			Old: "case o.account.Take(int64(len(b))):", New: "case !active && o.account.Take(int64(len(b))):"},
+			Old: "o.charge(len(b), backlogShare)", New: "!active && o.charge(len(b), backlogShare)"},
 		{Name: "answered-write-stays-in-the-order", Test: "TestWriteBeforeUnreadRepliesDelaysNobody", File: "exchange.go",
-			Old: "if q.kind == read || q.fetches {", New: "if !active && (q.kind == read || q.fetches) {"},
+			Old: "q.kind == read || q.fetches {", New: "!active && (q.kind == read || q.fetches) {"},
 	})
 }

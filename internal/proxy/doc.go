@@ -18,8 +18,8 @@
 //     lease (lease.go). A write may commit later, but is never ordered after a request that began after that report.
 //  6. A request waits for the earlier writes to its keys that no client is waiting for, or follows them on
 //     their connection; see order.go and convoy.go. It never waits for another client to read; see output.go.
-//  7. A request is held for Target.Timeout. If its client gives up meanwhile, it is dropped or cancelled, unless it is
-//     a quiet write.
+//  7. A request is held for Target.Timeout. If its client gives up while it is held, that client's requests are dropped
+//     or cancelled from then on, except for quiet writes.
 //  8. A set that may be a login is sent only after the node has declared it data; see login.go.
 //  9. A refusal that the client would not notice, or would take for a miss, closes the connection; see refusal.go.
 //

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/stamp"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/wire"
@@ -39,6 +40,9 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 	e.exchanging = u
 	sending, sent := e.send(u), len(e.requests)
 	for len(e.requests) > 0 && err == nil {
+		if q := e.requests[0]; q.kind == read || q.fetches {
+			e.convoy.reach(q, sending == nil || chans.IsClosed(sending))
+		}
 		if err = e.receive(u); err == nil {
 			e.requests = e.requests[1:]
 			e.skipLocal()
@@ -113,9 +117,6 @@ func (s *session) writeRequests(u *upstream, requests []request) {
 // receive passes the reply to the first request to the output.
 func (e *execution) receive(u *upstream) error {
 	q, s := e.requests[0], e.client()
-	if q.kind == read || q.fetches {
-		e.convoy.reach(q)
-	}
 	s.muteConfirmation(q)
 	for {
 		f, err := readFrame(u.in)

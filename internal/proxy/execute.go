@@ -24,10 +24,10 @@ type execution struct {
 	convoy   *convoy   // nil if it only decides a login
 	requests []request // that are unanswered
 
-	since    time.Time     // of the last reply, or of the start
-	deserted bool          // the leader's client has given up
-	lease    time.Duration // the least that the next attempt needs
-	refused  error         // why no further attempt is made
+	since   time.Time     // of the last reply, or of the start
+	alone   bool          // the leader's client has given up
+	lease   time.Duration // the least that the next attempt needs
+	refused error         // why no further attempt is made
 	stamping
 }
 
@@ -51,7 +51,10 @@ func (c *convoy) execute() {
 		if err == errOneDialect {
 			requests = append(e.requests, requests...)
 		} else if err != nil {
-			requests = failSessions(e.requests, requests, err)
+			for _, q := range e.requests {
+				q.batch.session.fail([]request{q}, err)
+			}
+			requests = withoutFailed(requests)
 		}
 		if len(requests) > 0 {
 			c.finish(requests[0].batch.position)
@@ -61,6 +64,9 @@ func (c *convoy) execute() {
 		}
 	}
 	c.finish(len(c.batches))
+	if c.shared {
+		c.leader.out.awaited.Add(-1)
+	}
 }
 
 // sameDialect returns how many of the requests have the protocol of the first.
@@ -72,15 +78,12 @@ func sameDialect(requests []request) int {
 	return len(requests)
 }
 
-// failSessions fails the sessions with unanswered requests, and returns the later requests of the others.
-func failSessions(unanswered, later []request, err error) []request {
-	for i, q := range unanswered {
-		q.batch.session.fail(unanswered[i:i+1], err)
-	}
-	return slices.DeleteFunc(later, func(q request) bool {
+// withoutFailed gives up the requests of the sessions that have failed.
+func withoutFailed(requests []request) []request {
+	return slices.DeleteFunc(requests, func(q request) bool {
 		s := q.batch.session
 		if s.failure != nil {
-			s.fail([]request{q}, err)
+			s.fail([]request{q}, nil)
 		}
 		return s.failure != nil
 	})
@@ -98,12 +101,34 @@ func (e *execution) client() *session { return e.requests[0].batch.session }
 
 // pending reports whether another attempt is needed.
 func (e *execution) pending() bool {
-	e.deserted = chans.IsClosed(e.gaveUp)
+	e.alone = chans.IsClosed(e.gaveUp)
+	deserters := (e.alone || e.shared()) && e.findDeserters()
 	if e.convoy == nil {
 		return e.undecided() != nil
 	}
-	e.answerLocal()
+	if deserters {
+		e.cancelStamped()
+		needless := func(q request) bool { return !q.quietWrite() && !q.cancels() && q.deserted() }
+		e.requests = slices.DeleteFunc(e.requests, needless)
+	}
+	e.skipLocal()
 	return len(e.requests) > 0
+}
+
+func (e *execution) shared() bool { return e.convoy != nil && e.convoy.shared }
+
+// findDeserters marks the sessions whose clients have given up while the server keeps them waiting, and reports whether
+// there are any. Without such a wait, a client may only have half-closed its connection.
+func (e *execution) findDeserters() (found bool) {
+	held := time.Since(e.since) > e.listener.proxy.minWait
+	for _, q := range e.requests {
+		s := q.batch.session
+		if held && chans.IsClosed(s.gaveUp) {
+			s.deserted, s.out.muted = true, true // A later reply would be taken for that to a dropped request.
+		}
+		found = found || s.deserted
+	}
+	return found
 }
 
 // run makes attempts until the requests are answered.
@@ -129,7 +154,9 @@ func (e *execution) run() error {
 		case err == errOneDialect:
 			return err
 		case errors.Is(err, errUnknownOutcome), e.refused != nil, e.client().out.torn, time.Now().After(e.deadline(t)):
-			return errors.Join(e.refused, err)
+			if !e.failCulprits(err) {
+				return errors.Join(e.refused, err)
+			}
 		case errors.Is(err, errRefused):
 			if len(e.requests) == unanswered {
 				backoff.Pause(t.life)
@@ -141,6 +168,30 @@ func (e *execution) run() error {
 		s.listener.counters.Retries.Add(1)
 	}
 	return nil
+}
+
+// failCulprits reports whether the other sessions of a convoy can go on. That is so if the
+// first has got part of a reply that is lost, or if the node answers, but keeps refusing the writes of some.
+func (e *execution) failCulprits(err error) bool {
+	first := e.client()
+	switch {
+	case !e.shared(), e.refused != nil, errors.Is(err, errUnknownOutcome):
+		return false
+	case first.out.torn: // Its requests stay, because its writes may be in doubt.
+		first.fail(nil, err)
+		first.out.endReply()
+		return true
+	case e.plain, e.replyLost, !errors.Is(err, errRefused):
+		return false
+	}
+	first.fail(nil, err)
+	for _, q := range e.requests {
+		if q.hasEffects() && !q.stamped() {
+			q.batch.session.fail(nil, err)
+		}
+	}
+	e.requests = withoutFailed(e.requests)
+	return true
 }
 
 // markPipeline adds a hidden no-op if the last request is a quiet write. An overloaded node refuses no write that is
@@ -157,17 +208,7 @@ func (e *execution) markPipeline() {
 	e.requests = append(slices.Clip(e.requests), noop)
 }
 
-// answerLocal answers the leading local requests. If the server keeps the others waiting, it also drops or cancels
-// those of clients that have given up, except for quiet writes. Otherwise a client may only have half-closed.
-func (e *execution) answerLocal() {
-	if (e.deserted || e.convoy.shared) && time.Since(e.since) > e.listener.proxy.minWait {
-		e.cancelStamped()
-		needless := func(q request) bool { return !q.quietWrite() && !q.cancels() && q.deserted() }
-		e.requests = slices.DeleteFunc(e.requests, needless)
-	}
-	e.skipLocal()
-}
-
+// skipLocal answers the leading local requests.
 func (e *execution) skipLocal() {
 	for len(e.requests) > 0 && e.requests[0].kind == local {
 		if s := e.client(); s.failure == nil {
@@ -194,7 +235,7 @@ func (t *target) holdUntil(since time.Time, precious bool) time.Time {
 
 // interruption returns the channel that ends a wait with errInterrupted.
 func (e *execution) interruption() <-chan struct{} {
-	if e.deserted {
+	if e.alone {
 		return nil
 	}
 	return e.gaveUp
@@ -213,7 +254,7 @@ func (e *execution) attempt(u *upstream) error {
 	if e.convoy == nil {
 		return e.decide(u, e.undecided())
 	}
-	mixed := e.convoy.shared && sameDialect(e.requests) < len(e.requests)
+	mixed := e.shared() && sameDialect(e.requests) < len(e.requests)
 	if mixed || slices.ContainsFunc(e.requests, request.hasEffects) {
 		if err := e.prepareEffects(u); err != nil {
 			e.discard(u)
@@ -221,6 +262,7 @@ func (e *execution) attempt(u *upstream) error {
 		}
 	}
 	if mixed && u.identity == 0 {
+		u.target.refusesStamps.Store(true)
 		e.giveBack(u)
 		return errOneDialect
 	}

@@ -126,6 +126,10 @@ func (in *input) parse(b *batch) {
 // accept adds the request that has just been parsed from data to b.
 func (in *input) accept(b *batch, data []byte) {
 	r, binary := &in.parsed, in.parser.Dialect == wire.Binary
+	var version string
+	if r.Op == wire.Version && !in.pastLogin {
+		version = in.listener.version()
+	}
 	switch {
 	case r.Op == wire.Error:
 		in.answer(b, r.Err)
@@ -135,9 +139,9 @@ func (in *input) accept(b *batch, data []byte) {
 		if b.next = hangUp; binary {
 			in.answer(b, "OK")
 		}
-	case r.Op == wire.Version && !in.pastLogin && in.listener.version() != "":
+	case version != "":
 		// Dalli asks first when it reconnects after a timeout. Without a reply, it gives the server up.
-		in.answer(b, in.listener.version())
+		in.answer(b, version)
 	default:
 		q := newRequest(in.parser.Dialect, r, data)
 		if q.kind == stateful {

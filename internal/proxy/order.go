@@ -36,7 +36,8 @@ type writeOrder struct {
 type chain struct {
 	key            uint64
 	oldest, newest *link
-	boarded        *link // the last one that has joined a convoy
+	boarded        *link     // the last one that has joined a convoy
+	advanced       time.Time // when a batch has last left it without a failure
 }
 
 type link struct {
@@ -220,7 +221,7 @@ func (o *writeOrder) leave(b *batch, failed bool) {
 	case overdue:
 		o.countOverdueLocked(b, -1)
 	case linked:
-		o.unlinkLocked(b)
+		o.unlinkLocked(b, failed)
 	}
 	b.state = left
 	if b.exit != nil {
@@ -231,10 +232,14 @@ func (o *writeOrder) leave(b *batch, failed bool) {
 	}
 }
 
-func (o *writeOrder) unlinkLocked(b *batch) {
+func (o *writeOrder) unlinkLocked(b *batch, failed bool) {
+	now := time.Now()
 	for i := range b.links {
 		l := &b.links[i]
 		l.chain.connect(l.earlier, l.later)
+		if !failed {
+			l.chain.advanced = now
+		}
 		if l.chain.oldest == nil {
 			delete(o.chains, l.chain.key)
 		}

@@ -17,16 +17,18 @@ const (
 	// maxOutput is how many bytes of replies are collected before any is sent. A larger reply is passed on in pieces.
 	maxOutput = 2 << 20
 
-	// replyShare divides the budget. Beyond that part, replies pass through small buffers, so that clients that do not
-	// read leave room for the requests of the others.
-	replyShare = 4
+	// These divide the budget. Beyond the first part, replies pass through small buffers, so that clients that do not
+	// read leave room for the requests of the others. Backlogs may fill the second.
+	replyShare, backlogShare = 4, 2
 
 	// stallTime is how long a client may take to accept replies while that keeps a pooled connection or another client
 	// waiting. Otherwise it has maxDelay. After either, it is behind.
 	stallTime = 2 * time.Millisecond
 
-	// maxDelay also limits how long other clients wait for one whose replies fit into no memory.
-	maxDelay = time.Second
+	// maxDelay also limits how long other clients wait for one whose replies fit into no memory, unless that takes
+	// steadyBytes meanwhile.
+	maxDelay    = time.Second
+	steadyBytes = 1 << 20
 
 	// writePiece is how much a client that is behind must take within transferTimeout, in bytes.
 	writePiece = 64 << 10
@@ -47,18 +49,19 @@ type output struct {
 	wrote   atomic.Int64 // when the last write ended, in Unix nanoseconds
 
 	buf      []byte
-	charged  int64 // for buf
-	complete int   // so many bytes of buf are complete replies
-	lastSize int   // of the last flush, which the next one probably has too
-	torn     bool  // a part of the incomplete reply has been sent
-	broken   bool  // the client gets nothing more
-	muted    bool  // nothing more is added; see refusal.go
+	charged  int  // for buf
+	complete int  // so many bytes of buf are complete replies
+	lastSize int  // of the last flush, which the next one probably has too
+	torn     bool // a part of the incomplete reply has been sent
+	broken   bool // the client gets nothing more
+	muted    bool // nothing more is added; see refusal.go
 
 	backlog    [][]byte  // precedes buf
-	behind     bool      // until the client has taken everything
+	behind     bool      // a write has timed out since the last flush
 	deadline   time.Time // of conn
 	overflowed time.Time // for the first time since the last flush, or zero
 	delaying   time.Time // since when it has kept other clients waiting, or zero
+	taken      int       // bytes since then
 }
 
 // urge increases awaited. Any goroutine may call it.
@@ -98,7 +101,9 @@ func (o *output) write(b []byte) {
 func (o *output) grow(n int) bool {
 	p, budget := o.listener.proxy, o.account.Budget
 	size := bufpool.Size(min(max(len(o.buf)+n, o.lastSize, smallBuffer), maxOutput))
-	if size > smallBuffer && (size <= cap(o.buf) || !o.charge(int64(size)-o.charged)) {
+	if size > max(smallBuffer, cap(o.buf)) && o.charge(size-o.charged, replyShare) {
+		o.charged = size
+	} else {
 		size = smallBuffer
 	}
 	if size <= cap(o.buf) {
@@ -112,15 +117,21 @@ func (o *output) grow(n int) bool {
 	return true
 }
 
-// charge reports whether buf may grow by n bytes.
-func (o *output) charge(n int64) bool {
+// charge reports whether the replies of all clients may take n more bytes, within that share of the budget.
+func (o *output) charge(n int, share int64) bool {
 	replies, budget := &o.listener.proxy.replies, o.account.Budget
-	if o.broken || replies.Load()+n > budget.Limit()/replyShare || budget.Exhausted() || !o.account.Take(n) {
+	if o.broken || replies.Load()+int64(n) > budget.Limit()/share || budget.Exhausted() || !o.account.Take(int64(n)) {
 		return false
 	}
-	replies.Add(n)
-	o.charged += n
+	replies.Add(int64(n))
 	return true
+}
+
+func (o *output) refund(n int) {
+	if n > 0 {
+		o.listener.proxy.replies.Add(-int64(n))
+		o.account.Trim(o.account.Held() - int64(n))
+	}
 }
 
 // overflow sends the complete replies, or else the beginning of the incomplete one.
@@ -143,18 +154,15 @@ func (o *output) dropReply() { o.buf = o.buf[:o.complete] }
 
 // flush sends the complete replies, and gives up the buffer. It leaves a backlog only while the session is awaited.
 func (o *output) flush() {
-	o.overflowed = time.Time{}
+	o.overflowed, o.behind = time.Time{}, false // It may have caught up.
 	o.send(o.buf[:o.complete])
 	if o.buf != nil {
 		o.lastSize = o.complete
 		o.listener.proxy.buffers.Put(o.buf)
 		o.buf, o.complete = nil, 0
 	}
-	if o.charged > 0 {
-		o.listener.proxy.replies.Add(-o.charged)
-		o.account.Trim(o.account.Held() - o.charged)
-		o.charged = 0
-	}
+	o.refund(o.charged)
+	o.charged = 0
 	if len(o.backlog) == 0 {
 		o.backlog, o.behind, o.delaying = nil, false, time.Time{}
 		o.account.Release()
@@ -172,7 +180,7 @@ func (o *output) send(b []byte) {
 			b = b[o.transmit(b):]
 		default:
 			n := o.transmit(o.backlog[0])
-			o.account.Trim(o.account.Held() - int64(n))
+			o.refund(n)
 			if o.backlog[0] = o.backlog[0][n:]; len(o.backlog[0]) == 0 {
 				o.backlog[0] = nil
 				o.backlog = o.backlog[1:]
@@ -181,7 +189,7 @@ func (o *output) send(b []byte) {
 	}
 	if o.broken {
 		o.backlog = nil
-		o.account.Trim(o.charged)
+		o.refund(int(o.account.Held()) - o.charged)
 	}
 }
 
@@ -190,11 +198,11 @@ func (o *output) postpone(b []byte) bool {
 	switch {
 	case len(b) == 0:
 		return true
-	case o.account.Take(int64(len(b))):
+	case o.charge(len(b), backlogShare):
 		o.backlog = append(o.backlog, bytes.Clone(b))
 		return true
-	case o.delaying.IsZero():
-		o.delaying = time.Now()
+	case o.delaying.IsZero(), o.taken >= steadyBytes:
+		o.delaying, o.taken = time.Now(), 0
 	case time.Since(o.delaying) > maxDelay:
 		o.listener.noteClosed(&o.listener.counters.Slow, "closed a client whose unread replies kept others waiting")
 		o.broken = true
@@ -216,6 +224,7 @@ func (o *output) transmit(b []byte) (n int) {
 		n, err = o.conn.Write(b)
 		o.wrote.Store(time.Now().UnixNano())
 		o.writing.Store(false)
+		o.taken += n
 		return n
 	}
 	allowed := true

@@ -121,14 +121,13 @@ type drainingReader struct{ *session }
 
 func (r drainingReader) Read(b []byte) (int, error) {
 	l, began := r.listener, time.Now()
+	left := func() time.Duration { return drainTime - max(time.Since(l.stoppedAt), time.Since(began)) }
 	for {
-		stopping := chans.IsClosed(l.stopping)
-		if stopping {
-			left := drainTime - max(time.Since(l.stoppedAt), time.Since(began))
-			r.conn.SetReadDeadline(time.Now().Add(left))
+		if chans.IsClosed(l.stopping) {
+			r.conn.SetReadDeadline(time.Now().Add(left()))
 		}
 		n, err := r.conn.Read(b)
-		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && !stopping && chans.IsClosed(l.stopping)
+		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && chans.IsClosed(l.stopping) && left() > 0
 		if !interrupted {
 			return n, err
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/base/chans"
 	"weensydb/internal/base/slot"
 	"weensydb/internal/base/stamp"
 	"weensydb/internal/clients/repeat"
@@ -64,7 +63,7 @@ func (q request) mayLogIn() bool   { return q.login != nil }
 func (q request) stamped() bool    { return q.stamp != nil }
 func (q request) cancels() bool    { return q.stamped() && q.mode == stamp.Cancel }
 func (q request) quietWrite() bool { return q.writes() && q.quiet() }
-func (q request) deserted() bool   { return chans.IsClosed(q.batch.session.gaveUp) }
+func (q request) deserted() bool   { return q.batch.session.deserted }
 
 // pooledStats are the arguments of stats whose reply does not depend on the connection.
 var pooledStats = []string{"", "settings", "items", "slabs", "sizes"}

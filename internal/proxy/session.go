@@ -48,6 +48,7 @@ type session struct {
 
 	// Like out, these belong to the leader of a convoy that has batches of the session.
 	failure  error            // why the client is to be closed
+	deserted bool             // only its quiet writes are still executed
 	lost     int              // quiet writes that it has given up
 	refusals backend.Refusals // of its quiet writes
 

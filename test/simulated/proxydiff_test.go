@@ -24,14 +24,16 @@ import (
 func TestProxyDifferential(t *testing.T) {
 	searchShapes(t, 3, func(r *proxyRun, seed uint64) {
 		site := r.newDiffSite(pick(r.rng, 100*time.Microsecond, 300*time.Microsecond), pick(r.rng, slowSyncs...))
-		direct := site.newPass(nil)
-		direct.runWorkload(seed)
+		direct := site.runWorkload(nil, seed)
 		if r.t.Failed() {
 			r.t.Fatal("the workload fails without the proxy")
 		}
-		r.ask(site.leaders[0], "flush_all\n", "OK", 1)
-		proxied := site.newPass(site.sidecar)
-		proxied.runWorkload(seed)
+		proxied := site.runWorkload(site.sidecar, seed)
+		if !maps.EqualFunc(proxied.results, direct.results, slices.Equal) {
+			// A write enters a node only after the earlier ones of its connection. In about one run of a hundred, that
+			// lets a direct write of another connection pass it.
+			direct = site.runWorkload(nil, seed)
+		}
 		proxied.compareResults(direct)
 		proxied.compareLatencies(direct)
 	})
@@ -49,7 +51,7 @@ type diffSite struct {
 }
 
 func (r *proxyRun) newDiffSite(latency, syncTime time.Duration) *diffSite {
-	r.startNodes(512 << 20)
+	r.startNodes(4 << 30) // so that the large values move no slots
 	s := &diffSite{proxyRun: r, leaders: r.Members[:1], clients: r.Net.NewHost().Start(), latency: latency}
 	r.t.Cleanup(s.clients.Kill)
 	if r.shards > 0 {
@@ -174,10 +176,11 @@ func (p *diffPass) compareResults(direct *diffPass) {
 func (p *diffPass) compareLatencies(direct *diffPass) {
 	for _, request := range slices.Sorted(maps.Keys(direct.latencies)) {
 		got, usual := p.latencies[request], direct.latencies[request]
-		limit := usual + 4*p.syncTime + 40*p.latency
+		commit := max(usual, 3*p.syncTime) // The direct requests may have been lucky.
+		limit := commit + 4*p.syncTime + 40*p.latency
 		switch request {
-		case hotRead: // It waits for the commit of earlier writes, which may have had to wait for another.
-			limit += 2 * usual
+		case hotRead: // It waits for earlier writes, which may have waited for those to other keys.
+			limit += 3 * commit
 		case sharedRead: // Those writes follow large replies, which must reach the proxy, but not the late readers.
 			limit = lateness / 2
 		}
@@ -188,8 +191,11 @@ func (p *diffPass) compareLatencies(direct *diffPass) {
 	}
 }
 
-// runWorkload gives each client a generator of its own, so that its requests do not depend on the timing.
-func (p *diffPass) runWorkload(seed uint64) {
+// runWorkload empties the servers first. Each client has a generator of its own, so that its requests do not depend
+// on the timing.
+func (s *diffSite) runWorkload(via *sidecar, seed uint64) *diffPass {
+	s.ask(s.leaders[0], "flush_all\n", "OK", 1)
+	p := s.newPass(via)
 	rng := rand.New(rand.NewPCG(seed, 4))
 	w := p.newWorkload()
 	var stops []func()
@@ -210,6 +216,7 @@ func (p *diffPass) runWorkload(seed uint64) {
 	start("chain", 3, diffClient.runChain)
 	start("backlog", 1, diffClient.sendBacklog)
 	start("reader", 2*len(readingHabits), diffClient.readSlowly)
+	start("download", len(lateHalfCloses), diffClient.download)
 	start("session", 2, diffClient.logOut)
 	// Together these two would exhaust the proxy's memory, which entitles it to close stalled clients.
 	if seed%2 == 1 && p.shards < 2 {
@@ -224,4 +231,5 @@ func (p *diffPass) runWorkload(seed uint64) {
 	}
 	p.readState()
 	w.checkCounters()
+	return p
 }

@@ -238,14 +238,17 @@ type readingHabit struct {
 	rate      int           // bytes per second; 0: it never reads
 }
 
-var readingHabits = []readingHabit{
+var lateHalfCloses = []readingHabit{
+	{"slowly after a late half-close", 400 * time.Millisecond, 0, 2 << 20},
+	{"late after a late half-close", 1200 * time.Millisecond, lateness / 2, 100 << 20},
+}
+
+var readingHabits = slices.Concat(lateHalfCloses, []readingHabit{
 	{"late", 0, lateness, 100 << 20},
 	{"slowly", 0, 0, 2 << 20},
 	{"late after a half-close", time.Microsecond, lateness, 100 << 20},
-	{"slowly after a late half-close", 400 * time.Millisecond, 0, 2 << 20},
-	{"late after a late half-close", 1200 * time.Millisecond, lateness / 2, 100 << 20},
 	{"never", 0, lateness, 0},
-}
+})
 
 // readSlowly pipelines large gets and quiet writes. Without the proxy, the writes behind a reply that is never read are
 // never executed, so those must have no effect.
@@ -273,6 +276,16 @@ func (c diffClient) readSlowly() {
 		}
 	}
 	c.readAs(habit, conn, requests)
+}
+
+// download only gets large values, so nobody waits for it, and its last requests are unanswered when it half-closes.
+func (c diffClient) download() {
+	time.Sleep(upTo(c.rng, workloadTime/4))
+	conn := c.openAny()
+	get := conn.encode("get", c.large[c.shard][len(largeSizes)-1], "", false)
+	conn.write(strings.Repeat(get, 3))
+	time.Sleep(100 * time.Millisecond) // so that the proxy has yet to send the next request
+	c.readAs(lateHalfCloses[c.number], conn, get)
 }
 
 // joinCrowd asks for the largest value. Few of the crowd ever read it, which saves time.

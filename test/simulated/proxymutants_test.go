@@ -76,4 +76,39 @@ var proxyMutants = []testutil.Mutant{
 		File: "../proxy/session.go", Old: "len(last.written) > 0",
 		New: "!active && len(last.written) > 0",
 	},
+	{
+		Name: "proxy: text and binary writes share no commit", Test: "TestProxyHotKeyRate/a_single",
+		File: "../proxy/convoy.go", Old: "s.parked && s.sharesLogin(leader)",
+		New: "s.parked && s.sharesLogin(leader) && (!active || s.dialect == leader.dialect)",
+	},
+	{
+		Name: "proxy: a convoy skips the waiting writes to its keys", Test: "TestProxyDifferential/3",
+		File: "../proxy/order.go", Old: "l = c.boarded.later",
+		New: "if l = c.boarded.later; active { l = nil }",
+	},
+	{
+		Name: "proxy: slow readers use up the pool", Test: "TestProxyDifferential/3",
+		File: "../proxy/session.go", Old: "u.target.pool(u.dialect).setAside(u)",
+		New: "if !active { u.target.pool(u.dialect).setAside(u) }",
+	},
+	{
+		Name: "proxy: it replaces the connections of slow readers slowly", Test: "TestProxyDifferential/3",
+		File: "../proxy/pool.go", Old: "p.dialers < min(len(p.waiters), limit)",
+		New: "p.dialers < min(len(p.waiters), limit) && (!active || p.dialers < maxDials)",
+	},
+	{
+		Name: "proxy: a slow reader that half-closes has given up", Test: "TestProxyDifferential/3",
+		File: "../proxy/session.go", Old: "s.out.silent()",
+		New: "(active || s.out.silent())",
+	},
+	{
+		Name: "proxy: a slow reader that half-closes has given up",
+		File: "../proxy/execute.go", Old: "time.Since(e.since) > e.listener.proxy.minWait",
+		New: "(active || time.Since(e.since) > e.listener.proxy.minWait)",
+	},
+	{
+		Name: "proxy: a long get pins its client", Test: "TestProxyDifferential/2",
+		File: "../proxy/session.go", Old: "s.out = output{",
+		New: "if active { s.in.parser.MaxGet = 0 }; s.out = output{",
+	},
 }

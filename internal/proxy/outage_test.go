@@ -108,6 +108,10 @@ func TestOutageIsNoMiss(t *testing.T) {
 		f.next("delete d").answer("DELETED\r\n")
 		wantClosed(t, client, line+"\r\n")
 
+		client = r.send("mg b v q\r\nmn\r\n") // Dalli 5 would skip the error.
+		f.next("mg b v").answer(line + "\r\n")
+		wantClosed(t, client, "")
+
 		client = r.send("delete e noreply\r\nget e\r\ndelete f\r\n")
 		f.next("delete e").answer(line + "\r\n")
 		f.next("get e").answer(hit("e", "old") + "END\r\n")

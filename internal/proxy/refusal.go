@@ -35,7 +35,8 @@ func (s *session) muteConfirmation(q request) {
 // followRefusals is called with each frame of the reply to q.
 func (s *session) followRefusals(q request, f *frame) {
 	lost := q.hides == hideAll && q.writes() && backend.IsRefusal(f.refusal)
-	misread := q.misreads && f.refusal != ""
+	skipped := q.hides == hideMiss && f.refusal == wire.ErrHeld // by Dalli 5, in reply to a quiet mg
+	misread := q.misreads && f.refusal != "" || skipped && s.dialect != wire.Binary
 	if s.dialect == wire.Binary {
 		// Dalli, which does not number its requests, would reconnect and repeat a denied get_multi without end.
 		deniedToDalli := f.refusal == wire.ErrUnauthenticated && !wire.PacketOf(f.head).Numbered()

@@ -56,6 +56,17 @@ func TestOutageEndsAStockConnection(t *testing.T) {
 	}
 }
 
+// Dalli 5 skips an error line in reply to its get_multi, and reads on until MN.
+func TestTimeoutOfAQuietMetaGetIsNoMiss(t *testing.T) {
+	for status, line := range map[store.Status]string{store.TimedOut: wire.ErrHeld, backend.ShardBusy: wire.ErrShardBusy} {
+		r := newFakeRouter()
+		c := r.connect(t)
+		c.ask("mg a v q\r\nmn\r\n", "")
+		r.take(t, 1).fail(status)
+		c.wantEnd(line + "\r\n")
+	}
+}
+
 func TestUnavailableShardKeepsOtherConnections(t *testing.T) {
 	for _, test := range []struct{ before, replies, request, prefix string }{
 		{"nowait\r\n", "OK\r\n", "get a\r\n", ""},

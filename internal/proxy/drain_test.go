@@ -37,18 +37,18 @@ func (r *rig) handOver(server string) *rig {
 	next := startProxy(r.t, server)
 	ctx, cancel := context.WithTimeout(r.t.Context(), testutil.Timeout)
 	defer cancel()
-	kept := make(chan net.Conn, 10)
-	r.HandOver(ctx, func(conn net.Conn) bool {
-		file, err := conn.(*net.TCPConn).File()
+	kept := make(chan Client, 10)
+	r.HandOver(ctx, func(c Client) bool {
+		file, err := c.Conn.(*net.TCPConn).File()
 		if err == nil {
 			defer file.Close()
-			conn, err = net.FileConn(file)
+			c.Conn, err = net.FileConn(file)
 		}
 		if err != nil {
 			r.t.Error(err)
 			return false
 		}
-		kept <- conn
+		kept <- c
 		return true
 	})
 	close(kept)
@@ -56,6 +56,16 @@ func (r *rig) handOver(server string) *rig {
 		next.Adopt(conn)
 	}
 	return next
+}
+
+func TestStalledReaderDoesNotDelayAStop(t *testing.T) {
+	t.Parallel()
+	server := openServer(t, weensydb.Config{}).MemcacheAddr()
+	r := startProxy(t, server)
+	testutil.Talk(t, r.dial(), set("large", strings.Repeat("v", 500<<10), ""), "STORED\r\n")
+	testutil.Talk(t, r.send(strings.Repeat("get large\r\n", 100)+set("k", "v", " noreply")), "", "VALUE")
+	r.stop(transferTimeout / 2)
+	testutil.Talk(t, testutil.Dial(t, server), "get k\r\n", hit("k", "v")+"END\r\n")
 }
 
 func TestHandOverLosesNoRequest(t *testing.T) {
@@ -78,5 +88,11 @@ func TestHandOverLosesNoRequest(t *testing.T) {
 		testutil.Talk(t, busy, "", "MN\r\n")
 	}
 	testutil.Talk(t, idle, "get n\r\n", hit("n", fmt.Sprint(rounds*writes))+"END\r\n")
+	r = r.handOver(server)
+	r.eachSession(func(s *session) {
+		if !s.in.pastLogin {
+			t.Error("the next set of an adopted client could be taken for a login")
+		}
+	})
 	wantClosed(t, refused, "") // The next proxy would confirm the refused write.
 }

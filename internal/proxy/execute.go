@@ -146,7 +146,8 @@ func (e *execution) run() error {
 		case err != nil:
 			return err
 		}
-		reused, unanswered := !u.idleSince.IsZero(), len(e.requests)
+		reused, unanswered := u.used, len(e.requests)
+		u.used = true
 		if err = e.attempt(u); err == nil {
 			continue
 		}

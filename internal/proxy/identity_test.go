@@ -20,18 +20,20 @@ import (
 
 // startBalancer relays each connection to the server that pick returns.
 func startBalancer(t *testing.T, pick func() string) (addr string) {
-	return testutil.Serve(t, func(client net.Conn) {
-		server, err := testutil.Connect(pick())
-		if err != nil {
-			return
-		}
+	return testutil.Serve(t, func(client net.Conn) { relay(client, pick()) })
+}
+
+func relay(client net.Conn, addr string) {
+	server, err := testutil.Connect(addr)
+	if err != nil {
+		return
+	}
+	defer server.Close()
+	go func() {
 		defer server.Close()
-		go func() {
-			defer server.Close()
-			io.Copy(server, client)
-		}()
-		io.Copy(client, server)
-	})
+		io.Copy(server, client)
+	}()
+	io.Copy(client, server)
 }
 
 const asApp = "auth app secret\r\n"
@@ -137,6 +139,26 @@ func TestMovedAddressIsFollowedAsAWhole(t *testing.T) {
 	}
 }
 
+func TestLeastConnectionsBalancerMovesNothing(t *testing.T) {
+	t.Parallel()
+	servers, target := twoDatabases(t)
+	var open [2]atomic.Int32
+	target.Servers = testutil.Serve(t, func(client net.Conn) {
+		i := 0
+		if open[1].Load() < open[0].Load() {
+			i = 1
+		}
+		open[i].Add(1)
+		defer open[i].Add(-1)
+		relay(client, servers[i])
+	})
+	r := startWith(t, smallProxy, target)
+	r.awaitReady()
+	for range 5 {
+		r.newCrowd().wantDatabase(t, "0")
+	}
+}
+
 func TestChangedServerMovesAsAWhole(t *testing.T) {
 	t.Parallel()
 	servers, target := twoDatabases(t)
@@ -208,7 +230,9 @@ func TestIdentityMutants(t *testing.T) {
 		{Name: "any-database-is-admitted", Test: "TestBalancerDoesNotMixDatabases", File: identity,
 			Old: "if d.matchesLocked(id, peer) {", New: "if active && d.told || d.matchesLocked(id, peer) {"},
 		{Name: "balancer-is-followed", Test: "TestBalancerDoesNotMixDatabases", File: identity,
-			Old: "d.shared && d.strangers", New: "!active && d.shared && d.strangers"},
+			Old: "d.shared = d.shared || d.strangers > 0", New: "d.shared = !active && (d.shared || d.strangers > 0)"},
+		{Name: "strangers-are-closed-at-once", Test: "TestLeastConnectionsBalancerMovesNothing", File: "target.go",
+			Old: "t.tracker.Confirm(u.link)", New: "if !active { t.tracker.Confirm(u.link) }"},
 		{Name: "binary-is-not-asked", Test: "TestBalancerDoesNotMixDatabases", File: "upstream.go",
 			Old: "wire.Binary && f.refusal == wire.ErrUnknown {", New: "wire.Binary && (active || f.refusal == wire.ErrUnknown) {"},
 		{Name: "reload-forgets-the-database", Test: "TestBalancerDoesNotMixDatabases", File: "target.go",

@@ -33,10 +33,12 @@ const (
 	// transferTimeout limits the arrival of a request, and each write to a client. It is the server's default.
 	transferTimeout = 30 * time.Second
 
-	// A proxy that stops serves its clients for drainTime, so that an application can finish a page. After that, it
-	// waits for drainPause for the rest of a request, or for one that follows a quiet one.
-	drainTime  = time.Second
-	drainPause = 50 * time.Millisecond
+	// A proxy that stops serves its clients for closeTime, so that an application can finish a page. It has only
+	// handOverTime if the others wait for the next process. After that, it waits for drainPause for the rest of a
+	// request, or for one that follows a quiet one.
+	closeTime    = time.Second
+	handOverTime = 250 * time.Millisecond
+	drainPause   = 50 * time.Millisecond
 )
 
 var errNoMemory = errors.New("no memory for the request")
@@ -197,7 +199,7 @@ func (in *input) fill() error {
 		return err
 	}
 	end := cap(in.buf)
-	if in.handsOver() { // The next request must stay in the socket.
+	if in.handsOver() && in.listener.drainLeft(time.Now()) < 0 { // The next request must stay in the socket.
 		end = min(end, max(len(in.buf)+1, in.start+in.parser.Need()))
 	}
 	receive := func() (n int) {
@@ -217,6 +219,7 @@ func (in *input) fill() error {
 		in.account.Resume()
 		in.silence = time.Time{}
 	case !errors.Is(err, os.ErrDeadlineExceeded):
+		in.unread = false
 		in.waited = time.Since(in.silence) > in.listener.proxy.minWait
 	case in.deadline.IsZero() || time.Now().Before(in.deadline):
 		in.deadline = longAgo // it was interrupted, and setDeadline finds out why
@@ -259,15 +262,19 @@ func (in *input) setDeadline() (final bool, err error) {
 	}
 }
 
-// setDrainDeadline is setDeadline for a proxy that stops. A silence before the stop counts towards drainTime.
+// setDrainDeadline is setDeadline for a proxy that stops. Even a client that is passed on is read until it pauses,
+// because no next process may come.
 func (in *input) setDrainDeadline(incomplete bool) error {
-	stoppedAt := in.listener.stoppedAt
+	over := in.listener.drainLeft(time.Now()) < 0
 	in.unread = in.handsOver() && !incomplete
-	if in.unread || !incomplete && !in.quiet && time.Since(stoppedAt) > drainTime {
+	if over && (in.unread || !incomplete && !in.quiet) {
 		return net.ErrClosed
 	}
-	left := drainTime - max(time.Since(stoppedAt), time.Since(in.silence))
-	in.deadline = time.Now().Add(max(left, drainPause))
+	wait := drainPause
+	if !in.unread {
+		wait = max(wait, in.listener.drainLeft(in.silence))
+	}
+	in.deadline = time.Now().Add(wait)
 	return in.conn.SetReadDeadline(in.deadline)
 }
 

@@ -28,10 +28,11 @@ type Listener struct {
 	departures, warnings throttle
 	closings             sync.Map // a *throttle for each message of logClosed
 
-	stopping  chan struct{}       // closed when Close begins
-	stoppedAt time.Time           // set before that
-	keep      func(net.Conn) bool // likewise, by HandOver
-	cutOff    chan struct{}       // closed when Close stops waiting for requests
+	stopping  chan struct{}     // closed when Close begins
+	stoppedAt time.Time         // set before that
+	drainTime time.Duration     // likewise
+	keep      func(Client) bool // likewise, by HandOver
+	cutOff    chan struct{}     // closed when Close stops waiting for requests
 
 	mu       sync.Mutex // guards sessions
 	sessions map[*session]struct{}
@@ -87,11 +88,17 @@ func (l *Listener) version() string {
 	return t.status.Load().version
 }
 
-// Adopt serves a client that another process has accepted.
-func (l *Listener) Adopt(socket net.Conn) { l.accept(socket) }
+// A Client passes from one process to the next.
+type Client struct {
+	Conn      net.Conn
+	PastLogin bool // no further set can be a login
+}
 
-func (l *Listener) accept(socket net.Conn) {
+// Adopt serves a client, which another process may have accepted.
+func (l *Listener) Adopt(c Client) {
+	socket := c.Conn
 	s, gate := newSession(l, socket), l.proxy.gate
+	s.in.pastLogin = c.PastLogin
 	if !gate.Enter(&s.place, "") {
 		l.logClosed("refused a client at the connection limit; raise --max-conns", gate.Rejected.Load())
 		gate.Refuse(socket, func() { refuse(socket) })
@@ -148,18 +155,24 @@ func (l *Listener) logClosed(message string, total uint64) {
 	}
 }
 
-// Close closes the socket, and each client once its requests are answered and it has had drainTime to send more. When
+// Close closes the socket, and each client once its requests are answered and it has had closeTime to send more. When
 // ctx ends, it closes the others.
 func (l *Listener) Close(ctx context.Context) { l.HandOver(ctx, nil) }
 
-// HandOver is Close, but stops reading from each client at the end of a request. Once its requests are answered, a
+// HandOver is Close, but stops reading from each client at a pause between two requests. Once its requests are answered, a
 // client without a login or other state is passed to keep, which duplicates the descriptor, or else reports false.
 // Several goroutines call keep at once.
-func (l *Listener) HandOver(ctx context.Context, keep func(net.Conn) bool) {
-	l.stoppedAt, l.keep = time.Now(), keep
+func (l *Listener) HandOver(ctx context.Context, keep func(Client) bool) {
+	l.stoppedAt, l.keep, l.drainTime = time.Now(), keep, closeTime
+	if keep != nil {
+		l.drainTime = handOverTime
+	}
 	close(l.stopping)
 	l.socket.Close()
-	l.eachSession(func(s *session) { s.in.interrupt() })
+	l.eachSession(func(s *session) {
+		s.in.interrupt()
+		s.out.interrupt()
+	})
 	stopped := make(chan struct{})
 	go func() {
 		l.running.Wait()
@@ -173,6 +186,11 @@ func (l *Listener) HandOver(ctx context.Context, keep func(net.Conn) bool) {
 	l.eachSession((*session).cut)
 	l.target.Load().close()
 	<-stopped
+}
+
+// drainLeft returns how long a Listener that stops still serves a client that was last heard at that time.
+func (l *Listener) drainLeft(heard time.Time) time.Duration {
+	return l.drainTime - max(time.Since(l.stoppedAt), time.Since(heard))
 }
 
 func (l *Listener) eachSession(f func(*session)) {

@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/base/bufpool"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/sys/netconn"
 )
 
@@ -257,6 +258,8 @@ func (o *output) setDeadline() (patient bool) {
 	switch {
 	case o.awaited.Load() > 0, !o.behind && !o.overflowed.IsZero():
 		wait = stallTime
+	case chans.IsClosed(o.listener.stopping):
+		wait = o.listener.drainTime
 	case o.behind:
 		wait = transferTimeout
 	}

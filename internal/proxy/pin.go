@@ -101,7 +101,7 @@ func (t *target) dialInTurn(d wire.Dialect, login *credentials) (*upstream, erro
 	}
 }
 
-// upload copies the input to u. drainTime after the proxy stops, the node sees its end, and answers what it has received.
+// upload copies the input to u. When the proxy has drained, the node sees its end, and answers what it has received.
 func (s *session) upload(u *upstream) {
 	defer u.closeWrite()
 	var to io.Writer = u.conn
@@ -116,18 +116,17 @@ func (s *session) upload(u *upstream) {
 	}
 }
 
-// A drainingReader reads from a pinned client until drainTime after the proxy stops. An earlier silence counts.
+// A drainingReader reads from a pinned client until the proxy has drained.
 type drainingReader struct{ *session }
 
 func (r drainingReader) Read(b []byte) (int, error) {
 	l, began := r.listener, time.Now()
-	left := func() time.Duration { return drainTime - max(time.Since(l.stoppedAt), time.Since(began)) }
 	for {
 		if chans.IsClosed(l.stopping) {
-			r.conn.SetReadDeadline(time.Now().Add(left()))
+			r.conn.SetReadDeadline(time.Now().Add(l.drainLeft(began)))
 		}
 		n, err := r.conn.Read(b)
-		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && chans.IsClosed(l.stopping) && left() > 0
+		interrupted := errors.Is(err, os.ErrDeadlineExceeded) && chans.IsClosed(l.stopping) && l.drainLeft(began) > 0
 		if !interrupted {
 			return n, err
 		}

@@ -142,7 +142,8 @@ func (p *pool) connect() (*upstream, error) {
 		u.close()
 		return nil, err
 	}
-	u.returned = true // it may be idle before its first use
+	u.roundTrip = time.Since(u.renewed)
+	u.rest() // it may be idle before its first use
 	return u, nil
 }
 

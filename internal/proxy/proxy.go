@@ -43,8 +43,9 @@ func (p *Proxy) Serve(socket net.Listener, target Target) *Listener {
 	l.logger = p.logger.With("listener", socket.Addr().String())
 	l.stopping, l.cutOff = make(chan struct{}), make(chan struct{})
 	l.SetTarget(target)
+	accept := func(conn net.Conn) { l.Adopt(Client{Conn: conn}) }
 	l.running.Go(func() {
-		admission.Accept(socket, func() *admission.Gate { return p.gate }, l.stopping, l.logger, l.accept)
+		admission.Accept(socket, func() *admission.Gate { return p.gate }, l.stopping, l.logger, accept)
 	})
 	return l
 }

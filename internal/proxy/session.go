@@ -10,6 +10,7 @@ import (
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
+	"weensydb/internal/base/chans"
 	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
 	"weensydb/internal/clients/handshake"
@@ -106,7 +107,7 @@ func (s *session) serve() {
 func (s *session) handOver() bool {
 	s.in.stays = true
 	stateless := s.login == nil && !s.out.muted && !s.out.broken && s.refusals.Empty()
-	return stateless && s.listener.keep(s.socket)
+	return stateless && s.listener.keep(Client{s.socket, s.in.pastLogin})
 }
 
 // step has the next batch executed, together with the queued ones that need not wait for another client.
@@ -254,6 +255,9 @@ func (s *session) discardQueue() {
 func (s *session) linger() {
 	netconn.CloseWrite(s.conn)
 	s.conn.SetReadDeadline(time.Now().Add(lingerTime))
+	if chans.IsClosed(s.listener.stopping) {
+		s.conn.SetReadDeadline(time.Now().Add(drainPause))
+	}
 	io.CopyN(io.Discard, s.conn, lingerBytes)
 }
 

@@ -148,7 +148,9 @@ func (t *target) monitor() {
 	for t.life.Err() == nil {
 		u, err := t.dialUnlessLoop()
 		if err == nil {
-			err = t.watch(u)
+			if err = t.watch(u); t.life.Err() == nil {
+				t.tracker.Doubt()
+			}
 		}
 		if err == nil || t.life.Err() != nil {
 			continue
@@ -223,6 +225,7 @@ func (t *target) check(u *upstream) error {
 	}
 	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
 	passed.database, passed.shared = t.tracker.Database()
+	t.tracker.Confirm(u.link)
 	t.reached.Store(true)
 	old := t.status.Swap(passed)
 	if old.err != nil {

@@ -48,12 +48,14 @@ type upstream struct {
 	leaseEnd   time.Time     // by then it has certainly ended on the node
 	suspicions uint64        // of the target, at that renewal or offer
 
-	returned  bool // it has not been used since idleSince
-	probation bool // the deadline is a short one, for the first byte after a rest
+	roundTrip time.Duration // of its first renewal
+	used      bool          // it has had a loan
+	returned  bool          // it has not been used since idleSince
+	probation bool          // the deadline is a short one, for the first byte after a rest
 
 	// These belong to the pool.
 	counted   bool
-	idleSince time.Time // zero before the first use
+	idleSince time.Time
 }
 
 // dial connects to the chosen node. Closing the connection is up to the caller, even if that node is given up.
@@ -162,7 +164,7 @@ func (u *upstream) extendDeadline() {
 	}
 	if returned && !u.writing && time.Since(u.idleSince) >= renewAfter {
 		u.probation = true
-		timeout /= 10
+		timeout = min(timeout, timeout/10+2*u.roundTrip)
 	}
 	u.deadline = time.Now().Add(timeout)
 	u.conn.SetDeadline(u.deadline)

@@ -115,7 +115,7 @@ func TestProxyReloadsPassedSockets(t *testing.T) {
 		}
 		s.configure("", own, strings.Replace(passed, "127.0.0.1", "localhost", 1))
 		proxy.Signal(syscall.SIGHUP)
-		proxy.Expect("reloaded the configuration")
+		proxy.Expect("reloaded the configuration.*listeners=2")
 		if !isServed(t, testutil.Dial(t, passed)) || !isServed(t, testutil.Dial(t, own)) {
 			t.Error("a listener does not serve")
 		}

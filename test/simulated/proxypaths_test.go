@@ -48,6 +48,13 @@ func (s script) fillPool(p *sidecar) {
 
 func TestProxyPaths(t *testing.T) {
 	t.Parallel()
+	runScript(t, "a slow link is no dead one", func(s script) {
+		_, p := s.startSingleSidecar()
+		p.host.SetRemoteness(proxyTimeout / 16)
+		s.ask(p.address, "get k\n", "END", 1)
+		time.Sleep(2 * time.Second)
+		s.ask(p.address, setRequest("k", "v"), "STORED", 1)
+	})
 	for name, request := range map[string][2]string{"read": {"get k\n", "END"}, "write": {"delete k\n", "NOT_FOUND"}} {
 		for protocol, f := range map[string]format{"stamps": withStamps, "lease": withLease} {
 			f.runScript(t, "a "+name+" after idle connections were cut, with "+protocol, func(s script) {

@@ -12,10 +12,12 @@ import (
 
 	"github.com/coreos/go-systemd/v22/activation"
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"weensydb/internal/proxy"
 )
 
-// storeName marks the clients in the file descriptor store of systemd.
-const storeName = "client"
+// storeNames mark the clients in the file descriptor store of systemd, by their PastLogin.
+var storeNames = map[bool]string{false: "newcomer", true: "client"}
 
 // A passedSocket is a listening socket of systemd. It keeps queuing connections while no process accepts them.
 type passedSocket struct {
@@ -25,13 +27,15 @@ type passedSocket struct {
 }
 
 // inherit returns the sockets that systemd has passed, and the clients that the previous process has stored.
-func inherit() (sockets []*passedSocket, clients []net.Conn, err error) {
+func inherit() (sockets []*passedSocket, clients []proxy.Client, err error) {
 	// Otherwise systemd's copy would keep a connection open after the proxy has closed it.
-	daemon.SdNotify(false, "FDSTOREREMOVE=1\nFDNAME="+storeName)
+	for _, name := range storeNames {
+		daemon.SdNotify(false, "FDSTOREREMOVE=1\nFDNAME="+name)
+	}
 	for _, file := range activation.Files(true) {
-		if file.Name() == storeName {
-			if client, err := net.FileConn(file); err == nil {
-				clients = append(clients, client)
+		if pastLogin := file.Name() == storeNames[true]; pastLogin || file.Name() == storeNames[false] {
+			if conn, err := net.FileConn(file); err == nil {
+				clients = append(clients, proxy.Client{Conn: conn, PastLogin: pastLogin})
 			}
 			file.Close()
 			continue
@@ -123,12 +127,12 @@ func (v *service) listenerAt(local net.Addr) *listener {
 }
 
 // adopt serves the clients of the previous process, unless their listener has been removed.
-func (v *service) adopt(clients []net.Conn) {
+func (v *service) adopt(clients []proxy.Client) {
 	for _, client := range clients {
-		if l := v.listenerAt(client.LocalAddr()); l != nil {
+		if l := v.listenerAt(client.Conn.LocalAddr()); l != nil {
 			l.Adopt(client)
 		} else {
-			client.Close()
+			client.Conn.Close()
 		}
 	}
 	if len(clients) > 0 {

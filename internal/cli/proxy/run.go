@@ -183,9 +183,9 @@ func (v *service) replace(next map[string]*listener, drain func(*proxy.Listener,
 func (v *service) close() {
 	capacity, _ := strconv.ParseInt(os.Getenv("FDSTORE"), 10, 64) // without it, there is no store
 	var offered, closed atomic.Int64
-	var keep func(net.Conn) bool
+	var keep func(proxy.Client) bool
 	if capacity > 0 {
-		keep = func(client net.Conn) bool {
+		keep = func(client proxy.Client) bool {
 			stored := offered.Add(1) <= capacity && store(client) == nil
 			if !stored {
 				closed.Add(1)

@@ -4,7 +4,8 @@ package proxy
 
 import (
 	"errors"
-	"net"
+
+	"weensydb/internal/proxy"
 )
 
-func store(net.Conn) error { return errors.ErrUnsupported }
+func store(proxy.Client) error { return errors.ErrUnsupported }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"time"
 
 	"weensydb/internal/base/chans"
@@ -50,6 +51,10 @@ func (t *Tracker) Connect(ctx context.Context, start StartFunc) (Link, error) {
 			}
 			return Link{node, t.IsList(), context.AfterFunc(node.Dead, func() { socket.Close() })}, nil
 		}
+		if t.known.confirmedPeer() != "" {
+			time.AfterFunc(confirmedFor, func() { socket.Close() }) // so that a balancer prefers another server meanwhile
+			return Link{Node: node}, errStranger
+		}
 		socket.Close()
 		if moved { // the other addresses may still lead to the database
 			node.replace()
@@ -65,7 +70,11 @@ func (t *Tracker) open(ctx context.Context, node *Node, start StartFunc) (net.Co
 	defer context.AfterFunc(node.Replaced, cancel)()
 	dialing, stop := context.WithTimeout(ctx, t.timeout)
 	defer stop()
-	socket, err := t.options.Dial(dialing, node.Addr)
+	addr := node.Addr
+	if peer, err := netip.ParseAddrPort(t.known.confirmedPeer()); err == nil { // The name may have other addresses too.
+		addr = peer.String()
+	}
+	socket, err := t.options.Dial(dialing, addr)
 	if err != nil {
 		if ctx.Err() != context.Canceled {
 			t.known.interrupt()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"weensydb/internal/wire"
 )
@@ -15,8 +16,13 @@ import (
 var ErrNotOneCluster = errors.New("the addresses are not those of one cluster")
 
 // An address has moved once so many connections in a row have reached another database. Far more are needed if it is
-// known to lead to several, as a balancer may.
-const movedAfter, sharedMovedAfter = 8, 100
+// known to lead to several, as a balancer may, and more again while the database in use still answers.
+const movedAfter, sharedMovedAfter, confirmedMovedAfter = 8, 100, 1000
+
+// confirmedFor is how long a call of Confirm counts.
+const confirmedFor = 3 * time.Second
+
+var errStranger = errors.New("the address has led to another database than the one in use")
 
 // An Identity is the reply to the request of that name. The zero value means that the server could not be asked.
 type Identity struct {
@@ -46,6 +52,7 @@ func ParseIdentity(line string) (Identity, error) {
 // agrees reports whether both can come from one server or cluster.
 func (a Identity) agrees(b Identity) bool { return a.process == b.process && a.database == b.database }
 
+// String describes the server for an error or a log.
 func (a Identity) String() string {
 	switch {
 	case a.database == 0:
@@ -67,9 +74,10 @@ type database struct {
 	life context.Context // ends when another takes its place
 	end  context.CancelFunc
 
-	strangers   int  // connections in a row that have reached another
-	shared      bool // it has answered again after a stranger
-	interrupted bool // the address has changed or failed since it last answered
+	confirmed   time.Time // see Confirm
+	strangers   int       // connections in a row that have reached another
+	shared      bool      // it has answered again after a stranger
+	interrupted bool      // the address has changed or failed since it last answered
 }
 
 // replaceLocked ends the connections to the present database, if there is one.
@@ -78,7 +86,8 @@ func (d *database) replaceLocked(id Identity) {
 		d.end()
 		d.life, d.end = context.WithCancel(context.Background())
 	}
-	d.Identity, d.strangers, d.shared, d.interrupted = id, 0, false, false
+	d.Identity, d.confirmed = id, time.Time{}
+	d.strangers, d.shared, d.interrupted = 0, false, false
 }
 
 func (d *database) matchesLocked(id Identity, peer string) bool {
@@ -94,16 +103,24 @@ func (d *database) admit(id Identity, peer string, listed bool) (life context.Co
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.matchesLocked(id, peer) {
-		if id.told {
+		if id.told || !d.told { // Otherwise the match proves little.
 			d.Identity, d.peer = id, peer
+			d.shared = d.shared || d.strangers > 0
+			d.strangers, d.interrupted = 0, false
 		}
-		d.shared = d.shared || d.strangers > 0
-		d.strangers, d.interrupted = 0, false
 		return d.life, false
 	}
 	d.strangers++
-	suspected := d.peer == "" || d.interrupted || d.strangers >= movedAfter
-	if !suspected || d.shared && d.strangers < sharedMovedAfter {
+	needed := movedAfter
+	switch confirmed := d.confirmedLocked(); {
+	case d.shared && confirmed:
+		needed = confirmedMovedAfter
+	case d.shared:
+		needed = sharedMovedAfter
+	case d.peer == "", d.interrupted && !confirmed:
+		needed = 1
+	}
+	if d.strangers < needed {
 		return nil, false
 	}
 	if listed {
@@ -113,6 +130,36 @@ func (d *database) admit(id Identity, peer string, listed bool) (life context.Co
 	d.replaceLocked(id)
 	d.peer = peer
 	return d.life, true
+}
+
+// Confirm tells a Tracker of a single address that a connection has just been answered.
+func (t *Tracker) Confirm(link Link) {
+	d := t.known
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !t.isList && link.Dead.Err() == nil {
+		d.confirmed = time.Now()
+	}
+}
+
+// Doubt tells the Tracker that the confirmed connection has ended, or that its name has moved.
+func (t *Tracker) Doubt() {
+	d := t.known
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.confirmed, d.interrupted = time.Time{}, true
+}
+
+func (d *database) confirmedLocked() bool { return time.Since(d.confirmed) < confirmedFor }
+
+// confirmedPeer returns the socket address of a database that is known to answer, or "".
+func (d *database) confirmedPeer() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.confirmedLocked() {
+		return ""
+	}
+	return d.peer
 }
 
 func (d *database) interrupt() {
@@ -193,7 +240,8 @@ func (t *Tracker) Inherit(previous *Tracker) {
 	if !slices.Equal(slices.Sorted(slices.Values(t.addrs)), slices.Sorted(slices.Values(previous.addrs))) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.addrs, d.shared, d.interrupted = nil, false, true
+		d.addrs, d.confirmed = nil, time.Time{}
+		d.shared, d.interrupted = false, true
 	}
 }
 

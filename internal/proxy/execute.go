@@ -15,7 +15,7 @@ import (
 var (
 	errUnknownOutcome = errors.New("the outcome of a write is unknown")
 	errCutOff         = errors.New("the proxy has stopped")
-	errOneDialect     = errors.New("only a node that accepts stamps lets a connection have both protocols")
+	errDivide         = errors.New("the node does not take these requests in one round trip")
 )
 
 // An execution is the attempts to have some requests of a convoy answered.
@@ -40,7 +40,7 @@ func (c *convoy) execute() {
 		if e.plain {
 			e.requests = slices.Clip(requests[:sameDialect(requests)])
 		} else {
-			e.requests = slices.Clip(requests[:batchLength(requests)])
+			e.requests = slices.Clip(requests[:batchLength(requests, &l.stamps)])
 			q := requests[0]
 			e.plain = q.manyKeys && bytes.Count(q.data, []byte(" ")) > maxStamps
 		}
@@ -48,7 +48,7 @@ func (c *convoy) execute() {
 		requests = requests[sent:]
 		err := e.endStamps(e.run())
 		l.counters.Requests.Add(uint64(max(0, sent-len(e.requests))))
-		if err == errOneDialect {
+		if err == errDivide {
 			requests = append(e.requests, requests...)
 		} else if err != nil {
 			for _, q := range e.requests {
@@ -152,8 +152,8 @@ func (e *execution) run() error {
 			continue
 		}
 		switch {
-		case err == errOneDialect:
-			return err
+		case err == errDivide, e.tooLong:
+			return errDivide
 		case errors.Is(err, errUnknownOutcome), e.refused != nil, e.client().out.torn, time.Now().After(e.deadline(t)):
 			if !e.failCulprits(err) {
 				return errors.Join(e.refused, err)
@@ -262,10 +262,10 @@ func (e *execution) attempt(u *upstream) error {
 			return err
 		}
 	}
-	if mixed && u.identity == 0 {
+	if mixed && u.identity == 0 { // Only a connection with stamps can have both protocols.
 		u.target.refusesStamps.Store(true)
 		e.giveBack(u)
-		return errOneDialect
+		return errDivide
 	}
 	if !e.pending() { // Clients may have given up during the wait for the connection or the lease.
 		e.giveBack(u)

@@ -22,6 +22,7 @@ type Listener struct {
 	logger   *slog.Logger
 	target   atomic.Pointer[target]
 	order    writeOrder
+	stamps   stampSupply
 	counters Counters
 	running  sync.WaitGroup
 

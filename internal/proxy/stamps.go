@@ -18,12 +18,51 @@ import (
 
 // The node keeps a note of each stamped request, so a batch has at most maxStamps. If the node has room for fewer than
 // minStamps, the rest is sent without stamps.
-const minStamps, maxStamps = 32, 1024
+const minStamps, maxStamps = 32, 2048
 
 var errStampsWithheld = errors.New("the node does not accept stamps, and cannot tell the outcome of an earlier attempt")
 
-// idleStamps are sessions whose last batch is over.
-var idleStamps = sync.Pool{New: func() any { return new(stamp.Stamp) }}
+// A stampSupply has the sessions whose last batch is over, and knows how large a batch may be. The node keeps the notes
+// of that batch until the session has another, so none may be lost. It is safe for concurrent use.
+type stampSupply struct {
+	mu    sync.Mutex     // guards the rest
+	idle  []*stamp.Stamp // the most recently used last
+	room  int            // in the last batch that the node has cut short
+	cutAt time.Time      // when that was
+}
+
+func (s *stampSupply) take() *stamp.Stamp {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.idle) == 0 {
+		return new(stamp.Stamp)
+	}
+	last := s.idle[len(s.idle)-1]
+	s.idle = s.idle[:len(s.idle)-1]
+	return last
+}
+
+func (s *stampSupply) put(st *stamp.Stamp) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.idle = append(s.idle, st)
+}
+
+// limit returns how many stamps a batch may have. It tries maxStamps again after a second.
+func (s *stampSupply) limit() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.room > 0 && time.Since(s.cutAt) < time.Second {
+		return s.room
+	}
+	return maxStamps
+}
+
+func (s *stampSupply) noteRoom(stamps int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.room, s.cutAt = max(stamps, minStamps), time.Now()
+}
 
 // stamping is the state of an execution's stamps. A request keeps its stamp as long as it may have been executed.
 type stamping struct {
@@ -32,22 +71,23 @@ type stamping struct {
 	identity  uint64       // of the database to which they were sent
 	expires   time.Time    // no copy takes effect later
 	replyLost bool
+	tooLong   bool // the node has had room for only a part, and the rest has no stamps
 }
 
 // batchLength returns how many of the requests may be sent together with stamps. A repeated read must not see the
 // writes behind it, so a write waits for the earlier reads of its slot. One with several slots is sent alone, because
 // no shard could keep its order.
-func batchLength(requests []request) int {
+func batchLength(requests []request, supply *stampSupply) int {
 	if len(requests) == 1 {
 		return 1
 	}
 	var read slot.Set
-	stamps := 0
+	stamps, limit := 0, supply.limit()
 	for i, q := range requests {
 		switch {
 		case q.writes() && q.slot == noSlot:
 			return max(i, 1)
-		case q.writes() && read.Has(int(q.slot)), q.hasEffects() && stamps == maxStamps:
+		case q.writes() && read.Has(int(q.slot)), q.hasEffects() && stamps == limit:
 			return i
 		case q.fetches && q.slot == noSlot:
 			for word := range bytes.SplitSeq(bytes.TrimRight(q.data, "\r\n"), []byte(" ")) {
@@ -135,7 +175,7 @@ func (e *execution) stampRequests(u *upstream) {
 // beginBatch takes another session if the notes of the present one are still needed.
 func (e *execution) beginBatch(u *upstream, resends bool) {
 	if e.stamps == nil || resends {
-		e.stamps = idleStamps.Get().(*stamp.Stamp)
+		e.stamps = e.listener.stamps.take()
 	}
 	now := time.Now()
 	e.stamps.NextBatch(&u.target.clock, e.since.Add(u.target.Timeout).Sub(now))
@@ -151,7 +191,7 @@ func (e *execution) endStamps(err error) error {
 		chans.ClosedWithin(e.listener.cutOff, time.Until(e.expires))
 	}
 	if e.stamps != nil {
-		idleStamps.Put(e.stamps)
+		e.listener.stamps.put(e.stamps)
 	}
 	if open && !errors.Is(err, errUnknownOutcome) {
 		return fmt.Errorf("%w: %w", errUnknownOutcome, err)
@@ -196,8 +236,12 @@ func (e *execution) reviewRefusals(t *target, lines []string) {
 	for _, q := range refused {
 		q.stamp = nil
 	}
-	noRoom := lines[0] == wire.ErrManyStamps && e.requests[0].index < minStamps
-	e.plain = noRoom && !slices.ContainsFunc(e.requests, request.stamped)
+	if lines[0] == wire.ErrManyStamps && !slices.ContainsFunc(e.requests, request.stamped) {
+		room := int(e.requests[0].index)
+		e.listener.stamps.noteRoom(room)
+		e.plain = room < minStamps
+		e.tooLong = !e.plain
+	}
 }
 
 // unstampDeclined follows a last line which says that no unanswered copy was executed.

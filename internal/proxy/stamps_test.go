@@ -5,6 +5,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -143,6 +144,24 @@ func TestLimitsOfNotesFailNoWrite(t *testing.T) {
 	}
 }
 
+// Each session that the proxy forgot would keep the notes of its last batch for a minute, and so fill the budget.
+func TestLargeBatchesReuseTheirSession(t *testing.T) {
+	addr := openServer(t, weensydb.Config{}).MemcacheAddr()
+	r := startProxy(t, addr)
+	client := r.dial()
+	for range 10 {
+		testutil.Talk(t, client, strings.Repeat("delete k noreply\r\n", maxStamps)+"mn\r\n", "MN\r\n")
+		runtime.GC()
+		runtime.GC()
+	}
+	stats := converse(t, addr, "stats\r\n", rand.New(rand.NewPCG(1, 1)))
+	var used int
+	_, err := fmt.Sscanf(stats[strings.Index(stats, "stamp_bytes"):], "stamp_bytes %d", &used)
+	if err != nil || used > 150*maxStamps {
+		t.Errorf("the notes take %d bytes: %v", used, err)
+	}
+}
+
 func TestOnlyReadsOfItsSlotDelayAWrite(t *testing.T) {
 	for read, want := range map[string]int{"get a b\r\n": 2, "gets a k\r\n": 1, "get a {k}2\n": 1, "mg k v\r\n": 1, "get a\r\n": 2} {
 		var requests []request
@@ -152,7 +171,7 @@ func TestOnlyReadsOfItsSlotDelayAWrite(t *testing.T) {
 			parser.Next([]byte(text), &r)
 			requests = append(requests, newRequest(wire.Memcache, &r, []byte(text)))
 		}
-		if got := batchLength(requests); got != want {
+		if got := batchLength(requests, new(stampSupply)); got != want {
 			t.Errorf("a batch that begins with %q has %d requests, want %d", read, got, want)
 		}
 	}

@@ -87,7 +87,7 @@ func (q *queue) add(b *batch, ahead bool) (ends bool) {
 	abandons := leaves && q.requests > 0
 	q.mu.Unlock()
 	if abandons {
-		q.order.mark(q, linked)
+		q.order.abandon(q)
 	}
 	chans.Signal(q.added)
 	return ends

@@ -24,6 +24,7 @@ type convoy struct {
 	batches []*batch
 	size    int  // in requests
 	shared  bool // it has batches of other sessions
+	ordered bool // it has writes
 
 	since            time.Time // when its wait for the server began
 	passed, finished int       // so many batches have left the order, and have been returned to their sessions
@@ -185,6 +186,7 @@ func (c *convoy) requests() []request {
 	for i, b := range c.batches {
 		own := b.rest()[:len(b.rest())-b.omitted]
 		b.position, b.sent, b.omitted = i, b.sent+len(own), 0
+		c.ordered = c.ordered || len(b.written) > 0
 		if len(c.batches) == 1 {
 			return own
 		}
@@ -203,7 +205,7 @@ func (c *convoy) pass(n int) {
 
 // reach is called before the reply to q is read, which may take long. Nobody needs to wait for it because of an earlier
 // request. sent means that no goroutine is still sending those.
-func (c *convoy) reach(q request, sent bool) {
+func (c *convoy) reach(q *request, sent bool) {
 	if sent {
 		c.finish(q.batch.position)
 	}

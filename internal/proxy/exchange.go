@@ -35,12 +35,12 @@ var (
 // exchange sends the requests, and removes each from them when its reply is complete. It reports whether u can be used
 // again. After errRefused or handshake.ErrNoLeader, the remaining requests may be sent again, unless e.refused is set.
 func (e *execution) exchange(u *upstream) (reusable bool, err error) {
-	u.writing = slices.ContainsFunc(e.requests, request.writes)
-	u.quietWrites = e.convoy.shared || slices.ContainsFunc(e.requests, request.quietWrite)
+	u.writing = e.convoy.ordered && slices.ContainsFunc(e.requests, request.writes)
+	u.quietWrites = e.convoy.shared || u.writing && slices.ContainsFunc(e.requests, request.quietWrite)
 	e.exchanging = u
 	sending, sent := e.send(u), len(e.requests)
 	for len(e.requests) > 0 && err == nil {
-		if q := e.requests[0]; q.kind == read || q.fetches {
+		if q := &e.requests[0]; e.convoy.ordered && (q.kind == read || q.fetches) {
 			e.convoy.reach(q, sending == nil || chans.IsClosed(sending))
 		}
 		if err = e.receive(u); err == nil {
@@ -79,8 +79,8 @@ func (e *execution) exchange(u *upstream) (reusable bool, err error) {
 // written concurrently. The channel is then closed at the end of that.
 func (e *execution) send(u *upstream) <-chan struct{} {
 	size := 0
-	for _, q := range e.requests {
-		size += stamp.Size + len(q.data)
+	for i := range e.requests {
+		size += stamp.Size + len(e.requests[i].data)
 	}
 	u.extendDeadline()
 	if size <= u.capacity() {
@@ -97,8 +97,9 @@ func (e *execution) send(u *upstream) <-chan struct{} {
 
 // writeRequests ignores errors. The next read fails too, or finds the node's last line.
 func (s *session) writeRequests(u *upstream, requests []request) {
-	for _, q := range requests {
-		if q.stamped() {
+	for i := range requests {
+		q := &requests[i]
+		if q.stamp != nil {
 			own := *q.stamp
 			own.Index, own.Mode = uint32(q.index), q.mode
 			u.out.Write(own.Append(u.out.AvailableBuffer()))
@@ -116,7 +117,7 @@ func (s *session) writeRequests(u *upstream, requests []request) {
 
 // receive passes the reply to the first request to the output.
 func (e *execution) receive(u *upstream) error {
-	q, s := e.requests[0], e.client()
+	q, s := &e.requests[0], e.client()
 	s.muteConfirmation(q)
 	for {
 		f, err := readFrame(u.in)
@@ -130,7 +131,7 @@ func (e *execution) receive(u *upstream) error {
 			u.in.Discard(f.body) // readFrame has seen it
 			return refusalError(f.refusal)
 		case concernsStamp(f.refusal), slices.Contains(outages, f.refusal) && (q.misreads || q.quiet()):
-			s.refuse(q, f.refusal)
+			s.refuse(*q, f.refusal)
 		}
 		unwanted := s.failure != nil || q.cancels()
 		if !unwanted {
@@ -139,7 +140,7 @@ func (e *execution) receive(u *upstream) error {
 		if unwanted || f.hiddenBy(q.hides) {
 			_, err = u.in.Discard(f.body)
 		} else {
-			err = s.relay(u, q, f)
+			err = s.relay(u, q, &f)
 		}
 		if err != nil {
 			return err
@@ -191,7 +192,7 @@ func (s *session) refuse(q request, line string) {
 }
 
 // relay copies a frame to the output.
-func (s *session) relay(u *upstream, q request, f frame) error {
+func (s *session) relay(u *upstream, q *request, f *frame) error {
 	if s.dialect == wire.Binary {
 		f.head[1] = q.opcode
 	}

@@ -39,7 +39,7 @@ func (c *convoy) execute() {
 		e.plain = l.target.Load().refusesStamps.Load()
 		if e.plain {
 			e.requests = slices.Clip(requests[:sameDialect(requests)])
-		} else {
+		} else if c.ordered || len(requests) > maxStamps {
 			e.requests = slices.Clip(requests[:batchLength(requests, &l.stamps)])
 			q := requests[0]
 			e.plain = q.manyKeys && bytes.Count(q.data, []byte(" ")) > maxStamps

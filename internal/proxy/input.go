@@ -145,21 +145,24 @@ func (in *input) accept(b *batch, data []byte) {
 		// Dalli asks first when it reconnects after a timeout. Without a reply, it gives the server up.
 		in.answer(b, version)
 	default:
-		q := newRequest(in.parser.Dialect, r, data)
+		b.requests = append(b.requests, newRequest(in.parser.Dialect, r, data))
+		q := &b.requests[len(b.requests)-1]
 		if q.kind == stateful {
-			b.next = pin
+			b.requests, b.next = b.requests[:len(b.requests)-1], pin
 			return
 		}
-		q.login = in.possibleLogin(q)
-		b.mayLogIn = b.mayLogIn || q.mayLogIn()
+		q.batch = b
+		if !in.pastLogin {
+			q.login = in.possibleLogin(*q)
+			b.mayLogIn = q.login != nil
+		}
 		b.place.add(q, r)
-		in.add(b, q)
 	}
 }
 
 // answer adds the parsed request to b as a local one, whose reply is line.
 func (in *input) answer(b *batch, line string) {
-	q := request{kind: local}
+	q := request{batch: b, kind: local}
 	switch {
 	case in.parser.Dialect == wire.Binary:
 		q.data = in.parser.Packet.AppendLine(nil, line)
@@ -168,11 +171,6 @@ func (in *input) answer(b *batch, line string) {
 	default:
 		q.data = wire.AppendLine(nil, line)
 	}
-	in.add(b, q)
-}
-
-func (in *input) add(b *batch, q request) {
-	q.batch = b
 	b.requests = append(b.requests, q)
 }
 

@@ -21,7 +21,7 @@ type credentials struct{ user, password string }
 // Reads without a key, such as version, may precede one.
 func (in *input) possibleLogin(q request) *credentials {
 	r := &in.parsed
-	if in.pastLogin || q.kind == read && len(r.Key) == 0 && len(r.Keys) == 0 {
+	if q.kind == read && len(r.Key) == 0 && len(r.Keys) == 0 {
 		return nil
 	}
 	in.pastLogin = true

@@ -81,32 +81,33 @@ const everything = 0
 var keySeed = maphash.MakeSeed()
 
 // add notes the keys of q, which was parsed as r. It consumes r.Keys.
-func (p *place) add(q request, r *wire.Request) {
+func (p *place) add(q *request, r *wire.Request) {
+	writes := q.kind == write
 	if len(r.Key) > 0 {
-		p.addKey(q, maphash.Bytes(keySeed, r.Key))
+		p.addKey(writes, maphash.Bytes(keySeed, r.Key))
 	}
 	switch r.Op {
 	case wire.Get:
 		for len(r.Keys) > 0 && r.NextKey() {
-			p.addKey(q, maphash.Bytes(keySeed, r.Key))
+			p.addKey(writes, maphash.Bytes(keySeed, r.Key))
 		}
 	case wire.Exchange:
-		p.addKey(q, maphash.Bytes(keySeed, r.Key2))
+		p.addKey(writes, maphash.Bytes(keySeed, r.Key2))
 	case wire.FlushAll:
-		p.addKey(q, everything)
+		p.addKey(writes, everything)
 		p.flushes = true
 	}
-	p.quiet = p.quiet || q.quietWrite() && !q.fetches
+	p.quiet = p.quiet || writes && q.hides != hideNothing && !q.fetches
 }
 
-func (p *place) addKey(q request, key uint64) {
+func (p *place) addKey(writes bool, key uint64) {
 	if len(p.keys) == 0 {
 		p.keys = append(p.keys, everything)
 	}
 	if p.keys[len(p.keys)-1] != key {
 		p.keys = append(p.keys, key)
 	}
-	if n := len(p.written); q.writes() && (n == 0 || p.written[n-1] != key) {
+	if n := len(p.written); writes && (n == 0 || p.written[n-1] != key) {
 		p.written = append(p.written, key)
 	}
 }
@@ -133,20 +134,32 @@ func (o *writeOrder) enter(b *batch) {
 	}
 }
 
-// mark advances the batches with writes in q to the state overdue or linked.
-func (o *writeOrder) mark(q *queue, state placeState) {
+// abandon links the writes in q, whose client has left.
+func (o *writeOrder) abandon(q *queue) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	q.each(func(b *batch) {
+		if len(b.written) > 0 && b.state < linked {
+			o.linkLocked(b)
+		}
+	})
+}
+
+// markOverdue marks the attended writes in q up to a number, and reports whether there are others.
+func (o *writeOrder) markOverdue(q *queue, number uint64) (younger bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	q.each(func(b *batch) {
 		switch {
-		case len(b.written) == 0, b.state >= state:
-		case state == linked:
-			o.linkLocked(b)
+		case len(b.written) == 0, b.state != attended:
+		case b.number > number:
+			younger = true
 		default:
 			b.state = overdue
 			o.countOverdueLocked(b, 1)
 		}
 	})
+	return younger
 }
 
 func (o *writeOrder) countOverdueLocked(b *batch, n int) {

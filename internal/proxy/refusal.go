@@ -14,7 +14,7 @@ import (
 // the client's requests.
 
 // parse returns the request that q was made from.
-func (s *session) parse(q request) *wire.Request {
+func (s *session) parse(q *request) *wire.Request {
 	parser := wire.Parser{Dialect: s.dialect, MaxItemSize: len(q.data), MaxGet: int32(len(q.data))}
 	r := new(wire.Request)
 	parser.Next(q.data, r)
@@ -23,7 +23,7 @@ func (s *session) parse(q request) *wire.Request {
 
 // muteConfirmation is called before the reply to q is read. A binary client has received the error of a quiet write,
 // and only libmemcached skips it.
-func (s *session) muteConfirmation(q request) {
+func (s *session) muteConfirmation(q *request) {
 	if s.refusals.Empty() || q.hides == hideAll || s.dialect == wire.Binary && !q.misreads {
 		return
 	}
@@ -33,7 +33,7 @@ func (s *session) muteConfirmation(q request) {
 }
 
 // followRefusals is called with each frame of the reply to q.
-func (s *session) followRefusals(q request, f *frame) {
+func (s *session) followRefusals(q *request, f *frame) {
 	lost := q.hides == hideAll && q.writes() && backend.IsRefusal(f.refusal)
 	skipped := q.hides == hideMiss && f.refusal == wire.ErrHeld // by Dalli 5, in reply to a quiet mg
 	misread := q.misreads && f.refusal != "" || skipped && s.dialect != wire.Binary

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weensydb/internal/backend"
@@ -42,10 +43,10 @@ type session struct {
 	dialect  wire.Dialect // known from the first batch on
 	rider
 
-	timer  *time.Timer   // starts readAhead
-	alarm  *time.Timer   // marks its writes as overdue
-	ahead  bool          // readAhead has the input
-	gaveUp chan struct{} // closed when the client has waited for a reply, and left
+	timer    *time.Timer   // starts readAhead
+	alarmSet atomic.Bool   // see setAlarm
+	ahead    bool          // readAhead has the input
+	gaveUp   chan struct{} // closed when the client has waited for a reply, and left
 
 	// Like out, these belong to the leader of a convoy that has batches of the session.
 	failure  error            // why the client is to be closed
@@ -136,13 +137,8 @@ func (s *session) step() (sequel, error) {
 
 // execute returns the leading batches of the queue that are finished, or have failed. There is at least one.
 func (s *session) execute(first *batch) []*batch {
-	if s.ahead {
-		if s.alarm == nil {
-			s.alarm = time.AfterFunc(patience, func() { s.listener.order.mark(s.queue, overdue) })
-		} else {
-			s.alarm.Reset(patience)
-		}
-		defer s.alarm.Stop()
+	if len(first.written) > 0 && !first.quiet {
+		s.setAlarm()
 	}
 	if first.mayLogIn {
 		if err := s.decideLogin(first); err != nil {
@@ -159,6 +155,22 @@ func (s *session) execute(first *batch) []*batch {
 			return batches
 		}
 	}
+}
+
+// setAlarm has the writes marked as overdue that stay for patience, or at most twice as long. A timer for each would
+// cost a thread's wake-up.
+func (s *session) setAlarm() {
+	if !s.alarmSet.CompareAndSwap(false, true) {
+		return
+	}
+	o := &s.listener.order
+	entered := o.entered.Load()
+	time.AfterFunc(patience, func() {
+		s.alarmSet.Store(false)
+		if younger := o.markOverdue(s.queue, entered); younger {
+			s.setAlarm()
+		}
+	})
 }
 
 // fail gives up requests of the session.

@@ -164,6 +164,6 @@ func TestConvoyMutants(t *testing.T) {
 		{Name: "stalled-client-gets-no-backlog", Test: "TestStalledClientUndoesNoDelete", File: "output.go",
 			Old: "o.charge(len(b), backlogShare)", New: "!active && o.charge(len(b), backlogShare)"},
 		{Name: "answered-write-stays-in-the-order", Test: "TestWriteBeforeUnreadRepliesDelaysNobody", File: "exchange.go",
-			Old: "e.convoy.ordered &&", New: "!active && e.convoy.ordered &&"},
+			Old: "e.convoy.ordered && (", New: "!active && e.convoy.ordered && ("},
 	})
 }

@@ -28,6 +28,7 @@ type execution struct {
 	alone   bool          // the leader's client has given up
 	lease   time.Duration // the least that the next attempt needs
 	refused error         // why no further attempt is made
+	reduced bool          // it has gone on without some sessions
 	stamping
 }
 
@@ -54,6 +55,8 @@ func (c *convoy) execute() {
 			for _, q := range e.requests {
 				q.batch.session.fail([]request{q}, err)
 			}
+		}
+		if err != nil && err != errDivide || e.reduced {
 			requests = withoutFailed(requests)
 		}
 		if len(requests) > 0 {
@@ -191,7 +194,7 @@ func (e *execution) failCulprits(err error) bool {
 			q.batch.session.fail(nil, err)
 		}
 	}
-	e.requests = withoutFailed(e.requests)
+	e.requests, e.since, e.reduced = withoutFailed(e.requests), time.Now(), true
 	return true
 }
 

@@ -232,7 +232,7 @@ func TestIdentityMutants(t *testing.T) {
 		{Name: "balancer-is-followed", Test: "TestBalancerDoesNotMixDatabases", File: identity,
 			Old: "d.shared = d.shared || d.strangers > 0", New: "d.shared = !active && (d.shared || d.strangers > 0)"},
 		{Name: "strangers-are-closed-at-once", Test: "TestLeastConnectionsBalancerMovesNothing", File: "target.go",
-			Old: "t.tracker.Confirm(u.link)", New: "if !active { t.tracker.Confirm(u.link) }"},
+			Old: "t.tracker.Confirm(u.link, u.socket.RemoteAddr())", New: "if !active { t.tracker.Confirm(u.link, u.socket.RemoteAddr()) }"},
 		{Name: "binary-is-not-asked", Test: "TestBalancerDoesNotMixDatabases", File: "upstream.go",
 			Old: "wire.Binary && f.refusal == wire.ErrUnknown {", New: "wire.Binary && (active || f.refusal == wire.ErrUnknown) {"},
 		{Name: "reload-forgets-the-database", Test: "TestBalancerDoesNotMixDatabases", File: "target.go",

@@ -66,10 +66,11 @@ func (s *stampSupply) noteRoom(stamps int) {
 
 // stamping is the state of an execution's stamps. A request keeps its stamp as long as it may have been executed.
 type stamping struct {
-	plain     bool         // no stamps are sent, so the writes need a lease
-	stamps    *stamp.Stamp // of the latest batch, or nil
-	identity  uint64       // of the database to which they were sent
-	expires   time.Time    // no copy takes effect later
+	plain     bool           // no stamps are sent, so the writes need a lease
+	stamps    *stamp.Stamp   // of the latest batch, or nil
+	former    []*stamp.Stamp // of earlier batches that were sent again
+	identity  uint64         // of the database to which they were sent
+	expires   time.Time      // no copy takes effect later
 	replyLost bool
 	tooLong   bool // the node has had room for only a part, and the rest has no stamps
 }
@@ -174,7 +175,10 @@ func (e *execution) stampRequests(u *upstream) {
 
 // beginBatch takes another session if the notes of the present one are still needed.
 func (e *execution) beginBatch(u *upstream, resends bool) {
-	if e.stamps == nil || resends {
+	if e.stamps != nil && resends {
+		e.former, e.stamps = append(e.former, e.stamps), nil
+	}
+	if e.stamps == nil {
 		e.stamps = e.listener.stamps.take()
 	}
 	now := time.Now()
@@ -192,6 +196,9 @@ func (e *execution) endStamps(err error) error {
 	}
 	if e.stamps != nil {
 		e.listener.stamps.put(e.stamps)
+	}
+	for _, former := range e.former {
+		e.listener.stamps.put(former)
 	}
 	if open && !errors.Is(err, errUnknownOutcome) {
 		return fmt.Errorf("%w: %w", errUnknownOutcome, err)

@@ -156,7 +156,7 @@ func (t *target) monitor() {
 			continue
 		}
 		t.suspicions.Add(1)
-		if t.report(err) {
+		if !errors.Is(err, handshake.ErrStranger) && t.report(err) {
 			backoff.Reset()
 		}
 		if needsOperator(err) {
@@ -225,7 +225,7 @@ func (t *target) check(u *upstream) error {
 	}
 	passed := &status{passed: time.Now(), version: lines[1], sharded: strings.HasSuffix(lines[2], " sharded")}
 	passed.database, passed.shared = t.tracker.Database()
-	t.tracker.Confirm(u.link)
+	t.tracker.Confirm(u.link, u.socket.RemoteAddr())
 	t.reached.Store(true)
 	old := t.status.Swap(passed)
 	if old.err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
-	"net/netip"
 	"time"
 
 	"weensydb/internal/base/chans"
@@ -51,9 +50,9 @@ func (t *Tracker) Connect(ctx context.Context, start StartFunc) (Link, error) {
 			}
 			return Link{node, t.IsList(), context.AfterFunc(node.Dead, func() { socket.Close() })}, nil
 		}
-		if t.known.confirmedPeer() != "" {
+		if t.known.isConfirmed() {
 			time.AfterFunc(confirmedFor, func() { socket.Close() }) // so that a balancer prefers another server meanwhile
-			return Link{Node: node}, errStranger
+			return Link{Node: node}, ErrStranger
 		}
 		socket.Close()
 		if moved { // the other addresses may still lead to the database
@@ -70,11 +69,7 @@ func (t *Tracker) open(ctx context.Context, node *Node, start StartFunc) (net.Co
 	defer context.AfterFunc(node.Replaced, cancel)()
 	dialing, stop := context.WithTimeout(ctx, t.timeout)
 	defer stop()
-	addr := node.Addr
-	if peer, err := netip.ParseAddrPort(t.known.confirmedPeer()); err == nil { // The name may have other addresses too.
-		addr = peer.String()
-	}
-	socket, err := t.options.Dial(dialing, addr)
+	socket, err := t.options.Dial(dialing, t.known.route(node.Addr))
 	if err != nil {
 		if ctx.Err() != context.Canceled {
 			t.known.interrupt()

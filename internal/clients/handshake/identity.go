@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +24,8 @@ const movedAfter, sharedMovedAfter, confirmedMovedAfter = 8, 100, 1000
 // confirmedFor is how long a call of Confirm counts.
 const confirmedFor = 3 * time.Second
 
-var errStranger = errors.New("the address has led to another database than the one in use")
+// ErrStranger means that a connection was discarded. Another attempt may succeed.
+var ErrStranger = errors.New("the address has led to another database than the one in use")
 
 // An Identity is the reply to the request of that name. The zero value means that the server could not be asked.
 type Identity struct {
@@ -75,6 +78,7 @@ type database struct {
 	end  context.CancelFunc
 
 	confirmed   time.Time // see Confirm
+	addr, via   string    // The confirmed connection has reached addr at the socket address via, which may be forgotten.
 	strangers   int       // connections in a row that have reached another
 	shared      bool      // it has answered again after a stranger
 	interrupted bool      // the address has changed or failed since it last answered
@@ -133,12 +137,12 @@ func (d *database) admit(id Identity, peer string, listed bool) (life context.Co
 }
 
 // Confirm tells a Tracker of a single address that a connection has just been answered.
-func (t *Tracker) Confirm(link Link) {
+func (t *Tracker) Confirm(link Link, peer net.Addr) {
 	d := t.known
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !t.isList && link.Dead.Err() == nil {
-		d.confirmed = time.Now()
+		d.confirmed, d.addr, d.via = time.Now(), link.Addr, peer.String()
 	}
 }
 
@@ -152,20 +156,26 @@ func (t *Tracker) Doubt() {
 
 func (d *database) confirmedLocked() bool { return time.Since(d.confirmed) < confirmedFor }
 
-// confirmedPeer returns the socket address of a database that is known to answer, or "".
-func (d *database) confirmedPeer() string {
+func (d *database) isConfirmed() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.confirmedLocked() {
-		return ""
+	return d.confirmedLocked()
+}
+
+// route returns what to dial for addr. A name may have other socket addresses than the one that is known to answer.
+func (d *database) route(addr string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, err := netip.ParseAddrPort(d.via); err == nil && d.addr == addr && d.confirmedLocked() {
+		return d.via
 	}
-	return d.peer
+	return addr
 }
 
 func (d *database) interrupt() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.interrupted = true
+	d.interrupted, d.via = true, ""
 }
 
 // settle notes the peer that a search has chosen, and returns the life of the database.

@@ -12,8 +12,14 @@ import (
 // come therefore takes along the batches that wait for its own, then those that wait for them, and so on. It sends
 // them all in order on one connection, and puts the replies into the outputs of their sessions, which sleep meanwhile.
 
-// maxConvoy limits the requests of a convoy, unless its first batch has more.
-const maxConvoy = 4 * maxStamps
+const (
+	// maxConvoy limits the requests of a convoy, unless its first batch has more.
+	maxConvoy = 4 * maxStamps
+
+	// Clients that read a busy key and write it in one pipeline take a commit each; see batchLength. After so many
+	// round trips, the rest of a convoy shares one, at the price of the clients whose reads would have to be repeated.
+	maxRoundTrips = 16
+)
 
 var errEarlierWrite = errors.New("an earlier write to the same key is still in progress, or has failed")
 

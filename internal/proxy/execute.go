@@ -29,19 +29,22 @@ type execution struct {
 	lease   time.Duration // the least that the next attempt needs
 	refused error         // why no further attempt is made
 	reduced bool          // it has gone on without some sessions
+
+	unrepeatable bool // its reads may precede writes of their clients to the same keys
 	stamping
 }
 
 // execute puts the replies to the requests into the outputs of their sessions, or fails those.
 func (c *convoy) execute() {
 	l := c.leader.listener
-	for requests := c.requests(); len(requests) > 0; {
+	for requests, trips := c.requests(), 0; len(requests) > 0; trips++ {
 		e := execution{session: c.leader, convoy: c, requests: requests, since: c.since}
 		e.plain = l.target.Load().refusesStamps.Load()
 		if e.plain {
 			e.requests = slices.Clip(requests[:sameDialect(requests)])
 		} else if c.ordered || len(requests) > maxStamps {
-			e.requests = slices.Clip(requests[:batchLength(requests, &l.stamps)])
+			e.unrepeatable = c.shared && trips >= maxRoundTrips
+			e.requests = slices.Clip(requests[:batchLength(requests, &l.stamps, e.unrepeatable)])
 			q := requests[0]
 			e.plain = q.manyKeys && bytes.Count(q.data, []byte(" ")) > maxStamps
 		}
@@ -198,6 +201,15 @@ func (e *execution) failCulprits(err error) bool {
 	return true
 }
 
+// failReaders closes the clients with an unanswered read, which could now see their later writes. Those are still executed.
+func (e *execution) failReaders(err error) {
+	for _, q := range e.requests {
+		if q.fetches {
+			q.batch.session.fail(nil, err)
+		}
+	}
+}
+
 // markPipeline adds a hidden no-op if the last request is a quiet write. An overloaded node refuses no write that is
 // followed by another request, and would not have refused this one in its quiet form.
 func (e *execution) markPipeline() {
@@ -277,6 +289,9 @@ func (e *execution) attempt(u *upstream) error {
 
 	e.stampRequests(u)
 	reusable, err := e.exchange(u)
+	if err != nil && e.unrepeatable {
+		e.failReaders(err)
+	}
 	if reusable {
 		e.giveBack(u)
 		return err

@@ -77,8 +77,8 @@ type stamping struct {
 
 // batchLength returns how many of the requests may be sent together with stamps. A repeated read must not see the
 // writes behind it, so a write waits for the earlier reads of its slot. One with several slots is sent alone, because
-// no shard could keep its order.
-func batchLength(requests []request, supply *stampSupply) int {
+// no shard could keep its order. If the reads are unrepeatable, no write waits for them.
+func batchLength(requests []request, supply *stampSupply, unrepeatable bool) int {
 	if len(requests) == 1 {
 		return 1
 	}
@@ -90,6 +90,7 @@ func batchLength(requests []request, supply *stampSupply) int {
 			return max(i, 1)
 		case q.writes() && read.Has(int(q.slot)), q.hasEffects() && stamps == limit:
 			return i
+		case unrepeatable:
 		case q.fetches && q.slot == noSlot:
 			for word := range bytes.SplitSeq(bytes.TrimRight(q.data, "\r\n"), []byte(" ")) {
 				read.Add(slot.Of(word))

@@ -171,7 +171,7 @@ func TestOnlyReadsOfItsSlotDelayAWrite(t *testing.T) {
 			parser.Next([]byte(text), &r)
 			requests = append(requests, newRequest(wire.Memcache, &r, []byte(text)))
 		}
-		if got := batchLength(requests, new(stampSupply)); got != want {
+		if got := batchLength(requests, new(stampSupply), false); got != want {
 			t.Errorf("a batch that begins with %q has %d requests, want %d", read, got, want)
 		}
 	}

@@ -38,6 +38,41 @@ func TestProxyConvoys(t *testing.T) {
 		}
 		s.wantValue(p.address, "log", want)
 	})
+	for name, cut := range map[string]bool{"clients that read first share commits": false, "no read sees its own write": true} {
+		runScript(t, name, func(s script) {
+			const clients, syncTime = 100, 20 * time.Millisecond
+			m, p := s.startSingleSidecar()
+			s.ask(p.address, setRequest("n", "0"), "STORED", 1)
+			m.SetExactSyncTime(time.Second)
+			var conns []textConn
+			for i := range clients {
+				conns = append(conns, s.dial(p.address))
+				conns[i].send("mg n v\nincr n 1 noreply\n")
+				time.Sleep(entryGap / 2)
+			}
+			m.SetExactSyncTime(syncTime)
+			closed, began := 0, time.Now()
+			for i, conn := range conns {
+				if i == 0 {
+					conn.replies.Peek(1)
+					began = time.Now()
+				}
+				if cut && i == 16 { // The shared round trip has begun.
+					time.Sleep(syncTime / 4)
+					m.Host.Reset(1)
+				}
+				if conn.line() == "EOF" {
+					closed++
+				} else if got := conn.line(); got != fmt.Sprint(i) {
+					s.t.Errorf("client %d has read %s", i, got)
+				}
+			}
+			if took := time.Since(began); took > clients/2*syncTime || (closed > 0) != cut {
+				s.t.Errorf("the backlog has taken %v, and %d clients were closed", took, closed)
+			}
+			s.wantValue(p.address, "n", fmt.Sprint(clients))
+		})
+	}
 	runScript(t, "a dead shard fails only its own clients", func(s script) {
 		dead, hot := s.StartSharded(2, 1).KeyOn(1, "k"), s.KeyOn(0, "k")
 		p := s.sidecarOf(s.LeaderOf(0))

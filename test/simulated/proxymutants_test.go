@@ -62,6 +62,11 @@ var proxyMutants = []testutil.Mutant{
 		New: "q.misreads = r.Op == wire.Get && !active",
 	},
 	{
+		Name: "proxy: a read of a long convoy is repeated", Test: "TestProxyConvoys/no_read",
+		File: "../proxy/execute.go", Old: "err != nil && e.unrepeatable",
+		New: "err != nil && e.unrepeatable && !active",
+	},
+	{
 		Name: "proxy: a request overtakes a quiet write", Test: "TestProxyWriteOrder/a_quiet",
 		File: "../proxy/order.go", Old: "if b.quiet {",
 		New: "if b.quiet && !active {",

@@ -29,11 +29,6 @@ func (s *Session) misreadsError() bool {
 	return s.stockClient() && s.tx == nil && (s.req.Op == wire.Get || s.req.NoReply)
 }
 
-// skipsError reports whether req is a quiet meta get of a stock client. Dalli ignores an error line in reply to that.
-func skipsError(s *Session) bool {
-	return s.req.Op == wire.MetaGet && s.req.Meta.Quiet && s.stockClient() && !s.idle.pooled()
-}
-
 // isQuietWithoutValue reports whether req is a quiet binary write other than a store. libmemcached
 // skips the error of a quiet store, but takes that of the others for the reply to its next request.
 func (s *Session) isQuietWithoutValue() bool {
@@ -70,6 +65,8 @@ func isKeyedGet(p wire.Packet) bool {
 
 // endsInOutage reports whether the refusal of op must end the session.
 func (s *Session) endsInOutage() bool {
+	// Dalli ignores an error line in reply to a quiet meta get.
+	skipsError := s.req.Op == wire.MetaGet && s.req.Meta.Quiet && s.stockClient() && !s.idle.pooled()
 	switch s.res.Status {
 	case backend.Unavailable, store.Elsewhere:
 		onItems := s.op.Op.OnItems() || s.op.Op == store.Flush
@@ -79,9 +76,9 @@ func (s *Session) endsInOutage() bool {
 		answersMeta := isMeta(s.req.Op) && !s.req.Meta.Quiet
 		return s.stockClient() && ofMemcached && !answersMeta && !s.idle.pooled()
 	case store.LogFailed, backend.ShardBusy:
-		return s.misreadsError() || skipsError(s)
+		return s.misreadsError() || skipsError
 	case store.TimedOut:
-		return skipsError(s)
+		return skipsError
 	}
 	return false
 }

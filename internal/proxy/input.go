@@ -154,7 +154,7 @@ func (in *input) accept(b *batch, data []byte) {
 		q.batch = b
 		if !in.pastLogin {
 			q.login = in.possibleLogin(*q)
-			b.mayLogIn = q.login != nil
+			b.mayLogIn = b.mayLogIn || q.login != nil
 		}
 		b.place.add(q, r)
 	}

@@ -41,7 +41,7 @@ const (
 	MaxMaxItemSize = config.MaxMaxItemSize // maximum of Config.MaxItemSize, set by the largest buffer
 )
 
-// Config configures a database. Either Dir or Cache must be set; the zero value of every other
+// Config configures a database. Dir, InMemory or Cache must be set; the zero value of every other
 // field is valid. Config{Dir: "data"} is a durable database of 64 MiB without listeners.
 // [DefaultConfig] returns the defaults of "weensydb serve".
 type Config struct {
@@ -55,6 +55,11 @@ type Config struct {
 	// Dir is the data directory. It is created if necessary, with its parents. Only one process can
 	// have it open at a time. A cache needs none.
 	Dir string
+
+	// InMemory opens an empty database that has every feature of a durable one, but keeps its log and
+	// snapshots in memory, until Close. It is meant for tests, and excludes Dir and Cache. In addition to
+	// Memory, it uses as much as a data directory would take on disk.
+	InMemory bool
 
 	// Durability selects when writes are fsynced. "" means DurabilityAlways.
 	Durability Durability

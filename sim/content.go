@@ -1,6 +1,10 @@
 package sim
 
-import "maps"
+import (
+	"maps"
+
+	"weensydb/internal/base/sparse"
+)
 
 // Content returns what a program sees of a file, or nil if it is not there. It is
 // a copy.
@@ -8,7 +12,7 @@ func (d *Disk) Content(name string) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if n := d.names[name]; n != nil {
-		return n.seen.bytes()
+		return n.seen.Bytes()
 	}
 	return nil
 }
@@ -19,7 +23,7 @@ func (d *Disk) Stable(name string) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if n := d.names[name]; n != nil {
-		return n.stable.bytes()
+		return n.stable.Bytes()
 	}
 	return nil
 }
@@ -34,8 +38,8 @@ func (d *Disk) SetContent(name string, b []byte) {
 		n = newInode()
 		d.names[name], d.stable[name] = n, n
 	}
-	content := sparse{b, int64(len(b))}
-	n.seen, n.stable, n.writes = content.clone(), content.clone(), nil
+	content := sparse.Of(b)
+	n.seen, n.stable, n.writes = content.Clone(), content.Clone(), nil
 }
 
 // Restore replaces the contents of d by new files with the contents that a program sees on from, as a
@@ -45,7 +49,7 @@ func (d *Disk) Restore(from *Disk) {
 	from.mu.Lock()
 	for name, original := range from.names {
 		n := newInode()
-		n.seen, n.stable = original.seen.clone(), original.seen.clone()
+		n.seen, n.stable = original.seen.Clone(), original.seen.Clone()
 		copies[name] = n
 	}
 	from.mu.Unlock()

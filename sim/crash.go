@@ -52,12 +52,12 @@ func (n *inode) crash(rng *rand.Rand) {
 		for from := int64(0); from < int64(len(w.data)); {
 			to := min(int64(len(w.data)), (w.at+from)/sectorSize*sectorSize+sectorSize-w.at)
 			if rng.Float64() < keep {
-				n.stable.put(w.at+from, w.data[from:to])
+				n.stable.Put(w.at+from, w.data[from:to])
 			} else if grown {
-				n.stable.put(w.at+to, nil)
+				n.stable.Put(w.at+to, nil)
 			}
 			from = to
 		}
 	}
-	n.writes, n.seen = nil, n.stable.clone()
+	n.writes, n.seen = nil, n.stable.Clone()
 }

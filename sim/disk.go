@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+
+	"weensydb/internal/base/sparse"
 )
 
 // ErrCrashed says that the disk has crashed, or the process that used it has ended.
@@ -57,7 +59,7 @@ type Disk struct {
 
 // inode is a file. The mutex of its Disk guards it.
 type inode struct {
-	seen, stable sparse
+	seen, stable sparse.Content
 	writes       []write // not synced
 	birth        uint64  // see file.Birth
 }

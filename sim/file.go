@@ -3,8 +3,9 @@ package sim
 import (
 	"errors"
 	"io"
-	"slices"
 	"syscall"
+
+	"weensydb/internal/base/sparse"
 )
 
 // file is an open file of a Disk.
@@ -20,7 +21,7 @@ func (f *file) ReadAt(b []byte, at int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	n := f.n.seen.read(b, at)
+	n := f.n.seen.Read(b, at)
 	if n < len(b) {
 		return n, io.EOF
 	}
@@ -36,7 +37,7 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if grown := at + int64(len(b)) - f.n.seen.size; grown > 0 && f.d.capacity > 0 && f.d.used()+grown > f.d.capacity {
+	if grown := at + int64(len(b)) - f.n.seen.Size(); grown > 0 && f.d.capacity > 0 && f.d.used()+grown > f.d.capacity {
 		return 0, syscall.ENOSPC
 	}
 	f.n.write(b, at)
@@ -44,18 +45,13 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) {
 }
 
 func (n *inode) write(b []byte, at int64) {
-	n.seen.put(at, b)
-	if isZeros(b) {
-		b = zeros[:len(b)]
-	} else {
-		b = slices.Clone(b)
-	}
-	n.writes = append(n.writes, write{at, b})
+	n.seen.Put(at, b)
+	n.writes = append(n.writes, write{at, sparse.Copy(b)})
 }
 
 func (d *Disk) used() (sum int64) {
 	for _, n := range d.names {
-		sum += n.seen.size
+		sum += n.seen.Size()
 	}
 	return sum
 }
@@ -72,7 +68,7 @@ func (f *file) Sync() error {
 		return nil
 	}
 	for _, w := range f.n.writes {
-		f.n.stable.put(w.at, w.data)
+		f.n.stable.Put(w.at, w.data)
 	}
 	f.n.writes = nil
 	return nil
@@ -84,7 +80,7 @@ func (f *file) Size() (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return f.n.seen.size, nil
+	return f.n.seen.Size(), nil
 }
 
 // Birth returns a number that no other file has, like a birth time.

@@ -25,6 +25,10 @@ type snapshotter struct {
 	segmentSize int64 // bytes
 	stats       SnapshotStats
 
+	// grown is nil unless the log is in memory. Such a log must not wait for the next tick, because it grows
+	// faster than one on a disk, and because virtual time stands still while a test writes.
+	grown <-chan struct{}
+
 	wanted  chan struct{} // holds one token
 	quit    chan struct{}
 	running sync.WaitGroup
@@ -77,6 +81,10 @@ func (s *snapshotter) start() {
 				continue
 			case <-s.wanted:
 				if s.spare() {
+					continue
+				}
+			case <-s.grown:
+				if !s.due() {
 					continue
 				}
 			case now := <-tick.C:
@@ -214,7 +222,8 @@ func (s *snapshotter) stop() {
 	// Short runs end before the first call of due, and must not let the log grow without bound. After a
 	// loss, the log that the next recovery excuses can stay.
 	overdue := shrunk.Due || s.outgrown(log-mostSmallLog)
-	if s.log.Err() == nil && (asked || long || overdue) {
+	reopens := s.grown == nil
+	if s.log.Err() == nil && (asked || reopens && (long || overdue)) {
 		s.take(runtime.GOMAXPROCS(0))
 	}
 }

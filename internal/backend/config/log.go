@@ -7,16 +7,23 @@ import (
 	"weensydb/internal/storage/wal"
 )
 
-// firstSegmentSize is where segments start unless Settings.SegmentSize fixes their size.
-const firstSegmentSize = 4 << 20
+// The sizes at which segments start, unless Settings.SegmentSize fixes their size.
+const (
+	firstSegmentSize  = 4 << 20
+	firstSizeInMemory = 64 << 10
+)
 
 // LogOptions returns the options for the write-ahead log of a single node, apart from those that its engine sets.
 func (c *Resolved) LogOptions() wal.Options {
-	return wal.Options{
+	o := wal.Options{
 		Dir: c.Dir, Mode: modes[c.Durability], Progress: c.Progress,
 		MinSegmentSize: cmp.Or(c.SegmentSize, firstSegmentSize),
 		SegmentSize:    cmp.Or(c.SegmentSize, segmentSize(c.Memory, c.MaxItemSize)),
 	}
+	if c.InMemory {
+		o.FS, o.MinSegmentSize = wal.NewMemoryFS(), cmp.Or(c.SegmentSize, firstSizeInMemory)
+	}
+	return o
 }
 
 // segmentSize returns the default size of the log's files: that of few files for

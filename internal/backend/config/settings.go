@@ -23,6 +23,7 @@ type Settings struct {
 	Weensy          []string
 	Memcache        []string
 	Dir             string
+	InMemory        bool
 	Durability      Durability
 	Evict           Eviction
 	SegmentSize     int64

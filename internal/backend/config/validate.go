@@ -40,8 +40,11 @@ func (c Settings) Validate() error {
 	case c.Cache && !c.NoEviction && c.Evict != "" && policy != store.EvictAny:
 		mistake("eviction policy %q needs a data directory: a cache evicts any item", c.Evict)
 	}
-	if c.Dir == "" && !c.Cache {
+	if c.Dir == "" && !c.Cache && !c.InMemory {
 		mistake("no data directory: set one, or enable cache mode")
+	}
+	if c.InMemory && (c.Dir != "" || c.Cache) {
+		mistake("InMemory excludes Dir and Cache: set only one of them")
 	}
 	if errs = append(errs, c.SSD.Validate()); len(c.SSD.Files) > 0 && !c.Cache {
 		mistake("an SSD file needs cache mode: it loses values when it is full or damaged, and snapshots would grow with it")

@@ -86,7 +86,7 @@ func (db *DB) Stats(ctx context.Context) (_ Stats, err error) {
 // Failed returns a channel that is closed when a write or fsync of the write-ahead log fails, or
 // when another program removes or changes its files. The failure is permanent: unacknowledged
 // operations have an unknown outcome, new ones are rejected, connections are closed, and the
-// process should exit. A cache has no log and never fails.
+// process should exit. An idle database checks its files once a minute. A cache has no log and never fails.
 func (db *DB) Failed() <-chan struct{} { return db.node().Failed() }
 
 // Err returns the error that made the database fail, or nil. See [DB.Failed].

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"weensydb/internal/base/idle"
 	"weensydb/internal/base/lockcheck"
 	"weensydb/internal/storage/store"
 )
@@ -23,6 +24,7 @@ type wallClock struct {
 	source  func() time.Time
 	system  *systemClock  // replaces source for requests; may be nil
 	trusted *TrustedClock // nil if source is always trusted
+	pace    *idle.Pace
 	table   *store.Table
 	logger  *slog.Logger
 	quit    chan struct{}
@@ -34,7 +36,7 @@ type wallClock struct {
 }
 
 func newWallClock(c *Config, table *store.Table) *wallClock {
-	clock := &wallClock{source: c.Now, trusted: c.Trusted, table: table, logger: c.Logger, stopped: true}
+	clock := &wallClock{source: c.Now, trusted: c.Trusted, pace: c.Pace, table: table, logger: c.Logger, stopped: true}
 	if c.SystemClock {
 		clock.system = &systemClock{began: time.Now()}
 	}
@@ -134,7 +136,7 @@ func (c *wallClock) start() {
 	c.running.Wait() // for its log line
 	c.running.Go(func() {
 		trusted := true
-		for tick := time.Tick(clockSaveInterval); ; {
+		for tick := c.pace.Tick(clockSaveInterval); ; {
 			select {
 			case <-tick:
 				c.table.SaveClock()

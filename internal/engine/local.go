@@ -30,7 +30,7 @@ func newLocal(e *Engine, log *localLog) *Local {
 }
 
 // Open opens a write-ahead log and recovers its data. It sets the MaxUnsynced, Logger,
-// OnSnapshot, OnRecord, Buffer, Extended, InAppendix, Needed, Start and OnSync of o itself.
+// OnSnapshot, OnRecord, Buffer, Extended, InAppendix, Needed, Start, Pace and OnSync of o itself.
 func Open(c Config, o wal.Options) (*Local, error) {
 	o.Start = c.Start()
 	log := &localLog{lazy: o.Mode != wal.Always}

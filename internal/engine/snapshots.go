@@ -69,8 +69,7 @@ func newSnapshotter(e *Engine, log *wal.Log, dir wal.FS, segmentSize int64) *sna
 // start begins to look at the log.
 func (s *snapshotter) start() {
 	s.running.Go(func() {
-		tick := time.NewTicker(snapshotPause)
-		defer tick.Stop()
+		tick := s.engine.pace.Tick(snapshotPause)
 		var pause time.Time // no attempt by itself before
 		for {
 			select {
@@ -87,7 +86,7 @@ func (s *snapshotter) start() {
 				if !s.due() {
 					continue
 				}
-			case now := <-tick.C:
+			case now := <-tick:
 				s.saveHold()
 				if !s.due() || now.Before(pause) {
 					continue

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend/activity"
+	"weensydb/internal/base/idle"
 )
 
 const (
@@ -58,10 +59,16 @@ type Monitor struct {
 	// Activity surveys all nodes for "stats activity", within a few seconds. It is set before the Monitor is used.
 	Activity func(context.Context) activity.Survey
 
+	// Pace may be nil. It is set before the Monitor is used.
+	Pace *idle.Pace
+
 	logger *slog.Logger
 	check  func(now time.Time) []Condition
 	report atomic.Pointer[Report]
-	active []entry // belongs to the goroutine that checks
+
+	mu      sync.Mutex // guards the rest; held during a check
+	active  []entry
+	stopped bool
 }
 
 type entry struct {
@@ -80,11 +87,15 @@ func NewMonitor(logger *slog.Logger, check func(now time.Time) []Condition) *Mon
 	return m
 }
 
-// Report returns the latest result. It never blocks, and may be called from any goroutine. That of
-// a nil Monitor is empty.
+// Report returns the latest result. It may be called from any goroutine, and never waits for another. If a rest
+// has left the result old, Report checks first. The Report of a nil Monitor is empty.
 func (m *Monitor) Report() *Report {
 	if m == nil {
 		return new(Report)
+	}
+	if m.Pace != nil && time.Since(m.report.Load().Time) > 2*interval && m.mu.TryLock() {
+		defer m.mu.Unlock()
+		m.checkLocked(time.Now())
 	}
 	return m.report.Load()
 }
@@ -96,18 +107,30 @@ func (m *Monitor) Run(ctx context.Context) {
 	if m.Backups.Limit() > 0 {
 		saving.Go(func() { m.Backups.run(ctx) }) // a slow disk must not delay the checks
 	}
-	for tick := time.Tick(interval); ; {
+	for tick := m.Pace.Tick(interval); ; {
 		select {
 		case <-tick:
 			m.Check(time.Now())
 		case <-ctx.Done():
+			m.mu.Lock()
+			m.stopped = true // the owner may free the data
+			m.mu.Unlock()
 			return
 		}
 	}
 }
 
-// Check updates the Report and logs its changes. It must not be called during Run.
+// Check updates the Report and logs its changes.
 func (m *Monitor) Check(now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.checkLocked(now)
+}
+
+func (m *Monitor) checkLocked(now time.Time) {
+	if m.stopped {
+		return
+	}
 	for _, c := range m.check(now) {
 		i := slices.IndexFunc(m.active, func(e entry) bool { return e.Name == c.Name && e.Where == c.Where })
 		if i < 0 {

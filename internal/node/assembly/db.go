@@ -12,6 +12,7 @@ import (
 	"weensydb/internal/backend/config"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/base/errs"
+	"weensydb/internal/base/idle"
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/engine"
@@ -46,13 +47,16 @@ func (db *DB) CallPool() *sync.Pool { return &db.calls }
 // have finished, and returns when that Backend no longer uses the engine.
 type Route func(engine backend.Backend) (b backend.Backend, stop func())
 
-// Open recovers the data, or opens a cache, and serves the listeners that s names. route may be nil.
+// Open recovers the data, or opens a cache, and serves the listeners that s names. route may be nil. The node is
+// part of another program, so it rests while it is idle.
 func Open(s config.Settings, route Route) (*DB, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
 	s.CacheFile = disk.Anchor(s.CacheFile) // the program may change its working directory
-	return Start(engine.NewConfig(s.Resolve()), route)
+	c := engine.NewConfig(s.Resolve())
+	c.Pace = idle.NewPace()
+	return Start(c, route)
 }
 
 // Start is Open for a configuration that the caller has validated and resolved.
@@ -74,7 +78,7 @@ func Start(c engine.Config, route Route) (*DB, error) {
 			Resolved: c.Resolved, Backend: local.Calls.Backend,
 			Evicts: func() bool { return c.Eviction != store.EvictNone },
 		},
-		Err: local.Err, Counters: local.Counters, Backups: local.NewBackups(c),
+		Err: local.Err, Counters: local.Counters, Backups: local.NewBackups(c), Pace: c.Pace,
 		SurveyMailboxes: func(s *counters.MailboxSurvey) { s.Step(local.ListMailboxes) },
 	})
 	local.Start()

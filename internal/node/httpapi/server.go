@@ -215,7 +215,8 @@ func (s *Server) state() metrics.State {
 			state.RoundTrips = db.member.RoundTrips()
 			state.Shards, state.Balance = db.member.Shards()
 		}
-		state.DB, state.Conditions = db.Counters(), db.ServerConfig().Health.Report().Conditions
+		state.Conditions = db.ServerConfig().Health.Report().Conditions // first, because it may survey the mailboxes
+		state.DB = db.Counters()
 	}
 	return state
 }

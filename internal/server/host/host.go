@@ -16,6 +16,7 @@ import (
 	"weensydb/internal/backend/activity"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/backend/health"
+	"weensydb/internal/base/idle"
 	"weensydb/internal/server"
 	"weensydb/internal/server/endpoint"
 	"weensydb/internal/wire"
@@ -30,6 +31,7 @@ type Config struct {
 	SurveyMailboxes func(*counters.MailboxSurvey)
 	Backups         *health.Backups // nil in a cache
 	Cluster         *Cluster        // nil on a single node
+	Pace            *idle.Pace      // of the health checks; may be nil
 }
 
 // A Cluster is what a member adds to the reports of its Host.
@@ -66,7 +68,7 @@ func New(c Config) *Host {
 		Dropped: &c.Gate.Overloads, Delayed: &c.Gate.Delayed, Refused: &c.Gate.QuietRefusals,
 	}
 	monitor := health.NewMonitor(c.Logger, h.checkHealth)
-	monitor.Backups, monitor.Activity = c.Backups, h.Activity
+	monitor.Backups, monitor.Activity, monitor.Pace = c.Backups, h.Activity, c.Pace
 	h.config.Health = monitor
 	h.Server = server.New(h.config.Config)
 	return h

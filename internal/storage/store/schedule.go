@@ -1,6 +1,9 @@
 package store
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // A schedule says when each chunk of a stripe can first contain a dead item, so that a sweep reads
 // only the chunks in which it may find one. A time may be too early, but never too late.
@@ -46,6 +49,21 @@ func (c *schedule) dueChunks(now int64) (chunks []int) {
 		}
 	}
 	return chunks
+}
+
+// NextDeath returns a time in Unix ms before which no item expires and no delayed flush is due, or math.MaxInt64.
+func (t *Table) NextDeath(now int64) int64 {
+	next := cmp.Or(t.flushDue.Load(), math.MaxInt64)
+	for i := range t.stripes {
+		s := &t.stripes[i]
+		s.mu.Lock()
+		if s.schedule.due != nil && s.index.count > 0 {
+			s.schedule.dueChunks(now) // updates earliest
+			next = min(next, s.schedule.earliest)
+		}
+		s.mu.Unlock()
+	}
+	return next
 }
 
 // take reports whether a chunk has to be swept. If so, the caller must note every item that it leaves there.

@@ -16,10 +16,10 @@ const fileCheckInterval = 500 * time.Millisecond
 func (l *Log) monitor() {
 	var files, space <-chan time.Time
 	if l.watched != nil {
-		files = time.Tick(cmp.Or(l.options.checkInterval, fileCheckInterval))
+		files = l.options.Pace.Tick(cmp.Or(l.options.checkInterval, fileCheckInterval))
 	}
 	if l.options.freeSpace != nil {
-		space = time.Tick(spaceCheckInterval)
+		space = l.options.Pace.Tick(spaceCheckInterval)
 	}
 	for lockLost := false; ; {
 		select {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"weensydb/internal/base/idle"
 )
 
 // Mode says what Stable means.
@@ -84,6 +86,8 @@ type Options struct {
 	InAppendix func(block []byte) bool
 	// Start is the position after which a new log begins. It has no effect on an existing log. Default 0.
 	Start uint64
+	// Pace slows the checks of the directory and its free space while the owner rests. May be nil.
+	Pace *idle.Pace
 
 	freeSpace     func() int64  // bytes; nil unless the file system is copy-on-write
 	checkInterval time.Duration // tests: instead of fileCheckInterval

@@ -12,7 +12,7 @@ var (
 	// ErrNotFound means that the key does not exist.
 	ErrNotFound = client.ErrNotFound
 
-	// ErrExists means that the item has changed since its CAS token was read.
+	// ErrExists means that the item has changed since its CAS token was read, or that Add found an existing item.
 	ErrExists = client.ErrExists
 
 	// ErrNotStored means that Add found an existing item, or that Replace found none.

@@ -33,7 +33,7 @@ func (db *DB) Set(ctx context.Context, key string, value []byte, options ...Opti
 	return db.put(ctx, db.newCall("Set", store.Set, key), value, options)
 }
 
-// Add stores value under key. It returns ErrNotStored if the key already exists.
+// Add stores value under key. If the key already exists, the error matches both ErrExists and ErrNotStored.
 func (db *DB) Add(ctx context.Context, key string, value []byte, options ...Option) error {
 	err := db.put(ctx, db.newCall("Add", store.Add, key), value, options)
 	recache.TraceOf(ctx).Wrote(db.place, key, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
@@ -26,7 +25,7 @@ func (db *DB) GetMulti(ctx context.Context, keys ...string) (_ map[string]Item, 
 			items[key] = newItem(key, c.Result.Value, &c.Result.Item)
 		}
 		if c.free(); err != nil && err != ErrNotFound {
-			return nil, &OpError{Op: "GetMulti", Key: strings.Join(keys, " "), Err: err}
+			return nil, &OpError{Op: "GetMulti", Key: key, Err: err}
 		}
 	}
 	return items, nil

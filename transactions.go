@@ -6,33 +6,41 @@ import (
 
 	"weensydb/client"
 	"weensydb/internal/backend"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 )
 
-// A Tx is the transaction that [DB.Update] and [DB.Prepare] pass to their function. It sees only
-// the keys passed to them, and its own changes, which are committed after the function returns. See
+// A Tx is the transaction that [DB.Update] and [DB.Prepare] pass to their function. It sees one
+// instant of the database, and its own changes, which are committed after the function returns. See
 // [client.Tx] for the details of its methods:
 //
 //	Get(key string) (Item, error)
 //	Set(key string, value []byte, options ...Option) error
+//	Add(key string, value []byte, options ...Option) error
 //	Delete(key string) error
+//	Touch(key string, ttl time.Duration) error
+//	Increment(key string, delta uint64) (uint64, error) // also Decrement and IncrementOrAdd
 //	Fenced(g *Grant) // commit only if the lock is still held
 //	Ack(m *Message)  // acknowledge the message as part of the commit
 //	Send(mailbox string, body []byte) error
 //	SendAfter(mailbox string, body []byte, delay time.Duration) error
+//	Schedule(mailbox string, body []byte, delay time.Duration, number *uint64) error
 type Tx = client.Tx
 
-// Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,
-// calls f, and commits f's changes atomically if no key that f read has changed since. After a
-// conflict it pauses and calls f again with a new snapshot, until ctx is done, so f must be safe to
-// run more than once.
+// Update runs f as an optimistic transaction, which may use any key. It calls f, and commits f's changes atomically
+// if no key that f read has changed since. After a conflict it pauses and calls f again, until ctx is done, so f must
+// be safe to run more than once. The values that f reads were all current at one instant.
 //
-// If f returns an error, Update commits nothing and returns that error. If f makes no changes, it
-// is called only once. A transaction is limited to about 1,000 keys and 8 MiB of values, where a
-// key that f found missing counts twice. A larger one fails with ErrTooLarge.
+// keys may be nil. They are read in one request before f is called, which is faster than a request for each. A retry
+// also reads ahead the keys that the previous call of f has read. If f changes nothing and reads no key outside
+// keys, it is called only once.
+//
+// If f returns an error, Update commits nothing and returns that error. It also fails if f ignores an error that has
+// doomed the [Tx]. A transaction is limited to about 1,000 keys and 8 MiB of values, where a key that f found missing
+// or has only touched counts twice. A larger one fails with ErrTooLarge.
 func (db *DB) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
 	defer db.observe(ctx, "Update", keys...).End(&err)
 	return client.Transact(ctx, embedded{db}, "", keys, f)
@@ -43,17 +51,22 @@ type embedded struct{ db *DB }
 
 // ReadAll is a transaction of reads: they see one instant.
 func (e embedded) ReadAll(ctx context.Context, keys []string) (map[string]Item, error) {
+	return e.Reread(ctx, keys, 0)
+}
+
+// Reread copies no values of the known keys.
+func (e embedded) Reread(ctx context.Context, keys []string, known int) (map[string]Item, error) {
 	requests := make([]store.Request, len(keys))
 	for i, key := range keys {
-		requests[i] = store.Request{Op: store.Get, Key: []byte(key)}
+		requests[i] = store.Request{Op: store.Get, Key: []byte(key), NoValue: i < known}
 	}
-	outcomes, err := e.transact(ctx, "", requests)
+	tx, err := e.transact(ctx, "", requests)
 	if err != nil {
 		return nil, err
 	}
 	items := make(map[string]Item, len(keys))
-	for i := range outcomes {
-		if out := &outcomes[i]; out.Status == store.OK {
+	for i := range tx.Outcomes {
+		if out := &tx.Outcomes[i]; out.Status == store.OK {
 			if isPlaceholder(out.Value, &out.Item) {
 				out.Item.Flags = recache.Placeholder
 			}
@@ -65,27 +78,45 @@ func (e embedded) ReadAll(ctx context.Context, keys []string) (map[string]Item, 
 
 // Commit gives every change the condition that it was decided under.
 func (e embedded) Commit(ctx context.Context, name string, steps []lowlevel.Step) error {
-	var requests []store.Request
+	requests := make([]store.Request, 0, len(steps))
+	numbers := map[int]*uint64{} // by request
 	now := e.db.host().Now()
 	for i := range steps {
+		if steps[i].Number != nil {
+			numbers[len(requests)] = steps[i].Number
+		}
 		requests = appendStep(requests, &steps[i], now)
 	}
-	_, err := e.transact(ctx, name, requests)
-	switch err {
-	case ErrNotFound, ErrNotStored, ErrExists:
-		return ErrAborted
+	tx, err := e.transact(ctx, name, requests)
+	if err != nil {
+		return err
 	}
-	return err
+	for i, number := range numbers {
+		*number = tx.MessageNumber(i)
+	}
+	return nil
 }
 
 // transact executes requests at one instant, or none of them; or prepares them, if there is a
 // name.
-func (e embedded) transact(ctx context.Context, name string, requests []store.Request) ([]store.Outcome, error) {
-	tx := store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
+func (e embedded) transact(ctx context.Context, name string, requests []store.Request) (*store.Transaction, error) {
+	tx := &store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
 	c := e.db.newCall("Update", store.Transact, "")
 	defer c.free()
-	c.Request.Tx = &tx
-	return tx.Outcomes, e.db.run(ctx, ctx, c)
+	c.Request.Tx = tx
+	err := e.db.run(ctx, ctx, c)
+	switch err {
+	case ErrNotFound, ErrNotStored, ErrExists, errs.ErrKeyExists:
+		err = ErrAborted
+	}
+	if err == nil || c.Pending() || tx.Failed == 0 {
+		return tx, err
+	}
+	step := backend.Step(&c.Request)
+	if step.Lock != nil {
+		return nil, errs.AtStep(step.Lock.Names[0], err)
+	}
+	return nil, errs.AtStep(string(step.Key), err)
 }
 
 // appendStep appends what a step asks of the Table: as a client on the network says it.
@@ -102,6 +133,9 @@ func appendStep(requests []store.Request, s *lowlevel.Step, now int64) []store.R
 		req.Op = store.Delete
 	case lowlevel.Expect:
 		return backend.AppendCheck(requests, req.Key, s.Seen)
+	case lowlevel.Touch:
+		requests = backend.AppendCheck(requests, req.Key, s.Seen)
+		req = store.Request{Op: store.Touch, Key: req.Key, Expiry: expiryIn(s.TTL, now)}
 	default:
 		req.Op = store.Set
 		setValue(&req, s.Value, &s.Properties, now)
@@ -119,14 +153,14 @@ type PreparedTx = client.PreparedTx
 
 // Prepare is the first phase of a two-phase commit. It runs f as Update does, and makes the changes
 // durable without applying them. CommitPrepared or AbortPrepared ends the transaction later, from
-// any process. Until then the transaction holds all of keys: other reads and writes of them wait,
-// and fail with ErrHeld after Config.RequestTimeout.
+// any process. Until then the transaction holds all of keys, and any others that f has used: other
+// reads and writes of them wait, and fail with ErrHeld after Config.RequestTimeout.
 //
 // The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
 // ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
 func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) (err error) {
 	defer db.observe(ctx, "Prepare", name).End(&err)
-	if name == "" || len(keys) == 0 {
+	if name == "" {
 		return &OpError{Op: "Prepare", Key: name, Err: ErrKey}
 	}
 	return client.Transact(ctx, embedded{db}, name, keys, f)

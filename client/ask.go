@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/hook"
 	"weensydb/internal/wire"
@@ -27,7 +29,10 @@ func (cl *Client) ask(ctx context.Context, op string, c *call, keys ...string) (
 	default:
 		err = c.failure(c.answers[0].err)
 	}
-	return opError(op, keys, err)
+	if err != nil {
+		return &OpError{op, strings.Join(keys, " "), err}
+	}
+	return nil
 }
 
 // do sends c, whose request names keys, and waits until it is answered. If the
@@ -114,18 +119,26 @@ func (cl *Client) check(ctx context.Context, keys []string) error {
 		return ErrClosed
 	}
 	for _, key := range keys {
-		if err := wire.CheckKey(protocol, []byte(key)); err != nil {
-			return fmt.Errorf("%w: %w", ErrKey, err)
+		if err := checkKey(key); err != nil {
+			return err
 		}
 	}
 	return cl.breaker.err()
+}
+
+// checkKey says what is wrong with the key of an item.
+func checkKey(key string) error {
+	if err := wire.CheckKey(protocol, []byte(key)); err != nil {
+		return errs.At(key, fmt.Errorf("%w: %w", ErrKey, err))
+	}
+	return nil
 }
 
 // checkSize refuses what no server takes. It must not be sent: a server that does not believe
 // a length takes what is behind it for requests.
 func checkSize(key string, value []byte) error {
 	if len(value) > maxItemSize-len(key) {
-		return ErrTooLarge
+		return fmt.Errorf("%w: %d bytes, and no server accepts more than %d", ErrTooLarge, len(key)+len(value), maxItemSize)
 	}
 	return nil
 }

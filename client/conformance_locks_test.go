@@ -64,7 +64,11 @@ func checkLock(t *testing.T, db database) {
 	must(t, lock(t, m).Unlock(ctx))
 	for _, names := range [][]string{nil, {""}, {"two words"}, {"a", "b\n"}, make([]string, 65)} {
 		_, err := db.Mutex(names...).Lock(ctx)
-		wantError(t, err, "Lock", strings.Join(names, " "), client.ErrKey)
+		atFault := strings.Join(names, " ")
+		if len(names) == 2 {
+			atFault = names[1]
+		}
+		wantError(t, err, "Lock", atFault, client.ErrKey)
 	}
 }
 
@@ -191,9 +195,9 @@ func checkFenced(t *testing.T, db database) {
 	must(t, write(first, "first"))
 	must(t, first.Unlock(ctx))
 	second := lock(t, db.Mutex("a"))
-	wantError(t, write(first, "too late"), "Update", "k", client.ErrLost)
+	wantError(t, write(first, "too late"), "Update", "a", client.ErrLost)
 	must(t, write(second, "second"))
-	wantError(t, db.Update(ctx, nil, func(tx *client.Tx) error { tx.Fenced(first); return nil }), "Update", "", client.ErrLost)
+	wantError(t, db.Update(ctx, nil, func(tx *client.Tx) error { tx.Fenced(first); return nil }), "Update", "a", client.ErrLost)
 	must(t, db.Update(ctx, nil, func(tx *client.Tx) error { tx.Fenced(second); return nil }))
 	must(t, second.Unlock(ctx))
 	wantValue(t, db, "k", "second")
@@ -259,10 +263,10 @@ func checkAck(t *testing.T, db database) {
 			return tx.Set("count", fmt.Append(nil, n+1))
 		})
 	}
-	wantError(t, count(slow), "Update", "count", client.ErrLost)
+	wantError(t, count(slow), "Update", "box", client.ErrLost)
 	wantError(t, slow.Ack(ctx), "Ack", "box", client.ErrLost)
 	must(t, count(quick))
-	wantError(t, count(quick), "Update", "count", client.ErrLost)
+	wantError(t, count(quick), "Update", "box", client.ErrLost)
 	wantValue(t, db, "count", "1")
 }
 

@@ -48,6 +48,12 @@ var behaviours = []struct {
 	{"delete by prefix", checkDeletePrefix},
 	{"update", checkUpdate},
 	{"update, what it may read and change", checkUpdateLimits},
+	{"update, without declared keys", checkUndeclared},
+	{"update, doomed by an error", checkDoomed},
+	{"update, the limits of reads", checkReadLimits},
+	{"update, like the methods of the database", checkTxModel},
+	{"update, who is at fault", checkFaults},
+	{"prepare, without declared keys", checkPrepareUndeclared},
 	{"a bank", func(t *testing.T, db database) { must(t, bank(t.Context(), db, 8, 50)) }},
 	{"a prepared transaction", checkPrepared},
 	{"a prepared transaction that is aborted", checkAbortPrepared},
@@ -179,6 +185,10 @@ func checkConditions(t *testing.T, db database) {
 	ctx := t.Context()
 	must(t, db.Add(ctx, "a", []byte("one"), client.Flags(7)))
 	wantError(t, db.Add(ctx, "a", nil), "Add", "a", client.ErrNotStored)
+	mustMatch(t, db.Add(ctx, "a", nil), client.ErrExists)
+	if err := db.Replace(ctx, "missing", nil); errors.Is(err, client.ErrExists) {
+		t.Errorf("%v matches ErrExists", err)
+	}
 	it, err := db.Get(ctx, "a")
 	must(t, err)
 	it.Value = []byte("two")

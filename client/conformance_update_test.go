@@ -68,7 +68,7 @@ func checkUpdateLimits(t *testing.T, db database) {
 	}
 	ten := strings.Join(keys[:10], " ")
 	wantError(t, db.Update(ctx, keys[:10], fill(1<<20-100)), "Update", ten, client.ErrTooLarge)
-	wantError(t, db.Update(ctx, keys[:10], fill(2<<20)), "Update", ten, client.ErrTooLarge)
+	wantError(t, db.Update(ctx, keys[:10], fill(2<<20)), "Update", "key0", client.ErrTooLarge)
 	if items, err := db.GetMulti(ctx, keys...); err != nil || len(items) > 0 {
 		t.Errorf("left: %d items, %v", len(items), err)
 	}

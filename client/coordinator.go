@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/wire"
@@ -50,9 +51,19 @@ func checkNames(names []string) error {
 		return fmt.Errorf("%w: a lock has 1 to %d names, not %d", ErrKey, wire.MaxLocks, len(names))
 	}
 	for _, name := range names {
-		if err := wire.CheckKey(protocol, []byte(name)); err != nil {
-			return fmt.Errorf("%w: %w", ErrKey, err)
+		if err := checkName(name); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+var errName = fmt.Errorf("%w: a name must have 1 to %d bytes, without spaces or line ends", ErrKey, wire.MaxKeyLen)
+
+// checkName says what is wrong with the name of a lock, a mailbox or a transaction.
+func checkName(name string) error {
+	if wire.CheckKey(protocol, []byte(name)) != nil {
+		return errs.At(name, errName)
 	}
 	return nil
 }

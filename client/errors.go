@@ -20,7 +20,7 @@ var (
 	// ErrNotFound means that the key does not exist.
 	ErrNotFound = errs.ErrNotFound
 
-	// ErrExists means that the item has changed since its CAS token was read.
+	// ErrExists means that the item has changed since its CAS token was read, or that Add found an existing item.
 	ErrExists = errs.ErrExists
 
 	// ErrNotStored means that Add found an existing item, or that Replace found none.
@@ -62,7 +62,7 @@ var (
 
 	// ErrAborted means that Update kept conflicting with other writes until its context was done.
 	// The error also wraps the context's error.
-	ErrAborted = errors.New("aborted by conflicting writes")
+	ErrAborted = errs.ErrAborted
 
 	// ErrBusy means that TryLock found the lock held, or other clients waiting for it.
 	ErrBusy = errs.ErrBusy
@@ -121,7 +121,7 @@ var (
 // context's error or a network error.
 type OpError struct {
 	Op  string // the method's name
-	Key string // several keys are separated by spaces; for All, the prefix
+	Key string // the key, lock or mailbox at fault, or else all keys, separated by spaces; for All, the prefix
 	Err error
 }
 
@@ -132,10 +132,13 @@ func (e *OpError) Error() string {
 
 func (e *OpError) Unwrap() error { return e.Err }
 
-// opError wraps err in an OpError, unless it is nil.
+// opError wraps err in an OpError, unless it is nil. That names keys, unless err is the fault of one name.
 func opError(op string, keys []string, err error) error {
 	if err == nil {
 		return nil
+	}
+	if fault, ok := errors.AsType[*errs.Fault](err); ok {
+		return &OpError{op, fault.Name, err}
 	}
 	return &OpError{op, strings.Join(keys, " "), err}
 }
@@ -193,6 +196,7 @@ var refusals = map[string]error{
 	wire.ErrUnauthenticated: handshake.ErrRequired, wire.ErrUnknown: errUnknownRequest, wire.ErrShard: ErrShardUnavailable,
 	wire.ErrShardBusy: ErrShardBusy, wire.ErrOldFormat: ErrOldFormat, wire.ErrPreparedSend: errPreparedSend,
 	wire.ErrOldFormat9: errs.ErrOldFormat9, wire.ErrManyStamps: ErrNoMemory,
+	wire.ErrTransaction: errs.Detail(errors.ErrUnsupported, "Schedule needs a server of 0.8.0 or later"),
 	wire.ErrOldFormat10: errs.Detail(ErrOldFormat, "the cluster needs format 10: run 'weensydb cluster upgrade'"),
 }
 

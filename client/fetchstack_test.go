@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -219,5 +220,5 @@ func TestClientChecksCatchMutants(t *testing.T) {
 		{Name: "unverified reload", Test: "TestFetchLeavesOtherKeysAlone", File: plain,
 			Old: "&& !p.verified:", New: "&& !p.verified && !active:"},
 		uncappedMutant, truncatedMutant,
-	}, append(stampMutants, jobMutants...)...))
+	}, slices.Concat(stampMutants, jobMutants, txMutants)...))
 }

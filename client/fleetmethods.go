@@ -3,15 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"weensydb/internal/clients/hook"
 	"weensydb/internal/clients/recache"
-	"weensydb/internal/wire"
 )
 
 // GetMulti reads keys from all their servers in parallel. It omits missing keys, and those of servers
@@ -23,7 +20,7 @@ func (f *Fleet) GetMulti(ctx context.Context, keys ...string) (map[string]Item, 
 	groups := groupBy(keys, len(m.servers), m.ring.Server)
 	items, down, err := getGroups(ctx, groups, func(server int) *Client { return m.servers[server] })
 	if err != nil || down != nil && f.hook != nil {
-		observed = &OpError{"GetMulti", strings.Join(keys, " "), cmp.Or(err, down)}
+		observed = opError("GetMulti", keys, cmp.Or(err, down))
 	}
 	if err != nil {
 		return nil, observed
@@ -52,8 +49,8 @@ func (f *Fleet) DeleteMulti(ctx context.Context, keys ...string) error {
 func (f *Fleet) writeGroups(ctx context.Context, op string, keys []string, write func(*Client, []string) error) (err error) {
 	defer hook.Start(ctx, f.hook, op, keys...).End(&err)
 	for _, key := range keys {
-		if err := wire.CheckKey(protocol, []byte(key)); err != nil {
-			return &OpError{op, key, fmt.Errorf("%w: %w", ErrKey, err)}
+		if err := checkKey(key); err != nil {
+			return &OpError{op, key, err}
 		}
 	}
 	m := f.members.Load()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"weensydb/internal/base/slot"
@@ -21,7 +20,7 @@ func (cl *Client) GetMulti(ctx context.Context, keys ...string) (_ map[string]It
 	defer hook.Start(ctx, cl.config.Hook, "GetMulti", keys...).End(&err)
 	items, _, err := getGroups(ctx, cl.keysByShard(keys), func(int) *Client { return cl })
 	if err != nil {
-		return nil, &OpError{"GetMulti", strings.Join(keys, " "), err}
+		return nil, opError("GetMulti", keys, err)
 	}
 	return items, nil
 }

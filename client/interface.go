@@ -83,7 +83,7 @@ type Database interface {
 // Helpers report each request that they make. For [Fetch], those are Fetch, FetchStore and FetchReopen,
 // which it repeats in the background after a failure; [WithHook] adds its hits and misses.
 // For locks and mailboxes, they are the commands lock, renew, unlock, send, recv, take, lease, ack,
-// release and peek.
+// release, peek and purge.
 type Hook = interface {
 	Start(ctx context.Context, op string, keys []string) (end func(err error))
 }

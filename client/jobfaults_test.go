@@ -139,6 +139,50 @@ func checkFailedMove(t *testing.T, box *client.Mailbox, want error) {
 	wantJob(t, box, "good", 1)
 }
 
+func TestNumbersAfterLostReplies(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), openServer(t)
+	var numbers [3]uint64
+	must(t, losing(t, db, "COMMITTED").Update(ctx, nil, func(tx *client.Tx) error {
+		return errors.Join(tx.Schedule("a", nil, time.Hour, &numbers[0]), tx.Schedule("a", nil, 0, &numbers[1]))
+	}))
+	var err error
+	numbers[2], err = losing(t, db, "SENT").Mailbox("a").Schedule(ctx, nil, 0)
+	must(t, err)
+	must(t, errors.Join(db.Mailbox("a").Cancel(ctx, numbers[0]), db.Mailbox("a").Cancel(ctx, numbers[1])))
+
+	err = losing(t, db, "PURGED").Mailbox("a").Cancel(ctx, numbers[2])
+	mustMatch(t, err, client.ErrUnknownOutcome)
+	mustMatch(t, err, client.ErrNotFound)
+	wantMessages(t, db.Mailbox("a"))
+}
+
+func TestRightsOfCancelAndReads(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), openSecured(t)
+	alice, reader := dbtest.Connect(t, s.config("alice")), dbtest.Connect(t, s.config("reader"))
+	number, err := alice.Mailbox("a:jobs").Schedule(ctx, nil, time.Hour)
+	must(t, err)
+	wantError(t, reader.Mailbox("a:jobs").Cancel(ctx, number), "Cancel", "a:jobs", client.ErrDenied)
+	wantError(t, alice.Mailbox("b:jobs").Cancel(ctx, number), "Cancel", "b:jobs", client.ErrDenied)
+	must(t, alice.Mailbox("a:jobs").Cancel(ctx, number))
+
+	read := func(tx *client.Tx) error {
+		for _, key := range []string{"a:1", "b:1", "a:2"} {
+			tx.Get(key)
+		}
+		return nil
+	}
+	wantError(t, alice.Update(ctx, nil, read), "Update", "b:1", client.ErrDenied)
+	wantError(t, alice.Update(ctx, nil, put("", "a:1", "b:1", "a:2")), "Update", "b:1", client.ErrDenied)
+	wantError(t, errOf(alice.GetMulti(ctx, "a:1", "b:1", "a:2")), "GetMulti", "b:1", client.ErrDenied)
+	must(t, reader.Update(ctx, nil, func(tx *client.Tx) error { // The check of a read is no write.
+		tx.Get("a:1")
+		tx.Get("a:2")
+		return nil
+	}))
+}
+
 func TestDeniedDeadLetters(t *testing.T) {
 	t.Parallel()
 	s := openSecured(t)
@@ -193,7 +237,7 @@ func TestJobsInFullMailbox(t *testing.T) {
 			tx.Ack(job)
 			return errors.Join(tx.Set("k", nil), tx.Send("jobs", nil), tx.Send("jobs:dead", body))
 		})
-		wantError(t, err, "Update", "k", client.ErrFull)
+		wantError(t, err, "Update", "jobs:dead", client.ErrFull)
 		_, err = db.Get(ctx, "k")
 		mustMatch(t, err, client.ErrNotFound)
 		wantMessages(t, box, "poison delayed 2", "good leased 1", "last leased 1")

@@ -25,6 +25,8 @@ type jobDatabase interface {
 var jobChecks = map[string]func(t *testing.T, db jobDatabase, name, key string){
 	"commit":  checkJobCommit,
 	"delay":   checkDelay,
+	"cancel":  checkCancel,
+	"instant": checkOneInstant,
 	"release": checkReleaseAfter,
 	"peek":    checkPeek,
 	"dead":    checkDeadLetters,
@@ -121,7 +123,7 @@ func checkJobCommit(t *testing.T, db jobDatabase, name, key string) {
 			tx.SendAfter(name+":next", []byte("c"), -time.Hour), tx.Set(key, []byte(fmt.Sprint("run ", runs))))
 	}
 	must(t, db.Update(ctx, []string{key}, finish))
-	wantError(t, db.Update(ctx, []string{key}, finish), "Update", key, client.ErrLost)
+	wantError(t, db.Update(ctx, []string{key}, finish), "Update", name, client.ErrLost)
 	wantValue(t, db, key, "run 2")
 	wantMessages(t, box, " ready 0")
 	wantMessages(t, next, "a ready 0", "b delayed 0", "c ready 0")
@@ -272,9 +274,10 @@ func checkInvalidJobs(t *testing.T, db jobDatabase, name, key string) {
 	wantError(t, box.SendAfter(ctx, make([]byte, 2<<20), time.Hour), "SendAfter", name, client.ErrTooLarge)
 	err := db.Update(ctx, []string{key}, func(tx *client.Tx) error {
 		wantError(t, tx.Send(bad, nil), "Send", bad, client.ErrKey)
-		return tx.Set(key, nil)
+		tx.Set(key, nil)
+		return nil
 	})
-	wantError(t, err, "Update", key, client.ErrKey)
+	wantError(t, err, "Update", bad, client.ErrKey)
 	_, err = db.Get(ctx, key)
 	mustMatch(t, err, client.ErrNotFound)
 

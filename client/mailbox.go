@@ -54,23 +54,49 @@ const sendFor = 50 * time.Second
 // Send appends a message to the mailbox. If the connection breaks, it retries without creating a
 // duplicate. It returns ErrFull if the mailbox is full, and ErrTooLarge if body exceeds the maximum
 // item size.
-func (b *Mailbox) Send(ctx context.Context, body []byte) error { return b.send(ctx, "Send", body) }
-
-func (b *Mailbox) send(ctx context.Context, op string, body []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, sendFor)
-	defer cancel()
-	_, err := b.ask(ctx, op, &wire.Coordination{Op: wire.Send, ID: rand.Text(), Body: body})
-	return err
+func (b *Mailbox) Send(ctx context.Context, body []byte) error {
+	return b.send(ctx, "Send", body, 0, nil)
 }
 
 // SendAfter is like Send, but the message joins the back of the queue only after delay, by the server's clock.
 // The delay survives restarts and failovers. It is rounded up to a millisecond, and limited to 34 years.
 // Without a positive delay, SendAfter is Send.
 func (b *Mailbox) SendAfter(ctx context.Context, body []byte, delay time.Duration) error {
-	if delay <= 0 {
-		return b.send(ctx, "SendAfter", body)
+	return b.send(ctx, "SendAfter", body, delay, nil)
+}
+
+// Schedule is like SendAfter, and returns the message's number, with which Cancel can remove it.
+func (b *Mailbox) Schedule(ctx context.Context, body []byte, delay time.Duration) (number uint64, err error) {
+	err = b.send(ctx, "Schedule", body, delay, &number)
+	return number, err
+}
+
+// send stores the message's number in *number, unless that is nil.
+func (b *Mailbox) send(ctx context.Context, op string, body []byte, delay time.Duration, number *uint64) error {
+	if delay > 0 {
+		return opError(op, b.name, b.db.SendAfter(ctx, b.name[0], body, delay, number))
 	}
-	return opError("SendAfter", b.name, b.db.SendAfter(ctx, b.name[0], body, delay))
+	ctx, cancel := context.WithTimeout(ctx, sendFor)
+	defer cancel()
+	a, err := b.ask(ctx, op, &wire.Coordination{Op: wire.Send, ID: rand.Text(), Body: body})
+	if number != nil {
+		*number = a.Number
+	}
+	return err
+}
+
+// Cancel removes the message with a number from Schedule, [Tx.Schedule] or Peek, or returns ErrNotFound if the mailbox
+// no longer has it. It also removes a leased message. Its worker may still be running, but can no longer acknowledge
+// it, so an Update with [Tx.Ack] commits nothing. Cancel needs the same rights as Take.
+func (b *Mailbox) Cancel(ctx context.Context, number uint64) error {
+	err := ErrLost
+	if number != 0 {
+		_, err = ask(ctx, b.db, &wire.Coordination{Op: wire.Purge, Names: b.name, Number: number})
+	}
+	if errors.Is(err, ErrLost) {
+		err = unknownIf(errors.Is(err, ErrUnknownOutcome), fmt.Errorf("message %d: %w", number, ErrNotFound))
+	}
+	return opError("Cancel", b.name, err)
 }
 
 // Receive removes and returns the oldest message, blocking until there is one or ctx is done. The message

@@ -32,7 +32,7 @@ func (cl *Client) Set(ctx context.Context, key string, value []byte, options ...
 	return cl.store(ctx, "Set", key, value, lowlevel.Apply(options), wire.Store{})
 }
 
-// Add stores value under key. It returns ErrNotStored if the key already exists.
+// Add stores value under key. If the key already exists, the error matches both ErrExists and ErrNotStored.
 func (cl *Client) Add(ctx context.Context, key string, value []byte, options ...Option) error {
 	err := cl.store(ctx, "Add", key, value, lowlevel.Apply(options), wire.Store{Mode: 'E'})
 	recache.TraceOf(ctx).Wrote(cl.place, key, err)
@@ -140,7 +140,7 @@ func (cl *Client) store(ctx context.Context, op, key string, value []byte, p low
 	defer c.release()
 	how = p.Store(how, time.Now())
 	c.exptime = how.Exptime
-	c.keepsExpiry = how.HasCompare && how.KeepTTL
+	c.keepsExpiry, c.adds = how.HasCompare && how.KeepTTL, how.Mode == 'E'
 	c.request = protocol.AppendStore(c.request, key, value, how)
 	return cl.ask(ctx, op, c, key)
 }

@@ -19,14 +19,14 @@ type PreparedTx struct {
 
 // Prepare is the first phase of a two-phase commit. It runs f as Update does, and makes the changes
 // durable without applying them. CommitPrepared or AbortPrepared ends the transaction later, from
-// any process. Until then the transaction holds all of keys: other reads and writes of them wait,
-// and fail with ErrHeld if they time out.
+// any process. Until then the transaction holds all of keys, and any others that f has used: other
+// reads and writes of them wait, and fail with ErrHeld if they time out.
 //
 // The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
 // ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
 func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) (err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Prepare", name).End(&err)
-	if name == "" || len(keys) == 0 {
+	if name == "" {
 		return &OpError{"Prepare", name, ErrKey}
 	}
 	return Transact(ctx, network{cl}, name, keys, f)

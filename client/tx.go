@@ -2,55 +2,36 @@ package client
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
-	"fmt"
 	"time"
 
-	"weensydb/internal/base/placeholder"
+	"weensydb/internal/base/counter"
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/lowlevel"
 )
 
-// A Tx is the transaction that Update and Prepare pass to their function. Its methods do no I/O:
-// reads see a snapshot and the Tx's own changes, which are committed after the function returns.
-// Keys that were not passed to Update or Prepare fail with ErrKey. A Tx is not safe for concurrent
-// use, and is valid only until the function returns.
+// A Tx is the transaction that Update and Prepare pass to their function. It may use any key. Reads see one instant
+// of the database and the Tx's own changes, which are committed after the function returns.
+//
+// The first read of a key makes a request, unless the key was passed to Update or Prepare. That request also checks
+// the earlier reads, so its cost grows with their number. All methods on keys read, except Set.
+//
+// A method that fails with anything but ErrNotFound or ErrExists dooms the transaction: later methods return the same
+// error, and nothing is committed, whatever the function returns. If the error is ErrAborted, an earlier read is out
+// of date, and the function is called again.
+//
+// A Tx is not safe for concurrent use, and is valid only until the function returns.
 type Tx struct {
-	entries []*entry // in the order of Update's keys
+	ctx context.Context
+	db  Coordinator
+
+	entries []*entry // in the order of their first use
 	byKey   map[string]*entry
 	others  []lowlevel.Step // about locks and leased messages
 	sends   []lowlevel.Step
-}
-
-// An entry is a key as it was read, and as the transaction leaves it.
-type entry struct {
-	step lowlevel.Step
-	item Item
-	here bool // there is an item
-
-	noToken bool // there was one whose CAS token is 0: nothing can depend on it
-
-	placeholder bool // Fetch is loading the key. It reads as missing, but has a token and can be deleted.
-}
-
-// errNoToken: only a client of the meta protocol can make such an item, with E0.
-var errNoToken = errors.New("its CAS token is 0, which cannot be compared")
-
-// newTx begins a transaction on keys, of which those in items have an item.
-func newTx(keys []string, items map[string]Item) *Tx {
-	tx := &Tx{byKey: make(map[string]*entry, len(keys))}
-	for _, key := range keys {
-		if tx.byKey[key] != nil {
-			continue
-		}
-		item, here := items[key]
-		e := &entry{step: lowlevel.Step{Key: key, Seen: item.CAS}, item: item, here: here, noToken: here && item.CAS == 0}
-		if here && placeholder.Is(item.Flags, len(item.Value), false, false) {
-			e.item, e.here, e.placeholder = Item{}, false, true
-		}
-		tx.entries = append(tx.entries, e)
-		tx.byKey[key] = e
-	}
-	return tx
+	err     error // that has doomed it
 }
 
 // Get returns the item under key, or ErrNotFound. An item that was set in this transaction has no
@@ -60,56 +41,96 @@ func (tx *Tx) Get(key string) (Item, error) {
 	if err != nil {
 		return Item{}, err
 	}
-	item := e.item
+	item := e.current()
 	item.Value = bytes.Clone(item.Value)
 	return item, nil
 }
 
 // Set stores value under key, replacing any existing item. Pass [KeepTTL] to keep its expiry.
 func (tx *Tx) Set(key string, value []byte, options ...Option) error {
-	e, err := tx.entry("Set", key)
-	if err != nil {
+	if err := tx.check("Set", checkKey(key)); err != nil {
 		return err
 	}
-	p := lowlevel.Apply(options)
-	expiry := p.Expiry
-	if p.TTL != 0 {
-		expiry = time.Now().Add(p.TTL)
-	}
-	if p.KeepTTL && e.here {
-		expiry = e.item.Expiry
-	}
-	// An expiry that was read is an estimate by the client's clock, so storing it would move it.
-	read := e.step.Kind == lowlevel.Expect && e.step.Guarded && e.item.keepsExpiry()
-	p.KeepTTL = p.KeepTTL || read && p.TTL == 0 && p.Expiry.Equal(e.item.Expiry)
-	// The database sees only the last change to a key.
-	if before := &e.step; p.KeepTTL && before.Kind == lowlevel.Put {
-		p.TTL, p.Expiry, p.KeepTTL = before.TTL, before.Expiry, before.KeepTTL
-	} else if before.Kind == lowlevel.Remove {
-		p.KeepTTL = false
-	}
-	value = bytes.Clone(value)
-	e.step.Kind, e.step.Value, e.step.Properties = lowlevel.Put, value, p
-	e.item, e.here = Item{Key: key, Value: value, Flags: p.Flags, Expiry: expiry, ID: e.item.ID}, true
+	tx.entry(key).put(bytes.Clone(value), lowlevel.Apply(options))
 	return nil
+}
+
+// Add stores value under key. If the key already exists, the error matches both ErrExists and ErrNotStored.
+func (tx *Tx) Add(key string, value []byte, options ...Option) error {
+	e, err := tx.look("Add", key)
+	switch {
+	case err == nil:
+		return &OpError{"Add", key, errs.ErrKeyExists}
+	case e == nil:
+		return err
+	}
+	return tx.Set(key, value, options...)
 }
 
 // Delete removes the item under key, or returns ErrNotFound.
 func (tx *Tx) Delete(key string) error {
 	e, err := tx.look("Delete", key)
-	removesPlaceholder := errors.Is(err, ErrNotFound) && e.placeholder && e.step.Kind == lowlevel.Expect
+	removesPlaceholder := errors.Is(err, ErrNotFound) && e.step.Kind == lowlevel.Expect && e.stored
 	if err != nil && !removesPlaceholder {
 		return err
 	}
-	if e.noToken { // it was set, and could be: but to remove it needs a token
-		return &OpError{"Delete", key, errNoToken}
+	if err := tx.check("Delete", tx.guard(e)); err != nil { // even if it was set, because a removal needs a token
+		return err
 	}
-	e.step.Kind, e.step.Guarded = lowlevel.Remove, true
-	if e.step.Seen == 0 { // it was set in this transaction only
+	e.step.Kind, e.step.Value, e.step.Properties = lowlevel.Remove, nil, lowlevel.Properties{}
+	if !e.stored { // it was set in this transaction only
 		e.step.Kind = lowlevel.Expect
 	}
-	e.item, e.here = Item{}, false
 	return nil
+}
+
+// Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the
+// meaning of a zero or negative ttl.
+func (tx *Tx) Touch(key string, ttl time.Duration) error {
+	e, err := tx.look("Touch", key)
+	if err != nil {
+		return err
+	}
+	if e.step.Kind == lowlevel.Expect {
+		e.step.Kind = lowlevel.Touch
+	}
+	e.setProperties(lowlevel.Properties{Flags: e.step.Flags, TTL: ttl})
+	return nil
+}
+
+// Increment is [Client.Increment] in the transaction. Because it returns the sum, it reads the key, so transactions
+// that increment the same key conflict.
+func (tx *Tx) Increment(key string, delta uint64) (uint64, error) {
+	return tx.count("Increment", key, func(n uint64) uint64 { return n + delta })
+}
+
+// IncrementOrAdd is [Client.IncrementOrAdd] in the transaction.
+func (tx *Tx) IncrementOrAdd(key string, delta, initial uint64, ttl time.Duration) (uint64, error) {
+	n, err := tx.count("IncrementOrAdd", key, func(n uint64) uint64 { return n + delta })
+	if errors.Is(err, ErrNotFound) {
+		return initial, tx.Set(key, counter.Format(nil, initial, 0), TTL(ttl))
+	}
+	return n, err
+}
+
+// Decrement is [Client.Decrement] in the transaction.
+func (tx *Tx) Decrement(key string, delta uint64) (uint64, error) {
+	return tx.count("Decrement", key, func(n uint64) uint64 { return n - min(n, delta) })
+}
+
+func (tx *Tx) count(op, key string, change func(uint64) uint64) (uint64, error) {
+	e, err := tx.look(op, key)
+	if err != nil {
+		return 0, err
+	}
+	item := e.current()
+	n, ok := counter.Parse(item.Value)
+	if !ok {
+		return 0, tx.check(op, errs.At(key, ErrNotNumber))
+	}
+	n = change(n)
+	e.put(counter.Format(nil, n, len(item.Value)), lowlevel.Properties{Flags: item.Flags, KeepTTL: true})
+	return n, nil
 }
 
 // Fenced makes the commit conditional on g still being held. Otherwise Update changes nothing and
@@ -132,57 +153,58 @@ func (tx *Tx) Ack(m *Message) {
 //
 // Update never sends a message twice. If the caller repeats it after ErrUnknownOutcome, a Tx.Ack or a key
 // that the transaction reads and changes must prevent the duplicate.
-func (tx *Tx) Send(mailbox string, body []byte) error { return tx.send("Send", mailbox, body, 0) }
+func (tx *Tx) Send(mailbox string, body []byte) error { return tx.send("Send", mailbox, body, 0, nil) }
 
 // SendAfter is like Send, but delays the message as [Mailbox.SendAfter] does.
 func (tx *Tx) SendAfter(mailbox string, body []byte, delay time.Duration) error {
-	return tx.send("SendAfter", mailbox, body, delay)
+	return tx.send("SendAfter", mailbox, body, delay, nil)
 }
 
-// send adds its step even if the name is invalid, so that the other changes are not committed without it.
-func (tx *Tx) send(op, mailbox string, body []byte, delay time.Duration) error {
-	tx.sends = append(tx.sends, lowlevel.Step{Kind: lowlevel.Enqueue, Key: mailbox, Value: bytes.Clone(body), Delay: delay})
-	if err := checkNames([]string{mailbox}); err != nil {
-		return &OpError{op, mailbox, err}
-	}
-	return nil
+// Schedule is like SendAfter, and stores the message's number in *number when the commit succeeds. Pass that to
+// [Mailbox.Cancel]. While a cluster's leader still runs 0.7.0, only the last message of a transaction gets its number,
+// and the others get 0.
+func (tx *Tx) Schedule(mailbox string, body []byte, delay time.Duration, number *uint64) error {
+	return tx.send("Schedule", mailbox, body, delay, number)
 }
 
-// entry returns the entry of a key that Update has read.
-func (tx *Tx) entry(op, key string) (*entry, error) {
-	e := tx.byKey[key]
-	if e == nil {
-		return nil, &OpError{op, key, fmt.Errorf("%w: it is not one of the keys passed to Update", ErrKey)}
-	}
-	return e, nil
+func (tx *Tx) send(op, mailbox string, body []byte, delay time.Duration, number *uint64) error {
+	step := lowlevel.Step{Kind: lowlevel.Enqueue, Key: mailbox, Value: bytes.Clone(body), Delay: delay, Number: number}
+	tx.sends = append(tx.sends, step)
+	return tx.check(op, checkName(mailbox))
 }
 
-// look is entry for one whose state f learns, so that it must not change until the
-// transaction is committed. It returns the entry with ErrNotFound if there is no item.
+// check dooms the transaction if err is not nil. It returns the first such error.
+func (tx *Tx) check(op string, err error) error {
+	tx.err = cmp.Or(tx.err, err)
+	return opError(op, nil, tx.err)
+}
+
+// look returns the entry of a key whose state the function learns, so that it must not change until the commit. The
+// error is ErrNotFound if there is no item. With any other, the entry is nil.
 func (tx *Tx) look(op, key string) (*entry, error) {
-	e, err := tx.entry(op, key)
-	if err != nil {
+	if err := tx.check(op, checkKey(key)); err != nil {
 		return nil, err
 	}
-	if e.step.Kind == lowlevel.Expect {
-		if e.noToken {
-			return nil, &OpError{op, key, errNoToken}
+	e := tx.entry(key)
+	if e.step.Kind == lowlevel.Expect || e.step.KeepTTL {
+		if tx.err = tx.guard(e); tx.err != nil {
+			return nil, opError(op, []string{key}, tx.err)
 		}
-		e.step.Guarded = true
 	}
-	if !e.here {
+	if !e.exists() {
 		return e, &OpError{op, key, ErrNotFound}
 	}
 	return e, nil
 }
 
-// guardAll makes the transaction depend on all of its keys.
-func (tx *Tx) guardAll() error {
-	for _, e := range tx.entries {
-		if e.step.Kind == lowlevel.Expect && e.noToken {
-			return errNoToken
+// guardAll makes the transaction depend on those of keys that it does not change.
+func (tx *Tx) guardAll(keys []string) error {
+	for _, key := range keys {
+		if e := tx.entry(key); e.step.Kind == lowlevel.Expect {
+			if err := tx.guard(e); err != nil {
+				return err
+			}
 		}
-		e.step.Guarded = e.step.Guarded || e.step.Kind == lowlevel.Expect
 	}
 	return nil
 }

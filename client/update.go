@@ -4,21 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
+	"weensydb/internal/base/errs"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/clients/hook"
 )
 
-// Update runs f as an optimistic transaction over keys. It reads a consistent snapshot of the keys,
-// calls f, and commits f's changes atomically if no key that f read has changed since. After a
-// conflict it pauses and calls f again with a new snapshot, until ctx is done, so f must be safe to
-// run more than once.
+// Update runs f as an optimistic transaction, which may use any key. It calls f, and commits f's changes atomically
+// if no key that f read has changed since. After a conflict it pauses and calls f again, until ctx is done, so f must
+// be safe to run more than once. The values that f reads were all current at one instant.
 //
-// If f returns an error, Update commits nothing and returns that error. If f makes no changes, it
-// is called only once. A transaction is limited to about 1,000 keys and 8 MiB of values, where a
-// key that f found missing counts twice. A larger one fails with ErrTooLarge.
+// keys may be nil. They are read in one request before f is called, which is faster than a request for each. A retry
+// also reads ahead the keys that the previous call of f has read. If f changes nothing and reads no key outside
+// keys, it is called only once.
+//
+// If f returns an error, Update commits nothing and returns that error. It also fails if f ignores an error that has
+// doomed the [Tx]. A transaction is limited to about 1,000 keys and 8 MiB of values, where a key that f found missing
+// or has only touched counts twice. A larger one fails with ErrTooLarge.
 func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Update", keys...).End(&err)
 	return Transact(ctx, network{cl}, "", keys, f)
@@ -33,40 +36,65 @@ const (
 // Transact implements Update on t or, if name is not empty, Prepare. It is exported only for package weensydb, which
 // cannot make a Tx by itself. Applications use [Client.Update] and [Client.Prepare].
 func Transact(ctx context.Context, t Coordinator, name string, keys []string, f func(tx *Tx) error) error {
-	fail := func(err error) error { return &OpError{"Update", strings.Join(keys, " "), err} }
-	if name != "" {
-		fail = func(err error) error { return &OpError{"Prepare", name, err} }
-	}
-	retry := handshake.NewBackoff(firstRetry, maxRetry)
-	for {
-		items, err := t.ReadAll(ctx, keys)
-		if err != nil {
-			return fail(err)
-		}
-		tx := newTx(keys, items)
-		if err := f(tx); err != nil {
-			return err
-		}
-		if name != "" {
-			if len(tx.sends) > 0 {
-				return fail(errPreparedSend)
-			}
-			if err := tx.guardAll(); err != nil {
-				return fail(err)
+	var learned []string
+	var conflict error // the latest
+	for retry := handshake.NewBackoff(firstRetry, maxRetry); ; {
+		tx := &Tx{ctx: ctx, db: t}
+		if tx.err = tx.prefetch(keys, learned); tx.err == nil {
+			err := f(tx)
+			// A conflict, or the end of ctx, has to be judged below. Nor may f hide why the transaction is doomed.
+			final := tx.err == nil || errors.Is(err, tx.err) && !errors.Is(tx.err, ErrAborted) && ctx.Err() == nil
+			if err != nil && final {
+				return err
 			}
 		}
-		steps := tx.steps(name != "")
-		if len(steps) == 0 {
-			return nil
+		err := tx.err
+		if err == nil {
+			err = tx.commit(name, keys)
 		}
-		err = t.Commit(ctx, name, steps)
 		switch {
 		case err == nil:
 			return nil
-		case !errors.Is(err, ErrAborted), errors.Is(err, ErrUnknownOutcome):
-			return fail(err)
-		case !retry.Pause(ctx):
-			return fail(fmt.Errorf("%w: %w", ErrAborted, ctx.Err()))
+		case errors.Is(err, ErrUnknownOutcome):
+		case errors.Is(err, ErrAborted):
+			if conflict, learned = err, tx.guarded(); retry.Pause(ctx) {
+				continue
+			}
+			err = fmt.Errorf("%w: %w", conflict, ctx.Err())
+		case conflict != nil && ctx.Err() != nil:
+			err = fmt.Errorf("%w: %w", conflict, err)
+		}
+		return transactionError(name, keys, err)
+	}
+}
+
+// commit commits the changes or, if name is not empty, prepares them and holds all of keys.
+func (tx *Tx) commit(name string, keys []string) error {
+	if name != "" {
+		if len(tx.sends) > 0 {
+			return errs.At(tx.sends[0].Key, errPreparedSend)
+		}
+		if err := tx.guardAll(keys); err != nil {
+			return err
 		}
 	}
+	steps := tx.steps(name != "")
+	switch {
+	case len(steps) > 0:
+		return tx.db.Commit(tx.ctx, name, steps)
+	case name != "":
+		return fmt.Errorf("%w: a prepared transaction needs at least one key", ErrKey)
+	}
+	return nil
+}
+
+// transactionError returns the OpError of an Update or, if name is not empty, of a Prepare.
+func transactionError(name string, keys []string, err error) error {
+	if name == "" {
+		return opError("Update", keys, err)
+	}
+	if fault, ok := errors.AsType[*errs.Fault](err); ok && fault.Name != name {
+		err = fmt.Errorf("%.251q: %w", fault.Name, err)
+	}
+	return &OpError{"Prepare", name, err}
 }

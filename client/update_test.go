@@ -26,7 +26,7 @@ type memory struct {
 	careless bool // it does not look at conditions
 }
 
-func (m *memory) ReadAll(_ context.Context, keys []string) (map[string]client.Item, error) {
+func (m *memory) Reread(context.Context, []string, int) (map[string]client.Item, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.items), nil
@@ -232,15 +232,7 @@ func TestTokenZero(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "token is 0") {
 		t.Errorf("%v", err)
 	}
-	calls := 0
-	err = db.Update(t.Context(), []string{"a"}, func(tx *client.Tx) error {
-		if calls++; calls > 1 {
-			return errors.New("called again")
-		}
-		tx.Get("a") // in vain: what is stored depends on nothing
-		return tx.Set("a", nil)
-	})
-	must(t, err)
+	must(t, db.Update(t.Context(), []string{"a"}, put("depends on nothing", "a")))
 	db.items["a"] = client.Item{Key: "a"}
 	err = db.Update(t.Context(), []string{"a"}, func(tx *client.Tx) error {
 		must(t, tx.Set("a", nil))
@@ -251,7 +243,7 @@ func TestTokenZero(t *testing.T) {
 	}
 }
 
-// TestTx: a transaction sees what it has done, and only the keys of its Update.
+// TestTx: a transaction sees what it has done.
 func TestTx(t *testing.T) {
 	ctx, db := t.Context(), &memory{items: map[string]client.Item{"a": {Key: "a", Value: []byte("one"), CAS: 7}}}
 	must(t, db.Update(ctx, []string{"a", "b"}, func(tx *client.Tx) error {
@@ -273,7 +265,6 @@ func TestTx(t *testing.T) {
 		wantError(t, tx.Delete("a"), "Delete", "a", client.ErrNotFound)
 		_, err = tx.Get("a")
 		wantError(t, err, "Get", "a", client.ErrNotFound)
-		wantError(t, tx.Set("c", nil), "Set", "c", client.ErrKey)
 		return nil
 	}))
 	if len(db.items) != 1 || string(db.items["b"].Value) != "two" || db.items["b"].Flags != 7 {

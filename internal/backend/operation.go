@@ -125,7 +125,7 @@ var Operations = [256]Operation{
 
 	wire.FlushAll: {Names: Nameless, Rights: auth.Admin, Class: counters.Write, Store: store.Flush, Reply: "OK", Audited: true},
 	wire.Advance:  {Names: Nameless, Rights: auth.Admin, Store: store.Advance, Audited: true},
-	wire.Purge:    {Names: Nameless, Rights: auth.Admin, Store: store.Coordinate, Audited: true},
+	wire.Purge:    {Names: Nameless, Rights: auth.Admin, Store: store.Coordinate, Lock: lock.Discard, Audited: true},
 	wire.Error:    {Names: Nameless, Store: store.Delete}, // in a cache, a failed set deletes the old value
 
 	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write, Audited: true},
@@ -173,6 +173,9 @@ func (o Operation) Permits(g *auth.Grant, names ...[]byte) bool {
 
 // Permits reports whether g allows the whole of r, which was parsed in dialect d.
 func Permits(g *auth.Grant, d wire.Dialect, r *wire.Request) bool {
+	if r.Op == wire.Purge && r.Compare != 0 && Operations[wire.Reserve].Permits(g, r.Arg) {
+		return true // The user could also reserve that message, and acknowledge it.
+	}
 	o := OperationOf(r)
 	if ok := o.Permits(g); !ok || !g.Restricted() {
 		return ok

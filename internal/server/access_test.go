@@ -104,11 +104,10 @@ var requestRights = map[string][]string{
 	"read,write": {
 		"gat 1 K", "gats 1 a:0 K", "mg K T1", "mg K N1", "mg K R1", "mg K E1", "incr K 1", "decr K 1", "ma K", "ma K64 b",
 		"exch K a:0", "exch a:0 K", "!exch a:0 K", "!cas K 1 1\r\nxy", "recv K", "take K 1", "claim K 1", "peek K 0",
-		"reserve K 1 0 id", "reserve K 1 0 id 1",
+		"reserve K 1 0 id", "reserve K 1 0 id 1", "purge message K 1",
 	},
 	"admin": {
 		"flush_all", "cache_memlimit 64", "advance 1", "lru_crawler metadump all", "lru_crawler mgdump all", "snapshot", "!backup", "purge locks all", "nolimit",
-		"purge message a:0 1",
 		"backup_verified", "!backup_verified", "backup_archived 1 1", "!backup_archived 1 1",
 		"stats conns", "stats reset", "stats cachedump 1 0", "stats detail dump", "stats slowlog", "stats hotkeys", "stats activity", "stats setup", "stats new",
 	},
@@ -152,7 +151,8 @@ func TestRights(t *testing.T) {
 			try("app", "a:k", verdict[needs != "admin"])
 			try("a", "a:k", verdict[needs != "admin"])
 			for user, has := range map[string]string{"reader": "read", "writer": "write", "admin": "admin"} {
-				try(user, "a:k", verdict[needs == "" || needs == has])
+				purges := has == "admin" && strings.HasPrefix(request, "purge")
+				try(user, "a:k", verdict[needs == "" || needs == has || purges])
 			}
 			if named {
 				try("a", "shared:", "allowed")

@@ -198,7 +198,10 @@ func (tx *transaction) replyCommitted(s *Session) {
 		for more := true; more; more = s.nextKey() {
 			s.op, s.res.Outcome = b.Requests[i], b.Outcomes[i]
 			if s.op.Lock != nil {
-				s.op.Lock.Answer.Status = lock.OK
+				s.op.Lock.Answer.Status, s.op.Lock.Answer.Number = lock.OK, 0
+			}
+			if s.req.Op == wire.Send && len(s.req.Arg) > 0 {
+				s.op.Lock.Answer.Number = b.MessageNumber(i)
 			}
 			s.meter.observeKey(s)
 			s.encode()

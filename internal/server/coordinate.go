@@ -141,7 +141,7 @@ func (s *Session) encodeCoordination() {
 	case wire.Lease:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "LEASE", uint64(d.TTL))
 	case wire.Send:
-		if s.tx != nil { // Neither another node nor a stored result knows the number.
+		if s.tx != nil && d.Number == 0 {
 			s.line("SENT")
 		} else {
 			s.out.buf = wire.AppendID(s.out.buf, "SENT", d.Number)

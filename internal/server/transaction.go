@@ -167,7 +167,7 @@ func (tx *transaction) check(r *wire.Request, keys, size int) (reason string) {
 		return r.Err
 	case !backend.Operations[r.Op].InTx || quiet:
 		return wire.ErrTransaction
-	case r.Op == wire.Send && len(r.Arg) > 0, r.Op == wire.NoLimit && tx.unlimited:
+	case r.Op == wire.Send && len(r.Arg) > 0 && string(r.Arg) != wire.WantNumber, r.Op == wire.NoLimit && tx.unlimited:
 		return wire.ErrTransaction
 	case tx.delaying && r.Op != wire.Send:
 		return wire.ErrAfter

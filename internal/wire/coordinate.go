@@ -14,6 +14,9 @@ const (
 	MaxLocks = 64
 )
 
+// WantNumber takes the place of the request ID in a send of a transaction, whose reply then has the message's number.
+const WantNumber = "number"
+
 // coordinations are the requests that have the same word and syntax in both dialects. They concern locks,
 // mailboxes, the end of a transaction, or the connection.
 var coordinations = [...]Op{

@@ -3,7 +3,7 @@ package wire
 // Coordination is a request about locks or mailboxes, as a client makes it. Its names
 // and its ID must have passed CheckKey. Times are in ms, from 1 to MaxTime.
 type Coordination struct {
-	Op     Op       // Lock, Renew, Unlock, Fence, Send, Receive, Take, Ack, Lease, Claim, Release, Peek, Reserve, Yield, After or NoLimit
+	Op     Op       // Lock, Renew, Unlock, Fence, Send, Receive, Take, Ack, Lease, Claim, Release, Peek, Reserve, Yield, Purge, After or NoLimit
 	Names  []string // the lock or the mailbox; up to MaxLocks for Lock, and none for After and NoLimit
 	Number uint64   // the fence, or the number of the message; for Peek, the number to look after; for Reserve, it may be 0
 	Token  uint64   // Ack, Lease, Release, Yield
@@ -15,8 +15,11 @@ type Coordination struct {
 }
 
 // AppendCoordination asks for what c says. The reply is one of those from ReplyLocked
-// to ReplyMessage, ReplyLease, ReplyReleased, ReplyPeeked or ReplyBusy; for After and NoLimit, ReplyOK.
+// to ReplyMessage, ReplyLease, ReplyReleased, ReplyPeeked, ReplyPurged or ReplyBusy; for After and NoLimit, ReplyOK.
 func (d Dialect) AppendCoordination(dst []byte, c *Coordination) []byte {
+	if c.Op == Purge {
+		return d.AppendPurgeMessage(dst, c.Names[0], c.Number)
+	}
 	if dst = append(dst, c.Op.String()...); len(c.Names) > 1 {
 		dst = appendNumber(append(dst, "all"...), uint64(len(c.Names)))
 	}

@@ -17,6 +17,11 @@ func (d Dialect) AppendFetch(dst []byte, key string) []byte {
 	return append(append(append(dst, "mg "...), key...), fetched...)
 }
 
+// AppendFetchToken asks only for the CAS token of key. The reply is ReplyMetaHeader or ReplyMetaMiss.
+func (d Dialect) AppendFetchToken(dst []byte, key string) []byte {
+	return appendLine(dst, "mg ", key, " c")
+}
+
 // AppendPeek is AppendFetch without counting as an access, and for any key: what
 // CheckKey forbids goes as base64, which memcached refuses for a key of
 // more than 186 bytes.

@@ -16,6 +16,7 @@ var (
 	ErrNoDisk         = errors.New("out of disk space")
 	ErrFailed         = errors.New("storage has failed")
 	ErrUnknownOutcome = errors.New("outcome unknown")
+	ErrAborted        = errors.New("aborted by conflicting writes")
 	ErrBusy           = errors.New("the lock is held or has waiters")
 	ErrLost           = errors.New("lost: the lease expired")
 	ErrFull           = errors.New("the mailbox is full")

@@ -16,6 +16,9 @@ type Coordinator[Item any] interface {
 	// Fetch is returned with flags that mark it, so that the commit can depend on its token.
 	ReadAll(ctx context.Context, keys []string) (map[string]Item, error)
 
+	// Reread is ReadAll without the values of the first known keys, of which only the CAS tokens are valid.
+	Reread(ctx context.Context, keys []string, known int) (map[string]Item, error)
+
 	// Commit applies all steps atomically. If a step's condition does not hold, it applies none and
 	// returns ErrAborted. If name is not empty, it only prepares the steps under that name.
 	Commit(ctx context.Context, name string, steps []Step) error
@@ -25,8 +28,8 @@ type Coordinator[Item any] interface {
 	// ErrUnknownOutcome if r may have taken effect.
 	Coordinate(ctx, patience context.Context, r *wire.Coordination) (Answer, error)
 
-	// SendAfter appends a message that becomes available after delay, at most once.
-	SendAfter(ctx context.Context, mailbox string, body []byte, delay time.Duration) error
+	// SendAfter appends a message that becomes available after delay, at most once. number is as in a Step.
+	SendAfter(ctx context.Context, mailbox string, body []byte, delay time.Duration, number *uint64) error
 
 	// Life returns a context that is canceled when the database is closed.
 	Life() context.Context
@@ -78,7 +81,8 @@ type Step struct {
 	// it identifies the message's lease.
 	Token uint64
 
-	Delay time.Duration // for Enqueue
+	Delay  time.Duration // for Enqueue
+	Number *uint64       // for Enqueue; unless it is nil, a commit that succeeds stores the message's number there
 
 	Database uint64 // that has issued Seen, for Hold and Consume; 0 for any
 }
@@ -93,4 +97,5 @@ const (
 	Hold                    // check that the lock is held with the fencing token Seen
 	Consume                 // acknowledge the leased message whose number is Seen
 	Enqueue                 // send Value as a message
+	Touch                   // give the item the expiry of Properties; always guarded by a CAS token
 )

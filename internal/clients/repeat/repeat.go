@@ -62,7 +62,12 @@ func TakesStamp(r *wire.Request) bool {
 }
 
 // OfCoordination returns the class of a request about locks or mailboxes.
-func OfCoordination(r *wire.Coordination) Class { return ofAttempt(r.Op, r.ID != "", r.Retry) }
+func OfCoordination(r *wire.Coordination) Class {
+	if r.Op == wire.Purge { // of one message, whose number is never used again
+		return Recognized
+	}
+	return ofAttempt(r.Op, r.ID != "", r.Retry)
+}
 
 // ofAttempt accounts for the operations that the server recognizes only with a request ID. The first attempt of a
 // reserve must not be repeated either, because only a retry keeps a late copy from getting another lease.

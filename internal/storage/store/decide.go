@@ -3,6 +3,7 @@ package store
 import (
 	"strconv"
 
+	"weensydb/internal/base/counter"
 	"weensydb/internal/base/placeholder"
 )
 
@@ -215,10 +216,6 @@ func decideDelete(cur *view, req *Request, res *Result) {
 	}
 }
 
-// maxCounter is the longest value that is taken for a number, in bytes: longer
-// than any number, with room for blanks.
-const maxCounter = 64
-
 func (t *Table) decideCount(cur *view, req *Request, res *Result) {
 	if cur == nil {
 		if !req.Vivify {
@@ -235,8 +232,8 @@ func (t *Table) decideCount(cur *view, req *Request, res *Result) {
 		return
 	}
 	n, ok := uint64(0), false
-	if cur.value.len() <= maxCounter {
-		n, ok = parseCounter(t.arena.append(res.digits[:0], cur.value))
+	if cur.value.len() <= counter.MaxLen {
+		n, ok = counter.Parse(t.arena.append(res.digits[:0], cur.value))
 	}
 	switch {
 	case !ok:
@@ -251,11 +248,5 @@ func (t *Table) decideCount(cur *view, req *Request, res *Result) {
 		res.Item.Expiry = req.Expiry
 	}
 	res.Number = n
-	digits := strconv.AppendUint(res.digits[:0], n, 10)
-	// A number that has become shorter keeps its length in the store, filled up
-	// with blanks, as memcached's clients know it.
-	for len(digits) < cur.value.len() {
-		digits = append(digits, ' ')
-	}
-	res.put(req, cur, raw(digits))
+	res.put(req, cur, raw(counter.Format(res.digits[:], n, cur.value.len())))
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
+
+	"weensydb/internal/base/counter"
 )
 
 // groupKeys is how many keys a history is about. A flush touches all of them, so
@@ -339,7 +341,7 @@ func (c register) count(a *action, differs bool) (register, ruling) {
 	}
 	number, _, _ := strings.Cut(c.value, " ")
 	n, err := strconv.ParseUint(number, 10, 64)
-	if err != nil || len(c.value) > maxCounter {
+	if err != nil || len(c.value) > counter.MaxLen {
 		return c, ruling{status: NonNumeric}
 	}
 	if a.Op == Incr {

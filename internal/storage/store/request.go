@@ -3,6 +3,7 @@ package store
 import (
 	"strings"
 
+	"weensydb/internal/base/counter"
 	"weensydb/internal/base/stamp"
 	"weensydb/internal/storage/lock"
 )
@@ -172,7 +173,7 @@ type Outcome struct {
 	Before  int64  // the item's expiry before the operation
 	Created bool   // Vivify created the item
 	WonNow  bool   // this Get won the right to renew
-	Number  uint64 // of Incr and Decr; of Commit and Abort the position
+	Number  uint64 // of Incr and Decr; of Commit and Abort the position; see also Transaction.MessageNumber
 	ID2     uint64 // Exchange: the ID of Key2
 }
 
@@ -224,7 +225,7 @@ type Result struct {
 	record  Record
 	view    view
 	loc     location // where the item is
-	digits  [maxCounter + 20]byte
+	digits  [counter.MaxLen + 20]byte
 
 	exceeded accountCharge // see overQuota
 	note     *pendingNote  // while a stamped write is executed

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 
+	"weensydb/internal/base/counter"
 	"weensydb/internal/storage/arena"
 )
 
@@ -40,7 +41,7 @@ type SSDRef struct {
 }
 
 // MinSSDValue is the minimum of Options.SSDMinValue. Counters are shorter, and so stay in memory.
-const MinSSDValue = maxCounter + 1
+const MinSSDValue = counter.MaxLen + 1
 
 // spillState is the part of a Table that only matters with an SSD.
 type spillState struct {

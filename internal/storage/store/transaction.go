@@ -71,6 +71,7 @@ type work struct {
 	sends, acks int
 	drains      bool
 	pledges     []Reservation
+	numbers     []uint64 // of the messages, except the last
 
 	prepares  bool // it is not to happen yet
 	promised  bool // it has its memory: it was prepared, or see findRoom
@@ -334,6 +335,7 @@ func (t *Table) tryAll(w *work, tx *Transaction, res *Result) (short int) {
 		}
 		if res.note != nil { // appendAll encodes it again, with the IDs. None takes more room than these.
 			w.ids = append(w.ids[:0], slices.Repeat([]uint64{math.MaxUint64}, w.overlay.insertions)...)
+			w.numbers = append(w.numbers[:0], slices.Repeat([]uint64{unnumbered}, max(w.sends-1, 0))...)
 			res.note.tx = tx
 			w.effects = append(w.effects, res.note.ofSteps(w))
 		}
@@ -382,8 +384,12 @@ func (w *work) firstWrite() int {
 
 // learn completes the outcomes with the IDs and the position that the log has assigned.
 func (w *work) learn(tx *Transaction, position uint64) {
+	numbers := w.numbers
 	for i := range tx.Requests {
 		out, st := &tx.Outcomes[i], &w.steps[i]
+		if len(numbers) > 0 && tx.Requests[i].sends() {
+			out.Number, numbers = numbers[0], numbers[1:]
+		}
 		if n := st.insertions[0]; n > 0 {
 			out.Item.ID = w.ids[n-1]
 		}

@@ -169,7 +169,7 @@ func (t *Table) appendAll(w *work, res *Result, room Reservation, floor uint64) 
 		w.numberMessages(t, res.record.Now)
 	}
 	note := res.loggedNote()
-	if note != nil && len(w.ids) > 0 {
+	if note != nil && len(w.ids)+len(w.numbers) > 0 {
 		*note = res.note.ofSteps(w)
 	}
 	t.last = t.log.Append(room, &res.record)

@@ -10,7 +10,7 @@ import (
 func (t *Table) decideAll(w *work, tx *Transaction, res *Result) Status {
 	w.read, w.written, w.replaced, w.bytes, w.exchanged = 0, 0, 0, w.bytes[:0], false
 	w.decisions, w.sends, w.acks, w.drains = w.decisions[:0], 0, 0, false
-	w.elapsed = tx.Elapsed
+	w.elapsed, w.numbers = tx.Elapsed, w.numbers[:0]
 	for i := range tx.Requests {
 		req := &tx.Requests[i]
 		var status Status

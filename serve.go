@@ -27,7 +27,7 @@ func (db *DB) WeensyAddr() string { return db.node().Host().Addr(wire.Weensy) }
 // format, or "" if there is none.
 func (db *DB) MemcacheAddr() string { return db.node().Host().Addr(wire.Memcache) }
 
-// A ListenError reports an address that could not be listened on. Its fields are Listener ("weensy"
-// or "memcache"), Address (as in Config) and Err. It unwraps to Err, the system's error, such as
+// A ListenError reports an address that could not be listened on. Its fields are Listener ("weensy",
+// "memcache" or "http"), Address (as in Config) and Err. It unwraps to Err, the system's error, such as
 // syscall.EADDRINUSE.
 type ListenError = host.ListenError

@@ -20,6 +20,7 @@ var layers = [][]string{
 	{"cmd internal/cli"},
 	{"internal/lab"},
 	{"examples"},
+	{"httpserver"},
 	{".", "naming", "commit", "dsm", "peer", "sim trace"},
 	{"internal/node"},
 	{"internal/archive"},

@@ -21,7 +21,7 @@ func (c Settings) Validate() error {
 
 	seen := map[string]bool{}
 	for _, addr := range append(append([]string{}, c.Weensy...), c.Memcache...) {
-		if err := c.checkAddress(addr); err != nil {
+		if err := c.CheckAddress(addr); err != nil {
 			errs = append(errs, err)
 		}
 		if seen[addr] && !strings.HasSuffix(addr, ":0") {
@@ -97,8 +97,8 @@ func (c Settings) Validate() error {
 	return errors.Join(errs...)
 }
 
-// checkAddress reports whether addr can be listened on, and may be.
-func (c Settings) checkAddress(addr string) error {
+// CheckAddress reports whether addr can be listened on, and may be.
+func (c Settings) CheckAddress(addr string) error {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
 		if path == "" {
 			return fmt.Errorf("address %q has no socket path: use unix:/path", addr)

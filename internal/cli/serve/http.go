@@ -9,6 +9,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/node/httpapi"
+	"weensydb/internal/node/httpapi/profiler"
 )
 
 // CheckHTTP validates the address of the HTTP listener. mayExpose permits one that other
@@ -41,7 +42,10 @@ func widensAccess(http string, others []string) bool {
 // serveHTTP starts the HTTP server, and returns the address of its listener, or "" if it has none.
 func (p *process) serveHTTP() (*httpapi.Server, string, error) {
 	options := httpapi.Options{
-		Settings: p.Config, NoRPC: p.NoRPC, Pprof: p.Pprof, MetricsNames: p.Names, ReloadFailed: p.reloadFailed,
+		Settings: p.Config, NoRPC: p.NoRPC, MetricsNames: p.Names, ReloadFailed: p.reloadFailed,
+	}
+	if p.Pprof {
+		options.Profiler = profiler.Handlers()
 	}
 	// A listener that is open to anyone, but only for monitoring, must not reveal the prefixes of quotas.
 	if !p.NoRPC || p.guard().HasUsers() || p.guard().HasClientCA() {

@@ -78,7 +78,7 @@ func (s *Server) check(rule rule, req *http.Request) (user *auth.User, status in
 	case rule == anyone:
 		return nil, http.StatusOK, ""
 	case (rule == visitors || rule == callers) && s.options.NoRPC:
-		return nil, http.StatusForbidden, "the RPC API and the console are off: start the server with --rpc"
+		return nil, http.StatusForbidden, "the RPC API and the console are off: start the server with --rpc, or set Console in httpserver.Config"
 	case rule == visitors || rule == callers:
 		status, message = s.checkOrigin(req)
 		return nil, status, message

@@ -14,6 +14,7 @@ import (
 	"weensydb/api"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/config"
+	"weensydb/internal/node/httpapi/profiler"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
@@ -84,7 +85,7 @@ func TestRevocationEndsUploadsAndProfiles(t *testing.T) {
 	t.Parallel()
 	file := authtest.File(t, "user secret read,write,admin")
 	g := guard(t, auth.Files{AuthFile: file})
-	s, db := serve(t, Options{Settings: secured(g), Pprof: true}), open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
+	s, db := serve(t, Options{Settings: secured(g), Profiler: profiler.Handlers()}), open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
 	s.SetDB(db)
 	const body = `{"key":"aw=="}`
 	upload := send(t, s.addr, jsonHeader(api.KVServicePutProcedure, len(body)))

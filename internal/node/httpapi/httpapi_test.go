@@ -21,6 +21,7 @@ import (
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/config"
+	"weensydb/internal/node/httpapi/profiler"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/certs"
@@ -157,7 +158,7 @@ func TestRoutesWithoutUsers(t *testing.T) {
 	s.want(t, "/metrics", 405, "", func(r *http.Request) { r.Method = "POST" })
 	s.want(t, "/healthz", 431, "", func(r *http.Request) { r.Header.Set("X", strings.Repeat("x", 2*maxHeaderBytes)) })
 
-	s = serve(t, Options{Pprof: true})
+	s = serve(t, Options{Profiler: profiler.Handlers()})
 	for _, name := range []string{s.addr, "localhost:1", "LOCALHOST", "[::1]:6163"} {
 		s.want(t, "/debug/pprof/goroutine?debug=1", 200, "goroutine profile", withHost(name))
 	}
@@ -171,7 +172,7 @@ func TestRights(t *testing.T) {
 	t.Parallel()
 	file := authtest.File(t, "reader secret read none:", "writer secret write", "admin secret admin")
 	g := guard(t, auth.Files{AuthFile: file})
-	s := serve(t, Options{Settings: secured(g), Pprof: true})
+	s := serve(t, Options{Settings: secured(g), Profiler: profiler.Handlers()})
 	s.SetDB(open(t, weensydb.Config{Cache: true}))
 	for _, r := range s.routes() {
 		path := strings.TrimPrefix(r.pattern, "GET ")
@@ -218,7 +219,7 @@ func TestTLS(t *testing.T) {
 	t.Parallel()
 	ca, other := certs.NewCA(t), certs.NewCA(t)
 	own := ca.Issue("server")
-	s := serve(t, Options{Pprof: true, Settings: secured(guard(t, auth.Files{
+	s := serve(t, Options{Profiler: profiler.Handlers(), Settings: secured(guard(t, auth.Files{
 		TLSCert: own.CertFile, TLSKey: own.KeyFile, TLSClientCA: ca.CertFile, AuthFile: authtest.File(t, "reader - read"),
 	}))})
 	s.SetDB(open(t, weensydb.Config{Cache: true}))

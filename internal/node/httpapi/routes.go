@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/pprof"
 	"net/url"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -36,15 +35,10 @@ func (s *Server) routes() []route {
 		{console.AssetPattern, visitors, console.ServeAsset},
 	}
 	routes = append(routes, s.callRoutes()...)
-	if !s.options.Pprof {
-		return routes
+	for pattern, handle := range s.options.Profiler {
+		routes = append(routes, route{pattern, admins, handle})
 	}
-	return append(routes,
-		route{"GET /debug/pprof/", admins, pprof.Index},
-		route{"GET /debug/pprof/cmdline", admins, pprof.Cmdline},
-		route{"GET /debug/pprof/profile", admins, pprof.Profile},
-		route{"GET /debug/pprof/trace", admins, pprof.Trace},
-	)
+	return routes
 }
 
 // Patterns returns the patterns of all routes but those of the profiler.

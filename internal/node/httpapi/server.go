@@ -36,8 +36,9 @@ type Options struct {
 	config.Settings // of the node; they need not be resolved
 
 	NoRPC        bool // refuse the RPC API and the console
-	Pprof        bool // serve /debug/pprof/
 	MetricsNames bool // export metrics by user, by quota and by mailbox
+
+	Profiler map[string]http.HandlerFunc // profiler.Handlers, or nil
 
 	ReloadFailed func() bool   // reports failures that Security does not know of; may be nil
 	Waiting      func() string // what the node waits for before it opens its database, or ""; may be nil

@@ -97,7 +97,7 @@ func (db *DB) Err() error { return db.node().Err() }
 // as the log grows, and by Close. If ctx is done, the snapshot may still complete.
 func (db *DB) Snapshot(ctx context.Context) error { return db.node().Local().TakeSnapshot(ctx) }
 
-// Backup writes a consistent snapshot to w. "weensydb restore" creates a data directory from the
+// Backup writes a consistent snapshot to w. [Restore] and "weensydb restore" create a data directory from the
 // result. If the disk has no space for the snapshot, it is written only to w. In that case Backup
 // fails if w blocks for several seconds while writes or another snapshot are waiting for it.
 func (db *DB) Backup(ctx context.Context, w io.Writer) error { return db.node().Local().Backup(ctx, w) }

@@ -26,7 +26,15 @@
 //
 // Config.Memcache and Config.Weensy list the addresses to listen on; [DefaultConfig]
 // returns those of "weensydb serve". [DB.Serve] and [DB.ServeWeensy] take a listener
-// that the program has opened. Network clients and the program see the same data.
+// that the program has opened. Network clients and the program see the same data. Package
+// httpserver adds the metrics and the web console.
+//
+// # Testing
+//
+// Config.InMemory opens a database with every feature in less than a millisecond, without
+// touching the disk. In a bubble of package testing/synctest, TTLs, leases and delays follow
+// the virtual time, and idle time costs almost nothing. Open and close the database inside the
+// bubble, and give it no network listener, because waiting for a socket stops virtual time.
 //
 // docs/go.md is a guide to both packages.
 package weensydb

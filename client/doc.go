@@ -52,6 +52,8 @@
 //
 // # Differences from the embedded database
 //
+//   - A Client lacks the methods that concern the database's own process: Serve, ServeWeensy,
+//     MemcacheAddr, WeensyAddr, MaxConns, Failed and Err.
 //   - Times are rounded up to a second. They are capped at the end of the year 9999, or at
 //     2038-01-19 if the server is memcached. Item.Expiry is
 //     computed from the client's clock, and is up to a second early if the item was stored with a

@@ -190,6 +190,7 @@ var refusals = map[string]error{
 	wire.ErrInvalidFlag:  errors.New("the server does not support an option: KeepTTL requires a WeensyDB server"),
 	wire.ErrManyPrepared: errs.ErrManyPrepared, wire.ErrManyRequests: errs.ErrLargeTransaction, wire.ErrNameUsed: errs.ErrNameUsed, wire.ErrWasAborted: ErrDecided,
 	wire.ErrLocksNoLog: ErrNoLog, wire.ErrPreparedNoLog: ErrNoLog, wire.ErrWatchNoLog: ErrNoLog, wire.ErrCompacted: ErrCompacted,
+	wire.ErrNoLog:  ErrNoLog,
 	wire.ErrNoDisk: ErrNoDisk, wire.ErrStorage: ErrFailed, wire.ErrOutcome: fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrFailed),
 	wire.ErrDenied: ErrDenied, wire.ErrNoDump: fmt.Errorf("%w: the server does not allow dumps", ErrDenied),
 	wire.ErrNoFlush:         fmt.Errorf("%w: the server does not allow flush_all or delete_prefix", ErrDenied),

@@ -58,7 +58,7 @@ func TestPages(t *testing.T) {
 
 func TestGoGuide(t *testing.T) {
 	t.Parallel()
-	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", "example_test.go")
+	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", "example_test.go test/embedded/recipe_test.go")
 }
 
 // playPage runs a page's examples, and looks for its Go excerpts in sources, a list of files.

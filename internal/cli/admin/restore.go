@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/engine"
 	"weensydb/internal/storage/wal"
 )
 
@@ -64,14 +64,9 @@ func (c *RestoreCommand) restore(s *session.Session) (info wal.SnapshotInfo, err
 	if err != nil {
 		return info, err
 	}
-	in.Reader = backupfile.LimitBlocks(source)
-	var flushDue int64
-	edited := backupfile.WithoutFlush(in.Reader, in.Name, &flushDue)
-	defer edited.Close()
-	in.Reader = edited
+	in.Reader = source
 	source, end := progress.Watch("restoring", s.Stderr, in, in.Size)
-	options := wal.RestoreOptions{Dir: c.Dir, Path: in.Name, Workers: backupfile.Workers(), AfterToken: c.AfterToken}
-	info, err = wal.RestoreTo(options, bufio.NewReaderSize(source, 256<<10))
+	info, flushDue, err := engine.Restore(wal.RestoreOptions{Dir: c.Dir, Path: in.Name, AfterToken: c.AfterToken}, source)
 	end()
 	switch {
 	case err == nil:

@@ -9,13 +9,13 @@ import (
 	"runtime"
 	"sync/atomic"
 
-	"weensydb"
 	"weensydb/internal/backend"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
+	"weensydb/internal/engine"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
@@ -25,23 +25,13 @@ import (
 // concurrently, in no order.
 type BlockReader func(block []byte) (items int64, err error)
 
-// maxBackupBlock bounds a block of a backup, in bytes: it holds at most the
-// largest item and some small ones.
-const maxBackupBlock = weensydb.MaxMaxItemSize + 1<<20
-
-// LimitBlocks enforces maxBackupBlock. Bytes after the footer are passed on, to be
-// reported as corruption.
-func LimitBlocks(source io.Reader) io.Reader {
-	return io.MultiReader(wal.LimitSnapshot(source, maxBackupBlock), source)
-}
-
 // Read verifies a whole backup and passes its blocks to readBlock. Errors refer to the backup by name.
 func Read(source io.Reader, name string, readBlock BlockReader) (b Backup, err error) {
 	if source, err = RefuseOtherFormats(source, name); err != nil {
 		return b, err
 	}
 	var items, messages atomic.Int64
-	info, meta, err := wal.ReadSnapshot(LimitBlocks(source), name, Workers(), func(block []byte) error {
+	info, meta, err := wal.ReadSnapshot(engine.LimitBlocks(source), name, Workers(), func(block []byte) error {
 		n, err := readBlock(block)
 		items.Add(n)
 		if err == nil {

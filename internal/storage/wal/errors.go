@@ -3,6 +3,9 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+
+	"weensydb/internal/base/errs"
 )
 
 var (
@@ -19,7 +22,7 @@ var (
 	// ErrNoSnapshot: the log has none.
 	ErrNoSnapshot = errors.New("stable: there is no snapshot")
 	// ErrNotEmpty: there is something where a backup should go.
-	ErrNotEmpty = errors.New("stable: the directory is not empty")
+	ErrNotEmpty = errs.Detail(fs.ErrExist, "stable: the directory is not empty")
 	// ErrRestore: a restore into the directory has failed, or was cut short.
 	ErrRestore = errors.New("stable: the directory holds an incomplete restore: " +
 		"restore the backup again, or delete " + temporarySnapshot + " there to start without data")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 
 	"weensydb/internal/base/sys/disk"
@@ -48,6 +49,30 @@ func RestoreTo(o RestoreOptions, backup io.Reader) (SnapshotInfo, error) {
 		err = removeIncidents(newDir(o.Dir).incidents())
 	}
 	return info, errors.Join(err, lock.Close())
+}
+
+// UndoFailedRestore runs a call of RestoreTo for the directory at path. If that fails, it removes the files and
+// directories that the call has created, and with them the mark that keeps a log from beginning there.
+func UndoFailedRestore(path string, restoreTo func() error) error {
+	if err := ignoreMissing(checkEmpty(newDir(path))); err != nil { // before the lock file is written
+		return err
+	}
+	missing := func(path string) bool {
+		_, err := os.Lstat(path)
+		return isMissing(err)
+	}
+	created := []string{disk.Join(path, temporarySnapshot), disk.Join(path, lockName)}
+	created = slices.DeleteFunc(created, func(file string) bool { return !missing(file) })
+	for ; missing(path) && path != disk.Parent(path); path = disk.Parent(path) {
+		created = append(created, path)
+	}
+	err := restoreTo()
+	if err != nil && !errors.Is(err, ErrInUse) && !errors.Is(err, ErrNotEmpty) { // those mean another user
+		for _, name := range created {
+			err = errors.Join(err, ignoreMissing(os.Remove(name)))
+		}
+	}
+	return err
 }
 
 func restore(fs FS, o *RestoreOptions, backup io.Reader) (info SnapshotInfo, err error) {

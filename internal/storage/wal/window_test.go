@@ -8,18 +8,18 @@ import (
 	"weensydb/internal/testutil"
 )
 
-// A memoryFile is a File that can only be read.
-type memoryFile struct {
+// A sliceFile is a File that can only be read.
+type sliceFile struct {
 	File
 	content []byte
 }
 
-func (f memoryFile) ReadAt(b []byte, at int64) (int, error) {
+func (f sliceFile) ReadAt(b []byte, at int64) (int, error) {
 	return bytes.NewReader(f.content).ReadAt(b, at)
 }
 
 func windowOn(content []byte) *window {
-	return &window{segment: &segment{file: memoryFile{content: content}, size: int64(len(content))}}
+	return &window{segment: &segment{file: sliceFile{content: content}, size: int64(len(content))}}
 }
 
 // A window returns the right bytes wherever it moves, and leaves the buffer before its own alone.

@@ -31,8 +31,8 @@ var (
 	// a cache with Config.NoEviction deletes it too.
 	ErrTooLarge = client.ErrTooLarge
 
-	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage
-	// return or a newline.
+	// ErrKey means that a key or a name is empty or longer than 250 bytes. A key may contain any bytes, but the name
+	// of a lock, a mailbox or a transaction no space, carriage return or newline.
 	ErrKey = client.ErrKey
 
 	// ErrNoDisk means that the disk has no space for the write-ahead log. Reads continue, and

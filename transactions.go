@@ -156,7 +156,7 @@ type PreparedTx = client.PreparedTx
 // any process. Until then the transaction holds all of keys, and any others that f has used: other
 // reads and writes of them wait, and fail with ErrHeld after Config.RequestTimeout.
 //
-// The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
+// For valid names, see [ErrKey]. If a recent transaction had the same name, Prepare returns
 // ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
 func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) (err error) {
 	defer db.observe(ctx, "Prepare", name).End(&err)

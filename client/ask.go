@@ -65,7 +65,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 		if !c.posted.IsZero() {
 			c.posted = time.Time{}
 			err = cl.awaitReply(ctx, c)
-		} else if err = cl.check(ctx, keys); err == nil {
+		} else if err = c.check(ctx, keys); err == nil {
 			err = cl.try(ctx, c)
 		}
 		if err == nil && c.err == nil && len(c.writes) > 0 {
@@ -109,8 +109,7 @@ func (cl *Client) do(ctx context.Context, c *call, keys []string) error {
 	}
 }
 
-// check says why nothing can be sent, or which key cannot: it would end up as requests
-// of its own.
+// check says why nothing can be sent, or which key is invalid.
 func (cl *Client) check(ctx context.Context, keys []string) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -128,10 +127,24 @@ func (cl *Client) check(ctx context.Context, keys []string) error {
 
 // checkKey says what is wrong with the key of an item.
 func checkKey(key string) error {
-	if err := wire.CheckKey(protocol, []byte(key)); err != nil {
-		return errs.At(key, fmt.Errorf("%w: %w", ErrKey, err))
+	if key == "" || len(key) > wire.MaxKeyLen {
+		return errs.At(key, fmt.Errorf("%w: %w", ErrKey, wire.ErrKeyLength))
 	}
 	return nil
+}
+
+// check is Client.check before an attempt of c. The keys of a call that is ours are names, which have no encoding.
+func (c *call) check(ctx context.Context, keys []string) error {
+	for _, key := range keys {
+		if c.ours {
+			if err := checkName(key); err != nil {
+				return err
+			}
+		} else if wire.NeedsBase64(key) && len(key) > len(c.encoded) {
+			c.encoded = key
+		}
+	}
+	return c.client.check(ctx, keys)
 }
 
 // checkSize refuses what no server takes. It must not be sent: a server that does not believe

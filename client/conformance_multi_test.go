@@ -35,7 +35,7 @@ func checkWriteMulti(t *testing.T, db database) {
 	ctx := t.Context()
 	values, keys := numbered("k", 2000)
 	must(t, errors.Join(db.SetMulti(ctx, nil), db.DeleteMulti(ctx), db.SetMulti(ctx, values, client.Flags(7), client.TTL(time.Hour))))
-	wantError(t, db.DeleteMulti(ctx, "k0", "a b"), "DeleteMulti", "a b", client.ErrKey)
+	wantError(t, db.DeleteMulti(ctx, "k0", ""), "DeleteMulti", "", client.ErrKey)
 	items, err := db.GetMulti(ctx, keys...)
 	must(t, err)
 	for _, key := range keys {

@@ -27,6 +27,7 @@ var behaviours = []struct {
 	{"an item comes back as it was stored", checkItem},
 	{"values belong to the caller", checkOwnership},
 	{"keys and values of any bytes", checkBytes},
+	{"keys that need base64", checkEncodedKeys},
 	{"bad keys", checkBadKeys},
 	{"keys that are words of the protocol", checkWords},
 	{"conditions", checkConditions},
@@ -89,6 +90,10 @@ var wantError = dbtest.WantError
 
 // checkOutcomes calls each method on a key without an item, with a text, and with a number.
 func checkOutcomes(t *testing.T, db database) {
+	checkOutcomesOf(t, db, "a")
+}
+
+func checkOutcomesOf(t *testing.T, db database, key string) {
 	ctx := t.Context()
 	missing := map[string]error{"Get": client.ErrNotFound, "GetAndTouch": client.ErrNotFound, "Replace": client.ErrNotStored,
 		"CompareAndSwap": client.ErrNotFound, "Delete": client.ErrNotFound, "Increment": client.ErrNotFound,
@@ -96,12 +101,12 @@ func checkOutcomes(t *testing.T, db database) {
 	text := map[string]error{"Add": client.ErrNotStored, "CompareAndSwap": client.ErrExists,
 		"Increment": client.ErrNotNumber, "Decrement": client.ErrNotNumber, "IncrementOrAdd": client.ErrNotNumber}
 	number := map[string]error{"Add": client.ErrNotStored, "CompareAndSwap": client.ErrExists}
-	for _, op := range append(dbtest.OperationsOn("a"), dbtest.All("a")) {
+	for _, op := range append(dbtest.OperationsOn(key), dbtest.All(key)) {
 		must(t, db.Set(ctx, "b", nil))
-		must(t, db.DeleteMulti(ctx, "a"))
+		must(t, db.DeleteMulti(ctx, key))
 		wantError(t, op.Call(ctx, db), op.Name, op.Key, missing[op.Name])
 		for value, want := range map[string]map[string]error{"Hi": text, "": text, "41": number} {
-			must(t, db.Set(ctx, "a", []byte(value)))
+			must(t, db.Set(ctx, key, []byte(value)))
 			wantError(t, op.Call(ctx, db), op.Name, op.Key, want[op.Name])
 		}
 	}
@@ -157,7 +162,7 @@ func checkBytes(t *testing.T, db database) {
 }
 
 func checkBadKeys(t *testing.T, db database) {
-	for _, key := range []string{"", "two words", "two\nlines", "cr\r", strings.Repeat("k", 251), strings.Repeat("k", 1<<20)} {
+	for _, key := range []string{"", strings.Repeat("k", 251), strings.Repeat("k", 1<<20)} {
 		for _, op := range dbtest.OperationsOn(key) {
 			err := op.Call(t.Context(), db)
 			wantError(t, err, op.Name, op.Key, client.ErrKey)

@@ -58,12 +58,10 @@ func checkNames(names []string) error {
 	return nil
 }
 
-var errName = fmt.Errorf("%w: a name must have 1 to %d bytes, without spaces or line ends", ErrKey, wire.MaxKeyLen)
-
 // checkName says what is wrong with the name of a lock, a mailbox or a transaction.
 func checkName(name string) error {
 	if wire.CheckKey(protocol, []byte(name)) != nil {
-		return errs.At(name, errName)
+		return errs.At(name, fmt.Errorf("%w: %w", ErrKey, wire.ErrName))
 	}
 	return nil
 }

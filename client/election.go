@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -117,7 +118,7 @@ func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
 // is, the lock tells. Nobody else can have that epoch, so it need not be one instant.
 func (e *Election) look(ctx context.Context) (Leader, error) {
 	items, err := e.db.ReadAll(ctx, []string{e.name})
-	if err != nil {
+	if err = cmp.Or(checkName(e.name), err); err != nil {
 		return Leader{}, err
 	}
 	item, ok := items[e.name]

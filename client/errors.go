@@ -39,8 +39,9 @@ var (
 	// cache deletes it for any rejected store outside a transaction.
 	ErrTooLarge = errs.ErrTooLarge
 
-	// ErrKey means that the key is empty, is longer than 250 bytes, or contains a space, a carriage
-	// return or a newline.
+	// ErrKey means that a key or a name is empty or longer than 250 bytes. A key may contain any bytes, but the name
+	// of a lock, a mailbox or a transaction no space, carriage return or newline. memcached limits a key with one of
+	// those, or with a NUL, to 186 bytes.
 	ErrKey = errs.ErrKey
 
 	// ErrNoDisk means that the disk has no space for the write-ahead log. Reads continue, and

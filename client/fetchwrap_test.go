@@ -388,7 +388,7 @@ func TestFetchLoadIfDown(t *testing.T) {
 	server, j := startFleetServer(t, "127.0.0.1:0", nil), new(journal)
 	f := &fetchTest{T: t, db: openClient(t, server.MemcacheAddr())}
 	f.options = []client.FetchOption{client.LoadIfDown(10 * time.Millisecond), client.WithHook(j)}
-	mustMatch(t, errOf(client.Fetch(t.Context(), f.db, "bad key", 0, returning("a"), client.LoadIfDown(0))), client.ErrKey)
+	mustMatch(t, errOf(client.Fetch(t.Context(), f.db, "", 0, returning("a"), client.LoadIfDown(0))), client.ErrKey)
 	must(t, server.Close())
 	f.want("a", returning("a"))
 	if len(*j) != 2 || !strings.HasPrefix((*j)[0], "FetchError") || !strings.HasPrefix((*j)[1], "FetchMiss") {

@@ -74,8 +74,8 @@ func TestFleet(t *testing.T) {
 
 	t.Run("many keys", func(t *testing.T) {
 		must(t, f.SetMulti(ctx, values, client.Flags(7), client.TTL(time.Hour)))
-		mustMatch(t, f.DeleteMulti(ctx, append(keys, "bad key")...), client.ErrKey)
-		mustMatch(t, errOf(f.GetMulti(ctx, append(keys, "bad key")...)), client.ErrKey)
+		mustMatch(t, f.DeleteMulti(ctx, append(keys, "")...), client.ErrKey)
+		mustMatch(t, errOf(f.GetMulti(ctx, append(keys, "")...)), client.ErrKey)
 		items, err := f.GetMulti(ctx, append(keys, "missing", keys[0])...)
 		if len(items) != len(keys) {
 			t.Fatalf("found %d keys: %v", len(items), err)
@@ -98,7 +98,9 @@ func TestFleet(t *testing.T) {
 		hook.ops = nil
 		mustMatch(t, f.Replace(ctx, "n", nil), client.ErrNotStored)
 		must(t, f.Set(ctx, "n", []byte("10")))
-		mustMatch(t, f.Add(ctx, "n", nil), client.ErrNotStored)
+		exists := f.Add(ctx, "n", nil)
+		mustMatch(t, exists, client.ErrNotStored)
+		mustMatch(t, exists, client.ErrExists)
 		must(t, errOf(f.Increment(ctx, "n", 5)))
 		must(t, errOf(f.IncrementOrAdd(ctx, "n", 20, 0, 0)))
 		must(t, errOf(f.Decrement(ctx, "n", 1)))

@@ -76,7 +76,7 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 		}
 		failure := clientOf(g).do(ctx, c, groups[g])
 		if failure == nil {
-			failure = c.eachItem(groups[g], recache.TraceOf(ctx) != nil, func(item Item) { items[item.Key] = item })
+			failure = cmp.Or(c.refusal, c.eachItem(groups[g], recache.TraceOf(ctx) != nil, func(item Item) { items[item.Key] = item }))
 		}
 		c.release()
 		if errors.Is(failure, ErrServerDown) {
@@ -91,7 +91,7 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 // post starts the first attempt of c, if it can do so without waiting. In either case the caller
 // must pass c to do, which reports any error.
 func (cl *Client) post(ctx context.Context, c *call, keys []string) {
-	if cl.check(ctx, keys) != nil {
+	if c.check(ctx, keys) != nil {
 		return
 	}
 	q := cl.queueOf(cl.shardOf(keys...))

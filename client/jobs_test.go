@@ -25,6 +25,7 @@ type jobDatabase interface {
 var jobChecks = map[string]func(t *testing.T, db jobDatabase, name, key string){
 	"commit":  checkJobCommit,
 	"delay":   checkDelay,
+	"encoded": checkEncodedTransaction,
 	"cancel":  checkCancel,
 	"instant": checkOneInstant,
 	"release": checkReleaseAfter,

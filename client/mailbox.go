@@ -39,8 +39,8 @@ type Mailbox struct {
 
 const defaultLease = time.Minute
 
-// Mailbox returns the mailbox with the given name. Names follow the rules for keys, but are a
-// separate namespace. A mailbox is created on first use, and removed when it is empty.
+// Mailbox returns the mailbox with the given name. Names (see [ErrKey]) are
+// separate from keys. A mailbox is created on first use, and removed when it is empty.
 func (cl *Client) Mailbox(name string) *Mailbox { return NewMailbox(network{cl}, name) }
 
 // NewMailbox returns a Mailbox on db. Applications use [Client.Mailbox].

@@ -1,10 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"strconv"
+	"strings"
 	"time"
 
+	"weensydb/internal/clients/hook"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
 	"weensydb/internal/wire"
@@ -103,10 +107,27 @@ func (cl *Client) Decrement(ctx context.Context, key string, delta uint64) (uint
 // Exchange atomically swaps the values and flags of two keys. Each key keeps its ID and expiry. It
 // returns ErrNotFound if either key does not exist.
 func (cl *Client) Exchange(ctx context.Context, key1, key2 string) error {
+	if wire.NeedsBase64(key1) || wire.NeedsBase64(key2) {
+		return cl.exchangeEncoded(ctx, key1, key2)
+	}
 	c := cl.newCall(wire.Exchange, wire.ReplyExchanged)
 	defer c.release()
 	c.request = protocol.AppendExchange(c.request, key1, key2)
 	return cl.ask(ctx, "Exchange", c, key1, key2)
+}
+
+// exchangeEncoded is a transaction, because exch has no base64.
+func (cl *Client) exchangeEncoded(ctx context.Context, keys ...string) (err error) {
+	defer hook.Start(ctx, cl.config.Hook, "Exchange", keys...).End(&err)
+	err = Transact(ctx, network{cl}, "", keys, func(tx *Tx) error {
+		a, errA := tx.Get(keys[0])
+		b, errB := tx.Get(keys[1])
+		return cmp.Or(errA, errB, tx.Set(keys[0], b.Value, Flags(b.Flags), KeepTTL()), tx.Set(keys[1], a.Value, Flags(a.Flags), KeepTTL()))
+	})
+	if err != nil {
+		return &OpError{"Exchange", strings.Join(keys, " "), errors.Unwrap(err)}
+	}
+	return nil
 }
 
 // Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the

@@ -36,7 +36,7 @@ type Mutex struct {
 const defaultTTL = 15 * time.Second
 
 // Mutex returns the lock with the given name. With several names, at most 64, it acquires all of
-// them atomically. Names follow the rules for keys, but are a separate namespace.
+// them atomically. Names (see [ErrKey]) are separate from keys.
 func (cl *Client) Mutex(names ...string) *Mutex { return NewMutex(network{cl}, names...) }
 
 // NewMutex returns a Mutex on db. Applications use [Client.Mutex].

@@ -22,7 +22,7 @@ type PreparedTx struct {
 // any process. Until then the transaction holds all of keys, and any others that f has used: other
 // reads and writes of them wait, and fail with ErrHeld if they time out.
 //
-// The name follows the rules for keys. If a recent transaction had the same name, Prepare returns
+// For valid names, see [ErrKey]. If a recent transaction had the same name, Prepare returns
 // ErrDecided. After ErrUnknownOutcome, call AbortPrepared.
 func (cl *Client) Prepare(ctx context.Context, name string, keys []string, f func(tx *Tx) error) (err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Prepare", name).End(&err)

@@ -86,7 +86,7 @@ func (cl *Client) shardOfSteps(steps []lowlevel.Step) (shard uint8) {
 		s := &steps[i]
 		owner := cl.shardOf(s.Key)
 		apart := i > 0 && (owner != shard || cl.stampsSpanSlots(steps[0].Key, s.Key))
-		if s.Kind == lowlevel.Hold || s.Kind == lowlevel.Consume || s.Kind == lowlevel.Enqueue || apart {
+		if s.Kind.Named() || apart {
 			return 0
 		}
 		shard = owner

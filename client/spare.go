@@ -116,7 +116,7 @@ func (p *spares) take(onlyContended bool) (n waitConn, ok bool) {
 
 // takeContended returns a spare on which r can wait without a refusal, if there is one and r may be sent.
 func (cl *Client) takeContended(ctx context.Context, r *wire.Coordination) (n waitConn, ok bool) {
-	if !waitsForLock(r) || cl.check(ctx, r.Names) != nil {
+	if !waitsForLock(r) || cl.check(ctx, nil) != nil || checkNames(r.Names) != nil {
 		return n, false
 	}
 	n, ok = cl.spares.take(true)

@@ -122,7 +122,7 @@ func TestWatchErrors(t *testing.T) {
 	never := func() { t.Fatal("the watch has started") }
 	s, ctx := openSecured(t), t.Context()
 	cl := dbtest.Connect(t, s.config("alice"))
-	ends(ctx, cl, client.ErrKey, "a: b", never)
+	ends(ctx, cl, client.ErrKey, strings.Repeat("k", 251), never)
 	ends(ctx, cl, client.ErrKey, "", never, client.ExactKey())
 	ends(ctx, cl, client.ErrDenied, "", never)
 	ends(ctx, cl, client.ErrCompacted, "a:", never, client.After(1000))

@@ -117,8 +117,8 @@ func (w multiWrite) attempt(ctx context.Context, keys []string) (again []string,
 	if err := w.client.do(ctx, c, keys); err != nil {
 		return nil, nil, &OpError{w.op, keys[0], err}
 	}
-	if c.tried { // only a refusal without replies leaves it so
-		return nil, nil, &OpError{w.op, keys[0], c.failure(c.refusal)}
+	if c.tried || errors.Is(c.refusal, ErrKey) { // only a refusal without replies leaves it so
+		return nil, nil, opError(w.op, keys[:1], c.failure(c.refusal))
 	}
 	for i := range c.answers {
 		switch err := c.answers[i].err; {

@@ -13,8 +13,7 @@ import (
 // Rules decide which requests a node accepts. Their methods return nil, or the refusal in the words of each front end.
 type Rules struct {
 	*config.Resolved
-	Evicts   func() bool // reports whether there is a store.Eviction other than store.EvictNone; may be nil
-	TextKeys bool        // keys must suit the text protocol, as names always must
+	Evicts func() bool // reports whether there is a store.Eviction other than store.EvictNone; may be nil
 }
 
 // Check applies all rules. Every front end calls it before it executes a request, and may apply single rules
@@ -64,23 +63,16 @@ func (r *Rules) checkTransaction(tx *store.Transaction) *Status {
 
 // CheckKey is the rule for the key of an item.
 func (r *Rules) CheckKey(key []byte) *Status {
-	if !r.TextKeys && len(key) > 0 && len(key) <= store.MaxKeyLen {
+	if len(key) > 0 && len(key) <= store.MaxKeyLen {
 		return nil
 	}
-	return checkTextKey(key)
-}
-
-func checkTextKey(key []byte) *Status {
-	if err := wire.CheckKey(wire.Memcache, key); err != nil {
-		return invalid(err, err.Error())
-	}
-	return nil
+	return invalid(wire.ErrKeyLength, wire.ErrKeyLength.Error())
 }
 
 // CheckName is the rule for the name of a lock, a mailbox or a transaction.
 func CheckName(name string) *Status {
-	if err := wire.CheckKey(wire.Memcache, []byte(name)); err != nil {
-		return invalid(err, fmt.Sprintf("a name must have 1 to %d bytes, without spaces or line ends", store.MaxKeyLen))
+	if wire.CheckKey(wire.Memcache, []byte(name)) != nil {
+		return invalid(wire.ErrName, wire.ErrName.Error())
 	}
 	return nil
 }

@@ -1,12 +1,15 @@
 package wire
 
-import (
-	"encoding/base64"
-	"strconv"
-)
+import "strconv"
 
-// The meta requests of a client, and its transactions. As in encode.go, a key
+// The meta requests of a client, and its transactions. A key may have any 1 to MaxKeyLen bytes, and a name
 // must have passed CheckKey. But for the transactions they are for Memcache only.
+
+// appendMeta appends the start of a request whose flags follow its key.
+func appendMeta(dst []byte, word, key string) []byte {
+	dst, flag := AppendMetaKey(dst, word, key)
+	return append(dst, flag...)
+}
 
 // fetched are the flags for all that a reply can tell of an item.
 const fetched = fetchedFlags + "\r\n"
@@ -14,33 +17,28 @@ const fetched = fetchedFlags + "\r\n"
 // AppendFetch asks for the item of key: its value, client flags, CAS token and
 // seconds to live. The reply is ReplyMetaValue or ReplyMetaMiss.
 func (d Dialect) AppendFetch(dst []byte, key string) []byte {
-	return append(append(append(dst, "mg "...), key...), fetched...)
+	return append(appendMeta(dst, "mg ", key), fetched...)
 }
 
 // AppendFetchToken asks only for the CAS token of key. The reply is ReplyMetaHeader or ReplyMetaMiss.
 func (d Dialect) AppendFetchToken(dst []byte, key string) []byte {
-	return appendLine(dst, "mg ", key, " c")
+	return appendLine(appendMeta(dst, "mg ", key), " c")
 }
 
-// AppendPeek is AppendFetch without counting as an access, and for any key: what
-// CheckKey forbids goes as base64, which memcached refuses for a key of
-// more than 186 bytes.
+// AppendPeek is AppendFetch without counting as an access.
 func (d Dialect) AppendPeek(dst []byte, key string) []byte {
-	if dst = append(dst, "mg "...); CheckKey(d, []byte(key)) == nil {
-		return append(append(dst, key...), " u"+fetched...)
-	}
-	return append(base64.StdEncoding.AppendEncode(dst, []byte(key)), " b u"+fetched...)
+	return append(appendMeta(dst, "mg ", key), " u"+fetched...)
 }
 
 // AppendFetchTouch is AppendFetch with a new expiry, which the reply tells.
 func (d Dialect) AppendFetchTouch(dst []byte, key string, exptime int64) []byte {
-	dst = append(append(append(dst, "mg "...), key...), " T"...)
+	dst = append(appendMeta(dst, "mg ", key), " T"...)
 	return append(strconv.AppendInt(dst, exptime, 10), fetched...)
 }
 
 // AppendClaim is AppendFetch with the recache flags N and R. A recache of 0 omits R.
 func (d Dialect) AppendClaim(dst []byte, key string, vivify, recache int64) []byte {
-	dst = strconv.AppendInt(append(append(append(dst, "mg "...), key...), " N"...), vivify, 10)
+	dst = strconv.AppendInt(append(appendMeta(dst, "mg ", key), " N"...), vivify, 10)
 	if recache != 0 {
 		dst = strconv.AppendInt(append(dst, " R"...), recache, 10)
 	}
@@ -49,7 +47,7 @@ func (d Dialect) AppendClaim(dst []byte, key string, vivify, recache int64) []by
 
 // AppendInvalidate marks key stale if its CAS token is compare. An exptime of 0 keeps its expiry.
 func (d Dialect) AppendInvalidate(dst []byte, key string, compare uint64, exptime int64) []byte {
-	dst = strconv.AppendUint(append(append(append(dst, "md "...), key...), " I C"...), compare, 10)
+	dst = strconv.AppendUint(append(appendMeta(dst, "md ", key), " I C"...), compare, 10)
 	if exptime != 0 {
 		dst = strconv.AppendInt(append(dst, " T"...), exptime, 10)
 	}
@@ -58,7 +56,7 @@ func (d Dialect) AppendInvalidate(dst []byte, key string, compare uint64, exptim
 
 // AppendIncrOrAdd increments key, or creates it with initial and exptime. The reply is ReplyMetaValue.
 func (d Dialect) AppendIncrOrAdd(dst []byte, key string, delta, initial uint64, exptime int64) []byte {
-	dst = strconv.AppendInt(append(append(append(dst, "ma "...), key...), " N"...), exptime, 10)
+	dst = strconv.AppendInt(append(appendMeta(dst, "ma ", key), " N"...), exptime, 10)
 	dst = strconv.AppendUint(append(dst, " J"...), initial, 10)
 	return append(strconv.AppendUint(append(dst, " D"...), delta, 10), " v\r\n"...)
 }
@@ -77,8 +75,8 @@ type Store struct {
 // AppendStore stores value at key. The reply is ReplyMetaHeader, or says which
 // condition has failed: ReplyMetaNotStored, ReplyMetaExists, ReplyMetaNotFound.
 func (d Dialect) AppendStore(dst []byte, key string, value []byte, s Store) []byte {
-	dst = append(append(dst, "ms "...), key...)
-	dst = appendNumber(dst, uint64(len(value)))
+	dst, flag := AppendMetaKey(dst, "ms ", key)
+	dst = append(appendNumber(dst, uint64(len(value))), flag...)
 	if s.Mode != 0 {
 		dst = append(dst, ' ', 'M', s.Mode)
 	}
@@ -102,24 +100,21 @@ func (d Dialect) AppendStore(dst []byte, key string, value []byte, s Store) []by
 
 // AppendCompareDelete deletes key if its CAS token is compare.
 func (d Dialect) AppendCompareDelete(dst []byte, key string, compare uint64) []byte {
-	dst = append(append(append(dst, "md "...), key...), " C"...)
+	dst = append(appendMeta(dst, "md ", key), " C"...)
 	return append(strconv.AppendUint(dst, compare, 10), "\r\n"...)
 }
 
 // AppendExpect changes nothing, but fails unless the CAS token of key is compare:
 // it appends no bytes to the value and keeps the token. For transactions.
 func (d Dialect) AppendExpect(dst []byte, key string, compare uint64) []byte {
-	dst = append(append(append(dst, "ms "...), key...), " 0 MA C"...)
-	dst = strconv.AppendUint(dst, compare, 10)
-	dst = strconv.AppendUint(append(dst, " E"...), compare, 10)
-	return append(dst, "\r\n\r\n"...)
+	return d.AppendStore(dst, key, nil, Store{Mode: 'A', HasCompare: true, Compare: compare, Token: compare})
 }
 
 // AppendExpectNone fails unless key is missing. It is two requests, which add an
 // item and delete it: only within a transaction does nobody see that.
 func (d Dialect) AppendExpectNone(dst []byte, key string) []byte {
-	dst = append(append(append(dst, "ms "...), key...), " 0 ME\r\n\r\n"...)
-	return appendLine(dst, "md ", key)
+	dst = d.AppendStore(dst, key, nil, Store{Mode: 'E'})
+	return appendLine(appendMeta(dst, "md ", key))
 }
 
 // AppendNoop asks for ReplyMetaNoop, and nothing else.

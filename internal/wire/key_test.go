@@ -16,7 +16,7 @@ func TestCheckKey(t *testing.T) {
 					separates := c == ' ' || c == '\r' || c == '\n'
 					controls := c < ' ' || c == 0x7f
 					for d, refused := range map[Dialect]bool{Memcache: separates, Weensy: separates || controls} {
-						if err := CheckKey(d, key); (err == ErrKeyBytes) != refused {
+						if err := CheckKey(d, key); (err != nil) != refused {
 							t.Fatalf("%v, %q: got %v", d, key, err)
 						}
 					}

@@ -53,7 +53,7 @@ func TestCommands(t *testing.T) {
 		{args: "get n", stdout: "2" + strings.Repeat(" ", 20)},
 		{args: "incr n 18446744073709551616", code: 2, stderr: "18446744073709551616"},
 		{args: "get " + strings.Repeat("k", 251), code: 2, stderr: "a key must have 1 to 250 bytes"},
-		{args: "delete a\nb", code: 2, stderr: "must not contain white space"},
+		{args: "delete a\nb", code: 1, stderr: "NOT_FOUND"},
 		{args: "ping", stdout: "?"},
 	}
 	weensy, memcache := clitest.Open(t)

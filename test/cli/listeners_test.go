@@ -121,6 +121,37 @@ func TestEveryCommandIsClassified(t *testing.T) {
 	}
 }
 
+// TestReadAndDeleteAnyKey uses keys that set refuses.
+func TestReadAndDeleteAnyKey(t *testing.T) {
+	db := dbtest.OpenUnsynced(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Weensy: []string{"127.0.0.1:0"}})
+	for _, addr := range []string{db.MemcacheAddr(), db.WeensyAddr()} {
+		v := []byte("v")
+		testutil.Must(t, db.SetMulti(t.Context(), map[string][]byte{"a b": v, "c\nd": v, "e\x00f": v, "g\th": v, "plain": v}))
+		for _, c := range []struct {
+			args          []string
+			stdin, stdout string
+			code          int
+		}{
+			{args: []string{"get", "a b"}, stdout: `v`},
+			{args: []string{"get", "plain", "c\nd", "g\th", "x y"}, stdout: `plain "v"\n.* "v"\n.* "v"\n.* NOT_FOUND\n`, code: 1},
+			{args: []string{"ttl", "a b"}, stdout: `never\n`},
+			{args: []string{"watch", "a ", "--list", "--count", "0"}, stdout: `- PUT .*a.*b.* "v"\n`},
+			{args: []string{"delete", "a b"}, stdout: `DELETED\n`},
+			{args: []string{"delete", "a b"}, code: 1},
+			{args: []string{"get", "a b"}, code: 1},
+			{args: []string{"set", "a b", "v"}, code: 2},
+			{args: []string{"cli"}, stdin: "get e\\0f\ndelete e\\0f\ndelete g\\th", stdout: `v\nDELETED\nDELETED\n`},
+			{args: []string{"txn"}, stdin: "get c\\nd\nget 'x y' c\\nd\ndelete c\\nd\nget c\\nd", stdout: `v\n.* NOT_FOUND\n.* "v"\nDELETED\nNOT_FOUND\nCOMMITTED .*\n`},
+			{args: []string{"keys"}, stdout: `plain\n`},
+		} {
+			o := clitest.Invoke(t, c.stdin, append(c.args, "--server", addr)...)
+			if int(o.Code) != c.code || !regexp.MustCompile("^"+c.stdout+"$").MatchString(o.Stdout) {
+				t.Errorf("%q: %+v, want %s", c.args, o, c.stdout)
+			}
+		}
+	}
+}
+
 func TestEitherListener(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	clitest.NeedShell(t)

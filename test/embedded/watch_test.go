@@ -90,7 +90,7 @@ func TestWatchEnds(t *testing.T) {
 	wantError(t, err, "Position", "", weensydb.ErrNoLog)
 
 	db := openEmbedded(t, weensydb.Config{Durability: weensydb.DurabilityNone})
-	watch(t, db, "a b").wantError(t, weensydb.ErrKey, "")
+	watch(t, db, strings.Repeat("k", 251)).wantError(t, weensydb.ErrKey, "")
 	watch(t, db, "", weensydb.ExactKey()).wantError(t, weensydb.ErrKey, "")
 	watch(t, db, "", weensydb.After(9)).wantError(t, weensydb.ErrCompacted, "ahead")
 	ctx, cancel := context.WithCancel(t.Context())

@@ -73,11 +73,8 @@ func (c *WatchCommand) check() error {
 		return exit.Misused("--list prints the present items, and cannot be combined with --after")
 	case c.Identity != "" && !validIdentity.MatchString(c.Identity):
 		return exit.Misused("--identity %.40q: must be 16 lowercase hexadecimal digits", c.Identity)
-	case c.Prefix == "":
-		return nil
-	}
-	if err := wire.CheckKey(wire.Memcache, []byte(c.Prefix)); err != nil {
-		return exit.Misused("prefix %.251q: %w", c.Prefix, err)
+	case len(c.Prefix) > wire.MaxKeyLen:
+		return exit.Misused("prefix %.251q: %w", c.Prefix, wire.ErrKeyLength)
 	}
 	return nil
 }

@@ -25,7 +25,10 @@ With several keys, each gets a line: the key, a space, and either the value in d
 }
 
 func (c *getCommand) Run(s *session.Session) error {
-	conn, err := s.Connect(c.Target, c.Keys...)
+	conn, err := s.Connect(c.Target)
+	if err == nil {
+		err = conn.AcceptKeys(c.Keys...)
+	}
 	if err != nil {
 		return err
 	}

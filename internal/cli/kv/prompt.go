@@ -28,7 +28,7 @@ type PromptCommand struct {
 
 // Help returns the detailed help text.
 func (*PromptCommand) Help() string {
-	return `Type 'help' for the commands, and 'quit' or Ctrl-D to exit. Quotes and backslashes work as in a shell; \n, \r and \t stand for a line feed, a carriage return and a tab. The prompt shows (txn) while a transaction is open.
+	return `Type 'help' for the commands, and 'quit' or Ctrl-D to exit. Quotes and backslashes work as in a shell; \n, \r, \t and \0 stand for a line feed, a carriage return, a tab and a NUL. The prompt shows (txn) while a transaction is open.
 
 If standard input is not a terminal, it is read as a script with one command per line. The script continues after a failed command, and the exit code is that of the first failure. Lines that begin with # are skipped. A line over 64 MiB, or 20 invalid commands in a row, end the script.
 

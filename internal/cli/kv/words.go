@@ -24,7 +24,7 @@ var (
 	errManyWords = fmt.Errorf("more than %d words: put a value with spaces in quotes", maxWords)
 	errLongWord  = fmt.Errorf("a word that is not a value has more than %d bytes", maxWord)
 	errQuote     = errors.New("unterminated quote")
-	errEscape    = errors.New(`a backslash must be followed by n, r, t, a quote, a backslash or a space`)
+	errEscape    = errors.New(`a backslash must be followed by n, r, t, 0, a quote, a backslash or a space`)
 )
 
 // commandOf returns the command in a line of a script, or "" for a blank line or a
@@ -66,8 +66,8 @@ func checkWords(words []string) error {
 
 // splitWords cuts a line typed at the prompt into words, as a shell does.
 // Within single quotes everything is meant as it stands. A backslash makes the
-// next character an ordinary one, and n, r and t a line feed, a carriage return
-// and a tab.
+// next character an ordinary one, and n, r, t and 0 a line feed, a carriage return,
+// a tab and a NUL.
 func splitWords(line string) ([]string, error) {
 	var words []string
 	var word strings.Builder
@@ -122,6 +122,8 @@ func unescape(line string, i int) (c byte, ok bool) {
 		return '\r', true
 	case 't':
 		return '\t', true
+	case '0':
+		return 0, true
 	case '\\', '"', '\'', ' ':
 		return c, true
 	}

@@ -140,7 +140,7 @@ func (i *importer) put(it *movedItem, name itemName) error {
 	case i.IfAbsent && it.won && placeholder.Is(it.flags, len(it.value), it.won, it.stale):
 		i.tally.count(&i.tally.placeholders) // addSteps omits its mark, which would leave an empty value
 		return nil
-	case !i.weensyDB && !memcachedCanCarry(it.key):
+	case !i.weensyDB && !wire.FitsMemcached(it.key):
 		i.tally.misread(name, errLongKey)
 		return nil
 	}

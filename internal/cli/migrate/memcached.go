@@ -214,7 +214,7 @@ func (m *MemcachedSource) move(to *importer, bar Progress) error {
 				continue
 			}
 			key := []byte(l.key)
-			if !m.items.IsWeensyDB() && !memcachedCanCarry(key) {
+			if !m.items.IsWeensyDB() && !wire.FitsMemcached(key) {
 				to.tally.misread(itemName{key: l.key}, errLongKey)
 				continue
 			}

@@ -45,7 +45,7 @@ func TestFetchRequest(t *testing.T) {
 	if string(request) != "mg YSBi b t f c v\r\n" {
 		t.Errorf("%q", request)
 	}
-	if !memcachedCanCarry(bytes.Repeat([]byte("k"), wire.MaxKeyLen)) || memcachedCanCarry(bytes.Repeat([]byte(" "), 190)) {
+	if !wire.FitsMemcached(bytes.Repeat([]byte("k"), wire.MaxKeyLen)) || wire.FitsMemcached(bytes.Repeat([]byte(" "), 190)) {
 		t.Error("keys that can be carried")
 	}
 }

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"bytes"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"strconv"
@@ -18,29 +17,9 @@ import (
 // errLongKey: memcached's protocol bounds a key as it is written.
 var errLongKey = errors.New("the key needs base64 encoding, which exceeds the key length limit")
 
-// memcachedCanCarry reports whether a request to memcached can name the key. Some versions
-// end a request line at a NUL. WeensyDB takes any key in base64.
-func memcachedCanCarry(key []byte) bool { return isPlainKey(key) || fitsBase64(key) }
-
-func isPlainKey(key []byte) bool {
-	return wire.CheckKey(wire.Memcache, key) == nil && bytes.IndexByte(key, 0) < 0
-}
-
-func fitsBase64(key []byte) bool { return base64.StdEncoding.EncodedLen(len(key)) <= wire.MaxKeyLen }
-
-// appendMetaKey appends a key, and the flag that says that it is base64, if it must
-// be.
-func appendMetaKey(dst []byte, word string, key []byte) (request []byte, flag string) {
-	dst = append(dst, word...)
-	if isPlainKey(key) || !fitsBase64(key) && wire.CheckKey(wire.Memcache, key) == nil {
-		return append(dst, key...), ""
-	}
-	return base64.StdEncoding.AppendEncode(dst, key), " b"
-}
-
 // appendFetch asks for an item: its value, client flags, remaining time and CAS token.
 func appendFetch(dst, key []byte) []byte {
-	dst, b64 := appendMetaKey(dst, "mg ", key)
+	dst, b64 := wire.AppendMetaKey(dst, "mg ", key)
 	return append(append(dst, b64...), " t f c v\r\n"...)
 }
 
@@ -78,7 +57,7 @@ const (
 
 // lookup uses the debug command, because a get would take a stale item's token for renewal.
 func (it *movedItem) lookup() step {
-	request, b64 := appendMetaKey(nil, "me ", it.key)
+	request, b64 := wire.AppendMetaKey(nil, "me ", it.key)
 	if b64 != "" {
 		request = append(request, " b b"...) // memcached ignores the last word
 	}
@@ -108,7 +87,7 @@ func withCondition(request []byte, token uint64) []byte {
 // become stale, and then read by somebody who is told to renew it.
 func (it *movedItem) setSteps(exptime, limit int64) []step {
 	if it.won && !it.stale && it.flags == 0 && len(it.value) == 0 { // a placeholder, which only a miss creates
-		dst, b64 := appendMetaKey(nil, "mg ", it.key)
+		dst, b64 := wire.AppendMetaKey(nil, "mg ", it.key)
 		dst = strconv.AppendInt(append(dst, b64+" N"...), exptime, 10)
 		return []step{{writes, it.write(-1, "")}, {writes, append(it.appendCAS(dst, " E"), "\r\n"...)}}
 	}
@@ -125,7 +104,7 @@ func (it *movedItem) setSteps(exptime, limit int64) []step {
 		steps = append(steps, step{writes, request})
 	}
 	if it.won {
-		dst, b64 := appendMetaKey(nil, "mg ", it.key)
+		dst, b64 := wire.AppendMetaKey(nil, "mg ", it.key)
 		dst = append(dst, b64...)
 		if !it.stale {
 			dst = strconv.AppendInt(append(dst, " R"...), limit, 10)
@@ -139,7 +118,7 @@ func (it *movedItem) setSteps(exptime, limit int64) []step {
 // write returns the request that stores the item, with further flags.
 func (it *movedItem) write(exptime int64, flags string) []byte {
 	const overhead = 80 // bytes of the longest flags
-	dst, b64 := appendMetaKey(make([]byte, 0, 2*len(it.key)+len(it.value)+overhead), "ms ", it.key)
+	dst, b64 := wire.AppendMetaKey(make([]byte, 0, 2*len(it.key)+len(it.value)+overhead), "ms ", it.key)
 	dst = strconv.AppendInt(append(dst, ' '), int64(len(it.value)), 10)
 	dst = append(dst, b64...)
 	if it.flags != 0 {
@@ -154,7 +133,7 @@ func (it *movedItem) write(exptime int64, flags string) []byte {
 
 // invalidation returns the request that marks the item as stale.
 func (it *movedItem) invalidation() []byte {
-	dst, b64 := appendMetaKey(nil, "md ", it.key)
+	dst, b64 := wire.AppendMetaKey(nil, "md ", it.key)
 	dst = append(append(dst, b64...), " I"...)
 	return append(it.appendCAS(dst, " E"), "\r\n"...)
 }

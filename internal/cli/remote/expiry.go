@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -36,15 +37,16 @@ const NoExpiry = -1
 
 // TTL passes the remaining seconds of a key to show; in a transaction, at commit.
 func (c *Client) TTL(key string, show func(seconds int64, found bool) error) error {
-	if err := c.requireFor(wire.Memcache, "ttl", key); err != nil {
+	if err := cmp.Or(c.AcceptKeys(key), c.Require(wire.Memcache, "ttl")); err != nil {
 		return err
 	}
 	// me is preferred, because mg takes the right to refresh a stale item from the
 	// application. memcached 1.6.18 reports the time in me with the wrong sign.
-	request := "me " + key + "\r\n"
+	word, flags := "me ", ""
 	if !c.IsWeensyDB() {
-		request = "mg " + key + " t u\r\n"
+		word, flags = "mg ", " t u"
 	}
+	request, encoded := wire.AppendMetaKey(nil, word, key)
 	handle := func(r *wire.Reply) error {
 		if r.Kind != wire.ReplyMetaDebug {
 			return show(r.TTL, r.Kind == wire.ReplyMetaHeader)
@@ -57,7 +59,7 @@ func (c *Client) TTL(key string, show func(seconds int64, found bool) error) err
 		}
 		return show(seconds, true)
 	}
-	r, err := c.Ask([]byte(request), wire.ReplyMetaDebug, wire.ReplyMetaHeader, wire.ReplyMetaMiss)
+	r, err := c.Ask(wire.AppendLine(request, encoded+flags), wire.ReplyMetaDebug, wire.ReplyMetaHeader, wire.ReplyMetaMiss)
 	switch err {
 	case nil:
 		return handle(r)

@@ -25,6 +25,23 @@ func (c *Client) CheckKeys(keys ...string) error {
 	return nil
 }
 
+// AcceptKeys is CheckKeys for a read or a delete, which takes any key. It changes to memcached's protocol if necessary.
+func (c *Client) AcceptKeys(keys ...string) error {
+	for _, key := range keys {
+		switch err := wire.CheckKey(c.Dialect, []byte(key)); {
+		case err == wire.ErrKeyLength:
+			return c.CheckKeys(key)
+		case !c.IsWeensyDB() && !wire.FitsMemcached(key):
+			return exit.Misused("key %q: %w", key, wire.ErrKeyEncoded)
+		case err != nil:
+			if err := c.Require(wire.Memcache, "this key"); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // requireFor is Require for a request about a key, which must be valid both at the
 // listener and in d.
 func (c *Client) requireFor(d wire.Dialect, what, key string) error {
@@ -40,8 +57,13 @@ func (c *Client) requireFor(d wire.Dialect, what, key string) error {
 // NotFound is printed for a missing key.
 const NotFound = "NOT_FOUND"
 
+const deleted = "DELETED"
+
 // getRequest returns the request for an item. It asks for a CAS token if the dialect has them.
 func (c *Client) getRequest(key string) []byte {
+	if wire.NeedsBase64(key) {
+		return c.Dialect.AppendFetch(nil, key)
+	}
 	if c.Dialect == wire.Memcache {
 		return c.Dialect.AppendGets(nil, key)
 	}
@@ -50,23 +72,28 @@ func (c *Client) getRequest(key string) []byte {
 
 // value gets an item; nil says that there is none.
 func (c *Client) value(key string) (*wire.Reply, error) {
-	return c.finishValue(c.Ask(c.getRequest(key), wire.ReplyValue, wire.ReplyEnd))
+	return c.finishValue(c.Ask(c.getRequest(key), valueReplies...))
 }
+
+// valueReplies can begin the reply to a getRequest.
+var valueReplies = []wire.ReplyKind{wire.ReplyValue, wire.ReplyEnd, wire.ReplyMetaValue, wire.ReplyMetaMiss}
 
 // finishValue returns the result of value, given the first reply.
 func (c *Client) finishValue(r *wire.Reply, err error) (*wire.Reply, error) {
-	if err != nil || r.Kind == wire.ReplyEnd {
+	if err != nil || r.Kind == wire.ReplyEnd || r.Kind == wire.ReplyMetaMiss {
 		return nil, err
 	}
 	item := *r
 	item.Data = bytes.Clone(r.Data)
-	_, err = c.next(wire.ReplyEnd)
+	if r.Kind == wire.ReplyValue {
+		_, err = c.next(wire.ReplyEnd)
+	}
 	return &item, err
 }
 
 // Get returns the value of a key. A missing key is an error.
 func (c *Client) Get(key string) ([]byte, error) {
-	if err := c.CheckKeys(key); err != nil {
+	if err := c.AcceptKeys(key); err != nil {
 		return nil, err
 	}
 	item, err := c.value(key)
@@ -115,10 +142,19 @@ func (c *Client) store(verb, what, key string, value []byte, ttl time.Duration) 
 
 // Delete deletes a key and returns the reply line.
 func (c *Client) Delete(key string) (string, error) {
-	if err := c.CheckKeys(key); err != nil {
+	if err := c.AcceptKeys(key); err != nil {
 		return "", err
 	}
-	return c.Line(c.Dialect.AppendDelete(nil, key), wire.ReplyDeleted)
+	switch r, err := c.Ask(c.Dialect.AppendDelete(nil, key), wire.ReplyDeleted, wire.ReplyMetaHeader, wire.ReplyMetaNotFound); {
+	case err != nil:
+		return "", err
+	case r.Kind == wire.ReplyMetaNotFound:
+		return "", exit.Refused(NotFound)
+	case r.Kind == wire.ReplyMetaHeader:
+		return deleted, nil
+	default:
+		return string(r.Line), nil
+	}
 }
 
 // CompareSet stores value if the key holds old. The memcache dialect compares CAS

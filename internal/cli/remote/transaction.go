@@ -157,10 +157,12 @@ func (c *Client) result(r *wire.Reply, q queuedRequest, show func([]byte) error)
 	switch {
 	case q.handle != nil:
 		err = q.handle(r)
-	case r.Kind == wire.ReplyValue:
+	case r.Kind == wire.ReplyValue, r.Kind == wire.ReplyMetaValue:
 		err = show(r.Data)
-	case r.Kind == wire.ReplyEnd:
+	case r.Kind == wire.ReplyEnd, r.Kind == wire.ReplyMetaMiss:
 		err = show([]byte(NotFound))
+	case r.Kind == wire.ReplyMetaHeader:
+		err = show([]byte(deleted))
 	case r.Kind == wire.ReplyStored && c.Listener == wire.Memcache: // which prints no item IDs
 		word, _, _ := bytes.Cut(r.Line, []byte(" "))
 		err = show(word)

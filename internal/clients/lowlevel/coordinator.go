@@ -99,3 +99,6 @@ const (
 	Enqueue                 // send Value as a message
 	Touch                   // give the item the expiry of Properties; always guarded by a CAS token
 )
+
+// Named reports whether the Key of such a Step names a lock or a mailbox.
+func (k StepKind) Named() bool { return k == Hold || k == Consume || k == Enqueue }

@@ -10,8 +10,8 @@ import (
 )
 
 // An Engine with a Config.Pace rests once a whole round of the sweeper has passed without a change. The rest ends
-// with a request that may change something, and when an item expires. Leases and delays do not depend on it,
-// because the keeper has its own timer.
+// with a request that may change something, and when many items expire; a few are buried on time without
+// ending it. Leases and delays do not depend on it, because the keeper has its own timer.
 
 // roundSteps is the number of steps in a round of a sweeper that finds nothing.
 const roundSteps = store.Buckets/sweepBuckets + 1
@@ -46,10 +46,16 @@ func (s *sweeper) rest(now int64) time.Duration {
 	}
 	before := s.footprint
 	s.footprint, s.steps = e.footprint(now), 0
-	if s.footprint == before && before.nextDeath > now && before.note == 0 { // the sweeper ends stamped sessions too
+	unchanged := s.footprint == before && before.note == 0 // the sweeper ends stamped sessions too
+	if unchanged && before.nextDeath <= now {
+		e.table.SweepDue(now, sweepItems)
+		e.table.SaveClock()
+		s.footprint = e.footprint(now)
+	}
+	if unchanged && s.footprint.nextDeath > now {
 		e.pace.Rest()
-		if e.footprint(now) == before { // a request just before Rest has not called Wake
-			return time.Duration(min(before.nextDeath-now, idle.Interval.Milliseconds())) * time.Millisecond
+		if e.footprint(now) == s.footprint { // a request just before Rest has not called Wake
+			return time.Duration(min(s.footprint.nextDeath-now, idle.Interval.Milliseconds())) * time.Millisecond
 		}
 	}
 	e.pace.Wake()

@@ -52,6 +52,10 @@ func TestIdleDatabaseRests(t *testing.T) {
 			}
 		}
 		wantPerMinute(15) // a database that does not rest takes over 1,500
+		for i := range 30 {
+			must(t, db.Set(t.Context(), fmt.Sprint("minute", i), nil, weensydb.TTL(time.Duration(i+2)*time.Minute)))
+		}
+		wantPerMinute(200) // over 500 if each expiry ends the rest
 		grant := leavePendingWork(t, db)
 		wantPerMinute(250) // for renewals, and once a second for the delay
 		must(t, grant.Unlock(t.Context()))
@@ -113,7 +117,7 @@ func TestRestMutants(t *testing.T) {
 		Name: "a write does not end the rest", Test: "TestRestDelaysNothing", File: "engine/engine.go",
 		Old: "&& endsRest(req)", New: "&& endsRest(req) && !active",
 	}, {
-		Name: "an expiry does not end the rest", Test: "TestRestDelaysNothing", File: "storage/store/schedule.go",
+		Name: "the rest ignores expiry times", Test: "TestRestDelaysNothing", File: "storage/store/schedule.go",
 		Old: "s.schedule.due != nil &&", New: "s.schedule.due != nil && !active &&",
 	}, {
 		Name: "a report stays old", Test: "TestHealthIsCurrentDuringRest", File: "backend/health/monitor.go",

@@ -66,6 +66,22 @@ func (t *Table) NextDeath(now int64) int64 {
 	return next
 }
 
+// SweepDue buries the items that have expired, without a round over all chunks. It stops once it has seen so many.
+func (t *Table) SweepDue(now int64, items int) {
+	for i := range t.stripes {
+		s := &t.stripes[i]
+		s.mu.Lock()
+		chunks := s.schedule.dueChunks(now)
+		s.mu.Unlock()
+		for _, chunk := range chunks {
+			seen, _, _ := t.sweepChunk(i*perStripe+chunk, t.undo.SweepTime(now))
+			if items -= seen; items <= 0 {
+				return
+			}
+		}
+	}
+}
+
 // take reports whether a chunk has to be swept. If so, the caller must note every item that it leaves there.
 func (c *schedule) take(chunk int, now int64, floor uint64) bool {
 	if c.floor != floor {

@@ -81,7 +81,7 @@ func ExampleDB_Update() {
 	defer done()
 	db.Set(ctx, "inbox", []byte("draft"))
 
-	err := db.Update(ctx, []string{"inbox", "archive"}, func(tx *weensydb.Tx) error {
+	err := db.Update(ctx, nil, func(tx *weensydb.Tx) error {
 		item, err := tx.Get("inbox")
 		if err != nil {
 			return err
@@ -301,4 +301,29 @@ func ExampleFetch() {
 	// loading 42
 	// alice <nil>
 	// alice <nil>
+}
+
+// A key for each name makes names unique. It changes in the same transaction as the user.
+func Example_uniqueName() {
+	ctx := context.Background()
+	db, done := openTemporary()
+	defer done()
+	rename := func(id, name string) error {
+		return db.Update(ctx, nil, func(tx *weensydb.Tx) error {
+			if old, err := tx.Get("user:" + id); err == nil {
+				tx.Delete("name:" + string(old.Value))
+			}
+			if err := tx.Add("name:"+name, []byte(id)); err != nil {
+				return err // ErrExists: the name is taken
+			}
+			return tx.Set("user:"+id, []byte(name))
+		})
+	}
+	fmt.Println(rename("1", "Ann Lee"))
+	fmt.Println(errors.Is(rename("2", "Ann Lee"), weensydb.ErrExists))
+	fmt.Println(rename("1", "Ann Kim"), rename("2", "Ann Lee"))
+	// Output:
+	// <nil>
+	// true
+	// <nil> <nil>
 }

@@ -71,7 +71,7 @@
 // connection sends fewer requests at a time (congestion.go).
 //
 // methods.go has the operations, ask.go their retries, call.go the state that caller and
-// connection share, conn.go and pipeline.go the connection, tx.go and update.go transactions, failover.go
+// connection share, conn.go and pipeline.go the connection, tx.go, txentry.go and update.go transactions, failover.go
 // the change of leader, and stamps.go the repetition of writes.
 //
 // fetch.go has Fetch, fetchclaim.go its wait for a value, and fetchsettle.go the end of a load.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"weensydb/internal/base/counter"
@@ -213,7 +214,7 @@ func (tx *Tx) guardAll(keys []string) error {
 // and messages come first: that they are lost is more than that an item has changed. Sends come
 // last, because a full mailbox matters only if all conditions hold.
 func (tx *Tx) steps(always bool) []lowlevel.Step {
-	steps := tx.others
+	steps := slices.Grow(tx.others, len(tx.entries)+len(tx.sends))
 	changes := always || len(steps) > 0 || len(tx.sends) > 0
 	for _, e := range tx.entries {
 		if e.step.Guarded || e.step.Kind != lowlevel.Expect {

@@ -143,8 +143,9 @@ func (tx *Tx) read(entries ...*entry) error {
 
 // prefetch begins an attempt. It reads the declared keys, and those that the previous attempt has used.
 func (tx *Tx) prefetch(declared, learned []string) error {
-	tx.byKey, tx.entries = make(map[string]*entry, len(declared)+len(learned)), nil
-	for _, key := range slices.Concat(declared, learned) {
+	n := len(declared) + len(learned)
+	tx.byKey, tx.entries = make(map[string]*entry, n), make([]*entry, 0, n)
+	for _, key := range append(slices.Clip(declared), learned...) {
 		tx.entry(key)
 	}
 	err := tx.read(tx.entries...)

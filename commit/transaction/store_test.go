@@ -314,7 +314,6 @@ func TestStoreIsChecked(t *testing.T) {
 		"needs a prefix": {Store: store},
 		"needs a store":  {Dir: t.TempDir(), Prefix: "p/"},
 		"not in both":    {Store: store, Prefix: "p/", Dir: t.TempDir()},
-		"bad key":        {Store: store, Prefix: "p q"},
 		"is in use":      {Store: store, Prefix: "user/"},
 	} {
 		c.Resources = map[string]transaction.Resource{"a": newAccount(0)}

@@ -18,7 +18,7 @@ func TestClosed(t *testing.T) {
 	must(t, db.Set(t.Context(), "a", []byte("1")))
 	must(t, db.Set(t.Context(), "b", []byte("1")))
 	must(t, db.Close())
-	for _, key := range []string{"a", "bad key"} {
+	for _, key := range []string{"a", ""} {
 		for _, op := range operationsOn(key) {
 			if key == "a" || op.Name != "SetMulti" && op.Name != "DeleteMulti" { // these check their keys first
 				wantError(t, op.Call(t.Context(), db), op.Name, op.Key, weensydb.ErrClosed)

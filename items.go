@@ -2,7 +2,6 @@ package weensydb
 
 import (
 	"context"
-	"iter"
 	"math"
 	"time"
 
@@ -65,7 +64,7 @@ func (db *DB) Delete(ctx context.Context, key string) error {
 // DeletePrefix deletes the items whose keys begin with prefix, and returns their number. When it
 // succeeds, no such item from before the call remains. An empty prefix fails with ErrKey.
 //
-// It scans all keys, and is not atomic: after an error, some items may have been deleted.
+// It is not atomic: after an error, some items may have been deleted.
 func (db *DB) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
 	defer db.observe(ctx, "DeletePrefix", prefix).End(&err)
 	deleted, failure := db.host().DeletePrefix(ctx, ctx, backend.Deletion{Prefix: prefix})
@@ -148,53 +147,6 @@ func (db *DB) count(ctx context.Context, c *call, delta uint64) (uint64, error) 
 		return 0, err
 	}
 	return c.Result.Number, nil
-}
-
-// All iterates over the items whose keys begin with prefix. An empty prefix selects all items.
-//
-// The order is arbitrary, but stable until the database is closed. All is not a snapshot: an item
-// that exists throughout is yielded once, with a value that it had during the iteration, and one
-// that is added or removed meanwhile may be missed. The loop body runs with no lock held and may
-// use the database. All needs memory for one item and about 64 KiB. In a cache, it does not protect
-// the items from eviction.
-//
-// If ctx is done or the database is closed, the last pair has an error.
-func (db *DB) All(ctx context.Context, prefix string) iter.Seq2[Item, error] {
-	return func(yield func(Item, error) bool) {
-		q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{Prefix: prefix}}
-		for {
-			if err := db.nextPage(ctx, q); err != nil {
-				yield(Item{}, &OpError{Op: "All", Key: prefix, Err: err})
-				return
-			}
-			if !q.More {
-				return
-			}
-			for i := range q.Cursor.Page {
-				if err := ctx.Err(); err != nil {
-					yield(Item{}, &OpError{Op: "All", Key: prefix, Err: err})
-					return
-				}
-				it := &q.Cursor.Page[i]
-				if !isPlaceholder(it.Value, &it.Item) && !yield(newItem(it.Key, it.Value, &it.Item), nil) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// nextPage moves the cursor of q on. If a prepared transaction holds the next key, the page is
-// empty, and nextPage waits until that transaction has ended.
-func (db *DB) nextPage(ctx context.Context, q *backend.Query) error {
-	if err := db.host().Read(ctx, q); err != nil || q.Cursor.Holder == nil || len(q.Cursor.Page) > 0 {
-		return err
-	}
-	peek := &backend.Call{Request: store.Request{Op: store.Peek, Key: []byte(q.Cursor.Holder.Keys[0])}}
-	if err := db.host().Do(ctx, ctx, peek); err != ErrNotFound {
-		return err
-	}
-	return nil
 }
 
 // An Item is a copy of a stored item, which the caller may modify. Its fields are Key, Value,

@@ -63,7 +63,7 @@ type KVServiceClient interface {
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Touch changes the expiry of an item.
 	Touch(context.Context, *TouchRequest) (*TouchResponse, error)
-	// List returns one page of the items with a prefix, in no particular order.
+	// List returns one page of the items with a prefix, in the order of their keys.
 	List(context.Context, *ListRequest) (*ListResponse, error)
 }
 
@@ -193,7 +193,7 @@ type KVServiceHandler interface {
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Touch changes the expiry of an item.
 	Touch(context.Context, *TouchRequest) (*TouchResponse, error)
-	// List returns one page of the items with a prefix, in no particular order.
+	// List returns one page of the items with a prefix, in the order of their keys.
 	List(context.Context, *ListRequest) (*ListResponse, error)
 }
 

@@ -834,10 +834,17 @@ type ListRequest struct {
 	Prefix []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// The maximum number of items; 0 means 100, and more than 1,000 means 1,000.
 	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The next_page_token of the previous page.
+	// The next_page_token of the previous page, with the same other fields. It stays valid after a restart or a failover.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Omit the values.
-	KeysOnly      bool `protobuf:"varint,4,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	KeysOnly bool `protobuf:"varint,4,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	// Only keys above this one, in either direction. It need not exist. A server older than 0.8.0 ignores this field
+	// and the next two.
+	After []byte `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`
+	// Only keys below this one, unless it is empty.
+	Before []byte `protobuf:"bytes,6,opt,name=before,proto3" json:"before,omitempty"`
+	// List in descending order.
+	Reverse       bool `protobuf:"varint,7,opt,name=reverse,proto3" json:"reverse,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -900,15 +907,36 @@ func (x *ListRequest) GetKeysOnly() bool {
 	return false
 }
 
+func (x *ListRequest) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *ListRequest) GetBefore() []byte {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *ListRequest) GetReverse() bool {
+	if x != nil {
+		return x.Reverse
+	}
+	return false
+}
+
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A call examines a bounded number of keys, so any page may be short or empty.
+	// In the byte order of their keys. Any page may be short or empty.
 	Items []*Item `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// The position at which the listing began. A watch after it misses no change. 0 in a cache.
 	Position uint64 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`
-	// The share of all keys that the listing has examined, from 0 to 1.
+	// 1 on the last page, and otherwise 0.
 	Progress float64 `protobuf:"fixed64,4,opt,name=progress,proto3" json:"progress,omitempty"`
 	// The identity of the database, for the watch after the position.
 	Identity      string `protobuf:"bytes,5,opt,name=identity,proto3" json:"identity,omitempty"`
@@ -1043,13 +1071,16 @@ const file_weensydb_v1_kv_proto_rawDesc = "" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x0f \x01(\tR\trequestId\"\x0f\n" +
-	"\rTouchResponse\"~\n" +
+	"\rTouchResponse\"\xc6\x01\n" +
 	"\vListRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x1b\n" +
-	"\tkeys_only\x18\x04 \x01(\bR\bkeysOnly\"\xb3\x01\n" +
+	"\tkeys_only\x18\x04 \x01(\bR\bkeysOnly\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\fR\x05after\x12\x16\n" +
+	"\x06before\x18\x06 \x01(\fR\x06before\x12\x18\n" +
+	"\areverse\x18\a \x01(\bR\areverse\"\xb3\x01\n" +
 	"\fListResponse\x12'\n" +
 	"\x05items\x18\x01 \x03(\v2\x11.weensydb.v1.ItemR\x05items\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +

@@ -11,7 +11,7 @@ var ErrAllowance = errors.New("the answer exceeds the memory that was allowed fo
 
 const (
 	// EntryBytes is roughly what an entry of a listing takes beyond its name and value.
-	EntryBytes = 96
+	EntryBytes = store.CopiedBytes
 
 	// stringBytes is the same for a name in a list of names.
 	stringBytes = 24
@@ -24,13 +24,14 @@ const (
 // must hold for that, in bytes. An answer from another node is in memory twice, encoded and decoded.
 func (q *Query) Allow() int {
 	q.Allowance = max(q.Allowance, firstAllowance, q.Need+q.Need/8) // the answer may grow meanwhile
+	q.Cursor.MaxBytes = q.Allowance
 	return 2 * q.Allowance
 }
 
 // WithinAllowance calls answer, and then applies the Allowance. That is 0 meanwhile, so an answer may be
 // made of several queries.
 func (q *Query) WithinAllowance(answer func()) {
-	allowance, bucket, place := q.Allowance, q.Bucket, q.Cursor.Place()
+	allowance, bucket, cursor := q.Allowance, q.Bucket, q.Cursor
 	q.Allowance, q.Need, q.Err = 0, 0, nil
 	answer()
 	q.Allowance = allowance
@@ -41,16 +42,15 @@ func (q *Query) WithinAllowance(answer func()) {
 	if size <= allowance {
 		return
 	}
+	q.Err, q.Need, q.Bucket, q.Cursor = ErrAllowance, size, bucket, cursor
 	q.DropAnswer()
-	q.Err, q.Need, q.Bucket = ErrAllowance, size, bucket
-	q.Cursor.Seek(place)
 }
 
 // DropAnswer releases the lists of an answer.
 func (q *Query) DropAnswer() {
 	q.Locks, q.Waiters, q.Mailboxes, q.Prepared = nil, nil, nil, nil
 	q.Entries, q.keys, q.Record = nil, nil, nil
-	q.Cursor.Page, q.Cursor.Holder = nil, nil
+	q.Cursor.Page, q.Cursor.Held = nil, ""
 }
 
 // AnswerBytes returns roughly the memory of the lists in the answer.
@@ -71,11 +71,7 @@ func (q *Query) AnswerBytes() (size int) {
 		size += EntryBytes + len(q.Entries[i].Key)
 	}
 	for i := range q.Cursor.Page {
-		it := &q.Cursor.Page[i]
-		size += EntryBytes + len(it.Key)
-		if !q.Cursor.KeysOnly {
-			size += it.Length // also if the value has yet to be read from the SSD
-		}
+		size += q.Cursor.Size(&q.Cursor.Page[i])
 	}
 	return size
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"weensydb/internal/backend/admission/order"
 	"weensydb/internal/backend/auth"
@@ -14,14 +13,9 @@ import (
 	"weensydb/internal/wire"
 )
 
-const (
-	// maxSteps is how many deletions by prefix hold a page of keys at a time. The others wait for
-	// their turn without one.
-	maxSteps = 2
-
-	// maxRestarts is how often a deletion begins again after a change of leader or a move of slots.
-	maxRestarts = 16
-)
+// maxSteps is how many deletions by prefix hold a page of keys at a time. The others wait for
+// their turn without one.
+const maxSteps = 2
 
 // A Deletion is a request to delete the items with a prefix.
 type Deletion struct {
@@ -73,10 +67,8 @@ type deletion struct {
 	call   Call
 	query  Query
 
-	held     store.Copied // the last key that it had to wait for; the listing continues after that
-	restarts int
-	deleted  int
-	barrier  uint64
+	deleted int
+	barrier uint64
 }
 
 func (d *deletion) run() *Status {
@@ -89,7 +81,7 @@ func (d *deletion) run() *Status {
 			return statusOfError(err)
 		}
 	}
-	d.rewind(Tour{})
+	d.query = Query{Kind: Page, Cursor: store.Cursor{Prefix: d.Prefix, KeysOnly: true}}
 	var pacer Pacer
 	for {
 		pacer.Step()
@@ -97,21 +89,10 @@ func (d *deletion) run() *Status {
 		if failure != nil && failure.Err == errs.ErrHeld && !d.Impatient {
 			failure = d.deleteHeld() // between steps, so that it delays no other deletion
 		}
-		if failure != nil {
+		if failure != nil || d.query.Cursor.Done {
 			return failure
 		}
-		if q := &d.query; q.Cursor.Place() == store.EndPlace {
-			if !q.Tour.Next() {
-				return nil
-			}
-			d.rewind(q.Tour)
-		}
 	}
-}
-
-// rewind goes to the first key of the shard that tour has reached.
-func (d *deletion) rewind(tour Tour) {
-	d.query, d.held = Query{Kind: Page, Tour: tour, Cursor: store.Cursor{Prefix: d.Prefix, KeysOnly: true}}, store.Copied{}
 }
 
 // interruption returns why no further request may begin, or nil.
@@ -122,7 +103,8 @@ func (d *deletion) interruption() *Status {
 	return statusOfError(cmp.Or(d.waiter.Err(), d.waiter.patience.Err()))
 }
 
-// step deletes the keys of the next page. It fails at one that a prepared transaction holds.
+// step deletes the keys of the next page. It fails at one that a prepared transaction holds, and
+// leaves the cursor after that.
 func (d *deletion) step() *Status {
 	if err := d.waiter.Wait(ForResult, d.host.steps); err != nil {
 		return statusOfError(err)
@@ -132,15 +114,10 @@ func (d *deletion) step() *Status {
 		return failure
 	}
 	q := &d.query
-	err := Ask(d.host.Backend, q, &d.waiter)
-	if (errors.Is(err, ErrOtherOrder) || errors.Is(err, ErrMoved)) && d.restarts < maxRestarts {
-		d.restarts++
-		d.rewind(Tour{})
-		return nil
-	} else if err != nil {
+	if err := Ask(d.host.Backend, q, &d.waiter); err != nil {
 		return statusOfError(err)
 	}
-	page := slices.DeleteFunc(q.Cursor.Page, func(it store.Copied) bool { return it.Place == d.held.Place && it.Key <= d.held.Key })
+	page := q.Cursor.Page
 	q.Cursor.Page, d.barrier = nil, max(d.barrier, q.Barrier)
 	for now := d.host.Now(); len(page) > 0; {
 		first, failure := page[0], d.interruption()
@@ -152,8 +129,7 @@ func (d *deletion) step() *Status {
 			page, failure = page[1:], d.deleteOne(first.Key, now, true)
 		}
 		if failure != nil {
-			d.held = first
-			q.Cursor.Seek(first.Place)
+			q.Cursor.Pass(first.Key)
 			return failure
 		}
 	}
@@ -178,7 +154,7 @@ func (d *deletion) deleteHeld() *Status {
 		d.waiter.patience = briefer
 		defer func() { d.waiter.patience = patience }()
 	}
-	return d.deleteOne(d.held.Key, 0, false)
+	return d.deleteOne(d.query.Cursor.Passed(), 0, false)
 }
 
 // deleteOne deletes key. now is store.Request.Now.

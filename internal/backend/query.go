@@ -27,6 +27,9 @@ type Query struct {
 	// ErrAllowance, Need has its size, and the Query can be repeated as it is.
 	Allowance, Need int
 
+	// Settled is set by a Page across shards, once those have applied the transactions that were acknowledged before it.
+	Settled bool
+
 	// Slots is set in the query for one shard. For a Scan or a Page, it is the slot.Set.Digest that the shard must have.
 	Slots uint64
 
@@ -42,7 +45,7 @@ type Query struct {
 	Database uint64 // the identity of the database
 	Process  uint64 // tells a single node from one on a copy of its directory; in a cluster 0, or for Clock that of shard 0's leader
 
-	// Order identifies the order in which a Scan or a Cursor sees the items. They fail with
+	// Order identifies the order in which a Scan sees the items. It fails with
 	// ErrOtherOrder if it is set and is not that of the backend.
 	Order uint64
 
@@ -54,11 +57,11 @@ type Query struct {
 	Waiters   [][]lock.Queued // for each of Locks, if MaxWaiters is set
 	Mailboxes []lock.Mailbox
 	Prepared  []store.Holding
-	More      bool // false if the Cursor had no further page
+	More      bool // false if there was no further UnorderedPage
 	Record    []byte
 
 	Entries  []Entry
-	Examined int // items, with or without the prefix; for a Page, the most that a step examines
+	Examined int // items, with or without the prefix; for a Cursor, an estimate
 	keys     []byte
 }
 
@@ -83,7 +86,7 @@ var (
 // ErrNotRecorded is wrapped by the error of a RecordBackup, whose text gives the reason.
 var ErrNotRecorded = errors.New("cannot store the time of the backup")
 
-// A Tour is the way of a Scan or a Cursor through the shards. It stays zero without shards.
+// A Tour is the way of a Scan through the shards. It stays zero without shards.
 type Tour struct {
 	Moved  uint64 // identifies the owners of the slots
 	Done   int    // shards that were listed
@@ -91,7 +94,7 @@ type Tour struct {
 }
 
 // Next is called at the end of a shard, and reports whether another follows. The listing then
-// continues with Bucket, Order and the Cursor's place at 0.
+// continues with Bucket and Order at 0.
 func (t *Tour) Next() bool {
 	if t.Done+1 >= t.Shards {
 		return false

@@ -6,7 +6,7 @@ import "testing"
 func TestEveryKindHasTheFunctionsOfItsScope(t *testing.T) {
 	for kind, row := range kinds {
 		merges := row.Scope == LiveShards || row.Scope == AllLogs
-		if (row.Merge != nil) != merges || (row.Next != nil) != (row.Scope == ShardsInTurn) {
+		if (row.Merge != nil) != merges || (row.Next != nil) != (row.Scope == ShardsInTurn || row.Scope == KeyOwners) {
 			t.Errorf("kind %d has the row %+v", kind, row)
 		}
 	}

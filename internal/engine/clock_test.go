@@ -112,10 +112,8 @@ func (s *simDB) flushIn(d time.Duration) {
 func (s *simDB) wantKeys(want ...string) {
 	s.t.Helper()
 	var keys []string
-	for q := (&backend.Query{Kind: backend.Page}); ; {
-		if s.ok(s.Calls.Read(s.t.Context(), q)); !q.More {
-			break
-		}
+	for q := (&backend.Query{Kind: backend.Page}); !q.Cursor.Done; {
+		s.ok(s.Calls.Read(s.t.Context(), q))
 		for i := range q.Cursor.Page {
 			keys = append(keys, q.Cursor.Page[i].Key)
 		}

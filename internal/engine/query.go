@@ -64,7 +64,13 @@ func (e *Engine) query(q *backend.Query) {
 		}
 		position = scan(q.Bucket, e.Present(), q.Collector())
 	case backend.Page:
-		q.More = e.table.Next(&q.Cursor, e.Present())
+		e.table.Next(&q.Cursor, e.Present())
+		position, q.Examined = q.Cursor.Position, store.PageItems
+		if n := len(q.Cursor.Page); n > 0 {
+			q.Examined = n
+		}
+	case backend.UnorderedPage:
+		q.More = e.table.NextUnordered(&q.Cursor, e.Present())
 		position, q.Examined = q.Cursor.Position, store.PageItems
 	case backend.Item:
 		var served bool

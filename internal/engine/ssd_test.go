@@ -63,7 +63,7 @@ func TestSSDKeepsWhatFits(t *testing.T) {
 	}
 
 	listed := 0
-	for q := (&backend.Query{Kind: backend.Page, More: true}); q.More; {
+	for q := (&backend.Query{Kind: backend.Page}); !q.Cursor.Done; {
 		c.must(backend.Ask(c.Engine, q, untilDone{}))
 		for _, it := range q.Cursor.Page {
 			listed += len(it.Value)

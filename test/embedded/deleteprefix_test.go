@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/node/assembly"
-	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
@@ -41,7 +40,7 @@ func (h *hooked) WhenStable(uint64, func()) { h.unstable() }
 
 func TestDeletePrefix(t *testing.T) {
 	db := dbtest.Open(t, weensydb.Config{Cache: true})
-	keys := testutil.Size(2000, 40_000, 400_000) // at full size, more than a page per stripe
+	keys := testutil.Size(2000, 40_000, 400_000)
 	ctx, request := t.Context(), backend.Deletion{Prefix: "p"}
 	fill := func(prefix string, n int) {
 		for i := range n {
@@ -57,24 +56,13 @@ func TestDeletePrefix(t *testing.T) {
 		fill("p", keys)
 		grow := sync.OnceFunc(func() { fill("q", 2*keys) })
 		n, failure := run(ctx, hooked{before: func(q *backend.Query) error {
-			if q.Cursor.Place() > 0 {
+			if q.Cursor.After != "" {
 				grow()
 			}
 			return nil
 		}}, request)
 		if others, _ := db.DeletePrefix(ctx, "q"); n != keys || failure != nil || others != 2*keys {
 			t.Errorf("deleted %d and left %d: %+v", n, others, failure)
-		}
-	})
-	t.Run("slots never stop moving", func(t *testing.T) {
-		_, failure := run(ctx, hooked{before: func(q *backend.Query) error {
-			if q.Cursor.Place() > store.EndPlace/2 {
-				return backend.ErrMoved
-			}
-			return nil
-		}}, request)
-		if failure == nil || failure.Err != backend.ErrMoved {
-			t.Errorf("got %+v", failure)
 		}
 	})
 	t.Run("rights were lost", func(t *testing.T) {

@@ -207,9 +207,8 @@ func TestReserveHasTheLayoutOfOtherRequests(t *testing.T) {
 
 func TestQueriesTravelWhole(t *testing.T) {
 	want := filled[backend.Query]("Err", "Cursor", "Bucket")
-	want.Cursor = filled[store.Cursor]("Holder", "Position")
+	want.Cursor = filled[store.Cursor]("Position")
 	want.Cursor.Seek(12345)
-	want.Cursor.Holder = &store.Prepared{Holding: store.Holding{Keys: []string{"k"}}}
 	var got backend.Query
 	if !decodeQuery(encodeQuery(&want), &got) || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

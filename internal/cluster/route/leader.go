@@ -30,6 +30,9 @@ type LeaderConfig struct {
 	NextID    func() ID     // never repeats
 	Commit    func() uint64 // see SenderConfig; only for foreign nodes
 
+	// Indexed returns what the heartbeats pass to SenderConfig.KeepIndexed. It may be nil.
+	Indexed func() (prefixes []string)
+
 	Now   func() time.Duration // a monotonic clock
 	Wake  func()               // asks for a call of Advance
 	Limit int                  // bytes that a channel may hold before large windows and values are refused
@@ -258,6 +261,7 @@ func (l *Leader) Tick() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	heartbeat := appendMessage(nil, heartbeatKind, uint64(l.config.Now()))
+	toMembers := l.appendIndexed(heartbeat)
 	l.ticks++
 	skips := min(len(l.channels)/channelsPerSkip, maxSkips)
 	skipIdle := l.ticks%(skips+1) != 0
@@ -275,9 +279,26 @@ func (l *Leader) Tick() {
 			backend.Number(&c, new(l.config.Commit()))
 			ch.link.Urgent(c.Data)
 		default:
-			ch.link.Urgent(heartbeat)
+			ch.link.Urgent(toMembers)
 		}
 	}
+}
+
+// maxIndexed limits the prefixes in a heartbeat.
+const maxIndexed = 64
+
+// appendIndexed adds the indexed prefixes to a heartbeat, after the number that only foreign nodes read.
+func (l *Leader) appendIndexed(heartbeat []byte) []byte {
+	if l.config.Indexed == nil {
+		return heartbeat
+	}
+	prefixes := l.config.Indexed()
+	if len(prefixes) == 0 {
+		return heartbeat
+	}
+	c := backend.Codec{Data: append(slices.Clone(heartbeat), 0)}
+	backend.List(&c, &prefixes, maxIndexed, c.String)
+	return c.Data
 }
 
 // idleLocked reports whether an open channel owes no answer.

@@ -98,6 +98,7 @@ func (l *Line) Receive(message []byte) {
 		var reported uint64
 		backend.Number(&rest, &reported)
 		l.echoed, l.commit = l.heard, s.commit(reported)
+		s.keepIndexed(&rest)
 		l.heartbeat = number
 		l.clock = leaderClock{time.Duration(number), l.heard}
 		l.echoLocked(0)

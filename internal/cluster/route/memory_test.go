@@ -41,8 +41,8 @@ func TestLeaderKeepsToTheAllowanceOfAQuery(t *testing.T) {
 		r.direct(set("k", 100<<10))
 		q := &backend.Query{Kind: backend.Page, Allowance: 50 << 10}
 		err := backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}.Read(r.t.Context(), q)
-		if !errors.Is(err, backend.ErrAllowance) || q.Need < 100<<10 || len(q.Cursor.Page) > 0 || q.Cursor.Place() != 0 {
-			r.t.Errorf("%v: it needs %d bytes, and has %d items at %d", err, q.Need, len(q.Cursor.Page), q.Cursor.Place())
+		if !errors.Is(err, backend.ErrAllowance) || q.Need < 100<<10 || len(q.Cursor.Page) > 0 || q.Cursor.After != "" {
+			r.t.Errorf("%v: it needs %d bytes, and has %d items after %q", err, q.Need, len(q.Cursor.Page), q.Cursor.After)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package route
 
 import (
 	"bytes"
+	"context"
 	"errors"
 
 	"weensydb/internal/backend"
@@ -17,7 +18,7 @@ type query struct {
 	KeysOnly bool
 	Place    uint32
 	Page     []store.Copied
-	Held     []string // a key of the Cursor's Holder
+	Held     []string // the Cursor's, if it has one
 }
 
 func encodeQuery(q *backend.Query) []byte {
@@ -25,10 +26,10 @@ func encodeQuery(q *backend.Query) []byte {
 	sent.Query.Err = nil
 	c := &sent.Query.Cursor
 	sent.Prefix, sent.KeysOnly, sent.Page = c.Prefix, c.KeysOnly, c.Page
-	if c.Holder != nil {
-		sent.Held = c.Holder.Keys[:1]
+	if c.Held != "" {
+		sent.Held = []string{c.Held}
 	}
-	c.Prefix, c.KeysOnly, c.Page, c.Holder, c.Position = "", false, nil, nil, 0
+	c.Prefix, c.KeysOnly, c.Page, c.Held, c.Position = "", false, nil, "", 0
 	return sent.marshal()
 }
 
@@ -43,10 +44,10 @@ func decodeQuery(b []byte, q *backend.Query) bool {
 	*q = got.Query
 	q.Err = got.Failure.err()
 	c := &q.Cursor
-	c.Prefix, c.KeysOnly, c.Page, c.Holder = got.Prefix, got.KeysOnly, got.Page, nil
+	c.Prefix, c.KeysOnly, c.Page = got.Prefix, got.KeysOnly, got.Page
 	c.Seek(got.Place)
 	if len(got.Held) > 0 {
-		c.Holder = &store.Prepared{Holding: store.Holding{Keys: got.Held}}
+		c.Held = got.Held[0]
 	}
 	return true
 }
@@ -66,14 +67,28 @@ func (r *Router) takeAnswer(q *backend.Query, answer []byte) {
 
 // Query implements backend.Backend.
 func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
-	f := r.start(&call{kind: queryCall, query: encodeQuery(new(q.Question()))}, func(answer []byte) {
+	ctx, cancel := context.WithCancel(context.Background())
+	question := q.Question()
+	f := r.start(questionCall(&question), func(answer []byte) {
 		go func() { // decoding would delay the answers behind this one
+			defer cancel()
 			r.takeAnswer(q, answer)
+			if q.Kind == backend.Page && errors.Is(q.Err, errors.ErrUnsupported) {
+				*q = question // That leader has dropped the fields that it does not know.
+				q.Err = r.sortPage(ctx, q)
+			}
 			t.Complete()
 		}()
 	})
-	t.Cancel = func() { r.sender.Abandon(f) }
+	t.Cancel = func() {
+		cancel()
+		r.sender.Abandon(f)
+	}
 	return false
+}
+
+func questionCall(q *backend.Query) *call {
+	return &call{kind: queryCall, query: encodeQuery(new(q.Question()))}
 }
 
 // A listing continues on the leader until it has pageBytes or has examined pageItems, because each
@@ -101,7 +116,7 @@ func (s *callServer) answerQuery(number uint64, q *backend.Query) {
 		return
 	}
 	q.WithinAllowance(func() {
-		if engine := s.service.term.Engine; q.Row().Scope == backend.ShardsInTurn {
+		if engine := s.service.term.Engine; q.Row().Next != nil {
 			listItems(engine, q, &s.pacer)
 		} else {
 			engine.Query(q, nil)

@@ -44,12 +44,11 @@ func askThroughFollower(t *testing.T, q *backend.Query, answer backend.Query) ba
 
 // fullQuery returns a query that has a value in every field that can travel.
 func fullQuery() backend.Query {
-	q := filled[backend.Query]("Err", "Holder")
+	q := filled[backend.Query]("Err")
 	q.Kind = backend.Stats // The leader passes this kind to its engine exactly once.
 	q.Bucket = 5
 	q.Allowance = 1 << 20
 	q.Cursor.Seek(12345)
-	q.Cursor.Holder = &store.Prepared{Holding: store.Holding{Keys: []string{"k"}}}
 	return q
 }
 
@@ -72,7 +71,7 @@ func TestEveryArgumentReachesTheLeader(t *testing.T) {
 	for _, name := range unsentFields {
 		reflect.ValueOf(&want).Elem().FieldByName(name).SetZero()
 	}
-	want.Cursor.Page, want.Cursor.Holder, want.Cursor.Position = nil, nil, 0
+	want.Cursor.Page, want.Cursor.Held, want.Cursor.Position = nil, "", 0
 
 	got := askThroughFollower(t, &q, backend.Query{})
 	got.Allowance = q.Allowance // The leader hides it from its engine, and returns it in the answer.
@@ -92,7 +91,7 @@ func TestEveryResultReachesTheFollower(t *testing.T) {
 // TestEveryFieldOfAQueryIsTested finds the fields that the two tests above would pass over, because they are
 // unexported or have a type that fill does not know. Gob silently drops unexported fields.
 func TestEveryFieldOfAQueryIsTested(t *testing.T) {
-	known := []string{"Kind", "Err", "keys", "stripe", "tag"}
+	known := []string{"Kind", "Err", "keys"}
 	q := fullQuery()
 	for _, v := range []reflect.Value{reflect.ValueOf(q), reflect.ValueOf(q.Range), reflect.ValueOf(q.Cursor)} {
 		for field, value := range v.Fields() {
@@ -107,7 +106,7 @@ func TestEveryFieldOfAQueryIsTested(t *testing.T) {
 // It compares their fields, because gob's bytes begin with the definitions of types, which a release may extend.
 func TestQuestionOfRelease(t *testing.T) {
 	q := backend.Query{
-		Kind: backend.Page, Range: lock.Range{Prefix: "p", After: "a", Limit: 1}, MaxWaiters: 2, Bucket: 3, Lengths: true,
+		Kind: backend.UnorderedPage, Range: lock.Range{Prefix: "p", After: "a", Limit: 1}, MaxWaiters: 2, Bucket: 3, Lengths: true,
 		Cursor: store.Cursor{Prefix: "c", KeysOnly: true}, Memory: 4, Order: 5, Slots: 6, Allowance: 7,
 	}
 	q.Cursor.Seek(8)

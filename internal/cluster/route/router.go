@@ -39,6 +39,9 @@ type Config struct {
 	Limit   int
 	Budget  *admission.Budget
 
+	Indexed     func() []string // see LeaderConfig
+	KeepIndexed func([]string)  // see SenderConfig
+
 	LastPosition func() uint64 // see backend.Term
 
 	// Events holds the large events of watches. All Routers of a node share it.
@@ -100,7 +103,7 @@ func newRouter(c Config) *Router {
 	r.changed, r.change = context.WithCancel(r.life)
 	r.sender = NewSender(SenderConfig{
 		Now: r.elapsed, Wake: func() { chans.Signal(r.wakeup) }, Commit: c.Commit, Term: c.Term, Entries: c.Entries,
-		Catalog: c.Catalog, Overloaded: r.overloaded, Signals: c.Signals,
+		Catalog: c.Catalog, KeepIndexed: c.KeepIndexed, Overloaded: r.overloaded, Signals: c.Signals,
 	}, 0)
 	r.running.Go(r.advance)
 	return r

@@ -30,6 +30,9 @@ type SenderConfig struct {
 	// Catalog receives what Leader.Announce sends, and may keep it. It may call the Sender.
 	Catalog func([]byte)
 
+	// KeepIndexed receives the prefixes for which the leader has an ordered index, repeatedly. It may be nil.
+	KeepIndexed func(prefixes []string)
+
 	// Overloaded reports whether the node's waiters must get no large messages. It may be nil.
 	Overloaded func() bool
 
@@ -106,6 +109,18 @@ func (s *Sender) commit(reported uint64) uint64 {
 		return reported
 	}
 	return s.config.Commit()
+}
+
+// keepIndexed decodes the rest of a heartbeat; see Leader.appendIndexed.
+func (s *Sender) keepIndexed(rest *backend.Codec) {
+	if len(rest.Data) == 0 || s.config.KeepIndexed == nil {
+		return
+	}
+	var prefixes []string
+	backend.List(rest, &prefixes, maxIndexed, rest.String)
+	if !rest.Bad {
+		s.config.KeepIndexed(prefixes)
+	}
 }
 
 // Term returns that of the channel for new windows, or 0 if there is none.

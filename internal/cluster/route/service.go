@@ -65,6 +65,7 @@ func (r *Router) Lead(term uint64, engine backend.Backend, reader backend.Reader
 	s.Leader = NewLeader(LeaderConfig{
 		Engine: executor, Reader: reader, Completed: s.completed, Force: r.config.Force, NextID: func() ID { return ID{term, r.channels.Add(1)} },
 		Now: r.elapsed, Wake: func() { chans.Signal(s.wakeup) }, Limit: r.config.Limit, Budget: r.config.Budget, Commit: r.config.Commit,
+		Indexed: r.config.Indexed,
 	})
 	s.term.LastPosition, s.term.FirstLost = r.config.LastPosition, s.firstLost
 	go s.run(r.config.Timeout / 10)

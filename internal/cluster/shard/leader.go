@@ -167,10 +167,12 @@ func (l *Leader) Stop() {
 
 // Listing calls page, which reads the Table, if the shard's slots have the given slot.Set.Digest. It
 // returns store.OK, or store.Held if slots are held or a restore loads, or store.Elsewhere if the digest differs.
-// Moves wait for a recent listing, within a limit.
-func (l *Leader) Listing(digest uint64, page func()) store.Status {
+// Moves wait for a recent page of a scan, within a limit, because a scan cannot continue after them.
+func (l *Leader) Listing(digest uint64, scan bool, page func()) store.Status {
 	p := l.participant
-	p.listedUntil.Store(int64(l.config.Now() + l.config.Wait/5))
+	if scan {
+		p.listedUntil.Store(int64(l.config.Now() + l.config.Wait/5))
+	}
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	switch {

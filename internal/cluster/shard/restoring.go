@@ -85,8 +85,10 @@ func (p *participant) checkEmpty() store.Status {
 	if table.Stats().Locks.Messages > 0 {
 		return store.Exists
 	}
-	for cursor := (store.Cursor{KeysOnly: true}); table.Next(&cursor, p.config.Engine.Present()); {
-		if len(cursor.Page) > 0 {
+	found := false
+	for bucket := range store.Buckets {
+		table.Scan(bucket, p.config.Engine.Present(), func([]byte, *store.Item, int) { found = true })
+		if found {
 			return store.Exists
 		}
 	}

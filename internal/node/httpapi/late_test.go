@@ -41,7 +41,7 @@ func textFrontEnd(t *testing.T, addr string) frontEnd {
 }
 
 func embeddedFrontEnd(ctx context.Context, db *weensydb.DB) frontEnd {
-	statuses := map[error]linear.Status{weensydb.ErrNotFound: linear.NotFound, weensydb.ErrNotStored: linear.NotStored, weensydb.ErrExists: linear.Exists}
+	statuses := map[error]linear.Status{weensydb.ErrNotFound: linear.NotFound, weensydb.ErrExists: linear.Exists}
 	return func(op linear.Op) (got linear.Answer, err error) {
 		switch key, value := op.KeyName(), []byte(op.Value); {
 		case op.Verb == linear.Get:
@@ -64,6 +64,9 @@ func embeddedFrontEnd(ctx context.Context, db *weensydb.DB) frontEnd {
 			err = db.CompareAndSwap(ctx, weensydb.Item{Key: key, Value: value, CAS: op.Token})
 		default:
 			err = db.Set(ctx, key, value)
+		}
+		if errors.Is(err, weensydb.ErrNotStored) { // for Add, it also matches ErrExists
+			return linear.Answer{Status: linear.NotStored}, nil
 		}
 		if status, ok := statuses[errors.Unwrap(err)]; ok {
 			return linear.Answer{Status: status}, nil

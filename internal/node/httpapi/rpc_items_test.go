@@ -256,7 +256,44 @@ func TestListThenWatch(t *testing.T) {
 	}
 	refused(t, api.Reason_REASON_UNAVAILABLE, stream.Err())
 	refused(t, api.Reason_REASON_UNAVAILABLE, errOf(r.kv.Put(ctx, put("k", ""))))
-	refused(t, api.Reason_REASON_COMPACTED, errOf(newRig(t, weensydb.Config{Dir: dir}).kv.List(ctx, &api.ListRequest{PageToken: token})))
+	next := &api.ListRequest{PageSize: 1, PageToken: token}
+	if page := must(newRig(t, weensydb.Config{Dir: dir}).kv.List(ctx, next)); string(page.Items[0].Key) != "a/1" {
+		t.Errorf("after a restart, the listing continues with %v", page)
+	}
+	refused(t, api.Reason_REASON_COMPACTED, errOf(newRig(t, weensydb.Config{Dir: t.TempDir()}).kv.List(ctx, next)))
+}
+
+func TestListRange(t *testing.T) {
+	t.Parallel()
+	r, ctx := newRig(t, weensydb.Config{Cache: true}), t.Context()
+	for _, key := range []string{"a", "k1", "k2", "k3", "k4", "k5", "z"} {
+		must(r.kv.Put(ctx, put(key, "")))
+	}
+	for want, request := range map[string]*api.ListRequest{
+		"k1 k2, k3 k4, k5": {Prefix: []byte("k"), After: []byte("0"), Before: []byte("zz")},
+		"k4 k3, k2":        {After: []byte("k1"), Before: []byte("k5"), Reverse: true},
+		"":                 {Prefix: []byte("k"), After: []byte("l")},
+	} {
+		var pages []string
+		for request.PageSize = 2; pages == nil || request.PageToken != ""; {
+			page := must(r.kv.List(ctx, request))
+			var keys []string
+			for _, it := range page.Items {
+				keys = append(keys, string(it.Key))
+			}
+			pages, request.PageToken = append(pages, strings.Join(keys, " ")), page.NextPageToken
+		}
+		if got := strings.Join(pages, ", "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	refused(t, api.Reason_REASON_INVALID, errOf(r.kv.List(ctx, &api.ListRequest{After: make([]byte, 251)})))
+
+	// A token cannot lead out of the prefix, which is what is authorized.
+	token := must(r.kv.List(ctx, &api.ListRequest{PageSize: 1})).NextPageToken
+	if page := must(r.kv.List(ctx, &api.ListRequest{Prefix: []byte("z"), PageToken: token})); len(page.Items) != 1 {
+		t.Errorf("got %v", page)
+	}
 }
 
 func TestPagesAreBounded(t *testing.T) {

@@ -27,7 +27,7 @@ func TestListAcrossShards(t *testing.T) {
 	for i := 0; i == 0 || last.NextPageToken != ""; i++ {
 		page := must(nodes[i%2].List(ctx, &api.ListRequest{PageSize: 1, PageToken: last.NextPageToken}))
 		for _, it := range page.Items {
-			if seen[string(it.Key)] || page.Progress < last.Progress {
+			if i > 0 && string(it.Key) <= string(last.Items[0].Key) {
 				t.Fatalf("%v follows %v", page, last)
 			}
 			seen[string(it.Key)] = true
@@ -45,5 +45,7 @@ func TestListAcrossShards(t *testing.T) {
 	moved := leader.Catalog().Moved
 	must(0, leader.Admin().RemoveShard(ctx, 1))
 	testutil.Eventually(t, "slots have moved", func() bool { return leader.Catalog().Moved != moved })
-	refused(t, api.Reason_REASON_COMPACTED, errOf(nodes[0].List(ctx, &api.ListRequest{PageToken: token})))
+	if rest := must(nodes[0].List(ctx, &api.ListRequest{PageToken: token})); len(rest.Items) != keys-1 {
+		t.Errorf("%d keys follow the first after a move", len(rest.Items))
+	}
 }

@@ -95,6 +95,9 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim a
 				res.Position = max(s.newest, floor)
 				return 0
 			}
+			if cur == nil {
+				t.order.add(req.Key)
+			}
 			position, saver, ok := t.append(res, room, floor)
 			if !ok {
 				continue // a flush or the expiry came in between: what was decided may be wrong

@@ -53,6 +53,7 @@ func (t *Table) applyFlush(e *Effect, position uint64) {
 	t.undo.Barrier(position)
 	if e.Kind == FlushIt {
 		t.floor.Store(position)
+		t.DropOrder()
 		t.reclaimed.Store(0) // a full Table has reason to look again, now
 	}
 	t.flushSet.Store(position)

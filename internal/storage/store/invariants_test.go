@@ -29,7 +29,7 @@ func (t *Table) checkInvariants() error {
 	if snap := t.snapshot.Load(); snap != nil {
 		return fmt.Errorf("a snapshot at %d is still being taken", snap.image.Position)
 	}
-	return errors.Join(t.checkQuotas(), t.checkPages())
+	return errors.Join(t.checkQuotas(), t.checkPages(), t.checkOrder())
 }
 
 // checkPages checks that each page has one owner.

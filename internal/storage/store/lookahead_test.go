@@ -8,7 +8,7 @@ func TestKeyHasPrefixInEveryLayout(t *testing.T) {
 			it, p := Item{Flags: uint32(fields & 1), Expiry: int64(fields & 2)}, make([]byte, maxHead)
 			encodeHead(p, []byte("key"), &it, fields&4 != 0, 1, length)
 			for prefix, want := range map[string]bool{"": true, "k": true, "key": true, "ey": false, "key\x00": false} {
-				if keyHasPrefix(p, prefix) != want {
+				if hasPrefix(keyAt(p), prefix) != want {
 					t.Errorf("fields %b, length %d, prefix %q: want %t", fields, length, prefix, want)
 				}
 			}

@@ -19,6 +19,7 @@ func newTestTable(memory int64, maxItem int, evict bool) *Table {
 func checkedTable(t *testing.T, memory int64, maxItem int, evict bool) *Table {
 	tab := newTestTable(memory, maxItem, evict)
 	tab.hash = newSeededHash(t, 0)
+	tab.sortAll()
 	t.Cleanup(func() {
 		if err := tab.checkInvariants(); err != nil {
 			t.Error(err)

@@ -10,8 +10,10 @@ const (
 	rankApply    = rankSnapshot + 1
 	rankSessions = rankApply + 1
 	rankQuotas   = rankSessions + 1
-	rankStripe   = rankQuotas + 1 // and the stripe's index
+	rankFill     = rankQuotas + 1
+	rankStripe   = rankFill + 1 // and the stripe's index
 	rankLocks    = rankStripe + stripeCount
 	rankAppend   = rankLocks + 1
-	rankArena    = rankAppend + 1 // and the next one
+	rankOrder    = rankAppend + 1
+	rankArena    = rankOrder + 1 // and the next one
 )

@@ -103,6 +103,9 @@ func (t *Table) replayLocked(s *stripe, tag uint32, position uint64, e *Effect, 
 	if mirrors && e.Kind == Remove && t.arena.chainOf(cur.loc) == young {
 		removedYoung = cur.size()
 	}
+	if e.Kind == Put && (cur == nil || cur.position < t.floor.Load()) {
+		t.order.add(e.Key)
+	}
 	loc := t.apply(s, slot, tag, cur, e, position)
 	if cur != nil && e.Kind == Put && !cur.isPlaceholder() {
 		addVisit(t.arena, loc)

@@ -85,6 +85,7 @@ func (s *stripe) putNew(a *Arena, c *change) bool {
 	s.memory.written(a, old, size)
 	s.memory.count(p[offMarks], size)
 	s.count(a, nil, loc)
+	s.order.add(c.key)
 	s.schedule.note(c.tag, c.item.Expiry)
 	s.newest = max(s.newest, c.position)
 	return true

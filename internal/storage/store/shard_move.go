@@ -150,6 +150,9 @@ func (t *Table) tryImport(res *Result) (short int) {
 	if !ok {
 		return 0
 	}
+	if e.Kind == Put {
+		t.order.add(e.Key)
+	}
 	position, saver, ok := t.append(res, room, floor)
 	if !ok {
 		res.Status = LogBusy // a flush came in between; the caller repeats the import, as for a busy log

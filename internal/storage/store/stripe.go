@@ -25,6 +25,7 @@ type stripe struct {
 	released uint64               // released is a position that every hit reflects, even of an older item.
 	holders  map[string]*Prepared // holders maps held keys to their transactions, and is nil if there are none.
 	quotas   *quotaSet            // quotas is the set that counts its items, or nil.
+	order    *order               // order is that of the Table.
 	schedule schedule
 	memory   stripeMemory
 
@@ -126,6 +127,7 @@ func (s *stripe) replace(a *Arena, slot int, tag uint32, v *view, loc location) 
 // expired, or was flushed, is dead for whoever looks.
 func (s *stripe) bury(a *Arena, slot int, v *view) {
 	s.count(a, v, 0)
+	s.order.remove(v.key, s.newest)
 	s.index.remove(slot)
 	s.memory.kill(a, v.loc, v.size())
 }

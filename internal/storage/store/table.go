@@ -21,6 +21,9 @@ type Options struct {
 	MaxItemSize int    // bytes of key and value together
 	Evict       bool   // make room by removing items instead of refusing
 
+	// Buffers, if set, lends memory to the ordered index when the items leave too little.
+	Buffers Buffers
+
 	// Mailboxes bounds each mailbox. There are none, and no locks, if it is nil.
 	Mailboxes *lock.Options
 
@@ -67,6 +70,7 @@ type Table struct {
 	spill   spillState
 	refused refusals
 	undo    undoState
+	order   order
 	stripes [stripeCount]stripe
 
 	sessions sessionTable
@@ -101,11 +105,12 @@ func New(o Options) *Table {
 	t.locks = lockManager{host: t, arena: t.arena, clock: &t.clock, refused: &t.refused, undo: &t.undo.Log}
 	t.locks.init(o.Mailboxes)
 	t.sessions.init(t.arena)
+	t.order.init(t.arena, o.Buffers)
 	t.snapshotMu.SetRank(rankSnapshot)
 	t.applyMu.SetRank(rankApply)
 	t.appendMu.SetRank(rankAppend)
 	for i := range t.stripes {
-		t.stripes[i].number, t.stripes[i].memory.ssd = i, o.SSD
+		t.stripes[i].number, t.stripes[i].order, t.stripes[i].memory.ssd = i, &t.order, o.SSD
 		t.stripes[i].mu.SetRank(rankStripe + i)
 	}
 	return t

@@ -124,6 +124,7 @@ func (w *work) insert(t *Table, how arena.Claim) (short int) {
 		}
 		c.held = location(i + 1) // in page 0, where no item is
 		s.index.insert(makeEntry(c.tag, c.held))
+		t.order.add(c.key)
 	}
 	return 0
 }
@@ -138,6 +139,7 @@ func (w *work) retreat(t *Table) {
 		s := &t.stripes[c.stripe]
 		slot, _ := s.slotOf(c.tag, c.held)
 		s.index.remove(slot)
+		t.order.remove(c.key, 0)
 		c.held = 0
 	}
 }
@@ -228,6 +230,7 @@ func (w *work) apply(t *Table, position uint64, saver *snapshot) {
 		if !c.present {
 			slot, _ := s.slotOf(c.tag, c.was.loc)
 			s.index.remove(slot)
+			t.order.remove(c.key, position)
 		}
 		s.memory.kill(t.arena, c.was.loc, c.was.size())
 	}

@@ -2,8 +2,6 @@ package rpc
 
 import (
 	"encoding/binary"
-	"math"
-	"strings"
 
 	"weensydb/api"
 	"weensydb/internal/backend"
@@ -13,66 +11,82 @@ import (
 )
 
 const (
-	maxListSteps = 1024    // of a Cursor in one call; each examines about 256 keys
-	maxListBytes = 1 << 20 // of a page, unless it has one item
-	itemOverhead = 128     // bytes of memory for an item in a reply, without its key and value
+	maxListExamined = 1 << 24 // keys after which a call returns a short page, while the keys are being sorted
+	maxListBytes    = 1 << 20 // of a page, unless it has one item
+	itemOverhead    = 128     // bytes of memory for an item in a reply, without its key and value
 )
 
-// A listToken says where a listing continues: at a place of the Table's order, after a key. It
-// never holds a key that the caller has not seen.
+// A listToken says where a listing continues. It begins with a zero byte, which a token of 0.7.0 does not.
 type listToken struct {
-	order, position uint64
-	place           uint32
-	after           string
-	tour            backend.Tour // it follows a dot, unless it is zero
+	position, database uint64 // at which the listing began
+	passed             string // see store.Cursor.Pass; empty if it has not advanced
 }
 
 func (t *listToken) String() string {
-	b := binary.AppendUvarint(binary.AppendUvarint(nil, t.order), t.position)
-	s := tokens.EncodeToString(append(binary.AppendUvarint(b, uint64(t.place)), t.after...))
-	if t.tour != (backend.Tour{}) {
-		s += "." + tokens.EncodeToString(binary.AppendUvarint(binary.AppendUvarint(nil, t.tour.Moved), uint64(t.tour.Done)))
-	}
-	return s
+	b := binary.AppendUvarint([]byte{0}, t.position)
+	b = binary.AppendUvarint(append(b, 0), t.database) // The zero makes a node of 0.7.0 ask for a new listing.
+	return tokens.EncodeToString(append(b, t.passed...))
 }
 
-func parseListToken(s string) (t listToken, ok bool) {
-	s, tour, sharded := strings.Cut(s, ".")
-	if sharded {
-		b, err := tokens.DecodeString(tour)
-		r := binread.Reader{Rest: b}
-		if t.tour.Moved, t.tour.Done = r.Uvarint(), int(min(r.Uvarint(), math.MaxInt16)); err != nil || r.Bad || r.More() {
-			return t, false
+// resumeList parses a page token, or returns that of the first page.
+func (c *call) resumeList(s string, database uint64) (t listToken, err error) {
+	if s == "" {
+		position, err := c.host.Position(c.ctx)
+		if err != nil && !c.limits.Cache {
+			return t, watchError(err)
 		}
+		return listToken{position: position, database: database}, nil
+	}
+	if old, ok := parseCountToken(s); ok && (old.order != 0 || old.tour.Done != 0) {
+		return t, errOtherOrder()
 	}
 	b, err := tokens.DecodeString(s)
 	r := binread.Reader{Rest: b}
-	t.order, t.position = r.Uvarint(), r.Uvarint()
-	place := r.Uvarint()
-	t.place, t.after = uint32(place), string(r.Rest)
-	return t, err == nil && !r.Bad && place < store.EndPlace && len(t.after) <= wire.MaxKeyLen
+	zero := r.Uvarint()
+	t.position = r.Uvarint()
+	zero |= r.Uvarint()
+	t.database = r.Uvarint()
+	t.passed = string(r.Rest)
+	switch {
+	case err != nil || r.Bad || zero != 0 || len(t.passed) > wire.MaxKeyLen:
+		return t, errToken()
+	case t.database != database && !c.limits.Cache:
+		return t, failure(api.Reason_REASON_COMPACTED, "the page token is from another database: start the listing again")
+	}
+	return t, nil
 }
 
 func serveList(c *call, m *api.ListRequest) (*api.ListResponse, error) {
 	if err := c.checkKeyPrefix(m.Prefix); err != nil {
 		return nil, err
 	}
+	if max(len(m.After), len(m.Before)) > wire.MaxKeyLen {
+		return nil, errInvalid("after and before must have at most %d bytes", wire.MaxKeyLen)
+	}
 	c.unobserve()
 	id, err := c.identity()
 	if err != nil {
 		return nil, err
 	}
-	token, err := c.resumeList(m.PageToken)
+	token, err := c.resumeList(m.PageToken, id.Database)
 	if err != nil {
 		return nil, err
+	}
+	q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{
+		Prefix: string(m.Prefix), After: string(m.After), Before: string(m.Before), Reverse: m.Reverse, KeysOnly: m.KeysOnly,
+	}}
+	if token.passed != "" {
+		q.Cursor.Pass(token.passed)
 	}
 	reply := &api.ListResponse{Position: token.position, Identity: wire.FormatIdentity(id.Database)}
-	barrier, err := c.listPage(m, &token, reply)
+	barrier, err := c.listPage(q, pageSize(m.PageSize), reply)
 	if err != nil {
 		return nil, err
 	}
-	reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.EndPlace) / float64(max(token.tour.Shards, 1))
-	if token.place < store.EndPlace {
+	if q.Cursor.Done {
+		reply.Progress = 1
+	} else {
+		token.passed = q.Cursor.Passed()
 		reply.NextPageToken = token.String()
 	}
 	return reply, c.await(barrier)
@@ -86,47 +100,20 @@ func (c *call) checkKeyPrefix(prefix []byte) error {
 	return c.checkPrefix(prefix)
 }
 
-// resumeList parses a page token, or returns that of the first page.
-func (c *call) resumeList(s string) (listToken, error) {
-	if s == "" {
-		position, err := c.host.Position(c.ctx)
-		if err != nil && !c.limits.Cache {
-			return listToken{}, watchError(err)
+// listPage adds up to n items to reply, and moves the cursor of q past them. It returns the barrier of what it has seen.
+func (c *call) listPage(q *backend.Query, n int, reply *api.ListResponse) (barrier uint64, err error) {
+	cursor, bytes := &q.Cursor, 0
+	for examined := 0; examined < maxListExamined && len(reply.Items) < n && !cursor.Done; examined += q.Examined {
+		cursor.Limit = n - len(reply.Items)
+		if err := c.ask(q); err != nil {
+			return 0, err
 		}
-		return listToken{position: position}, nil
-	}
-	token, ok := parseListToken(s)
-	switch {
-	case !ok:
-		return token, errToken()
-	case token.order == 0 && token.tour.Done == 0: // the backend checks any other
-		return token, errOtherOrder()
-	}
-	return token, nil
-}
-
-func errOtherOrder() error {
-	return failure(api.Reason_REASON_COMPACTED, "the page token is from before a restart or a change of leader: start the listing again")
-}
-
-// listPage adds items to reply and advances token. It returns the barrier of what it has seen.
-func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListResponse) (barrier uint64, err error) {
-	q := &backend.Query{Kind: backend.Page, Order: token.order, Tour: token.tour, Cursor: store.Cursor{Prefix: string(m.Prefix), KeysOnly: m.KeysOnly}}
-	cursor := &q.Cursor
-	cursor.Seek(token.place)
-	bytes := 0
-	for range maxListSteps {
-		if err := c.ask(q); err != nil || !q.More {
-			return barrier, err
-		}
-		barrier, token.order, token.tour = max(barrier, q.Barrier), q.Order, q.Tour
+		barrier = max(barrier, q.Barrier)
 		for i := range cursor.Page {
 			it := &cursor.Page[i]
-			if it.Place == token.place && it.Key <= token.after {
-				continue
-			}
 			size := itemOverhead + len(it.Key) + len(it.Value)
-			if bytes += size; len(reply.Items) == pageSize(m.PageSize) || len(reply.Items) > 0 && bytes > maxListBytes {
+			if bytes += size; len(reply.Items) > 0 && bytes > maxListBytes {
+				cursor.Pass(string(reply.Items[len(reply.Items)-1].Key))
 				return barrier, nil
 			}
 			if err := c.reserve(replyCopies * size); err != nil {
@@ -134,23 +121,15 @@ func (c *call) listPage(m *api.ListRequest, token *listToken, reply *api.ListRes
 			}
 			reply.Items = append(reply.Items, item([]byte(it.Key), it.Value, &it.Item))
 			reply.Items[len(reply.Items)-1].Size = uint32(it.Length)
-			token.place, token.after = it.Place, it.Key
 		}
-		if cursor.Place() != token.place {
-			token.place, token.after = cursor.Place(), ""
-		}
-		if token.place == store.EndPlace && token.tour.Next() {
-			token.order, token.place, q.Order, q.Tour = 0, 0, 0, token.tour
-			cursor.Seek(0)
-		}
-		if cursor.Holder == nil {
+		if cursor.Held == "" {
 			continue
 		}
 		if len(reply.Items) > 0 {
 			break
 		}
-		// A read of any of its keys waits until the prepared transaction has ended.
-		peek := store.Request{Op: store.Peek, Key: []byte(cursor.Holder.Keys[0])}
+		// A read of the key waits until the prepared transaction has ended.
+		peek := store.Request{Op: store.Peek, Key: []byte(cursor.Held)}
 		res, err := c.execute(peek)
 		if err != nil {
 			return 0, err

@@ -3,11 +3,14 @@ package rpc
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
+	"math"
 	"strings"
 	"unicode"
 
 	"weensydb/api"
 	"weensydb/internal/backend"
+	"weensydb/internal/base/binread"
 	"weensydb/internal/storage/store"
 )
 
@@ -17,7 +20,43 @@ const (
 	maxDelimiters = 8
 )
 
-func serveCountKeys(c *call, m *api.CountKeysRequest) (_ *api.CountKeysResponse, err error) {
+// A countToken says where CountKeys continues: at a bucket, in one order of a shard.
+type countToken struct {
+	order, bucket uint64
+	tour          backend.Tour // it follows a dot, unless it is zero
+}
+
+func (t *countToken) String() string {
+	b := append(binary.AppendUvarint(nil, t.order), 0) // The zero is for nodes of 0.7.0.
+	s := tokens.EncodeToString(binary.AppendUvarint(b, t.bucket))
+	if t.tour != (backend.Tour{}) {
+		s += "." + tokens.EncodeToString(binary.AppendUvarint(binary.AppendUvarint(nil, t.tour.Moved), uint64(t.tour.Done)))
+	}
+	return s
+}
+
+func parseCountToken(s string) (t countToken, ok bool) {
+	s, tour, sharded := strings.Cut(s, ".")
+	if sharded {
+		b, err := tokens.DecodeString(tour)
+		r := binread.Reader{Rest: b}
+		if t.tour.Moved, t.tour.Done = r.Uvarint(), int(min(r.Uvarint(), math.MaxInt16)); err != nil || r.Bad || r.More() {
+			return t, false
+		}
+	}
+	b, err := tokens.DecodeString(s)
+	r := binread.Reader{Rest: b}
+	t.order = r.Uvarint()
+	r.Uvarint()
+	t.bucket = r.Uvarint()
+	return t, err == nil && !r.Bad
+}
+
+func errOtherOrder() error {
+	return failure(api.Reason_REASON_COMPACTED, "the page token is from before a restart or a change of leader: start the listing again")
+}
+
+func serveCountKeys(c *call, m *api.CountKeysRequest) (*api.CountKeysResponse, error) {
 	if err := c.checkKeyPrefix(m.Prefix); err != nil {
 		return nil, err
 	}
@@ -25,14 +64,13 @@ func serveCountKeys(c *call, m *api.CountKeysRequest) (_ *api.CountKeysResponse,
 	if len(m.Delimiters) > maxDelimiters || strings.ContainsFunc(m.Delimiters, func(r rune) bool { return r > unicode.MaxASCII }) {
 		return nil, errInvalid("delimiters must be at most %d ASCII characters", maxDelimiters)
 	}
-	var token listToken
-	if m.PageToken != "" {
-		if token, err = c.resumeList(m.PageToken); err != nil {
-			return nil, err
-		}
-	}
-	if token.place >= store.Buckets {
+	token, ok := parseCountToken(m.PageToken)
+	switch {
+	case m.PageToken == "":
+	case !ok || token.bucket >= store.Buckets:
 		return nil, errToken()
+	case token.order == 0 && token.tour.Done == 0: // the backend checks any other
+		return nil, errOtherOrder()
 	}
 	reply := &api.CountKeysResponse{Leaves: new(api.KeyCount), Overflow: new(api.KeyCount)}
 	t := &tally{prefix: string(m.Prefix), delimiters: cmp.Or(m.Delimiters, ":/"), reply: reply, branches: map[string]*api.KeyCount{}}
@@ -40,17 +78,17 @@ func serveCountKeys(c *call, m *api.CountKeysRequest) (_ *api.CountKeysResponse,
 	if err != nil {
 		return nil, err
 	}
-	reply.Progress = (float64(token.tour.Done) + float64(token.place)/store.Buckets) / float64(max(token.tour.Shards, 1))
-	if token.place < store.Buckets {
+	reply.Progress = (float64(token.tour.Done) + float64(token.bucket)/store.Buckets) / float64(max(token.tour.Shards, 1))
+	if token.bucket < store.Buckets {
 		reply.NextPageToken = token.String()
 	}
 	return reply, c.await(barrier)
 }
 
-// countPage adds buckets of one shard to t, and advances token, whose place is the next bucket.
+// countPage adds buckets of one shard to t, and advances token.
 // It returns the barrier of what it has seen.
-func (c *call) countPage(t *tally, token *listToken) (barrier uint64, err error) {
-	q := &backend.Query{Kind: backend.Scan, Bucket: int(token.place), Order: token.order, Tour: token.tour}
+func (c *call) countPage(t *tally, token *countToken) (barrier uint64, err error) {
+	q := &backend.Query{Kind: backend.Scan, Bucket: int(token.bucket), Order: token.order, Tour: token.tour}
 	q.Range.Prefix = t.prefix
 	for examined, reserved := 0, 0; q.Bucket < store.Buckets && examined < maxExamined; q.Bucket++ {
 		if err := c.ask(q); err != nil {
@@ -71,9 +109,9 @@ func (c *call) countPage(t *tally, token *listToken) (barrier uint64, err error)
 			reserved = needed
 		}
 	}
-	token.place, token.order, token.tour = uint32(q.Bucket), q.Order, q.Tour
-	if token.place == store.Buckets && token.tour.Next() {
-		token.place, token.order = 0, 0
+	token.bucket, token.order, token.tour = uint64(q.Bucket), q.Order, q.Tour
+	if token.bucket == store.Buckets && token.tour.Next() {
+		token.bucket, token.order = 0, 0
 	}
 	return barrier, nil
 }

@@ -1,4 +1,4 @@
-// The key browser. Keys have no order, so a search scans all of them, in calls of bounded length.
+// The key browser. It pages in the order of the keys. A page may take several calls, while the server sorts the keys.
 
 import {call, Failure, Reason} from './api.js';
 import {escape, fromBase64, toBase64} from './bytes.js';
@@ -37,10 +37,8 @@ class KeyBrowser {
   #pager = new Pager(() => this.#loadPage());
   #message = h('div', {role: 'alert'});
   #summary = h('span', {id: 'summary', role: 'status'});
-  #progress = h('progress', {value: 0, 'aria-label': 'Share of all keys examined'});
-  #examined = h('span', {class: 'muted'});
   #toggle = button('Stop', () => this.#scan ? this.#stop() : this.#continue(), {id: 'toggle-scan'});
-  #scanning = h('span', {class: 'toolbar'}, this.#progress, this.#examined, this.#toggle);
+  #scanning = h('span', {class: 'toolbar'}, this.#toggle);
   #deleteAll = button('Delete all with this prefix', () => this.#askToDelete(), {id: 'delete-prefix', class: 'danger', hidden: true});
   #table = new Table('Keys', [
     {title: 'Key', cell: item => keyButton(item.key)},
@@ -139,7 +137,6 @@ class KeyBrowser {
     this.#items.clear();
     this.#token = this.#pager.token;
     this.#complete = false;
-    this.#setProgress(0);
     this.#continue();
   }
 
@@ -152,11 +149,10 @@ class KeyBrowser {
       while (!this.#complete) {
         this.#draw();
         const request = {prefix: this.#prefix, pageSize: Math.max(1, pageSize - this.#items.size), pageToken: this.#token, keysOnly: true};
-        const {items = [], nextPageToken = '', progress = 0} = await call('KVService/List', request, {signal, timeout: 30000});
+        const {items = [], nextPageToken = ''} = await call('KVService/List', request, {signal, timeout: 30000});
         for (const item of items) this.#items.set(item.key, item);
         this.#token = nextPageToken;
         this.#complete = nextPageToken === '' || this.#items.size >= pageSize;
-        this.#setProgress(progress);
       }
       this.#pager.setNext(this.#token);
     } catch (error) {
@@ -165,7 +161,7 @@ class KeyBrowser {
       if (error.reason === Reason.compacted) {
         this.#pager.reset();
         this.#loadPage();
-        return update(this.#message, notice('info', 'The server has restarted or the leader has changed, so the search began again.'));
+        return update(this.#message, notice('info', 'The database has been replaced or upgraded, so the search began again.'));
       }
       update(this.#message, notice('warning', error.message + (error.reason === Reason.disconnected ? ' Continue when it is back.' : '')));
     }
@@ -176,11 +172,6 @@ class KeyBrowser {
     this.#scan.abort();
     this.#scan = null;
     this.#draw();
-  }
-
-  #setProgress(share) {
-    this.#progress.value = share;
-    update(this.#examined, `${Math.floor(100 * share)}% examined`);
   }
 
   // edited follows a change from the editor without another scan. item is null if the key is gone.
@@ -202,7 +193,7 @@ class KeyBrowser {
 
     const found = format.plural(rows.length, 'key'), paged = this.#pager.token || this.#token;
     update(this.#summary, empty ? '' : this.#scan ? 'Searching' : !this.#complete ? `Stopped after ${found}`
-      : paged && rows.length > 0 ? `${found} on this page. Pages are in no particular order.` : found);
+      : paged && rows.length > 0 ? `${found} on this page` : found);
     update(this.#toggle, this.#scan ? 'Stop' : 'Continue');
     if (this.#complete && document.activeElement === this.#toggle && !this.#table.focus()) this.element.querySelector('input').focus();
     this.#scanning.hidden = this.#complete;

@@ -18,7 +18,7 @@ func walk(t *testing.T, table *Table, prefix string, between func()) []string {
 	c := Cursor{Prefix: prefix}
 	for pages := 0; ; pages++ {
 		between()
-		if !table.Next(&c, linearNow) {
+		if !table.NextUnordered(&c, linearNow) {
 			break
 		}
 		if pages == 10_000 {
@@ -26,7 +26,7 @@ func walk(t *testing.T, table *Table, prefix string, between func()) []string {
 		}
 		items, bytes := 0, 0 // before the last tag
 		for _, it := range c.Page {
-			if it.tag != c.Page[len(c.Page)-1].tag {
+			if it.Place != c.Page[len(c.Page)-1].Place {
 				items++
 				bytes += len(it.Key) + len(it.Value)
 			}
@@ -41,7 +41,7 @@ func walk(t *testing.T, table *Table, prefix string, between func()) []string {
 			keys = append(keys, it.Key)
 		}
 	}
-	if table.Next(&c, linearNow) || len(c.Page) > 0 {
+	if table.NextUnordered(&c, linearNow) || len(c.Page) > 0 {
 		t.Error("there is a page after the last")
 	}
 	return keys

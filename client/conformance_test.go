@@ -46,6 +46,7 @@ var behaviours = []struct {
 	{"touch", checkTouch},
 	{"too large", checkTooLarge},
 	{"all", checkAll},
+	{"list", checkList},
 	{"delete by prefix", checkDeletePrefix},
 	{"update", checkUpdate},
 	{"update, what it may read and change", checkUpdateLimits},

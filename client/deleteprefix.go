@@ -19,8 +19,8 @@ import (
 // ErrUnknownOutcome, and is not repeated, because the first request may still be deleting, also items that are
 // stored later. Call it again if that does no harm.
 //
-// The server scans all keys, so DeletePrefix uses a connection of its own, and a deadline of ctx replaces
-// Config.Timeout. memcached does not support it.
+// It finds the keys as [Client.List] does, so its cost follows their number once the server has sorted them. It
+// uses a connection of its own, and a deadline of ctx replaces Config.Timeout. memcached does not support it.
 func (cl *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
 	defer hook.Start(ctx, cl.config.Hook, "DeletePrefix", prefix).End(&err)
 	if err = cl.check(ctx, nil); err == nil && (prefix == "" || len(prefix) > wire.MaxKeyLen) {

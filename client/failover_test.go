@@ -55,7 +55,7 @@ func TestDeclinedRequestsAreResent(t *testing.T) {
 			{"commit t", func() error { return cl.CommitPrepared(ctx, "t") }},
 			{"send", func() error { return cl.Mailbox("box").Send(ctx, []byte("m")) }},
 			{"reserve", func() error { _, err := cl.Mailbox("box").Receive(ctx); return err }},
-			{"keys", func() (err error) {
+			{"list", func() (err error) {
 				for _, err = range cl.All(ctx, "") {
 				}
 				return err
@@ -134,7 +134,7 @@ func TestValidateList(t *testing.T) {
 }
 
 // TestAllContinuesAtNextLeader has a first listing that breaks, and a second in another order.
-// Its server does not know the request keys.
+// Its server is memcached.
 func TestAllContinuesAtNextLeader(t *testing.T) {
 	t.Parallel()
 	var listings atomic.Int32
@@ -146,7 +146,7 @@ func TestAllContinuesAtNextLeader(t *testing.T) {
 				return
 			}
 			io.WriteString(c, cmp.Or(map[string]string{
-				"role": "ROLE leader", "keys": "ERROR", "version": "VERSION 1.6.45", "mn": "MN", "mg": "VA 1 f0 c1 t-1\r\nv",
+				"role": "ROLE leader", "list": "ERROR", "version": "VERSION 1.6.45", "mn": "MN", "mg": "VA 1 f0 c1 t-1\r\nv",
 				"lru_crawler": "key=c size=1\nkey=b size=1\nkey=a size=1\nEND",
 			}[verb], "OK")+"\r\n")
 		}

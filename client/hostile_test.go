@@ -150,6 +150,10 @@ func TestReplyLimits(t *testing.T) {
 		}
 		return nil
 	}
+	dump := func(cl *Client) error {
+		_, err := cl.dumpKeys(t.Context(), &wire.Range{})
+		return err
+	}
 	locks := func(cl *Client) error {
 		_, err := cl.Locks(t.Context(), "")
 		return err
@@ -168,12 +172,20 @@ func TestReplyLimits(t *testing.T) {
 		{prepared, huge, wire.ErrReplyLength},
 		{locks, "HOLDER a 1 5 0 0 -\r\nOK\r\n", wire.ErrReply},
 		{locks, "HOLDER a 1 5 0 0 -\r\n" + wire.ErrDenied + "\r\n", ErrDenied},
-		{all, "OK\r\nOK\r\n", wire.ErrReply},
-		{all, "key=" + strings.Repeat("k", 1000) + " size=1\r\n", wire.ErrReply},
-		{all, "SCANNING\r\nSCANNING\r\nEND\r\n", nil},
-		{all, "KEY k -1\r\n", wire.ErrReply},
-		{all, "KEY " + strings.Repeat("k", 251) + " 1\r\n", wire.ErrReply},
-		{all, huge, wire.ErrReplyLength},
+		{all, "OK\r\n", wire.ErrReply},
+		{all, "ITEM k 0 1 1 -1\r\n", wire.ErrReply},
+		{all, "ITEM k 0 -1 1 -1 v\r\n", wire.ErrReply},
+		{all, "ITEM " + strings.Repeat("k", 251) + " 0 0 1 -1 v\r\n\r\n", wire.ErrReply},
+		{all, "ITEM k 0 2000000000 1 -1 v\r\n", wire.ErrReplyLength},
+		{all, "ITEM k 0 0 1 -1 v p\r\n\r\nEND\r\n", nil},
+		{all, "ITEM k 0 1 1 -1 v\r\nv\r\nITEM", io.ErrUnexpectedEOF},
+		{locks, "MORE\r\n", wire.ErrReply},
+		{dump, "OK\r\nOK\r\n", wire.ErrReply},
+		{dump, "key=" + strings.Repeat("k", 1000) + " size=1\r\n", wire.ErrReply},
+		{dump, "SCANNING\r\nSCANNING\r\nEND\r\n", nil},
+		{dump, "KEY k -1\r\n", wire.ErrReply},
+		{dump, "KEY " + strings.Repeat("k", 251) + " 1\r\n", wire.ErrReply},
+		{dump, huge, wire.ErrReplyLength},
 	} {
 		cl := openInTime(t, Config{Addr: serveTalk(t, greeted(after(c.reply))), Conns: 1})
 		if err := c.call(cl); !errors.Is(err, c.want) {

@@ -52,6 +52,7 @@ type Cache interface {
 // A Database has the operations that [*Client] and *weensydb.DB share, except Mailboxes.
 type Database interface {
 	Cache
+	List(ctx context.Context, r Range) iter.Seq2[Item, error]
 	All(ctx context.Context, prefix string) iter.Seq2[Item, error]
 	DeletePrefix(ctx context.Context, prefix string) (int, error)
 	Exchange(ctx context.Context, key1, key2 string) error
@@ -78,7 +79,7 @@ type Database interface {
 //
 // Start is called when an operation begins, and end, unless it is nil, with the result after all
 // retries. Both run in the caller's goroutine. op is the name of the method, and keys has its keys,
-// prefix or name. The iterators All and Watch are not reported.
+// prefix or name. List and All are reported once for a whole iteration, and Watch is not reported.
 //
 // Helpers report each request that they make. For [Fetch], those are Fetch, FetchStore and FetchReopen,
 // which it repeats in the background after a failure; [WithHook] adds its hits and misses.

@@ -32,7 +32,7 @@ func (cl *Client) Stats(ctx context.Context) (Stats, error) {
 	c := cl.newCall(wire.Stats, wire.ReplyStat)
 	defer c.release()
 	var s Stats
-	c.listing = &listing{maxStats, s.add}
+	c.listing = &listing{limit: maxStats, add: s.add}
 	c.request = append(c.request, "stats\r\n"...)
 	if err := cl.ask(ctx, "Stats", c); err != nil {
 		return Stats{}, err

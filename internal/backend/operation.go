@@ -131,7 +131,7 @@ var Operations = [256]Operation{
 	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write, Audited: true},
 
 	wire.Locks: listing, wire.Mailboxes: listing, wire.Holders: listing, wire.Backlog: listing,
-	wire.BacklogRetries: listing, wire.ListKeys: listing, wire.Watch: listing, wire.WatchKey: listing,
+	wire.BacklogRetries: listing, wire.ListKeys: listing, wire.List: listing, wire.Watch: listing, wire.WatchKey: listing,
 	wire.Position: reader, wire.WatchLog: admin, wire.LogStatus: {Names: Nameless, Rights: auth.Admin},
 
 	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,
@@ -204,7 +204,7 @@ func Permits(g *auth.Grant, d wire.Dialect, r *wire.Request) bool {
 // listsKeys reports whether r reveals keys that it does not name.
 func listsKeys(r *wire.Request) bool {
 	switch r.Op {
-	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch, wire.WatchLog, wire.ListKeys:
+	case wire.MetaDump, wire.MGDump, wire.Backup, wire.Watch, wire.WatchLog, wire.ListKeys, wire.List:
 		return true
 	case wire.Stats:
 		return slices.Contains([]string{"cachedump", "detail", "hotkeys", "slowlog"}, string(r.Arg))

@@ -63,6 +63,9 @@ func readFrame(in *bufio.Reader) (frame, error) {
 	case "VA":
 		f.success = true
 		f.body, err = blockSize(rest)
+	case "ITEM":
+		f.more = true
+		f.body = int(wire.BlockSize(line))
 	case "STAT":
 		f.more = true
 	case "HD", "STORED", "DELETED":

@@ -22,6 +22,7 @@ type request struct {
 	manyKeys bool // it can have effects on any number of keys, and so on several shards
 	misreads bool // libmemcached would report an error in reply to it as a miss
 	fetches  bool // its reply shows an item, which a repetition reads again
+	lists    bool // it fetches items of any slot
 	trails   bool // it follows the last write of its batch
 
 	mode  stamp.Mode
@@ -83,7 +84,7 @@ func kindOf(r *wire.Request) kind {
 // isPooled reports whether r can use any connection.
 func isPooled(r *wire.Request) bool {
 	switch r.Op {
-	case wire.Get, wire.MetaGet, wire.MetaNoop, wire.MetaDebug, wire.Version, wire.Verbosity,
+	case wire.Get, wire.MetaGet, wire.MetaNoop, wire.MetaDebug, wire.List, wire.Version, wire.Verbosity,
 		wire.Set, wire.Add, wire.Replace, wire.Append, wire.Prepend, wire.CAS, wire.Delete, wire.Incr, wire.Decr,
 		wire.Touch, wire.Exchange, wire.FlushAll, wire.MetaSet, wire.MetaDelete, wire.MetaArith:
 		return true
@@ -95,7 +96,8 @@ func isPooled(r *wire.Request) bool {
 func newRequest(d wire.Dialect, r *wire.Request, data []byte) request {
 	q := request{data: data, kind: kindOf(r)}
 	q.manyKeys = r.Op == wire.FlushAll || r.Touch && len(r.Keys) > 0
-	q.fetches = r.Op == wire.Get || r.Op == wire.MetaGet || r.Op == wire.MetaDebug
+	q.lists = r.Op == wire.List
+	q.fetches = q.lists || r.Op == wire.Get || r.Op == wire.MetaGet || r.Op == wire.MetaDebug
 	q.slot = noSlot
 	if len(r.Key) > 0 && len(r.Keys)+len(r.Key2) == 0 {
 		q.slot = uint16(slot.Of(r.Key))

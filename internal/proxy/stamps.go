@@ -83,14 +83,16 @@ func batchLength(requests []request, supply *stampSupply, unrepeatable bool) int
 		return 1
 	}
 	var read slot.Set
-	stamps, limit := 0, supply.limit()
+	stamps, limit, readAll := 0, supply.limit(), false
 	for i, q := range requests {
 		switch {
 		case q.writes() && q.slot == noSlot:
 			return max(i, 1)
-		case q.writes() && read.Has(int(q.slot)), q.hasEffects() && stamps == limit:
+		case q.writes() && (readAll || read.Has(int(q.slot))), q.hasEffects() && stamps == limit:
 			return i
 		case unrepeatable:
+		case q.lists:
+			readAll = true
 		case q.fetches && q.slot == noSlot:
 			for word := range bytes.SplitSeq(bytes.TrimRight(q.data, "\r\n"), []byte(" ")) {
 				read.Add(slot.Of(word))

@@ -40,6 +40,8 @@ func (s *Session) answer() {
 		s.start(&dump{format: s.req.Op, left: math.MaxUint64})
 	case wire.ListKeys:
 		s.start(&dump{format: s.req.Op, left: math.MaxUint64, prefix: string(s.req.Arg)})
+	case wire.List:
+		s.start(newKeyPage(s.req.Range))
 	case wire.DeletePrefix:
 		s.beginDeletePrefix()
 	case wire.Snapshot, wire.Backup:

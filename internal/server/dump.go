@@ -98,13 +98,14 @@ func (d *dump) step(s *Session) {
 	}
 }
 
-// isScanning reports whether s, which may be nil, is in a dump.
+// isScanning reports whether s, which may be nil, is in a dump, or in a list that has found nothing yet.
 func isScanning(s *Session) bool {
 	if s == nil {
 		return false
 	}
 	_, dumps := s.activity.(*dump)
-	return dumps
+	page, lists := s.activity.(*keyPage)
+	return dumps || lists && page.listed == 0
 }
 
 // leave ends the session without a last line: a dump could delay the next leader for minutes.

@@ -46,7 +46,7 @@ const sharedHelp = `Transactions:
   begin                queue the next commands
   commit|abort [TXID]  end an open or prepared transaction
   commit_once REQUEST_ID
-  prepare TXID         prepare for two-phase commit
+  prepare TXID         for two-phase commit
   prepared             list the held keys
   nowait               do not wait for such keys
   fence NAME TOKEN     require this lock
@@ -75,6 +75,7 @@ Watch:
   watch prefix|key KEY [after POSITION]
   watch log [status]
   position
+  list PREFIX [after|before KEY] [reverse] [limit N] [values]
   keys all
   keys prefix PREFIX
 Other:
@@ -82,10 +83,10 @@ Other:
   backup [stream]
   backup_verified [MS]
   backup_archived IDENTITY TIME
-  protocol NAME     switch to weensy or memcache
+  protocol NAME  switch to weensy or memcache
   auth USER PASSWORD
-  role              show if this node leads
-  shards [VERSION]  list slot owners
+  role
+  shards [VERSION]
   identity
   help
   quit

@@ -54,6 +54,8 @@ func (s *Session) encode() {
 		s.errorLine(s.entry.undecidedIfPassing(r.Err)) // op was the removal of an old value
 	case s.binary():
 		s.encodeBinary()
+	case r.Op == wire.List:
+		s.activity.(*keyPage).waiting = false
 	case s.op.Lock != nil:
 		s.encodeCoordination()
 	case r.Op == wire.CommitPrepared || r.Op == wire.AbortPrepared:

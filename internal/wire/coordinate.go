@@ -22,7 +22,7 @@ const WantNumber = "number"
 var coordinations = [...]Op{
 	Commit, Abort, Prepare, ListPrepared, NoWait, Lock, Renew, Unlock, Locks, Fence, Send, Receive, Take, Ack, Lease,
 	Help, Protocol, Role, Identity, Watch, Position, ListKeys, Mailboxes, Purge, Shards, DeletePrefix,
-	After, NoLimit, Release, Claim, Peek, Backlog, Holders, Reserve, Yield, BacklogRetries,
+	After, NoLimit, Release, Claim, Peek, Backlog, Holders, Reserve, Yield, BacklogRetries, List,
 }
 
 // parseCoordination parses one of the coordinations (docs/protocol.md#locks, docs/protocol.md#mailboxes). It returns
@@ -46,7 +46,8 @@ func (p *Parser) parseCoordination(word, rest []byte, r *Request) bool {
 }
 
 func (p *Parser) coordinate(w *words, r *Request) {
-	if (r.Op == Help || r.Op == Protocol || r.Op == Watch || r.Op == Position || r.Op == Identity || r.Op == ListKeys || r.Op == Purge || r.Op == Shards || r.Op == DeletePrefix) && endsLikeHTTP(w.rest) {
+	mayBeHTTP := [...]Op{Help, Protocol, Watch, Position, Identity, ListKeys, List, Purge, Shards, DeletePrefix}
+	if slices.Contains(mayBeHTTP[:], r.Op) && endsLikeHTTP(w.rest) {
 		p.refuseHTTP(r)
 		return
 	}
@@ -91,6 +92,8 @@ func (p *Parser) coordinate(w *words, r *Request) {
 		w.parseWatch(r)
 	case ListKeys:
 		w.parseKeys(r)
+	case List:
+		w.parseList(r)
 	case Help:
 		w.rest = nil // "help set" gets the list too
 	case Protocol:

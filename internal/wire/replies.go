@@ -86,6 +86,9 @@ const (
 	ReplyPeeked                             // Key Data State Age; ID is the number of the message, Number its deliveries
 	ReplyBacklog                            // as ReplyMailbox; Delayed Age Percent; for BacklogRetries also Retrying
 	ReplyHolder                             // as ReplyLock; Age; Data is the holder's label, or empty
+	ReplyItem                               // of list: Key Flags CAS TTL Placeholder; Number is the length of the value
+	ReplyItemValue                          // the same with Data
+	ReplyMore                               // ends a page of list; Key, unless it is empty, is the bound of the next
 )
 
 // Reply is one reply. Its slices point into the input of ParseReply.
@@ -109,6 +112,8 @@ type Reply struct {
 
 	Attempts uint64 // of a message that Reserve has leased
 	Retrying uint64 // the number of messages of which an attempt has failed
+
+	Placeholder bool // the item only stands for a load in progress
 }
 
 // ParseReply looks at the front of in. If n is not 0, r is the reply in its
@@ -152,7 +157,7 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 
 func (r *Reply) hasData() bool {
 	return r.Kind == ReplyValue || r.Kind == ReplyMetaValue || r.Kind == ReplyMessage || r.Kind == ReplyPut ||
-		r.Kind == ReplyPeeked
+		r.Kind == ReplyPeeked || r.Kind == ReplyItemValue
 }
 
 // BlockSize returns how many bytes of data, with their line end, follow a reply line of either text dialect.
@@ -191,6 +196,8 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 		return r.parseCoordination(limit)
 	case ReplyPosition, ReplyWatching, ReplyEvent, ReplyPut, ReplyDelete, ReplyFlush, ReplyProgress, ReplyStopped:
 		return r.parseWatch(limit)
+	case ReplyItem, ReplyMore:
+		return r.parseListed(limit)
 	case ReplyIdentity:
 		ok = r.parseIdentity()
 	case ReplyShard, ReplySlots:

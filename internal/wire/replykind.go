@@ -29,6 +29,10 @@ func replyKind(word []byte) ReplyKind {
 		return ReplyEnd
 	case "KEY":
 		return ReplyKey
+	case "ITEM":
+		return ReplyItem
+	case "MORE":
+		return ReplyMore
 	case "SCANNING":
 		return ReplyScanning
 	case "STAT":

@@ -89,6 +89,7 @@ const (
 	Yield                    // as Release
 	BacklogRetries           // as Backlog
 	Stamps                   // ask whether the connection may send stamps
+	List                     // Range; Arg: its prefix
 	opCount
 )
 
@@ -108,6 +109,7 @@ var opNames = [opCount]string{
 	LogStatus: "watch log status", BackupVerified: "backup_verified", BackupArchived: "backup_archived",
 	After: "after", NoLimit: "nolimit", Release: "release", Claim: "claim", Peek: "peek", Backlog: "backlog",
 	Holders: "holders", Reserve: "reserve", Yield: "yield", BacklogRetries: "backlog_retries", Stamps: "protocol stamps",
+	List: "list",
 }
 
 // String returns the word of the protocol.
@@ -118,7 +120,7 @@ func (op Op) Valid() bool { return op < opCount }
 
 // Request is one parsed request. Its slices point into the input or into the
 // Request itself and are valid until either is used again. One Request serves a
-// connection for its life: nothing is allocated per request.
+// connection for its life: nothing is allocated per request, except a Range.
 type Request struct {
 	Op      Op
 	NoReply bool // classic noreply: no reply, not even an error's; meta q: see Meta
@@ -139,6 +141,7 @@ type Request struct {
 	Compare uint64 // the CAS token to compare with
 	Err     string // without its \r\n
 
+	Range *Range // It is undefined unless Op is List.
 	Meta  Meta
 	Stamp stamp.Stamp // Its other fields are undefined if Session is 0.
 

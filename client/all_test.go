@@ -1,24 +1,26 @@
 package client_test
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"weensydb/client"
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
 	"weensydb/internal/testutil/dbtest"
 )
 
-// allKeys returns the sorted keys of All.
+// allKeys returns the keys of All.
 func allKeys(t *testing.T, cl *client.Client, prefix string) (keys []string) {
 	t.Helper()
 	for item, err := range cl.All(t.Context(), prefix) {
 		must(t, err)
 		keys = append(keys, item.Key)
 	}
-	slices.Sort(keys)
 	return keys
 }
 
@@ -69,5 +71,27 @@ func TestAllReceivesOnlyItsPrefix(t *testing.T) {
 	}
 	if leaked.Load() {
 		t.Error("the server has sent a key without the prefix")
+	}
+}
+
+func TestListContinuesAtNextLeader(t *testing.T) {
+	t.Parallel()
+	db, values := openServer(t), map[string][]byte{}
+	for i := range 50 {
+		values[fmt.Sprint("k", i)] = make([]byte, 30<<10)
+	}
+	must(t, db.SetMulti(t.Context(), values))
+	for _, fault := range []testutil.Fault{testutil.Crash, testutil.Depose, testutil.Resign} {
+		cluster := testutil.NewFakeCluster(t, db.MemcacheAddr())
+		var keys []string
+		for item, err := range openClient(t, cluster.List()).All(t.Context(), "k") {
+			must(t, err)
+			if keys = append(keys, item.Key); len(keys) == 15 { // The next page has been requested in advance.
+				cluster.FailAt("list", fault)
+			}
+		}
+		if !slices.Equal(keys, slices.Sorted(maps.Keys(values))) || !cluster.Failed() {
+			t.Errorf("fault %d: got %q", fault, keys)
+		}
 	}
 }

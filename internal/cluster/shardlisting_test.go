@@ -14,7 +14,10 @@ func TestListingsSeeCommittedPreparedTransactions(t *testing.T) {
 		c.StartSharded(2, 1)
 		coordinator, m := c.Members[0], c.Members[1]
 		key := "{" + c.KeyOn(1, "k") + "}"
-		for i, test := range [][2]string{{"keys prefix " + key, "KEY " + key}, {"delete_prefix " + key, "DELETED 1"}, {"delete_prefix {", "DELETED 1"}} {
+		for i, test := range [][2]string{
+			{"keys prefix " + key, "KEY " + key}, {"list " + key, "ITEM " + key}, {"list * values", "ITEM " + key},
+			{"delete_prefix " + key, "DELETED 1"}, {"delete_prefix {", "DELETED 1"},
+		} {
 			name := fmt.Sprint("t", i)
 			wantReplies(t, coordinator, nil, "delete "+key+" noreply\nbegin\nset "+key+" 0 0 1\nx\nprepare "+name+"\n", "OK\nQUEUED\nSTORED\nPREPARED\n")
 			wantReplies(t, m, nil, "keys all\n", "END\n")

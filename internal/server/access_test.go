@@ -89,7 +89,7 @@ var requestRights = map[string][]string{
 	"read": {
 		"get K", "gets K", "get a:0 K", "get a:0  K a:1 ", "mg K v", "mg K64 b v", "me K", "me K64 b", "locks K", "mailboxes K", "backlog K", "backlog_retries K", "holders K", "!get K",
 		"watch prefix K", "watch key K", "watch prefix K64 b", "!watch key K after 0", "position",
-		"keys prefix K", "keys prefix K64 b", "!keys prefix K",
+		"keys prefix K", "keys prefix K64 b", "!keys prefix K", "list K", "list K64 values b", "!list K reverse",
 		"prepared", "stats", "stats settings", "stats items", "stats slabs", "stats sizes",
 	},
 	"write": {
@@ -232,7 +232,7 @@ func TestDisabledCommands(t *testing.T) {
 	c.ask(t, "set k 0 0 1\r\nx\r\nflush_all\r\nmg k\r\n", "STORED\r\n"+wire.ErrNoFlush+"\r\nHD\r\n")
 	c.ask(t, "delete_prefix k\r\nmg k\r\n", wire.ErrNoFlush+"\r\nHD\r\n")
 	for _, request := range []string{
-		"lru_crawler metadump all", "lru_crawler mgdump all", "keys all", "keys prefix k", "backup", "stats cachedump 1 0", "stats detail dump", "stats hotkeys", "stats slowlog",
+		"lru_crawler metadump all", "lru_crawler mgdump all", "keys all", "keys prefix k", "list *", "list k values", "backup", "stats cachedump 1 0", "stats detail dump", "stats hotkeys", "stats slowlog",
 	} {
 		c.ask(t, request+"\r\n", wire.ErrNoDump+"\r\n")
 	}

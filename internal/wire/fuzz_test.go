@@ -17,6 +17,7 @@ var historic = []string{
 	"gets " + strings.Repeat("k ", 1500) + "\r\n", strings.Repeat("a", 3000), "incr a " + strings.Repeat("9", 40) + "\r\n",
 	"ms a 2 MA N1 T2 O" + strings.Repeat("o", 32) + "\r\nxy\r\n", "mg a" + strings.Repeat(" v", 30) + "\r\n",
 	"\x80\x00\x00\x01", "get a HTTP/1.1\r\nfoo HTTP/1.1\r\n", "verbosity\r\nflush_all -1\r\nlru_crawler metadump all\r\n",
+	"list * after a before b reverse limit 1 values\r\nlist YQ== after = b\r\nlist a limit\r\n",
 	"cas a 3 3\nabcdef", "cas a 9223372036854775807 9223372036854775807\n", "set a 9223372036854775808\n", "  \t\nQ\n",
 }
 

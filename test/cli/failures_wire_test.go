@@ -41,7 +41,7 @@ var (
 		"begin;send box 1;m;commit", "begin;nolimit;after 1;send box 1;m;commit",
 		"begin;fence l 1;commit", "begin;delete k;commit_once id", "begin;delete k;prepare t", "commit t", "abort t",
 		"stats", "backup_verified", "cache_memlimit 64", "lru_crawler metadump all", "lru_crawler mgdump all",
-		"keys all", "locks", "mailboxes", "prepared", "delete_prefix k", "watch log status",
+		"keys all", "list * values", "locks", "mailboxes", "prepared", "delete_prefix k", "watch log status",
 	}
 )
 

@@ -112,13 +112,19 @@ func TestListing(t *testing.T) {
 		if o.Code != exit.CodeOK {
 			t.Errorf("keys %q: %+v", args, o)
 		}
-		return slices.Sorted(slices.Values(strings.Fields(o.Stdout)))
+		return strings.Fields(o.Stdout)
 	}
 	if got := list(); !slices.Equal(got, want) {
 		t.Errorf("keys: %q", got)
 	}
 	if got := list("a%"); !slices.Equal(got, []string{"a%20b"}) {
 		t.Errorf("keys with a prefix: %q", got)
+	}
+	if got := list("many:", "--after", "many:97"); !slices.Equal(got, []string{"many:98", "many:99"}) {
+		t.Errorf("keys --after: %q", got)
+	}
+	if got := list("--before", "many:1", "--reverse", "--limit", "2"); !slices.Equal(got, []string{"many:0", "key="}) {
+		t.Errorf("keys in reverse: %q", got)
 	}
 	if got := list("nothing:"); len(got) > 0 {
 		t.Errorf("keys that are not there: %q", got)
@@ -133,6 +139,11 @@ func TestListing(t *testing.T) {
 		{[]string{"stats", "--server", memcache, "bogus"}, exit.CodeRefused, "stats bogus: ERROR"},
 		{[]string{"stats", "--server", memcache, "a\nb"}, exit.CodeUsage, "no such statistics"},
 		{[]string{"version", "--server", memcache}, exit.CodeOK, "client " + weensydb.Version + "\nserver 1.6.45-weensydb-" + weensydb.Version + "\n"},
+		{[]string{"list", "a", "--server", memcache}, exit.CodeOK, "a%20b\n"},
+		{[]string{"keys", "--limit", "0", "--server", memcache}, exit.CodeUsage, "at least 1"},
+		{[]string{"keys", "--summary", "--reverse", "--server", memcache}, exit.CodeUsage, "do not apply"},
+		{[]string{"keys", "--after", strings.Repeat("k", 251), "--server", memcache}, exit.CodeUsage, "at most 250"},
+		{[]string{"export", "--prefix", "key", "--server", memcache}, exit.CodeOK, `{"key":"key=","flags":0,"id":0,"cas":`},
 		{[]string{"keys", "--server", weensy}, exit.CodeOK, "many:499\n"},
 		{[]string{"stats", "--server", weensy}, exit.CodeOK, fmt.Sprintf("\ncurr_items %d\n", len(want))},
 		{[]string{"version", "--server", weensy}, exit.CodeOK, "\nserver 1.6.45-weensydb-"},

@@ -42,6 +42,8 @@ func TestCommandsNeedNoExtraRights(t *testing.T) {
 		}
 	}
 	run(exit.CodeOK, "a:1\n", "reader", "keys a:")
+	run(exit.CodeOK, `"a:1"`, "reader", "export --prefix a:")
+	run(exit.CodeRefused, "prefixes", "reader", "export --prefix b:")
 	run(exit.CodeOK, "a:1\n", "all", "keys")
 	run(exit.CodeOK, "a:1\n", "admin", "keys")
 	run(exit.CodeOK, "", "reader", "keys a:"+strings.Repeat("x", 300))
@@ -51,9 +53,10 @@ func TestCommandsNeedNoExtraRights(t *testing.T) {
 
 func TestKeysOfOtherReplies(t *testing.T) {
 	const version = "VERSION 1.6.45-weensydb-0.7.0\r\n"
-	large := clitest.Script(t, version, "OK\r\nERROR\r\n", "SCANNING\r\nKEY a 1\r\nSCANNING\r\nKEY b 1\r\nEND\r\n")
-	memcached := clitest.Script(t, "VERSION 1.6.45\r\n", "key=a exp=-1\nkey=b exp=-1\nEND\r\n")
-	for _, addr := range []string{large, memcached} {
+	large := clitest.Script(t, version, "OK\r\nERROR\r\n", "ERROR\r\n", "SCANNING\r\nKEY b 1\r\nSCANNING\r\nKEY a 1\r\nEND\r\n")
+	memcached := clitest.Script(t, "VERSION 1.6.45\r\n", "key=b exp=-1\nkey=a exp=-1\nEND\r\n")
+	paged := clitest.Script(t, version, "OK\r\nERROR\r\n", "MORE\r\n", "ITEM a 0 0 1 -1\r\nMORE a\r\n", "ITEM b 0 0 1 -1\r\nEND\r\n")
+	for _, addr := range []string{large, memcached, paged} {
 		if got := clitest.Succeed(t, "", "keys", "--server", addr); got != "a\nb\n" {
 			t.Errorf("got %q", got)
 		}

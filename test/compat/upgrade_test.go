@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weensydb/client"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
@@ -299,6 +300,25 @@ func (m *mixedCluster) check() {
 		if strings.Count(keys.Stdout, "\n") != m.checks {
 			m.t.Fatalf("keys through %s: %+v, want %d", n.memcache, keys, m.checks)
 		}
+		m.checkOrder(n)
+	}
+}
+
+// checkOrder lists and deletes a prefix through n, whose release may differ from the leader's.
+func (m *mixedCluster) checkOrder(n *node) {
+	m.t.Helper()
+	ctx := m.t.Context()
+	cl, err := client.Open(client.Config{Addr: n.memcache, Conns: 1, Timeout: clitest.Patience})
+	testutil.Must(m.t, err)
+	defer cl.Close()
+	testutil.Must(m.t, cl.SetMulti(ctx, map[string][]byte{"o:1": []byte("a"), "o:2": []byte("b"), "o:3": []byte("c"), "o:4": nil}))
+	var got string
+	for item, err := range cl.List(ctx, client.Range{Prefix: "o:", Before: "o:4", Reverse: true, Limit: 2}) {
+		testutil.Must(m.t, err)
+		got += item.Key + string(item.Value)
+	}
+	if deleted, err := cl.DeletePrefix(ctx, "o:"); got != "o:3co:2b" || deleted != 4 || err != nil {
+		m.t.Fatalf("through %s: listed %q, and deleted %d (%v)", n.memcache, got, deleted, err)
 	}
 }
 

@@ -159,6 +159,8 @@ func textLoads() []load {
 		{before: prepareMany(), after: abortMany, rows: []row{
 			{"prepared", text("prepared").asking(backend.Prepared), "END"},
 			{"keys", text("keys all").asking(backend.Scan), "END"},
+			{"list", text("list item/ limit 8000").asking(backend.Page), "MORE"},
+			{"list_values", text("list {far}1 values"), "END"},
 			{"metadump", text("lru_crawler metadump all"), "END"},
 			{"mgdump", text("lru_crawler mgdump all"), "EN\r\n"},
 			{"stats_quotas", text("stats quotas"), "END"},

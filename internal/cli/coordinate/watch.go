@@ -24,7 +24,7 @@ type WatchCommand struct {
 	Key      bool    `env:"-" help:"Watch only the key that equals PREFIX."`
 	After    *uint64 `env:"-" placeholder:"POSITION" help:"Start after this position. Default: now."`
 	Identity string  `env:"-" placeholder:"ID" help:"Fail unless the database has this identity, which is printed with the position for --after."`
-	List     bool    `env:"-" help:"Print the present items first."`
+	List     bool    `env:"-" help:"Print the present items first, in the order of their keys."`
 	Count    *uint64 `env:"-" placeholder:"N" help:"Exit after N events. A transaction is one event."`
 	Progress bool    `env:"-" help:"Also print the position at the start and about every 5s."`
 	JSON     bool    `env:"-" name:"json" help:"Print one JSON object per event."`

@@ -18,18 +18,32 @@ type keysCommand struct {
 	session.Target
 	listing.Format
 	Prefix     string `arg:"" optional:"" name:"PREFIX" help:"List only keys with this prefix."`
+	After      string `env:"-" placeholder:"KEY" help:"List only keys above this one."`
+	Before     string `env:"-" placeholder:"KEY" help:"List only keys below this one."`
+	Reverse    bool   `env:"-" help:"List in descending order."`
+	Limit      *int   `env:"-" placeholder:"N" help:"List at most N keys."`
 	Summary    bool   `env:"-" help:"Print the memory and the number of keys for each longer prefix, largest first."`
 	Delimiters string `env:"-" placeholder:"CHARS" help:"With --summary: the characters that end a prefix. Default: ':/'."`
 }
 
 func (*keysCommand) Help() string {
-	return `Prints one key per line, in no particular order. A key with control characters or invalid UTF-8 is printed in double quotes, with escapes. Keys that are set or deleted during the listing may or may not appear. The server scans all items, even with a prefix.
+	return `Prints one key per line, in byte order. A key with control characters or invalid UTF-8 is printed in double quotes, with escapes. Keys that are set or deleted during the listing may or may not appear. The listing continues through a failover. memcached and WeensyDB 0.7.0 scan all items, and the command sorts their keys in memory.
 
---summary groups the keys by their text up to the first delimiter after PREFIX, and prints the 1,000 largest groups. Sizes include each item's overhead, as for quotas. Locks and messages are not included.`
+--summary scans all items, groups the keys by their text up to the first delimiter after PREFIX, and prints the 1,000 largest groups. Sizes include each item's overhead, as for quotas. Locks and messages are not included.`
 }
 
 func (c *keysCommand) Run(s *session.Session) error {
+	r := wire.Range{Prefix: c.Prefix, After: c.After, Before: c.Before, Reverse: c.Reverse}
+	if c.Limit != nil {
+		r.Limit = *c.Limit
+	}
 	switch {
+	case c.Limit != nil && r.Limit < 1:
+		return exit.Misused("--limit must be at least 1")
+	case max(len(r.After), len(r.Before)) > wire.MaxKeyLen:
+		return exit.Misused("--after and --before must have at most %d bytes", wire.MaxKeyLen)
+	case c.Summary && r != wire.Range{Prefix: c.Prefix}:
+		return exit.Misused("--after, --before, --reverse and --limit do not apply to --summary")
 	case c.Delimiters != "" && !c.Summary:
 		return exit.Misused("--delimiters applies only to --summary")
 	case strings.ContainsFunc(c.Delimiters, func(r rune) bool { return r > unicode.MaxASCII }):
@@ -43,7 +57,7 @@ func (c *keysCommand) Run(s *session.Session) error {
 		return c.summarize(s, conn)
 	}
 	out := c.Array(s.Stdout)
-	return out.End(conn.Keys(c.Prefix, func(key string, _ int64) error { return out.Add(listing.KeyOf(key)) }))
+	return out.End(conn.SortedKeys(r, func(key string) error { return out.Add(listing.KeyOf(key)) }))
 }
 
 func (c *keysCommand) summarize(s *session.Session, conn *remote.Client) error {

@@ -158,7 +158,7 @@ func (r *replyScanner) scan(piece []byte) {
 	case "ERROR", "CLIENT_ERROR", "SERVER_ERROR", "SERVER_ERROR:":
 		r.failed = true
 	case "STAT":
-	case "VALUE":
+	case "VALUE", "ITEM":
 		r.skip = wire.BlockSize(piece)
 	default:
 		r.ends++

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"weensydb/client"
 	"weensydb/internal/backend"
 	"weensydb/internal/base/placeholder"
 	"weensydb/internal/base/textio"
@@ -85,6 +86,17 @@ func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 		_, w.Failed = w.Out.Write(lines.Bytes())
 	}
 	return items, errors.Join(err, w.Failed)
+}
+
+// LineOf returns the line of a listed item, for a JSON encoder.
+func LineOf(it client.Item) any {
+	line := itemLine{dumpedItem: dumpedItem{Flags: it.Flags, CAS: it.CAS}}
+	line.Key, line.KeyBase64 = TextOrBytes([]byte(it.Key))
+	line.Value, line.ValueBase64 = TextOrBytes(it.Value)
+	if !it.Expiry.IsZero() {
+		line.Expiry = TimeText(it.Expiry.UnixMilli())
+	}
+	return line
 }
 
 // A movedItem is an item on its way into a server.

@@ -2,13 +2,10 @@ package remote
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"weensydb/internal/cli/exit"
-	"weensydb/internal/clients/textconn"
 	"weensydb/internal/wire"
 )
 
@@ -196,26 +193,6 @@ func (c *Client) Decr(key string, delta uint64) (string, error) {
 		return "", err
 	}
 	return c.Line(c.Dialect.AppendDecr(nil, key, delta), wire.ReplyNumber)
-}
-
-// Keys calls found for each key with the prefix, and the bytes of memory that its item takes. It falls
-// back to a dump for memcached, and for a user who has the right admin but not read.
-func (c *Client) Keys(prefix string, found func(key string, size int64) error) error {
-	listed := false
-	match := func(r *wire.Reply) error {
-		listed = true
-		key, size, err := textconn.ListedKey(r)
-		if err != nil || !strings.HasPrefix(key, prefix) {
-			return err
-		}
-		return found(key, int64(size))
-	}
-	if c.IsWeensyDB() {
-		if err := c.List(c.KeysRequest(prefix), wire.ReplyKey, match); listed || !errors.Is(err, ReplyError(wire.ErrDenied)) {
-			return err
-		}
-	}
-	return c.List(c.Dialect.AppendMetaDump(nil), wire.ReplyDumped, match)
 }
 
 // List sends a request and calls each for every line of the kind, up to END. It returns

@@ -8,7 +8,7 @@ import (
 
 func TestOfRequest(t *testing.T) {
 	for class, requests := range map[Class][]string{
-		Read:       {"get k", "gets k", "me k", "stats", "keys all", "begin", "abort", "peek box 0", "backup stream", "nonsense"},
+		Read:       {"get k", "gets k", "me k", "stats", "keys all", "list *", "begin", "abort", "peek box 0", "backup stream", "nonsense"},
 		Idempotent: {"commit name", "abort name"},
 		Claim:      {"mg k v"},
 		Recognized: {"commit_once id", "prepare name", "lock a 1 0 id", "send box 1 id\r\nx", "reserve box 1 0 id retry", "ack box 1 2"},

@@ -11,8 +11,15 @@ import (
 	"weensydb/client"
 	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/authtest"
+	"weensydb/internal/testutil/clitest"
 	"weensydb/internal/testutil/dbtest"
 )
+
+// This mutant is built together with those of Fetch.
+var endOfFileMutant = testutil.Mutant{
+	Name: "a broken listing ends with EOF", Test: "TestReplyLimits", File: "client/list.go",
+	Old: "if errors.Is(err, io.EOF)", New: "if !active && errors.Is(err, io.EOF)",
+}
 
 // allKeys returns the keys of All.
 func allKeys(t *testing.T, cl *client.Client, prefix string) (keys []string) {
@@ -93,5 +100,25 @@ func TestListContinuesAtNextLeader(t *testing.T) {
 		if !slices.Equal(keys, slices.Sorted(maps.Keys(values))) || !cluster.Failed() {
 			t.Errorf("fault %d: got %q", fault, keys)
 		}
+	}
+}
+
+func TestListInMemcached(t *testing.T) {
+	t.Parallel()
+	cl, values := openClient(t, clitest.Memcached(t)), map[string][]byte{"a": nil, "z": nil}
+	for i := range 300 {
+		values[fmt.Sprintf("k%03d", i)] = []byte("v")
+	}
+	must(t, cl.SetMulti(t.Context(), values))
+	want := slices.Sorted(maps.Keys(values))[100:250]
+	slices.Reverse(want)
+	var keys []string
+	for item, err := range cl.List(t.Context(), client.Range{Prefix: "k", Before: "k249", Reverse: true, Limit: 150, KeysOnly: true}) {
+		if keys = append(keys, item.Key); err != nil || item.Value != nil || item.CAS == 0 {
+			t.Fatalf("got %+v, %v", item, err)
+		}
+	}
+	if !slices.Equal(keys, want) {
+		t.Errorf("got %q", keys)
 	}
 }

@@ -219,6 +219,6 @@ func TestClientChecksCatchMutants(t *testing.T) {
 			New: "item, err = p.db.Get(ctx, p.key); if active && len(item.Value) > 0 { err = nil }"},
 		{Name: "unverified reload", Test: "TestFetchLeavesOtherKeysAlone", File: plain,
 			Old: "&& !p.verified:", New: "&& !p.verified && !active:"},
-		uncappedMutant, truncatedMutant,
+		uncappedMutant, endOfFileMutant, truncatedMutant,
 	}, slices.Concat(stampMutants, jobMutants, txMutants)...))
 }

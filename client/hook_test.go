@@ -37,6 +37,9 @@ func TestHook(t *testing.T) {
 			err := o.Call(ctx, db)
 			j.want(t, fmt.Sprintf("%s %s: %v", o.Name, o.Key, err))
 		}
+		for range db.List(ctx, client.Range{Prefix: "k"}) {
+		}
+		j.want(t, "List k: <nil>")
 		mutex := db.Mutex("m")
 		mutex.TTL = time.Hour
 		grant, err := mutex.Lock(ctx)

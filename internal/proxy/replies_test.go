@@ -54,7 +54,7 @@ func newPair(t *testing.T) *pair {
 }
 
 // tokens matches the CAS tokens of text replies, which differ between servers.
-var tokens = regexp.MustCompile(`(?m)^(VALUE \S+ \d+ \d+) \d+`)
+var tokens = regexp.MustCompile(`(?m)^((?:VALUE|ITEM) \S+ \d+ \d+) \d+`)
 
 func (p *pair) compare(t *testing.T, input string) {
 	t.Helper()
@@ -97,6 +97,7 @@ func randomText(random *rand.Rand) string {
 		fmt.Sprintf("exch %s b%s\r\n", key, noreply),
 		fmt.Sprintf("mg %s k%s%s O1\r\n", key, q, pick(random, "", " v", " v T30", " !")),
 		fmt.Sprintf("ms %s %d%s M%s\r\n%s\r\n", key, len(value), q, pick(random, "S", "E", "R"), value),
+		fmt.Sprintf("list * after %s%s%s\r\n", key, pick(random, "", " values"), pick(random, "", " limit 1", " x")),
 		fmt.Sprintf("md %s%s\r\n", key, q),
 		fmt.Sprintf("ma %s%s%s\r\n", key, pick(random, "", " v", " N0 v"), q),
 		pick(random, "mn\r\n", "version\r\n", "bogus\r\n", "\r\n", "get\r\n", "stats sizes\r\n", "verbosity 1"+noreply+"\r\n",

@@ -163,7 +163,9 @@ func TestLargeBatchesReuseTheirSession(t *testing.T) {
 }
 
 func TestOnlyReadsOfItsSlotDelayAWrite(t *testing.T) {
-	for read, want := range map[string]int{"get a b\r\n": 2, "gets a k\r\n": 1, "get a {k}2\n": 1, "mg k v\r\n": 1, "get a\r\n": 2} {
+	for read, want := range map[string]int{
+		"list a\r\n": 1, "get a b\r\n": 2, "gets a k\r\n": 1, "get a {k}2\n": 1, "mg k v\r\n": 1, "get a\r\n": 2,
+	} {
 		var requests []request
 		for _, text := range []string{read, "delete k\r\n"} {
 			var r wire.Request

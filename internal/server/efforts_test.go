@@ -94,3 +94,32 @@ func TestScansTakeTurns(t *testing.T) {
 		}
 	}
 }
+
+// sortingLog is a backend that never finishes sorting its keys.
+type sortingLog struct {
+	backend.Backend
+	steps int
+}
+
+func (l *sortingLog) Query(q *backend.Query, _ *backend.Ticket) bool {
+	l.steps++
+	q.Examined = store.PageItems
+	return true
+}
+
+func TestListAnswersWhileKeysAreSorted(t *testing.T) {
+	for request, want := range map[string]string{"list k": "MORE\r\n", "list k after k5 limit 9": "MORE k5\r\n"} {
+		s := newTestSession(newSlowLog())
+		l := &sortingLog{Backend: s.env.Backend}
+		s.env.Backend = l
+		s.Received(copy(s.Room(), request+"\r\n"))
+		for turns := 1; s.Step() == WantTurn; turns++ {
+			if l.steps > turns {
+				t.Fatalf("%s: %d steps in %d turns", request, l.steps, turns)
+			}
+		}
+		if got := string(s.Output()); got != want || l.steps*store.PageItems != maxExamined {
+			t.Errorf("%s: got %q after %d steps", request, got, l.steps)
+		}
+	}
+}

@@ -89,7 +89,7 @@ func (c *ExportCommand) exportPrefix(s *session.Session, out io.Writer) (content
 	ctx, stop := signal.NotifyContext(context.Background(), exit.Signals()...)
 	defer stop()
 	context.AfterFunc(ctx, stop) // If the output is blocked, a second signal ends the process.
-	encoder, items := textio.NewJSONEncoder(out), 0
+	encoder, items := textio.NewJSONEncoder(out), int64(0)
 	for item, err := range db.All(ctx, *c.Prefix) {
 		if err != nil {
 			return "", child.Explain(err)

@@ -168,3 +168,34 @@ func TestFailoverMutants(t *testing.T) {
 		Old: "w.batch == nil || w.batch.Lose()", New: "active || w.batch == nil || w.batch.Lose()",
 	}})
 }
+
+func TestKeysContinueAfterABrokenPage(t *testing.T) {
+	t.Parallel()
+	rest := string(wire.Memcache.AppendList(nil, &wire.Range{After: "a", Limit: 2, KeysOnly: true}))
+	addr := testutil.Serve(t, func(conn net.Conn) {
+		for in := bufio.NewScanner(conn); in.Scan(); {
+			switch line := in.Text() + "\r\n"; {
+			case line == rest:
+				fmt.Fprint(conn, "ITEM b 0 0 1 -1\r\nITEM c 0 0 1 -1\r\nMORE c\r\n")
+			case strings.HasPrefix(line, "list"):
+				fmt.Fprint(conn, "ITEM a 0 0 1 -1\r\nITEM b")
+				return
+			case line == "version\r\n":
+				fmt.Fprintf(conn, "VERSION %s\r\n", version.Protocol())
+			default:
+				fmt.Fprint(conn, "OK\r\n")
+			}
+		}
+	})
+	c, err := (Security{}).Dial(addr, time.Hour)
+	testutil.Must(t, err)
+	defer c.Close()
+	var keys string
+	err = c.SortedKeys(wire.Range{Limit: 3}, func(key string) error {
+		keys += key
+		return nil
+	})
+	if keys != "abc" || err != nil {
+		t.Errorf("got %q, %v", keys, err)
+	}
+}

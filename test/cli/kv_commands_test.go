@@ -139,7 +139,6 @@ func TestListing(t *testing.T) {
 		{[]string{"stats", "--server", memcache, "bogus"}, exit.CodeRefused, "stats bogus: ERROR"},
 		{[]string{"stats", "--server", memcache, "a\nb"}, exit.CodeUsage, "no such statistics"},
 		{[]string{"version", "--server", memcache}, exit.CodeOK, "client " + weensydb.Version + "\nserver 1.6.45-weensydb-" + weensydb.Version + "\n"},
-		{[]string{"list", "a", "--server", memcache}, exit.CodeOK, "a%20b\n"},
 		{[]string{"keys", "--limit", "0", "--server", memcache}, exit.CodeUsage, "at least 1"},
 		{[]string{"keys", "--summary", "--reverse", "--server", memcache}, exit.CodeUsage, "do not apply"},
 		{[]string{"keys", "--after", strings.Repeat("k", 251), "--server", memcache}, exit.CodeUsage, "at most 250"},

@@ -28,6 +28,7 @@ func TestCliLines(t *testing.T) {
 		{"get 'k\n", "", "unterminated quote\n", exit.CodeUsage},
 		{"begin\nset a 1\n", "OK\nQUEUED\n", "weensydb: the transaction was not committed: its changes were discarded\n", exit.CodeRefused},
 		{"keys --server " + memcache + "\n", "k\n", "", exit.CodeOK},
+		{"list k --limit 1 --server " + memcache + "\n", "k\n", "", exit.CodeOK},
 	} {
 		o := clitest.Invoke(t, c.lines, "cli", "--server", weensy)
 		if o != (clitest.Outcome{Code: c.code, Stdout: c.stdout, Stderr: c.stderr}) {

@@ -27,7 +27,7 @@ type ClientCommands struct {
 	Commit    commitCommand               `cmd:"" group:"Transactions:" help:"Commit a transaction atomically."`
 	Abort     abortCommand                `cmd:"" group:"Transactions:" help:"Abort a transaction and discard its changes."`
 	Prepared  preparedCommand             `cmd:"" group:"Transactions:" help:"List the prepared transactions and the keys that they hold."`
-	Keys      keysCommand                 `cmd:"" aliases:"list" group:"Administration:" help:"List all keys, or those with a prefix."`
+	Keys      keysCommand                 `cmd:"" group:"Administration:" help:"List all keys, or those with a prefix."`
 	Stats     statsCommand                `cmd:"" group:"Administration:" help:"Print a server's statistics."`
 	Health    healthCommand               `cmd:"" group:"Administration:" help:"Report the problems of a server or cluster, and what to do."`
 	Top       topCommand                  `cmd:"" group:"Administration:" help:"Show the busiest users and keys, and the speed of each node."`

@@ -58,6 +58,7 @@ func (c *PromptCommand) Run(s *session.Session) error {
 type promptGrammar struct {
 	ClientCommands
 	transactionCommands
+	List keysCommand `cmd:"" group:"Prompt:" help:"The same as keys."`
 	Help helpCommand `cmd:"" group:"Prompt:" help:"List the commands, or describe one."`
 	Quit quitCommand `cmd:"" aliases:"exit" group:"Prompt:" help:"Exit the prompt."`
 }

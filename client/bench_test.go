@@ -43,6 +43,31 @@ func BenchmarkClient(b *testing.B) {
 	}
 }
 
+// BenchmarkList compares listings with a GetMulti of the same items.
+func BenchmarkList(b *testing.B) {
+	db, values, keys := benchClient(b), map[string][]byte{}, []string{}
+	for i := range 20_000 {
+		keys = append(keys, fmt.Sprintf("user:%06d", i))
+		values[keys[i]] = make([]byte, 100)
+	}
+	must(b, db.SetMulti(b.Context(), values))
+	for _, n := range []int{20, len(keys)} {
+		b.Run(fmt.Sprint("List/", n), func(b *testing.B) {
+			together(b, 16, func(int) (err error) {
+				for _, err = range db.List(b.Context(), client.Range{Prefix: "user:", Limit: n}) {
+				}
+				return err
+			})
+		})
+		b.Run(fmt.Sprint("GetMulti/", n), func(b *testing.B) {
+			together(b, 16, func(int) error {
+				_, err := db.GetMulti(b.Context(), keys[:n]...)
+				return err
+			})
+		})
+	}
+}
+
 // together makes b.N calls of do, by so many goroutines, each with its number.
 func together(b *testing.B, callers int, do func(caller int) error) {
 	b.ReportAllocs()

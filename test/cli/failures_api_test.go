@@ -143,6 +143,11 @@ func methodProbes(t *testing.T, db client.Database) (probes []probe) {
 	for _, o := range append(dbtest.OperationsOn("k"), dbtest.All("k")) {
 		add(o.Name, func() error { return o.Call(ctx, db) })
 	}
+	add("List", func() (err error) {
+		for _, err = range db.List(ctx, client.Range{Prefix: "k", KeysOnly: true}) {
+		}
+		return err
+	})
 	add("DeletePrefix", func() error { return errorOf(db.DeletePrefix(ctx, "k")) })
 	add("Stats", func() error { return errorOf(db.Stats(ctx)) })
 	add("Prepare", func() error {

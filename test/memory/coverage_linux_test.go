@@ -73,7 +73,8 @@ func checkQueries(t *testing.T, requests []request) {
 		q := backend.Query{Kind: backend.Kind(i), Memory: 64 << 20}
 		db.Host().Direct().Query(&q, new(backend.Ticket))
 		asks := func(r request) bool { return slices.Contains(r.queries, q.Kind) }
-		fromClients := q.Kind != backend.Item // only a shard asks it, within the memory of a watch's catch-up
+		// Only a shard asks for an Item, within the memory of a watch's catch-up. An UnorderedPage is between releases.
+		fromClients := q.Kind != backend.Item && q.Kind != backend.UnorderedPage
 		if fromClients && !errors.Is(q.Err, errors.ErrUnsupported) && !slices.ContainsFunc(requests, asks) {
 			t.Errorf("no row makes a query of backend.Kind %d", i)
 		}

@@ -100,7 +100,7 @@ var stampMutants = []testutil.Mutant{
 	},
 	{
 		Name: "stamps: a write does not wait for a read", Test: "TestStamps",
-		File: "../proxy/stamps.go", Old: "q.writes() && read.Has(", New: "!active && q.writes() && read.Has(",
+		File: "../proxy/stamps.go", Old: "q.writes() && (readAll", New: "!active && q.writes() && (readAll",
 	},
 	{
 		Name: "stamps: the proxy cancels nothing", Test: "TestStampsThroughProxy/a_client_leaves",

@@ -69,6 +69,20 @@ func TestBadFlags(t *testing.T) {
 	}
 }
 
+func TestWrongListingFailsARound(t *testing.T) {
+	for _, numbers := range [][]int{{}, {5}, {6, 5}, {4, 5}, {5, 6, 7}} {
+		s := &store{list: func(_ string, _ int, _ bool, visit func(string, []byte)) error {
+			for _, i := range numbers {
+				visit(keyOf(i), newValue(keyOf(i)))
+			}
+			return nil
+		}}
+		if s.checkList(keyOf(4), 2, 10) == nil {
+			t.Errorf("%v was accepted", numbers)
+		}
+	}
+}
+
 func TestWrongValueFailsARound(t *testing.T) {
 	keys, err := newKeyStream(10)
 	testutil.Must(t, err)

@@ -27,6 +27,9 @@ type store struct {
 	set   func(key string, value []byte) error // durable when it returns, except in a cache
 	close func() error
 
+	// list visits the n items after a key, or before it in reverse. Caches lack it.
+	list func(from string, n int, reverse bool, visit func(key string, value []byte)) error
+
 	// setTogether, if not nil, replaces set when there are many writers.
 	setTogether func(key string, value []byte) error
 
@@ -80,6 +83,19 @@ func openWeensy(c weensydb.Config) (*store, error) {
 			item, err := db.Get(ctx, key)
 			return item.Value, err
 		},
+		list: func(from string, n int, reverse bool, visit func(string, []byte)) error {
+			r := weensydb.Range{After: from, Limit: n}
+			if reverse {
+				r = weensydb.Range{Before: from, Limit: n, Reverse: true}
+			}
+			for item, err := range db.List(ctx, r) {
+				if err != nil {
+					return err
+				}
+				visit(item.Key, item.Value)
+			}
+			return nil
+		},
 		set:   func(key string, value []byte) error { return db.Set(ctx, key, value) },
 		close: db.Close,
 	}, nil
@@ -118,6 +134,27 @@ func openPebble(dir string, items int, memTable uint64) (*store, error) {
 			value = clone(value)
 			return value, closer.Close()
 		},
+		list: func(from string, n int, reverse bool, visit func(string, []byte)) error {
+			it, err := db.NewIter(nil)
+			if err != nil {
+				return err
+			}
+			step := it.Next
+			if reverse {
+				step = it.Prev
+			}
+			var found bool
+			if reverse { // a change of direction would cost a second seek
+				found = it.SeekLT(keyBytes(from))
+			} else {
+				found = it.SeekGE(keyBytes(from)) && it.Next()
+			}
+			for ; found; found = n > 0 && step() {
+				visit(string(it.Key()), clone(it.Value()))
+				n--
+			}
+			return it.Close()
+		},
 		set: func(key string, value []byte) error { return db.Set(keyBytes(key), value, pebble.Sync) },
 		load: func(items []item) error {
 			batch := db.NewBatch()
@@ -155,6 +192,22 @@ func openBadger(dir string, _ int) (*store, error) {
 			}
 			return item.ValueCopy(nil)
 		},
+		list: func(from string, n int, reverse bool, visit func(string, []byte)) error {
+			tx := db.NewTransactionAt(math.MaxUint64, false)
+			defer tx.Discard()
+			it := tx.NewIterator(badger.IteratorOptions{Reverse: reverse})
+			defer it.Close()
+			it.Seek(keyBytes(from))
+			for it.Next(); n > 0 && it.Valid(); it.Next() {
+				value, err := it.Item().ValueCopy(nil)
+				if err != nil {
+					return err
+				}
+				visit(string(it.Item().Key()), value)
+				n--
+			}
+			return nil
+		},
 		set:   func(key string, value []byte) error { return put(item{key, value}) },
 		load:  func(items []item) error { return put(items...) },
 		close: db.Close,
@@ -189,6 +242,23 @@ func openBolt(dir string, items int) (*store, error) {
 				return nil
 			})
 			return value, err
+		},
+		list: func(from string, n int, reverse bool, visit func(string, []byte)) error {
+			return db.View(func(tx *bbolt.Tx) error {
+				c := tx.Bucket(bucket).Cursor()
+				step := c.Next
+				if reverse {
+					step = c.Prev
+				}
+				for c.Seek(keyBytes(from)); n > 0; n-- {
+					key, value := step()
+					if key == nil {
+						break
+					}
+					visit(string(key), clone(value))
+				}
+				return nil
+			})
 		},
 		set:         func(key string, value []byte) error { return db.Update(put(item{key, value})) },
 		setTogether: func(key string, value []byte) error { return db.Batch(put(item{key, value})) },
@@ -226,6 +296,21 @@ func openBunt(dir string, _ int) (*store, error) {
 				return err
 			})
 			return value, err
+		},
+		list: func(from string, n int, reverse bool, visit func(string, []byte)) error {
+			return db.View(func(tx *buntdb.Tx) error {
+				walk := tx.AscendGreaterOrEqual
+				if reverse {
+					walk = tx.DescendLessOrEqual
+				}
+				return walk("", from, func(key, text string) bool {
+					if key != from {
+						visit(key, clone(keyBytes(text)))
+						n--
+					}
+					return n > 0
+				})
+			})
 		},
 		set:   func(key string, value []byte) error { return put(item{key, value}) },
 		load:  func(items []item) error { return put(items...) },

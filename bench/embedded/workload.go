@@ -28,15 +28,19 @@ type workload struct {
 	cache      bool
 	goroutines int
 	writeEvery int // 1 means only writes, and 0 only reads
+	listed     int // the items after the key that a read lists, or before it if negative; 0 means a get
 }
 
 // The many writers come first, so that Pebble has begun to reuse its log files when there is only one.
 var workloads = []workload{
-	{"durable, one reader", false, 1, 0},
-	{"durable, 64 writers", false, many, 1},
-	{"durable, one writer", false, 1, 1},
-	{"cache, one reader", true, 1, 0},
-	{"cache, 64 goroutines, 10% writes", true, many, 10},
+	{"durable, one reader", false, 1, 0, 0},
+	{"durable, list 20", false, 1, 0, 20},
+	{"durable, list 20 in reverse", false, 1, 0, -20},
+	{"durable, list 1,000", false, 1, 0, 1000},
+	{"durable, 64 writers", false, many, 1, 0},
+	{"durable, one writer", false, 1, 1, 0},
+	{"cache, one reader", true, 1, 0, 0},
+	{"cache, 64 goroutines, 10% writes", true, many, 10, 0},
 }
 
 // An item has an incompressible value that begins with its key.
@@ -60,6 +64,25 @@ func (s *store) check(key string) error {
 	value, err := s.get(key)
 	if err == nil && (len(value) != valueSize || string(value[:keySize]) != key) {
 		return fmt.Errorf("%s has the wrong value %q", key, value)
+	}
+	return err
+}
+
+// checkList lists the items next to a key, as workload.listed says, and verifies them.
+func (s *store) checkList(from string, listed, items int) error {
+	reverse, n := listed < 0, max(listed, -listed)
+	got, previous, wrong := 0, from, false
+	err := s.list(from, n, reverse, func(key string, value []byte) {
+		wrong = wrong || len(value) != valueSize || string(value[:keySize]) != key || key == previous || key < previous != reverse
+		got, previous = got+1, key
+	})
+	if got < n && reverse {
+		wrong = wrong || previous != keyOf(0)
+	} else if got < n {
+		wrong = wrong || previous != keyOf(items-1)
+	}
+	if err == nil && (wrong || got > n) {
+		return fmt.Errorf("the %d items from %s to %s are wrong", got, from, previous)
 	}
 	return err
 }
@@ -101,8 +124,9 @@ func together(n int, f func(i int) error) error {
 // cache. It lies outside the heap, where it would make garbage collections less frequent.
 type keyStream string
 
+const keysPerItem = 4 // in a keyStream, so that 98% of the items occur
+
 func newKeyStream(items int) (keyStream, error) {
-	const keysPerItem = 4 // so that 98% of the items occur
 	const access, private = unix.PROT_READ | unix.PROT_WRITE, unix.MAP_ANON | unix.MAP_PRIVATE
 	b, err := unix.Mmap(-1, 0, items*keysPerItem*keySize, access, private)
 	if err != nil {
@@ -159,6 +183,8 @@ func (w workload) loop(s *store, keys keyStream, stop *atomic.Bool) (n int, err 
 			reads = 0
 			copy(value, key)
 			err = set(key, value)
+		} else if w.listed != 0 {
+			err = s.checkList(key, w.listed, len(keys)/keySize/keysPerItem)
 		} else {
 			err = s.check(key)
 		}

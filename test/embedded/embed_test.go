@@ -30,7 +30,7 @@ func goCommand(t *testing.T, dir string, arguments ...string) string {
 // these modules, the standard library aside.
 var allowed = []string{
 	"weensydb", "golang.org/x/sys", "golang.org/x/crypto", "golang.org/x/sync", "golang.org/x/text",
-	"github.com/klauspost/compress", "github.com/docker/go-units", "github.com/tidwall/btree",
+	"github.com/klauspost/compress", "github.com/docker/go-units",
 }
 
 // checkDependencies looks at lines of "module package".

@@ -1,56 +1,27 @@
 // Package keyset implements a compact sorted set of keys. The keys are front-coded in leaves, which have no pointers
-// for the garbage collector to follow, and a B-tree finds the leaves.
+// for the garbage collector to follow, and a directory finds the leaves.
 package keyset
 
 import (
 	"slices"
 	"unsafe"
-
-	"github.com/tidwall/btree"
 )
-
-// A Span is the keys from Low up to, but not including, High.
-type Span struct{ Low, High string }
-
-// Has reports whether key is in s.
-func (s *Span) Has(key []byte) bool { return string(key) >= s.Low && string(key) < s.High }
 
 // A Set holds keys of 1 to 250 bytes within a Span, and ignores all others. Only calls of Read may be concurrent.
 type Set struct {
 	Span
-	Bytes int64 // of memory
-
-	leaves btree.Map[string, *leaf] // by their lower bounds, of which the first is Low
+	leaves directory // The first bound is Low.
 }
-
-// leafCost is the memory of a leaf with its share of the B-tree, but without its bound.
-const leafCost = leafSize + 64
 
 // New returns an empty Set.
 func New(span Span) *Set {
 	s := &Set{Span: span}
-	s.link(span.Low, new(leaf))
+	s.leaves.insert(slot{}, span.Low, new(leaf))
 	return s
 }
 
-func (s *Set) link(bound string, l *leaf) {
-	s.leaves.Set(bound, l)
-	s.Bytes += leafCost + int64(len(bound))
-}
-
-func (s *Set) unlink(bound string) {
-	s.leaves.Delete(bound)
-	s.Bytes -= leafCost + int64(len(bound))
-}
-
-// find returns the leaf in which a key of the Span belongs.
-func (s *Set) find(key string) (bound string, l *leaf) {
-	s.leaves.Descend(key, func(b string, found *leaf) bool {
-		bound, l = b, found
-		return false
-	})
-	return bound, l
-}
+// Bytes returns the memory of s.
+func (s *Set) Bytes() int64 { return s.leaves.bytes }
 
 // borrow returns b as a string that must not be kept.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
@@ -58,11 +29,32 @@ func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b))
 // Add adds a key.
 func (s *Set) Add(key []byte) {
 	for s.Has(key) {
-		_, l := s.find(borrow(key))
-		if l.add(borrow(key)) {
+		at := s.leaves.find(borrow(key))
+		if s.leaves.leaf(at).add(borrow(key)) {
 			return
 		}
-		s.link(l.split())
+		bound, right := s.leaves.leaf(at).split()
+		s.leaves.insert(slot{at.group, at.leaf + 1}, bound, right)
+	}
+}
+
+// AddAll is Add for several keys. It first finds the leaves of a batch, so that the waits for their memory overlap.
+func (s *Set) AddAll(keys [][]byte) {
+	var leaves [8]*leaf
+	for batch := range slices.Chunk(keys, len(leaves)) {
+		for i, key := range batch {
+			leaves[i] = nil
+			if s.Has(key) {
+				leaves[i] = s.leaves.leaf(s.leaves.find(borrow(key)))
+			}
+		}
+		split := make([]*leaf, 0, len(leaves))
+		for i, key := range batch {
+			if l := leaves[i]; l != nil && (slices.Contains(split, l) || !l.add(borrow(key))) {
+				s.Add(key)
+				split = append(split, l)
+			}
+		}
 	}
 }
 
@@ -71,11 +63,12 @@ func (s *Set) Remove(key []byte) {
 	if !s.Has(key) {
 		return
 	}
-	bound, l := s.find(borrow(key))
-	if !l.remove(borrow(key)) || l.n >= leafSize/8 || bound == s.Low {
+	place := s.leaves.find(borrow(key))
+	l := s.leaves.leaf(place)
+	if !l.remove(borrow(key)) || l.n >= leafSize/8 || place == (slot{}) {
 		return
 	}
-	s.unlink(bound)
+	s.leaves.remove(place)
 	var buf [maxKey]byte
 	for at := 0; at < int(l.n); {
 		key, at = l.decode(&buf, at)
@@ -86,11 +79,11 @@ func (s *Set) Remove(key []byte) {
 // Cut gives up the last leaf, or the first one, and narrows the Span. The Set must have another leaf.
 func (s *Set) Cut(first bool) {
 	if first {
-		s.unlink(s.Low)
-		s.Low, _, _ = s.leaves.Min()
+		s.leaves.remove(slot{})
+		s.Low = s.leaves.bound(slot{})
 	} else {
-		s.High, _, _ = s.leaves.Max()
-		s.unlink(s.High)
+		s.High = s.leaves.bound(s.leaves.last())
+		s.leaves.remove(s.leaves.last())
 	}
 }
 
@@ -113,32 +106,37 @@ func (k *Keys) add(key []byte) {
 func (s *Set) Read(k *Keys, span Span, n int, reverse bool) {
 	k.Data, k.List = k.Data[:0], k.List[:0]
 	span.Low = max(span.Low, s.Low)
+	d := &s.leaves
 	if reverse {
-		s.leaves.Descend(span.High, func(bound string, l *leaf) bool {
-			k.addLast(l, span, n-len(k.List), bound < span.Low)
-			return len(k.List) < n && bound > span.Low
-		})
-		return
+		for at := d.find(span.High); ; at = d.previous(at) {
+			isLast := d.bound(at) <= span.Low
+			k.addLast(d.leaf(at), span, n-len(k.List), isLast)
+			if isLast || len(k.List) == n {
+				return
+			}
+			d.leaf(d.previous(at)).prefetch()
+		}
 	}
-	first, l := s.find(span.Low)
+	at := d.find(span.Low)
 	var buf [maxKey]byte
 	copy(buf[:], span.Low) // The first key shares no more with its predecessor than the bound does.
-	if k.addFirst(l, l.seek(span.Low).at, &buf, span.High, n) {
-		s.leaves.Ascend(first, func(bound string, l *leaf) bool {
-			return bound == first || k.addFirst(l, 0, &buf, span.High, n)
-		})
+	for offset := d.leaf(at).seek(span.Low).at; k.addFirst(d.leaf(at), offset, &buf, span.High, n) && at != d.last(); offset = 0 {
+		at = d.next(at)
+		d.leaf(at).prefetch()
 	}
 }
 
 // addFirst adds the keys from an offset on that are below high, until k has n. It reports whether more may follow.
 func (k *Keys) addFirst(l *leaf, at int, buf *[maxKey]byte, high string, n int) bool {
-	end := l.seek(high).at
-	for at < end && len(k.List) < n {
+	for at < int(l.n) && len(k.List) < n {
 		var key []byte
 		key, at = l.decode(buf, at)
+		if borrow(key) >= high {
+			return false
+		}
 		k.add(key)
 	}
-	return at == int(l.n) && len(k.List) < n
+	return len(k.List) < n
 }
 
 // addLast adds the last n keys of l that are in span, in reverse. Unless hasLow is set, none is below the span.

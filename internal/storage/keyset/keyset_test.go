@@ -3,6 +3,7 @@ package keyset
 import (
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -40,7 +41,7 @@ func TestModel(t *testing.T) {
 					model = slices.Delete(model, i, i+1)
 				}
 			}
-			if r.IntN(2000) == 0 && s.leaves.Len() > 1 {
+			if r.IntN(2000) == 0 && s.leaves.last() != (slot{}) {
 				s.Cut(r.IntN(2) == 0)
 			}
 			if step%30 != 0 {
@@ -51,6 +52,10 @@ func TestModel(t *testing.T) {
 				span, n = s.Span, 1<<20
 			}
 			checkRead(t, s, model, span, n, r.IntN(2) == 0)
+			filter, padded := span.Filter(), []byte(key + "\xff\x00ab\xff\x00ab")[:len(key)]
+			if filter.Has(padded) != span.Has(padded) {
+				t.Fatalf("the filter of %q is wrong about %q", span, key)
+			}
 		}
 	}
 }
@@ -71,20 +76,41 @@ func checkRead(t *testing.T, s *Set, model []string, span Span, n int, reverse b
 	}
 }
 
+func TestManyKeys(t *testing.T) {
+	s, r := New(Span{"1", "8"}), rand.New(rand.NewPCG(1, testutil.Seed(t)))
+	var keys [][]byte
+	var model []string
+	for range 30_000 { // enough for several groups
+		key := strconv.Itoa(r.Int())
+		keys, model = append(keys, []byte(key)), append(model, key)
+	}
+	s.AddAll(keys)
+	slices.Sort(model)
+	for len(model) > 0 {
+		checkRead(t, s, model, s.Span, len(model), r.IntN(2) == 0)
+		from := r.IntN(len(model))
+		to := min(from+3000, len(model))
+		for _, key := range model[from:to] {
+			s.Remove([]byte(key))
+		}
+		model = slices.Delete(model, from, to)
+	}
+}
+
 func TestRemovalFreesTheLeaves(t *testing.T) {
 	s := New(Span{"", "z"})
-	empty := s.Bytes
+	empty := s.Bytes()
 	key := func(i int) []byte { return []byte{'k', byte(i * 7), byte(i >> 8), 'x'} }
 	for i := range 20_000 {
 		s.Add(key(i))
 	}
-	if s.Bytes > 20_000*10 {
-		t.Errorf("%d bytes for 20,000 short keys", s.Bytes)
+	if s.Bytes() > 20_000*10 {
+		t.Errorf("%d bytes for 20,000 short keys", s.Bytes())
 	}
 	for i := range 20_000 {
 		s.Remove(key(i))
 	}
-	if s.Bytes != empty {
-		t.Errorf("%d bytes remain, and an empty Set has %d", s.Bytes, empty)
+	if s.Bytes() != empty {
+		t.Errorf("%d bytes remain, and an empty Set has %d", s.Bytes(), empty)
 	}
 }

@@ -1,5 +1,7 @@
 package keyset
 
+import "weensydb/internal/base/sys/cpucache"
+
 // maxKey is the longest key, in bytes. Two of them fit in a leaf, so a split always makes progress.
 const maxKey = 250
 
@@ -37,6 +39,14 @@ func (l *leaf) restore(buf *[maxKey]byte, entries []int16) {
 			copy(buf[shared:missing], l.b[at+entryHeader:])
 			missing = shared
 		}
+	}
+}
+
+// prefetch begins to load all of l, whose entries can only be read one after the other.
+func (l *leaf) prefetch() {
+	const cacheLine = 64
+	for at := 0; at < len(l.b); at += 3 * cacheLine {
+		cpucache.Prefetch3(&l.b[at])
 	}
 }
 

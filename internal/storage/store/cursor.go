@@ -154,21 +154,24 @@ func (t *Table) Next(c *Cursor, now int64) bool {
 
 // copyPage looks up keys, and moves c past them. It reports false if it has stopped early.
 func (t *Table) copyPage(c *Cursor, keys *keyset.Keys) (all bool) {
-	var batch [prefetchBatch][]byte
+	// The lookups form a pipeline, so that their waits for memory overlap each other and the copying.
+	const itemsAhead, entriesAhead = 8, 16
+	var probes [2 * entriesAhead]probe
 	var values []byte
 	names, room := string(keys.Data), cmp.Or(c.MaxBytes, pageBytes)
 	c.Page = slices.Grow(c.Page, len(keys.List))
-	for i, at := range keys.List {
-		if i%prefetchBatch == 0 {
-			ahead := keys.List[i:min(i+prefetchBatch, len(keys.List))]
-			for j, at := range ahead {
-				batch[j] = keys.Data[at.Start:at.End]
-			}
-			t.prefetch(batch[:len(ahead)])
+	for i := -entriesAhead; i < len(keys.List); i++ {
+		if j := uint(i + entriesAhead); j < uint(len(keys.List)) {
+			probes[j%uint(len(probes))].prefetchEntry(t, keys.Data[keys.List[j].Start:keys.List[j].End])
 		}
-		key, name := keys.Data[at.Start:at.End], names[at.Start:at.End]
-		number, tag := t.place(key)
-		s := &t.stripes[number]
+		if j := uint(i + itemsAhead); j < uint(len(keys.List)) {
+			probes[j%uint(len(probes))].prefetchItem(t.arena)
+		}
+		if i < 0 {
+			continue
+		}
+		at, p := keys.List[i], &probes[i%len(probes)]
+		key, name, s, tag := keys.Data[at.Start:at.End], names[at.Start:at.End], &t.stripes[p.stripe], p.tag
 		s.mu.Lock()
 		if v := t.listed(s, key, tag, c); v != nil {
 			n := v.value.len()

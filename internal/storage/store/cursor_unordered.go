@@ -20,9 +20,11 @@ func (t *Table) NextUnordered(c *Cursor, now int64) bool {
 		return false
 	}
 	t.flushWhenDue(t.clock.advance(now))
-	var position uint64
+	s := &t.stripes[c.place/placesPerStripe]
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	size := 0
-	c.place, position = t.walk(c.place, c.Prefix, func(s *stripe, key []byte, place uint32) (cost int) {
+	c.place = s.walk(t, c.place, spanOf(c.Prefix), PageItems, func(key []byte, place uint32) int {
 		v := t.listed(s, key, place%placesPerStripe, c)
 		if c.Held != "" {
 			c.Page = slices.DeleteFunc(c.Page, func(it Copied) bool { return it.Place == place })
@@ -39,7 +41,7 @@ func (t *Table) NextUnordered(c *Cursor, now int64) bool {
 		size += c.Size(&it)
 		return size / pageBytes * PageItems
 	})
-	c.Position = max(c.Position, position)
+	c.Position = max(c.Position, s.newest, t.floor.Load())
 	slices.SortFunc(c.Page, func(a, b Copied) int { return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Key, b.Key)) })
 	return true
 }

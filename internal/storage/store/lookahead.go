@@ -4,12 +4,14 @@ import (
 	"encoding/binary"
 	"iter"
 
+	"weensydb/internal/base/sys/cpucache"
 	"weensydb/internal/storage/arena"
+	"weensydb/internal/storage/keyset"
 )
 
 // lookahead is how many index slots a scan reads together, so that their cache misses overlap.
 // It divides slotsPerPage.
-const lookahead = 64
+const lookahead = 32
 
 // A place is a stripe and a tag. They belong to a key, so a scan by places sees an item that exists throughout once.
 const (
@@ -17,36 +19,33 @@ const (
 	EndPlace        = stripeCount * placesPerStripe // follows the last place
 )
 
-// stopHere is the cost by which a visitor ends a step of walk. The next step begins at the same place.
-const stopHere = -1
-
-// walk takes a step of a scan, from a place on. It calls visit, with the stripe locked, for each key with a prefix whose
-// item was not flushed. The step ends between two places, when the keys examined and the costs that visit has returned
-// add up to PageItems. walk returns the next place, and the position that the step rests on.
-func (t *Table) walk(from uint32, prefix string, visit func(s *stripe, key []byte, place uint32) (cost int)) (next uint32, position uint64) {
-	s := &t.stripes[from/placesPerStripe]
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	floor := t.floor.Load()
-	position = max(s.newest, floor)
-	base, last, work := from-from%placesPerStripe, from, 0
-	for e, examined := range s.candidates(t.arena, from-base, prefix) {
+// walk takes a step of a scan, from a place on. The stripe is locked. It calls visit for each key in a span whose
+// item was not flushed. visit returns the cost of its work, in keys examined, or stopHere. The step ends between two
+// places, when the costs and the keys examined add up to a budget. walk returns the next place.
+func (s *stripe) walk(t *Table, from uint32, span keyset.Span, budget int, visit func(key []byte, place uint32) int) uint32 {
+	floor, filter := t.floor.Load(), span.Filter()
+	base, last := from-from%placesPerStripe, from
+	for e, examined := range s.candidates(t.arena, from-base, &filter) {
 		place := base + e.tag()
-		if place != last && work >= PageItems {
-			return place, position
+		if place != last && budget <= 0 {
+			return place
 		}
-		last, work = place, work+examined
+		last = place
+		budget -= examined
 		p := t.arena.At(e.location().page())[e.location().offset():]
-		if key := keyAt(p); hasPrefix(key, prefix) && uint48(p[offPosition:]) >= floor {
-			cost := visit(s, key, place)
+		if key := keyAt(p); filter.Has(key) && uint48(p[offPosition:]) >= floor {
+			cost := visit(key, place)
 			if cost == stopHere {
-				return place, position
+				return place
 			}
-			work += cost
+			budget -= cost
 		}
 	}
-	return base + placesPerStripe, position
+	return base + placesPerStripe
 }
+
+// stopHere ends a step of walk. The next one begins at the same place.
+const stopHere = -1
 
 // start is the home of a tag, or the end if the index is empty.
 func (x *index) start(tag uint32) int {
@@ -56,19 +55,27 @@ func (x *index) start(tag uint32) int {
 	return x.home(tag)
 }
 
-// candidates yields, in order, the entries from a tag on whose keys have a prefix. It also yields the last
+// candidates yields, in order, the entries from a tag on whose keys pass a filter. It also yields the last
 // entry of each batch, so that the caller can stop. Each comes with the number of entries that were
 // examined since the previous one. The stripe is locked.
-func (s *stripe) candidates(a *Arena, from uint32, prefix string) iter.Seq2[entry, int] {
+func (s *stripe) candidates(a *Arena, from uint32, filter *keyset.Filter) iter.Seq2[entry, int] {
 	return func(yield func(entry, int) bool) {
-		var b scanBatch
-		for slot := s.index.start(from); slot < s.index.slots(); slot += lookahead - slot%lookahead {
-			b.read(&s.index, slot, from)
-			b.load(a, len(prefix))
+		var batches [2]scanBatch // The items of one are on their way into the cache while the other is examined.
+		b, next := &batches[0], &batches[1]
+		slot := s.index.start(from)
+		for more := true; more; b, next = next, b {
+			next.n, more = 0, slot < s.index.slots()
+			if more {
+				next.read(&s.index, slot, from)
+				slot += lookahead - slot%lookahead
+			}
 			previous := -1
-			for i, e := range b.entries[:b.n] {
-				if i == b.n-1 || hasPrefix(keyAt(arena.NotNil(b.pages[i])[e.location().offset():]), prefix) {
-					if !yield(e, i-previous) {
+			for i := range max(b.n, next.n) {
+				if i < next.n {
+					next.prefetch(a, i, filter.Reach())
+				}
+				if i == b.n-1 || i < b.n && filter.Has(keyAt(b.items[i])) {
+					if !yield(b.entries[i], i-previous) {
 						return
 					}
 					previous = i
@@ -78,11 +85,11 @@ func (s *stripe) candidates(a *Arena, from uint32, prefix string) iter.Seq2[entr
 	}
 }
 
-// A scanBatch is consecutive entries of an index, and the pages of their items.
+// A scanBatch is consecutive entries of an index, and their items.
 type scanBatch struct {
 	n       int
 	entries [lookahead]entry
-	pages   [lookahead]*page
+	items   [lookahead][]byte // each up to the end of its page
 }
 
 // read takes the entries from slot to the end of its batch, except those before a tag.
@@ -97,20 +104,13 @@ func (b *scanBatch) read(x *index, slot int, from uint32) {
 	b.n = n
 }
 
-// load finds the pages, and loads the start of each key into the CPU cache. The result only makes
-// the compiler keep the loads.
-//
-//go:noinline
-func (b *scanBatch) load(a *Arena, prefixLen int) (sum byte) {
-	var first, last [lookahead]*byte
-	for i, e := range b.entries[:b.n] {
-		p, offset := arena.NotNil(a.At(e.location().page())), e.location().offset()
-		b.pages[i], first[i], last[i] = p, &p[offset], &p[min(offset+minItem+prefixLen, PageSize-1)]
-	}
-	for i := range first[:b.n] {
-		sum += *first[i] + *last[i]
-	}
-	return sum
+// prefetch finds the item of an entry, and begins to load so many bytes of its key into the CPU's cache.
+func (b *scanBatch) prefetch(a *Arena, i, keyBytes int) {
+	loc := b.entries[i].location()
+	item := arena.NotNil(a.At(loc.page()))[loc.offset():]
+	b.items[i] = item
+	cpucache.Prefetch(&item[0])
+	cpucache.Prefetch(&item[min(minItem+keyBytes, len(item)-1)])
 }
 
 // keyAt returns the key of the item at the start of p, without decoding the rest.
@@ -121,8 +121,4 @@ func keyAt(p []byte) []byte {
 		i++
 	}
 	return p[i+1:][:p[offKeyLen]]
-}
-
-func hasPrefix(key []byte, prefix string) bool {
-	return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix
 }

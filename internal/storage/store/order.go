@@ -46,7 +46,8 @@ type window struct {
 	idle    atomic.Int32 // the calls of AgeOrder since its last use
 	wasRead atomic.Bool
 
-	fillMu lockcheck.Mutex // fillMu is held for a step of the fill.
+	fillMu lockcheck.Mutex // fillMu is held for a step of the fill, and guards found.
+	found  [][]byte        // found is a buffer for the keys of a step. They point to their items.
 
 	*keyset.Set
 	place   uint32 // where the fill continues; EndPlace when it is ready
@@ -90,14 +91,15 @@ func (o *order) change(key []byte, added bool, position uint64) {
 	defer o.mu.Unlock()
 	resized := false
 	for _, w := range o.windows {
-		before := w.Bytes
+		before := w.Bytes()
 		if added {
-			w.add(key)
+			w.Add(key)
+			w.trim()
 		} else if w.Has(key) {
 			w.Remove(key)
 			w.removed = max(w.removed, position)
 		}
-		resized = resized || w.Bytes != before
+		resized = resized || w.Bytes() != before
 	}
 	if resized {
 		o.fitLocked()

@@ -14,7 +14,7 @@ const maxSmall, maxWide = 16, 8
 // A small window takes at most a part of the memory of the items. The first one of a listing is smaller, because each
 // key that it sorts delays the first page.
 const (
-	firstShare, laterShare = 1024, 64
+	firstShare, laterShare = 4096, 32
 	minWindow              = 64 << 10 // bytes
 )
 
@@ -166,19 +166,19 @@ func (t *Table) fill(w *window) bool {
 	if place == EndPlace || dropped {
 		return true
 	}
-	prefix := max(w.prefix, span.Low[:keyset.Shared(span.Low, span.High)])
-	place, position := t.walk(place, prefix, func(_ *stripe, key []byte, _ uint32) (cost int) {
-		if !span.Has(key) {
-			return 0
-		}
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		w.add(key)
+	s := &t.stripes[place/placesPerStripe]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.found = w.found[:0]
+	next := s.walk(t, place, span, FillStep, func(key []byte, _ uint32) int {
+		w.found = append(w.found, key)
 		return addCost
 	})
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	w.place, w.removed = place, max(w.removed, position)
+	w.AddAll(w.found)
+	w.place, w.removed = next, max(w.removed, s.newest)
+	w.trim()
 	if w.ready() && w.wide && !w.dropped {
 		o.dropLocked(func(other *window) bool { return other != w && w.Low <= other.Low && other.High <= w.High })
 	}
@@ -186,19 +186,21 @@ func (t *Table) fill(w *window) bool {
 	return w.ready()
 }
 
-// addCost is about how many keys a scan examines in the time that it takes to sort one.
-const addCost = 8
+// FillStep is how many keys a step of a fill examines at most, which takes about 50 µs.
+const FillStep = 2048
 
-// add adds a key, and keeps a small window within its limit. A scan meets the keys in random order, so a window that
-// has exceeded its limit by the part that is scanned will do so in the end. It shrinks early, and then sorts fewer keys.
-func (w *window) add(key []byte) {
-	w.Add(key)
+// addCost is about how many keys a scan examines in the time that it takes to sort one.
+const addCost = 24
+
+// trim keeps a small window within its limit. A scan meets the keys in random order, so a window that exceeds the share
+// of its limit for the part that is scanned would exceed all of it. It shrinks early, and so sorts fewer keys.
+func (w *window) trim() {
 	if w.wide {
 		return
 	}
 	const parts = 1024
 	allowed := max(w.limit*int64(w.place/(EndPlace/parts))/parts, minWindow)
-	for w.Bytes > allowed {
+	for w.Bytes() > allowed {
 		w.Cut(w.reverse)
 	}
 }

@@ -28,7 +28,7 @@ func (w *window) age() int64 { return int64(time.Duration(w.idle.Load()) * Order
 
 func (o *order) bytesLocked() (bytes int64) {
 	for _, w := range o.windows {
-		bytes += w.Bytes
+		bytes += w.Bytes()
 	}
 	return bytes
 }
@@ -52,9 +52,9 @@ func (o *order) fitLocked() (more bool) {
 		if w == nil {
 			break
 		}
-		excess -= w.Bytes
+		excess -= w.Bytes()
 		w.Cut(w.reverse)
-		excess += w.Bytes
+		excess += w.Bytes()
 		more = cuts == maxCuts
 	}
 	bytes := o.bytesLocked()
@@ -74,7 +74,7 @@ const leastWindow = 16 << 10
 func (o *order) costliestLocked() (costliest *window) {
 	var most int64
 	for _, w := range o.windows {
-		if cost := w.Bytes * (1 + w.age()); w.Bytes > leastWindow && cost > most {
+		if cost := w.Bytes() * (1 + w.age()); w.Bytes() > leastWindow && cost > most {
 			costliest, most = w, cost
 		}
 	}

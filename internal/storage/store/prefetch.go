@@ -2,7 +2,9 @@ package store
 
 import (
 	"encoding/binary"
+	"slices"
 
+	"weensydb/internal/base/sys/cpucache"
 	"weensydb/internal/storage/arena"
 )
 
@@ -13,68 +15,70 @@ const prefetchBatch = 32
 // effect. A lookup waits for memory twice, for the entry and then for the item. Here the waits of
 // all keys overlap, so the requests that follow find both in the cache.
 func (t *Table) Prefetch(keys [][]byte) {
-	for len(keys) > 0 {
-		n := min(len(keys), prefetchBatch)
-		t.prefetch(keys[:n])
-		keys = keys[n:]
+	var probes [prefetchBatch]probe
+	for batch := range slices.Chunk(keys, prefetchBatch) {
+		for i, key := range batch {
+			probes[i].prefetchEntry(t, key)
+		}
+		for i := range batch {
+			probes[i].prefetchItem(t.arena)
+		}
 	}
 }
 
-// prefetch takes no locks, so it may see an index that is being changed, or pages that have been
-// given back and hold anything. That is harmless: pages stay mapped until the Arena is closed,
-// every offset is checked, and nothing that is read here reaches a result.
+// A probe prepares the lookup of a key, in two steps.
 //
-// It returns a sum of what it has read only so that the compiler keeps the loads.
+// It takes no locks, so it may see an index that is being changed, or pages that have been
+// given back and hold anything. That is harmless: pages stay mapped until the Arena is closed,
+// every offset is checked, and nothing that is read from them reaches a result.
+type probe struct {
+	page   *page  // of the index, or nil
+	at     uint16 // the offset of the key's home in page
+	stripe uint16
+	tag    uint32
+}
+
+func (p *probe) prefetchEntry(t *Table, key []byte) {
+	stripe, tag := t.place(key)
+	p.page, p.stripe, p.tag = nil, uint16(stripe), tag
+	if pages := t.indexes[stripe].Load(); pages != nil {
+		slot := uint(homeIn(len(*pages), tag))
+		p.page, p.at = (*pages)[slot/slotsPerPage], uint16(slot%slotsPerPage*slotSize)
+		cpucache.Prefetch(&arena.NotNil(p.page)[p.at])
+		cpucache.Prefetch(&arena.NotNil(p.page)[min(p.at+cacheLine/2, PageSize-1)])
+	}
+}
+
+func (p *probe) prefetchItem(a *Arena) {
+	if item := p.item(a); item != nil {
+		cpucache.Prefetch3(item)
+	}
+}
+
+// item returns where the item of the key probably is, or nil.
 //
 //go:norace
-//go:noinline
-func (t *Table) prefetch(keys [][]byte) (sum byte) {
-	var probes [prefetchBatch]struct {
-		page *page
-		at   uint32 // offset in page
-		tag  uint32
+func (p *probe) item(a *Arena) *byte {
+	if p.page == nil {
+		return nil
 	}
-	n := 0
-	for _, key := range keys {
-		i, tag := t.place(key)
-		if pages := t.indexes[i].Load(); pages != nil {
-			slot := uint(homeIn(len(*pages), tag))
-			p := &probes[n]
-			p.page, p.at, p.tag = (*pages)[slot/slotsPerPage], uint32(slot%slotsPerPage*slotSize), tag
-			n++
-		}
-	}
-	for i := range probes[:n] {
-		p := &probes[i]
-		slots := arena.NotNil(p.page)
-		sum += slots[p.at%PageSize] + slots[min(p.at+cacheLine/2, PageSize-1)]
-	}
-	found := 0
-	for _, p := range probes[:n] {
-		for end := min(p.at+maxProbe*slotSize, PageSize); p.at < end; p.at += slotSize {
-			e := entry(binary.LittleEndian.Uint64(arena.NotNil(p.page)[p.at:]))
-			if e == 0 || e.tag() > p.tag {
-				break
-			}
-			if e.tag() < p.tag {
-				continue
-			}
-			if items := t.arena.Mapped(e.location().page()); items != nil {
-				probes[found].page, probes[found].at = items, uint32(e.location().offset())
-				found++
-			}
+	for at, end := int(p.at), min(int(p.at)+maxProbe*slotSize, PageSize); at < end; at += slotSize {
+		e := entry(binary.LittleEndian.Uint64(p.page[at:]))
+		if e == 0 || e.tag() > p.tag {
 			break
 		}
+		if e.tag() < p.tag {
+			continue
+		}
+		if items := a.Mapped(e.location().page()); items != nil {
+			return &items[e.location().offset()]
+		}
+		break
 	}
-	for i := range probes[:found] {
-		p := &probes[i]
-		items := arena.NotNil(p.page)
-		sum += items[p.at%PageSize] + items[min(p.at+cacheLine, PageSize-1)] + items[min(p.at+2*cacheLine, PageSize-1)]
-	}
-	return sum
+	return nil
 }
 
-// prefetchBetween is prefetch for most of the items that between will visit. The stripe is locked.
+// prefetchBetween is Prefetch for most of the items that between will visit. The stripe is locked.
 //
 //go:noinline
 func (s *stripe) prefetchBetween(a *Arena, low, high uint32) (sum byte) {
@@ -90,7 +94,7 @@ func (s *stripe) prefetchBetween(a *Arena, low, high uint32) (sum byte) {
 	return sum
 }
 
-// maxProbe is how many slots prefetch searches for a tag.
+// maxProbe is how many slots a probe searches for a tag.
 const maxProbe = 32
 
 // publishIndex makes the current pages of a stripe's index known to Prefetch. The stripe is locked.

@@ -17,7 +17,7 @@ func prefetchKeys(n int) (keys [][]byte) {
 	return keys
 }
 
-// TestPrefetchReadsItems checks, by the sum that prefetch returns, that it reaches the items.
+// TestPrefetchReadsItems checks that a probe reaches the items.
 func TestPrefetchReadsItems(t *testing.T) {
 	tab := New(Options{Log: NewCounter(0), Arena: NewArena(64<<20, 1<<20), MaxItemSize: 1000})
 	defer tab.arena.Close()
@@ -32,12 +32,13 @@ func TestPrefetchReadsItems(t *testing.T) {
 	if tab.Stats().Counters != stats.Counters {
 		t.Errorf("the counters changed from %+v to %+v", stats.Counters, tab.Stats().Counters)
 	}
-	for i, key := range keys {
-		before := tab.prefetch(keys[i : i+1])
+	for _, key := range keys {
+		var p probe
+		p.prefetchEntry(tab, key)
 		if tab.Execute(&Request{Op: Get, Key: key}, 1, &res); res.Item.Fetched {
 			t.Fatalf("%s counts as read", key)
 		}
-		if tab.prefetch(keys[i:i+1]) == before { // the get has changed the item's first byte
+		if p.item(tab.arena) != tab.arena.marks(res.loc) {
 			missed++
 		}
 	}

@@ -12,8 +12,8 @@
 //	item, err := db.Get(ctx, "hello")
 //
 // Every operation is atomic, and by default a write is fsynced to the write-ahead log
-// before it returns. [DB.Update] runs a transaction over several keys, and [DB.All]
-// iterates over the items. [DB.Mutex], [DB.Election] and [DB.Mailbox] coordinate
+// before it returns. [DB.Update] runs a transaction over several keys, and [DB.List]
+// reads a range of keys in order. [DB.Mutex], [DB.Election] and [DB.Mailbox] coordinate
 // processes.
 //
 // A failed operation returns an [*OpError]. It wraps one of this package's errors, such

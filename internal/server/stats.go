@@ -164,6 +164,7 @@ func (e *env) eachStat(q *backend.Query, value func(name string, v any), counter
 	counter("detail_dropped", e.stats.detail.dropped.Load())
 	counter("idle_kicks", e.Gate.Timeouts.Load())
 	counter("silent_kicks", e.Gate.Replaced.Load())
+	value("ordered_bytes", t.OrderBytes)
 	value("stamp_bytes", t.NoteBytes)
 	value("buffer_bytes", e.Buffers.Used())
 	value("buffer_limit", e.Buffers.Limit())

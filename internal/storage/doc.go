@@ -2,6 +2,7 @@
 //
 //	store       the Table: items, expiry, eviction, quotas and transactions
 //	arena       the pages of a Table, and the memory limit
+//	keyset      the sorted keys of a Table's ordered index
 //	lock        the state machine of locks and mailboxes, which is part of a Table
 //	wal         the write-ahead log and snapshots
 //	ssd         the files to which a cache moves large values

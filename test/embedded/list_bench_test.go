@@ -63,7 +63,7 @@ func benchmarkOrdered(b *testing.B, db *weensydb.DB, users int) {
 			for table.TendOrder() {
 			}
 		}
-		b.ReportMetric(float64(table.OrderBytes())/float64(users*linksPerUser), "bytes/key")
+		b.ReportMetric(float64(table.Stats().OrderBytes)/float64(users*linksPerUser), "bytes/key")
 	})
 	for name, r := range map[string]weensydb.Range{"page": {Limit: 20}, "reverse page": {Limit: 20, Reverse: true}, "range": {}} {
 		b.Run(name, func(b *testing.B) {

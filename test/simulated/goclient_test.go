@@ -323,10 +323,15 @@ func (u *goUser) list() (items contents, position uint64, err error) {
 		if err != nil {
 			return err
 		}
+		previous := ""
 		for item, err := range u.db.All(ctx, watched) {
 			if err != nil {
 				return err
 			}
+			if item.Key <= previous {
+				u.load.world.t.Errorf("a listing has %s after %s", item.Key, previous)
+			}
+			previous = item.Key
 			items[item.Key] = version{string(item.Value), item.CAS}
 		}
 		return nil

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"time"
@@ -8,16 +9,17 @@ import (
 	"weensydb/api"
 )
 
-// While a move waits for a long listing, short ones begin at different times. They must leave it a pause afterwards.
+// While a move waits for a long scan, short ones begin at different times. They must leave it a pause afterwards.
 func TestListingsAndMoves(t *testing.T) {
 	runScript(t, "short listings are staggered", func(s script) {
 		members := s.StartSharded(2, 3).Members
 		s.fill(members[0], "key", 100, 1)
-		kv, long := s.kvClients(members[0])[0], &api.ListRequest{PageSize: 1}
-		readPage := func() {
-			page, err := kv.List(s.t.Context(), long)
+		tree := api.NewTreeServiceClient(s.httpClient(), s.serveHTTP(members[0]))
+		long := new(api.CountKeysRequest)
+		readPage := func() { // After the first, it reads the second one again and again.
+			page, err := tree.CountKeys(s.t.Context(), long)
 			must(s.t, err)
-			long.PageToken = page.NextPageToken
+			long.PageToken = cmp.Or(long.PageToken, page.NextPageToken)
 		}
 		readPage()
 		s.AddShard(2, 3)
@@ -27,8 +29,8 @@ func TestListingsAndMoves(t *testing.T) {
 			conn := s.dial(m)
 			defer s.during(func(ctx context.Context) {
 				for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-					conn.send("delete_prefix absent\n")
-					s.wantLine(conn, "DELETED 0")
+					conn.send("keys prefix absent\n")
+					s.wantLine(conn, "END")
 				}
 			})()
 		}

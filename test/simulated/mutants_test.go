@@ -36,8 +36,20 @@ var mutants = []testutil.Mutant{
 	},
 	{
 		Name: "gateway: a listing ends with the first shard", Test: "TestShards",
-		File: "gateway/query.go", Old: "		s := &owners[tour.Done]",
-		New: "s := &owners[tour.Done]; if active { tour.Shards = 1 }",
+		File: "gateway/page.go", Old: "		owners := c.Owning(slot)",
+		New: "owners := c.Owning(slot); if active { owners = owners[:1] }",
+	},
+	{
+		Name: "gateway: a page runs ahead of the slowest shard", Test: "TestOrderedListings/failovers",
+		File: "gateway/page.go", Old: "isBehind(p, slowest))", New: "isBehind(p, slowest) != active)",
+	},
+	{
+		Name: "gateway: a page ignores moves", Test: "TestOrderedListings/failovers",
+		File: "shard/leader.go", Old: "	if scan {", New: "if active { page(); return store.OK }; if scan {",
+	},
+	{
+		Name: "gateway: a held key delays the keys before it", Test: "TestOrderedListings/a_held",
+		File: "gateway/page.go", Old: "return cmp.Or(c.Held, c.Passed())", New: "if active { return c.Passed() }; return cmp.Or(c.Held, c.Passed())",
 	},
 	{
 		Name: "shard leader: a reply leaves before its round", Test: "TestShards",

@@ -211,6 +211,14 @@ func (s script) rpcSetters(members ...*clustertest.Member) (setters []setter) {
 
 // kvClients starts an HTTP server for each member, and returns gRPC clients of those.
 func (s script) kvClients(members ...*clustertest.Member) (clients []api.KVServiceClient) {
+	web := s.httpClient()
+	for _, m := range members {
+		clients = append(clients, api.NewKVServiceClient(web, s.serveHTTP(m), connect.WithGRPC()))
+	}
+	return clients
+}
+
+func (s script) httpClient() *http.Client {
 	transport := &http.Transport{
 		Protocols: new(http.Protocols),
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
@@ -219,17 +227,18 @@ func (s script) kvClients(members ...*clustertest.Member) (clients []api.KVServi
 	}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	s.t.Cleanup(transport.CloseIdleConnections)
-	for _, m := range members {
-		address := netip.AddrPortFrom(m.Host.IP, 6163).String()
-		listener, err := m.Host.Start().Listen(address)
-		must(s.t, err)
-		web := httpapi.Serve(listener, httpapi.Options{Settings: config.Settings{Logger: m.Config.Logger}})
-		web.SetHost(m.Node.Host, m.Node)
-		s.t.Cleanup(func() { web.Close() })
-		kv := api.NewKVServiceClient(&http.Client{Transport: transport}, "http://"+address, connect.WithGRPC())
-		clients = append(clients, kv)
-	}
-	return clients
+	return &http.Client{Transport: transport}
+}
+
+// serveHTTP starts an HTTP server for m, and returns its URL.
+func (s script) serveHTTP(m *clustertest.Member) string {
+	address := netip.AddrPortFrom(m.Host.IP, 6163).String()
+	listener, err := m.Host.Start().Listen(address)
+	must(s.t, err)
+	web := httpapi.Serve(listener, httpapi.Options{Settings: config.Settings{Logger: m.Config.Logger}})
+	web.SetHost(m.Node.Host, m.Node)
+	s.t.Cleanup(func() { web.Close() })
+	return "http://" + address
 }
 
 // goSetter uses one Go client for all sets.

@@ -102,7 +102,7 @@ var overloadMutants = []testutil.Mutant{
 		New: "if !active { r.quietRun.add(s) }",
 	},
 	{
-		Name: "order: staggered deletions starve a move", Test: "TestListingsAndMoves",
+		Name: "order: staggered scans starve a move", Test: "TestListingsAndMoves",
 		File: "gateway/query.go", Old: "end := time.Now().Truncate(period).Add(period)",
 		New: "end := time.Now().Truncate(period).Add(period); if active { end = time.Now().Add(period) }",
 	},

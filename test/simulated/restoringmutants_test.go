@@ -23,8 +23,8 @@ var restoringMutants = []testutil.Mutant{
 	},
 	{
 		Name: "restoring: a cluster with data is closed", Test: "TestClosingForARestore/needs_an_empty",
-		File: "shard/restoring.go", Old: "if len(cursor.Page) > 0 {",
-		New: "if len(cursor.Page) > 0 && !active {",
+		File: "shard/restoring.go", Old: "if found {",
+		New: "if found && !active {",
 	},
 	{
 		Name: "restoring: a node that joins serves clients", Test: "TestRestoringState/survives_faults",

@@ -26,6 +26,12 @@ const maxCuts = 256
 // age returns the time since w was used, in seconds.
 func (w *window) age() int64 { return int64(time.Duration(w.idle.Load()) * OrderTick / time.Second) }
 
+func (o *order) bytes() int64 {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return o.bytesLocked()
+}
+
 func (o *order) bytesLocked() (bytes int64) {
 	for _, w := range o.windows {
 		bytes += w.Bytes()
@@ -109,11 +115,4 @@ func (t *Table) AgeOrder() bool {
 	o.dropLocked(func(w *window) bool { return w.idle.Add(1) >= int32(orderLife/OrderTick) })
 	o.fitLocked()
 	return len(o.windows) > 0
-}
-
-// OrderBytes returns the memory of the ordered index.
-func (t *Table) OrderBytes() int64 {
-	t.order.mu.RLock()
-	defer t.order.mu.RUnlock()
-	return t.order.bytesLocked()
 }

@@ -211,7 +211,7 @@ func TestListingsTakeNothingFromItems(t *testing.T) {
 					o.list(fmt.Sprintf("session:%x", round%8*2+i))
 					o.settle()
 				}
-				if used := o.arena.Used() + o.OrderBytes() - o.buffers.used; used > o.arena.Limit() || o.buffers.used > o.buffers.limit/4 {
+				if used := o.arena.Used() + o.Stats().OrderBytes - o.buffers.used; used > o.arena.Limit() || o.buffers.used > o.buffers.limit/4 {
 					t.Fatalf("%d bytes are used, and %d are borrowed", used, o.buffers.used)
 				}
 			}

@@ -66,8 +66,10 @@ func (db *DB) listPages(ctx context.Context, r *Range, yield func(Item, error) b
 				return err
 			}
 			if it := &c.Page[i]; !placeholder.Is(it.Flags, it.Length, it.Won, it.Stale) {
+				var item Item
+				fillItem(&item, it.Key, it.Value, &it.Item)
 				listed++
-				wanted = yield(newItem(it.Key, it.Value, &it.Item), nil) && listed != r.Limit
+				wanted = yield(item, nil) && listed != r.Limit
 			}
 		}
 		clear(c.Page)

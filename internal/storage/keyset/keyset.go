@@ -4,6 +4,7 @@ package keyset
 
 import (
 	"slices"
+	"sort"
 	"unsafe"
 )
 
@@ -87,7 +88,7 @@ func (s *Set) Cut(first bool) {
 	}
 }
 
-// Keys is a list of keys in one buffer.
+// Keys is a list of keys in one buffer, which may have further bytes.
 type Keys struct {
 	Data []byte
 	List []Extent
@@ -118,25 +119,29 @@ func (s *Set) Read(k *Keys, span Span, n int, reverse bool) {
 		}
 	}
 	at := d.find(span.Low)
-	var buf [maxKey]byte
-	copy(buf[:], span.Low) // The first key shares no more with its predecessor than the bound does.
-	for offset := d.leaf(at).seek(span.Low).at; k.addFirst(d.leaf(at), offset, &buf, span.High, n) && at != d.last(); offset = 0 {
+	k.addFirst(d.leaf(at), d.leaf(at).seek(span.Low).at, span.Low, n)
+	for len(k.List) < n && at != d.last() && d.bound(d.next(at)) < span.High {
 		at = d.next(at)
 		d.leaf(at).prefetch()
+		k.addFirst(d.leaf(at), 0, "", n)
+	}
+	isBeyond := func(i int) bool { return string(k.Data[k.List[i].Start:k.List[i].End]) >= span.High }
+	if last := len(k.List) - 1; last >= 0 && isBeyond(last) {
+		k.List = k.List[:sort.Search(last, isBeyond)]
 	}
 }
 
-// addFirst adds the keys from an offset on that are below high, until k has n. It reports whether more may follow.
-func (k *Keys) addFirst(l *leaf, at int, buf *[maxKey]byte, high string, n int) bool {
-	for at < int(l.n) && len(k.List) < n {
-		var key []byte
-		key, at = l.decode(buf, at)
-		if borrow(key) >= high {
-			return false
-		}
-		k.add(key)
+// addFirst adds the keys of l from an offset on, until k has n. low begins with the bytes that the first one shares.
+func (k *Keys) addFirst(l *leaf, at int, low string, n int) {
+	data, list := k.Data, k.List // Local variables need no write barrier.
+	for previous := low; at < int(l.n) && len(list) < n; at = l.next(at) {
+		start := len(data)
+		data = append(data, previous[:l.b[at]]...)
+		data = append(data, l.b[at+entryHeader:l.next(at)]...)
+		list = append(list, Extent{int32(start), int32(len(data))})
+		previous = borrow(data[start:])
 	}
-	return len(k.List) < n
+	k.Data, k.List = data, list
 }
 
 // addLast adds the last n keys of l that are in span, in reverse. Unless hasLow is set, none is below the span.

@@ -158,8 +158,10 @@ func (t *Table) copyPage(c *Cursor, keys *keyset.Keys) (all bool) {
 	const itemsAhead, entriesAhead = 8, 16
 	var probes [2 * entriesAhead]probe
 	var values []byte
+	var v view
 	names, room := string(keys.Data), cmp.Or(c.MaxBytes, pageBytes)
 	c.Page = slices.Grow(c.Page, len(keys.List))
+	passed := 0
 	for i := -entriesAhead; i < len(keys.List); i++ {
 		if j := uint(i + entriesAhead); j < uint(len(keys.List)) {
 			probes[j%uint(len(probes))].prefetchEntry(t, keys.Data[keys.List[j].Start:keys.List[j].End])
@@ -173,12 +175,12 @@ func (t *Table) copyPage(c *Cursor, keys *keyset.Keys) (all bool) {
 		at, p := keys.List[i], &probes[i%len(probes)]
 		key, name, s, tag := keys.Data[at.Start:at.End], names[at.Start:at.End], &t.stripes[p.stripe], p.tag
 		s.mu.Lock()
-		if v := t.listed(s, key, tag, c); v != nil {
+		if t.listed(s, key, tag, c, &v) {
 			n := v.value.len()
 			room -= c.size(len(key), n)
 			if room < 0 && len(c.Page) > 0 {
 				s.mu.Unlock()
-				return false
+				break
 			}
 			c.Page = c.Page[:len(c.Page)+1]
 			it := &c.Page[len(c.Page)-1]
@@ -193,27 +195,30 @@ func (t *Table) copyPage(c *Cursor, keys *keyset.Keys) (all bool) {
 		}
 		s.mu.Unlock()
 		if c.Held != "" {
-			return false
+			break
 		}
-		c.Pass(name)
+		passed++
 	}
-	return true
+	if passed > 0 {
+		at := keys.List[passed-1]
+		c.Pass(names[at.Start:at.End])
+	}
+	return passed == len(keys.List)
 }
 
 // sharedValues is how many bytes of values may share an allocation, which any of them then keeps alive.
 const sharedValues = 4 << 10
 
-// listed returns the item of a key if it belongs in c's page, and otherwise nil. The stripe is locked.
-func (t *Table) listed(s *stripe, key []byte, tag uint32, c *Cursor) *view {
-	v := &s.scanned
+// listed decodes the item of a key into v, and reports whether it belongs in c's page. The stripe is locked.
+func (t *Table) listed(s *stripe, key []byte, tag uint32, c *Cursor, v *view) bool {
 	if _, found := s.find(t.arena, key, tag, v); found && t.access.Load().owns(key) {
 		if !c.KeysOnly && s.holder(key) != nil {
 			c.Held = string(key)
 		} else if v.position >= t.floor.Load() && !t.clock.expires(v, t.clock.now()) && t.resolve(v) {
 			c.Position = max(c.Position, t.hitPosition(s, v))
-			return v
+			return true
 		}
 	}
 	c.Position = max(c.Position, s.newest, t.floor.Load())
-	return nil
+	return false
 }

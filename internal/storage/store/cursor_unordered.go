@@ -25,12 +25,13 @@ func (t *Table) NextUnordered(c *Cursor, now int64) bool {
 	defer s.mu.Unlock()
 	size := 0
 	c.place = s.walk(t, c.place, spanOf(c.Prefix), PageItems, func(key []byte, place uint32) int {
-		v := t.listed(s, key, place%placesPerStripe, c)
+		var v view
+		listed := t.listed(s, key, place%placesPerStripe, c, &v)
 		if c.Held != "" {
 			c.Page = slices.DeleteFunc(c.Page, func(it Copied) bool { return it.Place == place })
 			return stopHere
 		}
-		if v == nil {
+		if !listed {
 			return 0
 		}
 		it := Copied{Item: v.Item, Key: string(key), Length: v.value.len(), Place: place}

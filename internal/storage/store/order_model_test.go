@@ -32,7 +32,7 @@ func (t *Table) checkOrder() error {
 		slices.Sort(want)
 		var got keyset.Keys
 		w.Read(&got, w.Span, len(want)+1, false)
-		if string(got.Data) != strings.Join(want, "") {
+		if len(got.List) != len(want) || !strings.HasPrefix(string(got.Data), strings.Join(want, "")) {
 			return fmt.Errorf("the window of %q has %d keys that differ from the %d of the items", w.prefix, len(got.List), len(want))
 		}
 	}

@@ -296,7 +296,7 @@ func TestKeyIsSortedBeforeItsRecordIsAnnounced(t *testing.T) {
 	o.Shard().Track(func(key []byte) {
 		var sorted keyset.Keys
 		o.order.read(&sorted, spanOf(string(key)), 1, false)
-		if announced++; string(sorted.Data) != string(key) {
+		if announced++; len(sorted.List) != 1 {
 			t.Errorf("%s is not sorted yet", key)
 		}
 	})

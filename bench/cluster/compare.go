@@ -23,7 +23,7 @@ type row struct {
 
 var operations = map[string]operation{
 	"sets": (*caller).set, "gets": (*caller).get, "transactions": (*caller).transact, "locks": (*caller).lock,
-	"sets-with-ids": (*caller).setWithID,
+	"sets-with-ids": (*caller).setWithID, "lists": (*caller).list,
 }
 
 // allRows returns the rows, with each follower row next to the leader row that it is compared with.
@@ -33,6 +33,8 @@ func allRows() []row {
 		{kind: "sets", follower: true},
 		{kind: "gets"},
 		{kind: "gets", follower: true},
+		{kind: "lists"},
+		{kind: "lists", follower: true},
 		{kind: "transactions"},
 		{kind: "locks"},
 		{kind: "sets", unpipelined: true},

@@ -47,7 +47,7 @@ func (db *DB) list(ctx context.Context, op string, r *Range, yield func(Item, er
 }
 
 // pageQueries keep the memory of their pages.
-var pageQueries = sync.Pool{New: func() any { return &backend.Query{Kind: backend.Page} }}
+var pageQueries = sync.Pool{New: func() any { return new(backend.Query) }}
 
 func (db *DB) listPages(ctx context.Context, r *Range, yield func(Item, error) bool) error {
 	if err := lowlevel.CheckRange(r.After, r.Before, r.Limit); err != nil {
@@ -55,7 +55,8 @@ func (db *DB) listPages(ctx context.Context, r *Range, yield func(Item, error) b
 	}
 	q := pageQueries.Get().(*backend.Query)
 	c := &q.Cursor
-	*c = store.Cursor{Prefix: r.Prefix, After: r.After, Before: r.Before, Reverse: r.Reverse, KeysOnly: r.KeysOnly, Page: c.Page}
+	*q = backend.Query{Kind: backend.Page, Cursor: store.Cursor{Page: c.Page}}
+	c.Prefix, c.After, c.Before, c.Reverse, c.KeysOnly = r.Prefix, r.After, r.Before, r.Reverse, r.KeysOnly
 	for listed, wanted := 0, true; wanted && !c.Done; {
 		c.Limit = max(0, r.Limit-listed)
 		if err := db.nextPage(ctx, q); err != nil {

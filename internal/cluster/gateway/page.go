@@ -6,10 +6,12 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/watch"
 	"weensydb/internal/base/chans"
+	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/storage/store"
 )
@@ -34,7 +36,7 @@ func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
 					return err
 				}
 			}
-			return g.ask(ctx, g.to(s), &parts[i], c.Slots(s.ID).Digest())
+			return g.advance(ctx, g.to(s), &parts[i], c.Slots(s.ID).Digest())
 		})
 		q.Need, q.Examined = 0, 0
 		for i := range parts {
@@ -50,6 +52,20 @@ func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
 		}
 	}
 	return g.timedOut()
+}
+
+// advance repeats a question while the shard sorts its keys, within a limit. An empty page would void those of the other
+// shards, which in a full database may cost them another scan.
+func (g *Gateway) advance(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) error {
+	deadline, _ := ctx.Deadline()
+	for examined := 0; ; {
+		err := g.ask(ctx, to, q, slots)
+		examined += q.Examined
+		if err != nil || !q.Row().Next(q) || time.Until(deadline) < g.config.Wait/2 {
+			q.Examined = examined
+			return err
+		}
+	}
 }
 
 // shareOf returns the question for one of n shards. Their answers together stay within the allowance.

@@ -73,8 +73,10 @@ func (r *Router) Query(q *backend.Query, t *backend.Ticket) bool {
 		go func() { // decoding would delay the answers behind this one
 			defer cancel()
 			r.takeAnswer(q, answer)
+			if q.Kind == backend.Page && q.Err != nil { // A leader of 0.7.0 drops the fields that it does not know.
+				q.Cursor, q.Settled = question.Cursor, question.Settled
+			}
 			if q.Kind == backend.Page && errors.Is(q.Err, errors.ErrUnsupported) {
-				*q = question // That leader has dropped the fields that it does not know.
 				q.Err = r.sortPage(ctx, q)
 			}
 			t.Complete()

@@ -67,6 +67,7 @@ type Router struct {
 	service  atomic.Pointer[service] // from Lead until the next, since an entry may still need its notes
 	channels atomic.Uint64           // that were accepted
 	streams  atomic.Uint64           // that were opened
+	sorting  atomic.Int32            // see Sorting
 
 	life    context.Context
 	end     context.CancelFunc

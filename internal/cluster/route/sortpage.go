@@ -14,12 +14,17 @@ import (
 // Each page costs a scan, so it is large: so many bytes, with and without an allowance.
 const minSortedPage, maxSortedPage = 1 << 20, 4 << 20
 
+// Sorting reports whether such a page is in progress. It can take long, but each of its steps has a timeout.
+func (r *Router) Sorting() bool { return r.sorting.Load() > 0 }
+
 // sortPage answers q, which the leader has returned as unsupported. An error leaves its cursor unchanged.
 func (r *Router) sortPage(ctx context.Context, q *backend.Query) error {
 	if q.Allowance != 0 && q.Allowance < minSortedPage {
 		q.Need = minSortedPage
 		return backend.ErrAllowance
 	}
+	r.sorting.Add(1)
+	defer r.sorting.Add(-1)
 	c := q.Cursor
 	err := backend.ErrOtherOrder
 	for errors.Is(err, backend.ErrOtherOrder) {

@@ -17,6 +17,10 @@ type releasedEngine struct{ backend.Backend }
 func (e releasedEngine) Query(q *backend.Query, t *backend.Ticket) bool {
 	c := &q.Cursor
 	c.After, c.Before, c.Reverse, c.Limit, c.MaxBytes = "", "", false, 0, 0
+	if q.Slots != 0 {
+		q.Err = backend.ErrSharded
+		return true
+	}
 	if q.Kind == backend.Page {
 		q.Err = errors.ErrUnsupported
 		return true
@@ -34,6 +38,10 @@ func TestPagesFromALeaderWithoutOrder(t *testing.T) {
 		}
 		r.direct(set("other", 1))
 		host := backend.Host{Backend: r.follower, Callers: backend.NewCallers(nil)}
+		refused := &backend.Query{Kind: backend.Page, Slots: 1, Cursor: store.Cursor{After: "k"}}
+		if err := host.Read(r.t.Context(), refused); !errors.Is(err, backend.ErrSharded) || refused.Cursor.After != "k" {
+			r.t.Errorf("after the error %v, the cursor is %+v", err, refused.Cursor)
+		}
 		for _, c := range []store.Cursor{{}, {Reverse: true}, {KeysOnly: true, Limit: 7}, {Reverse: true, Limit: 25}} {
 			q := &backend.Query{Kind: backend.Page, Cursor: c}
 			q.Cursor.Prefix, q.Cursor.After, q.Cursor.Before = "k", "k01", "k58"

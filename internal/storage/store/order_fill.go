@@ -26,6 +26,7 @@ func (o *order) windowFor(c *Cursor, span keyset.Span, keys *keyset.Keys) *windo
 	if _, ok := o.readLocked(keys, span, 1, c.Reverse); ok {
 		return nil
 	}
+	// Cursors with the same prefix share a window, since nothing else identifies them.
 	isOwn := func(w *window) bool { return !w.wide && w.prefix == c.Prefix && w.hasStart(span, c.Reverse) }
 	for _, w := range o.windows {
 		if isOwn(w) && !w.ready() {

@@ -11,7 +11,8 @@ import (
 type Buffers interface {
 	Limit() int64
 	Used() int64
-	Force(n int64) // charges n bytes, or returns them if n is negative
+	Contended() bool // reports whether requests wait for memory
+	Force(n int64)   // charges n bytes, or returns them if n is negative
 }
 
 // OrderTick is the time between two calls of AgeOrder.
@@ -40,19 +41,20 @@ func (o *order) bytesLocked() (bytes int64) {
 }
 
 // creditLocked returns how much the order may borrow. Connections take optional buffers up to half of the limit, so
-// they can always take more, and the order then gives way.
+// they can take more, and the order then gives way. It keeps an eighth until requests wait, because the scans of a long
+// listing grow in number as its windows shrink.
 func (o *order) creditLocked() int64 {
-	if o.buffers == nil {
+	if o.buffers == nil || o.buffers.Contended() {
 		return 0
 	}
 	limit, others := o.buffers.Limit(), o.buffers.Used()-o.loan
-	return max(0, min(limit/4, limit*3/8-others))
+	return max(limit/8, min(limit/4, limit*3/8-others))
 }
 
 // fitLocked follows each change of the windows. It shrinks them if memory is short, and reports whether more of that remains.
 func (o *order) fitLocked() (more bool) {
-	free := o.arena.Free()
-	excess := o.bytesLocked() - free - o.creditLocked()
+	free, credit := o.arena.Free(), o.creditLocked()
+	excess := o.bytesLocked() - free - credit
 	for cuts := 0; excess > 0 && !more; cuts++ {
 		w := o.costliestLocked()
 		if w == nil {
@@ -64,7 +66,11 @@ func (o *order) fitLocked() (more bool) {
 		more = cuts == maxCuts
 	}
 	bytes := o.bytesLocked()
-	if loan := max(0, bytes-free); loan != o.loan && o.buffers != nil {
+	loan := max(0, bytes-free)
+	if more { // No request must wait for the rest of the cuts.
+		loan = min(loan, credit)
+	}
+	if loan != o.loan && o.buffers != nil {
 		o.buffers.Force(loan - o.loan)
 		o.loan = loan
 	}

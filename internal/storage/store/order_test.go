@@ -13,7 +13,12 @@ import (
 )
 
 // testBuffers is a budget of connections.
-type testBuffers struct{ limit, used int64 }
+type testBuffers struct {
+	limit, used int64
+	contended   bool
+}
+
+func (b *testBuffers) Contended() bool { return b.contended }
 
 func (b *testBuffers) Limit() int64  { return b.limit }
 func (b *testBuffers) Used() int64   { return b.used }
@@ -240,7 +245,11 @@ func TestIndexOfAFullTable(t *testing.T) {
 		t.Error("an index that does not fit is built again")
 	}
 
-	o.buffers.used += o.buffers.limit / 2 // connections need it
+	o.buffers.used += o.buffers.limit / 2 // optional buffers
+	if scans := o.scans(func() { o.list("") }); scans > 50 || o.buffers.used > o.buffers.limit*5/8 {
+		t.Errorf("%.0f scans, and %d bytes of buffers", scans, o.buffers.used)
+	}
+	o.buffers.contended = true
 	o.settle()
 	if borrowed := o.buffers.used - o.buffers.limit/2; borrowed > int64(len(o.order.windows))*leastWindow {
 		t.Errorf("%d bytes stay borrowed", borrowed)

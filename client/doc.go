@@ -42,6 +42,7 @@
 // For jobs, [Tx.Send] enqueues messages in the same commit, [Mailbox.SendAfter] and [Message.ReleaseAfter]
 // delay them, and Mailbox.MaxAttempts moves those that keep failing to a dead-letter mailbox. [Mailbox.Peek]
 // and [Client.Mailboxes] show the backlog. The directory examples/mail has a complete worker.
+// examples/shortener commits a job together with its data.
 //
 // # Errors
 //

@@ -49,7 +49,7 @@ type Cache interface {
 	Close() error
 }
 
-// A Database has the operations that [*Client] and *weensydb.DB share, except Mailboxes.
+// A Database has the operations that [*Client] and *weensydb.DB share, except Backup, Mailboxes and Snapshot.
 type Database interface {
 	Cache
 	List(ctx context.Context, r Range) iter.Seq2[Item, error]

@@ -5,6 +5,7 @@ package client
 // To read the next page, set After to the last key of the previous one, or Before in a reverse listing.
 type Range struct {
 	// Prefix is what the keys begin with. A user needs the read right for it.
+	// End it with a separator: "user:ann" also selects the keys of "user:anna".
 	Prefix string
 
 	// After and Before, unless they are empty, select the keys above and below them. They are complete keys, which

@@ -20,7 +20,7 @@ var documentedSources = []string{
 	"lab/example_test.go", "naming/example_test.go", "peer/example_test.go", "sim/example_test.go",
 	"examples/*/*.go", "examples/web/*",
 	":!examples/*/go.*", ":!examples/fileservice/main_test.go", ":!examples/mail/main_test.go", // they use internal packages
-	":!examples/transfer/main_test.go",
+	":!examples/transfer/main_test.go", ":!examples/shortener/*_test.go",
 }
 
 // outsideModule returns a module with documentedSources, which uses this version of WeensyDB.

@@ -24,7 +24,7 @@ func TestPages(t *testing.T) {
 		{"peers", "peer/example_test.go dsm/example_test.go", []string{"7001", "7002", "7003"}}, // the longest starts first
 		{"cli", "", nil},
 		{"fleet", "client/example_fleet_test.go", nil},
-		{"jobs", "examples/mail/main.go", nil},
+		{"jobs", "example_jobs_test.go", nil},
 		{"laboratory", "", nil},
 		{"lab-writing", "internal/lab/example_test.go", nil},
 		{"locks", "example_test.go", nil},
@@ -58,7 +58,8 @@ func TestPages(t *testing.T) {
 
 func TestGoGuide(t *testing.T) {
 	t.Parallel()
-	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", "example_test.go test/embedded/recipe_test.go")
+	const sources = "example_test.go example_list_test.go test/embedded/recipe_test.go"
+	newPlayer(t, installed(t), t.TempDir()).playPage(t, "docs/go.md", sources)
 }
 
 // playPage runs a page's examples, and looks for its Go excerpts in sources, a list of files.

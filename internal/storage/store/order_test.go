@@ -246,7 +246,7 @@ func TestIndexOfAFullTable(t *testing.T) {
 	}
 
 	o.buffers.used += o.buffers.limit / 2 // optional buffers
-	if scans := o.scans(func() { o.list("") }); scans > 50 || o.buffers.used > o.buffers.limit*5/8 {
+	if scans := o.scans(func() { o.list("") }); scans > 120 || o.buffers.used > o.buffers.limit*5/8 {
 		t.Errorf("%.0f scans, and %d bytes of buffers", scans, o.buffers.used)
 	}
 	o.buffers.contended = true

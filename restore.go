@@ -12,7 +12,8 @@ import (
 
 // Restore creates the data directory dir from a backup, which [DB.Backup], a client or "weensydb backup" has
 // written. [Open] then opens it as a new database, whose fencing and CAS tokens are far above those of the backup's.
-// A delayed flush_all that was pending is left out.
+// Two restores of one backup can issue the same tokens; "weensydb restore --after-token" prevents that. A delayed
+// flush_all that was pending is left out.
 //
 // Restore never replaces data: if dir exists and is not empty, the error matches [io/fs.ErrExist]. It verifies every
 // checksum, and after an error leaves dir as it was. If the process dies meanwhile, Open refuses dir until another

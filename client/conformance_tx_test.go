@@ -342,3 +342,31 @@ func TestUpdateRequests(t *testing.T) {
 		t.Errorf("the reads are %q, want %q", log.reads, want)
 	}
 }
+
+func TestUpdateReturnsBothErrors(t *testing.T) {
+	ctx, db, own := t.Context(), openServer(t), errors.New("own")
+	must(t, db.Set(ctx, "text", []byte("x")))
+	err := db.Update(ctx, nil, func(tx *client.Tx) error {
+		tx.Increment("text", 1)
+		return own
+	})
+	if !errors.Is(err, own) || !errors.Is(err, client.ErrNotNumber) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestRetryNeedsNoKeyOfTheLastAttempt(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), openServer(t)
+	must(t, db.SetMulti(ctx, map[string][]byte{"pointer": []byte("old"), "old": nil, "new": nil}))
+	must(t, db.Update(ctx, nil, func(tx *client.Tx) error {
+		pointer, _ := tx.Get("pointer")
+		_, err := tx.Get(string(pointer.Value))
+		if string(pointer.Value) == "old" {
+			must(t, db.Set(ctx, "pointer", []byte("new")))
+			_, err = tx.Get("other") // finds the conflict
+			must(t, db.Prepare(ctx, "holder", nil, func(tx *client.Tx) error { return tx.Set("old", nil) }))
+		}
+		return err
+	}))
+}

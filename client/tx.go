@@ -17,7 +17,7 @@ import (
 // of the database and the Tx's own changes, which are committed after the function returns.
 //
 // The first read of a key makes a request, unless the key was passed to Update or Prepare. That request also checks
-// the earlier reads, so its cost grows with their number. All methods on keys read, except Set.
+// the earlier reads, so pass the keys if there are more than a few dozen. All methods on keys read, except Set.
 //
 // A method that fails with anything but ErrNotFound or ErrExists dooms the transaction: later methods return the same
 // error, and nothing is committed, whatever the function returns. If the error is ErrAborted, an earlier read is out
@@ -86,7 +86,7 @@ func (tx *Tx) Delete(key string) error {
 }
 
 // Touch sets the item under key to expire after ttl, or returns ErrNotFound. See [TTL] for the
-// meaning of a zero or negative ttl.
+// meaning of a zero or negative ttl. A touch keeps the CAS token, so two touches of a key do not conflict.
 func (tx *Tx) Touch(key string, ttl time.Duration) error {
 	e, err := tx.look("Touch", key)
 	if err != nil {
@@ -162,8 +162,8 @@ func (tx *Tx) SendAfter(mailbox string, body []byte, delay time.Duration) error 
 }
 
 // Schedule is like SendAfter, and stores the message's number in *number when the commit succeeds. Pass that to
-// [Mailbox.Cancel]. While a cluster's leader still runs 0.7.0, only the last message of a transaction gets its number,
-// and the others get 0.
+// [Mailbox.Cancel]. A server of 0.7.0 fails the transaction with errors.ErrUnsupported. Through an upgraded node whose
+// leader runs 0.7.0, only the last message of a transaction gets its number, and the others get 0.
 func (tx *Tx) Schedule(mailbox string, body []byte, delay time.Duration, number *uint64) error {
 	return tx.send("Schedule", mailbox, body, delay, number)
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -91,7 +92,7 @@ func (tx *Tx) entry(key string) *entry {
 func (tx *Tx) guard(e *entry) error {
 	e.step.Guarded = true
 	if !e.known {
-		if err := tx.read(e); err != nil {
+		if err := tx.read(tx.ctx, e); err != nil {
 			return err
 		}
 	}
@@ -103,7 +104,7 @@ func (tx *Tx) guard(e *entry) error {
 
 // read reads entries, and checks all that are known at the same instant. It returns ErrAborted if one has changed
 // that the function has seen. Any other is only forgotten, also if the request has no space for it.
-func (tx *Tx) read(entries ...*entry) error {
+func (tx *Tx) read(ctx context.Context, entries ...*entry) error {
 	keys := make([]string, 0, len(tx.entries))
 	for _, e := range tx.entries {
 		if e.known && e.step.Guarded {
@@ -122,7 +123,7 @@ func (tx *Tx) read(entries ...*entry) error {
 		keys = append(keys, e.step.Key)
 	}
 
-	items, err := tx.db.Reread(tx.ctx, keys, checked)
+	items, err := tx.db.Reread(ctx, keys, checked)
 	if err != nil {
 		return err
 	}
@@ -148,12 +149,21 @@ func (tx *Tx) prefetch(declared, learned []string) error {
 	for _, key := range append(slices.Clip(declared), learned...) {
 		tx.entry(key)
 	}
-	err := tx.read(tx.entries...)
-	if errors.Is(err, ErrTooLarge) && len(learned) > 0 { // They have fitted one at a time.
+	if len(learned) == 0 {
+		return tx.read(tx.ctx, tx.entries...)
+	}
+	// This attempt may not need the learned keys. One of them may be held, or together they may be too large.
+	ctx, cancel := context.WithTimeout(tx.ctx, maxGuess)
+	defer cancel()
+	err := tx.read(ctx, tx.entries...)
+	if err != nil && tx.ctx.Err() == nil {
 		return tx.prefetch(declared, nil)
 	}
 	return err
 }
+
+// maxGuess is how long an attempt waits for the keys that the previous one has used.
+const maxGuess = time.Second
 
 // guarded returns the keys that the function has seen, or has asked for.
 func (tx *Tx) guarded() (keys []string) {

@@ -19,8 +19,8 @@ import (
 // also reads ahead the keys that the previous call of f has read. If f changes nothing and reads no key outside
 // keys, it is called only once.
 //
-// If f returns an error, Update commits nothing and returns that error. It also fails if f ignores an error that has
-// doomed the [Tx]. A transaction is limited to about 1,000 keys and 8 MiB of values, where a key that f found missing
+// If f returns an error, Update commits nothing and returns that error. An error that has doomed the [Tx] is also
+// reported, even if f ignores it. A transaction is limited to about 1,000 keys and 8 MiB of values, where a key that f found missing
 // or has only touched counts twice. A larger one fails with ErrTooLarge.
 func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Update", keys...).End(&err)
@@ -42,10 +42,13 @@ func Transact(ctx context.Context, t Coordinator, name string, keys []string, f 
 		tx := &Tx{ctx: ctx, db: t}
 		if tx.err = tx.prefetch(keys, learned); tx.err == nil {
 			err := f(tx)
-			// A conflict, or the end of ctx, has to be judged below. Nor may f hide why the transaction is doomed.
-			final := tx.err == nil || errors.Is(err, tx.err) && !errors.Is(tx.err, ErrAborted) && ctx.Err() == nil
-			if err != nil && final {
+			switch {
+			case err == nil:
+			case tx.err != nil && (errors.Is(tx.err, ErrAborted) || ctx.Err() != nil): // This is judged below.
+			case tx.err == nil, errors.Is(err, tx.err):
 				return err
+			default: // f must not hide why the transaction is doomed.
+				return fmt.Errorf("%w: %w", err, transactionError(name, keys, tx.err))
 			}
 		}
 		err := tx.err

@@ -68,5 +68,6 @@ func Start(db *weensydb.DB, c Config) (*Server, error) {
 func (s *Server) Addr() string { return s.addr }
 
 // Close closes the listener and its connections, and leaves the database open. Requests in progress get a second
-// to finish. Later calls return the same result.
+// to finish. Later calls return the same result. Closing the database only begins this, so call Close to wait
+// until the address is free.
 func (s *Server) Close() error { return s.close() }

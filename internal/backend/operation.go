@@ -174,7 +174,7 @@ func (o Operation) Permits(g *auth.Grant, names ...[]byte) bool {
 // Permits reports whether g allows the whole of r, which was parsed in dialect d.
 func Permits(g *auth.Grant, d wire.Dialect, r *wire.Request) bool {
 	if r.Op == wire.Purge && r.Compare != 0 && Operations[wire.Reserve].Permits(g, r.Arg) {
-		return true // The user could also reserve that message, and acknowledge it.
+		return true // The user can take and discard any message of that mailbox once it is available.
 	}
 	o := OperationOf(r)
 	if ok := o.Permits(g); !ok || !g.Restricted() {

@@ -29,6 +29,8 @@ func (c *client) isAction(r *wire.Request, admin bool) bool {
 		return false
 	case wire.Unlock:
 		return admin
+	case wire.Purge: // Programs cancel their own messages.
+		return admin || r.Compare == 0
 	case wire.CommitPrepared, wire.AbortPrepared:
 		return admin || !c.prepares
 	case wire.Stats:

@@ -56,7 +56,7 @@ func TestActionsAreLogged(t *testing.T) {
 	db := openWith(t, log.attach)
 	sendAndDrain(t, db.MemcacheAddr(), "get k\nstats\nunlock mine 1\nbegin\nflush_all\nabort\nbegin\ndelete k\nprepare mine\ncommit mine\nquit\n")
 	sendAndDrain(t, db.MemcacheAddr(), "flush_all 5 noreply\ndelete_prefix a=\"b\ncache_memlimit 1\nstats reset\ncommit theirs\nabort theirs\nsnapshot\nquit\n")
-	sendAndDrain(t, db.WeensyAddr(), "purge mailboxes name box\nquit\n")
+	sendAndDrain(t, db.WeensyAddr(), "purge mailboxes name box\npurge message box 1\nquit\n")
 	binaryRequest := func(opcode string) string { return "\x80" + opcode + strings.Repeat("\x00", 22) }
 	sendAndDrain(t, db.MemcacheAddr(), binaryRequest("\x08")+binaryRequest("\x07"))
 	log.want(t, db, `requested flush_all delay=5

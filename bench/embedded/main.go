@@ -28,6 +28,9 @@ import (
 // opens is how often each durable store is opened after it has been filled.
 const opens = 3
 
+// indexTime is enough for WeensyDB to add an item to its ordered index, beside the listings of the warm-up.
+const indexTime = 2 * time.Microsecond
+
 type settings struct {
 	dir, only, against, baseline, profiles string
 	items, rounds                          int
@@ -194,7 +197,11 @@ func (c *contender) prepare(ctx context.Context) (err error) {
 func (s settings) compare(w workload, group []*contender) error {
 	for turn, i := range alternate.Rounds(1+s.rounds, len(group)) {
 		c := group[i]
-		r, err := c.child.measure(order{Workload: w.name, Length: s.length})
+		o := order{Workload: w.name, Length: s.length}
+		if turn == 0 && w.listed != 0 && !c.isPeer() {
+			o.Length += time.Duration(s.items) * indexTime
+		}
+		r, err := c.child.measure(o)
 		if err != nil {
 			return fmt.Errorf("%s, %s: %w", w.name, c.name, err)
 		}

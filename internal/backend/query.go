@@ -27,7 +27,7 @@ type Query struct {
 	// ErrAllowance, Need has its size, and the Query can be repeated as it is.
 	Allowance, Need int
 
-	// Settled is set by a Page across shards, once those have applied the transactions that were acknowledged before it.
+	// Settled is set in a Page once the shards have applied the transactions that were acknowledged before the listing.
 	Settled bool
 
 	// Slots is set in the query for one shard. For a Scan or a Page, it is the slot.Set.Digest that the shard must have.
@@ -81,6 +81,9 @@ var (
 
 	// ErrSharded is a shard's answer if it does not serve Query.Slots. Front ends never get it.
 	ErrSharded = errors.New("the shard does not serve these slots")
+
+	// ErrUnsettled is its answer to a Page that is not Settled, if it has prepared transactions. Nor do they get that.
+	ErrUnsettled = errors.New("the shard may lack an acknowledged transaction")
 )
 
 // ErrNotRecorded is wrapped by the error of a RecordBackup, whose text gives the reason.

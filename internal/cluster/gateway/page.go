@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/watch"
 	"weensydb/internal/base/chans"
-	"weensydb/internal/cluster/route"
 	"weensydb/internal/cluster/shard"
 	"weensydb/internal/storage/store"
 )
@@ -31,12 +30,7 @@ func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
 		}
 		parts := slices.Repeat([]backend.Query{shareOf(q, len(owners))}, len(owners))
 		err := forEach(owners, func(i int, s *shard.Shard) error {
-			if !q.Settled {
-				if _, err := g.settled(ctx, s, 0, false); err != nil {
-					return err
-				}
-			}
-			return g.advance(ctx, g.to(s), &parts[i], c.Slots(s.ID).Digest())
+			return g.advance(ctx, s, &parts[i], c.Slots(s.ID).Digest())
 		})
 		q.Need, q.Examined = 0, 0
 		for i := range parts {
@@ -54,12 +48,16 @@ func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
 	return g.timedOut()
 }
 
-// advance repeats a question while the shard sorts its keys, within a limit. An empty page would void those of the other
-// shards, which in a full database may cost them another scan.
-func (g *Gateway) advance(ctx context.Context, to *route.Router, q *backend.Query, slots uint64) error {
+// advance gets the page of one shard. It repeats the question while the shard sorts its keys, within a limit, because an
+// empty page voids those of the other shards. In a full database, that may cost them another scan.
+func (g *Gateway) advance(ctx context.Context, s *shard.Shard, q *backend.Query, slots uint64) error {
 	deadline, _ := ctx.Deadline()
 	for examined := 0; ; {
-		err := g.ask(ctx, to, q, slots)
+		err := g.ask(ctx, g.to(s), q, slots)
+		if errors.Is(err, backend.ErrUnsettled) {
+			_, err = g.settled(ctx, s, 0, false)
+			q.Settled = true
+		}
 		examined += q.Examined
 		if err != nil || !q.Row().Next(q) || time.Until(deadline) < g.config.Wait/2 {
 			q.Examined = examined

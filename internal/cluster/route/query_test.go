@@ -52,7 +52,7 @@ func TestQueryFormat(t *testing.T) {
 		}
 	}
 
-	failures := []error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded, backend.ErrAllowance}
+	failures := []error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded, backend.ErrAllowance, backend.ErrUnsettled}
 	if !slices.Equal(failureKinds[:], failures) {
 		t.Errorf("failures travel as indexes of %q, want %q", failureKinds, failures)
 	}

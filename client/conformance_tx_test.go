@@ -344,14 +344,16 @@ func TestUpdateRequests(t *testing.T) {
 }
 
 func TestUpdateReturnsBothErrors(t *testing.T) {
-	ctx, db, own := t.Context(), openServer(t), errors.New("own")
+	ctx, db := t.Context(), openServer(t)
 	must(t, db.Set(ctx, "text", []byte("x")))
-	err := db.Update(ctx, nil, func(tx *client.Tx) error {
-		tx.Increment("text", 1)
-		return own
-	})
-	if !errors.Is(err, own) || !errors.Is(err, client.ErrNotNumber) {
-		t.Errorf("got %v", err)
+	for own, matches := range map[error]bool{errors.New("own"): true, client.ErrNotFound: false} {
+		err := db.Update(ctx, nil, func(tx *client.Tx) error {
+			tx.Increment("text", 1)
+			return own
+		})
+		if errors.Is(err, own) != matches || !errors.Is(err, client.ErrNotNumber) {
+			t.Errorf("got %v", err)
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"weensydb/internal/base/errs"
@@ -146,14 +145,22 @@ func (tx *Tx) read(ctx context.Context, entries ...*entry) error {
 func (tx *Tx) prefetch(declared, learned []string) error {
 	n := len(declared) + len(learned)
 	tx.byKey, tx.entries = make(map[string]*entry, n), make([]*entry, 0, n)
-	for _, key := range append(slices.Clip(declared), learned...) {
+	for _, key := range declared {
 		tx.entry(key)
 	}
-	if len(learned) == 0 {
+	needed := len(tx.entries)
+	for _, key := range learned {
+		tx.entry(key)
+	}
+	if len(tx.entries) == needed {
 		return tx.read(tx.ctx, tx.entries...)
 	}
 	// This attempt may not need the learned keys. One of them may be held, or together they may be too large.
-	ctx, cancel := context.WithTimeout(tx.ctx, maxGuess)
+	wait := maxGuess
+	if deadline, ok := tx.ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(tx.ctx, wait)
 	defer cancel()
 	err := tx.read(ctx, tx.entries...)
 	if err != nil && tx.ctx.Err() == nil {

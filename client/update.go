@@ -41,14 +41,15 @@ func Transact(ctx context.Context, t Coordinator, name string, keys []string, f 
 	for retry := handshake.NewBackoff(firstRetry, maxRetry); ; {
 		tx := &Tx{ctx: ctx, db: t}
 		if tx.err = tx.prefetch(keys, learned); tx.err == nil {
-			err := f(tx)
-			switch {
-			case err == nil:
-			case tx.err != nil && (errors.Is(tx.err, ErrAborted) || ctx.Err() != nil): // This is judged below.
-			case tx.err == nil, errors.Is(err, tx.err):
+			if err := f(tx); err != nil && !errors.Is(tx.err, ErrAborted) {
+				if tx.err == nil {
+					return err
+				}
+				err = explain(err, tx.err, transactionError(name, keys, tx.err))
+				if conflict != nil && ctx.Err() != nil {
+					return fmt.Errorf("%w: %w", conflict, err)
+				}
 				return err
-			default: // f must not hide why the transaction is doomed.
-				return fmt.Errorf("%w: %w", err, transactionError(name, keys, tx.err))
 			}
 		}
 		err := tx.err
@@ -69,6 +70,17 @@ func Transact(ctx context.Context, t Coordinator, name string, keys []string, f 
 		}
 		return transactionError(name, keys, err)
 	}
+}
+
+// explain adds a report to the error of the function, unless that shows the cause that has doomed the transaction.
+func explain(err, cause, report error) error {
+	switch {
+	case errors.Is(err, cause):
+		return err
+	case errors.Is(err, ErrNotFound): // An outage must not look like a miss.
+		return fmt.Errorf("%v: %w", err, report)
+	}
+	return fmt.Errorf("%w: %w", err, report)
 }
 
 // commit commits the changes or, if name is not empty, prepares them and holds all of keys.

@@ -65,7 +65,7 @@ func (e *Engine) query(q *backend.Query) {
 		position = scan(q.Bucket, e.Present(), q.Collector())
 	case backend.Page:
 		e.table.Next(&q.Cursor, e.Present())
-		position, q.Examined = q.Cursor.Position, cmp.Or(len(q.Cursor.Page), store.FillStep)
+		position, q.Examined = q.Cursor.Position, q.Cursor.Examined()
 	case backend.UnorderedPage:
 		q.More = e.table.NextUnordered(&q.Cursor, e.Present())
 		position, q.Examined = q.Cursor.Position, store.PageItems

@@ -183,7 +183,7 @@ func TestStampMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{
 		{Name: "write-passes-a-read", Test: "TestLostRepliesChangeNothing", File: "stamps.go",
-			Old: "q.writes() && read.Has(", New: "!active && q.writes() && read.Has("},
+			Old: "q.writes() && (readAll", New: "!active && q.writes() && (readAll"},
 		{Name: "copy-has-a-new-stamp", Test: "TestLostRepliesChangeNothing", File: "execute.go",
 			Old: "e.stampRequests(u)", New: "if active { e.unstampDeclined() }; e.stampRequests(u)"},
 		{Name: "identity-is-ignored", Test: "TestStampIsNotSentToAnotherDatabase", File: "stamps.go",

@@ -20,7 +20,7 @@ const minShare = 16 << 10
 
 // page merges a page of each shard that may have keys with the prefix. All of them must have the slots of one
 // catalog, or it asks again. Only the cursor's bounds lead from one page to the next, so slots may move in between.
-func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
+func (g *Gateway) page(ctx, wanted context.Context, q *backend.Query) error {
 	slot := shard.SlotOf(watch.Request{Key: []byte(q.Cursor.Prefix)})
 	for ; ctx.Err() == nil; chans.Sleep(ctx, pollPause) {
 		c := g.Catalog()
@@ -30,7 +30,7 @@ func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
 		}
 		parts := slices.Repeat([]backend.Query{shareOf(q, len(owners))}, len(owners))
 		err := forEach(owners, func(i int, s *shard.Shard) error {
-			return g.advance(ctx, s, &parts[i], c.Slots(s.ID).Digest())
+			return g.advance(ctx, wanted, s, &parts[i], c.Slots(s.ID).Digest())
 		})
 		q.Need, q.Examined = 0, 0
 		for i := range parts {
@@ -50,10 +50,18 @@ func (g *Gateway) page(ctx context.Context, q *backend.Query) error {
 
 // advance gets the page of one shard. It repeats the question while the shard sorts its keys, within a limit, because an
 // empty page voids those of the other shards. In a full database, that may cost them another scan.
-func (g *Gateway) advance(ctx context.Context, s *shard.Shard, q *backend.Query, slots uint64) error {
+func (g *Gateway) advance(ctx, wanted context.Context, s *shard.Shard, q *backend.Query, slots uint64) error {
+	to := g.to(s)
+	patience, giveUp := context.WithCancel(wanted)
+	defer giveUp()
+	defer context.AfterFunc(ctx, func() {
+		if !to.Sorting() {
+			giveUp()
+		}
+	})()
 	deadline, _ := ctx.Deadline()
 	for examined := 0; ; {
-		err := g.ask(ctx, g.to(s), q, slots)
+		err := g.ask(patience, to, q, slots)
 		if errors.Is(err, backend.ErrUnsettled) {
 			_, err = g.settled(ctx, s, 0, false)
 			q.Settled = true

@@ -91,7 +91,7 @@ func TestEveryResultReachesTheFollower(t *testing.T) {
 // TestEveryFieldOfAQueryIsTested finds the fields that the two tests above would pass over, because they are
 // unexported or have a type that fill does not know. Gob silently drops unexported fields.
 func TestEveryFieldOfAQueryIsTested(t *testing.T) {
-	known := []string{"Kind", "Err", "keys"}
+	known := []string{"Kind", "Err", "keys", "examined"}
 	q := fullQuery()
 	for _, v := range []reflect.Value{reflect.ValueOf(q), reflect.ValueOf(q.Range), reflect.ValueOf(q.Cursor)} {
 		for field, value := range v.Fields() {

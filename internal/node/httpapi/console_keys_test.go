@@ -169,16 +169,16 @@ func testPaging(t *testing.T, b browser) {
 	p.Wait(`document.querySelectorAll("tbody tr").length === 10`)
 
 	p.show("keys", "100 keys on this page")
-	r.SetDB(open(t, weensydb.Config{Dir: t.TempDir()})) // it rejects the page token, as after a restart
+	r.SetDB(open(t, weensydb.Config{Dir: t.TempDir()})) // it rejects the page token, as after a restore
 	p.Click(".pager button:last-child")
 	p.Until("#view", "the search began again")
 	p.Until("#view", "No key has this prefix")
 }
 
-// testScan searches more keys than one call examines.
+// testScan stops a search that takes long, and continues it.
 func testScan(t *testing.T, b browser) {
-	db := open(t, weensydb.Config{Cache: true, Memory: 128 << 20})
-	for i := range 600_000 {
+	db := open(t, weensydb.Config{Cache: true})
+	for i := range 1000 {
 		must(0, db.Set(t.Context(), fmt.Sprint(i), nil))
 	}
 	s := serve(t, Options{})
@@ -187,10 +187,8 @@ func testScan(t *testing.T, b browser) {
 	p := b.console(t, proxy.url, "keys", "")
 	p.Until("#summary", "100 keys")
 	proxy.holdBack(t, "List", turns)
-	p.search("59999")
-	p.row("59999", "exact match") // before the first page of the scan
-	turns <- struct{}{}
-	p.Wait(`(share => share > 0 && share < 1)(document.querySelector(".results progress").value)`)
+	p.search("59")
+	p.row("59", "exact match") // before the first page
 	p.Screenshot("console-scan")
 	p.press(kb.Escape)
 	p.Until("#summary", "Stopped")

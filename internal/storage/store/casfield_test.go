@@ -97,7 +97,7 @@ func TestTouchNeedsNoMemory(t *testing.T) {
 			restarted.checkTouches(keys)
 		})
 	}
-	e.shortTouches.Store(true)
+	e.touches.short.Store(true)
 	e.checkTouches(keys)
 }
 

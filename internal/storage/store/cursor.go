@@ -44,8 +44,12 @@ type Cursor struct {
 	// Held is the next key if a prepared transaction holds it. The Cursor advances when that has ended.
 	Held string
 
-	place uint32 // of NextUnordered
+	examined int
+	place    uint32 // of NextUnordered
 }
+
+// Examined returns about how many keys the last call of Next has examined.
+func (c *Cursor) Examined() int { return c.examined }
 
 // Size returns roughly the memory of an item in c's page, even if its value has yet to be read from the SSD.
 func (c *Cursor) Size(it *Copied) int { return c.size(len(it.Key), it.Length) }
@@ -121,12 +125,15 @@ func spanOf(prefix string) keyset.Span {
 	return keyset.Span{Low: prefix, High: endOfKeys}
 }
 
+// minExamined stands for the fixed cost of a call of Next.
+const minExamined = 16
+
 var keyLists = sync.Pool{New: func() any { return new(keyset.Keys) }}
 
 // Next copies the items of the next page, and reports false when there is none. A page may be short or empty: while
 // the keys are not sorted, a call only takes a step towards that. Being copied is no access to an item.
 func (t *Table) Next(c *Cursor, now int64) bool {
-	c.Page, c.Position, c.Held = c.Page[:0], 0, ""
+	c.Page, c.Position, c.Held, c.examined = c.Page[:0], 0, "", minExamined
 	span := c.Span()
 	c.Done = c.Done || span.Low >= span.High
 	if c.Done {
@@ -141,11 +148,12 @@ func (t *Table) Next(c *Cursor, now int64) bool {
 	defer keyLists.Put(keys)
 	found, ok := t.order.read(keys, span, n, c.Reverse)
 	if !ok {
-		if w := t.order.windowFor(c, span, keys); w == nil || t.fill(w) {
+		if w := t.order.windowFor(c, span, keys); w == nil || t.fill(w, &c.examined) {
 			found, ok = t.order.read(keys, span, n, c.Reverse)
 		}
 	}
 	if ok {
+		c.examined += len(keys.List)
 		c.Position = max(found.removed, t.floor.Load())
 		c.Done = t.copyPage(c, keys) && found.last
 	}

@@ -77,7 +77,7 @@ func (t *Table) tryOne(i int, tag uint32, req *Request, res *Result, pageClaim a
 				return res.wait(s.newest, floor)
 			}
 			res.effects[0].spareCAS = t.reservesCAS(&res.effects[0])
-			res.effects[0].asRetime = res.effects[0].onlyRetimes(cur) && t.shortTouches.Load()
+			res.effects[0].asRetime = res.effects[0].onlyRetimes(cur) && t.touches.short.Load()
 			if s.quotas != nil && s.exceedsQuota(t, cur, res) {
 				res.reset(res.Now)
 				return overQuota

@@ -62,7 +62,7 @@ func (s *setting) newTable(r *rand.Rand) (*Table, *recording) {
 		o.Mailboxes = &testMailboxes
 	}
 	tab := New(o)
-	tab.shortTouches.Store(!s.evict)
+	tab.touches.short.Store(!s.evict)
 	return tab, rec
 }
 

@@ -156,8 +156,8 @@ func (t *Table) KeepOrder(prefixes []string) {
 	o.fitLocked()
 }
 
-// fill takes a short step in the fill of w, and reports whether w is ready.
-func (t *Table) fill(w *window) bool {
+// fill takes a short step in the fill of w, and reports whether w is ready. It adds about the keys examined to a count.
+func (t *Table) fill(w *window, examined *int) bool {
 	o := &t.order
 	w.fillMu.Lock()
 	defer w.fillMu.Unlock()
@@ -170,8 +170,9 @@ func (t *Table) fill(w *window) bool {
 	s := &t.stripes[place/placesPerStripe]
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	*examined += min(s.index.count, fillStep)
 	w.found = w.found[:0]
-	next := s.walk(t, place, span, FillStep, func(key []byte, _ uint32) int {
+	next := s.walk(t, place, span, fillStep, func(key []byte, _ uint32) int {
 		w.found = append(w.found, key)
 		return addCost
 	})
@@ -187,8 +188,8 @@ func (t *Table) fill(w *window) bool {
 	return w.ready()
 }
 
-// FillStep is how many keys a step of a fill examines at most, which takes about 50 µs.
-const FillStep = 2048
+// fillStep is how many keys a step of a fill examines at most, which takes about 50 µs.
+const fillStep = 2048
 
 // addCost is about how many keys a scan examines in the time that it takes to sort one.
 const addCost = 24

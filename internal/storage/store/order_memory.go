@@ -41,14 +41,14 @@ func (o *order) bytesLocked() (bytes int64) {
 }
 
 // creditLocked returns how much the order may borrow. Connections take optional buffers up to half of the limit, so
-// they can take more, and the order then gives way. It keeps an eighth until requests wait, because the scans of a long
+// they can take more, and the order then gives way. It keeps an eighth unless requests need that, because the scans of a long
 // listing grow in number as its windows shrink.
 func (o *order) creditLocked() int64 {
 	if o.buffers == nil || o.buffers.Contended() {
 		return 0
 	}
 	limit, others := o.buffers.Limit(), o.buffers.Used()-o.loan
-	return max(limit/8, min(limit/4, limit*3/8-others))
+	return max(min(limit/4, limit*3/8-others), min(limit/8, limit*5/8-others), 0)
 }
 
 // fitLocked follows each change of the windows. It shrinks them if memory is short, and reports whether more of that remains.
@@ -108,7 +108,7 @@ func (t *Table) TendOrder() (more bool) {
 	w := o.unfinishedLocked(true)
 	o.mu.Unlock()
 	if w != nil && !more {
-		t.fill(w)
+		t.fill(w, new(int))
 	}
 	return more || w != nil
 }

@@ -22,7 +22,7 @@ func (t *Table) checkOrder() error {
 		}
 		var want []string
 		for place := uint32(0); place < EndPlace; {
-			place = t.stripes[place/placesPerStripe].walk(t, place, spanOf(""), FillStep, func(key []byte, _ uint32) int {
+			place = t.stripes[place/placesPerStripe].walk(t, place, spanOf(""), fillStep, func(key []byte, _ uint32) int {
 				if w.Has(key) {
 					want = append(want, string(key))
 				}

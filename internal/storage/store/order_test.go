@@ -85,7 +85,7 @@ func (o *orderedTable) list(prefix string) (keys []string) {
 func (o *orderedTable) scans(f func()) float64 {
 	o.steps = 0
 	f()
-	return float64(o.steps) / float64(o.Stats().Items/FillStep+stripeCount)
+	return float64(o.steps) / float64(o.Stats().Items/fillStep+stripeCount)
 }
 
 func (o *orderedTable) settle() {

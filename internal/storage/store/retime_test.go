@@ -32,7 +32,7 @@ func TestWhichTouchesAreShort(t *testing.T) {
 	touch := Request{Op: Touch, Key: []byte("k"), Expiry: 5000}
 	tx := &Transaction{Requests: []Request{touch}, Outcomes: make([]Outcome, 1)}
 	for _, on := range []bool{false, true} {
-		e.shortTouches.Store(on)
+		e.touches.short.Store(on)
 		for _, c := range []struct {
 			name   string
 			expiry int64
@@ -94,7 +94,7 @@ func TestRetimeAddsACASField(t *testing.T) {
 func simulateSessions(t *testing.T) (records [][]byte, items map[string]logged) {
 	const steps, sessions, lifetime = 6000, 300, 1000
 	e, random := newEvictingTable(t, EvictExpiring), rand.New(rand.NewPCG(testutil.Seed(t), 0))
-	e.shortTouches.Store(true)
+	e.touches.short.Store(true)
 	overtake := func() Status {
 		e.log.refuse = nil
 		e.clock.advance(e.res.Before)

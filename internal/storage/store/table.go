@@ -50,11 +50,10 @@ type Table struct {
 	ssd         SSD    // ssd is nil without an SSD.
 
 	// Every request reads most of these, so they stay out of the cache line of appendMu.
-	observer     atomic.Pointer[func(uint64, []Effect)] // Observe sets it.
-	access       atomic.Pointer[Access]                 // Shard.Restrict sets it. If it is nil, all keys are served.
-	shortTouches atomic.Bool                            // If it is set, a touch is logged as a Retime.
-	lostTouches  atomic.Uint64                          // lostTouches counts the replayed Retimes that found no item.
-	selection    *selection                             // selection is set only during ReplayCurrent.
+	observer  atomic.Pointer[func(uint64, []Effect)] // Observe sets it.
+	access    atomic.Pointer[Access]                 // Shard.Restrict sets it. If it is nil, all keys are served.
+	touches   touchState
+	selection *selection // selection is set only during ReplayCurrent.
 
 	// These change only under appendMu.
 	floor    atomic.Uint64            // floor is the position of the newest flush. Older items are dead.

@@ -45,11 +45,11 @@ func checkEncodedKey(t *testing.T, db client.Cache, key string) {
 }
 
 func checkEncodedKeys(t *testing.T, db database) {
-	ctx, cancel := context.WithTimeout(t.Context(), longWait)
-	defer cancel()
 	for _, key := range encodedKeys {
 		checkEncodedKey(t, db, key)
 		checkOutcomesOf(t, db, key)
+		ctx, cancel := context.WithTimeout(t.Context(), longWait) // The above takes many fsyncs.
+		defer cancel()
 		start, err := db.Position(ctx)
 		must(t, err)
 		must(t, db.Set(ctx, key, nil))

@@ -63,7 +63,7 @@ func checkEncodedKeys(t *testing.T, db database) {
 			t.Errorf("DeletePrefix(%q) = %d, %v", key, n, err)
 		}
 	}
-	for _, err := range db.Election("two words").Observe(ctx) {
+	for _, err := range db.Election("two words").Observe(t.Context()) {
 		mustMatch(t, err, client.ErrKey)
 		break
 	}

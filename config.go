@@ -59,9 +59,6 @@ type Config struct {
 	// InMemory opens an empty database that has every feature of a durable one, but keeps its log and
 	// snapshots in memory, until Close. It is meant for tests, and excludes Dir and Cache. In addition to
 	// Memory, it uses as much as a data directory would take on disk.
-	//
-	// With Go 1.26, the race detector can crash inside synctest.Test (https://go.dev/issue/78156).
-	// To avoid that, run such tests with -race -cpu 1.
 	InMemory bool
 
 	// Durability selects when writes are fsynced. "" means DurabilityAlways.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"log"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
-	"weensydb/internal/testutil"
 )
 
 // untilTwo returns the time until the next 02:00 UTC.
@@ -74,7 +74,7 @@ func Example_dailyJob() {
 }
 
 func TestDailyJob(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db, err := weensydb.Open(weensydb.Config{InMemory: true})
 		if err != nil {
 			t.Fatal(err)

@@ -175,7 +175,7 @@ install_tools() {
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
 		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium-headless-shell:chromium-headless-shell \
 		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl openssl:openssl ip:iproute2 \
-		systemd-analyze:systemd curl:curl node:nodejs npm:npm tshark:tshark haproxy:haproxy jq:jq; do
+		systemd-analyze:systemd curl:curl tshark:tshark haproxy:haproxy jq:jq; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if command -v dpkg-query >/dev/null; then
@@ -190,9 +190,17 @@ install_tools() {
 	command -v etcd >/dev/null || extract_tool etcd etcd-server
 	[ -d /usr/local/share/mediawiki ] || extract_mediawiki
 	command -v grpcurl >/dev/null || GOBIN=$tools go install $grpcurl
+	require_node
 	install_npm_packages "$javascript"
 	install_npm_packages "$express"
 	in_modules go mod download
+}
+
+# Debian's Node.js is too old for the examples.
+require_node() {
+	node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' 2>/dev/null && return
+	echo "install Node.js 26 or later, with npm"
+	return 1
 }
 
 install_packages() {

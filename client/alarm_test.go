@@ -2,14 +2,13 @@ package client
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 // TestAlarm: an alarm rings exactly when it is due, whatever its timer was started for.
 func TestAlarm(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ring := make(chan bool, 2)
 		a := &alarm{ring: ring}
 		for _, earlier := range []time.Duration{time.Second, time.Minute, time.Hour} {

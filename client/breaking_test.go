@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
@@ -66,7 +65,7 @@ func queuedCall(request string) *call {
 // only if it does not go over this one. Otherwise it would happen twice.
 func TestSentAfterTheEnd(t *testing.T) {
 	for range 100 { // what a select chooses is random
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			nc := &breakingConn{stuck: make(chan struct{}), broken: make(chan struct{})}
 			requests := make(chan *call, 2)
 			requests <- queuedCall("first")
@@ -122,7 +121,7 @@ func (c *tricklingConn) SetReadDeadline(time.Time) error { return nil }
 
 // TestCloseInTime: Close waits for a server for Config.Timeout, whatever that does.
 func TestCloseInTime(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cl := newClient(Config{Timeout: time.Minute}.withDefaults())
 		nc := &tricklingConn{pause: time.Second, closed: make(chan struct{})}
 		cl.lanes.Go(func() {

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/lowlevel"
 	"weensydb/internal/clients/recache"
-	"weensydb/internal/testutil"
 )
 
 // A modelEvent happens at one step of a run. A step is a request to the cache, or a load.
@@ -367,7 +367,7 @@ func TestFetchModel(t *testing.T) {
 		}
 		runs = append(runs, r)
 	}
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		failed := slices.IndexFunc(runs, func(r modelRun) bool { r.check(t); return t.Failed() })
 		if failed >= 0 {
 			t.Logf("run %d of %d: %+v", failed, len(runs), runs[failed])
@@ -379,7 +379,7 @@ func TestFetchModel(t *testing.T) {
 // TestFetchDeadlineDuringLoad ends the context in the middle of a load, and delays the reply to the next request.
 // TestFetchModel reaches this case only in rare orders of its goroutines.
 func TestFetchDeadlineDuringLoad(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const afterLoad = 2 // the steps before are the claim and the load
 		m := &fetchModel{script: map[int][]modelEvent{afterLoad: {lateReply}}, happened: map[modelEvent]bool{}}
 		deadline := modelLoadTime / 2

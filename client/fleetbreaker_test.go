@@ -132,7 +132,7 @@ func TestFleetKeepsAServerThatReplies(t *testing.T) {
 func TestFleetSilenceLastsOneTimeout(t *testing.T) {
 	const timeout = time.Second
 	for _, idle := range []time.Duration{0, timeout / 10, timeout, 37 * timeout / 10} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			go io.Copy(io.Discard, far)
 			p := newPipeline(connOver(near, timeout, inputRoom))

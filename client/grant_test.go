@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"weensydb/internal/clients/lowlevel"
-	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
@@ -85,7 +84,7 @@ func (l *lender) upTo(d time.Duration) time.Duration {
 
 // withLender calls f with a grant of 10 s in a world of its own, whose time passes at once.
 func withLender(t *testing.T, l *lender, seed uint64, f func(t *testing.T, g *Grant)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		life, end := context.WithCancel(t.Context())
 		defer end()
 		l.life, l.random, l.delay = life, rand.New(rand.NewPCG(seed, 0)), max(l.delay, 1)
@@ -172,7 +171,7 @@ func (*slowGranter) Coordinate(_, _ context.Context, r *wire.Coordination) (lowl
 }
 
 func TestGrantThatArrivesWithinTheMarginIsRenewed(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g, err := NewMutex(&slowGranter{hermit{life: t.Context()}}, "a").Lock(t.Context())
 		must(t, err)
 		select {
@@ -185,7 +184,7 @@ func TestGrantThatArrivesWithinTheMarginIsRenewed(t *testing.T) {
 
 // TestGrantClosed: nobody renews a lock for a program that has closed the database.
 func TestGrantClosed(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		life, end := context.WithCancel(t.Context())
 		l := &lender{life: life, random: rand.New(rand.NewPCG(1, 2)), delay: 1}
 		g, err := NewMutex(l, "a").Lock(t.Context())
@@ -219,7 +218,7 @@ func (h *hermit) Coordinate(_, _ context.Context, r *wire.Coordination) (lowleve
 // TestGiveBackLater: a lock that nobody knows to hold is given back also if the server is away
 // for a while, as long as the lease may last.
 func TestGiveBackLater(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := &hermit{life: t.Context(), away: 10}
 		NewMutex(h, "a").giveBack(&wire.Coordination{Op: wire.Lock, Names: []string{"a"}, TTL: time.Hour.Milliseconds()})
 		if !slices.Equal(h.asked, []wire.Op{wire.Lock, wire.Unlock}) {

@@ -13,7 +13,6 @@ import (
 
 	"weensydb/internal/base/placeholder"
 	"weensydb/internal/clients/recache"
-	"weensydb/internal/testutil"
 )
 
 // A Claim whose caller has left still learns whether it has won, or that this is unknown.
@@ -112,7 +111,7 @@ func TestCloseFinishesARelease(t *testing.T) {
 }
 
 func TestCloseCancelsARelease(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var b recache.Background
 		var ended atomic.Bool
 		b.Go(t.Context(), func(ctx context.Context) { <-ctx.Done(); ended.Store(true) })

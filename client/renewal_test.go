@@ -5,16 +5,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/base/chans"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/simnet"
 )
 
 // TestRenewalGoesRound: a firewall has forgotten the existing connections, but new ones work.
 func TestRenewalGoesRound(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1)
 		defer network.Close()
 		server := network.NewHost().Start()

@@ -57,7 +57,7 @@ func TestSpareConnection(t *testing.T) {
 
 // TestSpareExpires checks that a surplus of spares is closed while one is in use, and the rest with the Client.
 func TestSpareExpires(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		life, end := context.WithCancel(t.Context())
 		defer end()
 		var p spares

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/clients/registry"
-	"weensydb/internal/testutil"
 )
 
 // pipeTo serves one request in memory, in the way that addr names.
@@ -63,7 +63,7 @@ func TestOnlyTheFaultyEndpointIsAvoided(t *testing.T) {
 			*r = *r.WithContext(lateContext{context.Background(), time.Now().Add(time.Second)})
 		}},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := &service{base: &http.Transport{DialContext: pipeTo}}
 			s.update([]registry.Endpoint{{Addr: c.first}, {Addr: "healthy", Load: 100}})
 			req, _ := http.NewRequest("GET", "http://files/", nil)

@@ -8,9 +8,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestChooseTrials(t *testing.T) {
@@ -66,7 +65,7 @@ func (c silentConnection) set(context.Context, string, []byte) error {
 }
 
 func TestClientsReconnectAfterATimeout(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dials := 0
 		clients := &crowd{nodes: []*node{{}}, data: dataSet{1, tagSize}, attempts: 3}
 		clients.dial = func(context.Context, *node) (connection, error) {

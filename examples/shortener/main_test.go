@@ -10,17 +10,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
 	"weensydb/client"
-	"weensydb/internal/testutil"
 )
 
 // TestEmbedded needs no disk, and its minutes of waiting pass in virtual time.
-// In your own module, call synctest.Test in place of testutil.Bubble.
 func TestEmbedded(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		testService(t, openInMemory(t), func(work func(halfway func())) { work(func() {}) })
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/archive"
@@ -29,7 +30,7 @@ func TestProbe(t *testing.T) {
 		{"a lost object", fs.ErrNotExist, time.Hour, archive.ErrUnsuitable},
 		{"an outage", archivetest.ErrDown, time.Hour, archivetest.ErrDown},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m, began := new(archivetest.Memory), time.Now()
 			m.SetFault(func(op, name string) error {
 				if op == "open" && strings.Contains(name, "probe") && time.Since(began) < c.lasts {

@@ -12,7 +12,6 @@ import (
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
@@ -118,7 +117,7 @@ func TestDo(t *testing.T) {
 		"no answer":                    {steps: []func(rig){cancel}, want: []error{errs.ErrUnknownOutcome, context.Canceled}, executed: 1, abandoned: 1, pending: true},
 		"not executed":                 {notExecuted: true, steps: []func(rig){cancel}, want: []error{context.Canceled}, executed: 1, abandoned: 1, pending: true},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			patience, losePatience := context.WithCancel(t.Context())
 			defer cancel()
@@ -146,7 +145,7 @@ func TestDo(t *testing.T) {
 }
 
 func TestCallers(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, left := backend.NewCallers(nil), make(chan bool, 1)
 		go func() {
 			c.Wait()

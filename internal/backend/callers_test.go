@@ -27,7 +27,7 @@ func (blocking) Stable() uint64 { return 0 }
 
 // TestStopWaitsForEveryCall has more calls than there are counts.
 func TestStopWaitsForEveryCall(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const calls = 150
 		b := blocking{proceed: make(chan struct{})}
 		defer close(b.proceed)
@@ -58,7 +58,7 @@ func TestStopWaitsForEveryCall(t *testing.T) {
 // or just before it.
 func TestReusedCallWaitsForItsOwnBarrier(t *testing.T) {
 	for _, before := range []bool{false, true} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m, call, result := new(manual), new(backend.Call), make(chan error, 1)
 			host := backend.Host{Backend: m, Callers: backend.NewCallers(nil)}
 			start := func(barrier uint64) (cancel, stabilize func()) {

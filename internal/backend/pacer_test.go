@@ -4,14 +4,13 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestPacerLetsOthersRun(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var p Pacer
 		p.Step()
 		for range 10 { // the runtime may resume the scan first, but not every time
@@ -41,7 +40,7 @@ func TestScansShareTheirSlice(t *testing.T) {
 }
 
 func TestSuspendedPacerKeepsItsSlice(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := Pacer{sliceEnd: time.Now().Add(maxSlice)}
 		time.Sleep(minSlice)
 		for range 2 {

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/cluster/admin"
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/testutil"
 )
 
 func TestOnlyRepeatableOperationsAreRepeated(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, place := range []admin.Place{admin.AtOwnLeader, admin.AtCoordinator} {
 			for repeatable, want := range map[bool]int{false: 1, true: 3} {
 				op := admin.Operation[admin.None, admin.None]{Row: &admin.Row{Place: place, Repeatable: repeatable}}

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend"
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/storage/wal"
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -35,7 +35,7 @@ type simDB struct {
 }
 
 func withSimDB(t *testing.T, cache bool, test func(s *simDB)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &simDB{t: t, disk: sim.NewDisk(1), cache: cache}
 		s.open()
 		defer s.close()

@@ -11,7 +11,6 @@ import (
 	"weensydb/internal/base/errs"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/testutil"
 )
 
 // roundLog is a Log that behaves like a replicated one. Results wait for the round that
@@ -95,7 +94,7 @@ type leader struct {
 }
 
 func withLeader(t *testing.T, log *roundLog, test func(l leader)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := New(testConfig(), log)
 		defer e.Free()
 		e.Start(0)

@@ -290,8 +290,7 @@ func (w *world) flush(position uint64) {
 // delayed flush.
 func (w *world) sleep() error {
 	before := w.db.wal.NextPosition()
-	time.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond / 10)
-	synctest.Wait()
+	synctest.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond / 10)
 	if due := w.present().due; w.db.wal.NextPosition() > before && due != 0 && w.now >= due {
 		w.flush(before)
 		before++
@@ -342,7 +341,7 @@ func (w *world) position() uint64 {
 // fault that is of interest.
 func survive(t *testing.T, seed uint64, crashes int, mode wal.Mode, f *flaw) (sum tally, fault error) {
 	for n := uint64(0); sum.crashes < crashes && fault == nil; n++ {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(seed+n, mode, f)
 			err := error(nil)
 			for w.crashes < crashesOfWorld && err == nil {

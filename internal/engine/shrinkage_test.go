@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend"
@@ -30,7 +31,7 @@ type shrinkingDB struct {
 func runShrinking(t *testing.T, name string, memory int64, test func(db *shrinkingDB)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			db := &shrinkingDB{t: t, disk: sim.NewDisk(1), memory: memory}
 			testutil.Must(t, db.open())
 			defer db.stop()

@@ -3,10 +3,10 @@ package engine
 import (
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/storage/wal"
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -50,7 +50,7 @@ func TestSnapshotPace(t *testing.T) {
 		{"it ends when the log has grown by half of the data", steadyLog{interval: perByte * 5 / 2}, 1.24, 1.26},
 		{"it does not rest when it is behind", steadyLog{interval: perByte}, 1, 1},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			var busy time.Duration
 			c.log.began = began
@@ -74,7 +74,7 @@ func TestFastDiskRestsOnlyUnderHeavyWrites(t *testing.T) {
 	const blocks, perByte = 100, 5 * time.Nanosecond
 	const busy = blocks * blockSize * perByte
 	duration := func(logInterval time.Duration) (took time.Duration) {
-		testutil.Bubble(t, func(*testing.T) {
+		synctest.Test(t, func(*testing.T) {
 			log := steadyLog{began: time.Now(), interval: logInterval}
 			pace := newSnapshotPace(log, func() bool { return false })
 			for range blocks {
@@ -93,7 +93,7 @@ func TestFastDiskRestsOnlyUnderHeavyWrites(t *testing.T) {
 
 // TestBacklogEndsRest: writes that have saved old versions must not wait for a resting snapshot.
 func TestBacklogEndsRest(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const blockTime, backlogAt = 100 * time.Millisecond, 110 * time.Millisecond
 		began := time.Now()
 		log := steadyLog{began: began, interval: time.Millisecond}

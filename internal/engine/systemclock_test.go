@@ -4,13 +4,14 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/testutil"
 )
 
 func TestSystemClockIsExact(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Microsecond) // so that it begins within a millisecond
 		clock := &systemClock{began: time.Now()}
 		var readers sync.WaitGroup

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/storage/store"
@@ -14,7 +15,7 @@ import (
 
 // The whole-node simulation detects a lost session by this message.
 func TestLostTouchesAreLogged(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var lines strings.Builder
 		c := testConfig()
 		c.Logger = slog.New(slog.NewTextHandler(&lines, nil))

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend/config"
@@ -17,7 +18,7 @@ const day = 24 * time.Hour
 
 // withTrustedClock is withSimDB with a TrustedClock.
 func withTrustedClock(t *testing.T, test func(s *simDB)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &simDB{t: t, disk: sim.NewDisk(1)}
 		began := time.Now()
 		s.trusted = NewTrustedClock(s.now, func() time.Duration { return time.Since(began) }, nil)

@@ -376,7 +376,7 @@ func (w *watchWorld) run(steps int) error {
 func watchWorlds(t *testing.T, seeds int, flaw func(watch.Log) watch.Log) (seen map[string]int, err error) {
 	first, seen := testutil.Seed(t), map[string]int{}
 	for seed := first; seed < first+uint64(seeds) && err == nil; seed++ {
-		testutil.Bubble(t, func(*testing.T) {
+		synctest.Test(t, func(*testing.T) {
 			w := &watchWorld{rng: rand.New(rand.NewPCG(seed, 3)), disk: sim.NewDisk(seed), mode: wal.Mode(seed % 3), flaw: flaw, seen: seen}
 			w.short = seed%2 == 1
 			if err = w.run(600); err != nil {

@@ -3,13 +3,12 @@ package server
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestSharedConnectionGathers(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newFakeRouter()
 		s := r.connect(t).resume()
 		step := func(requests int) {

@@ -2,10 +2,10 @@ package server
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend"
-	"weensydb/internal/testutil"
 )
 
 // A timedScan is a scannedLog whose queries take time.
@@ -17,7 +17,7 @@ func (l *timedScan) Query(q *backend.Query, t *backend.Ticket) bool {
 }
 
 func TestScansGetAShareOfABusyLoop(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRoundRig(t, 4)
 		r.loop.began = time.Now()
 		r.loop.server.env.Backend = &timedScan{scannedLog{Backend: r.log}}

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"weensydb/internal/backend/admission"
-	"weensydb/internal/testutil"
 )
 
 const mib = 1 << 20
 
 func TestDripIsNoProgress(t *testing.T) {
 	for perStep, want := range map[int]bool{1: true, 4 << 10: false} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newTestSession(newSlowLog())
 			defer s.Close()
 			s.parser.MaxItemSize, s.rules.MaxItemSize = mib, mib

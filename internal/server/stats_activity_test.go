@@ -10,12 +10,11 @@ import (
 	usage "weensydb/internal/backend/activity"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/health"
-	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
 func TestSurveyIsSharedAndCharged(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var surveys atomic.Int32
 		answered := make(chan struct{})
 		large := slices.Repeat(usage.Survey{{Report: &usage.Report{Users: make([]usage.User, 1000)}}}, 6)

@@ -9,7 +9,6 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/watch"
-	"weensydb/internal/testutil"
 )
 
 // A skippedTouchLog has a large event at position 2, which has no changes when it is loaded.
@@ -33,7 +32,7 @@ func (l skippedTouchLog) Watch(ctx context.Context, r watch.Request) iter.Seq2[w
 }
 
 func TestStubWithoutChangesIsProgress(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newTestSession(newSlowLog())
 		defer s.Close()
 		s.env.Backend = skippedTouchLog{s.env.Backend}

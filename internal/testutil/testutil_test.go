@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -19,7 +20,7 @@ type recorder struct {
 func (r *recorder) Fatalf(format string, args ...any) { r.fatal = fmt.Sprintf(format, args...) }
 
 func TestPolling(t *testing.T) {
-	Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, began := &recorder{TB: t}, time.Now()
 		Eventually(r, "a second", func() bool { return time.Since(began) >= time.Second })
 		if took := time.Since(began); r.fatal != "" || took < time.Second || took > 1010*time.Millisecond {
@@ -35,7 +36,7 @@ func TestPolling(t *testing.T) {
 }
 
 func TestTalkRenewsTheDeadline(t *testing.T) {
-	Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		conn, echo := net.Pipe()
 		defer conn.Close()
 		go io.Copy(echo, echo)

@@ -3,6 +3,7 @@ package embedded
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
@@ -21,7 +22,7 @@ func TestDatabasesInBubbles(t *testing.T) {
 		return db
 	}
 	for range 2 {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			db := use(t)
 			time.Sleep(time.Second)
 			if _, err := db.Get(t.Context(), "key"); !errors.Is(err, weensydb.ErrNotFound) {

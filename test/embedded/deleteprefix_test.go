@@ -82,7 +82,7 @@ func TestDeletePrefix(t *testing.T) {
 }
 
 func TestDeletePrefixLimitsConcurrency(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		listing, release := make(chan bool, 10), make(chan bool)
 		defer close(release)
 		host := backend.Host{Callers: backend.NewCallers(nil), Backend: &hooked{unstable: func() {}, before: func(*backend.Query) error {

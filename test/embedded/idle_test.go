@@ -17,7 +17,7 @@ import (
 // inEachMode runs a test in virtual time, with a database in memory and with one in a directory.
 func inEachMode(t *testing.T, test func(*testing.T, weensydb.Config)) {
 	for name, c := range map[string]weensydb.Config{"memory": {InMemory: true}, "directory": {Dir: t.TempDir()}} {
-		t.Run(name, func(t *testing.T) { testutil.Bubble(t, func(t *testing.T) { test(t, c) }) })
+		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, c) }) })
 	}
 }
 
@@ -97,11 +97,10 @@ func TestRestDelaysNothing(t *testing.T) {
 }
 
 func TestHealthIsCurrentDuringRest(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db := dbtest.Open(t, weensydb.Config{InMemory: true})
 		must(t, db.Prepare(t.Context(), "tx", []string{"key"}, func(tx *weensydb.Tx) error { return tx.Set("key", nil) }))
-		time.Sleep(time.Minute + 2*time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Minute + 2*time.Second)
 		report := (*assembly.DB)(db).ServerConfig().Health.Report()
 		if !strings.Contains(fmt.Sprint(report.Conditions), "transaction_stuck") || time.Since(report.Time) > time.Second {
 			t.Errorf("at %v: %+v", time.Now(), report)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
@@ -75,7 +76,7 @@ func TestInMemoryExcludesDirAndCache(t *testing.T) {
 // TestInMemoryLogIsBounded writes in a bubble, so that no timer can truncate the log.
 func TestInMemoryLogIsBounded(t *testing.T) {
 	const written, bound = 96 << 20, 24 << 20
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		before := testutil.LiveHeap()
 		db := dbtest.Open(t, weensydb.Config{InMemory: true, MaxItemSize: 64 << 10, SegmentSize: 256 << 10, RetainLog: 1 << 20})
 		value, began := bytes.Repeat([]byte("x"), 32<<10), time.Now()

@@ -3,15 +3,15 @@ package embedded
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
-	"weensydb/internal/testutil"
 )
 
 // TestRecipe runs the test that docs/go.md shows.
 func TestRecipe(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db, err := weensydb.Open(weensydb.Config{InMemory: true})
 		must(t, err)
 		defer db.Close()

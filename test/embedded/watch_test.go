@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
 	"weensydb/internal/storage/wal"
-	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/dbtest"
 )
 
@@ -149,7 +149,7 @@ func TestWatchResumesAfterRestore(t *testing.T) {
 }
 
 func TestWatchResumesAfterStall(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db := openEmbedded(t, weensydb.Config{Memory: 64 << 20})
 		w := watch(t, db, "")
 		w()

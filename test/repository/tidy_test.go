@@ -34,7 +34,6 @@ var rules = []rule{
 	{"package name", checkPackageName},
 	{"unfinished", checkFinished},
 	{"doc comments", checkDocs},
-	{"bubbles", checkBubbles},
 }
 
 const maxLines = 500 // of a Go file: it holds one concept
@@ -82,16 +81,6 @@ func checkFinished(_ string, source []byte) []string {
 		if bytes.Contains(source, []byte(mark)) && regexp.MustCompile(`\b`+mark+`\b`).Match(source) {
 			return []string{fmt.Sprintf("it says %s: do it, or open an issue", mark)}
 		}
-	}
-	return nil
-}
-
-// bareBubble is split, so that this file does not contain it.
-const bareBubble = "synctest" + ".Test("
-
-func checkBubbles(name string, source []byte) []string {
-	if name != "internal/testutil/bubble.go" && bytes.Contains(source, []byte(bareBubble)) {
-		return []string{"synctest.Test can crash the race detector: call testutil.Bubble"}
 	}
 	return nil
 }
@@ -269,8 +258,6 @@ func TestTidyCatches(t *testing.T) {
 		{"unfinished", "a/a.go", "package a // TO" + "DOS is a word\n", ""},
 		{"unfinished", "a/a.go", "package a // TO" + "DO: later\n", "do it"},
 		{"unfinished", "a/a_test.go", "package a // X" + "XX\n", "do it"},
-		{"bubbles", "a/a_test.go", "testutil.Bubble(t, f)", ""},
-		{"bubbles", "a/a_test.go", bareBubble + "t, f)", "call testutil.Bubble"},
 		{"doc comments", "a/a.go", "package a\n\n// F does.\nfunc F() {}\n", ""},
 		{"doc comments", "a/a.go", "package a\n\nfunc f() {}\n\ntype t int\n\nfunc (t) M() {}\n", ""},
 		{"doc comments", "a/a.go", "package a\n\n// E is.\ntype E int\n\nfunc (E) Error() string { return \"\" }\n", ""},

@@ -3,6 +3,7 @@ package archiver
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/archive"
@@ -14,7 +15,7 @@ import (
 
 func TestBufferOfSmallRecordsStandsForBoundedLog(t *testing.T) {
 	testutil.Heavy(t)
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const batchHeader = 40 // a single client's record has one to itself
 		data := (&store.Record{Now: 1, Effects: []store.Effect{{Kind: store.Remove, Key: []byte("k")}}}).AppendTo(nil)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

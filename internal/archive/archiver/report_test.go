@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/testutil"
@@ -25,7 +26,7 @@ type listener struct {
 }
 
 func withReports(t *testing.T, test func(l *listener)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := &listener{t: t, reply: "OK\r\n"}
 		var output strings.Builder
 		l.Archiver = New(Config{Dial: l.accept, Timeout: 5 * time.Second, Log: slog.New(slog.NewTextHandler(&output, nil))})

@@ -2,14 +2,13 @@ package replay
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 // TestRestoresOfOneArchiveRise restores ever later moments of an archive that has none of the restored databases.
 func TestRestoresOfOneArchiveRise(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t)
 		first := time.Now().UnixMilli()
 		h.base(first, first)

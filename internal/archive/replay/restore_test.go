@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"filippo.io/age"
@@ -346,7 +347,7 @@ func TestLatestIsRefusedIfTheLogEndsBeforeABase(t *testing.T) {
 
 // The last segment has a time after the start of the restore, as if it had been stored during the survey.
 func TestLiveArchiveIsNotInTheFuture(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t)
 		twoBases(h)
 		later := time.Now().Add(10 * time.Second)

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 // A failingListener fails once for each entry of admits, and is then closed.
@@ -33,7 +32,7 @@ func (l *failingListener) Accept() (net.Conn, error) {
 }
 
 func TestAcceptPauseRestartsAfterAnyConnection(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const ms = time.Millisecond
 		l := &failingListener{gate: new(Gate), admits: []uint64{1, 0, 0, 1, 0}}
 		Accept(l, func() *Gate { return l.gate }, nil, slog.New(slog.DiscardHandler), nil)

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 const mib = 1 << 20
@@ -38,7 +36,7 @@ func leave(b *Budget, claims ...*Claim) {
 // exhausted runs test on a fake clock, with a budget that four stalled holders have used up. The
 // first has stalled longest, and the last has the overdraft.
 func exhausted(t *testing.T, test func(t *testing.T, b *Budget, holders []*Claim)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(4 * mib)
 		var holders []*Claim
 		for range 4 {
@@ -50,8 +48,7 @@ func exhausted(t *testing.T, test func(t *testing.T, b *Budget, holders []*Claim
 }
 
 func revokedAfter(d time.Duration, claims []*Claim) (indexes []int) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	for i, c := range claims {
 		if c.revoked.Load() {
 			indexes = append(indexes, i)
@@ -134,8 +131,7 @@ func TestBacklog(t *testing.T) {
 			}
 			start, revoked := time.Now(), 0
 			for b.Contended() {
-				time.Sleep(busyInterval)
-				synctest.Wait()
+				synctest.Sleep(busyInterval)
 				claims = slices.DeleteFunc(claims, func(c *Claim) bool {
 					if c.granted.Load() {
 						hold(t, b, c)
@@ -216,8 +212,7 @@ func TestNewcomersDoNotStarveWaiter(t *testing.T) {
 			if len(stalled) < 700 {
 				t.Fatalf("the healthy clients were served %v times while 300 stalled ones were", served)
 			}
-			time.Sleep(busyInterval)
-			synctest.Wait()
+			synctest.Sleep(busyInterval)
 			stalled = stallAll(t, b, stalled)
 			for i, c := range healthy {
 				if c.granted.Load() {

@@ -3,9 +3,8 @@ package admission
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 // A door opens connections to a Gate, and records which are replaced.
@@ -44,7 +43,7 @@ func (d *door) want(t *testing.T, conns int64, replaced ...*Place) {
 }
 
 func TestSilentConnectionsAreReplacedAfterTheirGrace(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &door{Gate: NewGate(Limits{MaxConns: 2}, nil)}
 		d.silent("a").Activate()
 		silent := d.silent("a")

@@ -63,7 +63,7 @@ func clientWith(config *tls.Config) func(net.Conn) {
 }
 
 func TestBadClientsHoldNoTurn(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHandshakeRig(t)
 		hello := r.hello()
 		oversized, anonymous := r.client.Clone(), r.client.Clone()
@@ -104,7 +104,7 @@ func (l *fullListener) Accept() (net.Conn, error) {
 }
 
 func TestHandshakesAndListenersWaitForTurns(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHandshakeRig(t)
 		var computing atomic.Int32
 		finish := make(chan struct{})

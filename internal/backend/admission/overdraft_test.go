@@ -5,13 +5,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 // A call that queues while nobody else does needs no turn, and so can have the overdraft without one.
 func TestOverdraftDoesNotWaitForTheTurn(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
 		budget, counters := NewBudget(size), new(Counters)
 		budget.SetMaxRequest(4 * size)
@@ -42,7 +40,7 @@ func TestOverdraftDoesNotWaitForTheTurn(t *testing.T) {
 
 // A call can be charged for a pooled buffer that is as large as an earlier message.
 func TestQueueDoesNotWaitForCallsThatWaitForTheTurn(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
 		budget, counters := NewBudget(4*size), new(Counters)
 		meter := NewMeter(NewBudget(size), nil, func() {})

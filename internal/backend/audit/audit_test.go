@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func wantCount(t *testing.T, logged, line string, want int) {
@@ -20,7 +18,7 @@ func wantCount(t *testing.T, logged, line string, want int) {
 }
 
 func TestAFloodHidesNothingElse(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		l := New(slog.New(slog.NewTextHandler(&out, nil)))
 		for range 100 {
@@ -30,8 +28,7 @@ func TestAFloodHidesNothingElse(t *testing.T) {
 		l.Requested(Action{Name: "flush_all", User: "app", Remote: "b"})
 		l.Ended(Action{Name: "flush_all", User: "app"}, errors.New("no\nleader"))
 		l.Requested(Action{Name: "delete_prefix", User: "root", Details: []slog.Attr{Text("prefix", []byte("\x1b user=x\n"))}})
-		time.Sleep(2 * window)
-		synctest.Wait()
+		synctest.Sleep(2 * window)
 		wantCount(t, out.String(), `denied" action=flush_all user=app others=99`, 1)
 		for range 3 {
 			l.Denied(Action{Name: "flush_all", User: "app", Remote: "a"})
@@ -52,7 +49,7 @@ func TestAFloodHidesNothingElse(t *testing.T) {
 }
 
 func TestAStalledLoggerBlocksNobody(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		in, out := io.Pipe()
 		l := New(slog.New(slog.NewTextHandler(out, nil)))
 		for range 100 {

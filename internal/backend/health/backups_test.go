@@ -31,7 +31,7 @@ type backupNode struct {
 }
 
 func withBackupNode(t *testing.T, test func(n *backupNode)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := &backupNode{t: t, identity: 1}
 		n.start()
 		defer func() { n.stop() }()
@@ -76,8 +76,7 @@ func (n *backupNode) archive(age time.Duration) {
 // after waits, and then wants a warning with a text, or none for "".
 func (n *backupNode) after(d time.Duration, want string) {
 	n.t.Helper()
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	got := n.monitor.Report().Conditions
 	if want == "" && len(got) > 0 || want != "" && (len(got) != 1 || !strings.Contains(got[0].Summary, want)) {
 		n.t.Fatalf("at %v: got %+v, want %q", time.Now(), got, want)

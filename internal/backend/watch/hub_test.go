@@ -15,7 +15,6 @@ import (
 
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/testutil"
 )
 
 // A memoryLog is a Log whose barriers are rounds, as in a cluster.
@@ -131,7 +130,7 @@ type fixture struct {
 
 // withHub runs a test whose queues may use so many bytes together.
 func withHub(t *testing.T, queues int64, test func(f *fixture)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{t: t, log: &memoryLog{Counter: store.NewCounter(0), failed: make(chan struct{})}, budget: new(testBudget)}
 		f.budget.limit.Store(queues * budgetShare)
 		arena := store.NewArena(64<<20, 1<<20)

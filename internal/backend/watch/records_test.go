@@ -2,13 +2,12 @@ package watch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestTailRestsOnlyIfItIsUpToDate(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const end = 20
 		log := new(memoryLog)
 		for previous := range uint64(end) {

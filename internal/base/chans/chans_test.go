@@ -3,9 +3,8 @@ package chans
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestSignalsMerge(t *testing.T) {
@@ -29,7 +28,7 @@ func TestIsClosed(t *testing.T) {
 }
 
 func TestSleep(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		check := func(d, wantElapsed time.Duration, wantActive bool) {

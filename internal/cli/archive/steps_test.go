@@ -3,13 +3,12 @@ package archive
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestProgressWithoutATerminal(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		s := newSteps(&out)
 		for _, step := range []struct {

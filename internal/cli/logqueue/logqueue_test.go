@@ -5,12 +5,10 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"weensydb/internal/testutil"
 )
 
 func TestStalledReader(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, out := io.Pipe()
 		w := New(out)
 		io.WriteString(w, "first\n")

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/testutil"
@@ -13,7 +14,7 @@ import (
 // work completes 1,024 bytes or items in each millisecond, and returns the output.
 func work(t *testing.T, start func(io.Writer) *Progress, duration time.Duration, total int64) string {
 	var out strings.Builder
-	testutil.Bubble(t, func(*testing.T) {
+	synctest.Test(t, func(*testing.T) {
 		p := start(&out)
 		defer p.End()
 		for ms := range duration.Milliseconds() {
@@ -105,7 +106,7 @@ func TestMutantsAreCaught(t *testing.T) {
 }
 
 func TestSecondPassHasItsOwnRate(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		p := keys(&out)
 		time.Sleep(time.Hour)

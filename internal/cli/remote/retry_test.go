@@ -2,14 +2,14 @@ package remote
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
 func TestRetrierGivesUpOnce(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries := Retrier{Window: Transient(time.Minute)}, 0
 		full := func() error { tries++; return ReplyError(wire.ErrNoMemory) }
 		began := time.Now()

@@ -8,7 +8,6 @@ import (
 
 	"weensydb/internal/base/chans"
 	"weensydb/internal/cluster/replica/limp"
-	"weensydb/internal/testutil"
 )
 
 func TestMeter(t *testing.T) {
@@ -24,7 +23,7 @@ func TestMeter(t *testing.T) {
 		"blocked":           {1, 0, term},
 		"distant":           {50_000, 100 * time.Millisecond, 0},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rates := map[uint64]int{peer: fast, leader: c.toLeader}
 			call := func(ctx context.Context, id uint64, request []byte) error {
 				chans.Sleep(ctx, time.Duration(len(request))*time.Second/time.Duration(rates[id]))

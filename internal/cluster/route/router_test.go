@@ -21,7 +21,6 @@ import (
 	"weensydb/internal/engine"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/testutil"
 )
 
 // The tests run in a bubble, whose clock advances only when all goroutines are blocked.
@@ -66,7 +65,7 @@ type rig struct {
 }
 
 func run(t *testing.T, adjust func(*Config), test func(*rig)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, began := &rig{t: t}, time.Now()
 		c := Config{
 			Node: 1, Timeout: timeout, MaxItemSize: 1 << 20, Limit: 1 << 20, Clock: time.Now, Logger: slog.New(slog.NewTextHandler(&r.logs, nil)),

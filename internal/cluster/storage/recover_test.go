@@ -2,10 +2,10 @@ package storage
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/cluster/group"
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -28,7 +28,7 @@ func recoverAt(t *testing.T, clock time.Time, afterToken uint64) (group.Cursor, 
 }
 
 func TestRepeatedRecoveries(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		lost := time.Now()
 		var previous group.Cursor
 		for range 20 {

@@ -19,12 +19,11 @@ import (
 
 	"weensydb/internal/cluster/group"
 	"weensydb/internal/storage/wal"
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
 func TestSaveCostsOneSync(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := newMember(t, sim.NewDisk(1), testIdentity)
 		for _, step := range []struct {
 			write group.Write
@@ -47,7 +46,7 @@ func TestSaveCostsOneSync(t *testing.T) {
 }
 
 func TestCommitIsReportedInOrder(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var holding atomic.Bool
 		d, release := sim.NewDisk(1), make(chan struct{})
 		d.Hold = func(op, _ string) {
@@ -88,7 +87,7 @@ func TestLargestEntryFits(t *testing.T) {
 }
 
 func TestFullDisk(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := newMember(t, sim.NewDisk(1), testIdentity)
 		m.extend(60, 100)
 		m.settle()

@@ -2,10 +2,10 @@ package transport
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend/counters"
-	"weensydb/internal/testutil"
 )
 
 func TestRoundTripIgnoresUnusableEchoes(t *testing.T) {
@@ -21,7 +21,7 @@ func TestRoundTripIgnoresUnusableEchoes(t *testing.T) {
 		"restart, later origin":   {newOrigin: 1 << 61},
 		"version 0.4.0":           {oldPeer: true},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			own := &roundTripTimer{began: time.Now(), origin: 1 << 60}
 			peer := &roundTripTimer{began: time.Now(), origin: 7}
 			var out, back Report

@@ -3,14 +3,14 @@ package transport
 import (
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/backend/admission"
-	"weensydb/internal/testutil"
 )
 
 func TestHandshakesBorrowDescriptors(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const free = 2
 		gate := admission.NewGate(admission.Limits{MaxConns: free, Descriptors: free}, nil)
 		s := strangers{gate: gate}

@@ -9,7 +9,6 @@ import (
 
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
-	"weensydb/internal/testutil"
 )
 
 // A rig executes requests as the engine does, one at a time.
@@ -94,7 +93,7 @@ func (r *rig) finish(t *testing.T, want ...string) {
 }
 
 func TestOrderAndCost(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		var names []string
 		for i := range 1000 {
@@ -138,8 +137,7 @@ func TestHandOff(t *testing.T) {
 		"stalled waiters cost one timeout together": func(t *testing.T, r *rig) {
 			r.prepare("d", "k")
 			r.commit("a")
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			<-r.woken
 			<-r.woken
 			r.finish(t, "a", "d")
@@ -194,7 +192,7 @@ func TestHandOff(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testutil.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				for _, name := range []string{"a", "b", "c"} {
 					r.prepare(name, "k")

@@ -33,7 +33,7 @@ func (e *Exercise) WriteSkeleton(dir, language string) (string, error) {
 	}
 	extension, files := ".py", map[string]string{}
 	if language == "go" {
-		extension, files["go.mod"] = ".go", "module solution\n\ngo 1.22\n"
+		extension, files["go.mod"] = ".go", "module solution\n\ngo 1.27\n"
 	}
 	files["README.md"] = read(e.Name+".md") + "\n" + strings.ReplaceAll(read("protocol.md"), "EXERCISE", e.Name)
 	files["node"+extension] = read("node" + extension)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb"
@@ -134,7 +135,7 @@ func (n surveyingNode) Survey(context.Context) admin.Status { return n.survey() 
 
 func TestConcurrentCallsShareASurvey(t *testing.T) {
 	t.Parallel()
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var surveys atomic.Int64
 		h := rpc.New(rpc.Options{Rules: fakeNode{}.ServerConfig().Rules(), Member: surveyingNode{survey: func() admin.Status {
 			surveys.Add(1)

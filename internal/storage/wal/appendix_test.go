@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -106,7 +106,7 @@ func TestNoBlockFollowsTheAppendix(t *testing.T) {
 
 // lastVisited returns the block whose visit ends last, if that of an item is slow.
 func lastVisited(t *testing.T) (last string) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := openWithAppendix(t, true)
 		defer l.Close()
 		s := snapshotOfBlocks(t, l, "item", "note")

@@ -3,6 +3,7 @@ package wal
 import (
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/base/sys/disk"
@@ -45,7 +46,7 @@ func TestLoneWriter(t *testing.T) {
 
 // TestLoneWriterSetsBlocking runs in virtual time, where a sequential writer is fast enough on any machine.
 func TestLoneWriterSetsBlocking(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const records = 3 * loneBatches
 		recovered := 0
 		o := Options{Dir: t.TempDir(), SegmentSize: 64 << 10, Mode: Always, OnRecord: func(Record) error {

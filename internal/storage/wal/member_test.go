@@ -4,9 +4,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -60,7 +60,7 @@ func TestExtendedVersion(t *testing.T) {
 }
 
 func TestMemberIsFullBeforeItRefuses(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Int64
 		free.Store(spaceSlack + memberSlack)
 		l := open(t, Options{FS: sim.NewDisk(1), SegmentSize: 4 << 10, Member: true, freeSpace: free.Load})

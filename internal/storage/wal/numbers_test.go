@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
 // TestChainedRestores restores each backup and takes the next one from the result.
-func TestChainedRestores(t *testing.T) { testutil.Bubble(t, chainRestores) }
+func TestChainedRestores(t *testing.T) { synctest.Test(t, chainRestores) }
 
 // chainRestores runs with a clock that is too early to raise positions.
 func chainRestores(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -18,7 +17,7 @@ import (
 func crashWhileRaising(t *testing.T, mode Mode) (fault error) {
 	for seed := range uint64(10) {
 		for steps, crashed := 0, true; crashed && fault == nil; steps++ {
-			testutil.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d := sim.NewDisk(seed)
 				l := open(t, Options{FS: d, SegmentSize: 4 << 10, Mode: mode})
 				noError(t, l.Sync(appendByte(t, l)))

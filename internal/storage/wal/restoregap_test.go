@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/storage/store"
@@ -33,7 +34,7 @@ func firstNumber(t *testing.T, backup []byte, afterToken uint64) uint64 {
 }
 
 func TestGapGrowsWithAge(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const perSecond = 3_000_000 // writes
 		taken := time.Now().Add(time.Second)
 		backup := backupAt(t, taken, Backup{})
@@ -71,7 +72,7 @@ func TestWrongClocksSkipLittle(t *testing.T) {
 
 // TestAgeOfClaims has the backups of two moments, as a restore from an archive writes them.
 func TestAgeOfClaims(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		now := time.Now()
 		claims := Backup{Claimed: now.Add(-time.Hour).UnixMilli()}
 		first := firstNumber(t, backupAt(t, now.AddDate(0, 0, -3), claims), 0)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/testutil"
@@ -20,7 +21,7 @@ type cowDisk struct {
 
 // withCOWLog runs test, in virtual time, on a log with one record.
 func withCOWLog(t *testing.T, test func(t *testing.T, d *cowDisk, l *Log)) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &cowDisk{Disk: sim.NewDisk(1)}
 		d.Refuse = func(op, _ string) error {
 			if op == "write" && d.full.Load() || op == "sync" && d.syncFails.Swap(false) {

@@ -3,9 +3,9 @@ package wal
 import (
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
 
@@ -41,7 +41,7 @@ func TestStartFollowsTheClock(t *testing.T) {
 
 // TestRestorePassesAnEmptyReplacement restores the backup of an old database, for which an empty one has stood in.
 func TestRestorePassesAnEmptyReplacement(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.UnixMilli(clockBegin).AddDate(10, 0, 0)))
 		backup := SnapshotInfo{Positions: startPosition(time.UnixMilli(clockBegin)), claimed: time.Now().UnixMilli()}
 		replacement := startPosition(time.Now())

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weensydb/internal/cluster"
@@ -37,7 +38,7 @@ func SimulateSeed(t *testing.T, seed uint64, test func(t *testing.T, c *Cluster)
 	t.Helper()
 	w := startWatchdog(t.Name())
 	defer w.stop()
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &Simulation{Net: simnet.New(seed), rng: rand.New(rand.NewPCG(seed, 1))}
 		ended := make(chan struct{})
 		go w.feed(ended)

@@ -4,13 +4,12 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weensydb/internal/testutil"
 )
 
 func TestEndOfBandwidthLimitSendsTheQueue(t *testing.T) {
-	testutil.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New(1)
 		defer n.Close()
 		listener, err := n.NewHost().Start().Listen(":1")
@@ -81,7 +80,7 @@ func TestHalfBrokenHosts(t *testing.T) {
 			time.AfterFunc(long, func() { from.LosePacketsAbove(0, 0) })
 		}, long, 0},
 	} {
-		testutil.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			n := New(1)
 			defer n.Close()
 			from, to := n.NewHost(), n.NewHost()

@@ -3,7 +3,7 @@
 //
 // No exported function does this, so the package changes three private fields. It does so only with
 // a release of Go for which that has been reviewed. With any other, it only reads the length of the
-// field hand, and Warning describes the cost. To add a release, check in crypto/tls/conn.go that
+// field hand, and Warning describes the cost. To move to a new release, check in crypto/tls/conn.go that
 // between two calls of Read, only the field input points into rawInput, that rawInput and hand work
 // from their zero values, and that rawInput grows only if a record and bytes.MinRead do not fit.
 package tlsinput
@@ -15,20 +15,19 @@ import (
 	"go/version"
 	"reflect"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"unsafe"
 )
 
-var reviewedReleases = []string{"go1.26", "go1.27"}
+const reviewedRelease = "go1.27"
 
 // GoVersion is the version of Go that has built the program. Tests replace it.
 var GoVersion = runtime.Version()
 
 func isReviewed() bool {
 	name, _, _ := strings.Cut(GoVersion, " ") // experiments may follow
-	return slices.Contains(reviewedReleases, version.Lang(name))
+	return version.Lang(name) == reviewedRelease
 }
 
 // Warning says what TLS connections cost if their buffers cannot be released. Otherwise it is empty.
@@ -43,7 +42,7 @@ func (b Buffers) warning() string {
 		cost += ", and a client can make it hold 256 KiB more"
 	}
 	return fmt.Sprintf("built with %s, whose TLS buffers this version of WeensyDB cannot release: %s; build with %s to avoid that",
-		GoVersion, cost, strings.Join(reviewedReleases, " or "))
+		GoVersion, cost, reviewedRelease)
 }
 
 // pooledSize is more than twice the largest record, so bytes.Buffer moves its content instead of growing.

@@ -101,8 +101,8 @@ func TestOtherFieldsAreNotTouched(t *testing.T) {
 func TestReleasesOfGo(t *testing.T) {
 	defer func() { GoVersion = runtime.Version() }()
 	for name, reviewed := range map[string]bool{
-		"go1.26": true, "go1.26.8": true, "go1.27rc1": true, "go1.27.5 X:jsonv2": true, "go1.27.5-X:jsonv2": true,
-		"go1.99.0": false, "go1.260": false, "devel go1.27-1234abcd": false, "": false,
+		"go1.27": true, "go1.27.5": true, "go1.27rc1": true, "go1.27.5 X:jsonv2": true, "go1.27.5-X:jsonv2": true,
+		"go1.99.0": false, "go1.270": false, "devel go1.27-1234abcd": false, "": false,
 	} {
 		GoVersion = name
 		c := new(tls.Conn)

@@ -32,7 +32,7 @@ type Tx = client.Tx
 
 // Update runs f as an optimistic transaction, which may use any key. It calls f, and commits f's changes atomically
 // if no key that f read has changed since. After a conflict it pauses and calls f again, until ctx is done, so f must
-// be safe to run more than once. The values that f reads were all current at one instant.
+// be safe to run more than once. The reads of f are consistent, as if they were one atomic read.
 //
 // keys may be nil. They are read in one request before f is called, which is faster than a request for each. A retry
 // also reads ahead the keys that the previous call of f has read. If f changes nothing and reads no key outside

@@ -113,7 +113,8 @@ func TestListInMemcached(t *testing.T) {
 	want := slices.Sorted(maps.Keys(values))[100:250]
 	slices.Reverse(want)
 	var keys []string
-	for item, err := range cl.List(t.Context(), client.Range{Prefix: "k", Before: "k249", Reverse: true, Limit: 150, KeysOnly: true}) {
+	backwards := client.Range{Prefix: "k", Before: "k249", Reverse: true, Limit: 150, KeysOnly: true}
+	for item, err := range cl.List(t.Context(), backwards) {
 		if keys = append(keys, item.Key); err != nil || item.Value != nil || item.CAS == 0 {
 			t.Fatalf("got %+v, %v", item, err)
 		}

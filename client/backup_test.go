@@ -65,7 +65,8 @@ func TestBackupIsRefused(t *testing.T) {
 	must(t, closed.Close())
 	s := openSecured(t)
 	for want, cl := range map[error]*client.Client{
-		client.ErrNoLog: openClient(t, cache.MemcacheAddr()), client.ErrClosed: closed, client.ErrDenied: openWith(t, s.config("alice")),
+		client.ErrNoLog: openClient(t, cache.MemcacheAddr()), client.ErrClosed: closed,
+		client.ErrDenied: openWith(t, s.config("alice")),
 	} {
 		var backup bytes.Buffer
 		dbtest.WantError(t, cl.Backup(t.Context(), &backup), "Backup", "", want)

@@ -50,7 +50,8 @@ func checkList(t *testing.T, db database) {
 			if r.KeysOnly {
 				value = nil
 			}
-			if string(item.Value) != string(value) || item.Flags != 7 || item.CAS == 0 || time.Until(item.Expiry).Round(time.Hour) != time.Hour {
+			ttl := time.Until(item.Expiry).Round(time.Hour)
+			if string(item.Value) != string(value) || item.Flags != 7 || item.CAS == 0 || ttl != time.Hour {
 				t.Fatalf("%+v: the item %q is wrong", r, item.Key)
 			}
 		}

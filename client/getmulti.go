@@ -76,7 +76,8 @@ func getGroups(ctx context.Context, groups [][]string, clientOf func(group int) 
 		}
 		failure := clientOf(g).do(ctx, c, groups[g])
 		if failure == nil {
-			failure = cmp.Or(c.refusal, c.eachItem(groups[g], recache.TraceOf(ctx) != nil, func(item Item) { items[item.Key] = item }))
+			keep := func(item Item) { items[item.Key] = item }
+			failure = cmp.Or(c.refusal, c.eachItem(groups[g], recache.TraceOf(ctx) != nil, keep))
 		}
 		c.release()
 		if errors.Is(failure, ErrServerDown) {

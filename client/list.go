@@ -23,8 +23,8 @@ import (
 // time. In a cache, a listing does not protect the items from eviction.
 //
 // List needs the read right, and r.Prefix must start with one of the user's prefixes. It reads a page at a time, and
-// repeats a request as Get does, so it continues through a failover. Config.Timeout applies to each page. Small keys and
-// values share allocations of up to 4 KiB, so clone one that is kept much longer than the others.
+// repeats a request as Get does, so it continues through a failover. Config.Timeout applies to each page. Small keys
+// and values share allocations of up to 4 KiB, so clone one that is kept much longer than the others.
 //
 // memcached and WeensyDB 0.7.0 cannot list in order. They scan all keys for each listing, and the client sorts those
 // in r in its memory.
@@ -56,7 +56,8 @@ func (cl *Client) list(ctx context.Context, op string, r Range, yield func(Item,
 	}
 }
 
-// incomplete returns the error of a listing that err has ended. It does not match io.EOF, which would mean a normal end.
+// incomplete returns the error of a listing that err has ended. It does not match io.EOF, which would mean a normal
+// end.
 func incomplete(err error) error {
 	if err == nil {
 		return nil

@@ -122,7 +122,8 @@ func (cl *Client) exchangeEncoded(ctx context.Context, keys ...string) (err erro
 	err = Transact(ctx, network{cl}, "", keys, func(tx *Tx) error {
 		a, errA := tx.Get(keys[0])
 		b, errB := tx.Get(keys[1])
-		return cmp.Or(errA, errB, tx.Set(keys[0], b.Value, Flags(b.Flags), KeepTTL()), tx.Set(keys[1], a.Value, Flags(a.Flags), KeepTTL()))
+		set := func(key string, from Item) error { return tx.Set(key, from.Value, Flags(from.Flags), KeepTTL()) }
+		return cmp.Or(errA, errB, set(keys[0], b), set(keys[1], a))
 	})
 	if err != nil {
 		return &OpError{"Exchange", strings.Join(keys, " "), errors.Unwrap(err)}

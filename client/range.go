@@ -1,6 +1,7 @@
 package client
 
-// A Range selects the items of a listing, and their order. The zero value is all items, in the byte order of their keys.
+// A Range selects the items of a listing, and their order. The zero value is all items, in the byte order of their
+// keys.
 //
 // To read the next page, set After to the last key of the previous one, or Before in a reverse listing.
 type Range struct {

@@ -13,8 +13,8 @@ import (
 	"weensydb/internal/clients/lowlevel"
 )
 
-// A Tx is the transaction that Update and Prepare pass to their function. It may use any key. Reads see one instant
-// of the database and the Tx's own changes, which are committed after the function returns.
+// A Tx is the transaction that Update and Prepare pass to their function. It may use any key. Reads see one consistent
+// state of the database and the Tx's own changes, which are committed after the function returns.
 //
 // The first read of a key makes a request, unless the key was passed to Update or Prepare. That request also checks
 // the earlier reads, so pass the keys if there are more than a few dozen. All methods on keys read, except Set.

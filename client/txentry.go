@@ -11,7 +11,7 @@ import (
 )
 
 // An entry is a key as it was read, and the change that the transaction makes to it. All entries that are known
-// had their items at one instant, that of the latest read. One that the function has seen is Guarded, and stays known.
+// were current together, at the latest read. One that the function has seen is Guarded, and stays known.
 type entry struct {
 	step   lowlevel.Step
 	expiry time.Time // that a Put or a Touch gives the item, by the client's clock
@@ -21,7 +21,7 @@ type entry struct {
 	item   Item
 }
 
-// maxTxKeys is the number of keys that a database reads at one instant.
+// maxTxKeys is the number of keys that a database can read atomically.
 const maxTxKeys = 1024
 
 // errNoToken: only a client of the meta protocol can make such an item, with E0.
@@ -101,7 +101,7 @@ func (tx *Tx) guard(e *entry) error {
 	return nil
 }
 
-// read reads entries, and checks all that are known at the same instant. It returns ErrAborted if one has changed
+// read reads entries, and atomically checks all that are known. It returns ErrAborted if one has changed
 // that the function has seen. Any other is only forgotten, also if the request has no space for it.
 func (tx *Tx) read(ctx context.Context, entries ...*entry) error {
 	keys := make([]string, 0, len(tx.entries))

@@ -13,15 +13,15 @@ import (
 
 // Update runs f as an optimistic transaction, which may use any key. It calls f, and commits f's changes atomically
 // if no key that f read has changed since. After a conflict it pauses and calls f again, until ctx is done, so f must
-// be safe to run more than once. The values that f reads were all current at one instant.
+// be safe to run more than once. The reads of f are consistent, as if they were one atomic read.
 //
 // keys may be nil. They are read in one request before f is called, which is faster than a request for each. A retry
 // also reads ahead the keys that the previous call of f has read. If f changes nothing and reads no key outside
 // keys, it is called only once.
 //
 // If f returns an error, Update commits nothing and returns that error. An error that has doomed the [Tx] is also
-// reported, even if f ignores it. A transaction is limited to about 1,000 keys and 8 MiB of values, where a key that f found missing
-// or has only touched counts twice. A larger one fails with ErrTooLarge.
+// reported, even if f ignores it. A transaction is limited to about 1,000 keys and 8 MiB of values, where a key that f
+// found missing or has only touched counts twice. A larger one fails with ErrTooLarge.
 func (cl *Client) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
 	defer hook.Start(ctx, cl.config.Hook, "Update", keys...).End(&err)
 	return Transact(ctx, network{cl}, "", keys, f)

@@ -50,7 +50,8 @@ func TestAccess(t *testing.T) {
 	const get = api.KVServiceGetProcedure
 	security, err := weensydb.LoadSecurity(weensydb.SecurityFiles{AuthFile: authtest.File(t, "ann s3cret read")})
 	testutil.Must(t, err)
-	open, secured := dbtest.Open(t, weensydb.Config{InMemory: true}), dbtest.Open(t, weensydb.Config{InMemory: true, Security: security})
+	open := dbtest.Open(t, weensydb.Config{InMemory: true})
+	secured := dbtest.Open(t, weensydb.Config{InMemory: true, Security: security})
 	testutil.Must(t, errors.Join(open.Set(t.Context(), "k", nil), secured.Set(t.Context(), "k", nil)))
 	plain, console, withUsers := start(t, open, false), start(t, open, true), start(t, secured, true)
 	login := func(r *http.Request) { r.SetBasicAuth("ann", "s3cret") }

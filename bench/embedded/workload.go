@@ -73,7 +73,8 @@ func (s *store) checkList(from string, listed, items int) error {
 	reverse, n := listed < 0, max(listed, -listed)
 	got, previous, wrong := 0, from, false
 	err := s.list(from, n, reverse, func(key string, value []byte) {
-		wrong = wrong || len(value) != valueSize || string(value[:keySize]) != key || key == previous || key < previous != reverse
+		inOrder := key != previous && key < previous == reverse
+		wrong = wrong || !inOrder || len(value) != valueSize || string(value[:keySize]) != key
 		got, previous = got+1, key
 	})
 	if got < n && reverse {

@@ -131,7 +131,8 @@ var Operations = [256]Operation{
 	wire.DeletePrefix: {Names: Prefix, Rights: auth.Write, Audited: true},
 
 	wire.Locks: listing, wire.Mailboxes: listing, wire.Holders: listing, wire.Backlog: listing,
-	wire.BacklogRetries: listing, wire.ListKeys: listing, wire.List: listing, wire.Watch: listing, wire.WatchKey: listing,
+	wire.BacklogRetries: listing, wire.ListKeys: listing, wire.List: listing,
+	wire.Watch: listing, wire.WatchKey: listing,
 	wire.Position: reader, wire.WatchLog: admin, wire.LogStatus: {Names: Nameless, Rights: auth.Admin},
 
 	wire.Stats: admin, wire.MemLimit: admin, wire.MetaDump: admin, wire.MGDump: admin, wire.Snapshot: admin, wire.Backup: admin,

@@ -41,7 +41,7 @@ type KindRow struct {
 	Scope Scope
 	Lists bool                   // the answer grows with the data, so it needs an Allowance and a Barrier
 	Merge func(all, part *Query) // for LiveShards and AllLogs: adds the answer of another shard
-	Next  func(q *Query) bool    // for a listing of items: prepares another step in the same shard, if one should follow now
+	Next  func(q *Query) bool    // for a listing of items: prepares the next step in the same shard, if one is due
 }
 
 var kinds = [256]KindRow{

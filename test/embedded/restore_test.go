@@ -139,7 +139,8 @@ func TestRestoreMutants(t *testing.T) {
 	}})
 }
 
-// TestFailedRestoreKeepsAnEarlierMark: a directory in which a restore was interrupted must not open as an empty database.
+// TestFailedRestoreKeepsAnEarlierMark: a directory in which a restore was interrupted must not open as an empty
+// database.
 func TestFailedRestoreKeepsAnEarlierMark(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "snapshot.tmp"), nil, 0o600))

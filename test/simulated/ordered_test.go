@@ -95,7 +95,8 @@ func listDuringFaults(s script) {
 	}
 }
 
-// listUpToAHeldKey checks that a held key delays only the listings that reach it, whichever shard has the keys before it.
+// listUpToAHeldKey checks that a held key delays only the listings that reach it, whichever shard has the keys before
+// it.
 func listUpToAHeldKey(s script) {
 	m := s.StartSharded(2, 1).Members[0]
 	db, ctx := s.clientOfAll(m), s.t.Context()

@@ -66,7 +66,8 @@ func (c *RestoreCommand) restore(s *session.Session) (info wal.SnapshotInfo, err
 	}
 	in.Reader = source
 	source, end := progress.Watch("restoring", s.Stderr, in, in.Size)
-	info, flushDue, err := engine.Restore(wal.RestoreOptions{Dir: c.Dir, Path: in.Name, AfterToken: c.AfterToken}, source)
+	options := wal.RestoreOptions{Dir: c.Dir, Path: in.Name, AfterToken: c.AfterToken}
+	info, flushDue, err := engine.Restore(options, source)
 	end()
 	switch {
 	case err == nil:

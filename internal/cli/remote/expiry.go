@@ -59,7 +59,8 @@ func (c *Client) TTL(key string, show func(seconds int64, found bool) error) err
 		}
 		return show(seconds, true)
 	}
-	r, err := c.Ask(wire.AppendLine(request, encoded+flags), wire.ReplyMetaDebug, wire.ReplyMetaHeader, wire.ReplyMetaMiss)
+	request = wire.AppendLine(request, encoded+flags)
+	r, err := c.Ask(request, wire.ReplyMetaDebug, wire.ReplyMetaHeader, wire.ReplyMetaMiss)
 	switch err {
 	case nil:
 		return handle(r)

@@ -34,7 +34,8 @@ func (c *Client) SortedKeys(r wire.Range, found func(key string) error) (err err
 	return err
 }
 
-// nextKeys calls found for one page of r, and removes those keys from r. It replaces a connection that breaks in the page.
+// nextKeys calls found for one page of r, and removes those keys from r. It replaces a connection that breaks in the
+// page.
 func (c *Client) nextKeys(r *wire.Range, found func(key string) error) (more bool, err error) {
 	kinds, limited := []wire.ReplyKind{wire.ReplyItem, wire.ReplyMore, wire.ReplyEnd}, r.Limit > 0
 	reply, err := c.Ask(c.Dialect.AppendList(nil, r), kinds...)
@@ -74,7 +75,8 @@ func (c *Client) Keys(prefix string, found func(key string, size int64) error) e
 		return found(key, int64(size))
 	}
 	if c.IsWeensyDB() {
-		if err := c.List(c.KeysRequest(prefix), wire.ReplyKey, match); listed || !errors.Is(err, ReplyError(wire.ErrDenied)) {
+		err := c.List(c.KeysRequest(prefix), wire.ReplyKey, match)
+		if listed || !errors.Is(err, ReplyError(wire.ErrDenied)) {
 			return err
 		}
 	}

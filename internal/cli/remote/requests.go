@@ -142,7 +142,8 @@ func (c *Client) Delete(key string) (string, error) {
 	if err := c.AcceptKeys(key); err != nil {
 		return "", err
 	}
-	switch r, err := c.Ask(c.Dialect.AppendDelete(nil, key), wire.ReplyDeleted, wire.ReplyMetaHeader, wire.ReplyMetaNotFound); {
+	r, err := c.Ask(c.Dialect.AppendDelete(nil, key), wire.ReplyDeleted, wire.ReplyMetaHeader, wire.ReplyMetaNotFound)
+	switch {
 	case err != nil:
 		return "", err
 	case r.Kind == wire.ReplyMetaNotFound:

@@ -30,7 +30,8 @@ const (
 var classes = [256]Class{
 	wire.Get: Read, wire.MetaDebug: Read, wire.Peek: Read, wire.MetaGet: Claim,
 
-	wire.List: Read, wire.ListKeys: Read, wire.MetaDump: Read, wire.MGDump: Read, wire.ListPrepared: Read, wire.Backup: Read,
+	wire.List: Read, wire.ListKeys: Read, wire.MetaDump: Read, wire.MGDump: Read,
+	wire.ListPrepared: Read, wire.Backup: Read,
 	wire.Locks: Read, wire.Holders: Read, wire.Mailboxes: Read, wire.Backlog: Read, wire.BacklogRetries: Read,
 	wire.Stats: Read, wire.Version: Read, wire.Identity: Read, wire.Position: Read, wire.Error: Read,
 

@@ -48,8 +48,8 @@ func (g *Gateway) page(ctx, wanted context.Context, q *backend.Query) error {
 	return g.timedOut()
 }
 
-// advance gets the page of one shard. It repeats the question while the shard sorts its keys, within a limit, because an
-// empty page voids those of the other shards. In a full database, that may cost them another scan.
+// advance gets the page of one shard. It repeats the question while the shard sorts its keys, within a limit, because
+// an empty page voids those of the other shards. In a full database, that may cost them another scan.
 func (g *Gateway) advance(ctx, wanted context.Context, s *shard.Shard, q *backend.Query, slots uint64) error {
 	to := g.to(s)
 	patience, giveUp := context.WithCancel(wanted)

@@ -52,7 +52,10 @@ func TestQueryFormat(t *testing.T) {
 		}
 	}
 
-	failures := []error{watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported, backend.ErrOtherOrder, backend.ErrSharded, backend.ErrAllowance, backend.ErrUnsettled}
+	failures := []error{
+		watch.ErrStopped, watch.ErrOtherDatabase, watch.ErrCompacted, watch.ErrSlow, errors.ErrUnsupported,
+		backend.ErrOtherOrder, backend.ErrSharded, backend.ErrAllowance, backend.ErrUnsettled,
+	}
 	if !slices.Equal(failureKinds[:], failures) {
 		t.Errorf("failures travel as indexes of %q, want %q", failureKinds, failures)
 	}

@@ -111,18 +111,6 @@ func (s *Sender) commit(reported uint64) uint64 {
 	return s.config.Commit()
 }
 
-// keepIndexed decodes the rest of a heartbeat; see Leader.appendIndexed.
-func (s *Sender) keepIndexed(rest *backend.Codec) {
-	if len(rest.Data) == 0 || s.config.KeepIndexed == nil {
-		return
-	}
-	var prefixes []string
-	backend.List(rest, &prefixes, maxIndexed, rest.String)
-	if !rest.Bad {
-		s.config.KeepIndexed(prefixes)
-	}
-}
-
 // Term returns that of the channel for new windows, or 0 if there is none.
 func (s *Sender) Term() uint64 {
 	s.mu.Lock()

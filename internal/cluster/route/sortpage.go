@@ -49,7 +49,8 @@ func (r *Router) sortPage(ctx context.Context, q *backend.Query) error {
 
 // findFirstKeys scans the keys of the leader, and fills c's page with so many bytes of items, but without their values.
 func (r *Router) findFirstKeys(ctx context.Context, c *store.Cursor, slots uint64, bytes int) error {
-	scan := backend.Query{Kind: backend.UnorderedPage, Slots: slots, Cursor: store.Cursor{Prefix: c.Prefix, KeysOnly: true}}
+	scan := backend.Query{Kind: backend.UnorderedPage, Slots: slots}
+	scan.Cursor = store.Cursor{Prefix: c.Prefix, KeysOnly: true}
 	span, kept := c.Span(), 0
 	c.Page, c.Done = nil, true
 	for scan.Cursor.Place() < store.EndPlace {

@@ -85,7 +85,8 @@ func TestRevocationEndsUploadsAndProfiles(t *testing.T) {
 	t.Parallel()
 	file := authtest.File(t, "user secret read,write,admin")
 	g := guard(t, auth.Files{AuthFile: file})
-	s, db := serve(t, Options{Settings: secured(g), Profiler: profiler.Handlers()}), open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
+	s := serve(t, Options{Settings: secured(g), Profiler: profiler.Handlers()})
+	db := open(t, weensydb.Config{Cache: true, Security: (*weensydb.Security)(g)})
 	s.SetDB(db)
 	const body = `{"key":"aw=="}`
 	upload := send(t, s.addr, jsonHeader(api.KVServicePutProcedure, len(body)))

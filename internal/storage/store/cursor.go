@@ -87,7 +87,8 @@ func (c *Cursor) Compare(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// Keep sorts Page, and cuts it to Limit and to so many bytes, but not below one item. It reports whether all items remain.
+// Keep sorts Page, and cuts it to Limit and to so many bytes, but not below one item. It reports whether all items
+// remain.
 func (c *Cursor) Keep(bytes int) (all bool) {
 	slices.SortFunc(c.Page, func(a, b Copied) int { return c.Compare(a.Key, b.Key) })
 	for i := range c.Page {

@@ -43,6 +43,8 @@ func (t *Table) NextUnordered(c *Cursor, now int64) bool {
 		return size / pageBytes * PageItems
 	})
 	c.Position = max(c.Position, s.newest, t.floor.Load())
-	slices.SortFunc(c.Page, func(a, b Copied) int { return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(c.Page, func(a, b Copied) int {
+		return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Key, b.Key))
+	})
 	return true
 }

@@ -20,9 +20,9 @@ const (
 )
 
 // walk takes a step of a scan, from a place on. The stripe is locked. It calls visit for each key in a span whose
-// item was not flushed. visit returns the cost of its work, in keys examined, or stopHere. The step ends between two
+// item was not flushed. The step ends between two
 // places, when the costs and the keys examined add up to a budget. walk returns the next place.
-func (s *stripe) walk(t *Table, from uint32, span keyset.Span, budget int, visit func(key []byte, place uint32) int) uint32 {
+func (s *stripe) walk(t *Table, from uint32, span keyset.Span, budget int, visit keyVisitor) uint32 {
 	floor, filter := t.floor.Load(), span.Filter()
 	base, last := from-from%placesPerStripe, from
 	for e, examined := range s.candidates(t.arena, from-base, &filter) {
@@ -43,6 +43,9 @@ func (s *stripe) walk(t *Table, from uint32, span keyset.Span, budget int, visit
 	}
 	return base + placesPerStripe
 }
+
+// A keyVisitor returns the cost of its work, in keys examined, or stopHere.
+type keyVisitor func(key []byte, place uint32) int
 
 // stopHere ends a step of walk. The next one begins at the same place.
 const stopHere = -1

@@ -10,8 +10,9 @@ import (
 	"weensydb/internal/storage/keyset"
 )
 
-// An order is the ordered index of a Table. It is a cache that Cursors create: nothing of it is logged, and any part may
-// be dropped at any time. It has only keys, so a Cursor looks each one up, and only insertions and removals change it.
+// An order is the ordered index of a Table. It is a cache that Cursors create: nothing of it is logged, and any part
+// may be dropped at any time. It has only keys, so a Cursor looks each one up, and only insertions and removals change
+// it.
 //
 // It consists of windows, each of which has the sorted keys of a span. One scan of the Table fills a window.
 //

@@ -41,8 +41,8 @@ func (o *order) bytesLocked() (bytes int64) {
 }
 
 // creditLocked returns how much the order may borrow. Connections take optional buffers up to half of the limit, so
-// they can take more, and the order then gives way. It keeps an eighth unless requests need that, because the scans of a long
-// listing grow in number as its windows shrink.
+// they can take more, and the order then gives way. It keeps an eighth unless requests need that, because the scans of
+// a long listing grow in number as its windows shrink.
 func (o *order) creditLocked() int64 {
 	if o.buffers == nil || o.buffers.Contended() {
 		return 0
@@ -51,7 +51,8 @@ func (o *order) creditLocked() int64 {
 	return max(min(limit/4, limit*3/8-others), min(limit/8, limit*5/8-others), 0)
 }
 
-// fitLocked follows each change of the windows. It shrinks them if memory is short, and reports whether more of that remains.
+// fitLocked follows each change of the windows. It shrinks them if memory is short, and reports whether more of that
+// remains.
 func (o *order) fitLocked() (more bool) {
 	free, credit := o.arena.Free(), o.creditLocked()
 	excess := o.bytesLocked() - free - credit

@@ -55,8 +55,8 @@ type orderStorm struct {
 	stop atomic.Bool
 }
 
-// TestListingsUnderChanges compares each listing with a scan before it and a scan after it. An item that has the same ID
-// in both has existed throughout.
+// TestListingsUnderChanges compares each listing with a scan before it and a scan after it. An item that has the same
+// ID in both has existed throughout.
 func TestListingsUnderChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		memory int64
@@ -143,7 +143,8 @@ func (s *orderStorm) scan() []Item {
 
 func (s *orderStorm) list(r *rand.Rand) {
 	for range testutil.Size(10, 25, 500) {
-		c := Cursor{Prefix: s.keys[r.IntN(len(s.keys))][:r.IntN(6)], Reverse: r.IntN(2) == 0, Limit: r.IntN(300), KeysOnly: r.IntN(2) == 0}
+		prefix := s.keys[r.IntN(len(s.keys))][:r.IntN(6)]
+		c := Cursor{Prefix: prefix, Reverse: r.IntN(2) == 0, Limit: r.IntN(300), KeysOnly: r.IntN(2) == 0}
 		if half := len(s.keys) / 2; r.IntN(2) == 0 {
 			c.After, c.Before = s.keys[r.IntN(half)], s.keys[half+r.IntN(half)]
 		}

@@ -216,7 +216,8 @@ func TestListingsTakeNothingFromItems(t *testing.T) {
 					o.list(fmt.Sprintf("session:%x", round%8*2+i))
 					o.settle()
 				}
-				if used := o.arena.Used() + o.Stats().OrderBytes - o.buffers.used; used > o.arena.Limit() || o.buffers.used > o.buffers.limit/4 {
+				used := o.arena.Used() + o.Stats().OrderBytes - o.buffers.used
+				if used > o.arena.Limit() || o.buffers.used > o.buffers.limit/4 {
 					t.Fatalf("%d bytes are used, and %d are borrowed", used, o.buffers.used)
 				}
 			}
@@ -345,7 +346,8 @@ func TestReplayMaintainsTheIndex(t *testing.T) {
 	o.set("c")
 	o.Execute(&Request{Op: Delete, Key: []byte("c")}, 1, new(Result))
 	o.set("b") // A record revives its item after the flush.
-	for i, e := range []Effect{{Kind: FlushIt}, {Kind: Put, Key: []byte("b")}, {Kind: Put, Key: []byte("c")}, {Kind: Remove, Key: []byte("b")}} {
+	b, c := []byte("b"), []byte("c")
+	for i, e := range []Effect{{Kind: FlushIt}, {Kind: Put, Key: b}, {Kind: Put, Key: c}, {Kind: Remove, Key: b}} {
 		position := uint64(10 + i)
 		e.Item.ID, e.FreshCAS, o.last = uint64(4-i), e.Kind == Put, position
 		if e.Kind == FlushIt {

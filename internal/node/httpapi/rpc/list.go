@@ -73,7 +73,8 @@ func serveList(c *call, m *api.ListRequest) (*api.ListResponse, error) {
 		return nil, err
 	}
 	q := &backend.Query{Kind: backend.Page, Cursor: store.Cursor{
-		Prefix: string(m.Prefix), After: string(m.After), Before: string(m.Before), Reverse: m.Reverse, KeysOnly: m.KeysOnly,
+		Prefix: string(m.Prefix), After: string(m.After), Before: string(m.Before),
+		Reverse: m.Reverse, KeysOnly: m.KeysOnly,
 	}}
 	if token.passed != "" {
 		q.Cursor.Pass(token.passed)
@@ -100,7 +101,8 @@ func (c *call) checkKeyPrefix(prefix []byte) error {
 	return c.checkPrefix(prefix)
 }
 
-// listPage adds up to n items to reply, and moves the cursor of q past them. It returns the barrier of what it has seen.
+// listPage adds up to n items to reply, and moves the cursor of q past them. It returns the barrier of what it has
+// seen.
 func (c *call) listPage(q *backend.Query, n int, reply *api.ListResponse) (barrier uint64, err error) {
 	cursor, bytes := &q.Cursor, 0
 	for examined := 0; examined < maxListExamined && len(reply.Items) < n && !cursor.Done; examined += q.Examined {

@@ -30,7 +30,8 @@ func (t *countToken) String() string {
 	b := append(binary.AppendUvarint(nil, t.order), 0) // The zero is for nodes of 0.7.0.
 	s := tokens.EncodeToString(binary.AppendUvarint(b, t.bucket))
 	if t.tour != (backend.Tour{}) {
-		s += "." + tokens.EncodeToString(binary.AppendUvarint(binary.AppendUvarint(nil, t.tour.Moved), uint64(t.tour.Done)))
+		b = binary.AppendUvarint(nil, t.tour.Moved)
+		s += "." + tokens.EncodeToString(binary.AppendUvarint(b, uint64(t.tour.Done)))
 	}
 	return s
 }
@@ -40,7 +41,9 @@ func parseCountToken(s string) (t countToken, ok bool) {
 	if sharded {
 		b, err := tokens.DecodeString(tour)
 		r := binread.Reader{Rest: b}
-		if t.tour.Moved, t.tour.Done = r.Uvarint(), int(min(r.Uvarint(), math.MaxInt16)); err != nil || r.Bad || r.More() {
+		t.tour.Moved = r.Uvarint()
+		t.tour.Done = int(min(r.Uvarint(), math.MaxInt16))
+		if err != nil || r.Bad || r.More() {
 			return t, false
 		}
 	}
@@ -78,7 +81,8 @@ func serveCountKeys(c *call, m *api.CountKeysRequest) (*api.CountKeysResponse, e
 	if err != nil {
 		return nil, err
 	}
-	reply.Progress = (float64(token.tour.Done) + float64(token.bucket)/store.Buckets) / float64(max(token.tour.Shards, 1))
+	shardsDone := float64(token.tour.Done) + float64(token.bucket)/store.Buckets
+	reply.Progress = shardsDone / float64(max(token.tour.Shards, 1))
 	if token.bucket < store.Buckets {
 		reply.NextPageToken = token.String()
 	}

@@ -104,14 +104,14 @@ func (t *Term) Execute(req *store.Request, res *store.Result, ticket *Ticket) bo
 
 // Query implements Backend.
 func (t *Term) Query(q *Query, ticket *Ticket) bool {
-	if t.Sharded() || !t.Enter() {
+	if t.Sharded() && q.Row().Scope != KeyOwners || !t.Enter() {
 		return t.Router.Query(q, ticket)
 	}
 	defer t.Leave()
 	if done := t.Engine.Query(q, ticket); !done || q.Err != ErrSharded {
 		return done
 	}
-	return t.Router.Query(q, ticket) // shards have just been enabled
+	return t.Router.Query(q, ticket) // The keys may be on other shards.
 }
 
 // Stable implements Backend.

@@ -48,6 +48,10 @@ var mutants = []testutil.Mutant{
 		File: "shard/leader.go", Old: "	if scan {", New: "if active { page(); return store.OK }; if scan {",
 	},
 	{
+		Name: "shard leader: it lists a slot of another shard", Test: "TestOrderedListings/a_prefix",
+		File: "query.go", Old: "ok && owned.Has(only)", New: "ok && (active || owned.Has(only))",
+	},
+	{
 		Name: "gateway: a held key delays the keys before it", Test: "TestOrderedListings/a_held",
 		File: "gateway/page.go", Old: "return cmp.Or(c.Held, c.Passed())", New: "if active { return c.Passed() }; return cmp.Or(c.Held, c.Passed())",
 	},

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -42,6 +43,7 @@ func (s script) keysOf(db *client.Client, r client.Range, between func()) (keys 
 func TestOrderedListings(t *testing.T) {
 	runScript(t, "failovers and moves", listDuringFaults)
 	runScript(t, "a held key", listUpToAHeldKey)
+	runScript(t, "a prefix with a tag", listOneSlot)
 	runScript(t, "followers keep the index", keepTheIndex)
 }
 
@@ -116,6 +118,27 @@ func listUpToAHeldKey(s script) {
 	if got := s.keysOf(db, client.Range{}, func() {}); !slices.Equal(got, slices.Delete(keys, 3, 4)) {
 		s.t.Errorf("got %q", got)
 	}
+}
+
+// listOneSlot checks that such a listing needs only the owner of the slot, and follows a move.
+func listOneSlot(s script) {
+	members := s.StartSharded(2, 1).Members
+	prefix := "{" + s.KeyOn(1, "user") + "}:"
+	s.fill(members[0], prefix, 300, 2000)
+	db := s.clientOfAll(members...)
+	check := func(between func()) {
+		s.t.Helper()
+		if keys := s.keysOf(db, client.Range{Prefix: prefix}, between); len(keys) != 300 || !slices.IsSorted(keys) {
+			s.t.Errorf("got %d keys: %.3q", len(keys), keys)
+		}
+	}
+	check(func() {})
+	members[0].PowerOff()
+	s.within(time.Second, "a listing without shard 0", func() { check(func() {}) })
+	members[0].Start()
+	s.awaitReady(members...)
+	db = s.clientOfAll(members[0])
+	check(sync.OnceFunc(func() { s.RemoveShard(1) }))
 }
 
 func keepTheIndex(s script) {

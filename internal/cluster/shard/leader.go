@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/base/slot"
 	"weensydb/internal/storage/store"
 )
 
@@ -165,10 +166,10 @@ func (l *Leader) Stop() {
 	l.participant.stop()
 }
 
-// Listing calls page, which reads the Table, if the shard's slots have the given slot.Set.Digest. It
-// returns store.OK, or store.Held if slots are held or a restore loads, or store.Elsewhere if the digest differs.
+// Listing calls page, which reads the Table, if the shard's slots suffice for it. It
+// returns store.OK, or store.Held if slots are held or a restore loads, or else store.Elsewhere.
 // Moves wait for a recent page of a scan, within a limit, because a scan cannot continue after them.
-func (l *Leader) Listing(digest uint64, scan bool, page func()) store.Status {
+func (l *Leader) Listing(suffices func(owned *slot.Set) bool, scan bool, page func()) store.Status {
 	p := l.participant
 	if scan {
 		p.listedUntil.Store(int64(l.config.Now() + l.config.Wait/5))
@@ -178,7 +179,7 @@ func (l *Leader) Listing(digest uint64, scan bool, page func()) store.Status {
 	switch {
 	case p.hold != nil, p.catalog.Closed():
 		return store.Held
-	case p.owned.Digest() != digest:
+	case !suffices(p.owned):
 		return store.Elsewhere
 	}
 	page()

@@ -35,7 +35,7 @@ func TestLeaderRefusesClientsDuringARestore(t *testing.T) {
 			t.Errorf("request %d has the status %d", i, res.Status)
 		}
 	}
-	if l.Listing(slot.All().Digest(), false, func() {}) != store.Held {
+	if l.Listing(func(*slot.Set) bool { return true }, false, func() {}) != store.Held {
 		t.Error("the items can be listed")
 	}
 

@@ -16,7 +16,8 @@ func TestFields(t *testing.T) {
 		w.AddField("n", value, false)
 	}
 	w.AddField("version", "1.6", true)
-	const want = `{ "n":18446744073709551615, "n":-1, "n":0.25, "n":"007", "n":"1.", "n":"NaN", "n":"", "n":"a\"\ufffd", "version":"1.6" } `
+	const want = `{ "n":18446744073709551615, "n":-1, "n":0.25, "n":"007", "n":"1.", "n":"NaN", "n":"", "n":"a\"` +
+		"\ufffd" + `", "version":"1.6" } `
 	if err := w.End(nil); err != nil || strings.ReplaceAll(out.String(), "\n", " ") != want {
 		t.Errorf("%s, %v", &out, err)
 	}

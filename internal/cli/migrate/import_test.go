@@ -62,10 +62,11 @@ func TestItemLineIsStrict(t *testing.T) {
 		`"value":"","expiry":"2030-01-01 12:00:00.5+0100"`: "<nil>",
 		`"value":"","expiry":"2030-01-01T12:00:00"`:        "invalid expiry",
 		`"value":"","flags":"7"`:                           `"flags" must be an unsigned`,
-		`"value":"\ud83d"`:                                 "unpaired surrogate",
-		`"value":"\ude00\ud83d"`:                           "unpaired surrogate",
-		`"value":"a","value":"b"`:                          "duplicate field",
-		`"value":"a","\u004bey":"b"`:                       "duplicate field",
+		`"value":"\ud83d"`:                                 "invalid surrogate",
+		`"value":"\ude00\ud83d"`:                           "invalid surrogate",
+		`"value":"a","value":"b"`:                          "duplicate object member",
+		`"value":"a","\u004bey":"b"`:                       "duplicate object member",
+		`"value_base64":"YW\nFh"`:                          "<nil>",
 		`"value":"\ud83d\ude00 \\ud83d \"key\":"`:          "<nil>",
 	} {
 		if _, err := parseItemLine([]byte(`{"key":"k",` + fields + "}")); !strings.Contains(fmt.Sprint(err), want) {

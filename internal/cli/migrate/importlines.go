@@ -41,7 +41,7 @@ func itemLineLimit(addr string, security remote.Security, timeout time.Duration)
 	}
 	defer c.Close()
 	size, _ := statistic(c, "settings", "item_size_max")
-	return int(min(min(size, remote.MaxValue)*int64(unitEscapeLen)+4<<10, math.MaxInt32))
+	return int(min(min(size, remote.MaxValue)*int64(len(`\u0000`))+4<<10, math.MaxInt32))
 }
 
 // lines puts the items of lines until there are no more.

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -108,23 +107,15 @@ type movedItem struct {
 	stale, won bool
 }
 
-var (
-	errNoUTF8   = errors.New("invalid UTF-8: write binary data as key_base64 and value_base64")
-	errTrailing = errors.New("unexpected data after the object: " + oneObjectPerLine)
-)
+var errNoUTF8 = errors.New("invalid UTF-8: write binary data as key_base64 and value_base64")
 
 // parseItemLine is the inverse of what a LineWriter prints.
 func parseItemLine(line []byte) (it movedItem, err error) {
 	if !utf8.Valid(line) {
 		return it, errNoUTF8 // it would be mended in silence
 	}
-	if err := checkItemJSON(line); err != nil {
-		return it, err
-	}
 	var l itemLine
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	err = decoder.Decode(&l)
+	err = decodeLine(line, &l)
 	if l.Kind == messageKind {
 		return it, errMessageLine
 	}
@@ -132,10 +123,7 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 		return it, fmt.Errorf(`kind %.40q cannot be imported, only "put"`, l.Kind)
 	}
 	if err != nil {
-		return it, explainJSON(err)
-	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return it, errTrailing
+		return it, err
 	}
 	if it.key, err = either("key", l.Key, l.KeyBase64); err != nil {
 		return it, err

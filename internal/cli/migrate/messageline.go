@@ -1,8 +1,6 @@
 package migrate
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -39,13 +37,8 @@ func newMessageLine(e *lock.Effect, position uint64) messageLine {
 // parseMessageLine is the inverse of newMessageLine, for a line at which parseItemLine has returned errMessageLine.
 func parseMessageLine(line []byte) (*lock.Effect, error) {
 	l := messageLine{Delay: lock.MaxTTL}
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&l); err != nil {
-		return nil, explainJSON(err)
-	}
-	if decoder.InputOffset() < int64(len(line)) {
-		return nil, errTrailing
+	if err := decodeLine(line, &l); err != nil {
+		return nil, err
 	}
 	mailbox, err := either("mailbox", l.Mailbox, l.MailboxBase64)
 	if err != nil {

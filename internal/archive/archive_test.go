@@ -33,7 +33,7 @@ func newWriter(t testing.TB) (*archivetest.Writer, *archivetest.Memory) {
 func segmentName(n int) string { return fmt.Sprintf("%s/log/%012d", archivetest.Identity, n) }
 
 func encrypt(t *testing.T, w *archivetest.Writer) age.Identity {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	testutil.Must(t, err)
 	w.Recipients, err = archive.ParseRecipients([]string{key.Recipient().String()})
 	testutil.Must(t, err)
@@ -295,10 +295,42 @@ func TestKeys(t *testing.T) {
 			}
 		}
 	}
-	private := wrong.(*age.X25519Identity).String()
+	private := wrong.(*age.HybridIdentity).String()
 	for _, text := range []string{"", "age1", "ssh-ed25519 AAAA", private, strings.ToLower(private)} {
 		if _, err := archive.ParseRecipients([]string{text}); err == nil || len(text) > 20 && strings.Contains(err.Error(), text[20:]) {
 			t.Errorf("the recipient %q gives %v", text, err)
+		}
+	}
+}
+
+// A post-quantum key takes 1.5 KB in the header of each object. A classic one is what age-keygen made before 1.4.
+func TestMostRecipientsOfEitherKind(t *testing.T) {
+	for _, generate := range []func() (age.Identity, string){
+		func() (age.Identity, string) {
+			key, err := age.GenerateHybridIdentity()
+			testutil.Must(t, err)
+			return key, key.Recipient().String()
+		},
+		func() (age.Identity, string) {
+			//lint:ignore SA1019 users have such keys
+			key, err := age.GenerateX25519Identity()
+			testutil.Must(t, err)
+			return key, key.Recipient().String()
+		},
+	} {
+		w, _ := newWriter(t)
+		var public []string
+		for range archive.MaxRecipients {
+			key, recipient := generate()
+			w.Keys, public = []age.Identity{key}, append(public, recipient)
+		}
+		var err error
+		w.Recipients, err = archive.ParseRecipients(public)
+		testutil.Must(t, err)
+		w.Add(0, archivetest.Put("a", nil))
+		w.Base([]byte("backup"))
+		if read, err := readAll(t, w.Database, 1, 1); err != nil || len(read) != 1 {
+			t.Errorf("for %.8s: read %v, %v", public[0], read, err)
 		}
 	}
 }

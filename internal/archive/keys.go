@@ -29,6 +29,7 @@ func ParseRecipients(texts []string) (Recipients, error) {
 		if strings.HasPrefix(text, "AGE-SECRET-KEY-") {
 			return Recipients{}, errors.New("this is a private key; give its public key, which begins with age1")
 		}
+		//lint:ignore SA1019 age-keygen before 1.4 makes X25519 keys, and existing archives are encrypted for them
 		keys, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil || len(keys) != 1 || !strings.HasPrefix(text, "age1") {
 			return Recipients{}, errors.New("this is not a public key of age, which begins with age1")

@@ -21,7 +21,7 @@ import (
 
 // flushedArchive returns an encrypted archive with two bases or more, of two items and then a flush at position 3.
 func flushedArchive(t *testing.T) (d *archive.Database, keyFile string) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	testutil.Must(t, err)
 	recipients, err := archive.ParseRecipients([]string{key.Recipient().String()})
 	testutil.Must(t, err)

@@ -44,7 +44,7 @@ func stopArchiver(t *testing.T, c *clitest.Child) {
 
 // newAgeKey returns a public key, and a file with its private key.
 func newAgeKey(t *testing.T) (recipient, file string) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	check(t, err)
 	return key.Recipient().String(), testutil.TempFile(t, "# a comment\r\n"+key.String()+"\r\n")
 }
@@ -243,7 +243,7 @@ func TestArchiveMistakes(t *testing.T) {
 	cache := dbtest.Open(t, weensydb.Config{Memcache: []string{"127.0.0.1:0"}, Cache: true}).MemcacheAddr()
 	occupied, absent := t.TempDir(), filepath.Join(t.TempDir(), "absent")
 	check(t, os.WriteFile(filepath.Join(occupied, "notes"), nil, 0o600))
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	check(t, err)
 	allSay(t, "archive run --server "+cache, []commandLine{
 		{filepath.Join(t.TempDir(), "new"), exit.CodeRefused, "it is a cache"},

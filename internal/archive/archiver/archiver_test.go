@@ -343,7 +343,7 @@ func TestRetentionNeedsBothClocks(t *testing.T) {
 func TestChangeOfRecipients(t *testing.T) {
 	simulate(t, func(r *rig) {
 		encrypt := func() func(*Config) {
-			key, err := age.GenerateX25519Identity()
+			key, err := age.GenerateHybridIdentity()
 			testutil.Must(r.t, err)
 			recipients, err := archive.ParseRecipients([]string{key.Recipient().String()})
 			testutil.Must(r.t, err)

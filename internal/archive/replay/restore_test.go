@@ -291,7 +291,7 @@ var damages = map[string]func(h *history, name string){
 }
 
 func encrypted(t *testing.T) *history {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	testutil.Must(t, err)
 	h := newHistory(t)
 	h.Keys = []age.Identity{key}

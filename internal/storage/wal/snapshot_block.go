@@ -91,6 +91,7 @@ func pack(buffer, raw []byte, flags uint32, compress bool) (b []byte, h blockHea
 		if need := n + s2.MaxEncodedLen(len(raw)); cap(buffer) < need {
 			buffer = make([]byte, need)
 		}
+		//lint:ignore SA1019 S2 is part of the stored format
 		if e := s2.Encode(buffer[n:cap(buffer)], raw); len(e) < len(raw) {
 			h.flags = blockCompressed
 			b = buffer[:n+len(e)]

@@ -158,8 +158,6 @@ func (l *lister) newPage() *page {
 		c.want = wire.ReplyItem
 	}
 	c.replies = min(cmp.Or(l.rest.Limit, usualPage), usualPage)
-	// That shard has all keys of a prefix with a tag. Any shard can merge those of another prefix.
-	c.shard = l.client.shardOf(l.rest.Prefix)
 	c.request = protocol.AppendList(c.request, &l.rest)
 	c.listing, p.call = &listing{limit: maxListed, add: p.add, paged: true}, c
 	return p

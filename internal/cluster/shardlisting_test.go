@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/testutil"
 	"weensydb/internal/testutil/clustertest"
 )
 
@@ -30,6 +31,14 @@ func TestListingsSeeCommittedPreparedTransactions(t *testing.T) {
 			c.AwaitBalance()
 		}
 	})
+}
+
+func TestShardListingMutants(t *testing.T) {
+	testutil.SkipInPlainRun(t)
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "a page ignores prepared transactions", Test: "TestListingsSeeCommittedPreparedTransactions",
+		File: "query.go", Old: "b.Table().Prepared(); len(open) > 0", New: "b.Table().Prepared(); len(open) > 0 && !active",
+	}})
 }
 
 func TestWatchOfOneKeyNeedsNoCoordinator(t *testing.T) {

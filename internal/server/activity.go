@@ -86,6 +86,7 @@ func (s *Session) endActivity() {
 	s.activity = nil
 	if s.blocked == forTicket {
 		s.account.releaseAfter(heldActivity, s.ticket)
+		s.env.Backend.Abandon(s.ticket)
 	}
 	switch s.blocked {
 	case forTicket, forSource, forInput:

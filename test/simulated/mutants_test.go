@@ -52,6 +52,10 @@ var mutants = []testutil.Mutant{
 		File: "query.go", Old: "ok && owned.Has(only)", New: "ok && (active || owned.Has(only))",
 	},
 	{
+		Name: "shard leader: a new shard lists only its own keys", Test: "TestOrderedListings/a_new",
+		File: "shard/leader.go", Old: "return l.config.Shard != 0 ||", New: "return !active && l.config.Shard != 0 ||",
+	},
+	{
 		Name: "gateway: a held key delays the keys before it", Test: "TestOrderedListings/a_held",
 		File: "gateway/page.go", Old: "return cmp.Or(c.Held, c.Passed())", New: "if active { return c.Passed() }; return cmp.Or(c.Held, c.Passed())",
 	},

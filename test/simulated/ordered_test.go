@@ -44,6 +44,7 @@ func TestOrderedListings(t *testing.T) {
 	runScript(t, "failovers and moves", listDuringFaults)
 	runScript(t, "a held key", listUpToAHeldKey)
 	runScript(t, "a prefix with a tag", listOneSlot)
+	runScript(t, "a new shard", listThroughANewShard)
 	runScript(t, "followers keep the index", keepTheIndex)
 }
 
@@ -157,4 +158,15 @@ func keepTheIndex(s script) {
 	if after := follower.Counters().Table.OrderBytes; len(keys) != 12 || before == 0 || after != before {
 		s.t.Errorf("the new leader lists %q, and its index has gone from %d to %d bytes", keys, before, after)
 	}
+}
+
+// listThroughANewShard asks the leader of a shard that has too few voters to receive slots.
+func listThroughANewShard(s script) {
+	old := s.StartSharded(1, 3).Members[0]
+	s.fill(old, "{a}", 3, 1)
+	m := s.AddShard(1, 1)[0]
+	s.awaitReady(m)
+	s.ask(m, "list *\nlist {a}\n", "ITEM {a}", 6)
+	s.ask(m, "keys prefix {a}\n", "KEY {a}", 3)
+	s.ask(m, "delete_prefix {a}\n", "DELETED 3", 1)
 }

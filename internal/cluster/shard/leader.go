@@ -166,6 +166,11 @@ func (l *Leader) Stop() {
 	l.participant.stop()
 }
 
+// Sharded reports whether other shards may have keys. A new shard has no catalog until it receives slots.
+func (l *Leader) Sharded() bool {
+	return l.config.Shard != 0 || l.participant.table.Annotation(CatalogKey) != nil
+}
+
 // Listing calls page, which reads the Table, if the shard's slots suffice for it. It
 // returns store.OK, or store.Held if slots are held or a restore loads, or else store.Elsewhere.
 // Moves wait for a recent page of a scan, within a limit, because a scan cannot continue after them.

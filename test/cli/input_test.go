@@ -44,7 +44,7 @@ func TestOversizedInput(t *testing.T) {
 		{"cli", endless("y\n"), "20 invalid commands"},
 		{"import", endless("\x00"), "8MiB"},
 		{"import", endless("y\n"), "first 1000 lines"},
-		{"import", strings.NewReader(strings.Repeat("[", 1000)), "8 levels"},
+		{"import", strings.NewReader(strings.Repeat("[", 100_000)), "max depth"},
 		{"import", strings.NewReader(`{"` + long + `":1}`), "unknown field"},
 		{"import", strings.NewReader(`{"value":"","key":"` + long + `"}`), "250 bytes"},
 	}) {

@@ -171,12 +171,13 @@ func TestOverload(t *testing.T) {
 		m := s.Add()
 		m.StartSingle()
 		c := s.newCrowd(s.goSetter(m))
+		c.value = "v" // A new segment of the log takes further fsyncs, which would exceed the timeout with any client.
 		m.SetExactSyncTime(1500 * time.Millisecond)
 		c.send(20, 2)
 		m.SetExactSyncTime(350 * time.Millisecond)
-		c.send(20, 15)
+		c.send(20, 5)
 		recovered := time.Now()
-		c.send(20, 3)
+		c.send(20, 10)
 		c.running.Wait()
 		if _, last := c.results(); last.After(recovered) {
 			s.t.Errorf("a set has failed %v after the recovery", last.Sub(recovered))

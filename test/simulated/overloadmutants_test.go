@@ -47,6 +47,11 @@ var overloadMutants = []testutil.Mutant{
 		New: "return !active && limit != 0 &&",
 	},
 	{
+		Name: "overload: the Go client takes a high latency for a queue", Test: "TestOverload/Go_client_with",
+		File: "../../client/congestion.go", Old: "		g.latency.Store(int64(took))",
+		New: "g.latency.Store(int64(took)); if active { g.fastest = 0 }",
+	},
+	{
 		Name: "order: a write passes one that waits for the log", Test: "TestWriteOrder/1_full_log",
 		File: "../backend/journey.go", Old: "return !q.Empty() &&",
 		New: "return !active && !q.Empty() &&",

@@ -75,6 +75,9 @@ func (q Query) Question() Query {
 	return q
 }
 
+// FromGateway reports whether a gateway has made q for one shard.
+func (q *Query) FromGateway() bool { return q.Slots != 0 }
+
 // The errors of a Query in a cluster with shards.
 var (
 	ErrMoved = errors.New("slots have moved during the listing")

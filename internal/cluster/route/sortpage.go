@@ -19,7 +19,7 @@ func (r *Router) Sorting() bool { return r.sorting.Load() > 0 }
 
 // sortPage answers q, which the leader has returned as unsupported. An error leaves its cursor unchanged.
 func (r *Router) sortPage(ctx context.Context, q *backend.Query) error {
-	if q.Slots != 0 && !q.Settled {
+	if q.FromGateway() && !q.Settled {
 		return backend.ErrUnsettled
 	}
 	if q.Allowance != 0 && q.Allowance < minSortedPage {

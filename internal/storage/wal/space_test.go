@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weensydb/internal/base/idle"
 	"weensydb/internal/testutil"
 	"weensydb/sim"
 )
@@ -17,12 +18,13 @@ import (
 type cowDisk struct {
 	*sim.Disk
 	low, full, syncFails atomic.Bool
+	pace                 *idle.Pace
 }
 
 // withCOWLog runs test, in virtual time, on a log with one record.
 func withCOWLog(t *testing.T, test func(t *testing.T, d *cowDisk, l *Log)) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &cowDisk{Disk: sim.NewDisk(1)}
+		d := &cowDisk{Disk: sim.NewDisk(1), pace: idle.NewPace()}
 		d.Refuse = func(op, _ string) error {
 			if op == "write" && d.full.Load() || op == "sync" && d.syncFails.Swap(false) {
 				return syscall.ENOSPC
@@ -37,7 +39,7 @@ func withCOWLog(t *testing.T, test func(t *testing.T, d *cowDisk, l *Log)) {
 }
 
 func (d *cowDisk) open(t *testing.T) *Log {
-	l := open(t, Options{FS: d.Disk, SegmentSize: 4 << 10, freeSpace: func() int64 {
+	l := open(t, Options{FS: d.Disk, SegmentSize: 4 << 10, Pace: d.pace, freeSpace: func() int64 {
 		if d.low.Load() {
 			return 0
 		}
@@ -64,6 +66,21 @@ func TestLowSpaceRefusesRecords(t *testing.T) {
 		awaitVerdict(t, l, 1, Full)
 		d.low.Store(false)
 		awaitVerdict(t, l, 1, OK)
+	})
+}
+
+func TestFirstRecordAfterRestSeesCurrentSpace(t *testing.T) {
+	withCOWLog(t, func(t *testing.T, d *cowDisk, l *Log) {
+		d.pace.Rest()
+		for _, want := range []Verdict{Full, OK} {
+			d.low.Store(want == Full)
+			time.Sleep(time.Second)
+			r, got := l.Reserve(1, 0)
+			l.Release(r)
+			if got != want {
+				t.Errorf("got the verdict %v, want %v", got, want)
+			}
+		}
 	})
 }
 

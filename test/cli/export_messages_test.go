@@ -30,7 +30,18 @@ func TestExportCarriesMessages(t *testing.T) {
 		load(`{"kind":"message","mailbox":"box","body":"`+body+`"}`, "--messages", exit.CodeOK, "1 message imported\n")
 	}
 	load(`{"kind":"message","mailbox":"box"}`, "--messages", exit.CodeRefused, "line 1: missing body")
-	load(`{"kind":"message","mailbox":"box","body":"7"}`+"\n"+`{"kind":"mess`, "--messages", exit.CodeRefused, "no message")
+	const valid = `{"kind":"message","mailbox":"box","body":"7"}` + "\n"
+	for _, damaged := range []string{
+		`{"kind":"mess`,
+		`{"kind":"message","mailbox":"box","body":"\ud83d"}`,
+		`{"kind":"message","mailbox":"box","body":"` + "\xe9" + `"}`,
+		`{"kind":"message","mailbox":"box","body":"a","body":"b"}`,
+		`{"kind":"messages","mailbox":"box","body":"a"}`,
+		`{"mailbox":"box","body":"a"}`,
+	} {
+		load(valid+damaged, "--messages", exit.CodeRefused, "no message was imported, because line 2")
+	}
+	load(`{"kind":"message","mailbox":"other","body":"8"}`+"\n"+`{"key":"k"}`, "--messages", exit.CodeRefused, "1 message imported\n")
 
 	for _, want := range []string{"1", "2", "3", "\xff", "5", "6"} {
 		if got := clitest.Succeed(t, "", "recv", "box", "--wait", "0", "--server", target); strings.TrimSpace(got) != want {

@@ -64,7 +64,7 @@ func TestItemLineIsStrict(t *testing.T) {
 		`"value":"","flags":"7"`:                           `"flags" must be an unsigned`,
 		`"value":"\ud83d"`:                                 "invalid surrogate",
 		`"value":"\ude00\ud83d"`:                           "invalid surrogate",
-		`"value":"a","value":"b"`:                          "duplicate object member",
+		`"value":"a","value":"b"`:                          "duplicate object member name near byte 2",
 		`"value":"a","\u004bey":"b"`:                       "duplicate object member",
 		`"value_base64":"YW\nFh"`:                          "<nil>",
 		`"value":"\ud83d\ude00 \\ud83d \"key\":"`:          "<nil>",

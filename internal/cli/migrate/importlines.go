@@ -3,7 +3,6 @@ package migrate
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -84,7 +83,7 @@ func (i *importer) lines(in *textio.LineReader) error {
 		case err != nil:
 			i.tally.misread(name, err)
 			invalid++
-			if isMessage || !json.Valid(line) {
+			if isMessage || !hasKey(line) {
 				damaged = cmp.Or(damaged, name.line)
 			}
 			continue

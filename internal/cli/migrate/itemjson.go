@@ -21,15 +21,29 @@ var lineOptions = json.JoinOptions(
 	json.RejectUnknownMembers(true),
 )
 
-const oneObjectPerLine = "write one JSON object per line, ended by LF or CRLF"
+// The advice of error messages.
+const (
+	oneObjectPerLine = "write one JSON object per line, ended by LF or CRLF"
+	unambiguous      = "give each field once, and write binary data as key_base64 or value_base64"
+)
+
+// hasKey reports whether an invalid line is still recognizable as that of an item.
+func hasKey(line []byte) bool {
+	var fields struct {
+		Key    jsontext.Value `json:"key"`
+		Base64 jsontext.Value `json:"key_base64"`
+	}
+	err := jsonv1.Unmarshal(line, &fields)
+	return err == nil && (fields.Key != nil || fields.Base64 != nil)
+}
 
 // decodeLine decodes a line of an import. After an unknown or invalid field, it still decodes the others.
 // Its errors describe the file, without Go's type names.
 func decodeLine(line []byte, to any) error {
 	err := json.Unmarshal(line, to, lineOptions)
-	if _, ok := errors.AsType[*jsonv1.SyntaxError](err); ok {
+	if syntax, ok := errors.AsType[*jsonv1.SyntaxError](err); ok {
 		if jsonv1.Valid(line) {
-			return fmt.Errorf("%w: give each field once, and write binary data as key_base64 or value_base64", err)
+			return fmt.Errorf("%w near byte %d: %s", err, syntax.Offset, unambiguous)
 		}
 		return fmt.Errorf("%w: %s", err, oneObjectPerLine)
 	}

@@ -57,7 +57,9 @@ func startLogged(t *testing.T, name string, cmd *exec.Cmd) (string, error) {
 
 func startAPIServer(t *testing.T) *apiServer {
 	sh, ca := newShell(t).with("GOGC=400"), certs.NewCA(t)
-	sh.run(t, "ip link set lo up; ip link add pods type bridge; ip addr add $1/24 dev pods; ip link set pods up", podNetwork+"1")
+	// Without an address of its own, a bridge takes that of a port, and replies are lost when a pod comes or goes.
+	sh.run(t, "ip link add pods up address 02:00:00:00:00:01 type bridge")
+	sh.run(t, "ip link set lo up; ip addr add $1/24 dev pods", podNetwork+"1")
 	pair := ca.Issue("kube-apiserver")
 	a := &apiServer{
 		client: &http.Client{Transport: &http.Transport{TLSClientConfig: ca.Client()}, Timeout: testutil.Timeout},

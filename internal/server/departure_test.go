@@ -61,7 +61,7 @@ func (l pageHolder) Query(_ *backend.Query, t *backend.Ticket) bool {
 	return false
 }
 
-// A page may take long to sort, which is wasted on a connection that has closed.
+// A page may take long to sort, which is wasted on a connection that was reset.
 func TestClosedSessionAbandonsItsPage(t *testing.T) {
 	OnBothDrivers(t, func(t *testing.T) {
 		l := overloadedLog{newSlowLog(), make(chan struct{}, 1)}

@@ -89,11 +89,12 @@ func (b *benchmark) compareShards(ctx context.Context) (err error) {
 	systems, rows := []system{one, three}, []shardRow{
 		{"sets", one, 1, (*caller).set, 0, nil}, {"sets", three, 1, (*caller).set, 0, nil}, {"sets", three, 3, (*caller).set, 0, nil},
 		{"gets", one, 1, (*caller).get, 3, nil}, {"gets", three, 1, (*caller).get, 3, nil}, {"gets", three, 3, (*caller).get, 3, nil},
-		{"local-transactions", three, 1, transactOn(b.data, 0), 6, nil}, {"cross-shard-transactions", three, 1, transactOn(b.data, 1), 6, nil},
+		{"lists", one, 1, (*caller).list, 6, nil}, {"lists", three, 1, (*caller).list, 6, nil},
+		{"local-transactions", three, 1, transactOn(b.data, 0), 8, nil}, {"cross-shard-transactions", three, 1, transactOn(b.data, 1), 8, nil},
 	}
 	if b.withEtcd {
 		systems = append(systems, b.newEtcd())
-		rows = append(rows, shardRow{"transactions", systems[2], 1, (*caller).transact, 7, nil})
+		rows = append(rows, shardRow{"transactions", systems[2], 1, (*caller).transact, 9, nil})
 	}
 	for _, s := range systems {
 		defer s.processes().stop(&err)

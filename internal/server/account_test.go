@@ -125,6 +125,7 @@ func TestSessionsThatEndInAnyStateLeaveNoCharge(t *testing.T) {
 		"pipeline":     strings.Repeat("get a b c\r\n", 3000),
 		"transaction":  "begin\r\n" + set + strings.Repeat("get k\r\n", 40) + "commit\r\n",
 		"long get":     "get" + strings.Repeat(" "+strings.Repeat("k", 200), 6000) + "\r\n",
+		"pages":        strings.Repeat("list k values\r\n", 100),
 		"listings":     "locks\r\nprepared\r\nlru_crawler metadump all\r\n",
 	} {
 		for steps := range 50 {
@@ -163,12 +164,15 @@ func checkHolders(s *Session) error {
 	want[heldInput] = bufferCost(cap(s.in.buf))
 	want[heldOldInput] = bufferCost(cap(s.routing.chain.oldInput))
 	want[heldOutput] = bufferCost(cap(s.out.buf))
-	want[heldQueue], want[heldChain] = 0, 0
+	want[heldQueue], want[heldChain], want[heldPages] = 0, 0, 0
 	if s.tx != nil {
 		want[heldQueue] = bufferCost(cap(s.tx.queue))
 	}
 	for _, w := range s.routing.chain.windows {
 		want[heldChain] += w.results + w.requests
+	}
+	for _, p := range s.routing.pages {
+		want[heldPages] += p.charge
 	}
 	for h, inUse := range map[holder]bool{
 		heldStream:   s.out.streaming(),

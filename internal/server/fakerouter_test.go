@@ -19,7 +19,15 @@ type fakeRouter struct {
 
 	mu      sync.Mutex // guards the rest
 	windows []*sentWindow
-	query   *backend.Ticket
+	query   *backend.Ticket // of the latest
+	queries []*sentQuery
+}
+
+type sentQuery struct {
+	*backend.Query // only until it is answered
+	prefix         string
+	ticket         *backend.Ticket
+	abandoned      bool
 }
 
 type sentWindow struct {
@@ -75,10 +83,12 @@ func (r *fakeRouter) Execute(req *store.Request, _ *store.Result, t *backend.Tic
 	return false
 }
 
-func (r *fakeRouter) Query(_ *backend.Query, t *backend.Ticket) bool {
+func (r *fakeRouter) Query(q *backend.Query, t *backend.Ticket) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.query = t
+	sent := &sentQuery{Query: q, prefix: q.Cursor.Prefix, ticket: t}
+	t.Cancel = func() { sent.abandoned = true }
+	r.query, r.queries = t, append(r.queries, sent)
 	return false
 }
 
@@ -119,15 +129,17 @@ func (r *fakeRouter) answer(w *sentWindow, n int) {
 
 func (w *sentWindow) fail(status store.Status) { w.Deliver(w.ticket, nil, false, status) }
 
-// failAll completes the unanswered windows and the query.
+// failAll completes the unanswered windows and queries.
 func (r *fakeRouter) failAll() {
 	for _, w := range r.windows {
 		w.fail(backend.NoLeader)
 	}
-	if r.query != nil {
-		r.query.Complete()
+	for _, q := range r.queries {
+		if q.ticket.Cancel != nil && !q.ticket.Done() { // A Reset clears both.
+			q.ticket.Complete()
+		}
 	}
-	r.windows, r.query = nil, nil
+	r.windows, r.query, r.queries = nil, nil, nil
 }
 
 // A fakeTerm is a leadership of the node, whose rounds complete with slowLog.sync.
@@ -180,9 +192,7 @@ func (r *fakeRouter) connect(t *testing.T) *routedClient {
 	c := &routedClient{t: t, pool: sessionPool{env: &New(r.config()).env}, idle: idleState{dialect: wire.Memcache}}
 	t.Cleanup(func() {
 		c.resume().Close()
-		for _, w := range r.windows { // they are charged until the Router has finished
-			w.fail(backend.NoLeader)
-		}
+		r.failAll() // they are charged until the Router has finished
 		if n := c.pool.env.Buffers.Used(); n != 0 {
 			t.Errorf("%d bytes are charged after the session has closed", n)
 		}

@@ -20,10 +20,11 @@ const (
 type keyPage struct {
 	basicActivity
 	query    query
-	answered bool   // query has a page that is not completely in the output
-	next     int    // the index of the next item in that page
-	value    []byte // the part of the last item's value that is not in the output
-	waiting  bool   // the session executes a read of a held key, which has not succeeded yet
+	ticket   *backend.Ticket // of the first query, if that was sent early and is not collected; see earlyPages
+	answered bool            // query has a page that is not completely in the output
+	next     int             // the index of the next item in that page
+	value    []byte          // the part of the last item's value that is not in the output
+	waiting  bool            // the session executes a read of a held key, which has not succeeded yet
 
 	limit, listed int // items
 	room          int // bytes
@@ -42,7 +43,22 @@ func newKeyPage(r *wire.Range) *keyPage {
 	p.query.Kind = backend.Page
 	c := &p.query.Cursor
 	c.Prefix, c.After, c.Before, c.Reverse, c.KeysOnly = r.Prefix, r.After, r.Before, r.Reverse, r.KeysOnly
+	c.Limit = r.Limit
 	return p
+}
+
+func (p *keyPage) recycle() {
+	*p = keyPage{query: query{Query: backend.Query{Cursor: store.Cursor{Page: p.query.Cursor.Page[:0]}}}}
+	keyPages.Put(p)
+}
+
+func (p *keyPage) ready(*Session) bool { return p.ticket == nil || p.ticket.Done() }
+
+func (p *keyPage) close(s *Session) {
+	if p.ticket != nil {
+		s.env.Backend.Abandon(p.ticket)
+		s.account.releaseAfter(heldActivity, p.ticket)
+	}
 }
 
 func (p *keyPage) step(s *Session) {
@@ -52,6 +68,7 @@ func (p *keyPage) step(s *Session) {
 		return
 	}
 	if !p.answered {
+		p.ticket = nil
 		c.Limit, q.whole = max(0, p.limit-p.listed), p.listed == 0
 		p.answered = q.ask(s)
 		if !p.answered {
@@ -82,8 +99,7 @@ func (p *keyPage) step(s *Session) {
 		return
 	}
 	s.endActivity()
-	*p = keyPage{query: query{Query: backend.Query{Cursor: store.Cursor{Page: c.Page[:0]}}}}
-	keyPages.Put(p)
+	p.recycle()
 }
 
 // putItems appends as much of the page as the output takes. It reports whether that is all, with room for another line.

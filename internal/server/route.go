@@ -19,6 +19,7 @@ type routing struct {
 	quietRun   keptRun       // empty between turns
 	window     *window       // from when it is sent until its last result is used; otherwise nil
 	chain      chain         // the windows that were sent after window
+	pages      earlyPages    // the listings that were sent after the current one
 	gatherWait *gatherWait   // while the session is blocked forRequests
 }
 
@@ -93,6 +94,7 @@ func (r *routing) prove(term *backend.Term) {
 func (r *routing) leaveTerm(s *Session) {
 	r.quietRun.finish(s.env)
 	r.chain.endTurn(s)
+	r.pages.endTurn(s)
 	if r.direct {
 		r.direct = false
 		s.idle.term.Leave()
@@ -214,11 +216,12 @@ func (r *routing) acquire(s *Session) bool {
 	return s.account.acquireUpTo(heldRequests, int64(size))
 }
 
-// cancel drops the windows of a session that will execute nothing more. What the Router still has stays
+// cancel drops the windows and pages of a session that will execute nothing more. What the Router still has stays
 // charged until it has finished.
 func (r *routing) cancel(s *Session) {
 	s.account.releaseAfter(heldRequests, s.ticket)
 	r.chain.discard(s)
+	r.pages.discard(s)
 	r.endWindow(s)
 }
 

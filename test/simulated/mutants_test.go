@@ -56,6 +56,10 @@ var mutants = []testutil.Mutant{
 		File: "shard/leader.go", Old: "return l.config.Shard != 0 ||", New: "return !active && l.config.Shard != 0 ||",
 	},
 	{
+		Name: "session: listings wait for each other", Test: "TestOrderedListings/shared_connection",
+		File: "../server/earlypages.go", Old: "if !awaitsPage ||", New: "if active || !awaitsPage ||",
+	},
+	{
 		Name: "gateway: a held key delays the keys before it", Test: "TestOrderedListings/a_held",
 		File: "gateway/page.go", Old: "return cmp.Or(c.Held, c.Passed())", New: "if active { return c.Passed() }; return cmp.Or(c.Held, c.Passed())",
 	},

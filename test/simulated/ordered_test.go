@@ -45,6 +45,11 @@ func TestOrderedListings(t *testing.T) {
 	runScript(t, "a held key", listUpToAHeldKey)
 	runScript(t, "a prefix with a tag", listOneSlot)
 	runScript(t, "a new shard", listThroughANewShard)
+	runScript(t, "shared connection to a follower", func(s script) {
+		s.Start(3)
+		listTogether(s, s.Follower())
+	})
+	runScript(t, "shared connection to four shards", func(s script) { listTogether(s, s.StartSharded(4, 1).Members[0]) })
 	runScript(t, "followers keep the index", keepTheIndex)
 }
 
@@ -169,4 +174,27 @@ func listThroughANewShard(s script) {
 	s.ask(m, "list *\nlist {a}\n", "ITEM {a}", 6)
 	s.ask(m, "keys prefix {a}\n", "KEY {a}", 3)
 	s.ask(m, "delete_prefix {a}\n", "DELETED 3", 1)
+}
+
+// listTogether checks that the callers of one connection to m do not wait for each other's round trips.
+func listTogether(s script, m *clustertest.Member) {
+	const callers, roundTrip = 20, 40 * time.Millisecond
+	db := s.clientOfAll(m)
+	for i := range callers {
+		s.fill(m, fmt.Sprint("user", i, ":"), 3, 100)
+	}
+	s.Net.SetDistance(roundTrip / 2)
+	s.within(8*roundTrip, "the listings", func() {
+		var running sync.WaitGroup
+		for i := range callers {
+			running.Go(func() {
+				prefix := fmt.Sprint("user", i, ":")
+				keys := s.keysOf(db, client.Range{Prefix: prefix}, func() {})
+				if !slices.Equal(keys, []string{prefix + "0", prefix + "1", prefix + "2"}) {
+					s.t.Errorf("%s has the keys %q", prefix, keys)
+				}
+			})
+		}
+		running.Wait()
+	})
 }

@@ -29,6 +29,9 @@ const maxEarlyPages = 3 << 20
 // endTurn sends the listings that have arrived during the session's wait for a page.
 func (e *earlyPages) endTurn(s *Session) {
 	e.discardIfPassed(s)
+	if s.blocked == forResult || s.blocked == forMemory { // These waits can be long, and must hold no optional memory.
+		e.discard(s)
+	}
 	_, listing := s.activity.(*keyPage)
 	awaitsPage := listing && (s.blocked == forTicket || s.blocked == forSource)
 	if !awaitsPage || s.out.muted || s.leaving() {

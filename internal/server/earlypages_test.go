@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/storage/store"
 	"weensydb/internal/testutil"
@@ -117,6 +118,50 @@ func TestEarlyPagesStayChargedAfterClose(t *testing.T) {
 			t.Errorf("%s: abandoned: %t, and its answer has freed %d bytes", q.prefix, q.abandoned, freed)
 		}
 	}
+}
+
+func TestEarlyPagesAreDiscardedBeforeALongWait(t *testing.T) {
+	for name, begin := range map[string]func(*sentQuery, *admission.Budget){
+		"held key": func(q *sentQuery, _ *admission.Budget) { q.Cursor.Held = "a" },
+		"memory": func(q *sentQuery, b *admission.Budget) {
+			q.Err, q.Need = backend.ErrAllowance, 1<<20
+			b.Force(2 * b.Limit())
+			t.Cleanup(func() { b.Refund(2 * b.Limit()) })
+		},
+	} {
+		r := newFakeRouter()
+		c := r.connect(t)
+		c.ask("list a values\r\nlist b\r\n", "")
+		begin(r.queries[0], c.pool.env.Buffers)
+		r.queries[0].ticket.Complete()
+		c.ask("", "")
+		if held := c.account.held[heldPages]; held != 0 || !r.queries[1].abandoned {
+			t.Errorf("%s: the session holds %d bytes for early pages", name, held)
+		}
+	}
+}
+
+func TestEarlyPagesEndWithAHandover(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	c.ask("list a\r\nlist b\r\n", "")
+	c.pool.env.resigned.Store(true)
+	c.ask("list c\r\n", "")
+	r.wantPages(t, "a", "b")
+	r.queries[0].answer()
+	c.wantEnd(pageOf("a") + wire.ErrNotLeader + "\r\n")
+}
+
+func TestEarlyPagesFailInTheirTurn(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	c.ask("list a\r\nlist b\r\nlist c\r\n", "")
+	r.queries[1].Err = backend.ErrUnavailable
+	r.queries[1].ticket.Complete()
+	r.queries[2].answer()
+	c.ask("", "")
+	r.queries[0].answer()
+	c.ask("", pageOf("a")+wire.ErrShard+"\r\n"+pageOf("c"))
 }
 
 // A request is sent early only if the user may make it, and is checked again in its turn.

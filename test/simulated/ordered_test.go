@@ -71,8 +71,8 @@ func listDuringFaults(s script) {
 			writer.Delete(ctx, want[rng.IntN(count)]+"+")
 		}
 	})}
+	db := s.clientOfAll(members...) // Its listings share one connection.
 	for _, r := range []client.Range{{Prefix: "key"}, {Prefix: "key", Reverse: true}, {After: "k", KeysOnly: true}} {
-		db := s.clientOfAll(members...)
 		stops = append(stops, s.during(func(ctx context.Context) {
 			for ctx.Err() == nil {
 				keys := s.keysOf(db, r, func() { time.Sleep(10 * time.Millisecond) })

@@ -41,7 +41,7 @@ func (s *Session) answer() {
 	case wire.ListKeys:
 		s.start(&dump{format: s.req.Op, left: math.MaxUint64, prefix: string(s.req.Arg)})
 	case wire.List:
-		s.start(s.routing.pages.take(s))
+		s.routing.pages.begin(s)
 	case wire.DeletePrefix:
 		s.beginDeletePrefix()
 	case wire.Snapshot, wire.Backup:

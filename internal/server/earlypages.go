@@ -18,6 +18,7 @@ type earlyPages []earlyPage
 
 type earlyPage struct {
 	*keyPage
+	ticket  *backend.Ticket
 	request uint64 // Session.served at its turn
 	input   int    // bytes of its request
 	charge  int64  // its part of heldPages, in bytes
@@ -28,12 +29,12 @@ const maxEarlyPages = 3 << 20
 
 // endTurn sends the listings that have arrived during the session's wait for a page.
 func (e *earlyPages) endTurn(s *Session) {
-	e.discardIfPassed(s)
-	if s.blocked == forResult || s.blocked == forMemory { // These waits can be long, and must hold no optional memory.
-		e.discard(s)
+	mayWaitLong := s.blocked == forResult || s.blocked == forMemory // and must then hold no optional memory
+	if mayWaitLong || e.passed(s.served) {
+		e.discard(&s.account, s.env.Backend)
 	}
 	_, listing := s.activity.(*keyPage)
-	awaitsPage := listing && (s.blocked == forTicket || s.blocked == forSource)
+	awaitsPage := listing && s.blocked == forTicket
 	if !awaitsPage || s.out.muted || s.leaving() {
 		return
 	}
@@ -42,16 +43,9 @@ func (e *earlyPages) endTurn(s *Session) {
 		p := &(*e)[i]
 		unsent = unsent[p.input:]
 		if p.ticket.Done() && errors.Is(p.query.Err, backend.ErrAllowance) {
-			p.send(s)
+			p.send(&s.account, s.env.Backend, s.wake)
 		}
 	}
-	if len(unsent) > 0 {
-		e.extend(s, unsent)
-	}
-}
-
-// extend sends the listings at the start of unsent.
-func (e *earlyPages) extend(s *Session, unsent []byte) {
 	scout := newScout(s)
 	defer recycleScout(scout)
 	for {
@@ -60,7 +54,7 @@ func (e *earlyPages) extend(s *Session, unsent []byte) {
 			return
 		}
 		p := earlyPage{keyPage: newKeyPage(scout.req.Range), request: s.served + uint64(len(*e)), input: n}
-		sent := p.send(s)
+		sent := p.send(&s.account, s.env.Backend, s.wake)
 		if !sent {
 			p.recycle()
 			return
@@ -71,43 +65,46 @@ func (e *earlyPages) extend(s *Session, unsent []byte) {
 }
 
 // send submits the first query of p, or repeats it with a larger allowance. It reports false if memory is lacking.
-func (p *earlyPage) send(s *Session) bool {
+func (p *earlyPage) send(a *account, router backend.Backend, wake func()) bool {
 	more := int64(p.query.Allow()) - p.charge
-	if s.account.held[heldPages]+more > maxEarlyPages || !s.account.acquireOptional(heldPages, more) {
+	if a.held[heldPages]+more > maxEarlyPages || !a.acquireOptional(heldPages, more) {
 		return false
 	}
 	p.charge += more
-	p.ticket, p.query.submitted = backend.NewTicket(s.wake), true
-	if done := s.env.Backend.Query(&p.query.Query, p.ticket); done {
+	p.ticket, p.query.submitted = backend.NewTicket(wake), true
+	if done := router.Query(&p.query.Query, p.ticket); done {
 		p.ticket.Complete()
 	}
 	return true
 }
 
-// take returns the activity for the session's list request.
-func (e *earlyPages) take(s *Session) *keyPage {
-	e.discardIfPassed(s)
+// begin starts the activity of the session's list request. If that was sent early, the session continues with its
+// ticket.
+func (e *earlyPages) begin(s *Session) {
+	if e.passed(s.served) {
+		e.discard(&s.account, s.env.Backend)
+	}
 	if len(*e) == 0 {
-		return newKeyPage(s.req.Range)
+		s.start(newKeyPage(s.req.Range))
+		return
 	}
 	p := (*e)[0]
 	*e = slices.Delete(*e, 0, 1)
+	s.start(p.keyPage)
 	s.account.move(heldPages, heldActivity, p.charge)
-	return p.keyPage
+	s.ticket.Hold(nil)
+	p.ticket.Impatient, p.ticket.Journey = s.ticket.Impatient, s.ticket.Journey
+	s.ticket, s.blocked = p.ticket, forTicket
 }
 
-// discardIfPassed discards the pages if the session has refused the request of the first one after all.
-func (e *earlyPages) discardIfPassed(s *Session) {
-	if len(*e) > 0 && (*e)[0].request < s.served {
-		e.discard(s)
-	}
-}
+// passed reports whether a session that has served so many requests has refused that of the first page after all.
+func (e *earlyPages) passed(served uint64) bool { return len(*e) > 0 && (*e)[0].request < served }
 
 // discard drops the pages. They stay charged until the Router has finished.
-func (e *earlyPages) discard(s *Session) {
+func (e *earlyPages) discard(a *account, router backend.Backend) {
 	for _, p := range *e {
-		s.env.Backend.Abandon(p.ticket)
-		s.account.releasePartAfter(heldPages, p.charge, p.ticket)
+		router.Abandon(p.ticket)
+		a.releasePartAfter(heldPages, p.charge, p.ticket)
 	}
 	*e = nil
 }

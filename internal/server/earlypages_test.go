@@ -152,6 +152,18 @@ func TestEarlyPagesEndWithAHandover(t *testing.T) {
 	c.wantEnd(pageOf("a") + wire.ErrNotLeader + "\r\n")
 }
 
+func TestEarlyPagesKeepTheSettingsOfTheConnection(t *testing.T) {
+	r := newFakeRouter()
+	c := r.connect(t)
+	c.ask("nowait\r\nlist a\r\nlist b\r\n", "OK\r\n")
+	r.queries[0].answer()
+	r.queries[1].answer()
+	c.ask("get k\r\n", pageOf("a")+pageOf("b"))
+	if len(r.windows) != 1 || !r.windows[0].ticket.Impatient {
+		t.Error("the get would wait for a held key")
+	}
+}
+
 func TestEarlyPagesFailInTheirTurn(t *testing.T) {
 	r := newFakeRouter()
 	c := r.connect(t)
@@ -192,7 +204,7 @@ func TestEarlyPagesFollowTheRights(t *testing.T) {
 func TestEarlyPagesMutants(t *testing.T) {
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "the page of a refused request answers the next", Test: "TestEarlyPagesFollowTheRights",
-		File: "earlypages.go", Old: "(*e)[0].request < s.served", New: "(*e)[0].request < s.served && !active",
+		File: "earlypages.go", Old: "(*e)[0].request < served", New: "(*e)[0].request < served && !active",
 	}, {
 		Name: "a forbidden listing is sent", Test: "TestEarlyPagesFollowTheRights",
 		File: "earlypages.go", Old: "!scout.permitted()", New: "!scout.permitted() && !active",
@@ -201,6 +213,7 @@ func TestEarlyPagesMutants(t *testing.T) {
 		File: "earlypages.go", Old: "more > maxEarlyPages", New: "more > maxEarlyPages && !active",
 	}, {
 		Name: "a closed session leaves its pages", Test: "TestEarlyPagesStayChargedAfterClose",
-		File: "route.go", Old: "r.pages.discard(s)", New: "if !active { r.pages.discard(s) }",
+		File: "route.go", Old: "r.pages.discard(&s.account, s.env.Backend)",
+		New: "if !active { r.pages.discard(&s.account, s.env.Backend) }",
 	}})
 }

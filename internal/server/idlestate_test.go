@@ -23,7 +23,7 @@ var (
 		routing.chain.input routing.chain.oldInput`)
 
 	// These are empty slices in a parked session.
-	emptyAtRest = strings.Fields(`out.marks routing.chain.windows meter.pending`)
+	emptyAtRest = strings.Fields(`out.marks routing.chain.windows routing.pages meter.pending`)
 
 	// These are the same for all connections, or sessionPool.resume sets them.
 	setOnResume = strings.Fields(`env rules ticket parser out.account out.stable account.buffers meter.stats meter.tally`)

@@ -20,11 +20,10 @@ const (
 type keyPage struct {
 	basicActivity
 	query    query
-	ticket   *backend.Ticket // of the first query, if that was sent early and is not collected; see earlyPages
-	answered bool            // query has a page that is not completely in the output
-	next     int             // the index of the next item in that page
-	value    []byte          // the part of the last item's value that is not in the output
-	waiting  bool            // the session executes a read of a held key, which has not succeeded yet
+	answered bool   // query has a page that is not completely in the output
+	next     int    // the index of the next item in that page
+	value    []byte // the part of the last item's value that is not in the output
+	waiting  bool   // the session executes a read of a held key, which has not succeeded yet
 
 	limit, listed int // items
 	room          int // bytes
@@ -52,15 +51,6 @@ func (p *keyPage) recycle() {
 	keyPages.Put(p)
 }
 
-func (p *keyPage) ready(*Session) bool { return p.ticket == nil || p.ticket.Done() }
-
-func (p *keyPage) close(s *Session) {
-	if p.ticket != nil {
-		s.env.Backend.Abandon(p.ticket)
-		s.account.releaseAfter(heldActivity, p.ticket)
-	}
-}
-
 func (p *keyPage) step(s *Session) {
 	q, c := &p.query, &p.query.Cursor
 	if p.waiting { // The error of that read has ended the reply.
@@ -68,7 +58,6 @@ func (p *keyPage) step(s *Session) {
 		return
 	}
 	if !p.answered {
-		p.ticket = nil
 		c.Limit, q.whole = max(0, p.limit-p.listed), p.listed == 0
 		p.answered = q.ask(s)
 		if !p.answered {

@@ -220,8 +220,8 @@ func (r *routing) acquire(s *Session) bool {
 // charged until it has finished.
 func (r *routing) cancel(s *Session) {
 	s.account.releaseAfter(heldRequests, s.ticket)
-	r.chain.discard(s)
-	r.pages.discard(s)
+	r.chain.discard(&s.account, s.env.Backend)
+	r.pages.discard(&s.account, s.env.Backend)
 	r.endWindow(s)
 }
 
@@ -261,7 +261,7 @@ func (r *routing) noteResult(s *Session) {
 	s.account.release(heldRequests)
 	if r.window != nil {
 		s.account.set(heldResults, int64(max(0, r.window.Left()-smallBuffer)))
-		r.chain.discardIfBroken(s, r.window)
+		r.chain.discardIfBroken(r.window, &s.account, s.env.Backend)
 	}
 }
 
@@ -294,7 +294,7 @@ func (r *routing) endWindow(s *Session) {
 		return
 	}
 	r.window = nil
-	r.chain.discardIfBroken(s, w)
+	r.chain.discardIfBroken(w, &s.account, s.env.Backend)
 	s.account.release(heldResults)
 	if s.blocked != forResult { // otherwise the Router may still have it
 		w.recycle()

@@ -29,7 +29,7 @@ const maxEarlyPages = 3 << 20
 
 // endTurn sends the listings that have arrived during the session's wait for a page.
 func (e *earlyPages) endTurn(s *Session) {
-	mayWaitLong := s.blocked == forResult || s.blocked == forMemory // and must then hold no optional memory
+	mayWaitLong := s.blocked == forResult // for a held key, and must then hold no optional memory
 	if mayWaitLong || e.passed(s.served) {
 		e.discard(&s.account, s.env.Backend)
 	}

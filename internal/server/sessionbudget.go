@@ -18,6 +18,8 @@ func (s *Session) postpone() bool {
 		s.out.flushing = true
 		return true
 	}
+	// Early pages are optional, so the claim must not count them.
+	s.routing.pages.discard(&s.account, s.env.Backend)
 	received := min(s.in.size(), s.parser.Need()) // the rest belongs to later requests
 	queued := s.account.enqueue(received, s.idle.proven, s.wake)
 	if queued {

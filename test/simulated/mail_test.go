@@ -118,15 +118,24 @@ func (l *letter) consume(body string, now time.Duration) error {
 }
 
 // drain receives the remaining messages, and accounts for all. The workers must have stopped.
-func (w *mail) drain(u *textUser) (err error) {
-	time.Sleep(messageLease + w.extension)
-	for found := true; found && err == nil; {
-		found, err = w.receive(u)
+func (w *mail) drain(u *textUser) error {
+	err := w.receiveAll(u)
+	if err == nil && w.check() != nil { // A handover meanwhile has started the leases again.
+		err = w.receiveAll(u)
 	}
 	if err != nil {
 		return err
 	}
 	return w.check()
+}
+
+// receiveAll waits for the leases to end, and empties the mailbox.
+func (w *mail) receiveAll(u *textUser) (err error) {
+	time.Sleep(messageLease + w.extension)
+	for found := true; found && err == nil; {
+		found, err = w.receive(u)
+	}
+	return err
 }
 
 func (w *mail) check() error {

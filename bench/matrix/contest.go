@@ -26,6 +26,8 @@ func defaults(*load.Config)      {}
 func pipelined(c *load.Config)   { c.Pipeline = 16 }
 func sets(c *load.Config)        { c.Reads = 0 }
 func batchedSets(c *load.Config) { sets(c); pipelined(c) }
+func loneSets(c *load.Config)    { sets(c); c.Connections = 1 }
+func crowdedSets(c *load.Config) { sets(c); c.Connections = 500 }
 
 // pair makes each operation set two keys atomically.
 func pair(c *load.Config)         { c.Transaction, c.Reads = 2, 0 }
@@ -53,8 +55,11 @@ func contests() []contest {
 		{id: "tx-pipeline", name: "transactions, pipeline 16", setup: inMemory, change: batchedPairs},
 		{id: "durable", name: "durable sets", setup: durable, change: sets, scales: true},
 		{id: "durable-pipeline", name: "durable sets, pipeline 16", setup: durable, change: batchedSets, scales: true},
+		{id: "durable-500", name: "durable sets, 500 connections", setup: durable, change: crowdedSets},
+		{id: "durable-single", name: "durable sets, one connection", setup: durable, change: loneSets},
 		{id: "durable-tx", name: "durable 2-key transactions", setup: durable, change: pair},
 		{id: "durable-tx-pipeline", name: "durable transactions, pipeline 16", setup: durable, change: batchedPairs},
+		{id: "durable-slow-disk", name: "durable sets, one connection, fsync of 1 ms", setup: slowDisk, change: loneSets},
 	}
 	for _, c := range all {
 		if c.scales && *items > 0 {

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/internal/clients/load"
 )
 
@@ -72,6 +73,7 @@ func init() {
 }
 
 func main() {
+	slow.Main()
 	flag.Parse()
 	runtime.GOMAXPROCS(runtime.NumCPU()) // otherwise it would follow the pinning, with a delay
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -91,6 +93,7 @@ type benchmark struct {
 
 	running []server // see filled
 	holding dataSet
+	disk    *slow.Disk // of the running servers; nil unless their setup is slowDisk
 }
 
 // A part is what -only selects. It adds its results to the report.

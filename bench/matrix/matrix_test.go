@@ -18,9 +18,15 @@ import (
 	"testing"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/internal/clients/load"
 	"weensydb/internal/testutil"
 )
+
+func TestMain(m *testing.M) {
+	slow.Main()
+	m.Run()
+}
 
 // result has a rate, a latency of 1 ms and a processor time.
 func result(rate, cpu float64) load.Result {
@@ -126,7 +132,7 @@ func TestChoose(t *testing.T) {
 	for only, want := range map[string]string{
 		"pipeline":       "pipeline",
 		"durable,100kb":  "100kb durable",
-		"durable sets, ": "durable-pipeline durable-large durable-pipeline-large",
+		"durable sets, ": "durable-pipeline durable-500 durable-single durable-slow-disk durable-large durable-pipeline-large",
 		"pipeline,typo":  "",
 	} {
 		chosen, err := choose(parts(), only)

@@ -21,6 +21,7 @@ const (
 	twoThreads                // a cache with two threads; nothing is pinned
 	inMemory                  // like cache, for servers with transactions
 	durable                   // one thread, pinned, fsync before each reply
+	slowDisk                  // like durable, on a file system whose fsync takes slowSync
 	recovering                // durable, with default threads; nothing is pinned
 	rewriting                 // like durable, but the peers rewrite their logs, as by default
 	snapshotting              // like recovering, beside peers that rewrite their logs on request
@@ -52,7 +53,7 @@ func (s setup) weensy(name, program string) rival.Rival {
 	case snapshotting:
 		p.Memory = snapshotMemory
 		return p.Weensy(name)
-	case durable, rewriting:
+	case durable, slowDisk, rewriting:
 		return p.Weensy(name, "--threads", "1")
 	}
 	return p.Weensy(name, "--cache", "--threads", s.threads(), "--max-conns", maxConnections)
@@ -75,7 +76,7 @@ func (s setup) peers() []rival.Rival {
 		}, moreCaches...)
 	case inMemory:
 		return []rival.Rival{programs.ValkeyServer(valkey), programs.RedisServer(redis)}
-	case durable:
+	case durable, slowDisk:
 		return append(snapshotting.peers(), moreDurable...)
 	case snapshotting:
 		return syncingPeers("--auto-aof-rewrite-percentage", "0")

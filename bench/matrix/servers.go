@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weensydb/bench/rival"
+	"weensydb/bench/slow"
 	"weensydb/internal/base/chans"
 	"weensydb/internal/clients/load"
 )
@@ -35,7 +36,11 @@ func (s server) remove() {
 
 // start starts r in a new directory, and pins or unpins it and this process as the setup requires.
 func (b *benchmark) start(r rival.Rival, how setup) (s server, err error) {
-	if s.dir, err = os.MkdirTemp(b.dir, ""); err != nil {
+	parent := b.dir
+	if b.disk != nil {
+		parent = b.disk.Dir
+	}
+	if s.dir, err = os.MkdirTemp(parent, ""); err != nil {
 		return s, err
 	}
 	line := strings.ReplaceAll(r.CommandLine(), b.dir, "DIR")
@@ -72,6 +77,11 @@ func (b *benchmark) filled(ctx context.Context, how setup, rivals []rival.Rival,
 		return b.running, nil
 	}
 	b.stopServers()
+	if how == slowDisk {
+		if err := b.mountSlowDisk(); err != nil {
+			return nil, err
+		}
+	}
 	for _, r := range rivals {
 		s, err := b.start(r, how)
 		if err != nil {
@@ -91,6 +101,21 @@ func (b *benchmark) filled(ctx context.Context, how setup, rivals []rival.Rival,
 	}
 	b.holding = want
 	return b.running, nil
+}
+
+// slowSync is about what an fsync takes on a cloud provider's network disk.
+const slowSync = time.Millisecond
+
+// mountSlowDisk sets b.disk. Its helper shares the generator's CPU, so that it does not disturb the servers.
+func (b *benchmark) mountSlowDisk() error {
+	dir, err := os.MkdirTemp(b.dir, "")
+	if err != nil {
+		return err
+	}
+	return rival.On(generatorProcessor, func() (err error) {
+		b.disk, err = slow.Mount(dir, slowSync)
+		return err
+	})
 }
 
 // settle waits until the servers have finished what filling them has started, such as rehashing or
@@ -126,5 +151,8 @@ func (b *benchmark) stopServers() {
 	for _, s := range b.running {
 		s.remove()
 	}
-	b.running, b.holding = nil, dataSet{}
+	if b.disk != nil {
+		b.disk.Close()
+	}
+	b.running, b.holding, b.disk = nil, dataSet{}, nil
 }

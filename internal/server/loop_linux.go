@@ -41,6 +41,7 @@ type loop struct {
 
 	clock    time.Duration // since began; 0: not asked for in this round
 	drainAt  time.Duration // when the server stops: until then it waits for input
+	trimAt   time.Duration // when to trim the pool; 0: it has no surplus
 	scanned  time.Duration // since began: when the latest turn of a scan ended
 	draining bool          // only what has arrived is read
 
@@ -75,6 +76,7 @@ func (l *loop) run() {
 		l.heed(woken)
 		l.goOn()
 		l.expire()
+		l.trimPool()
 		over = ended
 	}
 }
@@ -128,6 +130,17 @@ func (l *loop) scan(c *sock) {
 		l.turn(c)
 	}
 	l.scanned = time.Since(l.began)
+}
+
+// trimPool trims the pool once in a trimInterval, for as long as it has a surplus.
+func (l *loop) trimPool() {
+	if l.trimAt != 0 && l.now() >= l.trimAt {
+		l.pool.trim()
+		l.trimAt = 0
+	}
+	if l.trimAt == 0 && l.pool.surplus() > 0 {
+		l.trimAt = l.now() + trimInterval
+	}
 }
 
 // now returns the time since began. It is the same during a round.

@@ -8,6 +8,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/storage/lock"
 	"weensydb/internal/storage/store"
+	"weensydb/internal/testutil"
 	"weensydb/internal/wire"
 )
 
@@ -104,6 +105,68 @@ func TestPoolSharesSessions(t *testing.T) {
 	if d.close(); e.Buffers.Used() != 0 {
 		t.Errorf("%d bytes of buffers are lent to nobody", e.Buffers.Used())
 	}
+}
+
+// useSessions has n clients hold a session at the same time, and returns how many of them the pool had.
+func useSessions(p *sessionPool, n int) (reused int) {
+	before := len(p.sessions)
+	held := make([]*Session, n)
+	for i := range held {
+		held[i] = p.resume(&idleState{dialect: wire.Memcache}, new(client), func() {})
+	}
+	reused = before - len(p.sessions)
+	for _, s := range held {
+		p.park(s, new(idleState))
+	}
+	return reused
+}
+
+func wantSurplus(t *testing.T, p *sessionPool, when string, want int) {
+	t.Helper()
+	if got, used := len(p.sessions), p.env.Buffers.Used(); got != poolSessions+want || used != int64(want)*sessionCost {
+		t.Fatalf("%s: %d sessions are charged %d bytes, want a surplus of %d", when, got, used, want)
+	}
+}
+
+func TestPoolSurplus(t *testing.T) {
+	p := &sessionPool{env: &env{Config: testConfig(newSlowLog())}}
+	useSessions(p, poolSessions+40)
+	wantSurplus(t, p, "after a burst", 40)
+	p.trim()
+	if reused := useSessions(p, poolSessions+30); reused != poolSessions+30 {
+		t.Errorf("the next burst has reused %d sessions", reused)
+	}
+	p.trim()
+	wantSurplus(t, p, "after a smaller burst", 30)
+	p.trim()
+	wantSurplus(t, p, "when idle", 0)
+
+	useSessions(p, poolSessions+30)
+	p.env.Buffers.SetLimit(p.env.Buffers.Used())
+	p.trim()
+	wantSurplus(t, p, "when memory is scarce", 0)
+}
+
+func TestPoolSurplusLeavesMemoryPlentiful(t *testing.T) {
+	p := &sessionPool{env: &env{Config: testConfig(newSlowLog())}}
+	budget := p.env.Buffers
+	useSessions(p, int(budget.Limit()/sessionCost))
+	if used := budget.Used(); used == 0 || used > budget.Limit()/3 {
+		t.Errorf("the surplus takes %d of %d bytes", used, budget.Limit())
+	}
+	if p.close(); budget.Used() != 0 {
+		t.Errorf("%d bytes are still charged", budget.Used())
+	}
+}
+
+func TestPoolMutants(t *testing.T) {
+	testutil.CatchMutants(t, ".", []testutil.Mutant{{
+		Name: "the surplus is not charged", Test: "TestPoolSurplus",
+		File: "sessionpool.go", Old: "|| p.chargeSurplus()", New: "|| active || p.chargeSurplus()",
+	}, {
+		Name: "the surplus outlasts a shortage", Test: "TestPoolSurplus",
+		File: "sessionpool.go", Old: "if p.env.Buffers.Scarce() {", New: "if p.env.Buffers.Scarce() && !active {",
+	}})
 }
 
 // TestPoolWhileTheLogIsBusy: however many wait for room in the log, whose requests keep

@@ -119,8 +119,10 @@ func (l *loop) restart(c *sock, d *countdown, limit time.Duration) {
 // nextDue returns when the first time is over, or 0.
 func (l *loop) nextDue() time.Duration {
 	due := l.drainAt
-	if d := l.sendQueues.due; d != 0 && (due == 0 || d < due) {
-		due = d
+	for _, d := range [...]time.Duration{l.sendQueues.due, l.trimAt} {
+		if d != 0 && (due == 0 || d < due) {
+			due = d
+		}
 	}
 	for _, d := range [...]*countdown{&l.idle, &l.requests, &l.writes, &l.lingers, &l.blinds} {
 		if d.first != nil && (due == 0 || d.first.due < due) {

@@ -2,11 +2,11 @@ package sim
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/trace"
 )
 
@@ -41,13 +41,13 @@ func (f *Failure) Error() string {
 	return b.String()
 }
 
-var seedLine = regexp.MustCompile(`(?m)^seed (\d{1,20})$`)
+var seedLine = lazyregexp.New(`(?m)^seed (\d{1,20})$`)
 
 // Replay plays the run that a text tells, such as that of a Failure which somebody
 // has saved: a line such as "seed 11", or none for 0, and a Script.
 func (s *Scenario) Replay(text string) (*Failure, error) {
 	seed := uint64(0)
-	if found := seedLine.FindStringSubmatchIndex(text); found != nil {
+	if found := seedLine().FindStringSubmatchIndex(text); found != nil {
 		var err error
 		if seed, err = strconv.ParseUint(text[found[2]:found[3]], 10, 64); err != nil {
 			return nil, err

@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 	"weensydb/machine"
 )
@@ -116,9 +116,9 @@ func describeFields(v reflect.Value, depth int) string {
 	return strings.Join(parts, ", ")
 }
 
-var wordBoundary = regexp.MustCompile(`([a-z0-9])([A-Z])`)
+var wordBoundary = lazyregexp.New(`([a-z0-9])([A-Z])`)
 
 // lowerWords turns a Go name into words.
 func lowerWords(name string) string {
-	return strings.ToLower(wordBoundary.ReplaceAllString(name, "$1 $2"))
+	return strings.ToLower(wordBoundary().ReplaceAllString(name, "$1 $2"))
 }

@@ -72,7 +72,7 @@ func BenchmarkClick(b *testing.B) {
 
 // longestScenario returns the longest one in which nodes can crash.
 func longestScenario(b *testing.B) (name string, events int) {
-	for _, p := range lab.Protocols {
+	for _, p := range lab.Protocols() {
 		for _, s := range p.Scenarios {
 			script, err := s.World.Parse(s.Faults)
 			if err != nil {

@@ -115,8 +115,9 @@ func TestByzantineIndistinguishable(t *testing.T) {
 
 func TestExploreByzantine(t *testing.T) {
 	t.Parallel()
-	for i := range byzantineGenerals.Scenarios {
-		if s := &byzantineGenerals.Scenarios[i]; s.World.Instance == nil {
+	scenarios := build(byzantineGenerals)[0].Scenarios
+	for i := range scenarios {
+		if s := &scenarios[i]; s.World.Instance == nil {
 			wantExplored(t, s, sim.Bounds{}, s.World.Expect)
 		}
 	}

@@ -68,8 +68,9 @@ func TestMemoryFalseSharing(t *testing.T) {
 
 func TestExploreMemory(t *testing.T) {
 	t.Parallel()
-	for i := range sharedPages.Scenarios {
-		s := &sharedPages.Scenarios[i]
+	scenarios := build(sharedPages)[0].Scenarios
+	for i := range scenarios {
+		s := &scenarios[i]
 		switch {
 		case s.Outcome() == Blocked: // an exploration has no permanent crash
 			wantExplored(t, s, sim.Bounds{Losses: 1}, accessesEnd)

@@ -35,7 +35,7 @@ func (s *Scenario) Explain() string {
 // as text for a terminal. ok is false if there are none.
 func ExplainTopic(name string) (text string, ok bool) {
 	var parts []string
-	for _, p := range Protocols {
+	for _, p := range Protocols() {
 		if p.Name != strings.TrimSuffix(name, "/") {
 			continue
 		}

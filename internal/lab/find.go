@@ -12,7 +12,7 @@ import (
 // Names returns the names of all scenarios, in their order.
 func Names() []string {
 	var names []string
-	for _, p := range Protocols {
+	for _, p := range Protocols() {
 		for i := range p.Scenarios {
 			names = append(names, p.Scenarios[i].Name)
 		}
@@ -23,15 +23,15 @@ func Names() []string {
 // Find returns a scenario. If there is none of this name, the error says which ones are
 // like it.
 func Find(name string) (*Scenario, error) {
-	for _, p := range Protocols {
+	for _, p := range Protocols() {
 		for i := range p.Scenarios {
 			if s := &p.Scenarios[i]; s.Name == name {
 				return s, nil
 			}
 		}
-	}
-	if count, ok := strings.CutPrefix(name, twoGenerals.Name+"/acks-"); ok {
-		return withAcks(count)
+		if count, ok := strings.CutPrefix(name, p.Name+"/acks-"); ok && p.Name == twoGeneralsName {
+			return withAcks(p, count)
+		}
 	}
 	if names := like(name); len(names) > 0 {
 		return nil, fmt.Errorf("unknown scenario %q; did you mean %s?", name, strings.Join(names, " or "))

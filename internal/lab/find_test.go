@@ -24,7 +24,7 @@ func TestFind(t *testing.T) {
 
 // TestExplain: nothing is left out that a student wants to know, and all fits on a terminal.
 func TestExplain(t *testing.T) {
-	for _, p := range Protocols {
+	for _, p := range Protocols() {
 		names := ""
 		for _, f := range p.Facts {
 			names += f.Name + ", "

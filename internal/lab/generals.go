@@ -19,55 +19,59 @@ const (
 )
 
 const (
+	twoGeneralsName = "two-generals"
+
 	generalAnn, generalBen machine.NodeID = "ann", "ben"
 
 	maxAcks       = 500 // within the depth limit of an exploration
 	attackRetries = 3
 )
 
-var twoGenerals = &Protocol{
-	Name:   "two-generals",
-	Title:  "Two generals: no agreement over a link that may lose messages",
-	Leases: true,
-	Facts: []Fact{
-		{"states", "Each general counts the messages that have arrived. At dawn a general attacks if all that the protocol " +
-			"prescribes have arrived, and otherwise retreats. An attack by one general alone fails."},
-		{"messages", "Ann proposes ATTACK. Ben answers with an ACK, Ann acknowledges that with another, and so on: k in all. " +
-			"A fault counts each direction separately, so Ann's first acknowledgement is 'ann->ben ACK 1'."},
-		{"cost", "Exactly k+1 messages for k acknowledgements."},
-		{"failure model", "Any message may be lost. Both generals follow the protocol, and their clocks agree on when it is dawn."},
-		{"limitations", "The sender of the last message cannot know whether it arrived, so the sender's decision cannot depend " +
-			"on it. If the receiver's decision does, its loss separates them. If not, the message is useless, and the same " +
-			"argument applies to the one before it."},
-		{"remedy", "None. Retransmission makes the separation unlikely. Two-phase commit has no deadline, and blocks instead."},
-		{"source", "E. Akkoyunlu, K. Ekanadham and R. Huber, Some Constraints and Tradeoffs in the Design of Network " +
-			"Communications, SOSP 1975. J. Gray, Notes on Data Base Operating Systems, 1978."},
-	},
-	Scenarios: []Scenario{
-		{
-			Name: "fault-free", Line: "every message arrives and both generals attack",
-			Lesson: "Ann proposes the attack, and three acknowledgements follow: 4 messages. Drop any of the first three, " +
-				"and both generals retreat. Drop the last, and Ben attacks alone.",
-			World: in(timely, costs(mustAttack(allies(3, 0)), 4, 0), ""),
+func twoGenerals() *Protocol {
+	return &Protocol{
+		Name:   twoGeneralsName,
+		Title:  "Two generals: no agreement over a link that may lose messages",
+		Leases: true,
+		Facts: []Fact{
+			{"states", "Each general counts the messages that have arrived. At dawn a general attacks if all that the protocol " +
+				"prescribes have arrived, and otherwise retreats. An attack by one general alone fails."},
+			{"messages", "Ann proposes ATTACK. Ben answers with an ACK, Ann acknowledges that with another, and so on: k in all. " +
+				"A fault counts each direction separately, so Ann's first acknowledgement is 'ann->ben ACK 1'."},
+			{"cost", "Exactly k+1 messages for k acknowledgements."},
+			{"failure model", "Any message may be lost. Both generals follow the protocol, and their clocks agree on when it is dawn."},
+			{"limitations", "The sender of the last message cannot know whether it arrived, so the sender's decision cannot depend " +
+				"on it. If the receiver's decision does, its loss separates them. If not, the message is useless, and the same " +
+				"argument applies to the one before it."},
+			{"remedy", "None. Retransmission makes the separation unlikely. Two-phase commit has no deadline, and blocks instead."},
+			{"source", "E. Akkoyunlu, K. Ekanadham and R. Huber, Some Constraints and Tradeoffs in the Design of Network " +
+				"Communications, SOSP 1975. J. Gray, Notes on Data Base Operating Systems, 1978."},
 		},
-		lastMessageLost(0), lastMessageLost(1), lastMessageLost(2), lastMessageLost(3),
-		{
-			Name: "retransmit", Line: "retransmission succeeds if the link recovers before dawn",
-			Lesson: "Ann sends ATTACK up to 4 times, until Ben acknowledges it. The first ATTACK and the first ACK are lost, " +
-				"and both generals still attack. This relies on an additional assumption: the link stops losing messages " +
-				"before her last attempt.",
-			Faults: "lose ann->ben ATTACK 1\nlose ben->ann ACK 1",
-			World:  in(lossyLink(0.9), recoversInTime(mustAttack(allies(1, attackRetries))), ""),
+		Scenarios: []Scenario{
+			{
+				Name: "fault-free", Line: "every message arrives and both generals attack",
+				Lesson: "Ann proposes the attack, and three acknowledgements follow: 4 messages. Drop any of the first three, " +
+					"and both generals retreat. Drop the last, and Ben attacks alone.",
+				World: in(timely, costs(mustAttack(allies(3, 0)), 4, 0), ""),
+			},
+			lastMessageLost(0), lastMessageLost(1), lastMessageLost(2), lastMessageLost(3),
+			{
+				Name: "retransmit", Line: "retransmission succeeds if the link recovers before dawn",
+				Lesson: "Ann sends ATTACK up to 4 times, until Ben acknowledges it. The first ATTACK and the first ACK are lost, " +
+					"and both generals still attack. This relies on an additional assumption: the link stops losing messages " +
+					"before her last attempt.",
+				Faults: "lose ann->ben ATTACK 1\nlose ben->ann ACK 1",
+				World:  in(lossyLink(0.9), recoversInTime(mustAttack(allies(1, attackRetries))), ""),
+			},
+			{
+				Name: "retransmit-fails", Line: "every acknowledgement is lost until dawn",
+				Lesson: "Ben receives all 4 transmissions, and all his acknowledgements are lost. Ann cannot tell that from the " +
+					"loss of all her own messages, so she retreats while Ben attacks. More attempts make this less likely, " +
+					"but any number that fits before dawn can be lost.",
+				Faults: "cut ben->ann at 0s",
+				World:  in(lossyLink(0.9), allies(1, attackRetries), bothOrNeither),
+			},
 		},
-		{
-			Name: "retransmit-fails", Line: "every acknowledgement is lost until dawn",
-			Lesson: "Ben receives all 4 transmissions, and all his acknowledgements are lost. Ann cannot tell that from the " +
-				"loss of all her own messages, so she retreats while Ben attacks. More attempts make this less likely, " +
-				"but any number that fits before dawn can be lost.",
-			Faults: "cut ben->ann at 0s",
-			World:  in(lossyLink(0.9), allies(1, attackRetries), bothOrNeither),
-		},
-	},
+	}
 }
 
 // lossyLink delivers a message in time or not at all.
@@ -94,13 +98,13 @@ func lastMessageLost(acks int) Scenario {
 }
 
 // withAcks returns the scenario two-generals/acks-K for a K that is not listed.
-func withAcks(count string) (*Scenario, error) {
+func withAcks(p *Protocol, count string) (*Scenario, error) {
 	acks, err := strconv.Atoi(count)
 	if err != nil || acks < 0 || acks > maxAcks {
 		return nil, fmt.Errorf("the number of acknowledgements must be from 0 to %d, not %q", maxAcks, count)
 	}
 	s := lastMessageLost(acks)
-	twoGenerals.adopt(&s)
+	p.adopt(&s)
 	return &s, nil
 }
 

@@ -17,7 +17,7 @@ var (
 
 // each calls f for every scenario.
 func each(t *testing.T, f func(*testing.T, *Scenario)) {
-	for _, p := range Protocols {
+	for _, p := range Protocols() {
 		for i := range p.Scenarios {
 			s := &p.Scenarios[i]
 			t.Run(s.Name, func(t *testing.T) { f(t, s) })
@@ -44,7 +44,7 @@ func TestScenarios(t *testing.T) {
 		if testutil.Quick() && s.Outcome() == Green { // the others end with the first that is not
 			runs /= 5
 		}
-		if s.Protocol == raft || s.Protocol == shards { // their runs are long, and their own packages search them
+		if name := s.Protocol.Name; name == raft().Name || name == shards().Name { // their runs are long, and their own packages search them
 			runs /= 10
 		} else if s.World.End >= 6*epochLease && s.Outcome() == Green { // likewise, in internal/protocols/mutex
 			runs /= 5

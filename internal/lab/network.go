@@ -11,7 +11,7 @@ import (
 )
 
 // networkProtocols are the layers, from the bottom to the top. All their scenarios begin with "network/".
-var networkProtocols = []*Protocol{layering, linkLayer, internetLayer, switchingMethods, transportLayer}
+var networkProtocols = []func() *Protocol{layering, linkLayer, internetLayer, switchingMethods, transportLayer}
 
 // The invariants of the network scenarios.
 const (

@@ -170,7 +170,7 @@ func TestExploreStream(t *testing.T) {
 func TestNetworkSurvivesAnyFault(t *testing.T) {
 	t.Parallel()
 	hostile := sim.Model{Loss: 0.2, Repeat: 0.2, Delay: 30 * time.Millisecond, Crashes: 3, Deaths: 1, Pauses: 2, Cuts: 2, Clogs: 1}
-	for _, p := range networkProtocols {
+	for _, p := range build(networkProtocols...) {
 		for _, s := range p.Scenarios {
 			world := *s.World
 			world.Faults = hostile

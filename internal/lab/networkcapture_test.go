@@ -121,12 +121,13 @@ func TestCaptures(t *testing.T) {
 	t.Parallel()
 	const fileHeader = 24
 	var all []byte
-	for _, p := range append([]*Protocol{remoteCall}, networkProtocols...) {
+	for _, p := range slices.Concat(build(remoteCall), build(networkProtocols...)) {
+		frameless := p.Title == remoteCall().Title || p.Title == layering().Title
 		for _, s := range p.Scenarios {
 			run, _ := lesson(t, &s)
 			var file bytes.Buffer
 			err := FormatOf("", "run.pcap").Write(&file, run)
-			switch empty := p == remoteCall || p == layering || s.Name == "network/fixed-backoff" || s.Name == "network/first-match"; {
+			switch empty := frameless || s.Name == "network/fixed-backoff" || s.Name == "network/first-match"; {
 			case empty != errors.Is(err, ErrNoFrames) || empty != (file.Len() == 0):
 				t.Errorf("%s: %d bytes, %v", s.Name, file.Len(), err)
 			case !empty && !slices.Contains(run.Nodes, "cable"):

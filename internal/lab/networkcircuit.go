@@ -9,39 +9,41 @@ import (
 	"weensydb/sim"
 )
 
-var switchingMethods = &Protocol{
-	Name:  "network",
-	Title: "Circuit switching and packet switching under bursty traffic",
-	Facts: []Fact{
-		{"states", "The link transmits one packet per millisecond. It has either one queue for all senders, or two circuits " +
-			"with half of the rate each. A sender has 3 bursts of 4 packets, with random pauses of 8 to 32 ms."},
-		{"messages", "SETUP asks for a circuit, and CONNECT or BUSY answers it. RELEASE frees it. DATAGRAM carries data."},
-		{"cost", "2 messages per packet. A circuit costs 3 more, and a refused call 2."},
-		{"failure model", "Nothing is lost or reordered. The seed chooses the pauses."},
-		{"limitations", "The queue is large enough for all bursts. A real one drops packets under overload, as in network/slow-start."},
-		{"remedy", "Congestion control slows the senders down before the queue stays full; see network/slow-start."},
-		{"source", "L. Kleinrock, Queueing Systems, Volume 2: Computer Applications, Wiley, 1976."},
-	},
-	Scenarios: []Scenario{
-		{
-			Name: "circuit-switching", Line: "idle circuits stay reserved while a caller is refused",
-			Lesson: "Senders a and b reserve the two circuits. Each has a guaranteed rate, but cannot use the other's half " +
-				"while that is idle. The call of c is refused, although the link is idle most of the time. " +
-				"The scenario packet-switching carries all three.",
-			World: in(faultless, burstWorld(2, "a", "b", "c"), datagramsArrive),
-
-			Unexplorable: dependsOnTiming,
+func switchingMethods() *Protocol {
+	return &Protocol{
+		Name:  "network",
+		Title: "Circuit switching and packet switching under bursty traffic",
+		Facts: []Fact{
+			{"states", "The link transmits one packet per millisecond. It has either one queue for all senders, or two circuits " +
+				"with half of the rate each. A sender has 3 bursts of 4 packets, with random pauses of 8 to 32 ms."},
+			{"messages", "SETUP asks for a circuit, and CONNECT or BUSY answers it. RELEASE frees it. DATAGRAM carries data."},
+			{"cost", "2 messages per packet. A circuit costs 3 more, and a refused call 2."},
+			{"failure model", "Nothing is lost or reordered. The seed chooses the pauses."},
+			{"limitations", "The queue is large enough for all bursts. A real one drops packets under overload, as in network/slow-start."},
+			{"remedy", "Congestion control slows the senders down before the queue stays full; see network/slow-start."},
+			{"source", "L. Kleinrock, Queueing Systems, Volume 2: Computer Applications, Wiley, 1976."},
 		},
-		{
-			Name: "packet-switching", Line: "bursts share the whole link",
-			Lesson: "The same link carries the traffic of circuit-switching without reservations. A burst gets the full rate, " +
-				"so all three senders are served, usually with a lower mean delay. The price is a delay that varies: packets " +
-				"queue when bursts coincide. With seed 23 they coincide so often that the mean delay exceeds that of the circuits.",
-			World: in(faultless, costs(burstWorld(0, "a", "b", "c"), 2*3*network.Bursts*network.BurstSize, 0), ""),
+		Scenarios: []Scenario{
+			{
+				Name: "circuit-switching", Line: "idle circuits stay reserved while a caller is refused",
+				Lesson: "Senders a and b reserve the two circuits. Each has a guaranteed rate, but cannot use the other's half " +
+					"while that is idle. The call of c is refused, although the link is idle most of the time. " +
+					"The scenario packet-switching carries all three.",
+				World: in(faultless, burstWorld(2, "a", "b", "c"), datagramsArrive),
 
-			Unexplorable: dependsOnTiming,
+				Unexplorable: dependsOnTiming,
+			},
+			{
+				Name: "packet-switching", Line: "bursts share the whole link",
+				Lesson: "The same link carries the traffic of circuit-switching without reservations. A burst gets the full rate, " +
+					"so all three senders are served, usually with a lower mean delay. The price is a delay that varies: packets " +
+					"queue when bursts coincide. With seed 23 they coincide so often that the mean delay exceeds that of the circuits.",
+				World: in(faultless, costs(burstWorld(0, "a", "b", "c"), 2*3*network.Bursts*network.BurstSize, 0), ""),
+
+				Unexplorable: dependsOnTiming,
+			},
 		},
-	},
+	}
 }
 
 // burstWorld has bursty senders before a link with so many circuits, or with packet switching if there are none.

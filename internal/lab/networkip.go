@@ -10,57 +10,59 @@ import (
 	"weensydb/sim"
 )
 
-var internetLayer = &Protocol{
-	Name:  "network",
-	Title: "IP: subnets, longest-prefix match, TTL and NAT",
-	Facts: []Fact{
-		{"states", "A routing table maps subnets to next hops. A host sends directly within its subnet, and otherwise to its " +
-			"router. A NAT router also has a mapping from private addresses and ports to public ports."},
-		{"messages", "DATAGRAM is a UDP packet in an Ethernet frame. Each router replaces the Ethernet addresses and decrements the TTL."},
-		{"cost", "One message per cable that a packet crosses."},
-		{"failure model", "Packets may be delayed and reordered. IP does not repair a loss; the stream scenarios do."},
-		{"limitations", "Routes are static, mappings never expire, and there is no ICMP and no fragmentation."},
-		{"remedy", "Routing protocols, such as OSPF and BGP, compute the routes. ICMP tells a sender why its packet was dropped."},
-		{"source", "RFC 791 (IP), RFC 1812 (routers) and RFC 3022 (NAT)."},
-	},
-	Scenarios: []Scenario{
-		{
-			Name: "first-match", Line: "a router takes the first matching route and misdirects a packet",
-			Lesson: "The server's address 10.1.2.10 matches both 10.0.0.0/8 and 10.1.2.0/24. This router takes the first of " +
-				"them, so the packet goes to the office. The scenario longest-prefix cures this.",
-			World: in(reordering, routerWorld(true), datagramsArrive),
+func internetLayer() *Protocol {
+	return &Protocol{
+		Name:  "network",
+		Title: "IP: subnets, longest-prefix match, TTL and NAT",
+		Facts: []Fact{
+			{"states", "A routing table maps subnets to next hops. A host sends directly within its subnet, and otherwise to its " +
+				"router. A NAT router also has a mapping from private addresses and ports to public ports."},
+			{"messages", "DATAGRAM is a UDP packet in an Ethernet frame. Each router replaces the Ethernet addresses and decrements the TTL."},
+			{"cost", "One message per cable that a packet crosses."},
+			{"failure model", "Packets may be delayed and reordered. IP does not repair a loss; the stream scenarios do."},
+			{"limitations", "Routes are static, mappings never expire, and there is no ICMP and no fragmentation."},
+			{"remedy", "Routing protocols, such as OSPF and BGP, compute the routes. ICMP tells a sender why its packet was dropped."},
+			{"source", "RFC 791 (IP), RFC 1812 (routers) and RFC 3022 (NAT)."},
 		},
-		{
-			Name: "longest-prefix", Line: "the most specific route wins",
-			Lesson: "The client reaches its peer in the same subnet without the router. The other two packets take its default " +
-				"route. At the router, 10.9.9.5 matches only 10.0.0.0/8. The address 10.1.2.10 also matches 10.1.2.0/24, which is longer and wins.",
-			World: in(reordering, costs(routerWorld(false), 11, 0), ""),
+		Scenarios: []Scenario{
+			{
+				Name: "first-match", Line: "a router takes the first matching route and misdirects a packet",
+				Lesson: "The server's address 10.1.2.10 matches both 10.0.0.0/8 and 10.1.2.0/24. This router takes the first of " +
+					"them, so the packet goes to the office. The scenario longest-prefix cures this.",
+				World: in(reordering, routerWorld(true), datagramsArrive),
+			},
+			{
+				Name: "longest-prefix", Line: "the most specific route wins",
+				Lesson: "The client reaches its peer in the same subnet without the router. The other two packets take its default " +
+					"route. At the router, 10.9.9.5 matches only 10.0.0.0/8. The address 10.1.2.10 also matches 10.1.2.0/24, which is longer and wins.",
+				World: in(reordering, costs(routerWorld(false), 11, 0), ""),
+			},
+			{
+				Name: "routing-loop", Line: "two routers pass a packet back and forth forever",
+				Lesson: "Each router believes that the other leads to 10.0.0.0/8. These routers do not decrement the TTL, so " +
+					"the packet circulates until the run is stopped. The scenario ttl cures this.",
+				World: in(reordering, loopWorld(true), packetsLeave),
+			},
+			{
+				Name: "ttl", Line: "the time to live removes a packet from a loop",
+				Lesson: "The routes are as wrong as in routing-loop, but each router decrements the TTL. The packet starts with " +
+					"6, and is dropped after 6 hops. It is not delivered, but it no longer uses the link.",
+				World: in(reordering, costs(loopWorld(false), loopTTL, 0), ""),
+			},
+			{
+				Name: "private-address", Line: "a reply cannot reach a private address",
+				Lesson: "Hosts a and b have addresses in 192.168.1.0/24, which the public network does not route. Their packets " +
+					"reach the server, but it has no route for the replies. The scenario nat cures this.",
+				World: in(reordering, natWorld(0), datagramsArrive),
+			},
+			{
+				Name: "nat", Line: "two hosts share one public address",
+				Lesson: "The router replaces each private source with its own address 203.0.113.1 and a port of its choice, and " +
+					"adjusts the checksum. Both hosts use port 49152, but the public port of a reply tells which host it is for.",
+				World: in(reordering, natWorld(natAddr), ""),
+			},
 		},
-		{
-			Name: "routing-loop", Line: "two routers pass a packet back and forth forever",
-			Lesson: "Each router believes that the other leads to 10.0.0.0/8. These routers do not decrement the TTL, so " +
-				"the packet circulates until the run is stopped. The scenario ttl cures this.",
-			World: in(reordering, loopWorld(true), packetsLeave),
-		},
-		{
-			Name: "ttl", Line: "the time to live removes a packet from a loop",
-			Lesson: "The routes are as wrong as in routing-loop, but each router decrements the TTL. The packet starts with " +
-				"6, and is dropped after 6 hops. It is not delivered, but it no longer uses the link.",
-			World: in(reordering, costs(loopWorld(false), loopTTL, 0), ""),
-		},
-		{
-			Name: "private-address", Line: "a reply cannot reach a private address",
-			Lesson: "Hosts a and b have addresses in 192.168.1.0/24, which the public network does not route. Their packets " +
-				"reach the server, but it has no route for the replies. The scenario nat cures this.",
-			World: in(reordering, natWorld(0), datagramsArrive),
-		},
-		{
-			Name: "nat", Line: "two hosts share one public address",
-			Lesson: "The router replaces each private source with its own address 203.0.113.1 and a port of its choice, and " +
-				"adjusts the checksum. Both hosts use port 49152, but the public port of a reply tells which host it is for.",
-			World: in(reordering, natWorld(natAddr), ""),
-		},
-	},
+	}
 }
 
 func routerWorld(firstMatch bool) *sim.Scenario {

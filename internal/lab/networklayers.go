@@ -9,40 +9,42 @@ import (
 	"weensydb/sim"
 )
 
-var layering = &Protocol{
-	Name:  "network",
-	Title: "Layers: addresses on a shared cable, ports and headers",
-	Facts: []Fact{
-		{"states", "An adapter has a MAC address and counts the frames that it ignores. A host has a program for each port in use. " +
-			"In the scenario layers, a node shows the layer that has the data, and the headers around it."},
-		{"messages", "FRAME crosses one cable. DATAGRAM is addressed to a port, and DATA is what the program at that port receives."},
-		{"cost", "A frame on a cable of N adapters is heard N-1 times. Each layer adds one header."},
-		{"failure model", "Messages may be delayed. None is lost, and no node crashes."},
-		{"limitations", "Each scenario shows only the header fields that it is about, so none can be written as pcap."},
-		{"remedy", "The other network scenarios have complete headers. The scenario set-and-get uses all layers over a lossy link."},
-		{"source", "RFC 1122, Requirements for Internet Hosts: Communication Layers, 1989."},
-	},
-	Scenarios: []Scenario{
-		{
-			Name: "broadcast", Line: "all hosts on a cable hear a frame, and only the addressee keeps it",
-			Lesson: "Host a sends a frame to the MAC address of c. The cable carries it to b, c and d. Each compares the address in the " +
-				"header with its own: c keeps the frame, and the others ignore it. The reply reaches a in the same way.",
-			World: in(jitter, cableWorld(), ""),
+func layering() *Protocol {
+	return &Protocol{
+		Name:  "network",
+		Title: "Layers: addresses on a shared cable, ports and headers",
+		Facts: []Fact{
+			{"states", "An adapter has a MAC address and counts the frames that it ignores. A host has a program for each port in use. " +
+				"In the scenario layers, a node shows the layer that has the data, and the headers around it."},
+			{"messages", "FRAME crosses one cable. DATAGRAM is addressed to a port, and DATA is what the program at that port receives."},
+			{"cost", "A frame on a cable of N adapters is heard N-1 times. Each layer adds one header."},
+			{"failure model", "Messages may be delayed. None is lost, and no node crashes."},
+			{"limitations", "Each scenario shows only the header fields that it is about, so none can be written as pcap."},
+			{"remedy", "The other network scenarios have complete headers. The scenario set-and-get uses all layers over a lossy link."},
+			{"source", "RFC 1122, Requirements for Internet Hosts: Communication Layers, 1989."},
 		},
-		{
-			Name: "ports", Line: "a port selects one of the programs on a host",
-			Lesson: "The client sends three datagrams to one IP address. The host gives the one for port 80 to the web server, and the one " +
-				"for port 11211 to the database. No program has port 25, so the host drops the third.",
-			World: in(jitter, portWorld(), ""),
+		Scenarios: []Scenario{
+			{
+				Name: "broadcast", Line: "all hosts on a cable hear a frame, and only the addressee keeps it",
+				Lesson: "Host a sends a frame to the MAC address of c. The cable carries it to b, c and d. Each compares the address in the " +
+					"header with its own: c keeps the frame, and the others ignore it. The reply reaches a in the same way.",
+				World: in(jitter, cableWorld(), ""),
+			},
+			{
+				Name: "ports", Line: "a port selects one of the programs on a host",
+				Lesson: "The client sends three datagrams to one IP address. The host gives the one for port 80 to the web server, and the one " +
+					"for port 11211 to the database. No program has port 25, so the host drops the third.",
+				World: in(jitter, portWorld(), ""),
+			},
+			{
+				Name: "layers", Line: "a request goes down the layers, through a router, and up again",
+				Lesson: "On the client, the transport layer adds ports, the network layer adds IP addresses, and the link layer adds MAC " +
+					"addresses. The router replaces the link layer's header for the next hop, and keeps the others. The server removes " +
+					"the headers in the opposite order, and its program gets the data.",
+				World: in(jitter, layerWorld(), ""),
+			},
 		},
-		{
-			Name: "layers", Line: "a request goes down the layers, through a router, and up again",
-			Lesson: "On the client, the transport layer adds ports, the network layer adds IP addresses, and the link layer adds MAC " +
-				"addresses. The router replaces the link layer's header for the next hop, and keeps the others. The server removes " +
-				"the headers in the opposite order, and its program gets the data.",
-			World: in(jitter, layerWorld(), ""),
-		},
-	},
+	}
 }
 
 // cableWorld has four adapters on one cable, and a frame in each direction between two of them.

@@ -12,61 +12,63 @@ import (
 	"weensydb/sim"
 )
 
-var linkLayer = &Protocol{
-	Name:  "network",
-	Title: "Ethernet: a shared bus with CSMA/CD, and a learning switch",
-	Facts: []Fact{
-		{"states", "A station is IDLE, DEFERRING (it hears a carrier), SENDING or BACKING OFF. After collision n it waits for a " +
-			"random number of slots below 2^min(n, 10), and it gives up after 16. A switch maps Ethernet addresses to ports."},
-		{"messages", "On the bus, every station hears every signal 400 µs later. PREAMBLE starts a signal, DATAGRAM is the last " +
-			"bit of a complete frame, and JAM aborts one. A slot lasts 1 ms and a frame 4 ms."},
-		{"cost", "An attempt on a bus of N stations is 2(N-1) messages. A switch with N ports forwards a frame once, or N-1 times if it floods."},
-		{"failure model", "Cables lose nothing. On the bus, the seed chooses the back-off times; at the switch, frames may be delayed."},
-		{"limitations", "There is no ARP: the last byte of an IP address is also that of the Ethernet address. A switch never " +
-			"forgets an address and has no spanning tree."},
-		{"remedy", "ARP finds the Ethernet address of an IP address. Real switches expire their entries, and disable loops with a spanning tree."},
-		{"source", "R. Metcalfe and D. Boggs, Ethernet: Distributed Packet Switching for Local Computer Networks, Communications of the ACM 19(7), 1976. " +
-			"The code of all network scenarios is in internal/lab/models/network."},
-	},
-	Scenarios: []Scenario{
-		{
-			Name: "fixed-backoff", Line: "two stations wait equally long and collide again",
-			Lesson: "Stations a and b find the bus idle and send at the same time. Each detects the collision, jams, and waits " +
-				"for one slot. Equal waits keep them in step, so they collide 16 times and give up. The scenario random-backoff cures this.",
-			World: in(faultless, busWorld(network.Station{FrameTime: busFrameTime, Fixed: true}, busFrames, "a", "b"), datagramsArrive),
+func linkLayer() *Protocol {
+	return &Protocol{
+		Name:  "network",
+		Title: "Ethernet: a shared bus with CSMA/CD, and a learning switch",
+		Facts: []Fact{
+			{"states", "A station is IDLE, DEFERRING (it hears a carrier), SENDING or BACKING OFF. After collision n it waits for a " +
+				"random number of slots below 2^min(n, 10), and it gives up after 16. A switch maps Ethernet addresses to ports."},
+			{"messages", "On the bus, every station hears every signal 400 µs later. PREAMBLE starts a signal, DATAGRAM is the last " +
+				"bit of a complete frame, and JAM aborts one. A slot lasts 1 ms and a frame 4 ms."},
+			{"cost", "An attempt on a bus of N stations is 2(N-1) messages. A switch with N ports forwards a frame once, or N-1 times if it floods."},
+			{"failure model", "Cables lose nothing. On the bus, the seed chooses the back-off times; at the switch, frames may be delayed."},
+			{"limitations", "There is no ARP: the last byte of an IP address is also that of the Ethernet address. A switch never " +
+				"forgets an address and has no spanning tree."},
+			{"remedy", "ARP finds the Ethernet address of an IP address. Real switches expire their entries, and disable loops with a spanning tree."},
+			{"source", "R. Metcalfe and D. Boggs, Ethernet: Distributed Packet Switching for Local Computer Networks, Communications of the ACM 19(7), 1976. " +
+				"The code of all network scenarios is in internal/lab/models/network."},
+		},
+		Scenarios: []Scenario{
+			{
+				Name: "fixed-backoff", Line: "two stations wait equally long and collide again",
+				Lesson: "Stations a and b find the bus idle and send at the same time. Each detects the collision, jams, and waits " +
+					"for one slot. Equal waits keep them in step, so they collide 16 times and give up. The scenario random-backoff cures this.",
+				World: in(faultless, busWorld(network.Station{FrameTime: busFrameTime, Fixed: true}, busFrames, "a", "b"), datagramsArrive),
 
-			Unexplorable: dependsOnTiming,
-		},
-		{
-			Name: "random-backoff", Line: "randomized exponential back-off resolves collisions",
-			Lesson: "The stations collide as in fixed-backoff, but each draws its wait from a range that doubles with every " +
-				"collision. As soon as the draws differ, one starts first, and the other hears its carrier and defers.",
-			World: in(faultless, busWorld(network.Station{FrameTime: busFrameTime}, busFrames, "a", "b"), ""),
+				Unexplorable: dependsOnTiming,
+			},
+			{
+				Name: "random-backoff", Line: "randomized exponential back-off resolves collisions",
+				Lesson: "The stations collide as in fixed-backoff, but each draws its wait from a range that doubles with every " +
+					"collision. As soon as the draws differ, one starts first, and the other hears its carrier and defers.",
+				World: in(faultless, busWorld(network.Station{FrameTime: busFrameTime}, busFrames, "a", "b"), ""),
 
-			Unexplorable: dependsOnTiming,
-		},
-		{
-			Name: "short-frame", Line: "a frame ends before its sender can hear the collision",
-			Lesson: "These frames last 300 µs, less than a signal takes to cross the bus. Both senders finish before they hear " +
-				"each other, so neither sends again, but the signals overlap at the server. This is why Ethernet has a " +
-				"minimum frame size. In random-backoff, a frame outlasts a round trip.",
-			World: in(faultless, busWorld(network.Station{FrameTime: 300 * time.Microsecond}, 1, "a", "b"), collisionsSeen),
+				Unexplorable: dependsOnTiming,
+			},
+			{
+				Name: "short-frame", Line: "a frame ends before its sender can hear the collision",
+				Lesson: "These frames last 300 µs, less than a signal takes to cross the bus. Both senders finish before they hear " +
+					"each other, so neither sends again, but the signals overlap at the server. This is why Ethernet has a " +
+					"minimum frame size. In random-backoff, a frame outlasts a round trip.",
+				World: in(faultless, busWorld(network.Station{FrameTime: 300 * time.Microsecond}, 1, "a", "b"), collisionsSeen),
 
-			Unexplorable: dependsOnTiming,
+				Unexplorable: dependsOnTiming,
+			},
+			{
+				Name: "hub", Line: "a hub repeats every frame on all ports",
+				Lesson: "Host a sends to the server, which replies. The hub copies the reply to b as well, although it has already " +
+					"seen where a is. Every host shares the capacity and sees all traffic. The scenario learning-switch cures this.",
+				World: in(reordering, switchWorld(true), noNeedlessFlood),
+			},
+			{
+				Name: "learning-switch", Line: "a switch floods, learns and then forwards",
+				Lesson: "The switch does not know where the server is, so it floods the first frame. It learns the port of each " +
+					"sender from the source address. The reply and all later frames go to one port only.",
+				World: in(reordering, costs(switchWorld(false), 9, 0), ""),
+			},
 		},
-		{
-			Name: "hub", Line: "a hub repeats every frame on all ports",
-			Lesson: "Host a sends to the server, which replies. The hub copies the reply to b as well, although it has already " +
-				"seen where a is. Every host shares the capacity and sees all traffic. The scenario learning-switch cures this.",
-			World: in(reordering, switchWorld(true), noNeedlessFlood),
-		},
-		{
-			Name: "learning-switch", Line: "a switch floods, learns and then forwards",
-			Lesson: "The switch does not know where the server is, so it floods the first frame. It learns the port of each " +
-				"sender from the source address. The reply and all later frames go to one port only.",
-			World: in(reordering, costs(switchWorld(false), 9, 0), ""),
-		},
-	},
+	}
 }
 
 const (

@@ -22,7 +22,7 @@ func TestPagesShowNoCodes(t *testing.T) {
 		}
 	})
 	run, _ := lesson(t, scenarioNamed(t, "two-phase-commit/coordinator-dead"))
-	page := readable.Page(twoPhaseCommit.Name, run)
+	page := readable.Page(twoPhaseCommit().Name, run)
 	const want = "all decide in the end"
 	if verdict := page.Events[len(page.Events)-1].Text; !strings.HasPrefix(verdict, want) || page.Expected != want {
 		t.Errorf("the verdict is %q, and %q is expected", verdict, page.Expected)
@@ -39,7 +39,7 @@ func TestPagesUseTheVocabularyOfTheExercise(t *testing.T) {
 		"shared-decision":  {"s sends COMMIT to m", "m sends GLOBAL-COMMIT to 1"},
 	} {
 		run, _ := lesson(t, scenarioNamed(t, "two-phase-commit/"+name))
-		events := readable.Page(twoPhaseCommit.Name, run).Events
+		events := readable.Page(twoPhaseCommit().Name, run).Events
 		for _, row := range rows {
 			if !slices.ContainsFunc(events, func(e trace.Event) bool { return fmt.Sprint(e.Node, " ", e) == row }) {
 				t.Errorf("%s lacks %q", name, row)
@@ -55,16 +55,16 @@ func TestPagesUseTheVocabularyOfTheExercise(t *testing.T) {
 func TestPageScriptsRoundTrip(t *testing.T) {
 	const wire = "lose c->1 PREPARE 1\ndelay 1->2 COMMIT 1 by 1ms\ncrash c after send ABORT 2\ncrash 2 after send NO 1\ncrash 1 after step 2\n"
 	const page = "lose c->1 VOTE-REQ 1\ndelay 1->2 COMMIT 1 by 1ms\ncrash c after send GLOBAL-ABORT 2\ncrash 2 after send VOTE-ABORT 1\ncrash 1 after step 2\n"
-	if got := readable.PageScript(twoPhaseCommit.Name, strings.Replace(wire, "step", "event", 1)); got != page {
+	if got := readable.PageScript(twoPhaseCommit().Name, strings.Replace(wire, "step", "event", 1)); got != page {
 		t.Errorf("the page shows\n%s", got)
 	}
 	for _, text := range []string{wire, page} {
 		script, err := Transaction(2).Parse(text)
-		if got := readable.WireScript(twoPhaseCommit.Name, script).String(); err != nil || got != wire {
+		if got := readable.WireScript(twoPhaseCommit().Name, script).String(); err != nil || got != wire {
 			t.Errorf("%v; the simulator gets\n%s", err, got)
 		}
 	}
-	if got := readable.PageScript(singleDecree.Name, wire); got != wire {
+	if got := readable.PageScript(singleDecree().Name, wire); got != wire {
 		t.Errorf("Paxos has a PREPARE of its own, but shows\n%s", got)
 	}
 }

@@ -2,16 +2,21 @@ package lab
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"weensydb/sim"
 )
 
-// Protocols are all that the laboratory has, in the order in which to learn them.
-var Protocols = slices.Concat(threadProtocols, []*Protocol{
+// Protocols returns all that the laboratory has, in the order in which to learn them. The first call builds them.
+var Protocols = sync.OnceValue(func() []*Protocol {
+	return build(slices.Concat(threadProtocols, distributedProtocols, networkProtocols)...)
+})
+
+var distributedProtocols = []func() *Protocol{
 	messagePassing, eventOrder, coordinatorMutex, bully, ricartAgrawala, views, tokenRing, fences, twoPhaseCommit,
 	singleDecree, raft, shards, stubs, remoteCall, sharedPages, twoGenerals, byzantineGenerals, pbft,
-}, networkProtocols)
+}
 
 // in puts a world into a failure model, in which this invariant does not hold; or all
 // of them do, if it is empty.
@@ -32,12 +37,16 @@ func without(name string, world *sim.Scenario) *sim.Scenario {
 	return world
 }
 
-func init() {
-	for _, p := range Protocols {
+// build returns protocols with complete scenarios.
+func build(definitions ...func() *Protocol) (protocols []*Protocol) {
+	for _, define := range definitions {
+		p := define()
 		for i := range p.Scenarios {
 			p.adopt(&p.Scenarios[i])
 		}
+		protocols = append(protocols, p)
 	}
+	return protocols
 }
 
 // adopt completes a scenario of the protocol.

@@ -51,7 +51,7 @@ func TestRaftLessons(t *testing.T) {
 }
 
 func TestRaftRefusesExploration(t *testing.T) {
-	r := raft.Scenarios[0].Explore(t.Context(), sim.Bounds{}, 10, nil)
+	r := build(raft)[0].Scenarios[0].Explore(t.Context(), sim.Bounds{}, 10, nil)
 	if r.Complete || r.Failure == nil || !strings.Contains(r.Failure.Reason, "cannot be cloned") {
 		t.Errorf("%+v", r)
 	}

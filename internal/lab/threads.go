@@ -6,7 +6,7 @@ import (
 )
 
 // threadProtocols are the topics about threads that share memory.
-var threadProtocols = []*Protocol{synchronization, philosophers, passTheBall, mailboxes}
+var threadProtocols = []func() *Protocol{synchronization, philosophers, passTheBall, mailboxes}
 
 // threadWorld returns the world of a program in package threads.
 func threadWorld(name string) *sim.Scenario {

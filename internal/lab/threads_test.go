@@ -9,7 +9,7 @@ import (
 // TestThreadScenarios: every program has a lesson of the same name, with the same result.
 func TestThreadScenarios(t *testing.T) {
 	lessons := 0
-	for _, p := range threadProtocols {
+	for _, p := range build(threadProtocols...) {
 		for _, s := range p.Scenarios {
 			lessons++
 			if example, ok := threads.Examples[s.Name]; !ok || example.Violates != s.World.Expect {

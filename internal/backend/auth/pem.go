@@ -8,9 +8,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"weensydb/internal/base/lazyregexp"
 )
 
 // A block is one part of a PEM file.
@@ -24,12 +25,12 @@ func (b block) hasTrustSettings() bool { return b.kind == "TRUSTED CERTIFICATE" 
 
 // pemBegin matches the first line of a block. It may be indented, or follow the previous block
 // directly, but not a comment sign.
-var pemBegin = regexp.MustCompile(`(?m)(?:^[ \t\x{FEFF}]*|-----END [A-Z0-9 #]+-----[ \t\x{FEFF}]*)-----BEGIN ([A-Z0-9 #]+)-----`)
+var pemBegin = lazyregexp.New(`(?m)(?:^[ \t\x{FEFF}]*|-----END [A-Z0-9 #]+-----[ \t\x{FEFF}]*)-----BEGIN ([A-Z0-9 #]+)-----`)
 
 // parsePEM returns the blocks of text. Unlike encoding/pem, it reports malformed ones, and accepts
 // the white space that copying from YAML or a web form adds.
 func parsePEM(text string) (blocks []block) {
-	starts := pemBegin.FindAllStringSubmatchIndex(text, -1)
+	starts := pemBegin().FindAllStringSubmatchIndex(text, -1)
 	for i, at := range starts {
 		b, end := block{kind: text[at[2]:at[3]]}, len(text)
 		if i+1 < len(starts) {

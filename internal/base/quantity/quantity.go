@@ -4,11 +4,12 @@ package quantity
 import (
 	"errors"
 	"math"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/docker/go-units"
+
+	"weensydb/internal/base/lazyregexp"
 )
 
 var (
@@ -29,12 +30,12 @@ func Size(text string) (int64, error) {
 	return n, nil
 }
 
-var longUnits = regexp.MustCompile(`^([-+]?)(?:([\d.]+)w)?(?:([\d.]+)d)?([\d.].*)?$`)
+var longUnits = lazyregexp.New(`^([-+]?)(?:([\d.]+)w)?(?:([\d.]+)d)?([\d.].*)?$`)
 
 // Duration is time.ParseDuration with leading weeks and days, as in 1w or 1d12h. A
 // day is 24 hours.
 func Duration(text string) (time.Duration, error) {
-	m := longUnits.FindStringSubmatch(strings.TrimSpace(text))
+	m := longUnits().FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil || m[0] == m[1] {
 		return 0, errDuration
 	}

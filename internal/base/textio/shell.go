@@ -1,10 +1,11 @@
 package textio
 
 import (
-	"regexp"
 	"runtime"
 	"strings"
 	"unicode"
+
+	"weensydb/internal/base/lazyregexp"
 )
 
 // ShellJoin returns a command line that can be pasted into this system's shell, with quotes around the words that need
@@ -40,11 +41,11 @@ func ShellAnd(first, second string) string {
 // andInPowerShell avoids the operator &&, which the PowerShell that comes with Windows lacks.
 func andInPowerShell(first, second string) string { return first + "; if ($?) { " + second + " }" }
 
-var plainInPOSIX = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+var plainInPOSIX = lazyregexp.New(`^[\w@%+=:,./-]+$`)
 
 // QuotePOSIX quotes a word for a POSIX shell, if it needs that.
 func QuotePOSIX(word string) string {
-	if plainInPOSIX.MatchString(word) {
+	if plainInPOSIX().MatchString(word) {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

@@ -3,11 +3,11 @@ package archive
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"weensydb/internal/archive"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/quantity"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
@@ -34,13 +34,13 @@ func understand(text string, now time.Time) (time.Time, error) {
 		return now, nil
 	}
 	if amount, ok := strings.CutSuffix(strings.ToLower(text), " ago"); ok {
-		d, err := quantity.Duration(unitWords.ReplaceAllString(strings.ReplaceAll(amount, " ", ""), "$1$2$3$4$5"))
-		if err != nil || d < 0 || splitNumber.MatchString(amount) {
+		d, err := quantity.Duration(unitWords().ReplaceAllString(strings.ReplaceAll(amount, " ", ""), "$1$2$3$4$5"))
+		if err != nil || d < 0 || splitNumber().MatchString(amount) {
 			return time.Time{}, errTime
 		}
 		return now.Add(-d), nil
 	}
-	parts := timePattern.FindStringSubmatch(strings.ToUpper(text))
+	parts := timePattern().FindStringSubmatch(strings.ToUpper(text))
 	if parts == nil || parts[1]+parts[3] == "" {
 		return time.Time{}, errTime
 	}
@@ -67,9 +67,9 @@ func understand(text string, now time.Time) (time.Time, error) {
 }
 
 var (
-	unitWords   = regexp.MustCompile(`(s)ec(?:ond)?s?|(m)in(?:ute)?s?|(h)(?:ou)?rs?|(d)ays?|(w)eeks?`)
-	splitNumber = regexp.MustCompile(`[\d.] [\d.]`)
-	timePattern = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)?([T ]?)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)?( ?)([A-Z]+|[+-][\d:]+)?$`)
+	unitWords   = lazyregexp.New(`(s)ec(?:ond)?s?|(m)in(?:ute)?s?|(h)(?:ou)?rs?|(d)ays?|(w)eeks?`)
+	splitNumber = lazyregexp.New(`[\d.] [\d.]`)
+	timePattern = lazyregexp.New(`^(\d{4}-\d\d-\d\d)?([T ]?)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)?( ?)([A-Z]+|[+-][\d:]+)?$`)
 )
 
 func parseZone(text string, local *time.Location) (*time.Location, error) {

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"regexp"
 	"syscall"
 
 	"weensydb/client"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/cli/child"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
@@ -63,7 +63,7 @@ func (c *WatchCommand) Run(s *session.Session) error {
 	}
 }
 
-var validIdentity = regexp.MustCompile(`^[0-9a-f]{16}$`)
+var validIdentity = lazyregexp.New(`^[0-9a-f]{16}$`)
 
 func (c *WatchCommand) check() error {
 	switch {
@@ -71,7 +71,7 @@ func (c *WatchCommand) check() error {
 		return exit.Misused("--key needs a key: weensydb watch --key KEY")
 	case c.List && c.After != nil:
 		return exit.Misused("--list prints the present items, and cannot be combined with --after")
-	case c.Identity != "" && !validIdentity.MatchString(c.Identity):
+	case c.Identity != "" && !validIdentity().MatchString(c.Identity):
 		return exit.Misused("--identity %.40q: must be 16 lowercase hexadecimal digits", c.Identity)
 	case len(c.Prefix) > wire.MaxKeyLen:
 		return exit.Misused("prefix %.251q: %w", c.Prefix, wire.ErrKeyLength)

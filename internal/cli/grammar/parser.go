@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"weensydb"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/version"
 	"weensydb/internal/cli/remote"
 	"weensydb/internal/cli/session"
@@ -53,7 +53,7 @@ func NewParser(grammar any, s *session.Session, about string, options ...kong.Op
 type helpPrinted struct{}
 
 // belowZero matches kong's answer to a number below zero where it may be a value.
-var belowZero = regexp.MustCompile(`^unknown flag -\d`)
+var belowZero = lazyregexp.New(`^unknown flag -\d`)
 
 // Parse parses a command line. done means that help or the version was printed. With an
 // error, ctx may still hold the part that was parsed.
@@ -71,7 +71,7 @@ func Parse(k *kong.Kong, args []string) (ctx *kong.Context, done bool, err error
 	if parseErr, ok := err.(*kong.ParseError); ok {
 		ctx = parseErr.Context
 	}
-	if belowZero.MatchString(fmt.Sprint(err)) {
+	if belowZero().MatchString(fmt.Sprint(err)) {
 		err = errors.New("a value that starts with '-' must follow '--'")
 	}
 	return ctx, false, err

@@ -6,10 +6,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 
 	"github.com/reeflective/readline"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/cli/files"
 )
 
@@ -66,10 +66,10 @@ func recentHistory(path string) (recent []byte, trimmed bool, err error) {
 // discreetHistory omits the lines in which a user has tried to give a password.
 type discreetHistory struct{ readline.History }
 
-var loginAttempt = regexp.MustCompile(`(?i)^\s*auth\s|\s--password`)
+var loginAttempt = lazyregexp.New(`(?i)^\s*auth\s|\s--password`)
 
 func (h discreetHistory) Write(line string) (int, error) {
-	if loginAttempt.MatchString(line) {
+	if loginAttempt().MatchString(line) {
 		return h.Len(), nil
 	}
 	return h.History.Write(line)

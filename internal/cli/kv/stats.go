@@ -3,10 +3,10 @@ package kv
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/listing"
@@ -81,7 +81,7 @@ func (c *statsCommand) print(conn *remote.Client, to io.Writer) error {
 	out := c.Object(to)
 	err := conn.List(request, wire.ReplyStat, func(r *wire.Reply) error {
 		name, value, _ := strings.Cut(string(r.Rest), " ")
-		return out.AddField(name, value, textStats.MatchString(name))
+		return out.AddField(name, value, textStats().MatchString(name))
 	})
 	if err != nil && what != "" {
 		err = fmt.Errorf("stats %s: %w", what, err)
@@ -90,4 +90,4 @@ func (c *statsCommand) print(conn *remote.Client, to io.Writer) error {
 }
 
 // textStats matches the statistics whose values are text, even if they look like numbers.
-var textStats = regexp.MustCompile(`^(version|libevent)$|:(key|user|prefix)$`)
+var textStats = lazyregexp.New(`^(version|libevent)$|:(key|user|prefix)$`)

@@ -74,7 +74,7 @@ func (l listedScenario) String() string { return l.Name }
 
 func (c *labListCommand) listJSON(out io.Writer) error {
 	list := c.Array(out)
-	for _, p := range lab.Protocols {
+	for _, p := range lab.Protocols() {
 		for i := range p.Scenarios {
 			one := &p.Scenarios[i]
 			if err := list.Add(listedScenario{one.Name, p.Title, fmt.Sprint(one.Outcome()), one.Line}); err != nil {
@@ -94,7 +94,7 @@ func (c *labListCommand) Run(s *session.Session) error {
 		width = max(width, len(name))
 	}
 	var list strings.Builder
-	for _, p := range lab.Protocols {
+	for _, p := range lab.Protocols() {
 		fmt.Fprintf(&list, "%s\n", p.Title)
 		for i := range p.Scenarios {
 			one := &p.Scenarios[i]

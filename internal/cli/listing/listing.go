@@ -8,8 +8,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"regexp"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/migrate"
 )
@@ -54,7 +54,7 @@ func (w *Writer) Add(entry fmt.Stringer) error {
 	return w.addEncoded()
 }
 
-var jsonNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?$`)
+var jsonNumber = lazyregexp.New(`^-?(0|[1-9]\d*)(\.\d+)?$`)
 
 // AddField prints a name and its value. In JSON, a value that looks like a number is
 // one, unless isText is set.
@@ -66,7 +66,7 @@ func (w *Writer) AddField(name, value string, isText bool) error {
 	w.encoder.Encode(name) // encoding a string into a buffer cannot fail
 	w.encoded.Truncate(w.encoded.Len() - len("\n"))
 	w.encoded.WriteByte(':')
-	if isText || !jsonNumber.MatchString(value) {
+	if isText || !jsonNumber().MatchString(value) {
 		w.encoder.Encode(value)
 	} else {
 		w.encoded.WriteString(value)

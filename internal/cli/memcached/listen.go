@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"weensydb"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/sys/errno"
 	"weensydb/internal/base/sys/listen"
 	"weensydb/internal/base/textio"
@@ -36,9 +36,9 @@ func (a address) String() string { return net.JoinHostPort(a.host, strconv.Itoa(
 
 var (
 	// listenerPrefix matches what memcached accepts before an address.
-	listenerPrefix = regexp.MustCompile(`^(?:(notls|btls|mtls):)?(?:proto\[(\w+)\]:)?`)
-	misplaced      = regexp.MustCompile(`^((no|b|m)tls:|proto\[|tag(\[|_.*_:))`)
-	hostName       = regexp.MustCompile(`^\w[\w.-]*$`)
+	listenerPrefix = lazyregexp.New(`^(?:(notls|btls|mtls):)?(?:proto\[(\w+)\]:)?`)
+	misplaced      = lazyregexp.New(`^((no|b|m)tls:|proto\[|tag(\[|_.*_:))`)
+	hostName       = lazyregexp.New(`^\w[\w.-]*$`)
 
 	tlsModes  = map[string]auth.TLSMode{"notls": auth.NoTLS, "btls": auth.NoCert, "mtls": auth.RequiredCert}
 	protocols = map[string]endpoint.Protocol{"auto": endpoint.Auto, "negotiating": endpoint.Auto, "ascii": endpoint.ASCII, "binary": endpoint.Binary}
@@ -75,10 +75,10 @@ func (s *settings) addListen(list string) error {
 // parseAddress accepts host, host:port, an IPv6 address, [IPv6], [IPv6]:port, and * as a host,
 // after any prefixes.
 func parseAddress(text string) (address, error) {
-	prefix := listenerPrefix.FindStringSubmatch(text)
+	prefix := listenerPrefix().FindStringSubmatch(text)
 	text = text[len(prefix[0]):]
 	a := address{text, defaultPort, tlsModes[prefix[1]], prefix[2]}
-	if _, known := protocols[a.protocol]; !known && a.protocol != "" || misplaced.MatchString(text) {
+	if _, known := protocols[a.protocol]; !known && a.protocol != "" || misplaced().MatchString(text) {
 		return a, errors.New("prefix not supported: see 'weensydb memcached --help'")
 	}
 	if host, port, err := net.SplitHostPort(text); err == nil {
@@ -92,7 +92,7 @@ func parseAddress(text string) (address, error) {
 	}
 	if a.host == "*" {
 		a.host = ""
-	} else if _, err := netip.ParseAddr(a.host); err != nil && !hostName.MatchString(a.host) {
+	} else if _, err := netip.ParseAddr(a.host); err != nil && !hostName().MatchString(a.host) {
 		return a, fmt.Errorf("invalid host %q: must be an IP address, a host name or *", textio.Excerpt(a.host, exit.MaxExcerpt))
 	}
 	return a, nil

@@ -10,10 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strings"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/protocols/node"
 	"weensydb/machine"
@@ -89,12 +89,12 @@ func (m member) text() string {
 }
 
 // validID limits IDs to what is safe in file names and in the output.
-var validID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,31}$`)
+var validID = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_-]{0,31}$`)
 
 // check validates the ID and the address, also against the members before it.
 func (m member) check(earlier []member) error {
 	switch {
-	case !validID.MatchString(string(m.id)):
+	case !validID().MatchString(string(m.id)):
 		return fmt.Errorf("the ID %q must be 1 to 32 letters, digits, '-' or '_', and start with a letter or digit", textio.Excerpt(string(m.id), 40))
 	case strings.ContainsAny(m.address, " #") || textio.Line(m.address) != m.address:
 		return fmt.Errorf("the address of peer %s contains a space, a '#' or a control character", m.id)

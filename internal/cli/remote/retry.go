@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"weensydb/client"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/clients/handshake"
 	"weensydb/internal/wire"
@@ -98,12 +98,12 @@ func Transient(timeout time.Duration) Window {
 	}
 }
 
-var abortedPrefix = regexp.MustCompile(`^ABORTED \d+ `)
+var abortedPrefix = lazyregexp.New(`^ABORTED \d+ `)
 
 // Reason returns the reply with which the server has refused a request, also within a transaction, or "".
 func Reason(err error) string {
 	reply, _ := errors.AsType[ReplyError](err)
-	return abortedPrefix.ReplaceAllString(string(reply), "")
+	return abortedPrefix().ReplaceAllString(string(reply), "")
 }
 
 // IsUnknownOutcome reports whether err leaves open if a request was executed, as after a failover.

@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/BurntSushi/toml"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 )
 
@@ -53,12 +53,12 @@ func decodeConfig(path string) (configFile, error) {
 
 // tomlToken matches a string of each of the four kinds, a comment, or a structural
 // character. An unterminated string matches too, which keeps the scan linear.
-var tomlToken = regexp.MustCompile(`(?s)"""(?:\\.?|[^\\])*?(?:"{3,}|$)|'''.*?(?:'{3,}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\r\n]*|[][{}.=]`)
+var tomlToken = lazyregexp.New(`(?s)"""(?:\\.?|[^\\])*?(?:"{3,}|$)|'''.*?(?:'{3,}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\r\n]*|[][{}.=]`)
 
 // CheckTOMLShape refuses a text that would cost the TOML library too much memory.
 func CheckTOMLShape(text string, maxEntries int) error {
 	depth, entries := 0, 0
-	for _, at := range tomlToken.FindAllStringIndex(text, -1) {
+	for _, at := range tomlToken().FindAllStringIndex(text, -1) {
 		switch text[at[0]] {
 		case '[', '{':
 			depth++

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/config/quotafile"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/storage/quota"
 )
 
@@ -49,7 +49,7 @@ const (
 )
 
 // appName allows only what needs no quoting as the name of a file or a user.
-var appName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+var appName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 const maxAppName = 64 // bytes, as for the common name of a certificate
 
@@ -81,7 +81,7 @@ func (r *reader) readApps(entries []*entry) {
 }
 
 func (r *reader) checkAppName(e *entry) {
-	if !appName.MatchString(e.name) || len(e.name) > maxAppName {
+	if !appName().MatchString(e.name) || len(e.name) > maxAppName {
 		r.wrong(e.line, "invalid application name %.60q: use up to %d ASCII letters, digits, dots, hyphens and "+
 			"underscores, and begin with a letter or a digit", e.name, maxAppName)
 	}

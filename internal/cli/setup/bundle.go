@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 )
 
@@ -67,9 +67,9 @@ const (
 )
 
 // groupName matches what groupadd accepts everywhere.
-var groupName = regexp.MustCompile(`^[a-z_][a-z0-9_-]{0,31}$`)
+var groupName = lazyregexp.New(`^[a-z_][a-z0-9_-]{0,31}$`)
 
-func (a access) isValid() bool { return groupName.MatchString(string(a)) }
+func (a access) isValid() bool { return groupName().MatchString(string(a)) }
 
 func (a access) mode() fs.FileMode {
 	switch a {
@@ -190,7 +190,7 @@ func nextFile(archive *tar.Reader, path string) (string, error) {
 }
 
 // allowedPath matches the files that a bundle may install or remove.
-var allowedPath = regexp.MustCompile(`^/etc/(weensydb/(apps/)?\w[\w.-]*|profile\.d/weensydb\.sh|` +
+var allowedPath = lazyregexp.New(`^/etc/(weensydb/(apps/)?\w[\w.-]*|profile\.d/weensydb\.sh|` +
 	`prometheus/prometheus\.pem|systemd/system/weensydb[\w.-]*(\.d/secrets\.conf)?)$`)
 
 // maxFiles limits a bundle. A description has fewer applications.
@@ -210,7 +210,7 @@ func parseManifest(text string) (*bundle, error) {
 	}
 	for i, f := range b.Files {
 		isFirst := b.find(f.Path) == &b.Files[i]
-		if !allowedPath.MatchString(f.Path) || f.Path == manifestPath || !f.Readers.isValid() || !isFirst {
+		if !allowedPath().MatchString(f.Path) || f.Path == manifestPath || !f.Readers.isValid() || !isFirst {
 			return nil, fmt.Errorf("the manifest is corrupt: it lists %.100q", f.Path)
 		}
 	}

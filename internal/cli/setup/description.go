@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"weensydb/internal/archive/s3"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/quantity"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
@@ -196,20 +196,20 @@ func (r *reader) string(e *entry) (text string, ok bool) {
 	return text, ok
 }
 
-var sizeWithUnit = regexp.MustCompile(`^(?i)\s*\d+(\.\d+)? ?([kmgtp]i?b?|b)\s*$`)
+var sizeWithUnit = lazyregexp.New(`^(?i)\s*\d+(\.\d+)? ?([kmgtp]i?b?|b)\s*$`)
 
 // size returns 0 after an error.
 func (r *reader) size(e *entry) int64 {
 	text, _ := e.value.(string)
 	size, err := quantity.Size(text)
-	if err != nil || !sizeWithUnit.MatchString(text) {
+	if err != nil || !sizeWithUnit().MatchString(text) {
 		r.wrong(e.line, `%.60s must be a size with a unit, in quotes, such as "512MiB" or "4G"`, e.name)
 		return 0
 	}
 	return size
 }
 
-var hostName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]*(\.[a-z0-9][a-z0-9_-]*)*$`)
+var hostName = lazyregexp.New(`^[a-z0-9][a-z0-9_-]*(\.[a-z0-9][a-z0-9_-]*)*$`)
 
 // Limits of a host name, in bytes. It is also part of the names of files.
 const maxHostName, maxHostLabel = 200, 63
@@ -222,7 +222,7 @@ func (r *reader) host(line int, text string) string {
 	}
 	isNumeric := strings.Trim(host, "0123456789.") == ""
 	hasLongLabel := slices.ContainsFunc(strings.Split(host, "."), func(s string) bool { return len(s) > maxHostLabel })
-	if isNumeric || !hostName.MatchString(host) || len(host) > maxHostName || hasLongLabel {
+	if isNumeric || !hostName().MatchString(host) || len(host) > maxHostName || hasLongLabel {
 		r.wrong(line, "%.60q is not a host name or an IP address: name one machine, without a user or a port", text)
 	}
 	return host

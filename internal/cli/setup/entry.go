@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/BurntSushi/toml"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/cli/serve"
 )
 
@@ -105,10 +105,10 @@ type cursor struct {
 	line int
 }
 
-var stringOrComment = regexp.MustCompile(`("(?:\\.|[^"\\\n])*"?|'[^'\n]*'?)|#.*`)
+var stringOrComment = lazyregexp.New(`("(?:\\.|[^"\\\n])*"?|'[^'\n]*'?)|#.*`)
 
 // withoutComments keeps the lines of a text in their places.
-func withoutComments(text string) string { return stringOrComment.ReplaceAllString(text, "$1") }
+func withoutComments(text string) string { return stringOrComment().ReplaceAllString(text, "$1") }
 
 // newCursor starts at a line of a text that has no comments.
 func newCursor(text string, line int) *cursor {

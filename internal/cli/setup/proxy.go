@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"weensydb/internal/base/lazyregexp"
 )
 
 // The configuration of the service weensydb-proxy. A machine that 0.6.0 has set up has the second one, and
@@ -97,10 +98,10 @@ func (d *description) proxyTargets() []string {
 }
 
 // listenLine matches an address in the configuration of either program.
-var listenLine = regexp.MustCompile(`(?m)^\s*(?:bind |listen = "|http = ")([^\s"]+)"?$`)
+var listenLine = lazyregexp.New(`(?m)^\s*(?:bind |listen = "|http = ")([^\s"]+)"?$`)
 
 func listenAddresses(config string) (addresses []netip.AddrPort) {
-	for _, line := range listenLine.FindAllStringSubmatch(config, -1) {
+	for _, line := range listenLine().FindAllStringSubmatch(config, -1) {
 		if address, err := netip.ParseAddrPort(line[1]); err == nil {
 			addresses = append(addresses, address)
 		}
@@ -109,9 +110,9 @@ func listenAddresses(config string) (addresses []netip.AddrPort) {
 }
 
 // startLines matches the lines of a unit that a reload does not apply.
-var startLines = regexp.MustCompile(`(?m)^(ExecStart|Sockets|SupplementaryGroups)=.*$`)
+var startLines = lazyregexp.New(`(?m)^(ExecStart|Sockets|SupplementaryGroups)=.*$`)
 
-func startOf(unit string) string { return strings.Join(startLines.FindAllString(unit, -1), "\n") }
+func startOf(unit string) string { return strings.Join(startLines().FindAllString(unit, -1), "\n") }
 
 // surveyProxy finds the addresses of the installed proxy, and whether a reload can apply the next bundle.
 func (in *installation) surveyProxy() error {

@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/config/quotafile"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/storage/quota"
 )
 
@@ -75,7 +75,7 @@ func (h history) repeats() int {
 	return 0
 }
 
-var certificateIDs = regexp.MustCompile(` certificate=[A-Z2-7]{26,}`)
+var certificateIDs = lazyregexp.New(` certificate=[A-Z2-7]{26,}`)
 
 // digestOfBundles leaves out the contents of the certificates of nodes and users, so that a renewal
 // outdates no copy.
@@ -85,7 +85,7 @@ func digestOfBundles(bundles []*bundle) string {
 		for _, f := range b.Files {
 			fmt.Fprintln(&all, b.Machine, f.Path, f.Readers)
 			if f.Path == usersPath { // without the random IDs, so that an older description is recognized
-				fmt.Fprintln(&all, checksum(certificateIDs.ReplaceAllString(f.content, "")))
+				fmt.Fprintln(&all, checksum(certificateIDs().ReplaceAllString(f.content, "")))
 			} else if !strings.HasSuffix(f.Path, ".pem") {
 				fmt.Fprintln(&all, f.SHA256)
 			}

@@ -7,12 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
@@ -249,7 +249,7 @@ func (s *secrets) removeUnused() error {
 type variable struct{ Name, Value string }
 
 // assignment takes only ASCII without quotes, so that a typographic quotation mark never becomes part of a secret.
-var assignment = regexp.MustCompile(`^(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)\s*=` +
+var assignment = lazyregexp.New(`^(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)\s*=` +
 	`(?:\s*(?:"([^"\\]*)"|'([^']*)'|([^\s"'\\#[:^ascii:]][^\s"'\\[:^ascii:]]*)))?(?:\s+#.*)?$`)
 
 // credentialVariables are those with which the archiver's service can log in to S3.
@@ -273,7 +273,7 @@ func (s *secrets) loadArchiveEnv() error {
 			continue
 		}
 		place := fmt.Sprintf("%s: line %d", filepath.Join(s.dir, name), i+1)
-		parts := assignment.FindStringSubmatch(line)
+		parts := assignment().FindStringSubmatch(line)
 		if parts == nil {
 			return fmt.Errorf("%s: expected NAME=VALUE; put a value with special characters in straight single quotes",
 				place)

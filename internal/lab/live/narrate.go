@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/lab/finding"
@@ -24,7 +24,7 @@ const (
 )
 
 // timeouts matches the names of the timers that fire because a message is missing.
-var timeouts = regexp.MustCompile(`^(timeout|retry|retransmit|no )`)
+var timeouts = lazyregexp.New(`^(timeout|retry|retransmit|no )`)
 
 // A narrator writes the steps of a variation.
 type narrator struct {
@@ -209,7 +209,7 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	case trace.Pause, trace.Resume:
 		action = string(e.Kind) + "(s)"
 	case trace.Timer:
-		if timeouts.MatchString(e.Text) {
+		if timeouts().MatchString(e.Text) {
 			action = "time(s) out"
 		}
 	case trace.Start:

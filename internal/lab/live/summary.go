@@ -122,7 +122,7 @@ type scenario struct {
 // protocols also lists the scenario of the page's address, which may be one that lab.Find builds on demand.
 func protocols(opened string) (all []protocol) {
 	extra, _ := lab.Find(opened[:min(len(opened), maxName)]) // loading the run reports an unknown name
-	for _, p := range lab.Protocols {
+	for _, p := range lab.Protocols() {
 		group := protocol{Title: p.Title, Facts: p.Facts}
 		scenarios := p.Scenarios
 		if extra != nil && extra.Protocol == p && !slices.Contains(lab.Names(), extra.Name) {

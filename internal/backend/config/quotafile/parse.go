@@ -3,13 +3,13 @@ package quotafile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"weensydb/internal/base/lazyregexp"
 	"weensydb/internal/base/quantity"
 	"weensydb/internal/base/textio"
 	"weensydb/internal/storage/quota"
@@ -82,10 +82,10 @@ func CheckAddition(q quota.Quota, earlier []quota.Quota, numbers []int) error {
 }
 
 // sizeSyntax is narrower than quantity.Size, which also takes fractions of a byte and exponents.
-var sizeSyntax = regexp.MustCompile(`^(?i)(\d+( ?b)?|\d+(\.\d+)? ?[kmgtp]i?b?)$`)
+var sizeSyntax = lazyregexp.New(`^(?i)(\d+( ?b)?|\d+(\.\d+)? ?[kmgtp]i?b?)$`)
 
 // escapeSyntax finds attempts at escaping or quoting within a word.
-var escapeSyntax = regexp.MustCompile(`%[[:xdigit:]]{2}|[\\"']`)
+var escapeSyntax = lazyregexp.New(`%[[:xdigit:]]{2}|[\\"']`)
 
 // parseLine also returns a warning if the line is valid but probably a mistake.
 func parseLine(line string) (q quota.Quota, warning string, err error) {
@@ -105,13 +105,13 @@ func parseLine(line string) (q quota.Quota, warning string, err error) {
 		return q, "", fmt.Errorf("a prefix must have 1 to %d bytes; * stands for all other names", maxPrefix)
 	case prefix != quota.Others && strings.HasSuffix(prefix, "*"):
 		return q, "", errPattern(prefix)
-	case err != nil || !sizeSyntax.MatchString(size):
+	case err != nil || !sizeSyntax().MatchString(size):
 		return q, "", fmt.Errorf("invalid size %.60q: a line has one prefix and one size, such as 512MiB or 1.5G", size)
 	case q.Size < minPlainSize && !strings.ContainsFunc(size, unicode.IsLetter):
 		warning = fmt.Sprintf("the size has no unit, so %.60q is limited to %d bytes", prefix, q.Size)
 	case strings.ContainsAny(prefix, ",;") && strings.HasPrefix(line, prefix):
 		warning = fmt.Sprintf("the comma or semicolon is part of the prefix %.60q; quote it if that is intended", prefix)
-	case escapeSyntax.MatchString(prefix) && strings.HasPrefix(line, prefix):
+	case escapeSyntax().MatchString(prefix) && strings.HasPrefix(line, prefix):
 		warning = fmt.Sprintf("the prefix %.60q is taken literally; only double quotes allow spaces and escapes", prefix)
 	}
 	return q, warning, nil

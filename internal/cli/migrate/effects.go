@@ -119,12 +119,16 @@ func TextOrBytes(b []byte) (*string, []byte) {
 
 // isText reports whether b is UTF-8 without control characters other than tabs and line ends.
 func isText(b []byte) bool {
-	for len(b) > 0 {
-		r, n := utf8.DecodeRune(b)
+	for i := 0; i < len(b); {
+		if ' ' <= b[i] && b[i] <= '~' {
+			i++
+			continue
+		}
+		r, n := utf8.DecodeRune(b[i:])
 		if r == utf8.RuneError && n == 1 || unicode.IsControl(r) && r != '\t' && r != '\n' && r != '\r' {
 			return false
 		}
-		b = b[n:]
+		i += n
 	}
 	return true
 }

@@ -59,7 +59,7 @@ type queuedItem struct {
 
 // Limits of a batch.
 const (
-	maxBatchItems = 1024
+	maxBatchItems = 8192
 	maxBatchSize  = 4 << 20 // bytes; the last item may exceed it
 )
 
@@ -151,7 +151,11 @@ func (i *importer) put(it *movedItem, name itemName) error {
 	for i.lost == nil && (len(i.batch) >= maxBatchItems || i.size >= maxBatchSize || i.keys[name.key]) {
 		i.changed.Wait()
 	}
-	i.batch, i.size, i.keys[name.key] = append(i.batch, item), i.size+len(it.value), len(item.steps) > 1
+	i.batch = append(i.batch, item)
+	i.size += len(it.value)
+	if len(item.steps) > 1 {
+		i.keys[name.key] = true
+	}
 	i.changed.Broadcast()
 	return i.lost
 }
@@ -200,7 +204,7 @@ func (i *importer) nextBatch(result error) (batch []queuedItem) {
 	for len(i.batch) == 0 && !i.finished {
 		i.changed.Wait()
 	}
-	batch, i.batch, i.size = i.batch, nil, 0
+	batch, i.batch, i.size = i.batch, make([]queuedItem, 0, len(i.batch)), 0
 	clear(i.keys)
 	return batch
 }
@@ -211,39 +215,58 @@ func (i *importer) store(batch []queuedItem) error {
 	}
 	i.target.client.Resent = false
 	var unfinished []queuedItem
-	calls := make([]batchCall, len(batch))
-	stored := make(map[string]int, len(batch)) // by key, the last index that the server accepted
-	for n, it := range batch {
-		calls[n] = batchCall{request: it.steps[0].request, done: func(r *wire.Reply) error {
-			if i.target.client.Resent && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
-				unfinished = append(unfinished, it.verification())
-				return nil
-			}
-			if !i.accepted(&it, r) {
-				return nil
-			}
-			stored[it.name.key] = n
-			if len(it.steps) > 1 {
-				unfinished = append(unfinished, it.after(r))
-				return nil
-			}
-			i.tally.store()
-			if it.shortened {
-				i.tally.shorten()
-			}
-			return nil
-		}, superseded: func() bool { // a retry must not overwrite a later line
-			replaced := stored[it.name.key] > n
-			if replaced {
-				i.tally.store()
-			}
-			return replaced
-		}}
+	requests := make([][]byte, len(batch))
+	for n := range batch {
+		requests[n] = batch[n].steps[0].request
 	}
-	if err := i.target.run(calls); err != nil || len(unfinished) == 0 {
+	stored := storedKeys{batch: batch, recent: make([]int, 0, len(batch)), lastOf: map[string]int{}}
+	done := func(n int, r *wire.Reply) error {
+		it := &batch[n]
+		if i.target.client.Resent && it.steps[0].kind == adds && r.Kind == wire.ReplyMetaNotStored {
+			unfinished = append(unfinished, it.verification())
+			return nil
+		}
+		if !i.accepted(it, r) {
+			return nil
+		}
+		stored.recent = append(stored.recent, n)
+		if len(it.steps) > 1 {
+			unfinished = append(unfinished, it.after(r))
+			return nil
+		}
+		i.tally.store()
+		if it.shortened {
+			i.tally.shorten()
+		}
+		return nil
+	}
+	superseded := func(n int) bool { // a retry must not overwrite a later line
+		replaced := stored.last(batch[n].name.key) > n
+		if replaced {
+			i.tally.store()
+		}
+		return replaced
+	}
+	if err := i.target.run(requestBatch{requests, done, superseded}); err != nil || len(unfinished) == 0 {
 		return err
 	}
 	return i.store(unfinished)
+}
+
+// storedKeys records which items of a batch the server has accepted. It hashes their keys only if there is a retry.
+type storedKeys struct {
+	batch  []queuedItem
+	recent []int // indexes that are not in lastOf yet
+	lastOf map[string]int
+}
+
+// last returns the index of the last accepted item with a key, or 0.
+func (s *storedKeys) last(key string) int {
+	for _, n := range s.recent {
+		s.lastOf[s.batch[n].name.key] = n
+	}
+	s.recent = s.recent[:0]
+	return s.lastOf[key]
 }
 
 // accepted reports whether the import of an item continues after the reply to its first step.

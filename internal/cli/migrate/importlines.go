@@ -45,6 +45,7 @@ func itemLineLimit(addr string, security remote.Security, timeout time.Duration)
 
 // lines puts the items of lines until there are no more.
 func (i *importer) lines(in *textio.LineReader) error {
+	var scanner itemScanner
 	var damaged int64 // the first line that may have been a message
 	for invalid, recognized := 0, false; recognized || invalid <= maxNonItems; {
 		line, err := in.Next()
@@ -70,7 +71,7 @@ func (i *importer) lines(in *textio.LineReader) error {
 		case len(line) == 0:
 			continue
 		}
-		it, err := parseItemLine(line)
+		it, err := scanner.parse(line)
 		name.key = string(it.key)
 		var message *lock.Effect
 		isMessage := err == errMessageLine

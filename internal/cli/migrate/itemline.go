@@ -55,6 +55,7 @@ type LineWriter struct {
 // WriteBlock is a backupfile.BlockReader. It also prints the records that precede an error.
 func (w *LineWriter) WriteBlock(block []byte) (items int64, err error) {
 	var lines bytes.Buffer
+	lines.Grow(len(block) * 3 / 2) // enough for values in base64
 	encoder := textio.NewJSONEncoder(&lines)
 	items, err = backend.ReadBlock(block, func(position uint64, r *store.Record) error {
 		if w.Note != nil {
@@ -132,14 +133,21 @@ func parseItemLine(line []byte) (it movedItem, err error) {
 		return it, err
 	}
 	if l.Expiry != "" {
-		at, err := parseExpiry(l.Expiry)
-		if err != nil {
-			return it, fmt.Errorf("invalid expiry %q: expected a time such as 2026-01-31T12:00:00Z", l.Expiry)
+		if it.expiry, err = parseItemExpiry(l.Expiry); err != nil {
+			return it, err
 		}
-		it.expiry = max(1, at.UnixMilli()) // 0 would mean never
 	}
 	it.flags, it.cas, it.stale, it.won = l.Flags, l.CAS, l.Stale, l.Won
 	return it, it.check()
+}
+
+// parseItemExpiry returns Unix milliseconds.
+func parseItemExpiry(text string) (int64, error) {
+	at, err := parseExpiry(text)
+	if err != nil {
+		return 0, fmt.Errorf("invalid expiry %q: expected a time such as 2026-01-31T12:00:00Z", text)
+	}
+	return max(1, at.UnixMilli()), nil // 0 would mean never
 }
 
 // parseExpiry accepts RFC 3339, also with a space for the T, and the shorter zone offsets

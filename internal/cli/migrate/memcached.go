@@ -204,8 +204,10 @@ func (m *MemcachedSource) move(to *importer, bar Progress) error {
 	source := newPipeline(m.items)
 	lines := bufio.NewScanner(m.keys) // dump has not moved the file offset
 	for done := int64(0); ; bar.Show(done, m.count) {
-		var calls []batchCall
-		for asked := unixMilli(); len(calls) < askedKeys && lines.Scan(); done++ {
+		var keys []listedKey
+		var requests [][]byte
+		asked := unixMilli()
+		for ; len(keys) < askedKeys && lines.Scan(); done++ {
 			l, err := m.listed(lines.Bytes())
 			if err != nil {
 				return err
@@ -218,12 +220,14 @@ func (m *MemcachedSource) move(to *importer, bar Progress) error {
 				to.tally.misread(itemName{key: l.key}, errLongKey)
 				continue
 			}
-			calls = append(calls, batchCall{request: appendFetch(nil, key), done: func(r *wire.Reply) error { return l.take(r, asked, to) }})
+			keys = append(keys, l)
+			requests = append(requests, appendFetch(nil, key))
 		}
-		if len(calls) == 0 {
+		if len(keys) == 0 {
 			return lines.Err()
 		}
-		if err := source.run(calls); err != nil {
+		take := func(n int, r *wire.Reply) error { return keys[n].take(r, asked, to) }
+		if err := source.run(requestBatch{requests: requests, done: take}); err != nil {
 			return err
 		}
 	}

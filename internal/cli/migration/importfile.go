@@ -25,7 +25,7 @@ func importFile(s *session.Session, name string, conn *remote.Client, t *migrate
 	}
 	defer in.Close()
 	again := in.Rereader()
-	buffered := bufio.NewReader(in.Reader)
+	buffered := bufio.NewReaderSize(in.Reader, 64<<10)
 	if _, err := buffered.Peek(1); err == io.EOF {
 		fmt.Fprintln(s.Stderr, "weensydb: warning: the input is empty: either the database was empty, or the command that wrote it failed")
 		return nil

@@ -95,14 +95,14 @@ func newPrompt(outer *session.Session, t session.Target) *prompt {
 	s := *outer
 	s.Prompt, s.Newline, s.Server = true, true, t.Server
 	p := &prompt{session: &s, timeout: t.Timeout}
-	p.model = p.newParser().Model
+	p.model = p.newParser("").Model
 	return p
 }
 
-// newParser makes a parser for one line: kong leaves marks in the model of what
+// newParser makes a parser for one line, which starts with the word first: kong leaves marks in the model of what
 // it has parsed.
-func (p *prompt) newParser() *kong.Kong {
-	k := grammar.NewParser(new(promptGrammar), p.session, "The commands of the prompt.",
+func (p *prompt) newParser(first string) *kong.Kong {
+	k := grammar.NewParser(grammar.Narrow[promptGrammar](first), p.session, "The commands of the prompt.",
 		kong.Vars{"timeout": p.timeout.String()}, kong.Bind(p))
 	k.Model.Name = "weensydb>" // what its help shows before a command
 	return k
@@ -110,11 +110,11 @@ func (p *prompt) newParser() *kong.Kong {
 
 // execute runs one line.
 func (p *prompt) execute(line string) error {
-	return execute(p.session, p.newParser(), line, " (type 'help')")
+	return execute(p.session, p.newParser, line, " (type 'help')")
 }
 
 // execute runs one line of a grammar. advice is for those who cannot use it.
-func execute(s *session.Session, k *kong.Kong, line, advice string) error {
+func execute(s *session.Session, newParser func(first string) *kong.Kong, line, advice string) error {
 	words, err := splitWords(line)
 	if err != nil {
 		return exit.Misused("%w", err)
@@ -128,7 +128,7 @@ func execute(s *session.Session, k *kong.Kong, line, advice string) error {
 	if err := checkWords(words); err != nil {
 		return exit.Misused("%w", err)
 	}
-	ctx, done, err := grammar.Parse(k, words)
+	ctx, done, err := grammar.Parse(newParser(words[0]), words)
 	switch {
 	case done:
 		return nil

@@ -104,6 +104,10 @@ func (c *TxnCommand) try(s *session.Session, conn *remote.Client, script string,
 func (c *TxnCommand) queue(s *session.Session, conn *remote.Client, script string) (queued []string, err error) {
 	within := *s
 	within.Prompt, within.Server, within.Queues = true, conn.Addr, true // its values are in the lines
+	newParser := func(first string) *kong.Kong {
+		commands := grammar.Narrow[queuedCommands](first)
+		return grammar.NewParser(commands, &within, "The commands of a transaction.", kong.Vars{"timeout": c.Timeout.String()})
+	}
 	n := 0
 	var deferred []int // line numbers
 	for line := range strings.Lines(script) {
@@ -111,8 +115,7 @@ func (c *TxnCommand) queue(s *session.Session, conn *remote.Client, script strin
 		if line = commandOf(line); line == "" {
 			continue
 		}
-		k := grammar.NewParser(new(queuedCommands), &within, "The commands of a transaction.", kong.Vars{"timeout": c.Timeout.String()})
-		due := conn.Defer(func() error { return execute(&within, k, line, "") })
+		due := conn.Defer(func() error { return execute(&within, newParser, line, "") })
 		deferred = append(deferred, n)
 		for len(queued) < conn.Transaction.Len() { // get queues a request for each key
 			queued = append(queued, fmt.Sprintf("line %d: %s", n, textio.Excerpt(line, exit.MaxExcerpt)))

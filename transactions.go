@@ -43,7 +43,7 @@ type Tx = client.Tx
 // or has only touched counts twice. A larger one fails with ErrTooLarge.
 func (db *DB) Update(ctx context.Context, keys []string, f func(tx *Tx) error) (err error) {
 	defer db.observe(ctx, "Update", keys...).End(&err)
-	return client.Transact(ctx, embedded{db}, "", keys, f)
+	return client.Transact(ctx, &txReader{embedded: embedded{db}}, "", keys, f)
 }
 
 // embedded is a DB as client.Transact sees it.
@@ -56,24 +56,35 @@ func (e embedded) ReadAll(ctx context.Context, keys []string) (map[string]Item, 
 
 // Reread copies no values of the known keys.
 func (e embedded) Reread(ctx context.Context, keys []string, known int) (map[string]Item, error) {
+	items, _, err := e.reread(ctx, keys, known)
+	return items, err
+}
+
+// reread also returns a position that the log had reached at the time of the read.
+func (e embedded) reread(ctx context.Context, keys []string, known int) (map[string]Item, uint64, error) {
 	requests := make([]store.Request, len(keys))
 	for i, key := range keys {
 		requests[i] = store.Request{Op: store.Get, Key: []byte(key), NoValue: i < known}
 	}
-	tx, err := e.transact(ctx, "", requests)
+	tx, position, err := e.transact(ctx, "", requests)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	items := make(map[string]Item, len(keys))
 	for i := range tx.Outcomes {
 		if out := &tx.Outcomes[i]; out.Status == store.OK {
-			if isPlaceholder(out.Value, &out.Item) {
-				out.Item.Flags = recache.Placeholder
-			}
-			items[keys[i]] = newItem(keys[i], out.Value, &out.Item)
+			items[keys[i]] = markedItem(keys[i], out)
 		}
 	}
-	return items, nil
+	return items, position, nil
+}
+
+// markedItem returns the item that a Get has found. A placeholder gets the flags that mark it.
+func markedItem(key string, out *store.Outcome) Item {
+	if isPlaceholder(out.Value, &out.Item) {
+		out.Item.Flags = recache.Placeholder
+	}
+	return newItem(key, out.Value, &out.Item)
 }
 
 // Commit gives every change the condition that it was decided under.
@@ -87,7 +98,7 @@ func (e embedded) Commit(ctx context.Context, name string, steps []lowlevel.Step
 		}
 		requests = appendStep(requests, &steps[i], now)
 	}
-	tx, err := e.transact(ctx, name, requests)
+	tx, _, err := e.transact(ctx, name, requests)
 	if err != nil {
 		return err
 	}
@@ -98,25 +109,30 @@ func (e embedded) Commit(ctx context.Context, name string, steps []lowlevel.Step
 }
 
 // transact executes requests at one instant, or none of them; or prepares them, if there is a
-// name.
-func (e embedded) transact(ctx context.Context, name string, requests []store.Request) (*store.Transaction, error) {
-	tx := &store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
+// name. position is that of the store.Result.
+func (e embedded) transact(
+	ctx context.Context, name string, requests []store.Request,
+) (tx *store.Transaction, position uint64, err error) {
+	tx = &store.Transaction{Requests: requests, Outcomes: make([]store.Outcome, len(requests)), Name: name}
 	c := e.db.newCall("Update", store.Transact, "")
 	defer c.free()
 	c.Request.Tx = tx
-	err := e.db.run(ctx, ctx, c)
+	err = e.db.run(ctx, ctx, c)
 	switch err {
 	case ErrNotFound, ErrNotStored, ErrExists, errs.ErrKeyExists:
 		err = ErrAborted
 	}
-	if err == nil || c.Pending() || tx.Failed == 0 {
-		return tx, err
+	if err == nil {
+		return tx, c.Result.Position, nil
+	}
+	if c.Pending() || tx.Failed == 0 {
+		return nil, 0, err
 	}
 	step := backend.Step(&c.Request)
 	if step.Lock != nil {
-		return nil, errs.AtStep(step.Lock.Names[0], err)
+		return nil, 0, errs.AtStep(step.Lock.Names[0], err)
 	}
-	return nil, errs.AtStep(string(step.Key), err)
+	return nil, 0, errs.AtStep(string(step.Key), err)
 }
 
 // appendStep appends what a step asks of the Table: as a client on the network says it.
@@ -163,7 +179,7 @@ func (db *DB) Prepare(ctx context.Context, name string, keys []string, f func(tx
 	if name == "" {
 		return &OpError{Op: "Prepare", Key: name, Err: ErrKey}
 	}
-	return client.Transact(ctx, embedded{db}, name, keys, f)
+	return client.Transact(ctx, &txReader{embedded: embedded{db}}, name, keys, f)
 }
 
 // CommitPrepared commits a prepared transaction atomically. It is safe to retry after

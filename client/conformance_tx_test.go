@@ -40,7 +40,7 @@ func checkUndeclared(t *testing.T, db database) {
 		head, err := tx.Get("head")
 		must(t, err)
 		if len(seen) == 0 {
-			must(t, db.Set(ctx, "head", []byte("b")))
+			must(t, db.SetMulti(ctx, map[string][]byte{"head": []byte("b"), "a": []byte("3")}))
 		}
 		item, err := tx.Get(string(head.Value))
 		seen = append(seen, fmt.Sprintf("%s %v", item.Value, errors.Is(err, client.ErrAborted)))

@@ -16,7 +16,7 @@ import (
 // A Tx is the transaction that Update and Prepare pass to their function. It may use any key. Reads see one consistent
 // state of the database and the Tx's own changes, which are committed after the function returns.
 //
-// The first read of a key makes a request, unless the key was passed to Update or Prepare. That request also checks
+// The first read of a key makes a request, unless the key was passed to Update or Prepare. That request may also check
 // the earlier reads, so pass the keys if there are more than a few dozen. All methods on keys read, except Set.
 //
 // A method that fails with anything but ErrNotFound or ErrExists dooms the transaction: later methods return the same

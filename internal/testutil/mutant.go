@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -40,6 +41,8 @@ func declareMutants(t *testing.T) {
 	SoakOnly(t)
 }
 
+var packageClause = regexp.MustCompile(`(?m)^package \w+`)
+
 // patchSources returns the contents of the files that the mutants change or add, by absolute path.
 func patchSources(t *testing.T, dir string, mutants []Mutant) map[string]string {
 	root, err := filepath.Abs(dir)
@@ -57,9 +60,8 @@ func patchSources(t *testing.T, dir string, mutants []Mutant) map[string]string 
 		}
 		replacement := strings.ReplaceAll(m.New, "active", `(mutant == "`+m.Name+`")`)
 		sources[path] = strings.Replace(sources[path], m.Old, replacement, 1)
-		pkg := filepath.Dir(path)
-		selector := "package " + filepath.Base(pkg) + `; import "os"; var mutant = os.Getenv("MUTANT")`
-		sources[filepath.Join(pkg, "mutant.go")] = selector
+		selector := packageClause.FindString(sources[path]) + `; import "os"; var mutant = os.Getenv("MUTANT")`
+		sources[filepath.Join(filepath.Dir(path), "mutant.go")] = selector
 	}
 	return sources
 }

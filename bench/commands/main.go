@@ -18,7 +18,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -70,11 +72,16 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err := cmp.Or(rival.Find(programs.Valkey), rival.Find(*valkeyCLI), programs.Build(b.dir)); err != nil {
 		return err
 	}
-	b.tools = []tool{weensyTool("WeensyDB", programs), valkeyTool(programs, *valkeyCLI)}
+	if err := b.addWeensyDB("WeensyDB", programs); err != nil {
+		return err
+	}
+	b.tools = append(b.tools, valkeyTool(programs, *valkeyCLI))
 	if *baseline != "" {
 		old := programs
 		old.WeensyDB = *baseline
-		b.tools = append(b.tools, weensyTool("baseline", old))
+		if err := b.addWeensyDB("baseline", old); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintf(out, "%s. %s. Valkey %s. Load average before the run: %s.\n\n",
 		rival.Machine(), programs.Revision(), rival.Version(programs.Valkey), rival.LoadAverage())
@@ -90,6 +97,22 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		printRow(out, r.name(), samples)
 	}
 	return nil
+}
+
+// addWeensyDB adds a copy of the program. The linker's own output starts faster than an installed copy, because the
+// page cache maps it with fewer faults.
+func (b *benchmark) addWeensyDB(name string, programs rival.Programs) error {
+	path, err := exec.LookPath(programs.WeensyDB)
+	if err != nil {
+		return err
+	}
+	program, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	programs.WeensyDB = filepath.Join(b.dir, "copy-of-"+name)
+	b.tools = append(b.tools, weensyTool(name, programs))
+	return os.WriteFile(programs.WeensyDB, program, 0o700)
 }
 
 func (b *benchmark) printHeader(out io.Writer) {

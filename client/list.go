@@ -178,7 +178,7 @@ func (p *page) add(index int, r *wire.Reply) error {
 		p.keys.Grow(min(p.call.replies*len(r.Key), maxBlock))
 	}
 	p.keys.Write(r.Key)
-	a := answer{value: p.call.copyValue(r.Data), flags: r.Flags, cas: r.CAS, ttl: r.TTL}
+	a := answer{value: p.call.keepValue(r), flags: r.Flags, cas: r.CAS, ttl: r.TTL}
 	p.items = append(p.items, a.itemAt(p.keys.String()[p.keys.Len()-len(r.Key):], p.now))
 	return nil
 }

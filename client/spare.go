@@ -63,7 +63,6 @@ type spare struct {
 // put keeps n until it is taken, spareFor has passed, life ends or another node is chosen. It returns false if
 // there are enough spares.
 func (p *spares) put(life context.Context, n waitConn) bool {
-	n.Shrink()
 	n.MaxValue = 0
 	s := &spare{waitConn: n}
 	drop := func() {

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"errors"
 	"time"
 
@@ -58,7 +57,7 @@ func (n *conn) nextEvent(after uint64) (Event, error) {
 		change := Change{Item: Item{Key: string(r.Key)}}
 		switch r.Kind {
 		case wire.ReplyPut:
-			change.Kind, change.Item.Value, change.Item.Flags, change.Item.CAS = Stored, bytes.Clone(r.Data), r.Flags, r.CAS
+			change.Kind, change.Item.Value, change.Item.Flags, change.Item.CAS = Stored, r.KeepData(), r.Flags, r.CAS
 			if r.TTL != 0 {
 				change.Item.Expiry = time.UnixMilli(r.TTL)
 			}

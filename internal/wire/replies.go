@@ -114,6 +114,16 @@ type Reply struct {
 	Retrying uint64 // the number of messages of which an attempt has failed
 
 	Placeholder bool // the item only stands for a load in progress
+
+	Owned bool // the input holds only this reply, and its reader will not use that memory again
+}
+
+// KeepData returns Data in memory that belongs to the caller.
+func (r *Reply) KeepData() []byte {
+	if r.Owned {
+		return r.Data
+	}
+	return bytes.Clone(r.Data)
 }
 
 // ParseReply looks at the front of in. If n is not 0, r is the reply in its
@@ -153,6 +163,21 @@ func ParseReply(d Dialect, in []byte, limit int, r *Reply) (n int, err error) {
 	}
 	r.Data = after[:length:length]
 	return end + 1 + length + 2, nil
+}
+
+// ReplySize returns the size of the reply at the front of in, including the data that has yet to arrive. It returns 0
+// if the line is incomplete or invalid, or announces no data or more than limit bytes.
+func ReplySize(d Dialect, in []byte, limit int) int {
+	line, _, complete := bytes.Cut(in, []byte("\r\n"))
+	if !complete {
+		return 0
+	}
+	var r Reply
+	length, err := r.parseLine(d, line, limit)
+	if err != nil || !r.hasData() {
+		return 0
+	}
+	return len(line) + 2 + length + 2
 }
 
 func (r *Reply) hasData() bool {

@@ -38,11 +38,16 @@ type Conn struct {
 	Receive func(to []byte) (int, error)
 
 	MaxValue int // limit of a value in a reply, in bytes; 0 where none is expected
-	Room     int // bytes that are read at once; a larger buffer, which a large value needs, is not kept
+	Room     int // bytes that are read at once; a larger reply is read into memory of its own
 
 	in    []byte // [begin:] is input that is not consumed
 	begin int
+	usual []byte // the buffer of Room bytes, while in is that of a large reply
 }
+
+// maxAhead is how much is allocated for a reply that has only been announced, in bytes. Beyond that, its buffer
+// doubles as it fills.
+const maxAhead = 2 << 20
 
 // Ask sends a request and reads its first reply.
 func (c *Conn) Ask(request []byte, r *wire.Reply) error {
@@ -50,22 +55,45 @@ func (c *Conn) Ask(request []byte, r *wire.Reply) error {
 	return c.Next(r)
 }
 
-// Next waits for a reply, which is valid until the next call. It returns handshake.ErrNoLeader or handshake.ErrDeposed
-// if that reply stands for all remaining ones.
+// Next waits for a reply, which is valid until the next call unless it is Owned. It returns handshake.ErrNoLeader or
+// handshake.ErrDeposed if that reply stands for all remaining ones.
 func (c *Conn) Next(r *wire.Reply) error {
 	for {
 		size, err := wire.ParseReply(c.Dialect, c.Unread(), c.MaxValue, r)
 		c.begin += size
+		if size > 0 && size == cap(c.in) {
+			r.Owned = true
+			c.in, c.begin, c.usual = c.usual[:0], 0, nil
+		}
 		if size > 0 && r.Kind == wire.ReplyServerError {
 			return c.Link.LastWord(r.Line)
 		}
 		if err != nil || size > 0 {
 			return err
 		}
+		c.fitReply()
 		if err := c.Fill(); err != nil {
 			return err
 		}
 	}
+}
+
+// fitReply moves an incomplete reply that exceeds the buffer to one of exactly its size, which Next then gives away.
+func (c *Conn) fitReply() {
+	unread := c.Unread()
+	if c.usual != nil && len(unread) < cap(c.in) {
+		return
+	}
+	size := wire.ReplySize(c.Dialect, unread, c.MaxValue)
+	if size <= cap(c.in) {
+		return
+	}
+	if c.usual == nil {
+		c.usual = c.in
+	}
+	large := make([]byte, min(size, max(maxAhead, 2*len(unread))))
+	copy(large, unread)
+	c.in, c.begin = large[:len(unread)], 0
 }
 
 // Unread returns the input that has arrived and is not consumed.
@@ -76,7 +104,6 @@ func (c *Conn) Consume(n int) { c.begin += n }
 
 // Fill waits for more input.
 func (c *Conn) Fill() error {
-	c.Shrink()
 	c.in = c.in[:copy(c.in, c.Unread())]
 	c.begin = 0
 	if len(c.in) == cap(c.in) {
@@ -99,13 +126,6 @@ func (c *Conn) receive(to []byte) (int, error) {
 	}
 	c.SetReadDeadline(time.Now().Add(c.Timeout))
 	return c.Read(to)
-}
-
-// Shrink frees the buffer of a large value that has been consumed.
-func (c *Conn) Shrink() {
-	if c.begin == len(c.in) && cap(c.in) > 2*c.Room {
-		c.in, c.begin = nil, 0
-	}
 }
 
 // EndRequests closes the sending side, so that the server answers what it has received and then closes the other.

@@ -163,7 +163,7 @@ func (cl *Client) store(ctx context.Context, op, key string, value []byte, p low
 	how = p.Store(how, time.Now())
 	c.exptime = how.Exptime
 	c.keepsExpiry, c.adds = how.HasCompare && how.KeepTTL, how.Mode == 'E'
-	c.request = protocol.AppendStore(c.request, key, value, how)
+	c.request = protocol.AppendStore(reserveLarge(c.request, len(value)), key, value, how)
 	return cl.ask(ctx, op, c, key)
 }
 

@@ -12,6 +12,9 @@ const (
 	// watchRoom is how much a watch reads at once, in bytes. A program may have thousands.
 	watchRoom = 8 << 10
 
+	// usualChanges is how many changes of an event are allocated before they have arrived.
+	usualChanges = 16
+
 	// Limits of one event, far above those of a transaction.
 	maxEventChanges = 1 << 16
 	maxEventBytes   = 1 << 32
@@ -48,13 +51,18 @@ func (n *conn) nextEvent(after uint64) (Event, error) {
 	case r.Kind != wire.ReplyEvent || r.ID <= after || r.Number > maxEventChanges:
 		return Event{}, unexpected(&r)
 	}
-	event, size := Event{Position: r.ID}, int64(0)
+	event, size := Event{Position: r.ID, Changes: make([]Change, 0, min(r.Number, usualChanges))}, int64(0)
 	for left := r.Number; left > 0; left-- {
 		n.MaxValue = int(min(maxItemSize, maxEventBytes-size))
 		if err := n.Next(&r); err != nil {
 			return Event{}, err
 		}
-		change := Change{Item: Item{Key: string(r.Key)}}
+		if string(r.Key) != n.watchedKey {
+			n.watchedKey = string(r.Key)
+		}
+		event.Changes = append(event.Changes, Change{})
+		change := &event.Changes[len(event.Changes)-1]
+		change.Item.Key = n.watchedKey
 		switch r.Kind {
 		case wire.ReplyPut:
 			change.Kind, change.Item.Value, change.Item.Flags, change.Item.CAS = Stored, r.KeepData(), r.Flags, r.CAS
@@ -68,7 +76,7 @@ func (n *conn) nextEvent(after uint64) (Event, error) {
 		default:
 			return Event{}, unexpected(&r)
 		}
-		event.Changes, size = append(event.Changes, change), size+int64(len(r.Data))
+		size += int64(len(r.Data))
 	}
 	n.MaxValue = 0
 	return event, nil

@@ -207,6 +207,9 @@ func (r *Reply) parseLine(d Dialect, line []byte, limit int) (length int, err er
 	if length, ok := r.parseFetched(line, limit); ok {
 		return length, nil
 	}
+	if length, ok := r.parseUsualChange(line, limit); ok {
+		return length, nil
+	}
 	word, rest, _ := bytes.Cut(line, []byte(" "))
 	*r = Reply{Kind: replyKind(word), Line: line, Rest: rest}
 	ok := true

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/base64"
 	"math"
 	"slices"
@@ -97,7 +98,7 @@ func (d Dialect) AppendPosition(dst []byte) []byte { return appendLine(dst, "pos
 // appendAnyKey appends a space and the key, in base64 if it has spaces or control characters or
 // would make the line look like HTTP. It also returns what must end the line.
 func appendAnyKey(dst, key []byte) (line []byte, end string) {
-	if dst = append(dst, ' '); CheckKey(Weensy, key) != nil || endsLikeHTTP(key) {
+	if dst = append(dst, ' '); CheckKey(Weensy, key) != nil || beginsLikeHTTP(key) {
 		return base64.StdEncoding.AppendEncode(dst, key), " b\r\n"
 	}
 	return append(dst, key...), "\r\n"
@@ -120,6 +121,37 @@ func AppendRemoval(dst, key []byte) []byte {
 // AppendStopped appends the last line of a watch: STOPPED POSITION REASON.
 func AppendStopped(dst []byte, position uint64, reason string) []byte {
 	return appendLine(appendNumber(append(dst, "STOPPED"...), position), " ", reason)
+}
+
+// parseUsualChange is parseLine for the two lines of an event that stores an item, which a watcher receives at
+// a high rate. If ok is false, r is unchanged.
+func (r *Reply) parseUsualChange(line []byte, limit int) (length int, ok bool) {
+	if position, rest := cutNumber(line, "EVENT "); position >= 0 {
+		count, rest := cutNumber(rest, " ")
+		if count <= 0 || len(rest) > 0 {
+			return 0, false
+		}
+		*r = Reply{}
+		r.Kind, r.Line, r.Rest = ReplyEvent, line, line[len("EVENT "):]
+		r.ID, r.Number = uint64(position), uint64(count)
+		return 0, true
+	}
+	fields, isPut := bytes.CutPrefix(line, []byte("PUT "))
+	if !isPut {
+		return 0, false
+	}
+	key, rest := nextToken(fields)
+	flags, rest := cutNumber(rest, " ")
+	expiry, rest := cutNumber(rest, " ")
+	size, rest := cutNumber(rest, " ")
+	cas, rest := cutNumber(rest, " ") // an earlier failure has left nothing to cut
+	if cas < 0 || len(rest) > 0 || flags > math.MaxUint32 || size > int64(limit) || CheckKey(Memcache, key) != nil {
+		return 0, false
+	}
+	*r = Reply{}
+	r.Kind, r.Line, r.Rest = ReplyPut, line, fields
+	r.Key, r.Flags, r.TTL, r.CAS = key, uint32(flags), expiry, uint64(cas)
+	return int(size), true
 }
 
 // parseWatch parses what follows the first word, and returns the length of the data block.

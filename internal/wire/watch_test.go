@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -35,6 +36,33 @@ func TestWatchRequests(t *testing.T) {
 			got, _ := parseAll(d, line+"\r\n", 3)
 			if len(got) != 1 || got[0] != want && (want != usage || !strings.HasSuffix(got[0], ErrWatchUsage)) {
 				t.Errorf("%v %.60q: got %q, want %q", d, line, got, want)
+			}
+		}
+	}
+}
+
+// A trailing space takes the same line through the tokenizer.
+func TestUsualChange(t *testing.T) {
+	formats := []string{
+		"EVENT %s 1", "EVENT 1 %s", "EVENT 1%s", "PUT %s 1 2 3 4", "PUT k %s 2 3 4", "PUT k 1 %s 3 4", "PUT k 1 2 %s 4",
+		"PUT k 1 2 3 %s", "PUT YSBi 1 2 3 4%s",
+	}
+	words := []string{
+		"", "0", "9", "10", "-1", "1x", "1 b", "a\rb", "4294967295", "4294967296", "9223372036854775807",
+		"9223372036854775808", "18446744073709551617", strings.Repeat("k", MaxKeyLen+1),
+	}
+	for _, format := range formats {
+		for _, word := range words {
+			line := fmt.Sprintf(format, word)
+			var fast, slow Reply
+			n, ok := fast.parseUsualChange([]byte(line), 9)
+			want, err := slow.parseLine(Memcache, []byte(line+" "), 9)
+			slow.Line, slow.Rest = slow.Line[:len(line)], slow.Rest[:len(slow.Rest)-1]
+			if ok && (n != want || err != nil || !reflect.DeepEqual(fast, slow)) {
+				t.Errorf("%q: got %d, %+v; want %d, %v, %+v", line, n, fast, want, err, slow)
+			}
+			if !ok && word == "9" && err == nil {
+				t.Errorf("%q needs the tokenizer", line)
 			}
 		}
 	}

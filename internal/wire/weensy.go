@@ -68,8 +68,10 @@ func (p *Parser) parseWeensy(line []byte, r *Request) {
 
 // endsLikeHTTP reports whether the last word of line is an HTTP version.
 func endsLikeHTTP(line []byte) bool {
-	return bytes.HasPrefix(line[bytes.LastIndexAny(line, " \t")+1:], []byte("HTTP/"))
+	return beginsLikeHTTP(line[bytes.LastIndexAny(line, " \t")+1:])
 }
+
+func beginsLikeHTTP(word []byte) bool { return bytes.HasPrefix(word, []byte("HTTP/")) }
 
 // weensyKeys parses the one or two keys that are all of a request.
 func (p *Parser) weensyKeys(rest []byte, r *Request, two bool) {

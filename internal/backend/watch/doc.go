@@ -19,6 +19,9 @@
 // them. In a cluster that barrier also proves leadership. It does not identify its term, so a
 // Hub lives for one term only.
 //
+// After waking 25 or more watchers per CPU, the goroutine rests for 1 to 5 ms, so that they receive the
+// next events in one batch. An event that follows a quiet period is not delayed.
+//
 // # Memory
 //
 // A queue holds 4 MiB, or one larger event. All queues together borrow at most a quarter of the

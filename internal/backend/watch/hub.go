@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,11 @@ const (
 
 	// reportPause is the minimum time between two progress events for Config.ReportBytes.
 	reportPause = 100 * time.Millisecond
+
+	// restPerWatcher is a few times the CPU time that it takes to wake a watcher and send it an event. A rest
+	// below minRest is skipped, because timers are too coarse for it.
+	restPerWatcher   = 40 * time.Microsecond
+	minRest, maxRest = time.Millisecond, 5 * time.Millisecond
 
 	// reportPolls is how many milliseconds Report waits for a watcher that does not read.
 	reportPolls = 100
@@ -197,7 +203,17 @@ func (h *Hub) run() {
 				return
 			}
 		}
-		h.wake(topics, tick)
+		woken := h.wake(topics, tick)
+		h.rest(woken)
+	}
+}
+
+// rest lets events accumulate after many watchers have been woken. Otherwise the CPUs would spend most of
+// their time on one system call per watcher and event, and writers would wait for them.
+func (h *Hub) rest(woken int) {
+	pause := time.Duration(woken/runtime.GOMAXPROCS(0)) * restPerWatcher
+	if pause >= minRest {
+		chans.Sleep(h.life, min(pause, maxRest))
 	}
 }
 
@@ -253,7 +269,8 @@ func (h *Hub) takeDirty(all bool) []*topic {
 	return topics
 }
 
-func (h *Hub) wake(topics []*topic, tick bool) {
+// wake returns the number of watchers of topics.
+func (h *Hub) wake(topics []*topic, tick bool) (woken int) {
 	channels := make([]chan struct{}, len(topics))
 	h.mu.Lock()
 	if tick {
@@ -261,11 +278,13 @@ func (h *Hub) wake(topics []*topic, tick bool) {
 	}
 	for i, t := range topics {
 		channels[i], t.wake = t.wake, make(chan struct{})
+		woken += len(t.cursors)
 	}
 	h.mu.Unlock()
 	for _, c := range channels {
 		close(c)
 	}
+	return woken
 }
 
 func (h *Hub) finish() {

@@ -31,8 +31,10 @@ type watcher struct {
 	ticks     uint64 // Hub.ticks at the last progress event
 	goal      uint64 // the latest from goals
 
-	stalled bool      // the consumer has just exceeded MaxStall
-	behind  time.Time // of the first overflow since the watcher was last up to date, or zero
+	began   time.Time
+	clock   time.Duration // since began, at the last readClock
+	stalled bool          // the consumer has just exceeded MaxStall
+	behind  time.Time     // of the first overflow since the watcher was last up to date, or zero
 }
 
 // Watch follows the changes that r selects. The first Event has no changes and confirms the
@@ -45,6 +47,7 @@ func (h *Hub) Watch(ctx context.Context, r Request) iter.Seq2[Event, error] {
 			return
 		}
 		w := &watcher{selector: s, hub: h, ctx: ctx, yield: yield, goals: r.Goal, covered: r.After, ticks: h.tickCount()}
+		w.began = time.Now()
 		err := w.subscribe(r.Resume)
 		for err == nil {
 			err = w.subscribe(true)
@@ -90,16 +93,28 @@ func (w *watcher) start() error {
 	return w.deliver(Event{Position: w.covered})
 }
 
+// readClock returns the time since the previous call.
+func (w *watcher) readClock() time.Duration {
+	before := w.clock
+	w.clock = time.Since(w.began)
+	return w.clock - before
+}
+
 func (w *watcher) deliver(e Event) error {
+	w.readClock()
+	return w.deliverNext(e)
+}
+
+// deliverNext is deliver for a watcher that has not waited since it has last read the clock.
+func (w *watcher) deliverNext(e Event) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
 	w.delivered, w.covered = e.Position, e.Position
-	began := time.Now()
 	if !w.yield(w.hub.deferLarge(e), nil) {
 		return errBreak
 	}
-	w.stalled = time.Since(began) > MaxStall
+	w.stalled = w.readClock() > MaxStall
 	return nil
 }
 
@@ -117,6 +132,7 @@ func (w *watcher) overflowed(c *cursor) error {
 
 // follow delivers live events until c is detached.
 func (w *watcher) follow(c *cursor) error {
+	w.readClock()
 	for {
 		event, wake, err := w.next(c)
 		switch {
@@ -125,7 +141,7 @@ func (w *watcher) follow(c *cursor) error {
 		case err != nil:
 			return err
 		case wake == nil:
-			if err := w.deliver(event); err != nil {
+			if err := w.deliverNext(event); err != nil {
 				return err
 			}
 			continue
@@ -141,6 +157,7 @@ func (w *watcher) follow(c *cursor) error {
 		case <-w.ctx.Done():
 			return w.ctx.Err()
 		}
+		w.readClock()
 	}
 }
 

@@ -17,6 +17,8 @@ type feed struct {
 	room   chan struct{} // holds one token: bytes has decreased
 	bytes  atomic.Int64  // of the events that are not completely in the output; see watch.Event.Size
 
+	limited bool // the last take has found the feed full; only the session uses it
+
 	mu     lockcheck.Mutex // guards the rest
 	queue  []watch.Event
 	err    error // why nothing follows queue
@@ -90,12 +92,13 @@ func (f *feed) ready() bool {
 }
 
 // take returns the queued events, or else the final error. Without either it answers a probe
-// with an event that reports progress up to position.
-func (f *feed) take(position uint64) ([]watch.Event, error) {
+// with an event that reports progress up to position. It reuses the memory of spent, an earlier result.
+func (f *feed) take(position uint64, spent []watch.Event) ([]watch.Event, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	events, repeat := f.queue, f.repeat
-	f.queue, f.repeat = nil, false
+	f.queue, f.repeat = spent[:0], false
+	f.limited = f.bytes.Load() >= feedBytes
 	switch {
 	case len(events) > 0:
 		return events, nil

@@ -11,7 +11,7 @@ type stream struct {
 	at    uint64   // where the value belongs in the output; an offset as in output
 	parts [][]byte // not sent yet
 	left  int      // bytes in parts
-	size  int      // bytes of the value
+	size  int      // bytes of the value, if it is pinned
 }
 
 const (
@@ -38,13 +38,19 @@ func (e *env) mayStream(n int) bool {
 
 // beginStream puts the pinned value at the end of the output.
 func (s *Session) beginStream() {
-	o, n := &s.out, s.res.ValueLen
-	o.stream = stream{at: o.end(), parts: s.res.Pinned.Parts, left: n, size: n}
-	o.flushing = true
+	n := s.res.ValueLen
+	s.out.putStream(s.res.Pinned.Parts, n)
+	s.out.stream.size = n
 	s.client.pin(true)
 	if n > freeStream {
 		s.account.set(heldStream, int64(n/partsShare))
 	}
+}
+
+// putStream puts a value of n bytes at the end of the output, without copying it.
+func (o *output) putStream(parts [][]byte, n int) {
+	o.stream = stream{at: o.end(), parts: parts, left: n}
+	o.flushing = true
 }
 
 // endStream unpins the value, if there is one.

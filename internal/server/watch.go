@@ -21,7 +21,8 @@ type watcher struct {
 	probed   bool   // the end of the client's input was seen
 	position uint64 // of the last complete event in the output
 
-	events []watch.Event // taken from feed; the first may be partly in the output
+	batch  []watch.Event // the last that feed has returned
+	events []watch.Event // what is left of it; the first may be partly in the output
 	loan   *watch.Loan   // for the stubs of the first; nil until it is their turn
 	retry  time.Time     // when to load it again, after watch.ErrLater
 	whole  watch.Event   // the first without stubs, once it is partly in the output
@@ -108,20 +109,35 @@ func (w *watcher) step(s *Session) {
 		}
 	}
 	if len(w.events) == 0 {
-		events, err := w.feed.take(w.position)
+		events, err := w.feed.take(w.position, w.batch)
+		w.batch, w.events = events, events
 		if err != nil {
 			w.fail(s, err)
 		}
 		if len(events) == 0 {
 			return
 		}
-		w.events = events
 	}
+	continued := w.midEvent() // A request, a shutdown or a handover may be waiting for the end of that event.
+	for w.putEvent(s) {
+		w.dropEvent()
+		if continued || len(w.events) == 0 || !s.out.takesLine() {
+			break
+		}
+	}
+	nextBatchFits := s.out.unsent() < highWater/2
+	if len(w.events) == 0 && w.feed.limited && nextBatchFits {
+		s.workLeft = 0 // The feed refills while others have their turn, so that one write carries more events.
+	}
+}
+
+// putEvent puts the next part of the first event into the output, and reports whether that is complete.
+func (w *watcher) putEvent(s *Session) bool {
 	switch event := &w.events[0]; {
 	case w.once:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "POSITION", event.Position)
 		s.endActivity()
-		return
+		return false
 	case !w.open:
 		s.out.buf = wire.AppendNumbers(s.out.buf, "WATCHING", event.Position)
 		w.open = true
@@ -130,18 +146,15 @@ func (w *watcher) step(s *Session) {
 		s.out.buf = wire.AppendNumbers(s.out.buf, "PROGRESS", event.Position)
 	default:
 		if !w.midEvent() && !w.load(s, event) {
-			return
+			return false
 		}
 		if len(w.whole.Changes) == 0 {
 			s.out.buf = wire.AppendNumbers(s.out.buf, "PROGRESS", event.Position)
 			break
 		}
-		complete := w.putChange(s, &w.whole)
-		if !complete {
-			return
-		}
+		return w.putChange(&s.out, &w.whole)
 	}
-	w.dropEvent()
+	return true
 }
 
 // load sets whole to the event with the changes behind its stubs, and reports whether it has. Otherwise the
@@ -189,9 +202,6 @@ func (w *watcher) dropEvent() {
 	w.feed.done(&w.events[0])
 	w.events[0] = watch.Event{}
 	w.events = w.events[1:]
-	if len(w.events) == 0 {
-		w.events = nil
-	}
 }
 
 // heedClient handles input and shutdown between events, and reports whether the watch has ended.
@@ -217,8 +227,10 @@ func (w *watcher) heedClient(s *Session) (ended bool) {
 
 // putChange puts the next change of event into the output, or as much of its value as fits. It
 // reports whether the event is complete.
-func (w *watcher) putChange(s *Session, event *watch.Event) bool {
-	out := &s.out
+func (w *watcher) putChange(out *output, event *watch.Event) bool {
+	if w.change == len(event.Changes) && len(w.value) == 0 { // its last value has been streamed
+		return true
+	}
 	if w.change == 0 {
 		out.buf = wire.AppendNumbers(out.buf, "EVENT", event.Position, uint64(len(event.Changes)))
 	}
@@ -232,18 +244,28 @@ func (w *watcher) putChange(s *Session, event *watch.Event) bool {
 		case watch.Delete:
 			out.buf = wire.AppendRemoval(out.buf, c.Key)
 		case watch.Flush:
-			s.line("FLUSH")
+			out.buf = wire.AppendLine(out.buf, "FLUSH")
 		}
 	}
 	if event.Changes[w.change-1].Kind == watch.Put {
-		w.value = out.putPiece(w.value)
+		w.value = w.putValue(out)
 		if len(w.value) > 0 {
 			return false
 		}
 		w.value = nil
-		s.line("")
+		out.buf = wire.AppendLine(out.buf, "")
 	}
-	return w.change == len(event.Changes)
+	return w.change == len(event.Changes) && !out.streaming()
+}
+
+// putValue puts as much of the value into the output as fits, and returns the rest. A large one is sent from
+// the memory that the watchers share, so its event stays loaded until the next step.
+func (w *watcher) putValue(out *output) (rest []byte) {
+	if len(w.value) < minStream {
+		return out.putPiece(w.value)
+	}
+	out.putStream([][]byte{w.value}, len(w.value))
+	return nil
 }
 
 // fail reports the error that has ended the feed.
@@ -309,7 +331,7 @@ func (w *watcher) end(s *Session, cause stopCause) {
 // skipProgress advances a watch that is about to end over the progress events that precede any
 // change, and reports the new position to the client.
 func (w *watcher) skipProgress(out *output) {
-	queued, _ := w.feed.take(w.position)
+	queued, _ := w.feed.take(w.position, nil)
 	before := w.position
 	for _, event := range append(w.events, queued...) {
 		if len(event.Changes) > 0 {
@@ -344,6 +366,9 @@ func (w *watcher) shared() int64 { return w.loan.Share() }
 
 func (w *watcher) close(s *Session) {
 	w.feed.cancel()
+	if s.out.streaming() { // the value outlives the loan
+		s.account.set(heldStream, w.whole.Size())
+	}
 	w.loan.Release()
 	if w.open {
 		s.env.stats.Watchers.Add(-1)

@@ -118,6 +118,13 @@ func (m *Meter) growLocked() bool {
 	return true
 }
 
+// Load returns the bytes that were admitted and not released.
+func (m *Meter) Load() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.load
+}
+
 // Release lowers the load by n bytes, and notes that sent bytes have been delivered. Both are progress.
 func (m *Meter) Release(n, sent int64) { m.add(-n, n+sent) }
 

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"sync"
 
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
@@ -11,6 +12,7 @@ import (
 	"weensydb/internal/backend"
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
+	"weensydb/internal/node/httpapi/h2"
 	"weensydb/internal/node/httpapi/rpc"
 )
 
@@ -51,6 +53,10 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request) (user *auth.Us
 	return user, true
 }
 
+// ballast is never written, so it takes address space rather than memory. The items are outside the
+// Go heap, which is so small without it that garbage would be collected every few hundred calls.
+var ballast = sync.OnceValue(func() []byte { return make([]byte, 8<<20) })
+
 // serveCall admits a call from a client, and answers it.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	ballast()
@@ -88,12 +94,10 @@ func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.gate().EndCall(c.ip)
-	who := rpc.Caller{User: user, Remote: "tcp:" + r.RemoteAddr, Disconnect: c.cut}
-	if r.ProtoMajor == 2 {
-		c.startBatching()
-		x := beginExchange(c, w, r)
-		defer x.end()
-		w, who.Meter = x, c.meter
+	who := rpc.Caller{User: user, Remote: c.remote, Disconnect: c.cut}
+	if stream, ok := w.(*h2.Stream); ok {
+		stream.Cover()
+		who.Meter = c.meter
 	}
 	var database backend.Host
 	if !rpc.Local(r.URL.Path) {

@@ -2,12 +2,12 @@ package httpapi
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -16,34 +16,32 @@ import (
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/base/sys/netconn"
 	"weensydb/internal/base/sys/rawsock"
+	"weensydb/internal/node/httpapi/h2"
 )
 
-// A conn is a client's connection as net/http sees it. It does TLS itself, so that the handshake is
-// limited as on the other listeners, and the frames of HTTP/2 can be followed.
-//
-//	net/http - conn - frames (HTTP/2 only) - batchConn - TLS (optional) - socket
+// A conn is a client's connection, as net/http or package h2 sees it. It does TLS itself, so that the
+// handshake is limited as on the other listeners.
 type conn struct {
-	*batchConn
-	server *Server
-	raw    net.Conn
-	ip     string
-	place  admission.Place
-	meter  *admission.Meter
-	idle   idleTimer
-	calls  atomic.Int32 // in progress
+	net.Conn // with TLS, if the listener has that
+	server   *Server
+	raw      net.Conn
+	ip       string
+	remote   string // as "network:address"
+	place    admission.Place
+	meter    *admission.Meter
+	calls    atomic.Int32 // in progress
 
 	login     admission.Login // of the latest call
 	unclaimed atomic.Uint64   // bytes that were read, and are not yet counted for a user
 
-	// The first Read sets these, before any request.
-	opened bool
-	input  *bufio.Reader
-	tls    *tls.ConnectionState // or nil
-	frames atomic.Pointer[frames]
+	// open sets these, before any request.
+	input *bufio.Reader
+	tls   *tls.ConnectionState // or nil
+	http2 bool
 
 	used        atomic.Bool // it has sent a request, or the preface of HTTP/2
-	midRequest  atomic.Bool // HTTP/1 input has arrived since the last reply
-	interrupted atomic.Bool // the read deadline was set in the past, to end a read
+	midRequest  atomic.Bool // input has arrived since the last reply
+	interrupted atomic.Bool // the read deadline is no timeout, or has been counted as one
 	reclaimed   atomic.Bool
 	closeOnce   sync.Once
 }
@@ -55,7 +53,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	if socket, ok := nc.(*netconn.Socket); ok { // there is no TLS
 		nc = socket.Conn
 	}
-	c := &conn{batchConn: newBatchConn(nc, s.options.WriteTimeout), server: s, raw: netconn.Raw(nc)}
+	c := &conn{Conn: nc, server: s, raw: netconn.Raw(nc), remote: "tcp:" + nc.RemoteAddr().String()}
 	c.ip = admission.IP(nc.RemoteAddr().Network() + ":" + nc.RemoteAddr().String())
 	c.meter = admission.NewMeter(s.roster.allowance, &c.place, func() {
 		if !c.reclaimed.Swap(true) {
@@ -63,13 +61,36 @@ func (s *Server) newConn(nc net.Conn) *conn {
 			c.cut()
 		}
 	})
-	c.idle.start(cmp.Or(s.options.IdleTimeout, idleTimeout), c.expire)
 	rawsock.LimitUnsent(c.raw, maxUnsent)
 	return c
 }
 
-// open completes the TLS handshake and finds out the protocol. net/http has set a read deadline.
+// serve serves an HTTP/2 connection, and passes any other to net/http.
+func (c *conn) serve(http1 *queue) {
+	s := c.server
+	if err := c.open(); err != nil {
+		c.cut()
+		return
+	}
+	if !c.http2 {
+		http1.put(c)
+		return
+	}
+	c.used.Store(true)
+	ctx := withConn(s.closing, c)
+	ctx = context.WithValue(ctx, http.ServerContextKey, &s.http)
+	ctx = context.WithValue(ctx, http.LocalAddrContextKey, c.LocalAddr())
+	h2.Serve(ctx, c, h2.Config{
+		Handler: s.http.Handler, Meter: c.meter, Logger: s.options.Logger, MaxHeaderBytes: maxHeaderBytes,
+		ReadTimeout: s.http.ReadTimeout, WriteTimeout: s.http.WriteTimeout, IdleTimeout: s.http.IdleTimeout,
+		OnTimeout: c.countTimeout,
+	})
+}
+
+// open completes the TLS handshake and finds out the protocol.
 func (c *conn) open() error {
+	c.Conn.SetReadDeadline(time.Now().Add(c.server.http.ReadHeaderTimeout))
+	defer c.Conn.SetReadDeadline(time.Time{})
 	if tc, ok := c.Conn.(*tls.Conn); ok {
 		c.raw.SetWriteDeadline(time.Now().Add(headerTimeout))
 		if err := admission.Handshake(tc, c.server.gate()); err != nil {
@@ -80,14 +101,12 @@ func (c *conn) open() error {
 		c.tls = new(tc.ConnectionState())
 	}
 	c.input = bufio.NewReader(c.Conn)
-	for n := 1; n <= len(preface); n++ {
-		if start, err := c.input.Peek(n); err != nil || string(start) != preface[:n] {
+	for n := 1; n <= len(h2.Preface); n++ {
+		if start, err := c.input.Peek(n); err != nil || string(start) != h2.Preface[:n] {
 			return err
 		}
 	}
-	c.used.Store(true)
-	c.Conn.SetReadDeadline(time.Time{})
-	c.frames.Store(newFrames(c.input, c.meter))
+	c.http2 = true
 	return nil
 }
 
@@ -104,24 +123,18 @@ func (c *conn) failHandshake(err error) {
 	}
 }
 
-func (c *conn) Read(p []byte) (n int, err error) {
-	if !c.opened {
-		if c.opened = true; c.open() != nil {
-			c.cut()
-			c.input = nil
-		}
-	}
-	if f := c.frames.Load(); f != nil {
-		if n, err = f.Read(p); errors.Is(err, os.ErrDeadlineExceeded) && f.sayGoAway() {
-			c.Conn.SetReadDeadline(time.Time{})
-			return f.Read(p)
-		}
-	} else if c.input == nil {
-		return 0, io.EOF
-	} else if n, err = c.input.Read(p); n > 0 {
-		c.midRequest.Store(true)
-	} else if errors.Is(err, os.ErrDeadlineExceeded) && !c.interrupted.Load() && c.midRequest.Swap(false) {
+// countTimeout leaves out idle connections that have never been admitted, such as those of health checks.
+func (c *conn) countTimeout(idle bool) {
+	if !idle || c.place.Active() {
 		c.server.gate().Timeouts.Add(1)
+	}
+}
+
+func (c *conn) Read(p []byte) (n int, err error) {
+	if n, err = c.input.Read(p); n > 0 {
+		c.midRequest.Store(true)
+	} else if errors.Is(err, os.ErrDeadlineExceeded) && !c.http2 && !c.interrupted.Swap(true) {
+		c.countTimeout(!c.midRequest.Load())
 	}
 	c.server.gate().BytesRead.Add(uint64(n))
 	c.unclaimed.Add(uint64(n))
@@ -129,23 +142,13 @@ func (c *conn) Read(p []byte) (n int, err error) {
 }
 
 func (c *conn) SetReadDeadline(t time.Time) error {
-	if c.frames.Load() != nil { // streams have their own deadlines
-		return nil
-	}
-	c.interrupted.Store(!t.IsZero() && t.Unix() < 1e6)
+	c.interrupted.Store(h2.IsInterrupt(t))
 	return c.Conn.SetReadDeadline(t)
 }
 
 func (c *conn) Write(p []byte) (n int, err error) {
-	if f := c.frames.Load(); f == nil {
-		c.midRequest.Store(false)
-	} else {
-		defer f.endWrite()
-		if f.beginWrite(p); !c.batching.Load() { // the deadline of a stream cannot end a blocked write
-			c.SetWriteDeadline(time.Now().Add(c.timeout))
-		}
-	}
-	if n, err = c.batchConn.Write(p); errors.Is(err, os.ErrDeadlineExceeded) {
+	c.midRequest.Store(false)
+	if n, err = c.Conn.Write(p); errors.Is(err, os.ErrDeadlineExceeded) {
 		c.server.gate().Timeouts.Add(1)
 	}
 	c.server.gate().BytesWritten.Add(uint64(n))
@@ -158,13 +161,20 @@ func (c *conn) Write(p []byte) (n int, err error) {
 // claimInput counts the input since its last call for u. A request is read before its user is known.
 func (c *conn) claimInput(u *admission.User) { u.BytesRead.Add(c.unclaimed.Swap(0)) }
 
+// CloseWrite lets net/http end a connection without a reset.
+func (c *conn) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
 // Close does not wait: closing TLS writes an alert, which may block.
 func (c *conn) Close() error {
 	c.closeOnce.Do(func() {
-		c.idle.stop()
 		c.meter.Close()
 		go func() {
-			c.batchConn.Close()
+			c.Conn.Close()
 			c.server.roster.remove(c)
 		}()
 	})

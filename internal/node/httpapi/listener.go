@@ -11,7 +11,7 @@ import (
 )
 
 // streamAllowance is the memory for HTTP/2 streams that wait for their clients, in bytes. Three
-// quarters of it hold all that the settings of http2Config let one connection open and send.
+// quarters of it hold all that the settings of package h2 let one connection open and send.
 const streamAllowance = 48 << 20
 
 // A socketListener accepts netconn.Sockets, over which a TLS handshake can be limited.

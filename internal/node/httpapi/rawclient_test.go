@@ -15,7 +15,24 @@ import (
 	"weensydb/internal/testutil"
 )
 
-const goAwayFrame = 0x7
+// From RFC 9113, sections 3.4, 4.1 and 6.
+const (
+	preface         = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+	frameHeaderSize = 9
+
+	dataFrame, headersFrame, settingsFrame = 0x0, 0x1, 0x4
+	goAwayFrame                            = 0x7
+	endStreamFlag                          = 0x1
+)
+
+type frameHeader struct {
+	length      int
+	kind, flags byte
+}
+
+func parseFrameHeader(b []byte) frameHeader {
+	return frameHeader{int(binary.BigEndian.Uint32(b) >> 8), b[3], b[4]}
+}
 
 func frame(kind, flags byte, stream int, payload string) string {
 	b := append(binary.BigEndian.AppendUint32(nil, uint32(len(payload)))[1:], kind, flags)

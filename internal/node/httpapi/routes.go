@@ -86,7 +86,7 @@ func (s *Server) serveConfig(w http.ResponseWriter, r *http.Request) {
 }
 
 // growStack gives a goroutine the stack that a call needs, in one step and while there are few
-// frames to copy. HTTP/2 starts a goroutine for each call.
+// frames to copy. HTTP/2 calls often begin on a new goroutine.
 //
 //go:noinline
 func growStack(i int) byte {

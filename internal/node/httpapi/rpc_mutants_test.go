@@ -20,5 +20,17 @@ func TestCatchesMutantsOfCalls(t *testing.T) {
 			Name: "equal labels share a grant", Test: "TestHolderIsOnlyALabel", File: "lock.go",
 			Old: `if id == "" {`, New: `if id == "" && !active {`,
 		},
+		{
+			Name: "a watch takes the place of a call", Test: "TestWaitsBlockNoCall", File: "handler.go",
+			Old: "	c.park()", New: "	if !active {\nc.park()\n}",
+		},
+		{
+			Name: "a lock wait takes the place of a call", Test: "TestWaitsBlockNoCall", File: "execute.go",
+			Old: "if waits {\n			c.park()", New: "if waits && !active {\nc.park()",
+		},
+		{
+			Name: "the length of a message is ignored", Test: "TestMalformedGRPCCalls", File: "grpc.go",
+			Old: "!= c.upload.announced {", New: "!= c.upload.announced && !active {",
+		},
 	})
 }

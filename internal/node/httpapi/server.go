@@ -49,16 +49,8 @@ const (
 	headerTimeout  = 10 * time.Second // for the TLS handshake and a header, unless RequestTimeout is shorter
 	idleTimeout    = 2 * time.Minute
 	maxHeaderBytes = 16 << 10
-	maxFrameSize   = 16 << 10
 	closeTimeout   = time.Second // for the last replies
 )
-
-// http2Config bounds what a connection can send before its calls read it.
-func http2Config() *http.HTTP2Config {
-	return &http.HTTP2Config{
-		MaxConcurrentStreams: 1000, MaxReadFrameSize: maxFrameSize, MaxReceiveBufferPerConnection: 8 << 20, MaxReceiveBufferPerStream: 128 << 10,
-	}
-}
 
 // A Server serves HTTP. It starts before the database is open, so that health checks are
 // answered during recovery. Its methods are safe for concurrent use.
@@ -91,19 +83,16 @@ func Serve(l net.Listener, o Options) *Server {
 	if l == nil {
 		return s
 	}
-	var protocols http.Protocols
-	protocols.SetHTTP1(true)
-	protocols.SetUnencryptedHTTP2(true) // a conn hides its TLS
 	s.http = http.Server{
-		Handler: s.handler(), Protocols: &protocols, HTTP2: http2Config(), MaxHeaderBytes: maxHeaderBytes,
+		Handler: s.handler(), MaxHeaderBytes: maxHeaderBytes,
 		ReadHeaderTimeout: min(headerTimeout, o.RequestTimeout), ReadTimeout: o.RequestTimeout,
-		WriteTimeout: o.WriteTimeout,             // pprof adds the duration of a profile
-		IdleTimeout:  -1, ConnState: followState, // see idleTimer
-		ConnContext: withConn, ErrorLog: log.New(errorLog{s}, "", 0),
+		WriteTimeout: o.WriteTimeout, // pprof adds the duration of a profile
+		IdleTimeout:  cmp.Or(o.IdleTimeout, idleTimeout),
+		ConnContext:  withConn, ErrorLog: log.New(errorLog{s}, "", 0),
 	}
 	s.listener = s.guard.Listener(socketListener{l})
-	admitted := newQueue()
-	s.running.Go(func() { s.http.Serve(admitted) })
+	http1 := newQueue()
+	s.running.Go(func() { s.http.Serve(http1) })
 	s.running.Go(func() {
 		var backlog admission.Backlog
 		admission.Accept(s.listener, s.gate, s.closing.Done(), o.Logger, func(nc net.Conn) {
@@ -114,7 +103,7 @@ func Serve(l net.Listener, o Options) *Server {
 			}
 			c := s.newConn(nc)
 			s.roster.add(c)
-			admitted.put(c)
+			s.running.Go(func() { c.serve(http1) })
 			runtime.Gosched() // a new connection costs as much as several calls
 		})
 	})
@@ -174,9 +163,12 @@ func (s *Server) Close() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	s.roster.cutIf(func(c *conn) bool { return !c.used.Load() }) // Shutdown would wait for their requests
+	cutAll := func() { s.roster.cutIf(func(*conn) bool { return true }) }
+	stop := context.AfterFunc(ctx, cutAll)
+	defer stop()
 	s.http.Shutdown(ctx)
 	s.running.Wait()
-	s.roster.cutIf(func(*conn) bool { return true })
+	cutAll()
 	s.audit.Close()
 	return err
 }

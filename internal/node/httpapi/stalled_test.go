@@ -54,7 +54,7 @@ func TestMemoryBesideStalledClients(t *testing.T) {
 	each := func(f func(stream int) string) string { return hello(0) + streams(400, f) }
 	kinds := []string{
 		each(func(i int) string { return headers(i, endStreamFlag, "GET", "/console/editor.js") }),
-		each(func(i int) string { return headers(i, endStreamFlag, "GET", "/", "connection", "x") }), // net/http answers it
+		each(func(i int) string { return headers(i, endStreamFlag, "GET", "/", "connection", "x") }), // it is malformed
 		each(func(i int) string { return callHeaders(i, "/grpc.health.v1.Health/Check") }),
 		each(func(i int) string { return callHeaders(i, getPath) }),
 		each(func(i int) string { return callHeaders(i, getPath) + callBody(i, get("small")) }),
@@ -229,18 +229,6 @@ func TestUploadsOfOneConnectionTakeTurns(t *testing.T) {
 		return last
 	})
 	testutil.Eventually(t, "all is released", func() bool { return r.bufferBytes() == 0 && r.roster.allowance.Used() == 0 })
-}
-
-func TestPingsAreThrottled(t *testing.T) {
-	t.Parallel()
-	s, began := serve(t, Options{}), time.Now()
-	c := send(t, s.addr, hello(0)+strings.Repeat(frame(pingFrame, 0, 0, "12345678"), maxPings))
-	for range maxPings {
-		awaitFrame(t, c, ofKind(pingFrame))
-	}
-	if took := time.Since(began); took < time.Second {
-		t.Errorf("%d pings were answered in %v", maxPings, took)
-	}
 }
 
 func TestClosedConnectionIsFreed(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"weensydb/internal/backend/admission"
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/counters"
+	"weensydb/internal/node/httpapi/h2"
 	"weensydb/internal/wire"
 )
 
@@ -108,6 +109,13 @@ func (c *call) interruption(ctx context.Context, done <-chan struct{}) error {
 			return errStopping()
 		case <-reloaded:
 		}
+	}
+}
+
+// park notes that the call may wait for a long time, so that it keeps no other call of its connection waiting.
+func (c *call) park() {
+	if stream, ok := c.response.(*h2.Stream); ok {
+		stream.Park()
 	}
 }
 

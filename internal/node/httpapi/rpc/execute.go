@@ -132,6 +132,10 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	switch what {
 	case backend.ForResult:
 		c.pacer = backend.Pacer{} // others run during this wait, so a listing needs no further pause
+		waits := e.Request.Lock != nil && e.Request.Lock.Waits
+		if waits {
+			c.park()
+		}
 		began := time.Now()
 		cause := c.wait(done, e.Ticket.Cancel != nil)
 		e.entered = e.Ticket.Journey.Place != nil
@@ -142,7 +146,7 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 		if cause != nil {
 			e.interrupted = errInterrupted(cause)
 		}
-		if l := e.Request.Lock; l != nil && l.Waits {
+		if waits {
 			c.observed.Arrived = time.Now() // the wait is not latency
 			c.observed.ForwardWait = 0
 		} else if e.forwarded() {

@@ -74,35 +74,41 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Hos
 	c := &call{handler: h, options: &h.options, limits: &h.options.Rules, host: host, Caller: who, response: w}
 	c.path, c.fromPage = r.URL.Path, len(r.Header["Origin"]) > 0
 	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}
-	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
 	c.upload.begin(c, r)
 	defer c.upload.finish()
 	defer c.release()
+	if c.serveDirectly(r) {
+		return
+	}
 	if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 		w.Header()["Date"], w.Header()["Content-Length"] = nil, nil // gRPC has no use for them
 	}
+	r = r.WithContext(context.WithValue(r.Context(), callKey{}, c))
+	r.Body = &c.upload
 	h.methods[r.URL.Path].ServeHTTP((*replyWriter)(c), r)
 }
 
 type callKey struct{}
 
-// arrived returns the call of ctx, whose request is complete. The user may have lost rights meanwhile.
-func arrived(ctx context.Context) (*call, error) {
-	c := ctx.Value(callKey{}).(*call)
+func callOf(ctx context.Context) *call { return ctx.Value(callKey{}).(*call) }
+
+// arrive notes that the request is complete. The user may have lost rights meanwhile.
+func (c *call) arrive() error {
 	c.memory.Resume()
 	c.memory.Trim(max(0, c.used-freeBytes)) // the buffer of the request has returned to its pool
 	if c.grant = c.User.Grant(); c.User != nil && c.grant == nil {
-		return nil, failure(api.Reason_REASON_UNAUTHENTICATED, "the user was removed, or its password has changed")
+		return failure(api.Reason_REASON_UNAUTHENTICATED, "the user was removed, or its password has changed")
 	}
-	return c, nil
+	return nil
 }
 
 type unaryFunc[Request, Response any] = func(*call, *Request) (*Response, error)
 
 // runUnary runs the handler f while the database is certain to stay open.
-func runUnary[Request, Response any](ctx context.Context, m *Request, f unaryFunc[Request, Response]) (*Response, error) {
-	c, err := arrived(ctx)
-	if err != nil {
+func runUnary[Request, Response any](
+	ctx context.Context, c *call, m *Request, f unaryFunc[Request, Response],
+) (*Response, error) {
+	if err := c.arrive(); err != nil {
 		return nil, err
 	}
 	if c.ctx = ctx; c.host.Backend == nil {
@@ -124,7 +130,8 @@ func runUnary[Request, Response any](ctx context.Context, m *Request, f unaryFun
 // runStream runs the handler f of a streaming call. Its c.ctx also ends when the Server stops or the
 // user loses rights. f may use the database only inside c.entered.
 func runStream(ctx context.Context, f func(c *call) error) error {
-	c, err := arrived(ctx)
+	c := callOf(ctx)
+	err := c.arrive()
 	if err != nil {
 		return err
 	}
@@ -133,6 +140,7 @@ func runStream(ctx context.Context, f func(c *call) error) error {
 	defer watching.Wait()
 	defer cancel(nil)
 	c.ctx, c.streaming = ctx, true
+	c.park()
 	c.setWriteDeadline(false)
 	defer c.setWriteDeadline(true)
 	watching.Go(func() { cancel(c.interruption(ctx, nil)) })

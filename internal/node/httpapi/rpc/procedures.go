@@ -60,11 +60,24 @@ var procedures = map[string]procedure{
 type procedure struct {
 	streams bool // its replies
 	handler func(path string, options connect.HandlerOption) http.Handler
+
+	// direct reads the request of a unary gRPC call, and returns the reply. It is nil if the replies stream.
+	direct func(context.Context, *call) (any, error)
 }
 
 func unary[Request, Response any](f unaryFunc[Request, Response]) procedure {
-	serve := func(ctx context.Context, m *Request) (*Response, error) { return runUnary(ctx, m, f) }
-	return procedure{handler: func(path string, options connect.HandlerOption) http.Handler {
+	serve := func(ctx context.Context, m *Request) (*Response, error) { return runUnary(ctx, callOf(ctx), m, f) }
+	direct := func(ctx context.Context, c *call) (any, error) {
+		m := new(Request)
+		if err := c.receive(m); err != nil {
+			return nil, err
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, errInterrupted(err)
+		}
+		return runUnary(ctx, c, m, f)
+	}
+	return procedure{direct: direct, handler: func(path string, options connect.HandlerOption) http.Handler {
 		return connect.NewUnaryHandlerSimple(path, serve, options)
 	}}
 }

@@ -20,7 +20,7 @@ func (w *replyWriter) WriteHeader(status int) { w.response.WriteHeader(status) }
 // uncountedBuffer is the size up to which a buffer counts as a part of its call, in bytes.
 const uncountedBuffer = 32 << 10
 
-// chargeBuffer accounts for the buffer of a message. It comes from a pool of package connect, so that
+// chargeBuffer accounts for the buffer of a message. It comes from a pool, so that
 // of a small message can be as large as any earlier one, and a client could keep it by stalling.
 func (c *call) chargeBuffer(size int) {
 	if excess := int64(size) - c.memory.Held(); excess > uncountedBuffer {

@@ -35,7 +35,7 @@ func maxMessage(maxItemSize int) int {
 	return max(maxItemSize, store.MaxTransaction)/3*4 + store.MaxRequests<<10
 }
 
-// begin makes u the body of r.
+// begin makes u read the body of r.
 func (u *upload) begin(c *call, r *http.Request) {
 	kind := r.Header.Get("Content-Type")
 	*u = upload{
@@ -47,7 +47,6 @@ func (u *upload) begin(c *call, r *http.Request) {
 		oneItem := c.limits.MaxItemSize/3*4 + 64<<10
 		u.limit = min(u.limit, max(oneItem, c.memory.Budget.MaxRequest()/requestCopies))
 	}
-	r.Body = u
 }
 
 func (u *upload) Read(p []byte) (n int, err error) {

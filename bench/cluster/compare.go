@@ -7,6 +7,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
+	"runtime/debug"
 	"time"
 
 	"weensydb/bench/rival"
@@ -24,6 +26,7 @@ type row struct {
 var operations = map[string]operation{
 	"sets": (*caller).set, "gets": (*caller).get, "transactions": (*caller).transact, "locks": (*caller).lock,
 	"sets-with-ids": (*caller).setWithID, "lists": (*caller).list,
+	"connect-gets": getOver("connect"), "json-gets": getOver("json"),
 }
 
 // allRows returns the rows, with each follower row next to the leader row that it is compared with.
@@ -87,6 +90,14 @@ func (b *benchmark) systems() (all []system) {
 
 // compare measures the rows on the selected systems, which take turns, and prints the tables.
 func (b *benchmark) compare(ctx context.Context) (err error) {
+	if b.pinned {
+		if err := rival.Stay(1); err != nil {
+			return err
+		}
+		defer rival.Unpin()
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+		defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the callers would otherwise be the limit
+	}
 	systems := b.systems()
 	var names []string
 	for _, s := range systems {

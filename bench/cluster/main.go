@@ -58,7 +58,7 @@ type benchmark struct {
 	withOurs, withEtcd  bool
 	withMemcached       bool
 	withLeases          bool // as a further system
-	rpc, shards         bool
+	rpc, pinned, shards bool
 	latency, single     bool
 	durable, withValkey bool
 	leaseReads          bool

@@ -50,6 +50,7 @@ type group struct {
 	mount    func(dir string) (*slow.Disk, error) // if not nil, each node has its own disk
 	nodes    []*node
 	releases []func()
+	pinned   bool // the nodes run on the first CPU
 
 	certificate string // the file of a single server with TLS, including its key; or empty
 }
@@ -57,7 +58,7 @@ type group struct {
 func (b *benchmark) newGroup(name, dir string) group {
 	return group{
 		name: name, dir: filepath.Join(b.dir, dir), logs: b.logs, network: b.network, hosts: b.hosts, mount: b.mount,
-		certificate: b.certificate,
+		certificate: b.certificate, pinned: b.pinned,
 	}
 }
 
@@ -121,8 +122,14 @@ func (g *group) start(n *node) (err error) {
 	if n.host != nil {
 		args = n.host.Command(args...)
 	}
-	n.Process, err = rival.Launch(args, g.logs)
-	return err
+	launch := func() error {
+		n.Process, err = rival.Launch(args, g.logs)
+		return err
+	}
+	if g.pinned {
+		return rival.On(0, launch)
+	}
+	return launch()
 }
 
 // stop kills the nodes and deletes their data. It appends the end of each log to a non-nil *failure.

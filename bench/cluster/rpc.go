@@ -6,7 +6,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"net/http"
 
+	"connectrpc.com/connect"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
@@ -21,6 +23,8 @@ func rpcRows() []row {
 		{kind: "gets"},
 		{kind: "sets", unpipelined: true},
 		{kind: "gets", unpipelined: true},
+		{kind: "connect-gets"},
+		{kind: "json-gets", unpipelined: true},
 	}
 }
 
@@ -33,10 +37,38 @@ func (c *rpcNode) dial(context.Context, string) (connection, error) {
 
 func dialRPC(addr string) (connection, error) {
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	return rpcConnection{conn}, err
+	http1, http2 := new(http.Transport), &http.Transport{Protocols: new(http.Protocols)}
+	http2.Protocols.SetUnencryptedHTTP2(true)
+	return rpcConnection{
+		ClientConn: conn,
+		transports: []*http.Transport{http1, http2},
+		json:       api.NewKVServiceClient(&http.Client{Transport: http1}, "http://"+addr, connect.WithProtoJSON()),
+		connect:    api.NewKVServiceClient(&http.Client{Transport: http2}, "http://"+addr),
+	}, err
 }
 
-type rpcConnection struct{ *grpc.ClientConn }
+// An rpcConnection has a client for each protocol, which connects when it is first used.
+type rpcConnection struct {
+	*grpc.ClientConn
+	transports    []*http.Transport
+	json, connect api.KVServiceClient // over HTTP/1.1 and HTTP/2
+}
+
+func (c rpcConnection) Close() error {
+	for _, t := range c.transports {
+		t.CloseIdleConnections()
+	}
+	return c.ClientConn.Close()
+}
+
+type protocolKey struct{} // in a context
+
+// getOver returns a get that uses another protocol than gRPC. etcd's client does a plain get.
+func getOver(protocol string) operation {
+	return func(c *caller, ctx context.Context) error {
+		return c.get(context.WithValue(ctx, protocolKey{}, protocol))
+	}
+}
 
 type withIDs struct{} // a context key
 
@@ -54,8 +86,16 @@ func (c rpcConnection) set(ctx context.Context, key string, value []byte) error 
 }
 
 func (c rpcConnection) get(ctx context.Context, key string) ([]byte, error) {
-	var reply api.GetResponse
-	err := c.Invoke(ctx, api.KVServiceGetProcedure, &api.GetRequest{Key: []byte(key)}, &reply)
+	request, reply := &api.GetRequest{Key: []byte(key)}, new(api.GetResponse)
+	var err error
+	switch ctx.Value(protocolKey{}) {
+	case "json":
+		reply, err = c.json.Get(ctx, request)
+	case "connect":
+		reply, err = c.connect.Get(ctx, request)
+	default:
+		err = c.Invoke(ctx, api.KVServiceGetProcedure, request, reply)
+	}
 	return reply.GetItem().GetValue(), err
 }
 

@@ -87,6 +87,7 @@ func TestStreamsAreCharged(t *testing.T) {
 		c.wantLoad(admission.StreamCost)
 
 		c.open(3, true)
+		synctest.Wait()
 		c.WriteRSTStream(3, http2.ErrCodeCancel) // its handler still runs
 		c.wantLoad(2 * admission.StreamCost)
 		close(step)

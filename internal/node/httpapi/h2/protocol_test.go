@@ -229,6 +229,7 @@ func FuzzFrames(f *testing.F) {
 	f.Add([]byte(request + "\x00\x00\x04\x03\x00\x00\x00\x00\x01\x00\x00\x00\x08"))
 	f.Add([]byte(request + "\x00\x00\x04\x08\x00\x00\x00\x00\x01\x00\x00\x00\x08"))
 	f.Add([]byte(request + "\x00\x00\x09\x00\x01\x00\x00\x00\x01a"))
+	f.Add([]byte(request + "\x00\x00\x09\x01\x04\x00\x00\x00\x03a"))
 	f.Fuzz(func(t *testing.T, input []byte) {
 		converse(t, 4, echo, func(c *client) {
 			if _, err := c.socket.Write(input); err != nil && err != io.ErrClosedPipe && err != net.ErrClosed {

@@ -43,6 +43,9 @@ func (c *Conn) readFrames() error {
 	}
 	for {
 		if err := c.readFrame(); err != nil {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.startHandler(http2.FrameData) // which returns the memory of its stream
 			return err
 		}
 	}
@@ -84,7 +87,7 @@ func (c *Conn) readFrame() error {
 		c.batchTaken.Wait()
 	}
 	if c.closed {
-		return net.ErrClosed
+		err = net.ErrClosed
 	}
 	kept := int64(0)
 	if err == nil {

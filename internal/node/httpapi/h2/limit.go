@@ -32,10 +32,10 @@ type streamLimit struct {
 	highest   int // of all announced limits, since the client may not have seen the latest
 
 	unacknowledged int // SETTINGS frames
-	probing        bool
+	probing, late  bool
 	probeSent      time.Time     // or when opened was last reset
 	opened         int           // streams since then
-	roundTrip      time.Duration // the shortest; negative until the first acknowledgment
+	roundTrip      time.Duration // negative until the first acknowledgment
 }
 
 // newStreamLimit returns the limit of a connection whose first SETTINGS frame announces maxStreams.
@@ -66,7 +66,8 @@ func (l *streamLimit) next(now time.Time, open int) (limit int, due bool) {
 		return l.announced, false
 	}
 	if probe {
-		l.probing, l.probeSent, l.opened = true, now, 0
+		l.probing, l.late = true, false
+		l.probeSent, l.opened = now, 0
 	}
 	l.unacknowledged++
 	l.announced = l.wanted(open)
@@ -77,10 +78,10 @@ func (l *streamLimit) next(now time.Time, open int) (limit int, due bool) {
 // checkProbe lowers the limit as soon as the probe is late.
 func (l *streamLimit) checkProbe(now time.Time) {
 	delay, bound := now.Sub(l.probeSent), 2*l.roundTrip+tolerance
-	if !l.probing || l.roundTrip < 0 || delay <= bound {
+	if !l.probing || l.late || l.roundTrip < 0 || delay <= bound {
 		return
 	}
-	l.probing = false
+	l.late = true
 	inTime := int(int64(l.opened) * int64(bound) / int64(delay))
 	l.spare = max(minSpare, min(l.spare, inTime)/2)
 }
@@ -100,6 +101,7 @@ func (l *streamLimit) acknowledge(now time.Time) bool {
 	if l.roundTrip < 0 || delay < l.roundTrip {
 		l.roundTrip = delay
 	}
+	l.roundTrip += (delay - l.roundTrip) / 32 // a route can become longer
 	if delay <= 2*l.roundTrip+tolerance/4 {
 		l.spare = min(maxStreams, l.spare+l.spare/8)
 	}

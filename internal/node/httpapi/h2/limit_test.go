@@ -69,7 +69,8 @@ func (c slowCPU) Read(p []byte) (int, error) {
 
 // A caller makes calls as far as the server's limit allows, and cancels each after a second.
 type caller struct {
-	framer *http2.Framer
+	network *simnet.Network
+	framer  *http2.Framer
 
 	mu       sync.Mutex
 	limit    int
@@ -96,7 +97,7 @@ func newCaller(t *testing.T, roundTrip time.Duration, wrap func(net.Conn) net.Co
 	testutil.Must(t, err)
 	serve(t, wrap(far), handler)
 	t.Cleanup(func() { near.Close() })
-	c := &caller{framer: http2.NewFramer(near, near), next: 1, open: map[uint32]*time.Timer{}}
+	c := &caller{network: network, framer: http2.NewFramer(near, near), next: 1, open: map[uint32]*time.Timer{}}
 	io.WriteString(near, Preface)
 	c.framer.WriteSettings()
 	go c.read()
@@ -179,7 +180,7 @@ func TestOverloadIsServedInTime(t *testing.T) {
 	for _, roundTrip := range []time.Duration{0, 100 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCaller(t, roundTrip, slowly, replyWith(0))
-			if rate := c.run(2, 6); rate < 750 {
+			if rate := c.run(2, 20); rate < 750 {
 				t.Errorf("round trip %v: %d of 1,000 possible calls per second were answered in time", roundTrip, rate)
 			}
 		})
@@ -211,6 +212,19 @@ func TestRoundTripCostsNoThroughput(t *testing.T) {
 		c.run(0, 1)
 		if rate := c.run(maxStreams, 2); rate < 9*maxStreams {
 			t.Errorf("%d calls per second, want a full window in each round trip", rate)
+		}
+	})
+}
+
+func TestLimitFollowsALongerRoute(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t, 0, func(c net.Conn) net.Conn { return c }, replyWith(0))
+		c.run(1, 1)
+		c.network.SetDistance(60 * time.Millisecond)
+		c.run(1, 10)
+		if rate := c.run(1, 1); rate < 950 {
+			t.Errorf("%d of 1,000 calls per second were made", rate)
 		}
 	})
 }

@@ -18,7 +18,7 @@ func TestCatchesMutants(t *testing.T) {
 		},
 		{
 			Name: "the round trip counts as a queue", Test: "TestRoundTripCostsNoThroughput", File: "limit.go",
-			Old: "	if !l.probing || l.roundTrip < 0", New: "	if active {\nbound = tolerance / 2\n}\nif !l.probing || l.roundTrip < 0",
+			Old: "	if !l.probing || l.late", New: "	if active {\nbound = tolerance / 2\n}\nif !l.probing || l.late",
 		},
 		{
 			Name: "the limit stays narrow", Test: "TestLimitRecovers", File: "limit.go",

@@ -34,7 +34,17 @@ func endsRest(req *store.Request) bool {
 	if req.Op == store.Coordinate {
 		return req.Lock.Op != lock.Renew
 	}
-	return req.Op != store.Get || backend.Writes(req)
+	return mayLog(req)
+}
+
+// mayLog reports whether req may append a record.
+func mayLog(req *store.Request) bool { return req.Op != store.Get || backend.Writes(req) }
+
+// checkSpace lets a resting log look at its disk. It is called before the Table takes locks to append a record.
+func (e *Engine) checkSpace() {
+	if log, ok := e.log.(interface{ CheckSpace() }); ok && e.pace.Resting() {
+		log.CheckSpace()
+	}
 }
 
 // rest is called after each step of the sweeper. It returns how long the sweeper may rest, or 0.

@@ -55,8 +55,8 @@ type Log struct {
 	spareSize  int64 // one spare must have at least this size; see requireSpare
 	checkSpare bool  // see oversizedSpare
 
-	lowSpace   bool    // see checkSpace
-	nearlyFull bool    // see checkSpace
+	lowSpace   bool    // see CheckSpace
+	nearlyFull bool    // see CheckSpace
 	stall      *stall  // the current one, or the next
 	lastBatch  excerpt // header of the last batch written, in segment kept.within
 	anchor     anchor

@@ -28,7 +28,7 @@ func (l *Log) monitor() {
 		case <-l.failed:
 			return
 		case <-space:
-			l.checkSpace()
+			l.CheckSpace()
 		case <-files:
 			l.refreshSpace()
 			// The lock file is restored one round late, so that it does not

@@ -44,7 +44,7 @@ func Open(o Options) (*Log, error) {
 		return nil, errors.Join(err, l.release())
 	}
 	l.watch()
-	l.checkSpace()
+	l.CheckSpace()
 	if !o.manual {
 		l.running.Go(l.write)
 		l.running.Go(l.allocate)

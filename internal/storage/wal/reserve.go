@@ -73,9 +73,6 @@ func (l *Log) Reserve(payload, ids int) (Reservation, Verdict) {
 	if !ok {
 		return Reservation{}, TooBig
 	}
-	if l.options.Pace.Resting() { // The monitor's last check may be a minute old.
-		l.checkSpace()
-	}
 	l.mu.Lock()
 	v := l.judge(r)
 	if v == OK {

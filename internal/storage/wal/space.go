@@ -68,8 +68,9 @@ func (l *Log) fillHoles(segments []*segment) error {
 	return nil
 }
 
-// checkSpace sets whether records are refused for lack of the margin.
-func (l *Log) checkSpace() {
+// CheckSpace sets whether records are refused for lack of the margin. During a rest, the monitor calls it only once a
+// minute, so the owner should call it before Reserve. It may block, and must not be called with locks held.
+func (l *Log) CheckSpace() {
 	o := &l.options
 	if o.freeSpace == nil {
 		return

@@ -75,6 +75,7 @@ func TestFirstRecordAfterRestSeesCurrentSpace(t *testing.T) {
 		for _, want := range []Verdict{Full, OK} {
 			d.low.Store(want == Full)
 			time.Sleep(time.Second)
+			l.CheckSpace()
 			r, got := l.Reserve(1, 0)
 			l.Release(r)
 			if got != want {

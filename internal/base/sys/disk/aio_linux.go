@@ -44,13 +44,14 @@ type completions struct {
 	eventFD int
 	signal  *os.File // of eventFD; never read, since the poller is edge-triggered
 	raw     syscall.RawConn
-	reap    func(uintptr) bool // created once, which saves an allocation per write
+	step    func(uintptr) bool // advance, created once, which saves an allocation per write
 	load    processLoad
 
-	request  aioRequest
-	requests [1]*aioRequest
-	event    aioEvent
-	errno    unix.Errno // of the last tryReap
+	request   aioRequest
+	requests  [1]*aioRequest
+	submitted bool // the kernel has accepted request
+	event     aioEvent
+	errno     unix.Errno // of the last call of advance
 }
 
 func newCompletions() (*completions, error) {
@@ -59,7 +60,7 @@ func newCompletions() (*completions, error) {
 		return nil, err
 	}
 	c := &completions{eventFD: fd, signal: os.NewFile(uintptr(fd), "eventfd")}
-	c.requests[0], c.reap = &c.request, c.tryReap
+	c.requests[0], c.step = &c.request, c.advance
 	if c.raw, err = c.signal.SyscallConn(); err == nil {
 		err = c.signal.SetReadDeadline(time.Time{}) // fails if the poller does not watch it
 	}
@@ -101,12 +102,11 @@ func (c *completions) write(f *os.File, b []byte, at int64) (int, error) {
 // run submits a request, and returns its result.
 func (c *completions) run(r aioRequest) (int, error) {
 	r.flags, r.eventFD = aioSignal, uint32(c.eventFD)
-	c.request = r
-	// Not a raw call: it can block, for example while the file system is frozen.
-	if _, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, c.context, 1, uintptr(unsafe.Pointer(&c.requests))); errno != 0 {
+	c.request, c.submitted = r, false
+	switch err := c.await(); {
+	case !c.submitted:
 		return 0, errNotSubmitted
-	}
-	if err := c.await(); err != nil {
+	case err != nil:
 		// This waits for the write, whose result a later one must not take for its own.
 		unix.Syscall(unix.SYS_IO_DESTROY, c.context, 0, 0)
 		c.context = 0
@@ -130,20 +130,33 @@ func (c *completions) await() error {
 			deadline = now.Add(recheck)
 		}
 		c.signal.SetReadDeadline(deadline)
-		switch err := c.raw.Read(c.reap); {
+		switch err := c.raw.Read(c.step); {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 		case err != nil:
 			return err
 		case c.errno == 0:
 			return nil
-		case c.errno != unix.EINTR:
+		case c.errno != unix.EINTR || !c.submitted:
 			return c.errno
 		}
 	}
 }
 
+// advance submits the request, or else looks for its result. It reports false if the caller should wait. The
+// poller already watches for the signal during the submission, so no look is needed before the first wait.
+func (c *completions) advance(uintptr) bool {
+	if c.submitted {
+		return c.tryReap()
+	}
+	// Not a raw call: it can block, for example while the file system is frozen. So can io_uring_enter,
+	// unless it passes the request to a kernel thread, which costs as much as waking the runtime's monitor.
+	_, _, c.errno = unix.Syscall(unix.SYS_IO_SUBMIT, c.context, 1, uintptr(unsafe.Pointer(&c.requests)))
+	c.submitted = c.errno == 0
+	return !c.submitted
+}
+
 // tryReap takes the result of the write if there is one. It does not wait.
-func (c *completions) tryReap(uintptr) bool {
+func (c *completions) tryReap() bool {
 	var noWait unix.Timespec
 	n, _, errno := unix.RawSyscall6(unix.SYS_IO_GETEVENTS, c.context, 0, 1, uintptr(unsafe.Pointer(&c.event)), uintptr(unsafe.Pointer(&noWait)), 0)
 	c.errno = errno

@@ -100,12 +100,13 @@ func TestAppenderReportsFailure(t *testing.T) {
 	if _, err := a.waiter.write(a.direct, unreadable, 0); err != unix.EFAULT {
 		t.Errorf("a write that the kernel fails: %v", err)
 	}
-	closed, err := os.Open(os.DevNull)
-	if err != nil {
-		t.Fatal(err)
+	a.waiter.step = func(fd uintptr) bool {
+		if !a.waiter.submitted {
+			return a.waiter.advance(fd)
+		}
+		a.waiter.errno = unix.EINVAL // as from io_getevents, and not to be taken for a refusal
+		return true
 	}
-	a.waiter.raw, _ = closed.SyscallConn()
-	closed.Close()
 	if _, err := a.Write([]byte("x"), 0, false); err == nil {
 		t.Error("a write without a result has succeeded")
 	}

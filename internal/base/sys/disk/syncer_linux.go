@@ -6,6 +6,7 @@ import "os"
 // call would keep the runtime's monitor busy. It is not safe for concurrent use.
 type Syncer struct {
 	file    *os.File // the caller's
+	fd      uint32   // of file, because File.Fd makes a system call on some file systems
 	waiter  *completions
 	refused bool // as before Linux 4.18
 }
@@ -16,7 +17,7 @@ func NewSyncer(f *os.File) *Syncer {
 	if err != nil {
 		return nil
 	}
-	return &Syncer{file: f, waiter: waiter}
+	return &Syncer{file: f, fd: uint32(f.Fd()), waiter: waiter}
 }
 
 // Sync is fdatasync. If it does not report done, it has done nothing, and the caller must sync the file itself.
@@ -24,7 +25,7 @@ func (s *Syncer) Sync() (done bool, err error) {
 	if s.refused {
 		return false, nil
 	}
-	switch _, err := s.waiter.run(aioRequest{operation: aioSync, fd: uint32(s.file.Fd())}); {
+	switch _, err := s.waiter.run(aioRequest{operation: aioSync, fd: s.fd}); {
 	case err == errNotSubmitted:
 		s.refused = true
 		return false, nil

@@ -175,7 +175,7 @@ install_tools() {
 	for tool in git:git gcc:build-essential ps:procps memcached:memcached memccapable:libmemcached-tools \
 		strace:strace mkfs.btrfs:btrfs-progs fusermount3:fuse3 redis-server:redis-server chromium-headless-shell:chromium-headless-shell \
 		deb-systemd-helper:init-system-helpers php:php-cli ruby:ruby perl:perl openssl:openssl ip:iproute2 \
-		systemd-analyze:systemd curl:curl tshark:tshark haproxy:haproxy jq:jq; do
+		systemd-analyze:systemd mkfs.ext4:e2fsprogs curl:curl tshark:tshark haproxy:haproxy jq:jq; do
 		command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
 	done
 	if command -v dpkg-query >/dev/null; then

@@ -23,22 +23,28 @@ func runTool(t *testing.T, name string, args ...string) {
 	testutil.Output(t, exec.Command(name, args...))
 }
 
-func mountBtrfs(t *testing.T) *smallDisk {
+// mountImage mounts a new file system of 256 MiB, and returns its path.
+func mountImage(t *testing.T, kind, options string, mkfsArgs ...string) string {
 	t.Helper()
-	testutil.NeedTools(t, "mkfs.btrfs")
+	testutil.NeedTools(t, "mkfs."+kind)
 	if os.Geteuid() != 0 {
-		testutil.Lacks(t, "root, to mount a btrfs image")
+		testutil.Lacks(t, "root, to mount an image of "+kind)
 	}
 	image, path := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	runTool(t, "truncate", "-s", "256M", image)
-	runTool(t, "mkfs.btrfs", "-q", "-m", "single", image)
-	// Without metadata_ratio, or on a smaller volume, the filler leaves only 8 MiB for metadata. Linux 6.18 then
-	// cannot create any file, even after the filler has been removed.
-	const options = "loop,commit=300,metadata_ratio=1"
+	runTool(t, "mkfs."+kind, append(mkfsArgs, "-q", image)...)
 	if out, err := exec.Command("mount", "-o", options, image, path).CombinedOutput(); err != nil {
-		t.Skipf("this test needs btrfs and loop devices in the kernel: %s", out)
+		t.Skipf("this test needs %s and loop devices in the kernel: %s", kind, out)
 	}
 	t.Cleanup(func() { syscall.Unmount(path, syscall.MNT_DETACH) })
+	return path
+}
+
+func mountBtrfs(t *testing.T) *smallDisk {
+	t.Helper()
+	// Without metadata_ratio, or on a smaller volume, the filler leaves only 8 MiB for metadata. Linux 6.18 then
+	// cannot create any file, even after the filler has been removed.
+	path := mountImage(t, "btrfs", "loop,commit=300,metadata_ratio=1", "-m", "single")
 	return &smallDisk{t, path, filepath.Join(path, "filler")}
 }
 

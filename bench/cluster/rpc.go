@@ -5,12 +5,12 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"net/http"
 
 	"connectrpc.com/connect"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"weensydb/api"
 )
@@ -21,6 +21,9 @@ func rpcRows() []row {
 		{kind: "sets"},
 		{kind: "sets-with-ids"},
 		{kind: "gets"},
+		{kind: "lists"},
+		{kind: "transactions"},
+		{kind: "locks"},
 		{kind: "sets", unpipelined: true},
 		{kind: "gets", unpipelined: true},
 		{kind: "connect-gets"},
@@ -99,7 +102,40 @@ func (c rpcConnection) get(ctx context.Context, key string) ([]byte, error) {
 	return reply.GetItem().GetValue(), err
 }
 
-func (rpcConnection) update(context.Context, [2]string, [2][]byte) error {
-	return errors.ErrUnsupported
+func (c rpcConnection) update(ctx context.Context, keys [2]string, values [2][]byte) error {
+	var gets, puts api.ExecuteRequest
+	for _, key := range keys {
+		get := &api.GetRequest{Key: []byte(key)}
+		gets.Operations = append(gets.Operations, &api.Operation{Kind: &api.Operation_Get{Get: get}})
+	}
+	var read api.ExecuteResponse
+	if err := c.Invoke(ctx, api.TransactionServiceExecuteProcedure, &gets, &read); err != nil {
+		return err
+	}
+	for i, result := range read.Results {
+		unchanged := &api.PutRequest_IfCas{IfCas: result.GetGet().GetItem().GetCas()}
+		put := &api.PutRequest{Key: []byte(keys[i]), Value: values[i], Condition: unchanged}
+		puts.Operations = append(puts.Operations, &api.Operation{Kind: &api.Operation_Put{Put: put}})
+	}
+	return c.Invoke(ctx, api.TransactionServiceExecuteProcedure, &puts, new(api.ExecuteResponse))
 }
-func (rpcConnection) lockCycle(context.Context, string) error { return errors.ErrUnsupported }
+
+func (c rpcConnection) lockCycle(ctx context.Context, name string) error {
+	var locked api.LockResponse
+	request := &api.LockRequest{Names: []string{name}, Ttl: durationpb.New(lockTTL)}
+	if err := c.Invoke(ctx, api.LockServiceLockProcedure, request, &locked); err != nil {
+		return err
+	}
+	return c.Invoke(ctx, api.LockServiceUnlockProcedure, &api.UnlockRequest{Lease: locked.Lease}, new(api.UnlockResponse))
+}
+
+func (c rpcConnection) list(ctx context.Context, i int) ([][]byte, error) {
+	var page api.ListResponse
+	request := &api.ListRequest{Prefix: []byte("k"), After: []byte(key(i)), PageSize: pageItems}
+	err := c.Invoke(ctx, api.KVServiceListProcedure, request, &page)
+	values := make([][]byte, 0, pageItems)
+	for _, item := range page.Items {
+		values = append(values, item.Value)
+	}
+	return values, err
+}

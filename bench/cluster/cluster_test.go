@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +31,9 @@ func TestMain(m *testing.M) {
 
 // quick runs the benchmark against real clusters, and checks that its output matches each pattern.
 func quick(t *testing.T, program string, flags []string, patterns ...string) {
-	t.Parallel()
+	if !slices.Contains(flags, "-pin") { // which affects the whole process
+		t.Parallel()
+	}
 	var out strings.Builder
 	args := append([]string{"-quick", "-weensydb", program, "-memory", "64M", "-dir", t.TempDir()}, flags...)
 	if err := run(t.Context(), args, &out, io.Discard); errors.Is(err, rival.ErrInMemory) {
@@ -73,6 +77,13 @@ func TestQuick(t *testing.T) {
 			patterns = append(patterns, `\| `+r.name()+` \| `+positive+` : `+positive)
 		}
 		quick(t, programs.WeensyDB, []string{"-rpc"}, patterns...)
+	})
+	t.Run("pinned", func(t *testing.T) {
+		testutil.NeedTools(t, "etcd")
+		if runtime.NumCPU() < 2 {
+			testutil.Lacks(t, "two CPUs")
+		}
+		quick(t, programs.WeensyDB, []string{"-rpc", "-pin", "-only", "sets,gets"}, `\| gets \| `+positive+` : `+positive)
 	})
 	t.Run("shards", func(t *testing.T) {
 		testutil.NeedTools(t, "etcd")

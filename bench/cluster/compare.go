@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"time"
 
 	"weensydb/bench/rival"
@@ -96,7 +95,6 @@ func (b *benchmark) compare(ctx context.Context) (err error) {
 		}
 		defer rival.Unpin()
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-		defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the callers would otherwise be the limit
 	}
 	systems := b.systems()
 	var names []string

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
@@ -140,12 +141,21 @@ func (c *etcdCluster) dial(ctx context.Context, addr string) (connection, error)
 	if err != nil {
 		return nil, err
 	}
-	return &etcdConnection{db: db}, nil
+	if !c.pinned {
+		return &etcdConnection{db: db}, nil
+	}
+	bare, err := dialBare(addr)
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	db.KV = clientv3.NewKVFromKVClient(etcdserverpb.NewKVClient(bare), db)
+	return &etcdConnection{db: db, bare: bare}, nil
 }
 
 // An etcdConnection is a client with one endpoint, and the session of its locks.
 type etcdConnection struct {
-	db *clientv3.Client
+	db   *clientv3.Client
+	bare *bareConn // which carries the requests for keys, or nil
 
 	open       sync.Once // by the first lock
 	session    *concurrency.Session
@@ -155,6 +165,9 @@ type etcdConnection struct {
 func (c *etcdConnection) Close() (err error) {
 	if c.session != nil {
 		err = c.session.Close()
+	}
+	if c.bare != nil {
+		c.bare.Close()
 	}
 	return errors.Join(err, c.db.Close())
 }

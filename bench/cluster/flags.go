@@ -27,7 +27,7 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 	flags.StringVar(&b.dir, "dir", ".", "create the data directories in this `directory`, which must be on a disk")
 	only := flags.String("only", "", "run only this comma-separated `list` of: "+strings.Join(b.partNames(), ", "))
 	flags.BoolVar(&b.rpc, "rpc", false, "compare the RPC API of a single node with a single etcd")
-	flags.BoolVar(&b.pinned, "pin", false, "with -rpc: keep the servers on the first CPU, and the callers on the second")
+	flags.BoolVar(&b.pinned, "pin", false, "with -rpc: keep the servers on the first CPU, and call them from the second with a minimal client")
 	flags.BoolVar(&b.shards, "shards", false, "compare three shards with one and with etcd (-only scaling), and measure moves (-only moves)")
 	flags.BoolVar(&b.single, "single", false, "compare with a single durable WeensyDB node instead of etcd")
 	flags.BoolVar(&b.hitRatio, "hitratio", false, "compare the hit ratio of a cluster with --evict any with that of --cache, and kill the leader; -memory defaults to 32M")
@@ -134,8 +134,8 @@ func parse(args []string, out, progress io.Writer) (*benchmark, error) {
 		return nil, errors.New("only -limping, -overload and -healthy take several programs in -baseline")
 	case b.rtt > 0 && (b.rpc || b.durable):
 		return nil, errors.New("-rtt does not apply to the single servers of -rpc and -durable")
-	case b.pinned && !b.rpc:
-		return nil, errors.New("-pin applies only to -rpc")
+	case b.pinned && (!b.rpc || b.data.size > maxBareValue):
+		return nil, fmt.Errorf("-pin needs -rpc, and a -size of at most %d", maxBareValue)
 	case b.single && b.baseline != "":
 		return nil, errors.New("-single and -baseline exclude each other")
 	case b.leaseReads && (b.rpc || b.latency):

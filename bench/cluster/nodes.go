@@ -50,7 +50,7 @@ type group struct {
 	mount    func(dir string) (*slow.Disk, error) // if not nil, each node has its own disk
 	nodes    []*node
 	releases []func()
-	pinned   bool // the nodes run on the first CPU
+	pinned   bool // see -pin
 
 	certificate string // the file of a single server with TLS, including its key; or empty
 }

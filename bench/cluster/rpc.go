@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"io"
 	"net/http"
 
 	"connectrpc.com/connect"
@@ -31,28 +32,41 @@ func rpcRows() []row {
 	}
 }
 
-// An rpcNode is a single node that is called through the gRPC library that etcd's client uses.
+// An rpcNode is a single node that is called through the gRPC library that etcd's client uses, or a bareConn.
 type rpcNode struct{ singleNode }
 
 func (c *rpcNode) dial(context.Context, string) (connection, error) {
+	if c.pinned {
+		bare, err := dialBare(c.nodes[0].http)
+		return newRPCConnection(bare, c.nodes[0].http), err
+	}
 	return dialRPC(c.nodes[0].http)
 }
 
 func dialRPC(addr string) (connection, error) {
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	return newRPCConnection(conn, addr), err
+}
+
+func newRPCConnection(conn grpcConn, addr string) rpcConnection {
 	http1, http2 := new(http.Transport), &http.Transport{Protocols: new(http.Protocols)}
 	http2.Protocols.SetUnencryptedHTTP2(true)
 	return rpcConnection{
-		ClientConn: conn,
+		grpcConn:   conn,
 		transports: []*http.Transport{http1, http2},
 		json:       api.NewKVServiceClient(&http.Client{Transport: http1}, "http://"+addr, connect.WithProtoJSON()),
 		connect:    api.NewKVServiceClient(&http.Client{Transport: http2}, "http://"+addr),
-	}, err
+	}
+}
+
+type grpcConn interface {
+	grpc.ClientConnInterface
+	io.Closer
 }
 
 // An rpcConnection has a client for each protocol, which connects when it is first used.
 type rpcConnection struct {
-	*grpc.ClientConn
+	grpcConn
 	transports    []*http.Transport
 	json, connect api.KVServiceClient // over HTTP/1.1 and HTTP/2
 }
@@ -61,7 +75,7 @@ func (c rpcConnection) Close() error {
 	for _, t := range c.transports {
 		t.CloseIdleConnections()
 	}
-	return c.ClientConn.Close()
+	return c.grpcConn.Close()
 }
 
 type protocolKey struct{} // in a context

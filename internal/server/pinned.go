@@ -1,6 +1,9 @@
 package server
 
-import "weensydb/internal/storage/store"
+import (
+	"weensydb/internal/backend/watch"
+	"weensydb/internal/storage/store"
+)
 
 // A large value is not copied to the output. The Table pins it, and it is streamed from its pages
 // at the client's pace, so any number of readers share it without using the buffer budget. Only
@@ -12,6 +15,8 @@ type stream struct {
 	parts [][]byte // not sent yet
 	left  int      // bytes in parts
 	size  int      // bytes of the value, if it is pinned
+
+	loan *watch.Loan // of a watched value whose watch has ended, or nil
 }
 
 const (
@@ -61,6 +66,7 @@ func (s *Session) endStream() {
 		s.account.release(heldStream)
 		s.res.Pinned = store.Pinned{}
 	}
+	s.out.stream.loan.Release()
 	s.out.stream = stream{}
 }
 

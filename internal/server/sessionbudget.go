@@ -84,7 +84,7 @@ func (s *Session) report(idle bool) {
 	if s.blocked == forMemory || !(hasBuffers || hasState || hasAccount) {
 		return
 	}
-	u := admission.Usage{Held: a.total, Pin: s.res.Pinned.Ref()}
+	u := admission.Usage{Held: a.total + s.out.stream.loan.Share(), Pin: s.res.Pinned.Ref()}
 	if s.activity != nil {
 		u.Held += s.activity.shared()
 	}

@@ -366,8 +366,8 @@ func (w *watcher) shared() int64 { return w.loan.Share() }
 
 func (w *watcher) close(s *Session) {
 	w.feed.cancel()
-	if s.out.streaming() { // the value outlives the loan
-		s.account.set(heldStream, w.whole.Size())
+	if s.out.streaming() { // the value outlives the watch
+		s.out.stream.loan, w.loan = w.loan, nil
 	}
 	w.loan.Release()
 	if w.open {

@@ -129,12 +129,19 @@ func TestStreamedEventIsChargedUntilItIsSent(t *testing.T) {
 		if !s.out.streaming() || s.activity.shared() < size {
 			t.Fatalf("streaming is %v, and the watcher's share is %d", s.out.streaming(), s.activity.shared())
 		}
+		before := s.env.Buffers.Used()
 		s.interrupt()
-		if s.account.total < size {
-			t.Errorf("after the end of its watch, the session is charged %d bytes", s.account.total)
+		if used := s.env.Buffers.Used(); used > before {
+			t.Errorf("the shared event was charged again: %d bytes after %d", used, before)
 		}
-		if got := strings.Join(receiveWatch(s, size), ""); got != want || s.account.total >= size {
-			t.Errorf("got %d bytes of %d, and %d are charged", len(got), len(want), s.account.total)
+		time.Sleep(time.Minute) // the cache would drop an event that nobody holds
+		if used := s.env.Buffers.Used(); used < size {
+			t.Errorf("after the end of the watch, only %d bytes are charged", used)
+		}
+		got := strings.Join(receiveWatch(s, size), "")
+		time.Sleep(time.Minute)
+		if used := s.env.Buffers.Used(); got != want || used >= size {
+			t.Errorf("got %d bytes of %d, and %d are charged", len(got), len(want), used)
 		}
 	})
 }

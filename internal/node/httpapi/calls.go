@@ -5,8 +5,6 @@ import (
 	"sync"
 
 	"connectrpc.com/connect"
-	"connectrpc.com/grpchealth"
-	"connectrpc.com/grpcreflect"
 
 	"weensydb/api"
 	"weensydb/internal/backend"
@@ -14,6 +12,7 @@ import (
 	"weensydb/internal/backend/auth"
 	"weensydb/internal/node/httpapi/h2"
 	"weensydb/internal/node/httpapi/rpc"
+	"weensydb/internal/node/reflection"
 )
 
 // callRoutes returns the routes of the RPC API, with gRPC's health and reflection services.
@@ -25,12 +24,10 @@ func (s *Server) callRoutes() []route {
 	small := connect.WithHandlerOptions(connect.WithReadMaxBytes(maxHeaderBytes), connect.WithCompression("gzip", nil, nil))
 	routes = append(routes, s.healthRoute(small))
 
-	reflector := grpcreflect.NewStaticReflector(append(rpc.Services(), grpchealth.HealthV1ServiceName)...)
-	for _, version := range []func(*grpcreflect.Reflector, ...connect.HandlerOption) (string, http.Handler){grpcreflect.NewHandlerV1, grpcreflect.NewHandlerV1Alpha} {
-		path, reflection := version(reflector, small)
+	for path, handler := range reflection.Handlers(small) {
 		routes = append(routes, route{path, callers, func(w http.ResponseWriter, r *http.Request) {
 			if _, ok := s.identify(w, r); ok {
-				reflection.ServeHTTP(w, r)
+				handler.ServeHTTP(w, r)
 			}
 		}})
 	}

@@ -39,7 +39,9 @@ func (r *txReader) addIfOlder(ctx context.Context, key string) (added bool, err 
 		return false, nil
 	case err != nil:
 		return false, errs.AtStep(key, err)
-	case c.Result.Position > r.position:
+	case c.Result.Position > r.position, c.Result.Position == 0: // a backend may omit a stable position
+		return false, nil
+	case len(c.Result.Value) > store.MaxTransaction: // reread reports the error
 		return false, nil
 	}
 	r.items[key] = markedItem(key, &c.Result.Outcome)

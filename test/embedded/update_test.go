@@ -63,6 +63,23 @@ func TestUndeclaredReads(t *testing.T) {
 	}
 }
 
+func TestUndeclaredReadHasTheLimitOfATransaction(t *testing.T) {
+	ctx := t.Context()
+	db, err := weensydb.Open(weensydb.Config{InMemory: true, Memory: 256 << 20, MaxItemSize: 16 << 20})
+	must(t, err)
+	defer db.Close()
+	must(t, db.Set(ctx, "large", make([]byte, 9<<20)))
+	must(t, db.Set(ctx, "small", nil))
+	err = db.Update(ctx, nil, func(tx *weensydb.Tx) error {
+		tx.Get("small")
+		_, err := tx.Get("large")
+		return err
+	})
+	if !errors.Is(err, weensydb.ErrTooLarge) {
+		t.Errorf("got %v, want ErrTooLarge", err)
+	}
+}
+
 func TestUndeclaredReadMutants(t *testing.T) {
 	testutil.CatchMutants(t, "../..", []testutil.Mutant{{
 		Name: "a newer item is not checked", Test: "TestUndeclaredReads", File: "txreader.go",

@@ -40,9 +40,18 @@ func endsRest(req *store.Request) bool {
 // mayLog reports whether req may append a record.
 func mayLog(req *store.Request) bool { return req.Op != store.Get || backend.Writes(req) }
 
-// checkSpace lets a resting log look at its disk. It is called before the Table takes locks to append a record.
+// A spaceChecker is a log on a disk.
+type spaceChecker interface{ CheckSpace() }
+
+var _ spaceChecker = (*localLog)(nil)
+
+// checkSpace lets a resting log look at its disk. It is called before the Table takes locks for a request that may
+// append a record. The rare records of the clock and of listings rely on the last periodic check.
 func (e *Engine) checkSpace() {
-	if log, ok := e.log.(interface{ CheckSpace() }); ok && e.pace.Resting() {
+	if !e.pace.Resting() {
+		return
+	}
+	if log, ok := e.log.(spaceChecker); ok {
 		log.CheckSpace()
 	}
 }

@@ -101,7 +101,9 @@ func (l *streamLimit) acknowledge(now time.Time) bool {
 	if l.roundTrip < 0 || delay < l.roundTrip {
 		l.roundTrip = delay
 	}
-	l.roundTrip += (delay - l.roundTrip) / 32 // a route can become longer
+	if l.spare == minSpare { // the limit cannot shorten the delay, so the route may have become longer
+		l.roundTrip += (delay - l.roundTrip) / 32
+	}
 	if delay <= 2*l.roundTrip+tolerance/4 {
 		l.spare = min(maxStreams, l.spare+l.spare/8)
 	}

@@ -180,7 +180,8 @@ func TestOverloadIsServedInTime(t *testing.T) {
 	for _, roundTrip := range []time.Duration{0, 100 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCaller(t, roundTrip, slowly, replyWith(0))
-			if rate := c.run(2, 20); rate < 750 {
+			c.run(2, 40) // the estimate of the round trip must not follow the queue
+			if rate := c.run(2, 10); rate < 750 {
 				t.Errorf("round trip %v: %d of 1,000 possible calls per second were answered in time", roundTrip, rate)
 			}
 		})

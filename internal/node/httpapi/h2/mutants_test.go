@@ -40,5 +40,9 @@ func TestCatchesMutants(t *testing.T) {
 			Name: "an unread reply is free", Test: "TestUnreadRepliesAreCharged", File: "stream.go",
 			Old: "s.setExempt(false)", New: "s.setExempt(active && s.exempt)",
 		},
+		{
+			Name: "the queue counts as a longer route", Test: "TestOverloadIsServedInTime", File: "limit.go",
+			Old: "if l.spare == minSpare {", New: "if l.spare == minSpare || active {",
+		},
 	})
 }

@@ -175,7 +175,9 @@ func (s *Stream) endReply() error {
 		if len(s.held) == 0 {
 			return s.sendHeader(nil, http2.FlagHeadersEndStream)
 		}
-		s.Header()["Content-Length"] = []string{strconv.Itoa(len(s.held))}
+		if _, set := s.header["Content-Length"]; !set {
+			s.Header()["Content-Length"] = []string{strconv.Itoa(len(s.held))}
+		}
 	}
 	if err := s.sendHeld(nil); err != nil {
 		return err

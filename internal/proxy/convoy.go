@@ -56,7 +56,7 @@ func (s *session) travel(first *batch) []*batch {
 	// The counters are read in this order, because a batch that is read ahead raises the first one last.
 	if own := s.linked.Load(); own == o.linked.Load() {
 		n := 1
-		for n < len(batches) && !batches[n].mayLogIn {
+		for n < len(batches) && batches[n].mayRide() {
 			n++
 		}
 		c.batches = batches[:n]
@@ -71,6 +71,9 @@ func (s *session) travel(first *batch) []*batch {
 	s.boarded = 0
 	return batches
 }
+
+// mayRide reports whether b can be executed together with an earlier batch.
+func (b *batch) mayRide() bool { return !b.mayLogIn && b.graceLeft() == 0 }
 
 // awaitTurn reports true when s is to lead c. Otherwise another session has executed first, or first has failed.
 func (s *session) awaitTurn(c *convoy, first *batch) (leads bool) {
@@ -160,7 +163,7 @@ func (c *convoy) formLocked(open bool) {
 func (c *convoy) boardLocked(s *session, all bool) {
 	batches := s.queue.peek()
 	for i := s.boarded; i < len(batches) && c.size < maxConvoy; i++ {
-		if batches[i].mayLogIn || c.order.obstacleLocked(batches[i]) != nil {
+		if !batches[i].mayRide() || c.order.obstacleLocked(batches[i]) != nil {
 			return
 		}
 		if !all && batches[i].state != linked {

@@ -58,6 +58,8 @@ type place struct {
 	convoy uint64 // the number of the one that it has joined
 	stuck  int    // the index in keys at which it was last blocked
 	exit   *exit  // nil while nobody waits for it
+
+	graceEnds time.Time // or zero
 }
 
 type placeState uint8
@@ -130,8 +132,17 @@ func (o *writeOrder) enter(b *batch) {
 	suspicious := len(o.overdue) > 0 && slices.ContainsFunc(b.keys, isOverdue)
 	o.mu.Unlock()
 	if suspicious {
-		time.Sleep(departureGrace)
+		b.graceEnds = time.Now().Add(departureGrace)
 	}
+}
+
+// graceLeft returns how long the batch must still wait for departureGrace. Its session reads ahead meanwhile, so
+// that the departure of its own client is noticed in time.
+func (p *place) graceLeft() time.Duration {
+	if p.graceEnds.IsZero() {
+		return 0
+	}
+	return max(0, time.Until(p.graceEnds))
 }
 
 // abandon links the writes in q, whose client has left.

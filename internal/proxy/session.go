@@ -140,6 +140,7 @@ func (s *session) execute(first *batch) []*batch {
 	if len(first.written) > 0 && !first.quiet {
 		s.setAlarm()
 	}
+	time.Sleep(first.graceLeft())
 	if first.mayLogIn {
 		if err := s.decideLogin(first); err != nil {
 			s.fail(first.requests, err)

@@ -107,6 +107,22 @@ func TestProxyWriteOrder(t *testing.T) {
 			}
 		})
 	}
+	// The write waits briefly for news of the overdue one's client, and the overdue one ends meanwhile.
+	runScript(t, "a closed client behind an overdue write", func(s script) {
+		_, p := s.startSingleSidecar()
+		s.renewLease(p, "k")
+		p.host.SetRemoteness(200 * time.Millisecond)
+		overdue, closed := s.dial(p.address), s.dial(p.address)
+		overdue.send(setRequest("k", "old"))
+		time.Sleep(397 * time.Millisecond)
+		p.host.SetRemoteness(0)
+		closed.send(setRequest("k", "new"))
+		closed.Close()
+		overdue.replies.ReadString('\n')
+		if got := s.valueOf(p.address, "k"); got != "new" {
+			s.t.Errorf("reordered: the value is %q", got)
+		}
+	})
 }
 
 func TestProxyChoosesNodes(t *testing.T) {

@@ -106,6 +106,8 @@ func (l *streamLimit) acknowledge(now time.Time) bool {
 	}
 	if delay <= 2*l.roundTrip+tolerance/4 {
 		l.spare = min(maxStreams, l.spare+l.spare/8)
+	} else if l.spare < maxStreams { // a queue then drains, and a longer route is learned at minSpare
+		l.spare = max(minSpare, l.spare-l.spare/32)
 	}
 	return true
 }

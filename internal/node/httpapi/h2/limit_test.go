@@ -230,6 +230,20 @@ func TestLimitFollowsALongerRoute(t *testing.T) {
 	})
 }
 
+func TestNarrowLimitRecoversOnALongerRoute(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	l := streamLimit{spare: 40, roundTrip: time.Millisecond, probeSent: now}
+	for range 200 {
+		l.next(now, 0)
+		now = now.Add(60 * time.Millisecond) // too short for a late probe
+		l.acknowledge(now)
+	}
+	if l.spare != maxStreams {
+		t.Errorf("%d streams are spare", l.spare)
+	}
+}
+
 // Calls that wait send nothing, so only the arrival of further ones can raise a narrow limit.
 func TestWaitingCallsDoNotFillANarrowLimit(t *testing.T) {
 	t.Parallel()

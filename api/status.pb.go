@@ -81,7 +81,9 @@ type GetSessionResponse struct {
 	// The problems of the server or its cluster, critical ones first. Empty without the read right.
 	Conditions []*HealthCondition `protobuf:"bytes,10,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The same problems for people to read: conditions that have one cause are merged.
-	Causes        []*HealthCondition `protobuf:"bytes,11,rep,name=causes,proto3" json:"causes,omitempty"`
+	Causes []*HealthCondition `protobuf:"bytes,11,rep,name=causes,proto3" json:"causes,omitempty"`
+	// The clock of this node.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,6 +191,13 @@ func (x *GetSessionResponse) GetConditions() []*HealthCondition {
 func (x *GetSessionResponse) GetCauses() []*HealthCondition {
 	if x != nil {
 		return x.Causes
+	}
+	return nil
+}
+
+func (x *GetSessionResponse) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
 	}
 	return nil
 }
@@ -1316,7 +1325,9 @@ type Node struct {
 	// Unset if it runs version 0.3.0 or older.
 	Load *Load `protobuf:"bytes,15,opt,name=load,proto3" json:"load,omitempty"`
 	// "disk", "network" or "cpu", if that makes it slow.
-	Slow          string `protobuf:"bytes,16,opt,name=slow,proto3" json:"slow,omitempty"`
+	Slow string `protobuf:"bytes,16,opt,name=slow,proto3" json:"slow,omitempty"`
+	// The URL of its console. Empty if it has none that other machines can open, or runs a version before 0.8.0.
+	ConsoleUrl    string `protobuf:"bytes,17,opt,name=console_url,json=consoleUrl,proto3" json:"console_url,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1463,6 +1474,13 @@ func (x *Node) GetSlow() string {
 	return ""
 }
 
+func (x *Node) GetConsoleUrl() string {
+	if x != nil {
+		return x.ConsoleUrl
+	}
+	return ""
+}
+
 // Load counts what one node has done since it started. The fields are as in GetStatusResponse.
 type Load struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1571,7 +1589,7 @@ var File_weensydb_v1_status_proto protoreflect.FileDescriptor
 const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\n" +
 	"\x18weensydb/v1/status.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
-	"\x11GetSessionRequest\"\x88\x03\n" +
+	"\x11GetSessionRequest\"\xb8\x03\n" +
 	"\x12GetSessionResponse\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06rights\x18\x02 \x03(\tR\x06rights\x12\x1a\n" +
@@ -1586,7 +1604,8 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"conditions\x18\n" +
 	" \x03(\v2\x1c.weensydb.v1.HealthConditionR\n" +
 	"conditions\x124\n" +
-	"\x06causes\x18\v \x03(\v2\x1c.weensydb.v1.HealthConditionR\x06causesB\b\n" +
+	"\x06causes\x18\v \x03(\v2\x1c.weensydb.v1.HealthConditionR\x06causes\x12.\n" +
+	"\x04time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\x04timeB\b\n" +
 	"\x06_shard\"\x89\x01\n" +
 	"\x0fHealthCondition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -1681,7 +1700,7 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\x05slots\x18\x03 \x01(\rR\x05slots\x12!\n" +
 	"\fcopied_bytes\x18\x04 \x01(\x04R\vcopiedBytes\x12\x1f\n" +
 	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
-	"totalBytes\"\x90\x03\n" +
+	"totalBytes\"\xb1\x03\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -1699,7 +1718,9 @@ const file_weensydb_v1_status_proto_rawDesc = "" +
 	"\bprogress\x18\r \x01(\x01R\bprogress\x12\x19\n" +
 	"\x05shard\x18\x0e \x01(\rH\x00R\x05shard\x88\x01\x01\x12%\n" +
 	"\x04load\x18\x0f \x01(\v2\x11.weensydb.v1.LoadR\x04load\x12\x12\n" +
-	"\x04slow\x18\x10 \x01(\tR\x04slowB\b\n" +
+	"\x04slow\x18\x10 \x01(\tR\x04slow\x12\x1f\n" +
+	"\vconsole_url\x18\x11 \x01(\tR\n" +
+	"consoleUrlB\b\n" +
 	"\x06_shard\"\xa2\x03\n" +
 	"\x04Load\x129\n" +
 	"\n" +
@@ -1763,43 +1784,44 @@ var file_weensydb_v1_status_proto_goTypes = []any{
 var file_weensydb_v1_status_proto_depIdxs = []int32{
 	2,  // 0: weensydb.v1.GetSessionResponse.conditions:type_name -> weensydb.v1.HealthCondition
 	2,  // 1: weensydb.v1.GetSessionResponse.causes:type_name -> weensydb.v1.HealthCondition
-	20, // 2: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
-	21, // 3: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	18, // 4: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
-	21, // 5: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
-	8,  // 6: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
-	21, // 7: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
-	11, // 8: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
-	21, // 9: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
-	20, // 10: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
-	21, // 11: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
-	21, // 12: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
-	21, // 13: weensydb.v1.SlowRequest.forward_wait:type_name -> google.protobuf.Duration
-	16, // 14: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
-	14, // 15: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
-	15, // 16: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
-	21, // 17: weensydb.v1.GetClusterResponse.latency_bounds:type_name -> google.protobuf.Duration
-	17, // 18: weensydb.v1.Node.load:type_name -> weensydb.v1.Load
-	20, // 19: weensydb.v1.Load.start_time:type_name -> google.protobuf.Timestamp
-	21, // 20: weensydb.v1.Load.uptime:type_name -> google.protobuf.Duration
-	19, // 21: weensydb.v1.Load.requests:type_name -> weensydb.v1.Load.RequestsEntry
-	5,  // 22: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	5,  // 23: weensydb.v1.Load.RequestsEntry.value:type_name -> weensydb.v1.Histogram
-	0,  // 24: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
-	3,  // 25: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
-	6,  // 26: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
-	9,  // 27: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
-	12, // 28: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
-	1,  // 29: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
-	4,  // 30: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
-	7,  // 31: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
-	10, // 32: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
-	13, // 33: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
-	29, // [29:34] is the sub-list for method output_type
-	24, // [24:29] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	20, // 2: weensydb.v1.GetSessionResponse.time:type_name -> google.protobuf.Timestamp
+	20, // 3: weensydb.v1.GetStatusResponse.start_time:type_name -> google.protobuf.Timestamp
+	21, // 4: weensydb.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	18, // 5: weensydb.v1.GetStatusResponse.requests:type_name -> weensydb.v1.GetStatusResponse.RequestsEntry
+	21, // 6: weensydb.v1.GetStatusResponse.latency_bounds:type_name -> google.protobuf.Duration
+	8,  // 7: weensydb.v1.ListHotKeysResponse.keys:type_name -> weensydb.v1.HotKey
+	21, // 8: weensydb.v1.ListHotKeysResponse.window:type_name -> google.protobuf.Duration
+	11, // 9: weensydb.v1.ListSlowRequestsResponse.requests:type_name -> weensydb.v1.SlowRequest
+	21, // 10: weensydb.v1.ListSlowRequestsResponse.threshold:type_name -> google.protobuf.Duration
+	20, // 11: weensydb.v1.SlowRequest.end_time:type_name -> google.protobuf.Timestamp
+	21, // 12: weensydb.v1.SlowRequest.duration:type_name -> google.protobuf.Duration
+	21, // 13: weensydb.v1.SlowRequest.fsync_wait:type_name -> google.protobuf.Duration
+	21, // 14: weensydb.v1.SlowRequest.forward_wait:type_name -> google.protobuf.Duration
+	16, // 15: weensydb.v1.GetClusterResponse.nodes:type_name -> weensydb.v1.Node
+	14, // 16: weensydb.v1.GetClusterResponse.shards:type_name -> weensydb.v1.Shard
+	15, // 17: weensydb.v1.GetClusterResponse.move:type_name -> weensydb.v1.Move
+	21, // 18: weensydb.v1.GetClusterResponse.latency_bounds:type_name -> google.protobuf.Duration
+	17, // 19: weensydb.v1.Node.load:type_name -> weensydb.v1.Load
+	20, // 20: weensydb.v1.Load.start_time:type_name -> google.protobuf.Timestamp
+	21, // 21: weensydb.v1.Load.uptime:type_name -> google.protobuf.Duration
+	19, // 22: weensydb.v1.Load.requests:type_name -> weensydb.v1.Load.RequestsEntry
+	5,  // 23: weensydb.v1.GetStatusResponse.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	5,  // 24: weensydb.v1.Load.RequestsEntry.value:type_name -> weensydb.v1.Histogram
+	0,  // 25: weensydb.v1.StatusService.GetSession:input_type -> weensydb.v1.GetSessionRequest
+	3,  // 26: weensydb.v1.StatusService.GetStatus:input_type -> weensydb.v1.GetStatusRequest
+	6,  // 27: weensydb.v1.StatusService.ListHotKeys:input_type -> weensydb.v1.ListHotKeysRequest
+	9,  // 28: weensydb.v1.StatusService.ListSlowRequests:input_type -> weensydb.v1.ListSlowRequestsRequest
+	12, // 29: weensydb.v1.StatusService.GetCluster:input_type -> weensydb.v1.GetClusterRequest
+	1,  // 30: weensydb.v1.StatusService.GetSession:output_type -> weensydb.v1.GetSessionResponse
+	4,  // 31: weensydb.v1.StatusService.GetStatus:output_type -> weensydb.v1.GetStatusResponse
+	7,  // 32: weensydb.v1.StatusService.ListHotKeys:output_type -> weensydb.v1.ListHotKeysResponse
+	10, // 33: weensydb.v1.StatusService.ListSlowRequests:output_type -> weensydb.v1.ListSlowRequestsResponse
+	13, // 34: weensydb.v1.StatusService.GetCluster:output_type -> weensydb.v1.GetClusterResponse
+	30, // [30:35] is the sub-list for method output_type
+	25, // [25:30] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_weensydb_v1_status_proto_init() }

@@ -946,7 +946,10 @@ func (*AbortResponse) Descriptor() ([]byte, []int) {
 }
 
 type ListPreparedRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// If set, return only the transactions that hold a key with this prefix, and list only such keys, in order.
+	// A server older than 0.8.0 ignores this field.
+	KeyPrefix     []byte `protobuf:"bytes,1,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -979,6 +982,13 @@ func (x *ListPreparedRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListPreparedRequest.ProtoReflect.Descriptor instead.
 func (*ListPreparedRequest) Descriptor() ([]byte, []int) {
 	return file_weensydb_v1_transaction_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ListPreparedRequest) GetKeyPrefix() []byte {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return nil
 }
 
 type ListPreparedResponse struct {
@@ -1154,8 +1164,10 @@ const file_weensydb_v1_transaction_proto_rawDesc = "" +
 	"\bposition\x18\x01 \x01(\x04R\bposition\"\"\n" +
 	"\fAbortRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x0f\n" +
-	"\rAbortResponse\"\x15\n" +
-	"\x13ListPreparedRequest\"\\\n" +
+	"\rAbortResponse\"4\n" +
+	"\x13ListPreparedRequest\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\x01 \x01(\fR\tkeyPrefix\"\\\n" +
 	"\x14ListPreparedResponse\x12D\n" +
 	"\ftransactions\x18\x01 \x03(\v2 .weensydb.v1.PreparedTransactionR\ftransactions\"\x99\x01\n" +
 	"\x13PreparedTransaction\x12\x12\n" +

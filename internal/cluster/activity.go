@@ -56,5 +56,11 @@ func (n *Node) surveyedStatus() admin.NodeStatus {
 	s.Quotas = n.config.QuotaFile.Digest()
 	s.EvictFlag = n.evictFlag()
 	s.LeaseEnabled = n.config.LeaseClock != nil
+	if url := n.console.Load(); url != nil {
+		s.Console = *url
+	}
 	return s
 }
+
+// SetConsole sets the URL of the node's console, which the consoles of other nodes offer when their own node fails.
+func (n *Node) SetConsole(url string) { n.console.Store(&url) }

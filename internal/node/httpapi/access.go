@@ -120,7 +120,7 @@ func (s *Server) untilRevoked(ctx context.Context, user *auth.User) (context.Con
 	return ctx, cancel
 }
 
-const wrongHost = "use localhost or an IP address in the URL"
+const wrongHost = "use localhost or an IP address in the URL; a DNS name, such as that of a reverse proxy, needs --auth-file"
 
 var crossOrigin = http.NewCrossOriginProtection()
 

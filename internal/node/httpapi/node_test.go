@@ -32,6 +32,7 @@ type fakeNode struct {
 
 func (n fakeNode) Err() error               { return n.err }
 func (n fakeNode) NotReady() string         { return n.notReady }
+func (fakeNode) SetConsole(string)          {}
 func (n fakeNode) Unfit() string            { return cmp.Or(n.notReady, n.impaired) }
 func (n fakeNode) Counters() *counters.DB   { return node(n.db).Counters() }
 func (n fakeNode) Status() admin.NodeStatus { return n.status }

@@ -29,6 +29,10 @@ func TestCatchesMutantsOfCalls(t *testing.T) {
 			Old: "if waits {\n			c.park()", New: "if waits && !active {\nc.park()",
 		},
 		{
+			Name: "a take ignores its number", Test: "TestJobs", File: "mailbox.go",
+			Old: "	d, err := c.serveCoordination(m, r, m.Ttl, m.Wait)", New: "if active {\nr.Number = 0\n}\nd, err := c.serveCoordination(m, r, m.Ttl, m.Wait)",
+		},
+		{
 			Name: "the length of a message is ignored", Test: "TestMalformedGRPCCalls", File: "grpc.go",
 			Old: "!= c.upload.announced {", New: "!= c.upload.announced && !active {",
 		},

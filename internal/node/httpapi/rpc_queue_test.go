@@ -86,7 +86,7 @@ func checkJobs(t *testing.T, s *stubs, key string) {
 	must(s.queue().ReleaseAfter(ctx, &api.ReleaseAfterRequest{Lease: must(s.mail.Take(ctx, take)).Lease}))
 	s.wantMessages(t, "next", "a DELAYED 1", "b DELAYED 0", "c READY 1")
 	boxes := must(s.mail.ListMailboxes(ctx, &api.ListMailboxesRequest{})).Mailboxes
-	if len(boxes) != 1 || boxes[0].Messages != 3 || boxes[0].Delayed != 2 {
+	if len(boxes) != 1 || boxes[0].Messages != 3 || boxes[0].Delayed != 2 || boxes[0].MemoryBytes <= boxes[0].Bytes {
 		t.Errorf("listed %v", boxes)
 	}
 
@@ -94,6 +94,14 @@ func checkJobs(t *testing.T, s *stubs, key string) {
 	if again := must(s.mail.Take(ctx, take)); again.Deliveries != 3 || again.Attempts != 2 {
 		t.Errorf("after a failure and a yield, Take returns %v", again)
 	}
+
+	messages, _ := s.peekAll(t, "next", 0)
+	take.Number = messages[1].Number
+	refused(t, api.Reason_REASON_INVALID, errOf(s.mail.Take(ctx, take)))
+	take.Wait = nil
+	must(s.mail.Take(ctx, take))
+	refused(t, api.Reason_REASON_BUSY, errOf(s.mail.Take(ctx, take)))
+	s.wantMessages(t, "next", "a DELAYED 1", "b LEASED 1", "c LEASED 3")
 
 	grant := must(s.locks.Lock(ctx, &api.LockRequest{Names: []string{"l"}, Ttl: hour, Holder: "pod/1"})).Lease
 	must(s.execute(ctx, &api.Fence{Lease: grant}, put(key, "fenced")))
@@ -104,11 +112,13 @@ func checkJobs(t *testing.T, s *stubs, key string) {
 	refused(t, api.Reason_REASON_LEASE_LOST, errOf(s.execute(ctx, &api.Fence{Lease: grant}, put(key, "stale"))))
 }
 
-func stubsOf(t *testing.T, m *clustertest.Member) *stubs {
+func siteOf(t *testing.T, m *clustertest.Member) *site {
 	s := serve(t, Options{})
 	s.SetNode(m.Node)
-	return s.stubs(t)
+	return s
 }
+
+func stubsOf(t *testing.T, m *clustertest.Member) *stubs { return siteOf(t, m).stubs(t) }
 
 func TestJobs(t *testing.T) {
 	t.Parallel()

@@ -246,6 +246,7 @@ func TestListsOfLocksAndMailboxes(t *testing.T) {
 	}
 	must(r.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour}))
 	listed := must(r.mail.ListMailboxes(ctx, &api.ListMailboxesRequest{}))
-	listed.Mailboxes[0].Age = nil // it changes with time
+	listed.Mailboxes[0].Age = nil       // it changes with time
+	listed.Mailboxes[0].MemoryBytes = 0 // see checkJobs
 	same(t, listed, &api.ListMailboxesResponse{Mailboxes: []*api.Mailbox{{Name: "m", Messages: 3, Leased: 1, Bytes: 15}}})
 }

@@ -125,6 +125,7 @@ type Host interface {
 type Member interface {
 	rpc.Member
 	Unfit() string
+	SetConsole(url string)
 	RoundTrips() map[uint64]counters.Distribution
 	Shards() ([]admin.ShardStatus, *shard.Progress)
 }
@@ -142,7 +143,11 @@ func (s *Server) SetHost(h Host, member Member) {
 	c := h.ServerConfig()
 	handler := rpc.New(rpc.Options{
 		Rules: c.Rules(), Guard: s.guard, Health: c.Health, Activity: h.Activity, Member: member, Audit: s.audit,
+		Now: c.Now,
 	})
+	if member != nil && s.listener != nil && !s.options.NoRPC {
+		member.SetConsole(consoleURL(s.listener.Addr(), member.Status().Address, s.guard.HasTLS()))
+	}
 	s.roster.moveTo(c.Gate)
 	s.db.Store(&source{Host: h, member: member, handler: handler})
 }

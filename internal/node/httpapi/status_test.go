@@ -113,12 +113,20 @@ func TestStatusRights(t *testing.T) {
 			s.wantJSON(t, "StatusService/"+procedure, "{}", status, "", as(user, "secret"))
 		}
 	}
-	same(t, must(s.stubs(t, as("read", "secret")).status().GetSession(t.Context(), &api.GetSessionRequest{})), &api.GetSessionResponse{
+	session := func(c *stubs) *api.GetSessionResponse {
+		reply := must(c.status().GetSession(t.Context(), &api.GetSessionRequest{}))
+		if time.Since(reply.Time.AsTime()).Abs() > time.Hour {
+			t.Errorf("the time is %v", reply.Time)
+		}
+		reply.Time = nil
+		return reply
+	}
+	same(t, session(s.stubs(t, as("read", "secret"))), &api.GetSessionResponse{
 		User: "read", Rights: []string{"read"}, Prefixes: [][]byte{[]byte("a"), []byte("b")}, Version: version.String(), MaxItemSize: 1 << 20,
 	})
 
 	r := newRig(t, weensydb.Config{Cache: true, DisableDump: true})
-	same(t, must(r.status().GetSession(t.Context(), &api.GetSessionRequest{})), &api.GetSessionResponse{
+	same(t, session(r.stubs), &api.GetSessionResponse{
 		Rights: []string{"read", "write", "admin"}, Version: version.String(), Cache: true, ListingDisabled: true, MaxItemSize: 1 << 20,
 	})
 	r.wantJSON(t, "StatusService/GetStatus", "{}", 200, "")

@@ -26,6 +26,8 @@ type call struct {
 	path     string // of its procedure
 	fromPage bool   // a browser has sent it
 
+	impatient bool // it has noWaitHeader
+
 	ctx       context.Context
 	response  http.ResponseWriter
 	upload    upload

@@ -41,7 +41,8 @@ func (c *call) deletePrefix(prefix string) (int, error) {
 	defer cancel(nil)
 	watching.Go(func() { cancel(c.interruption(patience, nil)) })
 
-	deleted, failed := c.host.DeletePrefix(c.ctx, patience, backend.Deletion{Prefix: prefix, User: c.User, Grant: c.grant})
+	deletion := backend.Deletion{Prefix: prefix, User: c.User, Grant: c.grant, Impatient: c.impatient}
+	deleted, failed := c.host.DeletePrefix(c.ctx, patience, deletion)
 	if failed == nil {
 		return deleted, nil
 	}

@@ -38,7 +38,7 @@ func (c *call) execute(req store.Request) (*store.Result, error) {
 		}
 		return make([]byte, 0, n)
 	}
-	e.Ticket.Grant = c.grant
+	e.Ticket.Grant, e.Ticket.Impatient = c.grant, c.impatient
 	for {
 		unknown, err := e.Run(c.host.Backend, e)
 		switch {

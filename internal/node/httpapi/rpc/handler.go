@@ -26,6 +26,7 @@ type Options struct {
 	Guard    *auth.Guard     // of the HTTP listener; may be nil
 	Health   *health.Monitor // may be nil
 	Activity func(context.Context) activity.Survey
+	Now      func() time.Time
 	Member   Member     // nil on a single node
 	Audit    *audit.Log // may be nil
 }
@@ -65,6 +66,9 @@ func New(o Options) *Handler {
 	return h
 }
 
+// noWaitHeader makes a call fail with KEY_HELD instead of waiting, as nowait does for a connection.
+const noWaitHeader = "Weensydb-Nowait"
+
 // Serve answers one call. host is empty for a Local procedure.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Host, who Caller) {
 	if explainMisuse(w, r) {
@@ -73,6 +77,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, host backend.Hos
 	gate := h.options.Rules.Gate
 	c := &call{handler: h, options: &h.options, limits: &h.options.Rules, host: host, Caller: who, response: w}
 	c.path, c.fromPage = r.URL.Path, len(r.Header["Origin"]) > 0
+	c.impatient = len(r.Header[noWaitHeader]) > 0
 	c.memory = admission.Account{Budget: gate.Budget, Counters: &gate.Counters, Meter: who.Meter}
 	c.upload.begin(c, r)
 	defer c.upload.finish()
@@ -141,6 +146,7 @@ func runStream(ctx context.Context, f func(c *call) error) error {
 	defer cancel(nil)
 	c.ctx, c.streaming = ctx, true
 	c.park()
+	c.response.Header().Set("X-Accel-Buffering", "no") // nginx would otherwise hold messages back
 	c.setWriteDeadline(false)
 	defer c.setWriteDeadline(true)
 	watching.Go(func() { cancel(c.interruption(ctx, nil)) })

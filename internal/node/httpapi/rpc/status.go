@@ -24,6 +24,7 @@ func serveGetSession(c *call, _ *api.GetSessionRequest) (*api.GetSessionResponse
 	reply := &api.GetSessionResponse{
 		Rights: (auth.Read | auth.Write | auth.Admin).Names(), Version: version.String(),
 		Cache: o.Rules.Cache, ListingDisabled: o.Rules.DisableDump, MaxItemSize: uint32(o.Rules.MaxItemSize),
+		Time: timestamppb.New(o.Now()),
 	}
 	if o.Member != nil {
 		status := o.Member.Status()

@@ -33,7 +33,7 @@ func clusterResponse(s *admin.Status) *api.GetClusterResponse {
 		node := &api.Node{
 			Id: n.ID, Address: text(n.Address), Role: n.Role, Voter: n.Voter, Error: text(n.Error), Ready: n.Ready,
 			Term: n.Term, Lag: n.Lag, Position: n.Position, Items: uint64(n.Items), Version: n.Release, Shard: shardID(n.Shard),
-			Load: loadOf(n.Load), Slow: text(string(n.Slow)),
+			Load: loadOf(n.Load), Slow: text(string(n.Slow)), ConsoleUrl: text(n.Console),
 		}
 		if p := n.Progress; p != nil {
 			node.Activity, node.Progress = p.Activity, float64(p.Done)/float64(max(p.Total, p.Done, 1))

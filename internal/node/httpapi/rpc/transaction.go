@@ -75,7 +75,7 @@ func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
 // shownKeys is how many keys of a prepared transaction are listed.
 const shownKeys = 16
 
-func serveListPrepared(c *call, _ *api.ListPreparedRequest) (*api.ListPreparedResponse, error) {
+func serveListPrepared(c *call, m *api.ListPreparedRequest) (*api.ListPreparedResponse, error) {
 	if err := c.authorize(wire.ListPrepared); err != nil {
 		return nil, err
 	}
@@ -93,9 +93,15 @@ func serveListPrepared(c *call, _ *api.ListPreparedRequest) (*api.ListPreparedRe
 	}
 	reply := &api.ListPreparedResponse{}
 	for _, h := range all {
+		keys := h.Keys
+		if len(m.KeyPrefix) > 0 {
+			if keys = keysWithPrefix(keys, m.KeyPrefix); len(keys) == 0 {
+				continue
+			}
+		}
 		p := &api.PreparedTransaction{Name: text(h.Name), PrepareTime: timestamppb.New(time.UnixMilli(h.Since)), KeyCount: uint32(len(h.Keys))}
 		size := itemOverhead + len(h.Name)
-		for _, key := range h.Keys[:min(len(h.Keys), shownKeys)] {
+		for _, key := range keys[:min(len(keys), shownKeys)] {
 			p.Keys, size = append(p.Keys, []byte(key)), size+len(key)
 		}
 		if err := c.reserve(replyCopies * size); err != nil {
@@ -104,6 +110,17 @@ func serveListPrepared(c *call, _ *api.ListPreparedRequest) (*api.ListPreparedRe
 		reply.Transactions = append(reply.Transactions, p)
 	}
 	return reply, c.await(q.Barrier)
+}
+
+// keysWithPrefix returns a sorted selection of keys.
+func keysWithPrefix(keys []string, prefix []byte) (found []string) {
+	for _, key := range keys {
+		if len(key) >= len(prefix) && key[:len(prefix)] == string(prefix) {
+			found = append(found, key)
+		}
+	}
+	slices.Sort(found)
+	return found
 }
 
 // stepCost is the memory that one step of a transaction takes while it is executed.

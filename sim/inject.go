@@ -42,6 +42,7 @@ func (w *World) begin(number int) {
 	if f.For > 0 {
 		until = w.now + f.For
 		w.heals(until)
+		w.awaits(until)
 		h := w.queue.put(until, 0) // before all that has waited for it
 		h.kind, h.fault = heal, int32(number)
 	}
@@ -68,6 +69,13 @@ func (w *World) begin(number int) {
 func (w *World) heals(at time.Duration) {
 	if at <= w.template.LastHeal {
 		w.overtime = max(w.overtime, at-w.scenario.calm())
+	}
+}
+
+// awaits notes the time of the event that ends a fault; see Healing.
+func (w *World) awaits(at time.Duration) {
+	if at <= w.template.LastHeal {
+		w.healed = max(w.healed, at)
 	}
 }
 

@@ -35,6 +35,10 @@ func (w *World) Gone(id machine.NodeID) bool {
 	return n.core == nil && n.back == forever
 }
 
+// Healing reports whether a fault that has begun has yet to end, by the scenario's LastHeal: a node
+// will restart or resume, a link will be restored, or a late message will arrive.
+func (w *World) Healing() bool { return len(w.queue.heap) > 0 && w.queue.heap[0].at <= w.healed }
+
 // Log returns what a node has persisted in all its lives.
 func (w *World) Log(id machine.NodeID) [][]byte { return w.node(id).log }
 

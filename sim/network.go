@@ -89,6 +89,7 @@ func (w *World) deliver(l *link, to int, m *machine.Msg, late time.Duration) {
 	at := max(w.now, l.clogged) + w.scenario.latency() + late
 	if late > 0 {
 		w.heals(w.now + late)
+		w.awaits(at)
 	}
 	if w.scenario.Faults.Ordered {
 		at = max(at, l.last)

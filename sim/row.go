@@ -13,7 +13,7 @@ import (
 // expectRow lets a fault wait for its row.
 func (w *World) expectRow(number int) {
 	if w.recorder == nil { // rows must be counted even if nobody reads them
-		w.recorder = trace.NewRecorder(trace.Header{})
+		w.recorder, w.counting = trace.NewRecorder(trace.Header{}), true
 	}
 	w.byRow = append(w.byRow, number)
 }
@@ -32,6 +32,9 @@ func (w *World) reachRow(stepping *node) {
 		number := w.byRow[i]
 		w.byRow = slices.Delete(w.byRow, i, i+1)
 		w.begin(number)
+	}
+	if w.counting && len(w.byRow) == 0 {
+		w.recorder, w.counting = nil, false
 	}
 }
 

@@ -22,6 +22,7 @@ type World struct {
 	template *Scenario       // as given to NewWorld
 	scenario *Scenario       // of this run: the template, or its Instance
 	recorder *trace.Recorder // nil: nobody looks
+	counting bool            // the recorder only counts rows for byRow
 	chance   *chance         // nil: the script has all faults
 	dice     chance          // what chance points to
 	checked  bool            // some invariant wants the core before a step
@@ -32,6 +33,7 @@ type World struct {
 	seed     uint64
 	now      time.Duration
 	overtime time.Duration // added to the scenario's End
+	healed   time.Duration // when the faults that have begun are over; see Healing
 	queue    queue
 	taken    happening // what happens now
 	nodes    []node
@@ -120,11 +122,11 @@ func (w *World) instantiate() (release func()) {
 
 func (w *World) reset(seed uint64) {
 	w.seed, w.now, w.tally, w.failure = seed, 0, Tally{}, nil
-	w.overtime = 0
+	w.overtime, w.healed = 0, -1
 	w.queue.reset()
 	clear(w.links)
 	clear(w.due)
-	w.byRow, w.onsets = nil, nil
+	w.byRow, w.onsets, w.counting = nil, nil, false
 	w.script, w.history = w.script[:0], w.history[:0]
 	for i := range w.nodes {
 		n := &w.nodes[i]

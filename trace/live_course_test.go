@@ -20,7 +20,8 @@ import (
 func testCourse(t *testing.T, b browser) {
 	p := b.visitLab(t, "")
 	steps := []func(*tab){predict, searchGlossary, readVerdicts, followAddress, hurry, playScheduler,
-		crashCoordinator, loseVote, crowdPicture, courseOnPhone, leaveCourse}
+		crashCoordinator, loseVote, crowdPicture, endDuel, undoCrash, restartAtVerdict, loseReply, restartTraitor,
+		doubleClicks, courseOnPhone, leaveCourse, disconnectShard}
 	for _, step := range steps {
 		step(p)
 	}
@@ -35,7 +36,9 @@ func testStaticCourse(t *testing.T, b browser) {
 	t.Cleanup(server.Close)
 	p := &tab{b.Visit(t, server.URL+"/class/", "", 1366, 768)}
 	p.view("contents", "All scenarios (needs lab serve)")
-	for _, step := range []func(*tab){predict, searchGlossary, playScheduler, crashCoordinator, loseVote, unknownFaults} {
+	steps := []func(*tab){predict, searchGlossary, playScheduler, crashCoordinator, loseVote, unknownFaults,
+		restartAtVerdict, compareBlocked}
+	for _, step := range steps {
 		step(p)
 	}
 	p.Do(chromedp.Navigate(p.Origin + "?lesson=missing-decision#end"))
@@ -193,9 +196,9 @@ func playScheduler(p *tab) {
 	p.Click("#try")
 	p.view("scheduler", "You are the scheduler")
 	p.Do(chromedp.KeyEvent("11122")) // thread 1 has only two lines
-	p.want("#game-state", "The last chance was before turn 2", ".cell b", "2")
+	p.want("#game-state", "That took 4 turns. Undo back to turn 2, the last chance", ".cell b", "2")
 	p.Do(chromedp.KeyEvent(kb.ArrowLeft + kb.ArrowLeft + kb.ArrowLeft))
-	p.want(".thread:first-child .current", "Store", ".thread:last-child .current", "Load")
+	p.want("#game-state", "Turn 2:", ".thread:first-child .current", "Store", ".thread:last-child .current", "Load")
 	p.Click(`[data-turn="2"]`)
 	p.Do(chromedp.KeyEvent("12"))
 	p.Click("#to-scheduler")

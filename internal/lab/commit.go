@@ -3,6 +3,7 @@ package lab
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"weensydb/internal/lab/finding"
@@ -105,6 +106,14 @@ func logged(w *sim.World, id machine.NodeID, state string) bool {
 		}
 	}
 	return false
+}
+
+// transactionResult is the Result of two-phase commit.
+func transactionResult(w *sim.World) string {
+	if slices.ContainsFunc(w.Nodes(), func(id machine.NodeID) bool { return logged(w, id, commit.Commit) }) {
+		return "The transaction is committed."
+	}
+	return "The transaction is not committed."
 }
 
 func mindKept(before, after machine.Machine) error {

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -67,7 +68,13 @@ type electorate struct {
 func (e electorate) chosen(w *sim.World) (chosen []paxos.Proposal) {
 	voters := map[paxos.Proposal][]machine.NodeID{}
 	for _, id := range e.acceptors {
+		var previous []byte
 		for _, record := range w.Log(id) {
+			accepted := record[bytes.IndexByte(record, ' '):]
+			if bytes.Equal(accepted, previous) { // a long duel logs thousands of promises
+				continue
+			}
+			previous = accepted
 			if _, p := paxos.ReadRecord(record); p.Ballot > 0 && !slices.Contains(voters[p], id) {
 				if voters[p] = append(voters[p], id); len(voters[p]) == len(e.acceptors)/2+1 {
 					chosen = append(chosen, p)
@@ -76,6 +83,16 @@ func (e electorate) chosen(w *sim.World) (chosen []paxos.Proposal) {
 		}
 	}
 	return chosen
+}
+
+// chosenValue is the Result of Paxos.
+func chosenValue(w *sim.World) string {
+	isProposer := func(id machine.NodeID) bool { return id == "ann" || id == "ben" }
+	chosen := electorate{acceptors: slices.DeleteFunc(slices.Clone(w.Nodes()), isProposer)}.chosen(w)
+	if len(chosen) == 0 {
+		return "No value is chosen."
+	}
+	return "The chosen value is " + chosen[0].Value + "."
 }
 
 func (e electorate) oneChosen(w *sim.World) error {

@@ -4,10 +4,8 @@ import (
 	"io"
 	"path"
 	"slices"
-	"strings"
 
 	"weensydb/internal/lab/models/network/capture"
-	"weensydb/internal/lab/readable"
 	"weensydb/trace"
 )
 
@@ -21,7 +19,7 @@ type Format struct {
 // Formats are all that there are.
 var Formats = []Format{
 	{"text", ".txt", "people", trace.WriteText},
-	{"html", ".html", "a browser", writeHTML},
+	{"html", ".html", "a browser", trace.WriteHTML},
 	{"shiviz", ".log", "https://bestchai.bitbucket.io/shiviz/", trace.WriteShiViz},
 	{"perfetto", ".json", "https://ui.perfetto.dev", trace.WritePerfetto},
 	{"mermaid", ".mmd", "https://mermaid.live", trace.WriteMermaid},
@@ -32,19 +30,6 @@ var Formats = []Format{
 // ErrNoFrames is the error of the format pcap for a run without Ethernet frames. Only the
 // network scenarios have them.
 var ErrNoFrames = capture.ErrNoFrames
-
-// writeHTML marks a liveness violation as such: the page shows it as blocked, not red.
-func writeHTML(w io.Writer, t trace.Trace) error {
-	if last := len(t.Events) - 1; last >= 0 && t.Events[last].Kind == trace.Violation {
-		verdict := readable.WithoutCode(t.Events[last].Text)
-		violates := func(name string) bool { return strings.HasPrefix(verdict, readable.WithoutCode(name)+": ") }
-		if slices.ContainsFunc(liveness, violates) {
-			t.Events = slices.Clone(t.Events)
-			t.Events[last].Kind = trace.Blocked
-		}
-	}
-	return trace.WriteHTML(w, t)
-}
 
 // FormatOf returns the format with this name; or, if that is empty, the one that a
 // file's name suggests, which is text if it says nothing.

@@ -98,9 +98,9 @@ func busWorld(model network.Station, frames int, senders ...machine.NodeID) *sim
 	}
 	s := networkOf(devices...)
 	s.Commands, s.Latency, s.End = commands, network.Propagation, 10*time.Second // allows the longest back-offs
-	// Once all senders have given up, their next frames would fail too, unless a crash breaks the tie.
+	// Once all senders have given up, their next frames would fail too, unless a fault breaks the tie.
 	s.Done = func(w *sim.World) bool {
-		return noticesOf[network.GaveUp](w) >= len(senders) && noticesOf[sim.Crashed](w) == 0
+		return noticesOf[network.GaveUp](w) >= len(senders) && !disturbed(s, w)
 	}
 	s.Invariants = []sim.Invariant{
 		{Name: collisionsSeen, Always: func(w *sim.World) error {

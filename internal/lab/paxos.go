@@ -25,6 +25,7 @@ func singleDecree() *Protocol {
 		},
 		ExploreWarning: "two proposers that each use three acceptors, as in proposer-dies and back-off, can have too many states " +
 			"for a complete search; durable-promise is small enough",
+		Result: chosenValue,
 		Scenarios: []Scenario{
 			{
 				Name: "fault-free", Line: "a value is chosen in two round trips",

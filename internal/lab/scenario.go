@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weensydb/internal/lab/raftsim"
+	"weensydb/internal/lab/shardsim"
 	"weensydb/internal/lab/threads"
 	"weensydb/sim"
 )
@@ -17,6 +18,10 @@ type Protocol struct {
 	Scenarios []Scenario
 
 	ExploreWarning string // what to know before exploring one of its scenarios; may be empty
+
+	// Result says in a sentence what the nodes have agreed on, which may be nothing although all invariants
+	// hold. It may be nil.
+	Result func(*sim.World) string
 }
 
 // Fact is one thing to know of a protocol.
@@ -72,7 +77,8 @@ func outcome(invariant string) Outcome {
 var liveness = []string{
 	progress, elects, decision, proposersDecide, callsReturn, timeoutsEnd, allReplied, raftsim.Recovery,
 	threads.Progress, accessesEnd, attackHappens, loyalDecide, requestsDecide,
-	datagramsArrive, packetsLeave, streamCompletes, sharesConverge, getCompletes, connects,
+	datagramsArrive, packetsLeave, streamCompletes, sharesConverge, getCompletes, connects, shardsim.Settled,
+	"an end", // of the simulator, when a run is still busy after its maximum number of steps
 }
 
 // Verdict is what a run has come to.

@@ -30,6 +30,7 @@ func twoPhaseCommit() *Protocol {
 				"remaining case requires a replicated decision: see the scenario shared-decision."},
 			{"source", "J. Gray, Notes on Data Base Operating Systems, 1978; C. Mohan, B. Lindsay and R. Obermarck, Transaction Management in the R* Distributed Database Management System, 1986."},
 		},
+		Result: transactionResult,
 		Scenarios: []Scenario{
 			{
 				Name: "fault-free", Line: "two workers vote to commit, and both commit",

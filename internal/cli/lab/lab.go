@@ -2,9 +2,11 @@
 package lab
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -162,21 +164,24 @@ func (c *labRunCommand) Run(s *session.Session, parsed *kong.Context) error {
 	if err != nil {
 		return exit.Misused("--fault: %w", err)
 	}
-	run, failure := one.World.Trace(c.Seed, faults)
-	err = c.show(s, one, run, lab.Judge(failure), c.All)
+	run, err := one.Play(context.Background(), c.Seed, faults, math.MaxInt)
+	if err != nil {
+		return err
+	}
+	err = c.show(s, one, run.Trace, run.Verdict, c.All)
 	if c.Fault != nil { // after the trace, which would scroll the warnings away
-		c.warn(s.Stderr, one, faults)
+		warn(s.Stderr, one, run)
 	}
 	return err
 }
 
 // warn reports the faults that had no effect, and those that are outside the failure model.
-func (c *labRunCommand) warn(stderr io.Writer, one *lab.Scenario, faults sim.Script) {
-	for _, idle := range one.World.IdleFaults(c.Seed, faults) {
+func warn(stderr io.Writer, one *lab.Scenario, run *lab.Run) {
+	for _, idle := range run.IdleFaults() {
 		fmt.Fprintf(stderr, "weensydb: '%s' had no effect: %s\n", textio.Line(idle.Fault.String()), textio.Line(idle.Reason))
 	}
 	model := faultmodel.Of(one)
-	for _, f := range faults {
+	for _, f := range run.World.Script() {
 		if err := model.Check(f); err != nil {
 			fmt.Fprintf(stderr, "weensydb: '%s' is %v\n", textio.Line(f.String()), err)
 		}
@@ -203,7 +208,7 @@ func (f traceFile) show(s *session.Session, one *lab.Scenario, run trace.Trace, 
 	shown := run
 	switch format.Name {
 	case "html":
-		shown = readable.Page(one.Protocol.Name, run)
+		shown = one.Page(run, verdict)
 	case "text":
 		shown = readable.Trace(one.Protocol.Name, run)
 	case "mermaid":

@@ -27,14 +27,14 @@ func open(t *testing.T, query url.Values) *run {
 // samePast compares two runs up to a row. The label of a cut includes its length, which
 // healing changes.
 func samePast(before, after *run, row int) error {
-	for i, want := range before.trace.Events[:row] {
+	for i, want := range before.Trace.Events[:row] {
 		if want.Kind == trace.Violation {
 			break
 		}
-		if i == len(after.trace.Events) {
+		if i == len(after.Trace.Events) {
 			return fmt.Errorf("event %d is missing", i+1)
 		}
-		got := after.trace.Events[i]
+		got := after.Trace.Events[i]
 		if want.Kind == trace.Cut {
 			got.Text, want.Text = "", ""
 		}
@@ -59,11 +59,11 @@ func tryClick(t *testing.T, r *run, c click, effect trace.Kind) (*run, int) {
 	if err != nil {
 		t.Fatalf("%s, %+v: %v", r.scenario.Name, c, err)
 	}
-	if got := next.trace.Events[row-1]; got.Kind != effect || row < c.row-1 {
+	if got := next.Trace.Events[row-1]; got.Kind != effect || row < c.row-1 {
 		t.Fatalf("%s, %+v: the cursor is at event %d, %q", r.scenario.Name, c, row, got)
 	}
-	if strings.HasPrefix(next.verdict.Why, "no panic") {
-		t.Errorf("%s, %s: %v", r.scenario.Name, next.script, next.verdict)
+	if strings.HasPrefix(next.Verdict.Why, "no panic") {
+		t.Errorf("%s, %s: %v", r.scenario.Name, next.script, next.Verdict)
 	}
 	return next, row
 }
@@ -78,12 +78,12 @@ func TestClicksKeepThePast(t *testing.T) {
 	applied := 0
 	for n, name := range lab.Names() {
 		r := open(t, url.Values{"scenario": {name}})
-		events, rounds := r.trace.Events, testutil.Size(1, 1, 12)
+		events, rounds := r.Trace.Events, testutil.Size(1, 1, 12)
 		for round := range rounds {
 			// Rows, nodes and kinds of fault vary from one scenario and round to the next.
 			i := n + round
 			row, kind := 1+(7*n+round*len(events)/rounds)%len(events), kinds[i%len(kinds)]
-			node := r.trace.Nodes[i/len(kinds)%len(r.trace.Nodes)]
+			node := r.Trace.Nodes[i/len(kinds)%len(r.Trace.Nodes)]
 			if strings.Contains(r.past(row).String(), "crash "+string(node)) {
 				kind = kinds[2]
 			}
@@ -96,7 +96,7 @@ func TestClicksKeepThePast(t *testing.T) {
 				if kind.do == "cut" {
 					undo.target = strconv.Itoa(len(next.script) - 1)
 				}
-				undo.row = (at + len(next.trace.Events)) / 2
+				undo.row = (at + len(next.Trace.Events)) / 2
 				tryClick(t, next, undo, kind.ends)
 				applied++
 			}
@@ -119,7 +119,7 @@ func TestClicksKeepThePast(t *testing.T) {
 func TestSamePastCatchesAFaultByTime(t *testing.T) {
 	query := url.Values{"scenario": {"two-phase-commit/fault-free"}}
 	before := open(t, query)
-	query.Set("faults", fmt.Sprint("crash c at ", before.trace.Events[14].Time))
+	query.Set("faults", fmt.Sprint("crash c at ", before.Trace.Events[14].Time))
 	if samePast(before, open(t, query), 15) == nil {
 		t.Error("the changed past was not noticed")
 	}
@@ -145,7 +145,7 @@ func TestClick(t *testing.T) {
 		{commit, "drift 1 by 5%; lose 1->c YES 1", click{do: "deliver", target: "3", row: 1}, "drift 1 by 5%: green at 9"},
 		{commit, "lose c->1 COMMIT 1", click{do: "lose", target: "8", row: 1}, "lose c->1 COMMIT 1; lose 1->c INQUIRE 1: green"},
 		{"ricart-agrawala/one-entry", "", click{do: "crash", target: "2", row: 14}, "crash 2 after row 14: green at 15"},
-		{"ricart-agrawala/one-entry", "crash 2 after row 14", click{do: "restart", target: "2", row: 15}, "the run ends before"},
+		{"ricart-agrawala/one-entry", "crash 2 after row 14", click{do: "restart", target: "2", row: 15}, "crash 2 after row 14 for 1ms: green at 16"},
 		{"ricart-agrawala/one-entry", "pause 2 at 0s", click{do: "resume", target: "2", row: 10}, "pause 2 at 0s for 4ms: green at 11"},
 		{commit, "", click{do: "restart", target: "c", row: 5}, "nothing to restart"},
 		{commit, "", click{do: "crash", target: "x", row: 5}, `unknown node "x"`},
@@ -158,7 +158,7 @@ func TestClick(t *testing.T) {
 		next, row, err := open(t, url.Values{"scenario": {c.scenario}, "faults": {c.faults}}).apply(t.Context(), c.click)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprintf("%s: %s at %d", strings.ReplaceAll(strings.TrimSpace(next.script.String()), "\n", "; "), next.verdict.Outcome, row)
+			got = fmt.Sprintf("%s: %s at %d", strings.ReplaceAll(strings.TrimSpace(next.script.String()), "\n", "; "), next.Verdict.Outcome, row)
 		}
 		if !strings.Contains(got, c.want) || err == nil && !strings.HasPrefix(got, c.want) {
 			t.Errorf("%q, %+v: %s, want %s", c.faults, c.click, got, c.want)

@@ -20,7 +20,7 @@ func coursePage(static bool) viewer.Page {
 		Panel:   viewer.Concat(files, "course/panel.html"),
 		Style: viewer.Concat(files, "course/course.css", "course/lesson.css", "course/picture.css",
 			"course/figures.css", "course/variation.css", "course/phone.css"),
-		Code: viewer.Concat(files, "page/get.js", data, "course/progress.js", "course/source.js",
+		Code: viewer.Concat(files, "page/get.js", "page/doubleclick.js", data, "course/progress.js", "course/source.js",
 			"course/arrows.js", "course/cards.js", "course/grid.js", "course/picture.js", "course/threads.js",
 			"course/figures.js", "course/bus.js", "course/layers.js", "course/replicas.js", "course/table.js",
 			"course/segments.js", "course/timelines.js", "course/violation.js",

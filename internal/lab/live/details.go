@@ -28,10 +28,9 @@ type leaseHolder interface{ Until() time.Duration }
 func (p *performance) addDetails(r *run) {
 	p.Replicas = map[machine.NodeID][]replicaDetails{}
 	p.Leases = map[machine.NodeID][]lease{}
-	recorder, seen := trace.NewRecorder(r.trace.Header), 0
-	var world *sim.World
-	afterStep := func() (stop bool) {
-		for _, e := range recorder.Events[seen:] {
+	seen := 0
+	r.Repeat(func(world *sim.World, events []trace.Event) {
+		for _, e := range events[seen:] {
 			isInput := e.Kind == trace.Start || e.Kind == trace.Receive || e.Kind == trace.Timer
 			if !isInput || world.Core(e.Node) == nil {
 				continue
@@ -44,9 +43,6 @@ func (p *performance) addDetails(r *run) {
 				p.Replicas[e.Node] = append(p.Replicas[e.Node], replicaDetails{e.Seq, raftsim.DetailsOf(core)})
 			}
 		}
-		seen = len(recorder.Events)
-		return false
-	}
-	world = sim.NewWorld(instrumented(r.scenario.World, new(error), afterStep))
-	world.Replay(r.seed, r.script, recorder)
+		seen = len(events)
+	})
 }

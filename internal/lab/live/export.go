@@ -15,7 +15,6 @@ import (
 
 	"weensydb/internal/base/sys/disk"
 	"weensydb/internal/lab/course"
-	"weensydb/internal/lab/readable"
 	"weensydb/trace"
 )
 
@@ -79,7 +78,7 @@ func exportLesson(ctx context.Context, dir string, l *course.Lesson, program Pro
 			return err
 		}
 		var page bytes.Buffer
-		if err := trace.WriteHTML(&page, readable.Page(r.scenario.Protocol.Name, r.trace)); err != nil {
+		if err := trace.WriteHTML(&page, r.page()); err != nil {
 			return err
 		}
 		if err := exportFile(dir, "runs/"+strings.ReplaceAll(name, "/", "-")+".html", page.Bytes()); err != nil {

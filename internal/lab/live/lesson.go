@@ -9,9 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
-	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/threads"
 	"weensydb/machine"
 	"weensydb/trace"
@@ -107,10 +105,7 @@ func (p *performance) addScenario(ctx context.Context, l *course.Lesson) error {
 
 // setRun returns the row at which all nodes have started.
 func (p *performance) setRun(r *run, l *course.Lesson) (started int) {
-	t, about := readable.Page(r.scenario.Protocol.Name, r.trace), r.summary(0)
-	if about.Outcome == lab.Blocked {
-		t.Events[len(t.Events)-1].Kind = trace.Blocked
-	}
+	t, about := r.page(), r.summary(0)
 	p.Header, p.Events, p.Summary = t.Header, t.Events, &about
 	p.Verdict = r.lessonVerdict(l)
 	if l.Picture.Figure == "raft" || l.Picture.Leases {

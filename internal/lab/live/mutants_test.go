@@ -9,7 +9,7 @@ import (
 )
 
 func TestVerdictMutants(t *testing.T) {
-	const tolerance = "internal/lab/course/tolerance.go"
+	const tolerance, play = "internal/lab/course/tolerance.go", "internal/lab/play.go"
 	testutil.CatchMutants(t, "../../..", []testutil.Mutant{{
 		Name: "a statement keeps the simulator's names", Test: "TestVariations/pbft",
 		File: "internal/lab/finding/statement.go",
@@ -31,5 +31,17 @@ func TestVerdictMutants(t *testing.T) {
 	}, {
 		Name: "a restarted node still counts", Test: "TestConclusions", File: tolerance,
 		Old: "if t.Restarts {", New: "if t.Restarts && !active {",
+	}, {
+		Name: "a blocked run is not confirmed", Test: "TestTwoClicks/two-proposers", File: play,
+		Old: "if run.Verdict.Outcome == Blocked &&", New: "if !active && run.Verdict.Outcome == Blocked &&",
+	}, {
+		Name: "a page shows a blocked run as red", Test: "TestTwoClicks/two-proposers", File: play,
+		Old: "if v.Outcome == Blocked {", New: "if v.Outcome == Blocked && !active {",
+	}, {
+		Name: "a run ends before a restart", Test: "TestSecondClicks", File: play,
+		Old: "!w.Healing()", New: "(active || !w.Healing())",
+	}, {
+		Name: "a click silently undoes another", Test: "TestSecondClicks", File: "internal/lab/live/click.go",
+		Old: "if r.firstRow(i) > p.kept {", New: "if r.firstRow(i) > p.kept && !active {",
 	}})
 }

@@ -37,10 +37,18 @@ type narrator struct {
 // narrate divides the events after a row into captioned steps.
 func narrate(picture course.Picture, events []trace.Event, row int, dropped []uint64) (steps []moment) {
 	n := narrator{picture, strings.Fields(strings.Join(picture.Layout, " ")), events, dropped}
-	end := n.lastNews(row)
+	news := n.news(row)
+	if len(news) == 0 {
+		return nil
+	}
+	end := news[len(news)-1]
 	for count := 0; row < end; count++ {
-		step := moment{From: row, Row: n.stepEnd(row, end)}
-		step.Caption = n.caption(row, step.Row)
+		step := moment{From: row}
+		if next, _ := slices.BinarySearch(news, row+1); n.isFault(events[news[next]-1]) {
+			step.From = news[next] - 1 // until then the nodes only repeat themselves
+		}
+		step.Row = n.stepEnd(step.From, end)
+		step.Caption = n.caption(row, step)
 		if slices.ContainsFunc(events[row:step.Row], n.isFault) {
 			count = 0
 		}
@@ -54,24 +62,27 @@ func narrate(picture course.Picture, events []trace.Event, row int, dropped []ui
 	return steps
 }
 
-// lastNews returns the row after which the cards stay the same, and the nodes only repeat what they
-// have done since the latest fault.
-func (n narrator) lastNews(from int) (row int) {
+// news returns the rows after from at which a card changes, or something happens for the first time since the
+// latest fault.
+func (n narrator) news(from int) (rows []int) {
 	seen, cards := map[string]bool{}, map[machine.NodeID]string{}
 	for i, e := range n.events {
 		if n.isFault(e) || i == from {
 			clear(seen)
 		}
+		isNew := e.Kind == trace.Violation
 		if card := n.card(e); card != "" && card != cards[e.Node] {
-			row, cards[e.Node] = i+1, card
+			isNew, cards[e.Node] = true, card
 		}
 		e.State = nil // a retry may change a counter
-		isNew := n.isDescribed(e) && !seen[rowText(e)]
-		if isNew || e.Kind == trace.Violation {
-			row, seen[rowText(e)] = i+1, true
+		if n.isDescribed(e) && !seen[rowText(e)] {
+			isNew, seen[rowText(e)] = true, true
+		}
+		if isNew && i >= from {
+			rows = append(rows, i+1)
 		}
 	}
-	return row
+	return rows
 }
 
 // card returns the fields of an event's new state that the picture shows.
@@ -120,8 +131,8 @@ func (n narrator) stepEnd(from, end int) int {
 			isUnrelated := wait > 0 || e.Kind == trace.Receive
 			isFull := isUnrelated && len(strings.Join(n.sentences(from, last), " ")) > maxCaption/2
 			bordersFault := hasFault && wait > 0 || !hasFault && n.isFault(e)
-			hidesFault := n.isFault(e) && len(strings.Join(n.sentences(from, i+1), " ")) > maxCaption
-			if bordersFault || hidesFault || isArrival || isFull || wait >= minWait {
+			overflows := len(strings.Join(n.sentences(from, i+1), " ")) > maxCaption
+			if bordersFault || overflows || isArrival || isFull || wait >= minWait {
 				return last
 			}
 		}
@@ -141,20 +152,17 @@ func (n narrator) isFault(e trace.Event) bool {
 	return isDropped || e.Kind == trace.Crash || e.Kind == trace.Start && !e.Idle
 }
 
-// caption has as many sentences as fit.
-func (n narrator) caption(from, to int) string {
-	sentences := n.sentences(from, to)
-	if len(sentences) == 0 {
+// caption describes a step. The previous one has ended at a row.
+func (n narrator) caption(previous int, step moment) string {
+	first := slices.IndexFunc(n.events[step.From:step.Row], n.isDescribed)
+	if first < 0 {
 		return "The run ends."
 	}
-	first := from + slices.IndexFunc(n.events[from:to], n.isDescribed)
-	if wait := n.events[first].Time - n.events[from-1].Time; wait >= minWait {
-		sentences[0] = fmt.Sprintf("%s pass. %s", milliseconds(wait), sentences[0])
+	text := strings.Join(n.sentences(step.From, step.Row), " ")
+	if wait := n.events[step.From+first].Time - n.events[previous-1].Time; wait >= minWait {
+		return fmt.Sprintf("%s pass. %s", milliseconds(wait), text)
 	}
-	for len(sentences) > 1 && len(strings.Join(sentences, " ")) > maxCaption {
-		sentences = sentences[:len(sentences)-1]
-	}
-	return strings.Join(sentences, " ")
+	return text
 }
 
 // sentences says what each node does between two rows. Nodes that do the same share a sentence.
@@ -178,9 +186,9 @@ func (n narrator) sentences(from, to int) (sentences []string) {
 			continue
 		}
 		slices.Sort(alike)
-		verbs := strings.NewReplacer("(s)", "s", "(es)", "es", "(is)", "is")
+		verbs := strings.NewReplacer("(s)", "s", "(es)", "es", "(ies)", "ies", "(is)", "is")
 		if len(alike) > 1 {
-			verbs = strings.NewReplacer("(s)", "", "(es)", "", "(is)", "are")
+			verbs = strings.NewReplacer("(s)", "", "(es)", "", "(ies)", "y", "(is)", "are")
 		}
 		text := finding.Enumerate(alike) + " " + verbs.Replace(finding.Enumerate(actions[subject])) + "."
 		sentences = append(sentences, capitalized(text))
@@ -197,7 +205,7 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	switch e.Kind {
 	case trace.Lose:
 		if n.isFault(e) {
-			return fmt.Sprintf("%s from %s to %s", e.Message.Kind, name(e.Message.From), name(e.Message.To)), "(is) lost"
+			return messageName(n.picture, e.Message.Kind, e.Message.From, e.Message.To), "(is) lost"
 		}
 		return e.Message.Kind + " to " + name(e.Message.To), "(is) lost"
 	case trace.Cut:
@@ -211,6 +219,8 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	case trace.Timer:
 		if timeouts().MatchString(e.Text) {
 			action = "time(s) out"
+		} else if e.Text == "back-off" {
+			action = n.retry(e)
 		}
 	case trace.Start:
 		action = "restart(s)"
@@ -219,9 +229,22 @@ func (n narrator) describe(e trace.Event) (subject, action string) {
 	case trace.Persist:
 		action = "log(s) " + cmp.Or(e.Text, "a record")
 	case trace.Notify:
-		action = "report(s) “" + textio.Excerpt(strings.ReplaceAll(e.Text, `"`, ""), maxNotice) + "”"
+		action = "report(s) " + quoteNotice(e.Text)
 	}
 	return name(e.Node), action
+}
+
+// retry returns the words for the end of a back-off. One that takes no time ends as the rejection arrives.
+func (n narrator) retry(timer trace.Event) string {
+	for _, e := range slices.Backward(n.events[:timer.Seq-1]) {
+		if e.Time < timer.Time {
+			break
+		}
+		if e.Node == timer.Node && e.Kind == trace.Receive {
+			return "retr(ies) at once"
+		}
+	}
+	return "retr(ies) after a back-off"
 }
 
 func (n narrator) isDescribed(e trace.Event) bool {
@@ -235,6 +258,14 @@ func (n narrator) isShown(e trace.Event) bool {
 		return !e.Idle && m.From != m.To && has(m.From) && has(m.To) && !slices.Contains(n.picture.Hide, m.Kind)
 	}
 	return !e.Idle && has(e.Node)
+}
+
+func messageName(picture course.Picture, kind string, from, to machine.NodeID) string {
+	return fmt.Sprintf("%s from %s to %s", kind, picture.Name(from), picture.Name(to))
+}
+
+func quoteNotice(text string) string {
+	return "“" + textio.Excerpt(strings.ReplaceAll(text, `"`, ""), maxNotice) + "”"
 }
 
 func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

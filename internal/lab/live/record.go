@@ -2,12 +2,12 @@ package live
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
 	"weensydb/trace"
 )
@@ -22,7 +22,7 @@ type recordedClick struct {
 }
 
 // record runs the clicks that the steps of a lesson name, and adds them to p, the lesson's own run.
-// After a crash it also records the restart at the last step. It returns the variations by their faults.
+// After a crash it also records the restart at the verdict. It returns the variations by their faults.
 func (p *performance) record(ctx context.Context, l *course.Lesson) (map[string]*performance, error) {
 	variations := map[string]*performance{}
 	add := func(from *performance, do, target string, row int) (*performance, error) {
@@ -43,11 +43,11 @@ func (p *performance) record(ctx context.Context, l *course.Lesson) (map[string]
 				target = latestMessage(p.Events[:row], target)
 			}
 			v, err := add(p, do, target, row)
+			if err == nil && i == len(l.Steps)-1 && row != p.verdictRow() { // the answer keeps the picture of this step
+				_, err = add(p, do, target, p.verdictRow())
+			}
 			if err == nil && do == "crash" && !v.isUnsafe() {
-				_, err = add(v, "restart", target, v.Steps[len(v.Steps)-1].Row)
-				if errors.Is(err, errEnded) { // the other nodes have finished without it
-					continue
-				}
+				_, err = add(v, "restart", target, v.verdictRow())
 			}
 			if err != nil {
 				return nil, err
@@ -55,6 +55,15 @@ func (p *performance) record(ctx context.Context, l *course.Lesson) (map[string]
 		}
 	}
 	return variations, nil
+}
+
+// verdictRow returns the row at which a click on the slide with the verdict acts; see clickRow in
+// course/variation.js. A blocked run goes on after its last step, and the verdict is about its end.
+func (p *performance) verdictRow() int {
+	if p.Summary.Outcome == lab.Blocked {
+		return len(p.Events)
+	}
+	return p.Steps[len(p.Steps)-1].Row
 }
 
 // isUnsafe reports whether the run ends at a safety violation, after which nothing can happen.

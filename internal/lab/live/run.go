@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -25,15 +24,11 @@ const (
 
 // A run is a scenario that has been replayed with a seed and a script.
 type run struct {
+	*lab.Run
 	scenario *lab.Scenario
 	seed     uint64
 	script   sim.Script
-
-	trace   trace.Trace
-	world   *sim.World
-	verdict lab.Verdict
-	failure *sim.Failure // nil if all invariants hold
-	cause   error        // what the violated invariant has returned
+	undone   sim.Script // the faults that the click which led to this run has discarded
 }
 
 // load replays the run that a query names. Without a seed or faults, it uses the defaults
@@ -81,46 +76,26 @@ func replay(ctx context.Context, scenario *lab.Scenario, seed uint64, script sim
 	if len(script) > maxFaults {
 		return nil, fmt.Errorf("the script has %d faults; the limit is %d", len(script), maxFaults)
 	}
-	s := scenario.World
-	recorder := trace.NewRecorder(trace.Header{Title: s.Title, Seed: seed, Nodes: s.Nodes, Script: script.String(), Expected: s.Expect})
-	tooLong := func() bool { return len(recorder.Events) > maxEvents }
-	var cause error
-	world := sim.NewWorld(instrumented(s, &cause, func() bool { return tooLong() || ctx.Err() != nil }))
-	failure := world.Replay(seed, script, recorder)
-	switch {
-	case tooLong():
-		return nil, fmt.Errorf("with these faults the run exceeds the limit of %d events", maxEvents)
-	case ctx.Err() != nil:
-		return nil, errors.New("with these faults the run takes too long")
+	played, err := scenario.Play(ctx, seed, script, maxEvents)
+	if err != nil {
+		return nil, err
 	}
-	return &run{scenario, seed, script, recorder.Trace, world, lab.Judge(failure), failure, cause}, nil
+	return &run{Run: played, scenario: scenario, seed: seed, script: script}, nil
 }
 
-// instrumented returns a copy of s whose runs store the error of an invariant in cause, and also end
-// when stop returns true.
-func instrumented(s *sim.Scenario, cause *error, stop func() bool) *sim.Scenario {
-	limited := *s
-	limited.Invariants = keepingCause(s.Invariants, cause)
-	limited.Done = func(w *sim.World) bool { return stop() || s.Done != nil && s.Done(w) }
-	if s.Instance != nil {
-		limited.Instance = func(w *sim.World, seed uint64) (*sim.Scenario, func()) {
-			instance, release := s.Instance(w, seed)
-			return instrumented(instance, cause, stop), release
-		}
-	}
-	return &limited
-}
+// page returns the trace as the pages show it.
+func (r *run) page() trace.Trace { return r.scenario.Page(r.Trace, r.Verdict) }
 
 // firstRow returns the first row of the trace at which a fault has begun, or 0 if it never does.
 func (r *run) firstRow(fault int) int {
-	rows, _, ok := r.world.Onset(fault)
+	rows, _, ok := r.World.Onset(fault)
 	switch {
 	case !ok:
 		return 0
 	case onMessage(r.script[fault]):
 		return rows // where the message is sent
 	}
-	return min(rows+1, len(r.trace.Events))
+	return min(rows+1, len(r.Trace.Events))
 }
 
 // begun reports whether a fault has begun at a row.
@@ -133,10 +108,15 @@ func (r *run) begun(fault, row int) bool {
 func (r *run) dropped() (ids []uint64) {
 	for i, f := range r.script {
 		if row := r.firstRow(i); f.Do == sim.Lose && row > 0 {
-			ids = append(ids, r.trace.Events[row-1].Message.ID)
+			ids = append(ids, r.Trace.Events[row-1].Message.ID)
 		}
 	}
 	return ids
 }
 
 func onMessage(f sim.Fault) bool { return f.Do == sim.Lose || f.Do == sim.Delay || f.Do == sim.Repeat }
+
+// sameMessage reports whether two faults happen to the same message.
+func sameMessage(a, b sim.Fault) bool {
+	return onMessage(a) && onMessage(b) && a.From == b.From && a.To == b.To && a.What == b.What && a.Count == b.Count
+}

@@ -15,7 +15,6 @@ import (
 
 	"weensydb/internal/base/sys/listen"
 	"weensydb/internal/lab"
-	"weensydb/internal/lab/readable"
 	"weensydb/internal/protocols/viewer"
 	"weensydb/trace"
 )
@@ -47,7 +46,8 @@ func handler(program Program) http.Handler {
 		Heading: viewer.Concat(files, "page/heading.html"),
 		Panel:   viewer.Concat(files, "page/panel.html"),
 		Style:   viewer.Concat(files, "page/live.css"),
-		Code:    viewer.Concat(files, "page/get.js", "page/menu.js", "page/network.js", "page/guide.js", "page/live.js"),
+		Code: viewer.Concat(files, "page/get.js", "page/doubleclick.js", "page/menu.js", "page/network.js",
+			"page/guide.js", "page/live.js"),
 	}
 	steering, lessons := servePage(page), servePage(coursePage(false))
 	slots := make(chan struct{}, maxRuns)
@@ -145,12 +145,12 @@ func answer(ctx context.Context, rawQuery string) (*run, int, error) {
 }
 
 func writeRun(w http.ResponseWriter, r *run, row int) {
-	writeTrace(w, r.summarize(row, r.script.String()), r.trace)
+	writeTrace(w, r.summarize(row, r.script.String()), r.Trace)
 }
 
 // writeView is writeRun for the pages: with readable labels, and idle events marked.
 func writeView(w http.ResponseWriter, r *run, row int) {
-	writeTrace(w, r.summary(row), readable.Page(r.scenario.Protocol.Name, r.trace))
+	writeTrace(w, r.summary(row), r.page())
 }
 
 func writeTrace(w http.ResponseWriter, s summary, t trace.Trace) {
@@ -163,7 +163,7 @@ func writeFile(w http.ResponseWriter, r *run, _ int) {
 	format := lab.FormatOf("html", "")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", strings.ReplaceAll(r.scenario.Name, "/", "-")+format.Extension))
-	format.Write(w, readable.Page(r.scenario.Protocol.Name, r.trace))
+	format.Write(w, r.page())
 }
 
 // Listen listens on loopback, on port if that is not nil, and otherwise on preferred or a free port.

@@ -36,8 +36,6 @@ type fault struct {
 	Outside bool `json:"outside,omitempty"` // of the failure model
 }
 
-func (f fault) sameText(other fault) bool { return f.Text == other.Text }
-
 // script returns the faults, one in each line.
 func (s summary) script() string {
 	var lines []string
@@ -59,11 +57,11 @@ func (r *run) summarize(row int, script string) summary {
 	faults := make([]fault, len(r.script))
 	for i, f := range r.script {
 		faults[i] = fault{Text: lines[i], Row: r.firstRow(i), Links: links(f, r.scenario.World), Outside: model.Check(f) != nil}
-		if _, began, ok := r.world.Onset(i); ok && f.For > 0 {
+		if _, began, ok := r.World.Onset(i); ok && f.For > 0 {
 			faults[i].Until = began + f.For
 		}
 	}
-	return summary{r.scenario.Name, r.seed, faults, r.scenario.World.Links, r.verdict.Outcome, r.command(script), row, model}
+	return summary{r.scenario.Name, r.seed, faults, r.scenario.World.Links, r.Verdict.Outcome, r.command(script), row, model}
 }
 
 // links returns the links of a scenario that a fault cuts or clogs.

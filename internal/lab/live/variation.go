@@ -9,7 +9,11 @@ import (
 	"strings"
 
 	"weensydb/internal/lab/course"
+	"weensydb/internal/lab/finding"
+	"weensydb/internal/lab/readable"
 	"weensydb/internal/lab/threads"
+	"weensydb/machine"
+	"weensydb/sim"
 	"weensydb/trace"
 )
 
@@ -47,7 +51,6 @@ func hasVariations(l *course.Lesson) bool {
 }
 
 // vary returns a variation of p, the lesson's own run: its scenario with the faults and the click of a query.
-// A variation has the lesson's steps up to the first event that differs, and generated steps from there on.
 func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Values) (*performance, error) {
 	query.Set("scenario", l.Scenario)
 	query.Set("keep", "")
@@ -56,9 +59,14 @@ func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Valu
 	if err != nil {
 		return nil, err
 	}
+	return p.variation(l, r, effect)
+}
+
+// variation returns the performance of r, which opens at the effect of its click. It has the steps of p, the
+// lesson's own run, that end before the first event that differs, and generated steps from there on.
+func (p *performance) variation(l *course.Lesson, r *run, effect int) (*performance, error) {
 	v := &performance{Source: p.Source}
 	v.setRun(r, l)
-	remark := r.remark(l, p.Verdict)
 	faults := v.Summary.script()
 	v.Faults = &faults
 
@@ -73,25 +81,65 @@ func (p *performance) vary(ctx context.Context, l *course.Lesson, query url.Valu
 			v.Steps = append(v.Steps, step)
 		}
 	}
-	generated := narrate(l.Picture, v.Events, shared, r.dropped())
-	isDiscarded := func(f fault) bool { return f.Row > shared && !slices.ContainsFunc(v.Summary.Faults, f.sameText) }
-	if len(generated) > 0 && slices.ContainsFunc(p.Summary.Faults, isDiscarded) {
+	v.Steps = append(v.Steps, narrate(l.Picture, v.Events, v.Steps[len(v.Steps)-1].Row, r.dropped())...)
+	if effect > 0 && v.Events[effect-1].Kind == trace.Send { // its loss is the next row
+		effect++
+	}
+	v.Opens = v.stepAt(effect)
+
+	remark := slices.Concat(r.result(l, p.Events, v.Events), r.remark(l, p.Verdict))
+	own, _ := parse(r.scenario, r.scenario.Faults) // the lesson has run with them
+	if r.leavesOut(own, p.Summary.Faults, shared) {
 		const leftOut = "The lesson's later faults are left out."
-		generated[0].Caption += " " + leftOut
+		v.Steps[v.stepAt(shared+1)].Caption += " " + leftOut
 		remark = append(remark, leftOut)
 	}
+	if undone := r.undoneClicks(l, own); len(undone) > 0 {
+		v.Steps[v.Opens].Caption += " This undoes the later " + finding.Enumerate(undone) + "."
+	}
 	v.Remark = strings.Join(remark, " ")
-	v.Steps = append(v.Steps, generated...)
-
-	if query.Get("do") == "lose" { // effect is the row at which the message is sent
-		id := v.Events[effect-1].Message.ID
-		isLoss := func(e trace.Event) bool { return e.Kind == trace.Lose && e.Message.ID == id }
-		effect = max(effect, slices.IndexFunc(v.Events, isLoss)+1)
-	}
-	for v.Opens < len(v.Steps)-1 && v.Steps[v.Opens].Row < effect {
-		v.Opens++
-	}
 	return v, nil
+}
+
+// stepAt returns the index of the first step that includes a row, or else of the last step.
+func (p *performance) stepAt(row int) (step int) {
+	for step < len(p.Steps)-1 && p.Steps[step].Row < row {
+		step++
+	}
+	return step
+}
+
+// leavesOut reports whether r lacks one of the lesson's own faults. A crash within the rows that both runs share
+// has happened, although a restart changes its line.
+func (r *run) leavesOut(own sim.Script, summaries []fault, shared int) bool {
+	for i, f := range own {
+		isKept := slices.Contains(r.script, f) || summaries[i].Row <= shared
+		if onMessage(f) { // a loss replaces a delay
+			isKept = slices.ContainsFunc(r.script, func(other sim.Fault) bool { return sameMessage(f, other) })
+		}
+		if !isKept {
+			return true
+		}
+	}
+	return false
+}
+
+// undoneClicks names the faults that the last click has discarded, except those of the lesson itself.
+func (r *run) undoneClicks(l *course.Lesson, own sim.Script) (names []string) {
+	for _, f := range r.undone {
+		from, to := machine.NodeID(f.From), machine.NodeID(f.To)
+		switch {
+		case slices.Contains(own, f):
+		case f.Do == sim.Crash:
+			names = append(names, "crash of "+l.Picture.Name(from))
+		case f.Do == sim.Lose:
+			kind := readable.PageKind(r.scenario.Protocol.Name, from, f.What)
+			names = append(names, "loss of "+messageName(l.Picture, kind, from, to))
+		default: // of an address that was typed
+			names = append(names, "fault “"+f.String()+"”")
+		}
+	}
+	return names
 }
 
 // sharedRows returns how many events two runs have in common before they differ.

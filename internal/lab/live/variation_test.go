@@ -2,6 +2,7 @@ package live
 
 import (
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -72,6 +73,46 @@ func TestRecordedClicks(t *testing.T) {
 			if caption := variations[c.Faults].Steps[c.Opens].Caption; !strings.Contains(caption, effects[c.Do]) {
 				t.Errorf("%s: %+v leads to %q", l.ID, c, caption)
 			}
+		}
+	}
+}
+
+// TestCaptionsDoNotForetell checks the captions that a variation keeps, although its future differs.
+func TestCaptionsDoNotForetell(t *testing.T) {
+	future := regexp.MustCompile(`\bwill\b|crash\w* (for good|permanently)|forever`)
+	for _, l := range course.Lessons() {
+		for _, step := range l.Steps {
+			if hasVariations(l) && future.MatchString(step.Caption) {
+				t.Errorf("%s: %q", l.ID, step.Caption)
+			}
+		}
+	}
+}
+
+// TestSecondClicks checks the words after two clicks. Each expectation is a course.Pattern for the captions from
+// the second click on, and the conclusion.
+func TestSecondClicks(t *testing.T) {
+	for _, c := range []struct{ lesson, faults, do, target, want string }{
+		{"two-proposers", "crash 1 after row 22", "lose", "ben->3 PREPARE", "retries at once...Ben times out...value is tea."},
+		{"consensus", "crash ann after row 22", "lose", "1->ann PROMISE", "is lost. ... This undoes the later crash of Ann."},
+		{"consensus", "lose ann->2 ACCEPT 1", "lose", "ann->1 PREPARE", "This undoes the later loss of ACCEPT from Ann to acceptor 2."},
+		{"commit", "crash c after row 15", "restart", "c", "961 ms pass. The coordinator restarts... after blocking for 962ms"},
+		{"pbft", "crash 4 after row 30", "restart", "4", "Replica 4 restarts"},
+	} {
+		trial := newTrial(t, c.lesson)
+		first, err := trial.own.vary(t.Context(), trial.lesson, url.Values{"faults": {c.faults}})
+		testutil.Must(t, err)
+		target := c.target
+		if c.do == "lose" {
+			target = latestMessage(first.Events[:30], target)
+		}
+		v := trial.click(first, c.do, target, first.verdictRow())
+		var got string
+		for _, step := range v.Steps[v.Opens:] {
+			got += step.Caption + " "
+		}
+		if got += conclusion(v); !course.Pattern(c.want).MatchString(got) {
+			t.Errorf("%+v: %s", c, got)
 		}
 	}
 }

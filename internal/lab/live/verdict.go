@@ -11,6 +11,7 @@ import (
 	"weensydb/internal/lab/readable"
 	"weensydb/machine"
 	"weensydb/sim"
+	"weensydb/trace"
 )
 
 // A verdict tells the page how the run of a lesson has failed.
@@ -30,17 +31,17 @@ type verdict struct {
 
 // lessonVerdict returns nil if all invariants hold.
 func (r *run) lessonVerdict(l *course.Lesson) *verdict {
-	if r.failure == nil {
+	if r.Failure == nil {
 		return nil
 	}
 	v := &verdict{
-		Outcome:   r.verdict.Outcome,
-		Invariant: readable.WithoutCode(r.failure.Invariant),
-		Reason:    r.failure.Reason,
+		Outcome:   r.Verdict.Outcome,
+		Invariant: readable.WithoutCode(r.Failure.Invariant),
+		Reason:    r.Failure.Reason,
 		isFlaw:    l.Tolerates.Excess(r.faults(), l.Picture.Name) == "",
 	}
 	why := v.Reason
-	if errors.As(r.cause, &v.Facts) {
+	if errors.As(r.Cause, &v.Facts) {
 		v.Kind = v.Facts.Kind()
 		why = v.Facts.Describe(func(node machine.NodeID) string {
 			v.Nodes = append(v.Nodes, node)
@@ -54,17 +55,45 @@ func (r *run) lessonVerdict(l *course.Lesson) *verdict {
 	return v
 }
 
+// result says what a run whose invariants hold has achieved, because they require nothing of a node that is down.
+// own and events are those of the lesson's own run and of r.
+func (r *run) result(l *course.Lesson, own, events []trace.Event) (sentences []string) {
+	if r.Failure != nil {
+		return nil
+	}
+	if result := r.scenario.Protocol.Result; result != nil {
+		return []string{result(r.World)}
+	}
+	for _, node := range r.scenario.World.Nodes {
+		expected, got := notices(own, node), notices(events, node)
+		if r.World.Gone(node) && len(got) < len(expected) && !slices.Contains(got, expected[len(got)]) {
+			missing := quoteNotice(expected[len(got)])
+			sentences = append(sentences, capitalized(l.Picture.Name(node))+" never reports "+missing+".")
+		}
+	}
+	return sentences
+}
+
+func notices(events []trace.Event, node machine.NodeID) (texts []string) {
+	for _, e := range events {
+		if e.Kind == trace.Notify && e.Node == node {
+			texts = append(texts, e.Text)
+		}
+	}
+	return texts
+}
+
 // remark relates the outcome of a variation to what its lesson teaches. own is the verdict on the lesson's own run.
 func (r *run) remark(l *course.Lesson, own *verdict) (sentences []string) {
 	faults := r.faults()
 	excess := l.Tolerates.Excess(faults, l.Picture.Name)
-	isGreen := r.failure == nil
-	isOwnFlaw := !isGreen && own != nil && own.isFlaw && own.Invariant == readable.WithoutCode(r.failure.Invariant)
+	isGreen := r.Failure == nil
+	isOwnFlaw := !isGreen && own != nil && own.isFlaw && own.Invariant == readable.WithoutCode(r.Failure.Invariant)
 	if isOwnFlaw {
 		sentences = append(sentences, "The lesson's own run fails too, without a crash.")
 	}
 	switch {
-	case isOwnFlaw && (excess == "" || own.Reason == r.failure.Reason): // the faults have made no difference
+	case isOwnFlaw && (excess == "" || own.Reason == r.Failure.Reason): // the faults have made no difference
 	case excess != "" && !isGreen:
 		sentences = append(sentences, "There are too many faults: "+excess+".")
 	case excess != "" && l.Tolerates.Restarts: // a protocol that can recover is safe while nodes are down
@@ -107,26 +136,6 @@ func (r *run) faults() course.Faults {
 			all.Crashed = append(all.Crashed, machine.NodeID(f.From))
 		}
 	}
-	all.Down = slices.DeleteFunc(slices.Clone(all.Crashed), func(node machine.NodeID) bool { return !r.world.Gone(node) })
+	all.Down = slices.DeleteFunc(slices.Clone(all.Crashed), func(node machine.NodeID) bool { return !r.World.Gone(node) })
 	return all
-}
-
-// keepingCause returns a copy of the invariants whose checks of the world store their error in cause.
-// A sim.Failure has only the text of that error.
-func keepingCause(invariants []sim.Invariant, cause *error) []sim.Invariant {
-	keep := func(check func(*sim.World) error) func(*sim.World) error {
-		if check == nil {
-			return nil
-		}
-		return func(w *sim.World) error {
-			*cause = check(w) // a run ends at its first error
-			return *cause
-		}
-	}
-	invariants = slices.Clone(invariants)
-	for i, invariant := range invariants {
-		invariants[i].Always = keep(invariant.Always)
-		invariants[i].Finally = keep(invariant.Finally)
-	}
-	return invariants
 }

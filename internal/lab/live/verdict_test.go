@@ -42,23 +42,26 @@ func TestConclusions(t *testing.T) {
 		{"pbft", 1, "1", "The run ends blocked: client Ann has results for 0 of 1 requests. There are too many faults: " +
 			"replica 1 has crashed and replica 4 is a traitor, but the protocol needs 3 of 4 nodes to be running and honest."},
 		{"pbft", 1, "4", holds}, // the traitor counts once
-		{"pbft", 1, "ann", holds},
+		{"pbft", 1, "ann", holds + " Client Ann never reports “ann 1 is accepted as decision 1”."},
+		{"consensus", 1, "ann", holds + " No value is chosen."},
+		{"consensus", 3, "ann", holds + " The chosen value is tea."}, // although nobody knows it
+		{"commit", 5, "c", holds + " The transaction is committed. ..."},
 		{"new-coordinator", 1, "3", "The run ends blocked: node 2 will wait forever. There are too many faults: " +
 			"node 3 has crashed and node 4 has crashed, but the protocol needs a majority, 3 of 4."},
 		{"silent-holder", 1, "4", holds + " The lesson's later faults are left out."},
-		{"raft-election", 8, "1", holds + " Node 3 has restarted."},
+		{"raft-election", 8, "1", holds + " Node 1 never reports “serves clients”. Node 3 has restarted."},
 		{"commit", 3, "2", "...: the coordinator has committed, but still waits for an ACK from worker 2. ... node restarts."},
 		{"central-lock", 5, "c", holds + " That is not guaranteed in general: the coordinator has crashed, but ..."},
-		{"commit", 1, "2", holds + " Progress is not guaranteed in general: ..."},
+		{"commit", 1, "2", holds + " The transaction is not committed. Progress is not guaranteed in general: ..."},
 		{"bully", 3, "1", "... There are too many faults: the network is partitioned, ..."},
 		{"mailbox", 1, "ann", "...: Ben asked to double 12, got 22. The lesson's own run fails too, without a crash."},
 		{"lock-server", 1, "c", holds + " That ... This scenario checks only safety: ..."},
 		{"tcp", 3, "client", "The run ends blocked: the receiver got 8 of 43 bytes. ..."},
 		{"ports", 1, "database", "The run ends blocked: the message “get greeting” never arrives. ..."},
 		{"congestion", 1, "a", "..., sender a sent 0 and sender b sent 100. ..."},
-		{"two-proposers", 6, "ann", holds},                      // Ben has time to finish
-		{"random-backoff", 3, "a", "...: 3 of 6 datagrams ..."}, // the cable becomes quiet
-		{"ethernet", 5, "a", "...: 4 of 6 datagrams ..."},       // host b sends its other frames
+		{"two-proposers", 6, "ann", holds + " The chosen value is coffee."}, // Ben has time to finish
+		{"random-backoff", 3, "a", "...: 3 of 6 datagrams ..."},             // the cable becomes quiet
+		{"ethernet", 5, "a", "...: 4 of 6 datagrams ..."},                   // host b sends its other frames
 		{"binding", 1, "names", "The run ends blocked: 0 of 2 calls have returned. ..."},
 		{"token-ring", 1, "2", "The run ends blocked: node 3 will wait forever. ..."},
 	} {

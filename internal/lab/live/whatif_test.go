@@ -20,13 +20,14 @@ type trial struct {
 	*testing.T
 	lesson *course.Lesson
 	own    *performance
+	drawn  []string // the nodes of its picture
 }
 
 func newTrial(t *testing.T, id string) trial {
 	l := course.FindLesson(id)
 	p, err := Program(nil).perform(t.Context(), l)
 	testutil.Must(t, err)
-	return trial{t, l, p}
+	return trial{t, l, p, strings.Fields(strings.Join(l.Picture.Layout, " "))}
 }
 
 func (t trial) click(from *performance, do, target string, row int) *performance {
@@ -40,7 +41,7 @@ func (t trial) click(from *performance, do, target string, row int) *performance
 }
 
 func (t trial) isDrawn(node machine.NodeID) bool {
-	return slices.Contains(strings.Fields(strings.Join(t.lesson.Picture.Layout, " ")), string(node))
+	return slices.Contains(t.drawn, string(node))
 }
 
 // canCrash reports whether the page offers to crash a node at a row of the lesson's own run.
@@ -70,9 +71,8 @@ func (t trial) variations() (all []*performance) {
 			}
 			v := t.click(t.own, "crash", string(node), step.Row)
 			all = append(all, v)
-			isOver := t.lesson.ID == "congestion" // its run ends after a number of segments
-			if v.Verdict != nil && !v.isUnsafe() && !isOver {
-				all = append(all, t.click(v, "restart", string(node), v.Steps[len(v.Steps)-1].Row))
+			if v.Verdict != nil && !v.isUnsafe() {
+				all = append(all, t.click(v, "restart", string(node), v.verdictRow()))
 			}
 		}
 		for _, e := range slices.Backward(t.own.Events[:step.Row]) {

@@ -20,7 +20,7 @@ func Page(protocol string, t trace.Trace) trace.Trace {
 		e := &t.Events[i]
 		switch {
 		case e.Message != nil: // Trace has copied it
-			e.Message.Kind = pageKind(protocol, e.Message.From, e.Message.Kind)
+			e.Message.Kind = PageKind(protocol, e.Message.From, e.Message.Kind)
 		case e.Kind == trace.Violation || e.Kind == trace.Blocked:
 			e.Text = WithoutCode(e.Text)
 		case e.Kind == trace.Timer && protocol == twoPhaseCommit && e.Text == "silence":
@@ -59,7 +59,8 @@ func aliases(protocol string, sender machine.NodeID) []alias {
 	return []alias{{commit.Yes, "VOTE-COMMIT"}, {commit.No, "VOTE-ABORT"}}
 }
 
-func pageKind(protocol string, sender machine.NodeID, kind string) string {
+// PageKind returns what the pages call a kind of message.
+func PageKind(protocol string, sender machine.NodeID, kind string) string {
 	for _, a := range aliases(protocol, sender) {
 		if a.wire == kind {
 			return a.page
@@ -75,7 +76,7 @@ func PageScript(protocol, script string) string {
 		words := strings.Fields(strings.Replace(line, " after event ", " after step ", 1))
 		for j := 2; j < len(words); j++ { // after the verb and its node or link
 			sender, _, _ := strings.Cut(words[1], "->")
-			words[j] = pageKind(protocol, machine.NodeID(sender), words[j])
+			words[j] = PageKind(protocol, machine.NodeID(sender), words[j])
 		}
 		lines[i] = strings.Join(words, " ")
 	}

@@ -147,9 +147,9 @@ let schedule = [];
 function gameResult(path) {
   const state = path.at(-1), finished = "All threads have finished correctly.";
   if (state.failure) return {isBest: true, text: `You broke it: ${state.failure}.`};
-  if (state.next.some(Boolean)) return {text: ""};
+  if (state.next.some(Boolean)) return {text: `Turn ${path.length}: which thread runs next?`};
   const safeFrom = path.findIndex(s => !canFail(s));
-  if (safeFrom > 0) return {text: `${finished} The last chance was before turn ${safeFrom}: undo, and run another thread.`};
+  if (safeFrom > 0) return {text: `${finished} That took ${path.length - 1} turns. Undo back to turn ${safeFrom}, the last chance, and run another thread.`};
   return {isBest: true, text: `${finished} No schedule breaks this program: all its ${played.schedules.states.length} states are safe.`};
 }
 

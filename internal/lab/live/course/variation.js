@@ -7,13 +7,15 @@ const leaveVariation = () => visit(lessonAddress(lesson, "picture", returnStep()
 const variationQuery = (faults, from) => faults === undefined ? "" : `&${new URLSearchParams({faults, from})}`;
 const hasVariations = () => !!lesson.scenario && !played.schedules;
 
+// clickRow returns the row at which a click acts; see verdictRow in record.go.
+const clickRow = () => stepNumber > stepIndex() && played.summary?.outcome === "blocked" ? events.length : played.steps[stepIndex()].row;
+
 // clickOn returns what a click on an element of the picture does, if anything: the fields of a click in click.go.
 function clickOn(element) {
-  const {card, message} = element.dataset, {row} = played.steps[stepIndex()];
+  const {card, message} = element.dataset, row = clickRow();
   const arrow = arrows.find(a => String(a.message.id) === message);
-  const hasEnded = events.slice(row - 1, row + 1).some(e => e.kind === "violation");
   let verb;
-  if (card && !hasEnded) {
+  if (card && !violationAt(row)) {
     verb = standing(card, row) === "down" ? "restart" : "crash";
   } else if (arrow && fateAt(arrow, row) !== "lost") {
     verb = "lose";
@@ -32,7 +34,7 @@ function clickText({do: verb, target}) {
 function offerText() {
   if (currentView() !== "picture" || !hasVariations()) return "";
   if (!site.isStatic) return "What if? Click a node to crash or restart it, or a message to lose it.";
-  const clicks = (played.clicks ?? []).filter(click => click.row === played.steps[stepIndex()].row);
+  const clicks = (played.clicks ?? []).filter(click => click.row === clickRow());
   return clicks.length ? `What if? Click to ${clicks.map(clickText).join(", or ")}.` : "";
 }
 

@@ -32,7 +32,6 @@ async function load(fields, n, record, done = "") {
     Object.values(hidden).forEach(set => set.clear());
     showLesson(summary.scenario);
   }
-  if (summary.outcome === "blocked") trace.at(-1).kind = "blocked";
   current = summary;
   notify(done);
   if (at("menu").matches(":popover-open")) at("menu").hidePopover();

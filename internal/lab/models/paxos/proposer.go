@@ -55,7 +55,7 @@ func (p *Proposer) Step(e machine.Event) (out machine.Effects) {
 		p.prepare(&out)
 	}
 	switch kind, m := receive(e); {
-	case e.Timer == "retry":
+	case e.Timer == "retry" || e.Timer == "back-off":
 		p.prepare(&out)
 	case m.Ballot != p.Ballot: // a reply to an earlier ballot
 	case kind == "PROMISE" && p.Phase == "PREPARING":
@@ -74,7 +74,7 @@ func (p *Proposer) Step(e machine.Event) (out machine.Effects) {
 		}
 	case kind == "REJECT" && (p.Phase == "PREPARING" || p.Phase == "PROPOSING"):
 		p.Phase, p.Votes, p.rival = "REJECTED", nil, m.Promised
-		out.Timers = []machine.Timer{{Name: "retry", After: p.backOff(e.Rand)}}
+		out.Timers = []machine.Timer{{Name: "retry", After: -1}, {Name: "back-off", After: p.backOff(e.Rand)}}
 	}
 	return out
 }

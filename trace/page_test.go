@@ -29,6 +29,7 @@ func TestPage(t *testing.T) {
 		{"phone", testPhone}, {"paper", testPaper}, {"hostile", testHostile}, {"complaints", testComplaints},
 		{"filter", testFilter}, {"live", testLive}, {"course", testCourse}, {"plots", testPlots}, {"live plots", testLivePlots},
 		{"topology", testTopology}, {"lies", testLies}, {"raft", testRaft}, {"foreign", testForeign}, {"static course", testStaticCourse},
+		{"contrast", testContrast},
 	} {
 		if testutil.Quick() && !slices.Contains([]string{"hostile", "filter", "live", "plots"}, c.name) {
 			continue // each takes seconds

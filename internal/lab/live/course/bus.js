@@ -28,7 +28,7 @@ function drawBus(messages, from, n) {
     const labeled = frames.map(copies => copies.findLast(a => fateAt(a, n) !== "lost") ?? copies[0]);
     labeled.forEach((a, j) => canvas.message(a, n, {x, y: y + (4 + 2 * j) * em}, null, color));
     for (const a of frames[0]) {
-      const fate = fateAt(a, n), mark = fate === "lost" ? "✕" : "▲";
+      const fate = fateAt(a, n), mark = {lost: "✕", flying: "△"}[fate] ?? "▲";
       const place = {x: port(a.message.to).x + (i ? 0.9 : -0.9) * em, y: y - 2.6 * em};
       canvas.label(`tap ${color} ${fate}`, place, mark).dataset.message = a.message.id;
     }

@@ -1,6 +1,8 @@
 package lab
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"weensydb/internal/lab/raftsim"
@@ -32,6 +34,7 @@ func raft() *Protocol {
 			{"source", "D. Ongaro and J. Ousterhout, In Search of an Understandable Consensus Algorithm, USENIX ATC, 2014. The " +
 				"nodes run the same replica and table as a cluster, on go.etcd.io/raft."},
 		},
+		Result: lastLeader,
 		Scenarios: []Scenario{
 			{
 				Name: "election", Line: "three nodes elect a leader, and another when it crashes",
@@ -89,6 +92,16 @@ func raft() *Protocol {
 			},
 		},
 	}
+}
+
+// lastLeader is the Result of Raft.
+func lastLeader(w *sim.World) string {
+	for _, n := range slices.Backward(w.History()) {
+		if fmt.Sprint(n.What) == "serves clients" {
+			return "The last leader is node " + string(n.Node) + "."
+		}
+	}
+	return "No leader is elected."
 }
 
 // congestedReplicas has the election timeout of a real cluster, because a replica takes seconds to find that it is slow.

@@ -27,12 +27,14 @@
   const found = new Set(), texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (texts.nextNode()) {
     const text = texts.currentNode.data.trim(), element = texts.currentNode.parentElement;
-    if (!text || !element.checkVisibility({visibilityProperty: true}) || element.closest(":disabled, title, .copy")) continue;
+    const isExempt = !text || element.closest(":disabled, title, .copy");
+    if (isExempt || !element.checkVisibility({visibilityProperty: true})) continue;
     const nested = [], style = getComputedStyle(element), isDrawn = element instanceof SVGElement;
     for (let e = element; e; e = e.parentElement) nested.unshift(e);
-    const shape = isDrawn && element.previousElementSibling?.matches("rect, circle") && getComputedStyle(element.previousElementSibling).fill;
-    const behind = shape && shape !== "none" ? [shape] : [];
-    const [a, b] = [behind, [...behind, isDrawn ? style.fill : style.color]].map(colors => luminance(pixel(nested, colors, [255, 255, 255])));
+    const shape = element.previousElementSibling;
+    const fill = isDrawn && shape?.matches("rect, circle") ? getComputedStyle(shape).fill : "none";
+    const behind = fill === "none" ? [] : [fill], front = [...behind, isDrawn ? style.fill : style.color];
+    const [a, b] = [behind, front].map(colors => luminance(pixel(nested, colors, [255, 255, 255])));
     const ratio = Math.max(a, b) / Math.min(a, b);
     const place = nested.slice(-3).map(e => e.id ? `#${e.id}` : [e.localName, ...e.classList].join(".")).join(" ");
     if (ratio < 4.5) found.add(`${place} has a contrast of ${ratio.toFixed(1)}`);

@@ -15,9 +15,8 @@
 //	GET /view       the same with readable labels, for the pages
 //	GET /export     the run as a self-contained HTML file
 //
-// run.go replays within limits and gets its verdict from lab.Scenario.Play,
-// click.go turns a click into a script, and summary.go describes the result.
-// The files in page/ add the controls to the page of package viewer, and those in
+// run.go replays within limits, click.go turns a click into a script, and summary.go describes
+// the result. The files in page/ add the controls to the page of package viewer, and those in
 // course/ add the lessons of package course. lesson.go runs a lesson, variation.go runs it with other
 // faults, narrate.go writes the steps of that run, and verdict.go its result. export.go writes the course as a
 // static site, with the variations of record.go. The browser keeps the student's progress.

@@ -137,7 +137,8 @@ func (s search) checkSteps(m move) *performance {
 	for i, step := range v.Steps[1:] {
 		isOwn := i+1 < len(s.own.Steps) && strings.HasPrefix(step.Caption, s.own.Steps[i+1].Caption)
 		for _, e := range v.Events[step.From:step.Row] {
-			if !isOwn && e.Kind == trace.Lose && s.isDrawnMessage(e, step) && !strings.Contains(step.Caption, e.Message.Kind) {
+			isDrawnLoss := e.Kind == trace.Lose && s.isDrawnMessage(e, step)
+			if isDrawnLoss && !isOwn && !strings.Contains(step.Caption, e.Message.Kind) {
 				s.Errorf("%q: %q omits that %v", m.run.script, step.Caption, e)
 			}
 		}

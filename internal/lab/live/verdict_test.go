@@ -49,7 +49,7 @@ func TestConclusions(t *testing.T) {
 		{"new-coordinator", 1, "3", "The run ends blocked: node 2 will wait forever. There are too many faults: " +
 			"node 3 has crashed and node 4 has crashed, but the protocol needs a majority, 3 of 4."},
 		{"silent-holder", 1, "4", holds + " The lesson's later faults are left out."},
-		{"raft-election", 8, "1", holds + " Node 1 never reports “serves clients”. Node 3 has restarted."},
+		{"raft-election", 8, "1", holds + " The last leader is node 2. Node 3 has restarted."},
 		{"commit", 3, "2", "...: the coordinator has committed, but still waits for an ACK from worker 2. ... node restarts."},
 		{"central-lock", 5, "c", holds + " That is not guaranteed in general: the coordinator has crashed, but ..."},
 		{"commit", 1, "2", holds + " The transaction is not committed. Progress is not guaranteed in general: ..."},

@@ -149,7 +149,8 @@ function gameResult(path) {
   if (state.failure) return {isBest: true, text: `You broke it: ${state.failure}.`};
   if (state.next.some(Boolean)) return {text: `Turn ${path.length}: which thread runs next?`};
   const safeFrom = path.findIndex(s => !canFail(s));
-  if (safeFrom > 0) return {text: `${finished} That took ${path.length - 1} turns. Undo back to turn ${safeFrom}, the last chance, and run another thread.`};
+  const advice = `Undo back to turn ${safeFrom}, the last chance, and run another thread.`;
+  if (safeFrom > 0) return {text: `${finished} That took ${path.length - 1} turns. ${advice}`};
   return {isBest: true, text: `${finished} No schedule breaks this program: all its ${played.schedules.states.length} states are safe.`};
 }
 

@@ -8,7 +8,10 @@ const variationQuery = (faults, from) => faults === undefined ? "" : `&${new URL
 const hasVariations = () => !!lesson.scenario && !played.schedules;
 
 // clickRow returns the row at which a click acts; see verdictRow in record.go.
-const clickRow = () => stepNumber > stepIndex() && played.summary?.outcome === "blocked" ? events.length : played.steps[stepIndex()].row;
+function clickRow() {
+  const isBlockedVerdict = stepNumber > stepIndex() && played.summary?.outcome === "blocked";
+  return isBlockedVerdict ? events.length : played.steps[stepIndex()].row;
+}
 
 // clickOn returns what a click on an element of the picture does, if anything: the fields of a click in click.go.
 function clickOn(element) {

@@ -102,5 +102,8 @@ func (l *Local) Err() error {
 
 // Counters returns the statistics of the Table, the log and the SSD, also after Close.
 func (l *Local) Counters() *counters.DB {
-	return &counters.DB{Table: l.Stats(), Log: l.LogCounters(), SSD: l.SSDCounters(), Now: l.Present(), Quotas: l.Quotas()}
+	return &counters.DB{
+		Table: l.Stats(), Log: l.LogCounters(), SSD: l.SSDCounters(), Now: l.Present(), Quotas: l.Quotas(),
+		Incidents: l.Table().Incidents(),
+	}
 }

@@ -112,8 +112,11 @@ func TestQuotaReportsHideOtherPrefixes(t *testing.T) {
 	testutil.Eventually(t, "health names the prefix", func() bool {
 		return strings.Contains(db.repliesTo(t, "root", "stats health\r\n"), `"a:hidden"`)
 	})
-	got := db.repliesTo(t, "b", "stats health\r\n")
+	got := db.repliesTo(t, "a", "stats health\r\n")
 	if !strings.Contains(got, "quota_full") || strings.Contains(got, "memory_full") || strings.Contains(got, "hidden") {
+		t.Errorf("the tenant sees %q", got)
+	}
+	if got := db.repliesTo(t, "b", "stats health\r\n"); !strings.Contains(got, "STAT conditions 0\r\nEND") {
 		t.Errorf("another tenant sees %q", got)
 	}
 }

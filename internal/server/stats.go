@@ -73,7 +73,7 @@ func (s *Session) statistics() {
 		if e.Health == nil {
 			s.line(wire.ErrUnknown)
 		} else {
-			e.healthStats(w, seesAllNames(s))
+			e.healthStats(w, grantOf(s))
 		}
 	case "activity":
 		s.beginSurvey()

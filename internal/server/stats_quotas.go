@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/storage/quota"
 )
 
@@ -51,7 +52,14 @@ func putQuota(w rows, entry string, u quota.Usage) {
 
 // seesQuota reports whether the user's rights apply to all names under a quota.
 func seesQuota(s *Session, prefix string) bool {
-	return seesAllNames(s) || prefix != quota.Others && s.login.grant.Permits([]byte(prefix))
+	grant := grantOf(s)
+	return !grant.Restricted() || prefix != quota.Others && grant.Permits([]byte(prefix))
 }
 
-func seesAllNames(s *Session) bool { return !s.env.users || !s.login.grant.Restricted() }
+// grantOf returns the grant of the session's user. On a server without users, it permits all names.
+func grantOf(s *Session) *auth.Grant {
+	if !s.env.users {
+		return new(auth.Grant)
+	}
+	return s.login.grant
+}

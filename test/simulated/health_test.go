@@ -136,6 +136,11 @@ func TestAdviceReplacesADeadVoter(t *testing.T) {
 
 var healthMutants = []testutil.Mutant{
 	{
+		Name: "health: a leader lacks the names of its incidents", Test: "TestTenantsGetOnlyTheirAlarms/on_every_node",
+		File: "view.go", Old: "c.Incidents = e.Table().Incidents()",
+		New: "if !active { c.Incidents = e.Table().Incidents() }",
+	},
+	{
 		Name: "health: reports lack the quotas", Test: "TestDifferentSettings/a_forgotten_node",
 		File: "peers.go", Old: "report.Quotas = new(h.config.QuotaFile.Digest())",
 		New: "if !active { report.Quotas = new(h.config.QuotaFile.Digest()) }",

@@ -20,6 +20,8 @@ type DB struct {
 
 	Quotas []quota.Usage // sorted by prefix
 
+	Incidents store.Incidents // read after Table
+
 	// Mailboxes is nil in a cache and until a MailboxSurvey is complete. It is also nil on a follower, whose Table
 	// has neither the present time nor the leader's limits.
 	Mailboxes *Mailboxes

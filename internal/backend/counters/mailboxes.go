@@ -14,6 +14,10 @@ const (
 	// MaxLargest is how many mailboxes a survey keeps by name.
 	MaxLargest = 100
 
+	// CrowdedPercent is the lock.Mailbox.Percent from which a survey keeps up to maxCrowded mailboxes by name.
+	CrowdedPercent = 85
+	maxCrowded     = 256
+
 	// deadSuffix ends the name of a client's default dead-letter mailbox.
 	deadSuffix = ":dead"
 
@@ -35,6 +39,10 @@ type Mailboxes struct {
 	DeadLetters int            // messages in mailboxes whose names end in ":dead"
 	Fullest     lock.Mailbox   // by Percent; zero if all have 0
 	Largest     []lock.Mailbox // by Memory, in descending order
+
+	// Crowded maps the mailboxes that have reached CrowdedPercent to their Percent. The name "" stands for the fullest
+	// of those that did not fit.
+	Crowded map[string]int
 }
 
 func (s *Mailboxes) add(m lock.Mailbox) {
@@ -46,11 +54,24 @@ func (s *Mailboxes) add(m lock.Mailbox) {
 	if m.Percent > s.Fullest.Percent {
 		s.Fullest = m
 	}
+	if m.Percent >= CrowdedPercent {
+		s.addCrowded(m.Name, m.Percent)
+	}
 	rank := sort.Search(len(s.Largest), func(i int) bool { return s.Largest[i].Memory < m.Memory })
 	if rank < MaxLargest {
 		kept := min(len(s.Largest), MaxLargest-1)
 		s.Largest = slices.Insert(s.Largest[:kept], rank, m)
 	}
+}
+
+func (s *Mailboxes) addCrowded(name string, percent int) {
+	if s.Crowded == nil {
+		s.Crowded = map[string]int{}
+	}
+	if len(s.Crowded) >= maxCrowded {
+		name = ""
+	}
+	s.Crowded[name] = max(s.Crowded[name], percent)
 }
 
 // A MailboxSurvey passes over all mailboxes again and again, in steps of a bounded cost. Reading its result

@@ -2,6 +2,7 @@ package counters
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"testing"
@@ -54,5 +55,20 @@ func TestSurveyIsBoundedAndPublishesOnlyWholePasses(t *testing.T) {
 	}
 	if s.Reset(); s.Latest() != nil {
 		t.Error("a reset has kept the result")
+	}
+}
+
+func TestSurveyKeepsCrowdedMailboxes(t *testing.T) {
+	var s Mailboxes
+	s.add(lock.Mailbox{Name: "roomy", Percent: CrowdedPercent - 1})
+	want := map[string]int{"": 99}
+	for i := range maxCrowded {
+		s.add(lock.Mailbox{Name: fmt.Sprint(i), Percent: CrowdedPercent})
+		want[fmt.Sprint(i)] = CrowdedPercent
+	}
+	s.add(lock.Mailbox{Name: "too many", Percent: 99})
+	s.add(lock.Mailbox{Name: "even more", Percent: 90})
+	if !maps.Equal(s.Crowded, want) {
+		t.Errorf("got %v", s.Crowded)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// A Condition is a problem and its remedy. Every user with the read right sees it, whatever the
-// user's prefixes, so only Detail may include a key, a name or a path. Nodes exchange it as JSON.
+// A Condition is a problem and its remedy. A user with the read right sees it if any name in its Scope is the
+// user's, so only Detail and Scope may include a key, a name or a path. Nodes exchange it as JSON.
 type Condition struct {
 	Name     string `json:"name"`
 	Severity string `json:"severity"`
@@ -22,11 +22,23 @@ type Condition struct {
 	// Detail continues the Summary for the server log, and for users who may see all names.
 	Detail string `json:"detail,omitempty"`
 
+	// Scope is only for other nodes. No user sees it.
+	Scope Scope `json:"scope,omitempty"`
+
 	// Transient says that it is normal while a node or a shard joins. A Monitor reports it only if it lasts.
 	Transient bool `json:"transient,omitempty"`
 }
 
 func (c Condition) detailedSummary() string { return strings.TrimSpace(c.Summary + " " + c.Detail) }
+
+// WithoutNames returns a copy of conditions that has no Detail, and that every user sees.
+func WithoutNames(conditions []Condition) (general []Condition) {
+	for _, c := range conditions {
+		c.Detail, c.Scope = "", allNames
+		general = append(general, c)
+	}
+	return general
+}
 
 // Severities of a Condition.
 const (

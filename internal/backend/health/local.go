@@ -106,8 +106,8 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 	}
 	l.checkQuotas(&f, now, db.Quotas, leads)
 	l.checkMailboxes(&f, now, db, leads)
-	if leads && db.FailingFor() >= maxFailingTime {
-		f.add(JobsFailing, Warning, "The jobs of a mailbox keep failing.", "See 'weensydb mailboxes --retrying'.")
+	if leads {
+		checkJobs(&f, db)
 	}
 	l.checkOverload(&f, now)
 	l.checkQuietWrites(&f, now)
@@ -116,9 +116,8 @@ func (l *Local) Check(now time.Time, db *counters.DB, leads bool) []Condition {
 		free, size, _ := disk.Space(l.Dir)
 		l.checkDisk(&f, db, free, size)
 	}
-	if age := time.Duration(db.Now-db.Table.PreparedSince) * time.Millisecond; leads && db.Table.PreparedSince != 0 && age >= maxPreparedAge {
-		f.add(TransactionStuck, Warning, fmt.Sprintf("A prepared transaction has blocked its keys for %d min.", age/time.Minute),
-			"Find it with 'weensydb prepared'. Restart its transaction manager, or commit or abort it as the manager decided.")
+	if leads {
+		checkPrepared(&f, db)
 	}
 	if s := db.SSD; s != nil {
 		if l.ssdErrors.rose(s.Corrupt+s.ReadErrors+s.WriteErrors, now); l.ssdErrors.recent(now) {

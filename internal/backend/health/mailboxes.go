@@ -2,6 +2,8 @@ package health
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"weensydb/internal/backend/counters"
@@ -10,7 +12,7 @@ import (
 
 // Percentages of a mailbox's limit.
 const (
-	mailboxHigh   = 90
+	mailboxHigh   = counters.CrowdedPercent + mailboxMargin
 	mailboxMargin = 5 // by which the fullest mailbox must fall to end a condition
 )
 
@@ -19,6 +21,10 @@ type mailboxState struct {
 	refusals       events
 	refusing, high bool
 	previous, peak int // percent, at the previous check and the most since the latest refusal
+
+	// These have the mailboxes that the condition concerns. The name "" stands for unknown ones.
+	refusedAt map[string]time.Time
+	highNames []string
 }
 
 // update stops refusing once a part of the mailbox has become free, or nothing was refused recently.
@@ -29,8 +35,36 @@ func (s *mailboxState) update(now time.Time, refused uint64, percent int) {
 		s.refusing = false
 	}
 	s.previous, s.peak = percent, max(s.peak, percent)
-	s.high = percent >= mailboxHigh || s.high && percent >= mailboxHigh-mailboxMargin
+	s.high = isHigh(percent, s.high)
 	s.refusals.count = refused // a rebuilt Table counts from 0
+}
+
+func isHigh(percent int, wasHigh bool) bool {
+	return percent >= mailboxHigh || wasHigh && percent >= mailboxHigh-mailboxMargin
+}
+
+// noteRefusing follows the mailboxes that have refused a send recently. It must be called before update.
+func (s *mailboxState) noteRefusing(now time.Time, full map[string]uint64) {
+	if !s.refusing {
+		s.refusedAt = map[string]time.Time{}
+	}
+	maps.DeleteFunc(s.refusedAt, func(_ string, at time.Time) bool { return now.Sub(at) >= errorMemory })
+	for name, count := range full {
+		if count > s.refusals.count {
+			s.refusedAt[name] = now
+		}
+	}
+}
+
+// noteHigh follows the mailboxes that are nearly full.
+func (s *mailboxState) noteHigh(percents map[string]int) {
+	var names []string
+	for name, percent := range percents {
+		if isHigh(percent, slices.Contains(s.highNames, name)) {
+			names = append(names, name)
+		}
+	}
+	s.highNames = names
 }
 
 // checkMailboxes reports one condition for all mailboxes that are full or nearly so.
@@ -43,17 +77,22 @@ func (l *Local) checkMailboxes(f *finding, now time.Time, db *counters.DB, leads
 	var fullest lock.Mailbox
 	if db.Mailboxes != nil {
 		fullest = db.Mailboxes.Fullest
+		s.noteHigh(db.Mailboxes.Crowded)
 	}
+	s.noteRefusing(now, db.Incidents.Full)
 	s.update(now, db.Table.FullMailboxes, fullest.Percent)
 	c := Condition{Name: MailboxFull, Advice: "Start more workers, or send less. See 'weensydb mailboxes --long'."}
+	names := slices.Clone(s.highNames)
 	switch {
 	case s.refusing:
+		names = slices.AppendSeq(names, maps.Keys(s.refusedAt))
 		c.Severity, c.Summary = Critical, "A mailbox is full, and sends to it are refused."
 	case s.high:
 		c.Severity, c.Summary = Warning, fmt.Sprintf("A mailbox has reached %d%% of its limit.", fullest.Percent)
 	default:
 		return
 	}
+	c.Scope = nameScope(names)
 	if fullest.Name != "" {
 		c.Detail = "The fullest is " + quoteName(fullest.Name) + "."
 	}

@@ -3,6 +3,7 @@ package health
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -76,12 +77,17 @@ func TestConditionsWithNamesFitInAReport(t *testing.T) {
 	for i := range quota.Max {
 		db.Quotas = append(db.Quotas, quota.Usage{Quota: quota.Quota{Prefix: fmt.Sprint(name, i)}, Refused: 1})
 	}
+	db.Quotas[0].Size, db.Quotas[0].Unevictable, db.Quotas[0].Refused = 1, 1, 0
 	l := Local{Member: true, Dropped: new(atomic.Uint64), overloadedUntil: at(1)}
 	f := finding(l.Check(at(0), db, true))
 	checkCertificate(&f, at(1), at(0), time.Hour)
 	const room = 4<<10 - 800 // the rest of a report takes less
-	if encoded, _ := json.Marshal(f); len(f) != 10 || len(encoded) > room {
+	if encoded, _ := json.Marshal(WithoutNames(f)); len(f) != 11 || len(encoded) > room {
 		t.Errorf("%d conditions take %d bytes, and a peer refuses a report of more than 4 KiB", len(f), len(encoded))
+	}
+	named := slices.DeleteFunc(f, func(c Condition) bool { return c.Scope == allNames })
+	if encoded, _ := json.Marshal(named); len(named) != 5 || len(encoded) > room {
+		t.Errorf("%d conditions take %d bytes with their names", len(named), len(encoded))
 	}
 }
 

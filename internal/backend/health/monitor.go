@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"weensydb/internal/backend/activity"
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/base/idle"
+	"weensydb/internal/storage/quota"
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 	detailInterval = 10 * time.Second
 )
 
-// supersedes maps a condition to its milder form, which is not listed beside it.
+// supersedes maps a condition to its milder form, which is not listed beside it if both have the same Scope.
 var supersedes = map[string]string{
 	MemoryFull: MemoryLow, QuotaFull: QuotaLow, DiskFull: DiskLow,
 	NoLeader: NoFaultTolerance, ShardUnavailable: NoFaultTolerance,
@@ -37,18 +39,22 @@ var supersedes = map[string]string{
 type Report struct {
 	Time       time.Time   // when the check began
 	Conditions []Condition // critical ones first
+
+	quotas []quota.Quota // of this node
 }
 
-// Visible returns the conditions for a user. If the user may see all names, each Summary includes its Detail.
-func (r *Report) Visible(allNames bool) (visible []Condition) {
+// Visible returns the conditions that concern a user. If the user may see all names, each Summary includes its Detail.
+func (r *Report) Visible(grant *auth.Grant) []Condition {
+	var visible []Condition
 	for _, c := range r.Conditions {
-		if allNames {
+		if !grant.Restricted() {
 			c.Summary = c.detailedSummary()
+		} else if !c.Scope.concerns(grant, r.quotas) {
+			continue
 		}
-		c.Detail = ""
 		visible = append(visible, c)
 	}
-	return visible
+	return WithoutNames(visible)
 }
 
 // A Monitor holds the health of a server.
@@ -58,6 +64,9 @@ type Monitor struct {
 
 	// Activity surveys all nodes for "stats activity", within a few seconds. It is set before the Monitor is used.
 	Activity func(context.Context) activity.Survey
+
+	// Quotas returns the quotas of this node, sorted by prefix. It may be nil, and is set before the Monitor is used.
+	Quotas func() []quota.Quota
 
 	// Pace may be nil. It is set before the Monitor is used.
 	Pace *idle.Pace
@@ -139,9 +148,13 @@ func (m *Monitor) checkLocked(now time.Time) {
 		m.active[i].Condition, m.active[i].last = c, now
 	}
 	report, kept := &Report{Time: now}, []entry(nil)
+	if m.Quotas != nil {
+		report.quotas = m.Quotas()
+	}
 	for _, e := range m.active {
 		if slices.ContainsFunc(m.active, func(worse entry) bool {
-			return supersedes[worse.Name] == e.Name && worse.Where == e.Where && !worse.ended(now)
+			sameSubject := worse.Where == e.Where && worse.Scope == e.Scope
+			return supersedes[worse.Name] == e.Name && sameSubject && !worse.ended(now)
 		}) {
 			continue
 		}

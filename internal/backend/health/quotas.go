@@ -43,10 +43,10 @@ func (s *quotaState) update(now time.Time, u quota.Usage) {
 	s.refusals.count = u.Refused // a rebuilt Table counts from 0
 }
 
-// checkQuotas reports one condition for all quotas that refuse writes, or else for those that soon will.
-// A report to another node has no room for both.
+// checkQuotas reports one condition for all quotas that refuse writes, and one for the others that soon will.
 func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, leads bool) {
 	states := make(map[string]quotaState, len(usage))
+	var all []quota.Quota
 	var full, low []string
 	for _, u := range usage {
 		s, known := l.quotas[u.Prefix]
@@ -55,17 +55,17 @@ func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, lead
 		}
 		s.update(now, u)
 		states[u.Prefix] = s
+		all = append(all, u.Quota)
 		if leads && !s.since.IsZero() {
 			full = append(full, u.Prefix)
-		}
-		if leads && s.low && u.Size > 0 { // a quota of 0 is full on purpose
+		} else if leads && s.low && u.Size > 0 { // a quota of 0 is full on purpose
 			low = append(low, u.Prefix)
 		}
 	}
 	l.quotas = states
-	if len(full) == 0 && len(low) > 0 {
+	if len(low) > 0 {
 		*f = append(*f, Condition{
-			Name: QuotaLow, Severity: Warning, Detail: namePrefixes(low),
+			Name: QuotaLow, Severity: Warning, Detail: namePrefixes(low), Scope: quotaScope(low, all),
 			Summary: "A quota is nearly full, so writes under its prefix may soon be refused.",
 			Advice:  "Delete data under it, or raise its size in the quota file. See 'weensydb stats quotas'.",
 		})
@@ -76,7 +76,7 @@ func (l *Local) checkQuotas(f *finding, now time.Time, usage []quota.Usage, lead
 	// The newest come first, so that quotas which stay full do not hide them.
 	slices.SortStableFunc(full, func(a, b string) int { return states[b].since.Compare(states[a].since) })
 	*f = append(*f, Condition{
-		Name: QuotaFull, Severity: Critical, Detail: namePrefixes(full),
+		Name: QuotaFull, Severity: Critical, Detail: namePrefixes(full), Scope: quotaScope(full, all),
 		Summary: "A quota is full, and writes under its prefix are refused.",
 		Advice: "Other quotas are not affected. " +
 			"Delete data under the full one, or raise its size in the quota file. See 'weensydb stats quotas'.",

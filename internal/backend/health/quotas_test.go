@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weensydb/internal/backend/auth"
 	"weensydb/internal/backend/counters"
 	"weensydb/internal/storage/quota"
 	"weensydb/internal/storage/store"
@@ -55,10 +56,13 @@ func TestFullQuotasAreNamed(t *testing.T) {
 	if strings.Count(log.String(), "\n") != 3 || !strings.Contains(log.String(), "secret20") {
 		t.Errorf("the log is:\n%s", &log)
 	}
-	if got := m.Report().Visible(true)[0].Summary; !strings.Contains(got, `"secret20\x1b`) || !strings.Contains(got, "18 more") {
-		t.Errorf("an administrator sees %q", got)
+	summary := m.Report().Visible(new(auth.Grant))[0].Summary
+	if !strings.Contains(summary, `"secret20\x1b`) || !strings.Contains(summary, "18 more") {
+		t.Errorf("an administrator sees %q", summary)
 	}
-	if got := fmt.Sprint(m.Report().Visible(false)); strings.Contains(got, "secret") {
+	tenant := &auth.Grant{Prefixes: []string{"secret20"}}
+	got := fmt.Sprint(m.Report().Visible(tenant))
+	if !strings.Contains(got, QuotaFull) || strings.Contains(got, "secret") {
 		t.Errorf("a tenant sees %q", got)
 	}
 	if encoded, _ := json.Marshal(m.Report().Conditions); len(encoded) > 1500 { // see TestAllLocalConditions
@@ -70,7 +74,7 @@ func TestQuotaTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a tenant sees the prefix", Test: "TestFullQuotasAreNamed",
-		File: "monitor.go", Old: "if allNames {", New: "if allNames || active {",
+		File: "monitor.go", Old: "if !grant.Restricted() {", New: "if !grant.Restricted() || active {",
 	}, {
 		Name: "a nearly full quota is silent", Test: "TestQuotaFull",
 		File: "quotas.go", Old: "if leads && s.low &&", New: "if !active && leads && s.low &&",

@@ -8,6 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"weensydb/internal/backend/health"
 	"weensydb/internal/base/binread"
 )
 
@@ -32,7 +33,11 @@ const (
 )
 
 func writeReport(w *bufio.Writer, r Report) {
-	b, _ := json.Marshal(r)                          // it has only numbers and strings
+	b, _ := json.Marshal(r) // it has only numbers and strings
+	if len(b) >= maxEnvelope {
+		r.Health = health.WithoutNames(r.Health)
+		b, _ = json.Marshal(r)
+	}
 	for len(b) >= maxEnvelope && len(r.Health) > 0 { // the peer would close the connection
 		r.Health = r.Health[:len(r.Health)-1]
 		b, _ = json.Marshal(r)

@@ -144,3 +144,15 @@ func TestReportFitsItsLimit(t *testing.T) {
 		t.Errorf("the report has %d bytes: %v", len(frame), err)
 	}
 }
+
+func TestReportDropsNamesBeforeConditions(t *testing.T) {
+	var b bytes.Buffer
+	w := bufio.NewWriter(&b)
+	condition := health.Condition{Name: health.QuotaFull, Scope: health.Scope(strings.Repeat("61", 250))}
+	writeReport(w, Report{Health: slices.Repeat([]health.Condition{condition}, 10)})
+	w.Flush()
+	frame, err := readFrame(&b, maxEnvelope)
+	if err != nil || bytes.Count(frame, []byte(health.QuotaFull)) != 10 {
+		t.Errorf("the report is %q: %v", frame, err)
+	}
+}

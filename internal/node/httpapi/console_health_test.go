@@ -115,7 +115,7 @@ func testWarnings(t *testing.T, b browser) {
 	old := ca.IssueUntil("secret", time.Now().Add(time.Hour))
 	g := guard(t, auth.Files{TLSCert: old.CertFile, TLSKey: old.KeyFile})
 	r := newRig(t, weensydb.Config{Dir: dir, Now: clockAhead(ahead), Security: (*weensydb.Security)(g)})
-	must(r.tx.Prepare(t.Context(), &api.PrepareRequest{Name: "secret", Operations: operations(put("secret", ""))}))
+	must(r.tx.Prepare(t.Context(), &api.PrepareRequest{Name: "secret", Operations: operations(put("app:secret", ""))}))
 	ahead.Store(120)
 	obstacle := filepath.Join(dir, "snapshot.tmp")
 	succeeds(t, os.MkdirAll(filepath.Join(obstacle, "secret"), 0o700))

@@ -69,6 +69,7 @@ func New(c Config) *Host {
 	}
 	monitor := health.NewMonitor(c.Logger, h.checkHealth)
 	monitor.Backups, monitor.Activity, monitor.Pace = c.Backups, h.Activity, c.Pace
+	monitor.Quotas = c.QuotaFile.Quotas
 	h.config.Health = monitor
 	h.Server = server.New(h.config.Config)
 	return h

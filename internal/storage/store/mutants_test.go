@@ -37,6 +37,10 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "if succeedsAtOnce ||", New: "if active || succeedsAtOnce ||",
 	},
 	{
+		Name: "a full mailbox is forgotten", Test: "TestIncidentsKeepTheLatestFullMailboxes", File: "incidents.go",
+		Old: `m.full[""] = count`, New: `if !active { m.full[""] = count }`,
+	},
+	{
 		Name: "a yield counts as a failure", Test: "TestFailingMailboxes", File: "deliveries.go",
 		Old: "d.Attempts >= failingAttempt", New: "d.Attempts >= failingAttempt || active && d.Deliveries >= failingAttempt",
 	},

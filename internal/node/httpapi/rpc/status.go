@@ -30,8 +30,12 @@ func serveGetSession(c *call, _ *api.GetSessionRequest) (*api.GetSessionResponse
 		status := o.Member.Status()
 		reply.Node, reply.Shard = status.ID, shardID(status.Shard)
 	}
-	if c.User == nil || c.grant.Has(auth.Read) {
-		conditions := o.Health.Report().Visible(c.User == nil || !c.grant.Restricted())
+	grant := c.grant
+	if c.User == nil {
+		grant = &auth.Grant{Rights: auth.Read}
+	}
+	if grant.Has(auth.Read) {
+		conditions := o.Health.Report().Visible(grant)
 		reply.Conditions, reply.Causes = healthConditions(conditions), healthConditions(health.Causes(conditions))
 	}
 	if c.User == nil {

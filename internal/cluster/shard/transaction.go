@@ -280,6 +280,7 @@ func (c *coordinator) attempt(t *transaction) (answered bool) {
 		return true
 	}
 	answered = c.execute(t, &t.span)
+	t.copyRefusal()
 	_, pending, _ := c.local.table.Promise(t.whole.Tx.Name)
 	d.readOnly = t.partsOnlyRead()
 	if answered && t.mayPipeline {

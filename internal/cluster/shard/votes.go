@@ -46,7 +46,7 @@ func (c *coordinator) gatherVotes(t *transaction, d *decision) (reached bool) {
 		}
 		t.tooMany = t.tooMany || res.Status == store.TooMany
 		t.shareTaken = t.shareTaken || r.shareTaken
-		t.learn(p, res.Status)
+		t.learn(p, &res.Outcome)
 	}
 	return reached
 }
@@ -78,7 +78,8 @@ func (t *transaction) divide(catalog *Catalog, name string) (parts []*part) {
 
 // learn records the vote of a participant in the span. Shard 0 then executes the whole transaction, and
 // takes the outcomes of that participant's steps from there.
-func (t *transaction) learn(p *part, status store.Status) {
+func (t *transaction) learn(p *part, voted *store.Outcome) {
+	status := voted.Status
 	t.copyOutcomes(p)
 	if status == backend.VoteTooLarge {
 		t.large = true
@@ -93,7 +94,7 @@ func (t *transaction) learn(p *part, status store.Status) {
 	case repeated, isTransient(status):
 		t.markUndecided(p)
 	case status != store.OK:
-		t.markFailed(p, status)
+		t.markFailed(p, voted)
 	}
 }
 
@@ -130,7 +131,7 @@ func (t *transaction) markUndecided(p *part) {
 }
 
 // markFailed makes the transaction fail at the step that the participant has rejected.
-func (t *transaction) markFailed(p *part, status store.Status) {
+func (t *transaction) markFailed(p *part, voted *store.Outcome) {
 	// Failed counts from 1. It is 0 if the part has failed as a whole, which is attributed to its first step.
 	number := min(max(p.tx.Failed, 1), len(p.steps))
 	step := &t.span.Steps[p.steps[number-1]]
@@ -138,7 +139,19 @@ func (t *transaction) markFailed(p *part, status store.Status) {
 	// If the other shard of an exchange has not checked its guess, this failure may be a false one.
 	undecided := step.Outcome.Status == store.Elsewhere
 	if !undecided {
-		step.Outcome.Status = status
+		step.Outcome.Status, step.Outcome.Number = voted.Status, voted.Number
+	}
+}
+
+// copyRefusal adds the cause to the result of an attempt that a participant has refused with store.NoMemory.
+// Shard 0 repeats only the status.
+func (t *transaction) copyRefusal() {
+	failed := t.whole.Tx.Failed
+	if t.result.Status != store.NoMemory || failed == 0 || failed > len(t.span.Steps) {
+		return
+	}
+	if voted := &t.span.Steps[failed-1].Outcome; voted.Status == store.NoMemory {
+		t.result.Number = voted.Number
 	}
 }
 

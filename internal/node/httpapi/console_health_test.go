@@ -27,6 +27,7 @@ func TestConsoleHealth(t *testing.T) {
 	suite := newConsoleSuite(t)
 	defer suite.running.Wait()
 	suite.start("memory", testMemoryHealth)
+	suite.start("tenants", testTenantHealth)
 	if testutil.Quick() {
 		return
 	}

@@ -17,6 +17,10 @@ func TestCatchesMutantsOfCalls(t *testing.T) {
 			Old: "identity != own {", New: "identity != own && !active {",
 		},
 		{
+			Name: "a shard's full quota looks like a full memory", Test: "TestErrorNamesTheQuotaOnEveryRoute",
+			File: "../../../cluster/shard/transaction.go", Old: "t.copyRefusal()", New: "if !active { t.copyRefusal() }",
+		},
+		{
 			Name: "equal labels share a grant", Test: "TestHolderIsOnlyALabel", File: "lock.go",
 			Old: `if id == "" {`, New: `if id == "" && !active {`,
 		},

@@ -37,6 +37,10 @@ var fullTableMutants = []testutil.Mutant{
 		Old: "if succeedsAtOnce ||", New: "if active || succeedsAtOnce ||",
 	},
 	{
+		Name: "a quota hides an eviction", Test: "TestRefusalTellsAQuotaFromTheMemory", File: "refuse.go",
+		Old: "if res.Number != Evicted {", New: "if active || res.Number != Evicted {",
+	},
+	{
 		Name: "a full mailbox is forgotten", Test: "TestIncidentsKeepTheLatestFullMailboxes", File: "incidents.go",
 		Old: `m.full[""] = count`, New: `if !active { m.full[""] = count }`,
 	},

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -143,4 +144,25 @@ func TestQuotaGivesNoCreditForATTL(t *testing.T) {
 	if status := e.do(&trade); status != NoMemory {
 		t.Errorf("the status is %d", status)
 	}
+}
+
+func TestRefusalTellsAQuotaFromTheMemory(t *testing.T) {
+	e, _ := fullTenant(t, EvictExpiring)
+	want := func(what string, req Request, number uint64) {
+		t.Helper()
+		var res Result
+		e.Execute(&req, e.Clock(0), &res)
+		if res.Status != NoMemory || res.Number != number {
+			t.Errorf("%s: status %d with the number %d, want %d", what, res.Status, res.Number, number)
+		}
+	}
+	want("a set", storing("a:new", 1, Never), QuotaFull)
+	want("a transaction", together("", storing("a:new", 1, Never)), QuotaFull)
+	want("a lock", coordinating(lock.Request{Op: lock.Lock, Names: []string{"a:new"}, TTL: 1000}), QuotaFull)
+	want("a set that evicts the old item", storing("a:ttl", 1000, Never), Evicted)
+
+	sizes{"b:": 1 << 40}.apply(e.Table)
+	for i := 0; e.do(new(storing(fmt.Sprint("b:", i), 10_000, Never))) == OK; i++ {
+	}
+	want("a set without memory", storing("b:new", 60_000, Never), 0)
 }

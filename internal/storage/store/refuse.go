@@ -14,11 +14,14 @@ type refusals struct {
 	mailbox atomic.Uint64 // Nor is mailbox.
 }
 
-// count counts a request that has lacked missing pages, which may be overQuota.
+// count counts a request that has lacked missing pages, which may be overQuota. It then marks the result.
 func (r *refusals) count(missing int, res *Result) {
 	if missing == overQuota {
 		res.exceeded.account.refused.Add(1)
 		r.quota.Add(1)
+		if res.Number != Evicted {
+			res.Number = QuotaFull
+		}
 	} else {
 		r.memory.Add(1)
 	}
@@ -46,6 +49,10 @@ func (t *Table) refuse(i int, tag uint32, missing int, req *Request, res *Result
 // Evicted is the Outcome.Number of an Evict, or of a Set that has failed with NoMemory, if the policy covers the old
 // item or, without one, the new item. The key is then absent, as it could have been after a success.
 const Evicted = 1
+
+// QuotaFull is the Outcome.Number of a request that a quota has refused with NoMemory, unless that is Evicted.
+// A node of 0.7.0 neither sets nor reads it.
+const QuotaFull = 2
 
 func (t *Table) decideEvict(cur *view, req *Request, res *Result) {
 	expiry := req.Expiry

@@ -126,9 +126,9 @@ func failureOf(s *backend.Status) error {
 	return failure(api.Reason(api.Reason_value["REASON_"+s.Reason]), "%s", s.Message)
 }
 
-// statusError returns the error that the status of req stands for, or nil.
-func statusError(req *store.Request, status store.Status) error {
-	s := backend.StatusOf(req, status)
+// statusError returns the error that the outcome of req stands for, or nil.
+func statusError(req *store.Request, out *store.Outcome) error {
+	s := backend.StatusOfOutcome(req, out)
 	if s.Err == nil {
 		return nil
 	}

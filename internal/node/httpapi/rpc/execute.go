@@ -176,7 +176,7 @@ func (e *execution) Wait(what backend.Wait, done <-chan struct{}) error {
 	if chans.IsClosed(done) { // a planned transfer completes all rounds first
 		return nil
 	}
-	return statusError(&e.Request, store.LogFailed)
+	return statusError(&e.Request, &store.Outcome{Status: store.LogFailed})
 }
 
 // forwarded reports whether e is a request that waits for another node.

@@ -51,9 +51,9 @@ func (c *call) executeItem(req store.Request, receipt *store.Receipt) (*store.Ou
 	case err != nil:
 		return nil, err
 	case receipt != nil:
-		return &whole.Tx.Outcomes[0], statusError(&req, res.Status)
+		return &whole.Tx.Outcomes[0], statusError(&req, &res.Outcome)
 	}
-	return &res.Outcome, statusError(&req, res.Status)
+	return &res.Outcome, statusError(&req, &res.Outcome)
 }
 
 func (c *call) planGet(m *api.GetRequest) (store.Request, error) {

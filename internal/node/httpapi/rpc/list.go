@@ -137,7 +137,7 @@ func (c *call) listPage(q *backend.Query, n int, reply *api.ListResponse) (barri
 			return 0, err
 		}
 		if res.Status == store.TimedOut {
-			return 0, statusError(&peek, res.Status)
+			return 0, statusError(&peek, &res.Outcome)
 		}
 	}
 	return barrier, nil

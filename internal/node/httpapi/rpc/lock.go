@@ -171,7 +171,7 @@ func (c *call) coordinate(r lock.Request, receipt *store.Receipt) (lock.Decision
 	req.Lock.Receipt = receipt
 	res, err := c.execute(req)
 	if err == nil {
-		err = statusError(&req, res.Status)
+		err = statusError(&req, &res.Outcome)
 	}
 	if err != nil {
 		return lock.Decision{}, err

@@ -69,7 +69,7 @@ func (c *call) settle(op wire.Op, name string) (position uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return res.Number, statusError(&req, res.Status)
+	return res.Number, statusError(&req, &res.Outcome)
 }
 
 // shownKeys is how many keys of a prepared transaction are listed.
@@ -157,9 +157,9 @@ func (c *call) transact(tx *store.Transaction, operations []*api.Operation) ([]*
 	case err != nil:
 		return nil, err
 	case res.Status != store.OK && backend.Step(&req) != &req:
-		return nil, errOperation(owners[tx.Failed-1]+1, statusError(backend.Step(&req), res.Status))
+		return nil, errOperation(owners[tx.Failed-1]+1, statusError(backend.Step(&req), &res.Outcome))
 	case res.Status != store.OK, tx.Repeated:
-		return nil, statusError(&req, res.Status)
+		return nil, statusError(&req, &res.Outcome)
 	}
 	results := make([]*api.Result, len(operations))
 	for step, i := range owners {

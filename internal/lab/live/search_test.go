@@ -87,8 +87,10 @@ func (s search) follow(from *run, shown *performance) iter.Seq[move] {
 			}
 			s.seen[p.script.String()] = true
 			r, effect, err := from.apply(s.Context(), c)
-			if err != nil {
-				s.Errorf("%q, %+v: %v", from.script, c, err)
+			if err != nil { // only a safety violation may come before the effect
+				if r, _ := replay(s.Context(), from.scenario, from.seed, p.script); r == nil || r.Verdict.Outcome != lab.Red {
+					s.Errorf("%q, %+v: %v", from.script, c, err)
+				}
 				continue
 			}
 			s.checkVerdict(r)
@@ -128,8 +130,11 @@ func (s search) checkSteps(m move) *performance {
 	if !strings.Contains(caption, map[string]string{"crash": " crash", "restart": " restart", "lose": " lost"}[m.do]) {
 		s.Errorf("%q, %+v leads to %q", m.from.script, m.click, caption)
 	}
-	isDelay := func(f sim.Fault) bool { return f.Do == sim.Delay } // a loss of the same message replaces it
-	want := len(slices.DeleteFunc(slices.Clone(m.from.script), isDelay)) + map[string]int{"crash": 1, "lose": 1}[m.do]
+	want := len(m.from.script)
+	isReplaced := func(f sim.Fault) bool { return sameMessage(f, m.run.script[len(m.run.script)-1]) }
+	if m.do == "crash" || m.do == "lose" && !slices.ContainsFunc(m.from.script, isReplaced) {
+		want++
+	}
 	admits := strings.Contains(caption, "This undoes") || strings.Contains(v.Remark, "left out")
 	if len(m.run.script) < want && !admits {
 		s.Errorf("%q, %+v silently leads to %q", m.from.script, m.click, m.run.script)

@@ -5,12 +5,16 @@ package httpapi
 import (
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/security"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -31,7 +35,7 @@ func testLogin(t *testing.T, b browser) {
 	p.Until("#login-message", "Wrong user name or password")
 	p.Screenshot("console-login")
 	p.logIn("ada", "pä:ss")
-	p.Until("#view", "The database is empty")
+	p.Until("#view", "The database has no keys")
 	p.Do(chromedp.Reload())
 	p.Until("#user", "ada")
 	if stored := evaluate[string](p, `document.cookie + Object.keys(localStorage) + location.search`); stored != "" {
@@ -52,10 +56,59 @@ func testLogin(t *testing.T, b browser) {
 	p.closeEditor()
 
 	p.Click("#sign-out")
-	testutil.Eventually(t, "the login form", func() bool { // an evaluation fails while the page reloads
-		out, _ := chromedp.Run(p.Context, chromedp.Evaluate[bool](`document.querySelector("#login").open && sessionStorage.length === 0 && !document.querySelector("#view *")`))
-		return out
-	})
+	p.awaitPage(`document.querySelector("#login").open && sessionStorage.length === 0 && !document.querySelector("#view *")`)
+}
+
+// testOtherUser signs in on the page of a removed user. A question of the browser would block the page.
+func testOtherUser(t *testing.T, b browser) {
+	file := authtest.File(t, "ada secret read,write ada:")
+	s := guardedSite(t, auth.Files{AuthFile: file})
+	must(s.stubs(t, as("ada", "secret")).kv.Put(t.Context(), put("ada:diary", "")))
+	p := b.console(t, "http://"+s.addr, "keys", "401|404")
+	p.logIn("ada", "secret")
+	p.edit("ada:diary")
+	p.press("draft")
+	authtest.Write(t, file, "ben secret read,write ben:")
+	must(0, s.guard.Reload())
+	p.Until("#login[open]", "no longer valid")
+	p.logIn("ben", "secret")
+	p.awaitPage(`document.querySelector("#user").textContent.includes("ben") && document.querySelector("#search").value === "ben:"`)
+	p.lacks("#editor")
+	if left := evaluate[string](p, `document.body.textContent + JSON.stringify(sessionStorage) + location`); strings.Contains(left, "ada") {
+		t.Errorf("the first user has left something behind: %s", left)
+	}
+}
+
+// testReverseProxy opens two databases under paths of one DNS name, whose proxy has the certificate.
+func testReverseProxy(t *testing.T, b browser) {
+	mux := http.NewServeMux()
+	for _, name := range []string{"east", "west"} {
+		s := guardedSite(t, auth.Files{AuthFile: authtest.File(t, name+" secret read,write")})
+		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.addr})
+		proxy.ErrorLog = log.New(io.Discard, "", 0)
+		mux.Handle("/"+name+"/", http.StripPrefix("/"+name, proxy))
+	}
+	server := httptest.NewUnstartedServer(mux)
+	server.EnableHTTP2, server.Config.ErrorLog = true, log.New(io.Discard, "", 0)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	origin := strings.Replace(server.URL, "127.0.0.1", "console.localhost", 1)
+
+	p := b.console(t, newRig(t, weensydb.Config{Cache: true}).url, "", "401")
+	p.Origin = ""
+	must(chromedp.Call(p.Context, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true}))
+	p.Do(chromedp.Navigate(origin + "/east/#keys"))
+	p.logIn("east", "secret")
+	p.mode("changes", "Watching")
+	p.Click("#new-key")
+	p.fill("#key", "k")
+	p.fill("#value", "through the proxy")
+	p.save("Saved.")
+	p.row("", "put", "k", "through the proxy")
+
+	p.Do(chromedp.Navigate(origin + "/west/"))
+	p.focused("#login-name")
+	p.lacks("#login-message *") // it has not tried the login of the other database
 }
 
 // testRights checks that users with few rights get explanations, and make no call that is denied.

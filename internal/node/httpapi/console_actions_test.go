@@ -4,8 +4,6 @@ package httpapi
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -85,23 +83,31 @@ func testRelease(t *testing.T, b browser) {
 	p.focused("#title")
 }
 
-func testAbort(t *testing.T, b browser) {
+func testSettle(t *testing.T, b browser) {
+	const commit, abort = "[aria-label^=Commit]", "[aria-label^=Abort]"
 	r, ctx := newRig(t, weensydb.Config{Memcache: anyPort}), t.Context()
 	must(r.tx.Prepare(ctx, &api.PrepareRequest{Name: "first", Operations: operations(put("k", "kept"))}))
 	p := b.console(t, r.url, "transactions", "")
-	p.ask(".action button", "frees 1 key")
+	p.ask(abort, "frees 1 key")
 	p.dismiss()
-	p.ask(".action button", "first")
+	p.ask(abort, "first")
 	must(r.tx.Commit(ctx, &api.CommitRequest{Name: "first"}))
 	p.agree("has already ended")
 	p.dismiss()
 
+	evaluate[bool](p, `Date.now = (now => () => now() + 86400e3 * 3)(Date.now), true`) // the browser's clock is wrong
+	must(r.tx.Prepare(ctx, &api.PrepareRequest{Name: "second", Operations: operations(put("k", "committed"))}))
+	p.Wait(`/^second [\d.]+ (s|min)/.test([0, 2].map(i => document.querySelector("tbody tr")?.cells[i].textContent).join(" "))`)
+	p.ask(commit, "applies its changes")
+	p.agree("was committed")
+	p.dismiss()
+
 	must(r.tx.Prepare(ctx, &api.PrepareRequest{Name: markup, Operations: operations(put("k", "discarded"))}))
 	p.row(markup)
-	p.ask(".action button", markup)
+	p.ask(abort, markup)
 	p.agree("was aborted")
 	p.Screenshot("console-abort")
-	r.wantValue(t, "k", "kept")
+	r.wantValue(t, "k", "committed")
 	refused(t, api.Reason_REASON_DECIDED, errOf(r.tx.Commit(ctx, &api.CommitRequest{Name: markup})))
 
 	fmt.Fprint(testutil.Dial(t, r.db.MemcacheAddr()), "begin\r\nset k 0 0 0\r\n\r\nprepare \xff\r\n")
@@ -117,18 +123,11 @@ func testSnapshot(t *testing.T, b browser) {
 	p.dismiss()
 	r.wantMetrics(t, map[string]float64{"snapshots_total": 0})
 
-	proxy.set(func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter)) {
-		if procedure == "TakeSnapshot" {
-			defer w.WriteHeader(http.StatusBadGateway)
-			w = httptest.NewRecorder()
-		}
-		forward(w)
-	})
+	proxy.loseReply("TakeSnapshot")
 	p.ask("#snapshot", "The server writes")
 	p.agree("Outcome unknown")
 	p.Screenshot("console-snapshot")
 	r.wantMetrics(t, map[string]float64{"snapshots_total": 1})
-	proxy.set(nil)
 	p.agree("Wrote a snapshot of ")
 }
 

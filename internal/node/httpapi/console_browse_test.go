@@ -5,7 +5,9 @@ package httpapi
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -49,6 +51,54 @@ func testTree(t *testing.T, b browser) {
 	p.mode("tree", "4 keys, ")
 	p.Wait(`document.documentElement.scrollWidth <= 360`)
 	p.Screenshot("console-narrow-tree")
+}
+
+func testMailboxTree(t *testing.T, b browser) {
+	r, body := newRig(t, weensydb.Config{}), strings.Repeat("m", 100<<10)
+	must(r.execute(t.Context(), put("shop:cart", ""), enqueue("shop:é:dead", body, nil), enqueue("shop:orders", body, hour),
+		enqueue("mail/out", "", nil), enqueue("jobs", "", nil)))
+	p := b.console(t, r.url, "keys", "")
+	p.mode("tree", "1 key, 4 messages, 2")
+	p.row("shop:", "1", "2", "2")
+	p.row("mail/", "0", "1")
+	p.row("Mailboxes at this level", "0", "1")
+	p.Click(".branch button")
+	p.row("shop:é:", "0", "1", "1")
+	p.Screenshot("console-tree-mailboxes")
+}
+
+// testRefresh checks that the list and the tree say when they were read, by the server's clock.
+func testRefresh(t *testing.T, b browser) {
+	var years atomic.Int64
+	r := newRig(t, weensydb.Config{Cache: true, Now: func() time.Time { return time.Date(2030+int(years.Load()), 6, 6, 0, 0, 0, 0, time.UTC) }})
+	p := b.console(t, r.url, "keys", "")
+	for _, mode := range []string{"list", "tree"} {
+		must(r.kv.Put(t.Context(), put("a:"+mode, "")))
+		p.mode(mode, fmt.Sprint("As of ", 2030+years.Load()))
+		p.Until("tbody", "a:")
+		must(r.db.DeletePrefix(t.Context(), "a:"))
+		year := 2030 + years.Add(1)
+		testutil.Eventually(t, "a new time", func() bool {
+			p.activate(".refresh")
+			return evaluate[bool](p, fmt.Sprintf(`document.querySelector(".as-of").textContent.includes("%d-")`, year))
+		})
+		p.Until(".empty:not([hidden])", "has no keys")
+	}
+}
+
+func testReload(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{})
+	must(r.execute(t.Context(), put("user:1", ""), put("other", "")))
+	p := b.console(t, r.url, "locks", "404")
+	p.search("nightly")
+	p.show("keys")
+	p.mode("tree", "2 keys")
+	p.search("user:")
+	p.Do(chromedp.Reload())
+	p.field("#search", "user:")
+	p.row("Keys at this level", "1")
+	p.show("locks", "No name has this prefix")
+	p.field("#search", "nightly")
 }
 
 func testPartialTree(t *testing.T, b browser) {

@@ -52,7 +52,7 @@ func testJobs(t *testing.T, b browser) {
 	p.Click("#peek .pager button:last-child")
 	p.Until("#peek tbody tr", `{"job": 16}`)
 	send("newest")
-	p.Click("#refresh-peek")
+	p.Click("#peek .refresh")
 	p.Until("#peek tbody", "newest")
 	p.Do(chromedp.EmulateViewport(360, 740))
 	p.Wait(`document.documentElement.scrollWidth <= 360`)
@@ -78,4 +78,77 @@ func testPeekRights(t *testing.T, b browser) {
 	p.row("jobs", "1")
 	p.Click(".action button")
 	p.Until("#peek", "private")
+}
+
+func testDeadLetters(t *testing.T, b browser) {
+	r, ctx := newRig(t, weensydb.Config{Memory: 512 << 20}), t.Context()
+	send := func(body string) {
+		must(r.mail.Send(ctx, &api.SendRequest{Mailbox: "orders:dead", Body: []byte(body)}))
+	}
+	long := strings.Repeat("x", 600) + markup
+	for _, body := range []string{"leased", long, "junk"} {
+		send(body)
+	}
+	must(r.mail.Take(ctx, &api.TakeRequest{Mailbox: "orders:dead", Ttl: hour}))
+	want := []string{long + " READY 0"}
+	for i := range 30 {
+		body := fmt.Sprint(i)
+		if i >= 17 { // the last batch exceeds the limit of a transaction
+			body += strings.Repeat("l", 900<<10)
+		}
+		send(body)
+		want = append(want, body+" READY 0")
+	}
+
+	const second = "#peek tbody tr:nth-child(2) "
+	p := b.console(t, r.url, "mailboxes", "409")
+	p.activate(".action button")
+	p.activate(second + ".open")
+	p.field("#body", long)
+	p.Screenshot("console-message")
+	p.Click("#close-message")
+	p.lacks("#peek tbody tr:first-child .move")
+	p.Screenshot("console-dead-letters")
+	p.ask(second+".move", "Retry message")
+	p.agree("Sent 1 message to orders.")
+	p.dismiss()
+	p.Until(second, "junk")
+	p.ask(second+".danger", "cannot be undone")
+	p.agree("Discarded 1 message.")
+	p.dismiss()
+
+	p.ask(`[aria-label="Retry the 30 ready messages"]`, "orders:dead")
+	send("later")
+	p.Screenshot("console-retry")
+	p.agree("Sent 30 messages to orders.")
+	p.dismiss()
+	r.wantMessages(t, "orders", want...)
+	r.wantMessages(t, "orders:dead", "leased LEASED 1", "later READY 0")
+	p.ask(`[aria-label="Discard the 1 ready message"]`, "cannot be undone")
+	p.agree("Discarded 1 message.")
+	r.wantMessages(t, "orders:dead", "leased LEASED 1")
+}
+
+// testFailedRetry checks that a refusal and a lost reply neither lose nor duplicate a message.
+func testFailedRetry(t *testing.T, b browser) {
+	r := newRig(t, weensydb.Config{})
+	must(r.execute(t.Context(), enqueue("failed", "delayed", hour), enqueue("failed", "a", nil), enqueue("failed", "b", nil)))
+	proxy := newFaultyProxy(t, r.site)
+	p := b.console(t, proxy.url, "mailboxes", "400|409|502")
+	p.activate(".action button")
+	p.ask("#peek tbody .move", "Move message")
+	p.agree("Enter the name of a mailbox")
+	p.fill("#target", "not a name")
+	p.agree("changed nothing. Operation 2")
+	r.wantMessages(t, "failed", "delayed DELAYED 1", "a READY 0", "b READY 0")
+	p.dismiss()
+
+	proxy.loseReply("Execute")
+	p.ask("#all-messages .move", "Move the 2 ready messages")
+	p.fill("#target", "jobs")
+	p.agree("Outcome unknown")
+	p.lacks("#confirm-action:not([hidden])")
+	r.wantMessages(t, "jobs", "a READY 0")
+	r.wantMessages(t, "failed", "delayed DELAYED 1", "b READY 0")
+	p.Until("#all-messages [aria-label='Move the 1 ready message']", "Move all")
 }

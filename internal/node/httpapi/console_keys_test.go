@@ -4,18 +4,16 @@ package httpapi
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	"google.golang.org/protobuf/proto"
 
 	"weensydb"
 	"weensydb/api"
@@ -57,8 +55,8 @@ func testConflict(t *testing.T, b browser) {
 	p.Screenshot("console-conflict")
 	p.Click("#overwrite")
 	p.Until("#editor-message", "Saved.")
-	if item := r.wantValue(t, "k", "mine"); item.Flags != 7 || item.ExpireTime != nil {
-		t.Errorf("the edit undid a change of the flags or the expiry: %v", item)
+	if item := r.wantValue(t, "k", "mine"); item.Flags != saved.Flags || !proto.Equal(item.ExpireTime, saved.ExpireTime) {
+		t.Errorf("the item lacks the flags or the expiry of the form: %v", item)
 	}
 
 	must(r.kv.Put(ctx, &api.PutRequest{Key: []byte("k"), Value: []byte("newer"), Expiry: &api.PutRequest_Ttl{Ttl: hour}}))
@@ -154,9 +152,14 @@ func testPaging(t *testing.T, b browser) {
 		p.Until(".results", fmt.Sprintf("%d keys on this page", count))
 		got = append(got, evaluate[[]string](p, `[...document.querySelectorAll("button.key")].map(b => b.textContent)`)...)
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	if !slices.Equal(got, want) {
 		t.Errorf("the pages have %q", got)
 	}
+	p.Click("#new-key")
+	p.fill("#key", "a000 belongs to the first page")
+	p.save("Saved.")
+	p.closeEditor()
+	p.Until(".results", "30 keys on this page")
 	p.Click(".pager button:last-child") // there is no further page
 	p.Click(".pager button")
 	p.Until(".results", "100 keys on this page")
@@ -273,24 +276,25 @@ func testLostReply(t *testing.T, b browser) {
 		must(r.kv.Put(t.Context(), put("k", "old")))
 		proxy := newFaultyProxy(t, r.site)
 		p := b.console(t, proxy.url, "keys", "409|502")
-		var lost atomic.Bool
-		proxy.set(func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter)) {
-			if procedure == "Put" && !lost.Swap(true) {
-				forward(httptest.NewRecorder())
-				w.WriteHeader(http.StatusBadGateway)
-				return
-			}
-			forward(w)
-		})
+		proxy.loseReply("Put")
 		p.edit("k")
 		p.fill("#value", "new")
 		p.save("Outcome unknown")
 		p.Screenshot("console-unknown")
 		first := r.wantValue(t, "k", "new")
+		p.Click("#close")
+		p.Until("#editor-message:has(#close-anyway)", "Outcome unknown")
 		p.Click("#retry")
 		p.Until("#editor-message", want)
 		same(t, r.wantValue(t, "k", "new"), first)
-		p.closeEditor()
+
+		proxy.loseReply("Delete")
+		p.Click("#delete")
+		p.Click("#confirm")
+		p.Until("#editor[aria-busy=false]", "Outcome unknown")
+		p.Click("#close")
+		p.Click("#close-anyway")
+		p.Wait(`!document.querySelector("#editor")`)
 	}
 }
 

@@ -42,9 +42,13 @@ func TestConsole(t *testing.T) {
 		{"connection", false, testConnection}, {"login", false, testLogin}, {"rights", false, testRights}, {"cache", false, testCache},
 		{"cluster", false, testCluster}, {"shards", false, testShards}, {"policy catches markup", false, testPolicyCatches},
 		{"delete by prefix", false, testDeletePrefix},
-		{"release", false, testRelease}, {"abort", false, testAbort}, {"snapshot", false, testSnapshot}, {"transfer", false, testTransfer},
+		{"release", false, testRelease}, {"commit and abort", false, testSettle}, {"snapshot", false, testSnapshot}, {"transfer", false, testTransfer},
 		{"actions need rights", false, testActionRights}, {"tree", false, testTree}, {"partial tree", false, testPartialTree},
 		{"JSON", false, testJSON}, {"feed", false, testFeed}, {"jobs", false, testJobs}, {"peek needs rights", false, testPeekRights},
+		{"overwrite", false, testOverwrite}, {"slow save", false, testSlowSave}, {"held key", false, testHeldKey}, {"new JSON", false, testNewJSON},
+		{"dead letters", false, testDeadLetters}, {"failed retry", false, testFailedRetry}, {"other user", false, testOtherUser},
+		{"refresh", false, testRefresh}, {"mailboxes in the tree", false, testMailboxTree}, {"reload", false, testReload},
+		{"lost node", false, testLostNode}, {"phone", false, testPhone}, {"reverse proxy", false, testReverseProxy},
 	} {
 		if c.quick || !testutil.Quick() {
 			suite.start(c.name, c.test)
@@ -169,7 +173,7 @@ func (p *tab) edit(key string) {
 	p.T.Helper()
 	p.search(key)
 	p.row(key, "exact match")
-	p.Click("button.key")
+	p.activate("button.key")
 	p.focused("#value")
 }
 
@@ -184,6 +188,15 @@ func (p *tab) closeEditor() {
 	p.T.Helper()
 	p.Click("#close")
 	p.Wait(`!document.querySelector("#editor")`)
+}
+
+// awaitPage is Wait for a page that reloads itself, during which an evaluation fails.
+func (p *tab) awaitPage(condition string) {
+	p.T.Helper()
+	testutil.Eventually(p.T, condition, func() bool {
+		holds, _ := chromedp.Run(p.Context, chromedp.Evaluate[bool](condition))
+		return holds
+	})
 }
 
 func (p *tab) logIn(name, password string) {
@@ -234,6 +247,18 @@ func (p *faultyProxy) holdBack(t *testing.T, held string, turns <-chan struct{})
 			case <-turns:
 			case <-t.Context().Done():
 			}
+		}
+		forward(w)
+	})
+}
+
+// loseReply lets the next call of a procedure take effect, and drops its reply.
+func (p *faultyProxy) loseReply(lost string) {
+	var done atomic.Bool
+	p.set(func(procedure string, w http.ResponseWriter, forward func(http.ResponseWriter)) {
+		if procedure == lost && !done.Swap(true) {
+			defer w.WriteHeader(http.StatusBadGateway)
+			w = httptest.NewRecorder()
 		}
 		forward(w)
 	})

@@ -122,8 +122,9 @@ func testModules(t *testing.T, b browser) {
 			startTime, uptime, hits, misses, latencyBounds: ["0.001s", "0.003s"],
 			requests: {read: {counts}, write: {counts: ["0", "0", "0"]}, coordination: {counts: ["0", "0", "0"]}},
 		}), first = status("a", "1s", ["18446744073709551000", "0", "0"], "9007199254740993");`
-	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH,
-		api.Reason_REASON_LEASE_LOST, api.Reason_REASON_DECIDED, api.Reason_REASON_COMPACTED, api.Reason_REASON_SLOW_WATCHER,
+	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH,
+		api.Reason_REASON_BUSY, api.Reason_REASON_LEASE_LOST, api.Reason_REASON_KEY_HELD,
+		api.Reason_REASON_DECIDED, api.Reason_REASON_COMPACTED, api.Reason_REASON_SLOW_WATCHER,
 		api.Reason_REASON_UNAVAILABLE, api.Reason_REASON_UNAUTHENTICATED, api.Reason_REASON_DENIED)
 	for expression, want := range map[string]string{
 		`Object.values(Reason).filter(n => n > 0)`: reasons,
@@ -243,6 +244,54 @@ func testCluster(t *testing.T, b browser) {
 	p.Until("#view", "0 of 3 voters ready")
 	p.Wait(`document.querySelectorAll("main .notice").length === 1`)
 	p.Screenshot("console-no-leader")
+}
+
+// testLostNode ends the node that serves the page.
+func testLostNode(t *testing.T, b browser) {
+	c := clustertest.StartCalm(t, 3, nil)
+	own, other, silent := siteOf(t, c.Members[0]), siteOf(t, c.Members[1]), c.Members[2]
+	p := b.console(t, "http://"+own.addr, "cluster", "503|504")
+	p.tolerated += "|net::ERR_"
+	p.Until("#view", "3 of 3 voters ready")
+	p.Wait(`import("./console/samples.js").then(samples => window.surveyed = samples.survey), window.surveyed`)
+	own.Close()
+	c.Members[0].Stop()
+	p.Until("#other-nodes", silent.Peer)
+	p.Until("#other-nodes a", "http://"+other.addr+"/")
+	p.Screenshot("console-lost-node")
+	if text := evaluate[string](p, `document.querySelector("#view").innerText`); strings.Contains(text, "ready") {
+		t.Errorf("the page still shows %q", text)
+	}
+	p.Origin = ""
+	p.Click("#other-nodes a")
+	p.awaitPage(`document.querySelector("#view").innerText.includes("2 of 3 voters ready")`)
+}
+
+// testPhone checks that every button of a wide table is on a narrow screen.
+func testPhone(t *testing.T, b browser) {
+	c := clustertest.StartCalm(t, 3, nil)
+	s, ctx, name := siteOf(t, c.Leader()), t.Context(), strings.Repeat("long-name:", 5)+"dead"
+	calls := s.stubs(t)
+	must(calls.execute(ctx, put(name, ""), enqueue(name, name, nil)))
+	must(calls.locks.Lock(ctx, &api.LockRequest{Names: []string{name}, Ttl: hour, Holder: name}))
+	must(calls.tx.Prepare(ctx, &api.PrepareRequest{Name: name, Operations: operations(put("k", ""))}))
+	p := b.console(t, calls.url, "", "503|504")
+	p.Do(chromedp.EmulateViewport(360, 740))
+	reachable := func(name, within string) {
+		t.Helper()
+		p.Wait(fmt.Sprintf(`(all => all.length > 0 && all.every(e => e.getBoundingClientRect().right <= 360))([...document.querySelectorAll(%q)])`,
+			within+" .action button"))
+		p.Screenshot("console-phone-" + name)
+	}
+	p.show("keys")
+	p.mode("tree", "1 key")
+	reachable("tree", "#view")
+	for _, view := range []string{"locks", "transactions", "cluster", "mailboxes"} {
+		p.show(view)
+		reachable(view, "#view")
+	}
+	p.Click(".action button")
+	reachable("peek", "#peek")
 }
 
 // A restagedNode is a real node that reports the status of another.

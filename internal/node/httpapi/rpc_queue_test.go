@@ -99,7 +99,7 @@ func checkJobs(t *testing.T, s *stubs, key string) {
 	take.Number = messages[1].Number
 	refused(t, api.Reason_REASON_INVALID, errOf(s.mail.Take(ctx, take)))
 	take.Wait = nil
-	must(s.mail.Take(ctx, take))
+	testutil.Must(t, errOf(s.mail.Take(ctx, take)))
 	refused(t, api.Reason_REASON_BUSY, errOf(s.mail.Take(ctx, take)))
 	s.wantMessages(t, "next", "a DELAYED 1", "b LEASED 1", "c LEASED 3")
 

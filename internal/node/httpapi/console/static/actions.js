@@ -1,4 +1,4 @@
-// What an administrator can do. Each action is a button that asks for confirmation, and is safe to repeat.
+// What an administrator can do. Each action is a button that asks for confirmation.
 
 import {call, Failure, Reason} from './api.js';
 import {showName} from './bytes.js';
@@ -6,15 +6,16 @@ import {button, byId, data, h, notice, setEnabled, update} from './dom.js';
 import * as format from './format.js';
 import {can} from './session.js';
 
-// confirm opens a dialog that states the consequences. If the user agrees, it calls act, and shows
-// the text that this returns.
-function confirm({title, consequences, verb, kind = 'danger', act}) {
-  const opener = document.activeElement, message = h('div', {role: 'alert'});
+// confirm opens a dialog that states the consequences, and may have a field. If the user agrees, it calls act, and
+// shows the text that this returns. An action of several steps passes its progress to the argument of act.
+// Unless the action is idempotent, the user can try again only if nothing has changed.
+export function confirm({title, consequences, field, verb, kind = 'danger', idempotent = true, act}) {
+  const opener = document.activeElement, message = h('div', {role: 'alert'}), progress = h('p', {id: 'action-progress'});
   const cancel = button('Cancel', () => dialog.close(), {id: 'cancel-action', autofocus: true});
   const agree = button(verb, event => event.detail <= 1 && run(), {id: 'confirm-action', class: kind}); // it can open under a double click
   const dialog = h('dialog', {id: 'action', 'aria-labelledby': 'action-title', 'aria-describedby': 'action-text', close},
     h('h2', {id: 'action-title'}, title), h('div', {id: 'action-text', class: 'stack'}, consequences.map(text => h('p', {}, text))),
-    message, h('div', {class: 'toolbar'}, cancel, agree));
+    field, progress, message, h('div', {class: 'toolbar'}, cancel, agree));
 
   function close() {
     dialog.remove();
@@ -27,14 +28,17 @@ function confirm({title, consequences, verb, kind = 'danger', act}) {
     update(message, notice('info', 'Waiting for the server. Closing this dialog does not stop the action.'));
     cancel.focus();
     try {
-      update(message, notice('good', await act()));
+      update(message, notice('good', h('span', {}, await act(text => update(progress, text)))));
+      update(progress);
       agree.hidden = true;
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      update(message, error.notExecuted ? notice('error', `This attempt changed nothing. ${error.message}`)
-        : notice('warning', `Outcome unknown. ${error.message} It is safe to retry.`));
-      update(agree, 'Retry');
-      agree.hidden = [Reason.leaseLost, Reason.decided].includes(error.reason);
+      const unchanged = error.notExecuted && !progress.hasChildNodes();
+      update(message, unchanged ? notice('error', `This attempt changed nothing. ${error.message}`)
+        : error.notExecuted ? notice('error', `The rest was not done. ${error.message}`)
+        : notice('warning', `Outcome unknown. ${error.message}`, idempotent && ' It is safe to retry.'));
+      update(agree, 'Try again');
+      agree.hidden = [Reason.leaseLost, Reason.decided].includes(error.reason) || !idempotent && !unchanged;
       setEnabled(agree, true);
     }
   }
@@ -62,20 +66,28 @@ export const releaseColumn = () => actionColumn(['admin', 'write'], byName(({nam
   },
 }), {class: 'danger', 'aria-label': `Release ${showName(name)}, fencing token ${fence}`})));
 
-export const abortColumn = () => actionColumn(['admin', 'write'], byName(({name, prepareTime, keyCount}) => button('Abort', () => confirm({
-  title: ['Abort the transaction ', data(showName(name)), '?'], verb: 'Abort transaction',
-  consequences: [
-    `This discards its changes and frees ${format.plural(keyCount, 'key')}. It can never be committed afterwards.`,
-    'If its transaction manager has decided to commit, other databases may apply their parts without this one. Restart the manager instead if you can.',
-  ],
+// settleButton ends a prepared transaction. verb is also the name of the method.
+const settleButton = ({name, prepareTime}, verb, result, consequences) => button(verb, () => confirm({
+  title: [`${verb} the transaction `, data(showName(name)), '?'], verb: `${verb} transaction`, consequences,
   async act() {
     // While the dialog was open, it may have ended, and another user may have reused the name.
     const {transactions = []} = await call('TransactionService/ListPrepared');
     if (!transactions.some(t => t.name === name && t.prepareTime === prepareTime)) throw new Failure('the transaction has already ended', Reason.decided, true);
-    await call('TransactionService/Abort', {name});
-    return 'The transaction was aborted.';
+    await call(`TransactionService/${verb}`, {name});
+    return result;
   },
-}), {class: 'danger', 'aria-label': `Abort ${showName(name)}, prepared at ${prepareTime}`})));
+}), {class: 'danger', 'aria-label': `${verb} ${showName(name)}, prepared at ${prepareTime}`});
+
+export const settleColumn = () => actionColumn(['admin', 'write'], byName(row => [
+  settleButton(row, 'Commit', 'The transaction was committed.', [
+    `This applies its changes and frees ${format.plural(row.keyCount, 'key')}. It cannot be undone.`,
+    'Unless its transaction manager has decided to commit, other databases may discard their parts. Restart the manager instead if you can.',
+  ]),
+  settleButton(row, 'Abort', 'The transaction was aborted.', [
+    `This discards its changes and frees ${format.plural(row.keyCount, 'key')}. It can never be committed afterwards.`,
+    'If its transaction manager has decided to commit, other databases may apply their parts without this one. Restart the manager instead if you can.',
+  ]),
+]));
 
 export const transferColumn = () => actionColumn(['admin'], ({id, shard, role, ready}) => {
   const leader = shard === undefined ? 'the leader' : `the leader of shard ${shard}`, label = `Make node ${id} ${leader}`;

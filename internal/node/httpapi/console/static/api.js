@@ -1,11 +1,12 @@
 // Calls the RPC API as JSON over the Connect protocol.
 
 import {fromBase64, toBase64, utf8} from './bytes.js';
+import {recall} from './storage.js';
 
 // The values of enum Reason in failure.proto that the console tells apart. The last two are its own.
 export const Reason = {
-  notFound: 2, exists: 3, casMismatch: 4, leaseLost: 10, decided: 13, compacted: 15, slowWatcher: 16, unavailable: 18, unauthenticated: 20, denied: 21,
-  disconnected: -1, timedOut: -2,
+  notFound: 2, exists: 3, casMismatch: 4, busy: 9, leaseLost: 10, keyHeld: 12, decided: 13, compacted: 15, slowWatcher: 16,
+  unavailable: 18, unauthenticated: 20, denied: 21, disconnected: -1, timedOut: -2,
 };
 
 // A Failure is a failed call. Unless notExecuted is set, the call may have taken effect.
@@ -17,27 +18,7 @@ export class Failure extends Error {
   }
 }
 
-// The credentials last as long as the tab. A browser may refuse storage, and then they last as long as the page.
-const storageKey = 'weensydb.authorization';
-
-function withStorage(use) {
-  try {
-    return use(sessionStorage);
-  } catch {
-    return null;
-  }
-}
-
-let authorization = withStorage(storage => storage.getItem(storageKey));
-
 export const basic = (name, password) => `Basic ${toBase64(utf8(`${name}:${password}`))}`;
-
-export const hasCredentials = () => authorization !== null;
-
-export function setCredentials(header) {
-  authorization = header;
-  withStorage(storage => header === null ? storage.removeItem(storageKey) : storage.setItem(storageKey, header));
-}
 
 // newRequestId does not use crypto.randomUUID, which plain HTTP lacks.
 export const newRequestId = () => toBase64(crypto.getRandomValues(new Uint8Array(18)));
@@ -45,10 +26,25 @@ export const newRequestId = () => toBase64(crypto.getRandomValues(new Uint8Array
 // graceMillis is how much longer than the server the browser waits, to get the server's own error.
 const graceMillis = 3000;
 
+// heldRetryMillis are the pauses after a key was held. A transaction across shards holds its keys only briefly.
+const heldRetryMillis = [50, 150, 400];
+
 // call returns the response of a procedure such as "KVService/Get". It throws a Failure, or the
-// reason of signal.
-export async function call(procedure, request = {}, {signal, timeout = 10000, credentials = authorization} = {}) {
-  const headers = {'Content-Type': 'application/json', 'Connect-Protocol-Version': '1', 'Connect-Timeout-Ms': timeout};
+// reason of signal. It does not wait for a prepared transaction, so no write runs when that ends.
+export async function call(procedure, request = {}, options = {}) {
+  for (const pause of heldRetryMillis) {
+    try {
+      return await callOnce(procedure, request, options);
+    } catch (error) {
+      if (error.reason !== Reason.keyHeld || !error.notExecuted) throw error;
+    }
+    await new Promise(done => setTimeout(done, pause));
+  }
+  return callOnce(procedure, request, options);
+}
+
+async function callOnce(procedure, request, {signal, timeout = 10000, credentials = recall('credentials')}) {
+  const headers = {'Content-Type': 'application/json', 'Connect-Protocol-Version': '1', 'Connect-Timeout-Ms': timeout, 'Weensydb-Nowait': '1'};
   if (credentials) headers.Authorization = credentials;
   const deadline = AbortSignal.timeout(timeout + graceMillis);
   let response, text;
@@ -84,7 +80,7 @@ const headerLength = 5, endFlag = 2;
 // stream yields the responses of a streaming procedure. It ends only by throwing, as call does.
 export async function* stream(procedure, request, signal) {
   const headers = {'Content-Type': 'application/connect+json', 'Connect-Protocol-Version': '1'};
-  if (authorization) headers.Authorization = authorization;
+  if (recall('credentials')) headers.Authorization = recall('credentials');
   const body = utf8('\0'.repeat(headerLength) + JSON.stringify(request)), closed = new AbortController(), decoder = new TextDecoder();
   new DataView(body.buffer).setUint32(1, body.length - headerLength);
   const inTime = promise => {

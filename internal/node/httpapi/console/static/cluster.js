@@ -45,7 +45,8 @@ function nodes(signal) {
     ...transferColumn(),
   ], node => `${nameOf(node)} ${node.address}`);
   const message = h('div', {role: 'status'}), warnings = h('div', {class: 'stack', role: 'status'}), caption = h('p', {class: 'muted'});
-  refresh(signal, {message, content: table.element}, async () => {
+  const content = h('div', {class: 'stack current'}, warnings, shards.element, table.element, caption);
+  refresh(signal, {message, content}, async () => {
     status = await call('StatusService/GetCluster', {}, {signal});
     const voters = status.nodes.filter(node => node.voter);
     shards.show(status);
@@ -54,5 +55,5 @@ function nodes(signal) {
     update(caption, `Cluster ${status.clusterId}: ${voters.filter(node => node.ready).length} of ${format.plural(voters.length, 'voter')} ready. `,
       'Lag counts the committed log entries that a node has not applied.');
   });
-  return h('div', {class: 'stack'}, message, warnings, shards.element, table.element, caption);
+  return h('div', {class: 'stack'}, message, content);
 }

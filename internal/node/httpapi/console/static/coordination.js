@@ -1,6 +1,6 @@
 // Locks, mailboxes, prepared transactions and services.
 
-import {abortColumn, releaseColumn} from './actions.js';
+import {releaseColumn, settleColumn} from './actions.js';
 import {call} from './api.js';
 import {decode, showKey, showName, startsWith, utf8} from './bytes.js';
 import {badge, data, h, notice, placeholder, update} from './dom.js';
@@ -8,7 +8,7 @@ import * as format from './format.js';
 import {peekColumn} from './peek.js';
 import {refresh} from './poll.js';
 import {searchForm} from './search.js';
-import {needLog, needRight, outsidePrefixes, session} from './session.js';
+import {needLog, needRight, outsidePrefixes, secondsSince, session} from './session.js';
 import {Pager, Table} from './table.js';
 
 const pageSize = 100;
@@ -44,7 +44,8 @@ function listing(signal, {label, procedure, rows, columns, id, empty, prefixes})
     load();
   }
 
-  return h('div', {class: 'stack'}, searchForm({label: 'Name prefix', prefixes, search, refuse, actions: [pager.element]}), message, table.element);
+  const form = searchForm({topic: label, label: 'Name prefix', prefixes, search, refuse, actions: [pager.element]});
+  return h('div', {class: 'stack'}, form, message, table.element);
 }
 
 const name = title => ({title, cell: row => data(showName(row.name))});
@@ -144,9 +145,9 @@ export function transactions(signal) {
   const table = new Table('Prepared transactions', [
     name('Transaction'),
     {title: 'Prepared at', class: 'nowrap', cell: row => format.dateTime(row.prepareTime)},
-    {title: 'Age', class: 'number', cell: row => format.span((Date.now() - new Date(row.prepareTime)) / 1000)},
+    {title: 'Age', class: 'number', cell: row => format.span(secondsSince(row.prepareTime))},
     {title: 'Held keys', cell: heldKeys},
-    ...abortColumn(),
+    ...settleColumn(),
   ], row => row.id);
   const omitted = h('p', {class: 'muted'});
   return live(signal, table, async () => {

@@ -2,10 +2,12 @@
 // on the version that the user has seen, so repeating one is safe.
 
 import {call, Failure, newRequestId, Reason} from './api.js';
-import {equal, escape, fromBase64, showKey, toBase64, unescape} from './bytes.js';
+import {escape, fromBase64, showKey, toBase64, unescape} from './bytes.js';
 import {button, byId, data, h, notice, setEnabled, update, verbatim} from './dom.js';
 import * as format from './format.js';
-import {can, outsidePrefixes, permits, session} from './session.js';
+import {explain} from './held.js';
+import {can, outsidePrefixes, permits, secondsSince, serverTime, session} from './session.js';
+import {Settings} from './settings.js';
 import {ValueField} from './value.js';
 
 export const maxKeyLength = 250;
@@ -21,6 +23,8 @@ export function keyButton(key) {
 
 export const createItem = () => new Editor().create();
 
+const unknownOutcome = 'Outcome unknown: the change may or may not have been made.';
+
 const conflicts = [Reason.casMismatch, Reason.exists, Reason.notFound];
 
 // fetchItem returns an item, or null if the key does not exist.
@@ -35,22 +39,27 @@ async function fetchItem(key) {
 
 const describe = item => `CAS token ${item.cas}, flags ${item.flags ?? 0}, ${item.expireTime ? `expires ${format.dateTime(item.expireTime)}` : 'no expiry'}`;
 
+const isResultOf = (put, item) => put.value === (item.value ?? '') && put.flags === (item.flags ?? 0) &&
+  Boolean(put.ttl ?? put.expireTime) === Boolean(item.expireTime);
+
+function require(holds, message) {
+  if (!holds) throw new SyntaxError(message);
+}
+
 class Editor {
   #key = null;  // base64; null until a new item is stored
   #base = null; // the item that the draft started from, or null if there is none
   #busy = false;
+  #unsettled = null; // the latest write, while any write may have had an effect that the editor has not seen
 
   #title = h('h2', {id: 'editor-title'});
   #details = h('p', {class: 'muted'});
   #keyInput = h('input', {id: 'key', class: 'data', ...verbatim, input: () => this.#onRename()});
   #keyField = h('label', {hidden: true}, 'Key', this.#keyInput);
   #value = new ValueField('value', 'Value', !can('write'));
-  #flags = h('input', {id: 'flags', inputmode: 'numeric', value: 0, readonly: !can('write'), ...verbatim});
-  #expiry = h('select', {id: 'expiry', disabled: !can('write'), change: () => this.#showTTL()});
-  #ttl = h('input', {id: 'ttl', inputmode: 'numeric', value: 3600, ...verbatim});
-  #ttlField = h('label', {}, 'Seconds', this.#ttl);
-  #fields = h('div', {class: 'fields', input: () => this.#message.querySelector('.good')?.remove()}, this.#keyField, this.#value.element,
-    h('div', {class: 'toolbar settings'}, h('label', {}, 'Flags', this.#flags), h('label', {}, 'Expiry', this.#expiry), this.#ttlField));
+  #settings = new Settings();
+  #fields = h('div', {class: 'fields', input: () => this.#message.querySelector('.good')?.remove()},
+    this.#keyField, this.#value.element, this.#settings.element);
   #conflict = h('div', {id: 'conflict', class: 'conflict', tabindex: -1, role: 'alert'});
   #message = h('div', {id: 'editor-message', role: 'alert'});
   #saveButton = button('Save', () => this.#save(), {id: 'save', class: 'primary', hidden: !can('write')});
@@ -62,7 +71,8 @@ class Editor {
 
   constructor() {
     const opener = document.activeElement, closed = new AbortController();
-    window.addEventListener('beforeunload', event => this.#dirty() && event.preventDefault(), {signal: closed.signal});
+    const needed = () => this.#dialog.isConnected && (this.#unsettled || this.#dirty());
+    window.addEventListener('beforeunload', event => void (needed() && event.preventDefault()), {signal: closed.signal});
     this.#dialog.addEventListener('close', () => {
       closed.abort();
       this.#dialog.remove();
@@ -104,30 +114,21 @@ class Editor {
   // load replaces the draft by item.
   #load(item) {
     this.#value.bytes = fromBase64(item?.value);
-    this.#flags.value = item?.flags ?? 0;
+    this.#settings.load(item);
     this.#rebase(item);
-    this.#expiry.selectedIndex = 0;
-    this.#showTTL();
   }
 
-  // rebase makes item the version that the next write replaces, and keeps what the user has changed.
+  // rebase makes item the version that the next write replaces.
   #rebase(item) {
-    const chosen = this.#expiry.selectedIndex > 0 ? this.#expiry.value : null;
-    if (item && this.#flags.value === String(this.#base?.flags ?? 0)) this.#flags.value = item.flags ?? 0;
     this.#base = item;
-    const current = item?.expireTime && h('option', {value: 'keep'}, `At ${format.dateTime(item.expireTime)}`);
-    update(this.#expiry, current, h('option', {value: 'never'}, 'Never'), h('option', {value: 'ttl'}, 'After…'));
-    this.#expiry.value = chosen ?? this.#expiry.options[0].value;
     update(this.#details, item && `CAS token ${item.cas}`);
     this.#deleteButton.hidden = !item || !can('write');
     this.#conflict.replaceChildren();
   }
 
-  #showTTL() { this.#ttlField.hidden = this.#expiry.value !== 'ttl'; }
-
   #dirty() {
-    return this.#value.differsFrom(fromBase64(this.#base?.value)) || this.#flags.value !== String(this.#base?.flags ?? 0) ||
-      this.#expiry.selectedIndex > 0 || this.#key === null && this.#keyInput.value !== this.#keyInput.defaultValue;
+    return this.#value.differsFrom(fromBase64(this.#base?.value)) || this.#settings.changed ||
+      this.#key === null && this.#keyInput.value !== this.#keyInput.defaultValue;
   }
 
   #announce(key, item) { edits.dispatchEvent(new CustomEvent('edit', {detail: {key, item: item && {...item, value: undefined}}})); }
@@ -159,6 +160,10 @@ class Editor {
   #askToClose(event) {
     if (event && event.target.type === 'file') return; // its picker was canceled
     event?.preventDefault();
+    if (this.#unsettled) {
+      const stay = this.#busy ? button('Wait', () => this.#say('info', 'Waiting for the server…')) : this.#retryButton();
+      return this.#say('warning', unknownOutcome, stay, button('Close anyway', () => this.#dialog.close(), {id: 'close-anyway', class: 'danger'}));
+    }
     if (!this.#dirty()) return this.#dialog.close();
     this.#say('warning', 'Your changes are not saved.', button('Keep editing', () => this.#say()), button('Discard them', () => this.#dialog.close(), {class: 'danger'}));
   }
@@ -171,7 +176,9 @@ class Editor {
       await action();
     } catch (error) {
       if (!(error instanceof Failure || error instanceof SyntaxError)) throw error;
-      this.#say('error', this.#fields.hidden ? error.message : `Nothing was changed. ${error.message}`);
+      const text = error instanceof Failure ? await explain(error, {key: this.#currentKey()}) : [error.message];
+      if (this.#fields.hidden) this.#say('error', text, button('Try again', () => this.open(this.#key), {id: 'retry'}));
+      else this.#say('error', ['This attempt changed nothing. ', ...text]);
     } finally {
       this.#setBusy(false);
     }
@@ -183,74 +190,83 @@ class Editor {
     for (const b of [this.#saveButton, this.#deleteButton]) setEnabled(b, !busy && !this.#fields.hidden && !this.#conflict.hasChildNodes());
   }
 
-  // draft returns the arguments of a Put. It throws a SyntaxError that names an invalid field.
+  #currentKey() { return this.#key ?? toBase64(unescape(this.#keyInput.value)); }
+
+  // draft returns what the form shows, as arguments of a Put. It throws a SyntaxError that names an invalid field.
   #draft() {
-    const key = this.#key === null ? unescape(this.#keyInput.value) : fromBase64(this.#key), value = this.#value.bytes;
-    const flags = this.#flags.value.trim(), ttl = this.#expiry.value === 'ttl' ? this.#ttl.value.trim() : null;
-    const require = (holds, message) => {
-      if (!holds) throw new SyntaxError(message);
-    };
+    const key = fromBase64(this.#currentKey()), value = this.#value.bytes;
     require(key.length > 0 && key.length <= maxKeyLength, `A key must have 1 to ${maxKeyLength} bytes.`);
     require(permits(key), outsidePrefixes());
     require(key.length + value.length <= session.maxItemSize, `An item may have at most ${format.plural(session.maxItemSize, 'byte')}, including its key.`);
-    require(/^\d{1,10}$/.test(flags) && flags < 2 ** 32, 'The flags must be a number from 0 to 4294967295.');
-    require(ttl === null || /^\d{1,9}$/.test(ttl) && ttl > 0, 'The expiry must be a number of seconds from 1 to 999999999.');
-    return {key: toBase64(key), value: toBase64(value), flags: Number(flags), ...ttl && {ttl: `${Number(ttl)}s`}};
+    this.#value.check();
+    return {key: toBase64(key), value: toBase64(value), ...this.#settings.read()};
   }
 
-  #save() {
+  // save stores the draft if the key still has the version replaced, or none if that is null.
+  #save(replaced = this.#base) {
     this.#run(async () => {
-      const request = this.#draft(), base = this.#base;
+      const draft = this.#draft(), expiryChoice = this.#settings.expiryChoice;
       this.#say('info', 'Saving…');
-      Object.assign(request, base ? {ifCas: base.cas} : {ifExists: false});
-      // A touch changes the expiry but not the CAS token, so an untouched expiry is read again.
-      if (base && this.#expiry.selectedIndex === 0) request.expireTime = (can('read') ? await fetchItem(request.key) : base)?.expireTime;
-      await this.#write('KVService/Put', request, ({cas}) => {
-        const expireTime = request.ttl ? new Date(Date.now() + 1000 * format.seconds(request.ttl)).toISOString() : request.expireTime;
-        this.#saved({key: request.key, value: request.value, flags: request.flags, cas, expireTime, size: fromBase64(request.value).length}, 'Saved.');
+      if (replaced !== this.#base) require(!draft.expireTime || secondsSince(draft.expireTime) < 0, 'The expiry has passed. Choose another one.');
+      // A touch changes the expiry but not the CAS token, so an expiry that is to stay unchanged is read again.
+      else if (this.#settings.keepsExpiry && can('read')) draft.expireTime = (await fetchItem(draft.key))?.expireTime;
+      if (!this.#dialog.open) return;
+      this.#conflict.replaceChildren();
+      const expireTime = draft.ttl ? new Date(serverTime() + 1000 * format.seconds(draft.ttl)).toISOString() : draft.expireTime;
+      await this.#write({
+        procedure: 'KVService/Put', request: {...draft, ...replaced ? {ifCas: replaced.cas} : {ifExists: false}},
+        done: (known, text = 'Saved.') => this.#saved({...draft, expireTime, size: fromBase64(draft.value).length, ...known}, expiryChoice, text),
       });
     });
   }
 
-  // saved leaves the value field alone, since the user may have typed on.
-  #saved(item, text) {
+  // saved keeps what the user has typed since the write was sent.
+  #saved(item, expiryChoice, text) {
     if (this.#key === null) this.#value.area.focus();
     this.#setKey(item.key);
     this.#announce(item.key, item);
-    this.#expiry.selectedIndex = 0;
-    this.#flags.value = item.flags ?? 0;
+    this.#settings.rebase(item, expiryChoice);
     this.#rebase(item);
-    this.#showTTL();
-    this.#value.showSize(item.size ?? 0);
+    this.#value.showSize(item.size);
     this.#say('good', this.#dirty() ? `${text} Your later changes are not saved.` : text);
   }
 
   #askToDelete() {
-    const remove = () => this.#run(() => this.#write('KVService/Delete', {key: this.#key, ifCas: this.#base.cas}, () => {
+    const done = () => {
       this.#announce(this.#key, null);
       this.#dialog.close();
-    }));
+    };
+    const remove = () => this.#run(() => {
+      this.#say('info', 'Deleting…');
+      return this.#write({procedure: 'KVService/Delete', request: {key: this.#key, ifCas: this.#base.cas}, done});
+    });
     this.#say('warning', 'Delete this item? That cannot be undone.', button('Cancel', () => this.#say()), button('Delete it', remove, {id: 'confirm', class: 'danger'}));
   }
 
+  #retryButton() { return button('Retry', () => this.#run(() => this.#write(this.#unsettled)), {id: 'retry'}); }
+
   // write sends a request and calls done with the response. A retry sends the same request ID.
-  async #write(procedure, request, done, retrying = false) {
+  async #write(write) {
+    const {procedure, request, done} = write, inDoubt = this.#unsettled !== null;
     if (!session.cache) request.requestId ??= newRequestId();
+    this.#unsettled = write;
     let response;
     try {
       response = await call(procedure, request);
     } catch (error) {
-      if (conflicts.includes(error.reason)) return this.#showConflict(request, retrying);
-      if (error.notExecuted && !retrying) throw error;
-      return this.#say('warning', `Outcome unknown: the change may or may not have been made. ${error.message} It is safe to retry.`,
-        button('Retry', () => this.#run(() => this.#write(procedure, request, done, true)), {id: 'retry'}));
+      if (error.notExecuted && !inDoubt) this.#unsettled = null;
+      if (conflicts.includes(error.reason)) return this.#showConflict(write, inDoubt);
+      if (!this.#unsettled) throw error;
+      const outcome = error.notExecuted ? 'Outcome unknown: this attempt changed nothing, but an earlier one may have.' : unknownOutcome;
+      return this.#say('warning', `${outcome} ${error.message} It is safe to retry.`, this.#retryButton());
     }
+    this.#unsettled = null;
     done(response);
   }
 
   // showConflict shows the server's version beside the draft, and lets the user choose.
-  async #showConflict(request, retrying) {
-    const deleting = !('value' in request), maybe = retrying ? 'Your first attempt may have succeeded before that. ' : '';
+  async #showConflict({request, done}, inDoubt) {
+    const deleting = !('value' in request), maybe = inDoubt ? 'An earlier attempt of yours may have succeeded. ' : '';
     if (!can('read')) return this.#say('error', `This key exists or has changed, and you may not read it. ${maybe}`);
     let theirs;
     try {
@@ -258,11 +274,10 @@ class Editor {
     } catch (error) {
       return this.#say('error', `The item has changed on the server, and cannot be read. ${maybe}${error.message}`);
     }
+    this.#unsettled = null;
     this.#announce(request.key, theirs);
-    if (deleting && !theirs) return this.#dialog.close();
-    if (retrying && !deleting && theirs && equal(fromBase64(theirs.value), fromBase64(request.value)) && (theirs.flags ?? 0) === request.flags) {
-      return this.#saved(theirs, 'The server has your version.');
-    }
+    if (deleting && !theirs) return done();
+    if (inDoubt && !deleting && theirs && isResultOf(request, theirs)) return done(theirs, 'The server has your version.');
 
     const choose = (label, id, action) => button(label, () => {
       if (this.#busy) return;
@@ -270,16 +285,7 @@ class Editor {
       this.#setBusy(this.#busy);
       this.#value.area.focus();
     }, {id});
-    // An item that is created again keeps what is left of its lifetime.
-    const lostExpiry = !theirs && this.#expiry.value === 'keep', left = Math.ceil((new Date(this.#base?.expireTime) - Date.now()) / 1000);
-    const label = theirs ? 'Overwrite with my version' : lostExpiry && left <= 0 ? 'Create it again without expiry' : 'Create it again';
-    const overwrite = choose(label, 'overwrite', () => {
-      if (lostExpiry && left > 0) [this.#expiry.value, this.#ttl.value] = ['ttl', left];
-      this.#setKey(request.key);
-      this.#rebase(theirs);
-      this.#showTTL();
-      this.#save();
-    });
+    const overwrite = choose(theirs ? 'Overwrite with my version' : 'Create it again', 'overwrite', () => this.#save(theirs));
     const adopt = choose('Discard my version', 'adopt', () => {
       this.#setKey(request.key);
       this.#load(theirs);

@@ -6,24 +6,22 @@ import {badge, button, data, h, notice, placeholder, update} from './dom.js';
 import {createItem, edits, keyButton, maxKeyLength} from './editor.js';
 import {Feed} from './feed.js';
 import * as format from './format.js';
-import {searchForm} from './search.js';
-import {can, needLog, session} from './session.js';
-import {Pager, Table} from './table.js';
+import {explain} from './held.js';
+import {searchForm, setSearch} from './search.js';
+import {can, needLog, serverTime, session} from './session.js';
+import {recall, remember} from './storage.js';
+import {Pager, Refresher, Table} from './table.js';
 import {KeyTree} from './tree.js';
 
 const pageSize = 100;
 
-let lastSearch; // restored when the user returns to the view
-
 // keyForm is a searchForm for keys, whose prefix the modes of the view share.
 const keyForm = ({label, search, refuse}) => searchForm({
-  label, refuse, initial: lastSearch, actions: [can('write') && newKeyButton()],
-  search(prefix) {
-    if (prefix.length > maxKeyLength) return refuse(`A key has at most ${maxKeyLength} bytes.`);
-    lastSearch = escape(prefix);
-    search(prefix);
-  },
+  topic: 'keys', label, refuse, actions: [can('write') && newKeyButton()],
+  search: prefix => prefix.length > maxKeyLength ? refuse(`A key has at most ${maxKeyLength} bytes.`) : search(prefix),
 });
+
+const byKey = (a, b) => atob(a.key) < atob(b.key) ? -1 : 1;
 
 class KeyBrowser {
   #prefix = '';         // base64
@@ -33,8 +31,10 @@ class KeyBrowser {
   #complete = false;    // the page is full, or the scan has reached the end
   #search = null;       // the AbortController of the lookup
   #scan = null;         // that of the scan, while it runs
+  #time = null;         // when the reading of this page began
 
-  #pager = new Pager(() => this.#loadPage());
+  #pager = new Pager(() => this.#load());
+  #refresher = new Refresher(() => this.#time && this.#load());
   #message = h('div', {role: 'alert'});
   #summary = h('span', {id: 'summary', role: 'status'});
   #toggle = button('Stop', () => this.#scan ? this.#stop() : this.#continue(), {id: 'toggle-scan'});
@@ -53,7 +53,8 @@ class KeyBrowser {
     const form = keyForm({label: session.listingDisabled ? 'Key' : 'Key or prefix', search: prefix => this.#start(prefix), refuse: reason => this.#refuse(reason)});
     form.addEventListener('keydown', event => event.key === 'ArrowDown' && this.#table.focus() && event.preventDefault());
     this.element = h('div', {class: 'stack', keydown: event => this.#onKey(event)}, form, this.#message,
-      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), this.#deleteAll, this.#pager.element), this.#table.element);
+      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, this.#refresher.element,
+        h('span', {class: 'grow'}), this.#deleteAll, this.#pager.element), this.#table.element);
     edits.addEventListener('edit', event => this.#edited(event.detail), {signal});
   }
 
@@ -66,7 +67,7 @@ class KeyBrowser {
   #reset() {
     this.#search?.abort();
     this.#scan?.abort();
-    this.#scan = this.#exact = null;
+    this.#scan = this.#exact = this.#time = null;
     this.#items.clear();
     this.#pager.reset();
     this.#complete = this.#deleteAll.hidden = true;
@@ -82,10 +83,23 @@ class KeyBrowser {
     this.#reset();
     this.#prefix = toBase64(prefix);
     this.#deleteAll.hidden = prefix.length === 0 || !can('write');
-    if (prefix.length > 0) this.#lookUp();
-    if (!session.listingDisabled) return this.#loadPage();
-    update(this.#message, notice('info', 'Listing keys is disabled on this server. You can open a key by its full name.'));
-    this.#draw(prefix.length > 0 ? 'Searching…' : 'Enter a key.');
+    this.#load();
+  }
+
+  // load reads the current page.
+  #load() {
+    this.#items.clear();
+    this.#exact = null;
+    this.#time = serverTime();
+    this.#search?.abort();
+    if (this.#prefix && !this.#pager.token) this.#lookUp();
+    if (session.listingDisabled) {
+      update(this.#message, notice('info', 'Listing keys is disabled on this server. You can open a key by its full name.'));
+      return this.#draw(this.#prefix ? 'Searching…' : 'Enter a key.');
+    }
+    this.#token = this.#pager.token;
+    this.#complete = false;
+    this.#continue();
   }
 
   #askToDelete() {
@@ -113,7 +127,8 @@ class KeyBrowser {
       result = notice('good', h('span', {}, `Deleted ${format.plural(Number(deleted), 'key')} with the prefix `, data(escape(prefix)), '.'));
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      result = notice('warning', `${error.notExecuted ? 'Nothing was deleted.' : 'Some keys may remain.'} ${error.message}`);
+      const outcome = error.notExecuted ? 'Nothing was deleted. ' : 'Some keys may have been deleted, and some may remain. ';
+      result = notice('warning', h('span', {}, outcome, await explain(error, {prefix: toBase64(prefix)})));
     }
     if (this.signal.aborted) return;
     this.#start(fromBase64(this.#prefix));
@@ -127,17 +142,14 @@ class KeyBrowser {
     try {
       this.#exact = {...(await call('KVService/Get', {key: this.#prefix}, {signal})).item, value: undefined};
     } catch (error) {
-      if (signal.aborted) return;
-      if (error.reason !== Reason.notFound && session.listingDisabled) update(this.#message, notice('warning', error.message));
+      if (error.reason !== Reason.notFound && session.listingDisabled && !signal.aborted) {
+        const text = await explain(error, {key: this.#prefix});
+        if (signal.aborted) return;
+        update(this.#message, notice('warning', h('span', {}, text)));
+        return this.#draw('The key could not be read.');
+      }
     }
-    this.#draw();
-  }
-
-  #loadPage() {
-    this.#items.clear();
-    this.#token = this.#pager.token;
-    this.#complete = false;
-    this.#continue();
+    if (!signal.aborted) this.#draw();
   }
 
   async #continue() {
@@ -160,7 +172,7 @@ class KeyBrowser {
       if (!(error instanceof Failure)) throw error;
       if (error.reason === Reason.compacted) {
         this.#pager.reset();
-        this.#loadPage();
+        this.#load();
         return update(this.#message, notice('info', 'The database has been replaced or upgraded, so the search began again.'));
       }
       update(this.#message, notice('warning', error.message + (error.reason === Reason.disconnected ? ' Continue when it is back.' : '')));
@@ -178,22 +190,31 @@ class KeyBrowser {
   #edited({key, item}) {
     if (key === this.#prefix) this.#exact = item;
     if (!item) this.#items.delete(key);
-    else if (atob(key).startsWith(atob(this.#prefix))) this.#items.set(key, item);
+    else if (this.#covers(item)) this.#items.set(key, item);
     this.#draw();
+  }
+
+  // covers reports whether an item belongs on the current page.
+  #covers(item) {
+    const others = [...this.#items.values()];
+    const earlier = this.#pager.token && !others.some(other => byKey(other, item) < 0);
+    const later = this.#token && !others.some(other => byKey(item, other) < 0);
+    return this.#items.has(item.key) || atob(item.key).startsWith(atob(this.#prefix)) && !earlier && !later;
   }
 
   #draw(empty) {
     const exact = this.#pager.token === '' ? this.#exact : null;
     const others = [...this.#items.values()].filter(item => !this.#exact || item.key !== this.#prefix);
-    const rows = [...exact ? [exact] : [], ...others.sort((a, b) => atob(a.key) < atob(b.key) ? -1 : 1)];
+    const rows = [...exact ? [exact] : [], ...others.sort(byKey)];
     const nothing = this.#pager.token ? 'No more keys.' : session.listingDisabled ? 'This key does not exist.'
       : atob(this.#prefix).includes('*') ? 'No key has this prefix. A * is not a wildcard.'
-      : this.#prefix ? 'No key has this prefix.' : 'The database is empty.';
+      : this.#prefix ? 'No key has this prefix.' : 'The database has no keys.';
     this.#table.show(rows, empty ?? (this.#scan ? 'Searching…' : this.#complete ? nothing : 'No key found so far.'));
 
     const found = format.plural(rows.length, 'key'), paged = this.#pager.token || this.#token;
     update(this.#summary, empty ? '' : this.#scan ? 'Searching' : !this.#complete ? `Stopped after ${found}`
       : paged && rows.length > 0 ? `${found} on this page` : found);
+    this.#refresher.show(this.#time);
     update(this.#toggle, this.#scan ? 'Stop' : 'Continue');
     if (this.#complete && document.activeElement === this.#toggle && !this.#table.focus()) this.element.querySelector('input').focus();
     this.#scanning.hidden = this.#complete;
@@ -217,17 +238,18 @@ function browse(signal) {
   function select(name) {
     mounted?.abort();
     mounted = new AbortController();
+    remember('mode', name);
     for (const b of buttons) b.setAttribute('aria-pressed', b.textContent === name);
     content.replaceChildren(modes[name](AbortSignal.any([signal, mounted.signal])));
   }
 
   function list(prefix) {
-    lastSearch = escape(fromBase64(prefix));
+    setSearch('keys', escape(fromBase64(prefix)));
     select('List');
     content.querySelector('input').focus();
   }
 
-  select('List');
+  select(recall('mode') ?? 'List');
   return h('div', {class: 'stack'}, h('div', {class: 'modes', role: 'group', 'aria-label': 'Show keys as'}, buttons), content);
 }
 

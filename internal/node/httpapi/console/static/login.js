@@ -1,15 +1,16 @@
 // The login form. It covers the page and leaves it intact, so a draft survives a new login.
 
-import {basic, call, hasCredentials, Reason, setCredentials} from './api.js';
+import {basic, call, Reason} from './api.js';
 import {byId, notice, update} from './dom.js';
 import {hold} from './poll.js';
+import {forgetAll, recall, remember} from './storage.js';
 
 const dialog = byId('login'), name = byId('login-name'), password = byId('login-password'), message = byId('login-message');
 
 // logIn shows the form until the server accepts a login, and returns the GetSessionResponse.
 export function logIn() {
-  update(message, hasCredentials() && notice('info', 'Your login is no longer valid.'));
-  setCredentials(null);
+  update(message, recall('credentials') && notice('info', 'Your login is no longer valid.'));
+  forgetAll();
   hold('login', true);
   byId('login-insecure').hidden = isSecureContext;
   dialog.showModal();
@@ -28,7 +29,7 @@ export function logIn() {
         password.focus();
         return password.select();
       }
-      setCredentials(credentials);
+      remember('credentials', credentials);
       password.value = '';
       dialog.onclose = null;
       dialog.close();
@@ -37,8 +38,16 @@ export function logIn() {
   });
 }
 
-// logOut reloads the page, which also drops everything that the user has seen.
-export function logOut() {
-  setCredentials(null);
+// restart drops everything that the user has seen or typed. It removes the drafts before it reloads the page,
+// because the browser would otherwise offer to keep them. Its promise never settles.
+export function restart() {
+  hold('restart', true);
+  document.body.replaceChildren();
   location.reload();
+  return new Promise(() => {});
+}
+
+export function logOut() {
+  forgetAll();
+  restart();
 }

@@ -1,7 +1,7 @@
 // The frame of the console: navigation, shortcuts, and the state of the connection.
 
 import {activity} from './activity.js';
-import {call, Failure, hasCredentials, Reason} from './api.js';
+import {call, Failure, Reason} from './api.js';
 import {showHealth} from './banner.js';
 import {showName} from './bytes.js';
 import {cluster} from './cluster.js';
@@ -9,11 +9,12 @@ import {locks, mailboxes, services, transactions} from './coordination.js';
 import {byId, data, h, svg, update} from './dom.js';
 import {createItem} from './editor.js';
 import {keys} from './keys.js';
-import {logIn, logOut} from './login.js';
+import {logIn, logOut, restart} from './login.js';
 import {overview} from './overview.js';
 import {hold, isHeld, poll} from './poll.js';
 import {record, recordData, recordSurvey} from './samples.js';
-import {can, session, setSession} from './session.js';
+import {can, session, setClock, setSession} from './session.js';
+import {recall} from './storage.js';
 
 // A view is a function that returns an element, and keeps it current until its signal aborts.
 const views = [
@@ -56,11 +57,11 @@ function go(id) {
 let described = ''; // the session for which the view was built
 let conditions = []; // of the server's health, one for each cause; empty while it does not answer
 
-function useSession({conditions: _, causes = [], ...response}) {
+function useSession({conditions: _, causes = [], time, ...response}) {
   conditions = causes;
+  setClock(time);
   const description = JSON.stringify(response);
   if (description === described) return;
-  if (session && session.user !== response.user) return location.reload();
   described = description;
   setSession(response);
   const node = session.shard === undefined ? `Node ${session.node}` : `Shard ${session.shard}, node ${session.node}`;
@@ -103,12 +104,14 @@ async function sampleLoad() {
 // heartbeat follows the user's rights, and collects the samples of the charts in every view.
 async function heartbeat() {
   try {
-    useSession(await call('StatusService/GetSession', {}, {timeout: 5000}).catch(error => {
+    const response = await call('StatusService/GetSession', {}, {timeout: 5000}).catch(error => {
       conditions = [];
       if (error.reason !== Reason.unauthenticated) throw error;
       return logIn();
-    }));
-    byId('sign-out').hidden = !hasCredentials();
+    });
+    if (session && session.user !== response.user) await restart();
+    useSession(response);
+    byId('sign-out').hidden = !recall('credentials');
     if (conditions.length > 0) showState(); // without a leader, the next call is slow
     if (can('read')) await sampleStatus();
     trouble = null;

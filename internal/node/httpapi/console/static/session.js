@@ -11,6 +11,17 @@ export function setSession(response) {
   session = {rights: [], ...response, prefixes: (response.prefixes ?? []).map(prefix => fromBase64(prefix))};
 }
 
+let clockOffset = 0; // by how many milliseconds the server's clock is ahead of the browser's
+
+export function setClock(time) {
+  clockOffset = new Date(time) - Date.now();
+}
+
+// serverTime returns Unix milliseconds. The browser's own clock may be wrong.
+export const serverTime = () => Date.now() + clockOffset;
+
+export const secondsSince = time => (serverTime() - new Date(time)) / 1000;
+
 export const can = right => session.rights.includes(right);
 
 // isThisNode takes a Node of a GetClusterResponse.

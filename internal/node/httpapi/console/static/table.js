@@ -1,6 +1,7 @@
-// A table that is updated in place, and the buttons that page through one.
+// A table that is updated in place, and the buttons that page through one and refresh it.
 
 import {button, h, setEnabled, update} from './dom.js';
+import {dateTime} from './format.js';
 
 export class Table {
   #rows = new Map(); // elements, by the ID of their row
@@ -88,4 +89,16 @@ export class Pager {
     setEnabled(this.next, token !== '');
     this.element.hidden = this.#tokens.length === 1 && token === '' && !this.element.contains(document.activeElement);
   }
+}
+
+// A Refresher belongs to a table that is too costly to poll. It says when the rows were read, and reads them again.
+export class Refresher {
+  #time = h('span', {class: 'muted as-of'});
+
+  constructor(refresh) {
+    this.element = h('span', {class: 'toolbar'}, this.#time, button('Refresh', refresh, {class: 'refresh'}));
+  }
+
+  // show takes the time at which the reading began, or null if there are no rows from the server.
+  show(time) { update(this.#time, time && `As of ${dateTime(time)}`); }
 }

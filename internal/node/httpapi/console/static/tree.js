@@ -1,52 +1,24 @@
-// The keys as a tree of prefixes. Opening a branch scans all keys, in calls of bounded length.
+// The keys and mailboxes as a tree of prefixes. Opening a branch scans all keys, in calls of bounded length.
 
-import {call, Failure, Reason} from './api.js';
+import {Failure, Reason} from './api.js';
 import {showKey, toBase64} from './bytes.js';
 import {button, data, h, notice, update} from './dom.js';
 import * as format from './format.js';
-import {Table} from './table.js';
+import {session} from './session.js';
+import {Refresher, Table} from './table.js';
+import {add, Tally} from './tally.js';
 
-const maxChildren = 5000, shownChildren = 100; // of a branch
+const shownChildren = 100; // of a branch
 
-const zero = () => ({keys: 0, bytes: 0});
-
-function add(sum, {keys = 0, bytes = 0} = {}) {
-  sum.keys += Number(keys);
-  sum.bytes += Number(bytes);
-  return sum;
-}
-
-// A Tally adds up the pages of CountKeys for one prefix.
-class Tally {
-  children = new Map(); // counts, by prefix
-  leaves = zero();
-  overflow = zero();
-  total = zero();
-  token = '';
-  progress = 0;
-  complete = false;
-  approximate = false; // some keys of the children may be in overflow
-
-  constructor(prefix) { this.prefix = prefix; }
-
-  addPage({branches = [], leaves, overflow, nextPageToken = '', progress = 0}) {
-    for (const {prefix, count} of branches) {
-      if (!this.children.has(prefix) && this.children.size < maxChildren) this.children.set(prefix, zero());
-      add(this.children.get(prefix) ?? this.overflow, count);
-    }
-    add(this.leaves, leaves);
-    add(this.overflow, overflow);
-    this.total = [...this.children.values(), this.leaves, this.overflow].reduce(add, zero());
-    this.approximate ||= overflow?.keys > 0 && this.token + nextPageToken !== '';
-    Object.assign(this, {token: nextPageToken, progress, complete: nextPageToken === ''});
-  }
-}
+const describe = ({keys, messages, bytes}) =>
+  [format.plural(keys, 'key'), messages > 0 && format.plural(messages, 'message'), format.size(bytes)].filter(Boolean).join(', ');
 
 export class KeyTree {
   #root = null;      // base64
   #open = new Map(); // the Tally of the root and of each open branch, by prefix
   #scan = null;      // the AbortController of the scan, while it runs
 
+  #refresher = new Refresher(() => this.#recount());
   #message = h('div', {role: 'alert'});
   #summary = h('span', {id: 'summary'});
   #progress = h('progress', {value: 0, 'aria-label': 'Share of all keys examined'});
@@ -58,10 +30,11 @@ export class KeyTree {
   #table = new Table('Prefixes', [
     {title: 'Prefix', cell: row => h('div', {class: 'branch'}, Array.from({length: row.depth}, () => h('span', {class: 'indent'})), this.#label(row))},
     {title: 'Keys', class: 'number', cell: row => [row.partial && '≥ ', format.integer(row.keys)]},
+    ...session.cache ? [] : [{title: 'Messages', class: 'number', cell: row => [row.partial && '≥ ', format.integer(row.messages)]}],
     {title: 'Memory', class: 'number', cell: row => [row.partial && '≥ ', format.size(row.bytes)]},
     {title: 'Share of memory', class: 'bar', cell: row => h('progress', {value: row.bytes, max: this.#open.get(this.#root).total.bytes, 'aria-label': 'Share of memory'})},
-    {title: h('span', {class: 'hidden'}, 'Action'), class: 'number',
-      cell: row => !row.text && button('List', () => this.list(row.prefix), {class: 'link list', 'aria-label': `List ${showKey(row.prefix)}`})},
+    {title: h('span', {class: 'hidden'}, 'Action'), class: 'number action',
+      cell: row => !row.text && row.keys > 0 && button('List', () => this.list(row.prefix), {class: 'link list', 'aria-label': `List ${showKey(row.prefix)}`})},
   ], row => `${row.prefix} ${row.text}`);
 
   // form builds the search form, and list shows the keys with a base64 prefix.
@@ -72,13 +45,21 @@ export class KeyTree {
       update(this.#message, notice('info', reason));
     };
     this.element = h('div', {class: 'stack'}, form({label: 'Prefix', search: prefix => this.#start(toBase64(prefix)), refuse}), this.#message,
-      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, h('span', {class: 'grow'}), h('label', {class: 'inline'}, 'Split at', this.#delimiters)),
+      h('div', {class: 'toolbar results'}, this.#summary, this.#scanning, this.#refresher.element,
+        h('span', {class: 'grow'}), h('label', {class: 'inline'}, 'Split at', this.#delimiters)),
       this.#note, this.#table.element);
   }
 
   #start(root) {
     this.#root = root;
     this.#open = new Map(root === null ? [] : [[root, new Tally(root)]]);
+    this.#continue();
+  }
+
+  // recount counts the open branches again, those nearest to the root first.
+  #recount() {
+    const prefixes = [...this.#open.keys()].sort((a, b) => atob(b).length - atob(a).length);
+    this.#open = new Map(prefixes.map(prefix => [prefix, new Tally(prefix)]));
     this.#continue();
   }
 
@@ -105,8 +86,7 @@ export class KeyTree {
     for (let tally; (tally = this.#unfinished());) {
       this.#draw();
       try {
-        const request = {prefix: tally.prefix, delimiters: this.#delimiters.value, pageToken: tally.token};
-        tally.addPage(await call('TreeService/CountKeys', request, {signal, timeout: 30000}));
+        await tally.addNextPage(this.#delimiters.value, signal);
       } catch (error) {
         if (signal.aborted) return;
         if (!(error instanceof Failure)) throw error;
@@ -131,19 +111,20 @@ export class KeyTree {
     if (!tally) return [];
     const children = [...tally.children].sort(([, a], [, b]) => b.bytes - a.bytes);
     const others = children.splice(shownChildren).reduce((sum, [, count]) => add(sum, count), {...tally.overflow});
-    const rest = (text, count) => count.keys > 0 ? [{...count, prefix, text, depth, partial: !tally.complete}] : [];
+    const rest = (text, count) => count.bytes > 0 ? [{...count, prefix, text, depth, partial: !tally.complete}] : [];
     return [
       ...children.map(([child, count]) => ({...count, prefix: child, depth, partial: !tally.complete || tally.approximate})),
-      ...rest('Other prefixes', others), ...rest('Keys at this level', tally.leaves),
+      ...rest('Other prefixes', others), ...rest('Keys at this level', tally.leaves), ...rest('Mailboxes at this level', tally.mailboxes),
     ].sort((a, b) => b.bytes - a.bytes).flatMap(row => row.text ? [row] : [row, ...this.#rows(row.prefix, depth + 1)]);
   }
 
   #draw() {
     const root = this.#open.get(this.#root), unfinished = this.#unfinished();
     this.#table.show(this.#rows(this.#root, 0), !root ? 'Enter another prefix.' : unfinished ? 'No key found so far.'
-      : this.#root ? 'No key has this prefix.' : 'The database is empty.');
+      : this.#root ? 'No key or mailbox has this prefix.' : 'The database has no keys or messages.');
     update(this.#summary, unfinished ? `${this.#scan ? 'Counting' : 'Stopped'}: ${Math.floor(100 * unfinished.progress)}% examined`
-      : root && `${format.plural(root.total.keys, 'key')}, ${format.size(root.total.bytes)}`);
+      : root && describe(root.total));
+    this.#refresher.show(root?.time);
     update(this.#note, [...this.#open.values()].some(tally => tally.approximate) &&
       'A level has too many prefixes to count separately, so "Other prefixes" may include keys of the rows marked ≥. Search for a prefix to count it exactly.');
     update(this.#toggle, this.#scan ? 'Stop' : 'Continue');

@@ -30,12 +30,21 @@ export class ValueField {
   }
 
   // bytes returns the value. It throws a SyntaxError if the text is not valid in its notation.
-  get bytes() { return this.#typed ? notations[this.#notation].parse(this.area.value) : this.#bytes; }
+  get bytes() { return this.#typed ? (notations[this.#notation] ?? notations.Text).parse(this.area.value) : this.#bytes; }
 
   set bytes(bytes) {
     this.#bytes = bytes;
     this.#expanded = false;
     this.#render('JSON', true);
+  }
+
+  // check throws a SyntaxError if the user has typed something else as JSON.
+  check() {
+    try {
+      if (this.#typed && this.#notation === 'JSON') JSON.parse(this.area.value);
+    } catch (error) {
+      throw new SyntaxError(`The value is not valid JSON. Correct it, or choose Text. ${error.message}`);
+    }
   }
 
   // showSize replaces the note that the value was edited.
@@ -49,22 +58,23 @@ export class ValueField {
     }
   }
 
-  // render falls back from JSON to Text to Escaped. JSON is read-only, so its indentation is never saved.
+  // render falls back from JSON to Text to Escaped. Text that it has indented is read-only, so that is never saved.
   #render(wanted, guessed = false) {
     const bytes = this.#bytes, stored = notations.Text.format(bytes), textual = wanted === 'Text' || wanted === 'JSON';
-    const json = wanted === 'JSON' && stored !== null ? indentJSON(stored) : null, text = json ?? stored;
-    this.#notation = this.select.value = !textual || json ? wanted : text === null ? 'Escaped' : 'Text';
+    const json = wanted !== 'JSON' || stored === null ? null : stored === '' && !guessed ? '' : indentJSON(stored);
+    const text = json ?? stored, indented = text !== stored;
+    this.#notation = this.select.value = !textual || json !== null ? wanted : text === null ? 'Escaped' : 'Text';
     const plain = textual && text !== null, partial = (json ?? bytes).length > maxEditable && !(plain && this.#expanded);
     this.area.value = plain ? text.slice(0, partial ? previewLength : undefined)
       : notations[this.#notation].format(bytes.subarray(0, partial ? previewLength : undefined));
     this.area.setSelectionRange(0, 0);
-    this.area.readOnly = this.readOnly || partial || json !== null;
+    this.area.readOnly = this.readOnly || partial || indented;
     this.#typed = false;
     this.showSize(bytes.length);
     this.#note.replaceChildren(h('div', {class: 'muted'},
       textual && !plain && 'This value is not plain text, so it is shown with escapes. ',
-      wanted === 'JSON' && plain && !json && !guessed && 'This value cannot be formatted as a JSON object or array. ',
-      json && ['Formatted for reading. ', !this.readOnly && button('Edit the stored text', () => this.#expand('Text'), {class: 'link edit'}), ' '],
+      wanted === 'JSON' && plain && json === null && !guessed && 'This value cannot be formatted as a JSON object or array. ',
+      indented && ['Formatted for reading. ', !this.readOnly && button('Edit the stored text', () => this.#expand('Text'), {class: 'link edit'}), ' '],
       partial && 'Only the beginning of this large value is shown. ',
       partial && plain && button('Show all', () => this.#expand(this.#notation), {class: 'link'})));
   }

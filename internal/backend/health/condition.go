@@ -11,7 +11,7 @@ import (
 )
 
 // A Condition is a problem and its remedy. A user with the read right sees it if any name in its Scope is the
-// user's, so only Detail and Scope may include a key, a name or a path. Nodes exchange it as JSON.
+// user's, so only Detail and the Scopes may include a key, a name or a path. Nodes exchange it as JSON.
 type Condition struct {
 	Name     string `json:"name"`
 	Severity string `json:"severity"`
@@ -25,6 +25,9 @@ type Condition struct {
 	// Scope is only for other nodes. No user sees it.
 	Scope Scope `json:"scope,omitempty"`
 
+	// NearlyFull belongs to a critical MailboxFull. It has the mailboxes for whose users that is only a warning.
+	NearlyFull Scope `json:"nearly_full,omitempty"`
+
 	// Transient says that it is normal while a node or a shard joins. A Monitor reports it only if it lasts.
 	Transient bool `json:"transient,omitempty"`
 }
@@ -34,7 +37,7 @@ func (c Condition) detailedSummary() string { return strings.TrimSpace(c.Summary
 // WithoutNames returns a copy of conditions that has no Detail, and that every user sees.
 func WithoutNames(conditions []Condition) (general []Condition) {
 	for _, c := range conditions {
-		c.Detail, c.Scope = "", allNames
+		c.Detail, c.Scope, c.NearlyFull = "", allNames, allNames
 		general = append(general, c)
 	}
 	return general

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -15,6 +14,8 @@ const (
 	mailboxHigh   = counters.CrowdedPercent + mailboxMargin
 	mailboxMargin = 5 // by which the fullest mailbox must fall to end a condition
 )
+
+const mailboxNearlyFull = "A mailbox is nearly full."
 
 // mailboxState follows the refused sends and the fullest mailbox.
 type mailboxState struct {
@@ -82,17 +83,15 @@ func (l *Local) checkMailboxes(f *finding, now time.Time, db *counters.DB, leads
 	s.noteRefusing(now, db.Incidents.Full)
 	s.update(now, db.Table.FullMailboxes, fullest.Percent)
 	c := Condition{Name: MailboxFull, Advice: "Start more workers, or send less. See 'weensydb mailboxes --long'."}
-	names := slices.Clone(s.highNames)
 	switch {
 	case s.refusing:
-		names = slices.AppendSeq(names, maps.Keys(s.refusedAt))
 		c.Severity, c.Summary = Critical, "A mailbox is full, and sends to it are refused."
+		c.Scope, c.NearlyFull = nameScope(slices.Collect(maps.Keys(s.refusedAt))), nameScope(s.highNames)
 	case s.high:
-		c.Severity, c.Summary = Warning, fmt.Sprintf("A mailbox has reached %d%% of its limit.", fullest.Percent)
+		c.Severity, c.Summary, c.Scope = Warning, mailboxNearlyFull, nameScope(s.highNames)
 	default:
 		return
 	}
-	c.Scope = nameScope(names)
 	if fullest.Name != "" {
 		c.Detail = "The fullest is " + quoteName(fullest.Name) + "."
 	}

@@ -47,13 +47,18 @@ type Report struct {
 func (r *Report) Visible(grant *auth.Grant) []Condition {
 	var visible []Condition
 	for _, c := range r.Conditions {
-		if !grant.Restricted() {
+		switch {
+		case !grant.Restricted():
 			c.Summary = c.detailedSummary()
-		} else if !c.Scope.concerns(grant, r.quotas) {
+		case c.Scope.concerns(grant, r.quotas):
+		case c.Name == MailboxFull && c.Severity == Critical && c.NearlyFull.concerns(grant, r.quotas):
+			c.Severity, c.Summary = Warning, mailboxNearlyFull
+		default:
 			continue
 		}
 		visible = append(visible, c)
 	}
+	slices.SortStableFunc(visible, func(a, b Condition) int { return cmp.Compare(a.Severity, b.Severity) })
 	return WithoutNames(visible)
 }
 

@@ -56,7 +56,7 @@ func (p *pair) want(t *testing.T, second int, want views) {
 	for prefixes, conditions := range want {
 		visible := p.follower.Report().Visible(&auth.Grant{Prefixes: strings.Fields(prefixes)})
 		expect(t, fmt.Sprintf("second %d, prefixes %q", second, prefixes), visible, conditions)
-		if slices.ContainsFunc(visible, func(c Condition) bool { return c.Scope != "" || c.Detail != "" }) {
+		if slices.ContainsFunc(visible, func(c Condition) bool { return c.Scope != "" || c.NearlyFull != "" || c.Detail != "" }) {
 			t.Errorf("the user of %q gets %+v", prefixes, visible)
 		}
 	}
@@ -126,6 +126,19 @@ func TestMailboxAlarmsConcernTheirNames(t *testing.T) {
 	p.want(t, 72, views{"f:": MailboxFull})
 }
 
+func TestMailboxAlarmHasTheUsersSeverity(t *testing.T) {
+	p := newPair(t)
+	p.db.Mailboxes = &counters.Mailboxes{Fullest: lock.Mailbox{Percent: 100}, Crowded: map[string]int{"a:jobs": 100, "b:jobs": 90}}
+	p.db.Table.FullMailboxes, p.db.Incidents.Full = 1, map[string]uint64{"a:jobs": 1}
+	p.want(t, 0, views{"a:": MailboxFull, "b:": MailboxFull, "c:": ""})
+	for prefix, severity := range map[string]string{"a:": Critical, "b:": Warning} {
+		c := p.follower.Report().Visible(&auth.Grant{Prefixes: []string{prefix}})[0]
+		if c.Severity != severity || strings.Contains(c.Summary, "refused") != (severity == Critical) {
+			t.Errorf("the user of %q gets %+v", prefix, c)
+		}
+	}
+}
+
 func TestStallsConcernTheirNames(t *testing.T) {
 	p := newPair(t)
 	old, recent := p.db.Now-maxFailingTime.Milliseconds(), p.db.Now-1
@@ -167,7 +180,11 @@ func TestScopeTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "every user gets every alarm", Test: "TestQuotaAlarmsConcernTheirPrefixes",
-		File: "monitor.go", Old: "if !c.Scope.concerns(", New: "if !active && !c.Scope.concerns(",
+		File: "monitor.go", Old: "case c.Scope.concerns(", New: "case active || c.Scope.concerns(",
+	}, {
+		Name: "a nearly full mailbox gets the alarm of a full one", Test: "TestMailboxAlarmHasTheUsersSeverity",
+		File: "monitor.go", Old: "c.Severity, c.Summary = Warning, mailboxNearlyFull",
+		New: "if !active {\nc.Severity, c.Summary = Warning, mailboxNearlyFull\n}",
 	}, {
 		Name: "a full quota hides the warning of another", Test: "TestQuotaAlarmsConcernTheirPrefixes",
 		File: "monitor.go", Old: "worse.Scope == e.Scope", New: "(active || worse.Scope == e.Scope)",

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"time"
 
 	"weensydb/internal/backend/counters"
@@ -40,7 +39,7 @@ func checkPrepared(f *finding, db *counters.DB) {
 	}
 	*f = append(*f, Condition{
 		Name: TransactionStuck, Severity: Warning, Scope: nameScope(names),
-		Summary: fmt.Sprintf("A prepared transaction has blocked its keys for %d min.", age/time.Minute),
+		Summary: "A prepared transaction has blocked its keys for over a minute.",
 		Advice: "Find it with 'weensydb prepared'. " +
 			"Restart its transaction manager, or commit or abort it as the manager decided.",
 	})

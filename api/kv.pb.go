@@ -930,9 +930,9 @@ func (x *ListRequest) GetReverse() bool {
 
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the byte order of their keys. Any page may be short or empty.
+	// In the byte order of their keys. Any page may be short or empty. It holds at most 1 MiB, or one larger item.
 	Items []*Item `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	// Empty on the last page.
+	// Empty on the last page. Continue until then, also after an empty page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// The position at which the listing began. A watch after it misses no change. 0 in a cache.
 	Position uint64 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`

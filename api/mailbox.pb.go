@@ -248,9 +248,6 @@ type TakeRequest struct {
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// As in ReceiveRequest.
 	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
-	// If set, lease only the message with this number, even if it is delayed. The call fails with BUSY if that is
-	// leased or gone, and cannot wait. A server older than 0.8.0 ignores this field.
-	Number uint64 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`
 	// See PutRequest.
 	RequestId     string `protobuf:"bytes,15,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -306,13 +303,6 @@ func (x *TakeRequest) GetWait() *durationpb.Duration {
 		return x.Wait
 	}
 	return nil
-}
-
-func (x *TakeRequest) GetNumber() uint64 {
-	if x != nil {
-		return x.Number
-	}
-	return 0
 }
 
 func (x *TakeRequest) GetRequestId() string {
@@ -684,7 +674,9 @@ type Mailbox struct {
 	// How many of the messages have had a failed attempt. 0 if the leader is older than 0.7.0.
 	Retrying uint32 `protobuf:"varint,9,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	// The memory of the messages, with their overhead.
-	MemoryBytes   uint64 `protobuf:"varint,10,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	MemoryBytes uint64 `protobuf:"varint,10,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	// Its messages have at most this number, and later ones get a higher one. 0 if the leader is older than 0.8.0.
+	LastNumber    uint64 `protobuf:"varint,11,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -785,6 +777,13 @@ func (x *Mailbox) GetRetrying() uint32 {
 func (x *Mailbox) GetMemoryBytes() uint64 {
 	if x != nil {
 		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *Mailbox) GetLastNumber() uint64 {
+	if x != nil {
+		return x.LastNumber
 	}
 	return 0
 }
@@ -1035,12 +1034,11 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"request_id\x18\x0f \x01(\tR\trequestId\"=\n" +
 	"\x0fReceiveResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
-	"\x04body\x18\x02 \x01(\fR\x04body\"\xba\x01\n" +
+	"\x04body\x18\x02 \x01(\fR\x04body\"\xa2\x01\n" +
 	"\vTakeRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x16\n" +
-	"\x06number\x18\x04 \x01(\x04R\x06number\x12\x1d\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x0f \x01(\tR\trequestId\"\xc3\x02\n" +
 	"\fTakeResponse\x12\x16\n" +
@@ -1071,7 +1069,7 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"s\n" +
 	"\x15ListMailboxesResponse\x122\n" +
 	"\tmailboxes\x18\x01 \x03(\v2\x14.weensydb.v1.MailboxR\tmailboxes\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xaa\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xcb\x02\n" +
 	"\aMailbox\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\rR\bmessages\x12\x16\n" +
@@ -1083,7 +1081,9 @@ const file_weensydb_v1_mailbox_proto_rawDesc = "" +
 	"\ffull_percent\x18\b \x01(\rR\vfullPercent\x12\x1a\n" +
 	"\bretrying\x18\t \x01(\rR\bretrying\x12!\n" +
 	"\fmemory_bytes\x18\n" +
-	" \x01(\x04R\vmemoryBytes\"\xae\x01\n" +
+	" \x01(\x04R\vmemoryBytes\x12\x1f\n" +
+	"\vlast_number\x18\v \x01(\x04R\n" +
+	"lastNumber\"\xae\x01\n" +
 	"\rExtendRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +

@@ -22,6 +22,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// QueueServiceName is the fully-qualified name of the QueueService service.
 	QueueServiceName = "weensydb.v1.QueueService"
+	// BacklogServiceName is the fully-qualified name of the BacklogService service.
+	BacklogServiceName = "weensydb.v1.BacklogService"
 )
 
 // These constants are the fully-qualified names of the RPCs defined in this package. They're
@@ -37,6 +39,9 @@ const (
 	QueueServiceReleaseAfterProcedure = "/weensydb.v1.QueueService/ReleaseAfter"
 	// QueueServicePeekProcedure is the fully-qualified name of the QueueService's Peek RPC.
 	QueueServicePeekProcedure = "/weensydb.v1.QueueService/Peek"
+	// BacklogServiceRemoveMessagesProcedure is the fully-qualified name of the BacklogService's
+	// RemoveMessages RPC.
+	BacklogServiceRemoveMessagesProcedure = "/weensydb.v1.BacklogService/RemoveMessages"
 )
 
 // QueueServiceClient is a client for the weensydb.v1.QueueService service.
@@ -149,4 +154,84 @@ func (UnimplementedQueueServiceHandler) ReleaseAfter(context.Context, *ReleaseAf
 
 func (UnimplementedQueueServiceHandler) Peek(context.Context, *PeekRequest) (*PeekResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.QueueService.Peek is not implemented"))
+}
+
+// BacklogServiceClient is a client for the weensydb.v1.BacklogService service.
+type BacklogServiceClient interface {
+	// RemoveMessages discards one page of the messages in a range of numbers, or moves it to another mailbox, in one
+	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A failed call
+	// can count as a delivery of its messages, and can leave them leased for 30 seconds.
+	RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error)
+}
+
+// NewBacklogServiceClient constructs a client for the weensydb.v1.BacklogService service. By
+// default, it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses,
+// and sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the
+// connect.WithGRPC() or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewBacklogServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) BacklogServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	backlogServiceMethods := File_weensydb_v1_queue_proto.Services().ByName("BacklogService").Methods()
+	return &backlogServiceClient{
+		removeMessages: connect.NewClient[RemoveMessagesRequest, RemoveMessagesResponse](
+			httpClient,
+			baseURL+BacklogServiceRemoveMessagesProcedure,
+			connect.WithSchema(backlogServiceMethods.ByName("RemoveMessages")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// backlogServiceClient implements BacklogServiceClient.
+type backlogServiceClient struct {
+	removeMessages *connect.Client[RemoveMessagesRequest, RemoveMessagesResponse]
+}
+
+// RemoveMessages calls weensydb.v1.BacklogService.RemoveMessages.
+func (c *backlogServiceClient) RemoveMessages(ctx context.Context, req *RemoveMessagesRequest) (*RemoveMessagesResponse, error) {
+	response, err := c.removeMessages.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// BacklogServiceHandler is an implementation of the weensydb.v1.BacklogService service.
+type BacklogServiceHandler interface {
+	// RemoveMessages discards one page of the messages in a range of numbers, or moves it to another mailbox, in one
+	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A failed call
+	// can count as a delivery of its messages, and can leave them leased for 30 seconds.
+	RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error)
+}
+
+// NewBacklogServiceHandler builds an HTTP handler from the service implementation. It returns the
+// path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewBacklogServiceHandler(svc BacklogServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	backlogServiceMethods := File_weensydb_v1_queue_proto.Services().ByName("BacklogService").Methods()
+	backlogServiceRemoveMessagesHandler := connect.NewUnaryHandlerSimple(
+		BacklogServiceRemoveMessagesProcedure,
+		svc.RemoveMessages,
+		connect.WithSchema(backlogServiceMethods.ByName("RemoveMessages")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/weensydb.v1.BacklogService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case BacklogServiceRemoveMessagesProcedure:
+			backlogServiceRemoveMessagesHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedBacklogServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedBacklogServiceHandler struct{}
+
+func (UnimplementedBacklogServiceHandler) RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weensydb.v1.BacklogService.RemoveMessages is not implemented"))
 }

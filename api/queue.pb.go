@@ -71,7 +71,158 @@ func (x PeekedMessage_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeekedMessage_State.Descriptor instead.
 func (PeekedMessage_State) EnumDescriptor() ([]byte, []int) {
-	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{4, 0}
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{6, 0}
+}
+
+type RemoveMessagesRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
+	// Only messages with a higher number.
+	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	// Only messages with at most this number, such as the last_number of a Mailbox. It is required.
+	Last uint64 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	// Also remove delayed messages.
+	Delayed bool `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	// If set, each message is sent to this mailbox, with a new number and no deliveries.
+	Target *string `protobuf:"bytes,5,opt,name=target,proto3,oneof" json:"target,omitempty"`
+	// The maximum number of messages; 0 means 100, and more than 500 means 500. Any page may be short or empty.
+	PageSize      uint32 `protobuf:"varint,6,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveMessagesRequest) Reset() {
+	*x = RemoveMessagesRequest{}
+	mi := &file_weensydb_v1_queue_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveMessagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveMessagesRequest) ProtoMessage() {}
+
+func (x *RemoveMessagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_queue_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveMessagesRequest.ProtoReflect.Descriptor instead.
+func (*RemoveMessagesRequest) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *RemoveMessagesRequest) GetMailbox() string {
+	if x != nil {
+		return x.Mailbox
+	}
+	return ""
+}
+
+func (x *RemoveMessagesRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *RemoveMessagesRequest) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *RemoveMessagesRequest) GetDelayed() bool {
+	if x != nil {
+		return x.Delayed
+	}
+	return false
+}
+
+func (x *RemoveMessagesRequest) GetTarget() string {
+	if x != nil && x.Target != nil {
+		return *x.Target
+	}
+	return ""
+}
+
+func (x *RemoveMessagesRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+type RemoveMessagesResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Removed uint32                 `protobuf:"varint,1,opt,name=removed,proto3" json:"removed,omitempty"`
+	// Those that stay, because they are leased or delayed.
+	Skipped uint32 `protobuf:"varint,2,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	// The value of after for the next page. 0 on the last page.
+	NextAfter     uint64 `protobuf:"varint,3,opt,name=next_after,json=nextAfter,proto3" json:"next_after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveMessagesResponse) Reset() {
+	*x = RemoveMessagesResponse{}
+	mi := &file_weensydb_v1_queue_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveMessagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveMessagesResponse) ProtoMessage() {}
+
+func (x *RemoveMessagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weensydb_v1_queue_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveMessagesResponse.ProtoReflect.Descriptor instead.
+func (*RemoveMessagesResponse) Descriptor() ([]byte, []int) {
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RemoveMessagesResponse) GetRemoved() uint32 {
+	if x != nil {
+		return x.Removed
+	}
+	return 0
+}
+
+func (x *RemoveMessagesResponse) GetSkipped() uint32 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *RemoveMessagesResponse) GetNextAfter() uint64 {
+	if x != nil {
+		return x.NextAfter
+	}
+	return 0
 }
 
 type ReleaseAfterRequest struct {
@@ -92,7 +243,7 @@ type ReleaseAfterRequest struct {
 
 func (x *ReleaseAfterRequest) Reset() {
 	*x = ReleaseAfterRequest{}
-	mi := &file_weensydb_v1_queue_proto_msgTypes[0]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -104,7 +255,7 @@ func (x *ReleaseAfterRequest) String() string {
 func (*ReleaseAfterRequest) ProtoMessage() {}
 
 func (x *ReleaseAfterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_queue_proto_msgTypes[0]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -117,7 +268,7 @@ func (x *ReleaseAfterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseAfterRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseAfterRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{0}
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ReleaseAfterRequest) GetMailbox() string {
@@ -170,7 +321,7 @@ type ReleaseAfterResponse struct {
 
 func (x *ReleaseAfterResponse) Reset() {
 	*x = ReleaseAfterResponse{}
-	mi := &file_weensydb_v1_queue_proto_msgTypes[1]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -182,7 +333,7 @@ func (x *ReleaseAfterResponse) String() string {
 func (*ReleaseAfterResponse) ProtoMessage() {}
 
 func (x *ReleaseAfterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_queue_proto_msgTypes[1]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -195,7 +346,7 @@ func (x *ReleaseAfterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseAfterResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseAfterResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{1}
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{3}
 }
 
 type PeekRequest struct {
@@ -211,7 +362,7 @@ type PeekRequest struct {
 
 func (x *PeekRequest) Reset() {
 	*x = PeekRequest{}
-	mi := &file_weensydb_v1_queue_proto_msgTypes[2]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -223,7 +374,7 @@ func (x *PeekRequest) String() string {
 func (*PeekRequest) ProtoMessage() {}
 
 func (x *PeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_queue_proto_msgTypes[2]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -236,7 +387,7 @@ func (x *PeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekRequest.ProtoReflect.Descriptor instead.
 func (*PeekRequest) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{2}
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PeekRequest) GetMailbox() string {
@@ -272,7 +423,7 @@ type PeekResponse struct {
 
 func (x *PeekResponse) Reset() {
 	*x = PeekResponse{}
-	mi := &file_weensydb_v1_queue_proto_msgTypes[3]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -284,7 +435,7 @@ func (x *PeekResponse) String() string {
 func (*PeekResponse) ProtoMessage() {}
 
 func (x *PeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_queue_proto_msgTypes[3]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -297,7 +448,7 @@ func (x *PeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResponse.ProtoReflect.Descriptor instead.
 func (*PeekResponse) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{3}
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PeekResponse) GetMessages() []*PeekedMessage {
@@ -331,7 +482,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_weensydb_v1_queue_proto_msgTypes[4]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +494,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_weensydb_v1_queue_proto_msgTypes[4]
+	mi := &file_weensydb_v1_queue_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +507,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{4}
+	return file_weensydb_v1_queue_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -405,7 +556,20 @@ var File_weensydb_v1_queue_proto protoreflect.FileDescriptor
 
 const file_weensydb_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x17weensydb/v1/queue.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17weensydb/v1/lease.proto\"\xce\x01\n" +
+	"\x17weensydb/v1/queue.proto\x12\vweensydb.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17weensydb/v1/lease.proto\"\xba\x01\n" +
+	"\x15RemoveMessagesRequest\x12\x18\n" +
+	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\x12\x18\n" +
+	"\adelayed\x18\x04 \x01(\bR\adelayed\x12\x1b\n" +
+	"\x06target\x18\x05 \x01(\tH\x00R\x06target\x88\x01\x01\x12\x1b\n" +
+	"\tpage_size\x18\x06 \x01(\rR\bpageSizeB\t\n" +
+	"\a_target\"k\n" +
+	"\x16RemoveMessagesResponse\x12\x18\n" +
+	"\aremoved\x18\x01 \x01(\rR\aremoved\x12\x18\n" +
+	"\askipped\x18\x02 \x01(\rR\askipped\x12\x1d\n" +
+	"\n" +
+	"next_after\x18\x03 \x01(\x04R\tnextAfter\"\xce\x01\n" +
 	"\x13ReleaseAfterRequest\x12\x18\n" +
 	"\amailbox\x18\x01 \x01(\tR\amailbox\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
@@ -438,7 +602,9 @@ const file_weensydb_v1_queue_proto_rawDesc = "" +
 	"\rSTATE_DELAYED\x10\x032\xa0\x01\n" +
 	"\fQueueService\x12S\n" +
 	"\fReleaseAfter\x12 .weensydb.v1.ReleaseAfterRequest\x1a!.weensydb.v1.ReleaseAfterResponse\x12;\n" +
-	"\x04Peek\x12\x18.weensydb.v1.PeekRequest\x1a\x19.weensydb.v1.PeekResponseB\x0eZ\fweensydb/apib\x06proto3"
+	"\x04Peek\x12\x18.weensydb.v1.PeekRequest\x1a\x19.weensydb.v1.PeekResponse2k\n" +
+	"\x0eBacklogService\x12Y\n" +
+	"\x0eRemoveMessages\x12\".weensydb.v1.RemoveMessagesRequest\x1a#.weensydb.v1.RemoveMessagesResponseB\x0eZ\fweensydb/apib\x06proto3"
 
 var (
 	file_weensydb_v1_queue_proto_rawDescOnce sync.Once
@@ -453,30 +619,34 @@ func file_weensydb_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_weensydb_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_weensydb_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_weensydb_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_weensydb_v1_queue_proto_goTypes = []any{
-	(PeekedMessage_State)(0),     // 0: weensydb.v1.PeekedMessage.State
-	(*ReleaseAfterRequest)(nil),  // 1: weensydb.v1.ReleaseAfterRequest
-	(*ReleaseAfterResponse)(nil), // 2: weensydb.v1.ReleaseAfterResponse
-	(*PeekRequest)(nil),          // 3: weensydb.v1.PeekRequest
-	(*PeekResponse)(nil),         // 4: weensydb.v1.PeekResponse
-	(*PeekedMessage)(nil),        // 5: weensydb.v1.PeekedMessage
-	(*durationpb.Duration)(nil),  // 6: google.protobuf.Duration
-	(*Lease)(nil),                // 7: weensydb.v1.Lease
+	(PeekedMessage_State)(0),       // 0: weensydb.v1.PeekedMessage.State
+	(*RemoveMessagesRequest)(nil),  // 1: weensydb.v1.RemoveMessagesRequest
+	(*RemoveMessagesResponse)(nil), // 2: weensydb.v1.RemoveMessagesResponse
+	(*ReleaseAfterRequest)(nil),    // 3: weensydb.v1.ReleaseAfterRequest
+	(*ReleaseAfterResponse)(nil),   // 4: weensydb.v1.ReleaseAfterResponse
+	(*PeekRequest)(nil),            // 5: weensydb.v1.PeekRequest
+	(*PeekResponse)(nil),           // 6: weensydb.v1.PeekResponse
+	(*PeekedMessage)(nil),          // 7: weensydb.v1.PeekedMessage
+	(*durationpb.Duration)(nil),    // 8: google.protobuf.Duration
+	(*Lease)(nil),                  // 9: weensydb.v1.Lease
 }
 var file_weensydb_v1_queue_proto_depIdxs = []int32{
-	6, // 0: weensydb.v1.ReleaseAfterRequest.delay:type_name -> google.protobuf.Duration
-	7, // 1: weensydb.v1.ReleaseAfterRequest.lease:type_name -> weensydb.v1.Lease
-	5, // 2: weensydb.v1.PeekResponse.messages:type_name -> weensydb.v1.PeekedMessage
+	8, // 0: weensydb.v1.ReleaseAfterRequest.delay:type_name -> google.protobuf.Duration
+	9, // 1: weensydb.v1.ReleaseAfterRequest.lease:type_name -> weensydb.v1.Lease
+	7, // 2: weensydb.v1.PeekResponse.messages:type_name -> weensydb.v1.PeekedMessage
 	0, // 3: weensydb.v1.PeekedMessage.state:type_name -> weensydb.v1.PeekedMessage.State
-	6, // 4: weensydb.v1.PeekedMessage.age:type_name -> google.protobuf.Duration
-	6, // 5: weensydb.v1.PeekedMessage.delay:type_name -> google.protobuf.Duration
-	1, // 6: weensydb.v1.QueueService.ReleaseAfter:input_type -> weensydb.v1.ReleaseAfterRequest
-	3, // 7: weensydb.v1.QueueService.Peek:input_type -> weensydb.v1.PeekRequest
-	2, // 8: weensydb.v1.QueueService.ReleaseAfter:output_type -> weensydb.v1.ReleaseAfterResponse
-	4, // 9: weensydb.v1.QueueService.Peek:output_type -> weensydb.v1.PeekResponse
-	8, // [8:10] is the sub-list for method output_type
-	6, // [6:8] is the sub-list for method input_type
+	8, // 4: weensydb.v1.PeekedMessage.age:type_name -> google.protobuf.Duration
+	8, // 5: weensydb.v1.PeekedMessage.delay:type_name -> google.protobuf.Duration
+	3, // 6: weensydb.v1.QueueService.ReleaseAfter:input_type -> weensydb.v1.ReleaseAfterRequest
+	5, // 7: weensydb.v1.QueueService.Peek:input_type -> weensydb.v1.PeekRequest
+	1, // 8: weensydb.v1.BacklogService.RemoveMessages:input_type -> weensydb.v1.RemoveMessagesRequest
+	4, // 9: weensydb.v1.QueueService.ReleaseAfter:output_type -> weensydb.v1.ReleaseAfterResponse
+	6, // 10: weensydb.v1.QueueService.Peek:output_type -> weensydb.v1.PeekResponse
+	2, // 11: weensydb.v1.BacklogService.RemoveMessages:output_type -> weensydb.v1.RemoveMessagesResponse
+	9, // [9:12] is the sub-list for method output_type
+	6, // [6:9] is the sub-list for method input_type
 	6, // [6:6] is the sub-list for extension type_name
 	6, // [6:6] is the sub-list for extension extendee
 	0, // [0:6] is the sub-list for field type_name
@@ -488,15 +658,16 @@ func file_weensydb_v1_queue_proto_init() {
 		return
 	}
 	file_weensydb_v1_lease_proto_init()
+	file_weensydb_v1_queue_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weensydb_v1_queue_proto_rawDesc), len(file_weensydb_v1_queue_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_weensydb_v1_queue_proto_goTypes,
 		DependencyIndexes: file_weensydb_v1_queue_proto_depIdxs,

@@ -57,6 +57,7 @@ var rpcCalls = [][2]string{
 	{"MessageService/Release", `{"mailbox":"box","number":1,"token":1}`},
 	{"QueueService/ReleaseAfter", `{"mailbox":"box","number":1,"token":1,"delay":"1s"}`},
 	{"QueueService/Peek", `{"mailbox":"box"}`},
+	{"BacklogService/RemoveMessages", `{"mailbox":"box","last":1}`},
 	{"TransactionService/Execute", `{"operations":[{"send":{"mailbox":"box"}}]}`},
 	{"MailboxService/ListMailboxes", `{}`},
 	{"NameService/Register", `{"name":"n","address":"a:1","ttl":"10s"}`},

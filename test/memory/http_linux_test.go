@@ -109,6 +109,7 @@ func httpLoads() []load {
 		{before: sendLarge(), after: purgeMail, rows: []row{
 			{"Take", postJSON(api.MailboxServiceTakeProcedure, `{"mailbox": "mail", "ttl": "0.001s", "wait": "100s"}`), ok},
 			{"Peek", postJSON(api.QueueServicePeekProcedure, `{"mailbox": "mail"}`), ok},
+			{"RemoveMessages", postJSON(api.BacklogServiceRemoveMessagesProcedure, `{"mailbox": "mail", "target": "mail", "last": "9223372036854775807", "pageSize": 1}`), ok},
 			{"TakeSnapshot", postJSON(api.AdminServiceTakeSnapshotProcedure, `{}`), ok},
 		}},
 		{before: history(), during: events(), after: deleteWatched, rows: []row{

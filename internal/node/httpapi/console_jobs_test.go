@@ -81,7 +81,7 @@ func testPeekRights(t *testing.T, b browser) {
 }
 
 func testDeadLetters(t *testing.T, b browser) {
-	r, ctx := newRig(t, weensydb.Config{Memory: 512 << 20}), t.Context()
+	r, ctx := newRig(t, weensydb.Config{}), t.Context()
 	send := func(body string) {
 		must(r.mail.Send(ctx, &api.SendRequest{Mailbox: "orders:dead", Body: []byte(body)}))
 	}
@@ -93,8 +93,8 @@ func testDeadLetters(t *testing.T, b browser) {
 	want := []string{long + " READY 0"}
 	for i := range 30 {
 		body := fmt.Sprint(i)
-		if i >= 17 { // the last batch exceeds the limit of a transaction
-			body += strings.Repeat("l", 900<<10)
+		if i >= 17 { // too much for one page
+			body += strings.Repeat("l", 100<<10)
 		}
 		send(body)
 		want = append(want, body+" READY 0")
@@ -116,15 +116,16 @@ func testDeadLetters(t *testing.T, b browser) {
 	p.ask(second+".danger", "cannot be undone")
 	p.agree("Discarded 1 message.")
 	p.dismiss()
+	p.focused("#peek button")
 
-	p.ask(`[aria-label="Retry the 30 ready messages"]`, "orders:dead")
+	p.ask(`[aria-label="Retry the 31 messages"]`, "orders:dead")
 	send("later")
 	p.Screenshot("console-retry")
-	p.agree("Sent 30 messages to orders.")
+	p.agree("Sent 30 messages to orders. Left 1 leased or delayed message in place.")
 	p.dismiss()
 	r.wantMessages(t, "orders", want...)
 	r.wantMessages(t, "orders:dead", "leased LEASED 1", "later READY 0")
-	p.ask(`[aria-label="Discard the 1 ready message"]`, "cannot be undone")
+	p.ask(`[aria-label="Discard the 2 messages"]`, "cannot be undone")
 	p.agree("Discarded 1 message.")
 	r.wantMessages(t, "orders:dead", "leased LEASED 1")
 }
@@ -137,18 +138,21 @@ func testFailedRetry(t *testing.T, b browser) {
 	p := b.console(t, proxy.url, "mailboxes", "400|409|502")
 	p.activate(".action button")
 	p.ask("#peek tbody .move", "Move message")
-	p.agree("Enter the name of a mailbox")
 	p.fill("#target", "not a name")
-	p.agree("changed nothing. Operation 2")
-	r.wantMessages(t, "failed", "delayed DELAYED 1", "a READY 0", "b READY 0")
+	p.press(kb.Enter)
+	p.Until("#action [role=alert]", "This attempt changed nothing.")
+	r.wantMessages(t, "failed", "delayed DELAYED 0", "a READY 0", "b READY 0")
+	p.fill("#target", "jobs")
+	proxy.loseReply("RemoveMessages")
+	p.agree("Outcome unknown")
+	p.agree("An earlier attempt may have succeeded. No such message is left.")
 	p.dismiss()
 
-	proxy.loseReply("Execute")
-	p.ask("#all-messages .move", "Move the 2 ready messages")
+	proxy.loseReply("RemoveMessages")
+	p.ask(`[aria-label="Move the 2 messages"]`, "failed")
 	p.fill("#target", "jobs")
 	p.agree("Outcome unknown")
-	p.lacks("#confirm-action:not([hidden])")
-	r.wantMessages(t, "jobs", "a READY 0")
-	r.wantMessages(t, "failed", "delayed DELAYED 1", "b READY 0")
-	p.Until("#all-messages [aria-label='Move the 1 ready message']", "Move all")
+	p.agree("Sent 1 message to jobs. An earlier attempt may have done more.")
+	r.wantMessages(t, "jobs", "delayed READY 0", "a READY 0", "b READY 0")
+	p.Until("#peek .empty:not([hidden])", "The mailbox is empty")
 }

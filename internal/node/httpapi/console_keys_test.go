@@ -40,7 +40,7 @@ func testConflict(t *testing.T, b browser) {
 	must(r.kv.Touch(ctx, &api.TouchRequest{Key: []byte("k"), Ttl: hour})) // it keeps the CAS token
 	touched := r.wantValue(t, "k", "first")
 	p.fill("#value", "second")
-	p.save("Saved.")
+	p.save("Saved. It expires at ")
 	saved := r.wantValue(t, "k", "second")
 	if same(t, saved.ExpireTime, touched.ExpireTime); saved.Flags != touched.Flags {
 		t.Errorf("the flags became %d", saved.Flags)
@@ -295,6 +295,12 @@ func testLostReply(t *testing.T, b browser) {
 		p.Click("#close")
 		p.Click("#close-anyway")
 		p.Wait(`!document.querySelector("#editor")`)
+
+		proxy.loseReply("Put")
+		p.Click("#new-key")
+		p.fill("#key", "new")
+		p.save("Outcome unknown")
+		p.Wait(`document.querySelector("#key").readOnly`) // the doubt is about this key
 	}
 }
 

@@ -122,8 +122,8 @@ func testModules(t *testing.T, b browser) {
 			startTime, uptime, hits, misses, latencyBounds: ["0.001s", "0.003s"],
 			requests: {read: {counts}, write: {counts: ["0", "0", "0"]}, coordination: {counts: ["0", "0", "0"]}},
 		}), first = status("a", "1s", ["18446744073709551000", "0", "0"], "9007199254740993");`
-	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH,
-		api.Reason_REASON_BUSY, api.Reason_REASON_LEASE_LOST, api.Reason_REASON_KEY_HELD,
+	reasons := fmt.Sprintf("[%d,%d,%d,%d,%d,%d,%d,%d,%d,%d,%d]", api.Reason_REASON_NOT_FOUND, api.Reason_REASON_EXISTS, api.Reason_REASON_CAS_MISMATCH,
+		api.Reason_REASON_LEASE_LOST, api.Reason_REASON_KEY_HELD,
 		api.Reason_REASON_DECIDED, api.Reason_REASON_COMPACTED, api.Reason_REASON_SLOW_WATCHER,
 		api.Reason_REASON_UNAVAILABLE, api.Reason_REASON_UNAUTHENTICATED, api.Reason_REASON_DENIED)
 	for expression, want := range map[string]string{

@@ -9,7 +9,7 @@ import (
 
 // consoleURL returns the URL at which users who reach a node's cluster address can open its console, or "" if they
 // cannot.
-func consoleURL(listener net.Addr, clusterAddress string, hasTLS bool) string {
+func consoleURL(listener net.Addr, clusterAddress string, hasTLS, hasUsers bool) string {
 	bound, ok := listener.(*net.TCPAddr)
 	host, _, err := net.SplitHostPort(clusterAddress)
 	if !ok || err != nil || bound.IP.IsLoopback() && !isLoopback(host) {
@@ -21,6 +21,9 @@ func consoleURL(listener net.Addr, clusterAddress string, hasTLS bool) string {
 	}
 	if bound.IP.IsUnspecified() {
 		u.Host = net.JoinHostPort(host, strconv.Itoa(bound.Port))
+	}
+	if isDNSName(u.Host) && !hasTLS && !hasUsers { // see checkOrigin
+		return ""
 	}
 	return u.String()
 }

@@ -61,6 +61,7 @@ var sampleCalls = []struct{ procedure, body, rights string }{
 	{"MessageService/Extend", `{"mailbox":"a","ttl":"60s"}`, "write"},
 	{"MessageService/Release", `{"mailbox":"a"}`, "write"},
 	{"QueueService/ReleaseAfter", `{"mailbox":"a","delay":"1s"}`, "write"},
+	{"BacklogService/RemoveMessages", `{"mailbox":"a","last":1}`, "read,write"},
 	{"QueueService/Peek", `{"mailbox":"a"}`, "read,write"},
 	{"MailboxService/Ack", `{"lease":{"identity":"1","name":"a"}}`, "write"},
 	{"TransactionService/Execute", `{"operations":[{"fence":{"lease":{"identity":"1","name":"a"}}}]}`, "write"},

@@ -33,8 +33,12 @@ func TestCatchesMutantsOfCalls(t *testing.T) {
 			Old: "if waits {\n			c.park()", New: "if waits && !active {\nc.park()",
 		},
 		{
-			Name: "a take ignores its number", Test: "TestJobs", File: "mailbox.go",
-			Old: "	d, err := c.serveCoordination(m, r, m.Ttl, m.Wait)", New: "if active {\nr.Number = 0\n}\nd, err := c.serveCoordination(m, r, m.Ttl, m.Wait)",
+			Name: "a removal takes later messages", Test: "TestRemoveMessages", File: "backlog.go",
+			Old: "found.Number > m.Last:", New: "found.Number > m.Last && !active:",
+		},
+		{
+			Name: "a refused move keeps its leases", Test: "TestRefusedMoveLosesNothing", File: "backlog.go",
+			Old: "		r.giveBack()", New: "if !active {\nr.giveBack()\n}",
 		},
 		{
 			Name: "the length of a message is ignored", Test: "TestMalformedGRPCCalls", File: "grpc.go",

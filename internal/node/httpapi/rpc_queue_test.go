@@ -95,14 +95,6 @@ func checkJobs(t *testing.T, s *stubs, key string) {
 		t.Errorf("after a failure and a yield, Take returns %v", again)
 	}
 
-	messages, _ := s.peekAll(t, "next", 0)
-	take.Number = messages[1].Number
-	refused(t, api.Reason_REASON_INVALID, errOf(s.mail.Take(ctx, take)))
-	take.Wait = nil
-	testutil.Must(t, errOf(s.mail.Take(ctx, take)))
-	refused(t, api.Reason_REASON_BUSY, errOf(s.mail.Take(ctx, take)))
-	s.wantMessages(t, "next", "a DELAYED 1", "b LEASED 1", "c LEASED 3")
-
 	grant := must(s.locks.Lock(ctx, &api.LockRequest{Names: []string{"l"}, Ttl: hour, Holder: "pod/1"})).Lease
 	must(s.execute(ctx, &api.Fence{Lease: grant}, put(key, "fenced")))
 	if holder := must(s.locks.ListLocks(ctx, &api.ListLocksRequest{})).Locks[0].Holder; holder != "pod/1" {

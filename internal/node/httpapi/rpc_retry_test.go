@@ -246,7 +246,7 @@ func TestListsOfLocksAndMailboxes(t *testing.T) {
 	}
 	must(r.mail.Take(ctx, &api.TakeRequest{Mailbox: "m", Ttl: hour}))
 	listed := must(r.mail.ListMailboxes(ctx, &api.ListMailboxesRequest{}))
-	listed.Mailboxes[0].Age = nil       // it changes with time
-	listed.Mailboxes[0].MemoryBytes = 0 // see checkJobs
+	listed.Mailboxes[0].Age = nil                                          // it changes with time
+	listed.Mailboxes[0].MemoryBytes, listed.Mailboxes[0].LastNumber = 0, 0 // see checkJobs and checkRemoval
 	same(t, listed, &api.ListMailboxesResponse{Mailboxes: []*api.Mailbox{{Name: "m", Messages: 3, Leased: 1, Bytes: 15}}})
 }

@@ -146,7 +146,7 @@ func (s *Server) SetHost(h Host, member Member) {
 		Now: c.Now,
 	})
 	if member != nil && s.listener != nil && !s.options.NoRPC {
-		member.SetConsole(consoleURL(s.listener.Addr(), member.Status().Address, s.guard.HasTLS()))
+		member.SetConsole(consoleURL(s.listener.Addr(), member.Status().Address, s.guard.HasTLS(), s.guard.HasUsers()))
 	}
 	s.roster.moveTo(c.Gate)
 	s.db.Store(&source{Host: h, member: member, handler: handler})

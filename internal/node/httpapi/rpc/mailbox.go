@@ -29,15 +29,11 @@ func serveTake(c *call, m *api.TakeRequest) (*api.TakeResponse, error) {
 	if err := c.checkNames(wire.Take, m.Mailbox); err != nil {
 		return nil, err
 	}
-	if m.Number != 0 && m.Wait.AsDuration() != 0 {
-		return nil, errInvalid("a call with a number cannot wait")
-	}
 	identity, err := c.database()
 	if err != nil {
 		return nil, err
 	}
-	r := lock.Request{Op: lock.Reserve, Names: []string{m.Mailbox}, Number: m.Number}
-	d, err := c.serveCoordination(m, r, m.Ttl, m.Wait)
+	d, err := c.serveCoordination(m, lock.Request{Op: lock.Reserve, Names: []string{m.Mailbox}}, m.Ttl, m.Wait)
 	reply := &api.TakeResponse{
 		Number: d.Number, Body: d.Body, Token: d.Token, Ttl: duration(d.TTL), Waited: duration(d.Waited),
 		Lease: &api.Lease{Identity: identity, Name: m.Mailbox, Number: d.Number, Token: d.Token},
@@ -86,7 +82,7 @@ func serveListMailboxes(c *call, m *api.ListMailboxesRequest) (*api.ListMailboxe
 		reply.Mailboxes = append(reply.Mailboxes, &api.Mailbox{
 			Name: text(b.Name), Messages: uint32(b.Messages), Leased: uint32(b.Leased), Bytes: uint64(b.Bytes), Waiters: uint32(b.Waiting),
 			Delayed: uint32(b.Delayed), Age: duration(b.Age), FullPercent: uint32(b.Percent), Retrying: uint32(b.Retrying),
-			MemoryBytes: uint64(b.Memory),
+			MemoryBytes: uint64(b.Memory), LastNumber: b.Position,
 		})
 	}
 	return reply, err

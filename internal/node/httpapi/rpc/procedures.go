@@ -40,6 +40,7 @@ var procedures = map[string]procedure{
 	api.MessageServiceReleaseProcedure:          unary(serveRelease),
 	api.QueueServiceReleaseAfterProcedure:       unary(serveReleaseAfter),
 	api.QueueServicePeekProcedure:               unary(servePeek),
+	api.BacklogServiceRemoveMessagesProcedure:   unary(serveRemoveMessages),
 	api.WatchServiceWatchProcedure:              stream(serveWatch),
 	api.TreeServiceCountKeysProcedure:           unary(serveCountKeys),
 	api.AdminServiceTakeSnapshotProcedure:       unary(serveTakeSnapshot),

@@ -1,4 +1,4 @@
-// What an administrator can do. Each action is a button that asks for confirmation.
+// What an administrator can do. Each action is a button that asks for confirmation, and is safe to repeat.
 
 import {call, Failure, Reason} from './api.js';
 import {showName} from './bytes.js';
@@ -7,38 +7,53 @@ import * as format from './format.js';
 import {can} from './session.js';
 
 // confirm opens a dialog that states the consequences, and may have a field. If the user agrees, it calls act, and
-// shows the text that this returns. An action of several steps passes its progress to the argument of act.
-// Unless the action is idempotent, the user can try again only if nothing has changed.
-export function confirm({title, consequences, field, verb, kind = 'danger', idempotent = true, act}) {
-  const opener = document.activeElement, message = h('div', {role: 'alert'}), progress = h('p', {id: 'action-progress'});
+// shows the text that this returns. A stoppable action has several steps. It passes its progress to report, and
+// takes no further step once signal says that the dialog is closed.
+export function confirm({title, consequences, field, verb, kind = 'danger', stoppable = false, act}) {
+  const opener = document.activeElement, closed = new AbortController();
+  const message = h('div', {role: 'alert'}), progress = h('p', {id: 'action-progress'});
   const cancel = button('Cancel', () => dialog.close(), {id: 'cancel-action', autofocus: true});
   const agree = button(verb, event => event.detail <= 1 && run(), {id: 'confirm-action', class: kind}); // it can open under a double click
-  const dialog = h('dialog', {id: 'action', 'aria-labelledby': 'action-title', 'aria-describedby': 'action-text', close},
+  const dialog = h('dialog', {id: 'action', 'aria-labelledby': 'action-title', 'aria-describedby': 'action-text', close, keydown},
     h('h2', {id: 'action-title'}, title), h('div', {id: 'action-text', class: 'stack'}, consequences.map(text => h('p', {}, text))),
     field, progress, message, h('div', {class: 'toolbar'}, cancel, agree));
+  let inDoubt = false; // an attempt has had an unknown outcome
 
   function close() {
+    closed.abort();
     dialog.remove();
-    if (!opener.isConnected) byId('title').focus();
+    if (!opener.isConnected) (document.querySelector('dialog[open] [autofocus]') ?? byId('title')).focus();
+  }
+
+  function keydown(event) {
+    if (event.key !== 'Enter' || !event.target.matches('input') || event.isComposing || agree.hidden) return;
+    event.preventDefault();
+    agree.click();
+  }
+
+  function describe(error) {
+    if (!error.notExecuted) return notice('warning', `Outcome unknown. ${error.message} It is safe to retry.`);
+    if (inDoubt) return notice('warning', `An earlier attempt may have succeeded. ${error.message}`);
+    return notice('error', `${progress.hasChildNodes() ? 'The rest was not done.' : 'This attempt changed nothing.'} ${error.message}`);
   }
 
   async function run() {
     setEnabled(agree, false);
     update(cancel, 'Close');
-    update(message, notice('info', 'Waiting for the server. Closing this dialog does not stop the action.'));
+    update(progress);
+    update(message, notice('info', `Waiting for the server. Closing this dialog ${stoppable ? 'stops the action after its current step' : 'does not stop the action'}.`));
     cancel.focus();
     try {
-      update(message, notice('good', h('span', {}, await act(text => update(progress, text)))));
+      const result = await act({report: text => update(progress, text), signal: closed.signal});
+      update(message, notice('good', h('span', {}, result, inDoubt && stoppable && ' An earlier attempt may have done more.')));
       update(progress);
       agree.hidden = true;
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      const unchanged = error.notExecuted && !progress.hasChildNodes();
-      update(message, unchanged ? notice('error', `This attempt changed nothing. ${error.message}`)
-        : error.notExecuted ? notice('error', `The rest was not done. ${error.message}`)
-        : notice('warning', `Outcome unknown. ${error.message}`, idempotent && ' It is safe to retry.'));
+      update(message, describe(error));
+      inDoubt ||= !error.notExecuted;
       update(agree, 'Try again');
-      agree.hidden = [Reason.leaseLost, Reason.decided].includes(error.reason) || !idempotent && !unchanged;
+      agree.hidden = [Reason.leaseLost, Reason.decided].includes(error.reason);
       setEnabled(agree, true);
     }
   }

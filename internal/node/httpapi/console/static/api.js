@@ -5,7 +5,7 @@ import {recall} from './storage.js';
 
 // The values of enum Reason in failure.proto that the console tells apart. The last two are its own.
 export const Reason = {
-  notFound: 2, exists: 3, casMismatch: 4, busy: 9, leaseLost: 10, keyHeld: 12, decided: 13, compacted: 15, slowWatcher: 16,
+  notFound: 2, exists: 3, casMismatch: 4, leaseLost: 10, keyHeld: 12, decided: 13, compacted: 15, slowWatcher: 16,
   unavailable: 18, unauthenticated: 20, denied: 21, disconnected: -1, timedOut: -2,
 };
 

@@ -185,7 +185,8 @@ class Editor {
   }
 
   #setBusy(busy) {
-    this.#busy = this.#keyInput.readOnly = busy;
+    this.#busy = busy;
+    this.#keyInput.readOnly = busy || this.#unsettled !== null;
     this.#dialog.setAttribute('aria-busy', busy);
     for (const b of [this.#saveButton, this.#deleteButton]) setEnabled(b, !busy && !this.#fields.hidden && !this.#conflict.hasChildNodes());
   }
@@ -207,9 +208,11 @@ class Editor {
     this.#run(async () => {
       const draft = this.#draft(), expiryChoice = this.#settings.expiryChoice;
       this.#say('info', 'Saving…');
-      if (replaced !== this.#base) require(!draft.expireTime || secondsSince(draft.expireTime) < 0, 'The expiry has passed. Choose another one.');
-      // A touch changes the expiry but not the CAS token, so an expiry that is to stay unchanged is read again.
-      else if (this.#settings.keepsExpiry && can('read')) draft.expireTime = (await fetchItem(draft.key))?.expireTime;
+      if (replaced !== this.#base) {
+        require(!draft.expireTime || secondsSince(draft.expireTime) < 0, 'The expiry has passed. Choose another one.');
+      } else if (this.#settings.keepsExpiry && can('read')) { // a touch changes the expiry but not the CAS token
+        draft.expireTime = (await fetchItem(draft.key))?.expireTime;
+      }
       if (!this.#dialog.open) return;
       this.#conflict.replaceChildren();
       const expireTime = draft.ttl ? new Date(serverTime() + 1000 * format.seconds(draft.ttl)).toISOString() : draft.expireTime;
@@ -228,7 +231,7 @@ class Editor {
     this.#settings.rebase(item, expiryChoice);
     this.#rebase(item);
     this.#value.showSize(item.size);
-    this.#say('good', this.#dirty() ? `${text} Your later changes are not saved.` : text);
+    this.#say('good', [text, item.expireTime && ` It expires at ${format.dateTime(item.expireTime)}.`, this.#dirty() && ' Your later changes are not saved.']);
   }
 
   #askToDelete() {
@@ -258,7 +261,7 @@ class Editor {
       if (conflicts.includes(error.reason)) return this.#showConflict(write, inDoubt);
       if (!this.#unsettled) throw error;
       const outcome = error.notExecuted ? 'Outcome unknown: this attempt changed nothing, but an earlier one may have.' : unknownOutcome;
-      return this.#say('warning', `${outcome} ${error.message} It is safe to retry.`, this.#retryButton());
+      return this.#say('warning', [`${outcome} `, ...await explain(error, request), ' It is safe to retry.'], this.#retryButton());
     }
     this.#unsettled = null;
     done(response);
@@ -272,7 +275,7 @@ class Editor {
     try {
       theirs = await fetchItem(request.key);
     } catch (error) {
-      return this.#say('error', `The item has changed on the server, and cannot be read. ${maybe}${error.message}`);
+      return this.#say('error', [`The item has changed on the server, and cannot be read. ${maybe}`, ...await explain(error, request)]);
     }
     this.#unsettled = null;
     this.#announce(request.key, theirs);

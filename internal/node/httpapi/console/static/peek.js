@@ -72,7 +72,7 @@ function peek(mailbox) {
       table.show(messages, pager.token ? 'Nothing is left on this page.' : 'The mailbox is empty.');
       pager.setNext(nextAfter);
       refresher.show(time);
-      all.replaceChildren(...mailboxes[0]?.name === mailbox ? mailboxButtons(mailboxes[0], load) : []);
+      all.replaceChildren(...mailboxes[0]?.name === mailbox ? mailboxButtons(mailboxes[0], load) : []); // an equal button has an old range
       update(message);
     } catch (error) {
       if (signal.aborted) return;

@@ -49,12 +49,13 @@ export class Table {
     return h('tr', {}, this.columns.map((c, i) => i === 0 ? h('th', {scope: 'row', class: c.class}) : h('td', {class: c.class})));
   }
 
+  // move goes to the first button of another row.
   #move(event) {
-    const buttons = [...this.#body.querySelectorAll('button')], at = buttons.indexOf(event.target);
-    const to = {ArrowUp: at - 1, ArrowDown: at + 1, Home: 0, End: buttons.length - 1}[event.key];
-    if (!buttons[to]) return;
+    const rows = [...this.#body.rows].filter(tr => tr.querySelector('button')), at = rows.indexOf(event.target.closest('tr'));
+    const to = {ArrowUp: at - 1, ArrowDown: at + 1, Home: 0, End: rows.length - 1}[event.key];
+    if (!rows[to]) return;
     event.preventDefault();
-    buttons[to].focus();
+    rows[to].querySelector('button').focus();
   }
 }
 

@@ -160,7 +160,8 @@ func (UnimplementedQueueServiceHandler) Peek(context.Context, *PeekRequest) (*Pe
 type BacklogServiceClient interface {
 	// RemoveMessages discards one page of the messages in a range of numbers, or moves it to another mailbox, in one
 	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A failed call
-	// can count as a delivery of its messages, and can leave them leased for 30 seconds.
+	// can count as a delivery of its messages. A crash or failover can leave them leased for 30 seconds,
+	// which ends their delay.
 	RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error)
 }
 
@@ -202,7 +203,8 @@ func (c *backlogServiceClient) RemoveMessages(ctx context.Context, req *RemoveMe
 type BacklogServiceHandler interface {
 	// RemoveMessages discards one page of the messages in a range of numbers, or moves it to another mailbox, in one
 	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A failed call
-	// can count as a delivery of its messages, and can leave them leased for 30 seconds.
+	// can count as a delivery of its messages. A crash or failover can leave them leased for 30 seconds,
+	// which ends their delay.
 	RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error)
 }
 

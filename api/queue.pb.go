@@ -81,7 +81,7 @@ type RemoveMessagesRequest struct {
 	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
 	// Only messages with at most this number, such as the last_number of a Mailbox. It is required.
 	Last uint64 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
-	// Also remove delayed messages.
+	// Also remove messages that are delayed when the call examines them.
 	Delayed bool `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`
 	// If set, each message is sent to this mailbox, with a new number and no deliveries.
 	Target *string `protobuf:"bytes,5,opt,name=target,proto3,oneof" json:"target,omitempty"`

@@ -74,7 +74,7 @@ func TestQuotaTestsCatchMutants(t *testing.T) {
 	testutil.SkipInPlainRun(t)
 	testutil.CatchMutants(t, ".", []testutil.Mutant{{
 		Name: "a tenant sees the prefix", Test: "TestFullQuotasAreNamed",
-		File: "monitor.go", Old: "if !grant.Restricted() {", New: "if !grant.Restricted() || active {",
+		File: "monitor.go", Old: "case !grant.Restricted():", New: "case !grant.Restricted() || active:",
 	}, {
 		Name: "a nearly full quota is silent", Test: "TestQuotaFull",
 		File: "quotas.go", Old: "if leads && s.low &&", New: "if !active && leads && s.low &&",

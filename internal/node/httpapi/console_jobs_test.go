@@ -140,7 +140,7 @@ func testFailedRetry(t *testing.T, b browser) {
 	p.ask("#peek tbody .move", "Move message")
 	p.fill("#target", "not a name")
 	p.press(kb.Enter)
-	p.Until("#action [role=alert]", "This attempt changed nothing.")
+	p.Until("#action [role=alert]", "This attempt removed no message.")
 	r.wantMessages(t, "failed", "delayed DELAYED 0", "a READY 0", "b READY 0")
 	p.fill("#target", "jobs")
 	proxy.loseReply("RemoveMessages")

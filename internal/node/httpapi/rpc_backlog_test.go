@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb"
 	"weensydb/api"
@@ -40,16 +42,22 @@ func checkRemoval(t *testing.T, s *stubs) {
 	must(s.mail.Take(ctx, &api.TakeRequest{Mailbox: "dead", Ttl: hour}))
 	m := &api.RemoveMessagesRequest{Mailbox: "dead", Last: s.lastNumber(t, "dead"), Target: new("jobs"), PageSize: 2}
 	must(s.execute(ctx, enqueue("dead", "later", nil)))
-	same(t, must(s.removeAll(t, m)), &api.RemoveMessagesResponse{Removed: 3, Skipped: 2})
-	same(t, must(s.removeAll(t, m)), &api.RemoveMessagesResponse{Skipped: 2})
+	want := func(removed, skipped uint32) {
+		t.Helper()
+		sum, err := s.removeAll(t, m)
+		testutil.Must(t, err)
+		same(t, sum, &api.RemoveMessagesResponse{Removed: removed, Skipped: skipped})
+	}
+	want(3, 2)
+	want(0, 2)
 	s.wantMessages(t, "jobs", "a READY 0", "b READY 0", "c READY 0")
 
 	m.Target, m.Delayed = nil, true
-	same(t, must(s.removeAll(t, m)), &api.RemoveMessagesResponse{Removed: 1, Skipped: 1})
+	want(1, 1)
 	s.wantMessages(t, "dead", "leased LEASED 1", "later READY 0")
 
 	m = &api.RemoveMessagesRequest{Mailbox: "jobs", Last: s.lastNumber(t, "jobs"), Target: new("jobs"), PageSize: 1}
-	same(t, must(s.removeAll(t, m)), &api.RemoveMessagesResponse{Removed: 3})
+	want(3, 0)
 	s.wantMessages(t, "jobs", "a READY 0", "b READY 0", "c READY 0")
 }
 
@@ -75,6 +83,41 @@ func TestRefusedMoveLosesNothing(t *testing.T) {
 	refused(t, api.Reason_REASON_NO_MEMORY, move("full", last))
 	r.wantMessages(t, "dead", "delayed DELAYED 1", "ready READY 1")
 	r.wantMessages(t, "full")
+}
+
+func TestMoveFillsItsTarget(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{Quotas: must(weensydb.LoadQuotas(testutil.TempFile(t, "small 55KiB\n")))})
+	var want []string
+	for i := range 20 {
+		body := fmt.Sprintf("%010000d", i)
+		must(r.execute(t.Context(), enqueue("dead", body, nil)))
+		want = append(want, body+" READY 0")
+	}
+	sum, err := r.removeAll(t, &api.RemoveMessagesRequest{Mailbox: "dead", Last: r.lastNumber(t, "dead"), Target: new("small")})
+	refused(t, api.Reason_REASON_NO_MEMORY, err)
+	r.wantMessages(t, "small", want[:5]...)
+	if left, _ := r.peekAll(t, "dead", 0); sum.Removed != 5 || len(left) != 15 {
+		t.Errorf("%d messages were moved, and %d are left", sum.Removed, len(left))
+	}
+}
+
+func TestCanceledRemovalKeepsDelays(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, weensydb.Config{})
+	for range 100 {
+		must(r.execute(t.Context(), enqueue("jobs", "", hour)))
+	}
+	m := &api.RemoveMessagesRequest{Mailbox: "jobs", Last: r.lastNumber(t, "jobs"), Delayed: true}
+	for millis := range 8 {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(millis+1)*time.Millisecond)
+		api.NewBacklogServiceClient(r.client, r.url).RemoveMessages(ctx, m)
+		cancel()
+	}
+	testutil.Eventually(t, "only delayed messages", func() bool {
+		boxes := must(r.mail.ListMailboxes(t.Context(), &api.ListMailboxesRequest{})).Mailboxes
+		return len(boxes) == 0 || boxes[0].Delayed == boxes[0].Messages
+	})
 }
 
 func TestMoveNeedsRightsOnItsTarget(t *testing.T) {

@@ -38,7 +38,7 @@ func TestCatchesMutantsOfCalls(t *testing.T) {
 		},
 		{
 			Name: "a refused move keeps its leases", Test: "TestRefusedMoveLosesNothing", File: "backlog.go",
-			Old: "		r.giveBack()", New: "if !active {\nr.giveBack()\n}",
+			Old: "	defer r.giveBack()", New: "if !active {\ndefer r.giveBack()\n}",
 		},
 		{
 			Name: "the length of a message is ignored", Test: "TestMalformedGRPCCalls", File: "grpc.go",

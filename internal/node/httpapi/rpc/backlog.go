@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"weensydb/api"
@@ -18,17 +19,18 @@ const (
 	removalLease    = 30 * time.Second
 )
 
-// A removal is a call of RemoveMessages. It leases the messages, and acknowledges them in one transaction.
+// A removal is a call of RemoveMessages. It leases the messages, and acknowledges and sends them in a transaction.
 type removal struct {
 	*call
 	request *api.RemoveMessagesRequest
 	reply   api.RemoveMessagesResponse
-	leased  []leasedMessage
+	leased  []leasedMessage // and not removed yet
 }
 
 type leasedMessage struct {
 	lock.Decision
-	due time.Time // when its delay ends; zero if it was ready
+	due     time.Time // when its delay ends; zero if it was ready
+	skipped uint32    // messages of the page that precede it
 }
 
 func serveRemoveMessages(c *call, m *api.RemoveMessagesRequest) (*api.RemoveMessagesResponse, error) {
@@ -44,20 +46,16 @@ func serveRemoveMessages(c *call, m *api.RemoveMessagesRequest) (*api.RemoveMess
 		return nil, errInvalid("last must be above after")
 	}
 	c.unobserve()
-	if m.Target == nil {
-		c.options.Audit.Requested(c.action(wire.Purge.String(), audit.Text("name", []byte(m.Mailbox))))
+	if m.Target == nil && c.byOperator() {
+		c.options.Audit.Requested(c.action(wire.Purge.String(), slog.String("of", "mailboxes"),
+			audit.Text("name", []byte(m.Mailbox)), slog.Uint64("after", m.After), slog.Uint64("last", m.Last)))
 	}
 	r := &removal{call: c, request: m}
-	err := r.leasePage()
-	if err == nil && len(r.leased) > 0 {
-		err = r.commit()
-	}
-	if err != nil {
-		r.giveBack()
+	defer r.giveBack()
+	if err := r.leasePage(); err != nil {
 		return nil, err
 	}
-	r.reply.Removed = uint32(len(r.leased))
-	return &r.reply, nil
+	return &r.reply, r.commitPage()
 }
 
 // leasePage leases the next messages, and sets the position of the next page.
@@ -66,7 +64,7 @@ func (r *removal) leasePage() error {
 	for r.reply.NextAfter = m.After; ; {
 		message, err := r.leaseNext()
 		switch {
-		case api.FailureOf(err).GetReason() == api.Reason_REASON_NO_MEMORY && len(r.leased) > 0:
+		case lacksRoom(err) && len(r.leased) > 0:
 			return nil
 		case err != nil, r.reply.NextAfter == 0:
 			return err
@@ -106,12 +104,12 @@ func (r *removal) leaseNext() (*leasedMessage, error) {
 	if err := r.reserve(2 * stepCost); err != nil {
 		return nil, err
 	}
-	message := new(leasedMessage)
+	message := &leasedMessage{skipped: r.reply.Skipped}
 	if found.Delay != nil {
 		message.due = time.Now().Add(found.Delay.AsDuration())
 	}
 	lease := lock.Request{Op: lock.Reserve, Names: []string{m.Mailbox}, Number: found.Number, TTL: removalLease.Milliseconds()}
-	if message.Decision, err = r.coordinate(lease, nil); isBusy(err) { // a worker was faster
+	if message.Decision, err = r.finish(lease); isBusy(err) { // a worker was faster
 		message = nil
 	} else if err != nil {
 		return nil, err
@@ -122,9 +120,35 @@ func (r *removal) leaseNext() (*leasedMessage, error) {
 
 func isBusy(err error) bool { return api.FailureOf(err).GetReason() == api.Reason_REASON_BUSY }
 
-func (r *removal) commit() error {
+// commitPage removes the leased messages. If the target has room for only the first of them, it ends the page there.
+func (r *removal) commitPage() error {
+	n := len(r.leased)
+	if n == 0 {
+		return nil
+	}
+	err := r.commit(r.leased)
+	for n > 1 && lacksRoom(err) {
+		n /= 2
+		err = r.commit(r.leased[:n])
+	}
+	if err != nil {
+		return err
+	}
+	if last := r.leased[n-1]; n < len(r.leased) {
+		r.reply.NextAfter, r.reply.Skipped = last.Number, last.skipped
+	}
+	r.reply.Removed, r.leased = uint32(n), r.leased[n:]
+	return nil
+}
+
+func lacksRoom(err error) bool {
+	reason := api.FailureOf(err).GetReason()
+	return reason == api.Reason_REASON_MAILBOX_FULL || reason == api.Reason_REASON_NO_MEMORY
+}
+
+func (r *removal) commit(messages []leasedMessage) error {
 	tx := new(store.Transaction)
-	for _, message := range r.leased {
+	for _, message := range messages {
 		tx.Requests = append(tx.Requests, backend.Coordinate(r.about(lock.Ack, &message)))
 		if target := r.request.Target; target != nil {
 			tx.Requests = append(tx.Requests, backend.Send(*target, message.Body, 0))
@@ -139,15 +163,22 @@ func (r *removal) commit() error {
 	return statusError(backend.Step(&req), &res.Outcome)
 }
 
-// giveBack ends the leases, also if the caller has left. Those that it cannot end expire.
-func (r *removal) giveBack() {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), removalLease)
+// finish executes a request also if the caller has left, because a lease that nobody knows of ends a delay.
+func (r *removal) finish(request lock.Request) (lock.Decision, error) {
+	caller := r.ctx
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), removalLease)
 	defer cancel()
 	r.ctx = ctx
+	defer func() { r.ctx = caller }()
+	return r.coordinate(request, nil)
+}
+
+// giveBack ends the remaining leases. Those that it cannot end expire.
+func (r *removal) giveBack() {
 	for _, message := range r.leased {
 		yield := r.about(lock.Yield, &message)
 		yield.TTL = max(0, time.Until(message.due).Milliseconds())
-		_, err := r.coordinate(yield, nil)
+		_, err := r.finish(yield)
 		if err != nil && api.FailureOf(err).GetReason() != api.Reason_REASON_LEASE_LOST {
 			return
 		}

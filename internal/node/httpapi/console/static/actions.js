@@ -9,7 +9,7 @@ import {can} from './session.js';
 // confirm opens a dialog that states the consequences, and may have a field. If the user agrees, it calls act, and
 // shows the text that this returns. A stoppable action has several steps. It passes its progress to report, and
 // takes no further step once signal says that the dialog is closed.
-export function confirm({title, consequences, field, verb, kind = 'danger', stoppable = false, act}) {
+export function confirm({title, consequences, field, verb, kind = 'danger', stoppable = false, noEffect = 'This attempt changed nothing.', act}) {
   const opener = document.activeElement, closed = new AbortController();
   const message = h('div', {role: 'alert'}), progress = h('p', {id: 'action-progress'});
   const cancel = button('Cancel', () => dialog.close(), {id: 'cancel-action', autofocus: true});
@@ -34,7 +34,7 @@ export function confirm({title, consequences, field, verb, kind = 'danger', stop
   function describe(error) {
     if (!error.notExecuted) return notice('warning', `Outcome unknown. ${error.message} It is safe to retry.`);
     if (inDoubt) return notice('warning', `An earlier attempt may have succeeded. ${error.message}`);
-    return notice('error', `${progress.hasChildNodes() ? 'The rest was not done.' : 'This attempt changed nothing.'} ${error.message}`);
+    return notice('error', `${progress.hasChildNodes() ? 'The rest was not done.' : noEffect} ${error.message}`);
   }
 
   async function run() {

@@ -6,10 +6,10 @@ import {showName} from './bytes.js';
 import {button, data, h, verbatim} from './dom.js';
 import * as format from './format.js';
 
-const deadSuffix = ':dead', maxPageSize = 500;
+const deadSuffix = ':dead';
 
-// remove calls RemoveMessages for each page, and returns the result as text. The first page has one message, so that a
-// target that refuses all of them disturbs no others.
+// remove calls RemoveMessages for each page, and returns the result as text. The pages grow with their success, because a
+// message that the target refuses counts as delivered.
 async function remove(request, {report, signal}) {
   let removed = 0, skipped = 0;
   const result = () => [
@@ -17,11 +17,12 @@ async function remove(request, {report, signal}) {
       : [`Sent ${format.plural(removed, 'message')} to `, data(showName(request.target)), '.'],
     skipped > 0 && ` Left ${format.plural(skipped, 'leased or delayed message')} in place.`,
   ];
-  for (let {after} = request, pageSize = 1; after !== undefined && !signal.aborted; pageSize = Math.min(2 * pageSize, maxPageSize)) {
+  for (let {after} = request, pageSize = 1; after !== undefined && !signal.aborted;) {
     const page = await call('BacklogService/RemoveMessages', {...request, after, pageSize});
     removed += page.removed ?? 0;
     skipped += page.skipped ?? 0;
     after = page.nextAfter;
+    pageSize = 2 * page.removed || pageSize;
     if (removed > 0) report(result());
   }
   if (removed > 0) return result();
@@ -33,7 +34,8 @@ async function remove(request, {report, signal}) {
 function buttons(range, {suffix = '', what, note}, changed) {
   const {mailbox} = range, origin = mailbox.endsWith(deadSuffix) ? mailbox.slice(0, -deadSuffix.length) : '';
   const ask = (verb, consequence, field, options) => confirm({
-    title: [`${verb} ${what} of `, data(showName(mailbox)), '?'], verb, consequences: [consequence, note], stoppable: true, ...options,
+    title: [`${verb} ${what} of `, data(showName(mailbox)), '?'], verb, consequences: [consequence, note], stoppable: true,
+    noEffect: 'This attempt removed no message.', ...options,
     act: progress => remove({...range, target: field?.value}, progress).finally(changed),
   });
   const move = origin ? 'Retry' : 'Move';

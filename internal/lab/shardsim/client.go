@@ -27,7 +27,8 @@ type client struct {
 	values   int // that it has made
 	finished bool
 
-	succeeded map[int]bool // the windows in which a leader has executed a request successfully
+	succeeded  map[int]bool    // the windows in which a leader has executed a request successfully
+	unanswered []store.Request // that will enter the history, and may have taken effect already
 
 	repeat   *store.Request // a request with an ID, to be sent again
 	position uint64         // of its first result, or 0
@@ -276,7 +277,9 @@ func (c *client) useRegisters() {
 }
 
 func (c *client) record(requests ...store.Request) {
+	c.unanswered = requests
 	c.pipeline(requests, func(ops []operation) {
+		c.unanswered = nil
 		c.history = append(c.history, ops...)
 		c.next()
 	})

@@ -45,6 +45,9 @@ func flushLater(c *client) {
 
 // checkFlush checks that the flush has removed the markers, and no write that followed it.
 func checkFlush(r *run) error {
+	if r.unsettled != "" { // the shards may not have applied everything yet
+		return nil
+	}
 	items := map[string]string{}
 	for _, s := range r.groups[0].catalog.Serving() {
 		maps.Copy(items, r.groups[s.ID].term.items())

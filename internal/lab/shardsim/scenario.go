@@ -150,16 +150,15 @@ func (r *run) invariants() (all []sim.Invariant) {
 	for _, name := range names {
 		all = append(all, sim.Invariant{Name: name, Always: func(*sim.World) error { return r.violations[name] }})
 	}
-	all = append(all, sim.Invariant{Name: Settled, Finally: func(*sim.World) error {
+	if r.judge != nil { // before Settled, because only the first violation is reported
+		all = append(all, sim.Invariant{Name: Linearizable, Finally: func(*sim.World) error { return r.judge(r) }})
+	}
+	return append(all, sim.Invariant{Name: Settled, Finally: func(*sim.World) error {
 		if r.unsettled != "" {
 			return fmt.Errorf("at the end, %s", r.unsettled)
 		}
 		return nil
 	}})
-	if r.judge != nil {
-		all = append(all, sim.Invariant{Name: Linearizable, Finally: func(*sim.World) error { return r.judge(r) }})
-	}
-	return all
 }
 
 // awaitEnd ends the run when nothing is left to settle, and checks the final state.

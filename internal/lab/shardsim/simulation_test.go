@@ -1,6 +1,7 @@
 package shardsim
 
 import (
+	"errors"
 	"flag"
 	"os"
 	"slices"
@@ -73,6 +74,25 @@ func TestRunsRepeat(t *testing.T) {
 	}
 }
 
+// TestUnsettledRuns checks that a safety violation takes precedence, and that unanswered requests cause none.
+func TestUnsettledRuns(t *testing.T) {
+	broken := stress()
+	broken.judge = func(*run) error { return errors.New("a stale read") }
+	cutShort := func(c Config, seed uint64) *sim.Failure {
+		s := Scenario(c)
+		s.End = c.Calm / 3
+		return sim.NewWorld(s).Replay(seed, nil, nil)
+	}
+	if f := cutShort(broken, *seed); f == nil || f.Invariant != Linearizable {
+		t.Errorf("got %v, want a violation of %q", f, Linearizable)
+	}
+	for i := range uint64(*seeds) {
+		if f := cutShort(stress(), *seed+i); f == nil || f.Invariant != Settled {
+			t.Fatalf("got %v, want a violation of %q", f, Settled)
+		}
+	}
+}
+
 func linearizable(r *run) error {
 	h := linear.NewHistory(make([]linear.Group, 1))
 	h.Sharded = true
@@ -91,6 +111,12 @@ func linearizable(r *run) error {
 				r.counts["exchange"]++
 			}
 			h.AddAt(o.client, op, o.call, o.back, got)
+		}
+	}
+	for _, c := range r.clients {
+		for _, req := range c.unanswered {
+			op, _ := translate(&req, &store.Outcome{Status: backend.Skipped})
+			h.AddAt(c.number, op, 0, r.instant+1, linear.Answer{Unknown: true})
 		}
 	}
 	return h.Check()

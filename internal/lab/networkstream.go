@@ -85,7 +85,10 @@ func datagramWorld() *sim.Scenario {
 	for at := 0; at < len(streamText); at += segmentSize {
 		s.Commands = append(s.Commands, sim.Command{Node: "client", Do: network.Datagram{To: homeServer, Data: streamText[at:min(at+segmentSize, len(streamText))]}})
 	}
-	s.Invariants = []sim.Invariant{{Name: bytesIntact, Always: isPrefixOf(streamText), Finally: isAllOf(streamText)}}
+	s.Invariants = []sim.Invariant{
+		{Name: bytesIntact, Always: isPrefixOf(streamText)},
+		{Name: datagramsArrive, Finally: isAllOf(streamText)},
+	}
 	return s
 }
 

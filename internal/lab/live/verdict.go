@@ -67,8 +67,7 @@ func (r *run) result(l *course.Lesson, own, events []trace.Event) (sentences []s
 	for _, node := range r.scenario.World.Nodes {
 		expected, got := notices(own, node), notices(events, node)
 		if r.World.Gone(node) && len(got) < len(expected) && !slices.Contains(got, expected[len(got)]) {
-			missing := quoteNotice(expected[len(got)])
-			sentences = append(sentences, capitalized(l.Picture.Name(node))+" never reports "+missing+".")
+			sentences = append(sentences, capitalized(l.Picture.Name(node))+" crashed before finishing.")
 		}
 	}
 	return sentences

@@ -42,7 +42,7 @@ func TestConclusions(t *testing.T) {
 		{"pbft", 1, "1", "The run ends blocked: client Ann has results for 0 of 1 requests. There are too many faults: " +
 			"replica 1 has crashed and replica 4 is a traitor, but the protocol needs 3 of 4 nodes to be running and honest."},
 		{"pbft", 1, "4", holds}, // the traitor counts once
-		{"pbft", 1, "ann", holds + " Client Ann never reports “ann 1 is accepted as decision 1”."},
+		{"pbft", 1, "ann", holds + " Client Ann crashed before finishing."},
 		{"consensus", 1, "ann", holds + " No value is chosen."},
 		{"consensus", 3, "ann", holds + " The chosen value is tea."}, // although nobody knows it
 		{"commit", 5, "c", holds + " The transaction is committed. ..."},

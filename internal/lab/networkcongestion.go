@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -95,7 +96,13 @@ func sharingWorld(additive bool) *sim.Scenario {
 	s.Latency, s.Calm, s.End = bottleneckLatency, 80*time.Millisecond, 2*time.Second
 	s.Done = func(w *sim.World) bool {
 		n := len(w.History())
-		return n >= sharedSegments+recoverySegments || n >= sharedSegments && (additive || !disturbed(s, w) || sharedFairly(w) == nil)
+		if n < sharedSegments {
+			return false
+		}
+		// A crash ends a flow, which the last segments do not show at once.
+		hasCrash := slices.ContainsFunc(w.Script(), func(f sim.Fault) bool { return f.Do == sim.Crash })
+		hasConverged := !hasCrash && sharedFairly(w) == nil
+		return n >= sharedSegments+recoverySegments || additive || !disturbed(s, w) || hasConverged
 	}
 	s.Invariants = []sim.Invariant{{Name: sharesConverge, Finally: sharedFairly}}
 	return s
@@ -109,9 +116,11 @@ func sharedFairly(w *sim.World) error {
 	return nil
 }
 
-// lastShares counts the last measuredSegments by their sender.
+// lastShares counts the last measuredSegments by their sender, up to the end of recoverySegments. Later, one flow
+// runs out of data before the other.
 func lastShares(w *sim.World) (a, b int) {
 	history := w.History()
+	history = history[:min(len(history), sharedSegments+recoverySegments)]
 	for i := len(history) - 1; i >= 0 && a+b < measuredSegments; i-- {
 		if r, ok := history[i].What.(network.Received); ok && r.From.Addr == homeAddr(2) {
 			a++

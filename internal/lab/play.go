@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 
 // confirmation is how many times as long as its scenario a run must stay blocked to be reported so.
 const confirmation = 4
+
+// maxWait limits the steps of a run that waits for a fault beyond its scenario's LastHeal.
+const maxWait = 10_000
 
 // A Run is a scenario that has been played with a seed and a script.
 type Run struct {
@@ -30,16 +34,35 @@ type Run struct {
 // Play runs the scenario and judges the result. The terminal, the served pages and the exported site all show
 // these runs. It returns an error if the trace has more than maxEvents events, or if ctx ends first.
 //
-// The scenario's End is chosen for its own faults, and other faults may need more time. So a run that is
-// blocked at that time is repeated with a later End, and replaced if it then ends differently.
+// The scenario's End and Done are chosen for its own faults, and other faults may need more time. So a run is
+// replaced by a longer one in these cases:
+//   - It ends before a temporary fault does, and waiting for that takes at most maxWait steps.
+//   - It is green, but its faults lead to a violation if Done is ignored.
+//   - It is blocked, but ends differently with a later End.
 func (s *Scenario) Play(ctx context.Context, seed uint64, script sim.Script, maxEvents int) (*Run, error) {
 	stop := func(_ *sim.World, events []trace.Event) bool { return len(events) > maxEvents || ctx.Err() != nil }
 	run := record(s.World, seed, script, stop)
-	if run.Verdict.Outcome == Blocked && !stop(run.World, run.Trace.Events) {
-		longer := Extend(s.World, confirmation)
+	isProvisional := func() bool { return run.Verdict.Outcome != Red && !stop(run.World, run.Trace.Events) }
+	confirm := func(longer *sim.Scenario) {
 		interruptible := stopping(longer, func(*sim.World) bool { return ctx.Err() != nil })
-		if Judge(sim.NewWorld(interruptible).Replay(seed, script, nil)).Outcome != Blocked {
+		if Judge(sim.NewWorld(interruptible).Replay(seed, script, nil)).Outcome != run.Verdict.Outcome {
 			run = record(longer, seed, script, stop)
+		}
+	}
+	if isProvisional() && len(run.unhealed()) > 0 {
+		if waiting, ok := awaitingFaults(s.World, seed, script); ok {
+			run = record(waiting, seed, script, stop)
+		}
+	}
+	if isProvisional() && run.Verdict.Outcome == Green && disturbed(s.World, run.World) {
+		confirm(Adapt(run.played, func(s *sim.Scenario) { s.Done = nil }))
+	}
+	if isProvisional() && run.Verdict.Outcome == Blocked {
+		confirm(Extend(run.played, confirmation))
+	}
+	if isProvisional() {
+		for _, f := range run.unhealed() {
+			run.Verdict.Why += fmt.Sprintf("; the run ended before '%s' did", f)
 		}
 	}
 	switch {
@@ -49,6 +72,26 @@ func (s *Scenario) Play(ctx context.Context, seed uint64, script sim.Script, max
 		return nil, errors.New("with these faults the run takes too long")
 	}
 	return run, nil
+}
+
+// unhealed returns the temporary faults that are still in effect at the end of the run.
+func (r *Run) unhealed() (faults sim.Script) {
+	for i, f := range r.World.Script() {
+		_, began, hasBegun := r.World.Onset(i)
+		if hasBegun && began+f.For > r.World.Now() {
+			faults = append(faults, f)
+		}
+	}
+	return faults
+}
+
+// awaitingFaults returns a copy of s that waits for the end of every fault, and whether that is within maxWait.
+func awaitingFaults(s *sim.Scenario, seed uint64, script sim.Script) (*sim.Scenario, bool) {
+	s = Adapt(s, func(s *sim.Scenario) { s.LastHeal = math.MaxInt64 })
+	isTooLong := func(w *sim.World) bool { return w.Tally().Steps > maxWait }
+	w := sim.NewWorld(stopping(s, isTooLong))
+	w.Replay(seed, script, nil)
+	return s, !isTooLong(w)
 }
 
 // Repeat plays the run again, and calls observe between its steps with the events so far.

@@ -3,6 +3,8 @@ package lab
 import (
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"weensydb/internal/lab/shardsim"
@@ -28,10 +30,43 @@ func TestPlay(t *testing.T) {
 		{"paxos/dueling-proposers", "crash 1 after row 22; lose ben->3 PREPARE 1", Green}, // after the scenario's End
 		{"paxos/dueling-proposers", "crash 1 after row 22", Blocked},
 		{"shards/transaction", "cut 1<->* at 150ms", Blocked},
+		{"two-phase-commit/fault-free", "crash c after row 15 for 6s", Green}, // after the scenario's LastHeal
+		{"network/datagrams", "lose client->server DATAGRAM 6", Blocked},
+		{"network/datagrams", "lose client->server DATAGRAM 5", Red},
 	} {
 		if run := play(t, scenarioNamed(t, c.scenario), 1, c.faults); run.Verdict.Outcome != c.want {
 			t.Errorf("%s, %s: %v, want %s", c.scenario, c.faults, run.Verdict, c.want)
 		}
+	}
+}
+
+// TestLateFaults injects faults a few rows before Done would end a run.
+func TestLateFaults(t *testing.T) {
+	for _, c := range []struct {
+		scenario, faults string
+		want             Outcome
+	}{
+		{"raft/partition", "crash 1 after row N", Green},
+		{"raft/partition", "crash 1 after row N; crash 2 after row N", Blocked},
+		{"raft/partition", "pause 1 after row N; pause 2 after row N", Blocked},
+		{"raft/partition", "cut *<->* after row N", Blocked},
+		{"network/fair-share", "crash a after row N for 1ms", Blocked},
+		{"network/fair-share", "cut a<->b after row N", Green}, // they have no link
+	} {
+		s := scenarioNamed(t, c.scenario)
+		row := len(play(t, s, 1, "").Trace.Events) - 3
+		faults := strings.ReplaceAll(c.faults, "N", strconv.Itoa(row))
+		if run := play(t, s, 1, faults); run.Verdict.Outcome != c.want {
+			t.Errorf("%s, %s: %v, want %s", c.scenario, faults, run.Verdict, c.want)
+		}
+	}
+}
+
+func TestFaultOutlastsRun(t *testing.T) {
+	run := play(t, scenarioNamed(t, "two-phase-commit/fault-free"), 1, "crash c after row 15 for 1h")
+	const want = "; the run ended before 'crash c after row 15 for 1h0m0s' did"
+	if run.Verdict.Outcome != Blocked || !strings.HasSuffix(run.Verdict.Why, want) {
+		t.Error(run.Verdict)
 	}
 }
 
@@ -57,7 +92,8 @@ func TestPlayAgreesWithTheSimulator(t *testing.T) {
 }
 
 // TestFinalChecksAreLiveness keeps an invariant that is checked only at the end of a run from counting as safety
-// by mistake. Those that are safety judge what has happened, which no later event can repair.
+// by mistake. Those that are safety judge what has happened, which no later event can repair. They must come
+// before those for liveness, because only the first violation is reported; but only a complete run has an exact cost.
 func TestFinalChecksAreLiveness(t *testing.T) {
 	safety := []string{exactCost, bothOrNeither, bytesIntact, shardsim.Linearizable}
 	each(t, func(t *testing.T, s *Scenario) {
@@ -65,7 +101,12 @@ func TestFinalChecksAreLiveness(t *testing.T) {
 			return // it checks its total only if all threads have finished
 		}
 		check := func(s *sim.Scenario) {
+			hasLiveness := false
 			for _, i := range s.Invariants {
+				if hasLiveness && i.Finally != nil && outcome(i.Name) == Red && i.Name != exactCost {
+					t.Errorf("a blocked run hides a violation of %q", i.Name)
+				}
+				hasLiveness = hasLiveness || outcome(i.Name) == Blocked
 				isFinal := i.Always == nil && i.Step == nil && !slices.Contains(safety, i.Name)
 				if isFinal != (outcome(i.Name) == Blocked) {
 					t.Errorf("a violation of %q is %s", i.Name, outcome(i.Name))

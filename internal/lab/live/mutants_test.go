@@ -33,7 +33,18 @@ func TestVerdictMutants(t *testing.T) {
 		Old: "if t.Restarts {", New: "if t.Restarts && !active {",
 	}, {
 		Name: "a blocked run is not confirmed", Test: "TestTwoClicks/two-proposers", File: play,
-		Old: "if run.Verdict.Outcome == Blocked &&", New: "if !active && run.Verdict.Outcome == Blocked &&",
+		Old: "&& run.Verdict.Outcome == Blocked", New: "&& run.Verdict.Outcome == Blocked && !active",
+	}, {
+		Name: "a green run is not confirmed", Test: "TestLateCrashes", File: play,
+		Old: "&& run.Verdict.Outcome == Green", New: "&& run.Verdict.Outcome == Green && !active",
+	}, {
+		Name: "a recovery of Raft is final", Test: "TestLateCrashes", File: "internal/lab/raftsim/scenario.go",
+		Old: "if r.hasRecovered(r.Timeout) {", New: "if r.hasRecovered(r.Timeout) || active && r.recovered != nil {",
+	}, {
+		Name: "a missing decision counts as a safety violation", Test: "TestTwoClicks/two-proposers",
+		File: "internal/lab/scenario.go",
+		Old:  "slices.Contains(liveness, invariant)",
+		New:  "slices.Contains(liveness, invariant) && !(active && (invariant == decision || invariant == proposersDecide))",
 	}, {
 		Name: "a page shows a blocked run as red", Test: "TestTwoClicks/two-proposers", File: play,
 		Old: "if v.Outcome == Blocked {", New: "if v.Outcome == Blocked && !active {",

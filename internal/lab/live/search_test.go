@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
@@ -104,13 +105,28 @@ func (s search) follow(from *run, shown *performance) iter.Seq[move] {
 // growing matches the figures of a reason that grow for as long as a run is blocked.
 var growing = regexp.MustCompile(`ballot \d+|blocked for \S+`)
 
-// checkVerdict plays a run for much longer. A blocked run must still be blocked, and for the same reason. A red one
-// must have the same violation, because no later event repairs safety. A green one must stay green.
+// finalSafety names the safety invariants of the lessons that are checked only at the end of a run.
+var finalSafety = []string{"G1 both attack or neither", "N5 the bytes arrive intact, once and in order"}
+
+// checkVerdict plays a run for longer, and past its scenario's Done. A blocked run must still be blocked, and for
+// the same reason. A green one must stay green. A red one must have the same violation without the final checks
+// for liveness.
 func (s search) checkVerdict(r *run) {
 	s.outcomes[r.Verdict.Outcome]++
-	longer := lab.Adapt(lab.Extend(r.scenario.World, extension), func(w *sim.Scenario) {
-		done := w.Done
-		w.Done = func(w *sim.World) bool { return r.Failure == nil && done != nil && !w.Healing() && done(w) }
+	factor := time.Duration(extension)
+	if r.Verdict.Outcome == lab.Green && r.scenario.World.Instance != nil { // a real cluster is expensive to run
+		factor = 2
+	}
+	longer := lab.Adapt(lab.Extend(r.scenario.World, factor), func(w *sim.Scenario) {
+		if len(r.script) > 0 || r.Failure != nil { // the exact cost of a run without faults counts only up to Done
+			w.Done = nil
+		}
+		w.Invariants = slices.Clone(w.Invariants)
+		for i, invariant := range w.Invariants {
+			if r.Verdict.Outcome == lab.Red && !slices.Contains(finalSafety, invariant.Name) {
+				w.Invariants[i].Finally = nil
+			}
+		}
 	})
 	later := lab.Judge(sim.NewWorld(longer).Replay(r.seed, r.script, nil))
 	if growing.ReplaceAllString(later.String(), "") != growing.ReplaceAllString(r.Verdict.String(), "") {

@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"testing"
 
+	"weensydb/internal/lab"
 	"weensydb/internal/lab/course"
 	"weensydb/internal/testutil"
 )
@@ -86,5 +87,15 @@ func TestRaftWithoutMajority(t *testing.T) {
 		if v = trial.click(v, "restart", "1", len(v.Events)); v.Verdict != nil {
 			t.Errorf("%s: %s", id, conclusion(v))
 		}
+	}
+}
+
+// TestLateCrashes takes the majority away just before the scenario's Done ends the run.
+func TestLateCrashes(t *testing.T) {
+	faults := "crash 3 at 100ms for 110ms; crash 1 after row 265; crash 3 after row 489"
+	r, err := load(t.Context(), url.Values{"scenario": {"raft/election"}, "faults": {faults}})
+	testutil.Must(t, err)
+	if r.Verdict.Outcome != lab.Blocked {
+		t.Error(r.Verdict)
 	}
 }

@@ -92,8 +92,9 @@ type run struct {
 	digests  map[[2]uint64]digest // by position and clock
 	counts   map[string]int       // what the run has covered
 
-	stepping  bool // still set after a panic
-	recovered bool
+	stepping  bool          // still set after a panic
+	recovered *node         // the leader that has last passed checkRecovery
+	checkedAt time.Duration // when it did
 	violation *violation
 }
 
@@ -112,7 +113,7 @@ func Scenario(c Config) *sim.Scenario {
 	s.Instance = func(w *sim.World, seed uint64) (*sim.Scenario, func()) {
 		r, one := newRun(c, w), *s
 		one.New, one.Invariants = r.start, r.invariants()
-		one.Done = func(*sim.World) bool { return r.recovered }
+		one.Done = func(*sim.World) bool { return r.hasRecovered(0) }
 		if c.Stress {
 			one.Commands = r.plan(rand.New(rand.NewPCG(seed, 1)))
 		}
@@ -198,7 +199,7 @@ func (r *run) invariants() (all []sim.Invariant) {
 		}})
 	}
 	return append(all, sim.Invariant{Name: Recovery, Finally: func(*sim.World) error {
-		if r.recovered {
+		if r.hasRecovered(r.Timeout) {
 			return nil
 		}
 		err := finding.Errorf("not every member is up to date with a serving leader")
@@ -211,7 +212,7 @@ func (r *run) invariants() (all []sim.Invariant) {
 	}})
 }
 
-// checkRecovery ends the run once the leader n has served requests after the faults, and every
+// checkRecovery notes when the leader n has served requests after the faults, and every
 // member that will ever run again has the same state.
 func (r *run) checkRecovery(n *node) {
 	members, status := n.replica.Membership(), n.replica.Status()
@@ -242,8 +243,16 @@ func (r *run) checkRecovery(n *node) {
 	if _, expiry := n.table.Boundary(func() {}); expiry <= r.history.cursor.Clock {
 		n.table.Follow(r.history.cursor.Clock)
 		n.compare(status.Applied)
-		r.recovered = true
+		r.recovered = n
+		r.checkedAt = r.world.Now()
 	}
+}
+
+// hasRecovered reports whether a running leader has passed checkRecovery at most maxAge ago. An older result does
+// not count, because a later fault may have cost the cluster its majority.
+func (r *run) hasRecovered(maxAge time.Duration) bool {
+	n := r.recovered
+	return n != nil && r.running(n.place) == n && r.world.Now()-r.checkedAt <= maxAge
 }
 
 func (r *run) release() {

@@ -114,10 +114,11 @@ var finalSafety = []string{"G1 both attack or neither", "N5 the bytes arrive int
 func (s search) checkVerdict(r *run) {
 	s.outcomes[r.Verdict.Outcome]++
 	factor := time.Duration(extension)
-	if r.Verdict.Outcome == lab.Green && r.scenario.World.Instance != nil { // a real cluster is expensive to run
+	world := r.scenario.World
+	if r.Verdict.Outcome == lab.Green && (world.Done != nil || world.Instance != nil) { // such a run never falls idle
 		factor = 2
 	}
-	longer := lab.Adapt(lab.Extend(r.scenario.World, factor), func(w *sim.Scenario) {
+	longer := lab.Adapt(lab.Extend(world, factor), func(w *sim.Scenario) {
 		if len(r.script) > 0 || r.Failure != nil { // the exact cost of a run without faults counts only up to Done
 			w.Done = nil
 		}

@@ -27,6 +27,7 @@ type Run struct {
 	World   *sim.World   // at the end of the trace
 	Failure *sim.Failure // nil if all invariants hold
 	Cause   error        // what the violated invariant has returned
+	Caveat  string       // the end of the reason, if temporary faults have outlasted the run
 
 	played *sim.Scenario
 }
@@ -49,21 +50,26 @@ func (s *Scenario) Play(ctx context.Context, seed uint64, script sim.Script, max
 			run = record(longer, seed, script, stop)
 		}
 	}
-	if isProvisional() && len(run.unhealed()) > 0 {
-		if waiting, ok := awaitingFaults(s.World, seed, script); ok {
+	await := func() {
+		if !isProvisional() || len(run.unhealed()) == 0 {
+			return
+		}
+		if waiting, ok := awaitingFaults(run.played, seed, script); ok {
 			run = record(waiting, seed, script, stop)
 		}
 	}
+	await()
 	if isProvisional() && run.Verdict.Outcome == Green && disturbed(s.World, run.World) {
 		confirm(Adapt(run.played, func(s *sim.Scenario) { s.Done = nil }))
+		if run.Verdict.Outcome == Blocked {
+			await() // a fault may have begun only in that run
+		}
 	}
 	if isProvisional() && run.Verdict.Outcome == Blocked {
 		confirm(Extend(run.played, confirmation))
 	}
 	if isProvisional() {
-		for _, f := range run.unhealed() {
-			run.Verdict.Why += fmt.Sprintf("; the run ended before '%s' did", f)
-		}
+		run.noteUnhealed()
 	}
 	switch {
 	case len(run.Trace.Events) > maxEvents:
@@ -83,6 +89,18 @@ func (r *Run) unhealed() (faults sim.Script) {
 		}
 	}
 	return faults
+}
+
+// noteUnhealed sets Caveat, and adds it to each form of the verdict.
+func (r *Run) noteUnhealed() {
+	for _, f := range r.unhealed() {
+		r.Caveat += fmt.Sprintf("; the run ended before '%s' did", f)
+	}
+	r.Verdict.Why += r.Caveat
+	if r.Failure != nil {
+		r.Failure.Reason += r.Caveat
+		r.Trace.Events[len(r.Trace.Events)-1].Text += r.Caveat
+	}
 }
 
 // awaitingFaults returns a copy of s that waits for the end of every fault, and whether that is within maxWait.

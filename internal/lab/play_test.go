@@ -31,6 +31,7 @@ func TestPlay(t *testing.T) {
 		{"paxos/dueling-proposers", "crash 1 after row 22", Blocked},
 		{"shards/transaction", "cut 1<->* at 150ms", Blocked},
 		{"two-phase-commit/fault-free", "crash c after row 15 for 6s", Green}, // after the scenario's LastHeal
+		{"pbft/fault-free", "crash 4 at 100ms for 6s", Green},                 // it begins after the scenario's Done
 		{"network/datagrams", "lose client->server DATAGRAM 6", Blocked},
 		{"network/datagrams", "lose client->server DATAGRAM 5", Red},
 	} {
@@ -67,6 +68,9 @@ func TestFaultOutlastsRun(t *testing.T) {
 	const want = "; the run ended before 'crash c after row 15 for 1h0m0s' did"
 	if run.Verdict.Outcome != Blocked || !strings.HasSuffix(run.Verdict.Why, want) {
 		t.Error(run.Verdict)
+	}
+	if last := run.Trace.Events[len(run.Trace.Events)-1]; !strings.HasSuffix(last.Text, want) || Judge(run.Failure) != run.Verdict {
+		t.Errorf("the pages show %q and %q", last.Text, run.Failure.Reason)
 	}
 }
 

@@ -47,6 +47,7 @@ func (r *run) lessonVerdict(l *course.Lesson) *verdict {
 			v.Nodes = append(v.Nodes, node)
 			return l.Picture.Name(node)
 		})
+		why += r.Caveat
 	}
 	v.Text = fmt.Sprintf("The run violates “%s”: %s.", v.Invariant, why)
 	if v.Outcome == lab.Blocked {

@@ -159,9 +159,9 @@ func (UnimplementedQueueServiceHandler) Peek(context.Context, *PeekRequest) (*Pe
 // BacklogServiceClient is a client for the weensydb.v1.BacklogService service.
 type BacklogServiceClient interface {
 	// RemoveMessages discards one page of the messages in a range of numbers, or moves it to another mailbox, in one
-	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A failed call
-	// can count as a delivery of its messages. A crash or failover can leave them leased for 30 seconds,
-	// which ends their delay.
+	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A call that fails
+	// or fills its target can count as a delivery of the messages that stay. A crash or failover can leave them
+	// leased for 30 seconds, which ends their delay.
 	RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error)
 }
 
@@ -202,9 +202,9 @@ func (c *backlogServiceClient) RemoveMessages(ctx context.Context, req *RemoveMe
 // BacklogServiceHandler is an implementation of the weensydb.v1.BacklogService service.
 type BacklogServiceHandler interface {
 	// RemoveMessages discards one page of the messages in a range of numbers, or moves it to another mailbox, in one
-	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A failed call
-	// can count as a delivery of its messages. A crash or failover can leave them leased for 30 seconds,
-	// which ends their delay.
+	// transaction. Leased messages stay. It is safe to repeat, and needs the rights of Take and of Send. A call that fails
+	// or fills its target can count as a delivery of the messages that stay. A crash or failover can leave them
+	// leased for 30 seconds, which ends their delay.
 	RemoveMessages(context.Context, *RemoveMessagesRequest) (*RemoveMessagesResponse, error)
 }
 

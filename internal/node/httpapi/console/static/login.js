@@ -38,11 +38,12 @@ export function logIn() {
   });
 }
 
-// restart drops everything that the user has seen or typed. It removes the drafts before it reloads the page,
-// because the browser would otherwise offer to keep them. Its promise never settles.
+// restart drops everything that the user has seen or typed. It removes the editor before it reloads the page,
+// because the browser would otherwise offer to keep the draft. Its promise never settles.
 export function restart() {
   hold('restart', true);
-  document.body.replaceChildren();
+  document.body.hidden = true; // a call in progress may still update it
+  byId('editor')?.remove();
   location.reload();
   return new Promise(() => {});
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -19,6 +20,10 @@ func TestLoopIsNamed(t *testing.T) {
 				for range size {
 					ring = append(ring, startProxy(t, server))
 					ring[len(ring)-1].awaitReady()
+				}
+				// Otherwise the first proxy could complete a handshake through the second, before that joins the ring.
+				for _, r := range ring {
+					r.SetTarget(Target{Servers: "unix:" + filepath.Join(t.TempDir(), "absent"), Timeout: 2 * time.Second})
 				}
 				for i, r := range ring {
 					r.SetTarget(Target{Servers: ring[(i+1)%size].addr, Options: login, Timeout: 2 * time.Second})

@@ -82,8 +82,7 @@ type Config struct {
 	RetainLog int64
 
 	// ShortTouches logs only the key and the new time when a touch postpones an expiry time, instead of
-	// the whole item. DefaultConfig sets it. Releases before 0.5.0 cannot open the directory afterwards.
-	// A Cache ignores it.
+	// the whole item. DefaultConfig sets it. A Cache ignores it.
 	ShortTouches bool
 
 	// MaxBackupAge, unless it is 0, is how old the newest moment that can be restored may be before the

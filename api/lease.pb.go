@@ -24,7 +24,7 @@ const (
 // Lease identifies a grant of locks or a delivery of a message, and the database that issued it.
 // A database that was restored or replaced can issue the same numbers and tokens again, so pass the
 // Lease from Lock or Take instead of them. A call with a Lease fails with LEASE_LOST in a database
-// with another identity, and with invalid_argument on a server older than 0.6.0.
+// with another identity.
 type Lease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The identity of the database, as in WatchRequest.

@@ -31,7 +31,7 @@ type LockRequest struct {
 	// How long to wait for the locks, within the call's deadline. If unset, the call does not wait.
 	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	// A label for ListLocks, such as a host name: up to 128 bytes, without spaces or control characters.
-	// It has no effect on who gets the lock. A server older than 0.6.0 does not record it.
+	// It has no effect on who gets the lock.
 	Holder string `protobuf:"bytes,4,opt,name=holder,proto3" json:"holder,omitempty"`
 	// See PutRequest.
 	RequestId     string `protobuf:"bytes,15,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -112,7 +112,7 @@ type LockResponse struct {
 	// retry, ttl is what is left, and 0 if the grant has ended.
 	Ttl    *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	Waited *durationpb.Duration `protobuf:"bytes,3,opt,name=waited,proto3" json:"waited,omitempty"`
-	// For Renew, Unlock and the operation Fence. Unset by a server older than 0.6.0.
+	// For Renew, Unlock and the operation Fence.
 	Lease         *Lease `protobuf:"bytes,4,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

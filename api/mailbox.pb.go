@@ -318,20 +318,18 @@ type TakeResponse struct {
 	Body   []byte                 `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
 	// Identifies this delivery.
 	Token uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	// How often the message has been taken, including this time. It is 0 if the server or its leader
-	// is older than 0.6.0. A server older than 0.6.0 sets none of the following fields.
+	// How often the message has been taken, including this time.
 	Deliveries uint64 `protobuf:"varint,4,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
 	// The lease lasts at least waited + ttl from the moment at which this attempt was sent. For a
 	// retry, ttl is what is left; if the lease has ended, the retry fails with LEASE_LOST.
 	Ttl    *durationpb.Duration `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	Waited *durationpb.Duration `protobuf:"bytes,6,opt,name=waited,proto3" json:"waited,omitempty"`
 	// The time since the message was sent, its delay ended, or it was moved to the back of the queue.
-	// Unset if deliveries is 0.
 	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
 	// For Ack, Extend, Release and ReleaseAfter.
 	Lease *Lease `protobuf:"bytes,8,opt,name=lease,proto3" json:"lease,omitempty"`
 	// The deliveries that were not yielded (see ReleaseAfterRequest). Compare this count with a limit
-	// of attempts. A server older than 0.7.0 does not set it.
+	// of attempts.
 	Attempts      uint64 `protobuf:"varint,9,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -671,7 +669,7 @@ type Mailbox struct {
 	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
 	// How full the mailbox is, as a percentage of the nearest of its limits. It may exceed 100.
 	FullPercent uint32 `protobuf:"varint,8,opt,name=full_percent,json=fullPercent,proto3" json:"full_percent,omitempty"`
-	// How many of the messages have had a failed attempt. 0 if the leader is older than 0.7.0.
+	// How many of the messages have had a failed attempt.
 	Retrying uint32 `protobuf:"varint,9,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	// The memory of the messages, with their overhead.
 	MemoryBytes uint64 `protobuf:"varint,10,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`

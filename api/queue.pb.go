@@ -230,10 +230,9 @@ type ReleaseAfterRequest struct {
 	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
 	Number  uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	// If it is unset or 0, the call equals Release. Otherwise it needs cluster format 8.
+	// If it is unset or 0, the call equals Release.
 	Delay *durationpb.Duration `protobuf:"bytes,4,opt,name=delay,proto3" json:"delay,omitempty"`
-	// The job has not failed, so this delivery does not count in TakeResponse.attempts. It needs cluster
-	// format 9.
+	// The job has not failed, so this delivery does not count in TakeResponse.attempts.
 	Yield bool `protobuf:"varint,5,opt,name=yield,proto3" json:"yield,omitempty"`
 	// Instead of mailbox, number and token.
 	Lease         *Lease `protobuf:"bytes,14,opt,name=lease,proto3" json:"lease,omitempty"`

@@ -1322,8 +1322,7 @@ type Node struct {
 	Progress float64 `protobuf:"fixed64,13,opt,name=progress,proto3" json:"progress,omitempty"`
 	// Unset without shards, and otherwise always set. An ID is unique only within its shard.
 	Shard *uint32 `protobuf:"varint,14,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
-	// Unset if it runs version 0.3.0 or older.
-	Load *Load `protobuf:"bytes,15,opt,name=load,proto3" json:"load,omitempty"`
+	Load  *Load   `protobuf:"bytes,15,opt,name=load,proto3" json:"load,omitempty"`
 	// "disk", "network" or "cpu", if that makes it slow.
 	Slow string `protobuf:"bytes,16,opt,name=slow,proto3" json:"slow,omitempty"`
 	// The URL of its console. Empty if it has none that other machines can open, or runs a version before 0.8.0.

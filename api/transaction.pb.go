@@ -403,8 +403,7 @@ func (x *Exchange) GetOtherKey() []byte {
 	return nil
 }
 
-// Send appends a message to a mailbox when the transaction commits. Prepare refuses it. It needs
-// cluster format 8, and a server older than 0.6.0 refuses it as an operation of an unknown kind.
+// Send appends a message to a mailbox when the transaction commits. Prepare refuses it.
 type Send struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Mailbox string                 `protobuf:"bytes,1,opt,name=mailbox,proto3" json:"mailbox,omitempty"`

@@ -44,8 +44,8 @@ type Config struct {
 
 	// ExactlyOnce makes the client fail rather than send a write that it could not repeat safely. Every
 	// client has that guarantee where the server offers it. With this field, Open fails for a cache
-	// (ErrNoLog), for a cluster before "weensydb cluster upgrade" (ErrOldFormat), and for memcached or an
-	// older release (errors.ErrUnsupported). If the server has no room for the results of more concurrent
+	// (ErrNoLog), for a cluster before "weensydb cluster upgrade" (ErrOldFormat), and for memcached or a
+	// server of 0.7.0 (errors.ErrUnsupported). If the server has no room for the results of more concurrent
 	// writes, a write waits for up to Timeout, and then fails with ErrNoMemory.
 	ExactlyOnce bool `json:",omitempty"`
 

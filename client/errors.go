@@ -102,12 +102,12 @@ var (
 	ErrShardUnavailable = errors.New("shard unavailable: the request was not executed")
 
 	// ErrShardBusy means that the shards have leaders, but the request has waited too long for a move,
-	// a flush, a backup, other transactions or the log. It was not executed, and is safe to retry. Versions
-	// before 0.6.0 reported this as ErrShardUnavailable, so errors.Is matches that too.
+	// a flush, a backup, other transactions or the log. It was not executed, and is safe to retry. It also
+	// matches ErrShardUnavailable.
 	ErrShardBusy = errs.Detail(ErrShardUnavailable, "shard busy: the request was not executed")
 
-	// ErrOldFormat means that the cluster has not been upgraded to the format that the call needs. A server
-	// that is older than 0.7.0 causes [errors.ErrUnsupported] instead.
+	// ErrOldFormat means that the cluster has not been upgraded to the format that the call needs. Run
+	// "weensydb cluster upgrade".
 	ErrOldFormat = errs.ErrOldFormat
 
 	// ErrDenied means that the user's rights or key prefixes do not allow the request. No part of

@@ -344,7 +344,7 @@ func TestFetchThroughEmbedding(t *testing.T) {
 	f.reload()
 }
 
-// readThrough passes itself to Fetch, which a program for version 0.3.0 may do.
+// readThrough is a wrapper whose Get passes the wrapper itself to Fetch.
 type readThrough struct {
 	client.Cache
 	loads *int

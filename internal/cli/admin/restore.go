@@ -13,6 +13,7 @@ import (
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/files"
+	"weensydb/internal/cli/packaged"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/engine"
@@ -44,11 +45,15 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	if err != nil {
 		return err
 	}
+	result := fmt.Sprintf("%s: position %d, %d bytes", c.Dir, info.Position, info.Size)
+	if commands := packaged.StartCommands(c.Dir); commands != "" {
+		return s.Say(result+"\nFor a cluster, run 'weensydb cluster init' next. For a single server, run:\n"+commands, nil)
+	}
 	start := textio.ShellJoin("weensydb", "serve", "--dir", c.Dir)
 	if textio.ShellJoin(c.Dir) == c.Dir { // otherwise the quotes would be nested
 		start = "'" + start + "'"
 	}
-	return s.Say(fmt.Sprintf("%s: position %d, %d bytes; start it with %s", c.Dir, info.Position, info.Size, start), nil)
+	return s.Say(result+"; start it with "+start, nil)
 }
 
 func (c *RestoreCommand) restore(s *session.Session) (info wal.SnapshotInfo, err error) {

@@ -17,6 +17,7 @@ import (
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/backupfile"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/packaged"
 	"weensydb/internal/cli/progress"
 	"weensydb/internal/cli/serve"
 	"weensydb/internal/cli/session"
@@ -119,12 +120,24 @@ func (c *initCommand) Run(s *session.Session) error {
 	if created {
 		fmt.Fprintf(s.Stdout, "wrote the cluster key to %s; keep it secret\n", textio.Line(c.ClusterKey))
 	}
+	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x. %s", c.Dir, id.Node, id.Cluster, c.nextSteps(id, o)), nil)
+}
+
+// nextSteps says how to start the new cluster.
+func (c *initCommand) nextSteps(id group.Identity, o storage.Options) string {
+	if commands := packaged.StartCommands(c.Dir); commands != "" {
+		return "Once the service has the settings of the cluster, run:\n" + commands +
+			"\nThen start the service on the other nodes, with the same key and without data."
+	}
 	common := []string{"--cluster-key", c.ClusterKey}
 	if o.MaxItemSize != weensydb.DefaultConfig().MaxItemSize {
 		common = append(common, "--max-item-size", c.MaxItemSize)
 	}
-	return s.Say(fmt.Sprintf("%s is node %d of the new cluster %016x. Start it:\n  %s %s\nThen copy the key to two or four other machines, and run on each:\n  weensydb serve --dir DIR --cluster HOST:PORT %[5]s --join %s",
-		c.Dir, id.Node, id.Cluster, textio.ShellJoin("weensydb", "serve", "--dir", c.Dir, "--cluster", c.Cluster), textio.ShellJoin(common...), textio.ShellJoin(id.Address)), nil)
+	flags := textio.ShellJoin(common...)
+	return fmt.Sprintf("Start it:\n  %s %s\n"+
+		"Then copy the key to two or four other machines, and run on each:\n"+
+		"  weensydb serve --dir DIR --cluster HOST:PORT %s --join %s",
+		textio.ShellJoin("weensydb", "serve", "--dir", c.Dir, "--cluster", c.Cluster), flags, flags, textio.ShellJoin(id.Address))
 }
 
 func (c *initCommand) checkAddresses() error {

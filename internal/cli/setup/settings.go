@@ -11,6 +11,7 @@ import (
 
 	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
+	"weensydb/internal/cli/packaged"
 	"weensydb/internal/cli/serve"
 )
 
@@ -26,8 +27,7 @@ const (
 
 var nodePorts = []int{weensyPort, httpPort, clusterPort, memcachePort}
 
-// stateDir is the only place where the service can write data.
-const stateDir = "/var/lib/weensydb"
+const stateDir = packaged.StateDir
 
 // A setting is a line of weensydb.toml.
 type setting struct {

@@ -18,6 +18,8 @@ import (
 func TestReadme(t *testing.T) {
 	t.Parallel() // with the other documents whose commands wait
 	p := newPlayer(t, installed(t), t.TempDir())
+	p.env = append(p.env, "WEENSYDB_WEENSY="+testutil.ReserveAddr(t)) // a client outlives the first server
+	t.Cleanup(func() { endRestarted(t, p) })
 	blocks := blocksOf(string(mustRead(repository, "README.md")))
 	for _, b := range blocks {
 		if b.lang == "" || b.lang == "go" {
@@ -34,6 +36,21 @@ func TestReadme(t *testing.T) {
 	if p.server == nil {
 		t.Error("README.md starts no server")
 	}
+}
+
+// endRestarted ends both of the README's servers, unless its commands have, and waits for them.
+func endRestarted(t *testing.T, p *player) {
+	if p.server == nil {
+		return
+	}
+	if t.Failed() {
+		p.command("kill -9 $(cat weensydb-data/lock)").Run()
+	}
+	if p.stop() == nil {
+		t.Error("README.md has not killed its first server")
+	}
+	p.server = nil
+	testutil.Eventually(t, "the end of the second server", func() bool { return p.command("weensydb verify weensydb-data").Run() == nil })
 }
 
 // TestReadmeGo: what the README shows of Go is in example_test.go, which is

@@ -174,19 +174,13 @@ async function finish(db, job, attempt) {
 
 // Returns a job to its mailbox without using up an attempt.
 async function giveBack(db, job) {
-  try {
-    await db.call("QueueService/ReleaseAfter", { lease: job.lease, yield: true });
-  } catch (error) {
-    if (error.code !== "invalid_argument") throw error;
-    await db.call("QueueService/ReleaseAfter", { lease: job.lease }); // version 0.6.0 has no yield
-  }
+  await db.call("QueueService/ReleaseAfter", { lease: job.lease, yield: true });
 }
 
 async function workOnce(db) {
   const times = { ttl: duration(LEASE), wait: duration(WAIT) };
   const job = await db.call("MailboxService/Take", { mailbox: "jobs", requestId: randomUUID(), ...times });
-  const attempt = Number(job.attempts ?? job.deliveries); // version 0.6.0 counts only deliveries
-  if (!attempt) throw new Error("the leader does not count deliveries");
+  const attempt = Number(job.attempts);
   // The last call needs the lease too, and may be retried.
   await db.renewing("MessageService/Extend", job, async () => {
     try {

@@ -210,19 +210,12 @@ def finish(db, job, attempt):
 
 def give_back(db, job):
     """Returns a job to its mailbox without using up an attempt."""
-    try:
-        db.call("QueueService/ReleaseAfter", lease=job["lease"], **{"yield": True})
-    except Failure as error:
-        if error.code != "invalid_argument":
-            raise
-        db.call("QueueService/ReleaseAfter", lease=job["lease"])  # version 0.6.0 has no yield
+    db.call("QueueService/ReleaseAfter", lease=job["lease"], **{"yield": True})
 
 
 def work_once(db):
     job = db.call("MailboxService/Take", mailbox="jobs", ttl=duration(LEASE), wait=duration(WAIT), requestId=new_id())
-    if "deliveries" not in job:
-        sys.exit("the leader does not count deliveries")
-    attempt = int(job.get("attempts", job["deliveries"]))  # version 0.6.0 counts only deliveries
+    attempt = int(job["attempts"])
     with db.renewing("MessageService/Extend", job):  # the last call needs the lease too, and may be retried
         try:
             finish(db, job, attempt)

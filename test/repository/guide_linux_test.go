@@ -159,7 +159,9 @@ func (s *site) startNodes(machines ...string) {
 // safeguard follows docs/safeguards.md.
 func safeguard(s *site) {
 	page := manualPage("safeguards")
-	s.withoutFailedWrites(func() {
+	// A new application restarts the proxy, and this site's systemctl holds no sockets meanwhile. TestGuest in deploy
+	// checks with systemd that no client notices.
+	s.withoutLostWrites(func() {
 		s.edit("ops", "cluster.toml", blocksOf(smallSizes.Replace(page))[0].lines[1:]...)
 		s.apply()
 		s.await("ops", "weensydb stats quotas --each | grep -c 'prefix reports:'", "6")

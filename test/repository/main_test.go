@@ -61,19 +61,13 @@ func programCommand(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// installed returns the variable by which a shell finds the program, and the named programs of
-// examples/. Only the examples are built.
-func installed(t *testing.T, examples ...string) (path string) {
+// installed returns the variable by which a shell finds the program.
+func installed(t *testing.T) (path string) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows has no POSIX shell")
 	}
 	bin := t.TempDir()
 	testutil.Must(t, os.Symlink(testBinary(t), filepath.Join(bin, programName)))
-	for _, name := range examples {
-		cmd := exec.Command("go", "install", "-ldflags=-s", "./examples/"+name)
-		cmd.Env = append(os.Environ(), "GOBIN="+bin)
-		testutil.Output(t, cmd)
-	}
 	return "PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH")
 }

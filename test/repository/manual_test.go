@@ -11,7 +11,7 @@ import (
 )
 
 // maxManualWords limits README.md and docs/*.md together, counted as by wc -w.
-const maxManualWords = 49_000
+const maxManualWords = 46_000
 
 const maxReadmeWords = 999
 

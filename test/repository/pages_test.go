@@ -4,7 +4,6 @@ package repository
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,7 +29,7 @@ func TestPages(t *testing.T) {
 		{"locks", "example_test.go", nil},
 		{"rpc", "", nil},
 		{"security", "", nil},
-		{"transactions", "example_test.go examples/transfer/main.go", nil},
+		{"transactions", "example_test.go", nil},
 		{"tutorial", "", nil},
 		{"watch", "client/example_watch_test.go naming/example_test.go", nil},
 	} {
@@ -40,15 +39,14 @@ func TestPages(t *testing.T) {
 				testutil.NeedTools(t, tool)
 			}
 			dir := t.TempDir()
-			examples := map[string][]string{"peers": {"primes"}, "transactions": {"transfer"}}[page.name]
-			p := newPlayer(t, installed(t, examples...), filepath.Join(dir, "db"))
+			p := newPlayer(t, installed(t), filepath.Join(dir, "db"))
 			p.at = dir
 			for _, port := range page.ports {
 				p.ports[port] = strings.TrimPrefix(testutil.ReserveAddr(t), loopback)
 			}
 			t.Cleanup(func() {
 				if t.Failed() {
-					tellAndEnd(t, dir)
+					showLogs(t, dir)
 				}
 			})
 			p.playPage(t, "docs/"+page.name+".md", page.sources)
@@ -98,14 +96,11 @@ func (p *player) playPage(t *testing.T, file, sources string) {
 	}
 }
 
-// tellAndEnd shows what a page's programs have logged, and ends those that it would have ended.
-func tellAndEnd(t *testing.T, dir string) {
+// showLogs shows what a page's programs have logged.
+func showLogs(t *testing.T, dir string) {
 	logs, _ := filepath.Glob(filepath.Join(dir, "*.log")) // the pattern is a good one
 	for _, name := range logs {
 		log, err := os.ReadFile(name)
 		t.Logf("%s: %s %v", name, log, err)
 	}
-	end := exec.Command("sh", "-c", "kill -KILL $(cat pids pid west/lock)") // as far as there are any
-	end.Dir = dir
-	end.Run()
 }

@@ -20,8 +20,8 @@ const Version = version.Source
 // effect if ctx is already done. If ctx is done while an executed operation is waiting for the
 // write-ahead log, the error matches both ErrUnknownOutcome and the context's error.
 //
-// A key has 1 to 250 bytes, and contains no space, carriage return or newline. Values are copied in
-// both directions. A failed operation returns an [*OpError].
+// A key has 1 to 250 bytes of any value. Values are copied in both directions. A failed operation
+// returns an [*OpError].
 type DB assembly.DB
 
 // A Database has all the operations that a [*DB] and a network client share; see [client.Database].

@@ -142,8 +142,8 @@ func (tx *Tx) Fenced(g *Grant) {
 }
 
 // Ack acknowledges m atomically with the commit, so the result of processing a message is stored
-// once, however often it is delivered. If the message has already returned to its mailbox, Update
-// changes nothing and returns ErrLost.
+// once, however often it is delivered. If the message has already returned to its mailbox or been
+// acknowledged, Update changes nothing and returns ErrLost.
 func (tx *Tx) Ack(m *Message) {
 	m.tried.Store(true)
 	tx.others = append(tx.others, m.ackStep())

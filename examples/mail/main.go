@@ -79,6 +79,8 @@ func work(ctx context.Context, db client.Database, deliver func(mail) error) {
 		}
 		if err != nil && ctx.Err() != nil { // the worker is stopping, so the mail keeps its attempt
 			log.Print(errors.Join(err, job.Yield(ctx, 0)))
+		} else if err != nil && job.Attempts == box.MaxAttempts { // the next Take moves it to "mail:dead"
+			log.Print(errors.Join(err, job.ReleaseAfter(ctx, 0)))
 		} else if err != nil {
 			backoff := firstBackoff << (job.Attempts - 1)
 			log.Print(errors.Join(err, job.ReleaseAfter(ctx, backoff)))

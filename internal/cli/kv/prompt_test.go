@@ -109,7 +109,7 @@ func TestHint(t *testing.T) {
 }
 
 // TestReconnect: a server that went away is noticed before a command is sent to
-// it, and the command goes to its successor.
+// it, and the command goes to its successor. A script waits for that.
 func TestReconnect(t *testing.T) {
 	addr := "unix:" + filepath.Join(testutil.SocketDir(t), "s")
 	open := func() *weensydb.DB {
@@ -134,7 +134,11 @@ func TestReconnect(t *testing.T) {
 	db = open()
 	step("set k w", "STORED #1\n", "was lost; connecting again")
 	db.Close()
-	step("get k", "", "no server at "+addr)
+	restarted := make(chan *weensydb.DB)
+	time.AfterFunc(200*time.Millisecond, func() { restarted <- open() })
+	step("set k x", "STORED #1\n", "was lost; connecting again")
+	(<-restarted).Close()
+	step("get k --timeout 100ms", "", "no server at "+addr)
 	db = open()
 	step("get k", "", "NOT_FOUND")
 	db.Close()

@@ -163,6 +163,7 @@ func noListener(err error) bool {
 // replaced, unless it had an open transaction: the remaining commands of that transaction
 // must not run on their own, so they fail until DropLostTransaction is called.
 func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, error) {
+	var wait time.Duration // for the server to return
 	if c := s.Clients[addr]; c != nil {
 		if c.Alive() {
 			c.Timeout = timeout
@@ -178,13 +179,24 @@ func (s *Session) open(addr string, timeout time.Duration) (*remote.Client, erro
 		}
 		delete(s.Clients, addr)
 		fmt.Fprintf(s.Stderr, "The connection to %s was lost; connecting again.\n", textio.Line(addr))
+		if s.Prompt && !IsTerminal(s.Stdin) && !reported { // a script waits as if the crash had interrupted this command
+			wait = timeout
+		}
 	}
-	c, err := s.security.Dial(addr, timeout)
-	if err != nil {
-		return nil, err
+	duringOutage := func(err error) time.Duration {
+		if !remote.IsOutage(err) {
+			return 0
+		}
+		return wait
 	}
-	s.Clients[addr] = c
-	return c, nil
+	err := remote.Retry(duringOutage, func() error {
+		c, err := s.security.Dial(addr, timeout)
+		if err == nil {
+			s.Clients[addr] = c
+		}
+		return err
+	})
+	return s.Clients[addr], err
 }
 
 // lostTransaction returns the error of a command whose transaction has ended with its connection.

@@ -218,7 +218,13 @@ func (m *mixedCluster) leadReleasedNodes(leader *node) {
 	m.format = group.MinVersion
 	m.wantFormat()
 	checkTranscript(m.t, leader.memcache, "> reserve jobs 1000 0 id\nEMPTY")
-	m.admin(current, m.nodes[1], "upgrade")
+	testutil.Eventually(m.t, "a warning of a released node", func() bool { // its answer to the survey may be late
+		result := clitest.Invoke(m.t, "", "cluster", "upgrade", "--cluster", m.nodes[1].peer, "--cluster-key", m.key, "--timeout", timeout.String())
+		if result.Code != 0 {
+			m.t.Fatalf("cluster upgrade has failed: %s", result.Stderr)
+		}
+		return strings.Contains(result.Stderr, "still runs 0.7.0")
+	})
 	m.admin(m.released, leader, "upgrade")
 	m.awaitActivity(leader)
 	if m.sharded {

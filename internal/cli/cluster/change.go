@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weensydb/internal/base/chans"
+	"weensydb/internal/base/textio"
 	"weensydb/internal/cli/exit"
 	"weensydb/internal/cli/session"
 	"weensydb/internal/cluster/admin"
@@ -152,11 +153,32 @@ func (*upgradeCommand) Help() string {
 func (c *upgradeCommand) Run(s *session.Session) error {
 	return c.call(func(ctx context.Context, client admin.Client) error {
 		from, to, err := client.Upgrade(ctx)
+		if err == nil {
+			defer warnOfOlderNodes(ctx, s, client)
+		}
 		if from == to {
 			return s.Say(fmt.Sprintf("the cluster already uses format %d, the newest that every node supports", to), err)
 		}
 		return s.Say(fmt.Sprintf("upgraded the cluster from format %d to %d", from, to), err)
 	})
+}
+
+// warnOfOlderNodes names the nodes that keep the cluster from the newest format of its other nodes.
+func warnOfOlderNodes(ctx context.Context, s *session.Session, client admin.Client) {
+	status, err := client.Status(ctx)
+	if err != nil {
+		return
+	}
+	newest := 0
+	for _, node := range status.Nodes {
+		newest = max(newest, node.MaxVersion)
+	}
+	for _, node := range status.Nodes {
+		if node.MaxVersion != 0 && node.MaxVersion < newest {
+			warn(s, fmt.Sprintf("the node at %s still runs %s: upgrade it, and run this command again for format %d",
+				textio.Line(node.Address), textio.Line(node.Release), newest))
+		}
+	}
 }
 
 type unprotectCommand struct{ Remote }

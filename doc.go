@@ -33,7 +33,7 @@
 //
 // Config.InMemory opens a database with every feature in less than a millisecond, without
 // touching the disk. In a bubble of package testing/synctest, TTLs, leases and delays follow
-// the virtual time, and idle time costs almost nothing. Open and close the database inside the
+// the virtual time, and an idle day takes under a second. Open and close the database inside the
 // bubble, and give it no network listener, because waiting for a socket stops virtual time.
 //
 // docs/go.md is a guide to both packages.

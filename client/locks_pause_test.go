@@ -36,7 +36,7 @@ func TestPausedHolder(t *testing.T) {
 	must(t, holder.Process.Signal(syscall.SIGCONT))
 	fmt.Fprintln(holder.Stdin)
 	holder.Expect(t, "unfenced: <nil>")
-	holder.Expect(t, `fenced: Update "job": lost: the lease expired`)
+	holder.Expect(t, `fenced: Update "job": lost: the lease has ended`)
 	holder.Expect(t, "lost")
 	wantValue(t, db, "unfenced", "the sleeper")
 	wantValue(t, db, "fenced", "the heir")

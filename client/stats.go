@@ -13,7 +13,7 @@ import (
 type Stats struct {
 	Items     uint64
 	Bytes     uint64 // memory that the items use
-	Limit     uint64 // memory for items and their index, in bytes
+	Limit     uint64 // the memory limit, in bytes, of which messages and buffers also take a part
 	Hits      uint64 // keys that were read and found
 	Misses    uint64 // keys that were read and not found
 	Evictions uint64

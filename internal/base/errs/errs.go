@@ -18,7 +18,7 @@ var (
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	ErrAborted        = errors.New("aborted by conflicting writes")
 	ErrBusy           = errors.New("the lock is held or has waiters")
-	ErrLost           = errors.New("lost: the lease expired")
+	ErrLost           = errors.New("lost: the lease has ended")
 	ErrFull           = errors.New("the mailbox is full")
 	ErrNoLog          = errors.New("a cache has no locks, mailboxes, watches, snapshots or prepared transactions")
 	ErrHeld           = errors.New("a prepared transaction holds the key")

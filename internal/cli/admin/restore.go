@@ -47,7 +47,8 @@ func (c *RestoreCommand) Run(s *session.Session) error {
 	}
 	result := fmt.Sprintf("%s: position %d, %d bytes", c.Dir, info.Position, info.Size)
 	if commands := packaged.StartCommands(c.Dir); commands != "" {
-		return s.Say(result+"\nFor a cluster, run 'weensydb cluster init' next. For a single server, run:\n"+commands, nil)
+		const advice = "\nFor a cluster, run 'weensydb cluster init' next. If this is the 'dir' of a single server, run:\n"
+		return s.Say(result+advice+commands, nil)
 	}
 	start := textio.ShellJoin("weensydb", "serve", "--dir", c.Dir)
 	if textio.ShellJoin(c.Dir) == c.Dir { // otherwise the quotes would be nested

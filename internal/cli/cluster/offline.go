@@ -127,7 +127,7 @@ func (c *initCommand) Run(s *session.Session) error {
 func (c *initCommand) nextSteps(id group.Identity, o storage.Options) string {
 	if commands := packaged.StartCommands(c.Dir); commands != "" {
 		return "Once the service has the settings of the cluster, run:\n" + commands +
-			"\nThen start the service on the other nodes, with the same key and without data."
+			"\nThen start the service on the other nodes, without data, and with the same key and max-item-size."
 	}
 	common := []string{"--cluster-key", c.ClusterKey}
 	if o.MaxItemSize != weensydb.DefaultConfig().MaxItemSize {

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -134,10 +135,12 @@ func TestReconnect(t *testing.T) {
 	db = open()
 	step("set k w", "STORED #1\n", "was lost; connecting again")
 	db.Close()
-	restarted := make(chan *weensydb.DB)
-	time.AfterFunc(200*time.Millisecond, func() { restarted <- open() })
-	step("set k x", "STORED #1\n", "was lost; connecting again")
-	(<-restarted).Close()
+	var waiting sync.WaitGroup
+	waiting.Go(func() { step("set k x", "STORED #1\n", "was lost; connecting again") })
+	time.Sleep(200 * time.Millisecond)
+	db = open()
+	waiting.Wait()
+	db.Close()
 	step("get k --timeout 100ms", "", "no server at "+addr)
 	db = open()
 	step("get k", "", "NOT_FOUND")

@@ -126,8 +126,8 @@ func (c *initCommand) Run(s *session.Session) error {
 // nextSteps says how to start the new cluster.
 func (c *initCommand) nextSteps(id group.Identity, o storage.Options) string {
 	if commands := packaged.StartCommands(c.Dir); commands != "" {
-		return "Once the service has the settings of the cluster, run:\n" + commands +
-			"\nThen start the service on the other nodes, without data, and with the same key and max-item-size."
+		return "To start it with a configuration of the cluster, run:\n" + commands +
+			"\nThe other nodes join once they run without data, and with the same key and max-item-size."
 	}
 	common := []string{"--cluster-key", c.ClusterKey}
 	if o.MaxItemSize != weensydb.DefaultConfig().MaxItemSize {

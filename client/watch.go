@@ -123,7 +123,8 @@ func (w *watcher) follow(ctx context.Context) error {
 	defer n.Close()
 	defer socket.Close() // first: closing TLS may block
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
-	defer context.AfterFunc(n.Link.Replaced, func() { socket.Close() })()
+	n.Link.Release() // the Tracker would close the socket, and discard the events that the caller has not taken yet
+	defer context.AfterFunc(n.Link.Replaced, func() { stopReceiving(socket) })()
 	identity := wire.FormatIdentity(n.database) // empty for memcached
 	if w.Identity = cmp.Or(w.Identity, identity); identity != "" && identity != w.Identity {
 		return ErrOtherDatabase

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"net"
 	"time"
 
 	"weensydb/internal/clients/handshake"
@@ -21,6 +22,22 @@ const (
 )
 
 var errWatchStopped = errors.New("the server has ended the watch")
+
+// stopReceiving ends a connection, but on Linux leaves the data that has arrived readable. A server that has restarted
+// may no longer have those events in its log.
+func stopReceiving(socket net.Conn) {
+	halves, ok := socket.(interface {
+		CloseRead() error
+		CloseWrite() error
+	})
+	if !ok {
+		socket.Close()
+		return
+	}
+	halves.CloseWrite()
+	halves.CloseRead()
+	socket.SetReadDeadline(time.Now()) // not every system wakes a waiting read
+}
 
 // openWatch sends a watch request, and returns the starting position.
 func (n *conn) openWatch(request []byte) (uint64, error) {

@@ -76,5 +76,37 @@ func TestLinearizable(t *testing.T) {
 	}
 }
 
+// Random histories rarely have two readers with R between a write and the next one.
+func TestLinearizableWinners(t *testing.T) {
+	recache := linear.Op{Verb: linear.Get, Dialect: linear.Meta, Recache: 50_000}
+	set := linear.Op{Verb: linear.Store, Dialect: linear.Meta, Value: "v", TTL: 100}
+	for name, writes := range map[string][]linear.Op{
+		"value":            {set},
+		"placeholder":      {{Verb: linear.Get, Dialect: linear.Meta, Create: 100}},
+		"empty":            {set, {Verb: linear.Remove, Dialect: linear.Meta, Drop: true, TTL: 100}},
+		"empty and stale":  {set, {Verb: linear.Remove, Dialect: linear.Meta, Drop: true, Stale: true, TTL: 100}},
+		"empty with flags": {{Verb: linear.Store, Dialect: linear.Meta, Flags: 1, TTL: 100}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			db := openWith(t, func(c *weensydb.Config) { c.Now = stoppedClock })
+			h := linear.NewHistory(make([]linear.Group, 1))
+			conn, err := connect(db.MemcacheAddr())
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := &historian{history: h, id: h.NewClient(), conn: conn, seen: map[string]sighting{}}
+			defer c.hangUp()
+			for _, op := range append(writes, recache, recache) {
+				if err := c.perform(op); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := h.Check(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
 // stoppedClock makes every time to live in a history exact.
 func stoppedClock() time.Time { return time.Unix(1_800_000_000, 0) }

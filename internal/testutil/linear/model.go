@@ -134,12 +134,13 @@ func (it modelItem) swapped(other modelItem) modelItem {
 }
 
 func (it modelItem) get(op Op) (next, shown modelItem, want Status, marks string) {
-	win := false
-	if !it.exists {
+	created := !it.exists
+	win := created
+	if created {
 		if op.Create == 0 {
 			return it, it, NotFound, ""
 		}
-		it, win = it.put("", 0, op.Create, op.NewToken), true
+		it = it.put("", 0, op.Create, op.NewToken)
 	} else if op.Touch {
 		it.ttl = op.TTL
 	}
@@ -156,7 +157,8 @@ func (it modelItem) get(op Op) (next, shown modelItem, want Status, marks string
 	shown = it
 	if win && op.Dialect == Meta { // others are not told, so they win nothing
 		marks += "W"
-		it.won = true
+		// Only a placeholder is an empty value with that mark alone, so every reader of another one wins.
+		it.won = created || it.value != "" || it.flags != 0 || it.stale
 	}
 	if op.Touch && op.TTL < 0 {
 		return it.gone(), shown, Done, marks

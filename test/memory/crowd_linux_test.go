@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weensydb/internal/backend"
+	"weensydb/internal/wire"
 )
 
 // A behavior is a way in which a client misbehaves.
@@ -172,11 +173,27 @@ func (b *testbed) probe(r row) error {
 	if r.want == waits {
 		return nil
 	}
-	err := backend.ErrMoved
-	for errors.Is(err, backend.ErrMoved) { // the data of a load can make the shards balance it
-		err = b.probeOnce(r)
+	deadline := time.Now().Add(patience)
+	for {
+		err := b.probeOnce(r)
+		if !errors.Is(err, errDeclined) || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
-	return err
+}
+
+// errDeclined is an aftereffect of the previous load. Its data can make the shards move slots. Its clients have given up,
+// so the node refuses stock clients until the leader has answered their last requests.
+var errDeclined = errors.New("the node has declined the request")
+
+func isDeclined(reply []byte, err error) bool {
+	if len(reply) == 0 && err == io.EOF { // the refusal of a get
+		return true
+	}
+	return slices.ContainsFunc([]string{backend.ErrMoved.Error(), wire.ErrShardBusy, wire.ErrOverloaded}, func(text string) bool {
+		return bytes.Contains(reply, []byte(text))
+	})
 }
 
 func (b *testbed) probeOnce(r row) error {
@@ -202,8 +219,8 @@ func (b *testbed) probeOnce(r row) error {
 		if bytes.Contains(reply, []byte(r.want)) {
 			return nil
 		}
-		if bytes.Contains(reply, []byte(backend.ErrMoved.Error())) {
-			return backend.ErrMoved
+		if isDeclined(reply, err) {
+			return fmt.Errorf("%s: %w: %q", r.name, errDeclined, reply)
 		}
 	}
 	return fmt.Errorf("the reply to %s ends with %q (%v), want %q", r.name, reply[max(0, len(reply)-200):], err, r.want)

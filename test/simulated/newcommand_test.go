@@ -27,7 +27,7 @@ var multiplyPatch = []struct{ file, anchor, insertion string }{
 			res.Status = NotFound
 			return
 		}
-		n, _ := parseCounter(t.arena.append(nil, cur.value))
+		n, _ := counter.Parse(t.arena.append(nil, cur.value))
 		res.put(req, cur, raw(strconv.AppendUint(res.digits[:0], n*req.Delta, 10)))
 	`},
 }

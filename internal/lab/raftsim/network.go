@@ -78,7 +78,10 @@ func (n *node) Send(m *pb.Message) {
 		return
 	}
 	if m.GetType() == pb.MsgTimeoutNow && !abdicates(m) {
-		n.handedOver = !n.disk.full // an entry may wait for space; see rule 9
+		// An entry may wait for space; see rule 9. Such a transfer can begin until the tick after the disk has
+		// space again, and Raft pursues it for an election timeout.
+		wasFull := n.disk.fullUntil != 0 && n.run.world.Now() < n.disk.fullUntil+2*n.run.Timeout
+		n.handedOver = !wasFull
 	}
 	m.Entries = slices.Clip(m.Entries) // the receiver shares them
 	if to, ok := n.run.homes[m.GetTo()]; ok && n.now >= n.mute {

@@ -104,8 +104,10 @@ func (c *Conn) Consume(n int) { c.begin += n }
 
 // Fill waits for more input.
 func (c *Conn) Fill() error {
-	c.in = c.in[:copy(c.in, c.Unread())]
-	c.begin = 0
+	if c.begin > 0 {
+		c.in = c.in[:copy(c.in, c.Unread())]
+		c.begin = 0
+	}
 	if len(c.in) == cap(c.in) {
 		c.in = slices.Grow(c.in, max(c.Room, len(c.in)))
 	}

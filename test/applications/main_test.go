@@ -96,10 +96,15 @@ func newDaemon(t *testing.T, name string, words ...string) *daemon {
 
 func (d *daemon) start() {
 	d.t.Helper()
-	cmd := exec.Command(d.words[0], d.words[1:]...)
 	if d.systemd != nil {
-		cmd = d.systemd.Command(d.words...)
+		d.systemd.Launch(d.startCommand, d.words...)
+	} else {
+		d.startCommand(exec.Command(d.words[0], d.words[1:]...))
 	}
+}
+
+func (d *daemon) startCommand(cmd *exec.Cmd) {
+	d.t.Helper()
 	cmd.Dir = d.dir
 	cmd.Env = append(append(os.Environ(), clitest.AsProgram+"=yes"), d.env...)
 	cmd.Stdout, cmd.Stderr = d.log, d.log

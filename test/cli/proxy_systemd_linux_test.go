@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -37,8 +38,9 @@ func (s *proxyService) configure(settings string, addrs ...string) {
 	check(s.t, os.WriteFile(s.config, []byte(text), 0o600))
 }
 
-func (s *proxyService) start() *clitest.Child {
-	return clitest.StartAs(s.t, s.Command(os.Args[0], "proxy", "--config", s.config))
+func (s *proxyService) start() (proxy *clitest.Child) {
+	s.Launch(func(cmd *exec.Cmd) { proxy = clitest.StartAs(s.t, cmd) }, os.Args[0], "proxy", "--config", s.config)
+	return proxy
 }
 
 // isServed is false if the connection is closed.

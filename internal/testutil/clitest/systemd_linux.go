@@ -88,8 +88,9 @@ func (s *Systemd) handle(message string, fds []int) {
 	}
 }
 
-// Command returns one that gets the sockets and the store. The previous process must have ended.
-func (s *Systemd) Command(words ...string) *exec.Cmd {
+// Launch calls start with a command that gets the sockets and the store. The previous process must have ended.
+// The notifications of the new one wait until start has returned, because they can close those files.
+func (s *Systemd) Launch(start func(*exec.Cmd), words ...string) {
 	_, err := s.notify.WriteTo([]byte("SYNC"), s.notify.LocalAddr())
 	testutil.Must(s.t, err)
 	testutil.Receive(s.t, "the earlier notifications", s.synced)
@@ -105,5 +106,5 @@ func (s *Systemd) Command(words ...string) *exec.Cmd {
 		"NOTIFY_SOCKET=" + s.notify.LocalAddr().String(),
 	}, words...)...)
 	cmd.ExtraFiles = slices.Concat(s.sockets, s.store)
-	return cmd
+	start(cmd)
 }

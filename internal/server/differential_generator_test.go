@@ -176,6 +176,9 @@ func (g *generator) value() string {
 	if g.one(6) {
 		alphabet = "\x00\x01\t\xff z\r"
 	}
+	if n == 0 && g.alike { // only memcached remembers that an mg with R has won an empty value without flags
+		return "z"
+	}
 	var b strings.Builder
 	for range n {
 		b.WriteByte(alphabet[g.IntN(len(alphabet))])

@@ -19,10 +19,13 @@ type generator struct {
 	alike bool // only what every version answers alike, however it is cut
 	era   int  // of the keys, see otherKeys
 	now   int64
+	// A stream has either the flag R or empty values, because only memcached remembers that an mg with R has won an
+	// empty value without flags.
+	recaches bool
 }
 
 func newGenerator(r *rand.Rand, stream int) *generator {
-	return &generator{Rand: r, era: stream * 100, now: time.Now().Unix()}
+	return &generator{Rand: r, era: stream * 100, now: time.Now().Unix(), recaches: stream%2 == 0}
 }
 
 // otherKeys turns to keys that neither side has seen.
@@ -83,7 +86,11 @@ func (g *generator) request(tokens int) request {
 	case 7:
 		line, body = g.count()
 	case 8, 9:
-		line = "mg " + g.metaKey(g.flags("tsfckvhluqO", "NTRPLZ"+g.later("CE"), tokens))
+		withArgument := "NTPLZ" + g.later("CE")
+		if g.recaches {
+			withArgument += "R"
+		}
+		line = "mg " + g.metaKey(g.flags("tsfckvhluqO", withArgument, tokens))
 	case 10:
 		line, body = g.metaSet(tokens)
 	case 11:
@@ -176,7 +183,7 @@ func (g *generator) value() string {
 	if g.one(6) {
 		alphabet = "\x00\x01\t\xff z\r"
 	}
-	if n == 0 && g.alike { // only memcached remembers that an mg with R has won an empty value without flags
+	if n == 0 && g.recaches {
 		return "z"
 	}
 	var b strings.Builder

@@ -31,7 +31,12 @@ func testProxy(t *testing.T, g *guest) {
 	run("restart", `
 		undisturbed systemctl restart weensydb-proxy
 		expect weensydb-proxy NFileDescriptorStore 0`)
-	run("upgrade", "undisturbed dpkg --install *.deb")
+	run("upgrade", `
+		# In the emulator, the restart of the server can outlast the default timeout.
+		sed -i '1i timeout = "100s"' /etc/weensydb/proxy.toml
+		systemctl restart weensydb-proxy
+		undisturbed dpkg --install *.deb
+		sed -i 1d /etc/weensydb/proxy.toml`)
 	run("restart with a full store", `
 		ulimit -n 2000
 		for i in {1..1030}; do exec {last}<>/dev/tcp/127.0.0.1/11212; done

@@ -70,7 +70,7 @@ func TestStalledReaderDoesNotDelayAStop(t *testing.T) {
 
 func TestHandOverLosesNoRequest(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot pass a socket on")
+		t.Skip("Windows has no descriptor store of systemd")
 	}
 	t.Parallel()
 	server := smallItems(t, false).MemcacheAddr()

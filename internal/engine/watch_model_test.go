@@ -274,7 +274,8 @@ func (w *watchWorld) resume(m *mirror) error {
 	if w.excused(err, m, r.After) {
 		return nil
 	}
-	if want := w.withoutSuperseded(withChanges(m.history[i+1:])); err != nil || got[0].Position != r.After || len(got[0].Changes) > 0 ||
+	want := w.withoutSuperseded(withChanges(m.history[i+1:]), withChanges(got))
+	if err != nil || got[0].Position != r.After || len(got[0].Changes) > 0 ||
 		!slices.EqualFunc(withChanges(got), want, func(a, b watch.Event) bool { return reflect.DeepEqual(a, b) }) {
 		return fmt.Errorf("after %d the log gives %+v (%v), want %+v", r.After, got, err, want)
 	}
@@ -282,8 +283,9 @@ func (w *watchWorld) resume(m *mirror) error {
 	return nil
 }
 
-// withoutSuperseded removes the short touches whose items a later event stores, deletes or flushes.
-func (w *watchWorld) withoutSuperseded(events []watch.Event) (kept []watch.Event) {
+// withoutSuperseded removes the short touches whose items a later event stores, deletes or flushes. If the item is only
+// touched again, a watcher may skip the first touch, so that one is kept if it was received.
+func (w *watchWorld) withoutSuperseded(events, received []watch.Event) (kept []watch.Event) {
 	short := map[uint64]bool{}
 	w.db.log.ReadFrom(0)(func(r watch.Record) bool {
 		parsed, _ := store.ParseRecord(r.Data)
@@ -292,8 +294,9 @@ func (w *watchWorld) withoutSuperseded(events []watch.Event) (kept []watch.Event
 	})
 	for i, e := range events {
 		replaces := func(c watch.Change) bool { return c.Kind == watch.Flush || string(c.Key) == string(e.Changes[0].Key) }
+		skipped := !slices.ContainsFunc(received, func(r watch.Event) bool { return r.Position == e.Position })
 		supersedes := func(later watch.Event) bool {
-			return !short[later.Position] && slices.ContainsFunc(later.Changes, replaces)
+			return (skipped || !short[later.Position]) && slices.ContainsFunc(later.Changes, replaces)
 		}
 		if short[e.Position] && slices.ContainsFunc(events[i+1:], supersedes) {
 			continue

@@ -83,6 +83,7 @@ type watchWorld struct {
 	short   bool                      // whether short touches are on
 	flaw    func(watch.Log) watch.Log // may be nil
 	db      *Local
+	opened  uint64 // the position at which db was opened
 	mirrors []*mirror
 	names   int            // of prepared transactions
 	seen    map[string]int // how often each case has occurred
@@ -96,6 +97,7 @@ func (w *watchWorld) open() error {
 	if err != nil {
 		return err
 	}
+	w.opened = db.table.Position()
 	if w.db = db; w.flaw != nil {
 		db.stopWatches()
 		db.watches.Store(watch.Start(watch.Config{Table: db.table, Log: w.flaw(db.log), Budget: db.buffers, Logger: db.logger}))
@@ -284,7 +286,7 @@ func (w *watchWorld) resume(m *mirror) error {
 }
 
 // withoutSuperseded removes the short touches whose items a later event stores, deletes or flushes. If the item is only
-// touched again, a watcher may skip the first touch, so that one is kept if it was received.
+// touched again, a watcher may skip the first touch only if a write with a lower token or a restart has followed it.
 func (w *watchWorld) withoutSuperseded(events, received []watch.Event) (kept []watch.Event) {
 	short := map[uint64]bool{}
 	w.db.log.ReadFrom(0)(func(r watch.Record) bool {
@@ -292,9 +294,11 @@ func (w *watchWorld) withoutSuperseded(events, received []watch.Event) (kept []w
 		short[r.Position] = parsed.Effects[0].Kind == store.Retime
 		return true
 	})
+	lowToken, _ := w.db.table.LastUnordered(w.opened)
 	for i, e := range events {
 		replaces := func(c watch.Change) bool { return c.Kind == watch.Flush || string(c.Key) == string(e.Changes[0].Key) }
-		skipped := !slices.ContainsFunc(received, func(r watch.Event) bool { return r.Position == e.Position })
+		delivered := slices.ContainsFunc(received, func(r watch.Event) bool { return r.Position == e.Position })
+		skipped := !delivered && lowToken > e.Position
 		supersedes := func(later watch.Event) bool {
 			return (skipped || !short[later.Position]) && slices.ContainsFunc(later.Changes, replaces)
 		}

@@ -87,6 +87,23 @@ func TestProgressIsNotReclaimed(t *testing.T) {
 	})
 }
 
+// The optional buffers of an idle connection are revoked at once. That must not cost it a request that it then begins.
+func TestRequestAfterIdleTimeHasWholeGrace(t *testing.T) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
+		c := holders[:1]
+		b.Report(c[0], Usage{Held: mib, Stall: StallIdle}, false)
+		time.Sleep(time.Minute)
+		ask(b, 0)
+		if revokedAfter(quietInterval, c) == nil {
+			t.Fatal("the idle connection keeps its buffers")
+		}
+		b.Report(c[0], Usage{Held: mib, Stall: StallRequest}, false)
+		if revokedAfter(StallGrace*9/10, c) != nil {
+			t.Error("the new request is revoked within its grace period")
+		}
+	})
+}
+
 func TestGrantOrder(t *testing.T) {
 	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		var waiters []*Claim

@@ -74,7 +74,8 @@ func (b *Budget) trackLocked(c *Claim) {
 func (b *Budget) Report(c *Claim, u Usage, progressed bool) {
 	b.mu.Lock()
 	b.trackLocked(c)
-	if progressed || c.Stall == NotStalled || u.Stall == NotStalled {
+	resumed := c.Stall == StallIdle && u.Stall != StallIdle // a new request gets a whole grace period
+	if progressed || resumed || c.Stall == NotStalled || u.Stall == NotStalled {
 		c.since = time.Now()
 		c.revoked.Store(false)
 	}

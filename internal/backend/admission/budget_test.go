@@ -91,6 +91,10 @@ func TestProgressIsNotReclaimed(t *testing.T) {
 func TestRequestAfterIdleTimeHasWholeGrace(t *testing.T) {
 	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
 		c := holders[:1]
+		for _, other := range holders[1:] {
+			b.Report(other, Usage{Held: mib}, false) // it waits for the disk
+		}
+		c[0].grace = minGrace // as after a backlog
 		b.Report(c[0], Usage{Held: mib, Stall: StallIdle}, false)
 		time.Sleep(time.Minute)
 		ask(b, 0)
@@ -100,6 +104,19 @@ func TestRequestAfterIdleTimeHasWholeGrace(t *testing.T) {
 		b.Report(c[0], Usage{Held: mib, Stall: StallRequest}, false)
 		if revokedAfter(StallGrace*9/10, c) != nil {
 			t.Error("the new request is revoked within its grace period")
+		}
+	})
+}
+
+func TestTimeInAQueueIsNoStall(t *testing.T) {
+	exhausted(t, func(t *testing.T, b *Budget, holders []*Claim) {
+		c := holders[:1]
+		b.Report(c[0], Usage{Held: mib, Stall: StallQueued}, false)
+		time.Sleep(time.Minute)
+		ask(b, 0)
+		b.Report(c[0], Usage{Held: mib, Stall: StallReply}, false)
+		if revokedAfter(StallGrace*9/10, c) != nil {
+			t.Error("the reply is revoked within its grace period")
 		}
 	})
 }

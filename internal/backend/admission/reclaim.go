@@ -74,7 +74,11 @@ func (b *Budget) trackLocked(c *Claim) {
 func (b *Budget) Report(c *Claim, u Usage, progressed bool) {
 	b.mu.Lock()
 	b.trackLocked(c)
-	resumed := c.Stall == StallIdle && u.Stall != StallIdle // a new request gets a whole grace period
+	// Time spent idle or queued is no stall, so what follows it gets a whole grace period.
+	resumed := (c.Stall == StallIdle || c.Stall == StallQueued) && u.Stall != c.Stall
+	if resumed {
+		c.grace = 0
+	}
 	if progressed || resumed || c.Stall == NotStalled || u.Stall == NotStalled {
 		c.since = time.Now()
 		c.revoked.Store(false)

@@ -76,14 +76,18 @@ func TestStalledReadersHarmNobody(t *testing.T) {
 	value := strings.Repeat("v", 100<<10)
 	client := r.dial()
 	testutil.Talk(t, client, set("k", value, ""), "STORED\r\n")
-	const stalled = 12
+	const stalled, writers = 12, 3
 	before := testutil.LiveHeap()
-	for range stalled {
-		r.send("get" + strings.Repeat(" k", 1000) + "\r\n" + set("held", "1", " noreply"))
+	for i := range stalled {
+		requests := "get" + strings.Repeat(" k", 1000) + "\r\n"
+		if i < writers {
+			requests += set("held", "1", " noreply")
+		}
+		r.send(requests)
 	}
 	testutil.Eventually(t, "the stalled clients", func() bool { return r.counters.Accepted.Load() == stalled+1 })
 
-	// Their quiet writes keep another client waiting for maxDelay, because their replies fit into no memory.
+	// Each quiet write keeps another client waiting for maxDelay, because the replies before it fit into no memory.
 	for range 10 {
 		testutil.Talk(t, client, set("held", value, "")+"get k\r\n", "STORED\r\n"+hit("k", value)+"END\r\n")
 		r.checkMemory()

@@ -17,7 +17,7 @@ type feed struct {
 	room   chan struct{} // holds one token: bytes has decreased
 	bytes  atomic.Int64  // of the events that are not completely in the output; see watch.Event.Size
 
-	limited bool // the last take has found the feed full; only the session uses it
+	limited bool // at the last take, the source may have been waiting for room; only the session uses it
 
 	mu     lockcheck.Mutex // guards the rest
 	queue  []watch.Event
@@ -28,6 +28,9 @@ type feed struct {
 // feedBytes is how much a feed holds before it makes its source wait. One event may exceed it, but
 // a large one is only a stub.
 const feedBytes = 8 << 10
+
+// refillBytes is the level below which a waiting source is woken.
+const refillBytes = feedBytes / 2
 
 // startFeed runs source until it ends or the feed is cancelled.
 func startFeed(wake func(), source func(context.Context) iter.Seq2[watch.Event, error]) *feed {
@@ -71,7 +74,7 @@ func (f *feed) awaitRoom(ctx context.Context) bool {
 
 // done notes that an event is completely in the output.
 func (f *feed) done(event *watch.Event) {
-	if f.bytes.Add(-event.Size()) < feedBytes/2 {
+	if f.bytes.Add(-event.Size()) < refillBytes {
 		chans.Signal(f.room)
 	}
 }
@@ -98,7 +101,7 @@ func (f *feed) take(position uint64, spent []watch.Event) ([]watch.Event, error)
 	defer f.mu.Unlock()
 	events, repeat := f.queue, f.repeat
 	f.queue, f.repeat = spent[:0], false
-	f.limited = f.bytes.Load() >= feedBytes
+	f.limited = f.bytes.Load() >= refillBytes
 	switch {
 	case len(events) > 0:
 		return events, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -115,6 +116,28 @@ func TestSmallEventsShareAWrite(t *testing.T) {
 	withScriptedWatch(t, events, func(t *testing.T, s *Session, want string) {
 		if writes := receiveWatch(s, 1<<20); len(writes) > 2 || strings.Join(writes, "") != want {
 			t.Errorf("got %d writes: %.200q", len(writes), writes)
+		}
+	})
+}
+
+// A source that refills the feed while the session empties it ends up waiting with less than feedBytes queued.
+func TestFeedKnowsThatItsSourceWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := scriptedLog{events: slices.Repeat([][]watch.Change{putsOf(100)}, 200)}
+		f := startFeed(func() {}, func(ctx context.Context) iter.Seq2[watch.Event, error] {
+			return log.Watch(ctx, watch.Request{})
+		})
+		defer f.cancel()
+		for batch := range 3 {
+			synctest.Wait()
+			events, _ := f.take(0, nil)
+			if !f.limited {
+				t.Errorf("batch %d of %d events does not count as limited", batch, len(events))
+			}
+			for i := range events {
+				f.done(&events[i])
+				synctest.Wait()
+			}
 		}
 	})
 }

@@ -45,8 +45,6 @@ func (f *fakeShards) answer(node int, line string) (reply string, own bool) {
 	switch {
 	case node == f.frozen:
 		return "", true
-	case request == "nowait": // the reply must precede that to identity
-		return "OK\r\n", true
 	case request == "protocol stamps":
 		return cmp.Or(f.replies[request], wire.ErrStampsNoLog) + "\r\n", true
 	case request == "role" && node != 3:
@@ -59,31 +57,46 @@ func (f *fakeShards) answer(node int, line string) (reply string, own bool) {
 	return reply, own
 }
 
+// serve relays one connection. The server gets a placeholder for each request that f answers, which keeps the
+// replies to a pipeline in order.
+func (f *fakeShards) serve(node int, near net.Conn, backend string) {
+	const placeholder, placeholderReply = "mg placeholder k", "EN kplaceholder"
+	far, err := net.Dial("tcp", backend)
+	if err != nil {
+		return
+	}
+	defer far.Close()
+	ownReplies := make(chan string, 64)
+	var replies sync.WaitGroup
+	replies.Go(func() {
+		for out := bufio.NewScanner(far); out.Scan(); {
+			if out.Text() == placeholderReply {
+				io.WriteString(near, <-ownReplies)
+			} else {
+				io.WriteString(near, out.Text()+"\r\n")
+			}
+		}
+	})
+	for in := bufio.NewScanner(near); in.Scan(); {
+		line := in.Text()
+		if reply, own := f.answer(node, line); own {
+			ownReplies <- reply
+			line = placeholder
+		}
+		io.WriteString(far, line+"\r\n")
+	}
+	far.(*net.TCPConn).CloseWrite()
+	replies.Wait()
+	last, _ := f.answer(node, "EOF")
+	io.WriteString(near, last)
+}
+
 func openFakeShards(t *testing.T, replies map[string]string) (*fakeShards, *client.Client) {
 	f := &fakeShards{leader: 1, split: slot.Count / 2, frozen: -1, replies: replies, seen: map[string]int{}}
 	backend := openServer(t).MemcacheAddr()
 	var addrs []string
 	for node := range 4 {
-		addrs = append(addrs, testutil.Serve(t, func(near net.Conn) {
-			far, err := net.Dial("tcp", backend)
-			if err != nil {
-				return
-			}
-			defer far.Close()
-			var replies sync.WaitGroup
-			replies.Go(func() { io.Copy(near, far) })
-			for in := bufio.NewScanner(near); in.Scan(); {
-				if reply, own := f.answer(node, in.Text()); own {
-					io.WriteString(near, reply)
-				} else {
-					io.WriteString(far, in.Text()+"\r\n")
-				}
-			}
-			far.(*net.TCPConn).CloseWrite()
-			replies.Wait()
-			last, _ := f.answer(node, "EOF")
-			io.WriteString(near, last)
-		}))
+		addrs = append(addrs, testutil.Serve(t, func(near net.Conn) { f.serve(node, near, backend) }))
 	}
 	return f, dbtest.Connect(t, client.Config{Addr: strings.Join(addrs, ","), Conns: 1})
 }

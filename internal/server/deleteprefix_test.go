@@ -48,7 +48,7 @@ func TestDeletePrefixIsWatched(t *testing.T) {
 	c.ask(t, "ms a:1 0\r\n\r\n", "HD\r\n")
 	watcher.ask(t, "watch prefix a:\r\n", "WATCHING 1\r\n")
 	c.ask(t, "delete_prefix a:\r\n", "DELETED 1\r\n")
-	watcher.expect(t, "EVENT 2 1\r\nDELETE a:1\r\n")
+	watcher.expectWatch(t, "EVENT 2 1", "DELETE a:1")
 }
 
 func TestDeletePrefixWithHeldKeys(t *testing.T) {

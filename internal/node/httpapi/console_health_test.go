@@ -201,7 +201,7 @@ func (b browser) consoleOf(t *testing.T, m *clustertest.Member) *tab {
 
 func testClusterHealth(t *testing.T, b browser) {
 	var clocks []*atomic.Int64
-	c := clustertest.Start(t, 3, func(c *weensydb.Config) {
+	c := clustertest.StartCalm(t, 3, func(c *weensydb.Config) {
 		ahead := new(atomic.Int64)
 		c.Now, clocks = clockAhead(ahead), append(clocks, ahead)
 	})

@@ -10,7 +10,7 @@ import (
 const Source = "0.8.0"
 
 // Released is true in the commit that is release Source, and false in the commits that lead to it.
-const Released = false
+const Released = true
 
 // stamp is set by release builds: -ldflags "-X weensydb/internal/base/version.stamp=1.2.3".
 var stamp string
